@@ -40,6 +40,7 @@ find_package(leveldb REQUIRED)
 # Debian's shared library brings its own snappy; its CMake file asks for a development package nobody needs.
 set_property(TARGET leveldb::leveldb PROPERTY INTERFACE_LINK_LIBRARIES Threads::Threads)
 find_package(OpenSSL REQUIRED)
+find_package(EXPAT REQUIRED)
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
 find_package(CLI11 REQUIRED)

@@ -31,9 +31,9 @@ file(GLOB_RECURSE gateway_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER gateway_sources EXCLUDE REGEX "/main\\.cc$")
 picket_library(picket_gateway
   SOURCES ${gateway_sources}
-  COLD_FOLDERS . auth/kerberos console http webhdfs
+  COLD_FOLDERS . auth/kerberos console webhdfs
   LINK picket_audit picket_client_core picket_console_assets picket_hadoop_proto picket_identity picket_metrics OpenSSL::Crypto
-       Boost::headers isal fmt::fmt nlohmann_json::nlohmann_json)
+       Boost::headers EXPAT::EXPAT isal fmt::fmt nlohmann_json::nlohmann_json)
 
 picket_executable(picket-gateway COLD SOURCES main.cc LINK picket_gateway picket_daemon picket_env_gss picket_allocator)
 install(TARGETS picket-gateway RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

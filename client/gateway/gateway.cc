@@ -10,6 +10,7 @@
 #include "client/gateway/hdfs/data_port.h"
 #include "client/gateway/hdfs/rpc_port.h"
 #include "client/gateway/http/http_port.h"
+#include "client/gateway/s3/front_end.h"
 #include "client/gateway/webhdfs/front_end.h"
 #include "common/obs/log.h"
 #include "common/rpc/known_masters.h"
@@ -103,6 +104,10 @@ Status Gateway::Start() {
   const auto http = ports_.ListenOnEveryLoop(options.http, options.secure(),
                                              HandlerForEach(context_.loops, std::bind_front(ServeHttp, WebSite())));
   if (!http) return Fail(http.error());
+  Result<uint16_t> s3_port = 0;
+  if (!options.s3.host.empty())
+    s3_port = ports_.ListenOnEveryLoop(options.s3, options.secure(), HandlerForEach(context_.loops, &s3::Serve));
+  if (!s3_port) return Fail(s3_port.error());
 
   proto::GatewayInfo self;
   self.set_host(options.host);
@@ -110,6 +115,7 @@ Status Gateway::Start() {
   self.set_rpc_port(*rpc);
   self.set_data_port(*data);
   self.set_http_port(*http);
+  self.set_s3_port(*s3_port);
   self.set_tls(options.secure());
   self.set_hadoop_off(options.secure() && options.hadoop_users.empty());
   self.set_sasl(options.secure());
@@ -121,6 +127,10 @@ Status Gateway::Start() {
       fmt::format("{}://{}/webhdfs/v1", self.tls() ? "https" : "http", Endpoint(options.host, *http).ToString());
   PICKET_LOG(context_.env, kInfo, "the gateway serves hdfs://{} and {}, with data transfer on port {}",
              Endpoint(options.host, *rpc).ToString(), web, *data);
+  if (*s3_port != 0) {
+    PICKET_LOG(context_.env, kInfo, "the gateway serves S3 at {}://{}", self.tls() ? "https" : "http",
+               Endpoint(options.host, *s3_port).ToString());
+  }
   return {};
 }
 
@@ -165,7 +175,7 @@ Task<> Gateway::Measure(MetricsPage* page) {
   const auto number = [](uint64_t value) { return static_cast<double>(value); };
   for (const auto& [key, requests] : counters.requests) {
     const MetricsPage::Labels labels{{"protocol", std::string(key.first)}, {"operation", std::string(key.second)}};
-    page->Counter("picket_gateway_requests_total", "Requests of HDFS and WebHDFS clients.", number(requests.total),
+    page->Counter("picket_gateway_requests_total", "Requests of HDFS, WebHDFS and S3 clients.", number(requests.total),
                   labels);
     page->Counter("picket_gateway_request_errors_total", "Requests that failed.", number(requests.failed), labels);
   }

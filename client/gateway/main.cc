@@ -10,6 +10,8 @@
 #include "client/gateway/auth/kerberos/name_rules.h"
 #include "client/gateway/auth/kerberos/own_principal.h"
 #include "client/gateway/gateway.h"
+#include "client/gateway/http/http_parser.h"
+#include "client/gateway/s3/wire/names.h"
 #include "common/daemon/daemon.h"
 #include "common/daemon/http_server.h"
 #include "common/env/posix/extra_loops.h"
@@ -57,6 +59,10 @@ void Bind(Config* config, Settings* s) {
                   kRpcPort);
   config->Address("data", &o.data, "The address for HDFS's data transfer protocol.", kDataPort);
   config->Address("http", &o.http, "The address for WebHDFS, the console, /metrics and /healthz.", kHttpPort);
+  config->Address("s3", &o.s3, "The address for S3, usually with port 9878. Empty: S3 is not served.", kS3Port);
+  config->Text("s3_root", &o.s3_root, "The directory whose subdirectories are the S3 buckets.");
+  config->Name("s3_domain", &o.s3_domain,
+               "A domain under which buckets are also served as virtual hosts, such as BUCKET.s3.example.com.");
   config->Name("advertise", &s->advertise,
                "The host name or IP address by which clients reach this gateway. Empty: the host of `listen`.\n"
                "Spell it as the chunkserver on this machine advertises its own, so that reads and writes stay local.");
@@ -93,7 +99,7 @@ void Bind(Config* config, Settings* s) {
   config->Bool("trash", &o.trash, "Whether deleted files go to Picket's trash. If false, they are deleted at once.");
   config->Bool("sync_on_close", &o.sync_on_close,
                "Whether the replicas of a block are synced when an HDFS client finishes it, like HDFS's "
-               "dfs.datanode.synconclose.\nWebHDFS uploads are always synced.");
+               "dfs.datanode.synconclose.\nWebHDFS and S3 uploads are always synced.");
   config->Integer("max_connections", &s->max_connections, 1, 16'000,
                   "The maximum number of client connections. At the limit, a new one replaces the one idle longest.");
   config->Integer("max_streams", &s->max_streams, 1, 16'000,
@@ -138,16 +144,17 @@ Status CheckHadoopSettings(const Settings& s) {
 
 Status CheckSettings(const Settings& s, std::vector<std::string>* warnings) {
   const Options& o = s.options;
-  const std::array<std::pair<const char*, const Endpoint*>, 3> ports = {
-      {{"listen", &o.listen}, {"data", &o.data}, {"http", &o.http}}};
+  const std::array<std::pair<const char*, const Endpoint*>, 4> ports = {
+      {{"listen", &o.listen}, {"data", &o.data}, {"http", &o.http}, {"s3", &o.s3}}};
   for (const auto& [name, at] : ports) {
+    if (at->host.empty()) continue;
     for (const auto& [other_name, other] : ports) {
       if (at < other && at->port != 0 && at->port == other->port) {
         return Fail(Code::kInvalidArgument,
                     fmt::format("{} and {} both use port {}; change one of them", name, other_name, at->port));
       }
     }
-    if (IsLoopback(at->host) && !IsLoopback(s.host()) && !IsWildcardHost(s.host())) {
+    if (at != &o.s3 && IsLoopback(at->host) && !IsLoopback(s.host()) && !IsWildcardHost(s.host())) {
       warnings->push_back(
           fmt::format("clients are sent to {}, but {} ({}) accepts only local ones; set listen, data and "
                       "http to the same host",
@@ -161,6 +168,16 @@ Status CheckSettings(const Settings& s, std::vector<std::string>* warnings) {
   for (const std::string& host : o.allowed_hosts) PICKET_TRY(CheckHost("allowed_hosts", host));
   PICKET_TRY(CheckHadoopSettings(s));
   return CheckHost("advertise", s.host());
+}
+
+Status ResolveS3(Options* o) {
+  o->s3_domain = Lowered(o->s3_domain);
+  if (!o->s3_root.starts_with('/') || (o->s3_root != "/" && !s3::CheckKey(o->s3_root.substr(1)))) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("s3_root ({}) must be an absolute path in Picket, such as /buckets", o->s3_root));
+  }
+  if (o->s3_root != "/" && o->s3_root.ends_with('/')) o->s3_root.pop_back();
+  return CheckHost("s3_domain", o->s3_domain);
 }
 
 // Reads the keytab, and completes `gss`.
@@ -258,8 +275,8 @@ class GatewayDaemon final : public Daemon {
                  text);
     }
     const bool secure = options.secure();
-    for (const Endpoint& at : {options.listen, options.data, options.http}) {
-      if (secure || IsLoopback(at.host)) continue;
+    for (const Endpoint& at : {options.listen, options.data, options.http, options.s3}) {
+      if (secure || at.host.empty() || IsLoopback(at.host)) continue;
       PICKET_LOG(env_, kWarning,
                  "listening on {}, which other machines can reach: whoever connects can act as any user",
                  at.ToString());
@@ -319,10 +336,11 @@ int Main(int argc, char** argv) {
   Bind(&config, &settings);
   DaemonSpec spec;
   spec.name = kProgram;
-  spec.summary = "The HDFS gateway of a Picket cluster: serves Hadoop RPC, data transfer and WebHDFS.";
+  spec.summary = "The gateway of a Picket cluster: serves Hadoop RPC, data transfer, WebHDFS and S3.";
   spec.config = &config;
   spec.check = [&](std::vector<std::string>* warnings) -> Status {
     PICKET_TRY(CheckSettings(settings, warnings));
+    PICKET_TRY(ResolveS3(&settings.options));
     Status resolved = ResolveAuthentication(&settings, warnings);
     // Of a configuration error, only the message is shown.
     if (!resolved && !resolved.error().next_step.empty()) resolved.error().message += "; " + resolved.error().next_step;

@@ -36,4 +36,12 @@ Result<Context::StreamSlot> Context::BeginStream() {
   return StreamSlot(this);
 }
 
+PieceStream Context::ReadRange(FileSystem& fs, const proto::FileStatus& file, PieceStream::Range range) const {
+  // So many streams at most have the memory for a second chunk.
+  constexpr size_t kWideStreams = 8;
+  const bool wide = range.end - range.begin > file.chunk_size() && first().all_streams <= kWideStreams;
+  const PieceStream::Budget budget{wide ? PieceStream::kMaxBytes : kReadAheadBytes};
+  return {env, range, file.chunk_size(), budget, fs.chunks(), FileView(file)};
+}
+
 }  // namespace picket::gateway

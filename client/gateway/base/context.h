@@ -57,6 +57,8 @@ struct Context {
   using StreamSlot = std::unique_ptr<Context, StreamEnd>;
   Result<StreamSlot> BeginStream();
   static constexpr uint64_t kReadAheadBytes = 4 << 20;  // of a stream
+  // A range of a file, with the read-ahead that one stream may use.
+  PieceStream ReadRange(FileSystem& fs, const proto::FileStatus& file, PieceStream::Range range) const;
 
   Context& first() const { return *loops.front(); }
 

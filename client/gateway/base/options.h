@@ -19,6 +19,7 @@ class NameRules;
 inline constexpr uint16_t kRpcPort = 8020;
 inline constexpr uint16_t kDataPort = 9866;
 inline constexpr uint16_t kHttpPort = 9870;
+inline constexpr uint16_t kS3Port = 9878;
 
 struct MonitorAnswer {
   unsigned status = 200;
@@ -48,6 +49,10 @@ struct Options {
 
   GssAcceptor* kerberos = nullptr;                 // null without a keytab; outlives the gateway
   std::shared_ptr<const NameRules> auth_to_local;  // null: no rules
+
+  Endpoint s3 = {};            // without a host, S3 is not served
+  std::string s3_root = "/";   // the directory of the buckets; only the root ends in '/'
+  std::string s3_domain = {};  // in lower case; empty: no virtual hosts
 
   bool trash = true;
   bool sync_on_close = false;

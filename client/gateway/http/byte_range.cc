@@ -19,11 +19,16 @@ std::optional<uint64_t> BytePosition(std::string_view digits) {
 }  // namespace
 
 std::optional<HttpRange> RequestedRange(const HttpRequest& request, uint64_t size, std::string_view etag) {
-  constexpr std::string_view kUnit = "bytes=";
-  const std::string header = Lowered(request.Header("range"));
-  const size_t dash = header.find('-');
-  if (request.method != "GET" || !header.starts_with(kUnit) || dash == std::string::npos) return std::nullopt;
+  if (request.method != "GET") return std::nullopt;
   if (request.headers.contains("if-range") && (etag.empty() || request.Header("if-range") != etag)) return std::nullopt;
+  return ParseRange(request.Header("range"), size);
+}
+
+std::optional<HttpRange> ParseRange(std::string_view value, uint64_t size) {
+  constexpr std::string_view kUnit = "bytes=";
+  const std::string header = Lowered(value);
+  const size_t dash = header.find('-');
+  if (!header.starts_with(kUnit) || dash == std::string::npos) return std::nullopt;
   const auto first = BytePosition(header.substr(kUnit.size(), dash - kUnit.size()));
   const auto last = BytePosition(header.substr(dash + 1));
   if (dash == kUnit.size() && last && size > 0) return HttpRange{size - std::min(*last, size), size};

@@ -17,5 +17,7 @@ struct HttpRange {
 // The part of `size` bytes that the request asks for. Nothing if all are to be sent: the request is no GET, has no
 // range, a malformed one or several, or its If-Range is not `etag`.
 std::optional<HttpRange> RequestedRange(const HttpRequest& request, uint64_t size, std::string_view etag);
+// The same for the value of such a header.
+std::optional<HttpRange> ParseRange(std::string_view value, uint64_t size);
 
 }  // namespace picket::gateway

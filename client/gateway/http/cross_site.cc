@@ -26,6 +26,8 @@ bool IsOwnHost(std::string_view header, const Options& options) {
     return ConsistsOf(host.substr(1, host.size() - 2), "0123456789abcdef:.");
   if (std::ranges::count(host, '.') == 3 && ConsistsOf(host, "0123456789.")) return true;
   const auto same = [&](const std::string& name) { return Lowered(name) == host; };
+  if (!options.s3_domain.empty() && ("." + host).ends_with("." + options.s3_domain))
+    return ConsistsOf(host, "abcdefghijklmnopqrstuvwxyz0123456789.-_");
   return host == "localhost" || same(options.host) || same(options.http.host) ||
          std::ranges::any_of(options.allowed_hosts, same);
 }

@@ -9,7 +9,6 @@ namespace {
 
 // With the default security policy, a browser neither renders what it is made to fetch nor hands it to another site.
 constexpr std::string_view kFixedHeaders =
-    "Cache-Control: no-cache\r\n"
     "X-Content-Type-Options: nosniff\r\n"
     "Cross-Origin-Resource-Policy: same-origin\r\n";
 
@@ -27,7 +26,8 @@ Task<Status> Exchange::ReadHead() {
 }
 
 Task<Result<Buffer>> Exchange::ReadBody() {
-  if (!parser_.done() && !std::exchange(continued_, true) && Lowered(request().Header("expect")) == "100-continue") {
+  // Also for an empty body, or botocore misreads the connection's next response.
+  if (!std::exchange(continued_, true) && Lowered(request().Header("expect")) == "100-continue") {
     stream_.Send("HTTP/1.1 100 Continue\r\n\r\n");
   }
   while (!parser_.done()) {
@@ -45,21 +45,26 @@ Task<Result<Buffer>> Exchange::ReadBody() {
 
 void Exchange::AddHeader(std::string_view name, std::string_view value) {
   PICKET_CHECK(value.find_first_of("\r\n") == value.npos);
-  headers_ += fmt::format("{}: {}\r\n", name, value);
+  headers_.append(name).append(": ").append(value).append("\r\n");
 }
 
-void Exchange::Begin(unsigned status, std::string_view type, std::optional<uint64_t> length) {
+std::string Exchange::BeginHead(unsigned status, std::string_view type, std::optional<uint64_t> length) {
   begun_ = true;
   chunked_ = !length && request().http11;
   keep_alive_ = !last_ && parser_.done() && request().keep_alive && request().http11;
   if (!type.empty()) AddHeader("Content-Type", type);
-  if (length && status != 304) AddHeader("Content-Length", std::to_string(*length));
+  if (length && status != 204 && status != 304) AddHeader("Content-Length", std::to_string(*length));
   if (chunked_) AddHeader("Transfer-Encoding", "chunked");
   if (!keep_alive_) AddHeader("Connection", "close");
   AddHeader("Content-Security-Policy", policy_);
+  if (!may_cache_) AddHeader("Cache-Control", "no-cache");
   const auto reason = boost::beast::http::obsolete_reason(boost::beast::http::int_to_status(status));
-  stream_.Send(fmt::format("HTTP/1.1 {} {}\r\n{}{}\r\n", status, std::string_view(reason.data(), reason.size()),
-                           headers_, kFixedHeaders));
+  return fmt::format("HTTP/1.1 {} {}\r\n{}{}\r\n", status, std::string_view(reason.data(), reason.size()), headers_,
+                     kFixedHeaders);
+}
+
+void Exchange::Begin(unsigned status, std::string_view type, std::optional<uint64_t> length) {
+  stream_.Send(BeginHead(status, type, length));
 }
 
 Task<Status> Exchange::Send(Buffer piece) {
@@ -82,6 +87,12 @@ void Exchange::End() {
 void Exchange::Respond(unsigned status, std::string_view type, const std::string& body) {
   Begin(status, type, body.size());
   if (!body.empty() && !head_only()) stream_.Send(body);
+  End();
+}
+
+void Exchange::RespondWithBytes(unsigned status, std::string_view type, Buffer body) {
+  std::string head = BeginHead(status, type, body.size());
+  stream_.Send(std::move(head), head_only() ? Buffer() : std::move(body));
   End();
 }
 

@@ -37,7 +37,10 @@ class Exchange {
   void AddHeader(std::string_view name, std::string_view value);
   // Replaces the Content-Security-Policy, which otherwise allows nothing. REQUIRES: `policy` outlives the exchange.
   void SetSecurityPolicy(std::string_view policy) { policy_ = policy; }
+  // Leaves out `Cache-Control: no-cache`.
+  void AllowCaching() { may_cache_ = true; }
   void Respond(unsigned status, std::string_view type, const std::string& body);
+  void RespondWithBytes(unsigned status, std::string_view type, Buffer body);
   // Or in steps. Without a length the body is chunked.
   void Begin(unsigned status, std::string_view type, std::optional<uint64_t> length);
   Task<Status> Send(Buffer piece);
@@ -53,6 +56,8 @@ class Exchange {
   std::shared_ptr<const PeerIdentity> peer() const { return stream_.conn().Identity(); }
 
  private:
+  std::string BeginHead(unsigned status, std::string_view type, std::optional<uint64_t> length);
+
   ByteStream& stream_;
   Nanos idle_timeout_;
   bool last_ = false;
@@ -60,6 +65,7 @@ class Exchange {
   HttpParser parser_;
   std::string headers_;
   std::string_view policy_ = "default-src 'none'; frame-ancestors 'none'; sandbox";
+  bool may_cache_ = false;
   bool continued_ = false;
   bool begun_ = false;
   bool ended_ = false;

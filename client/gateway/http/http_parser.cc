@@ -33,7 +33,7 @@ struct HttpParser::Impl final : beast::http::basic_parser<true> {
   void on_field_impl(beast::http::field, Text name, Text value, Failure&) override {
     if (head_done) return;  // a trailer
     const auto [entry, first] = request.headers.try_emplace(Lowered({name.data(), name.size()}));
-    if (!first) entry->second += ", ";
+    if (!first) entry->second += ',';  // without a space, as S3's signatures require
     entry->second.append(value.data(), value.size());
   }
   void on_header_impl(Failure& failure) override {

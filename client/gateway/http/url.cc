@@ -10,9 +10,7 @@
 #include "common/base/printable.h"
 
 namespace picket::gateway {
-namespace {
 
-// An error quotes `label`, because a parameter's value may be a secret.
 Result<std::string> PercentDecoded(std::string_view text, bool plus_is_space, std::string_view label) {
   std::string decoded;
   for (size_t i = 0; i < text.size(); ++i) {
@@ -32,14 +30,11 @@ Result<std::string> PercentDecoded(std::string_view text, bool plus_is_space, st
   return decoded;
 }
 
-// Removes what comes before the first `separator`, and that, from `text`.
 std::string_view TakeUntil(char separator, std::string_view* text) {
   const std::string_view taken = text->substr(0, text->find(separator));
   text->remove_prefix(std::min(taken.size() + 1, text->size()));
   return taken;
 }
-
-}  // namespace
 
 Result<Url> Url::Parse(std::string_view target) {
   Url url;
@@ -107,11 +102,15 @@ std::string Url::Required(std::string_view name) {
   return Text(name);
 }
 
-std::string PercentEncoded(std::string_view text) {
+std::string PercentEncoded(std::string_view text, bool keep_slashes) {
   constexpr std::string_view kPlain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~/";
   std::string encoded;
   for (const char c : text) {
-    encoded += kPlain.contains(c) ? std::string(1, c) : fmt::format("%{:02X}", static_cast<unsigned char>(c));
+    if (kPlain.contains(c) && (keep_slashes || c != '/')) {
+      encoded += c;
+    } else {
+      encoded += fmt::format("%{:02X}", static_cast<unsigned char>(c));
+    }
   }
   return encoded;
 }

@@ -37,7 +37,11 @@ class Url {
   Status problem_;
 };
 
-// Escapes everything but letters, digits, "-._~" and '/'.
-std::string PercentEncoded(std::string_view text);
+// Escapes everything but letters, digits, "-._~" and, optionally, '/'.
+std::string PercentEncoded(std::string_view text, bool keep_slashes = true);
+// An error quotes `label`, because a parameter's value may be a secret.
+Result<std::string> PercentDecoded(std::string_view text, bool plus_is_space, std::string_view label);
+// Removes what comes before the first `separator`, and that, from `text`.
+std::string_view TakeUntil(char separator, std::string_view* text);
 
 }  // namespace picket::gateway

@@ -101,12 +101,7 @@ Task<Result<Opened>> OpenForReading(WebCall& call) {
 }
 
 PieceStream ReaderOf(WebCall& call, const proto::FileStatus& file, uint64_t begin, uint64_t end) {
-  // So many streams at most have the memory for a second chunk.
-  constexpr size_t kWideStreams = 8;
-  const Context& context = call.actor.context;
-  const bool wide = end - begin > file.chunk_size() && context.first().all_streams <= kWideStreams;
-  const PieceStream::Budget budget{wide ? PieceStream::kMaxBytes : Context::kReadAheadBytes};
-  return {context.env, {begin, end}, file.chunk_size(), budget, call.actor.fs.chunks(), FileView(file)};
+  return call.actor.context.ReadRange(call.actor.fs, file, {begin, end});
 }
 
 Status RefuseRange(const WebCall& call, uint64_t length) {

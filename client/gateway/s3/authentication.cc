@@ -1,0 +1,74 @@
+#include "client/gateway/s3/authentication.h"
+
+#include "client/gateway/auth/authenticator.h"
+#include "client/gateway/http/cross_site.h"
+#include "client/gateway/http/url.h"
+#include "client/gateway/s3/wire/text.h"
+#include "common/identity/sequencer_text.h"
+
+namespace picket::gateway::s3 {
+namespace {
+
+// Lets the removal of a key end a transfer that is in progress. A master that does not answer ends none.
+struct KeyRecheck {
+  Context* context;
+  std::string key_id;
+  std::string address;
+  Mono checked;
+
+  Task<Status> operator()() {
+    if (context->env.Now() - checked < Authenticator::kRecheckAfter) co_return Status();
+    const auto key = co_await context->authenticator->FindAccessKey(key_id, address);
+    if (!key && !IsRetryable(key.error().code)) co_return Fail(key.error());
+    checked = context->env.Now();
+    co_return Status();
+  }
+};
+
+// Sets `user` once the key is known.
+Task<S3Result<SignedClient>> VerifyAccessKey(Context& context, Exchange& http, const Request& request,
+                                             std::string* user) {
+  if (http.peer()->role == Role::kPlaintext)
+    co_return Refuse(kAccessDenied, "this gateway requires TLS; use https, with the cluster's ca.pem");
+  S3_CO_ASSIGN(signature, Signature::Parse(request, http.request(), SecondsOf(context.env.WallNanos())));
+  S3_CO_ASSIGN(key, co_await context.authenticator->FindAccessKey(signature.key_id, http.client_ip()));
+  *user = key.caller.user;
+  S3_CO_ASSIGN(chain, signature.Verify(request, key.secret));
+  http.CheckEachPiece(KeyRecheck{&context, signature.key_id, http.client_ip(), context.env.Now()});
+  co_return SignedClient{std::move(key.caller), std::move(chain)};
+}
+
+}  // namespace
+
+Task<S3Result<SignedClient>> Authenticate(Context& context, Exchange& http, const Request& request) {
+  if (context.options.secure()) {
+    std::string user;
+    auto client = co_await VerifyAccessKey(context, http, request, &user);
+    if (!client) context.authenticator->ReportFailure("s3", http.client_ip(), user, client.error().cause, "access_key");
+    co_return client;
+  }
+  S3_CO_TRY(CheckNotFromWebPage(http.request(), context.options));
+  S3_CO_ASSIGN(signature, Signature::Parse(request, http.request(), SecondsOf(context.env.WallNanos())));
+  auto caller = co_await context.users.Get(signature.key_id);
+  if (!caller) co_return Refuse(kInvalidAccessKeyId, "without security, the access key's ID must be a user's name");
+  caller->client_address = http.client_ip();
+  caller->from_hadoop = false;
+  co_return SignedClient{std::move(*caller)};
+}
+
+Task<S3Status> AddSequencers(Context& context, const Request& request, CallContext* caller) {
+  std::string_view token = request.Header("x-amz-security-token");
+  for (int count = 1; !(token = Trim(token)).empty(); ++count) {
+    std::string sequencer(TakeUntil(' ', &token));
+    if (count > kMaxSequencers || !ParseSequencer(sequencer))
+      co_return Refuse(
+          kInvalidToken,
+          "the session token is not the sequencer of a lock; unset AWS_SESSION_TOKEN, or set it to $PICKET_SEQUENCER");
+    FileSystem fs = context.client.As(*caller);
+    S3_CO_ASSIGN(fenced, co_await fs.UnderLock(std::move(sequencer)));
+    *caller = fenced->call();
+  }
+  co_return S3Status();
+}
+
+}  // namespace picket::gateway::s3

@@ -1,0 +1,46 @@
+// An authenticated S3 request, as the operations get it. Runs on one executor.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "client/core/bucket.h"
+#include "client/gateway/base/context.h"
+#include "client/gateway/s3/reply.h"
+#include "client/gateway/s3/wire/preconditions.h"
+#include "client/gateway/s3/wire/signature.h"
+
+namespace picket::gateway::s3 {
+
+inline constexpr uint64_t kMaxPageEntries = 1000;      // also of a DeleteObjects
+inline constexpr size_t kMasterRequestsInFlight = 32;  // for one S3 request
+
+// Must not move, because `bucket` points to `fs`.
+struct Call {
+  Context& context;
+  Reply& reply;
+  const Request& request;
+  std::optional<SignatureChain> chain;
+  FileSystem fs;
+
+  Exchange& http = reply.http;
+  const ObjectName& name = request.name;
+  Bucket bucket{&fs, PathOfBucket(name.bucket)};
+  Preconditions conditions = {};
+  std::string document = {};  // the verified body, unless that is an object's content
+  Context::StreamSlot slot = {};
+
+  std::string PathOfBucket(const std::string& bucket_name) const {
+    const std::string& root = context.options.s3_root;
+    return (root == "/" ? root : root + "/") + bucket_name;
+  }
+  // Counts the rest of the request against max_streams.
+  S3Status BeginStream() {
+    if (slot) return {};
+    S3_ASSIGN(begun, context.BeginStream());
+    slot = std::move(begun);
+    return {};
+  }
+};
+
+}  // namespace picket::gateway::s3

@@ -1,0 +1,53 @@
+// Files and directories seen as objects, and the conditions on them. Runs on one executor.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/gateway/s3/call.h"
+#include "client/gateway/s3/wire/parts.h"
+
+namespace picket::gateway::s3 {
+
+// The names of the extended attributes, after kObjectAttributePrefix.
+inline constexpr std::string_view kHeadersAttribute = "headers";
+inline constexpr std::string_view kTagsAttribute = "tags";
+inline constexpr std::string_view kPartsAttribute = "parts";
+inline constexpr std::string_view kContentAttribute = "content";    // of a directory
+inline constexpr std::string_view kChecksumAttribute = "checksum";  // of an upload: "ALGORITHM TYPE"
+
+// An empty attribute is the same as a missing one.
+std::string_view AttributeIn(const ObjectAttributes& attributes, std::string_view name);
+void AddAttribute(std::string_view name, std::string_view value, ObjectAttributes* attributes);
+// The headers and tags that a request gives its object.
+S3Result<ObjectAttributes> AttributesOf(const Request& request);
+S3Result<ChecksumPlan> ChecksumPlanOf(const proto::Upload& upload);
+
+// A file without a content tag gets an ETag that ends in "-1", which tells clients that it is not an MD5.
+ObjectSummary Summarize(const proto::FileStatus& status);
+
+struct Object : ObjectSummary {
+  proto::FileStatus status;
+
+  std::string_view attribute(std::string_view name) const { return AttributeIn(status.object_attributes(), name); }
+  std::optional<Checksum> checksum() const { return Checksum::Decode(status.content_tag().checksum()); }
+  bool multipart() const { return status.content_tag().etag().contains('-'); }
+  // Empty unless it is the unchanged result of a multipart upload whose table was small enough to keep.
+  std::vector<PartDigest> parts() const;
+  // For the master: it is still this file, unchanged.
+  proto::Conditions Pin() const;
+};
+
+// Fails unless the caller may enter the call's bucket.
+Task<S3Result<proto::FileStatus>> FindBucket(Call& call);
+// A key that cannot be a path is NoSuchKey. `to_read` also fetches the locations of its chunks.
+Task<S3Result<Object>> FindObject(Call& call, ObjectName name, bool to_read = false);
+
+// Judges the call's conditions for a write. The master must check the result in the batch that publishes.
+Task<S3Result<proto::Conditions>> PinConditions(Call& call);
+// Finds the cause of a failed write: a condition that no longer holds, or a lock that has ended.
+Task<S3Status> ExplainFailedWrite(Call& call, S3Error error);
+
+}  // namespace picket::gateway::s3

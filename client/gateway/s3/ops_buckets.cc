@@ -1,0 +1,124 @@
+// The operations on buckets, which are the directories in s3_root.
+#include <algorithm>
+
+#include "client/gateway/http/url.h"
+#include "client/gateway/s3/object.h"
+#include "client/gateway/s3/operations.h"
+#include "client/gateway/s3/wire/text.h"
+#include "common/env/sync.h"
+
+namespace picket::gateway::s3 {
+namespace {
+
+// Sets `listed` if the entry is a bucket that the caller owns or may list.
+Task<> JudgeBucket(Call& call, const proto::FileStatus& entry, Result<bool>* listed) {
+  *listed = entry.type() == proto::DIRECTORY && IsBucketName(entry.name()) &&
+            entry.name().starts_with(call.request.Parameter("prefix"));
+  if (!**listed || entry.owner() == call.fs.call().user) co_return;
+  const Status allowed = co_await call.fs.Access(call.PathOfBucket(entry.name()), 4 | 1);
+  *listed = allowed.has_value();
+  if (!allowed && allowed.error().code != Code::kPermissionDenied && allowed.error().code != Code::kNotFound)
+    *listed = Fail(allowed.error());
+}
+
+Task<S3Status> SendEmptyConfiguration(Call& call, std::string_view root) {
+  S3_CO_TRY(co_await FindBucket(call));
+  XmlWriter xml(root);
+  co_return co_await call.reply.SendXml(xml);
+}
+
+Task<S3Status> AbortUploads(Call& call) {
+  for (KeyQuery query;;) {
+    S3_CO_ASSIGN(page, co_await call.bucket.ListUploads(query));
+    for (const proto::Upload& upload : page.entries) {
+      const S3Status aborted = co_await call.bucket.AbortUpload(upload.key(), upload.id());
+      if (!FailedWith(aborted, kNoSuchUpload)) S3_CO_TRY(aborted);
+      query = {.start_after = upload.key(), .start_after_id = upload.id()};
+    }
+    if (!page.more) co_return S3Status();
+  }
+}
+
+}  // namespace
+
+Task<S3Status> ListBuckets(Call& call) {
+  constexpr uint64_t kMaxBuckets = 10'000;
+  S3_CO_ASSIGN(room, CountIn(call.request.parameters, "max-buckets", kMaxBuckets, kMaxBuckets));
+  if (room == 0) co_return Refuse(kInvalidArgument, "max-buckets must be at least 1");
+  XmlWriter xml("ListAllMyBucketsResult");
+  xml.AddUser("Owner", call.fs.call().user).Open("Buckets");
+  std::string after(call.request.Parameter("continuation-token"));
+  for (bool more = true; more;) {
+    const auto page = co_await call.fs.List(call.context.options.s3_root, after, 0);
+    if (!page && page.error().code == Code::kNotFound) break;
+    if (!page) co_return Fail(page.error());
+    std::vector<Result<bool>> listed(page->entries_size());
+    const auto judge = [&](size_t i) { return JudgeBucket(call, page->entries(static_cast<int>(i)), &listed[i]); };
+    co_await InLanes(&call.context.env, kMasterRequestsInFlight, listed.size(), judge);
+    for (size_t i = 0; const proto::FileStatus& entry : page->entries()) {
+      S3_CO_ASSIGN(is_listed, listed[i++]);
+      if (is_listed) {
+        if (room-- == 0) co_return co_await call.reply.SendXml(xml.Close().Add("ContinuationToken", after));
+        xml.Open("Bucket").Add("Name", entry.name()).Add("CreationDate", IsoDate(SecondsOf(entry.mtime_ns()))).Close();
+      }
+      after = entry.name();
+    }
+    more = page->more();
+  }
+  co_return co_await call.reply.SendXml(xml);
+}
+
+// An existing bucket that the caller can enter is a success, because rclone creates the bucket before it uploads.
+Task<S3Status> CreateBucket(Call& call) {
+  if (!call.document.empty()) {
+    S3_CO_ASSIGN(configuration, ParseXml(call.document, "CreateBucketConfiguration"));
+    for (const XmlElement& element : configuration.children) {
+      if (element.name != "LocationConstraint")
+        co_return Refuse(kNotImplemented, "Picket does not support a bucket's " + Quote(element.name));
+    }
+  }
+  auto found = co_await FindBucket(call);
+  if (FailedWith(found, kNoSuchBucket)) {
+    S3_CO_TRY(CheckNewBucketName(call.name.bucket));
+    const auto made = co_await call.fs.Mkdir(call.PathOfBucket(call.name.bucket), /*parents=*/false, 0700);
+    if (!made && made.error().code == Code::kNotFound)
+      co_return Refuse(kInvalidRequest, "the gateway's s3_root " + Quote(call.context.options.s3_root) +
+                                            " does not exist; create it with picket mkdir");
+    if (!made && made.error().code != Code::kAlreadyExists) co_return Fail(made.error());
+    found = co_await FindBucket(call);
+  }
+  if (FailedWith(found, kNoSuchBucket) || FailedWith(found, kAccessDenied))
+    co_return Refuse(kBucketAlreadyExists,
+                     "the name " + Quote(call.name.bucket) + " is not available: " + found.error().cause.message);
+  S3_CO_TRY(std::move(found));
+  call.http.AddHeader("Location", "/" + PercentEncoded(call.name.bucket));
+  co_return call.reply.SendEmpty(200);
+}
+
+Task<S3Status> HeadBucket(Call& call) {
+  S3_CO_TRY(co_await FindBucket(call));
+  call.http.AddHeader("x-amz-bucket-region", "us-east-1");
+  co_return call.reply.SendEmpty(200);
+}
+
+Task<S3Status> DeleteBucket(Call& call) {
+  S3_CO_ASSIGN(directory, co_await FindBucket(call));
+  S3_CO_ASSIGN(keys, co_await call.bucket.List({.limit = 1}));
+  if (!keys.entries.empty())
+    co_return Refuse(kBucketNotEmpty, "the bucket still has the key " + Quote(keys.entries.front().key()));
+  S3_CO_TRY(co_await AbortUploads(call));
+  const std::string path = call.PathOfBucket(call.name.bucket);
+  const auto removed =
+      co_await call.fs.Remove(path, /*recursive=*/false, !call.context.options.trash, InodeId(directory.inode()));
+  if (removed) co_return call.reply.SendEmpty(204);
+  if (removed.error().code == Code::kNotFound) co_return Refuse(kNoSuchBucket, removed.error().message);
+  if (removed.error().code != Code::kNotEmpty) co_return Fail(removed.error());
+  co_return Refuse(
+      kBucketNotEmpty,
+      removed.error().message + "; S3 does not show links, snapshots or other users' uploads, so look with picket ls");
+}
+
+Task<S3Status> GetBucketLocation(Call& call) { return SendEmptyConfiguration(call, "LocationConstraint"); }
+Task<S3Status> GetBucketVersioning(Call& call) { return SendEmptyConfiguration(call, "VersioningConfiguration"); }
+
+}  // namespace picket::gateway::s3

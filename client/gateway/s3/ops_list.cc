@@ -1,0 +1,154 @@
+// The listings of a bucket's keys and uploads. The master orders them and folds the common prefixes.
+#include "client/gateway/http/url.h"
+#include "client/gateway/s3/object.h"
+#include "client/gateway/s3/operations.h"
+#include "client/gateway/s3/wire/text.h"
+#include "common/base/base64.h"
+#include "common/env/sync.h"
+
+namespace picket::gateway::s3 {
+namespace {
+
+struct Listing {
+  KeyQuery query;
+  bool url_encoded = false;
+
+  std::string Encode(std::string_view key) const { return url_encoded ? PercentEncoded(key) : std::string(key); }
+};
+
+S3Result<Listing> ListingOf(const Request& request, std::string_view marker, std::string_view limit_name = "max-keys") {
+  const std::string_view encoding = request.Parameter("encoding-type");
+  if (!encoding.empty() && encoding != "url") return Refuse(kInvalidArgument, "encoding-type must be 'url'");
+  S3_ASSIGN(limit, CountIn(request.parameters, limit_name, kMaxPageEntries, kMaxPageEntries));
+  return Listing{{.prefix = std::string(request.Parameter("prefix")),
+                  .delimiter = std::string(request.Parameter("delimiter")),
+                  .start_after = std::string(request.Parameter(marker)),
+                  .limit = static_cast<uint32_t>(limit)},
+                 !encoding.empty()};
+}
+
+// Some clients decode the Prefix of ListObjects, and botocore does not. So it is encoded only where it has to be.
+bool SurvivesWithoutEncoding(std::string_view text) {
+  return std::ranges::none_of(
+      text, [](unsigned char c) { return c == '%' || c == '+' || (c < ' ' && c != '\t' && c != '\n' && c != '\r'); });
+}
+
+XmlWriter BeginListing(std::string_view root, const Listing& listing, bool truncated, bool plain_prefix = false) {
+  XmlWriter xml(root);
+  xml.Add("Prefix", plain_prefix ? listing.query.prefix : listing.Encode(listing.query.prefix));
+  if (!listing.query.delimiter.empty()) xml.Add("Delimiter", listing.Encode(listing.query.delimiter));
+  if (listing.url_encoded) xml.Add("EncodingType", "url");
+  xml.AddFlag("IsTruncated", truncated);
+  return xml;
+}
+
+// A listing lacks the attribute with a directory's content, and so its size and ETag.
+Task<> CompleteDirectory(Call& call, proto::KeyEntry* entry, Status* failure) {
+  if (!*failure) co_return;
+  auto status = co_await call.bucket.Head(entry->key());
+  if (status) *entry->mutable_status() = std::move(*status);
+  if (!status && IsRetryable(status.error().code)) *failure = Fail(status.error());
+}
+
+Task<S3Result<KeyPage<proto::KeyEntry>>> FetchKeys(Call& call, KeyQuery query) {
+  S3_CO_ASSIGN(page, co_await call.bucket.List(std::move(query)));
+  page.more = page.more && !page.entries.empty();
+  std::vector<proto::KeyEntry*> directories;
+  for (proto::KeyEntry& entry : page.entries) {
+    if (entry.has_status() && entry.key().ends_with('/')) directories.push_back(&entry);
+  }
+  Status completed;
+  const auto complete = [&](size_t i) { return CompleteDirectory(call, directories[i], &completed); };
+  co_await InLanes(&call.context.env, kMasterRequestsInFlight, directories.size(), complete);
+  S3_CO_TRY(std::move(completed));
+  co_return std::move(page);
+}
+
+Task<S3Status> SendKeys(Call& call, XmlWriter& xml, const Listing& listing, const KeyPage<proto::KeyEntry>& page,
+                        std::string_view element, bool owners) {
+  xml.Add("Name", call.name.bucket).Add("MaxKeys", listing.query.limit);
+  for (const proto::KeyEntry& entry : page.entries) {
+    if (!entry.has_status()) continue;
+    const ObjectSummary object = Summarize(entry.status());
+    xml.Open(element).Add("Key", listing.Encode(entry.key()));
+    if (element == "Version") xml.Add("VersionId", "null").AddFlag("IsLatest", true);
+    xml.Add("LastModified", IsoDate(object.modified_seconds))
+        .Add("ETag", object.quoted_etag())
+        .Add("Size", object.size);
+    if (owners) xml.AddUser("Owner", entry.status().owner());
+    xml.Add("StorageClass", "STANDARD").Close();
+  }
+  for (const proto::KeyEntry& entry : page.entries) {
+    if (!entry.has_status()) xml.Open("CommonPrefixes").Add("Prefix", listing.Encode(entry.key())).Close();
+  }
+  return call.reply.SendXml(xml);
+}
+
+}  // namespace
+
+Task<S3Status> ListObjects(Call& call) {
+  S3_CO_ASSIGN(listing, ListingOf(call.request, "marker"));
+  S3_CO_ASSIGN(page, co_await FetchKeys(call, listing.query));
+  XmlWriter xml = BeginListing("ListBucketResult", listing, page.more, SurvivesWithoutEncoding(listing.query.prefix));
+  xml.Add("Marker", listing.Encode(listing.query.start_after));
+  if (page.more) xml.Add("NextMarker", listing.Encode(page.entries.back().key()));
+  co_return co_await SendKeys(call, xml, listing, page, "Contents", /*owners=*/true);
+}
+
+Task<S3Status> ListObjectsV2(Call& call) {
+  const Request& request = call.request;
+  if (request.Parameter("list-type") != "2") co_return Refuse(kInvalidArgument, "list-type must be 2");
+  S3_CO_ASSIGN(listing, ListingOf(request, "start-after"));
+  const std::string_view token = request.Parameter("continuation-token");
+  if (!token.empty()) {
+    // The slash tells a token from most other texts, which would be valid Base64 too.
+    const std::string decoded = FromBase64Url(token).value_or("");
+    if (!decoded.starts_with('/')) co_return Refuse(kInvalidArgument, "the continuation token is not from a listing");
+    listing.query.start_after = decoded.substr(1);
+  }
+  S3_CO_ASSIGN(page, co_await FetchKeys(call, listing.query));
+  XmlWriter xml = BeginListing("ListBucketResult", listing, page.more);
+  xml.Add("KeyCount", page.entries.size());
+  if (request.parameters.contains("continuation-token")) xml.Add("ContinuationToken", token);
+  if (request.parameters.contains("start-after"))
+    xml.Add("StartAfter", listing.Encode(request.Parameter("start-after")));
+  if (page.more) xml.Add("NextContinuationToken", Base64Url("/" + page.entries.back().key()));
+  co_return co_await SendKeys(call, xml, listing, page, "Contents",
+                              Lowered(request.Parameter("fetch-owner")) == "true");
+}
+
+Task<S3Status> ListObjectVersions(Call& call) {
+  S3_CO_ASSIGN(listing, ListingOf(call.request, "key-marker"));
+  S3_CO_ASSIGN(page, co_await FetchKeys(call, listing.query));
+  XmlWriter xml = BeginListing("ListVersionsResult", listing, page.more);
+  xml.Add("KeyMarker", listing.Encode(listing.query.start_after));
+  xml.Add("VersionIdMarker", call.request.Parameter("version-id-marker"));
+  if (page.more) xml.Add("NextKeyMarker", listing.Encode(page.entries.back().key())).Add("NextVersionIdMarker", "null");
+  co_return co_await SendKeys(call, xml, listing, page, "Version", /*owners=*/true);
+}
+
+Task<S3Status> ListMultipartUploads(Call& call) {
+  S3_CO_ASSIGN(listing, ListingOf(call.request, "key-marker", "max-uploads"));
+  KeyQuery& query = listing.query;
+  if (!query.start_after.empty()) query.start_after_id = call.request.Parameter("upload-id-marker");
+  S3_CO_ASSIGN(page, co_await call.bucket.ListUploads(query));
+  XmlWriter xml = BeginListing("ListMultipartUploadsResult", listing, page.more && !page.entries.empty());
+  xml.Add("Bucket", call.name.bucket).Add("MaxUploads", query.limit);
+  xml.Add("KeyMarker", listing.Encode(query.start_after)).Add("UploadIdMarker", query.start_after_id);
+  if (!page.entries.empty()) {
+    xml.Add("NextKeyMarker", listing.Encode(page.entries.back().key()));
+    xml.Add("NextUploadIdMarker", page.entries.back().id());
+  }
+  for (const proto::Upload& upload : page.entries) {
+    if (upload.id().empty()) continue;
+    xml.Open("Upload").Add("Key", listing.Encode(upload.key())).Add("UploadId", upload.id());
+    xml.AddUser("Initiator", upload.owner()).AddUser("Owner", upload.owner()).Add("StorageClass", "STANDARD");
+    xml.Add("Initiated", IsoDate(SecondsOf(upload.started_ns()))).Close();
+  }
+  for (const proto::Upload& upload : page.entries) {
+    if (upload.id().empty()) xml.Open("CommonPrefixes").Add("Prefix", listing.Encode(upload.key())).Close();
+  }
+  co_return co_await call.reply.SendXml(xml);
+}
+
+}  // namespace picket::gateway::s3

@@ -1,0 +1,77 @@
+// The tags of buckets and objects, and their S3 ACL, which only shows the owner.
+#include "client/gateway/s3/object.h"
+#include "client/gateway/s3/operations.h"
+#include "client/gateway/s3/wire/metadata.h"
+#include "common/base/object_names.h"
+
+namespace picket::gateway::s3 {
+namespace {
+
+std::string TagsXattr() { return std::string(kObjectAttributePrefix).append(kTagsAttribute); }
+
+Task<S3Result<proto::FileStatus>> FindBucketOrObject(Call& call) {
+  if (call.name.key.empty()) co_return co_await FindBucket(call);
+  S3_CO_ASSIGN(object, co_await FindObject(call, call.name));
+  co_return std::move(object.status);
+}
+
+Task<S3Status> ReplaceTags(Call& call, std::string stored) {
+  S3_CO_ASSIGN(target, co_await FindBucketOrObject(call));
+  proto::Conditions same;
+  same.set_if_revision(target.create_revision());
+  const std::string path = call.bucket.PathOf(call.name.key);
+  if (!stored.empty()) co_return co_await call.fs.SetXattr(path, TagsXattr(), std::move(stored), std::nullopt, same);
+  Status removed = co_await call.fs.RemoveXattr(path, TagsXattr(), same);
+  if (!removed && removed.error().detail == ErrorDetail::kNoXattr) co_return S3Status();
+  co_return removed;
+}
+
+}  // namespace
+
+Task<S3Status> GetTagging(Call& call) {
+  S3_CO_ASSIGN(target, co_await FindBucketOrObject(call));
+  std::string stored(AttributeIn(target.object_attributes(), kTagsAttribute));
+  if (call.name.key.empty()) {
+    S3_CO_ASSIGN(all, co_await call.fs.GetXattrs(call.PathOfBucket(call.name.bucket)));
+    for (const proto::Xattr& xattr : all.xattrs()) {
+      if (xattr.name() == TagsXattr()) stored = xattr.value();
+    }
+    if (stored.empty()) co_return Refuse(kNoSuchTagSet, "the bucket has no tags");
+  }
+  XmlWriter xml("Tagging");
+  xml.Open("TagSet");
+  for (const auto& [key, value] : ParseQuery(stored).value_or(Fields()))
+    xml.Open("Tag").Add("Key", key).Add("Value", value).Close();
+  co_return co_await call.reply.SendXml(xml);
+}
+
+Task<S3Status> PutTagging(Call& call) {
+  S3_CO_ASSIGN(tags, ParseTagging(call.document));
+  S3_CO_ASSIGN(stored, EncodeTags(tags, call.name.key.empty() ? kMaxBucketTags : kMaxObjectTags));
+  S3_CO_TRY(co_await ReplaceTags(call, std::move(stored)));
+  co_return call.reply.SendEmpty(200);
+}
+
+Task<S3Status> DeleteTagging(Call& call) {
+  S3_CO_TRY(co_await ReplaceTags(call, ""));
+  co_return call.reply.SendEmpty(204);
+}
+
+Task<S3Status> GetAcl(Call& call) {
+  S3_CO_ASSIGN(target, co_await FindBucketOrObject(call));
+  XmlWriter xml("AccessControlPolicy");
+  xml.AddUser("Owner", target.owner()).Open("AccessControlList").Open("Grant");
+  xml.AddUser("Grantee", target.owner(),
+              R"(xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="CanonicalUser")");
+  co_return co_await call.reply.SendXml(xml.Add("Permission", "FULL_CONTROL"));
+}
+
+// Route has refused the canned ACLs that would change something.
+Task<S3Status> PutAcl(Call& call) {
+  if (!call.document.empty() || call.request.Header("x-amz-acl").empty())
+    co_return Refuse(kNotImplemented, "Picket does not support S3's grants; use picket chmod or picket setfacl");
+  S3_CO_TRY(co_await FindBucketOrObject(call));
+  co_return call.reply.SendEmpty(200);
+}
+
+}  // namespace picket::gateway::s3

@@ -1,0 +1,119 @@
+#include "client/gateway/s3/routes.h"
+
+#include <fmt/format.h>
+
+#include <array>
+
+#include "client/gateway/s3/operations.h"
+#include "client/gateway/s3/wire/text.h"
+
+namespace picket::gateway::s3 {
+namespace {
+
+constexpr std::string_view kReadParameters =
+    "versionId partNumber response-cache-control response-content-disposition response-content-encoding "
+    "response-content-language response-content-type response-expires";
+
+// The first that matches is taken.
+constexpr auto kOperations = std::to_array<Operation>({
+    {"ListBuckets", ListBuckets, "GET", Scope::kService, "", "prefix max-buckets continuation-token bucket-region"},
+
+    {"GetBucketAcl", GetAcl, "GET", Scope::kBucket, "acl"},
+    {"PutBucketAcl", PutAcl, "PUT", Scope::kBucket, "acl"},
+    {"GetBucketTagging", GetTagging, "GET", Scope::kBucket, "tagging"},
+    {"PutBucketTagging", PutTagging, "PUT", Scope::kBucket, "tagging"},
+    {"DeleteBucketTagging", DeleteTagging, "DELETE", Scope::kBucket, "tagging"},
+    {"GetBucketLocation", GetBucketLocation, "GET", Scope::kBucket, "location"},
+    {"GetBucketVersioning", GetBucketVersioning, "GET", Scope::kBucket, "versioning"},
+    {"ListMultipartUploads", ListMultipartUploads, "GET", Scope::kBucket, "uploads",
+     "prefix delimiter encoding-type max-uploads key-marker upload-id-marker"},
+    {"ListObjectVersions", ListObjectVersions, "GET", Scope::kBucket, "versions",
+     "prefix delimiter encoding-type max-keys key-marker version-id-marker"},
+    {"ListObjectsV2", ListObjectsV2, "GET", Scope::kBucket, "list-type",
+     "prefix delimiter encoding-type max-keys start-after continuation-token fetch-owner"},
+    {"ListObjects", ListObjects, "GET", Scope::kBucket, "", "prefix delimiter encoding-type max-keys marker"},
+    {"DeleteObjects", DeleteObjects, "POST", Scope::kBucket, "delete"},
+    {"HeadBucket", HeadBucket, "HEAD", Scope::kBucket},
+    {"CreateBucket", CreateBucket, "PUT", Scope::kBucket},
+    {"DeleteBucket", DeleteBucket, "DELETE", Scope::kBucket},
+
+    {"GetObjectAcl", GetAcl, "GET", Scope::kObject, "acl", "versionId"},
+    {"PutObjectAcl", PutAcl, "PUT", Scope::kObject, "acl", "versionId"},
+    {"GetObjectTagging", GetTagging, "GET", Scope::kObject, "tagging", "versionId"},
+    {"PutObjectTagging", PutTagging, "PUT", Scope::kObject, "tagging", "versionId"},
+    {"DeleteObjectTagging", DeleteTagging, "DELETE", Scope::kObject, "tagging", "versionId"},
+    {"GetObjectAttributes", GetObjectAttributes, "GET", Scope::kObject, "attributes", "versionId"},
+    {"CreateMultipartUpload", CreateMultipartUpload, "POST", Scope::kObject, "uploads"},
+    {"UploadPart", UploadPart, "PUT", Scope::kObject, "uploadId", "partNumber", false, Body::kContent},
+    {"UploadPartCopy", UploadPartCopy, "PUT", Scope::kObject, "uploadId", "partNumber", false, Body::kDocument, true},
+    {"ListParts", ListParts, "GET", Scope::kObject, "uploadId", "max-parts part-number-marker"},
+    {"CompleteMultipartUpload", CompleteMultipartUpload, "POST", Scope::kObject, "uploadId", "", true, Body::kPartList},
+    {"AbortMultipartUpload", AbortMultipartUpload, "DELETE", Scope::kObject, "uploadId"},
+    {"GetObject", GetObject, "GET", Scope::kObject, "", kReadParameters, true},
+    {"HeadObject", GetObject, "HEAD", Scope::kObject, "", kReadParameters, true},
+    {"PutObject", PutObject, "PUT", Scope::kObject, "", "", true, Body::kContent},
+    {"CopyObject", CopyObject, "PUT", Scope::kObject, "", "", true, Body::kDocument, true},
+    {"DeleteObject", DeleteObject, "DELETE", Scope::kObject, "", "versionId", true},
+});
+
+// Headers that ask for a missing feature, unless they have one of the values that change nothing.
+struct UnsupportedHeader {
+  std::string_view prefix;
+  std::string_view harmless = {};
+};
+constexpr auto kUnsupportedHeaders = std::to_array<UnsupportedHeader>({
+    {"content-range"},
+    {"x-amz-acl", "private bucket-owner-full-control"},
+    {"x-amz-bucket-object-lock-enabled", "false"},
+    {"x-amz-copy-source-server-side-encryption"},
+    {"x-amz-expected-bucket-owner"},
+    {"x-amz-grant-"},
+    {"x-amz-if-match-initiated-time"},
+    {"x-amz-mfa"},
+    {"x-amz-object-lock-"},
+    {"x-amz-object-ownership", "objectwriter"},
+    {"x-amz-server-side-encryption"},
+    {"x-amz-source-expected-bucket-owner"},
+    {"x-amz-storage-class", "standard"},
+    {"x-amz-website-redirect-location"},
+    {"x-amz-write-offset-bytes"},
+});
+
+S3Status CheckSupported(const Request& request, const Operation& operation) {
+  for (const auto& [name, value] : request.parameters) {
+    // S3 leaves "x-" to clients. botocore repeats the signed headers in a URL of Signature Version 2.
+    if (name == operation.subresource || ListContains(operation.parameters, ' ', name) ||
+        Lowered(name).starts_with("x-") ||
+        ListContains("AWSAccessKeyId Expires Signature content-md5 content-type", ' ', name)) {
+      continue;
+    }
+    return Refuse(kNotImplemented,
+                  fmt::format("Picket does not support {} with the parameter {}", operation.method, Quote(name)));
+  }
+  for (const auto& [name, value] : request.headers) {
+    for (const auto& [prefix, harmless] : kUnsupportedHeaders) {
+      if (!name.starts_with(prefix) || value.empty() || ListContains(harmless, ' ', Lowered(value))) continue;
+      // The other values may be encryption keys.
+      return Refuse(kNotImplemented, "Picket does not support the header " +
+                                         Quote(harmless.empty() ? name : fmt::format("{}: {}", name, value)));
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+S3Result<const Operation*> Route(const Request& request) {
+  Scope scope = Scope::kObject;
+  if (request.name.key.empty()) scope = request.name.bucket.empty() ? Scope::kService : Scope::kBucket;
+  const bool copies = request.method == "PUT" && request.headers.contains("x-amz-copy-source");
+  for (const Operation& operation : kOperations) {
+    if (operation.scope != scope || operation.method != request.method || operation.copies != copies) continue;
+    if (!operation.subresource.empty() && !request.parameters.contains(operation.subresource)) continue;
+    S3_TRY(CheckSupported(request, operation));
+    return &operation;
+  }
+  return Refuse(kNotImplemented, "Picket does not support this " + Quote(request.method) + " request");
+}
+
+}  // namespace picket::gateway::s3

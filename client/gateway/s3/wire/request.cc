@@ -1,0 +1,65 @@
+#include "client/gateway/s3/wire/request.h"
+
+#include <algorithm>
+
+#include "client/gateway/http/url.h"
+#include "client/gateway/s3/wire/text.h"
+#include "common/base/utf8.h"
+
+namespace picket::gateway::s3 {
+
+S3Result<Fields> ParseQuery(std::string_view query) {
+  constexpr size_t kMaxFields = 128;
+  Fields fields;
+  while (!query.empty()) {
+    std::string_view field = TakeUntil('&', &query);
+    if (field.empty()) continue;
+    S3_ASSIGN(name, PercentDecoded(TakeUntil('=', &field), true, "a parameter's name"));
+    S3_ASSIGN(value, PercentDecoded(field, true, "a parameter's value"));
+    if (!IsUtf8(name) || !IsUtf8(value)) return Refuse(kInvalidArgument, Quote(name) + " is not UTF-8");
+    if (!fields.emplace(name, std::move(value)).second)
+      return Refuse(kInvalidArgument, Quote(name) + " is given twice");
+    if (fields.size() > kMaxFields)
+      return Refuse(kInvalidArgument, "there are more than " + std::to_string(kMaxFields) + " parameters");
+  }
+  return fields;
+}
+
+S3Result<Request> Request::Parse(const HttpRequest& http, std::string_view domain) {
+  Request request{http};
+  std::string_view query = http.target;
+  request.path = PercentDecoded(TakeUntil('?', &query), false, "").value_or("");
+  if (!request.path.starts_with('/') || !IsUtf8(request.path))
+    return Refuse(kInvalidUri, "the URL's path must begin with '/', and be percent-encoded UTF-8");
+  S3_ASSIGN(fields, ParseQuery(query));
+  request.parameters = std::move(fields);
+  for (const auto& [parameter, value] : request.parameters) {
+    const std::string header = Lowered(parameter);
+    if (!header.starts_with("x-amz-")) continue;
+    if (!IsHeaderName(header) || !IsHeaderValue(value) || request.headers.emplace(header, value).first->second != value)
+      return Refuse(kInvalidArgument,
+                    "the parameter " + Quote(parameter) + " is not valid as a header, or contradicts one");
+  }
+
+  std::string_view key = std::string_view(request.path).substr(1);
+  const std::string host = Lowered(http.Header("host").substr(0, http.Header("host").find(':')));
+  request.virtual_host = !domain.empty() && host.ends_with("." + std::string(domain));
+  request.name.bucket =
+      request.virtual_host ? host.substr(0, host.size() - domain.size() - 1) : std::string(TakeUntil('/', &key));
+  request.name.key = key;
+  return request;
+}
+
+std::string_view Request::Parameter(std::string_view parameter) const {
+  const auto found = parameters.find(parameter);
+  return found == parameters.end() ? std::string_view() : found->second;
+}
+
+S3Result<uint64_t> CountIn(const Fields& fields, std::string_view name, uint64_t fallback, uint64_t most) {
+  const auto found = fields.find(name);
+  if (found == fields.end() || found->second.empty()) return fallback;
+  if (const auto count = ParseNumber(found->second)) return std::min(*count, most);
+  return Refuse(kInvalidArgument, std::string(name) + " must be a whole number, not " + Quote(found->second));
+}
+
+}  // namespace picket::gateway::s3

@@ -1,0 +1,206 @@
+#include "client/gateway/s3/wire/signature.h"
+
+#include <fmt/format.h>
+#include <openssl/crypto.h>
+
+#include <algorithm>
+#include <set>
+
+#include "client/gateway/http/url.h"
+#include "client/gateway/s3/wire/digest.h"
+#include "client/gateway/s3/wire/text.h"
+#include "common/base/base64.h"
+#include "common/base/hex.h"
+#include "common/base/mutation.h"
+#include "common/base/utc_time.h"
+
+namespace picket::gateway::s3 {
+namespace {
+
+constexpr std::string_view kVersion4 = "AWS4-HMAC-SHA256";
+
+std::string Sha256Hex(std::string_view bytes) { return BytesToHex(DigestOf(Algorithm::kSha256, bytes)); }
+
+bool SameSignature(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
+}
+
+S3Status CheckNotExpired(int64_t expiry, int64_t now) {
+  if (now <= expiry) return {};
+  return Refuse(kAccessDenied, "Request has expired; the gateway's time is " + IsoDate(now));
+}
+
+S3Result<Signature> ParseVersion2(const Request& request, int64_t now) {
+  Signature signature{.version2 = true};
+  signature.key_id = request.Parameter("AWSAccessKeyId");
+  signature.value = request.Parameter("Signature");
+  signature.timestamp = request.Parameter("Expires");
+  const auto expiry = ParseNumber(signature.timestamp);
+  if (!expiry || signature.value.empty() ||
+      std::cmp_greater(*expiry, now + kMaxPresignedSeconds + kMaxClockSkewSeconds))
+    return Refuse(kAuthorizationQueryParametersError, "a presigned URL needs Signature, and Expires within 7 days");
+  S3_TRY(CheckNotExpired(static_cast<int64_t>(*expiry), now));
+  if (request.Header("x-amz-content-sha256").contains(kVersion4))
+    return Refuse(kInvalidRequest, "signed chunks need Signature Version 4");
+  return signature;
+}
+
+std::string_view AuthorizationField(std::string_view fields, std::string_view name) {
+  while (!fields.empty()) {
+    std::string_view field = Trim(TakeUntil(',', &fields));
+    if (TakeUntil('=', &field) == name) return field;
+  }
+  return {};
+}
+
+// Returns the time of signing.
+S3Result<int64_t> CheckSigningTime(const Request& request, bool presigned, int64_t now) {
+  const auto signed_at = ParseDate(request.Header(request.headers.contains("x-amz-date") ? "x-amz-date" : "date"));
+  if (!signed_at) return Refuse(kAccessDenied, "the request has no valid x-amz-date or Date");
+  if (*signed_at > now + kMaxClockSkewSeconds || (!presigned && *signed_at < now - kMaxClockSkewSeconds)) {
+    return Refuse(kRequestTimeTooSkewed,
+                  fmt::format("the request was signed at {}, but the gateway's time is {}; set the clocks",
+                              IsoDate(*signed_at), IsoDate(now)));
+  }
+  if (!presigned) return *signed_at;
+  std::string_view expires = request.Parameter("X-Amz-Expires");
+  const bool negative = expires.starts_with('-');
+  const auto lifetime = ParseNumber(expires.substr(negative ? 1 : 0));
+  if (!lifetime || std::cmp_greater(*lifetime, kMaxPresignedSeconds))
+    return Refuse(kAuthorizationQueryParametersError,
+                  fmt::format("X-Amz-Expires must be at most {} seconds", kMaxPresignedSeconds));
+  S3_TRY(CheckNotExpired(*signed_at + static_cast<int64_t>(*lifetime) * (negative ? -1 : 1), now));
+  return *signed_at;
+}
+
+S3Status CheckSignedHeaders(std::string_view list, const HttpRequest& sent) {
+  std::set<std::string_view> names;
+  while (!list.empty()) {
+    // Repeating a long header would make the canonical request huge.
+    if (!names.insert(TakeUntil(';', &list)).second) return Refuse(kAccessDenied, "SignedHeaders repeats a name");
+  }
+  if (!names.contains("host")) return Refuse(kAccessDenied, "the header 'host' must be signed");
+  for (const auto& [name, value] : sent.headers) {
+    // The payload's hash is always part of the canonical request.
+    if (!name.starts_with("x-amz-") || name == "x-amz-content-sha256" || names.contains(name)) continue;
+    if (!PICKET_MUTANT(s3_unsigned_header))
+      return Refuse(kAccessDenied, "the header " + Quote(name) + " must be signed");
+  }
+  return {};
+}
+
+std::string CanonicalRequest(const Request& request, std::string_view path, std::string_view signed_headers) {
+  Fields query;
+  for (const auto& [name, value] : request.parameters) {
+    if (name != "X-Amz-Signature") query[PercentEncoded(name, false)] = PercentEncoded(value, false);
+  }
+  std::string text = fmt::format("{}\n{}\n", request.method, path);
+  for (const auto& [name, value] : query) text.append(name).append("=").append(value) += '&';
+  if (!query.empty()) text.pop_back();
+  text += '\n';
+  for (std::string_view names = signed_headers; !names.empty();) {
+    const std::string_view name = TakeUntil(';', &names);
+    text.append(name) += ':';
+    for (const char c : request.Header(name)) {
+      const bool space = c == ' ' || c == '\t';
+      if (!space || text.back() != ' ') text += space ? ' ' : c;
+    }
+    text += '\n';
+  }
+  const std::string_view payload = request.Header("x-amz-content-sha256");
+  return fmt::format("{}\n{}\n{}", text, signed_headers, payload.empty() ? kUnsignedPayload : payload);
+}
+
+std::string Version2Text(const Request& request, std::string_view expiry) {
+  // Version 2 signs only subresources. These are the ones that the gateway serves.
+  constexpr std::string_view kSigned =
+      "acl attributes delete location partNumber tagging uploadId uploads versionId versioning versions";
+  std::string text = fmt::format("{}\n{}\n{}\n{}\n", request.method, request.Header("content-md5"),
+                                 request.Header("content-type"), expiry);
+  for (const auto& [name, value] : request.headers) {
+    if (name.starts_with("x-amz-")) text += fmt::format("{}:{}\n", name, value);
+  }
+  if (request.virtual_host) text += "/" + PercentEncoded(request.name.bucket, false);
+  text += request.encoded_path();
+  if (request.name.key.empty() && !text.ends_with('/')) text += '/';
+  char separator = '?';
+  for (const auto& [name, value] : request.parameters) {
+    if (!name.starts_with("response-") && !ListContains(kSigned, ' ', name)) continue;
+    text += fmt::format("{}{}{}{}", std::exchange(separator, '&'), name, value.empty() ? "" : "=", value);
+  }
+  return text;
+}
+
+}  // namespace
+
+S3Result<Signature> Signature::Parse(const Request& request, const HttpRequest& sent, int64_t now_seconds) {
+  std::string_view header = request.Header("authorization");
+  const bool presigned = request.parameters.contains("X-Amz-Algorithm");
+  const bool presigned_v2 = request.parameters.contains("AWSAccessKeyId");
+  const int forms = int{!header.empty()} + int{presigned} + int{presigned_v2};
+  if (forms == 0)
+    return Refuse(kAccessDenied, "anonymous requests are not served; sign the request with an access key");
+  if (forms > 1) return Refuse(kInvalidArgument, "the request has more than one signature");
+  if (presigned_v2) return ParseVersion2(request, now_seconds);
+  if ((presigned ? request.Parameter("X-Amz-Algorithm") : TakeUntil(' ', &header)) != kVersion4)
+    return Refuse(kNotImplemented, "this kind of signature is not supported; use AWS4-HMAC-SHA256");
+
+  const auto field = [&](const std::string& name) {
+    return presigned ? request.Parameter("X-Amz-" + name) : AuthorizationField(header, name);
+  };
+  S3_ASSIGN(signed_at, CheckSigningTime(request, presigned, now_seconds));
+  Signature signature;
+  std::string_view credential = field("Credential");
+  signature.key_id = TakeUntil('/', &credential);
+  signature.scope = credential;
+  signature.value = field("Signature");
+  signature.signed_headers = field("SignedHeaders");
+  signature.timestamp = FormatUtc(signed_at * 1'000'000'000, "%Y%m%dT%H%M%SZ");
+  if (signature.value.empty() || std::ranges::count(credential, '/') != 3 ||
+      !credential.starts_with(signature.timestamp.substr(0, 8) + "/") || !credential.ends_with("/s3/aws4_request")) {
+    return Refuse(
+        presigned ? kAuthorizationQueryParametersError : kAuthorizationHeaderMalformed,
+        "the request needs a Signature, and the Credential KEY/DATE/REGION/s3/aws4_request with its own date");
+  }
+  if (!presigned && request.Header("x-amz-content-sha256").empty())
+    return Refuse(kInvalidRequest, "the header x-amz-content-sha256 is missing; it may be UNSIGNED-PAYLOAD");
+  S3_TRY(CheckSignedHeaders(signature.signed_headers, sent));
+  return signature;
+}
+
+S3Result<SignatureChain> Signature::Verify(const Request& request, std::string_view secret) const {
+  SignatureChain chain{"AWS4" + std::string(secret), timestamp + "\n" + scope, value};
+  if (version2) {
+    if (SameSignature(value, ToBase64(HmacOf(Algorithm::kSha1, secret, Version2Text(request, timestamp)))))
+      return chain;
+  } else {
+    for (std::string_view rest = scope; !rest.empty();)
+      chain.key = HmacOf(Algorithm::kSha256, chain.key, TakeUntil('/', &rest));
+    // Most clients sign the path as they send it. A proxy or a browser may have changed its escapes since.
+    for (const std::string& path : {std::string(request.encoded_path()), PercentEncoded(request.path)}) {
+      const std::string text = fmt::format("{}\n{}\n{}", kVersion4, chain.time_and_scope,
+                                           Sha256Hex(CanonicalRequest(request, path, signed_headers)));
+      if (SameSignature(value, BytesToHex(HmacOf(Algorithm::kSha256, chain.key, text)))) return chain;
+    }
+  }
+  return Refuse(
+      kSignatureDoesNotMatch,
+      "the signature does not match the request; check the secret key, and that no proxy changes the Host header");
+}
+
+S3Status SignatureChain::Advance(std::string_view kind, std::string_view hashes, std::string_view signature) {
+  const std::string text = fmt::format("{}-{}\n{}\n{}\n{}", kVersion4, kind, time_and_scope, previous, hashes);
+  previous = BytesToHex(HmacOf(Algorithm::kSha256, key, text));
+  if (SameSignature(previous, signature) || PICKET_MUTANT(s3_chunk_signature)) return {};
+  return Refuse(kSignatureDoesNotMatch, "a signature in the body does not match its chunk or trailer");
+}
+
+S3Status SignatureChain::VerifyChunk(std::string_view sha256, std::string_view signature) {
+  return Advance("PAYLOAD", Sha256Hex("") + "\n" + BytesToHex(sha256), signature);
+}
+
+S3Status SignatureChain::VerifyTrailer(std::string_view trailer, std::string_view signature) {
+  return Advance("TRAILER", Sha256Hex(trailer), signature);
+}
+
+}  // namespace picket::gateway::s3

@@ -1,0 +1,107 @@
+#include "client/gateway/s3/wire/text.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <chrono>
+
+#include "client/gateway/http/url.h"
+
+namespace picket::gateway::s3 {
+namespace {
+
+constexpr std::string_view kMonthNames = "JanFebMarAprMayJunJulAugSepOctNovDec";
+
+struct CivilTime {
+  explicit CivilTime(std::chrono::seconds since_epoch)
+      : day(std::chrono::floor<std::chrono::days>(since_epoch)),
+        date(day),
+        of_day(since_epoch - day.time_since_epoch()) {}
+
+  std::chrono::sys_days day;
+  std::chrono::year_month_day date;
+  std::chrono::hh_mm_ss<std::chrono::seconds> of_day;
+};
+
+// In `layout`, the letters of kFields stand for digits, "bbb" for a month's name and '?' for anything.
+std::optional<int64_t> MatchDate(std::string_view text, std::string_view layout) {
+  constexpr std::string_view kFields = "yodhms";
+  if (text.size() != layout.size()) return std::nullopt;
+  std::array<int, kFields.size()> fields{};
+  for (size_t i = 0; i < text.size(); ++i) {
+    if (const size_t field = kFields.find(layout[i]); field != kFields.npos) {
+      if (text[i] < '0' || text[i] > '9') return std::nullopt;
+      fields[field] = fields[field] * 10 + (text[i] - '0');
+    } else if (layout[i] != '?' && layout[i] != 'b' && layout[i] != text[i]) {
+      return std::nullopt;
+    }
+  }
+  auto [year, month, day, hour, minute, second] = fields;
+  if (const size_t at = layout.find('b'); at != layout.npos) {
+    const size_t name = kMonthNames.find(text.substr(at, 3));
+    if (name != kMonthNames.npos && name % 3 == 0) month = static_cast<int>(name / 3) + 1;
+  }
+  const auto date = std::chrono::year(year) / month / day;
+  if (!date.ok() || hour > 23 || minute > 59 || second > 60) return std::nullopt;
+  return ((int64_t{std::chrono::sys_days(date).time_since_epoch().count()} * 24 + hour) * 60 + minute) * 60 + second;
+}
+
+}  // namespace
+
+std::optional<uint64_t> ParseNumber(std::string_view text, int base) {
+  uint64_t value = 0;
+  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value, base);
+  if (failure != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
+}
+
+std::string_view Trim(std::string_view text) {
+  constexpr std::string_view kSpace = " \t\r\n";
+  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
+  return text.substr(0, text.find_last_not_of(kSpace) + 1);
+}
+
+bool ListContains(std::string_view list, char separator, std::string_view element) {
+  while (!list.empty()) {
+    if (Trim(TakeUntil(separator, &list)) == element) return true;
+  }
+  return false;
+}
+
+bool IsHeaderName(std::string_view text) {
+  return !text.empty() && text.find_first_not_of("abcdefghijklmnopqrstuvwxyz-0123456789!#$%&'*+.^_`|~") == text.npos;
+}
+
+bool IsHeaderValue(std::string_view text) {
+  return std::ranges::none_of(text, [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; });
+}
+
+std::string HttpDate(int64_t seconds) {
+  constexpr std::string_view kDayNames = "SunMonTueWedThuFriSat";
+  const CivilTime t{std::chrono::seconds(seconds)};
+  return fmt::format("{}, {:02} {} {:04} {:02}:{:02}:{:02} GMT",
+                     kDayNames.substr(size_t{3} * std::chrono::weekday(t.day).c_encoding(), 3), unsigned{t.date.day()},
+                     kMonthNames.substr(size_t{3} * (unsigned{t.date.month()} - 1), 3), int{t.date.year()},
+                     t.of_day.hours().count(), t.of_day.minutes().count(), t.of_day.seconds().count());
+}
+
+std::string IsoDate(int64_t seconds) {
+  const CivilTime t{std::chrono::seconds(seconds)};
+  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.000Z", int{t.date.year()}, unsigned{t.date.month()},
+                     unsigned{t.date.day()}, t.of_day.hours().count(), t.of_day.minutes().count(),
+                     t.of_day.seconds().count());
+}
+
+std::optional<int64_t> ParseDate(std::string_view text) {
+  for (const std::string_view layout :
+       {"yyyyooddThhmmssZ", "???, dd bbb yyyy hh:mm:ss GMT", "???, d bbb yyyy hh:mm:ss GMT",
+        "???, dd bbb yyyy hh:mm:ss UTC", "???, dd bbb yyyy hh:mm:ss ?0000", "yyyy-oo-ddThh:mm:ssZ",
+        "yyyy-oo-ddThh:mm:ss.???Z"}) {
+    if (const auto seconds = MatchDate(text, layout)) return seconds;
+  }
+  return std::nullopt;
+}
+
+}  // namespace picket::gateway::s3

@@ -1,0 +1,26 @@
+// Numbers, lists and times as S3 writes them. Times are seconds since the Unix epoch. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace picket::gateway::s3 {
+
+// Nothing unless `text` is only digits, and fits.
+std::optional<uint64_t> ParseNumber(std::string_view text, int base = 10);
+// Without leading and trailing ASCII white space.
+std::string_view Trim(std::string_view text);
+// Whether `element` is one of the trimmed elements of `list`.
+bool ListContains(std::string_view list, char separator, std::string_view element);
+bool IsHeaderName(std::string_view text);  // in lower case
+bool IsHeaderValue(std::string_view text);
+
+inline int64_t SecondsOf(int64_t unix_ns) { return unix_ns / 1'000'000'000; }
+std::string HttpDate(int64_t seconds);  // Sun, 06 Nov 1994 08:49:37 GMT
+std::string IsoDate(int64_t seconds);   // 1994-11-06T08:49:37.000Z
+// Either of those, or 19941106T084937Z.
+std::optional<int64_t> ParseDate(std::string_view text);
+
+}  // namespace picket::gateway::s3
