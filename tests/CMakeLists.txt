@@ -57,7 +57,7 @@ function(picket_test name)
     PROPERTIES TIMEOUT ${test_seconds} ENVIRONMENT ${test_heap} LABELS ${label})
 endfunction()
 
-foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/fragments unit/chunkserver unit/cli unit/client contract fault compat lint)
+foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/fragments unit/chunkserver unit/cli unit/client unit/gateway contract fault compat lint)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
     add_subdirectory(${dir})
   endif()

@@ -1,7 +1,7 @@
 # What is fuzzed, as a library: libFuzzer drives it in the preset `fuzz`, the default suite replays the corpus.
 picket_library(picket_fuzz_targets COLD
   SOURCES backup_target.cc disk_targets.cc gateway_targets.cc message_target.cc messages.cc service_targets.cc targets.cc text_targets.cc
-    kerberos_targets.cc sasl_stream_targets.cc sasl_targets.cc tls_target.cc token_targets.cc wire_targets.cc
+    kerberos_targets.cc s3_targets.cc sasl_stream_targets.cc sasl_targets.cc tls_target.cc token_targets.cc wire_targets.cc
   LINK picket_sim_cluster picket_cli picket_env_posix picket_identity picket_security)
 
 picket_test(unit_fuzz_corpus SOURCES corpus_test.cc LINK picket_fuzz_targets)

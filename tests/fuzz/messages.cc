@@ -26,6 +26,7 @@
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
 #include "proto/metadata_scrub_record.pb.h"
+#include "proto/objects.pb.h"
 #include "proto/operations.pb.h"
 #include "proto/put.pb.h"
 #include "proto/quarantine.pb.h"
@@ -201,6 +202,7 @@ const std::vector<const FileDescriptor*>& Files() {
       proto::MetadataBackupRequest::descriptor()->file(),
       proto::QuotaRequest::descriptor()->file(),
       proto::XattrRequest::descriptor()->file(),
+      proto::ListKeysRequest::descriptor()->file(),
       proto::AclRequest::descriptor()->file(),
       proto::SnapshotRequest::descriptor()->file(),
       proto::StatManyRequest::descriptor()->file(),

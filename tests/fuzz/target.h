@@ -36,6 +36,7 @@ extern const Target kNameRules, kWebCredential;                    // kerberos_t
 extern const Target kMessage;                                      // message_target.cc
 extern const Target kMaster, kChunkserver;                         // service_targets.cc
 extern const Target kHadoopRpc, kHdfsPacket, kHttp;                // gateway_targets.cc
+extern const Target kS3Request, kS3Body, kS3Xml, kS3Attribute;     // s3_targets.cc
 
 // Decisions and values from an input's front; zeros when it is used up.
 class Choices {
