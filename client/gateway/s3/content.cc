@@ -46,6 +46,19 @@ Task<S3Result<proto::FileStatus>> WriteAndPublish(FileWriter& writer, ContentSou
   co_return co_await writer.Close();
 }
 
+Task<S3Result<proto::FileStatus>> StoreBySize(Call& call, ObjectWrite write, ContentSource& source) {
+  if (call.name.is_directory()) co_return co_await StoreDirectory(call, std::move(write), source);
+  if (source.length && *source.length <= kMaxPacketSize) co_return co_await StoreSmall(call, std::move(write), source);
+  write.expected_bytes = source.length.value_or(0);
+  S3_CO_ASSIGN(writer, co_await call.bucket.Create(std::move(write)));
+  auto published = co_await WriteAndPublish(*writer, source);
+  if (!published) {
+    // If this fails too, the master abandons the file when its lease expires.
+    [[maybe_unused]] const Status abandoned = co_await writer->Abandon();
+  }
+  co_return published;
+}
+
 }  // namespace
 
 void ContentSource::SetTag(const ContentDigests& digests) {
@@ -101,15 +114,10 @@ Task<S3Status> ReadDocument(Call& call, bool checksum_is_of_body) {
 
 Task<S3Result<proto::FileStatus>> Store(Call& call, ObjectWrite write, ContentSource& source) {
   S3_CO_TRY(call.BeginStream());
-  if (call.name.is_directory()) co_return co_await StoreDirectory(call, std::move(write), source);
-  if (source.length && *source.length <= kMaxPacketSize) co_return co_await StoreSmall(call, std::move(write), source);
-  write.expected_bytes = source.length.value_or(0);
-  S3_CO_ASSIGN(writer, co_await call.bucket.Create(std::move(write)));
-  auto published = co_await WriteAndPublish(*writer, source);
-  if (!published) {
-    // If this fails too, the master abandons the file when its lease expires.
-    [[maybe_unused]] const Status abandoned = co_await writer->Abandon();
-  }
+  auto published = co_await StoreBySize(call, std::move(write), source);
+  // The directory or the upload was removed meanwhile.
+  if (FailedWith(published, kNoSuchKey))
+    published.error().kind = call.request.parameters.contains("uploadId") ? kNoSuchUpload : kOperationAborted;
   co_return published;
 }
 

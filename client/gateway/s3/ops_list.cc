@@ -4,7 +4,6 @@
 #include "client/gateway/s3/operations.h"
 #include "client/gateway/s3/wire/text.h"
 #include "common/base/base64.h"
-#include "common/env/sync.h"
 
 namespace picket::gateway::s3 {
 namespace {
@@ -42,25 +41,9 @@ XmlWriter BeginListing(std::string_view root, const Listing& listing, bool trunc
   return xml;
 }
 
-// A listing lacks the attribute with a directory's content, and so its size and ETag.
-Task<> CompleteDirectory(Call& call, proto::KeyEntry* entry, Status* failure) {
-  if (!*failure) co_return;
-  auto status = co_await call.bucket.Head(entry->key());
-  if (status) *entry->mutable_status() = std::move(*status);
-  if (!status && IsRetryable(status.error().code)) *failure = Fail(status.error());
-}
-
 Task<S3Result<KeyPage<proto::KeyEntry>>> FetchKeys(Call& call, KeyQuery query) {
   S3_CO_ASSIGN(page, co_await call.bucket.List(std::move(query)));
   page.more = page.more && !page.entries.empty();
-  std::vector<proto::KeyEntry*> directories;
-  for (proto::KeyEntry& entry : page.entries) {
-    if (entry.has_status() && entry.key().ends_with('/')) directories.push_back(&entry);
-  }
-  Status completed;
-  const auto complete = [&](size_t i) { return CompleteDirectory(call, directories[i], &completed); };
-  co_await InLanes(&call.context.env, kMasterRequestsInFlight, directories.size(), complete);
-  S3_CO_TRY(std::move(completed));
   co_return std::move(page);
 }
 
