@@ -7,6 +7,7 @@ import dataclasses
 import os
 import re
 import secrets
+import shutil
 import subprocess
 import time
 from collections.abc import Sequence
@@ -102,7 +103,10 @@ class S3Runs:
 
 class MinIo(Store):
     name = "MinIO"
-    programs = ("minio",)
+
+    @classmethod
+    def missing(cls) -> list[str]:
+        return [] if shutil.which("minio") else ["minio"]
 
     @classmethod
     def how_to_install(cls) -> str:

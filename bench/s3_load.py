@@ -72,7 +72,9 @@ def download(client: Client, path: str, size: int) -> Work:
         with contextlib.closing(client.connect()) as connection:
             connection.request("GET", target, headers=headers)
             response = connection.getresponse()
-            received = sum(iter(lambda: response.readinto(buffer), 0))
+            received = 0
+            while count := response.readinto(buffer):
+                received += count
         if (response.status, received) != (200, size):
             raise RuntimeError(f"GET {path}: status {response.status} with {received} of {size} bytes")
     return work

@@ -87,7 +87,7 @@ def options(programs: Programs) -> dict[str, list[str]]:
     for program in filter(pathlib.Path.exists, (programs.master, programs.chunkserver, programs.gateway)):
         found |= _server_options(program)
         found[f"{program.name} configuration"] = re.findall(
-            r"^(?:# )?([a-z_]+) = ", _output(program, "--sample-config"), re.M)
+            r"^(?:# )?([a-z0-9_]+) = ", _output(program, "--sample-config"), re.M)
     if programs.mount.exists():
         listed = _output(programs.mount, "--help").partition("Options of -o:")[2].partition("\n\n")[0]
         found["picket-mount -o"] = re.findall(r"\b[a-z_]+\b", listed)

@@ -22,7 +22,7 @@ def read(name):
         return file.read()
 
 
-COMMANDS = re.findall(r"^  ([a-zA-Z]+)\b", output(PICKET, "help").split("Global options")[0], re.MULTILINE)
+COMMANDS = re.findall(r"^  ([a-zA-Z]\w*)\b", output(PICKET, "help").split("Global options")[0], re.MULTILINE)
 
 
 @functools.cache
