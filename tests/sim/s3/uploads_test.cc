@@ -1,5 +1,6 @@
 // Multipart uploads: their index, their expiry and their completion (I574, I575).
 #include "common/base/object_names.h"
+#include "common/base/rows_touched.h"
 #include "proto/gateways.pb.h"
 #include "tests/sim/s3/object_scene.h"
 
@@ -137,9 +138,10 @@ TEST_F(Uploads, APartThatGoesWhileTheOthersAreReadIsNoticed) {
   sizes[0] = 10;
   const std::string id = UploadParts("f", sizes);
   const auto parts = PartsOf("f", id);
-  master().Pause();
+  const uint64_t before = rows_touched;
   const auto completion = Spawn(bucket_.CompleteUpload({"f"}, parts, Tag("", id)));
-  world_.RunFor(100ms);
+  ASSERT_TRUE(world_.RunUntil([&] { return rows_touched > before + 300; }, 1s));  // its first step
+  master().Pause();
   const auto removal = Spawn(fs_->Remove(PathOfPart(id, 1), false, true));
   world_.RunFor(100ms);
   master().Resume();
