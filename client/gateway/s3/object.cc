@@ -57,7 +57,7 @@ S3Result<ChecksumPlan> ChecksumPlanOf(const proto::Upload& upload) {
   return ChecksumPlan::Parse(algorithm, type);
 }
 
-ObjectSummary Summarize(const proto::FileStatus& status) {
+ObjectSummary Summarize(Env& env, const proto::FileStatus& status) {
   const int64_t modified = SecondsOf(status.mtime_ns());
   if (status.type() == proto::DIRECTORY) {
     const std::string_view content = AttributeIn(status.object_attributes(), kContentAttribute);
@@ -68,7 +68,8 @@ ObjectSummary Summarize(const proto::FileStatus& status) {
   const auto plain = [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f') || c == '-'; };
   if (!etag.empty() && std::ranges::all_of(etag, plain)) return {etag, status.length(), modified};
   const uint64_t size = std::max(status.length(), status.published_length());
-  const std::string version = fmt::format("{} {} {}", status.inode(), status.mod_revision(), size);
+  const uint64_t revision = status.open() ? env.Random() : status.mod_revision();
+  const std::string version = fmt::format("{} {} {}", status.inode(), revision, size);
   return {BytesToHex(DigestOf(Algorithm::kMd5, version)) + "-1", size, modified};
 }
 
@@ -99,7 +100,7 @@ Task<S3Result<Object>> FindObject(Call& call, ObjectName name, bool to_read) {
   Bucket bucket(&call.fs, call.PathOfBucket(name.bucket));
   if (!to_read || name.is_directory()) {
     S3_CO_ASSIGN(found, co_await bucket.Head(name.key));
-    if (!found.open() || name.is_directory()) co_return Object{Summarize(found), std::move(found)};
+    if (!found.open() || name.is_directory()) co_return Object{Summarize(call.context.env, found), std::move(found)};
   }
   S3_CO_ASSIGN(reader, co_await bucket.Open(name.key));
   proto::FileStatus status = reader->status();
@@ -107,7 +108,7 @@ Task<S3Result<Object>> FindObject(Call& call, ObjectName name, bool to_read) {
     S3_CO_ASSIGN(readable, co_await reader->Length());
     status.set_published_length(readable);
   }
-  co_return Object{Summarize(status), std::move(status)};
+  co_return Object{Summarize(call.context.env, status), std::move(status)};
 }
 
 Task<S3Result<proto::Conditions>> PinConditions(Call& call) {

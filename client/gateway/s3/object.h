@@ -25,8 +25,9 @@ void AddAttribute(std::string_view name, std::string_view value, ObjectAttribute
 S3Result<ObjectAttributes> AttributesOf(const Request& request);
 S3Result<ChecksumPlan> ChecksumPlanOf(const proto::Upload& upload);
 
-// A file without a content tag gets an ETag that ends in "-1", which tells clients that it is not an MD5.
-ObjectSummary Summarize(const proto::FileStatus& status);
+// A file without a content tag gets an ETag that ends in "-1", which tells clients that it is not an MD5. While it is
+// open it gets a new one each time, because its writer can change bytes in place without telling the master.
+ObjectSummary Summarize(Env& env, const proto::FileStatus& status);
 
 struct Object : ObjectSummary {
   proto::FileStatus status;

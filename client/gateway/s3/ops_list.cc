@@ -52,7 +52,7 @@ Task<S3Status> SendKeys(Call& call, XmlWriter& xml, const Listing& listing, cons
   xml.Add("Name", call.name.bucket).Add("MaxKeys", listing.query.limit);
   for (const proto::KeyEntry& entry : page.entries) {
     if (!entry.has_status()) continue;
-    const ObjectSummary object = Summarize(entry.status());
+    const ObjectSummary object = Summarize(call.context.env, entry.status());
     xml.Open(element).Add("Key", listing.Encode(entry.key()));
     if (element == "Version") xml.Add("VersionId", "null").AddFlag("IsLatest", true);
     xml.Add("LastModified", IsoDate(object.modified_seconds))

@@ -157,7 +157,7 @@ Task<S3Status> ListParts(Call& call) {
   xml.Add("PartNumberMarker", marker).Add("MaxParts", limit).AddFlag("IsTruncated", page.more && !page.entries.empty());
   xml.Add("NextPartNumberMarker", page.entries.empty() ? marker : page.entries.back().number);
   for (const UploadedPart& part : page.entries) {
-    const ObjectSummary summary = Summarize(part.status);
+    const ObjectSummary summary = Summarize(call.context.env, part.status);
     xml.Open("Part").Add("PartNumber", part.number).Add("LastModified", IsoDate(summary.modified_seconds));
     if (const auto checksum = Checksum::Decode(part.status.content_tag().checksum()))
       xml.Add(checksum->element(), checksum->value);

@@ -77,7 +77,7 @@ Task<S3Result<Object>> FindSource(Call& call, ObjectName name) {
 
 Task<S3Status> SendCopyResult(Call& call, proto::FileStatus copy, const proto::ContentTag& tag) {
   *copy.mutable_content_tag() = tag;
-  ObjectSummary summary = Summarize(copy);
+  ObjectSummary summary = Summarize(call.context.env, copy);
   if (call.name.is_directory()) summary.etag = tag.etag();
   XmlWriter xml(call.request.parameters.contains("uploadId") ? "CopyPartResult" : "CopyObjectResult");
   xml.Add("LastModified", IsoDate(summary.modified_seconds)).Add("ETag", summary.quoted_etag());
@@ -113,7 +113,7 @@ Task<S3Status> CopyOnce(Call& call, const ObjectName& from) {
   std::optional<Algorithm> present;
   if (const auto checksum = source.checksum()) present = checksum->algorithm;
   if (!plan.checksum) plan.checksum = present;
-  if (plan.checksum == present && !from.is_directory() && !call.name.is_directory()) {
+  if (plan.checksum == present && !source.status.open() && !from.is_directory() && !call.name.is_directory()) {
     ObjectWrite write = plan.write;
     if (source.multipart()) AddAttribute(kPartsAttribute, source.attribute(kPartsAttribute), &write.attributes);
     auto shared =
