@@ -19,7 +19,7 @@ bool IsUploadName(const std::string& name) { return name.starts_with(kUploadName
 Result<bool> KeyListing::Step() {
   auto at = ResolveBucket(names_, request_.caller(), request_.path());
   if (!at) return Fail(at.error());
-  const std::string top(range_.prefix().substr(0, range_.prefix().rfind('/') + 1));
+  const std::string top(cursor_.prefix().substr(0, cursor_.prefix().rfind('/') + 1));
   if (!top.empty()) {
     const auto below = Path::Parse("/" + top);
     if (!below || ("/" + top).contains("//") || top.size() > kMaxObjectKeyBytes) return true;
@@ -30,52 +30,52 @@ Result<bool> KeyListing::Step() {
   }
   cost_ = 0;
   cost_limit_ = kNamesPerStep;
-  step_began_ = range_.position();
+  step_began_ = cursor_.position();
   auto done = Visit(*at->target, top);
   if (!done) return done;
   response_.set_more(!*done);
-  return *done || range_.room() == 0;
+  return *done || cursor_.room() == 0;
 }
 
 Result<bool> KeyListing::Visit(const Entry& directory, const std::string& key) {
   const Status listable = CheckListing(names_, request_.caller(), directory);
   if (!listable) cost_ += static_cast<size_t>(std::ranges::count(key, '/'));  // the refusal looks up its path
   // An implicit directory that cannot be searched for a key is taken to have one.
-  if (!directory.inode.implicit() || (!listable && !range_.Fold(key).empty())) PICKET_TRY(Add(directory, key));
-  if (range_.HasPassedAllOf(key)) return true;
+  if (!directory.inode.implicit() || (!listable && !cursor_.Fold(key).empty())) PICKET_TRY(Add(directory, key));
+  if (cursor_.HasPassedAllOf(key)) return true;
   if (!PICKET_MUTANT(s3_list_access)) PICKET_TRY(listable);
   auto done = VisitEntries(directory, key);
-  if (done && *done) range_.PassAllOf(key);
+  if (done && *done) cursor_.PassAllOf(key);
   return done;
 }
 
 Result<bool> KeyListing::VisitEntries(const Entry& directory, const std::string& key) {
   constexpr size_t kPageSize = 128;
   const auto position = [this, &key] {
-    return range_.position().starts_with(key) ? std::string_view(range_.position()).substr(key.size()) : "";
+    return cursor_.position().starts_with(key) ? std::string_view(cursor_.position()).substr(key.size()) : "";
   };
-  const bool folded = !range_.Fold(key).empty();  // then one key is enough
+  const bool folded = !cursor_.Fold(key).empty();  // then one key is enough
   SortedEntries order(names_, directory, &cost_);
   PICKET_TRY(order.Resume(position()));
-  for (size_t taken = 0; !range_.HasPassedAllOf(key); ++taken) {
-    const bool advanced = range_.position() != step_began_;
+  for (size_t taken = 0; !cursor_.HasPassedAllOf(key); ++taken) {
+    const bool advanced = cursor_.position() != step_began_;
     if (!advanced) cost_limit_ = cost_ + kNamesPerStep;  // else a deep directory would yield one key in each step
-    if (range_.room() == 0 || cost_ >= cost_limit_) return false;
+    if (cursor_.room() == 0 || cost_ >= cost_limit_) return false;
     // On the way back to a position further down, most of a page would be read for nothing.
     const bool few = folded || (!advanced && cost_ >= kNamesPerStep) || position().contains('/');
-    const auto next = order.Next(position(), std::min(kPageSize, taken + (few ? 1 : range_.room())));
+    const auto next = order.Next(position(), std::min(kPageSize, taken + (few ? 1 : cursor_.room())));
     if (!next) return Fail(next.error());
     if (!*next) break;
     const Entry& entry = **next;
     const std::string child = key + entry.inode.name() + (entry.is_directory() ? "/" : "");
-    const bool wanted = child.starts_with(range_.prefix());
-    if (!wanted && child > range_.prefix()) break;
+    const bool wanted = child.starts_with(cursor_.prefix());
+    if (!wanted && child > cursor_.prefix()) break;
     const bool visible = wanted && child.size() <= kMaxObjectKeyBytes && !IsUploadName(entry.inode.name());
     if (!entry.is_directory()) {
       if (visible && entry.is_file() && !entry.inode.has_special()) PICKET_TRY(Add(entry, child));
-      range_.Pass(child);
+      cursor_.Pass(child);
     } else if (!visible) {
-      range_.PassAllOf(child);
+      cursor_.PassAllOf(child);
     } else if (auto done = Visit(entry, child); !done || !*done) {
       return done;
     }
@@ -84,17 +84,17 @@ Result<bool> KeyListing::VisitEntries(const Entry& directory, const std::string&
 }
 
 Status KeyListing::Add(const Entry& entry, const std::string& key) {
-  if (key <= range_.position()) return {};
-  const std::string_view common = range_.Fold(key);
-  if (!common.empty() && !range_.TakeCommonPrefix(common)) return {};
-  range_.Pass(key);
+  if (key <= cursor_.position()) return {};
+  const std::string_view common = cursor_.Fold(key);
+  if (!common.empty() && !cursor_.TakeCommonPrefix(common)) return {};
+  cursor_.Pass(key);
   proto::KeyEntry* const added = response_.add_entries();
   added->set_key(common.empty() ? key : std::string(common));
   if (common.empty()) Describe(entry, added->mutable_status());
   if (common.empty() && entry.is_directory()) {
     PICKET_TRY(DescribeObject(store_, names_, request_.caller(), entry, added->mutable_status()));
   }
-  range_.CountEntry(added->ByteSizeLong());
+  cursor_.CountEntry(added->ByteSizeLong());
   return {};
 }
 

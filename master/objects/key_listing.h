@@ -6,7 +6,7 @@
 
 #include "master/files/session_table.h"
 #include "master/namespace/namespace.h"
-#include "master/objects/key_range.h"
+#include "master/objects/listing_cursor.h"
 #include "proto/objects.pb.h"
 
 namespace picket {
@@ -17,7 +17,7 @@ class KeyListing {
 
   KeyListing(MetaStore& store, const Namespace& names, const SessionTable& sessions,
              const proto::ListKeysRequest& request)
-      : store_(store), names_(names), sessions_(sessions), request_(request), range_(&request) {}
+      : store_(store), names_(names), sessions_(sessions), request_(request), cursor_(&request) {}
 
   // Returns whether the response is complete.
   Result<bool> Step();
@@ -34,7 +34,7 @@ class KeyListing {
   const Namespace& names_;
   const SessionTable& sessions_;
   const proto::ListKeysRequest& request_;
-  KeyRange range_;
+  ListingCursor cursor_;
   proto::ListKeysResponse response_;
   size_t cost_limit_ = 0;
   size_t cost_ = 0;         // of this step

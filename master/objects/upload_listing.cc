@@ -20,9 +20,9 @@ proto::Upload DescribeUpload(const StoredUpload& upload, std::string_view key) {
 
 UploadListing::UploadListing(MetaStore& store, const Namespace& names, UploadTable uploads,
                              const proto::ListUploadsRequest& request)
-    : store_(store), names_(names), uploads_(uploads), request_(request), range_(&request) {
+    : store_(store), names_(names), uploads_(uploads), request_(request), cursor_(&request) {
   const std::string of_key = request.start_after() + '\0';
-  request.start_after_id().empty() ? range_.PassAllOf(of_key) : range_.Pass(of_key + request.start_after_id());
+  request.start_after_id().empty() ? cursor_.PassAllOf(of_key) : cursor_.Pass(of_key + request.start_after_id());
 }
 
 Result<bool> UploadListing::Step() {
@@ -33,18 +33,18 @@ Result<bool> UploadListing::Step() {
   PICKET_TRY(CheckListing(names_, request_.caller(), *bucket->target));
   const std::string directory = bucket->path.Absolute() + "/";
   const std::string base = std::string(keys::kUploads) + directory;
-  const auto rows = store_.Scan(base + request_.prefix(), base + range_.position(), kRowsPerStep);
+  const auto rows = store_.Scan(base + request_.prefix(), base + cursor_.position(), kRowsPerStep);
   if (!rows) return Fail(rows.error());
   size_t directories = 0;
   for (const MetaRow& row : *rows) {
-    response_.set_more(range_.room() == 0);
+    response_.set_more(cursor_.room() == 0);
     if (response_.more() || directories >= kDirectoriesPerStep) return response_.more();
     const std::string_view position = std::string_view(row.key).substr(base.size());
     const std::string key(position.substr(0, position.find('\0')));
-    if (position <= range_.position()) continue;
-    range_.Pass(position);
+    if (position <= cursor_.position()) continue;
+    cursor_.Pass(position);
     const auto target = Path::Parse(directory + key);
-    if (!target || !key.starts_with(range_.prefix())) continue;
+    if (!target || !key.starts_with(cursor_.prefix())) continue;
     directories += target->names().size();
     PICKET_TRY(Add(*target, key, UploadTable::IdIn(position)));
   }
@@ -57,15 +57,15 @@ Status UploadListing::Add(const Path& target, std::string_view key, std::string_
     const bool hidden = upload.error().code == Code::kNotFound || upload.error().code == Code::kPermissionDenied;
     return hidden ? Status() : Fail(upload.error());
   }
-  const std::string_view common = range_.Fold(key);
-  if (!common.empty() && !range_.TakeCommonPrefix(common)) return {};
+  const std::string_view common = cursor_.Fold(key);
+  if (!common.empty() && !cursor_.TakeCommonPrefix(common)) return {};
   proto::Upload* const added = response_.add_entries();
   if (common.empty()) {
     *added = DescribeUpload(*upload, key);
   } else {
     added->set_key(std::string(common));
   }
-  range_.CountEntry(added->ByteSizeLong());
+  cursor_.CountEntry(added->ByteSizeLong());
   return {};
 }
 

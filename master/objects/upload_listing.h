@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "master/files/upload_table.h"
-#include "master/objects/key_range.h"
+#include "master/objects/listing_cursor.h"
 #include "proto/objects.pb.h"
 
 namespace picket {
@@ -27,7 +27,7 @@ class UploadListing {
   const Namespace& names_;
   const UploadTable uploads_;
   const proto::ListUploadsRequest& request_;
-  KeyRange range_;  // its positions are a key, a NUL and an ID
+  ListingCursor cursor_;  // its positions are a key, a NUL and an ID
   proto::ListUploadsResponse response_;
 };
 

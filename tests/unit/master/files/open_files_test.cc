@@ -45,7 +45,7 @@ TEST_F(OpenFilesTest, CreateChecksItsArguments) {
       {"/c2", 1, 1 << 30, Code::kOk},
       {"/c3", 1, 1 << 19, Code::kInvalidArgument},
       {"/c3", 1, uint64_t{1} << 31, Code::kInvalidArgument},
-      {"/c3", 1, 3 << 20, Code::kInvalidArgument},
+      {"/c3", 1, 3 << 19, Code::kInvalidArgument},
       {"/.Trash/f", 0, 0, Code::kInvalidArgument},
   };
   for (const auto& c : cases) {

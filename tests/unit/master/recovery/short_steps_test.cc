@@ -138,7 +138,7 @@ TEST_F(RequestsInShortSteps, ALongRenewalNamesEveryLostSession) {
 }
 
 TEST_F(RequestsInShortSteps, ALargeFileIsSearchedForSharedChunks) {
-  constexpr uint64_t kChunks = (2 * ChunkTable::kMaxSharedChunks) + 1;
+  constexpr uint64_t kChunks = (8 * ChunkTable::kChunksSearchedAtOnce) + 1;
   Entry file = half().names.Get(InodeId(Put("/f"))).value();
   Batch batch;
   record::Chunk chunk;
@@ -154,7 +154,7 @@ TEST_F(RequestsInShortSteps, ALargeFileIsSearchedForSharedChunks) {
   file.inode.set_length(kChunks * file.inode.chunk_size());
   half().names.PutInode(&batch, &file);
   Store(std::move(batch));
-  world.AllowRowsPerStep(4 * ChunkTable::kMaxSharedChunks);
+  world.AllowRowsPerStep(16 * ChunkTable::kChunksSearchedAtOnce);
   EXPECT_TRUE(Open(OpenRequestFor("/f")));
 }
 

@@ -12,7 +12,7 @@
 
 namespace picket {
 
-class KeyRange {
+class ListingCursor {
  public:
   static constexpr char kAfterAll = '\xff';
   static constexpr uint32_t kMaxEntries = 1001;
@@ -20,7 +20,7 @@ class KeyRange {
 
   // From a ListKeysRequest or a ListUploadsRequest, which must outlive it.
   template <class Request>
-  explicit KeyRange(const Request* request)
+  explicit ListingCursor(const Request* request)
       : prefix_(request->prefix()),
         delimiter_(request->delimiter()),
         start_after_(request->start_after()),
