@@ -101,14 +101,14 @@ _LEVELDB_ALLOWED = re.compile(
 # component's root may include all of them.
 FOLDERS = {
     "master/": ("database store txn events namespace servers chunks fragments files leases write recovery gc "
-                "replication coding attachments service health watch security gate admin archive disaster status audit etcd "
-                "group machines").split(),
+                "replication coding attachments service objects health watch security gate admin archive disaster "
+                "status audit etcd group machines").split(),
     "chunkserver/": "disk fence replica store coding data control archive maintenance".split(),
     "client/core/": "session read write records credentials".split(),
-    "client/gateway/": "base auth http hadoop hdfs webhdfs console".split(),
+    "client/gateway/": "base auth http hadoop hdfs webhdfs s3 console".split(),
     "client/cli/": "output shell engine transfer fs locks security admin hdfs launch dev mirror mount cluster demo".split(),
     "client/cli/engine/": "copy tree sync".split(),
-    "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding disaster ageing".split(),
+    "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding s3 disaster ageing".split(),
 }
 
 # The gateway's folders that a front end for any protocol builds on. FOLDERS keeps hadoop/ and what follows out of them.
