@@ -12,9 +12,8 @@ from s3_case import S3Case, recipe
 
 ODD_NAME = "a b+c%20&<é>=?#.txt"
 MULTIPART_BYTES = 9 * MIB + 17
-OFFLINE_DUCKDB = """import duckdb, sys
+OFFLINE_DUCKDB = """import duckdb
 duckdb.execute("SET autoinstall_known_extensions = false")
-duckdb.execute("SET extension_directory = ?", [sys.prefix + "/duckdb/extensions"])
 """
 
 

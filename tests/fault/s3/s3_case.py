@@ -30,7 +30,8 @@ class S3Case(ClusterTest):
     """Each test has an empty `bucket` and an empty local directory `work`."""
 
     chunkservers = 2
-    settings: dict[str, Any] = {"gateways": 2, "master_default_replication": 2, "master_safemode_extension": "0s"}
+    settings: dict[str, Any] = {"gateways": 2, "master_default_replication": 2, "master_safemode_extension": "0s",
+                                "master_lock_delay": "0s"}
 
     @classmethod
     def make_owner(cls) -> Cluster:

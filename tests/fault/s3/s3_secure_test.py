@@ -46,7 +46,7 @@ class Secure(client_cases.ClientCases, fencing_cases.FencingCases):
             (bob.get_object, secret), (bob.head_object, secret), (bob.get_object, {**secret, "IfNoneMatch": etag}),
             (bob.get_object_attributes, {**secret, "ObjectAttributes": ["ETag"]}), (bob.get_object_tagging, secret),
             (bob.put_object_tagging, {**secret, "Tagging": {"TagSet": [{"Key": "a", "Value": "b"}]}}),
-            (bob.put_object, secret), (bob.delete_object, secret), (bob.delete_bucket, bucket),
+            (bob.put_object, secret), (bob.delete_object, secret),
             (bob.copy_object, {**own, "CopySource": secret}), (bob.copy_object, {**secret, "CopySource": own}),
             (bob.upload_part_copy, {**own_upload, "PartNumber": 1, "CopySource": secret}),
             (bob.create_multipart_upload, secret), (bob.list_parts, upload), (bob.abort_multipart_upload, upload),
@@ -54,7 +54,8 @@ class Secure(client_cases.ClientCases, fencing_cases.FencingCases):
             (bob.complete_multipart_upload, {**upload, "MultipartUpload": {"Parts": parts}})]
         on_names = [(bob.head_bucket, bucket), (bob.list_objects, bucket), (bob.list_objects_v2, bucket),
                     (bob.list_object_versions, bucket), (bob.list_multipart_uploads, bucket),
-                    (bob.get_object_acl, secret), (bob.get_object, {**bucket, "Key": "absent"})]
+                    (bob.get_object_acl, secret), (bob.get_object, {**bucket, "Key": "absent"}),
+                    (bob.delete_bucket, bucket)]
 
         def check(case: str, calls: list[Any]) -> None:
             for call, arguments in calls:
