@@ -14,7 +14,7 @@ import random
 import signal
 import ssl
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 
 from ..hdfs.history import History
 from .client import Client
@@ -25,6 +25,7 @@ VERSIONS_MAX = 4
 OBJECTS_MAX = 8
 SIZES = (0, 4000, 4000, 1_200_000)  # a gateway writes objects above 1 MiB in another way
 READ_BACK_ATTEMPTS = 3
+RACE_SECONDS = 0.5  # a PUT that takes longer also competes with the following races
 
 
 def content(label: bytes) -> bytes:
@@ -39,19 +40,26 @@ class Worker:
         self._rng = rng
         self._paths: list[str] = []  # the last one is being written
         self._races = 0
+        self._pool = ThreadPoolExecutor(len(self._racers))
+        self._puts: dict[int, Future[None]] = {}  # the latest of each racer
+
+    def _idle(self) -> list[int]:
+        return [racer for racer in range(len(self._racers)) if racer not in self._puts or self._puts[racer].done()]
+
+    def _any_gateway(self) -> Client:
+        return self._racers[self._rng.choice(self._idle())]
 
     def _read(self, path: str, name: str = "read") -> tuple[int, str]:
         """The version and its ETag."""
         with self._history.operation(name, path) as result:
-            response = self._rng.choice(self._racers).request("GET", path, expected=(200, 404))
+            response = self._any_gateway().request("GET", path, expected=(200, 404))
             label = response.body.partition(b"\n")[0]
             result.update(version=0, writer="", whole=response.status == 404 or response.body == content(label))
             if response.status == 200 and result["whole"]:
                 result.update(json.loads(label))
         return result["version"], response.etag
 
-    def _put(self, racer: int, path: str, version: int, etag: str) -> None:
-        race = f"{self._history.incarnation}.{self._races}"
+    def _put(self, race: str, racer: int, path: str, version: int, etag: str) -> None:
         label = {"version": version, "writer": f"{race}.{racer}"}
         condition = {"if-match": etag} if etag else {"if-none-match": "*"}
         with contextlib.suppress(OSError), self._history.operation("put", path, race=race, **label) as result:
@@ -59,18 +67,21 @@ class Worker:
                                                            headers=condition, expected=(200, *REFUSED)).status
 
     def _begin_object(self) -> None:
-        gateway = self._rng.choice(self._racers)
+        gateway = self._any_gateway()
         if not self._paths:
             with self._history.operation("create_bucket", BUCKET):
                 gateway.request("PUT", BUCKET)
         self._paths.append(f"{BUCKET}/{self._history.incarnation}-{self._races}/object")
         if len(self._paths) > OBJECTS_MAX:
+            wait(self._puts.values())  # a late one could rightly create the deleted object again
             oldest = self._paths.pop(0)
             self._read(oldest)
             with self._history.operation("delete", oldest):
                 gateway.request("DELETE", oldest, expected=(204,))
 
     def step(self) -> None:
+        if not self._idle():
+            return
         if not self._paths:
             self._begin_object()
         path = self._paths[-1]
@@ -79,10 +90,14 @@ class Worker:
             self._begin_object()
             return
         self._races += 1
-        with ThreadPoolExecutor(len(self._racers)) as pool:
-            list(pool.map(lambda racer: self._put(racer, path, version + 1, etag), range(len(self._racers))))
+        race = f"{self._history.incarnation}.{self._races}"
+        puts = {racer: self._pool.submit(self._put, race, racer, path, version + 1, etag) for racer in self._idle()}
+        self._puts.update(puts)
+        for put in wait(puts.values(), RACE_SECONDS).done:
+            put.result()
 
     def read_back(self) -> None:
+        self._pool.shutdown()
         for path in self._paths:
             for _ in range(READ_BACK_ATTEMPTS):
                 with contextlib.suppress(OSError):
