@@ -63,6 +63,7 @@ Task<Status> AnswerS3Request(Context& context, Exchange& http, HttpPeerLimits& l
   if (done) co_return Status();
   const bool logged = info.operation == "refused" && context.options.secure();  // by Authenticate
   const bool left = http.begun() && done.error().cause.code == Code::kConnectionLost;
+  if (info.user.empty()) info.operation = "request";
   if (!logged && !left) context.refusals.Add("s3", info, done.error().cause);
   if (!http.begun() && (!info.user.empty() || http.request_read())) co_await DiscardSmallBody(http);
   co_await reply.SendError(done.error());
