@@ -44,7 +44,8 @@ class S3Case(ClusterTest):
         cls.status = cls.cluster.status()
         cls.endpoints = [process["s3"] for process in cls.status["processes"] if process["role"] == "gateway"]
         cls.key = cls.owner.ok("s3", "key", "create", "--json").json
-        exports = shlex.split(cls.owner.ok("s3", "key", "create", "--format=env").out)
+        # Tests restart the second gateway, and may change its port.
+        exports = shlex.split(cls.owner.ok("s3", "key", "create", "--format=env", "--endpoint", cls.endpoints[0]).out)
         cls.variables = dict(word.split("=", 1) for word in exports if word != "export")
         assert cls.variables["AWS_ENDPOINT_URL"] in cls.endpoints, cls.variables
         cls.s3 = cls.connect()
