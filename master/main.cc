@@ -7,10 +7,13 @@
 
 #include "common/base/shell_word.h"
 #include "common/daemon/daemon.h"
+#include "common/daemon/memory_budget.h"
 #include "common/env/posix/process/config_file.h"
 #include "common/env/posix/process/os_user.h"
+#include "common/env/posix/process/resource_limits.h"
 #include "common/env/posix/tls/tls_files.h"
 #include "common/obs/config.h"
+#include "common/obs/log.h"
 #include "common/obs/units.h"
 #include "common/security/monitor_gate.h"
 #include "master/restore_cluster_command.h"
@@ -139,7 +142,7 @@ void Bind(Config* config, Settings* s) {
   BindHttp(config, &s->http);
   config->Size("cache", &o.cache_bytes, 1 << 20, uint64_t{1} << 40,
                "Memory for caching metadata. Beyond this, only chunk locations make the master's memory grow with "
-               "the number of files.");
+               "the number of files.\nThe default is at most a quarter of the cgroup's memory limit.");
   config->Size("disk_reserve", &o.disk_reserve, 0, uint64_t{1} << 40,
                "The master rejects changes while the metadata disk has less free space than this. 0: it continues "
                "until a write fails.");
@@ -571,7 +574,13 @@ int main(int argc, char** argv) {
     if (const Status loaded = settings.etcd.managed ? settings.etcd.Load(settings.options.dir) : Status(); !loaded) {
       env.Log(LogLevel::kWarning, loaded.error().ToString());
     }
-    return std::make_unique<MasterDaemon>(env, settings.ToOptions());
+    MasterOptions options = settings.ToOptions();
+    if (const auto limit = posix::ReadCgroupLimits().memory_bytes; limit && !config.IsSet("cache")) {
+      options.cache_bytes = CacheBytesWithin(*limit, options.cache_bytes);
+      PICKET_LOG(env, kInfo, "the memory limit is {}, so cache is {}", FormatSizeRounded(*limit),
+                 FormatSize(options.cache_bytes));
+    }
+    return std::make_unique<MasterDaemon>(env, std::move(options));
   };
   DirectoryTools directory_tools;
   directory_tools.AddTo(&spec);

@@ -14,11 +14,14 @@
 #include "client/gateway/s3/wire/names.h"
 #include "common/daemon/daemon.h"
 #include "common/daemon/http_server.h"
+#include "common/daemon/memory_budget.h"
 #include "common/env/posix/extra_loops.h"
 #include "common/env/posix/gss/keytab.h"
 #include "common/env/posix/gss/mit_acceptor.h"
 #include "common/env/posix/process/os_user.h"
+#include "common/env/posix/process/resource_limits.h"
 #include "common/obs/log.h"
+#include "common/obs/units.h"
 #include "common/rpc/known_masters.h"
 
 namespace picket::gateway {
@@ -104,7 +107,8 @@ void Bind(Config* config, Settings* s) {
                   "The maximum number of client connections. At the limit, a new one replaces the one idle longest.");
   config->Integer("max_streams", &s->max_streams, 1, 16'000,
                   "The maximum number of concurrent transfers of file content. Each uses up to 8 MiB of memory, plus "
-                  "one packet of a writer. A waiting `op=WATCH` counts as one.");
+                  "one packet of a writer. A waiting `op=WATCH` counts as one.\n"
+                  "The default is at most one for each 16 MiB of the cgroup's memory limit.");
   BindIoThreads(
       config, &s->io_threads,
       "The number of event loops that share the connections for data transfer and HTTP. The first of them also "
@@ -346,7 +350,14 @@ int Main(int argc, char** argv) {
     if (!resolved && !resolved.error().next_step.empty()) resolved.error().message += "; " + resolved.error().next_step;
     return resolved;
   };
-  spec.make = [&](PosixEnv& env) -> std::unique_ptr<Daemon> { return std::make_unique<GatewayDaemon>(env, settings); };
+  spec.make = [&](PosixEnv& env) -> std::unique_ptr<Daemon> {
+    if (const auto limit = posix::ReadCgroupLimits().memory_bytes; limit && !config.IsSet("max_streams")) {
+      settings.max_streams = static_cast<int64_t>(StreamsWithin(*limit, settings.options.max_streams));
+      PICKET_LOG(env, kInfo, "the memory limit is {}, so max_streams is {}", FormatSizeRounded(*limit),
+                 settings.max_streams);
+    }
+    return std::make_unique<GatewayDaemon>(env, settings);
+  };
   return RunDaemon(argc, argv, spec);
 }
 

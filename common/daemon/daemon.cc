@@ -22,6 +22,7 @@
 #include "common/env/one_shot.h"
 #include "common/env/posix/posix_env.h"
 #include "common/env/posix/process/config_file.h"
+#include "common/env/posix/process/resource_limits.h"
 #include "common/env/posix/process/signals.h"
 #include "common/obs/help_paragraph.h"
 #include "common/obs/log.h"
@@ -270,6 +271,7 @@ int Serve(const DaemonSpec& spec, const Flags& flags, const std::vector<std::str
     if (life.stop.Set()) life.abandoned = std::move(outcome);
   };
   PICKET_LOG(env, kInfo, "{} {} starting", spec.name, PICKET_VERSION);
+  if (posix::ReadCgroupLimits().cores) PICKET_LOG(env, kInfo, "usable cores under the CPU quota: {}", posix::UsableCores());
   for (const std::string& warning : warnings) env.Log(LogLevel::kWarning, warning);
   if (spec.listen != nullptr && !WarnOfOpenListener(env, *spec.listen, *daemon)) life.unwarned = spec.listen;
   Front front{&env, &spec, daemon.get()};

@@ -1,17 +1,15 @@
 #include "common/env/posix/io_threads.h"
 
-#include <sched.h>
-
 #include <algorithm>
 #include <atomic>
 #include <cstdlib>
 #include <ctime>
-#include <fstream>
 #include <string_view>
 #include <system_error>
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/env/posix/process/resource_limits.h"
 
 namespace picket::posix {
 namespace {
@@ -22,14 +20,6 @@ constexpr size_t kMinForcedIoThreads = 2;
 // would be the limit while the loop's own core is idle.
 constexpr size_t kJobsPerThread = 2;
 
-// The CPU quota of a container (cgroup v2), in cores and rounded up. The file has "max" if there is none.
-size_t CoresOfQuota() {
-  std::ifstream file("/sys/fs/cgroup/cpu.max");
-  size_t quota = 0;
-  size_t period = 0;
-  return file >> quota >> period && period > 0 ? (quota + period - 1) / period : SIZE_MAX;
-}
-
 Nanos ProcessCpuTime() {
   timespec time{};
   ::clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time);
@@ -38,13 +28,7 @@ Nanos ProcessCpuTime() {
 
 }  // namespace
 
-size_t DefaultIoThreads() {
-  cpu_set_t allowed;
-  // It fails if the machine has more cores than the set holds.
-  const size_t cores = ::sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? static_cast<size_t>(CPU_COUNT(&allowed))
-                                                                             : std::thread::hardware_concurrency();
-  return std::clamp<size_t>(std::min(cores, CoresOfQuota()), 1, kMaxDefaultIoThreads + 1) - 1;
-}
+size_t DefaultIoThreads() { return std::min(UsableCores() - 1, kMaxDefaultIoThreads); }
 
 Result<Offload> ReadOffloadVariable() {
   const char* const set = std::getenv("PICKET_FORCE_IO_THREADS");  // NOLINT(concurrency-mt-unsafe): nothing sets it

@@ -3,9 +3,9 @@
 #include <fcntl.h>
 
 #include <algorithm>
-#include <thread>
 
 #include "common/env/posix/fd.h"
+#include "common/env/posix/process/resource_limits.h"
 
 namespace picket::posix {
 namespace {
@@ -13,7 +13,7 @@ namespace {
 constexpr size_t kMaxGssThreads = 4;
 constexpr size_t kMaxGssBytesOnLoop = 4096;  // costs about as much as the switch to a worker
 
-size_t GssThreads() { return std::clamp<size_t>(std::thread::hardware_concurrency() / 2, 1, kMaxGssThreads); }
+size_t GssThreads() { return std::clamp<size_t>(UsableCores() / 2, 1, kMaxGssThreads); }
 
 }  // namespace
 

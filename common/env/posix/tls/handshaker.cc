@@ -4,11 +4,11 @@
 
 #include <algorithm>
 #include <system_error>
-#include <thread>
 
 #include "common/base/mutation.h"
 #include "common/env/one_shot.h"
 #include "common/env/posix/net/socket_relay.h"
+#include "common/env/posix/process/resource_limits.h"
 
 namespace picket::posix {
 namespace {
@@ -66,7 +66,7 @@ struct Handshaker::Job {
 Handshaker::Handshaker(Env& env, Loop& loop, size_t max_accepted)
     : env_(env),
       max_accepted_(max_accepted),
-      threads_(std::clamp<size_t>(std::thread::hardware_concurrency() / 2, 1, kMaxHandshakeThreads)),
+      threads_(std::clamp<size_t>(UsableCores() / 2, 1, kMaxHandshakeThreads)),
       workers_(env, loop, "picket-tls", threads_) {}
 
 Task<Status> Handshaker::Run(asio::ip::tcp::socket* socket, std::shared_ptr<TlsStream> stream, Mono deadline) {

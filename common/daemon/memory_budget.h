@@ -1,0 +1,21 @@
+// How servers lower their defaults under a memory limit. A master and a gateway together leave a quarter of the limit
+// for everything else, because they may share a container.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+
+namespace picket {
+
+// The master's `cache`: a quarter of the limit in whole MiB, but no more than `usual_bytes`.
+constexpr uint64_t CacheBytesWithin(uint64_t limit_bytes, uint64_t usual_bytes) {
+  return std::min(usual_bytes, std::max<uint64_t>((limit_bytes / 4) >> 20, 1) << 20);
+}
+
+// The gateway's `max_streams`: as many as fit into half of the limit, but no more than `usual`.
+constexpr uint64_t StreamsWithin(uint64_t limit_bytes, uint64_t usual) {
+  constexpr uint64_t kStreamBytes = 8 << 20;
+  return std::min(usual, std::max<uint64_t>(limit_bytes / 2 / kStreamBytes, 1));
+}
+
+}  // namespace picket
