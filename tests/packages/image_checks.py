@@ -100,12 +100,11 @@ def limits() -> None:
 
 
 def mistakes() -> None:
-    for options, arguments, code, text in (
-            ([], ["master"], 2, "must be local, create, join or a program"),
-            ([], ["local", "--no-such-flag"], 2, "--no-such-flag"),
-            ([], ["join", "/run/secrets/none"], 3, "/run/secrets/none"),
-            (["--volume=fixed:/data:ro"], [], 1, "/data is not writable")):
-        Container("mistake").start(["--network=none", *options], *arguments).expect_exit(code, text)
+    container, options = Container("mistake"), ["--network=none"]
+    container.start(options, "master").expect_exit(2, "must be local, create, join or a program")
+    container.start(options, "local", "--no-such-flag").expect_exit(2, "--no-such-flag")
+    container.start(options, "join", "/run/secrets/none").expect_exit(3, "/run/secrets/none")
+    container.start([*options, "--volume=fixed:/data:ro"]).expect_exit(1, "/data is not writable")
 
 
 def compose() -> None:
@@ -115,7 +114,8 @@ def compose() -> None:
     first, second, _ = nodes = [Container(f"picket{n}") for n in (1, 2, 3)]
     for node in nodes:
         node.await_healthy()
-    key = json.loads(first.run("picket", "s3", "key", "create", "--json"))
+    first.run("sh", "-ec", "picket user add ann; picket mkdir /bucket; picket chown ann /bucket")
+    key = json.loads(first.run("picket", "s3", "key", "create", "--user=ann", "--json"))
     pathlib.Path("ca.pem").write_text(first.run("cat", "/data/var/lib/picket/gateway/ca.pem"))
     account = ("https://127.0.0.1:9878", key["access_key_id"], key["secret_access_key"], "--ca-cert=ca.pem")
     s3(*account, "rcat", ":s3:bucket/a", stdin=CONTENT)

@@ -5,7 +5,7 @@ import os
 import pathlib
 from typing import Any
 
-from machines import Failure, eventually, run
+from machines import Failure, eventually, isolate, run
 
 IMAGE = "picket"
 PACKAGES = ("podman", "podman-compose", "runc", "netavark", "aardvark-dns", "iptables")
@@ -30,6 +30,20 @@ def configure(work: pathlib.Path) -> None:
         os.environ[variable] = str(path)
     for variable in ("CONTAINER_HOST", "CONTAINER_CONNECTION"):
         os.environ.pop(variable, None)
+
+
+def go_offline(work: pathlib.Path) -> None:
+    """Enters a network namespace without routes, in which only containers' names resolve."""
+    isolate()
+    run("ip", "link", "set", "lo", "up")
+    # Podman would replace 127.0.0.1 with public name servers.
+    run("ip", "address", "add", "10.255.0.1/32", "dev", "lo")
+    (work / "resolv.conf").write_text("nameserver 10.255.0.1\n")
+    resolver = pathlib.Path("/etc/resolv.conf").resolve()
+    if resolver.is_relative_to("/run"):  # which is now empty and private
+        resolver.parent.mkdir(parents=True, exist_ok=True)
+        resolver.touch()
+    run("mount", "--bind", work / "resolv.conf", resolver)
 
 
 def remove_containers() -> None:
