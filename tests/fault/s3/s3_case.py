@@ -30,7 +30,8 @@ class S3Case(ClusterTest):
     """Each test has an empty `bucket` and an empty local directory `work`."""
 
     chunkservers = 2
-    settings: dict[str, Any] = {"gateways": 2, "master_default_replication": 2, "master_safemode_extension": "0s"}
+    settings: dict[str, Any] = {"gateways": 2, "master_default_replication": 2, "master_safemode_extension": "0s",
+                                "master_lock_delay": "0s"}
 
     @classmethod
     def make_owner(cls) -> Cluster:
@@ -43,7 +44,8 @@ class S3Case(ClusterTest):
         cls.status = cls.cluster.status()
         cls.endpoints = [process["s3"] for process in cls.status["processes"] if process["role"] == "gateway"]
         cls.key = cls.owner.ok("s3", "key", "create", "--json").json
-        exports = shlex.split(cls.owner.ok("s3", "key", "create", "--format=env").out)
+        # Tests restart the second gateway, and may change its port.
+        exports = shlex.split(cls.owner.ok("s3", "key", "create", "--format=env", "--endpoint", cls.endpoints[0]).out)
         cls.variables = dict(word.split("=", 1) for word in exports if word != "export")
         assert cls.variables["AWS_ENDPOINT_URL"] in cls.endpoints, cls.variables
         cls.s3 = cls.connect()
