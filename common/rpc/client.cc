@@ -8,6 +8,7 @@
 #include "common/rpc/liveness.h"
 #include "common/rpc/message_bytes.h"
 #include "common/rpc/methods.h"
+#include "common/rpc/sparse_payload.h"
 #include "common/rpc/transfer_watch.h"
 
 namespace picket {
@@ -81,6 +82,7 @@ class Channel::Connection : public std::enable_shared_from_this<Connection> {
   bool watching_ = false;  // a sample is scheduled
   uint64_t last_id_ = 0;
   int timeouts_in_row_ = 0;
+  bool peer_accepts_sparse_ = false;
   bool open_ = true;
 };
 
@@ -164,6 +166,10 @@ void Channel::Connection::Send(const std::shared_ptr<Connection>& self, PendingC
   const bool monitored = rule.Has(MethodRule::kProbed) && !PICKET_MUTANT(liveness_probe);
   const bool transfer = rule.Has(MethodRule::kTransfer) && !PICKET_MUTANT(deadline_follows_progress);
   header.set_accepts_progress(transfer);
+  if (rule.Has(MethodRule::kTransfer)) {
+    header.set_accepts_sparse(true);
+    if (self->peer_accepts_sparse_) OmitZeros(self->env_, &header, &payload);
+  }
   Frame frame(WithBody(header, body), std::move(payload));
   const uint64_t request_end = self->watch_.Sent(frame.header.size() + frame.payload.size());
   self->pending_.emplace_hint(self->pending_.end(), id,
@@ -207,6 +213,7 @@ void Channel::Connection::SampleTransfers() {
 
 void Channel::Connection::NoteResponse(const proto::RpcHeader& header) {
   watch_.FrameEnded(frames_->ReceivedBytes());
+  if (header.accepts_sparse()) peer_accepts_sparse_ = true;
   if (header.congestion_ms() != 0) Congestion::Of(env_).NoteAt(to_, header.congestion_ms() * 1ms, env_.Now());
   if (!watching_) return;
   if (const auto call = pending_.find(header.id()); call != pending_.end()) watch_.Answered(call->second.sent);
@@ -295,7 +302,8 @@ Task<> Channel::Connection::Read(std::shared_ptr<Connection> self) {
       self->Close(frame.error().message);
       co_return;
     }
-    if (!header.ParseFromString(frame->header) || !header.response()) {
+    if (!header.ParseFromString(frame->header) || !header.response() ||
+        !RestoreZeros(self->env_, header, &frame->payload)) {
       self->Close("the peer sent something that is not a response");
       co_return;
     }

@@ -11,6 +11,7 @@
 #include "common/rpc/error_proto.h"
 #include "common/rpc/listing_pacer.h"
 #include "common/rpc/message_bytes.h"
+#include "common/rpc/sparse_payload.h"
 
 namespace picket {
 
@@ -40,6 +41,10 @@ struct Responder::Conn final : ProgressSink, std::enable_shared_from_this<Conn> 
     if (!reply) ToProto(reply.error(), header.mutable_error());
     const std::string_view body = reply ? std::string_view(reply->body) : std::string_view();
     if (reply) payload = std::move(reply->payload);
+    if (peer_accepts_sparse) {
+      header.set_accepts_sparse(true);
+      OmitZeros(env, &header, &payload);
+    }
     traffic.sent += body.size() + payload.size();
     frames->Send(Frame(WithBody(header, body), std::move(payload)));
   }
@@ -87,6 +92,7 @@ struct Responder::Conn final : ProgressSink, std::enable_shared_from_this<Conn> 
   std::set<uint64_t> progressed;  // requests, since the last notice
   Mono noticed;
   CrowdSample::Counters traffic;
+  bool peer_accepts_sparse = false;
   bool closed = false;
   std::optional<uint64_t> lost;  // the simulator loses the answer to that request, and with it the connection
 };
@@ -315,6 +321,9 @@ bool RpcServer::State::Dispatch(const std::shared_ptr<State>& self, const std::s
   if (!header.ParseFromString(frame.header) || header.response()) return false;
 
   const MethodRule rule = MethodRule::Of(header.method());
+  if (header.zero_parts() != 0 && !(rule.Has(MethodRule::kTransfer) && RestoreZeros(self->env, header, &frame.payload)))
+    return false;
+  if (header.accepts_sparse()) conn->peer_accepts_sparse = true;
   Responder responder;
   responder.conn_ = conn;
   responder.id_ = header.id();

@@ -8,11 +8,12 @@
 namespace picket::sim {
 namespace {
 
-// Zeros, which simulated disks store cheaply, with stamps that depend on the path and the offset.
+// One repeated byte, which simulated disks store cheaply, with stamps that depend on the path and the offset.
 Buffer Content(const std::string& path, uint64_t offset, size_t size) {
   constexpr uint64_t kStampInterval = 128 * kKiB;
   constexpr uint64_t kStampBytes = 8;
-  Buffer bytes = Buffer::Zeros(size);
+  Buffer bytes = Buffer::Allocate(size);
+  std::memset(bytes.data(), 'x', size);  // zeros would not be sent
   for (uint64_t stamp = offset - offset % kStampInterval; stamp < offset + size; stamp += kStampInterval) {
     const uint64_t begin = std::max(stamp, offset);
     const uint64_t end = std::min(stamp + kStampBytes, offset + size);

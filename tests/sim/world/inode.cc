@@ -81,8 +81,8 @@ size_t Inode::Read(uint64_t offset, std::span<std::byte> into) const {
 }
 
 void Inode::Write(uint64_t offset, std::span<const std::byte> data, double writeback_chance, Rng& rng) {
-  // Shared and copied on write, so that tests can store gigabytes that are mostly zeros.
-  static const auto zeros = std::make_shared<Page>();
+  // Shared and copied on write, so that tests can store gigabytes that are mostly one byte.
+  static std::array<std::shared_ptr<Page>, 256> uniform;
   charged_ += NewPages(offset, data.size());
   for (size_t done = 0; done < data.size();) {
     const uint64_t at = offset + done;
@@ -97,9 +97,11 @@ void Inode::Write(uint64_t offset, std::span<const std::byte> data, double write
       }
     }
     dirty |= bits;
-    if (step == kPage && std::memcmp(data.data() + done, zeros->data(), kPage) == 0) {
+    if (step == kPage && std::memcmp(data.data() + done, data.data() + done + 1, kPage - 1) == 0) {
       if (current_.size() <= page) current_.resize(PagesOf(offset + data.size()));
-      current_[page] = zeros;
+      std::shared_ptr<Page>& shared = uniform[std::to_integer<size_t>(data[done])];
+      if (!shared) (shared = std::make_shared<Page>())->fill(data[done]);
+      current_[page] = shared;
     } else {
       std::memcpy(Writable(&current_, page).data() + begin, data.data() + done, step);
     }
