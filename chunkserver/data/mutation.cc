@@ -5,6 +5,7 @@
 #include "common/base/piece_crcs.h"
 #include "common/env/compute.h"
 #include "common/obs/log.h"
+#include "common/rpc/sparse_payload.h"
 
 namespace picket::cs {
 
@@ -14,6 +15,7 @@ void MutationService::OnPacket(RpcRequest request, Responder responder) {
   packet.bytes = request.payload.buffer();
   packet.deadline = request.deadline.at;
   packet.progress = std::move(request.deadline.progress);
+  packet.small = packet.request.sync() && !packet.request.forwarded() && packet.bytes.size() <= kMaxStarPacketBytes;
   ReplicaPtr replica = store_.Find(packet.chunk());
   if (!replica) {
     // The fence's answer for a chunk without a replica.
@@ -190,6 +192,9 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     route = replica->route.lock();
     if (!route) replica->route = route = std::make_shared<Route>(packet.small && !LinkFull() ? Route::kStar : Route::kChain);
   }
+  const bool star = route && *route == Route::kStar;
+  // The hop to a server that is sent the zeros, as older ones are, would seem slow beside the others.
+  if (packet.arrived && ZeroParts(packet.bytes.view()) != 0) packet.arrived.reset();
   const bool flushes = AppliesFirst(packet);
   const bool forward_last = flushes && !PICKET_MUTANT(flush_applies_first);
   if (route && !forward_last) PICKET_CO_TRY(co_await PassOn(replica.get(), &packet, acked, *route, &onward));
@@ -242,6 +247,8 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     done = env_.Now();
   }
   proto::WritePacketResponse response;
+  // A stream that has followed a small packet on its route gets back to the chain only when its window is empty.
+  response.set_congested(star && !packet.small && !packet.own);
   int showing = 0;  // hops
   for (int hop = 0; hop < std::ssize(onward) && !PICKET_MUTANT(ack_every_member); ++hop) {
     auto answered = co_await onward[hop]->Wait();
@@ -260,6 +267,14 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     if (from_client && r.chain_size() > 0) {
       announcer_.Acked(replica, r.token(), replica->known_acked);
       if (response.visible()) announcer_.Told(packet.chunk(), length);
+    }
+    // On a slow link the deadline has moved without this server's knowledge, and the writer must ask.
+    const Nanos left = NextHopTime(packet.deadline - env_.Now());
+    if (packet.small && r.flush() && left >= kMinAnnounceTime) {
+      std::vector<proto::Hop> others(r.chain().begin(), r.chain().end());
+      if (PICKET_MUTANT(announce_on_flush)) others.clear();
+      PICKET_CO_TRY(co_await announcer_.Tell(r.token(), length, std::move(others), left, packet.progress));
+      response.set_visible(true);
     }
   }
   response.set_serial(r.serial());

@@ -15,6 +15,8 @@
 // 7. An answer says whether this member or a later one is congested (docs/protocol/writes.md, "Congestion").
 // 8. A small packet that asks for a flush is applied before it is forwarded, as in chain replication (van Renesse and
 //    Schneider, 2004). A member that knows this of all earlier ones shows it once the later ones have answered (I317).
+// 9. A small packet with `sync` takes the route of small records. If it asks for a flush, the primary announces it once
+//    it is durable on every member, and then responds (I319).
 // Runs on the chunkserver's executor.
 #pragma once
 
@@ -61,7 +63,7 @@ class MutationService {
     std::optional<Mono> arrived;  // set if the response is to carry MemberTiming
     ProgressReport progress;  // of forwarding it
     bool own = false;  // made by this server, as primary, in a client's name: a record, padding
-    bool small = false;  // records whose appenders wait for each hop more than for the bytes
+    bool small = false;  // its writers wait for each hop more than for the bytes
     // Told the chunk's length when the packet is applied here, before the lock is released.
     std::function<void(uint64_t length)> applied;
     uint64_t position = 0;  // see RouteChoice::Forwarded
@@ -91,6 +93,8 @@ class MutationService {
   static constexpr size_t kTimedPacketBytes = 256 << 10;
   // Writing a larger packet on one member after the other takes longer than the round trip of a separate flush.
   static constexpr size_t kMaxFlushPacketBytes = 128 << 10;
+  static constexpr size_t kMaxStarPacketBytes = 64 << 10;
+  static constexpr Nanos kMinAnnounceTime = 1s;
 
  private:
   Task<> Run(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, Responder responder);

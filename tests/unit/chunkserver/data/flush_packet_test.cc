@@ -122,6 +122,54 @@ TEST_F(FlushPacket, WithASyncIsNotShownBeforeItIsDurableEverywhere) {  // I319
   EXPECT_EQ(ShownBy(2), "");
 }
 
+TEST_F(FlushPacket, WithASyncIsShownByEveryMemberWhenItIsAcknowledged) {  // I318
+  c_.Open({0, 1, 2});
+  proto::WritePacketRequest packet = c_.Packet(0, 1, 0, "aaaa");
+  packet.set_sync(true);
+  EXPECT_TRUE(Send(0, packet, "aaaa").value().visible());
+  c_.nodes[0]->Crash(Node::Death::kProcess);
+  EXPECT_EQ(ShownBy(1), "aaaa");
+  EXPECT_EQ(ShownBy(2), "aaaa");
+}
+
+TEST_F(FlushPacket, WithASyncPassesASilentMemberAndNamesIt) {  // I319
+  c_.Open({0, 1, 2});
+  ASSERT_TRUE(Flush(1, 0, "aaaa"));
+  c_.nodes[1]->Pause();
+  proto::WritePacketRequest packet = c_.Packet(0, 2, 4, "bbbb");
+  packet.set_sync(true);
+  const auto failed = Send(0, packet, "bbbb");
+  ASSERT_FALSE(failed);
+  EXPECT_EQ(failed.error().server, c_.ids[1].value);
+  EXPECT_EQ(c_.DataOn(2), "aaaabbbb");
+  EXPECT_EQ(ShownBy(0), "aaaa");
+  EXPECT_EQ(ShownBy(2), "aaaa");
+  c_.nodes[1]->Resume();
+}
+
+TEST_F(FlushPacket, WithASyncIsFencedByEachMember) {
+  c_.Open({0, 1, 2});
+  ASSERT_TRUE(c_.Advance(2, kFirst, Version(3, 2)));
+  proto::WritePacketRequest packet = c_.Packet(0, 1, 0, "aaaa");
+  packet.set_sync(true);
+  EXPECT_EQ(CodeOf(Send(0, packet, "aaaa")), Code::kStaleVersion);
+  EXPECT_EQ(c_.DataOn(2), "");
+  EXPECT_EQ(ShownBy(1), "");
+}
+
+TEST_F(FlushPacket, AStreamBehindASyncIsToldToEmptyItsWindow) {
+  c_.Open({0, 1, 2});
+  ASSERT_TRUE(Flush(1, 0, "aaaa"));
+  c_.nodes[2]->disk().faults.extra_latency = 100ms;
+  proto::WritePacketRequest sync = c_.Packet(0, 2, 4, "");
+  sync.set_sync(true);
+  const auto channel = c_.channels->Get(Endpoint(c_.nodes[0]->host(), kPort));
+  const auto syncing = channel->Start(proto::WRITE_PACKET, sync.SerializeAsString(), Payload(), 5s);
+  EXPECT_TRUE(c_.Write(0, 3, 4, "bbbb").value().congested());
+  ASSERT_TRUE(RunTask(c_.world, c_.outside, syncing->Wait()).value());
+  EXPECT_FALSE(c_.Write(0, 4, 8, "cccc").value().congested());
+}
+
 TEST_F(FlushPacket, ALargeOneNeedsASeparateFlush) {
   c_.Open({0, 1, 2});
   const std::string bytes = RandomBytes(1, MutationService::kMaxFlushPacketBytes + 1);
