@@ -270,7 +270,7 @@ void Chunkserver::Parts::JoinCluster(const ChunkserverOptions& o, Endpoint adver
   heartbeat = std::make_unique<cs::Heartbeat>(env, self, state, store, leases, changes, *registrar, master, *standbys,
                                               verifier, pace, server.stats(), tasks);
   // Otherwise the first copy in a long time would yield to clients that are long gone.
-  heartbeat->OnBeat([this] { traffic.ClientBytesPerSecond(env.Now()); });
+  if (!PICKET_MUTANT(client_rate_is_recent)) heartbeat->OnBeat([this] { traffic.ClientBytesPerSecond(env.Now()); });
   env.Spawn(heartbeat->Run());
 }
 

@@ -93,6 +93,21 @@ TEST(Degraded, RepairLeavesClientsHalfOfTheLinks) {
   EXPECT_LT(repair.copied(), *lost) << "the writer had the links to itself for a while";
 }
 
+TEST(Degraded, RepairDoesNotYieldToClientsThatAreGone) {
+  Testbed bed({.servers = 4});
+  bed.Store({"/earlier", 48 * kMiB, 4 * kMiB});
+  bed.Store({"/f", 2 * kMiB});
+  bed.world().RunFor(2min);
+  bed.SetServerLinks(kMiB);
+  size_t copies = 0;
+  bed.world().AddObserver([&copies](Node&, const ProtocolEvent& event) {
+    if (event.kind == ProtocolEvent::Kind::kReplicaSealed) ++copies;
+  });
+  ASSERT_TRUE(RunTask(bed.world(), bed.client_node(0), bed.client(0).fs.SetReplication("/f", 4, {})).value());
+  // The copy takes 2 s, and one pause for clients would add 8 s.
+  EXPECT_TRUE(bed.world().RunUntil([&copies] { return copies == 1; }, 8s));
+}
+
 TEST(Degraded, RepairOverVerySlowLinksDoesNotTimeOut) {
   Testbed bed({.servers = 4});
   const auto lost = CountSealsOfFirstServer(&bed);
