@@ -76,11 +76,12 @@ Task<Result<Payload>> LocalFragments::Slice(const OpenFragment* fragment, uint64
     const std::string why = fmt::format("the checksum at {} is not that of the coded chunk", position + at);
     co_return Fail(co_await source_.FoundCorrupt(replica, why));
   }
-  if (Status held = co_await replica->file->HasData(position + end - begin); !held) {
+  auto held = co_await replica->file->ReadToSend(position, end - begin);
+  if (!held) {
     if (held.error().code != Code::kCorrupt) co_return Fail(std::move(held).error());
     co_return Fail(co_await source_.FoundCorrupt(replica, held.error().message));
   }
-  co_return Payload(replica->file->Slice(position, end - begin));
+  co_return std::move(*held);
 }
 
 }  // namespace picket::cs

@@ -87,11 +87,12 @@ Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
   }
   Payload payload;
   if (sealed && end - begin > kCopiedMax) {
-    if (Status held = co_await file->HasData(end); !held) {
+    auto held = co_await file->ReadToSend(begin, end - begin);
+    if (!held) {
       if (held.error().code != Code::kCorrupt) co_return Fail(Blame(std::move(held).error()));
       co_return Fail(co_await FoundCorrupt(l.replica, held.error().message));
     }
-    payload = file->Slice(begin, end - begin);
+    payload = std::move(*held);
   } else {
     uint32_t tail_crc = response.block_crcs(response.block_crcs_size() - 1);
     auto bytes = co_await ReadCopy(l.replica, begin, end, &tail_crc);
@@ -165,14 +166,15 @@ Task<Result<RpcReply>> ReadService::ReadReplica(RpcRequest request) {
   const bool whole_blocks = end % kBlockSize == 0 || end == file->length();
   const bool fragment = file->slot().inode == kFragmentInode && l.marks.state == ReplicaState::kSealed;
   if (fragment && whole_blocks && r.known_sha256().empty()) {
-    if (Status held = co_await file->HasData(end); !held) {
+    auto held = co_await file->ReadToSend(r.offset(), size);
+    if (!held) {
       if (held.error().code != Code::kCorrupt) co_return Fail(Blame(std::move(held).error()));
       co_return Fail(co_await FoundCorrupt(l.replica, held.error().message));
     }
     for (uint64_t block = r.offset() / kBlockSize; block < BlocksIn(end); ++block) {
       response.add_block_crcs(file->BlockCrc(block));
     }
-    co_return RpcReply(response.SerializeAsString(), file->Slice(r.offset(), size));
+    co_return RpcReply(response.SerializeAsString(), std::move(*held));
   }
   const auto blocks = co_await coded_.source().Read(l.replica, r.offset(), size);
   if (!blocks) co_return Fail(Blame(blocks.error()));

@@ -12,5 +12,7 @@ namespace picket::cs {
 // Writes what reads show of [from, to) to the same place, as far as the file reaches: the next Sync covers it.
 // REQUIRES: nobody else writes there meanwhile.
 Task<Status> WriteAgain(Env* env, File* file, uint64_t from, uint64_t to);
+// The same for a data file, which keeps its holes.
+Task<Status> WriteDataAgain(Env* env, File* data, uint64_t from, uint64_t to);
 
 }  // namespace picket::cs

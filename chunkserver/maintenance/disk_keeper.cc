@@ -339,6 +339,8 @@ Task<proto::ManageDisksResponse> DiskKeeper::List(bool brief) {
     ShowNoRoom(*disk, &report);
     ShowFault(finding, &report);
     report.set_total_bytes(space->total_bytes);
+    // The sum of lengths includes holes.
+    report.set_replica_bytes(std::min(report.replica_bytes(), space->total_bytes - space->free_bytes));
     report.set_free_bytes(space->free_bytes - std::min(space->free_bytes, options_.reserve_bytes));
     if (report.reason().empty() && report.free_bytes() < options_.reserve_bytes) {
       report.set_reason("`reserve` (" + FormatSize(options_.reserve_bytes) + ") takes " +

@@ -1,5 +1,6 @@
 #include "chunkserver/replica/replica_file.h"
 
+#include "chunkserver/disk/holes.h"
 #include "chunkserver/disk/write_again.h"
 #include "chunkserver/replica/put_log.h"
 #include "common/base/check.h"
@@ -200,7 +201,10 @@ Task<Status> ReplicaFile::Reserve() {
 Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool writeback) {
   PICKET_CO_TRY(Usable());
   // Many slow writers of short files must not fill the disk with reservations.
-  if (!reserved_ && length_ + bytes.size() > std::max(kSmall, slot_.chunk_size / 16)) PICKET_CO_TRY(co_await Reserve());
+  if (!reserved_ && length_ + bytes.size() > std::max(kSmall, slot_.chunk_size / 16)) {
+    // A reservation would fill the holes.
+    if (!MayHaveHoles(crcs) && !MayHaveHolesIn(0, length_)) PICKET_CO_TRY(co_await Reserve());
+  }
   auto handles = open_;
   const uint64_t start = length_;
   const uint64_t end = start + bytes.size();
@@ -216,7 +220,7 @@ Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool 
         Crc32c(bytes.data(), std::min<uint64_t>(bytes.size(), kBlockSize - begun), handles->table[start / kBlockSize]);
   }
   const bool loose = std::exchange(loose_, true);  // until all of it is known to count
-  PICKET_CO_TRY(co_await handles->data->WriteAt(start, bytes));
+  PICKET_CO_TRY(co_await WriteWithHoles(handles->data.get(), start, bytes));
   const uint64_t first = start / kBlockSize;
   const uint64_t whole = end / kBlockSize - first;
   if (whole > 0) {

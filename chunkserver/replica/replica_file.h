@@ -233,8 +233,8 @@ class ReplicaFile {
   Task<Status> CheckNames();
   // `size` bytes at `offset`, all of them below length(). kCorrupt when the file is shorter.
   Task<Result<Buffer>> Read(uint64_t offset, size_t size);
-  // kCorrupt when the data file ends before `end`: asked before sendfile, which can only break off.
-  Task<Status> HasData(uint64_t end);
+  // The same bytes for a response: a Slice, or a copy if there are holes, whose zeros need not be sent. REQUIRES: sealed.
+  Task<Result<Payload>> ReadToSend(uint64_t offset, size_t size);
   // The same bytes for sendfile. The content must not be replaced before SlicesSent.
   FileSlice Slice(uint64_t offset, size_t size);
   // Returns when no slice of this replica is being sent any more; false at the deadline.
@@ -269,6 +269,7 @@ class ReplicaFile {
   std::string DataPath() const { return names_->dir() + "/" + DataName(slot_.chunk); }
   std::string MetaPath() const { return names_->dir() + "/" + MetaName(slot_.chunk); }
   uint32_t TailCrc() const { return length_ % kBlockSize == 0 ? 0 : open_->table[length_ / kBlockSize]; }
+  bool MayHaveHolesIn(uint64_t begin, uint64_t end) const;
   Task<Status> OpenFiles();
   Task<Result<std::shared_ptr<Handles>>> OpenOwn(OpenMode mode = OpenMode::kReadWrite);
   Task<Status> OpenLogged();
@@ -297,6 +298,9 @@ class ReplicaFile {
   // Puts the overwritten blocks over what was read at `offset` from the data file. REQUIRES slot_lock_.
   Task<Status> ReadOverwritten(uint64_t offset, Buffer into);
   Task<Result<RedoBlock>> Patched(uint64_t block, uint64_t at, Buffer bytes, uint32_t crc);
+  // Takes the space for holes that these consecutive blocks fill. A full disk then refuses the overwrite, and not the
+  // later sync or recovery that has to put an acknowledged one in place.
+  Task<Status> AllocateHoles(std::span<const RedoBlock> blocks);
   // After a start: places what the redo file has, and says what the checksums at these two ends are by now.
   Task<Status> Replay(Progress* durable, Progress* target);
   // kCorrupt when more was synced than the `found` bytes of records.

@@ -1,4 +1,5 @@
 // ReplicaFile: what only reads: recovery after a start, verification, and the bytes for readers.
+#include "chunkserver/disk/holes.h"
 #include "chunkserver/disk/step_budget.h"
 #include "chunkserver/disk/write_again.h"
 #include "chunkserver/replica/replica_file.h"
@@ -62,7 +63,7 @@ Task<Status> ReplicaFile::Recover() {
     co_return Status();
   }
   if (end->length > promised.length) {
-    PICKET_CO_TRY(co_await WriteAgain(&env_, open_->data.get(), promised.length, end->length));
+    PICKET_CO_TRY(co_await WriteDataAgain(&env_, open_->data.get(), promised.length, end->length));
     const uint64_t table_end = kTableOffset + BlocksIn(end->length) * 4;
     PICKET_CO_TRY(co_await WriteAgain(&env_, open_->meta.get(), kTableOffset, table_end));
   }
@@ -223,16 +224,27 @@ Task<Status> ReplicaFile::CheckNames() {
   co_return Status();
 }
 
-Task<Status> ReplicaFile::HasData(uint64_t end) {
+bool ReplicaFile::MayHaveHolesIn(uint64_t begin, uint64_t end) const {
+  return MayHaveHoles(std::span(open_->table).first(BlocksIn(end)).subspan(begin / kBlockSize));
+}
+
+Task<Result<Payload>> ReplicaFile::ReadToSend(uint64_t offset, size_t size) {
+  const uint64_t end = offset + size;
+  if (MayHaveHolesIn(offset, end)) {
+    auto bytes = co_await Read(offset, size);
+    if (!bytes) co_return Fail(std::move(bytes).error());
+    co_return Payload(std::move(*bytes));
+  }
+  // A short file must be found now, because sendfile can only break off.
   const DataPlace data = Data();
   const auto reading = data.readers.lock();
-  auto size = co_await data.file->Size();
-  if (!size) co_return Fail(size.error());
-  if (*size < data.at + end) {
+  auto held = co_await data.file->Size();
+  if (!held) co_return Fail(held.error());
+  if (*held < data.at + end) {
     co_return Fail(Code::kCorrupt, "chunk " + ToString(slot_.chunk) + ": the data file ends at " +
-                                       std::to_string(*size) + ", the replica at " + std::to_string(length_));
+                                       std::to_string(*held) + ", the replica at " + std::to_string(length_));
   }
-  co_return Status();
+  co_return Payload(Slice(offset, size));
 }
 
 FileSlice ReplicaFile::Slice(uint64_t offset, size_t size) {

@@ -1,5 +1,6 @@
 // ReplicaFile: bytes that are replaced. They go to the redo file, are read from there, and a writer's sync makes them
 // durable there. Whoever writes a slot moves them into place: redo file durable, blocks in place and durable, slot.
+#include "chunkserver/disk/holes.h"
 #include "chunkserver/replica/replica_file.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
@@ -30,6 +31,7 @@ Task<Status> ReplicaFile::Overwrite(uint64_t offset, Buffer bytes, std::vector<u
     blocks.push_back(std::move(*patched));
     at += size;
   }
+  if (MayHaveHolesIn(offset, offset + bytes.size())) PICKET_CO_TRY(co_await AllocateHoles(blocks));
   PICKET_CO_TRY(co_await redo_->Add(slot_.instance, slot_.sequence, blocks));
   for (const RedoBlock& b : blocks) open_->table[b.block] = b.crc;
   // Lets a start tell a damaged or missing file from the end of the records. Without it only that check is lost.
@@ -37,6 +39,18 @@ Task<Status> ReplicaFile::Overwrite(uint64_t offset, Buffer bytes, std::vector<u
   const auto meta = open_->meta;
   (void)co_await meta->WriteAt(kRedoWrittenOffset, written);
   if (redo_->full() || env_.Buggify("redo_full")) PICKET_CO_TRY(co_await SyncNow());
+  co_return Status();
+}
+
+Task<Status> ReplicaFile::AllocateHoles(std::span<const RedoBlock> blocks) {
+  const auto data = open_->data;
+  for (size_t begin = 0; begin < blocks.size();) {
+    size_t end = begin;
+    while (end < blocks.size() && !IsZeroBlock(blocks[end].bytes.view())) ++end;
+    if (end > begin)
+      PICKET_CO_TRY(co_await data->AllocateRange(blocks[begin].block * kBlockSize, (end - begin) * kBlockSize));
+    begin = end + 1;
+  }
   co_return Status();
 }
 
@@ -54,7 +68,9 @@ Task<Result<RedoBlock>> ReplicaFile::Patched(uint64_t block, uint64_t at, Buffer
   }
   std::memcpy(old->data() + at, bytes.data(), bytes.size());
   const uint32_t patched = Crc32c(old->view());
-  if (start + kBlockSize > slot_.durable_length) co_return RedoBlock{block, std::move(*old), patched};
+  // Only the record of a whole block becomes a hole.
+  if (start + kBlockSize > slot_.durable_length || IsZeroBlock(old->view()))
+    co_return RedoBlock{block, std::move(*old), patched};
   co_return RedoBlock{block, std::move(*old), patched, at, at + bytes.size()};
 }
 
@@ -109,7 +125,10 @@ Task<Status> ReplicaFile::PlaceOverwrites() {
       auto bytes = co_await redo_->Read(piece);
       if (!bytes && IsResourceShortage(bytes.error())) co_return Fail(bytes.error());
       if (!bytes) co_return GiveUp("reading an overwritten block", bytes.error());
-      PICKET_CO_TRY(co_await handles->data->WriteAt(block * kBlockSize + piece.offset, *bytes));
+      const uint64_t at = block * kBlockSize + piece.offset;
+      // Zeros under a patch keep the space that was allocated for it.
+      PICKET_CO_TRY(co_await (entry.patched ? handles->data->WriteAt(at, *bytes)
+                                            : WriteWithHoles(handles->data.get(), at, *bytes)));
     }
     // The entry of a block that was not whole then is written by whoever makes it whole.
     if (entry.size == kBlockSize) PICKET_CO_TRY(co_await WriteTable(block, 1));

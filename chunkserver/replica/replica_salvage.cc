@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "chunkserver/disk/holes.h"
 #include "chunkserver/disk/step_budget.h"
 #include "chunkserver/disk/write_again.h"
 #include "chunkserver/replica/put_log.h"
@@ -94,7 +95,7 @@ Task<Status> ReplicaFile::Patch(uint64_t offset, Buffer bytes) {
     // Zeros also stand for a block that could not be read, or that lies beyond the end of the file.
     const bool zeros = block.view().find_first_not_of('\0') == std::string_view::npos;
     if (!zeros && block.view() == own->view().substr(at, block.size())) continue;
-    PICKET_CO_TRY(co_await (*data)->WriteAt(offset + at, block));
+    PICKET_CO_TRY(co_await WriteWithHoles(data->get(), offset + at, block));
   }
   co_return Status();
 }
@@ -146,7 +147,7 @@ Task<Status> ReplicaFile::SealAgain(std::vector<uint32_t> crcs) {
   PICKET_CO_TRY(co_await CheckSlots(meta->get()));
   auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite);
   if (!data) co_return Fail(data.error());
-  PICKET_CO_TRY(co_await WriteAgain(&env_, data->get(), slot_.durable_length, slot_.length));
+  PICKET_CO_TRY(co_await WriteDataAgain(&env_, data->get(), slot_.durable_length, slot_.length));
   const Buffer table = Buffer::Zeros(TableBytes(slot_.chunk_size));
   std::ranges::copy(std::as_bytes(std::span(crcs)), table.data());
   PICKET_CO_TRY(co_await (*meta)->WriteAt(kTableOffset, table));

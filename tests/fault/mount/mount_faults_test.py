@@ -10,7 +10,7 @@ from mount.mount_case import QUICK, MountTest, free_port, main, metrics
 from own_mounts import device_of
 
 # close() reports the error if write() has not.
-FILL = ("[(f := os.open('big', os.O_CREAT | os.O_WRONLY)), *(os.write(f, bytes(1 << 20)) for _ in range(256)), "
+FILL = ("[(f := os.open('big', os.O_CREAT | os.O_WRONLY)), *(os.write(f, b'x' * 2**20) for _ in range(256)), "
         "os.close(f)]")
 DIRTY_MAPPING = ("(f := os.open('file', os.O_CREAT | os.O_RDWR)), os.ftruncate(f, {size}), "
                  "(libc := __import__('ctypes').CDLL(None)), (c := __import__('ctypes')), "

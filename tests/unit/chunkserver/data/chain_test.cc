@@ -76,6 +76,22 @@ TEST(Chain, AnswersReportCongestionWhileMuchIsInProgress) {
   EXPECT_FALSE(congested.back());
 }
 
+TEST(Chain, ZerosAreNeitherSentNorStoredNorTimed) {
+  Cluster c(3);
+  c.Open({0, 1, 2});
+  ASSERT_TRUE(c.Write(0, 1, 0, std::string(kBlockSize, 'x')));
+  const auto sent = std::make_shared<size_t>(0);
+  c.world.AddSendObserver([sent](Node&, Node&, uint64_t, const Frame& frame) { *sent += frame.payload.size(); });
+  const std::string zeros(1 << 20, '\0');
+  EXPECT_EQ(c.Write(0, 2, kBlockSize, zeros).value().members_size(), 0);
+  ASSERT_TRUE(c.Seal(0, kBlockSize + zeros.size()));
+  for (size_t i = 0; i < 3; ++i) {
+    EXPECT_TRUE(c.Read(i, kBlockSize, 1 << 20).value().bytes == zeros);
+    EXPECT_EQ(c.nodes[i]->disk().Find(c.DataPath())->charged_pages() * sim::Inode::kPage, kBlockSize);
+  }
+  EXPECT_LT(*sent, 1000u);
+}
+
 TEST(Chain, OnlyTheNextPacketIsTaken) {
   Cluster c(2);
   c.Open({0, 1});

@@ -23,8 +23,11 @@ struct Story {
   const std::string& now() const { return contents[contents.size() - (pending ? 2 : 1)]; }
 };
 
+constexpr uint64_t kZeroSeed = UINT64_MAX;
+std::string BytesOfSeed(uint64_t seed, size_t size) { return seed == kZeroSeed ? std::string(size, '\0') : RandomBytes(seed, size); }
+
 Task<Status> Append(Rig* rig, Story* s, uint64_t seed, size_t size) {
-  const std::string bytes = RandomBytes(seed, size);
+  const std::string bytes = BytesOfSeed(seed, size);
   s->contents.push_back(s->now() + bytes);
   s->pending = true;
   auto file = rig->replica()->file;
@@ -35,7 +38,7 @@ Task<Status> Append(Rig* rig, Story* s, uint64_t seed, size_t size) {
 }
 
 Task<Status> Overwrite(Rig* rig, Story* s, uint64_t seed, uint64_t offset, size_t size) {
-  const std::string bytes = RandomBytes(seed, size);
+  const std::string bytes = BytesOfSeed(seed, size);
   std::string after = s->now();
   after.replace(offset, size, bytes);
   s->contents.push_back(std::move(after));
@@ -215,6 +218,70 @@ TEST_P(OverwriteDurabilityTest, TheProcessIsKilledAtEveryStep) {
     if (s.finished || HasFailure()) break;
     ASSERT_LT(steps, 40000);
   }
+}
+
+Task<Status> HolesScript(Rig* rig, Story* s) {
+  PICKET_CO_TRY(co_await rig->store->Create(rig->store->FindOrAdd(kChunk), rig->NewSlot()));
+  s->created = true;
+  PICKET_CO_TRY(co_await Append(rig, s, 1, 3 * kBlockSize));
+  PICKET_CO_TRY(co_await Cut(rig, s, kBlockSize + 10));
+  PICKET_CO_TRY(co_await Append(rig, s, kZeroSeed, 5 * kBlockSize - 10));  // over what was cut off
+  PICKET_CO_TRY(co_await Sync(rig, s));
+  PICKET_CO_TRY(co_await Overwrite(rig, s, 2, 3 * kBlockSize + 5000, 10));  // into a hole
+  PICKET_CO_TRY(co_await Overwrite(rig, s, kZeroSeed, 0, kBlockSize + 10));  // a whole block, and the last data of one
+  PICKET_CO_TRY(co_await Sync(rig, s, kAnywhere));
+  PICKET_CO_TRY(co_await Overwrite(rig, s, 3, 9000, 10));  // into a hole that is not in place yet
+  PICKET_CO_TRY(co_await Seal(rig, s, true));
+  co_return Status();
+}
+
+uint64_t BlocksOnDisk(Rig* rig) {
+  return BlocksIn(rig->node.disk().Find("d/replicas/" + ReplicaFile::DataName(kChunk))->charged_pages() * sim::Inode::kPage);
+}
+
+TEST_P(OverwriteDurabilityTest, PowerIsLostAtEveryChangeOfHoles) {
+  for (uint64_t at = 1; !HasFailure(); ++at) {
+    SCOPED_TRACE("power lost at change " + std::to_string(at));
+    Rig rig(GetParam());
+    Story s;
+    rig.node.disk().faults.lose_power_at = at;
+    const auto ended = rig.Run(HolesScript(&rig, &s));
+    const bool finished = ended && *ended;
+    if (finished) EXPECT_EQ(BlocksOnDisk(&rig), 2u);
+    rig.Down(Node::Death::kPower);
+    rig.Boot();
+    Check(&rig, s, true);
+    Continue(&rig);
+    if (finished) break;
+    ASSERT_LT(at, 500u);
+  }
+}
+
+TEST(Holes, NeitherAReservationNorARestartFillsThem) {
+  Rig rig(1);
+  Story s;
+  ASSERT_TRUE(*rig.Run(rig.store->Create(rig.store->FindOrAdd(kChunk), rig.NewSlot())));
+  ASSERT_TRUE(*rig.Run(Append(&rig, &s, kZeroSeed, 10 * kBlockSize)));
+  ASSERT_TRUE(*rig.Run(Append(&rig, &s, 1, 10)));
+  rig.Down(Node::Death::kProcess);
+  rig.Boot();
+  Check(&rig, s, false);
+  EXPECT_EQ(BlocksOnDisk(&rig), 1u);
+}
+
+TEST(Holes, AnAcknowledgedOverwriteNeedsNoFurtherSpace) {
+  Rig rig(1);
+  Story s;
+  ASSERT_TRUE(*rig.Run(rig.store->Create(rig.store->FindOrAdd(kChunk), rig.NewSlot())));
+  ASSERT_TRUE(*rig.Run(Append(&rig, &s, kZeroSeed, 4 * kBlockSize)));
+  ASSERT_TRUE(*rig.Run(Sync(&rig, &s)));
+  ASSERT_TRUE(*rig.Run(Overwrite(&rig, &s, 1, kBlockSize - 5, 10)));
+  ASSERT_TRUE(*rig.Run(Overwrite(&rig, &s, kZeroSeed, 0, kBlockSize)));
+  ASSERT_TRUE(*rig.Run(Overwrite(&rig, &s, 2, 0, 10)));
+  rig.node.disk().faults.full = true;
+  EXPECT_EQ(rig.Run(Overwrite(&rig, &s, 3, 3 * kBlockSize, 10))->error().code, Code::kNoSpace);
+  ASSERT_TRUE(*rig.Run(rig.replica()->file->Seal(kSession, true)));
+  EXPECT_TRUE(rig.Content() == s.now());
 }
 
 // Also when the next process loses its power while it puts blocks into place, which only the redo file has whole.
