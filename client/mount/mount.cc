@@ -273,6 +273,12 @@ Task<Status> Mount::Allocate(Caller caller, HandleId handle, uint64_t offset, ui
                              [&](HandleRef file) { return parts_->Allocate(caller, std::move(file), end); });
 }
 
+Task<Status> Mount::PunchHole(Caller caller, HandleId handle, uint64_t offset, uint64_t length) {
+  const uint64_t end = offset + std::min(length, UINT64_MAX - offset);
+  return parts_->RunOnHandle(
+      caller, handle, [&](HandleRef file) { return parts_->writes.PunchHole(caller, std::move(file), offset, end); });
+}
+
 Task<Status> Mount::Flush(const Caller& caller, HandleId handle, uint64_t lock_owner) {
   return parts_->RunOnHandle(caller, handle,
                              [&](HandleRef file) { return parts_->files.Flush(std::move(file), lock_owner); });

@@ -67,6 +67,8 @@ class Mount {
   Task<Status> Write(Caller caller, HandleId handle, uint64_t offset, Buffer bytes, WriteFlags flags);
   // Makes the file at least `offset + length` bytes long. It reserves no space.
   Task<Status> Allocate(Caller caller, HandleId handle, uint64_t offset, uint64_t length);
+  // Makes the range read as zeros, and keeps the file's length. It becomes durable as a write does.
+  Task<Status> PunchHole(Caller caller, HandleId handle, uint64_t offset, uint64_t length);
   // close(2): commits the file, and releases the POSIX locks of `lock_owner`.
   Task<Status> Flush(const Caller& caller, HandleId handle, uint64_t lock_owner);
   // With `data_only`, as for fdatasync(2), it does not wait for the modification time to be stored.

@@ -84,7 +84,12 @@ Task<Status> Write(Request* r, fuse_file_info file, uint64_t offset, Buffer byte
 
 Task<Status> Allocate(Request* r, mount::HandleId handle, int mode, uint64_t offset, uint64_t length) {
   r->MarkAsChange();
-  if (mode != 0) co_return mount::Refuse(std::errc::operation_not_supported, "fallocate can only extend a file");
+  if (mode == (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE)) {
+    co_return r->Reply(co_await r->mount().PunchHole(r->caller(), handle, offset, length));
+  }
+  if (mode != 0) {
+    co_return mount::Refuse(std::errc::operation_not_supported, "fallocate can only extend a file or punch a hole");
+  }
   co_return r->Reply(co_await r->mount().Allocate(r->caller(), handle, offset, length));
 }
 

@@ -33,6 +33,7 @@ class Writes {
   Task<Status> Sync(NodeRef node, bool data_only);
   // With `only_grow`, a file that is long enough stays as it is.
   Task<Status> Truncate(Caller caller, NodeRef node, uint64_t length, bool only_grow);
+  Task<Status> PunchHole(Caller caller, HandleRef handle, uint64_t begin, uint64_t end);
   // O_TRUNC: also sets the modification time of a file that is empty already.
   Task<Status> Empty(Caller caller, NodeRef node);
   // Closes the node's new session soon, unless it is written to.
@@ -48,6 +49,7 @@ class Writes {
 
   // Returns when the node has a session with room in its buffer.
   Task<Status> Admit(Caller caller, NodeRef node, bool for_pages);
+  Task<Status> WriteZeros(Caller caller, HandleRef handle, uint64_t begin, uint64_t end);
   Task<> ShowToReaders(HandleRef handle, uint64_t offset, uint64_t size, bool misplaced);
   void Recharge(Session& session);
   static bool IsSmall(const Session& session) { return session.untouched && session.length <= Extents::kPacketBytes; }

@@ -36,6 +36,25 @@ class Programs(MountTest):
         if not shutil.which(program):
             self.skipTest(f"not installed: {program}")
 
+    def test_a_thin_image_and_its_discard(self):
+        def data_files():
+            return set(pathlib.Path(self.cluster.directory).rglob("replicas/*.data"))
+
+        def stored():
+            return sum(path.stat().st_blocks * 512 for path in data_files() - earlier)
+        self.need("fallocate")
+        earlier, data = data_files(), os.urandom(2 * MIB)
+        with open(self.first / "image", "wb") as image:
+            image.truncate(1 << 40)
+            image.seek(20 * MIB)
+            image.write(data)
+        self.assertIn(stored() // MIB, (6, 7))
+        self.command("fallocate", "--punch-hole", "--offset", 20 * MIB + 10, "--length", "2T", self.first / "image")
+        self.assertLess(stored(), MIB)
+        self.assertEqual((self.second / "image").stat().st_size, 1 << 40)
+        with open(self.second / "image", "rb") as image:
+            self.assertTrue(image.read(23 * MIB) == bytes(20 * MIB) + data[:10] + bytes(3 * MIB - 10))
+
     def test_git(self):
         self.need("git")
 

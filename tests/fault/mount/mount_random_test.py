@@ -3,6 +3,7 @@
 PICKET_MOUNT_SEEDS=FIRST-LAST runs other seeds.
 """
 
+import ctypes
 import errno
 import fcntl
 import hashlib
@@ -17,10 +18,12 @@ import time
 
 from harness import KIB, MIB, eventually, freeze
 from mount.mount_case import QUICK, MountTest, main
+from own_mounts import LIBC
 
 STEPS = 500
 TURNS = 6
 SLOTS = 4
+PUNCH_HOLE_KEEP_SIZE = 3
 PATHS = ["a", "b", "c", "d", "d/a", "d/b", "d/e", "d/e/a", "e", "e/a"]
 NOISE = random.Random(0).randbytes(3 * MIB)
 
@@ -112,6 +115,10 @@ class Side:
     def ftruncate(self, slot, length):
         os.ftruncate(self.files[slot], length)
 
+    def punch(self, slot, offset, size):
+        if LIBC.fallocate(self.files[slot], PUNCH_HOLE_KEEP_SIZE, ctypes.c_long(offset), ctypes.c_long(size)) != 0:
+            raise OSError(ctypes.get_errno(), "fallocate")
+
     def fsync(self, slot):
         if self.files[slot] >= 0:
             os.fsync(self.files[slot])
@@ -144,7 +151,7 @@ def random_call(chance):
         (4, ("rename", path, other)), (3, ("link", path, other)), (1, ("symlink", path, other)),
         (1, ("readlink", path)), (1, ("chmod", path, 0o700 | chance.randrange(0o100))),
         (2, ("setxattr", path, f"user.{slot}", NOISE[start:start + size % 50], chance.randrange(3))),
-        (1, ("removexattr", path, f"user.{slot}")))
+        (1, ("removexattr", path, f"user.{slot}")), (4, ("punch", slot, offset, size)))
     return chance.choices(calls, weights)[0]
 
 
