@@ -85,6 +85,16 @@ void PrintNewKey(Context& context, const client::AccessKeyInfo& key, const S3Set
   }
 }
 
+// The gateways of `picket cluster` do not act for superusers, and the first user of a cluster is one.
+void WarnIfNoGatewayServesSuperusers(Context& context) {
+  const auto principals = client::ListPrincipals(context.ClientOptions());
+  const auto serves = [](const client::Principal& who) { return who.role == "host" && who.superuser && !who.revoked; };
+  if (!principals || std::ranges::any_of(*principals, serves)) return;
+  context.Warn("",
+               "no gateway may act for a superuser, so this key will be refused; add an ordinary user with picket "
+               "user add NAME, and run picket s3 key create --user NAME");
+}
+
 void CreateAndPrintKey(Context& context, const KeyCreation& how) {
   const auto identity = client::WhoAmI(context.ClientOptions());
   if (!identity) return context.Fail("", identity.error());
@@ -100,6 +110,8 @@ void CreateAndPrintKey(Context& context, const KeyCreation& how) {
   std::error_code ignored;
   const std::string ca_file = std::filesystem::absolute(identity->credentials + "/ca.pem", ignored).string();
   PrintNewKey(context, key->info, {key->info.id, key->secret, endpoint, ca_file}, how.format);
+  const client::Principal& caller = identity->principal;
+  if (caller.superuser && key->info.owner == caller.name) WarnIfNoGatewayServesSuperusers(context);
 }
 
 void PrintAccessKeys(Context& context, const std::string& user) {

@@ -299,6 +299,7 @@ class ServersBesideAMaster(SetupCase):
         (second.root / "var/lib/picket/gateway/known_masters").unlink(missing_ok=True)
         second.run("join", f"--master={second.address}", "--timeout=30s", stdin=text)
         self.assertIn(f"https://{second.address}:9878", self.admin("gateway", "ls").out)
+        self.assertIn("no gateway may act for a superuser", self.admin("s3", "key", "create").err)
 
         # A file of a release without S3 gets the setting, and one that turns S3 off is kept.
         config = second.root / "etc/picket/gateway.toml"
