@@ -1,0 +1,121 @@
+// S3 requests over HTTP, through two gateways.
+#include <fmt/format.h>
+
+#include "client/gateway/base/byte_stream.h"
+#include "client/gateway/gateway.h"
+#include "tests/sim/s3/object_scene.h"
+
+namespace picket::sim {
+namespace {
+
+class S3Gateways : public ObjectScene {
+ protected:
+  using Connection = std::shared_ptr<gateway::ByteStream>;
+  static constexpr size_t kStreamed = (1 << 20) + 1000;  // too long for one request to the master
+  static constexpr size_t kStreams = 4;
+
+  S3Gateways() : ObjectScene({.chunkservers = 3, .clients = 0, .masters = 3}) {
+    Must(fs_->SetMode(kDirectory, 0777));
+    for (Node* node : gateways_) {
+      gateway::Options options = GatewayOptions(*node, cluster_.master_endpoint());
+      options.s3 = Endpoint(node->host(), gateway::kS3Port);
+      options.max_streams = kStreams;
+      node->Start([options](Env& env) {
+        auto process = std::make_unique<Running<gateway::Gateway>>(env, options);
+        PICKET_CHECK(process->object.Start().has_value());
+        return process;
+      });
+    }
+  }
+
+  // Sends all of the request but its last byte. Without security, any signature is accepted.
+  Connection BeginRequest(size_t at, const std::string& method, const std::string& key, size_t size,
+                          const std::string& headers = "") {
+    auto stream = std::make_shared<gateway::ByteStream>(
+        me(), Must(me().net().Connect(Endpoint(gateways_[at]->host(), gateway::kS3Port), 5s)));
+    stream->Send(
+        fmt::format("{} {}/{}?AWSAccessKeyId=ann&Signature=any&Expires={} HTTP/1.1\r\n"
+                    "Host: localhost\r\nContent-Length: {}\r\n{}\r{}",
+                    method, kDirectory, key, (Nanos(me().WallNanos()) + 1h) / 1s, size, headers, size > 0 ? "\n" : ""));
+    for (size_t sent = 1; sent < size; sent += kBlockSize) {
+      stream->Send("", PatternBuffer(1, sent, std::min<size_t>(kBlockSize, size - sent)));
+    }
+    return stream;
+  }
+  // Returns the head of the response.
+  Task<Result<std::string>> Finish(Connection stream, Nanos delay = {}) {
+    co_await me().Sleep(delay);
+    stream->Send("\n");
+    std::string response;
+    while (!response.contains("\r\n\r\n")) {
+      const auto piece = co_await stream->ReadSome(4096);
+      if (!piece) co_return Fail(piece.error());
+      response += piece->view();
+    }
+    co_return response;
+  }
+  static int HttpStatus(const std::string& response) { return std::stoi(response.substr(response.find(' '))); }
+  std::string ETagHeader(const std::string& key) {
+    const std::string response = Must(Finish(BeginRequest(0, "HEAD", key, 0)));
+    const size_t begin = response.find('"', response.find("ETag:"));
+    return response.substr(begin, response.find('\r', begin) - begin);
+  }
+
+  std::vector<Node*> gateways_{&world_.AddNode("g0"), &world_.AddNode("g1")};
+};
+
+TEST_F(S3Gateways, RacingConditionalPutsHaveOneWinner) {
+  Rng rng(7);
+  const auto delay = [&rng] { return std::chrono::microseconds(rng.Below(20'000)); };
+  std::set<size_t> winning_gateways;
+  for (int round = 0; round < 18; ++round) {
+    const std::string key = fmt::format("log/{}", round / 2);
+    const std::string condition = (round % 2 == 0 ? "If-None-Match: *" : "If-Match: " + ETagHeader(key)) + "\r\n";
+    const auto size_of = [round](size_t racer) { return (racer < 2 ? 100 : kStreamed) + (4 * size_t(round)) + racer; };
+    std::vector<Connection> puts;
+    puts.reserve(4);
+    for (size_t i = 0; i < 4; ++i) puts.push_back(BeginRequest(i % 2, "PUT", key, size_of(i), condition));
+    world_.RunFor(1s);  // so each gateway has found the condition true
+    std::vector<decltype(Spawn(Finish({})))> racers;
+    racers.reserve(puts.size());
+    for (const Connection& put : puts) racers.push_back(Spawn(Finish(put, delay())));
+    world_.RunFor(delay());
+    if (round % 3 == 1) cluster_.Apply({.kind = FaultKind::kPause, .node = gateways_[round % 2]->name(), .lasts = 5s});
+    if (round % 3 == 2) master().Restart(Node::Death::kProcess);
+    std::vector<size_t> winners;
+    for (size_t i = 0; i < racers.size(); ++i) {
+      const std::string response = Await(racers[i]).value();
+      EXPECT_THAT(HttpStatus(response), testing::AnyOf(200, 409, 412)) << response;
+      if (HttpStatus(response) == 200) winners.push_back(i);
+    }
+    ASSERT_EQ(winners.size(), 1U) << "round " << round;
+    EXPECT_EQ(Must(bucket_.Head(key)).length(), size_of(winners[0]));
+    winning_gateways.insert(winners[0] % 2);
+  }
+  EXPECT_EQ(winning_gateways.size(), 2U);
+}
+
+TEST_F(S3Gateways, OneStreamTooManyGetsSlowDown) {
+  std::vector<Connection> puts;
+  puts.reserve(kStreams);
+  for (size_t i = 0; i < kStreams; ++i) puts.push_back(BeginRequest(0, "PUT", std::to_string(i), 100));
+  world_.RunFor(1s);
+  EXPECT_EQ(HttpStatus(Must(Finish(BeginRequest(0, "PUT", "more", 100)))), 503);
+  for (const Connection& put : puts) EXPECT_EQ(HttpStatus(Must(Finish(put))), 200);
+  EXPECT_EQ(HttpStatus(Must(Finish(BeginRequest(0, "PUT", "more", 100)))), 200);
+}
+
+TEST_F(S3Gateways, AFileThatIsBeingWrittenNeverRepeatsAnETag) {
+  PutObject("f");
+  const std::string closed = ETagHeader("f");
+  EXPECT_EQ(ETagHeader("f"), closed);
+  const auto writer = Must(fs_->Append(bucket_.PathOf("f"), {}));
+  Must(writer->Write(PatternBuffer(1, 10, 1)));
+  Must(writer->Flush());
+  EXPECT_EQ(std::set<std::string>({closed, ETagHeader("f"), ETagHeader("f")}).size(), 3U);
+  Must(writer->Close());
+  EXPECT_EQ(ETagHeader("f"), ETagHeader("f"));
+}
+
+}  // namespace
+}  // namespace picket::sim
