@@ -50,8 +50,8 @@ Result<Pool> Pool::Of(const hadoop::Block& block) {
   Pool pool;
   std::string_view text = block.pool();
   if (TakeHex(&text, &pool.file.inode.value) && TakeHex(&text, &pool.file.as_of) && TakeHex(&text, &pool.chunk_size) &&
-      pool.file.inode && ValidChunkSize(pool.chunk_size) &&
-      block.id() < kMaxBlockOffset && block.length() < kMaxBlockOffset) {
+      pool.file.inode && ValidChunkSize(pool.chunk_size) && block.id() < kMaxBlockOffset &&
+      block.length() < kMaxBlockOffset) {
     pool.user = text;
     return pool;
   }

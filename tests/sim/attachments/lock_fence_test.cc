@@ -264,8 +264,7 @@ TEST_F(UnderALock, ALockOfAnotherClusterIsLeftOutButMakesNoView) {
 }
 
 TEST_F(UnderALock, AnOlderMasterGivesNoView) {
-  AlterAnswers<proto::HelloResponse>(proto::HELLO,
-                                     [](auto& hello, Message&) { hello.clear_features(); });
+  AlterAnswers<proto::HelloResponse>(proto::HELLO, [](auto& hello, Message&) { hello.clear_features(); });
   EXPECT_EQ(Outcome(Do(fs_->UnderLock(SequencerText(lock_->sequencer())))), "UNSUPPORTED");
 }
 
