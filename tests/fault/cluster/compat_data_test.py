@@ -183,7 +183,7 @@ class FirstRelease(ReleasedData):
         self.cluster.start(MASTER, self.programs)
         self.start_chunkservers()
         for name in self.manifest["chunkservers"]:
-            self.assertIn("format = 5\n", (self.directory / name / "picket.toml").read_text())
+            self.assertIn("format = 6\n", (self.directory / name / "picket.toml").read_text())
         eventually(lambda: all(log.with_suffix(".index").exists() or not log.exists() for log in logs), "indexes")
         for name in self.manifest["chunkservers"]:
             self.cluster.stop(name)
