@@ -96,6 +96,8 @@ class ReleasedData(unittest.TestCase):
         for name in self.manifest["chunkservers"]:
             self.cluster.start(name, self.programs)
         self.cluster.wait_until_serving()
+        for name in self.manifest["chunkservers"]:
+            self.assertIn("format = 6\n", (self.directory / name / "picket.toml").read_text())
 
     def exits(self, code: int, *words: str) -> None:
         done = self.cluster.attempt(*words)
@@ -182,8 +184,6 @@ class FirstRelease(ReleasedData):
         self.assertTrue(logs)
         self.cluster.start(MASTER, self.programs)
         self.start_chunkservers()
-        for name in self.manifest["chunkservers"]:
-            self.assertIn("format = 6\n", (self.directory / name / "picket.toml").read_text())
         eventually(lambda: all(log.with_suffix(".index").exists() or not log.exists() for log in logs), "indexes")
         for name in self.manifest["chunkservers"]:
             self.cluster.stop(name)

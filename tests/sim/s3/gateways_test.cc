@@ -80,7 +80,11 @@ TEST_F(S3Gateways, RacingConditionalPutsHaveOneWinner) {
     racers.reserve(puts.size());
     for (const Connection& put : puts) racers.push_back(Spawn(Finish(put, delay())));
     world_.RunFor(delay());
-    if (round % 3 == 1) cluster_.Apply({.kind = FaultKind::kPause, .node = gateways_[round % 2]->name(), .lasts = 5s});
+    if (round % 3 == 1) {
+      gateways_[round % 2]->Pause();
+      world_.RunFor(5s);
+      gateways_[round % 2]->Resume();
+    }
     if (round % 3 == 2) master().Restart(Node::Death::kProcess);
     std::vector<size_t> winners;
     for (size_t i = 0; i < racers.size(); ++i) {
@@ -109,7 +113,7 @@ TEST_F(S3Gateways, AFileThatIsBeingWrittenNeverRepeatsAnETag) {
   PutObject("f");
   const std::string closed = ETagHeader("f");
   EXPECT_EQ(ETagHeader("f"), closed);
-  const auto writer = Must(fs_->Append(bucket_.PathOf("f"), {}));
+  const auto writer = Must(fs_->OpenForAppend(bucket_.PathOf("f"), {}));
   Must(writer->Write(PatternBuffer(1, 10, 1)));
   Must(writer->Flush());
   EXPECT_EQ(std::set<std::string>({closed, ETagHeader("f"), ETagHeader("f")}).size(), 3U);
