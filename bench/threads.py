@@ -83,7 +83,8 @@ def _webhdfs(cluster: LevelCluster, work: str, stream: int) -> None:
             size = sum(map(len, iter(lambda: response.read(rows.MIB), b"")))
         if response.status == http.HTTPStatus.TEMPORARY_REDIRECT and not redirected:
             location = urllib.parse.urlsplit(response.headers["Location"])
-            target, body = f"{location.path}?{location.query}", bytes(BYTES // STREAMS) if work == "write" else None
+            target = f"{location.path}?{location.query}"
+            body = b"x" * (BYTES // STREAMS) if work == "write" else None
         elif (response.status, size) == ((200, BYTES // STREAMS) if work == "read" else (201, 0)):
             return
         else:

@@ -60,7 +60,7 @@ class Backpressure(ClusterTest):
         os.set_blocking(fd, False)
         taken = 0
         while taken < FLOOD and select.select([], [fd], [], STALLED_SECONDS)[1]:
-            taken += os.write(fd, bytes(64 * KIB))
+            taken += os.write(fd, b"x" * 64 * KIB)
         return taken
 
     def test_a_reader_that_asks_and_does_not_read(self):
