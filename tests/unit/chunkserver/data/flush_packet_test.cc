@@ -114,12 +114,13 @@ TEST_F(FlushPacket, IsNotReportedVisibleIfAMemberIgnoresIt) {  // I318
 TEST_F(FlushPacket, WithASyncIsNotShownBeforeItIsDurableEverywhere) {  // I319
   c_.Open({0, 1, 2});
   c_.nodes[0]->disk().faults.fail_syncs = true;
-  proto::WritePacketRequest packet = c_.Packet(0, 1, 0, "aaaa");
+  const std::string bytes(MutationService::kMaxStarPacketBytes + 1, 'a');  // so that it takes the chain
+  proto::WritePacketRequest packet = c_.Packet(0, 1, 0, bytes);
   packet.set_sync(true);
-  ASSERT_EQ(CodeOf(Send(0, packet, "aaaa")), Code::kIoError);
+  ASSERT_EQ(CodeOf(Send(0, packet, bytes)), Code::kIoError);
   c_.world.RunFor(1s);
-  EXPECT_EQ(c_.DataOn(2), "aaaa");
-  EXPECT_EQ(ShownBy(2), "");
+  EXPECT_TRUE(c_.DataOn(2) == bytes);
+  EXPECT_EQ(ShownBy(2).size(), 0U);
 }
 
 TEST_F(FlushPacket, WithASyncIsShownByEveryMemberWhenItIsAcknowledged) {  // I318
