@@ -4,6 +4,7 @@
 #include "common/base/mutation.h"
 #include "common/base/piece_crcs.h"
 #include "common/env/compute.h"
+#include "common/env/zeros.h"
 #include "common/obs/log.h"
 #include "common/rpc/sparse_payload.h"
 
@@ -183,6 +184,11 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   }
   const proto::WritePacketRequest& r = packet.request;
   auto file = replica->file;
+  // Before any member has the packet: running out of space in the middle of it would cost the chunk its replicas.
+  if (from_client && r.overwrite() && file->MayHaveHolesIn(r.offset(), r.offset() + packet.bytes.size()) &&
+      !IsAllZeros(packet.bytes.view()) && !PICKET_MUTANT(holes_keep_reserve)) {
+    PICKET_CO_TRY(co_await store_.CheckRoomInHoles(replica->disk, packet.bytes.size()));
+  }
   // What every member has the primary knows itself: a client's word for it would be shown to readers.
   const uint64_t acked = from_client && !PICKET_MUTANT(acked_by_client) ? replica->known_acked : r.acked_length();
 

@@ -221,6 +221,7 @@ class ReplicaFile {
   // The CRC of each block up to length().
   std::vector<uint32_t> BlockCrcs() const;
   uint32_t BlockCrc(uint64_t block) const { return open_->table[block]; }
+  bool MayHaveHolesIn(uint64_t begin, uint64_t end) const;
   // The CRC that the block before `length` would have if the replica ended there. The bytes of a block that
   // is not whole then are read and verified: kCorrupt. 0 at a block boundary.
   Task<Result<uint32_t>> TailCrcAt(uint64_t length);
@@ -269,7 +270,6 @@ class ReplicaFile {
   std::string DataPath() const { return names_->dir() + "/" + DataName(slot_.chunk); }
   std::string MetaPath() const { return names_->dir() + "/" + MetaName(slot_.chunk); }
   uint32_t TailCrc() const { return length_ % kBlockSize == 0 ? 0 : open_->table[length_ / kBlockSize]; }
-  bool MayHaveHolesIn(uint64_t begin, uint64_t end) const;
   Task<Status> OpenFiles();
   Task<Result<std::shared_ptr<Handles>>> OpenOwn(OpenMode mode = OpenMode::kReadWrite);
   Task<Status> OpenLogged();

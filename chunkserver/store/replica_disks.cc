@@ -348,6 +348,16 @@ Task<> ReplicaStore::Lose(ReplicaPtr replica, Retirement retirement) {
   replica->answered_at.reset();
 }
 
+Task<Status> ReplicaStore::CheckRoomInHoles(DiskPtr disk, uint64_t bytes) {
+  const auto space = co_await MeasureDisk(&env_, disk);
+  // On a disk that has failed, or that something else has filled, the write itself fails and the replica is replaced.
+  if (!space || space->free_bytes < bytes || space->free_bytes - bytes >= options_.reserve_bytes / 2) co_return Status();
+  co_return Fail(Error(Code::kNotEnoughReplicas, "there is no room to fill a hole in the file: " + disk->dir + " has only " +
+                                                     std::to_string(space->free_bytes) + " bytes of its reserve left")
+                     .WithDetail(ErrorDetail::kClusterFull)
+                     .WithNextStep("free some space, or add a server and run picket balance"));
+}
+
 Task<Result<DiskPtr>> ReplicaStore::RoomFor(uint64_t chunk_size) {
   // The master knows the free space only as of the last heartbeat.
   if (options_.capacity_bytes > 0 && !PICKET_MUTANT(capacity_enforced)) {

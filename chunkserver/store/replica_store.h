@@ -85,6 +85,8 @@ class ReplicaStore {
   // The disk where a new replica may go, one with the space of a whole chunk beyond the reserve. kNoSpace,
   // also if it would exceed the capacity.
   Task<Result<DiskPtr>> RoomFor(uint64_t chunk_size);
+  // ErrorDetail::kClusterFull if writing so many bytes into holes would leave less than half of the disk's reserve.
+  Task<Status> CheckRoomInHoles(DiskPtr disk, uint64_t bytes);
 
   // Null when nothing is known of the chunk; a tombstone is a Replica.
   ReplicaPtr Find(ChunkId chunk) const { return replicas_.Find(chunk); }

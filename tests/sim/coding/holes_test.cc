@@ -51,6 +51,19 @@ TEST_F(ThinChunk, IsRepairedCodedRebuiltAndDecoded) {
   ExpectThin();
 }
 
+TEST_F(ThinChunk, IsNotFilledFromTheReserve) {
+  world_.mutable_config().disk_capacity_bytes = 400 * kMiB;  // the reserve is 1 GiB
+  const auto writer = Do(fs_->OpenForWrite(kFile, {})).value();
+  ASSERT_TRUE(Do(writer->WriteAt(kMiB + 5, Buffer::Copy("x"))) && Do(writer->Sync()));
+  Status written = Do(writer->WriteAt(3 * kMiB, Buffer::Copy("y")));
+  if (written) written = Do(writer->Sync());
+  ASSERT_FALSE(written);
+  EXPECT_EQ(written.error().detail, ErrorDetail::kClusterFull);
+  ASSERT_TRUE(Do(fs_->RecoverLease(kFile, true)));
+  EXPECT_TRUE(AwaitReplicas(3));
+  EXPECT_TRUE(Do(fs_->ReadFile(kFile, content_.size())).value().view() == content_);
+}
+
 TEST_F(ThinChunk, IsCopiedOnWrite) {
   world_.RunFor(10s);
   ASSERT_TRUE(Reflinks(kFile, "/copy"));
