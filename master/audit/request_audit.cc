@@ -167,6 +167,10 @@ class AuditRecord final : public RequestRecord {
       return;
     }
     if (method_ == proto::METADATA_BACKUP) routine_ = request.As<proto::MetadataBackupRequest>().offset() > 0;
+    // An object exists only once it is closed. Its inode connects that line with the one that has its path.
+    if (method_ == proto::CREATE) begins_object_ = request.As<proto::CreateRequest>().has_from_s3();
+    if (method_ == proto::CLOSE) routine_ = !request.As<proto::CloseRequest>().has_content_tag();
+    if (method_ == proto::COMMIT_SEAL) routine_ = !request.As<proto::CommitSealRequest>().has_content_tag();
     if (method_ == proto::FILE_BATCH) {
       const auto& batch = request.As<proto::FileBatchRequest>();
       for (const auto& inner : batch.reservations()) AddInner(proto::RESERVE_FILE, inner);
@@ -187,6 +191,9 @@ class AuditRecord final : public RequestRecord {
     if (items_.empty()) {
       reply ? DescribeSuccess(method_, reply->body, &line_) : DescribeFailure(reply.error(), &line_);
       if (reply) DescribeCredential(method_, reply->body, &line_);
+      if (proto::CreateResponse created; reply && begins_object_ && created.ParseFromString(reply->body)) {
+        line_.Text("inode", ToHex(created.status().inode()));
+      }
       log_.Write(line_);
       return;
     }
@@ -252,6 +259,7 @@ class AuditRecord final : public RequestRecord {
   AuditLog& log_;
   const proto::Method method_;
   bool routine_;
+  bool begins_object_ = false;
   AuditFields line_;  // with items, what their lines share
   std::vector<Item> items_;
 };

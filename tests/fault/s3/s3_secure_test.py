@@ -93,7 +93,7 @@ class Secure(client_cases.ClientCases, fencing_cases.FencingCases):
         self.assertNotIn(key_id, self.bob.ok("s3", "key", "ls").out)
         self.bob.run("s3", "key", "rm", key_id, code=EXIT_PERMISSION)
         url = self.connect(key).generate_presigned_url("put_object", {"Bucket": self.bucket, "Key": "audited"})
-        self.assertEqual(self.fetch(url, "PUT", b"x")[0], 200)
+        self.assertEqual(self.fetch(url, "PUT", b"x" * (2 << 20))[0], 200)
         self.owner.ok("s3", "key", "rm", key_id)
         self.owner.run("s3", "key", "rm", key_id, code=EXIT_NOT_FOUND)
         eventually(lambda: b"InvalidAccessKeyId" in self.fetch(url, "PUT", b"x")[1], "the gateway refuses the key")
@@ -104,6 +104,8 @@ class Secure(client_cases.ClientCases, fencing_cases.FencingCases):
         lines = eventually(lambda: [line for line in logs("audit.log").splitlines() if "/audited" in line], "an audit")
         entry = json.loads(lines[0])
         self.assertEqual((entry["user"], entry["auth"], entry["token"]), ("ann", "access_key", key["number"]))
+        eventually(lambda: [json.loads(line)["result"] for line in logs("audit.log").splitlines()
+                            if f'"inode":"{entry["inode"]}"' in line] == ["OK", "OK"], "its creation and its close")
         for text in (key["secret_access_key"], "Signature="):
             self.assertNotIn(text, logs("logs/*.log") + logs("audit.log"))
 
