@@ -7,6 +7,8 @@
 #include "common/base/mutation.h"
 #include "common/base/object_names.h"
 #include "master/files/pruning.h"
+#include "master/files/session_access.h"
+#include "master/namespace/access/visibility.h"
 #include "master/namespace/buckets.h"
 #include "master/namespace/events.h"
 #include "master/store/keys.h"
@@ -56,6 +58,19 @@ Result<StoredUpload> UploadTable::Find(const Path& target, std::string_view id,
                     .WithNextStep("ask its owner or a superuser"));
   }
   return std::move(**upload);
+}
+
+Result<StoredUpload> UploadTable::FindToManage(const Path& target, std::string_view id,
+                                               const proto::Caller& caller) const {
+  auto own = Find(target, id, SessionUserOf(names_, caller));
+  if (own || own.error().code != Code::kPermissionDenied) return own;
+  auto upload = Find(target, id, std::nullopt);
+  if (!upload) return upload;
+  const Path path = target.Prefix(upload->row.bucket_depth());
+  const auto bucket = names_.Resolve(path);
+  if (!bucket) return Fail(bucket.error());
+  if (bucket->inode.owner() != caller.user() || !IsVisible(names_, caller, upload->path, path)) return own;
+  return upload;
 }
 
 Status UploadTable::CheckRemovable(const StoredUpload& upload) const {

@@ -35,9 +35,11 @@ class UploadTable {
   // ErrorDetail::kNoUpload, or kPermissionDenied for another user's. Without `user`, it may be anybody's.
   Result<StoredUpload> Find(const Path& target, std::string_view id,
                             const std::optional<record::SessionUser>& user) const;
+  // Find, for listing and aborting. The bucket's owner may do both to any upload in the directories that it can list.
+  Result<StoredUpload> FindToManage(const Path& target, std::string_view id, const proto::Caller& caller) const;
   // kConflict if another interface has put something there that needs the checks of a recursive delete.
   Status CheckRemovable(const StoredUpload& upload) const;
-  // Both.
+  // Find and CheckRemovable.
   Result<StoredUpload> FindToRemove(const Path& target, std::string_view id,
                                     const std::optional<record::SessionUser>& user) const;
 

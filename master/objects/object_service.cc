@@ -80,6 +80,9 @@ Task<Result<proto::UploadResponse>> ObjectService::ServeUpload(proto::UploadRequ
 Result<StoredUpload> ObjectService::Find(const proto::UploadRequest& request) const {
   const auto at = CheckAccess(names_, request);
   if (!at) return Fail(at.error());
+  if (request.action() == proto::UploadRequest::ABORT) {
+    return files_.uploads().FindToManage(at->path, request.id(), request.caller());
+  }
   return files_.uploads().Find(at->path, request.id(), SessionUserOf(names_, request.caller()));
 }
 

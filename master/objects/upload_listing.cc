@@ -2,7 +2,6 @@
 
 #include <string>
 
-#include "master/files/session_access.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/buckets.h"
 #include "master/store/keys.h"
@@ -52,7 +51,7 @@ Result<bool> UploadListing::Step() {
 }
 
 Status UploadListing::Add(const Path& target, std::string_view key, std::string_view id) {
-  const auto upload = uploads_.Find(target, id, SessionUserOf(names_, request_.caller()));
+  const auto upload = uploads_.FindToManage(target, id, request_.caller());
   if (!upload) {
     const bool hidden = upload.error().code == Code::kNotFound || upload.error().code == Code::kPermissionDenied;
     return hidden ? Status() : Fail(upload.error());

@@ -287,6 +287,10 @@ Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& re
   spec.session.holder = ClientId(request.holder());
   spec.session.writer_id = request.writer_id();
   spec.session.limits = request.limits();
+  if (request.has_from_s3() && request.limits().hard_ms() == 0) {
+    // Nobody can claim a pending object, so a dead gateway's would keep its space and directories until the hard limit.
+    spec.session.limits.set_hard_ms(sessions_.LimitsOf(request.limits()).soft_ms());
+  }
   spec.session.created = true;
   spec.session.user = SessionUserOf(names_, request.caller());
   sessions_.SetFences(request.caller(), &spec.session);
@@ -294,11 +298,11 @@ Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& re
   PICKET_TRY(sessions_.CheckSpec(spec.session));
   spec.conditions = request.conditions();
   spec.mtime_ns = request.mtime_ns();
+  spec.bucket_depth = request.from_s3().bucket_depth();
   if (request.overwrite() && request.keep_attributes()) {
     PICKET_TRY(KeepReplacedAttributes(names_, store_, request.caller(), at.target, &spec));
   }
   spec.min_chunk_size = request.min_chunk_size();
-  spec.bucket_depth = request.from_s3().bucket_depth();
   if (request.has_from_s3() && (!spec.overwrite || spec.replace_now || !request.writer_id().empty())) {
     return Fail(Code::kInvalidArgument, "an object is written as an overwrite, without replace_now or a writer ID");
   }

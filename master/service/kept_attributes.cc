@@ -15,7 +15,9 @@ Status KeepReplacedAttributes(const Namespace& names, MetaStore& store, const pr
   const bool privileged = caller.user() == old->inode.owner() || IsSuperuser(names.superusers(), caller);
   const uint32_t allowed =
       PICKET_MUTANT(overwrite_mode_limit) ? 07777 : old->inode.mode() & (privileged ? 07777 : 01777);
-  spec->as = {old->inode.owner(), old->inode.group(), spec->as.mode & allowed};
+  // An S3 client states no mode, and the gateway's default must not narrow the file's mode or ACL mask.
+  const uint32_t wanted = spec->bucket_depth != 0 ? 0777 : spec->as.mode;
+  spec->as = {old->inode.owner(), old->inode.group(), wanted & allowed};
   spec->as.kept_acl = old->inode.acl();
   if (spec->replication == 0 && !PICKET_MUTANT(overwrite_replication)) spec->replication = old->inode.replication();
   if (!old->inode.has_xattrs()) return {};

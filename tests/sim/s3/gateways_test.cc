@@ -99,6 +99,13 @@ TEST_F(S3Gateways, RacingConditionalPutsHaveOneWinner) {
   EXPECT_EQ(winning_gateways.size(), 2U);
 }
 
+TEST_F(S3Gateways, AKilledOneLeavesNothingAfterTheSoftLimit) {
+  const Connection put = BeginRequest(0, "PUT", "d/f", kStreamed);
+  ASSERT_TRUE(Eventually([&] { return HasPath("d"); }, 10s));
+  gateways_[0]->Crash(Node::Death::kPower);
+  EXPECT_TRUE(Eventually([&] { return !HasPath("d"); }, 90s));
+}
+
 TEST_F(S3Gateways, OneStreamTooManyGetsSlowDown) {
   std::vector<Connection> puts;
   puts.reserve(kStreams);

@@ -34,6 +34,8 @@ TEST_F(Objects, AnOverwriteKeepsEverythingButTheObjectAttributes) {
   Must(fs_->SetXattr(kFile, "user.mine", "2", {}, {}));
   Must(fs_->SetMode(kFile, 0600));
   EXPECT_EQ(PutObject("f").mode(), 0600U);
+  Must(fs_->SetMode(kFile, 0770));
+  EXPECT_EQ(PutObject("f").mode(), 0770U);
   const auto xattrs = Must(fs_->GetXattrs(kFile)).xattrs();
   ASSERT_EQ(xattrs.size(), 1);
   EXPECT_EQ(xattrs[0].name(), "user.mine");

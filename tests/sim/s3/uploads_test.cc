@@ -67,6 +67,18 @@ TEST_F(Uploads, BelongToTheirKeyAndTheirOwner) {
   EXPECT_EQ(CodeOf(Do(anns_.AbortUpload("f", id))), Code::kPermissionDenied);
 }
 
+TEST_F(Uploads, TheBucketsOwnerListsAndAbortsThoseThatItCanSee) {
+  Must(fs_->SetOwner(kDirectory, "ann", "ann"));
+  Must(fs_->Mkdir(bucket_.PathOf("private"), false, 0711));
+  const std::string hidden = UploadParts("private/f", {});
+  const std::string id = UploadParts("f", {10});
+  EXPECT_EQ(Must(anns_.ListUploads({})).entries.size(), 1U);
+  EXPECT_EQ(CodeOf(Do(anns_.AbortUpload("private/f", hidden))), Code::kPermissionDenied);
+  EXPECT_EQ(CodeOf(Do(anns_.CompleteUpload({"f"}, PartsOf("f", id), Tag("", id)))), Code::kPermissionDenied);
+  Must(anns_.AbortUpload("f", id));
+  EXPECT_EQ(DetailOf(Do(bucket_.GetUpload("f", id))), ErrorDetail::kNoUpload);
+}
+
 TEST_F(Uploads, GiveNoRightsToWhatIsMovedIntoThem) {
   Must(fs_->SetMode(kDirectory, 0777));
   const std::string id = Must(anns_.BeginUpload("f", Attribute("type", "text"))).id();
