@@ -42,6 +42,9 @@ class ClientCases(S3Case):
 
     def test_rclone(self) -> None:
         self.round_trip("rclone", RCLONE_S3_UPLOAD_CUTOFF="5M", RCLONE_RETRIES="1", RCLONE_LOW_LEVEL_RETRIES="1")
+        fenced = "RCLONE_S3_SESSION_TOKEN=$PICKET_SEQUENCER rclone --retries 1 delete picket:data/photos 2>&1"
+        ended = "PICKET_SEQUENCER=$(picket lock /data/rclone.lock -- printenv PICKET_SEQUENCER)"
+        self.assertIn("StaleSequencer", self.execute("bash", "-c", f"{ended}; ! {fenced}"))
         self.execute("bash", "-ec", "rclone check photos picket:data/photos; rclone purge picket:data/photos")
         self.owner.run("test", "-e", "/data/photos", code=1)
 

@@ -100,12 +100,14 @@ class FencingCases(S3Case):
         freeze(job.pid)
         self.owner.ok("lease", "recover", "--wait", "/data/job.lock")
         before = self.etags()
+        # The CLI queues its requests in any order, so it may have begun the multipart upload.
+        uploads = self.s3.list_multipart_uploads(Bucket="data").get("Uploads")
         relay.release()
         changes = {"out/1-done", "out/2-paused", "out/3-small", "out/4-parts", "out/5-to-delete"}
         eventually(lambda: all(key in log.read_text() for key in changes), "the sync has tried every change",
                    COMMAND_SECONDS_MAX)
         self.assertEqual(self.etags(), before)
-        self.assertNotIn("Uploads", self.s3.list_multipart_uploads(Bucket="data"))
+        self.assertEqual(self.s3.list_multipart_uploads(Bucket="data").get("Uploads"), uploads)
         self.assertRegex(log.read_text(), r"upload failed: .*StaleSequencer")
         self.assertNotIn("out/2-paused", before)
 
