@@ -71,17 +71,20 @@ class Handle(Generic[T]):
 
     def __init__(self, native: T, path: str) -> None:
         self._native: T | None = native
-        self._path = path
+        self.path = path
         self._process = os.getpid()
 
     def is_inherited(self) -> bool:
         return self._process != os.getpid()
 
+    def is_open(self) -> bool:
+        return self._native is not None and not self.is_inherited()
+
     def get(self) -> T:
         if (native := self._native) is None:
-            raise ValueError(f"{self._path}: I/O operation on closed file")
+            raise ValueError(f"{self.path}: I/O operation on closed file")
         if self.is_inherited():
-            raise ValueError(f"{self._path} was opened before fork() and belongs to the parent; open it in the child")
+            raise ValueError(f"{self.path} was opened before fork() and belongs to the parent; open it in the child")
         return native
 
     def take(self) -> T | None:

@@ -2,7 +2,6 @@
 
 import io
 import shutil
-import warnings
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Literal, overload
 
@@ -11,11 +10,11 @@ from ._arguments import Bytes, CreateOptions, Path, as_bytes, as_path, as_paths,
 from ._calls import call, call_with_callback
 from ._connection import Handle
 from ._namespace import NamespaceCalls, status_or_error
-from .errors import InvalidArgumentError, PicketError, PicketWarning, checked, translate
+from .errors import InvalidArgumentError, PicketError, checked, translate, warn
 from .reader import Reader
 from .records import RecordAppender, iterate_records
 from .values import FileStatus, Record
-from .writer import TextWriter, Upload, Writer
+from .writer import TextWriter, Upload, Writer, check_text_options
 
 _SMALL_FILE_BYTES = 1 << 20
 _MODES = {kind + form for kind in "rwxa" for form in ("", "b", "t")}
@@ -52,18 +51,22 @@ class ContentCalls(NamespaceCalls):
         if mode not in _MODES:
             raise ValueError(f"{name}: the mode {mode!r} is not supported; use r, w, x or a, optionally with b")
         if "b" not in mode:
-            io.TextIOWrapper(io.BytesIO(), encoding or "utf-8", errors, newline)  # checks them before any change
+            check_text_options(encoding, errors, newline)
         elif (encoding, errors, newline) != (None, None, None):
             raise ValueError(f"{name}: a binary mode takes no encoding, errors or newline")
         if "r" in mode:
             if if_version is not None:
                 raise ValueError(f"{name}: if_version is for writing; a Reader has status.version")
             reader = Reader(connection, name)
-            return reader if "b" in mode else io.TextIOWrapper(reader, encoding or "utf-8", errors, newline)
+            if "b" in mode:
+                return reader
+            text = io.TextIOWrapper(reader, encoding or "utf-8", errors, newline)
+            vars(text)["mode"] = mode
+            return text
         options = CreateOptions("w" in mode, parents, unsigned("replication", replication, 32), sync,
                                 version(if_version))
         writer = Writer(call(lambda: Upload(connection, name, options, "a" in mode), undo=Upload.discard))
-        return writer if "b" in mode else TextWriter(writer, encoding, errors, newline)
+        return writer if "b" in mode else TextWriter(writer, mode, encoding, errors, newline)
 
     def read_bytes(self, path: Path) -> bytes:
         """The content of a file of any size."""
@@ -108,7 +111,7 @@ class ContentCalls(NamespaceCalls):
         batch = list(zip(paths, map(as_bytes, files.values()), self._options_for(paths, options)))
         results = self._call(lambda native: native.write_files(batch))
         for warning in sorted({warning for _, of_file in results for warning in of_file}):
-            warnings.warn(warning, PicketWarning, stacklevel=3)
+            warn(warning)
         return [status_or_error(status) for status, _ in results]
 
     def copy(self, source: Path, target: Path, *, parents: bool = False) -> None:

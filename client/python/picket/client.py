@@ -8,7 +8,8 @@ from ._arguments import Deadline, Path, as_path, milliseconds
 from ._calls import call, clean_up
 from ._connection import Connection, Handle, Options, dev_config_file
 from ._content import ContentCalls
-from .errors import LeaseHeldError
+from ._unclosed import finalize_at_exit
+from .errors import LeaseHeldError, NotFoundError, make_error, warn
 
 AnyClient = TypeVar("AnyClient", bound="Client")
 
@@ -53,7 +54,8 @@ class Client(ContentCalls):
 
         Waits for other holders, and raises LeaseHeldError after `timeout` seconds. A lock that is not renewed for `ttl`
         seconds can be taken by others `lock_delay` seconds later; both default to the cluster's settings. A restarted
-        process with the same `writer_id` takes its lock over at once.
+        process with the same `writer_id` takes its lock over at once. The lock is lost if the file at `path` is
+        replaced, moved or removed, even by the holder, so keep data in other files.
         """
         name, deadline = as_path(path), Deadline(timeout)
         limits = milliseconds("ttl", ttl), milliseconds("lock_delay", lock_delay)
@@ -107,11 +109,16 @@ class HeldLock(Client):
         self._handle = Handle(lock, path)
         self.sequencer = lock.sequencer()
         self.generation = lock.generation()
+        finalize_at_exit(self, self._handle)
 
     def release(self) -> None:
-        """Lets the next holder in at once. Raises FencedError if the lock was lost before."""
+        """Lets the next holder in at once. Raises FencedError if the lock is known to have been lost before."""
         if lock := self._handle.take():
-            call(lock.release)
+            try:
+                call(lock.release)
+            except NotFoundError as error:
+                raise make_error("fenced", "STALE_LOCK", f"{self._handle.path}: the lock was lost, because its file "
+                                 "was replaced or removed; lock a path that holds no data") from error
 
     close = release
 
@@ -119,6 +126,11 @@ class HeldLock(Client):
         if error_type and (lock := self._handle.take()):
             clean_up(lock.release)
         self.release()
+
+    def __del__(self) -> None:
+        if lock := self._handle.take():
+            clean_up(lock.release)
+            warn(f"the lock of {self._handle.path} was never released, so it ends now; use `with` or release()")
 
 
 def _absolute(path: Path | None) -> str:

@@ -2,6 +2,8 @@
 
 import errno
 import io
+import sys
+import warnings
 from typing import TypeVar
 
 from . import _native
@@ -10,7 +12,7 @@ T = TypeVar("T")
 
 
 class PicketWarning(RuntimeWarning):
-    """A file has fewer replicas than requested, or was never closed."""
+    """A file has fewer replicas than requested, or a file or a lock was left open."""
 
 
 class PicketError(OSError):
@@ -96,7 +98,18 @@ _KINDS: dict[str, tuple[type[PicketError], int]] = {
 }
 
 
+def warn(text: str) -> None:
+    """Attributes the warning to the nearest caller outside this package and fsspec."""
+    frame, level = sys._getframe(), 1
+    while frame.f_back and str(frame.f_globals.get("__name__")).partition(".")[0] in ("picket", "fsspec"):
+        frame, level = frame.f_back, level + 1
+    warnings.warn(text, PicketWarning, stacklevel=level)
+
+
 def make_error(kind: str, code: str, text: str) -> PicketError:
+    # The library's public errors lack ErrorDetail::kClusterFull. The text is that of master/servers/cluster_full.cc.
+    if code == "NOT_ENOUGH_REPLICAS" and "the cluster is full: " in text:
+        kind = "no space"
     error_class, number = _KINDS.get(kind, (PicketError, errno.EIO))
     error = error_class(errno.EDQUOT if code == "QUOTA_EXCEEDED" else number, text)
     error.code = code

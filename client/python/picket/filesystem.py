@@ -8,24 +8,33 @@ import glob
 import io
 import os
 import sys
+import threading
 import time
 from collections.abc import Iterable, Iterator
 from typing import Any
 
 from fsspec import AbstractFileSystem
+from fsspec.compression import compr
+from fsspec.core import get_compression
 
+from . import _moves
 from ._arguments import Bytes
+from ._fsspec_files import CachedReader, CompressedWriter, StagedFile
 from .client import Client
 from .errors import make_error
 from .values import FileStatus
-from .writer import TextWriter, Writer, temporary_name
+from .writer import TextWriter, check_text_options, is_temporary, temporary_name
 
 _SCHEME = "picket://"
 _DEFAULT_PORT = 7400
 _WRITE_OPTIONS = {"replication", "sync", "if_version"}
+_CACHE_OPTIONS = {"block_size", "cache_type", "cache_options"}
 # fsspec's general options, which have no meaning without a cache of listings.
 _UNUSED_OPTIONS = {"use_listings_cache", "listings_expiry_time", "max_paths", "asynchronous"}
 _PYARROW_GRACE_SECONDS = 0.2
+
+# The file systems that are in a transaction, by id() and oldest first, each with the thread that began it.
+_in_transaction: dict[int, tuple["PicketFileSystem", tuple[int, int]]] = {}
 
 
 @atexit.register
@@ -52,37 +61,19 @@ def _shared_client(environment: object, **options: Any) -> Client:
     return Client(**options)
 
 
-class _StagedFile:
-    """A file of a transaction, which has a temporary name until the commit."""
+def _as_list(paths: Any) -> list[Any]:
+    return [paths] if isinstance(paths, (str, os.PathLike)) else list(paths)
 
-    def __init__(self, client: Client, path: str, mode: str, **options: Any) -> None:
-        if "a" in mode or "if_version" in options:
-            raise io.UnsupportedOperation(f"{path}: an append or a conditional write cannot be part of a transaction")
-        self._client, self._path, self._overwrite = client, path, "w" in mode
-        self.writer = client.open(temporary_name(path), "xb", **options)
-        self._discard_writer = self.writer.discard
-        vars(self.writer).update(commit=self.commit, discard=self.discard)
 
-    def commit(self) -> None:
-        self.writer.close()
-        try:
-            self._client.rename(self.writer.name, self._path)
-        except FileExistsError:
-            if not self._overwrite:
-                raise
-            self._client.copy(self.writer.name, self._path)  # unlike a rename, it keeps the owner and permissions
-            self.discard()
-
-    def discard(self) -> None:
-        self._discard_writer()
-        with contextlib.suppress(FileNotFoundError):
-            self._client.remove(self.writer.name, skip_trash=True)
+def _this_thread() -> tuple[int, int]:
+    return os.getpid(), threading.get_ident()
 
 
 class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
     """Takes the options of picket.Client, and the `sequencers` of the locks that fence its changes.
 
-    Writing creates missing directories, and removing moves to the trash. Nothing is cached.
+    Writing creates missing directories, and removing moves to the trash. Nothing is cached. Listings leave out
+    the temporary names of unpublished files.
     """
 
     protocol = "picket"
@@ -92,6 +83,7 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
                  **options: Any) -> None:
         super().__init__()
         self._master = master or url_master
+        self._thread = _this_thread()
         environment = frozenset(item for item in os.environ.items() if item[0].startswith("PICKET_"))
         self.client = _shared_client(environment, master=self._master,
                                      **{name: options[name] for name in sorted(options.keys() - _UNUSED_OPTIONS)})
@@ -100,6 +92,26 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
         # fsspec also calls this method on the class, which cannot check the master.
         setattr(self, "_strip_protocol", self._path)
         self._path(_SCHEME + url_master)
+
+    @property
+    def _intrans(self) -> bool:
+        return id(self) in _in_transaction
+
+    @_intrans.setter
+    def _intrans(self, begins: bool) -> None:
+        if begins:
+            _in_transaction[id(self)] = self, _this_thread()
+        else:
+            _in_transaction.pop(id(self), None)
+
+    def _current_transaction(self) -> Any:
+        """Tools make a file system for each URL's master and options, so it joins the transaction of its thread."""
+        if self._intrans:
+            return self.transaction
+        for filesystem, thread in reversed(_in_transaction.copy().values()):
+            if thread in (self._thread, _this_thread()):
+                return filesystem.transaction
+        return None
 
     @classmethod
     def _strip_protocol(cls, path: Any) -> Any:
@@ -138,7 +150,7 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def ls(self, path: str, detail: bool = True, **_: Any) -> list[Any]:
         try:
-            entries = list(self.client.scandir(self._path(path)))
+            entries = [entry for entry in self.client.scandir(self._path(path)) if not is_temporary(entry.name)]
         except NotADirectoryError:
             entries = [self.client.stat(self._path(path))]
         return [self._describe(entry) if detail else entry.path for entry in entries]
@@ -194,36 +206,59 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def rm_file(self, path: str) -> None:
         self.client.remove(self._path(path))
 
+    def _is_pattern(self, path: str) -> bool:
+        return glob.has_magic(path) and not self.exists(path)
+
+    def _matches(self, path: str, directories: bool, maxdepth: int | None) -> list[str]:
+        if not self._is_pattern(path):
+            return [path]
+        return [each for each in self.expand_path(path, maxdepth=maxdepth) if directories or not self.isdir(each)]
+
     def rm(self, path: str | list[str], recursive: bool = False, maxdepth: int | None = None) -> None:
-        if maxdepth is not None:
-            super().rm(path, recursive, maxdepth)
-            return
-        for each in reversed(self.expand_path(path)):
-            self.client.remove(each, recursive=recursive)
+        """A path that exists is never taken for a pattern."""
+        found: set[str] = set()
+        for each in self._path(_as_list(path)):
+            if self._is_pattern(each):
+                found.update(self.expand_path(each, recursive and maxdepth is not None, maxdepth))
+            else:
+                found.add(each)
+                if recursive and maxdepth is not None:
+                    found.update(self.find(each, maxdepth, withdirs=True))
+        for each in sorted(found, reverse=True):
+            self.client.remove(each, recursive=recursive and maxdepth is None)
 
     def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any) -> None:
-        """Renames atomically. Lists, patterns and "directory/" are copied and removed, as elsewhere in fsspec."""
-        source, target = self._path(path1), self._path(path2)
-        if isinstance(source, list) or glob.has_magic(source) or str(path1).endswith("/") or maxdepth is not None:
-            self._move_many(path1, path2, recursive, maxdepth)
-            return
-        if source != target and (str(path2).endswith("/") or self.isdir(target)):
-            target = self._path(f"{target}/{source.rpartition('/')[2]}")
-        if source != target:
-            self.makedirs(self._parent(target), exist_ok=True)
-            self.client.rename(source, target, overwrite=True)
+        """Renames each source atomically, a directory with all its content. Two lists are paired in their order.
 
-    def _move_many(self, path1: Any, path2: Any, recursive: bool, maxdepth: int | None) -> None:
-        if self._path(path1) != self._path(path2):
-            self.copy(path1, path2, recursive=recursive, maxdepth=maxdepth, on_error="raise")
-            self.rm(path1, recursive, maxdepth)
+        A path that exists is never taken for a pattern. `recursive` lets a pattern match directories too.
+        """
+        source, target = self._path(path1), self._path(path2)
+        if source == target:
+            return
+        if isinstance(target, list):
+            sources = source if isinstance(source, list) else self._matches(source, recursive, maxdepth)
+            if len(sources) != len(target):
+                raise ValueError(f"mv has {len(sources)} sources and {len(target)} targets; give one target for each")
+            moves = [move for move in zip(sources, target) if move[0] != move[1]]
+        elif isinstance(source, list) or self._is_pattern(source) or str(path2).endswith("/") or self.isdir(target):
+            moves = [move for each in _as_list(source)
+                     for move in _moves.into(target, self._matches(each, recursive, maxdepth))]
+        else:
+            moves = [(source, target)]
+        _moves.check(moves)
+        for status in self.client.stat_many(old for old, new in moves):
+            if isinstance(status, OSError):
+                raise status
+        for old, new in moves:
+            self.makedirs(self._parent(new), exist_ok=True)
+            self.client.rename(old, new, overwrite=True)
 
     def cp_file(self, path1: str, path2: str, **_: Any) -> None:
         source, target = self._path(path1), self._path(path2)
         if self.isdir(source):
             self.makedirs(target, exist_ok=True)
-        elif source == target:  # a move would then remove the only copy
-            raise ValueError(f"{source} cannot be copied or moved onto itself")
+        elif source == target:
+            raise ValueError(f"{source} cannot be copied onto itself")
         else:
             self.client.copy(source, target, parents=True)
 
@@ -231,25 +266,43 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
         if start is None and end is None:
             return self.client.read_bytes(self._path(path))
         with self.client.open(self._path(path), "rb") as file:
-            wanted = range(file.size)[start:end]
-            file.seek(wanted.start)
-            return file.read(len(wanted))
+            return file.read_range(start, end)
 
     def pipe_file(self, path: str, value: Bytes, mode: str = "overwrite", **options: Any) -> None:
-        if self._intrans or options:
+        if self._current_transaction() or options:
             with self.open(path, "xb" if mode == "create" else "wb", **options) as file:
                 file.write(value)
         else:
             self.client.write_bytes(self._path(path), value, overwrite=mode != "create", parents=True)
 
-    def open(self, path: str, mode: str = "rb", *arguments: Any, **options: Any) -> Any:
-        file = super().open(path, mode, *arguments, **options)
-        if "b" not in mode and isinstance(file.buffer, Writer):
-            return TextWriter(file.detach(), options.get("encoding"), options.get("errors"), options.get("newline"))
-        return file
+    def open(self, path: str, mode: str = "rb", block_size: int | None = None, cache_options: Any = None,
+             compression: str | None = None, **options: Any) -> Any:
+        if "r" in mode:
+            return super().open(path, mode, block_size, cache_options, compression, **options)
+        text = options.get("encoding"), options.get("errors"), options.get("newline")
+        check_text_options(*text)
+        compression = get_compression(self._path(path), compression)
+        transaction = self._current_transaction()
+        autocommit = options.pop("autocommit", not transaction)
+        file = self._open(path, mode if "b" in mode else mode.replace("t", "") + "b", autocommit,
+                          compression=compression, **options)
+        if transaction and not autocommit:
+            transaction.files.append(file)
+        return file if "b" in mode else TextWriter(file, mode, *text)
 
     def _open(self, path: str, mode: str = "rb", autocommit: bool = True, **options: Any) -> Any:
-        known = {name: options[name] for name in options.keys() & _WRITE_OPTIONS}
-        if autocommit or "r" in mode:
-            return self.client.open(self._path(path), mode, parents=True, **known)
-        return _StagedFile(self.client, self._path(path), mode, parents=True, **known).writer
+        path, known = self._path(path), {name: options[name] for name in options.keys() & _WRITE_OPTIONS}
+        if "r" in mode:
+            reader = self.client.open(path, mode, **known)
+            cache = {name: options[name] for name in options.keys() & _CACHE_OPTIONS}
+            return CachedReader(self, reader, **cache) if cache.get("cache_type") else reader
+
+        def create(name: str, how: str) -> Any:
+            writer = self.client.open(name, how, parents=True, **known)
+            return CompressedWriter(writer, compr[options["compression"]]) if options.get("compression") else writer
+
+        if autocommit:
+            return create(path, mode)
+        if mode not in ("wb", "xb") or "if_version" in options:
+            raise io.UnsupportedOperation(f"{path}: a transaction takes only the modes w and x, without if_version")
+        return StagedFile(self.client, create(temporary_name(path), "xb"), path, overwrite=mode == "wb").writer

@@ -41,10 +41,13 @@ class _RawReader(io.RawIOBase):
 
     def _reopen(self, connection: Connection) -> None:
         native = call(lambda: connection.get().open(self.name))
-        if FileStatus(*native.status()).inode != self.status.inode:
-            raise PicketError(errno.ESTALE, f"{self.name} was replaced after the parent process opened it; "
-                                            "open it again, or read from a snapshot")
+        self.check_inode(FileStatus(*native.status()).inode)
         self._use(native)
+
+    def check_inode(self, inode: int) -> None:
+        if inode != self.status.inode:
+            raise PicketError(errno.ESTALE, f"{self.name} was replaced after it was first opened; "
+                                            "open it again, or read from a snapshot")
 
     def size(self) -> int:
         native = self._reader()
@@ -109,7 +112,7 @@ class _RawReader(io.RawIOBase):
 
 
 class Reader(io.BufferedReader):
-    """A seekable binary file whose bytes are verified against their checksums. A forked child can go on reading it."""
+    """A seekable binary file whose bytes are verified against their checksums. It survives fork() and pickling."""
 
     raw: _RawReader
 
@@ -128,3 +131,17 @@ class Reader(io.BufferedReader):
 
     def read(self, size: int | None = -1) -> bytes:
         return super().read(max(0, self.size - self.tell()) if size is None or size == -1 else size)
+
+    def read_range(self, start: int | None, end: int | None) -> bytes:
+        """Seeks and reads the slice [start:end] of the content."""
+        wanted = range(self.size)[start:end]
+        self.seek(wanted.start)
+        return self.read(len(wanted))
+
+    def __reduce_ex__(self, protocol: object) -> tuple[Any, ...]:
+        return Reader, (self.raw._connection, self.name), (self.status.inode, self.tell())
+
+    def __setstate__(self, state: tuple[int, int]) -> None:
+        inode, position = state
+        self.raw.check_inode(inode)
+        self.seek(position)

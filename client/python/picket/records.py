@@ -6,7 +6,8 @@ from . import _native
 from ._arguments import Bytes, as_bytes
 from ._calls import call, clean_up
 from ._connection import Handle
-from .errors import PicketError, checked, translate
+from ._unclosed import finalize_at_exit
+from .errors import PicketError, checked, translate, warn
 from .values import Record
 
 
@@ -15,6 +16,7 @@ class RecordAppender:
 
     def __init__(self, native: _native.RecordAppender, path: str) -> None:
         self._handle = Handle(native, path)
+        finalize_at_exit(self, self._handle)
 
     def append(self, record: Bytes, *, sync: bool = False) -> int:
         """Returns the record's offset once every replica has it, or with `sync` once it is on their disks."""
@@ -45,6 +47,11 @@ class RecordAppender:
         if error_type and (native := self._handle.take()):
             clean_up(native.close)
         self.close()
+
+    def __del__(self) -> None:
+        if native := self._handle.take():
+            clean_up(native.close)
+            warn(f"the appender of {self._handle.path} was never closed; use `with` or close()")
 
 
 def iterate_records(reader: Handle[_native.RecordReader]) -> Iterator[Record]:

@@ -4,14 +4,13 @@ The master hides a replacement until it is closed, but shows a new file at once 
 So a new file is written under a temporary name, and renamed when it is complete.
 """
 
-import atexit
+import contextlib
 import errno
 import io
 import os
 import posixpath
+import re
 import threading
-import warnings
-import weakref
 from collections.abc import Callable
 from typing import Any
 
@@ -19,7 +18,8 @@ from . import _native
 from ._arguments import CreateOptions
 from ._calls import call, clean_up
 from ._connection import Connection, Handle
-from .errors import PicketError, PicketWarning, translate
+from ._unclosed import finalize_at_exit
+from .errors import PicketError, make_error, translate, warn
 from .values import FileStatus
 
 _NO_SPACE = memoryview(b"")
@@ -28,6 +28,20 @@ _NO_SPACE = memoryview(b"")
 def temporary_name(path: str) -> str:
     """In the same directory, so that the file gets its defaults, ACL and quota."""
     return posixpath.join(posixpath.dirname(path.rstrip("/")), f".picket-{os.urandom(12).hex()}.tmp")
+
+
+def is_temporary(name: str) -> bool:
+    return bool(re.fullmatch(r"\.picket-[0-9a-f]{24}\.tmp", name))
+
+
+def remove_temporary(connection: Connection, path: str) -> None:
+    """No other client uses this name, so it needs no fence."""
+    connection.unfenced().get().remove(path, (False, True, None))
+
+
+def check_text_options(encoding: str | None, errors: str | None, newline: str | None) -> None:
+    """Raises what the built-in open() would, before any change is made."""
+    io.TextIOWrapper(io.BytesIO(), encoding or "utf-8", errors, newline)
 
 
 class Upload:
@@ -69,22 +83,63 @@ class Upload:
                 raise self._with_final_name(failure) from None
 
     def publish(self, native: _native.Writer) -> None:
+        if self._temporary:
+            self._check_not_moved()
         native.close()
         if self._temporary:
             self._connection.get().rename(self._temporary, self.path, self._overwrite, (None,))
 
+    def _check_not_moved(self) -> None:
+        """An open file can be abandoned wherever it is now. A closed one would stay there under its temporary name."""
+        try:
+            self._connection.get().stat(self._temporary)
+        except _native.Failure as failure:
+            if not isinstance(translate(failure), FileNotFoundError):
+                raise
+            raise make_error("not found", "NOT_FOUND", f"{self.path} is discarded, because its directory or temporary "
+                             "file was moved or removed while it was open; write it again") from None
+
     def discard(self, unsent: int = 0) -> None:
         if self.appends:
             return self.send(unsent, self.publish)
+        if self._temporary and self._lock.locked():  # the interrupted step may outlast the process
+            with contextlib.suppress(_native.Failure):
+                return remove_temporary(self._connection, self._temporary)
         with self._lock:
             try:
                 self.native.abandon()
             except _native.Failure:
-                if self._temporary:  # no other client uses this name, so it needs no fence
-                    self._connection.unfenced().get().remove(self._temporary, (False, True, None))
+                if self._temporary:
+                    remove_temporary(self._connection, self._temporary)
 
 
-class Writer(io.BufferedIOBase):
+class BaseWriter(io.BufferedIOBase):
+    """What plain and compressed writers have in common."""
+
+    name: str
+    mode: str
+    _start: int
+
+    def writable(self) -> bool:
+        return True
+
+    def seekable(self) -> bool:
+        """True before the first write, although `seek` always fails.
+
+        io.TextIOWrapper asks only a seekable file for its position, and otherwise omits or repeats a byte order mark.
+        """
+        return self.tell() == self._start
+
+    def discard(self) -> None:
+        raise NotImplementedError
+
+    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
+        if error_type:
+            self.discard()
+        self.close()
+
+
+class Writer(BaseWriter):
     """A binary file that is written from start to end, and published by `close`.
 
     It is discarded if an exception leaves its `with` block, if a write fails or is interrupted, or if it is never
@@ -95,18 +150,15 @@ class Writer(io.BufferedIOBase):
         self.name, self.mode = upload.path, "ab" if upload.appends else "wb"
         self._handle = Handle(upload, upload.path)
         self._lock = threading.RLock()
-        self._position = upload.start
+        self._start = self._position = upload.start
         self._space, self._unsent = _NO_SPACE, 0  # the library's next packet, and how much of it is filled
         self._failure: PicketError | None = None
         self._closed = False
-        _writers.add(weakref.ref(self, _writers.discard))
+        finalize_at_exit(self, self._handle)
 
     @property
     def closed(self) -> bool:
         return self._closed
-
-    def writable(self) -> bool:
-        return True
 
     def tell(self) -> int:
         self._handle.get()
@@ -180,7 +232,7 @@ class Writer(io.BufferedIOBase):
             self._closed = True
             self._handle.take()
         for warning in upload.native.warnings():
-            warnings.warn(f"{self.name}: {warning}", PicketWarning, stacklevel=2)
+            warn(warning)  # without the path, so that Python shows it once and not for each file
 
     def discard(self) -> None:
         """Closes the file without publishing it. A file that it was to replace stays as it is."""
@@ -193,27 +245,24 @@ class Writer(io.BufferedIOBase):
             unsent, self._space, self._unsent = self._unsent, _NO_SPACE, 0
         clean_up(lambda: upload.discard(unsent))
 
-    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
-        if error_type:
-            self.discard()
-        self.close()
-
     def __del__(self) -> None:
         if not self._closed and not self._handle.is_inherited():
             self.discard()
             outcome = "its last bytes may be missing" if self.mode == "ab" else "it is discarded"
-            warnings.warn(f"{self.name} was never closed, so {outcome}; use `with` or close()", PicketWarning)
+            warn(f"{self.name} was never closed, so {outcome}; use `with` or close()")
 
 
 class TextWriter(io.TextIOWrapper):
     """A Writer for text, which is published and discarded in the same way."""
 
-    def __init__(self, writer: Writer, encoding: str | None, errors: str | None, newline: str | None) -> None:
-        # TextIOWrapper asks only a seekable file for its position, which decides on a byte order mark.
-        vars(writer)["seekable"] = lambda: True
+    def __init__(self, writer: BaseWriter, mode: str, encoding: str | None, errors: str | None,
+                 newline: str | None) -> None:
         super().__init__(writer, encoding or "utf-8", errors, newline, write_through=True)  # type: ignore[arg-type]
-        del vars(writer)["seekable"]
         self._writer = writer
+        vars(self)["mode"] = mode
+
+    def discard(self) -> None:
+        self._writer.discard()
 
     def close(self) -> None:
         self._writer.close()
@@ -223,13 +272,3 @@ class TextWriter(io.TextIOWrapper):
 
     def __del__(self) -> None:
         """Leaves an unclosed file to Writer.__del__."""
-
-
-_writers: set[weakref.ref[Writer]] = set()
-
-
-@atexit.register
-def _discard_unclosed() -> None:
-    """Workers no longer run when the interpreter destroys the remaining objects."""
-    if unclosed := [writer for reference in _writers.copy() if (writer := reference()) and not writer.closed]:
-        clean_up(lambda: list(map(Writer.__del__, unclosed)))

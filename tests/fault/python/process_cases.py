@@ -126,3 +126,20 @@ class ProcessCases:
         for _ in range(3):
             self.finish(self.start_python(EXIT), code=7)
         self.assertFalse(self.client.exists(self.path + ".unclosed"))
+
+    def test_exit_ends_locks_and_appenders(self):
+        _, err = self.finish(self.start_python(
+            PRELUDE + "held = client.lock(path + '.lock', ttl=600)\nlog = held.append_records(path)\nlog.append(b'x')"))
+        self.assertRegex(err, "(?s)never closed.*never released")
+        self.client.lock(self.path + ".lock", timeout=60).release()
+        self.assertFalse(self.client.stat(self.path).is_open)
+
+    def test_an_interrupted_file_is_removed_while_chunkservers_hang(self):
+        writer = self.client.open(self.path, "wb")
+        writer.write(b"x")
+        writer.sync()
+        with paused(*(each["pid"] for each in self.cluster.processes().values() if each["role"] == "chunkserver")):
+            writer.write(b"y")
+            self.interrupt(writer.sync)
+            writer.discard()
+            self.holds_only()

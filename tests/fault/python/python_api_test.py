@@ -10,6 +10,7 @@ import pathlib
 import pickle
 import random
 import threading
+import warnings
 import zipfile
 
 from harness import MIB, eventually, main
@@ -64,6 +65,7 @@ class Api(ProcessCases, PythonTest):
             for mode in "wa":
                 with self.client.open(self.path, mode, encoding=encoding) as file:
                     print("größe", file=file)
+                    self.assertEqual(file.mode, mode)
             self.assertEqual(self.client.read_bytes(self.path), "größe\ngröße\n".encode(encoding or "utf-8"))
             with self.client.open(self.path, encoding=encoding) as file:
                 self.assertEqual(list(file), ["größe\n"] * 2)
@@ -217,6 +219,47 @@ class Api(ProcessCases, PythonTest):
                     self.assertRaisesRegex(picket.FencedError, "STALE_LOCK", change, *arguments)
             self.assertEqual(view.read_bytes(self.path), b"kept")
         self.holds_only("file", "lock")
+
+    def test_a_lock_whose_file_is_replaced_is_lost(self):
+        held = self.client.lock(self.path)
+        held.write_bytes(self.path, b"")
+        self.assertRaises(picket.FencedError, held.release)
+
+    def test_a_pickled_reader_continues_in_the_same_file(self):
+        self.client.write_bytes(self.path, b"onetwo")
+        with self.client.open(self.path, "rb") as file:
+            file.read(3)
+            copy = pickle.dumps(file)
+        self.assertEqual(pickle.loads(copy).read(), b"two")
+        self.client.write_bytes(self.path, b"another")
+        self.assertRaisesRegex(picket.PicketError, "was replaced", pickle.loads, copy)
+
+    def test_a_new_file_whose_directory_moves_is_discarded(self):
+        with self.assertRaisesRegex(FileNotFoundError, "was moved"), self.client.open(self.path, "w") as file:
+            file.write("text")
+            self.client.rename(self.dir, self.dir + ".moved")
+        eventually(lambda: not self.client.listdir(self.dir + ".moved"), "the temporary file goes")
+
+
+class Degraded(PythonTest):
+    settings = PythonTest.settings | {"master_min_write_replicas": 1}
+
+    def test_missing_replicas_give_one_warning_at_the_callers_line(self):
+        with warnings.catch_warnings(record=True, action="default", category=picket.PicketWarning) as seen:
+            for name in "abc":
+                with self.client.open(self.path + name, "w", replication=2) as file:
+                    file.write("text")
+        self.assertEqual([warning.filename for warning in seen], [__file__])
+
+
+class Full(PythonTest):
+    settings = PythonTest.settings | {"chunkserver_reserve": 1 << 50}
+
+    def test_a_full_cluster_is_no_outage(self):
+        for data in (b"small", LARGE):
+            with self.assertRaises(picket.PicketError) as caught:
+                self.client.write_bytes(self.path, data)
+            self.assertEqual(caught.exception.errno, errno.ENOSPC, caught.exception)
 
 
 if __name__ == "__main__":

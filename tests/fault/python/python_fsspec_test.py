@@ -1,12 +1,13 @@
 """picket:// in fsspec and in the tools that use it. The cluster has no gateway."""
 
+import concurrent.futures
 import os
 import pickle
 import subprocess
 import sys
 from unittest import mock
 
-from harness import main
+from harness import eventually, main
 from hdfs import conda_env
 from python_case import HERE, PythonTest, picket
 
@@ -57,6 +58,7 @@ class Fsspec(PythonTest):
         self.same_rows(pyarrow.parquet.read_table(self.url, filesystem=self.fs).to_pandas())
         self.same_rows(pyarrow.parquet.read_table(f"fsspec+{self.url}").to_pandas())
         self.same_rows(pyarrow.dataset.dataset(self.dir, filesystem=self.fs).to_table().to_pandas())
+        self.same_rows(pyarrow.parquet.read_table(self.dir, filesystem=self.fs).to_pandas())
 
     def test_polars(self):
         with self.fs.open(self.url, "wb") as file:
@@ -66,6 +68,8 @@ class Fsspec(PythonTest):
         self.same_rows(polars.read_parquet(self.url, use_pyarrow=True).to_pandas())
         dataset = pyarrow.dataset.dataset(self.path, filesystem=self.fs)
         self.same_rows(polars.scan_pyarrow_dataset(dataset).collect().to_pandas())
+        polars.DataFrame(COLUMNS).write_parquet(self.urls[1], use_pyarrow=True, pyarrow_options={"filesystem": self.fs})
+        self.same_rows(pandas.read_parquet(self.urls[1]))
         FRAME.to_csv(self.url, index=False)
         self.same_rows(polars.read_csv(self.url).to_pandas())
 
@@ -109,7 +113,7 @@ class Fsspec(PythonTest):
             FRAME.to_csv(self.url)
             FRAME.to_parquet(self.url)
             raise KeyError
-        self.assertEqual(self.fs.cat(f"{self.dir}/*"), {self.path: b"old"})
+        self.assertEqual((self.client.listdir(self.dir), self.fs.cat(self.url)), (["file"], b"old"))
 
     def test_ranges_and_the_size_of_a_growing_file(self):
         data = os.urandom(100)
@@ -130,6 +134,101 @@ class Fsspec(PythonTest):
         self.assertEqual(self.client.stat(f"{self.dir}/a/file").inode, inode)
         self.fs.mv(f"{self.dir}/a/*", f"{self.dir}/b/")
         self.assertEqual(self.fs.cat(self.fs.find(self.dir)), {f"{self.dir}/b/file": b"data"})
+
+    def tree(self, fs, root):
+        return {path.removeprefix(root): fs.cat_file(path).decode() for path in fs.find(root)}
+
+    def test_moves_and_removals_agree_with_the_local_file_system(self):
+        local = fsspec.filesystem("file", auto_mkdir=True)
+        for number, (call, *paths) in enumerate((
+                ("mv", "d/", "new"), ("mv", "d/", "e"), ("mv", "d/", "d/old"), ("mv", "d", "x1"), ("mv", "d/a", "d"),
+                ("mv", "x[1]", "new"), ("mv", "x[1]", "e/"), ("mv", "missing", "x1"), ("rm", "x[1]"), ("rm", "d"))):
+            outcomes = []
+            for fs, root in ((local, f"{self.scratch}/{number}/"), (self.fs, f"{self.dir}/{number}/")):
+                fs.pipe({root + name: name.encode() for name in ("d/a", "e/a", "x[1]", "x1")})
+                try:
+                    result = getattr(fs, call)(*(root + path for path in paths))
+                except (OSError, ValueError):
+                    result = "refused"
+                outcomes.append((result, self.tree(fs, root)))
+            self.assertEqual(*outcomes, (call, paths))
+
+    def test_a_move_of_several_files_loses_none(self):
+        root = self.dir + "/"
+
+        def move(*sides):
+            self.fs.mv(*(root + side if isinstance(side, str) else [root + name for name in side] for side in sides),
+                       recursive=True)
+        files = {name: name for name in ("0", "1", "d/0", "d/old/b")}
+        self.fs.pipe({root + name: name.encode() for name in files})
+        for sides in (("d/*", "d/old/"), (["0", "1"], ["1", "2"]), (["0", "1"], ["1", "0"]), (["0", "d/0"], "new"),
+                      (["0", "1"], ["2"])):
+            self.assertRaises(ValueError, move, *sides)
+        self.assertRaises(FileNotFoundError, move, ["0", "missing"], "new")
+        self.assertEqual(self.tree(self.fs, root), files)
+        move(["1", "0"], ["2", "1"])
+        move("d/**/*", "e")
+        self.assertEqual(self.tree(self.fs, root), {"1": "0", "2": "1", "e/0": "d/0", "e/old/b": "d/old/b"})
+
+    def test_only_close_publishes_a_compressed_file(self):
+        for compression in fsspec.available_compressions():
+            for mode, data in (("b", b"bytes"), ("t", "text")):
+                with self.subTest(compression, mode=mode):
+                    with self.fs.open(self.url, "w" + mode, compression=compression) as file:
+                        file.write(data)
+                    self.assertRaises(ValueError, file.write, data)
+                    with self.assertRaises(KeyError), self.fs.open(self.url, "w" + mode, compression=compression):
+                        raise KeyError
+                    with self.fs.open(self.url, "r" + mode, compression=compression) as file:
+                        self.assertEqual(file.read(), data)
+        url = self.url + ".gz"
+        with self.fs.transaction:
+            self.fs.open(url, "w", compression="infer").write("one")
+        with self.assertRaises(KeyError), self.fs.open(url, "a", compression="infer") as file:
+            file.write("two")
+            raise KeyError
+        eventually(lambda: not self.client.stat(self.path + ".gz").is_open, "the append ends")
+        with self.assertWarnsRegex(picket.PicketWarning, "never closed"):
+            self.fs.open(url, "w", compression="infer").write("lost")
+        self.assertEqual(self.fs.read_text(url, compression="infer"), "onetwo")
+
+    def test_one_byte_order_mark(self):
+        for encoding in ("utf-16", "utf-32", "utf-8-sig"):
+            FRAME[:2].to_csv(self.url, encoding=encoding)
+            with fsspec.open(self.url, "a", encoding=encoding) as file:
+                file.write("end")
+            self.assertEqual(self.fs.cat_file(self.url), (FRAME[:2].to_csv() + "end").encode(encoding))
+
+    def test_a_transaction_covers_the_file_systems_of_its_thread(self):
+        def write(held):
+            FRAME[:2].to_csv(self.urls[1])
+            fsspec.filesystem("picket", **held.storage_options).pipe_file(self.url, b"data")
+            dask.dataframe.from_pandas(FRAME[:2], 2).to_csv(f"{self.url}-*", storage_options=held.storage_options)
+            self.assertEqual(self.fs.ls(self.dir), [])
+        with self.client.lock(f"{self.dir}.lock") as held, concurrent.futures.ThreadPoolExecutor(1) as pool:
+            with self.assertRaises(KeyError), self.fs.transaction:
+                write(held)
+                pool.submit(FRAME[:2].to_csv, f"picket://{self.dir}.unrelated").result()
+                raise KeyError
+            self.assertEqual((self.client.listdir(self.dir), self.fs.exists(f"{self.dir}.unrelated")), ([], True))
+            with self.fs.transaction:
+                write(held)
+            with self.assertRaises(picket.FencedError), self.fs.transaction:
+                FRAME[:2].to_csv(self.url, storage_options=held.storage_options)
+                held.release()
+        self.assertEqual(self.fs.cat_file(self.url), b"data")
+        self.assertEqual(self.client.listdir(self.dir), ["file", "file-0", "file-1", "with master"])
+
+    def test_listings_leave_out_unpublished_files(self):
+        with self.fs.open(self.url, "wb"):
+            self.assertEqual(self.fs.glob(f"{self.dir}/*") + self.fs.find(self.dir), [])
+
+    def test_caches(self):
+        self.fs.pipe_file(self.url, data := os.urandom(100_000))
+        for cache in ("blockcache", "filecache", "simplecache") * 2:
+            with fsspec.open(f"{cache}::{self.url}", **{cache: {"cache_storage": f"{self.scratch}/{cache}"}}) as file:
+                file.seek(70_000)
+                self.assertEqual(file.read(9), data[70_000:70_009])
 
     def test_a_url_of_another_master_is_refused(self):
         self.assertRaisesRegex(ValueError, "names the master", self.fs.rm, f"picket://127.0.0.1:1{self.dir}")
