@@ -24,6 +24,13 @@ Worth JudgeOfSealed(const record::Chunk& record, const ReplicaFacts& replica) {
   return (open || sealed) && HasSealedContent(record, replica) ? Worth::kBetween : Worth::kStale;
 }
 
+// Whether a writer may have changed it, if the attempt that reopened it was committed after all.
+bool MayHaveBeenWritten(const record::Chunk& record, const ReplicaFacts& replica) {
+  if (!record.sealed() || record.inode() == 0 || record.has_coding()) return false;
+  if (replica.version.value <= record.current() || replica.length < record.length()) return false;
+  return replica.state == proto::OPEN || (replica.state == proto::SEALED && !HasSealedContent(record, replica));
+}
+
 }  // namespace
 
 Worth JudgeReplica(const record::Chunk* record, uint32_t epoch, const ReplicaFacts& replica) {
@@ -46,7 +53,8 @@ Worth JudgeReplica(const record::Chunk* record, const std::vector<record::Activa
   const bool vouched = record != nullptr && replica.version.value == record->current();
   if (replica.version && !vouched && !IsOfHistory(history, replica.version.epoch())) return Worth::kAhead;
   if (record == nullptr && replica.version.epoch() < AdoptedEpoch(history)) return Worth::kAhead;
-  if (record == nullptr && IsFromBeforeRestore(history, replica.version)) return Worth::kAhead;
+  const bool unexplained = record == nullptr || MayHaveBeenWritten(*record, replica);
+  if (unexplained && IsFromBeforeRestore(history, replica.version)) return Worth::kAhead;
   return JudgeReplica(record, history.back().epoch(), replica);
 }
 

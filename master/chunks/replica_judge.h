@@ -6,7 +6,8 @@
 //    its digest (F9).
 // 3. An attempt that opens a sealed chunk again raises marks above the record's version before anything is
 //    committed. Only replicas that counted are asked, and nobody holds a token for such a version, so they
-//    have the sealed bytes still: between two committed sets they count for nothing and are readable.
+//    have the sealed bytes still: between two committed sets they count for nothing and are readable. A restore may have
+//    lost the commit, so such a replica from before a restore must be adopted instead.
 // 4. A replica whose deletion may be under way counts for nothing, whatever it is (F13).
 // 5. A version that this history did not mint is served to nobody and never deleted (D14).
 #pragma once

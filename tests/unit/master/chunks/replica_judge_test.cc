@@ -106,5 +106,30 @@ TEST(ReplicaJudge, UnknownGarbageAndAhead) {
   EXPECT_EQ(JudgeReplica(nullptr, kEpoch, Facts(1, 10, Version(4, 1))), Worth::kAhead);
 }
 
+TEST(ReplicaJudge, ARestoreMayHaveLostTheCommitOfAReopening) {
+  record::Chunk chunk;
+  chunk.set_inode(7);
+  chunk.set_sealed(true);
+  chunk.set_length(100);
+  chunk.set_digest(5);
+  chunk.set_current(Version(3, 1).value);
+  chunk.set_minted(Version(3, 2).value);
+  std::vector<record::Activation> history(2);
+  history[0].set_epoch(3);
+  history[1].set_epoch(1003);
+  const auto judge = [&](proto::ReplicaState state, uint64_t length, uint32_t digest) {
+    return JudgeReplica(&chunk, history, {ServerId(1), Incarnation(1), Version(3, 2), state, length, digest});
+  };
+  EXPECT_EQ(judge(proto::OPEN, 100, 0), Worth::kBetween);
+  EXPECT_EQ(judge(proto::SEALED, 200, 6), Worth::kStale);
+  history[1].set_timeline(9);
+  EXPECT_EQ(judge(proto::OPEN, 100, 0), Worth::kAhead) << "it may have been overwritten";
+  EXPECT_EQ(judge(proto::OPEN, 200, 0), Worth::kAhead);
+  EXPECT_EQ(judge(proto::SEALED, 100, 6), Worth::kAhead);
+  EXPECT_EQ(judge(proto::SEALED, 200, 6), Worth::kAhead);
+  EXPECT_EQ(judge(proto::SEALED, 100, 5), Worth::kBetween);
+  EXPECT_EQ(judge(proto::OPEN, 50, 0), Worth::kStale) << "it was being filled";
+}
+
 }  // namespace
 }  // namespace picket
