@@ -246,6 +246,7 @@ TEST_F(MountCache, APollDropsTheKernelsAttributes) {
   ASSERT_TRUE(Do(fs_->SetMode("/m/d/f", 0666)));
   Put(a_, "d/f", "longer than before");
   for (const uint32_t pid : {5, 6}) Must(b_, b_.mount().Access({.pid = pid}, kRootNode, 4));
+  world_.RunFor(1ms);  // the kernel is told in the background
   EXPECT_EQ(Must(b_, b_->Read(file, 0, 100)), "longer than before");
 }
 
