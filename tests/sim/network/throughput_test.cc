@@ -97,7 +97,7 @@ TEST_P(Throughput, WriterLeavesASlowServer) {
 TEST_P(Throughput, SmallFilesAvoidASlowServer) {
   Testbed bed({.servers = 5, .round_trip = round_trip()});
   bed.SetLink(bed.server(0), kLink / 20);
-  const double floor = lan() ? 0.60 : 0.35;
+  const double floor = lan() ? 0.70 : 0.35;
   bed.ExpectShare(floor, kLink, [](TestClient& c) { return c.WriteSmallFiles("/small", Scaled(2000), 60 * kKiB); });
 }
 
