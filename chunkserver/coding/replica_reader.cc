@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -140,8 +141,16 @@ Task<Result<Unverified>> ReplicaReader::ReadUnverified(ReplicaAddress from, uint
     co_return Fail(BlameSource(EndsBefore(offset + size).error(), from.server));
   }
   Unverified found;
-  if (size > 0) found.bytes = reply->payload.buffer();
-  if (size == 0) found.table.assign(response.block_crcs().begin(), response.block_crcs().end());
+  if (size == 0) {
+    found.table.assign(response.block_crcs().begin(), response.block_crcs().end());
+  } else {
+    found.bytes = reply->payload.buffer();
+    const std::vector<uint32_t> crcs = co_await ComputePieceCrcs(&env_, offset, found.bytes);
+    if (!std::ranges::equal(crcs, response.block_crcs())) {
+      Error error(Code::kCorrupt, fmt::format("the {} bytes at {} were damaged in transit", size, offset));
+      co_return Fail(BlameSource(std::move(error), from.server));
+    }
+  }
   found.digest = response.digest();
   found.read_failed = response.read_failed();
   found.cost = {.bytes = size,

@@ -132,7 +132,10 @@ Task<Result<RpcReply>> ReadService::ReadUnverified(const proto::ReadReplicaReque
   response.set_client_bytes_per_second(traffic_.ClientBytesPerSecond(env_.Now()));
   response.set_digest(found->digest);
   response.set_read_failed(found->read_failed);
-  response.mutable_block_crcs()->Add(found->table.begin(), found->table.end());
+  // The checksums of the bytes as they were read let the reader tell damage in transit from damage on the disk.
+  std::vector<uint32_t> crcs = std::move(found->table);
+  if (size > 0) crcs = co_await ComputePieceCrcs(&env_, r->offset(), found->bytes);
+  response.mutable_block_crcs()->Add(crcs.begin(), crcs.end());
   co_return RpcReply(response.SerializeAsString(), size == 0 ? Payload() : Payload(std::move(found->bytes)));
 }
 

@@ -113,6 +113,9 @@ Task<> Salvager::BeginCall(InputOptions options) {
 Task<std::optional<Unverified>> Salvager::ReadCopy(Copy* copy, uint64_t position, uint64_t size, InputOptions options) {
   if (copy->failed) co_return std::nullopt;
   auto found = co_await reader_.ReadUnverified(copy->address, position, size, options);
+  if (!found && found.error().code == Code::kCorrupt) {  // in transit
+    found = co_await reader_.ReadUnverified(copy->address, position, size, options);
+  }
   options.progress();
   if (found) {
     cost_.Add(found->cost);

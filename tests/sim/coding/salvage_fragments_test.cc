@@ -52,6 +52,28 @@ TEST_P(SalvageFragments, AllAreDamagedInDifferentRowsAndInTheirHeaders) {
   ExpectRebuilt();
 }
 
+TEST_P(SalvageFragments, DamageInTransitIsNotCalledALoss) {
+  HoldRepair();
+  for (uint32_t fragment = 0; fragment < kRs32.fragments(); ++fragment) {
+    DamageRow(fragment, fragment);
+    DamageRow(fragment, (fragment + 1) % kRs32.fragments());
+  }
+  Scrub();
+  world_.mutable_config().payload_corruption = 0.1;
+  int successes = 0;
+  for (int round = 0; round < 10; ++round) {
+    const auto bytes = Do(fs_->ReadFile(kFile, kBytes));
+    if (bytes) {
+      ++successes;
+    } else {
+      EXPECT_THAT(bytes.error().message, testing::Not(testing::HasSubstr("no copy has the block")));
+    }
+  }
+  EXPECT_GT(successes, 0);
+  world_.mutable_config().payload_corruption = 0;
+  ExpectFile(kBytes, kFile);
+}
+
 TEST_P(SalvageFragments, TheDamageIsFoundByTheRepair) {
   DamageRow(3, 1);
   DamageRow(4, 2);
