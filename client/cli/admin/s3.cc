@@ -2,8 +2,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <filesystem>
 #include <span>
+#include <thread>
 
 #include "client/cli/admin/s3_settings.h"
 #include "client/cli/output/table.h"
@@ -48,7 +50,13 @@ Json AccessKeyAsJson(const client::AccessKeyInfo& key) {
 std::string FindS3Endpoint(Context& context) {
   client::Client* const client = context.Connect();
   if (client == nullptr) return "";
-  const auto gateways = client->Gateways();
+  // A new master lists a gateway only after its next announcement.
+  constexpr int kPolls = 32;
+  auto gateways = client->Gateways();
+  for (int poll = 0; poll < kPolls && gateways && gateways->empty(); ++poll) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(250));
+    gateways = client->Gateways();
+  }
   if (!gateways) {
     context.Fail("", gateways.error());
     return "";

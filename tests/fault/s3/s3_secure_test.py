@@ -113,6 +113,7 @@ class Secure(client_cases.ClientCases, fencing_cases.FencingCases):
         content = random.randbytes(6 * MIB)
         relay, put = self.held_put("k", content)
         self.cluster.ok("admin", "failover")
+        self.assertIn(self.bob.ok("s3", "key", "create", "--json").json["endpoint"], self.endpoints)
         self.assertEqual(self.etags(), {})
         relay.release()
         etag = put.result()["ETag"]
