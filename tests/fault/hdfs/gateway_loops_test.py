@@ -41,8 +41,8 @@ class Loops(InputTest):
         self.assertEqual(connection.read(25), b"HTTP/1.1 100 Continue\r\n\r\n")
         return connection
 
-    def idle(self, gateway):
-        connection = self.connect(gateway.http, request("GET /healthz"))
+    def idle(self, gateway, page="/healthz"):
+        connection = self.connect(gateway.http, request(f"GET {page}"))
         self.assertEqual(http_response(connection).status, 200)
         return connection
 
@@ -88,7 +88,8 @@ class Loops(InputTest):
 
     def test_max_connections_counts_all_loops(self):
         gateway = self.start(max_connections=4)
-        idle = [self.idle(gateway) for _ in range(7)]
+        # The metrics wait for a turn of every loop, so the earlier connections are idle before this one is.
+        idle = [self.idle(gateway, "/metrics") for _ in range(7)]
         self.assertEqual([is_closed(connection) for connection in idle], [True] * 3 + [False] * 4)
         busy = [self.upload(gateway, str(number)) for number in range(4)]
         for address in (gateway.rpc, gateway.data, gateway.http):
