@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/obs/log.h"
+#include "master/attachments/open_file_reports.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -82,15 +83,22 @@ Result<std::optional<Nanos>> Reclaimer::QueueExpired() {
   std::optional<Nanos> next;
   Batch batch;
   std::vector<Entry> expired;
+  // A grace with far more than this left began before the clock was set back, and begins again.
+  const Nanos longest = std::max(purge_.read_grace(), OpenFileReports::kProlongedTo);
   for (const MetaRow& row : *rows) {
     const Nanos left(static_cast<int64_t>(keys::NumberBeforeLast(row.key)) - env_.WallNanos());
-    if (left > 0s && !all) {
+    const bool too_late = left / 2 > longest;
+    if (left > 0s && !too_late && !all) {
       next = std::min(left, next.value_or(left));
       break;
     }
     auto file = names_.Get(InodeId(keys::LastNumber(row.key)));
     if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
     batch.Remove(row.key);
+    if (file && too_late && !all) {
+      file->inode.set_readable_until_ns(env_.WallNanos() + longest.count());
+      names_.PutUnchanged(&batch, *file);
+    }
     if (file && !all && file->inode.readable_until_ns() > env_.WallNanos()) {  // it has been prolonged
       batch.Put(ReadGrace::RowOf(*file), std::string());
       next = 0s;

@@ -63,6 +63,17 @@ TEST_F(GraceInAGroup, ReadersGoOnUntilItEnds) {
   EXPECT_FALSE(AskServer(bob_, proto::READ, ReadOf(chunk))) << "the replica is gone";
 }
 
+TEST_F(Grace, EndsAlthoughTheClockWasSetBack) {
+  const uint64_t inode = FileIn("/all/d");
+  cluster_.master().JumpWall(6h);
+  ASSERT_TRUE(Do(ann_, ann_.fs->WriteFile("/all/d/f", Buffer(), {.overwrite = true})));
+  cluster_.master().JumpWall(-6h);
+  world_.RunFor(4min);
+  EXPECT_TRUE(GetByInode(ann_, inode));
+  world_.RunFor(4min);
+  EXPECT_FALSE(GetByInode(ann_, inode));
+}
+
 TEST_F(Grace, NobodyGainsAccess) {
   for (const auto& files : {RemovedFiles("/all/hidden", 0700, 0644), RemovedFiles("/all/private", 0755, 0622)}) {
     ASSERT_TRUE(Do(ann_, ann_.fs->SetMode("/all/hidden", 0755)));
