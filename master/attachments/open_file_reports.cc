@@ -20,7 +20,7 @@ Status OpenFileReports::Prolong(Entry holder) {
   if (holder.inode.readable_until_ns() >= now + kProlongedBelow.count() || PICKET_MUTANT(grace_prolonged)) return {};
   // The Reclaimer waits for another report before it goes on.
   if (!serving_.Check() || serving_.quiet() || !store_.CheckWritable()) return {};
-  holder.inode.set_readable_until_ns(now + kProlongedTo.count());
+  holder.inode.set_readable_until_ns(now + ReadGrace::kProlongedTo.count());
   Batch batch;
   names_.PutUnchanged(&batch, holder);
   PICKET_TRY(store_.Stage(std::move(batch)));

@@ -12,8 +12,7 @@ namespace picket {
 class OpenFileReports {
  public:
   static constexpr int kMaxFiles = 1024;
-  // A report prolongs a grace to kProlongedTo if less than kProlongedBelow is left.
-  static constexpr Nanos kProlongedTo = 2min;
+  // A report prolongs a grace to ReadGrace::kProlongedTo if less than kProlongedBelow is left.
   static constexpr Nanos kProlongedBelow = 90s;
 
   OpenFileReports(Env& env, MetaStore& store, const Serving& serving, Namespace& names, const SessionTable& sessions,

@@ -28,6 +28,8 @@ class ReadGrace {
 
   static constexpr int kMaxDepth = 64;  // directories above a file, which bounds its row
 
+  static constexpr Nanos kProlongedTo = 2min;  // what is left after a mount has reported the file as open
+
  private:
   struct Origin {
     record::Inode record;  // only `trashed_parents`, in no particular order

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/obs/log.h"
-#include "master/attachments/open_file_reports.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -84,7 +83,7 @@ Result<std::optional<Nanos>> Reclaimer::QueueExpired() {
   Batch batch;
   std::vector<Entry> expired;
   // A grace with far more than this left began before the clock was set back, and begins again.
-  const Nanos longest = std::max(purge_.read_grace(), OpenFileReports::kProlongedTo);
+  const Nanos longest = std::max(purge_.read_grace(), ReadGrace::kProlongedTo);
   for (const MetaRow& row : *rows) {
     const Nanos left(static_cast<int64_t>(keys::NumberBeforeLast(row.key)) - env_.WallNanos());
     const bool too_late = left / 2 > longest;
