@@ -14,6 +14,7 @@
 #include "common/base/mutation.h"
 #include "common/env/compute.h"
 #include "common/env/step_pacer.h"
+#include "common/env/zeros.h"
 #include "common/obs/log.h"
 
 namespace picket::cs {
@@ -93,7 +94,7 @@ Task<Status> ReplicaFile::Patch(uint64_t offset, Buffer bytes) {
   for (size_t at = 0; at < bytes.size(); at += kBlockSize) {
     const Buffer block = bytes.Slice(at, std::min<size_t>(kBlockSize, bytes.size() - at));
     // Zeros also stand for a block that could not be read, or that lies beyond the end of the file.
-    const bool zeros = block.view().find_first_not_of('\0') == std::string_view::npos;
+    const bool zeros = IsAllZeros(block.view());
     if (!zeros && block.view() == own->view().substr(at, block.size())) continue;
     PICKET_CO_TRY(co_await WriteWithHoles(data->get(), offset + at, block));
   }
