@@ -26,7 +26,9 @@ Task<Result<bool>> CloneService::SaveDamaged(CopyPtr copy) {
   // The source of another chunk's content has just been written. A copy that the fence refuses replaces nothing.
   if (!replica || copy->order.of_chunk() != 0 || PICKET_MUTANT(clone_keeps_damaged)) co_return false;
   const Marks marks = replica->marks();
-  if (marks.state != ReplicaState::kCorrupt || marks.version != copy->version()) co_return false;
+  // Only sealed chunks are copied, so an open replica of the same version has lost its seal.
+  const bool damaged = marks.state == ReplicaState::kCorrupt || marks.state == ReplicaState::kOpen;
+  if (!damaged || marks.version != copy->version()) co_return false;
   if (!FenceClone(marks, TokensOf(*copy, marks))) co_return false;
   PICKET_CO_TRY(gate_.Judge(copy->order.header()));
   if (!copy->salvager) {

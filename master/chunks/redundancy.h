@@ -50,7 +50,7 @@ struct Redundancy {
   size_t ahead = 0;                  // Worth::kAhead, likewise
   ErasureCode code = {};             // of a coded chunk
   std::vector<Redundancy> fragments = {};  // by index
-  std::vector<ServerId> damaged = {};      // marked corrupt, and a source of intact blocks; its server is not dead
+  std::vector<ServerId> damaged = {};      // a source of intact blocks only; its server is not dead
 
   bool coded() const { return !fragments.empty(); }
   // The distinct indexes that have a replica by that standard, as in Indexes(&Redundancy::readable).

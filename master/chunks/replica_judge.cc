@@ -59,7 +59,9 @@ Worth JudgeReplica(const record::Chunk* record, const std::vector<record::Activa
 }
 
 bool IsSalvageSource(const record::Chunk* record, const ReplicaFacts& replica, Worth worth) {
-  if (worth != Worth::kStale || replica.state != proto::CORRUPT || !record->sealed()) return false;
+  if (worth != Worth::kStale || !record->sealed()) return false;
+  if (replica.state == proto::OPEN) return replica.version.value == record->current() && !PICKET_MUTANT(salvage_unsealed);
+  if (replica.state != proto::CORRUPT) return false;
   // Above `current`, an attempt that is not committed has raised its mark (rule 3).
   return replica.version.value >= record->current() || PICKET_MUTANT(salvage_stale_source);
 }

@@ -53,8 +53,8 @@ Worth JudgeReplica(const record::Chunk* record, const std::vector<record::Activa
 // `record` null: the chunk is unknown. `epoch`: the judging master's number.
 Worth JudgeReplica(const record::Chunk* record, uint32_t epoch, const ReplicaFacts& replica);
 
-// The replica is marked corrupt, but is not out of date: its intact blocks are those of the sealed chunk. `worth`: as
-// judged above.
+// The replica is marked corrupt or has lost its seal in a power cut, but is not out of date: its intact blocks are those
+// of the sealed chunk. `worth`: as judged above.
 bool IsSalvageSource(const record::Chunk* record, const ReplicaFacts& replica, Worth worth);
 
 // It counts towards the goal.

@@ -176,7 +176,9 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
   const std::shared_ptr<Round>& round = ender.round;
   round->prepared = work->ask.prepared;
   // The new version makes the damaged replicas stale, so the chunk must be whole without them (I367).
-  round->verify = locations_.AnyCorrupt(work->ask.writer.chunk, round->from) && !PICKET_MUTANT(reopen_verifies);
+  const ChunkId chunk = work->ask.writer.chunk;
+  round->verify = (locations_.AnyCorrupt(chunk, round->from) || HasSalvageSource(chunk, *record)) &&
+                  !PICKET_MUTANT(reopen_verifies);
   promises_.Ask(round, false);
   auto plan = co_await AwaitPlan(work, round);
   if (!plan) co_return Fail(plan.error());
@@ -392,12 +394,15 @@ Error Granter::WaitingFor(const Attempt& attempt, const std::vector<ServerId>& s
   return error;
 }
 
-Status Granter::CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const {
-  const auto damaged = [&](const Replica& replica) {
+bool Granter::HasSalvageSource(ChunkId chunk, const record::Chunk& record) const {
+  return std::ranges::any_of(locations_.Of(chunk), [&](const Replica& replica) {
     return servers_.LivenessOf(replica.server) != Liveness::kDead &&
            IsSalvageSource(&record, FactsOf(replica, Incarnation()), Worth::kStale);
-  };
-  if (std::ranges::none_of(locations_.Of(chunk), damaged)) return {};
+  });
+}
+
+Status Granter::CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const {
+  if (!HasSalvageSource(chunk, record)) return {};
   PICKET_TRY(options_.check_not_lost(chunk));
   const std::string name = ToString(chunk);
   Error error(Code::kWaitingFor, "chunk " + name + ": its damaged replicas must be repaired first");

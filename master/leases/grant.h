@@ -110,6 +110,7 @@ class Granter {
   // For a chunk without a valid replica. If it is sealed and has damaged ones: kWaitingFor while repair may still put
   // it together, and kCorrupt once that has failed.
   Status CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const;
+  bool HasSalvageSource(ChunkId chunk, const record::Chunk& record) const;
   Error NotEnough(const Work& work, const Round& round, const GrantPlan& plan) const;
 
   static constexpr int kMaxRounds = 6;

@@ -23,9 +23,10 @@ ChunkPlace PlaceFromProto(const proto::ChunkLocation& from) {
     const auto& hop = replica.hop();
     ReplicaPlace where{ServerId(hop.server()), Endpoint(hop.host(), static_cast<uint16_t>(hop.port())),
                        replica.last_choice(), ChunkId(replica.fragment()), replica.fragment_index()};
+    const bool lost_seal = from.sealed() && replica.state() == proto::OPEN && replica.version() == from.version();
     if (replica.readable()) {
       place.replicas.push_back(std::move(where));
-    } else if (replica.state() == proto::CORRUPT) {
+    } else if (replica.state() == proto::CORRUPT || lost_seal) {
       place.corrupt.push_back(std::move(where));
     }
   }

@@ -135,6 +135,49 @@ TEST_P(SalvageRepair, GoesAroundBadSectorsThatNoScrubHasFound) {
 
 INSTANTIATE_TEST_SUITE_P(Servers, SalvageRepair, testing::Values(3, 4));
 
+// After a power cut, a chunkserver cannot tell damage from data that never reached its disk, and undoes a recent seal.
+class LostSeal : public SalvageScene {
+ protected:
+  LostSeal() {
+    world_.mutable_config().sector_survival = 0;
+    PutReplicated();
+    HoldRepair();
+  }
+  void LoseSeal(size_t replica, uint64_t damaged_block) {
+    DamageBlock(replica, damaged_block);
+    Reboot(server(holders_[replica]), Node::Death::kPower);
+    world_.RunFor(8s);
+    ASSERT_EQ(Replica(holders_[replica], chunk_).replica().state(), proto::OPEN);
+  }
+};
+
+TEST_F(LostSeal, OfEveryReplicaIsSalvaged) {
+  for (size_t i = 0; i < 3; ++i) LoseSeal(i, 1 + (2 * i));
+  ExpectFile(kLength, kFile);
+  ResumeRepair();
+  ExpectRepaired();
+}
+
+TEST_F(LostSeal, IsNotReplacedWhileItHasTheLastIntactBlock) {
+  LoseSeal(0, 1);
+  DamageBlock(1, 20);
+  DamageBlock(2, 20);
+  ResumeRepair();
+  ExpectRepaired();
+}
+
+TEST_F(LostSeal, IsNotOutdatedByAnAppend) {
+  LoseSeal(0, 1);
+  DamageBlock(1, 20);
+  DamageBlock(2, 20);
+  Reboot(master());  // which repairs nothing at first
+  ResumeRepair();
+  Append({}, kFile);
+  Write(kLength, 10);
+  ASSERT_TRUE(Close());
+  ExpectFile(kLength + 10, kFile);
+}
+
 class SalvageReplicas : public SalvageScene {
  protected:
   explicit SalvageReplicas(const Cluster::Shape& shape = Servers(3)) : SalvageScene(shape) { PutReplicated(); }
