@@ -6,6 +6,7 @@
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/env/zeros.h"
 
 namespace picket::cs {
 namespace {
@@ -34,8 +35,6 @@ class Cursor {
   const char* at_;
 };
 
-bool AllZeros(std::string_view bytes) { return bytes.find_first_not_of('\0') == std::string_view::npos; }
-
 // The one bit of a slot whose flip explains its wrong checksum, if there is one. A CRC is linear, so the difference
 // between the stored and the computed value depends only on the bit's distance from the end.
 std::optional<size_t> FlippedBit(std::string_view slot) {
@@ -57,7 +56,7 @@ Slot BesideInvalidSlot(Slot valid, std::string_view other, std::string* damage) 
     *damage = "the file is cut short";
     return valid;
   }
-  if (AllZeros(other)) return valid;
+  if (IsAllZeros(other)) return valid;
   *damage = "one slot does not match its checksum (a torn write, or corruption); the other is used";
   const auto bit = FlippedBit(other);
   if (!bit || PICKET_MUTANT(slot_bit_flip)) return valid;
@@ -184,7 +183,7 @@ Result<Slot> DecodeSlotFields(std::string_view bytes) {
 }
 
 Result<std::optional<Slot>> NewestSlot(std::string_view both, std::string* damage) {
-  if (AllZeros(both)) return std::optional<Slot>();
+  if (IsAllZeros(both)) return std::optional<Slot>();
   const std::string_view first = both.substr(0, kSlotSize);
   const std::string_view second = both.substr(first.size(), kSlotSize);
   auto a = DecodeSlot(first);

@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/env/compute.h"
 #include "common/env/step_pacer.h"
+#include "common/env/zeros.h"
 
 namespace picket::cs {
 namespace {
@@ -45,7 +46,7 @@ Task<Status> ReplicaFile::Recover() {
     auto n = co_await open_->meta->ReadAt(kProgressOffset, page);
     if (!n) co_return Fail(n.error());
     auto progress = DecodeProgress(page.view().substr(0, *n));
-    if (!progress && page.view().substr(0, *n).find_first_not_of('\0') != std::string_view::npos) lost_unsynced_ = true;
+    if (!progress && !IsAllZeros(page.view().substr(0, *n))) lost_unsynced_ = true;
     if (progress && progress->lineage == slot_.lineage && progress->length > slot_.durable_length &&
         progress->length <= slot_.chunk_size) {
       target = *progress;

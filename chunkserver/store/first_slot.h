@@ -4,13 +4,13 @@
 #include <string_view>
 
 #include "chunkserver/disk/replica_format.h"
+#include "common/env/zeros.h"
 
 namespace picket::cs {
 
 // `why`: of NewestSlot, that neither of these slots is valid. Later ones would have left more than zeros behind the first.
 inline bool FirstSlotIsTorn(const Error& why, std::string_view both) {
-  return why.code == Code::kCorrupt &&
-         (both.size() <= kSlotSize || both.substr(kSlotSize).find_first_not_of('\0') == std::string_view::npos);
+  return why.code == Code::kCorrupt && (both.size() <= kSlotSize || IsAllZeros(both.substr(kSlotSize)));
 }
 
 }  // namespace picket::cs

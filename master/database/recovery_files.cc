@@ -9,6 +9,7 @@
 
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
+#include "common/env/zeros.h"
 #include "master/database/acknowledged_file.h"
 #include "master/database/leveldb_support.h"
 #include "master/database/table_sums.h"
@@ -98,9 +99,7 @@ bool WasWrittenCompletely(std::string_view file, size_t at) {
   const auto fragment = FragmentAt(file, at);
   if (!fragment) return false;
   const size_t end = at + kFragmentHeader + fragment->data.size();
-  const auto is_zero = [file](size_t from, size_t to) {
-    return file.substr(from, to - from).find_first_not_of('\0') == std::string_view::npos;
-  };
+  const auto is_zero = [file](size_t from, size_t to) { return IsAllZeros(file.substr(from, to - from)); };
   // A write can also stop within a sector. Complete records end with fewer zeros than this.
   constexpr size_t kTrailingZeros = 16;
   if (end - at >= kTrailingZeros && is_zero(end - kTrailingZeros, end)) return false;

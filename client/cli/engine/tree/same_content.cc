@@ -8,6 +8,7 @@
 #include "common/base/block.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
+#include "common/env/zeros.h"
 
 namespace picket::cli {
 namespace {
@@ -31,7 +32,7 @@ class Comparison {
       if (auto moved = source_.Seek(offset_); !moved) result_ = std::unexpected(moved.error());
       if (end > source_.known_bytes()) result_ = false;
       while (same() && offset_ < std::min(end, data.end)) {
-        if (ReadBlock(end).find_first_not_of('\0') != std::string_view::npos) result_ = false;
+        if (!IsAllZeros(ReadBlock(end))) result_ = false;
       }
     }
   }
