@@ -52,7 +52,7 @@ Task<Result<GoalChanges::Step>> GoalChanges::Take() {
   Work work;
   work.chunks_left = chunks_.StepSize(kMaxChunksPerStep);
   for (const MetaRow& row : *rows) {
-    if (work.chunks_left == 0) break;
+    if (work.chunks_left == 0 || work.sharers_read >= kMaxSharersPerStep) break;
     after_ = row.key;
     PICKET_CO_TRY(TakeFile(row, &work));
   }
@@ -76,7 +76,7 @@ Status GoalChanges::TakeFile(const MetaRow& row, Work* work) {
   if (!file) {
     if (file.error().code != Code::kNotFound) return Fail(file.error());
     work->batch.Remove(row.key);
-    sharing_.Forget(id);
+    work->sharers_read += sharing_.Forget(id);
     return {};
   }
   uint64_t next = resumed ? resumed.mapped() : stored;
@@ -98,7 +98,7 @@ Status GoalChanges::TakeFile(const MetaRow& row, Work* work) {
     break;
   }
   if (!last) again_ = true;
-  if (!first_left) sharing_.Forget(id);
+  if (!first_left) work->sharers_read += sharing_.Forget(id);
   if (first_left && !last) resume_at_[id] = next;
   if (first_left && last) sharing_.Defer(id);
 

@@ -1,7 +1,7 @@
 #include "master/files/sharing_files.h"
 
 #include <algorithm>
-#include <ranges>
+#include <memory>
 
 #include "common/base/mutation.h"
 #include "master/store/keys.h"
@@ -11,15 +11,32 @@ namespace {
 
 constexpr size_t kSharersAlwaysRead = 256;
 constexpr size_t kSharersPerRead = 16;  // so many in memory cost as much as reading one
+constexpr size_t kSharersResumedAtOnce = 1024;
 
 }  // namespace
+
+void SharingFiles::Sharers::Set(InodeId file, uint32_t wanted) {
+  Erase(file);
+  wanted_.emplace(file, wanted);
+  ++files_wanting_[wanted];
+}
+
+void SharingFiles::Sharers::Erase(InodeId file) {
+  const auto gone = wanted_.extract(file);
+  if (gone && --files_wanting_.at(gone.mapped()) == 0) files_wanting_.erase(gone.mapped());
+}
+
+InodeId SharingFiles::Sharers::After(InodeId file) const {
+  const auto next = wanted_.upper_bound(file);
+  return next == wanted_.end() ? InodeId() : next->first;
+}
 
 SharingFiles::SharingFiles(Env& env, const Namespace& names, const ChunkTable& chunks, MakeWritableFn make_writable)
     : env_(env), names_(names), chunks_(chunks), make_writable_(std::move(make_writable)) {
   chunks.store().AddHook(BatchHook::kObserver, [this](const Batch* batch) {
     if (!files_of_.empty()) Observe(*batch);
   });
-  chunks.store().OnFailure([this] { files_of_.clear(); });  // each file is noted again in its next round
+  chunks.store().OnFailure([this] { DropAll(); });
 }
 
 // A file that lets go of a chunk no longer counts among its known references. The store still has the old row here.
@@ -30,7 +47,7 @@ void SharingFiles::Observe(const Batch& batch) {
     if (!files_.contains(file)) continue;
     const auto read = chunks_.store().Get(row.key);
     if (!read) {
-      files_of_.clear();
+      DropAll();
     } else if (const std::optional<std::string>& before = *read; before && before != row.value) {
       Drop(file, ChunkId(keys::DecodeU64(*before)));
     }
@@ -39,25 +56,31 @@ void SharingFiles::Observe(const Batch& batch) {
 
 void SharingFiles::Drop(InodeId file, ChunkId chunk) {
   Sharers& known = files_of_[chunk];
-  known.erase(file);
-  if (known.empty()) files_of_.erase(chunk);
+  known.Erase(file);
+  if (known.size() == 0) files_of_.erase(chunk);
+}
+
+// Freeing millions of entries takes too long for the executor.
+void SharingFiles::DropAll() {
+  if (files_of_.empty()) return;
+  const auto dropped = std::make_shared<std::map<ChunkId, Sharers>>(std::exchange(files_of_, {}));
+  env_.Spawn(env_.Compute([dropped] { dropped->clear(); }));
 }
 
 Status SharingFiles::Reread(const ChunkRow& chunk, uint64_t references, Sharers* sharers) const {
-  for (auto it = sharers->begin(); it != sharers->end();) {
-    if (sharers->size() < references) return {};
-    const auto place = chunks_.At(it->first, chunk.record.index());
+  for (InodeId file = sharers->After({}); file && sharers->size() >= references; file = sharers->After(file)) {
+    const auto place = chunks_.At(file, chunk.record.index());
     if (!place) return Fail(place.error());
     const ChunkRow there = place->value_or(ChunkRow());
     if (there.id != chunk.id) {
-      it = sharers->erase(it);
+      sharers->Erase(file);
       continue;
     }
-    const auto entry = names_.Get(it->first);
+    const auto entry = names_.Get(file);
     if (!entry) return Fail(entry.error());
     const auto wanted = chunks_.WantedReplication(there, entry->inode.replication());
     if (!wanted) return Fail(wanted.error());
-    (it++)->second = *wanted;
+    sharers->Set(file, *wanted);
   }
   return {};
 }
@@ -66,22 +89,36 @@ Result<uint32_t> SharingFiles::Agree(InodeId file, uint32_t wanted, const ChunkR
                                      size_t* cost) {
   files_[file].chunks.insert(chunk.id);
   Sharers& known = files_of_[chunk.id];
-  known[file] = wanted;
+  known.Set(file, wanted);
   if (PICKET_MUTANT(shared_goal_agreed)) references = 1;
   const uint32_t present = chunk.record.replication();
   if (known.size() < references) return present;
-  const bool reread = known.size() <= kSharersAlwaysRead;
-  *cost += reread ? known.size() : known.size() / kSharersPerRead;
-  if (reread) PICKET_TRY(Reread(chunk, references, &known));
-  if (known.size() < references) return present;
-  const uint32_t highest = std::ranges::max(std::views::values(known));
-  if (highest == present) return present;
-  for (const InodeId id : std::views::keys(known)) {
-    Waiting& waiting = files_.at(id);
-    queue_.erase({waiting.attempts, id});
+  if (known.size() <= kSharersAlwaysRead) {
+    *cost += known.size();
+    PICKET_TRY(Reread(chunk, references, &known));
+  }
+  if (known.size() < references || known.highest() == present) return present;
+  *cost += std::min(known.size(), kSharersResumedAtOnce) / kSharersPerRead;
+  if (const InodeId last = ResumeSome(chunk.id, {})) env_.Spawn(ResumeRest(chunk.id, last));
+  return known.highest();
+}
+
+InodeId SharingFiles::ResumeSome(ChunkId chunk, InodeId after) {
+  const auto known = files_of_.find(chunk);
+  if (known == files_of_.end()) return {};
+  for (size_t i = 0; i < kSharersResumedAtOnce; ++i) {
+    after = known->second.After(after);
+    if (!after) break;
+    Waiting& waiting = files_.at(after);
+    queue_.erase({waiting.attempts, after});
     waiting.deferred_until = Mono::min();
   }
-  return highest;
+  return after;
+}
+
+Task<> SharingFiles::ResumeRest(ChunkId chunk, InodeId after) {
+  const FifoLock::Ticket turn = co_await resuming_.Lock();
+  for (; after; after = ResumeSome(chunk, after)) co_await env_.Sleep(0ns);
 }
 
 void SharingFiles::Defer(InodeId file) {
@@ -102,11 +139,12 @@ bool SharingFiles::IsDeferred(InodeId file) const {
   return found != files_.end() && env_.Now() < found->second.deferred_until;
 }
 
-void SharingFiles::Forget(InodeId file) {
+size_t SharingFiles::Forget(InodeId file) {
   const auto gone = files_.extract(file);
-  if (!gone) return;
+  if (!gone) return 0;
   queue_.erase({gone.mapped().attempts, file});
   for (const ChunkId chunk : gone.mapped().chunks) Drop(file, chunk);
+  return gone.mapped().chunks.size() / kSharersPerRead;
 }
 
 Task<Result<std::vector<ChunkRow>>> SharingFiles::SharedWithCopies(InodeId file) const {

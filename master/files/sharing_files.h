@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/env/sync.h"
 #include "master/chunks/chunk_table.h"
 #include "master/namespace/namespace.h"
 
@@ -28,8 +29,8 @@ class SharingFiles {
   // All chunks of the file were examined, and some still have another factor.
   void Defer(InodeId file);
   bool IsDeferred(InodeId file) const;
-  // The file is done or deleted, or its factor has changed again.
-  void Forget(InodeId file);
+  // The file is done or deleted, or its factor has changed again. Returns what that cost, as Agree counts it.
+  size_t Forget(InodeId file);
 
   static constexpr size_t kUnsharedAtOnce = 4;  // files
   static constexpr Nanos kGatherTime = 3s;      // for the other files of a chunk to get the same factor
@@ -43,9 +44,27 @@ class SharingFiles {
     bool gathered = false;
     unsigned attempts = 0;
   };
-  using Sharers = std::map<InodeId, uint32_t>;  // the factor that each file wants
+  // The known files of one chunk, and the factor that each wants.
+  class Sharers {
+   public:
+    void Set(InodeId file, uint32_t wanted);
+    void Erase(InodeId file);
+    size_t size() const { return wanted_.size(); }
+    uint32_t highest() const { return files_wanting_.rbegin()->first; }
+    // The first file with a higher ID; 0 if there is none.
+    InodeId After(InodeId file) const;
+
+   private:
+    std::map<InodeId, uint32_t> wanted_;
+    std::map<uint32_t, size_t> files_wanting_;
+  };
   void Observe(const Batch& batch);
   void Drop(InodeId file, ChunkId chunk);
+  // Each file is noted again in its next round.
+  void DropAll();
+  // Ends the deferral of the chunk's next few files. Returns the last of them if more may follow, and else 0.
+  InodeId ResumeSome(ChunkId chunk, InodeId after);
+  Task<> ResumeRest(ChunkId chunk, InodeId after);
   // Drops the files that no longer have the chunk. Stops when fewer than `references` are left.
   Status Reread(const ChunkRow& chunk, uint64_t references, Sharers* sharers) const;
   Task<Result<std::vector<ChunkRow>>> SharedWithCopies(InodeId file) const;
@@ -59,6 +78,7 @@ class SharingFiles {
   std::map<ChunkId, Sharers> files_of_;
   std::set<std::pair<unsigned, InodeId>> queue_;  // to be unshared, those with the fewest attempts first
   size_t unsharing_ = 0;
+  FifoLock resuming_{env_};  // one chunk at a time
 };
 
 }  // namespace picket

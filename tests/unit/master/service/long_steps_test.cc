@@ -147,6 +147,23 @@ TEST_F(LongSteps, ManySharersAreNotReadAgainAndOneThatLetsGoNoLongerCounts) {
   Restart();  // the store must not outlive `sharing`
 }
 
+TEST_F(LongSteps, ManySharersAreResumedInPages) {
+  constexpr uint64_t kFiles = 5000;
+  const ChunkRow chunk = half().chunks.OfFile(PutChunks("/f", 1), 0, 1).value().front();
+  const uint32_t wanted = chunk.record.replication() + 1;
+  SharingFiles sharing(half().env, half().names, half().chunks, {});
+  size_t cost = 0;
+  for (uint64_t file = 1; file <= kFiles; ++file) {
+    sharing.Defer(InodeId(file));
+    ASSERT_EQ(sharing.Agree(InodeId(file), wanted, chunk, kFiles, &cost) == wanted, file == kFiles);
+  }
+  EXPECT_FALSE(sharing.IsDeferred(InodeId(1)));
+  EXPECT_TRUE(sharing.IsDeferred(InodeId(kFiles)));
+  world.RunFor(SharingFiles::kGatherTime / 10);
+  EXPECT_FALSE(sharing.IsDeferred(InodeId(kFiles)));
+  Restart();  // the store must not outlive `sharing`
+}
+
 TEST_F(LongSteps, SaltsAreRemovedInPagesAndNoneIsMadeMeanwhile) {
   constexpr size_t kUsers = 3 * DelegationTable::kPageRows;
   Principals principals(half().store);
