@@ -7,6 +7,7 @@
 #include <leveldb/write_batch.h>
 
 #include <algorithm>
+#include <atomic>
 #include <charconv>
 #include <vector>
 
@@ -103,6 +104,7 @@ struct MetaDatabase::Impl {
   std::optional<uint64_t> acknowledged;
   std::string log_damage;
   std::string log_end;
+  std::atomic<uint64_t> writes = 0;
   std::unique_ptr<leveldb::Cache> cache;
   std::unique_ptr<const leveldb::FilterPolicy> filter;
   std::unique_ptr<leveldb::DB> db;  // destroyed before those above
@@ -221,6 +223,8 @@ void MetaDatabase::CompactSoon(std::string begin, std::string end) {
   if (persisted()) impl_->compactor->Request(std::move(begin), std::move(end));
 }
 
+bool MetaDatabase::CompactionIsBehind() const { return impl_->compactor->IsBehind(); }
+
 void MetaDatabase::CompactAll() { impl_->db->CompactRange(nullptr, nullptr); }
 
 // ---- writes ----------------------------------------------------------------------------------------
@@ -236,6 +240,7 @@ Status MetaDatabase::Commit(const Write& write, bool sync) {
   leveldb::WriteOptions options;
   options.sync = sync;
   const leveldb::Status s = impl_->db->Write(options, write.batch_.get());
+  ++impl_->writes;
   if (s.ok()) {
     if (persisted()) impl_->compactor->NoteRemovals(*write.batch_);
     return {};
@@ -245,6 +250,8 @@ Status MetaDatabase::Commit(const Write& write, bool sync) {
   if (impl_->sums.lost_a_sync() && error.code != Code::kCorrupt) error.code = Code::kIoError;
   return Fail(std::move(error));
 }
+
+uint64_t MetaDatabase::writes() const { return impl_->writes; }
 
 // ---- tables ----------------------------------------------------------------------------------------
 

@@ -79,6 +79,8 @@ class MetaDatabase {
   static uint64_t Comparisons();
   // Has the removed rows between these keys dropped, in the background (range_compactor.h). Does not block.
   void CompactSoon(std::string begin, std::string end);
+  // RangeCompactor::IsBehind.
+  bool CompactionIsBehind() const;
   // Merges the tables of all levels. Blocks.
   void CompactAll();
 
@@ -99,6 +101,8 @@ class MetaDatabase {
   // kNoSpace, kUnavailable (no file descriptors or memory): nothing of it is on the disk, nor will be, and what was there
   // before is whole: it can be opened again.
   Status Commit(const Write& write, bool sync);
+  // How many commits have ended. For any thread.
+  uint64_t writes() const;
 
   // The files that hold rows, with their sizes, in the order of their numbers.
   std::map<uint64_t, uint64_t> Tables() const;

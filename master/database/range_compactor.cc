@@ -31,6 +31,12 @@ void RangeCompactor::NoteRemovals(const leveldb::WriteBatch& write) {
   const std::lock_guard lock(shared_->mutex);
   shared_->removed.Note(write);
   if (shared_->removed.due()) Wake();
+  if (shared_->removed.overdue()) shared_->changed.notify_all();
+}
+
+bool RangeCompactor::IsBehind() const {
+  const std::lock_guard lock(shared_->mutex);
+  return shared_->thread_runs && shared_->behind();
 }
 
 void RangeCompactor::Wake() {
@@ -52,6 +58,7 @@ void RangeCompactor::CompactNext(Shared* shared, char* last_table, std::unique_l
 
 void RangeCompactor::SearchRuns(Shared* shared, std::unique_lock<std::mutex>* lock) {
   leveldb::DB* const db = shared->db;
+  shared->catches_up = shared->removed.overdue();
   for (const auto& [table, samples] : shared->removed.TakeDue()) {
     lock->unlock();
     const RemovedRuns::Found found = RemovedRuns::Search(db, samples);
@@ -65,19 +72,22 @@ void RangeCompactor::Work(void* argument) {
   const std::unique_ptr<Start> start(static_cast<Start*>(argument));
   Shared& shared = *start->second;
   std::unique_lock lock(shared.mutex);
+  shared.thread_runs = true;
   for (char last_table = 0; shared.db != nullptr && (!shared.ranges.empty() || shared.removed.due());) {
     const uint64_t begun = start->first->NowMicros();
     shared.uses_db = true;
     if (shared.ranges.empty()) SearchRuns(&shared, &lock);
     const bool compacts = !shared.ranges.empty() && shared.db != nullptr;
     if (compacts) CompactNext(&shared, &last_table, &lock);
+    if (shared.ranges.empty()) shared.catches_up = false;
     shared.uses_db = false;
     shared.changed.notify_all();
     const std::chrono::microseconds took(std::max(start->first->NowMicros(), begun) - begun);
     const auto rest = compacts ? kCompactionRests * took : std::min(kSearchRests * took, kLongestSearchRest);
-    shared.changed.wait_for(lock, std::max(kShortestCompactionRest, rest), [&shared] { return shared.db == nullptr; });
+    shared.changed.wait_for(lock, std::max(kShortestCompactionRest, rest),
+                            [&shared] { return shared.db == nullptr || shared.behind(); });
   }
-  shared.has_thread = false;
+  shared.has_thread = shared.thread_runs = false;
 }
 
 }  // namespace picket

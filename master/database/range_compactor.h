@@ -1,7 +1,8 @@
 // Makes LevelDB drop the removed rows of a key range. Until then, each scan that reaches the range steps over all of
 // them. A range is named by a scan that was slow, or found from a sample of the removals before any scan reaches it.
 //
-// It works on a thread of its own, so that commits do not wait, and for at most a quarter of the time. Thread-safe.
+// It works on a thread of its own, so that commits do not wait, and unless it is behind, for at most a quarter of the
+// time. Thread-safe.
 #pragma once
 
 #include <leveldb/db.h>
@@ -30,6 +31,8 @@ class RangeCompactor {
   void Request(std::string begin, std::string end);
   // For each write, after it was applied.
   void NoteRemovals(const leveldb::WriteBatch& write);
+  // From when a search for runs is overdue, until those that it finds are compacted.
+  bool IsBehind() const;
 
  private:
   struct Shared {
@@ -39,7 +42,10 @@ class RangeCompactor {
     std::map<char, KeyRange> ranges;
     RemovedRuns removed;
     bool has_thread = false;
+    bool thread_runs = false;
+    bool catches_up = false;  // with the runs of an overdue search
     bool uses_db = false;
+    bool behind() const { return catches_up || removed.overdue(); }
   };
   using Start = std::pair<leveldb::Env*, std::shared_ptr<Shared>>;
   // REQUIRES: the mutex is held, also for the next two, which release it while they use the database.

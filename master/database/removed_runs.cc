@@ -41,7 +41,9 @@ void RemovedRuns::Delete(const leveldb::Slice& key) {
     table.samples.push_back(key.ToString());
   }
   // Any removal counts, because rows that go in random order form a long run only with the last few.
-  if (!table.samples.empty()) due_.insert(key[0]);
+  if (table.samples.empty()) return;
+  due_.insert(key[0]);
+  if (++table.unsearched > kMaxUnsearchedRemovals) overdue_ = true;
 }
 
 std::map<char, std::set<std::string>> RemovedRuns::TakeDue() {
@@ -49,7 +51,9 @@ std::map<char, std::set<std::string>> RemovedRuns::TakeDue() {
   for (const char table : std::exchange(due_, {})) {
     const std::vector<std::string>& samples = tables_.at(table).samples;
     taken[table].insert(samples.begin(), samples.end());
+    tables_.at(table).unsearched = 0;
   }
+  overdue_ = false;
   return taken;
 }
 

@@ -32,10 +32,13 @@ class RemovedRuns : private leveldb::WriteBatch::Handler {
   static constexpr uint64_t kRemovalsPerSample = 16'384;  // of one table
   static constexpr size_t kSamplesPerTable = 32;
   static constexpr uint64_t kLongRunComparisons = 300'000;
+  static constexpr uint64_t kMaxUnsearchedRemovals = 5 * kRemovalsPerSample;  // of one table
 
   void Note(const leveldb::WriteBatch& write) { write.Iterate(this); }
   // Whether rows were removed, since the last TakeDue, from a table that has samples.
   bool due() const { return !due_.empty(); }
+  // Whether more than kMaxUnsearchedRemovals were.
+  bool overdue() const { return overdue_; }
   // The samples of those tables, by the first byte of their keys.
   std::map<char, std::set<std::string>> TakeDue();
 
@@ -50,6 +53,7 @@ class RemovedRuns : private leveldb::WriteBatch::Handler {
  private:
   struct Table {
     uint64_t removals = 0;
+    uint64_t unsearched = 0;
     std::vector<std::string> samples;  // the oldest first
   };
   void Put(const leveldb::Slice& /*key*/, const leveldb::Slice& /*value*/) override {}
@@ -57,6 +61,7 @@ class RemovedRuns : private leveldb::WriteBatch::Handler {
 
   std::map<char, Table> tables_;
   std::set<char> due_;
+  bool overdue_ = false;
 };
 
 }  // namespace picket

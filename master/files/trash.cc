@@ -176,7 +176,7 @@ Task<Result<size_t>> Trash::ExpireSome() {
   for (Entry& entry : expired) {
     purge_.AddForGood(&batch, std::move(entry), "it was deleted, and its time in the trash is over (trash_retention)");
   }
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await store_.CommitPaced(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   expired_ += count;
   co_return count;

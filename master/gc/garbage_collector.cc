@@ -125,7 +125,7 @@ Task<Status> GarbageCollector::Forget(std::vector<ChunkId> gone) {
       if (server != nullptr && !PICKET_MUTANT(given_up_reports)) server->must_report = true;
     }
   }
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await store_.CommitPaced(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   co_return Status();
 }

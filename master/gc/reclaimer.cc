@@ -45,6 +45,7 @@ Task<> Reclaimer::Run(BackgroundTasks::Reporter reporter, BackgroundTasks::Repor
   env_.Spawn(trimmer_.Run(trimmer_reporter));
   env_.Spawn(accounts_.Run(keeper_reporter));
   resumed_ = env_.Now();
+  co_await store_.AwaitCompaction();  // as a standby, it has applied removals without waiting
   while (!store_.failed() && serving_.Check()) {
     if (serving_.quiet()) {
       co_await env_.Sleep(kQuietPause);
@@ -142,7 +143,7 @@ Task<Result<bool>> Reclaimer::Step() {
   caught_up_ = left > 0 && queued->size() < kMaxPartsPerStep &&
                std::ranges::all_of(parts, [](const Part& part) { return part.children.empty(); });
   for (Part& part : parts) Take(&batch, std::move(part));
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await store_.CommitPaced(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   ++steps_;
   co_return true;

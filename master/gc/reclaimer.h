@@ -40,7 +40,7 @@ class Reclaimer {
   Result<BackgroundTasks::Backlog> MeasureBacklog() const;
 
   // Children, chunks and inodes of one step.
-  static constexpr size_t kMaxPartsPerStep = 512;
+  static constexpr size_t kMaxPartsPerStep = 256;
   // Removing one name of a file rewrites all its others, so that many of them count as one more part.
   static constexpr size_t kNamesPerPart = 8;
 

@@ -148,7 +148,7 @@ Task<Result<bool>> SnapshotSweeper::Step(std::string* after) {
   }
   if (!more) retained_.FinishRecount(&batch);
   if (!batch.empty()) {
-    auto committed = co_await store_.Commit(std::move(batch));
+    auto committed = co_await store_.CommitPaced(std::move(batch));
     if (!committed) co_return Fail(committed.error());
   }
   co_return more;

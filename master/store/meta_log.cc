@@ -5,6 +5,7 @@
 #include <deque>
 #include <limits>
 #include <set>
+#include <utility>
 
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
@@ -17,6 +18,7 @@ namespace {
 
 // The newest revisions, whose rows are compared with the tables.
 constexpr uint64_t kRevisionsCompared = 1000;
+constexpr int kRowsCompared = 100'000;  // fewer revisions if they are large, as in a purge
 
 // The newest entries tell what the tables must hold: of each key the last row that touched it.
 Status CompareRows(const MetaDatabase& database, const std::deque<record::LogEntry>& newest) {
@@ -72,6 +74,7 @@ Result<MetaLog> MetaLog::Verify(const MetaDatabase& database) {
   const uint64_t last = keys::LastNumber(it.key());
   const uint64_t first = last > kRevisionsKept ? last - kRevisionsKept + 1 : 1;
   std::deque<record::LogEntry> newest;
+  int newest_rows = 0;
   uint64_t expected = first;
   for (it.Seek(keys::Log(first)); it.valid() && it.key().starts_with(keys::kLog); it.Next()) {
     record::LogEntry entry;
@@ -88,7 +91,12 @@ Result<MetaLog> MetaLog::Verify(const MetaDatabase& database) {
     log.entries_.push_back(entry.revision());
     log.crc_ = Crc32c(it.value());
     expected = entry.revision() + 1;
-    if (last - entry.revision() < kRevisionsCompared) newest.push_back(std::move(entry));
+    if (last - entry.revision() >= kRevisionsCompared) continue;
+    newest_rows += entry.rows_size();
+    newest.push_back(std::move(entry));
+    for (; newest_rows - newest.front().rows_size() >= kRowsCompared; newest.pop_front()) {
+      newest_rows -= newest.front().rows_size();
+    }
   }
   PICKET_TRY(it.status());
   if (log.revision() != last) return Fail(BrokenLog(expected, "the entry is missing"));
@@ -114,7 +122,11 @@ void MetaLog::Keep(std::string_view entry, LogPosition end, MetaDatabase::Write*
   write->Put(keys::Log(end.revision), entry);
   crc_ = end.crc;
   entries_.push_back(end.revision);
-  for (; revision() - entries_.front() >= kRevisionsKept; entries_.pop_front()) write->Remove(keys::Log(entries_.front()));
+  for (; revision() - entries_.front() >= kRevisionsKept; entries_.pop_front()) {
+    write->Remove(keys::Log(entries_.front()));
+    // A scan of the preceding table ends at this row. Without it, it would read all removed entries, which are large.
+    if (!std::exchange(has_first_row_, true)) write->Put(keys::Log(0), "");
+  }
 }
 
 void MetaLog::Record(const CommitGroup& group, std::span<const JournalEntry> entries, MetaDatabase::Write* write) {

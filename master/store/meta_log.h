@@ -47,6 +47,7 @@ class MetaLog {
 
   std::deque<uint64_t> entries_;  // that are kept
   uint32_t crc_ = 0;              // of the last one
+  bool has_first_row_ = false;
 };
 
 Error BrokenLog(uint64_t revision, std::string_view how);

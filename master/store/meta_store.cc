@@ -34,6 +34,7 @@ constexpr size_t kAdmittedOneIn = 7;
 // A scan that compares more keys than this has stepped over thousands of removed rows.
 constexpr uint64_t kSlowScanComparisons = 20'000;
 constexpr uint64_t kComparisonsPerRow = 64;
+constexpr uint64_t kSlowSeekComparisons = 500;
 constexpr std::string_view kAnswersMark{"\0\0\0\0\0\0\0\0", 8};  // ends the key of a client's mark: sequence 0
 
 // The rows of groups that are not durable yet, in the order of their keys; of equal keys the newest.
@@ -134,6 +135,7 @@ Task<Status> MetaStore::Impl::OpenDatabase(ExpectedMetadata expected, uint64_t v
     co_return Fail(BrokenLog((*opened)->log.revision() + 1, (*opened)->database->log_end()));
   }
   database = std::move((*opened)->database);
+  empty = {};
   log = std::move((*opened)->log);
   staged = durable = log.revision();
   applied = log.position();
@@ -346,8 +348,11 @@ Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, si
   const std::string from = start_after < prefix ? std::string(prefix) : std::string(start_after) + '\0';
   const uint64_t compared = MetaDatabase::Comparisons();
   uint64_t steps = 0;
+  impl_->empty.Update(impl_->database->writes());
   MetaDatabase::Cursor disk = impl_->database->Read();
-  disk.Seek(from);
+  const auto position = [&disk] { return disk.valid() ? disk.key() : std::string_view("\xff"); };
+  disk.Seek(impl_->empty.Skip(from));
+  if (MetaDatabase::Comparisons() - compared > kSlowSeekComparisons && disk.status()) impl_->empty.Note(from, position());
   for (StagedCursor staged(impl_->pending, from); limit > 0; ++steps) {
     const auto on_disk = disk.valid() ? std::optional(disk.key()) : std::nullopt;
     const auto* const row = staged.row();
@@ -366,7 +371,7 @@ Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, si
   }
   rows_touched += steps + 1;
   if (MetaDatabase::Comparisons() - compared > kSlowScanComparisons + steps * kComparisonsPerRow && CheckWritable()) {
-    impl_->database->CompactSoon(from, disk.valid() ? std::string(disk.key()) : "\xff");
+    impl_->database->CompactSoon(from, std::string(position()));
   }
   return disk.status();
 }
@@ -473,6 +478,17 @@ Task<Result<uint64_t>> MetaStore::Commit(Batch batch) {
   if (!revision) co_return Fail(revision.error());
   PICKET_CO_TRY(co_await Durable(*revision));
   co_return *revision;
+}
+
+Task<> MetaStore::AwaitCompaction() {
+  constexpr Nanos kPoll = 20ms;
+  while (impl_->database != nullptr && impl_->database->CompactionIsBehind()) co_await impl_->env.Sleep(kPoll);
+}
+
+Task<Result<uint64_t>> MetaStore::CommitPaced(Batch batch) {
+  auto revision = co_await Commit(std::move(batch));
+  if (revision) co_await AwaitCompaction();
+  co_return revision;
 }
 
 Task<Status> MetaStore::Impl::Write(std::shared_ptr<Writing> writing, uint64_t revision) {

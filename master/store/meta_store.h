@@ -187,6 +187,10 @@ class MetaStore {
   Task<Status> Durable(uint64_t revision);
   // Stage, then Durable.
   Task<Result<uint64_t>> Commit(Batch batch);
+  // Waits while the compaction of removed rows is behind. A scan steps over all of those in one turn of the executor.
+  Task<> AwaitCompaction();
+  // Commit, then AwaitCompaction: for background work that removes rows in bulk.
+  Task<Result<uint64_t>> CommitPaced(Batch batch);
   // For answers that only read: everything they may have seen is durable on return.
   Task<Status> ReadBarrier() { return Durable(revision()); }
 

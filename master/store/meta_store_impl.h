@@ -7,6 +7,7 @@
 
 #include "common/env/one_shot.h"
 #include "common/env/sync.h"
+#include "master/store/empty_ranges.h"
 #include "master/store/meta_log.h"
 #include "master/store/meta_store.h"
 #include "master/store/row_cache.h"
@@ -94,6 +95,7 @@ struct MetaStore::Impl {
   std::optional<std::string> read_seldom;  // the last such row
   std::string read_together;               // its memory serves every GetEach
   YoungKeys young{options.cache_bytes / kYoungKeysShare};
+  EmptyRanges empty;  // of `database`; `pending` has the rows of a write that has not ended
   std::multimap<uint64_t, OneShot<Status>*> waiting;  // each lives in its waiter's frame
 
   Journal* journal = nullptr;

@@ -223,7 +223,7 @@ Task<Status> AnswerTable::Sweep() {
     Batch batch;
     const auto ended = SweepStep(oldest, &after, &batch);
     if (!ended) co_return Fail(ended.error());
-    if (!batch.empty()) PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
+    if (!batch.empty()) PICKET_CO_TRY(co_await store_.CommitPaced(std::move(batch)));
     if (*ended) co_return Status();
     co_await env_.Sleep(0ns);
   }

@@ -151,7 +151,7 @@ TEST_F(Ageing, AnEmptiedClusterIsAsSmallAsANewOne) {
   }
   for (const auto& [table, rows] : aged.rows) {
     const size_t before = young.rows.contains(table) ? young.rows.at(table) : 0;
-    EXPECT_LE(rows, table == keys::kLog.front() ? MetaLog::kRevisionsKept : before + 8) << "table " << table;
+    EXPECT_LE(rows, table == keys::kLog.front() ? MetaLog::kRevisionsKept + 1 : before + 8) << "table " << table;
   }
   for (const auto& [node, files] : aged.files) {
     const int64_t buffers = node == master().name() ? 20 << 20 : 0;  // LevelDB's write buffer, and its log

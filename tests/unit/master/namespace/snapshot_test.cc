@@ -506,7 +506,9 @@ TEST_F(SnapshotTest, WhatIsRetainedDuringARecountIsCountedOnce) {
   retained.BeginRecount();
   retained.RecountedThrough(keys::Inode(InodeId()));
   for (uint64_t i = 0; i < kFiles; ++i) ASSERT_TRUE(Delete("/d/" + std::to_string(i), false, true));
-  ASSERT_TRUE(*sim::RunTask(world, node, half().reclaimer.Step()));
+  for (uint64_t parts = 0; parts < 2 * kFiles; parts += Reclaimer::kMaxPartsPerStep) {
+    ASSERT_TRUE(*sim::RunTask(world, node, half().reclaimer.Step()));
+  }
   ASSERT_TRUE(PurgeQueueEmpty());
   Batch batch;
   retained.FinishRecount(&batch);

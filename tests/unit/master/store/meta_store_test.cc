@@ -287,7 +287,7 @@ TEST(MetaStoreTest, TheLogHasAnEntryForEachWriteWithOneOfTheNewestRevisions) {
     for (uint64_t i = 0; i < kBatches; ++i) last = *w.store().Stage(One("k", std::to_string(i)));
     ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
   }
-  EXPECT_EQ(Keys(w.store().Scan(keys::kLog, "", 100)),
+  EXPECT_EQ(Keys(w.store().Scan(keys::kLog, keys::Log(0), 100)),
             (std::vector{keys::Log(last - 3 * kBatches), keys::Log(last - 2 * kBatches), keys::Log(last - kBatches),
                          keys::Log(last)}));
   w.node.Crash(Node::Death::kPower);
@@ -297,7 +297,45 @@ TEST(MetaStoreTest, TheLogHasAnEntryForEachWriteWithOneOfTheNewestRevisions) {
   // What an earlier process wrote falls out too.
   for (uint64_t i = 0; i < MetaLog::kRevisionsKept; ++i) last = *w.store().Stage(One("k", ""));
   ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
-  EXPECT_EQ(Keys(w.store().Scan(keys::kLog, "", 100)), std::vector{keys::Log(last)});
+  EXPECT_EQ(Keys(w.store().Scan(keys::kLog, keys::Log(0), 100)), std::vector{keys::Log(last)});
+}
+
+TEST(MetaStoreTest, AScanOfTheTableBeforeTheLogDoesNotPassItsRemovedEntries) {
+  constexpr uint64_t kEntries = 1000;
+  StoreWorld w;
+  w.MustOpen();
+  for (uint64_t i = 0; i < kEntries; ++i) ASSERT_TRUE(*w.Commit(One("x", "")));
+  uint64_t last = 0;
+  for (uint64_t i = 0; i < MetaLog::kRevisionsKept; ++i) last = *w.store().Stage(One("x", ""));
+  ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
+  const uint64_t before = MetaDatabase::Comparisons();
+  EXPECT_TRUE(w.store().Scan(keys::kTokenKeys, "", 1)->empty());
+  EXPECT_LT(MetaDatabase::Comparisons() - before, kEntries / 4);
+}
+
+TEST(MetaStoreTest, ManyScansPassTheSameRemovedRowsOnceAndSeeNewOnes) {
+  constexpr uint64_t kDirectories = 2000;
+  const auto entry = [](uint64_t directory, std::string_view name) { return keys::Dentry(InodeId(directory), name); };
+  StoreWorld w;
+  w.MustOpen();
+  Batch added, removed;
+  for (uint64_t i = 1; i <= kDirectories; ++i) {
+    added.Put(entry(i, "f"), "");
+    if (i > 1 && i < kDirectories) removed.Remove(entry(i, "f"));
+  }
+  ASSERT_TRUE(*w.Commit(std::move(added)));
+  ASSERT_TRUE(*w.Commit(std::move(removed)));
+  const auto names_in = [&](uint64_t directory) { return w.store().Scan(entry(directory, ""), "", 10)->size(); };
+  const uint64_t before = MetaDatabase::Comparisons();
+  for (uint64_t i = 2; i < kDirectories; ++i) ASSERT_EQ(names_in(i), 0U);
+  EXPECT_LT(MetaDatabase::Comparisons() - before, 100 * kDirectories);
+  EXPECT_EQ(names_in(1), 1U);
+  EXPECT_EQ(names_in(kDirectories), 1U);
+
+  const uint64_t revision = *w.store().Stage(One(entry(500, "new"), ""));
+  EXPECT_EQ(names_in(500), 1U);
+  ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(revision)));
+  EXPECT_EQ(names_in(500), 1U);
 }
 
 // Rot inside what was synced: LevelDB skips a damaged piece of its log without a word; the chain of the

@@ -76,6 +76,21 @@ TEST_F(RangeCompaction, FindsALongRunThatNoScanHasReported) {
   RangeCompactor compactor(leveldb::Env::Default(), db.get());
   compactor.NoteRemovals(write);
   EXPECT_TRUE(ScanBecomesCheap());
+  for (int i = 0; i < 1000 && compactor.IsBehind(); ++i) std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  EXPECT_FALSE(compactor.IsBehind());
+}
+
+TEST_F(RangeCompaction, IsOverdueAfterManyRemovalsUntilTheNextSearch) {
+  RemovedRuns runs;
+  const leveldb::WriteBatch write = AddAndRemove(RemovedRuns::kMaxUnsearchedRemovals, INT_MAX);
+  for (int round = 0; round < 2; ++round) {
+    runs.Note(write);
+    EXPECT_FALSE(runs.overdue());
+    runs.Note(write);
+    EXPECT_TRUE(runs.overdue());
+    EXPECT_TRUE(runs.TakeDue().contains('d'));
+    EXPECT_FALSE(runs.overdue());
+  }
 }
 
 TEST_F(RangeCompaction, LeavesScatteredRemovalsAlone) {
