@@ -5,12 +5,16 @@ picket_library(picket_client_core
   COLD_FOLDERS core/credentials
   LINK picket_rpc picket_obs picket_sequencer picket_security)
 
+# Hadoop's rules, for the gateway and the blocking library.
+file(GLOB hadoop_sources CONFIGURE_DEPENDS hadoop/*.cc)
+picket_library(picket_hadoop_rules SOURCES ${hadoop_sources} LINK picket_client_core OpenSSL::Crypto isal fmt::fmt)
+
 # The blocking library of client/include/picket, over the core on a thread of its own.
 file(GLOB_RECURSE client_sources CONFIGURE_DEPENDS blocking/*.cc)
 picket_library(picket_client
   SOURCES ${client_sources}
   COLD_FOLDERS blocking/security
-  LINK picket_client_core picket_env_posix)
+  LINK picket_client_core picket_env_posix picket_hadoop_rules)
 target_include_directories(picket_client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
 target_include_directories(picket_client_cold PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/include)
 
@@ -19,7 +23,7 @@ target_include_directories(picket_client_cold PRIVATE ${CMAKE_CURRENT_SOURCE_DIR
 add_library(picket_client_archive STATIC)
 foreach(part picket_base picket_env picket_env_posix picket_proto picket_proto_cold picket_rpc picket_obs
     picket_sequencer picket_identity picket_security picket_client_core picket_client_core_cold picket_client
-    picket_client_cold)
+    picket_client_cold picket_hadoop_rules)
   target_sources(picket_client_archive PRIVATE $<TARGET_OBJECTS:${part}>)
 endforeach()
 set_target_properties(picket_client_archive PROPERTIES OUTPUT_NAME picket LINKER_LANGUAGE CXX)

@@ -12,7 +12,7 @@ set(PICKET_COLD_OPTIONS -O0 CACHE STRING "compiler options for code that is not 
 set(PICKET_COMPILE_ALONE
   # The linker must be able to leave these out.
   client/gateway/auth/kerberos client/gateway/gateway client/gateway/s3 client/gateway/s3/wire
-  common/base/mutation common/env/posix/asio_impl
+  client/blocking/hadoop common/base/mutation common/env/posix/asio_impl
   # These have a clash of names that unity.py cannot resolve.
   client/blocking/convert client/cli/admin/fsck_report client/cli/demo client/cli/dev/cluster_secure
   master/leases/reconciler

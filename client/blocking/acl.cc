@@ -7,7 +7,6 @@
 #include "client/blocking/text_checks.h"
 
 namespace picket::client {
-namespace {
 
 static_assert(static_cast<int>(AclType::kOther) == proto::AclEntry::OTHER);
 static_assert(static_cast<int>(AclChange::kRemoveAll) == proto::AclRequest::REMOVE_ALL);
@@ -28,8 +27,6 @@ std::vector<AclEntry> PublicAcl(const proto::Acl& acl) {
   }
   return entries;
 }
-
-}  // namespace
 
 std::string AclEntry::ToString() const { return AclEntryText(WireAclEntry(*this)); }
 

@@ -31,7 +31,7 @@ class BlockingClient final : public AdminCalls {
     auto file = Run<std::unique_ptr<FileWriter>>(
         path, [path = std::string(path), create = ToCore(options)](FileSystem& files) { return files.Create(path, create); });
     if (!file) return PublicFailure(file.error());
-    return std::make_unique<BlockingWriter>(loop_->thread(), std::move(*file), std::string(path));
+    return std::make_unique<BlockingWriter>(loop_, std::move(*file), std::string(path));
   }
 
   Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options,
@@ -46,7 +46,7 @@ class BlockingClient final : public AdminCalls {
     auto file =
         Run<std::unique_ptr<FileReader>>(path, [path = std::string(path)](FileSystem& files) { return files.Open(path); });
     if (!file) return PublicFailure(file.error());
-    return std::make_unique<BlockingReader>(loop_->thread(), std::move(*file), std::string(path));
+    return std::make_unique<BlockingReader>(loop_, std::move(*file), std::string(path));
   }
 
   Result<std::string> ReadFile(std::string_view path, uint64_t max_bytes) override {
@@ -62,7 +62,7 @@ class BlockingClient final : public AdminCalls {
           return files.OpenForAppend(path, append);
         });
     if (!file) return PublicFailure(file.error());
-    return std::make_unique<BlockingWriter>(loop_->thread(), std::move(*file), std::string(path));
+    return std::make_unique<BlockingWriter>(loop_, std::move(*file), std::string(path));
   }
 
   Result<std::unique_ptr<client::RandomWriter>> OpenForWrite(std::string_view path,

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/core/acl.h"
 #include "client/core/file_system.h"
 #include "picket/client.h"
 #include "proto/client_master.pb.h"
@@ -31,7 +32,9 @@ BalanceInfo Public(const proto::BalanceResponse& from);
 LeaseInfo Public(const proto::LeaseInfo& from);
 std::vector<QuarantineEntry> Public(const proto::QuarantineResponse& from);
 AdoptReport Public(const proto::AdoptResponse& from);
+std::vector<AclEntry> PublicAcl(const proto::Acl& acl);
 
+proto::AclEntry WireAclEntry(const AclEntry& entry);
 proto::Conditions ToProto(const Conditions& from);
 SessionOptions SessionOf(const Conditions& conditions, std::string writer_id, uint32_t soft_limit_ms,
                          uint32_t hard_limit_ms);

@@ -1,5 +1,8 @@
-// What an application's subclass of Client gets for the calls that it does not override.
+// What an application's subclass of Client, Reader or Writer gets for the calls that it does not override.
+#include <algorithm>
+
 #include "client/blocking/error_map.h"
+#include "client/core/read/piece_stream.h"
 #include "picket/client.h"
 
 namespace picket::client {
@@ -10,6 +13,23 @@ std::unexpected<Error> NotOverridden(const std::string& lack) {
 }
 
 }  // namespace
+
+Result<> Writer::SyncAndPublishLength() {
+  return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Writer does not publish its length"));
+}
+
+Result<size_t> Reader::ReadPiecesAt(uint64_t offset, size_t size, const std::function<void(std::string_view)>& take) {
+  std::string piece(std::min<size_t>(size, PieceStream::kPieceSize), '\0');
+  size_t done = 0;
+  while (done < size) {
+    auto count = ReadAt(offset + done, piece.data(), std::min(piece.size(), size - done));
+    if (!count) return count;
+    if (*count == 0) break;
+    take({piece.data(), *count});
+    done += *count;
+  }
+  return done;
+}
 
 std::vector<WrittenFile> Client::WriteFiles(const std::vector<NewFile>& files) {
   std::vector<WrittenFile> results(files.size());

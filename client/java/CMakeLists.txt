@@ -11,22 +11,14 @@ file(REAL_PATH ${PICKET_JAVAC} javac)
 cmake_path(GET javac PARENT_PATH jdk_programs)
 cmake_path(GET jdk_programs PARENT_PATH jdk)
 
-# Hadoop's rules, from the gateway's sources. Its own library is one object, with all its servers in it.
-set(rules base/users hadoop/acls hadoop/actor hadoop/checksums hadoop/file_blocks hadoop/java_exception hadoop/operations
-  hadoop/operations_attributes hadoop/operations_quota hadoop/reserved_paths hadoop/snapshots)
-list(TRANSFORM rules REPLACE ".+" "${PROJECT_SOURCE_DIR}/client/gateway/\\0.cc")
-picket_library(picket_hadoop_rules SOURCES ${rules} LINK picket_client_core picket_hadoop_proto OpenSSL::Crypto isal fmt::fmt)
-# tests/lint/new-code takes these files' options from the gateway.
-set_target_properties(picket_hadoop_rules PROPERTIES EXPORT_COMPILE_COMMANDS OFF EXCLUDE_FROM_ALL ON)
-
 file(GLOB jni_sources CONFIGURE_DEPENDS jni/*.cc)
 add_library(picket_jni MODULE EXCLUDE_FROM_ALL ${jni_sources})
 target_include_directories(picket_jni PRIVATE ${jdk}/include ${jdk}/include/linux)
-target_link_libraries(picket_jni PRIVATE picket_hadoop_rules picket_client)
+target_link_libraries(picket_jni PRIVATE picket_client)
 target_link_options(picket_jni PRIVATE
   LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/jni/exports.map LINKER:--wrap=__cxa_atexit
   LINKER:--no-undefined LINKER:--as-needed LINKER:-z,nodelete)
-picket_compile(picket_jni FALSE)
+picket_unity(picket_jni)
 
 set(jar_folder ${PICKET_HADOOP_JARS})
 if(NOT jar_folder)

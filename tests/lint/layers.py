@@ -27,6 +27,7 @@ _PLACES = [
     ("client/include/", "client_api"),
     ("picket/", "client_api"),
     ("client/core/", "client_core"),
+    ("client/hadoop/", "hadoop"),
     ("client/gateway/main.cc", "gateway_main"),
     ("client/gateway/", "gateway"),
     ("client/mount/fuse/", "mount_main"),
@@ -58,14 +59,15 @@ _ALLOWED = {
     "client_core": _ROLE | {"client_core"},
     "master_main": _ROLE | {"master", "master_main", "daemon", "posix"},
     "chunkserver_main": _ROLE | {"chunkserver", "daemon", "posix"},
-    "gateway": _ROLE | {"client_core", "gateway"},
+    "hadoop": _ROLE | {"client_core", "hadoop"},
+    "gateway": _ROLE | {"client_core", "hadoop", "gateway"},
     "gateway_main": _ROLE | {"client_core", "gateway", "daemon", "posix"},
     "mount": _ROLE | {"client_core", "mount"},
     "mount_main": _ROLE | {"client_core", "client_api", "client_blocking", "mount", "mount_main", "daemon", "posix"},
     "client_api": {"client_api"},
-    "client_blocking": _ROLE | {"client_core", "client_api", "client_blocking", "posix"},
+    "client_blocking": _ROLE | {"client_core", "client_api", "client_blocking", "hadoop", "posix"},
     "cli": _ROLE | {"client_core", "client_api", "client_blocking", "cli", "gateway", "posix"},
-    "java": _ROLE | {"client_core", "client_api", "client_blocking", "gateway", "java", "posix"},
+    "java": {"client_api", "java"},
     "python": {"client_api", "python"},
     "examples": {"client_api"},
     "tests": None,  # anything
@@ -73,7 +75,7 @@ _ALLOWED = {
 
 # Layers whose code also runs in the simulator: they see the world through Env only.
 SIMULATED = {"base", "env", "obs", "rpc", "identity", "security", "master", "chunkserver", "client_core", "gateway",
-             "mount"}
+             "hadoop", "mount"}
 
 # Headers that let a file reach around the seam.
 _WORLD_HEADERS = re.compile(
@@ -113,7 +115,7 @@ FOLDERS = {
 
 # The gateway's folders that a front end for any protocol builds on. FOLDERS keeps hadoop/ and what follows out of them.
 _WITHOUT_HADOOP = ("client/gateway/base/", "client/gateway/http/")
-_HADOOP_HEADERS = re.compile(r"proto/hdfs/|.*/hadoop_|client/gateway/auth/authenticator\.h")
+_HADOOP_HEADERS = re.compile(r"proto/hdfs/|client/hadoop/|.*/hadoop_|client/gateway/auth/authenticator\.h")
 
 
 def check_folders(source, exists):

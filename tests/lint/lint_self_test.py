@@ -21,7 +21,8 @@ _FILES = {
     "client/core/session/packet.h": "",
     "client/blocking/convert.h": "",
     "client/cli/output/text.h": "",
-    "client/gateway/hadoop/actor.h": "",
+    "client/gateway/hadoop/rules.h": "",
+    "client/hadoop/actor.h": "",
     "tests/sim/world/world.h": "",
 }
 
@@ -37,9 +38,13 @@ BAD = [
     ("chunkserver/disk/x.cc", '#include "chunkserver/fence/fence.h"', "folder"),
     ("master/store/x.cc", '#include "master/master.h"', "folder"),
     ("master/misc/x.cc", "", "folder"),
-    ("client/gateway/http/x.cc", '#include "client/gateway/hadoop/actor.h"', "folder"),
+    ("client/gateway/http/x.cc", '#include "client/gateway/hadoop/rules.h"', "folder"),
     ("client/gateway/base/x.cc", '#include "proto/hdfs/hadoop.pb.h"', "hadoop"),
     # layers
+    ("client/java/jni/x.cc", '#include "client/blocking/convert.h"', "layer"),
+    ("client/java/jni/x.cc", '#include "client/hadoop/actor.h"', "layer"),
+    ("client/java/jni/x.cc", '#include "common/env/env.h"', "layer"),
+    ("client/hadoop/x.cc", '#include "client/gateway/hadoop/rules.h"', "layer"),
     ("common/base/x.h", '#include "common/env/env.h"', "layer"),
     ("common/base/x.h", '#include "proto/common.pb.h"', "layer"),
     ("common/env/x.h", '#include "common/rpc/client.h"', "layer"),

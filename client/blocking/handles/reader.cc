@@ -19,39 +19,17 @@ picket::Error WithPathOfCodedFile(picket::Error error, const std::string& path) 
 
 }  // namespace
 
-// A sequential read that may outlive the Poll that began it, and the reader too.
-struct BlockingReader::PendingRead {
-  explicit PendingRead(Env& env) : done(env) {}
-
-  static Task<> Complete(std::shared_ptr<PendingRead> self, FileReader* file) {
-    self->result.emplace(co_await file->Read());
-    self->done.NotifyAll();
-  }
-
-  Signal done;
-  std::optional<picket::Result<Buffer>> result;
-  std::unique_ptr<FileReader> kept_alive;
-};
-
-BlockingReader::BlockingReader(std::shared_ptr<LoopThread> loop, std::unique_ptr<FileReader> file, std::string path)
+BlockingReader::BlockingReader(std::shared_ptr<ClientLoop> loop, std::unique_ptr<FileReader> file, std::string path)
     : loop_(std::move(loop)), file_(std::move(file)), status_(Public(file_->status(), std::move(path))) {}
 
 BlockingReader::~BlockingReader() {
-  if (pending_) {
-    pending_->kept_alive = std::move(file_);
-    loop_->Dispose(std::make_unique<std::shared_ptr<PendingRead>>(std::move(pending_)));
-  } else {
-    loop_->Dispose(std::move(file_));
-  }
+  if (pending_) ReleaseOnLoop(*loop_, std::move(pending_));
+  ReleaseOnLoop(*loop_, std::move(file_));
 }
 
-Task<bool> BlockingReader::PollOnLoop(Env* env, Nanos timeout) {
-  if (!pending_) {
-    pending_ = std::make_shared<PendingRead>(*env);
-    env->Spawn(PendingRead::Complete(pending_, file_.get()));
-  }
-  if (!pending_->result) co_await pending_->done.WaitFor(timeout);
-  if (!pending_->result) co_return false;
+Task<bool> BlockingReader::PollOnLoop(Env* env, uint32_t timeout_ms) {
+  if (!pending_) pending_ = PendingRead::Start(*env, KeepingAlive(file_, file_->Read()));
+  if (!co_await pending_->WaitFor(timeout_ms)) co_return false;
   polled_ = std::move(pending_->result);
   pending_.reset();
   co_return true;
@@ -59,25 +37,35 @@ Task<bool> BlockingReader::PollOnLoop(Env* env, Nanos timeout) {
 
 bool BlockingReader::Poll(uint32_t timeout_ms) {
   if (!piece_.empty() || polled_) return true;
-  return loop_->RunPiece<bool>(
-      &fetched_at_, [&](FileSystem& files) { return PollOnLoop(&files.env(), std::chrono::milliseconds(timeout_ms)); });
+  return loop_->thread()->RunPiece<bool>(
+      &fetched_at_, [&](FileSystem& files) { return PollOnLoop(&files.env(), timeout_ms); });
 }
 
-std::optional<picket::Result<Buffer>> BlockingReader::TakePolled() {
-  while (pending_) Poll(UINT32_MAX);
-  return std::exchange(polled_, std::nullopt);
+Result<> BlockingReader::AwaitPoll() {
+  const auto& keep_waiting = loop_->keep_waiting();
+  while (!Poll(keep_waiting ? kKeepWaitingPeriodMs : UINT32_MAX)) {
+    if (keep_waiting && !keep_waiting()) return PublicFailure(Interrupted());
+  }
+  return {};
 }
 
 Result<size_t> BlockingReader::ReadAt(uint64_t offset, void* into, size_t size) {
+  return ReadPiecesAt(offset, size, [to = static_cast<char*>(into)](std::string_view piece) mutable {
+    to += piece.copy(to, piece.size());
+  });
+}
+
+Result<size_t> BlockingReader::ReadPiecesAt(uint64_t offset, size_t size,
+                                            const std::function<void(std::string_view)>& take) {
   size_t done = 0;
   while (done < size) {
     const size_t part = std::min(size - done, kReadAtPart);
-    const auto pieces = loop_->Run<picket::Result<std::vector<Buffer>>>(
-        [file = file_.get(), offset, done, part](FileSystem&) { return file->ReadPieces(offset + done, part); });
+    const auto pieces = OrInterrupted(RunInterruptibly<picket::Result<std::vector<Buffer>>>(
+        *loop_, [&](FileSystem&) { return KeepingAlive(file_, file_->ReadPieces(offset + done, part)); }));
     if (!pieces) return PublicFailure(WithPathOfCodedFile(pieces.error(), status_.path));
     const size_t end = done + part;
     for (const Buffer& piece : *pieces) {
-      std::memcpy(static_cast<std::byte*>(into) + done, piece.data(), piece.size());
+      take(piece.view());
       done += piece.size();
     }
     if (done < end) break;
@@ -87,9 +75,12 @@ Result<size_t> BlockingReader::ReadAt(uint64_t offset, void* into, size_t size) 
 
 Result<> BlockingReader::Fetch() {
   if (!piece_.empty()) return {};
-  auto polled = TakePolled();
+  if (pending_ || loop_->keep_waiting()) {
+    if (auto ready = AwaitPoll(); !ready) return ready;
+  }
+  auto polled = std::exchange(polled_, std::nullopt);
   const auto read = [this](FileSystem&) { return file_->Read(); };
-  auto bytes = polled ? std::move(*polled) : loop_->RunPiece<picket::Result<Buffer>>(&fetched_at_, read);
+  auto bytes = polled ? std::move(*polled) : loop_->thread()->RunPiece<picket::Result<Buffer>>(&fetched_at_, read);
   if (!bytes) return PublicFailure(WithPathOfCodedFile(bytes.error(), status_.path));
   piece_ = std::move(*bytes);
   return {};
@@ -112,14 +103,18 @@ Result<std::string_view> BlockingReader::Next() {
 }
 
 Result<PlacedBuffer> BlockingReader::NextStriped(size_t chunks) {
-  auto piece = loop_->RunPiece<picket::Result<PlacedBuffer>>(
+  auto piece = loop_->thread()->RunPiece<picket::Result<PlacedBuffer>>(
       &fetched_at_, [this, chunks](FileSystem&) { return file_->ReadStriped(chunks); });
   if (!piece) return PublicFailure(WithPathOfCodedFile(piece.error(), status_.path));
   return std::move(*piece);
 }
 
 Result<> BlockingReader::Seek(uint64_t offset) {
-  TakePolled();
+  if (pending_) {
+    if (auto ready = AwaitPoll(); !ready) return ready;
+  }
+  polled_.reset();
+  given_ = Buffer();
   piece_ = Buffer();
   struct SeekTask {
     static Task<Status> Run(FileReader* file, uint64_t to) {
@@ -134,8 +129,8 @@ Result<> BlockingReader::Seek(uint64_t offset) {
 }
 
 Result<uint64_t> BlockingReader::Length() {
-  auto length =
-      loop_->Run<picket::Result<uint64_t>>([file = file_.get()](FileSystem&) { return file->Length(); });
+  auto length = OrInterrupted(RunInterruptibly<picket::Result<uint64_t>>(
+      *loop_, [&](FileSystem&) { return KeepingAlive(file_, file_->Length()); }));
   if (!length) return PublicFailure(length.error());
   return *length;
 }

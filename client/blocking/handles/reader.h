@@ -4,17 +4,18 @@
 #include <memory>
 #include <string>
 
-#include "client/blocking/loop_thread.h"
+#include "client/blocking/interruptible.h"
 #include "picket/client.h"
 
 namespace picket::client {
 
 class BlockingReader final : public Reader {
  public:
-  BlockingReader(std::shared_ptr<LoopThread> loop, std::unique_ptr<FileReader> file, std::string path);
+  BlockingReader(std::shared_ptr<ClientLoop> loop, std::unique_ptr<FileReader> file, std::string path);
   ~BlockingReader() override;
 
   Result<size_t> ReadAt(uint64_t offset, void* into, size_t size) override;
+  Result<size_t> ReadPiecesAt(uint64_t offset, size_t size, const std::function<void(std::string_view)>& take) override;
   Result<size_t> Read(void* into, size_t size) override;
   Result<std::string_view> Next() override;
   Result<> Seek(uint64_t offset) override;
@@ -31,13 +32,14 @@ class BlockingReader final : public Reader {
   // Makes sure that piece_ has bytes, unless the file ends here.
   Result<> Fetch();
 
-  struct PendingRead;
-  Task<bool> PollOnLoop(Env* env, Nanos timeout);
-  // The result of the read that Poll began, if any; waits for it.
-  std::optional<picket::Result<Buffer>> TakePolled();
+  // A sequential read that may outlive the Poll that began it, and the reader too.
+  using PendingRead = PendingCall<picket::Result<Buffer>>;
+  Task<bool> PollOnLoop(Env* env, uint32_t timeout_ms);
+  // Polls until that succeeds, or the caller stops waiting.
+  Result<> AwaitPoll();
 
-  const std::shared_ptr<LoopThread> loop_;
-  std::unique_ptr<FileReader> file_;
+  const std::shared_ptr<ClientLoop> loop_;
+  std::shared_ptr<FileReader> file_;
   const FileStatus status_;
   Buffer piece_;           // of the sequential position, what has not been given out yet
   Buffer given_;           // by Next

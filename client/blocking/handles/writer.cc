@@ -6,14 +6,65 @@
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
 #include "client/core/session/packet.h"
+#include "client/core/streams.h"
 #include "common/base/check.h"
 
 namespace picket::client {
 
-BlockingWriter::BlockingWriter(std::shared_ptr<LoopThread> loop, std::unique_ptr<FileWriter> file, std::string path)
-    : loop_(std::move(loop)), file_(std::move(file)), path_(std::move(path)), begin_(file_->status().length()), warnings_(file_->warnings()) {}
+struct BlockingWriter::File {
+  explicit File(std::unique_ptr<FileWriter> file) : writer(std::move(file)), warnings(writer->warnings()) {}
 
-BlockingWriter::~BlockingWriter() { loop_->Dispose(std::move(file_)); }
+  void Learn() {
+    acknowledged = writer->bytes_acknowledged();
+    if (writer->warnings().size() != warnings.size()) warnings = writer->warnings();
+  }
+
+  Task<Status> Take(Buffer gathered, Step step) {
+    Status status;
+    if (!gathered.empty()) status = co_await writer->Write(std::move(gathered));
+    if (status && step != nullptr) status = co_await (writer.get()->*step)();
+    Learn();
+    co_return status;
+  }
+
+  Task<picket::Result<proto::FileStatus>> TakeClose(Buffer gathered) {
+    PICKET_CO_TRY(co_await Take(std::move(gathered), nullptr));
+    auto status = co_await writer->Close();
+    Learn();
+    co_return status;
+  }
+
+  Task<Status> PublishLength(FileSystem files) const {
+    proto::StreamName name;
+    name.set_holder(files.id().value);
+    name.set_inode(writer->status().inode());
+    name.set_generation(writer->status().generation());
+    const uint64_t length = writer->status().length() + writer->bytes_written();
+    co_return co_await streams::PublishLength(&files, std::move(name), length);
+  }
+
+  template <class T>
+  static Task<T> InTurn(std::shared_ptr<File> self, Env* env, Task<T> task) {
+    if (!self->turns) self->turns.emplace(*env);
+    const auto turn = co_await self->turns->Lock();
+    co_return co_await std::move(task);
+  }
+
+  const std::unique_ptr<FileWriter> writer;
+  std::optional<FifoLock> turns;
+  // As of the last task, so the caller may read them while none runs.
+  uint64_t acknowledged = 0;
+  std::vector<std::string> warnings;
+};
+
+BlockingWriter::BlockingWriter(std::shared_ptr<ClientLoop> loop, std::unique_ptr<FileWriter> file, std::string path)
+    : loop_(std::move(loop)),
+      file_(std::make_shared<File>(std::move(file))),
+      path_(std::move(path)),
+      begin_(file_->writer->status().length()),
+      warnings_(file_->warnings) {}
+
+BlockingWriter::~BlockingWriter() { ReleaseOnLoop(*loop_, std::move(file_)); }
 
 Buffer BlockingWriter::TakeGathered() {
   if (gathered_size_ == 0) return Buffer();
@@ -23,30 +74,21 @@ Buffer BlockingWriter::TakeGathered() {
   return taken;
 }
 
-void BlockingWriter::Learn() {
-  acknowledged_ = file_->bytes_acknowledged();
-  if (file_->warnings().size() != warnings_.size()) warnings_ = file_->warnings();
-}
-
-Task<Status> BlockingWriter::Take(Buffer gathered, Step step) {
-  Status status;
-  if (!gathered.empty()) status = co_await file_->Write(std::move(gathered));
-  if (status && step != nullptr) status = co_await (file_.get()->*step)();
-  Learn();
-  co_return status;
-}
-
-Task<picket::Result<proto::FileStatus>> BlockingWriter::TakeClose(Buffer gathered) {
-  PICKET_CO_TRY(co_await Take(std::move(gathered), nullptr));
-  auto status = co_await file_->Close();
-  Learn();
-  co_return status;
+template <class T, class Start>
+picket::Result<T> BlockingWriter::Run(Start start, std::optional<Mono>* last_piece) {
+  const auto in_turn = [&](FileSystem& files) {
+    return loop_->keep_waiting() ? File::InTurn(file_, &files.env(), start(files)) : start(files);
+  };
+  auto result = RunInterruptibly<picket::Result<T>>(*loop_, in_turn, last_piece);
+  if (!result) return Fail(Interrupted());
+  acknowledged_ = file_->acknowledged;
+  if (file_->warnings.size() != warnings_.size()) warnings_ = file_->warnings;
+  return std::move(*result);
 }
 
 Result<> BlockingWriter::Pass(Step step) {
-  auto take = [this, gathered = TakeGathered(), step](FileSystem&) mutable { return Take(std::move(gathered), step); };
-  auto status =
-      step == nullptr ? loop_->RunPiece<Status>(&passed_at_, std::move(take)) : loop_->Run<Status>(std::move(take));
+  auto status = Run<void>([&](FileSystem&) { return file_->Take(TakeGathered(), step); },
+                          step == nullptr ? &passed_at_ : nullptr);
   if (!status) return Ends(status.error());
   return {};
 }
@@ -72,7 +114,7 @@ Result<> BlockingWriter::Write(const void* data, size_t size) {
 
 std::span<char> BlockingWriter::Space() {
   // A packet ends at a multiple of its size, so that whole ones need no second copy.
-  if (gathered_.empty()) gathered_ = loop_->Allocate(kMaxPacketSize - (begin_ + written_) % kMaxPacketSize);
+  if (gathered_.empty()) gathered_ = loop_->thread()->Allocate(kMaxPacketSize - (begin_ + written_) % kMaxPacketSize);
   return {reinterpret_cast<char*>(gathered_.data()) + gathered_size_, gathered_.size() - gathered_size_};
 }
 
@@ -88,16 +130,22 @@ Result<> BlockingWriter::Advance(size_t size) {
 Result<> BlockingWriter::Flush() { return Pass(&FileWriter::Flush); }
 Result<> BlockingWriter::Sync() { return Pass(&FileWriter::Sync); }
 
+Result<> BlockingWriter::SyncAndPublishLength() {
+  if (auto synced = Sync(); !synced) return synced;
+  auto status = Run<void>([&](FileSystem& files) { return file_->PublishLength(files); });
+  if (!status) return PublicFailure(status.error());
+  return {};
+}
+
 Result<FileStatus> BlockingWriter::Close() {
-  auto status = loop_->Run<picket::Result<proto::FileStatus>>(
-      [this, gathered = TakeGathered()](FileSystem&) mutable { return TakeClose(std::move(gathered)); });
+  auto status = Run<proto::FileStatus>([&](FileSystem&) { return file_->TakeClose(TakeGathered()); });
   if (!status) return Ends(status.error());
   Ends(picket::Error(Code::kInvalidArgument, path_ + ": the writer is closed"));
   return Public(*status, path_);
 }
 
 Result<> BlockingWriter::Abandon() {
-  auto status = loop_->Run<Status>([file = file_.get()](FileSystem&) { return file->Abandon(); });
+  auto status = Run<void>([&](FileSystem&) { return file_->writer->Abandon(); });
   // A writer that can't be given up is as it was.
   if (!status && status.error().code == Code::kInvalidArgument) return PublicFailure(status.error());
   TakeGathered();

@@ -7,14 +7,14 @@
 #include <string>
 #include <vector>
 
-#include "client/blocking/loop_thread.h"
+#include "client/blocking/interruptible.h"
 #include "picket/client.h"
 
 namespace picket::client {
 
 class BlockingWriter final : public Writer {
  public:
-  BlockingWriter(std::shared_ptr<LoopThread> loop, std::unique_ptr<FileWriter> file, std::string path);
+  BlockingWriter(std::shared_ptr<ClientLoop> loop, std::unique_ptr<FileWriter> file, std::string path);
   ~BlockingWriter() override;
 
   Result<> Write(const void* data, size_t size) override;
@@ -22,6 +22,7 @@ class BlockingWriter final : public Writer {
   Result<> Advance(size_t size) override;
   Result<> Flush() override;
   Result<> Sync() override;
+  Result<> SyncAndPublishLength() override;
   Result<FileStatus> Close() override;
   Result<> Abandon() override;
   uint64_t bytes_written() const override { return written_; }
@@ -35,13 +36,14 @@ class BlockingWriter final : public Writer {
   std::unexpected<Error> Ends(const picket::Error& why);
   Buffer TakeGathered();
 
-  // On the loop, while the caller waits.
-  Task<Status> Take(Buffer gathered, Step step);
-  Task<picket::Result<proto::FileStatus>> TakeClose(Buffer gathered);
-  void Learn();
+  // What the tasks use. They may outlive an interrupted call, and the writer too.
+  struct File;
+  // Runs the task that `start` makes, after those of earlier calls.
+  template <class T, class Start>
+  picket::Result<T> Run(Start start, std::optional<Mono>* last_piece = nullptr);
 
-  const std::shared_ptr<LoopThread> loop_;
-  std::unique_ptr<FileWriter> file_;
+  const std::shared_ptr<ClientLoop> loop_;
+  std::shared_ptr<File> file_;
   const std::string path_;
   const uint64_t begin_;   // where in the file
   Buffer gathered_;

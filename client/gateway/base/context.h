@@ -12,11 +12,11 @@
 #include <vector>
 
 #include "client/core/file_system.h"
+#include "client/core/users.h"
 #include "client/gateway/base/admission.h"
 #include "client/gateway/base/options.h"
 #include "client/gateway/base/refusal_log.h"
 #include "client/gateway/base/roster.h"
-#include "client/gateway/base/users.h"
 
 namespace picket::gateway {
 
@@ -72,7 +72,7 @@ struct Context {
                            .connect_timeout = options.operation_timeout,
                            .operation_timeout = options.operation_timeout,
                            .local_host = options.host}};
-  Users users{env, options};
+  Users users{env, options.secure(), options.groups_of};
   Roster roster{env, options};
   // These three are set by Gateway.
   std::shared_ptr<Authenticator> authenticator;

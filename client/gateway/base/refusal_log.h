@@ -8,7 +8,7 @@
 #include <string_view>
 #include <tuple>
 
-#include "client/gateway/base/request_info.h"
+#include "client/core/request_info.h"
 #include "common/env/env.h"
 
 namespace picket::gateway {

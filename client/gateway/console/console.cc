@@ -6,7 +6,7 @@
 
 #include "client/gateway/console/assets.h"
 #include "client/gateway/console/queries.h"
-#include "client/gateway/hadoop/actor.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/http/cross_site.h"
 #include "client/gateway/http/json.h"
 #include "client/gateway/webhdfs/front_end.h"

@@ -4,7 +4,7 @@
 
 #include "client/core/snapshot_calls.h"
 #include "client/gateway/console/message_json.h"
-#include "client/gateway/hadoop/actor.h"
+#include "client/gateway/hadoop/rules.h"
 #include "common/base/printable.h"
 #include "proto/cluster_status.pb.h"
 #include "proto/disks.pb.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "client/core/coding_calls.h"
-#include "client/gateway/hadoop/reserved_paths.h"
+#include "client/gateway/hadoop/rules.h"
 #include "common/base/printable.h"
 
 namespace picket::gateway {

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "client/core/hadoop_coding.h"
-#include "client/gateway/hadoop/actor.h"
+#include "client/gateway/hadoop/rules.h"
 
 namespace picket::gateway {
 

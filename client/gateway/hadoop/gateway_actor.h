@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "client/gateway/base/context.h"
-#include "client/gateway/hadoop/actor.h"
+#include "client/gateway/hadoop/rules.h"
 
 namespace picket::gateway {
 

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "client/gateway/hadoop/actor.h"
+#include "client/gateway/hadoop/rules.h"
 
 namespace picket::gateway {
 

@@ -1,8 +1,7 @@
 // The calls that read and change ACLs.
 #include <utility>
 
-#include "client/gateway/hadoop/acls.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 

@@ -2,8 +2,7 @@
 #include <algorithm>
 #include <array>
 
-#include "client/gateway/hadoop/checksums.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/hdfs/calls.h"
 #include "common/base/hex.h"
 #include "proto/fsck.pb.h"

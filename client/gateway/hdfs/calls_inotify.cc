@@ -1,7 +1,7 @@
 // HDFS inotify, as a recursive watch of the root. A transaction ID is a revision.
 #include <algorithm>
 
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 #include "proto/watch.pb.h"

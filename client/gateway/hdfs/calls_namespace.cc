@@ -1,5 +1,5 @@
 // The calls that change names and attributes, or read attributes.
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 

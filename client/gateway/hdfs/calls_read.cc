@@ -3,9 +3,7 @@
 
 #include "client/core/links.h"
 #include "client/core/read/chunk_reader.h"
-#include "client/gateway/hadoop/file_blocks.h"
-#include "client/gateway/hadoop/java_exception.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 #include "client/gateway/hdfs/secure/block_tokens.h"

@@ -1,5 +1,5 @@
 // The calls that take, list, compare, rename and delete snapshots.
-#include "client/gateway/hadoop/snapshots.h"
+#include "client/gateway/hadoop/snapshot_listing.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 

@@ -5,8 +5,7 @@
 
 #include "client/core/streams.h"
 #include "client/gateway/hadoop/coding.h"
-#include "client/gateway/hadoop/java_exception.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/hdfs/block_forwarder.h"
 #include "client/gateway/hdfs/block_size.h"
 #include "client/gateway/hdfs/calls.h"

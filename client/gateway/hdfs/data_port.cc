@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/core/read/piece_stream.h"
-#include "client/gateway/hadoop/java_exception.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/hdfs/block_receiver.h"
 #include "client/gateway/hdfs/block_relay.h"
 #include "client/gateway/hdfs/mapping.h"

@@ -6,7 +6,7 @@
 #include <array>
 
 #include "client/core/links.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "common/base/chunk_size.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"

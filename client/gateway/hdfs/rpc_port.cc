@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/gateway/hadoop/java_exception.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
 #include "client/gateway/hdfs/secure/rpc_login.h"

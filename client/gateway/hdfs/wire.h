@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/gateway/hadoop/checksums.h"
+#include "client/gateway/hadoop/rules.h"
 #include "common/base/error.h"
 #include "proto/hdfs/hadoop.pb.h"
 

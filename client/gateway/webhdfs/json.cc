@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/core/links.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 
 namespace picket::gateway {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/gateway/hadoop/java_exception.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/http/json.h"
 #include "proto/client_master.pb.h"
 

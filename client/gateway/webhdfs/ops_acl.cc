@@ -1,8 +1,7 @@
 // The WebHDFS operations on ACLs.
 #include <utility>
 
-#include "client/gateway/hadoop/acls.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/webhdfs/json.h"
 #include "client/gateway/webhdfs/web_call.h"
 

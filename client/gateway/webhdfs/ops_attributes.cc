@@ -1,7 +1,7 @@
 // The WebHDFS operations on attributes and quotas.
 #include <utility>
 
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/webhdfs/web_call.h"
 #include "common/base/base64.h"
 #include "common/base/hex.h"

@@ -5,9 +5,7 @@
 #include <cstring>
 
 #include "client/core/session/packet.h"
-#include "client/gateway/hadoop/checksums.h"
-#include "client/gateway/hadoop/file_blocks.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/http/byte_range.h"
 #include "client/gateway/http/client_origin.h"
 #include "client/gateway/webhdfs/web_call.h"

@@ -3,8 +3,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/gateway/hadoop/file_blocks.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/webhdfs/web_call.h"
 
 namespace picket::gateway {

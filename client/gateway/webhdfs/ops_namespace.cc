@@ -4,8 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/gateway/hadoop/checksums.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/webhdfs/json.h"
 #include "client/gateway/webhdfs/web_call.h"
 

@@ -1,7 +1,7 @@
 // The WebHDFS operations that take, list, compare, rename and delete snapshots.
 #include <array>
 
-#include "client/gateway/hadoop/snapshots.h"
+#include "client/gateway/hadoop/snapshot_listing.h"
 #include "client/gateway/webhdfs/json.h"
 #include "client/gateway/webhdfs/web_call.h"
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/gateway/hadoop/operations.h"
+#include "client/gateway/hadoop/rules.h"
 #include "client/gateway/webhdfs/json.h"
 #include "common/base/printable.h"
 

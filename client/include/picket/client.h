@@ -201,6 +201,8 @@ class Writer {
   virtual uint64_t bytes_acknowledged() const = 0;
   // Things a user should hear about: "2 live servers for a replication factor of 3".
   virtual const std::vector<std::string>& warnings() const = 0;
+  // hsync(UPDATE_LENGTH): Sync, and Hadoop's statuses, listings and block locations show the new length.
+  virtual Result<> SyncAndPublishLength();
 };
 
 // A file being written at any offset by this client, which holds its write lease until Close. A write beyond the
@@ -242,6 +244,9 @@ class Reader {
   // Waits up to `timeout_ms` for the next sequential bytes. True: the next Read or Next returns at once, with bytes,
   // the end or an error. False: the read continues in the background, and Read, Next and Seek would wait for it.
   virtual bool Poll(uint32_t /*timeout_ms*/) { return true; }
+  // ReadAt without its copy: `take` gets the bytes in order, in the caller's thread. No piece is empty, and each is
+  // valid until `take` returns.
+  virtual Result<size_t> ReadPiecesAt(uint64_t offset, size_t size, const std::function<void(std::string_view)>& take);
 };
 
 struct ListPage {

@@ -1,5 +1,7 @@
 #include "client/java/jni/jvm.h"
 
+#include <utility>
+
 namespace picket::java {
 namespace {
 
@@ -7,6 +9,8 @@ namespace {
 jmethodID check_waiting = nullptr;
 jmethodID copy_buffer = nullptr;
 jmethodID throw_exception = nullptr;
+
+thread_local const JvmCall* current_call = nullptr;
 
 }  // namespace
 
@@ -19,11 +23,16 @@ bool JvmCall::FindCallbacks(JNIEnv* env, jclass natives) {
   return throw_exception != nullptr;
 }
 
-KeepWaiting JvmCall::keep_waiting() const {
-  return [this] {
-    env_->CallStaticVoidMethod(natives_, check_waiting, handle_);
-    return env_->ExceptionCheck() == JNI_FALSE;
-  };
+JvmCall::JvmCall(JNIEnv* env, jclass natives, jobject handle)
+    : env_(env), natives_(natives), handle_(handle), outer_(std::exchange(current_call, this)) {}
+
+JvmCall::~JvmCall() { current_call = outer_; }
+
+bool JvmCall::KeepWaiting() {
+  JNIEnv* const env = current_call->env_;
+  if (env->ExceptionCheck() == JNI_TRUE) return false;
+  env->CallStaticVoidMethod(current_call->natives_, check_waiting, current_call->handle_);
+  return env->ExceptionCheck() == JNI_FALSE;
 }
 
 std::string JvmCall::BytesOf(jbyteArray array) const {
@@ -40,16 +49,18 @@ jbyteArray JvmCall::ArrayOf(std::string_view bytes) const {
   return array;
 }
 
-bool JvmCall::CopyInto(jobject direct, jint offset, const Buffer& bytes) const {
-  jobject from = env_->NewDirectByteBuffer(bytes.data(), static_cast<jlong>(bytes.size()));
-  if (from == nullptr) return false;
-  env_->CallStaticVoidMethod(natives_, copy_buffer, from, direct, offset);
-  const bool copied = env_->ExceptionCheck() == JNI_FALSE;
-  env_->DeleteLocalRef(from);
-  return copied;
+void JvmCall::CopyOut(std::string_view bytes, jbyteArray array, jobject direct, jint offset) const {
+  if (env_->ExceptionCheck() == JNI_TRUE) return;
+  const auto size = static_cast<jint>(bytes.size());
+  if (array != nullptr) {
+    env_->SetByteArrayRegion(array, offset, size, reinterpret_cast<const jbyte*>(bytes.data()));
+  } else if (jobject from = env_->NewDirectByteBuffer(const_cast<char*>(bytes.data()), size); from != nullptr) {
+    env_->CallStaticVoidMethod(natives_, copy_buffer, from, direct, offset);
+    env_->DeleteLocalRef(from);
+  }
 }
 
-void JvmCall::Throw(const gateway::JavaException& exception) const {
+void JvmCall::Throw(const hadoop::Exception& exception) const {
   if (env_->ExceptionCheck() == JNI_TRUE) return;
   jbyteArray class_name = ArrayOf(exception.class_name);
   jbyteArray message = class_name != nullptr ? ArrayOf(exception.message) : nullptr;

@@ -8,8 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/gateway/hadoop/java_exception.h"
-#include "client/java/jni/interruptible.h"
+#include "client/java/jni/wire.h"
 
 namespace picket::java {
 
@@ -19,21 +18,25 @@ class JvmCall {
   static bool FindCallbacks(JNIEnv* env, jclass natives);
 
   // `handle` is the Handle.java whose closing ends a wait, or null.
-  JvmCall(JNIEnv* env, jclass natives, jobject handle) : env_(env), natives_(natives), handle_(handle) {}
+  JvmCall(JNIEnv* env, jclass natives, jobject handle);
+  ~JvmCall();
+  JvmCall(const JvmCall&) = delete;
 
-  KeepWaiting keep_waiting() const;
+  // About the entry that this thread is in. False, with an exception, if it was interrupted or its handle was closed.
+  static bool KeepWaiting();
   std::string BytesOf(jbyteArray array) const;
   // Null, with an exception, if the JVM has no memory for it.
   jbyteArray ArrayOf(std::string_view bytes) const;
-  // False, with an exception, if the direct ByteBuffer cannot take them.
-  bool CopyInto(jobject direct, jint offset, const Buffer& bytes) const;
+  // Into the array, or else into the direct ByteBuffer, which may throw. Does nothing if an exception is pending.
+  void CopyOut(std::string_view bytes, jbyteArray array, jobject direct, jint offset) const;
   // Does nothing if an exception is pending, which is then the true cause.
-  void Throw(const gateway::JavaException& exception) const;
+  void Throw(const hadoop::Exception& exception) const;
 
  private:
   JNIEnv* const env_;
   const jclass natives_;
   const jobject handle_;
+  const JvmCall* const outer_;
 };
 
 }  // namespace picket::java

@@ -3,6 +3,7 @@
 #include <jni.h>
 #include <openssl/crypto.h>
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <exception>
@@ -17,6 +18,9 @@
 
 namespace picket::java {
 namespace {
+
+// Java looks for an interrupt or a close between two reads.
+constexpr jint kMaxReadBytes = 8 << 20;
 
 using Owner = std::shared_ptr<void>;
 
@@ -37,7 +41,7 @@ struct Entry<kFunction> {
     try {
       return kFunction(env, call, parameters...);
     } catch (const std::exception& error) {
-      call.Throw(gateway::ToJava(Error(Code::kInternal, std::string("the native client failed: ") + error.what())));
+      call.Throw({"java.io.IOException", std::string("the native client failed: ") + error.what()});
       return T();
     }
   }
@@ -45,93 +49,79 @@ struct Entry<kFunction> {
 
 // False, with an exception, if `result` is an error.
 template <class T, class Stream>
-bool Succeeded(const JvmCall& call, const Result<T>& result, const Stream& stream) {
-  if (!result) call.Throw(stream.session().Explain(result.error(), "", stream.path()));
+bool Succeeded(const JvmCall& call, const client::Result<T>& result, const Stream& stream) {
+  if (!result) call.Throw(stream.Explain(result.error()));
   return result.has_value();
 }
 
-jbyteArray Answer(const JvmCall& call, const Session& session, const Request& request,
-                  const Result<std::string>& reply) {
+jbyteArray Answer(const JvmCall& call, const hadoop::Outcome<std::string>& reply) {
   if (reply) return call.ArrayOf(*reply);
-  call.Throw(session.Explain(reply.error(), request.operation, request.path));
+  call.Throw(reply.error());
   return nullptr;
 }
 
-jlong Connect(JNIEnv* /*env*/, const JvmCall& call, jbyteArray settings) {
-  auto session = Session::Connect(Decoder(call.BytesOf(settings)), call.keep_waiting());
-  if (session) return AddressOf(std::move(*session));
-  call.Throw(gateway::ToJava(session.error()));
+// The bytes are those of Settings.java.
+jlong Connect(JNIEnv* /*env*/, const JvmCall& call, jbyteArray bytes) {
+  Decoder given(call.BytesOf(bytes));
+  hadoop::SessionSettings settings{.keep_waiting = JvmCall::KeepWaiting};
+  settings.client.master = given.Take<std::string>();
+  settings.client.user = given.Take<std::string>();
+  settings.client.credentials = given.Take<std::string>();
+  settings.client.operation_timeout_ms = given.Take<uint32_t>();
+  settings.local_host = given.Take<std::string>();
+  settings.trash = given.Take<bool>();
+  settings.sequencers = given.Take<std::vector<std::string>>();
+  auto session = hadoop::Session::Connect(settings);
+  if (session) return AddressOf(std::make_shared<hadoop::Session>(std::move(*session)));
+  call.Throw(session.error());
   return 0;
 }
 
 jbyteArray CallSession(JNIEnv* /*env*/, const JvmCall& call, jlong address, jbyteArray bytes) {
-  const Session& session = At<Session>(address);
-  const Request request(call.BytesOf(bytes));
-  const Operation* const operation = FindOperation(request.operation);
-  if (operation == nullptr) {
-    return Answer(call, session, request, Fail(Code::kInternal, "the native client has no " + request.operation));
-  }
-  return Answer(call, session, request, session.Run(*operation, request, call.keep_waiting()));
+  return Answer(call, Perform(At<hadoop::Session>(address), Request(call.BytesOf(bytes))));
 }
 
 template <class Stream>
 jlong NewStream(JNIEnv* /*env*/, const JvmCall& /*call*/, jlong session) {
-  return AddressOf(std::make_shared<Stream>(std::static_pointer_cast<Session>(*std::bit_cast<Owner*>(session))));
+  return AddressOf(std::make_shared<Stream>(At<hadoop::Session>(session)));
 }
 
 template <class Stream>
 jbyteArray OpenStream(JNIEnv* /*env*/, const JvmCall& call, jlong address, jbyteArray bytes) {
-  Stream& stream = At<Stream>(address);
-  const Request request(call.BytesOf(bytes));
-  return Answer(call, stream.session(), request, stream.Open(request, call.keep_waiting()));
+  return Answer(call, At<Stream>(address).Open(Request(call.BytesOf(bytes))));
 }
 
-// Into the array, or else into the direct buffer. Returns the number of bytes.
-jint CopyOut(JNIEnv* env, const JvmCall& call, std::span<const Buffer> pieces, jbyteArray array, jobject direct,
-             jint offset) {
-  jint end = offset;
-  for (const Buffer& piece : pieces) {
-    if (piece.empty()) continue;
-    const auto size = static_cast<jint>(piece.size());
-    if (array != nullptr) {
-      env->SetByteArrayRegion(array, end, size, reinterpret_cast<const jbyte*>(piece.data()));
-    } else if (!call.CopyInto(direct, end, piece)) {
-      return 0;
-    }
-    end += size;
-  }
-  return end - offset;
-}
-
-jint Read(JNIEnv* env, const JvmCall& call, jlong address, jboolean sequential, jlong position, jbyteArray array,
+jint Read(JNIEnv* /*env*/, const JvmCall& call, jlong address, jboolean sequential, jlong position, jbyteArray array,
           jobject direct, jint offset, jint size) {
   Input& input = At<Input>(address);
-  if (sequential == JNI_TRUE) {
-    const auto piece = input.Read(position, size, call.keep_waiting());
-    return Succeeded(call, piece, input) ? CopyOut(env, call, {&*piece, 1}, array, direct, offset) : 0;
-  }
-  const auto pieces = input.ReadAt(position, size, call.keep_waiting());
-  return Succeeded(call, pieces, input) ? CopyOut(env, call, *pieces, array, direct, offset) : 0;
+  const auto sink = [&](std::string_view piece) {
+    call.CopyOut(piece, array, direct, offset);
+    offset += static_cast<jint>(piece.size());
+  };
+  size = std::min(size, kMaxReadBytes);
+  const auto count = sequential == JNI_TRUE ? input.Read(position, size, std::cref(sink))
+                                            : input.reader().ReadPiecesAt(position, size, std::cref(sink));
+  return Succeeded(call, count, input) ? static_cast<jint>(*count) : 0;
 }
 
 jlong Length(JNIEnv* /*env*/, const JvmCall& call, jlong address) {
   const Input& input = At<Input>(address);
-  const auto length = input.Length(call.keep_waiting());
+  const auto length = input.reader().Length();
   return Succeeded(call, length, input) ? static_cast<jlong>(*length) : 0;
 }
 
 void Unbuffer(JNIEnv* /*env*/, const JvmCall& call, jlong address) {
   Input& input = At<Input>(address);
-  Succeeded(call, input.Unbuffer(call.keep_waiting()), input);
+  Succeeded(call, input.Unbuffer(), input);
 }
 
 void Write(JNIEnv* env, const JvmCall& call, jlong address, jbyteArray array, jint offset, jint size, jint then) {
   Output& output = At<Output>(address);
-  const auto source = [&](size_t done, std::span<std::byte> into) {
+  const auto source = [&](size_t done, std::span<char> into) {
     env->GetByteArrayRegion(array, offset + static_cast<jint>(done), static_cast<jint>(into.size()),
                             reinterpret_cast<jbyte*>(into.data()));
   };
-  Succeeded(call, output.Write(size, std::cref(source), static_cast<Output::Then>(then), call.keep_waiting()), output);
+  Succeeded(call, output.Write(size, std::cref(source), static_cast<Output::Then>(then)), output);
 }
 
 void Free(JNIEnv* /*env*/, const JvmCall& /*call*/, jlong address) { delete std::bit_cast<Owner*>(address); }

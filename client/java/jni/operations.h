@@ -1,13 +1,12 @@
-// What a Session can be asked: the operations of client/gateway/hadoop, with their arguments and results on the wire.
+// The calls of a Session by name, with their arguments and results on the wire.
 #pragma once
 
-#include <string_view>
+#include <string>
 
-#include "client/java/jni/session.h"
+#include "client/java/jni/wire.h"
 
 namespace picket::java {
 
-// Null for an unknown name.
-const Operation* FindOperation(std::string_view name);
+hadoop::Outcome<std::string> Perform(const hadoop::Session& session, Request request);
 
 }  // namespace picket::java

@@ -22,6 +22,9 @@ import org.apache.hadoop.hdfs.XAttrHelper;
 
 /** The part of {@link PicketFileSystem} about owners, permissions, times and extended attributes. */
 abstract class AttributeFileSystem extends ConnectedFileSystem {
+  /** In the order of AclChange of picket/acl.h, which counts from 1. */
+  private enum AclChange { SET, MODIFY, REMOVE_ENTRIES, REMOVE_DEFAULT, REMOVE_ALL }
+
   @Override
   public void setPermission(Path path, FsPermission permission) throws IOException {
     change("setPermission", path, permission.toShort());
@@ -56,31 +59,32 @@ abstract class AttributeFileSystem extends ConnectedFileSystem {
 
   @Override
   public void setAcl(Path path, List<AclEntry> entries) throws IOException {
-    changeAcl("setAcl", path, entries);
+    changeAcl(AclChange.SET, path, entries);
   }
 
   @Override
   public void modifyAclEntries(Path path, List<AclEntry> entries) throws IOException {
-    changeAcl("modifyAclEntries", path, entries);
+    changeAcl(AclChange.MODIFY, path, entries);
   }
 
   @Override
   public void removeAclEntries(Path path, List<AclEntry> entries) throws IOException {
-    changeAcl("removeAclEntries", path, entries);
+    changeAcl(AclChange.REMOVE_ENTRIES, path, entries);
   }
 
   @Override
   public void removeDefaultAcl(Path path) throws IOException {
-    changeAcl("removeDefaultAcl", path, List.of());
+    changeAcl(AclChange.REMOVE_DEFAULT, path, List.of());
   }
 
   @Override
   public void removeAcl(Path path) throws IOException {
-    changeAcl("removeAcl", path, List.of());
+    changeAcl(AclChange.REMOVE_ALL, path, List.of());
   }
 
-  private void changeAcl(String operation, Path path, List<AclEntry> entries) throws IOException {
-    change(operation, path, entries.stream().map(AttributeFileSystem::fieldsOf).collect(Collectors.toList()));
+  private void changeAcl(AclChange kind, Path path, List<AclEntry> entries) throws IOException {
+    change("changeAcl", path, kind.ordinal() + 1,
+        entries.stream().map(AttributeFileSystem::fieldsOf).collect(Collectors.toList()));
   }
 
   // Hadoop's types and rights have Picket's numbers.

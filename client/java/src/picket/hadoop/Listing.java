@@ -31,7 +31,7 @@ final class Listing<T extends FileStatus> implements RemoteIterator<T> {
 
   /** The path must be qualified. */
   static Listing<FileStatus> plain(Session session, Path directory) throws IOException {
-    return new Listing<>(session, directory, false, Statuses::status);
+    return new Listing<>(session, directory, false, Statuses::listedStatus);
   }
 
   static Listing<LocatedFileStatus> located(Session session, Path directory) throws IOException {

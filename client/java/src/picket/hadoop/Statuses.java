@@ -7,7 +7,7 @@ import org.apache.hadoop.fs.LocatedFileStatus;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.permission.FsPermission;
 
-/** Reads what jni/statuses.cc writes. */
+/** Reads what jni/wire.h writes. */
 final class Statuses {
   interface HasFileId {
     long fileId();
@@ -49,6 +49,13 @@ final class Statuses {
 
   static Plain status(Reply reply, Path path) {
     return new Plain(reply.number(), reply, path);
+  }
+
+  /** Of an entry in a listing, whose list of blocks is empty. */
+  static Plain listedStatus(Reply reply, Path path) {
+    Plain status = status(reply, path);
+    reply.number();
+    return status;
   }
 
   static Located locatedStatus(Reply reply, Path path) {

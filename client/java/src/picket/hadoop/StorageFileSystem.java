@@ -55,12 +55,12 @@ abstract class StorageFileSystem extends AttributeFileSystem {
 
   @Override
   public ContentSummary getContentSummary(Path path) throws IOException {
-    return usage(ask("getContentSummary", path, true));
+    return usage(ask("getContentSummary", path));
   }
 
   @Override
   public QuotaUsage getQuotaUsage(Path path) throws IOException {
-    ContentSummary usage = usage(ask("getQuotaUsage", path, false));
+    ContentSummary usage = usage(ask("getQuotaUsage", path));
     return new QuotaUsage.Builder().fileAndDirectoryCount(usage.getFileAndDirectoryCount()).quota(usage.getQuota())
         .spaceConsumed(usage.getSpaceConsumed()).spaceQuota(usage.getSpaceQuota()).build();
   }

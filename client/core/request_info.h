@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-namespace picket::gateway {
+namespace picket {
 
 // A part that is not known is empty.
 struct RequestInfo {
@@ -14,4 +14,4 @@ struct RequestInfo {
   std::string host = {};  // the client's; known if the user is
 };
 
-}  // namespace picket::gateway
+}  // namespace picket

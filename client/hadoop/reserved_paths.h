@@ -10,7 +10,7 @@
 #include "common/base/error.h"
 #include "proto/client_master.pb.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 
 inline constexpr std::string_view kReservedDirectory = "/.reserved";
 
@@ -25,4 +25,4 @@ Status CheckNotReserved(std::string_view master_path);
 proto::FileStatus ReservedStatus();
 proto::ListResponse ReservedListing(std::string_view start_after);
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

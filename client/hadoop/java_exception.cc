@@ -1,4 +1,4 @@
-#include "client/gateway/hadoop/java_exception.h"
+#include "client/hadoop/java_exception.h"
 
 #include <fmt/format.h>
 
@@ -9,7 +9,7 @@
 
 #include "common/base/printable.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 namespace {
 
 constexpr size_t kMaxExceptionBytes = 4096;
@@ -183,4 +183,4 @@ Status AsFileRequest(Status status, std::string_view path) {
   return Fail(Error(Code::kNotFound, fmt::format("Path is not a file: {}", path)).WithDetail(ErrorDetail::kNotAFile));
 }
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

@@ -1,12 +1,12 @@
-#include "client/gateway/hadoop/actor.h"
+#include "client/hadoop/actor.h"
 
 #include <fmt/format.h>
 
-#include "client/gateway/hadoop/reserved_paths.h"
+#include "client/hadoop/reserved_paths.h"
 #include "common/base/printable.h"
 #include "common/base/utf8.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 
 Status CheckText(std::string_view what, std::string_view text) {
   if (IsUtf8(text)) return {};
@@ -30,4 +30,4 @@ Status Actor::About(const std::string& text) {
   return changes ? CheckNotReserved(path) : Status();
 }
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

@@ -1,5 +1,5 @@
 // One request of a Hadoop or WebHDFS client, as the master sees it: a user, and an id for the change it may make.
-// The operations of this folder serve the gateway and client/java, so they need nothing else of a gateway.
+// The operations of this folder serve the gateway and the library (picket/hadoop.h).
 // Runs on one executor.
 #pragma once
 
@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "client/core/file_system.h"
-#include "client/gateway/hadoop/java_exception.h"
+#include "client/hadoop/java_exception.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 
 // kInvalidArgument unless `text` is UTF-8, which every string of Picket's protocol must be.
 Status CheckText(std::string_view what, std::string_view text);
@@ -41,4 +41,4 @@ class Actor {
   std::string path;  // as the master takes it
 };
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

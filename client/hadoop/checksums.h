@@ -9,7 +9,7 @@
 
 #include "client/core/read/piece_stream.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 
 // The numbers are Hadoop's.
 enum class CrcType : uint32_t { kNone = 0, kCrc32 = 1, kCrc32c = 2 };
@@ -39,4 +39,4 @@ struct FileChecksum {
 Task<Result<FileChecksum>> ComputeFileChecksum(std::string path, uint64_t length, uint64_t block_size, bool composite,
                                                std::function<PieceStream(PieceStream::Range)> read);
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

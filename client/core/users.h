@@ -1,14 +1,16 @@
-// The users on whose behalf the gateway acts, and their groups. Runs on one executor.
+// The users on whose behalf a gateway or a Hadoop session acts, and their groups. Runs on one executor.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "client/core/caller.h"
-#include "client/gateway/base/options.h"
 #include "common/env/env.h"
 
-namespace picket::gateway {
+namespace picket {
 
 class Users {
  public:
@@ -16,7 +18,10 @@ class Users {
   static constexpr size_t kMaxNameBytes = 255;
   static constexpr Nanos kGroupsValid = 5min;
 
-  Users(Env& env, const Options& options) : env_(env), options_(options) {}
+  // Asks the operating system, and may block. It may be empty, and is not used on a secure cluster.
+  using GroupsOf = std::function<std::vector<std::string>(const std::string& user)>;
+
+  Users(Env& env, bool secure, GroupsOf groups_of) : env_(env), secure_(secure), groups_of_(std::move(groups_of)) {}
 
   // kPermissionDenied for a name that no user can have.
   static Status CheckName(const std::string& name);
@@ -25,9 +30,10 @@ class Users {
 
  private:
   Env& env_;
-  const Options& options_;
+  const bool secure_;
+  const GroupsOf groups_of_;
   std::map<std::string, CallContext> cached_;
   Mono cached_until_;
 };
 
-}  // namespace picket::gateway
+}  // namespace picket

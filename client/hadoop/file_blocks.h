@@ -3,9 +3,9 @@
 
 #include <map>
 
-#include "client/gateway/hadoop/actor.h"
+#include "client/hadoop/actor.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 
 // A page of a listing with locations ends once it has this many blocks.
 inline constexpr uint64_t kBlocksPerListing = 4096;
@@ -35,4 +35,4 @@ Task<Status> LocateBlocks(Actor& actor, std::string path, uint64_t offset, uint6
 // user may list but not read.
 bool IsListedWithoutBlocks(const Error& error);
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

@@ -1,4 +1,4 @@
-#include "client/gateway/hadoop/checksums.h"
+#include "client/hadoop/checksums.h"
 
 #include <fmt/format.h>
 #include <isa-l/crc.h>
@@ -8,11 +8,11 @@
 #include <bit>
 #include <memory>
 
-#include "client/gateway/hadoop/file_blocks.h"
+#include "client/hadoop/file_blocks.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 namespace {
 
 class Md5 {
@@ -107,4 +107,4 @@ Task<Result<FileChecksum>> ComputeFileChecksum(std::string path, uint64_t length
   co_return FileChecksum{*whole, length > 0 ? kCrcUnit : 0, length > block_size ? block_size / kCrcUnit : 0};
 }
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

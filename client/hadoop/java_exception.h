@@ -4,10 +4,10 @@
 #include <string>
 #include <string_view>
 
-#include "client/gateway/base/request_info.h"
+#include "client/core/request_info.h"
 #include "common/base/error.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 
 struct JavaException {
   std::string_view class_name;
@@ -24,4 +24,4 @@ Status AsFileRequest(Status status, std::string_view path);
 // The path, or a directory on the way to it, is missing.
 inline bool IsAbsent(const Error& error) { return error.code == Code::kNotFound || error.code == Code::kNotDirectory; }
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

@@ -5,9 +5,9 @@
 
 #include "client/core/coding_calls.h"
 #include "client/core/hadoop_coding.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/hadoop/operations.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 namespace {
 
 // The limits count more than a walk finds, such as the old chunks of a file that a snapshot shows.
@@ -73,4 +73,4 @@ Task<Status> SetQuota(Actor& actor, int64_t names, int64_t bytes) {
   co_return co_await AsStatus(actor.fs.SetQuota(actor.path, LimitChangeOf(names), LimitChangeOf(bytes)));
 }
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

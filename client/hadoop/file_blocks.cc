@@ -1,14 +1,14 @@
-#include "client/gateway/hadoop/file_blocks.h"
+#include "client/hadoop/file_blocks.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "client/core/read/chunk_reader.h"
-#include "client/gateway/hadoop/java_exception.h"
-#include "client/gateway/hadoop/operations.h"
+#include "client/hadoop/java_exception.h"
+#include "client/hadoop/operations.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 namespace {
 
 // Returns the index up to which the file's chunks are known now.
@@ -84,4 +84,4 @@ bool IsListedWithoutBlocks(const Error& error) {
   return IsAbsent(error) || error.code == Code::kPermissionDenied || error.detail == ErrorDetail::kSpecialFile;
 }
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

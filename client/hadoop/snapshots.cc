@@ -1,4 +1,4 @@
-#include "client/gateway/hadoop/snapshots.h"
+#include "client/hadoop/snapshots.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 #include <tuple>
 #include <utility>
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 namespace {
 
 using proto::SnapshotChange;
@@ -24,6 +24,8 @@ snapshots::Answer WithSnapshots(Actor& actor, std::vector<std::string> names, st
   co_return Fail(Code::kConflict, fmt::format("{} ({})", missing, answer.error().message));
 }
 
+}  // namespace
+
 snapshots::Answer DiffPage(Actor& actor, const std::string& from, const std::string& to, std::string cursor) {
   return WithSnapshots(actor, {from, to}, "Cannot find the snapshot of directory " + actor.path,
                        snapshots::Diff(actor.fs, actor.path, from, to, std::move(cursor)));
@@ -32,8 +34,6 @@ snapshots::Answer DiffPage(Actor& actor, const std::string& from, const std::str
 uint64_t GroupOf(const SnapshotChange& change) {
   return change.kind() == SnapshotChange::MODIFIED ? change.inode() : change.parent();
 }
-
-}  // namespace
 
 Task<Result<std::string>> CreateSnapshot(Actor& actor, std::string name) {
   PICKET_CO_TRY(CheckText("the snapshot name", name));
@@ -80,32 +80,9 @@ Task<Result<std::vector<SnapshotChange>>> WholeSnapshotDiff(Actor& actor, std::s
   co_return changes;
 }
 
-Task<Result<SnapshotDiffListing>> ListSnapshotDiff(Actor& actor, std::string from, std::string to, std::string cursor) {
-  const auto page = co_await DiffPage(actor, from, to, std::move(cursor));
-  if (!page) co_return Fail(page.error());
-  SnapshotDiffListing listing;
-  listing.set_from_is_earlier(!page->reversed());
-  listing.mutable_cursor()->set_path(page->cursor());
-  listing.mutable_cursor()->set_index(-1);
-  for (const SnapshotChange& change : page->changes()) {
-    const bool modified = change.kind() == SnapshotChange::MODIFIED;
-    const bool renamed = change.kind() == SnapshotChange::RENAMED;
-    const bool created = change.kind() == (page->reversed() ? SnapshotChange::DELETED : SnapshotChange::CREATED);
-    auto* entry = modified ? listing.add_modified() : created ? listing.add_created() : listing.add_deleted();
-    const bool swapped = renamed && page->reversed();
-    entry->set_path(swapped ? change.target() : change.path());
-    if (const std::string& target = swapped ? change.path() : change.target(); !target.empty())
-      entry->set_target(target);
-    entry->set_directory_id(GroupOf(change));
-    entry->set_file_id(change.inode());
-    entry->set_reference(modified ? change.directory() : renamed);
-  }
-  co_return listing;
-}
-
 std::string ParentPathOf(const proto::SnapshottableDirectory& directory) {
   const std::string& path = directory.path();
   return path == "/" ? "" : path.substr(0, std::max<size_t>(path.rfind('/'), 1));
 }
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

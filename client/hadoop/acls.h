@@ -2,12 +2,12 @@
 #pragma once
 
 #include "client/core/acl.h"
-#include "client/gateway/hadoop/actor.h"
+#include "client/hadoop/actor.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 
 // The status, and only those entries that the mode does not hold. Works with masters that have no ACLs.
 Task<Result<proto::AclResponse>> GetAclStatus(Actor& actor);
 Task<Status> ChangeAcl(Actor& actor, proto::AclRequest::Action action, proto::Acl entries);
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

@@ -1,10 +1,10 @@
-#include "client/gateway/base/users.h"
+#include "client/core/users.h"
 
 #include <fmt/format.h>
 
 #include "common/base/printable.h"
 
-namespace picket::gateway {
+namespace picket {
 
 Status Users::CheckName(const std::string& name) {
   if (!name.empty() && name.size() <= kMaxNameBytes && !name.contains('/') && IsPrintable(name)) return {};
@@ -20,13 +20,13 @@ Task<Result<CallContext>> Users::Get(std::string name) {
   if (const auto it = cached_.find(name); it != cached_.end()) co_return it->second;
   PICKET_CO_TRY(CheckName(name));
   std::vector<std::string> groups;
-  if (options_.secure()) {
+  if (secure_) {
     groups.emplace_back();  // the master knows them
-  } else if (options_.groups_of) {
-    co_await env_.Offload([&] { groups = options_.groups_of(name); });
+  } else if (groups_of_) {
+    co_await env_.Offload([&] { groups = groups_of_(name); });
   }
   if (groups.empty()) groups.push_back(name);
   co_return cached_[name] = CallContext{.user = name, .group = groups.front(), .groups = groups, .from_hadoop = true};
 }
 
-}  // namespace picket::gateway
+}  // namespace picket

@@ -3,12 +3,12 @@
 
 #include <algorithm>
 
-#include "client/gateway/hadoop/java_exception.h"
-#include "client/gateway/hadoop/operations.h"
-#include "client/gateway/hadoop/reserved_paths.h"
+#include "client/hadoop/java_exception.h"
+#include "client/hadoop/operations.h"
+#include "client/hadoop/reserved_paths.h"
 #include "common/base/printable.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 namespace {
 
 // The master decides who may use "trusted.".
@@ -120,4 +120,4 @@ Task<Status> RemoveXattr(Actor& actor, std::string name) {
   co_return co_await actor.fs.RemoveXattr(actor.path, std::move(name), actor.conditions);
 }
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

@@ -1,4 +1,4 @@
-// The namespace operations that Hadoop RPC, WebHDFS and client/java share, with the results that the Hadoop FileSystem
+// The namespace operations that Hadoop RPC, WebHDFS and the library share, with the results that the Hadoop FileSystem
 // specification gives them. Each acts on `actor.path`, under `actor.conditions` if it changes something.
 // Runs on one executor.
 #pragma once
@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "client/gateway/hadoop/actor.h"
+#include "client/hadoop/actor.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 
 inline constexpr uint32_t kStickyBit = 01000;
 inline constexpr uint32_t kReadRight = 4;
@@ -39,6 +39,7 @@ uint64_t ChunkSizeFor(uint64_t block_size);
 Task<Status> Stat(Actor& actor, proto::FileStatus* status);
 // kNotFound for a directory too.
 Task<Status> StatFile(Actor& actor, proto::FileStatus* status);
+Task<Result<std::unique_ptr<FileReader>>> OpenReader(Actor& actor);
 // One page. The root's listing leaves out the trash, which HDFS clients do not expect there.
 Task<Status> List(Actor& actor, std::string start_after, proto::ListResponse* page);
 Task<Status> MakeDirectories(Actor& actor, uint32_t mode, uint32_t unmasked, bool parents);
@@ -109,4 +110,4 @@ struct Capacity {
 // Of the chunkservers that are not dead.
 Capacity CapacityOf(const proto::ClusterReportResponse& report);
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

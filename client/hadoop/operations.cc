@@ -1,4 +1,4 @@
-#include "client/gateway/hadoop/operations.h"
+#include "client/hadoop/operations.h"
 
 #include <fmt/format.h>
 
@@ -6,10 +6,10 @@
 #include <bit>
 
 #include "client/core/links.h"
-#include "client/gateway/hadoop/java_exception.h"
-#include "client/gateway/hadoop/reserved_paths.h"
+#include "client/hadoop/java_exception.h"
+#include "client/hadoop/reserved_paths.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 namespace {
 
 bool IsRoot(std::string_view path) { return path.find_first_not_of('/') == path.npos; }
@@ -49,6 +49,12 @@ Task<Status> Stat(Actor& actor, proto::FileStatus* status) {
 Task<Status> StatFile(Actor& actor, proto::FileStatus* status) {
   PICKET_CO_TRY(co_await Stat(actor, status));
   co_return status->type() == proto::REGULAR ? Status() : AsFileRequest(Fail(Code::kIsDirectory, ""), actor.path);
+}
+
+Task<Result<std::unique_ptr<FileReader>>> OpenReader(Actor& actor) {
+  auto opened = co_await actor.fs.Open(actor.path);
+  if (!opened) co_return Fail(AsFileRequest(Fail(opened.error()), actor.path).error());
+  co_return opened;
 }
 
 Task<Status> List(Actor& actor, std::string start_after, proto::ListResponse* page) {
@@ -183,4 +189,4 @@ Capacity CapacityOf(const proto::ClusterReportResponse& report) {
   return capacity;
 }
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

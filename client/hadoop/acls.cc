@@ -1,11 +1,11 @@
-#include "client/gateway/hadoop/acls.h"
+#include "client/hadoop/acls.h"
 
 #include <algorithm>
 #include <utility>
 
-#include "client/gateway/hadoop/operations.h"
+#include "client/hadoop/operations.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 
 Task<Result<proto::AclResponse>> GetAclStatus(Actor& actor) {
   proto::AclResponse shown;
@@ -29,4 +29,4 @@ Task<Status> ChangeAcl(Actor& actor, proto::AclRequest::Action action, proto::Ac
   return AsStatus(CallAcl(&actor.fs, actor.path, action, std::move(entries), actor.conditions));
 }
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

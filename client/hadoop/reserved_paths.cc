@@ -1,10 +1,10 @@
-#include "client/gateway/hadoop/reserved_paths.h"
+#include "client/hadoop/reserved_paths.h"
 
 #include <fmt/format.h>
 
 #include "common/base/inode_path.h"
 
-namespace picket::gateway {
+namespace picket::hadoop_rules {
 namespace {
 
 constexpr std::string_view kRawDirectory = "/.reserved/raw";
@@ -28,7 +28,7 @@ std::string MasterPath(std::string_view path) {
     if (!IsBelow(below, kReservedDirectory)) return OrRoot(below);
   } else if (path.starts_with(kInodesPrefix)) {
     const std::string by_inode = fmt::format("{}{}", kInodePathPrefix, path.substr(kInodesPrefix.size()));
-    // The gateway has rules of its own for the root, which it knows by its path.
+    // The root has rules of its own, which know it by its path.
     if (const auto parsed = ParseInodePath(by_inode))
       return parsed->inode == kRootId ? OrRoot(parsed->below) : by_inode;
   }
@@ -62,4 +62,4 @@ proto::ListResponse ReservedListing(std::string_view start_after) {
   return page;
 }
 
-}  // namespace picket::gateway
+}  // namespace picket::hadoop_rules

@@ -1,0 +1,100 @@
+// Connects a Session, and words its exceptions.
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "client/blocking/hadoop/connection.h"
+#include "client/blocking/security/connect.h"
+#include "client/blocking/settings.h"
+#include "client/core/users.h"
+#include "common/env/posix/process/os_user.h"
+
+namespace picket::client::hadoop {
+namespace {
+
+constexpr size_t kMaxGroups = 256;
+
+// Advice that mentions the first text is for the command line. Hadoop's users get the second instead.
+constexpr auto kAdvice = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"give --master", "write picket://HOST:PORT/, or set fs.picket.master"},
+    {"--master", "check that picket-master runs there, and that the URI or fs.picket.master.AUTHORITY has its address"},
+    {"--no-fence", "take the lock again, set fs.picket.sequencer to it, and start over with a new FileSystem"},
+    {"--skip-trash", "set fs.picket.trash to false to delete it for good"},
+    {"picket write --offset", "append to the file to make it longer"},
+    {"picket whoami", "check the URI and fs.picket.credentials"},
+    {"picket login",
+     "set fs.picket.credentials to a directory that 'picket login --out DIR' has filled from an administrator's "
+     "invitation"},
+});
+
+Exception ExceptionFor(picket::Error error, const RequestInfo& request = {}) {
+  for (const auto& [mention, instead] : kAdvice) {
+    if (!error.next_step.contains(mention)) continue;
+    error.next_step = instead;
+    break;
+  }
+  rules::JavaException exception = rules::ToJava(error, request);
+  return {std::string(exception.class_name), std::move(exception.message)};
+}
+
+Code CodeNamed(std::string_view name) {
+  for (uint16_t number = 1; number <= UINT8_MAX; ++number) {
+    if (CodeName(Code{number}) == name) return Code{number};
+  }
+  return Code::kInternal;
+}
+
+using View = picket::Result<std::unique_ptr<FileSystem>>;
+
+// The user gets the groups that a gateway would give.
+Task<View> MakeView(FileSystem own, bool secure, std::vector<std::string> sequencers) {
+  Users users(own.env(), secure, [](const std::string& user) { return OsGroupsOf(user, kMaxGroups); });
+  const auto call = co_await users.Get(own.call().user);
+  if (!call) co_return Fail(call.error());
+  auto files = std::make_unique<FileSystem>(own.As(*call));
+  for (const std::string& sequencer : sequencers) {
+    auto fenced = co_await files->UnderLock(sequencer);
+    if (!fenced) {
+      fenced.error().message = "fs.picket.sequencer: " + fenced.error().message;
+      co_return Fail(fenced.error());
+    }
+    files = std::move(*fenced);
+  }
+  co_return files;
+}
+
+picket::Result<std::shared_ptr<ClientLoop>> StartSession(const SessionSettings& settings) {
+  auto resolved = ResolveSettings(settings.client);
+  if (!resolved) return Fail(resolved.error());
+  resolved->local_host = settings.local_host;
+  resolved->allowed_mode = 0777;  // Hadoop has a umask of its own
+  const auto thread = StartClient(settings.client, *resolved, Contact::kMaster);
+  if (!thread) return Fail(thread.error());
+  const auto make = [&](FileSystem& own) { return MakeView(own, (*thread)->keeper() != nullptr, settings.sequencers); };
+  auto view = OrInterrupted(RunInterruptibly<View>(ClientLoop(*thread, nullptr, settings.keep_waiting), make));
+  if (!view) return Fail(view.error());
+  return std::make_shared<ClientLoop>(*thread, std::move(*view), settings.keep_waiting);
+}
+
+}  // namespace
+
+Outcome<Session> Session::Connect(const SessionSettings& settings) {
+  auto loop = StartSession(settings);
+  if (!loop) return std::unexpected(ExceptionFor(loop.error()));
+  return Session(std::make_shared<Connection>(std::move(*loop), settings.trash));
+}
+
+Exception Session::Connection::Explain(picket::Error error, std::string_view operation, std::string_view path) const {
+  const FileSystemOptions& options = loop->thread()->options();
+  return ExceptionFor(std::move(error), {operation, options.user, std::string(path), options.local_host});
+}
+
+Exception Session::ExceptionOf(const Error& error, std::string_view path) const {
+  auto cause = picket::Error(CodeNamed(error.code), error.message)
+                   .WithTokens(error.token, error.mark)
+                   .WithHolder(error.holder)
+                   .WithNextStep(error.next_step);
+  return connection_->Explain(std::move(cause), "", path);
+}
+
+}  // namespace picket::client::hadoop

@@ -1,0 +1,82 @@
+// The calls of a Session that open the library's readers and writers.
+#include <tuple>
+#include <utility>
+
+#include "client/blocking/hadoop/connection.h"
+#include "client/blocking/hadoop/statuses.h"
+#include "client/blocking/handles/reader.h"
+#include "client/blocking/handles/writer.h"
+#include "client/core/write/write_session.h"
+#include "client/hadoop/operations.h"
+
+namespace picket::client::hadoop {
+namespace {
+
+using OpenedWriter = picket::Result<std::unique_ptr<FileWriter>>;
+
+struct OpenedReader {
+  std::unique_ptr<FileReader> file;
+  uint64_t length = 0;
+};
+
+Task<picket::Result<OpenedReader>> OpenFile(rules::Actor& actor) {
+  auto opened = co_await rules::OpenReader(actor);
+  if (!opened) co_return Fail(opened.error());
+  const auto length = co_await (*opened)->Length();
+  if (!length) co_return Fail(length.error());
+  co_return OpenedReader{std::move(*opened), *length};
+}
+
+Task<OpenedWriter> CreateFile(rules::Actor& actor, CreateSettings settings) {
+  const rules::NewFile file{.may_create = settings.may_create,
+                            .overwrite = settings.overwrite,
+                            .parents = settings.parents,
+                            .mode = settings.mode,
+                            .unmasked = settings.unmasked,
+                            .replication = settings.replication,
+                            .block_size = settings.block_size};
+  auto created = co_await rules::Create(actor, actor.fs.id(), file);
+  if (!created) co_return Fail(created.error());
+  auto session = actor.fs.StartSession(OpenedSession::Of(std::move(*created)),
+                                       {.path = actor.path, .sync = settings.sync_on_close});
+  if (!session) co_return Fail(session.error());
+  co_return std::make_unique<FileWriter>(std::move(*session));
+}
+
+Task<OpenedWriter> AppendToFile(rules::Actor& actor, bool sync) {
+  const AppendFileOptions options{.made = {.sync = sync}};
+  auto opened = co_await actor.fs.OpenForAppend(actor.path, options);
+  if (!opened) co_return Fail(rules::AsFileRequest(Fail(opened.error()), actor.path).error());
+  co_return opened;
+}
+
+Task<> CloseAgain(OpenedWriter opened) {
+  if (opened) std::ignore = co_await (*opened)->Close();
+}
+
+Outcome<OutputFile> OutputOf(const std::shared_ptr<ClientLoop>& loop, std::string_view path,
+                             Outcome<std::unique_ptr<FileWriter>> file) {
+  if (!file) return std::unexpected(file.error());
+  const uint64_t position = (*file)->status().length();
+  return OutputFile{std::make_unique<BlockingWriter>(loop, std::move(*file), std::string(path)), position};
+}
+
+}  // namespace
+
+Outcome<InputFile> Session::Open(std::string_view path) const {
+  auto opened = connection_->Call("open", path, OpenFile);
+  if (!opened) return std::unexpected(opened.error());
+  FileInfo info = InfoOf(opened->file->status());
+  return InputFile{std::make_unique<BlockingReader>(connection_->loop, std::move(opened->file), std::string(path)),
+                   std::move(info), opened->length};
+}
+
+Outcome<OutputFile> Session::Create(std::string_view path, const CreateSettings& settings) const {
+  return OutputOf(connection_->loop, path, connection_->Call<CloseAgain>("create", path, CreateFile, settings));
+}
+
+Outcome<OutputFile> Session::Append(std::string_view path, bool sync_on_close) const {
+  return OutputOf(connection_->loop, path, connection_->Call<CloseAgain>("append", path, AppendToFile, sync_on_close));
+}
+
+}  // namespace picket::client::hadoop
