@@ -19,6 +19,7 @@ from harness import background, eventually, freeze, main
 from security.secure_case import SecureTest
 
 DATA = random.Random(1).randbytes(2 * CHUNK + 70_001)
+FILE_SYSTEM = "org.apache.hadoop.fs.FileSystem"
 BAD_ARGUMENT = "HadoopIllegalArgumentException"
 
 
@@ -136,6 +137,16 @@ class Native(SecureTest):
         self.raises("FileAlreadyExistsException", files.mkdirs, path)
         recoverable = [each.hasPathCapability("/", "fs.capability.lease.recoverable") for each in (files, self.files)]
         self.assertEqual(recoverable, [False, True])
+
+        # The exit of a JVM closes its file systems, although Hadoop does not cache them.
+        one, two, three = (jvm.java_class(FILE_SYSTEM).get(self.configuration(jvm)) for _ in range(3))
+        self.assertFalse(one.equals(two))
+        one.create(f"{self.home}/open").write(b"saved")
+        self.assertTrue(two.deleteOnExit(path) and two.deleteOnExit(f"{self.home}/open"))
+        self.assertTrue(three.cancelDeleteOnExit(f"{self.home}/open"))
+        jvm.process.terminate()
+        jvm.process.wait(60)
+        self.assertEqual((self.files.open("open").readAllBytes(), self.files.exists("f")), (b"saved", False))
 
     def test_block_locations_and_checksums(self) -> None:
         self.put("f", DATA)
@@ -307,10 +318,55 @@ class Native(SecureTest):
         for user, credentials in (("ann", host), ("ann", "")):
             self.raises("AccessControlException", lambda: self.connect(user, credentials=credentials))
 
+    def lock(self, name: str) -> tuple["subprocess.Popen[bytes]", str]:
+        """The holder, which a line of input ends, and its sequencer."""
+        holder = self.enterContext(background(self.ann.start(
+            "lock", f"{self.home}/{name}", "--", "sh", "-c", "echo $PICKET_SEQUENCER; read line",
+            stdin=subprocess.PIPE)))
+        return holder, holder.stdout.readline().decode()
+
+    def configuration(self, jvm: hadoop.Jvm, sequencer: str = "") -> JavaObject:
+        """Without Hadoop's defaults, as Spark's executors have it."""
+        configuration: JavaObject = jvm.call("org.apache.hadoop.conf.Configuration", "new", False)
+        configuration.set("fs.defaultFS", self.uri)
+        configuration.set("fs.picket.credentials", self.ann.credentials)
+        configuration.set("fs.AbstractFileSystem.picket.impl", "picket.hadoop.PicketFs")
+        if sequencer:
+            configuration.set("fs.picket.sequencer", sequencer)
+        return configuration
+
+    def test_each_job_of_a_jvm_is_fenced_by_its_own_configuration(self) -> None:
+        (holder, ending), (_, lasting) = self.lock("one"), self.lock("two")
+        get = self.jvm.java_class(FILE_SYSTEM).get
+        before, fenced, other, after, changed, reused = (
+            get(self.configuration(self.jvm, sequencer)) for sequencer in ("", ending, lasting, "", "", ending))
+        context = self.jvm.java_class("org.apache.hadoop.fs.FileContext").getFileContext(self.uri, changed.getConf())
+        changed.getConf().set("fs.picket.sequencer", ending)
+        reused.getConf().set("fs.picket.sequencer", lasting)
+        self.assertTrue(changed.mkdirs(f"{self.home}/in-time"))
+        holder.communicate(b"\n", timeout=60)
+
+        path = f"{self.home}/late"
+        for number, call in enumerate((fenced.mkdirs, changed.mkdirs, changed.create, reused.mkdirs,
+                                       lambda name: context.mkdir(name, "755", True))):
+            with self.subTest(number), self.assertRaisesRegex(hadoop.JavaError, "STALE_LOCK.*fs.picket.sequencer"):
+                call(path)
+        self.assertFalse(before.exists(path))
+        for number, files in enumerate((before, other, after, get(reused.getConf()))):
+            self.assertTrue(files.mkdirs(f"{path}/{number}"))
+            files.close()
+        self.assertTrue(get("file:///", fenced.getConf()).equals(get("file:///", other.getConf())), "others are cached")
+
+    def test_advice_names_the_settings_of_hadoop(self) -> None:
+        for credentials in ("", f"{self.scratch}/none"):
+            with self.assertRaisesRegex(hadoop.JavaError, "set fs.picket.credentials"):
+                self.connect(credentials=credentials)
+        with self.assertRaisesRegex(hadoop.JavaError, "set fs.picket.master"):
+            self.jvm.file_system("picket:///")
+
     def test_a_sequencer_fences_the_job(self) -> None:
-        lock = self.enterContext(background(self.ann.start(
-            "lock", f"{self.home}/lock", "--", "sh", "-c", "echo $PICKET_SEQUENCER; read line", stdin=subprocess.PIPE)))
-        job = self.connect(sequencer=lock.stdout.readline().decode())
+        lock, sequencer = self.lock("lock")
+        job = self.connect(sequencer=sequencer)
         out = job.create("part")
         out.write(b"in time")
         out.hflush()

@@ -135,7 +135,7 @@ public class BasicPicketFileSystem extends NamespaceFileSystem {
     statistics.incrementWriteOps(1);
     Path resolved = resolve(path);
     byte[] request = Request.of(operation, resolved.toUri().getPath(), arguments);
-    PicketOutputStream stream = new PicketOutputStream(session(), resolved, request, streams, hsyncUpdatesLength);
+    PicketOutputStream stream = new PicketOutputStream(fencedSession(), resolved, request, streams, hsyncUpdatesLength);
     streams.add(stream);
     return new FSDataOutputStream(stream, statistics, stream.startPosition);
   }

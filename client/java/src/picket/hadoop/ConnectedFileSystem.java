@@ -16,9 +16,10 @@ import org.apache.hadoop.security.UserGroupInformation;
 abstract class ConnectedFileSystem extends FileSystem {
   static final String SCHEME = "picket";
 
-  final OpenStreams streams = new OpenStreams();
+  OpenStreams streams;
+  private AutomaticClose automaticClose;
   private URI uri;
-  private Session session;
+  private Sessions sessions;
   private volatile Path workingDirectory;
 
   @Override
@@ -27,10 +28,14 @@ abstract class ConnectedFileSystem extends FileSystem {
     setConf(configuration);
     uri = URI.create(SCHEME + "://" + (name.getRawAuthority() == null ? "/" : name.getRawAuthority()));
     UserGroupInformation user = UserGroupInformation.getCurrentUser();
-    session = Session.open(uri.toString(), new Settings(uri, configuration).forSession(user.getShortUserName()));
+    automaticClose = new AutomaticClose(this, user);
+    streams = new OpenStreams(automaticClose);
+    sessions = new Sessions(uri, configuration, user.getShortUserName());
+    Session session = sessions.first;
+    CacheBypass.install(configuration);
     // A service would otherwise lend its own rights to whoever it acts for.
     if (user.getRealUser() != null && !session.user().equals(user.getShortUserName())) {
-      session.handle.close();
+      sessions.close();
       throw new AccessControlException(uri + ": the certificate of user " + session.user() + " cannot act for "
           + user.getShortUserName() + "; set fs.picket.credentials to those of a host that may");
     }
@@ -40,18 +45,56 @@ abstract class ConnectedFileSystem extends FileSystem {
   /** Closes the open streams first, as HDFS does. Other calls that wait in other threads fail. */
   @Override
   public void close() throws IOException {
-    Handle connection = session == null ? null : session.handle;
+    if (sessions == null) {
+      return;
+    }
+    automaticClose.removeAllOwn();
+    Sessions connections = sessions;
     Closeable deleteOnExit = super::close;
-    try (connection; deleteOnExit) {
+    try (connections; deleteOnExit) {
       streams.closeAll();
     }
   }
 
+  @Override
+  public boolean deleteOnExit(Path path) throws IOException {
+    Path resolved = resolve(path);
+    if (!super.deleteOnExit(resolved)) {
+      return false;
+    }
+    ConnectedFileSystem earlier = automaticClose.add(resolved);
+    if (earlier != null && earlier != this) {
+      earlier.unmark(resolved);
+    }
+    return true;
+  }
+
+  /** Programs expect a later FileSystem.get to return the file system that has marked the path. */
+  @Override
+  public boolean cancelDeleteOnExit(Path path) {
+    Path resolved = resolve(path);
+    ConnectedFileSystem owner = automaticClose.remove(resolved);
+    return owner != null && owner.unmark(resolved);
+  }
+
+  private boolean unmark(Path resolved) {
+    return super.cancelDeleteOnExit(resolved);
+  }
+
+  /** For reads, which no lock fences. */
   Session session() {
-    if (session == null) {
+    return sessions().first;
+  }
+
+  Session fencedSession() throws IOException {
+    return sessions().fencedBy(getConf());
+  }
+
+  private Sessions sessions() {
+    if (sessions == null) {
       throw new IllegalStateException("this file system is not initialised; get one from FileSystem.get");
     }
-    return session;
+    return sessions;
   }
 
   /** The qualified path, which must belong to this file system and be valid in HDFS. */
@@ -83,7 +126,7 @@ abstract class ConnectedFileSystem extends FileSystem {
 
   Reply change(String operation, Path path, Object... arguments) throws IOException {
     statistics.incrementWriteOps(1);
-    return session().call(operation, nameOf(path), arguments);
+    return fencedSession().call(operation, nameOf(path), arguments);
   }
 
   @Override

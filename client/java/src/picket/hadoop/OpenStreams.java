@@ -3,6 +3,7 @@ package picket.hadoop;
 import java.io.Closeable;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
@@ -14,10 +15,18 @@ import org.apache.hadoop.io.MultipleIOException;
 final class OpenStreams {
   private final Set<Closeable> inputs = Collections.newSetFromMap(new WeakHashMap<>());
   private final Set<Closeable> outputs = new HashSet<>();
+  private final AutomaticClose automaticClose;
   private boolean closed;
+
+  OpenStreams(AutomaticClose automaticClose) {
+    this.automaticClose = automaticClose;
+  }
 
   /** Closes the stream and throws if the file system was closed while the stream was opened. */
   void add(Closeable stream) throws IOException {
+    if (stream instanceof PicketOutputStream) {
+      automaticClose.add(stream);
+    }
     synchronized (this) {
       if (!closed) {
         (stream instanceof PicketOutputStream ? outputs : inputs).add(stream);
@@ -31,6 +40,7 @@ final class OpenStreams {
   synchronized void remove(Closeable stream) {
     inputs.remove(stream);
     outputs.remove(stream);
+    automaticClose.removeOwn(stream);
   }
 
   void closeAll() throws IOException {
@@ -40,10 +50,14 @@ final class OpenStreams {
       streams.addAll(inputs);
       streams.addAll(outputs);
     }
+    closeEach(streams);
+  }
+
+  static void closeEach(Collection<? extends Closeable> all) throws IOException {
     List<IOException> failures = new ArrayList<>();
-    for (Closeable stream : streams) {
+    for (Closeable each : all) {
       try {
-        stream.close();
+        each.close();
       } catch (IOException e) {
         failures.add(e);
       }

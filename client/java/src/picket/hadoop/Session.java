@@ -10,7 +10,7 @@ import org.apache.hadoop.util.DataChecksum;
 /**
  * A file system's claim on a connection to the cluster. Thread-safe.
  *
- * <p>File systems with equal settings share the connection: FileContext makes one for each call, and closes none.
+ * <p>File systems with equal settings share the connection: each FileSystem.get makes one, and few are closed.
  */
 final class Session {
   /** What the master has said at the start. */

@@ -33,11 +33,11 @@ final class Settings {
     this.authority = uri.getAuthority() == null ? "" : uri.getAuthority();
   }
 
-  /** What Session::Connect takes. File systems for which it is equal can share a connection. */
-  byte[] forSession(String user) {
+  /** What Native.connect takes before the sequencers. */
+  Object forSession(String user) {
     String host = configuration.getTrimmed(key("local.host"));
-    return Request.of(master(), user, configuration.getTrimmed(key("credentials"), ""), timeoutMs(),
-        host != null ? host : OwnAddress.VALUE, flag("trash", true), sequencers());
+    return new Object[] {master(), user, configuration.getTrimmed(key("credentials"), ""), timeoutMs(),
+        host != null ? host : OwnAddress.VALUE, flag("trash", true)};
   }
 
   boolean syncOnClose() {
@@ -82,7 +82,7 @@ final class Settings {
     return timeout;
   }
 
-  private List<String> sequencers() {
+  List<String> sequencers() {
     String value = configuration.getTrimmed(key("sequencer"));
     // An unset shell variable must not leave a job unfenced.
     if (value != null && value.isEmpty()) {
