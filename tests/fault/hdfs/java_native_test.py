@@ -145,7 +145,7 @@ class Native(SecureTest):
         self.assertTrue(two.deleteOnExit(path) and two.deleteOnExit(f"{self.home}/open"))
         self.assertTrue(three.cancelDeleteOnExit(f"{self.home}/open"))
         jvm.process.terminate()
-        jvm.process.wait(60)
+        jvm.process.communicate(timeout=60)
         self.assertEqual((self.files.open("open").readAllBytes(), self.files.exists("f")), (b"saved", False))
 
     def test_block_locations_and_checksums(self) -> None:
