@@ -2,7 +2,6 @@
 
 #include <isa-l/crc.h>
 #include <openssl/evp.h>
-#include <openssl/hmac.h>
 
 #include <array>
 #include <boost/endian/conversion.hpp>
@@ -61,9 +60,13 @@ std::string CrcBytes(CrcModel model, uint64_t crc) {
   return bytes;
 }
 
+// With EVP_sha256() and the like, OpenSSL would look the algorithm up by its name for each digest.
 const EVP_MD* MethodOf(Algorithm algorithm) {
-  if (algorithm == Algorithm::kMd5) return EVP_md5();
-  return algorithm == Algorithm::kSha1 ? EVP_sha1() : EVP_sha256();
+  static const EVP_MD* const md5 = EVP_MD_fetch(nullptr, "MD5", nullptr);
+  static const EVP_MD* const sha1 = EVP_MD_fetch(nullptr, "SHA1", nullptr);
+  static const EVP_MD* const sha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  if (algorithm == Algorithm::kMd5) return md5;
+  return algorithm == Algorithm::kSha1 ? sha1 : sha256;
 }
 
 }  // namespace
@@ -105,13 +108,17 @@ std::string DigestOf(Algorithm algorithm, std::string_view bytes) {
   return hasher.Finish();
 }
 
+// RFC 2104. OpenSSL's HMAC spends most of its time on such look-ups, and a signature takes five.
 std::string HmacOf(Algorithm algorithm, std::string_view key, std::string_view bytes) {
-  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  unsigned size = 0;
-  PICKET_CHECK(HMAC(MethodOf(algorithm), key.data(), static_cast<int>(key.size()),
-                    reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), digest.data(),
-                    &size) != nullptr);
-  return {digest.begin(), digest.begin() + size};
+  constexpr size_t kBlockBytes = 64;  // of all three hashes
+  std::string padded = key.size() > kBlockBytes ? DigestOf(algorithm, key) : std::string(key);
+  padded.resize(kBlockBytes);
+  const auto keyed = [&](char pad, std::string_view text) {
+    std::string input = padded;
+    for (char& byte : input) byte = static_cast<char>(byte ^ pad);
+    return DigestOf(algorithm, input.append(text));
+  };
+  return keyed(0x5c, keyed(0x36, bytes));
 }
 
 // crc(A B) = crc(A) * x^(8 |B|) + crc(B), modulo the polynomial.
