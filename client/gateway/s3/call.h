@@ -12,8 +12,9 @@
 
 namespace picket::gateway::s3 {
 
-inline constexpr uint64_t kMaxPageEntries = 1000;      // also of a DeleteObjects
-inline constexpr size_t kMasterRequestsInFlight = 32;  // for one S3 request
+inline constexpr uint64_t kMaxPageEntries = 1000;       // also of a DeleteObjects
+inline constexpr size_t kMasterRequestsInFlight = 32;   // for one S3 request
+inline constexpr uint64_t kMaxETagReadBytes = 1 << 30;  // likewise; see open_file.h
 
 // Must not move, because `bucket` points to `fs`.
 struct Call {
@@ -29,6 +30,7 @@ struct Call {
   Preconditions conditions = {};
   std::string document = {};  // the verified body, unless that is an object's content
   Context::StreamSlot slot = {};
+  uint64_t etag_read_budget = kMaxETagReadBytes;
 
   std::string PathOfBucket(const std::string& bucket_name) const {
     const std::string& root = context.options.s3_root;

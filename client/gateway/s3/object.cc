@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "client/gateway/http/url.h"
+#include "client/gateway/s3/open_file.h"
 #include "client/gateway/s3/wire/metadata.h"
 #include "client/gateway/s3/wire/text.h"
 #include "common/base/hex.h"
@@ -105,8 +106,8 @@ Task<S3Result<Object>> FindObject(Call& call, ObjectName name, bool to_read) {
   S3_CO_ASSIGN(reader, co_await bucket.Open(name.key));
   proto::FileStatus status = reader->status();
   if (status.open()) {
-    S3_CO_ASSIGN(readable, co_await reader->Length());
-    status.set_published_length(readable);
+    S3_CO_ASSIGN(summary, co_await SummarizeOpenFile(call, *reader));
+    co_return Object{std::move(summary), std::move(status)};
   }
   co_return Object{Summarize(call.context.env, status), std::move(status)};
 }

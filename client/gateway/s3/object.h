@@ -26,7 +26,7 @@ S3Result<ObjectAttributes> AttributesOf(const Request& request);
 S3Result<ChecksumPlan> ChecksumPlanOf(const proto::Upload& upload);
 
 // A file without a content tag gets an ETag that ends in "-1", which tells clients that it is not an MD5. While it is
-// open it gets a new one each time, because its writer can change bytes in place without telling the master.
+// open its status does not identify its content, so it gets a new one each time; see SummarizeOpenFile.
 ObjectSummary Summarize(Env& env, const proto::FileStatus& status);
 
 struct Object : ObjectSummary {

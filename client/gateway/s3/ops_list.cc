@@ -41,9 +41,24 @@ XmlWriter BeginListing(std::string_view root, const Listing& listing, bool trunc
   return xml;
 }
 
+// Tools download by the size and ETag in a listing, and the master knows neither for an open file. One that cannot be
+// read in time keeps its last known size, with an ETag that never matches.
+Task<> RefreshOpenFiles(Call& call, std::vector<proto::KeyEntry>& entries) {
+  constexpr Nanos kMaxDelay = 10s;
+  const Mono deadline = call.context.env.Now() + kMaxDelay;
+  for (proto::KeyEntry& entry : entries) {
+    if (!entry.status().open() || entry.status().has_content_tag() || call.context.env.Now() > deadline) continue;
+    const auto object = co_await FindObject(call, {call.name.bucket, entry.key()}, /*to_read=*/true);
+    if (!object) continue;
+    entry.mutable_status()->set_length(object->size);
+    entry.mutable_status()->mutable_content_tag()->set_etag(object->etag);
+  }
+}
+
 Task<S3Result<KeyPage<proto::KeyEntry>>> FetchKeys(Call& call, KeyQuery query) {
   S3_CO_ASSIGN(page, co_await call.bucket.List(std::move(query)));
   page.more = page.more && !page.entries.empty();
+  co_await RefreshOpenFiles(call, page.entries);
   co_return std::move(page);
 }
 

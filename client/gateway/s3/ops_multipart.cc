@@ -129,6 +129,7 @@ Task<S3Result<proto::ContentTag>> PublishParts(Call& call, const std::vector<Lis
 }  // namespace
 
 Task<S3Status> CreateMultipartUpload(Call& call) {
+  S3_CO_TRY(CheckKeyDepth(call.name.key));
   S3_CO_ASSIGN(attributes, AttributesOf(call.request));
   S3_CO_ASSIGN(plan, ChecksumPlan::Parse(call.request.Header("x-amz-checksum-algorithm"),
                                          call.request.Header("x-amz-checksum-type")));

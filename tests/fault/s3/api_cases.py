@@ -32,9 +32,12 @@ class ApiCases(S3Case):
                                     ("NotImplemented", {"ServerSideEncryption": "AES256"})):
                 with self.refused(code):
                     self.call("put_object", "k", Body=body, **arguments)
-            for code, key in (("PathConflict", "k/x"), ("InvalidArgument", "/k"), ("InvalidArgument", "d/../k")):
+            for code, key in (("PathConflict", "k/x"), ("InvalidArgument", "/k"), ("InvalidArgument", "d/../k"),
+                              ("KeyTooLongError", "d/" * 65 + "k")):
                 with self.refused(code):
                     self.call("put_object", key, Body=body)
+        with self.refused("KeyTooLongError"):
+            self.call("create_multipart_upload", "d/" * 65 + "k")
         self.call("delete_object", "/k")
         with self.refused("PreconditionFailed"):
             self.call("delete_object", "k", IfMatch="other")
@@ -42,7 +45,7 @@ class ApiCases(S3Case):
         self.assert_object("k", b"old")
 
     def test_keys_are_listed_in_order_as_text(self) -> None:
-        keys = ["\x01\r\n", "%41+ ?#", "</Key>&", "a-c", "a.b/x", "a/", "a/x", "a0", "é"]
+        keys = ["\x01\r\n", "%41+ ?#", "</Key>&", "a-c", "a.b/x", "a/", "a/x", "a0", "d/" * 64 + "k", "é"]
         written = {key: self.call("put_object", key, Body=key.encode())["ETag"] for key in keys}
         self.assertEqual(self.etags(), written)
         for operation in ("list_objects", "list_objects_v2", "list_object_versions"):
@@ -85,6 +88,12 @@ class ApiCases(S3Case):
             for selection in ({"PartNumber": 2}, {"Range": "bytes=-3"}):
                 self.assertEqual(self.call("get_object", "d/k", **selection)["Body"].read(), b"end")
         self.assertNotIn("Uploads", self.s3.list_multipart_uploads(Bucket=self.bucket))
+
+    def test_a_completed_upload_is_mirrored(self) -> None:
+        bodies = [random.randbytes(5 * MIB), b"end"]
+        self.call("complete_multipart_upload", "from/k", **self.upload_parts("from/k", bodies))
+        self.cluster.ok("mirror", f"/{self.bucket}/from", f"/{self.bucket}/to")
+        self.assert_object("to/k", b"".join(bodies))
 
     def test_deleting_a_bucket_ends_its_uploads(self) -> None:
         upload = self.upload_parts("d/k", [b"a", b"b"])

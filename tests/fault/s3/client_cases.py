@@ -6,8 +6,9 @@ import io
 import json
 import pathlib
 import random
+import subprocess
 
-from harness import MIB
+from harness import MIB, PICKET, background, eventually
 from s3_case import S3Case, recipe
 
 ODD_NAME = "a b+c%20&<é>=?#.txt"
@@ -72,6 +73,17 @@ class ClientCases(S3Case):
             self.assertEqual(self.fetch(get), (200, content))
             self.assertEqual(self.etags(), {ODD_NAME: f'"{hashlib.md5(content).hexdigest()}"'})
             self.assertEqual(self.fetch(get.partition("?")[0])[0], 403)
+
+    def test_an_open_file_is_downloaded_in_parts(self) -> None:
+        content = random.randbytes(10 * MIB)
+        writer = self.enterContext(background(subprocess.Popen(
+            [PICKET, "appendToFile", "-", f"/{self.bucket}/log"], env=self.environment(), stdin=subprocess.PIPE)))
+        writer.stdin.write(content)
+        writer.stdin.flush()
+        eventually(lambda: [entry["Size"] for entry in self.s3.list_objects_v2(Bucket=self.bucket).get("Contents", [])]
+                   == [len(content)], "the listing shows all that is written")
+        self.execute("aws", "s3", "sync", f"s3://{self.bucket}", ".", **self.variables)
+        self.assertTrue((self.work / "log").read_bytes() == content)
 
     def test_an_object_is_the_same_file_everywhere(self) -> None:
         content, path = random.randbytes(MULTIPART_BYTES), f"/{self.bucket}/d/f"

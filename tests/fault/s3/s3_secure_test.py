@@ -7,11 +7,12 @@ import pathlib
 import random
 from typing import Any
 
+import api_cases
 import client_cases
 import fencing_cases
 from group.group_case import require_etcd
 from harness import EXIT_NOT_FOUND, MIB, eventually, main
-from security.secure_case import EXIT_PERMISSION, Person, SecureCluster
+from security.secure_case import EXIT_PERMISSION, Person, SecureCluster, tls_context, web
 
 
 class SecureGroup(SecureCluster):
@@ -20,7 +21,7 @@ class SecureGroup(SecureCluster):
         self.settings += ["--masters=2", f"--set=master.audit_log={directory}/audit.log"]
 
 
-class Secure(client_cases.ClientCases, fencing_cases.FencingCases):
+class Secure(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.FencingCases):
     cluster_class = SecureGroup
 
     @classmethod
@@ -72,6 +73,18 @@ class Secure(client_cases.ClientCases, fencing_cases.FencingCases):
         self.assertEqual(self.s3.list_parts(**upload)["Parts"][0]["ETag"], parts[0]["ETag"])
         self.owner.ok("setfacl", "-m", "user:bob:r--", f"/{self.bucket}/secret")
         self.assertEqual(bob.get_object(**secret)["Body"].read(), b"secret")
+
+    def test_quotas_and_metrics_cover_s3(self) -> None:
+        self.cluster.ok("quota", "set", "--bytes=3K", f"/{self.bucket}")
+        upload = self.upload_parts("parts", [bytes(1024)])
+        url = self.s3.generate_presigned_url("put_object", {"Bucket": self.bucket, "Key": "k"})
+        self.assertIn(b"QuotaExceeded", self.fetch(url, "PUT", bytes(1024))[1])
+        self.call("abort_multipart_upload", "parts", UploadId=upload["UploadId"])
+        eventually(lambda: self.fetch(url, "PUT", bytes(1024))[0] == 200, "the space of the parts is free")
+        monitor = str(self.work / "monitor")
+        self.cluster.ok("login", "--out", monitor, stdin=self.cluster.ok("user", "add", "mon", "--role=monitor").raw)
+        metrics = web(self.status["webhdfs"].removeprefix("https://"), "/metrics", tls_context(monitor))[1].decode()
+        self.assertRegex(metrics, r'picket_gateway_requests_total{.*"AbortMultipartUpload".*} [1-9]')
 
     def test_a_request_needs_the_secret(self) -> None:
         for field, code in (("secret_access_key", "SignatureDoesNotMatch"), ("access_key_id", "InvalidAccessKeyId")):

@@ -116,14 +116,25 @@ TEST_F(S3Gateways, OneStreamTooManyGetsSlowDown) {
   EXPECT_EQ(HttpStatus(Must(Finish(BeginRequest(0, "PUT", "more", 100)))), 200);
 }
 
-TEST_F(S3Gateways, AFileThatIsBeingWrittenNeverRepeatsAnETag) {
-  PutObject("f");
-  const std::string closed = ETagHeader("f");
-  EXPECT_EQ(ETagHeader("f"), closed);
-  const auto writer = Must(fs_->OpenForAppend(bucket_.PathOf("f"), {}));
-  Must(writer->Write(PatternBuffer(1, 10, 1)));
-  Must(writer->Flush());
-  EXPECT_EQ(std::set<std::string>({closed, ETagHeader("f"), ETagHeader("f")}).size(), 3U);
+TEST_F(S3Gateways, TheETagOfAnOpenFileChangesExactlyWithItsContent) {
+  PutObject("f", kStreamed);
+  Must(fs_->SetMode(bucket_.PathOf("f"), 0666));
+  std::set<std::string> seen = {ETagHeader("f")};
+  const auto writer = Must(fs_->OpenForWrite(bucket_.PathOf("f"), {}));
+  std::string etag;
+  for (const uint64_t offset : {kStreamed, size_t{0}, kStreamed - 10}) {
+    Must(writer->WriteAt(offset, Buffer::Copy("abcd")));
+    Must(writer->Flush());
+    world_.RunFor(1s);
+    etag = ETagHeader("f");
+    EXPECT_TRUE(seen.insert(etag).second) << offset;
+    const std::string condition = "If-Match: " + etag + "\r\n";
+    EXPECT_EQ(HttpStatus(Must(Finish(BeginRequest(1, "GET", "f", 0, condition + "Range: bytes=1-2\r\n")))), 206);
+    // Only the master can exclude a write between the check and the swap.
+    EXPECT_EQ(HttpStatus(Must(Finish(BeginRequest(1, "PUT", "f", 10, condition)))), 409);
+  }
+  world_.RunFor(40s);  // the writer seals the idle chunk
+  EXPECT_EQ(ETagHeader("f"), etag);
   Must(writer->Close());
   EXPECT_EQ(ETagHeader("f"), ETagHeader("f"));
 }

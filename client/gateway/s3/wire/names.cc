@@ -54,6 +54,11 @@ S3Status CheckKey(std::string_view key) {
   return {};
 }
 
+S3Status CheckKeyDepth(std::string_view key) {
+  if (std::ranges::count(key, '/') <= kMaxKeySlashes) return {};
+  return Refuse(kKeyTooLong, fmt::format("the key {} has more than {} slashes", Quote(key), kMaxKeySlashes));
+}
+
 S3Status CheckVersionId(std::string_view id) {
   if (id == "null") return {};
   return Refuse(kNoSuchVersion, "there is no version " + Quote(id) + ": each object has only the version 'null'");

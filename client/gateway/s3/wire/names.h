@@ -22,6 +22,9 @@ bool IsBucketName(std::string_view name);
 // S3's rules, which are stricter.
 S3Status CheckNewBucketName(std::string_view name);
 S3Status CheckKey(std::string_view key);
+// For a key that is to be written. Its deletion prunes all its parents in one turn of the master's event loop.
+inline constexpr int kMaxKeySlashes = 64;
+S3Status CheckKeyDepth(std::string_view key);
 // NoSuchVersion for any but the one version that an object has.
 S3Status CheckVersionId(std::string_view id);
 // The value of x-amz-copy-source.
