@@ -38,5 +38,5 @@ set_target_properties(picket-many-files PROPERTIES EXCLUDE_FROM_ALL ON)
 
 # What bench/scale puts on a master or a chunkserver; not installed.
 picket_executable(picket-fleet
-  SOURCES fleet/main.cc fleet/clients.cc fleet/fleet.cc fleet/metadata.cc fleet/replicas.cc load/meter.cc
-  LINK picket_master picket_chunkserver picket_allocator picket_env_posix CLI11::CLI11 nlohmann_json::nlohmann_json)
+  SOURCES fleet/main.cc fleet/clients.cc fleet/fleet.cc fleet/metadata.cc fleet/replicas.cc fleet/uploads.cc load/meter.cc
+  LINK picket_client_core picket_master picket_chunkserver picket_allocator picket_env_posix CLI11::CLI11 nlohmann_json::nlohmann_json)

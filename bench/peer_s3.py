@@ -1,13 +1,16 @@
 """S3 for bench/peers: the same requests to Picket's gateway and to MinIO, with one replica and synced writes.
 
-Both get plain HTTP with unsigned payloads. CPU time is that of the servers alone.
+Both serve TLS, verify each request's signature and compute the MD5 of its unsigned payload. Picket also encrypts the
+data between its gateway and its chunkserver, as it does by default. CPU time is that of the servers alone.
 """
 
 import dataclasses
 import os
+import pathlib
 import re
 import secrets
 import shutil
+import ssl
 import subprocess
 import time
 from collections.abc import Sequence
@@ -16,15 +19,17 @@ import events
 import s3_load
 from cluster import Cluster
 from peer_stores import Store
-from programs import PICKET, RUN_SECONDS_MAX
+from programs import RUN_SECONDS_MAX, USER
 from s3_load import Client, Work
 from seaweed import Run
+from tls import LevelCluster
 
 MINIO_ADDRESS = "127.0.0.1:9000"
 MIB = 1 << 20
 PART_BYTES = 8 * MIB
 SMALLEST_PART_BYTES = 5 * MIB
 KEYS_PER_DIRECTORY = 100
+KEYS_SIGNED_AT_ONCE = 5000  # a signature expires
 TINY_DIVISOR = 128
 OBJECTS, LISTED = "/objects", "/listed"  # buckets
 
@@ -50,6 +55,7 @@ ROWS = (
     Row("s3_complete_1000", "parts", 1000, 1),
     Row("s3_list_100k", "listed", 100_000, 3),
 )
+LAST_OF_PLACE = {row.place: row for row in ROWS}
 
 
 class S3Runs:
@@ -62,9 +68,9 @@ class S3Runs:
 
     def _listing(self, count: int) -> Work:
         if not self.listed:
-            for first in range(0, count, KEYS_PER_DIRECTORY):
-                numbers = range(first, min(first + KEYS_PER_DIRECTORY, count))
-                s3_load.small(self.client, "PUT", (f"{LISTED}/{first}/{n}" for n in numbers), size=0)()
+            for first in range(0, count, KEYS_SIGNED_AT_ONCE):
+                numbers = range(first, min(first + KEYS_SIGNED_AT_ONCE, count))
+                s3_load.small(self.client, "PUT", (f"{LISTED}/{n // KEYS_PER_DIRECTORY}/{n}" for n in numbers), 0)()
             self.listed = True
         return s3_load.listing(self.client, LISTED, count)
 
@@ -96,7 +102,7 @@ class S3Runs:
         used, begun = self._cpu_seconds(), time.monotonic()
         work()
         run: Run = {"seconds": time.monotonic() - begun, "cpu_s": self._cpu_seconds() - used}
-        while row is ROWS[-1] and self.large:  # 8 GiB in each round
+        while row is LAST_OF_PLACE[row.place] and self.large:  # up to 5 GiB
             self.client.request("DELETE", self.large.pop(), expected=(204,))
         return run | ({"operations": 0, "bytes": count * PART_BYTES} if row.place == "large" else {"operations": count})
 
@@ -106,11 +112,11 @@ class MinIo(Store):
 
     @classmethod
     def missing(cls) -> list[str]:
-        return [] if shutil.which("minio") else ["minio"]
+        return [program for program in ("minio", "openssl") if not shutil.which(program)]
 
     @classmethod
     def how_to_install(cls) -> str:
-        return "put `minio` of conda-forge's package minio-server on the PATH"
+        return "apt-get install openssl, and put `minio` of conda-forge's package minio-server on the PATH"
 
     @classmethod
     def version(cls) -> str:
@@ -119,7 +125,12 @@ class MinIo(Store):
         return date[0] if date else "of unknown version"
 
     def start(self) -> None:
-        self.client = Client(MINIO_ADDRESS, "bench", secrets.token_hex(20), RUN_SECONDS_MAX)
+        certificates = self.make("home/.minio/certs")
+        self.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                 "-subj", "/CN=minio", "-addext", "subjectAltName=IP:127.0.0.1",
+                 "-keyout", certificates / "private.key", "-out", certificates / "public.crt")
+        self.client = Client(MINIO_ADDRESS, "bench", secrets.token_hex(20), RUN_SECONDS_MAX,
+                             ssl.create_default_context(cafile=certificates / "public.crt"))
         self.server = self.spawn("minio", "env", "MINIO_UPDATE=off", "MINIO_BROWSER=off", f"HOME={self.make('home')}",
                                  "MINIO_ROOT_USER=bench", f"MINIO_ROOT_PASSWORD={self.client.secret}",
                                  "minio", "server", "--address", MINIO_ADDRESS, self.make("data"))
@@ -133,14 +144,14 @@ class MinIo(Store):
         return True
 
     @staticmethod
-    def picket_cluster(directory: str) -> Cluster:
-        return Cluster(PICKET, directory, chunkservers=1, gateways=1, master_default_replication=1,
-                       gateway_trash="false")
+    def picket_cluster(directory: pathlib.Path) -> Cluster:
+        return LevelCluster(directory, USER, "encrypt", chunkservers=1,
+                            settings={"gateways": 1, "master_default_replication": 1, "gateway_trash": "false"})
 
     def runners(self, cluster: Cluster, tiny: bool) -> list[S3Runs]:
         """Picket's and its own."""
         key = cluster.ask("s3", "key", "create", "--user", cluster.user)
-        picket = Client(key["endpoint"].removeprefix("http://"), key["access_key_id"], key["secret_access_key"],
-                        RUN_SECONDS_MAX)
+        picket = Client(key["endpoint"].removeprefix("https://"), key["access_key_id"], key["secret_access_key"],
+                        RUN_SECONDS_MAX, ssl.create_default_context(cafile=key["ca_file"]))
         divisor = TINY_DIVISOR if tiny else 1
         return [S3Runs(picket, cluster.pids, divisor), S3Runs(self.client, [self.server.pid], divisor)]

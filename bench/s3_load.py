@@ -8,6 +8,7 @@ import os
 import re
 import selectors
 import socket
+import ssl
 import sys
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
@@ -26,14 +27,27 @@ SMALL_BYTES = 4096
 PARTS_IN_FLIGHT = 10  # as in the AWS CLI
 
 
-def _exchange_all(client: Client, requests: list[bytes], body_bytes: int) -> None:
-    """Each response must have status 200 and a body of that size."""
-    host, _, port = client.address.rpartition(":")
+def _connect(client: Client) -> socket.socket:
+    connection = client.connect()
+    connection.connect()
+    opened: socket.socket = connection.sock
+    return opened
+
+
+def _receive(connection: socket.socket) -> bytes | None:
+    """None if only a session ticket or a part of a TLS record has arrived."""
+    try:
+        return connection.recv(1 << 16)
+    except ssl.SSLWantReadError:
+        return None
+
+
+def _exchange_all(client: Client, connections: list[socket.socket], requests: list[bytes], body_bytes: int) -> None:
+    """Each response must have status 200 and a body of that size. Closes the connections."""
     waiting = iter(requests)
     with contextlib.ExitStack() as stack, selectors.DefaultSelector() as selector:
-        for _, first in zip(range(CONNECTIONS), waiting):
-            connection = stack.enter_context(socket.create_connection((host, int(port))))
-            connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        for connection, first in zip(connections, waiting):
+            stack.enter_context(connection).setblocking(False)  # one request always fits into the send buffer
             selector.register(connection, selectors.EVENT_READ, (connection, bytearray()))
             connection.sendall(first)
         while selector.get_map():
@@ -41,7 +55,9 @@ def _exchange_all(client: Client, requests: list[bytes], body_bytes: int) -> Non
                 raise TimeoutError(f"{client.address} does not answer")
             for key, _ in ready:
                 connection, received = key.data
-                received += (more := connection.recv(1 << 16))
+                if (more := _receive(connection)) is None:
+                    continue
+                received += more
                 head, separator, body = received.partition(b"\r\n\r\n")
                 if not more or (separator and not head.startswith(b"HTTP/1.1 200")) or len(body) > body_bytes:
                     raise RuntimeError(f"unexpected response from {client.address}: {bytes(received[:1000])!r}")
@@ -61,7 +77,8 @@ def small(client: Client, method: str, paths: Iterable[str], size: int = SMALL_B
         target, headers = client.sign(method, path)
         lines = [f"{method} {target} HTTP/1.1", *map(": ".join, headers.items()), f"content-length: {len(body)}"]
         requests.append("\r\n".join([*lines, "", ""]).encode() + body)
-    return lambda: _exchange_all(client, requests, size if method == "GET" else 0)
+    connections = [_connect(client) for _ in requests[:CONNECTIONS]]
+    return lambda: _exchange_all(client, connections, requests, size if method == "GET" else 0)
 
 
 def download(client: Client, path: str, size: int) -> Work:

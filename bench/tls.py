@@ -45,10 +45,10 @@ class LevelCluster(Cluster):
 
     def __init__(self, parent: pathlib.Path, user: str, level: str | None = None,
                  build: pathlib.Path = BUILD, variables: dict[str, str] | None = None,
-                 settings: Json | None = None) -> None:
+                 settings: Json | None = None, chunkservers: int = CHUNKSERVERS) -> None:
         self._variables = variables or {}
         self.level = level
-        super().__init__(str(build / "client" / "cli" / "picket"), parent, CHUNKSERVERS, build=build, user=user,
+        super().__init__(str(build / "client" / "cli" / "picket"), parent, chunkservers, build=build, user=user,
                          **(settings or {}))
 
     def start(self, chunkservers: int) -> None:

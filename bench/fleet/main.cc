@@ -5,6 +5,7 @@
 //   picket-fleet replicas --dir DIR --chunks N --into DIR
 //   picket-fleet run --dir DIR --chunks N --servers N --master HOST:PORT --pid PID
 //   picket-fleet change --dir DIR --master-port PORT --per-second N
+//   picket-fleet upload --dir DIR --master-port PORT --key KEY [--first-file N]
 // `run` prints a line of JSON for each phase.
 #include <fcntl.h>
 
@@ -20,6 +21,7 @@
 #include "bench/fleet/clients.h"
 #include "bench/fleet/fleet.h"
 #include "bench/fleet/replicas.h"
+#include "bench/fleet/uploads.h"
 #include "bench/load/meter.h"
 #include "common/env/posix/fd.h"
 #include "common/env/posix/posix_env.h"
@@ -33,6 +35,8 @@ constexpr char kOwner[] = "bench";  // of the generated files; no superuser, so 
 struct Options {
   std::string dir;
   std::string into;
+  std::string key;
+  std::optional<uint64_t> first_file;
   Shape shape{.chunks = 1'000'000, .servers = 100};
   uint16_t master_port = kMasterPort;
   pid_t master_pid = 0;
@@ -123,6 +127,12 @@ class Run {
     co_return Status();
   }
 
+  Task<Status> Upload() {
+    files_.emplace(env_, FileSystemOptions{.master = MastersOf(options_), .user = kOwner, .group = kOwner});
+    return options_.first_file ? MakeLargestUpload(&*files_, options_.key, *options_.first_file)
+                               : CompleteLargestUpload(&*files_, options_.key);
+  }
+
  private:
   Mono Deadline() const { return env_.Now() + std::chrono::seconds(options_.patience_s); }
   Task<Status> AwaitAll(uint64_t (Fleet::*finished)() const) {
@@ -201,6 +211,7 @@ class Run {
   Fleet fleet_;
   Clients clients_;
   std::list<Clients> others_;
+  std::optional<FileSystem> files_;
   pid_t measured_;
   std::optional<Meter> meter_;
 };
@@ -244,6 +255,10 @@ int Main(int argc, char** argv) {
   CLI::App* change = app.add_subcommand("change", "Make directories at a steady rate");
   change->add_option("--master-port", options.master_port, "Where the master listens, on loopback")->required();
   change->add_option("--per-second", options.changes_per_second, "The rate");
+  CLI::App* upload = app.add_subcommand("upload", "Make a multipart upload of 10,000 parts, or complete it");
+  upload->add_option("--master-port", options.master_port, "Where the master listens, on loopback")->required();
+  upload->add_option("--key", options.key, "In the bucket /bench")->required();
+  upload->add_option("--first-file", options.first_file, "The file that becomes part 1. Without it, complete the upload");
   CLI11_PARSE(app, argc, argv);
   if (options.shape.replication > options.shape.servers) {
     std::fprintf(stderr, "picket-fleet: %llu replicas need as many servers\n",
@@ -255,9 +270,10 @@ int Main(int argc, char** argv) {
   PosixEnv env({.name = "picket-fleet", .log_level = LogLevel::kWarning});
   MetadataMaker maker(env);
   std::unique_ptr<Run> running;
+  const auto script = run->parsed() ? &Run::Script : upload->parsed() ? &Run::Upload : &Run::Change;
   Task<Status> task = fill->parsed()       ? maker.Make(options.dir, options.shape)
                       : replicas->parsed() ? MakeReplicas(&env, options.dir, options.into, options.shape)
-                                           : Measure(&env, &options, &running, run->parsed() ? &Run::Script : &Run::Change);
+                                           : Measure(&env, &options, &running, script);
   env.Spawn(Keep(&env, std::move(task), &outcome));
   env.Run();
   if (outcome && *outcome) return 0;
