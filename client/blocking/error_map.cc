@@ -64,6 +64,7 @@ Error Public(const picket::Error& error) {
   out.token = error.token;
   out.mark = error.mark;
   out.holder = error.holder;
+  out.cluster_full = error.detail == ErrorDetail::kClusterFull;
   return out;
 }
 

@@ -37,6 +37,7 @@ struct Error {
   uint64_t token = 0;     // fencing: what this client held (epoch << 32 | counter)
   uint64_t mark = 0;      //          what it was refused for
   std::string holder;     //          who holds it now, if known
+  bool cluster_full = false;  // with kUnavailable: enough chunkservers are live, but too few have free space
   // "CODE: message (token 1.2, current token 1.3, holder …); next step"
   std::string ToString() const;
 };

@@ -34,7 +34,8 @@ struct ToPython {
     return py::reinterpret_steal<py::object>(decoded);
   }
   static py::object From(const client::Error& error) {
-    return py::handle(failure_type)(Tuple(std::string(ErrorKindName(error.kind)), error.code, error.ToString()));
+    const client::ErrorKind kind = error.cluster_full ? client::ErrorKind::kNoSpace : error.kind;
+    return py::handle(failure_type)(Tuple(std::string(ErrorKindName(kind)), error.code, error.ToString()));
   }
   static py::object From(const client::FileStatus& s) {
     return Tuple(s.path, s.type == client::FileType::kDirectory, s.length, s.mode, s.owner, s.group, s.mtime_ns,

@@ -107,9 +107,6 @@ def warn(text: str) -> None:
 
 
 def make_error(kind: str, code: str, text: str) -> PicketError:
-    # The library's public errors lack ErrorDetail::kClusterFull. The text is that of master/servers/cluster_full.cc.
-    if code == "NOT_ENOUGH_REPLICAS" and "the cluster is full: " in text:
-        kind = "no space"
     error_class, number = _KINDS.get(kind, (PicketError, errno.EIO))
     error = error_class(errno.EDQUOT if code == "QUOTA_EXCEEDED" else number, text)
     error.code = code
