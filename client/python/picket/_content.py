@@ -10,11 +10,12 @@ from ._arguments import Bytes, CreateOptions, Path, as_bytes, as_path, as_paths,
 from ._calls import call, call_with_callback
 from ._connection import Handle
 from ._namespace import NamespaceCalls, status_or_error
+from ._upload import Upload
 from .errors import InvalidArgumentError, PicketError, checked, translate, warn
 from .reader import Reader
 from .records import RecordAppender, iterate_records
 from .values import FileStatus, Record
-from .writer import TextWriter, Upload, Writer, check_text_options
+from .writer import TextWriter, Writer, check_text_options
 
 _SMALL_FILE_BYTES = 1 << 20
 _MODES = {kind + form for kind in "rwxa" for form in ("", "b", "t")}

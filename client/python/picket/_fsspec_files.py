@@ -8,9 +8,10 @@ from typing import Any
 from fsspec.spec import AbstractBufferedFile
 
 from ._calls import call
+from ._upload import remove_temporary
 from .client import Client
 from .reader import Reader
-from .writer import BaseWriter, Writer, remove_temporary
+from .writer import BaseWriter, Writer
 
 
 class StagedFile:
@@ -19,9 +20,12 @@ class StagedFile:
     def __init__(self, client: Client, writer: BaseWriter, path: str, overwrite: bool) -> None:
         self._client, self.writer, self._path, self._overwrite = client, writer, path, overwrite
         self._discard_writer = self.writer.discard
+        self._discarded = False
         vars(self.writer).update(commit=self.commit, discard=self.discard)
 
     def commit(self) -> None:
+        if self._discarded:  # by an exception that the transaction has survived
+            return
         self.writer.close()
         try:
             self._client.rename(self.writer.name, self._path)
@@ -32,6 +36,7 @@ class StagedFile:
             self.discard()
 
     def discard(self) -> None:
+        self._discarded = True
         self._discard_writer()
         with contextlib.suppress(FileNotFoundError):
             call(lambda: remove_temporary(self._client._connection, self.writer.name))

@@ -20,10 +20,11 @@ from fsspec.core import get_compression
 from . import _moves
 from ._arguments import Bytes
 from ._fsspec_files import CachedReader, CompressedWriter, StagedFile
+from ._upload import is_temporary, temporary_name
 from .client import Client
 from .errors import make_error
 from .values import FileStatus
-from .writer import TextWriter, check_text_options, is_temporary, temporary_name
+from .writer import TextWriter, check_text_options
 
 _SCHEME = "picket://"
 _DEFAULT_PORT = 7400

@@ -1,116 +1,24 @@
-"""Files that are open for writing.
+"""Files that are open for writing."""
 
-The master hides a replacement until it is closed, but shows a new file at once and keeps what a dead writer has sent.
-So a new file is written under a temporary name, and renamed when it is complete.
-"""
-
-import contextlib
 import errno
 import io
-import os
-import posixpath
-import re
 import threading
 from collections.abc import Callable
 from typing import Any
 
 from . import _native
-from ._arguments import CreateOptions
 from ._calls import call, clean_up
-from ._connection import Connection, Handle
+from ._connection import Handle
 from ._unclosed import finalize_at_exit
-from .errors import PicketError, make_error, translate, warn
-from .values import FileStatus
+from ._upload import Upload
+from .errors import PicketError, warn
 
 _NO_SPACE = memoryview(b"")
-
-
-def temporary_name(path: str) -> str:
-    """In the same directory, so that the file gets its defaults, ACL and quota."""
-    return posixpath.join(posixpath.dirname(path.rstrip("/")), f".picket-{os.urandom(12).hex()}.tmp")
-
-
-def is_temporary(name: str) -> bool:
-    return bool(re.fullmatch(r"\.picket-[0-9a-f]{24}\.tmp", name))
-
-
-def remove_temporary(connection: Connection, path: str) -> None:
-    """No other client uses this name, so it needs no fence."""
-    connection.unfenced().get().remove(path, (False, True, None))
 
 
 def check_text_options(encoding: str | None, errors: str | None, newline: str | None) -> None:
     """Raises what the built-in open() would, before any change is made."""
     io.TextIOWrapper(io.BytesIO(), encoding or "utf-8", errors, newline)
-
-
-class Upload:
-    """The blocking steps of writing one file. Its lock makes `discard` wait for a step that was interrupted."""
-
-    def __init__(self, connection: Connection, path: str, options: CreateOptions, append: bool) -> None:
-        self.path, self.appends, self.start = path, append, 0
-        self._connection, self._overwrite = connection, options.overwrite
-        self._temporary = ""
-        self._lock = threading.Lock()
-        client = connection.get()
-        if append:
-            self.native = client.append(path, (True, options, options.sync, options.if_version))
-            self.start = FileStatus(*client.stat(path)).size
-            return
-        try:
-            options = options.replacing(FileStatus(*client.stat(path)).mode)
-        except _native.Failure as failure:
-            if not isinstance(translate(failure), FileNotFoundError):
-                raise
-            if options.if_version is None:
-                self._temporary = temporary_name(path)
-        try:
-            self.native = client.create(self._temporary or path, options)
-        except _native.Failure as failure:
-            raise self._with_final_name(failure) from None
-
-    def _with_final_name(self, failure: _native.Failure) -> _native.Failure:
-        kind, code, text = failure.args[0]
-        return _native.Failure((kind, code, text.replace(self._temporary or self.path, self.path)))
-
-    def send(self, size: int, then: Callable[[_native.Writer], object] | None) -> None:
-        with self._lock:
-            try:
-                self.native.advance(size)
-                if then:
-                    then(self.native)
-            except _native.Failure as failure:
-                raise self._with_final_name(failure) from None
-
-    def publish(self, native: _native.Writer) -> None:
-        if self._temporary:
-            self._check_not_moved()
-        native.close()
-        if self._temporary:
-            self._connection.get().rename(self._temporary, self.path, self._overwrite, (None,))
-
-    def _check_not_moved(self) -> None:
-        """An open file can be abandoned wherever it is now. A closed one would stay there under its temporary name."""
-        try:
-            self._connection.get().stat(self._temporary)
-        except _native.Failure as failure:
-            if not isinstance(translate(failure), FileNotFoundError):
-                raise
-            raise make_error("not found", "NOT_FOUND", f"{self.path} is discarded, because its directory or temporary "
-                             "file was moved or removed while it was open; write it again") from None
-
-    def discard(self, unsent: int = 0) -> None:
-        if self.appends:
-            return self.send(unsent, self.publish)
-        if self._temporary and self._lock.locked():  # the interrupted step may outlast the process
-            with contextlib.suppress(_native.Failure):
-                return remove_temporary(self._connection, self._temporary)
-        with self._lock:
-            try:
-                self.native.abandon()
-            except _native.Failure:
-                if self._temporary:
-                    remove_temporary(self._connection, self._temporary)
 
 
 class BaseWriter(io.BufferedIOBase):

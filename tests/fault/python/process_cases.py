@@ -5,6 +5,7 @@ import os
 import re
 import signal
 import threading
+from unittest import mock
 
 from harness import MIB, eventually, freeze
 from python_case import HERE, picket
@@ -62,6 +63,9 @@ class ProcessCases:
     def servers_paused(self):
         return paused(*(process["pid"] for process in self.cluster.processes().values()))
 
+    def leases(self):
+        return re.findall(rf"{self.dir}/[\w.-]+", self.cluster.ok("lease", "ls").raw.decode())
+
     def interrupt(self, function, *arguments):
         """The signal comes from a Python thread, which runs only if the call has released the GIL."""
         timer = threading.Timer(0.3, os.kill, (os.getpid(), signal.SIGINT))
@@ -118,7 +122,8 @@ class ProcessCases:
             self.assertIn("KeyboardInterrupt", self.finish(program, code=-signal.SIGINT)[1])
 
     def test_a_forked_child_leaves_the_parents_lock_and_writer_alone(self):
-        out, _ = self.finish(self.start_python(FORK))
+        out, _ = self.finish(self.start_python("import os; os.umask(0o027)\n" + FORK))
+        self.assertEqual(self.client.stat(self.path + ".out").mode, 0o640)
         self.assertRegex(out, "belongs to the parent.*\n.*was replaced")
         self.assertEqual(self.client.read_bytes(self.path + ".out"), b"parent")
 
@@ -134,12 +139,25 @@ class ProcessCases:
         self.client.lock(self.path + ".lock", timeout=60).release()
         self.assertFalse(self.client.stat(self.path).is_open)
 
-    def test_an_interrupted_file_is_removed_while_chunkservers_hang(self):
+    def test_a_killed_writer_leaves_nothing(self):
+        program = self.start_python(
+            PRELUDE + "file = client.open(path, 'wb')\nfile.write(bytes(3 << 20))\nfile.sync()\ninput('ready')")
+        self.assertEqual(program.stdout.read(5), "ready")
+        program.kill()
+        self.finish(program, code=-signal.SIGKILL)
+        self.assertEqual(self.client.listdir(self.dir), [])
+        lease, = self.leases()
+        self.cluster.ok("lease", "recover", lease)  # as the master does when the lease expires
+        self.assertEqual((self.client.listdir(self.dir), self.leases()), ([], []))
+
+    def test_an_interrupted_close_publishes_no_new_file(self):
         writer = self.client.open(self.path, "wb")
         writer.write(b"x")
         writer.sync()
+        writer.write(b"y")
+        events = self.client.watch(self.dir, timeout=60)
         with paused(*(each["pid"] for each in self.cluster.processes().values() if each["role"] == "chunkserver")):
-            writer.write(b"y")
-            self.interrupt(writer.sync)
-            writer.discard()
-            self.holds_only()
+            with mock.patch("picket._calls.CLEAN_UP_SECONDS", 0.1):
+                self.interrupt(writer.close)
+        self.assertEqual(next(event.kind for event in events if event.kind in ("delete", "rename")), "delete")
+        self.holds_only()
