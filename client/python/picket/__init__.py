@@ -7,7 +7,7 @@
 `picket.filesystem` provides picket:// URLs to fsspec.
 """
 
-from . import _native
+from . import _native, _polars
 from .client import Client, HeldLock
 from .errors import (ConflictError, CorruptError, CursorExpiredError, FencedError, LeaseHeldError, PicketError,
                      PicketWarning, UnavailableError)
@@ -23,3 +23,5 @@ __all__ = [
     "LeaseHeldError", "PicketError", "PicketWarning", "Reader", "Record", "RecordAppender", "Snapshot", "TextWriter",
     "UnavailableError", "Watch", "Writer",
 ]
+
+_polars.install()

@@ -1,6 +1,8 @@
 """picket:// in fsspec and in the tools that use it. The cluster has no gateway."""
 
 import concurrent.futures
+import contextlib
+import io
 import os
 import pickle
 import subprocess
@@ -70,8 +72,34 @@ class Fsspec(PythonTest):
         self.same_rows(polars.scan_pyarrow_dataset(dataset).collect().to_pandas())
         polars.DataFrame(COLUMNS).write_parquet(self.urls[1], use_pyarrow=True, pyarrow_options={"filesystem": self.fs})
         self.same_rows(pandas.read_parquet(self.urls[1]))
-        FRAME.to_csv(self.url, index=False)
-        self.same_rows(polars.read_csv(self.url).to_pandas())
+        polars.DataFrame(COLUMNS).write_parquet(f"fsspec+{self.url}.new", use_pyarrow=True)
+        self.same_rows(pandas.read_parquet(f"{self.url}.new"))
+        polars.DataFrame(COLUMNS).write_parquet(f"{self.path}.parts", use_pyarrow=True,
+                                                pyarrow_options={"filesystem": self.fs, "partition_cols": ["part"]})
+        self.same_rows(pandas.read_parquet(f"{self.url}.parts"))
+        for form in ("csv", "ipc", "ipc_stream"):
+            with self.fs.open(self.url, "wb") as file:
+                getattr(polars.DataFrame(COLUMNS), f"write_{form}")(file)
+            for options in ({}, {"use_pyarrow": True}, {"storage_options": self.client.storage_options}):
+                self.same_rows(getattr(polars, f"read_{form}")(self.url, **options).to_pandas())
+
+    def test_polars_takes_no_url_for_a_local_path(self):
+        def refused(function, *arguments, **options):
+            self.assertRaisesRegex(io.UnsupportedOperation, "does not use fsspec", function, *arguments, **options)
+        self.enterContext(contextlib.chdir(self.scratch))
+        frame = polars.DataFrame(COLUMNS)
+        for form in ("csv", "ipc", "ndjson", "parquet"):
+            refused(getattr(polars, f"scan_{form}"), self.url)
+            refused(getattr(frame.lazy(), f"sink_{form}"), path=self.url, mkdir=True, credential_provider=None)
+        for form in ("avro", "csv", "ipc", "ipc_stream", "json", "ndjson", "parquet"):
+            refused(getattr(frame, f"write_{form}"), self.url)
+        refused(polars.read_parquet, self.url)
+        refused(frame.write_parquet, self.url, partition_by="part", credential_provider=None)
+        program = self.start_python("import polars, picket\npolars.LazyFrame().sink_csv('picket:///a', mkdir=True)")
+        self.assertIn("does not use fsspec", self.finish(program, code=1)[1])
+        self.assertFalse(os.path.exists("picket:"))
+        frame.write_parquet("local", partition_by="part")
+        self.same_rows(polars.read_parquet("local").to_pandas())
 
     def test_dask(self):
         for url in self.urls:
@@ -104,6 +132,8 @@ class Fsspec(PythonTest):
     def test_exceptions_and_transactions(self):
         with self.fs.transaction:
             self.fs.pipe_file(self.url, b"older")
+            with self.assertRaises(KeyError), self.fs.open(self.url + ".failed", "w"):
+                raise KeyError
             self.fs.pipe_file(self.url, b"old")
             self.assertFalse(self.fs.exists(self.url))
         with self.assertRaises(KeyError), self.fs.open(self.url, "w") as file:
@@ -220,7 +250,8 @@ class Fsspec(PythonTest):
         self.assertEqual(self.client.listdir(self.dir), ["file", "file-0", "file-1", "with master"])
 
     def test_listings_leave_out_unpublished_files(self):
-        with self.fs.open(self.url, "wb"):
+        with self.fs.transaction:
+            self.fs.pipe_file(self.url, b"data")
             self.assertEqual(self.fs.glob(f"{self.dir}/*") + self.fs.find(self.dir), [])
 
     def test_caches(self):
