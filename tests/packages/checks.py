@@ -231,6 +231,14 @@ def the_library_guide_works(site: Site) -> None:
     expect(site.client.sh("picket tail /user/ann/hello.txt | tail -1"), "hello, line 1000")
 
 
+def the_python_example_works(site: Site) -> None:
+    example = (site.docs / "python.md").read_text().split("```python\n")[1].partition("```")[0]
+    (site.client.home / "job.py").write_text(example.replace('"/', '"/user/ann/'))
+    site.client.sh("sudo apt-get install -y ./python3-picket_*.deb")
+    site.client.sh("echo result | python3 job.py")
+    expect(site.client.sh("picket cat /user/ann/report"), "result")
+
+
 def there_is_one_version_and_a_manual_page_for_each_program(site: Site) -> None:
     client = site.client
     version = client.sh("pkg-config --modversion picket")
@@ -268,4 +276,5 @@ ALL = (the_installation_guide_works, a_destroyed_master_is_replaced_while_a_clie
        a_wrong_configuration_is_not_restarted, restarts_go_on_until_the_cause_is_gone,
        the_drop_in_mounts_the_disk_and_makes_it_writable, a_gateway_serves_with_its_credentials,
        the_servers_return_after_a_reboot, an_upgrade_leaves_the_servers_running, removing_and_purging_keep_the_data,
-       the_torture_tool_passes, the_library_guide_works, there_is_one_version_and_a_manual_page_for_each_program)
+       the_torture_tool_passes, the_library_guide_works, the_python_example_works,
+       there_is_one_version_and_a_manual_page_for_each_program)
