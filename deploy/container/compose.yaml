@@ -8,6 +8,7 @@ x-node: &node
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]
+  secrets: [invitation]
 
 services:
   picket1:
@@ -23,14 +24,12 @@ services:
     hostname: picket2
     command: join /run/secrets/invitation --disk /data
     volumes: ["picket2:/data"]
-    secrets: [invitation]
   picket3:
     <<: *node
     container_name: picket3
     hostname: picket3
     command: join /run/secrets/invitation --disk /data
     volumes: ["picket3:/data"]
-    secrets: [invitation]
 
 volumes:
   picket1:

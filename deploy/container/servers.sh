@@ -82,9 +82,10 @@ stop_servers_at_exit() {
   trap 'exit 0' TERM INT
 }
 
-# supervise TEXT: prints the text once all servers are healthy, and fails when one exits.
+# supervise TEXT [COMMAND]: prints the text once all servers are healthy, and fails when one exits. With a command,
+# the chunkserver may exit: the command then runs once a second, until it has started another.
 supervise() {
-  local pid code
+  local pid code text
   printf '%s\n' "${health_entries[@]}" >"$HEALTH_FILE"
   (picket-health --wait && echo "$1") &
   # `wait -n` would miss a server that has exited before the call.
@@ -92,8 +93,13 @@ supervise() {
     for pid in "${!role_of[@]}"; do
       [[ ! -e /proc/$pid ]] || continue
       wait "$pid" && code=0 || code=$?
-      fail "$((code == 0 ? 1 : code))" "the ${role_of[$pid]} has exited with code $code; stopping the container"
+      text="the ${role_of[$pid]} has exited with code $code"
+      ((code != 128 + 9)) || text+=" (killed; check the container's memory limit)"
+      [[ -n ${2:-} && ${role_of[$pid]} == chunkserver ]] || fail "$((code == 0 ? 1 : code))" "$text; stopping the container"
+      say "$text, and will be restarted; if its disk is lost, see replace-disk in picket-container --help"
+      unset "role_of[$pid]"
     done
+    [[ -z ${2:-} || ${role_of[*]} == *chunkserver* ]] || "$2"
     sleep 1 &
     wait $!
   done

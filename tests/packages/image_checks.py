@@ -103,6 +103,7 @@ def mistakes() -> None:
     container, options = Container("mistake"), ["--network=none"]
     container.start(options, "master").expect_exit(2, "must be local, create, join or a program")
     container.start(options, "local", "--no-such-flag").expect_exit(2, "--no-such-flag")
+    container.start(options, "local", "--help").expect_exit(0, "--allowed-hosts")
     container.start(options, "join", "/run/secrets/none").expect_exit(3, "/run/secrets/none")
     container.start([*options, "--volume=fixed:/data:ro"]).expect_exit(1, "/data is not writable")
 
@@ -142,6 +143,51 @@ def compose() -> None:
     expect(s3(*account, "cat", ":s3:bucket/a"), CONTENT, "the cluster survives the loss of its active master")
     run("podman", "start", second.name)
     second.await_healthy()
+    replace_first_volume(first, second)
+
+
+def replace_first_volume(first: Container, second: Container) -> None:
+    run("podman", "rm", "--force", "--time=0", first.name)
+    run("podman", "volume", "rm", "--force", "compose_picket1")
+    run("podman-compose", "up", "-d", first.name)
+    eventually(lambda: 'does not say "new"' in first.log(), "a lost volume founds no second cluster")
+    # Podman fails to remove a container that exits at that moment.
+    eventually(lambda: run("podman", "rm", "--force", "--time=0", first.name), "the container is removed")
+    second.run("picket", "cluster", "remove", first.name)
+    pathlib.Path("secrets/invitation").write_text(
+        second.run("picket", "cluster", "invite", "master", "chunkserver", "gateway"))
+    file = pathlib.Path("compose.yaml")
+    file.write_text(file.read_text().replace("create ", "join /run/secrets/invitation ").replace(" --gateway", ""))
+    run("podman-compose", "up", "-d", first.name)
+    first.await_healthy()
+    masters = json.loads(second.run("picket", "admin", "masters", "--json"))["masters"]
+    expect((len(masters), second.run("picket", "cat", "/bucket/a")), (3, CONTENT), "the first container joins again")
+
+
+def lost_disk() -> None:
+    run("podman", "network", "create", "test")
+    os.mkdir("disk")
+    os.chown("disk", 7400, 7400)
+    options = [NETWORK, "--volume=node:/data", f"--volume={os.getcwd()}/disk:/disk", "--hostname=node"]
+    node = Container("node").start(options, "create", "--disk", "/disk")
+    node.await_healthy()
+    for state in ("running", "stopped"):
+        if state == "stopped":
+            node.stop()
+        os.rename("disk/picket", state)
+        shutil.rmtree(state)
+        if state == "stopped":
+            node.start(options, "create", "--disk", "/disk")
+            eventually(lambda: "will be restarted" in node.log(), "the chunkserver fails")
+            eventually(lambda: "master" not in node.run("picket-health", code=1), "the master serves without it")
+        node.run("picket-container", "replace-disk", stdin=node.run("picket", "cluster", "invite", "chunkserver"))
+        eventually(lambda: re.search(r"^picket-chunkserver ", run("podman", "top", "node", "args"), re.M),
+                   "the entry point runs the new chunkserver")
+        node.await_healthy()
+        node.run("picket", "put", "--replication=1", "-", f"/{state}", stdin=CONTENT)
+        expect(node.run("picket", "cat", f"/{state}"), CONTENT, f"the lost disk of a {state} container is replaced")
+        node.run("picket", "rm", "--skip-trash", f"/{state}")
+    node.stop()
 
 
 def single_roles() -> None:
@@ -181,6 +227,14 @@ def interrupted_setup() -> None:
     first.stop()
     first.start(options, *arguments).await_healthy()
     expect(len(chunkservers(first)), 1, "a new container finishes the setup")
+    first.run("sh", "-ec", "mv /data/var/lib/picket/gateway /data/old; "
+              "echo 'allowed_hosts = [\"store\"]' >> /data/etc/picket/gateway.toml")
+    first.stop()
+    first.start(options, *arguments, "--name", "store").await_healthy()
+    pathlib.Path("ca.pem").write_text(first.run("cat", "/data/var/lib/picket/gateway/ca.pem"))
+    expect("<html" in curl("--cacert", "ca.pem", "--connect-to", f"store:9870:{first.ip()}:9870",
+                           "https://store:9870/"), True, "a repeated setup gives the gateway a new name")
 
 
-ALL = {check.__name__: check for check in (local, limits, mistakes, compose, single_roles, interrupted_setup)}
+ALL = {check.__name__: check
+       for check in (local, limits, mistakes, compose, lost_disk, single_roles, interrupted_setup)}
