@@ -346,23 +346,28 @@ Task<> Channel::State::Dial(std::shared_ptr<State> self, std::shared_ptr<Attempt
 }
 
 Task<Status> Channel::State::Connect(std::shared_ptr<State> self, Nanos timeout, bool patient) {
+  constexpr Nanos kTimeToReport = 20ms;  // for an attempt with this caller's timeout, which knows what it waited for
   const Mono deadline = self->env.Now() + timeout;
+  std::string cause;
   while (!self->connected()) {
     if (self->destroyed) co_return Fail(Code::kConnectionLost, "the channel to " + self->to.ToString() + " was closed");
     const Nanos left = deadline + (patient ? self->Allowance() : 0ns) - self->env.Now();
     if (left <= 0ns) {
       co_return Fail(Code::kDeadlineExceeded,
-                     "no connection to " + self->to.ToString() + " within " + Milliseconds(timeout));
+                     "no connection to " + self->to.ToString() + " within " + Milliseconds(timeout) + cause);
     }
-    if (!self->attempt) {
+    const bool own = !self->attempt;
+    if (own) {
       if (const auto old = std::move(self->connection)) old->Close("it is replaced");
       self->attempt = std::make_shared<Attempt>(self->env);
       self->env.Spawn(Dial(self, self->attempt, left));
     }
     auto attempt = self->attempt;
-    if (!co_await attempt->ended.WaitFor(left)) continue;
+    if (!co_await attempt->ended.WaitFor(own ? left + kTimeToReport : left) || *attempt->outcome) continue;
+    const Error& error = attempt->outcome->error();
     // Another caller's shorter patience is not ours.
-    if (!*attempt->outcome && attempt->outcome->error().code != Code::kDeadlineExceeded) co_return *attempt->outcome;
+    if (error.code != Code::kDeadlineExceeded) co_return *attempt->outcome;
+    cause = error.message.contains(self->to.ToString()) ? "" : " (" + error.message + ")";
   }
   co_return Status();
 }

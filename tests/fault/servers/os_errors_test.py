@@ -114,6 +114,10 @@ class Names(LoneServerTest):
         server.process.terminate()
         self.assertEqual(server.process.wait(timeout=60), 0)
 
+    def test_a_lookup_that_hangs_is_named_as_the_cause(self) -> None:
+        failed = self.picket("slow.test:1", "ls", "/", env=self.shimmed, code=6)
+        self.assertIn("check the name service", failed.stderr)
+
     def test_large_user_and_group_entries_keep_their_names(self) -> None:
         master = self.master(env=self.shimmed).address
         self.picket(master, "mkdir", "/d", env=self.shimmed)
