@@ -168,14 +168,12 @@ PosixOptions EnvOptions(const DaemonSpec& spec, const Flags& flags) {
   return options;
 }
 
-// True if it has warned.
-bool WarnOfOpenListener(PosixEnv& env, const Endpoint& at, const Daemon& daemon) {
-  if (IsLoopback(at.host) || daemon.RequiresTls()) return false;
+void WarnOfOpenListener(PosixEnv& env, const Endpoint& at, const Daemon& daemon) {
+  if (IsLoopback(at.host) || daemon.RequiresTls()) return;
   PICKET_LOG(env, kWarning,
              "listening on {}, which other machines can reach, and TLS is not required: whoever connects can read, "
              "change and delete everything",
              at.ToString());
-  return true;
 }
 
 // From the beginning to the end of one server's life.
@@ -217,7 +215,7 @@ struct Life {
   PosixEnv& env;
   const ServiceManager& manager;
   OneShot<> stop;
-  const Endpoint* unwarned = nullptr;  // the listener, to be judged again when the security mode is known
+  const Endpoint* unwarned = nullptr;  // the listener, to be judged when the security mode is known
   bool signalled = false;
   std::optional<Status> abandoned;
   int exit_code = kExitFailed;
@@ -273,7 +271,7 @@ int Serve(const DaemonSpec& spec, const Flags& flags, const std::vector<std::str
   PICKET_LOG(env, kInfo, "{} {} starting", spec.name, PICKET_VERSION);
   if (posix::ReadCgroupLimits().cores) PICKET_LOG(env, kInfo, "usable cores under the CPU quota: {}", posix::UsableCores());
   for (const std::string& warning : warnings) env.Log(LogLevel::kWarning, warning);
-  if (spec.listen != nullptr && !WarnOfOpenListener(env, *spec.listen, *daemon)) life.unwarned = spec.listen;
+  life.unwarned = spec.listen;
   Front front{&env, &spec, daemon.get()};
   if (auto listening = front.Start(http); !listening) {
     PICKET_LOG(env, kError, "cannot start: {}", listening.error().ToString());

@@ -144,9 +144,10 @@ class DaemonTest(Fixture):
         for listen, warns in (("127.0.0.1:1", False), ("localhost:1", False), ("[::1]:1", False), ("127.1.2.3:1", False),
                               ("0.0.0.0:1", True), ("10.0.0.1:1", True), ("127.example.org:1", True)):
             process = self.start("--listen", listen)
-            self.assertEqual("TLS is not required" in "".join(process.seen), warns, listen)
-            process.kill()
+            process.terminate()
+            self.assertEqual("TLS is not required" in "".join(process.seen) + process.stderr.read(), warns, listen)
             process.wait()
+        self.assertNotIn("TLS is not required", Done("--dir=/d", "--test-fail-start=true", "--listen=0.0.0.0:1").err)
 
     def test_log_levels_and_formats(self):
         done = Done("--dir=/d", "--test-fail-start=true", "--log-format", "json")
