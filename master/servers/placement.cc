@@ -22,17 +22,13 @@ constexpr uint64_t kRecentCreationsPerMilleMax = 100;
 // Added to the fill: under load, an empty server gets one and a half times the writes of a full one.
 constexpr uint64_t kBaseWeight = 2 * kPerMille;
 constexpr uint64_t kSlowFactor = 8;
-// Some busy servers, chosen at random, count as having one write fewer. Otherwise each writer would get the servers that
-// its last chunk has just freed, and only a few would hold the other replicas of a lost server's chunks.
-constexpr uint64_t kDiscountedOneIn = 4;
 
 // The lower, the sooner it is chosen.
-std::pair<uint64_t, uint64_t> Load(const PlacementCandidate& c, uint64_t tie) {
+std::pair<uint64_t, uint64_t> Load(const PlacementCandidate& c) {
   const uint64_t used = c.total_bytes - std::min(c.free_bytes, c.total_bytes);
   const uint64_t unit = std::max<uint64_t>(c.total_bytes / kPerMille, 1);
   const uint64_t fill = used / unit + std::min(kRecentCreationPerMille * c.recent_creations, kRecentCreationsPerMilleMax);
-  const bool discounted = c.writes > 1 && tie % kDiscountedOneIn == 0;
-  const uint64_t writes = PICKET_MUTANT(place_by_load) ? 0 : c.writes - (discounted ? 1 : 0);
+  const uint64_t writes = PICKET_MUTANT(place_by_load) ? 0 : c.writes;
   const uint64_t weight = (kBaseWeight + fill) * (c.slow ? kSlowFactor : 1);
   return {weight * c.backlog, weight * (writes + 1)};
 }
@@ -59,8 +55,7 @@ std::vector<ServerId> Place(const PlacementRequest& request, const std::vector<P
         std::ranges::find(request.exclude, c.server) == request.exclude.end()) {
       const auto host = host_use.find(c.host);
       const size_t host_used = host == host_use.end() ? 0 : host->second;
-      const uint64_t tie = Rng(request.tie ^ c.server.value).Next();
-      left.push_back(Option{&c, &rack_use[c.rack], host_used, Load(c, tie), tie});
+      left.push_back(Option{&c, &rack_use[c.rack], host_used, Load(c), Rng(request.tie ^ c.server.value).Next()});
     }
   }
   std::vector<ServerId> chosen;

@@ -91,25 +91,5 @@ TEST(Placement, EqualsTakeTurns) {
   EXPECT_EQ(first.size(), 4u);
 }
 
-TEST(Placement, SteadyWritersShareEachServersChunksWithAllOthers) {
-  constexpr uint64_t kServers = 8;
-  std::vector<PlacementCandidate> c;
-  for (uint64_t id = 1; id <= kServers; ++id) c.push_back(Candidate(id));
-  std::vector<std::vector<ServerId>> pipelines(kServers);
-  std::set<std::pair<ServerId, ServerId>> pairs;
-  for (uint64_t chunk = 0; chunk < 256; ++chunk) {
-    std::vector<ServerId>& pipeline = pipelines[chunk % kServers];
-    for (const ServerId id : pipeline) --c[id.value - 1].writes;
-    PlacementRequest request = Request(3);
-    request.tie = chunk << 32;
-    pipeline = Place(request, c);
-    for (const ServerId id : pipeline) {
-      EXPECT_LE(++c[id.value - 1].writes, 4u) << "one above the average";
-      for (const ServerId other : pipeline) pairs.emplace(id, other);
-    }
-  }
-  EXPECT_EQ(pairs.size(), kServers * kServers);
-}
-
 }  // namespace
 }  // namespace picket
