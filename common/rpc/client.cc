@@ -346,7 +346,6 @@ Task<> Channel::State::Dial(std::shared_ptr<State> self, std::shared_ptr<Attempt
 }
 
 Task<Status> Channel::State::Connect(std::shared_ptr<State> self, Nanos timeout, bool patient) {
-  constexpr Nanos kTimeToReport = 20ms;  // for an attempt with this caller's timeout, which knows what it waited for
   const Mono deadline = self->env.Now() + timeout;
   std::string cause;
   while (!self->connected()) {
@@ -356,18 +355,21 @@ Task<Status> Channel::State::Connect(std::shared_ptr<State> self, Nanos timeout,
       co_return Fail(Code::kDeadlineExceeded,
                      "no connection to " + self->to.ToString() + " within " + Milliseconds(timeout) + cause);
     }
-    const bool own = !self->attempt;
-    if (own) {
+    // Its own attempt ends a moment earlier, because only that knows what it has waited for.
+    const Nanos margin = self->attempt ? 0ns : std::min<Nanos>(left / 50, 50ms);
+    const Mono until = self->env.Now() + left;
+    if (!self->attempt) {
       if (const auto old = std::move(self->connection)) old->Close("it is replaced");
       self->attempt = std::make_shared<Attempt>(self->env);
-      self->env.Spawn(Dial(self, self->attempt, left));
+      self->env.Spawn(Dial(self, self->attempt, left - margin));
     }
     auto attempt = self->attempt;
-    if (!co_await attempt->ended.WaitFor(own ? left + kTimeToReport : left) || *attempt->outcome) continue;
+    if (!co_await attempt->ended.WaitFor(left) || *attempt->outcome) continue;
     const Error& error = attempt->outcome->error();
     // Another caller's shorter patience is not ours.
     if (error.code != Code::kDeadlineExceeded) co_return *attempt->outcome;
     cause = error.message.contains(self->to.ToString()) ? "" : " (" + error.message + ")";
+    if (margin > 0ns) co_await self->env.Sleep(std::clamp<Nanos>(until - self->env.Now(), 0ns, margin));
   }
   co_return Status();
 }
