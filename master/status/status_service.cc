@@ -200,7 +200,7 @@ void StatusService::AddRoom(ClusterFacts* facts) const {
     if (candidate.free_bytes >= in_.settings.default_chunk_size) {
       ++facts->servers_with_room;
     } else if (facts->full_servers.size() < kMaxNamed) {
-      facts->full_servers.push_back(fmt::format("{} has {} free",
+      facts->full_servers.push_back(fmt::format("{} has {} free for new chunks",
                                                 in_.servers.Find(candidate.server)->endpoint.ToString(),
                                                 FormatSizeRounded(candidate.free_bytes)));
     }
