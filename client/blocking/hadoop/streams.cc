@@ -58,7 +58,8 @@ Outcome<OutputFile> OutputOf(const std::shared_ptr<ClientLoop>& loop, std::strin
                              Outcome<std::unique_ptr<FileWriter>> file) {
   if (!file) return std::unexpected(file.error());
   const uint64_t position = (*file)->status().length();
-  return OutputFile{std::make_unique<BlockingWriter>(loop, std::move(*file), std::string(path)), position};
+  constexpr auto kClosing = BlockingWriter::Closing::kAsHdfs;
+  return OutputFile{std::make_unique<BlockingWriter>(loop, std::move(*file), std::string(path), kClosing), position};
 }
 
 }  // namespace

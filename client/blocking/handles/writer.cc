@@ -34,13 +34,30 @@ struct BlockingWriter::File {
     co_return status;
   }
 
-  Task<Status> PublishLength(FileSystem files) const {
+  proto::StreamName NameIn(const FileSystem& files) const {
     proto::StreamName name;
     name.set_holder(files.id().value);
     name.set_inode(writer->status().inode());
     name.set_generation(writer->status().generation());
+    return name;
+  }
+
+  Task<picket::Result<proto::FileStatus>> TakeCloseAsHdfs(FileSystem files, Buffer gathered) {
+    const proto::StreamName name = NameIn(files);
+    const auto found = co_await streams::Find(&files, name);
+    auto status = co_await TakeClose(std::move(gathered));
+    if (status && !found && found.error().code == Code::kNotFound) co_return Fail(found.error());
+    if (!status && (status.error().code == Code::kQuotaExceeded || status.error().detail == ErrorDetail::kClusterFull)) {
+      // If this fails too, the lease expires.
+      const auto sealed = co_await streams::TakeOver(&files, name);
+      if (sealed) (void)co_await streams::Close(&files, name, std::nullopt);
+    }
+    co_return status;
+  }
+
+  Task<Status> PublishLength(FileSystem files) const {
     const uint64_t length = writer->status().length() + writer->bytes_written();
-    co_return co_await streams::PublishLength(&files, std::move(name), length);
+    co_return co_await streams::PublishLength(&files, NameIn(files), length);
   }
 
   template <class T>
@@ -57,10 +74,12 @@ struct BlockingWriter::File {
   std::vector<std::string> warnings;
 };
 
-BlockingWriter::BlockingWriter(std::shared_ptr<ClientLoop> loop, std::unique_ptr<FileWriter> file, std::string path)
+BlockingWriter::BlockingWriter(std::shared_ptr<ClientLoop> loop, std::unique_ptr<FileWriter> file, std::string path,
+                               Closing closing)
     : loop_(std::move(loop)),
       file_(std::make_shared<File>(std::move(file))),
       path_(std::move(path)),
+      closing_(closing),
       begin_(file_->writer->status().length()),
       warnings_(file_->warnings) {}
 
@@ -138,7 +157,9 @@ Result<> BlockingWriter::SyncAndPublishLength() {
 }
 
 Result<FileStatus> BlockingWriter::Close() {
-  auto status = Run<proto::FileStatus>([&](FileSystem&) { return file_->TakeClose(TakeGathered()); });
+  auto status = Run<proto::FileStatus>([&](FileSystem& files) {
+    return closing_ == Closing::kAsHdfs ? file_->TakeCloseAsHdfs(files, TakeGathered()) : file_->TakeClose(TakeGathered());
+  });
   if (!status) return Ends(status.error());
   Ends(picket::Error(Code::kInvalidArgument, path_ + ": the writer is closed"));
   return Public(*status, path_);

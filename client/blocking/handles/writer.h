@@ -14,7 +14,10 @@ namespace picket::client {
 
 class BlockingWriter final : public Writer {
  public:
-  BlockingWriter(std::shared_ptr<ClientLoop> loop, std::unique_ptr<FileWriter> file, std::string path);
+  // kAsHdfs: Close fails if the file is in the trash, and releases a file that has run out of quota or space.
+  enum class Closing { kNative, kAsHdfs };
+  BlockingWriter(std::shared_ptr<ClientLoop> loop, std::unique_ptr<FileWriter> file, std::string path,
+                 Closing closing = Closing::kNative);
   ~BlockingWriter() override;
 
   Result<> Write(const void* data, size_t size) override;
@@ -45,6 +48,7 @@ class BlockingWriter final : public Writer {
   const std::shared_ptr<ClientLoop> loop_;
   std::shared_ptr<File> file_;
   const std::string path_;
+  const Closing closing_;
   const uint64_t begin_;   // where in the file
   Buffer gathered_;
   size_t gathered_size_ = 0;

@@ -14,6 +14,8 @@ class Input {
   using Sink = std::function<void(std::string_view)>;
 
   explicit Input(hadoop::Session session) : session_(std::move(session)) {}
+  ~Input() { StopReadingAhead(); }
+  Input(const Input&) = delete;
 
   // Replies with the file's status, its readable length, and whether it is being written.
   // The other calls REQUIRE that this has succeeded.
@@ -21,7 +23,7 @@ class Input {
   // Some of the bytes, and none at the end. Reads ahead once a call has continued the previous one.
   client::Result<size_t> Read(uint64_t position, size_t size, const Sink& sink);
   // Releases what was read ahead.
-  client::Result<> Unbuffer() { return Seek(UINT64_MAX); }
+  client::Result<> Unbuffer();
 
   client::Reader& reader() const { return *reader_; }
   hadoop::Exception Explain(const client::Error& error) const {
@@ -29,13 +31,19 @@ class Input {
   }
 
  private:
-  client::Result<> Seek(uint64_t position);
+  // False while too many other streams of the process read ahead.
+  bool StartReadingAhead();
+  void StopReadingAhead();
   client::Result<> FetchPiece(uint64_t position);
+  client::Result<> FetchBlock(uint64_t position);
 
   const hadoop::Session session_;
   std::unique_ptr<client::Reader> reader_;
   std::string_view piece_;
-  uint64_t piece_end_ = 0;  // the reader's sequential position
+  std::string block_;  // holds piece_ unless it reads ahead
+  bool reads_ahead_ = false;
+  uint64_t piece_end_ = 0;
+  uint64_t reader_at_ = 0;  // its sequential position
   uint64_t exact_end_ = 0;  // of the last read without read-ahead
 };
 

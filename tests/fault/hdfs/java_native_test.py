@@ -286,6 +286,22 @@ class Native(SecureTest):
                 for files in (self.hdfs, self.files):
                     self.raises(expected, getattr(files, method), *arguments)
 
+    def test_a_deleted_file_fails_its_close(self) -> None:
+        for files in (self.hdfs, self.files):
+            for deleted in ("d/f", "d"):
+                out = files.create("d/f")
+                out.write(b"ab")
+                self.cluster.ok("rm", "-r", f"{self.home}/{deleted}")
+                self.raises("FileNotFoundException", out.close)
+
+    def test_a_file_beyond_its_quota_is_released(self) -> None:
+        self.put("full/old", b"x" * 100)
+        out = self.files.create("full/f")
+        self.cluster.ok("quota", "set", "--bytes", "1", f"{self.home}/full")
+        out.write(b"ab")
+        self.raises("DSQuotaExceededException", out.close)
+        self.assertFalse(self.cluster.ok("stat", f"{self.home}/full/f", "--json").json["entries"][0]["open"])
+
     def test_file_context(self) -> None:
         configuration = self.files.getConf()
         configuration.set("fs.AbstractFileSystem.picket.impl", "picket.hadoop.PicketFs")
@@ -343,12 +359,15 @@ class Native(SecureTest):
         context = self.jvm.java_class("org.apache.hadoop.fs.FileContext").getFileContext(self.uri, changed.getConf())
         changed.getConf().set("fs.picket.sequencer", ending)
         reused.getConf().set("fs.picket.sequencer", lasting)
+        both = self.configuration(self.jvm, ending)
+        both.set(f"fs.picket.sequencer.{before.getUri().getAuthority()}", lasting)
+        twice_fenced = get(both)
         self.assertTrue(changed.mkdirs(f"{self.home}/in-time"))
         holder.communicate(b"\n", timeout=60)
 
         path = f"{self.home}/late"
         for number, call in enumerate((fenced.mkdirs, changed.mkdirs, changed.create, reused.mkdirs,
-                                       lambda name: context.mkdir(name, "755", True))):
+                                       twice_fenced.mkdirs, lambda name: context.mkdir(name, "755", True))):
             with self.subTest(number), self.assertRaisesRegex(hadoop.JavaError, "STALE_LOCK.*fs.picket.sequencer"):
                 call(path)
         self.assertFalse(before.exists(path))
@@ -475,6 +494,25 @@ class Native(SecureTest):
         job.deleteOnExit("temporary")
         job.close()
         self.assertEqual((self.files.open("kept").readAllBytes(), self.files.exists("temporary")), (b"abc", False))
+
+    def test_a_delete_cancels_the_delete_on_exit(self) -> None:
+        self.put("f")
+        self.assertTrue(self.files.deleteOnExit("f") and self.files.delete("f", False))
+        self.assertFalse(self.files.cancelDeleteOnExit("f"))
+
+    def test_only_some_streams_read_ahead(self) -> None:
+        def resident_bytes() -> int:
+            with open(f"/proc/{self.jvm.process.pid}/statm") as figures:
+                return int(figures.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+        self.put("f", DATA)
+        before = resident_bytes()
+        streams = [self.files.open("f") for _ in range(400)]
+        self.assertEqual({stream.read() for stream in streams}, {DATA[0]})
+        self.assertLess(resident_bytes() - before, len(streams) * len(DATA) // 2)
+        self.assert_bytes(streams[-1].readAllBytes(), DATA[1:])
+        for stream in streams[:-2]:
+            stream.close()
+        self.assert_bytes(streams[-2].readAllBytes(), DATA[1:])
 
     def test_a_close_during_reads_and_writes(self) -> None:
         self.put("f", DATA)

@@ -56,11 +56,9 @@ final class AutomaticClose {
     return proxy().owners.remove(reason);
   }
 
-  /** For a stream that closes. It must not wait for Hadoop's cache, which may be waiting for the stream. */
-  void removeOwn(Object reason) {
-    if (proxy != null) {
-      proxy.owners.remove(reason);
-    }
+  /** False unless this file system had added it. It must not wait for Hadoop's cache, which may wait for the caller. */
+  boolean removeOwn(Object reason) {
+    return proxy != null && proxy.owners.remove(reason, files);
   }
 
   void removeAllOwn() {

@@ -77,6 +77,14 @@ abstract class ConnectedFileSystem extends FileSystem {
     return owner != null && owner.unmark(resolved);
   }
 
+  /** The mark of a deleted path would keep this file system and its connection until the JVM exits. */
+  void noteDeleted(Path path) {
+    Path resolved = resolve(path);
+    if (automaticClose.removeOwn(resolved)) {
+      unmark(resolved);
+    }
+  }
+
   private boolean unmark(Path resolved) {
     return super.cancelDeleteOnExit(resolved);
   }

@@ -83,7 +83,9 @@ abstract class NamespaceFileSystem extends StorageFileSystem {
 
   @Override
   public boolean delete(Path path, boolean recursive) throws IOException {
-    return change("delete", path, recursive).flag();
+    boolean deleted = change("delete", path, recursive).flag();
+    noteDeleted(path);
+    return deleted;
   }
 
   @Override

@@ -3,6 +3,7 @@ package picket.hadoop;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.UnknownHostException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.apache.hadoop.HadoopIllegalArgumentException;
@@ -63,7 +64,7 @@ final class Settings {
   private boolean flag(String name, boolean otherwise) {
     String value = configuration.getTrimmed(key(name), String.valueOf(otherwise));
     if (!value.equalsIgnoreCase("true") && !value.equalsIgnoreCase("false")) {
-      throw invalid(name, "write true or false");
+      throw invalid(key(name), "write true or false");
     }
     return Boolean.parseBoolean(value);
   }
@@ -74,24 +75,32 @@ final class Settings {
     try {
       timeout = configuration.getTimeDuration(key("timeout"), DEFAULT_TIMEOUT_MS, TimeUnit.MILLISECONDS);
     } catch (NumberFormatException e) {
-      throw invalid("timeout", remedy);
+      throw invalid(key("timeout"), remedy);
     }
     if (timeout < TimeUnit.SECONDS.toMillis(1) || timeout > TimeUnit.DAYS.toMillis(1)) {
-      throw invalid("timeout", remedy);
+      throw invalid(key("timeout"), remedy);
     }
     return timeout;
   }
 
+  /** Unlike other settings, the general one and that of the authority add up, so that neither lifts a fence. */
   List<String> sequencers() {
-    String value = configuration.getTrimmed(key("sequencer"));
-    // An unset shell variable must not leave a job unfenced.
-    if (value != null && value.isEmpty()) {
-      throw invalid("sequencer", "give it $PICKET_SEQUENCER inside `picket lock`, or remove it");
+    List<String> all = new ArrayList<>();
+    for (String key : List.of("fs.picket.sequencer", "fs.picket.sequencer." + authority)) {
+      String value = configuration.getTrimmed(key);
+      if (value == null) {
+        continue;
+      }
+      // An unset shell variable must not leave a job unfenced.
+      if (value.isEmpty()) {
+        throw invalid(key, "give it $PICKET_SEQUENCER inside `picket lock`, or remove it");
+      }
+      all.addAll(List.of(value.split("\\s+")));
     }
-    return value == null ? List.of() : List.of(value.split("\\s+"));
+    return all;
   }
 
-  private HadoopIllegalArgumentException invalid(String name, String remedy) {
-    return new HadoopIllegalArgumentException(key(name) + " is '" + configuration.get(key(name)) + "'; " + remedy);
+  private HadoopIllegalArgumentException invalid(String key, String remedy) {
+    return new HadoopIllegalArgumentException(key + " is '" + configuration.get(key) + "'; " + remedy);
   }
 }
