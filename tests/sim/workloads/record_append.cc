@@ -115,7 +115,9 @@ void RecordAppend::Failed(size_t file, const char* what, const Error& error, Nan
   // Nobody claims these files. But who was cut off from the master for the soft limit has no part in the session any
   // more, and the last one to close it ends it for all.
   const bool silent = IsFenced(error.code) && in_.world->now() - opened >= kSoftLimit;
-  if (FaultsExplain(error.code) || lost || silent) return;
+  // A chunk whose only replica has lost a block refuses writes (docs/protocol/replication.md#salvage).
+  const bool rotted = error.code == Code::kCorrupt && files_[file].replication == 1 && in_.harm->MayLose(1, true);
+  if (FaultsExplain(error.code) || lost || silent || rotted) return;
   Fail("appender-error", file, fmt::format("{}: {}", what, error.ToString()));
 }
 
