@@ -38,6 +38,12 @@ struct TreeBuilder {
   std::string problem;
 };
 
+// Newer releases of Expat deprecate this call for one with 64 bits, which older ones lack.
+#pragma clang diagnostic push
+#pragma clang diagnostic ignored "-Wdeprecated-declarations"
+XML_Size CurrentLine(XML_Parser parser) { return XML_GetCurrentLineNumber(parser); }
+#pragma clang diagnostic pop
+
 }  // namespace
 
 const XmlElement* XmlElement::Find(std::string_view child) const {
@@ -64,8 +70,7 @@ S3Result<XmlElement> ParseXml(std::string_view document, std::string_view root) 
   XML_SetStartDoctypeDeclHandler(parser, TreeBuilder::OnDoctype);
   if (XML_Parse(parser, document.data(), static_cast<int>(document.size()), XML_TRUE) != XML_STATUS_OK) {
     if (tree.problem.empty()) tree.problem = XML_ErrorString(XML_GetErrorCode(parser));
-    return Refuse(kMalformedXml,
-                  fmt::format("the XML is not valid in line {}: {}", XML_GetCurrentLineNumber(parser), tree.problem));
+    return Refuse(kMalformedXml, fmt::format("the XML is not valid in line {}: {}", CurrentLine(parser), tree.problem));
   }
   if (tree.document.Find(root) == nullptr)
     return Refuse(kMalformedXml, "the XML's root element must be " + Quote(root));
