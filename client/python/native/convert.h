@@ -8,6 +8,7 @@
 
 #include <concepts>
 
+#include "client/python/native/exit.h"
 #include "picket/client.h"
 
 namespace picket::python {
@@ -71,8 +72,10 @@ struct ToPython {
   // A forked child leaks the handles that it inherits: their threads are gone, and their sockets are the parent's too.
   template <class T>
   static py::object From(std::unique_ptr<T> handle) {
+    ++live_calls_and_handles;
     return py::cast(std::shared_ptr<T>(handle.release(), [process = ::getpid()](T* object) {
       if (process == ::getpid()) delete object;
+      --live_calls_and_handles;
     }));
   }
 

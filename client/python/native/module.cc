@@ -164,6 +164,7 @@ int KeepUntilExit(void (* /*destructor*/)(void*), void* /*object*/, void* /*libr
 
 PYBIND11_MODULE(_native, module) {
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // see KeepUntilExit
+  ::on_exit(ExitAtOnceIfBusy, nullptr);
   failure_type = PyErr_NewException("picket._native.Failure", nullptr, nullptr);
   if (failure_type == nullptr) throw py::error_already_set();
   module.attr("Failure") = py::handle(failure_type);

@@ -132,6 +132,11 @@ class ProcessCases:
             self.finish(self.start_python(EXIT), code=7)
         self.assertFalse(self.client.exists(self.path + ".unclosed"))
 
+    def test_earlier_exit_handlers_run_only_if_no_client_is_busy(self):
+        handler = "import ctypes; libc = ctypes.CDLL(None); libc['__cxa_atexit'](libc['_exit'], 9, None)\n"
+        self.finish(self.start_python(handler + EXIT), code=7)
+        self.finish(self.start_python(handler + PRELUDE + "client.write_bytes(path, b'')"), code=9)
+
     def test_exit_ends_locks_and_appenders(self):
         _, err = self.finish(self.start_python(
             PRELUDE + "held = client.lock(path + '.lock', ttl=600)\nlog = held.append_records(path)\nlog.append(b'x')"))
