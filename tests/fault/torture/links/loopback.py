@@ -8,12 +8,19 @@ from .network import Network
 from .proxy_process import ProxyProcess
 
 HOST = "127.0.0.1"
+_given_ports = set()
 
 
 def free_port():
-    with socket.socket() as probe:
-        probe.bind((HOST, 0))
-        return probe.getsockname()[1]
+    """The kernel may offer a port again until its server has bound it."""
+    for _ in range(1000):
+        with socket.socket() as probe:
+            probe.bind((HOST, 0))
+            port = probe.getsockname()[1]
+        if port not in _given_ports:
+            _given_ports.add(port)
+            return port
+    raise OSError(f"{HOST} has no free port left")
 
 
 class Loopback(Network):
