@@ -106,7 +106,8 @@ def call(function: Callable[[], T], undo: Callable[[T], object] | None = None) -
         return pending.result()
     except BaseException:
         if undo and (not pending.done or hasattr(pending, "value")):
-            _Call(lambda: undo and undo(pending.result())).start()
+            take_back = undo
+            _Call(lambda: take_back(pending.result())).start()
         raise
 
 

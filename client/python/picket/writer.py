@@ -165,7 +165,8 @@ class TextWriter(io.TextIOWrapper):
 
     def __init__(self, writer: BaseWriter, mode: str, encoding: str | None, errors: str | None,
                  newline: str | None) -> None:
-        super().__init__(writer, encoding or "utf-8", errors, newline, write_through=True)  # type: ignore[arg-type]
+        buffer: Any = writer  # older type stubs accept only a BinaryIO
+        super().__init__(buffer, encoding or "utf-8", errors, newline, write_through=True)
         self._writer = writer
         vars(self)["mode"] = mode
 
