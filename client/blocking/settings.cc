@@ -13,8 +13,6 @@
 namespace picket::client {
 namespace {
 
-constexpr size_t kMaxGroups = 256;
-
 // The master's address as the configuration file has it; "" when there is no file to look at.
 picket::Result<std::string> MasterFromFile(const Options& options) {
   const std::string file = ConfigFile(options);
@@ -101,7 +99,7 @@ picket::Result<FileSystemOptions> ResolveSettings(const Options& options) {
   out.master = std::move(*endpoint);
   out.user = options.user.empty() ? OsUser() : options.user;
   // The groups of the operating system are those of its own user.
-  if (options.user.empty() || options.group.empty()) out.groups = OsGroups(kMaxGroups);
+  if (options.user.empty() || options.group.empty()) out.groups = OsGroups(kMaxSentGroups);
   out.group = options.group.empty() ? out.groups.front() : options.group;
   if (!options.user.empty()) out.groups.clear();
   if (options.inherit_locks) out.sequencers = InheritedSequencers();

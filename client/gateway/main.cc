@@ -28,7 +28,6 @@ namespace picket::gateway {
 namespace {
 
 constexpr uint16_t kDefaultMasterPort = 7400;
-constexpr size_t kMaxGroups = 256;
 constexpr char kDefaultPrincipal[] = "nn/_HOST";
 constexpr char kProgram[] = "picket-gateway";
 
@@ -268,10 +267,10 @@ class GatewayDaemon final : public Daemon {
     std::array<char, 256> machine{};
     if (gethostname(machine.data(), machine.size() - 1) == 0) options.allowed_hosts.emplace_back(machine.data());
     options.user = OsUser();
-    options.groups = OsGroups(kMaxGroups);
+    options.groups = OsGroups(kMaxSentGroups);
     options.max_connections = static_cast<size_t>(settings_.max_connections);
     options.max_streams = static_cast<size_t>(settings_.max_streams);
-    options.groups_of = [](const std::string& user) { return OsGroupsOf(user, kMaxGroups); };
+    options.groups_of = [](const std::string& user) { return OsGroupsOf(user, kMaxSentGroups); };
     options.monitor = [this](std::string path) { return Monitor(std::move(path)); };
     for (const std::string& text : settings_.hadoop_networks) {
       options.hadoop_networks.push_back(Network::Parse(text).value());

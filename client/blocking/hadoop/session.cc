@@ -12,8 +12,6 @@
 namespace picket::client::hadoop {
 namespace {
 
-constexpr size_t kMaxGroups = 256;
-
 // Advice that mentions the first text is for the command line. Hadoop's users get the second instead.
 constexpr auto kAdvice = std::to_array<std::pair<std::string_view, std::string_view>>({
     {"give --master", "write picket://HOST:PORT/, or set fs.picket.master"},
@@ -48,7 +46,7 @@ using View = picket::Result<std::unique_ptr<FileSystem>>;
 
 // The user gets the groups that a gateway would give.
 Task<View> MakeView(FileSystem own, bool secure, std::vector<std::string> sequencers) {
-  Users users(own.env(), secure, [](const std::string& user) { return OsGroupsOf(user, kMaxGroups); });
+  Users users(own.env(), secure, [](const std::string& user) { return OsGroupsOf(user, kMaxSentGroups); });
   const auto call = co_await users.Get(own.call().user);
   if (!call) co_return Fail(call.error());
   auto files = std::make_unique<FileSystem>(own.As(*call));

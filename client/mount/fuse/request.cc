@@ -4,6 +4,7 @@
 
 #include "client/mount/fuse/errno_of.h"
 #include "client/mount/fuse/process_status.h"
+#include "common/env/posix/process/os_user.h"
 
 namespace picket::fuse {
 namespace {
@@ -78,7 +79,7 @@ Task<Status> Request::Identify() {
     std::vector<uint32_t> ids = ReadProcessStatus(caller_.pid).groups;
     std::erase(ids, context->gid);
     ids.insert(ids.begin(), context->gid);
-    ids.resize(std::min(ids.size(), kMaxGroups));
+    ids.resize(std::min(ids.size(), kMaxSentGroups));
     for (const uint32_t id : ids) {
       auto group = co_await services_.groups.NameOf(id);
       if (!group) co_return Fail(std::move(group).error());

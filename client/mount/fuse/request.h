@@ -38,7 +38,6 @@ struct Services {
 
 class Request {
  public:
-  static constexpr size_t kMaxGroups = 256;
   static constexpr size_t kMaxRecentUsers = 1024;
   // FUSE's EINTR ignores SA_RESTART, so a timer or a child's exit would turn a fail-over into an error. A signal that
   // does not ask the process to end therefore interrupts only a call that has waited this long.

@@ -7,6 +7,8 @@
 
 namespace picket {
 
+inline constexpr size_t kMaxSentGroups = 256;  // a client sends only so many of its user's groups
+
 // Of the effective user; its number when it has no name.
 std::string OsUser();
 // The effective group first, then the others, at most `limit`.
