@@ -6,13 +6,14 @@
 #include <functional>
 #include <utility>
 
+#include "common/base/rows_touched.h"
 #include "common/env/env.h"
 
 namespace picket {
 
 class StepPacer {
  public:
-  // The master's step. An item is about as much work as a chunk's record with its file's path.
+  // The master's step. An item is about as much work as a chunk's record with a short path.
   static constexpr uint64_t kItems = 256;
 
   // `resumed` is called after each yield.
@@ -26,7 +27,7 @@ class StepPacer {
     Count(amount);
   }
   void Count(uint64_t amount) { spent_ += amount; }
-  bool full() const { return spent_ >= per_step_; }
+  bool full() const { return spent_ >= per_step_ || (spent_ > 0 && rows_.spent()); }
   // Counts, and returns whether the caller must Yield. Unlike Pace, it allocates no coroutine frame.
   bool Spend(uint64_t amount = 1) {
     Count(amount);
@@ -38,13 +39,17 @@ class StepPacer {
     if (resumed_) resumed_();
   }
   // For a caller that has ended the step with a wait of its own.
-  void Reset() { spent_ = 0; }
+  void Reset() {
+    spent_ = 0;
+    rows_ = {};
+  }
 
  private:
   Env& env_;
   const uint64_t per_step_ = kItems;
   const std::function<void()> resumed_;
   uint64_t spent_ = 0;
+  RowBudget rows_;
 };
 
 }  // namespace picket

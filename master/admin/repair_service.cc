@@ -53,7 +53,6 @@ Task<Result<proto::RepairStatusResponse>> RepairService::Make(proto::Caller call
   for (auto& [chunk, reason] : queue.Blocked(kMaxBlocked)) {
     auto* out = response.add_blocked();
     out->set_chunk(chunk.value);
-    out->set_path(PathOf(chunk));
     out->set_reason(std::move(reason));
   }
   response.set_blocked_count(queue.blocked_count());
@@ -68,6 +67,10 @@ Task<Result<proto::RepairStatusResponse>> RepairService::Make(proto::Caller call
   for (auto& clone : *response.mutable_clones()) {
     co_await pacer.Pace();
     clone.set_path(PathOf(ChunkId(clone.chunk())));
+  }
+  for (auto& blocked : *response.mutable_blocked()) {
+    co_await pacer.Pace();
+    blocked.set_path(PathOf(ChunkId(blocked.chunk())));
   }
   co_await HidePaths(&pacer, &view_.names(), caller, response.mutable_clones());
   co_await HidePaths(&pacer, &view_.names(), caller, response.mutable_blocked());

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "common/base/rows_touched.h"
 #include "master/health/cluster_report.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/visibility.h"
@@ -53,7 +54,8 @@ Result<proto::SafeModeResponse> SafeModeService::Change(const proto::SafeModeReq
 Status SafeModeService::AddMissing(const SafeModeCount& count, const proto::Caller& caller,
                                    proto::SafeModeResponse* response) const {
   response->set_missing_count(count.missing_count());
-  for (ChunkId chunk : count.missing) {
+  for (const RowBudget budget; ChunkId chunk : count.missing) {
+    if (budget.spent()) break;  // these are only examples
     auto record = chunks_.Get(chunk);
     if (!record) return Fail(record.error());
     if (!*record || (*record)->inode() == 0) continue;

@@ -182,10 +182,11 @@ Task<Status> PolicyWalker::WalkFile(InodeId file, Tally* tally) {
 
 Task<> PolicyWalker::Pace(Tally* tally, size_t rows) {
   tally->examined += rows;
-  if (tally->examined - tally->yielded_at < kStep) co_return;
+  if (tally->examined - tally->yielded_at < kStep && !tally->budget.spent()) co_return;
   tally->yielded_at = tally->examined;
   co_await env_.Sleep(kYield);
   tally->lacks = {};
+  tally->budget = {};
 }
 
 }  // namespace picket

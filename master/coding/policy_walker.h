@@ -13,6 +13,7 @@
 #include <set>
 #include <string>
 
+#include "common/base/rows_touched.h"
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "master/coding/closed_files.h"
@@ -60,6 +61,7 @@ class PolicyWalker {
     uint64_t waiting = 0;
     std::string lack;
     CodingLacks lacks;  // since the last yield
+    RowBudget budget;
   };
 
   Task<> WalkChanged();

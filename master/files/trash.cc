@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/base/rows_touched.h"
 #include "common/obs/log.h"
 #include "master/files/directory_defaults.h"
 #include "master/files/trashed_parents.h"
@@ -138,8 +139,8 @@ Status Trash::CollectExpired(std::string_view index, int64_t until_ns, std::vect
   std::string& after = expired_until_[index.front()];
   auto rows = store_.Scan(index, after, names_.snapshots().StepSize(kMaxExpiredAtOnce - *count));
   if (!rows) return Fail(rows.error());
-  for (const MetaRow& row : *rows) {
-    if (static_cast<int64_t>(keys::NumberBeforeLast(row.key)) > until_ns) break;
+  for (const RowBudget budget; const MetaRow& row : *rows) {
+    if (static_cast<int64_t>(keys::NumberBeforeLast(row.key)) > until_ns || budget.spent()) break;
     auto entry = names_.Get(InodeId(keys::LastNumber(row.key)));
     if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
     const auto ready = entry ? names_.quotas().CanLeaveTrash(*entry) : Result<bool>(true);
@@ -150,6 +151,7 @@ Status Trash::CollectExpired(std::string_view index, int64_t until_ns, std::vect
     if (entry && entry->inode.trashed() && RowOf(*entry) == row.key) {
       // Quotas walks such a tree when the batch is staged.
       const bool walked = entry->is_directory() && entry->inode.charged() != 0;
+      PICKET_TRY(NoteEventOf(names_, batch, EventKind::kDelete, *entry));
       expired->push_back(std::move(*entry));
       if (walked) break;
     } else {
@@ -172,7 +174,6 @@ Task<Result<size_t>> Trash::ExpireSome() {
     expired_until_.clear();
     co_return size_t{0};
   }
-  for (const Entry& entry : expired) PICKET_CO_TRY(NoteEventOf(names_, &batch, EventKind::kDelete, entry));
   for (Entry& entry : expired) {
     purge_.AddForGood(&batch, std::move(entry), "it was deleted, and its time in the trash is over (trash_retention)");
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/printable.h"
+#include "common/env/step_pacer.h"
 #include "common/identity/server_proof.h"
 #include "common/rpc/methods.h"
 #include "master/namespace/access/access.h"
@@ -167,7 +168,8 @@ Task<Result<proto::ActivityResponse>> ActivityService::Serve(proto::ActivityRequ
   AddServers(request.all_servers(), &response);
   if (request.samples()) AddSamples(&response);
   if (request.endangered() && census) {
-    for (const ChunkCensus::Endangered& file : census->endangered) {
+    for (StepPacer pacer(env_); const ChunkCensus::Endangered& file : census->endangered) {
+      co_await pacer.Pace();
       const std::optional<Path> path = in_.names.PathOf(file.inode).value_or(std::nullopt);
       proto::ActivityResponse::EndangeredFile& out = *response.add_endangered();
       if (path) out.set_path(VisiblePath(in_.names, request.caller(), path->ToString()));

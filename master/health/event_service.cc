@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "common/base/printable.h"
+#include "common/base/rows_touched.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/visibility.h"
 #include "proto/events.pb.h"
@@ -71,8 +72,8 @@ Task<Result<proto::EventsResponse>> FencingEventService::Serve(proto::EventsRequ
   response.set_now_ns(env_.WallNanos());
   size_t examined = 0;
   size_t bytes = 0;
-  for (const FencingEvent* event : log_.Find(query)) {
-    if (examined++ == kMaxExamined || bytes >= kMaxBytes) {
+  for (const RowBudget budget; const FencingEvent* event : log_.Find(query)) {
+    if (examined++ == kMaxExamined || bytes >= kMaxBytes || budget.spent()) {
       response.set_more(true);
       response.set_after(event->sequence - 1);
       break;

@@ -1,6 +1,7 @@
 // The part of a Namespace that follows paths. Inodes on the way are read only if their mode matters, or in a snapshot.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/inode_path.h"
@@ -87,9 +88,23 @@ Result<Resolved> Namespace::Resolve(const proto::Caller* caller, InodeId start, 
   return at;
 }
 
+Result<Resolved> Namespace::ResolveNear(const proto::Caller* caller, const Resolved& known, std::string_view path,
+                                        Reveals reveals) const {
+  auto parsed = Path::Parse(path);
+  const std::vector<std::string>& names = known.path.names();
+  if (!parsed || !known.id || known.path.is_anchored() || names.empty() || parsed->names().size() != names.size() ||
+      !std::equal(names.begin(), names.end() - 1, parsed->names().begin())) {
+    return Resolve(caller, path, Purpose::kLive, reveals);
+  }
+  Result<Resolved> at(std::in_place, std::move(*parsed), names.size() - 1);
+  at->id = known.directory->id;
+  if (const Status walked = Walk(caller, Purpose::kLive, &*at); !walked) at = Fail(walked.error());
+  return at;
+}
+
 Status Namespace::Walk(const proto::Caller* caller, Purpose purpose, Resolved* at) const {
   InodeId directory = at->id;
-  if (directory != kRootInode) {
+  if (directory != kRootInode && at->depth == 0) {
     const auto above = PathOf(directory);
     if (!above) return Fail(above.error());
     if (!*above) return Fail(Code::kNotFound, fmt::format("directory {} has been deleted", ToString(directory)));

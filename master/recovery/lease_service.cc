@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/base/rows_touched.h"
 #include "master/files/session_access.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/visibility.h"
@@ -78,7 +79,11 @@ Task<Result<proto::ListLeasesResponse>> LeaseService::List(proto::ListLeasesRequ
   for (bool more = true; more && !response.more();) {
     const std::vector<SessionTable::Session> page = sessions_.List(after, kScanStep);
     more = page.size() == kScanStep;
-    for (const SessionTable::Session& session : page) {
+    for (const RowBudget budget; const SessionTable::Session& session : page) {
+      if (budget.spent()) {
+        more = true;
+        break;
+      }
       auto info = Describe(session);
       if (!info) co_return Fail(info.error());
       after = session.inode;

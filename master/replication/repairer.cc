@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/base/rows_touched.h"
 #include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 #include "master/replication/salvage_plan.h"
@@ -115,9 +116,10 @@ bool Repairer::CheckClones(ChunkId* after) {
     under_way.push_back(it->second);
   }
   if (under_way.empty()) return true;
-  *after = under_way.back().chunk;
   const RepairServers servers = view_.Servers();
-  for (const Clone& clone : under_way) {
+  for (const RowBudget budget; const Clone& clone : under_way) {
+    if (budget.spent()) return false;
+    *after = clone.chunk;
     auto found = view_.Record(clone.chunk);
     if (!found) continue;  // said by the next look at it
     const record::Chunk record = *found ? **found : record::Chunk();
@@ -156,10 +158,13 @@ Task<Status> Repairer::LookAtHints() {
   for (size_t looked = 0; looked < kMaxWalkPerTick; looked += kStep) {
     const auto hints = locations_.attention().Take(kStep);
     if (hints.empty()) break;
-    const RepairServers servers = view_.Servers();
-    for (const auto& [chunk, blocks_client] : hints) PICKET_CO_TRY(Look(chunk, servers, blocks_client));
+    RepairServers servers = view_.Servers();
+    StepPacer pacer(env_, [&] { servers = view_.Servers(); });
+    for (const auto& [chunk, blocks_client] : hints) {
+      PICKET_CO_TRY(Look(chunk, servers, blocks_client));
+      if (pacer.Spend()) co_await pacer.Yield();
+    }
     if (hints.size() < kStep) break;
-    co_await env_.Sleep(Nanos(0));
   }
   co_return Status();
 }
@@ -168,14 +173,14 @@ Task<Status> Repairer::WalkOn() {
   for (size_t looked = 0; looked < kMaxWalkPerTick && !walks_.empty(); looked += kStep) {
     Walk& walk = walks_.front();
     const std::vector<ChunkId> chunks = locations_.NextOf(walk.server, walk.after, kStep);
-    if (chunks.size() < kStep) {
-      walks_.pop_front();
-    } else {
-      walk.after = chunks.back();
-    }
     const RepairServers servers = view_.Servers();
-    for (ChunkId chunk : chunks) PICKET_CO_TRY(Look(chunk, servers));
-    if (!chunks.empty()) co_await env_.Sleep(Nanos(0));
+    size_t done = 0;
+    for (const RowBudget budget; done < chunks.size() && !budget.spent(); ++done) {
+      walk.after = chunks[done];
+      PICKET_CO_TRY(Look(walk.after, servers));
+    }
+    if (done == chunks.size() && done < kStep) walks_.pop_front();
+    if (done > 0) co_await env_.Sleep(Nanos(0));
   }
   co_return Status();
 }
@@ -195,11 +200,14 @@ Task<Status> Repairer::PassOn() {
     auto rows = view_.Records(pass_after_, kStep);
     if (!rows) co_return Fail(rows.error());
     const RepairServers servers = view_.Servers();
-    for (const ChunkRow& row : *rows) {
+    size_t done = 0;
+    for (const RowBudget budget; done < rows->size() && !budget.spent(); ++done) {
+      const ChunkRow& row = (*rows)[done];
       if (!IsFragment(row.record)) LookAt(row.id, row.record, servers);
+      pass_after_ = row.id;
     }
-    if (fast_pass_) fast_pass_->chunks += rows->size();
-    if (rows->size() < kStep) {
+    if (fast_pass_) fast_pass_->chunks += done;
+    if (done == rows->size() && done < kStep) {
       if (const auto pass = std::exchange(fast_pass_, std::nullopt)) {
         PICKET_LOG(env_, kInfo, "examined all {} chunks in {} ms: {} are queued for repair", pass->chunks,
                    (env_.Now() - pass->begun) / 1ms, queue_.size());
@@ -209,7 +217,6 @@ Task<Status> Repairer::PassOn() {
       next_pass_ = env_.Now() + options_.pass_pause;
       break;
     }
-    pass_after_ = rows->back().id;
     co_await env_.Sleep(Nanos(0));
   }
   co_return Status();

@@ -80,6 +80,7 @@ Task<> Concat::ReadSources(const proto::ConcatRequest& request, ChunkReading* re
     const uint64_t drops = reading->drops();
     size_t left = kMaxChunks + 1;  // one more shows that they are too many
     for (const std::string& path : request.sources()) {
+      co_await pacer.Pace();
       const auto source = TargetOf(names_.Resolve(&request.caller(), path, Purpose::kLive));
       if (!source || left == 0) break;
       left -= co_await reading->Prepare(&pacer, source->id, left);

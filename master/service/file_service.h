@@ -54,7 +54,7 @@ class FileService {
   static constexpr int kMostNames = 64;  // of one request
   static constexpr size_t kListPage = 1000;
   static constexpr size_t kSummaryStep = 256;  // entries between two yields
-  static constexpr int kRenewalStep = 256;     // sessions between two yields
+  static constexpr int kRenewalStep = 16;      // sessions that are renewed without a yield
   static constexpr Nanos kLongestTreeCheck = 5min;  // of one recursive delete
 
  private:

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "master/files/session_access.h"
 #include "master/service/file_service.h"
 
@@ -50,8 +51,9 @@ Result<std::string> FileService::Renew(const proto::RenewRequest& request) {
 Task<> FileService::RenewInSteps(proto::RenewRequest request, Responder responder) {
   const auto all = std::exchange(*request.mutable_sessions(), {});
   std::string answer;
+  StepPacer pacer(env_);
   for (auto next = all.begin(); next != all.end();) {
-    co_await env_.Sleep(0ns);
+    co_await pacer.Pace(kRenewalStep);
     request.clear_sessions();
     while (next != all.end() && request.sessions_size() < kRenewalStep) *request.add_sessions() = *next++;
     auto part = Renew(request);

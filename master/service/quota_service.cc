@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/rows_touched.h"
+#include "common/env/step_pacer.h"
 #include "master/files/file_limits.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/visibility.h"
@@ -90,8 +92,9 @@ Task<Result<std::map<std::string, InodeId>>> QuotaService::Find(proto::Caller ca
   std::map<std::string, InodeId> found;
   for (InodeId after;; co_await env_.Sleep(Nanos(0))) {
     DirectoryPaths paths(names_);
+    const RowBudget budget;
     auto quota = all.upper_bound(after);
-    for (size_t looked = 0; quota != all.end() && looked < kQuotasPerStep; ++quota, ++looked) {
+    for (size_t looked = 0; quota != all.end() && looked < kQuotasPerStep && !budget.spent(); ++quota, ++looked) {
       after = quota->first;
       if (!Quotas::HasLimits(quota->second)) continue;
       auto directory = paths.Of(quota->first);
@@ -118,12 +121,8 @@ Task<Result<proto::QuotaResponse>> QuotaService::List(proto::QuotaRequest reques
   if (!found) co_return Fail(found.error());
   const Quotas& quotas = names_.quotas();
   proto::QuotaResponse response;
-  for (size_t work = 0; const auto& [name, id] : *found) {
-    if (work >= kQuotasPerStep) {
-      work = 0;
-      co_await env_.Sleep(Nanos(0));
-    }
-    work += 1 + (quotas.unreleased().size() / 8);  // UsageOf reads each of those
+  for (StepPacer pacer(env_, kQuotasPerStep); const auto& [name, id] : *found) {
+    co_await pacer.Pace(1 + (quotas.unreleased().size() / 8));  // UsageOf reads each of those
     if (!quotas.all().contains(id)) continue;
     auto info = Describe(name, id, settled);
     if (!info) co_return Fail(info.error());

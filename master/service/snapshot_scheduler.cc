@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/obs/log.h"
 #include "master/files/file_limits.h"
 #include "master/namespace/access/access.h"
@@ -56,7 +57,7 @@ Task<Result<proto::SnapshotResponse>> SnapshotScheduler::Serve(proto::SnapshotRe
     changed_.NotifyAll();
     co_return response;
   }
-  auto response = List(request);
+  auto response = co_await List(std::move(request));
   if (response) response->set_revision(store_.revision());
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return response;
@@ -105,14 +106,15 @@ Result<proto::SnapshotResponse> SnapshotScheduler::Set(const proto::SnapshotRequ
   return proto::SnapshotResponse();
 }
 
-Result<proto::SnapshotResponse> SnapshotScheduler::List(const proto::SnapshotRequest& request) const {
+Task<Result<proto::SnapshotResponse>> SnapshotScheduler::List(proto::SnapshotRequest request) const {
   const auto at = CheckAccess(names_, request);
-  if (!at) return Fail(at.error());
-  PICKET_TRY(at->CheckExists());
+  if (!at) co_return Fail(at.error());
+  PICKET_CO_TRY(at->CheckExists());
   const auto schedules = Load();
-  if (!schedules) return Fail(schedules.error());
+  if (!schedules) co_return Fail(schedules.error());
   std::map<std::string, proto::SnapshotSchedule> by_path;
-  for (const auto& [id, schedule] : *schedules) {
+  for (StepPacer pacer(env_); const auto& [id, schedule] : *schedules) {
+    co_await pacer.Pace();
     const std::optional<Path> path = names_.PathOf(id).value_or(std::nullopt);
     if (!path || !path->IsWithin(at->path) || !IsVisible(names_, request.caller(), *path, at->path)) continue;
     const auto directory = names_.Get(id);
@@ -129,7 +131,7 @@ Result<proto::SnapshotResponse> SnapshotScheduler::List(const proto::SnapshotReq
   }
   proto::SnapshotResponse response;
   for (auto& [path, schedule] : by_path) *response.add_schedules() = std::move(schedule);
-  return response;
+  co_return response;
 }
 
 Task<> SnapshotScheduler::Run(BackgroundTasks::Reporter reporter) {

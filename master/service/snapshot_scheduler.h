@@ -45,7 +45,7 @@ class SnapshotScheduler {
   Task<Result<proto::SnapshotResponse>> Serve(proto::SnapshotRequest request);
   Result<proto::SnapshotResponse> Set(const proto::SnapshotRequest& request, Batch* batch);
   Status CheckRoom(const Entry& directory, const proto::Caller& caller) const;
-  Result<proto::SnapshotResponse> List(const proto::SnapshotRequest& request) const;
+  Task<Result<proto::SnapshotResponse>> List(proto::SnapshotRequest request) const;
   Task<Status> Pass();
   Task<Status> Follow(InodeId directory, record::SnapshotSchedule schedule);
 

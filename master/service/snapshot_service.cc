@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/base/rows_touched.h"
 #include "common/base/utc_time.h"
 #include "master/files/file_limits.h"
 #include "master/namespace/access/access.h"
@@ -473,7 +474,8 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::List(proto::SnapshotReque
   for (uint64_t after = 0;; co_await env_.Sleep(Nanos(0))) {
     std::map<std::pair<uint64_t, std::string>, Result<std::optional<Path>>> subjects;
     auto it = all.upper_bound(after);
-    for (; it != all.end() && subjects.size() < kSubjectsPerStep; after = (it++)->first) {
+    const RowBudget budget;
+    for (; it != all.end() && subjects.size() < kSubjectsPerStep && !budget.spent(); after = (it++)->first) {
       const record::Snapshot& snapshot = it->second;
       const auto [subject, added] = subjects.try_emplace({snapshot.directory(), snapshot.only()});
       Result<std::optional<Path>>& directory = subject->second;

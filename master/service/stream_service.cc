@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
 #include "common/rpc/error_proto.h"
 #include "master/files/session_access.h"
 #include "master/files/trash.h"
@@ -264,9 +265,11 @@ Result<proto::CloseResponse> StreamService::Close(const proto::CloseStreamReques
 Task<Result<proto::RenewResponse>> StreamService::Renew(proto::RenewHolderRequest request) {
   const ClientId holder(request.holder());
   constexpr size_t kPage = 256;
+  StepPacer pacer(env_);
   for (InodeId after;;) {
     const auto page = sessions_.OfHolder(holder, after, kPage);
     for (const auto& [inode, generation] : page) {
+      co_await pacer.Pace();
       const Status own = CheckSessionUser(names_, sessions_, inode, holder, &request.caller());
       // Anybody can open a file under this holder id, and that must not stop the renewal of the caller's sessions.
       if (!own && request.caller().verified() && !PICKET_MUTANT(renew_skips_others)) continue;
@@ -275,7 +278,6 @@ Task<Result<proto::RenewResponse>> StreamService::Renew(proto::RenewHolderReques
     }
     if (page.size() < kPage) break;
     after = page.back().first;
-    co_await env_.Sleep(0ns);
   }
   proto::RenewResponse response;
   response.set_revision(store_.revision());

@@ -56,6 +56,13 @@ class WholeFiles {
   Task<Result<proto::CommitFileResponse>> Commit(proto::CommitFileRequest request);
   // The gate has limited its size. Refusals are counted in `server`.
   Task<Result<proto::FileBatchResponse>> RunBatch(proto::FileBatchRequest batch, RpcServer* server);
+  struct BatchProgress {
+    int commits = 0;
+    int copies = 0;
+  };
+  using AddOutcome = std::function<void(proto::Method, Result<std::string>)>;
+  // Stages the changes that fit in one step, and waits for them. True: only copies that must run alone are left.
+  Task<bool> RunRound(proto::FileBatchRequest* batch, BatchProgress* done, AddOutcome add);
 
   // A commit before and after the wait for `made.revision`. REQUIRES: its mutation is not in progress.
   struct Committing {

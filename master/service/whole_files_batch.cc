@@ -1,11 +1,13 @@
 // FILE_BATCH (docs/protocol/writes.md, "Batches"). Each change in it has its own mutation id and revision, as if it had
-// come alone. They are staged without a wait in between, so they share a commit. Once the copies have used up
-// their budget of chunks, the remaining ones follow one by one.
+// come alone. They are staged without a wait in between, so they share a commit. In a deep directory it takes several
+// rounds. Once the copies have used up their budget of chunks, the remaining ones follow one by one.
 #include <utility>
 #include <vector>
 
 #include "common/base/block.h"
 #include "common/base/mutation.h"
+#include "common/base/rows_touched.h"
+#include "common/env/step_pacer.h"
 #include "common/rpc/error_proto.h"
 #include "master/service/whole_files.h"
 
@@ -32,49 +34,60 @@ Task<Result<proto::FileBatchResponse>> WholeFiles::RunBatch(proto::FileBatchRequ
     ToProto(answer.error(), outcome->mutable_error());
     server->CountRefusal(method, answer.error().code);
   };
+  Env& env = shared_.env();
   ReservedChunks::Placed last;
+  StepPacer pacer(env, [&last] { last = {}; });
   for (proto::CreateRequest& request : *batch.mutable_reservations()) {
     TakeIdentity(batch, &request);
     ReservedChunks::Placed own;  // a larger file is put by itself, and gains nothing from sharing its members
     add(proto::RESERVE_FILE,
         Reserve(request, request.expected_bytes() <= kBlockSize ? &last : &own).SerializeAsString());
+    if (pacer.Spend()) co_await pacer.Yield();
   }
 
-  std::vector<std::optional<Committing>> commits;  // nothing: an earlier copy is in progress, and has the reservation
-  for (proto::CommitFileRequest& request : *batch.mutable_commits()) {
-    TakeIdentity(batch, &request);
-    commits.push_back(changes_.InProgress(request.mutation()) ? std::nullopt : std::optional(BeginCommit(&request)));
-  }
-  std::vector<Changes::Made> copies;
-  CopyBudget budget;
-  bool one_by_one = false;
-  const auto copy = [this, &budget](const auto& request, Batch* rows) { return Copy(request, rows, &budget); };
-  for (proto::CopyFileRequest& request : *batch.mutable_copies()) {
-    TakeIdentity(batch, &request);
-    one_by_one = one_by_one || budget.postponed || !request.parts().empty();
-    if (one_by_one) continue;
-    const bool repeated = changes_.InProgress(request.mutation());
-    Changes::Made made = repeated ? StillInProgress() : changes_.Make(request, proto::COPY_FILE, copy);
-    if (!budget.postponed) copies.push_back(std::move(made));
-  }
-
-  // Revisions become durable in order, and a failed commit drops all later ones.
-  Status durable;
-  for (int i = 0; std::optional<Committing> & commit : commits) {
-    const proto::CommitFileRequest& request = batch.commits(i++);
-    if (commit && durable) durable = co_await store_.Durable(commit->made.revision);
-    add(proto::COMMIT_FILE, commit ? EndCommit(request, std::move(*commit), durable) : StillInProgress().answer);
-  }
-  for (int i = 0; Changes::Made & made : copies) {
-    if (durable) durable = co_await store_.Durable(made.revision);
-    add(proto::COPY_FILE, changes_.End(batch.copies(i++).mutation(), std::move(made), durable));
-  }
-  for (int i = static_cast<int>(copies.size()); i < batch.copies_size(); ++i) {
-    co_await shared_.env().Sleep(0ns);  // a refusal need not have waited
+  for (proto::CommitFileRequest& request : *batch.mutable_commits()) TakeIdentity(batch, &request);
+  for (proto::CopyFileRequest& request : *batch.mutable_copies()) TakeIdentity(batch, &request);
+  BatchProgress done;
+  while (!co_await RunRound(&batch, &done, add)) co_await env.Sleep(0ns);
+  for (int i = done.copies; i < batch.copies_size(); ++i) {
+    co_await env.Sleep(0ns);  // a refusal need not have waited
     const auto copied = co_await CopyOne(batch.copies(i));
     add(proto::COPY_FILE, copied ? Result<std::string>(copied->SerializeAsString()) : Fail(copied.error()));
   }
   co_return response;
+}
+
+Task<bool> WholeFiles::RunRound(proto::FileBatchRequest* batch, BatchProgress* done, AddOutcome add) {
+  const RowBudget rows;
+  std::vector<std::optional<Committing>> commits;  // nothing: an earlier copy is in progress, and has the reservation
+  for (int i = done->commits; i < batch->commits_size() && !rows.spent(); ++i) {
+    proto::CommitFileRequest* const request = batch->mutable_commits(i);
+    commits.push_back(changes_.InProgress(request->mutation()) ? std::nullopt : std::optional(BeginCommit(request)));
+  }
+  std::vector<Changes::Made> copies;
+  CopyBudget budget;
+  const auto copy = [this, &budget](const auto& request, Batch* into) { return Copy(request, into, &budget); };
+  for (int i = done->copies; i < batch->copies_size() && !rows.spent() && !budget.postponed; ++i) {
+    const proto::CopyFileRequest& request = batch->copies(i);
+    if (!request.parts().empty()) break;
+    const bool repeated = changes_.InProgress(request.mutation());
+    Changes::Made made = repeated ? StillInProgress() : changes_.Make(request, proto::COPY_FILE, copy);
+    if (!budget.postponed) copies.push_back(std::move(made));
+  }
+  const bool last_round = !rows.spent() || budget.postponed;
+
+  // Revisions become durable in order, and a failed commit drops all later ones.
+  Status durable;
+  for (std::optional<Committing>& commit : commits) {
+    const proto::CommitFileRequest& request = batch->commits(done->commits++);
+    if (commit && durable) durable = co_await store_.Durable(commit->made.revision);
+    add(proto::COMMIT_FILE, commit ? EndCommit(request, std::move(*commit), durable) : StillInProgress().answer);
+  }
+  for (Changes::Made& made : copies) {
+    if (durable) durable = co_await store_.Durable(made.revision);
+    add(proto::COPY_FILE, changes_.End(batch->copies(done->copies++).mutation(), std::move(made), durable));
+  }
+  co_return last_round;
 }
 
 }  // namespace picket

@@ -51,8 +51,9 @@ class Judge {
   bool superuser() const { return superuser_; }
 
   // Resolves the path, and applies `rule` to the result unless the caller is a superuser.
-  Result<Resolved> At(std::string_view path, Purpose purpose, const auto& rule) const {
-    auto at = names_.Resolve(&caller_, path, purpose, reveals_);
+  Result<Resolved> At(std::string_view path, Purpose purpose, const auto& rule, const Resolved* near = nullptr) const {
+    auto at = near != nullptr ? names_.ResolveNear(&caller_, *near, path, reveals_)
+                              : names_.Resolve(&caller_, path, purpose, reveals_);
     if (at && origin_ != nullptr) {
       if (const Status entered = EnterBucket(*origin_, &*at); !entered) at = Fail(entered.error());
     }
@@ -459,7 +460,7 @@ Result<std::vector<Resolved>> CheckAccess(const Namespace& names, const proto::C
   std::vector<Resolved> files;
   for (int i = 0; i <= request.sources_size(); ++i) {
     auto at = WithContent(i == 0 ? judge.AtTarget(request.target(), Purpose::kLive, &Judge::MayWrite)
-                                 : judge.At(request.sources(i - 1), Purpose::kLive, source));
+                                 : judge.At(request.sources(i - 1), Purpose::kLive, source, &files.back()));
     if (!at) return Fail(at.error());
     files.push_back(std::move(*at));
   }

@@ -1,5 +1,6 @@
 #include "master/namespace/quota/charge_table.h"
 
+#include "common/base/rows_touched.h"
 #include "master/namespace/quota/quotas.h"
 
 namespace picket {
@@ -50,7 +51,8 @@ Status ChargeTable::Step() const {
   if (!unsummed_) return {};
   summed_at_.reset();  // in case a read fails
   auto row = rows_.lower_bound(*unsummed_);
-  for (size_t done = 0; row != rows_.end() && done < kRowsPerStep; ++row, ++done) {
+  const RowBudget budget;
+  for (size_t done = 0; row != rows_.end() && done < kRowsPerStep && !budget.spent(); ++row, ++done) {
     const auto charged = QuotasOf(row->first);
     if (!charged) return Fail(charged.error());
     for (const InodeId id : *charged) sums_[id] += row->second;

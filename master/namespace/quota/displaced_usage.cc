@@ -4,6 +4,7 @@
 #include <set>
 
 #include "common/base/mutation.h"
+#include "common/base/rows_touched.h"
 #include "master/namespace/namespace.h"
 #include "master/namespace/snapshots/snapshot_replication.h"
 #include "master/store/keys.h"
@@ -111,6 +112,10 @@ void DisplacedUsage::Reread() {
   Wake();
 }
 
+bool DisplacedUsage::MayGoOn(size_t done, const RowBudget& rows) const {
+  return Budget() == SIZE_MAX || (done < Budget() && !rows.spent());
+}
+
 size_t DisplacedUsage::Budget() const {
   if (PICKET_MUTANT(quota_steps)) return SIZE_MAX;
   return names_.snapshots().StepSize(kWorkPerStep);
@@ -128,7 +133,8 @@ Status DisplacedUsage::Refresh() {
 Status DisplacedUsage::Step() {
   PICKET_TRY(Refresh());
   PICKET_TRY(Advance(&backlog_));
-  for (size_t done = 0; reread_from_ && done < Budget(); ++done) {
+  const RowBudget rows;
+  for (size_t done = 0; reread_from_ && MayGoOn(done, rows); ++done) {
     const auto next = parts_.lower_bound(*reread_from_);
     if (next == parts_.end()) {
       reread_from_.reset();
@@ -143,8 +149,9 @@ Status DisplacedUsage::Step() {
 }
 
 Status DisplacedUsage::Advance(Work* work) {
+  const RowBudget rows;
   // Entries are usually younger than their directory, so this order goes deep first and keeps the list short.
-  for (size_t done = 0; !work->trees.empty() && done < Budget();) {
+  for (size_t done = 0; !work->trees.empty() && MayGoOn(done, rows);) {
     PICKET_TRY(ExaminePage(work->trees.rbegin()->first, work, &done));
   }
   if (work->trees.empty()) work->held.clear();

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/base/rows_touched.h"
 #include "master/namespace/quota/charge_table.h"
 #include "master/store/meta_store.h"
 
@@ -72,6 +73,7 @@ class DisplacedUsage {
   };
 
   size_t Budget() const;
+  bool MayGoOn(size_t done, const RowBudget& rows) const;
   Status Advance(Work* work);
   Status ExaminePage(InodeId id, Work* work, size_t* done);
   Status Examine(Item item);

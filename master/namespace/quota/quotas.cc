@@ -115,6 +115,28 @@ Result<uint64_t> Quotas::Up(InodeId id, const Changed* changed) const {
   return next->second ? 0 : next->first;
 }
 
+bool Quotas::Change::ChangesNext() const {
+  return before && after && (NextOf(*before) != NextOf(*after) || before->released() != after->released());
+}
+
+Status Quotas::SkipOrdinary(uint64_t* id, const Changed* changed) const {
+  if (!shortcuts_) return {};
+  auto& known = changed == nullptr ? shortcuts_->in_store : shortcuts_->in_batch;
+  std::vector<uint64_t> passed;
+  while (*id != 0 && !known.contains(*id)) {
+    const InodeId at(*id);
+    if (quotas_.contains(at) || names_.snapshots().HasAny(at)) break;
+    if (changed != nullptr && changed->contains(at) && changed->at(at).ChangesNext()) break;
+    const auto next = Next(at, changed);
+    if (!next) return Fail(next.error());
+    if (next->second) break;
+    passed.push_back(std::exchange(*id, next->first));
+  }
+  if (const auto found = known.find(*id); found != known.end()) *id = found->second;
+  for (const uint64_t below : passed) known.emplace(below, *id);
+  return {};
+}
+
 Result<Quotas::Chain> Quotas::ChainFrom(uint64_t id, bool released, const Changed* changed) const {
   Chain chain;
   while (id != 0) {
@@ -123,6 +145,7 @@ Result<Quotas::Chain> Quotas::ChainFrom(uint64_t id, bool released, const Change
     if (!next) return Fail(next.error());
     id = next->first;
     released = released || next->second;
+    PICKET_TRY(SkipOrdinary(&id, changed));
   }
   return chain;
 }
@@ -134,6 +157,7 @@ Result<uint64_t> Quotas::Nearest(uint64_t id) const {
     auto up = Up(InodeId(id), nullptr);
     if (!up) return up;
     id = *up;
+    PICKET_TRY(SkipOrdinary(&id, nullptr));
   }
   return id;
 }
@@ -147,6 +171,7 @@ Result<std::vector<InodeId>> Quotas::Above(uint64_t id, const Changed* changed, 
     auto up = Up(InodeId(id), changed);
     if (!up) return Fail(up.error());
     id = *up;
+    PICKET_TRY(SkipOrdinary(&id, changed));
   }
   return chain;
 }
@@ -235,8 +260,11 @@ void Quotas::Account(Batch* batch) {
     if (!row.value && row.key.starts_with(keys::kSnapshots)) displaced_.Reread();
   }
   Changed changed;
+  shortcuts_.emplace();
+  const Status counted = Count(batch, &changed);
+  shortcuts_.reset();
   // The rows that it reads are those that the change itself has just read: this is a disk that begins to fail.
-  if (auto counted = Count(batch, &changed); !counted) {
+  if (!counted) {
     PICKET_LOG(env_, kError, "the use of quotas is wrong from now on, a change could not be counted: {}",
                counted.error().ToString());
     for (TreeCount* count : counts_) count->Restart();

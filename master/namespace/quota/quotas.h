@@ -174,6 +174,7 @@ class Quotas {
     std::optional<record::Inode> after;
     std::optional<bool> open;  // whether it has a write session, if the batch changes that row
     bool counted = false;      // from now on, chains go by `after`
+    bool ChangesNext() const;
   };
   using Changed = std::map<InodeId, Change>;
 
@@ -209,6 +210,9 @@ class Quotas {
   uint64_t AboveGone(InodeId id) const;
   // NextOf the inode, and whether it is released.
   Result<std::pair<uint64_t, bool>> Next(InodeId id, const Changed* changed) const;
+  // While a batch is counted, moves `*id` up past the directories that make no difference to a chain. Each of those is
+  // read once, however many changed inodes are below it.
+  Status SkipOrdinary(uint64_t* id, const Changed* changed) const;
   Result<Chain> ChainFrom(uint64_t id, bool released, const Changed* changed) const;
   // The next inode up that `id` counts to as use; 0: none.
   Result<uint64_t> Up(InodeId id, const Changed* changed) const;
@@ -224,6 +228,11 @@ class Quotas {
   Table quotas_;
   mutable QuotaAdjustments adjustments_;
   mutable DisplacedUsage displaced_;
+  struct Shortcuts {
+    std::map<uint64_t, uint64_t> in_store;
+    std::map<uint64_t, uint64_t> in_batch;
+  };
+  mutable std::optional<Shortcuts> shortcuts_;  // see SkipOrdinary
   mutable bool catching_up_ = false;
   std::function<bool(InodeId)> evict_;
   uint64_t layout_version_ = 0;

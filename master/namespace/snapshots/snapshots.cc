@@ -87,7 +87,9 @@ uint64_t Snapshots::Find(InodeId directory, std::string_view name) const {
 size_t Snapshots::StepSize(size_t rows) const {
   constexpr size_t kSmallestStep = 8;
   constexpr size_t kSnapshotsPerRow = 32;  // so many cost as much as the row itself
-  return std::max(std::min(rows, kSmallestStep), rows / (1 + snapshots_.size() / kSnapshotsPerRow));
+  constexpr size_t kLevelsPerRow = 48;
+  const size_t cost = 1 + (snapshots_.size() / kSnapshotsPerRow) + (deepest_ / kLevelsPerRow);
+  return std::max(std::min(rows, kSmallestStep), rows / cost);
 }
 
 void Snapshots::Add(Batch* batch, record::Snapshot snapshot) {
@@ -116,6 +118,8 @@ void Snapshots::Remove(Batch* batch, std::span<const uint64_t> revisions) {
     batch->Remove(keys::Snapshot(as_of));
   }
   FindSnapshottable();
+  // A deep tree that has gone must not shorten the steps for ever.
+  deepest_ = snapshots_.empty() ? 0 : deepest_ * 3 / 4;
   batch->Put(keys::Counter(keys::kSnapshotSweep), keys::EncodeU64(store_.next_revision()));
   sweep_due_.NotifyAll();
 }
@@ -192,6 +196,7 @@ Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const
       id = link->names.front().first;
       way.branches[branch].push_back(std::move(link->names.front()));
     }
+    deepest_ = std::max(deepest_, passed.size());
   }
   return way;
 }

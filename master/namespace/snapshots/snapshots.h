@@ -48,7 +48,8 @@ class Snapshots {
   uint64_t Find(InodeId directory, std::string_view name) const;
   // Whether there is one of the directory, or of a file in it.
   bool HasAny(InodeId directory) const { return directories_.contains(directory); }
-  // How many rows a step may take that would take `rows` without snapshots. Each costs a look at every snapshot.
+  // How many rows a step may take that would take `rows` without snapshots. Each costs a look at every snapshot,
+  // and at every directory above it.
   size_t StepSize(size_t rows) const;
 
   // Of everything as it is. REQUIRES: nothing in the batch changes the tree, and each open chunk in it is hidden.
@@ -128,6 +129,7 @@ class Snapshots {
   // Rows of one directory share their way up. By inode and Link::until, and valid at one revision of the store.
   mutable std::map<std::pair<InodeId, uint64_t>, Link> links_;
   mutable uint64_t links_revision_ = 0;
+  mutable size_t deepest_ = 0;  // the most levels that WayUp has passed
 };
 
 }  // namespace picket

@@ -1,0 +1,95 @@
+// Many files at the bottom of a deep tree. Each path costs a row for each level, and the world fails a step that reads
+// too many (I462).
+#include <fmt/format.h>
+
+#include "tests/sim/cluster/scene.h"
+
+namespace picket::sim {
+namespace {
+
+class DeepTree : public Scene {
+ protected:
+  static constexpr size_t kLevels = 400;
+  static constexpr size_t kFiles = 120;
+
+  DeepTree() : Scene(4) {
+    world_.RunFor(1min);
+    world_.mutable_config().shuffle = false;  // concurrent files form batches
+    EXPECT_TRUE(Do(fs_->Mkdir(bottom_, false, 0755)));
+    proto::QuotaRequest limit;
+    limit.set_action(proto::QuotaRequest::SET);
+    limit.set_path(bottom_);
+    limit.set_max_names(1'000'000);
+    EXPECT_TRUE(Do(fs_->Quota(limit)));
+    for (size_t i = 1; i < kLevels; ++i) bottom_ += "/d";
+    EXPECT_TRUE(Do(fs_->Mkdir(bottom_, true, 0755)));
+  }
+
+  std::string NameOf(size_t file) const { return fmt::format("{}/{}", bottom_, file); }
+  uint64_t ChargedNames() { return Do(fs_->ListQuotas("/top")).value().quotas(0).names(); }
+  void WriteAll(size_t bytes) {
+    std::vector<Task<Result<proto::FileStatus>>> writes;
+    writes.reserve(kFiles);
+    for (size_t i = 0; i < kFiles; ++i) writes.push_back(fs_->WriteFile(NameOf(i), PatternBuffer(1, 0, bytes), {}));
+    for (size_t i = 0; const auto& written : Do(WhenAll(&me(), std::move(writes)))) {
+      EXPECT_EQ(written.value().name(), std::to_string(i++));
+    }
+  }
+
+  std::string bottom_ = "/top";
+};
+
+TEST_F(DeepTree, IsWrittenAndRepairedInSteps) {
+  WriteAll(10);
+  EXPECT_EQ(ChargedNames(), kLevels + kFiles);
+  const size_t lost = Holder(NameOf(0));
+  server(lost).Crash(Node::Death::kProcess);
+  world_.RunFor(20min);
+  for (size_t file = 0; file < kFiles; ++file) {
+    const proto::ChunkLocation chunk = Chunk(0, NameOf(file));
+    for (size_t i = 0; i < 4; ++i) EXPECT_TRUE(i == lost || Counted(chunk, i)) << file;
+  }
+}
+
+TEST_F(DeepTree, AConcatFollowsTheCommonPathOnce) {
+  WriteAll(0);
+  ASSERT_TRUE(Do(fs_->WriteFile("/top/1", PatternBuffer(1, 0, 10), {})));
+  EXPECT_EQ(CodeOf(Do(fs_->Concat(NameOf(0), {NameOf(1), NameOf(kFiles)}, {}))), Code::kNotFound);
+  EXPECT_EQ(CodeOf(Do(fs_->Concat(NameOf(0), {bottom_ + "x/1"}, {}))), Code::kNotFound);
+  std::vector<std::string> sources;
+  for (size_t i = 1; i < kFiles; ++i) sources.push_back(NameOf(i));
+  sources.emplace_back("/top/1");
+  ASSERT_TRUE(Do(fs_->Concat(NameOf(0), sources, {})));
+  ExpectFile(10, NameOf(0));
+  EXPECT_EQ(ChargedNames(), kLevels + 1);
+}
+
+TEST_F(DeepTree, ItsOpenFilesAreListedInSteps) {
+  std::vector<std::unique_ptr<FileWriter>> writers;
+  for (size_t i = 0; i < kFiles; ++i) {
+    Create({}, NameOf(i));
+    writers.push_back(std::move(writer_));
+  }
+  EXPECT_EQ(Do(fs_->ListLeases("/")).value().size(), kFiles);
+}
+
+TEST_F(DeepTree, LeavesASnapshotInSteps) {
+  WriteAll(10);
+  proto::SnapshotRequest snapshot;
+  snapshot.set_action(proto::SnapshotRequest::CREATE);
+  snapshot.set_path("/top");
+  snapshot.set_name("s");
+  ASSERT_TRUE(Do(fs_->Snapshot(snapshot)));
+  ASSERT_TRUE(Do(fs_->Rename("/top/d", "/moved", {})));
+  world_.RunFor(1min);
+  EXPECT_EQ(ChargedNames(), kLevels + kFiles);
+  ASSERT_TRUE(Do(fs_->Remove("/moved", true, true)));
+  world_.RunFor(5min);
+  snapshot.set_action(proto::SnapshotRequest::REMOVE);
+  ASSERT_TRUE(Do(fs_->Snapshot(snapshot)));
+  world_.RunFor(1min);
+  EXPECT_EQ(ChargedNames(), 1U);
+}
+
+}  // namespace
+}  // namespace picket::sim
