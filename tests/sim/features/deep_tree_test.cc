@@ -43,8 +43,8 @@ TEST_F(DeepTree, IsWrittenAndRepairedInSteps) {
   WriteAll(10);
   EXPECT_EQ(ChargedNames(), kLevels + kFiles);
   const size_t lost = Holder(NameOf(0));
-  server(lost).Crash(Node::Death::kProcess);
-  world_.RunFor(20min);
+  Away(lost, 1h);
+  world_.RunFor(5min);
   for (size_t file = 0; file < kFiles; ++file) {
     const proto::ChunkLocation chunk = Chunk(0, NameOf(file));
     for (size_t i = 0; i < 4; ++i) EXPECT_TRUE(i == lost || Counted(chunk, i)) << file;
