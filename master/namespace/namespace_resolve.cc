@@ -1,7 +1,6 @@
 // The part of a Namespace that follows paths. Inodes on the way are read only if their mode matters, or in a snapshot.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "common/base/inode_path.h"
@@ -90,13 +89,9 @@ Result<Resolved> Namespace::Resolve(const proto::Caller* caller, InodeId start, 
 
 Result<Resolved> Namespace::ResolveNear(const proto::Caller* caller, const Resolved& known, std::string_view path,
                                         Reveals reveals) const {
-  auto parsed = Path::Parse(path);
-  const std::vector<std::string>& names = known.path.names();
-  if (!parsed || !known.id || known.path.is_anchored() || names.empty() || parsed->names().size() != names.size() ||
-      !std::equal(names.begin(), names.end() - 1, parsed->names().begin())) {
-    return Resolve(caller, path, Purpose::kLive, reveals);
-  }
-  Result<Resolved> at(std::in_place, std::move(*parsed), names.size() - 1);
+  std::optional<Path> sibling = known.id ? known.path.ParseSibling(path) : std::nullopt;
+  if (!sibling) return Resolve(caller, path, Purpose::kLive, reveals);
+  Result<Resolved> at(std::in_place, std::move(*sibling), known.depth - 1);
   at->id = known.directory->id;
   if (const Status walked = Walk(caller, Purpose::kLive, &*at); !walked) at = Fail(walked.error());
   return at;
