@@ -39,8 +39,10 @@ inline size_t FieldSize(std::string_view bytes) {
 // The header with that body, which is copied once.
 inline std::string WithBody(const proto::RpcHeader& header, std::string_view body) {
   std::string bytes;
-  bytes.reserve(header.ByteSizeLong() + FieldSize(body));
-  header.AppendToString(&bytes);
+  const size_t size = header.ByteSizeLong();
+  bytes.reserve(size + FieldSize(body));
+  bytes.resize(size);
+  header.SerializeWithCachedSizesToArray(reinterpret_cast<uint8_t*>(bytes.data()));
   if (!body.empty()) AppendField(proto::RpcHeader::kBodyFieldNumber, body, &bytes);
   return bytes;
 }

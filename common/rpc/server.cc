@@ -199,7 +199,8 @@ struct RpcServer::State {
   static Task<> Serve(std::shared_ptr<State> self, uint64_t number, std::shared_ptr<Responder::Conn> conn);
   static Task<> Run(std::shared_ptr<State> self, const Handler* handler, RpcRequest request, Responder responder);
   // Hands one request to its handler. False if it is not a request.
-  static bool Dispatch(const std::shared_ptr<State>& self, const std::shared_ptr<Responder::Conn>& conn, Frame frame);
+  static bool Dispatch(const std::shared_ptr<State>& self, const std::shared_ptr<Responder::Conn>& conn, Frame frame,
+                       Mono now);
 
   static void WatchCrowd(const std::shared_ptr<State>& self);
 
@@ -305,7 +306,7 @@ Task<> RpcServer::State::Serve(std::shared_ptr<State> self, uint64_t number, std
       break;
     }
     const Mono begun = self->env.Now();
-    if (!Dispatch(self, conn, std::move(*frame))) {
+    if (!Dispatch(self, conn, std::move(*frame), begun)) {
       self->WarnClosed(*conn, "it sent a frame that is not a request");
       break;
     }
@@ -316,7 +317,7 @@ Task<> RpcServer::State::Serve(std::shared_ptr<State> self, uint64_t number, std
 }
 
 bool RpcServer::State::Dispatch(const std::shared_ptr<State>& self, const std::shared_ptr<Responder::Conn>& conn,
-                                Frame frame) {
+                                Frame frame, Mono now) {
   proto::RpcHeader header;
   if (!header.ParseFromString(frame.header) || header.response()) return false;
 
@@ -331,7 +332,7 @@ bool RpcServer::State::Dispatch(const std::shared_ptr<State>& self, const std::s
   responder.bytes_ = frame.header.size() + frame.payload.size() + rule.response_bytes;
   responder.payload_bytes_ = frame.payload.size();
   responder.paced_ = header.accepts_progress() && rule.response_bytes == MethodRule::kListing;
-  responder.begun_ = self->env.Now();
+  responder.begun_ = now;
   const auto stats = self->stats->find(header.method());
   responder.stats_ = stats != self->stats->end() ? &stats->second : &self->stats->at(proto::METHOD_UNKNOWN);
   ++conn->in_flight;

@@ -86,7 +86,9 @@ inline std::string Key(std::string_view table, uint64_t a, uint64_t b) {
 inline std::string Inode(InodeId id) { return internal::Key(kInodes, id.value); }
 // With an empty name: the prefix of all entries of `parent`.
 inline std::string Dentry(InodeId parent, std::string_view name) {
-  return internal::Key(kDentries, parent.value).append(name);
+  std::string key = internal::Key(kDentries, parent.value);
+  key.append(name);
+  return key;
 }
 inline std::string_view DentryName(std::string_view key) { return key.substr(kDentries.size() + 8); }
 
