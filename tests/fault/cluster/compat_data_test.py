@@ -79,9 +79,9 @@ class ReleasedData(unittest.TestCase):
         self.start_in_safe_mode()
         self.check_metadata()
         self.cluster.run("admin", "safemode", "force-exit")
+        self.check_locks()  # first, because nobody renews them, and they expire after a minute
         self.recover_open_files()
         self.check_content()
-        self.check_locks()
 
     def check_further_use(self) -> None:
         self.write_on()
