@@ -12,6 +12,7 @@ import struct
 import subprocess
 import time
 import unittest
+from unittest import mock
 
 from harness import GATEWAY_PROGRAM, KIB, MIB, eventually, main
 from lone_gateway import HOST, SUPERUSER, TIMEOUT_S, LoneGateway, Response, follow, target
@@ -405,7 +406,10 @@ class Limits(InputTest):
 
     def test_callers_that_do_not_read_take_bounded_memory(self):
         """Small requests with large responses, on one connection, until the gateway stops answering them."""
-        gateway, path, count = self.another_gateway(), self.put("file"), 20_000
+        # Freed blocks in AddressSanitizer's quarantine would count as the gateway's memory.
+        with mock.patch.dict(os.environ, ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=1"):
+            gateway = self.another_gateway()
+        path, count = self.put("file"), 20_000
         self.ok("PUT", "SETXATTR", path, xattr_name="user.a", xattr_value="v" * 12_000)
         rpc, before = self.rpc(gateway), gateway.resident_bytes()
         for connection, one, labels in (
