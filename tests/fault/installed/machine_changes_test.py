@@ -93,9 +93,11 @@ class ThreeMasters(ChangeCase):
         self.assertIn("--address", second.run("change-address", "10.0.0.1", code=EXIT_USAGE).err)
         self.move(second, 8)
         second.run("change-address")
+        moved = [f"{NETWORK}.{number}:7400" for number in (3, 7, 8)]
+        # The active master reads the members' rows only periodically.
+        eventually(lambda: [m["address"] for m in self.admin("admin", "masters", "--json").json["masters"]] == moved,
+                   "the masters are listed at their new addresses")
         self.await_passing("standbys", "etcd", "failover")
-        self.assertEqual([master["address"] for master in self.admin("admin", "masters", "--json").json["masters"]],
-                         [f"{NETWORK}.{number}:7400" for number in (3, 7, 8)])
 
         # The two that have moved are a quorum.
         third.power_off()

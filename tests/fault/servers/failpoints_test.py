@@ -314,8 +314,8 @@ class CrashPoints(FailingClusterTest):
             path = f"/f{point}"
             with background(self.cluster.start("put", local, path)) as put:
                 eventually(lambda: put.poll() is not None or not self.cluster.running(victim), "put or victim ends")
+                self.cluster.fail()  # first, or background work could reach the point after the check
                 died = not self.cluster.running(victim)
-                self.cluster.fail()
                 if died:
                     self.cluster.up()
                 _, err = put.communicate(timeout=90)
