@@ -35,7 +35,9 @@ class TwoHosts(ClusterTest):
         self.cluster.ok("fsck", "/")
         self.cluster.ok("admin", "safemode", "enter")
         self.serve(self.init("second"), "127.0.0.2")
-        eventually(lambda: self.cluster.run("fsck", "/").code == EXIT_PARTIAL, "fsck reports it")
+        # The chunk is misplaced once the host is known, but is counted here only when the host can take a replica.
+        eventually(lambda: self.cluster.run("fsck", "/", "--json").json["chunks_on_one_host"], "fsck reports it")
+        self.assertEqual(self.cluster.run("fsck", "/").code, EXIT_PARTIAL)
         said = self.cluster.run("fsck", "/").out
         for part in ("/f ", "all its replicas are on one host", "DEGRADED"):
             self.assertIn(part, said)

@@ -143,7 +143,9 @@ class Kerberos(KerberosTest):
     def test_the_recipes_for_python(self) -> None:
         by_kerberos = recipe("pandas").replace('"token": os.environ["TOKEN"]', '"kerberos": True')
         script = recipe("pandas") + recipe("python-hdfs") + 'del os.environ["TOKEN"]\n' + by_kerberos
-        output = self.shell(shlex.join([conda_env.program("python"), "-c", script]), TOKEN=self.token,
+        # After reading any Python file, pyarrow can hang at exit: https://github.com/apache/arrow/issues/50482
+        script += "os._exit(0)\n"
+        output = self.shell(shlex.join([conda_env.program("python"), "-uc", script]), TOKEN=self.token,
                             **self.tickets["ann"])
         self.assertRegex(output, "(?s)Oslo.*Lima.*a note.*Oslo.*Lima")
         self.assertEqual(self.cluster.ok("stat", "%u", "/user/ann/cities.parquet").out, "ann\n")
