@@ -83,6 +83,7 @@ Task<> Concat::ReadSources(const proto::ConcatRequest& request, ChunkReading* re
       co_await pacer.Pace();
       const auto source = TargetOf(names_.Resolve(&request.caller(), path, Purpose::kLive));
       if (!source || left == 0) break;
+      names_.snapshots().PrepareChange(source->id);
       left -= co_await reading->Prepare(&pacer, source->id, left);
     }
     if (reading->drops() == drops) co_return;  // a drop takes the earlier sources too
@@ -148,6 +149,7 @@ Result<Concat::Plan> Concat::Check(const proto::ConcatRequest& request, ChunkRea
     if (!named.insert(file->id).second) return Fail(Breaks(at.path, "is named twice"));
     PICKET_TRY(CheckSource(at.path, *file, into.path, *target));
     PICKET_TRY(sources.empty() ? CheckFull(into.path, *target) : CheckFull(sources.back().path, sources.back().entry));
+    if (!bytes_from.contains(at.directory->id)) directories.push_back(*at.directory);
     bytes_from[at.directory->id] += file->inode.stored_bytes() * file->inode.replication();
     const auto chunks = reading->Of(file->id, kMaxChunks - moved + 1);
     if (!chunks) return Fail(chunks.error());
@@ -172,7 +174,6 @@ Result<Concat::Plan> Concat::Check(const proto::ConcatRequest& request, ChunkRea
                                                             at.path.Quoted(), kMaxChunks))
                       .WithNextStep("concatenate fewer sources at a time"));
     }
-    if (directories.empty() || directories.back().id != at.directory->id) directories.push_back(*at.directory);
     sources.push_back(Source{std::move(at.path), std::move(*file), std::move(rows)});
   }
   PICKET_TRY(QuotaLimits(names_).CheckRoomForAll(into.directory->id, bytes_from));

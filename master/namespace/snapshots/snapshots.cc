@@ -10,6 +10,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/namespace/namespace.h"
+#include "master/store/commit_group.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -23,6 +24,9 @@ bool IsOfTree(std::string_view key) {
   return key.starts_with(keys::kDentries) || key.starts_with(keys::kInodes) || key.starts_with(keys::kFileChunks) ||
          key.starts_with(keys::kXattrs);
 }
+
+// The inode of a row of the tree; for a directory entry, the directory.
+InodeId InodeOfRow(std::string_view key) { return InodeId(LoadBigEndian64(key.data() + keys::kInodes.size())); }
 
 record::Row AbsenceImage() {
   record::Row image;
@@ -41,6 +45,7 @@ Snapshots::Snapshots(Env& env, MetaStore& store) : env_(env), store_(store), swe
 
 Status Snapshots::Load() {
   links_.clear();
+  unseen_ = {};
   std::map<uint64_t, record::Snapshot> snapshots;
   auto rows = store_.Scan(keys::kSnapshots, "", 2 * kMaxSnapshots);
   if (!rows) return Fail(rows.error());
@@ -96,6 +101,7 @@ void Snapshots::Add(Batch* batch, record::Snapshot snapshot) {
   const uint64_t as_of = store_.next_revision();
   batch->Put(keys::Snapshot(as_of), snapshot);
   snapshots_[as_of] = std::move(snapshot);
+  if (!PICKET_MUTANT(snapshot_sees_anew)) unseen_ = {};
   FindSnapshottable();
 }
 
@@ -118,6 +124,7 @@ void Snapshots::Remove(Batch* batch, std::span<const uint64_t> revisions) {
     batch->Remove(keys::Snapshot(as_of));
   }
   FindSnapshottable();
+  if (snapshots_.empty()) unseen_ = {};
   // A deep tree that has gone must not shorten the steps for ever.
   deepest_ = snapshots_.empty() ? 0 : deepest_ * 3 / 4;
   batch->Put(keys::Counter(keys::kSnapshotSweep), keys::EncodeU64(store_.next_revision()));
@@ -181,7 +188,7 @@ void Snapshots::Remember(InodeId id, Link link) const {
 
 Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const {
   Way way;
-  const InodeId own(LoadBigEndian64(key.data() + keys::kInodes.size()));
+  const InodeId own = InodeOfRow(key);
   way.branches.emplace_back().emplace_back(own, key.starts_with(keys::kDentries) ? keys::DentryName(key) : std::string_view());
   for (size_t branch = 0; branch < way.branches.size(); ++branch) {
     // What no snapshot shows then is read as it became later: directories that changed places since can seem to be in
@@ -248,34 +255,42 @@ Result<uint64_t> Snapshots::NewestImage(std::string_view key) const {
 }
 
 Result<bool> Snapshots::ShowsNow(std::string_view key) const {
-  if (snapshots_.empty()) return false;
+  const InodeId own = InodeOfRow(key);
+  if (snapshots_.empty() || unseen_.Contains(own)) return false;
   // The usual case under a snapshot: the row has changed since the newest one.
   auto since = store_.Scan(keys::Images(key), keys::Image(key, snapshots_.rbegin()->first), 1);
   if (!since) return Fail(since.error());
   if (!since->empty()) return false;
   auto newest = NewestImage(key);
   if (!newest) return Fail(newest.error());
-  return Shows(key, *newest, kNoEnd);
+  auto shown = Shows(key, *newest, kNoEnd);
+  // The snapshot of a file shows one entry of its directory, and not the others.
+  if (shown && !*shown && *newest == 0 && (!HasAny(own) || PICKET_MUTANT(snapshot_of_sibling))) unseen_.Add(own);
+  return shown;
 }
+
+void Snapshots::PrepareChange(InodeId id) const { (void)ShowsNow(keys::Inode(id)); }
 
 // ---- what changes ----------------------------------------------------------------------------------
 
 void Snapshots::Keep(Batch* batch) const {
   if (snapshots_.empty() || PICKET_MUTANT(snapshot_keeps)) return;
-  std::map<std::string, std::optional<std::string>> changed;  // as the batch leaves them
-  for (const Batch::Row& row : batch->rows()) {
-    if (IsOfTree(row.key)) changed[row.key] = row.value;
+  CommitGroup::Rows changed;  // as the batch leaves them
+  for (auto next = changed.end(); const Batch::Row& row : batch->rows()) {
+    if (!IsOfTree(row.key) || unseen_.Contains(InodeOfRow(row.key))) continue;
+    next = std::next(changed.insert_or_assign(next, row.key, row.value));
   }
   InodeId file;
   size_t places = 0;  // of that file so far
-  Places rest = Places::kUnknown;
+  bool beyond_end = false;
   for (const auto& [key, after] : changed) {
+    const InodeId owner = InodeOfRow(key);
+    if (unseen_.Contains(owner)) continue;  // found by an earlier row
     if (key.starts_with(keys::kFileChunks)) {
-      const InodeId owner(keys::NumberBeforeLast(key));
       places = std::exchange(file, owner) == owner ? places + 1 : 1;
-      if (places == kPlacesKeptSingly) rest = PlacesFrom(key);
-      if (places >= kPlacesKeptSingly && rest != Places::kUnknown) {
-        if (rest == Places::kShownAbsent && after) batch->Put(keys::Image(key, store_.next_revision()), AbsenceImage());
+      if (places == kPlacesKeptSingly) beyond_end = ShowsEndBefore(key);
+      if (places >= kPlacesKeptSingly && beyond_end) {
+        if (after) batch->Put(keys::Image(key, store_.next_revision()), AbsenceImage());
         continue;
       }
     }
@@ -287,17 +302,14 @@ void Snapshots::Keep(Batch* batch) const {
   }
 }
 
-Snapshots::Places Snapshots::PlacesFrom(const std::string& first) const {
-  const std::string of_file = keys::FileChunks(InodeId(keys::NumberBeforeLast(first)));
+bool Snapshots::ShowsEndBefore(const std::string& first) const {
+  const std::string of_file = keys::FileChunks(InodeOfRow(first));
   const auto images = store_.Scan(std::string(keys::kImages) + of_file, keys::Images(first), 1);
-  if (!images || !images->empty()) return Places::kUnknown;
-  const auto shown = Shows(first, 0, kNoEnd);
-  if (!shown) return Places::kUnknown;
-  if (!*shown) return Places::kUnseen;
+  if (!images || !images->empty() || !Shows(first, 0, kNoEnd).value_or(false)) return false;
   const auto own = store_.Get(first);
-  if (!own || *own) return Places::kUnknown;
+  if (!own || *own) return false;
   const auto later = store_.Scan(of_file, first, 1);
-  return later && later->empty() ? Places::kShownAbsent : Places::kUnknown;
+  return later && later->empty();
 }
 
 Status Snapshots::KeepRow(Batch* batch, const std::string& key, const std::optional<std::string>& after) const {

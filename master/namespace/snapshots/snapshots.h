@@ -29,6 +29,7 @@
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "master/namespace/snapshots/past.h"
+#include "master/namespace/snapshots/unseen_inodes.h"
 #include "master/store/meta_store.h"
 #include "proto/records.pb.h"
 
@@ -49,7 +50,8 @@ class Snapshots {
   // Whether there is one of the directory, or of a file in it.
   bool HasAny(InodeId directory) const { return directories_.contains(directory); }
   // How many rows a step may take that would take `rows` without snapshots. Each costs a look at every snapshot,
-  // and at every directory above it.
+  // and at every directory above it. It is an estimate for sizing a batch: a RowBudget cannot end that work, which
+  // is done only when the batch is staged.
   size_t StepSize(size_t rows) const;
 
   // Of everything as it is. REQUIRES: nothing in the batch changes the tree, and each open chunk in it is hidden.
@@ -75,6 +77,8 @@ class Snapshots {
   Result<uint64_t> NewestImage(std::string_view key) const;
   // Whether one shows the row as it is now.
   Result<bool> ShowsNow(std::string_view key) const;
+  // Finds out now what a later batch that changes the inode would have to. Errors are left to that batch.
+  void PrepareChange(InodeId id) const;
 
   // kSuperseded: a snapshot shows the content of this sealed chunk, which must be copied before it is changed.
   Status CheckOwn(ChunkId chunk, const record::Chunk& record) const;
@@ -111,9 +115,8 @@ class Snapshots {
 
   void FindSnapshottable();
   void Keep(Batch* batch) const;
-  // What holds for all places of a file from `first` on. kUnseen and kShownAbsent imply that none has an image.
-  enum class Places : uint8_t { kUnknown, kUnseen, kShownAbsent };
-  Places PlacesFrom(const std::string& first) const;
+  // Whether snapshots show the file, and it has neither a place nor the image of one from `first` on.
+  bool ShowsEndBefore(const std::string& first) const;
   Status KeepRow(Batch* batch, const std::string& key, const std::optional<std::string>& after) const;
   Status DropAbsenceImage(Batch* batch, const std::string& key) const;
   Status KeepChunk(Batch* batch, ChunkId chunk) const;
@@ -129,6 +132,7 @@ class Snapshots {
   // Rows of one directory share their way up. By inode and Link::until, and valid at one revision of the store.
   mutable std::map<std::pair<InodeId, uint64_t>, Link> links_;
   mutable uint64_t links_revision_ = 0;
+  mutable UnseenInodes unseen_;
   mutable size_t deepest_ = 0;  // the most levels that WayUp has passed
 };
 

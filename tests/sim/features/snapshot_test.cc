@@ -40,6 +40,23 @@ class SnapshotScene : public Scene {
   const std::string kKept = "/.snapshot/s/f";
 };
 
+TEST_F(SnapshotScene, ShowsAFileThatEarlierOnesDidNot) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/other", false, 0755)));
+  ASSERT_TRUE(Ask(proto::SnapshotRequest::CREATE, "/other"));
+  ASSERT_TRUE(Do(fs_->WriteFile("/f", PatternBuffer(1, 0, kSize), {})));
+  ASSERT_TRUE(Ask(proto::SnapshotRequest::CREATE));
+  Overwrite(0, 10);
+  ExpectFile(kSize, kKept);
+}
+
+TEST_F(SnapshotScene, KeepsItsFileAfterAChangeOfAnotherInTheDirectory) {
+  ASSERT_TRUE(Do(fs_->WriteFile("/f", PatternBuffer(1, 0, kSize), {})));
+  ASSERT_TRUE(Ask(proto::SnapshotRequest::CREATE));
+  ASSERT_TRUE(Do(fs_->Mkdir("/other", false, 0755)));
+  ASSERT_TRUE(Do(fs_->Remove("/f", false, true)));
+  ExpectFile(kSize, kKept);
+}
+
 TEST_F(SnapshotScene, StaysTheSameWhateverBecomesOfTheFile) {
   Create();
   WriteAndFlush(0, kSize);

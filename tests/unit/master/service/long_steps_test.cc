@@ -65,6 +65,13 @@ class LongSteps : public MetadataTest {
     for (const std::string& source : sources) request.add_sources(source);
     return request;
   }
+  void TakeSnapshot(const std::string& path) {
+    proto::SnapshotRequest snapshot;
+    Identify(snapshot.mutable_mutation());
+    snapshot.set_action(proto::SnapshotRequest::CREATE);
+    snapshot.set_path(path);
+    ASSERT_TRUE(Call<proto::SnapshotResponse>(proto::SNAPSHOT, snapshot));
+  }
   static Task<Status> MakeSalts(DelegationTable* table, size_t users) {
     for (size_t i = 0; i < users; ++i) PICKET_CO_TRY(table->EnsureSalt(fmt::format("user{}", i)));
     co_return Status();
@@ -75,12 +82,7 @@ TEST_F(LongSteps, AConcatUnderASnapshotReadsNothingForEachNewPlace) {
   LimitRoot();
   ASSERT_TRUE(Mkdir("/d"));
   const InodeId target = PutChunks("/d/all", 1);
-  proto::SnapshotRequest snapshot;
-  Identify(snapshot.mutable_mutation());
-  snapshot.set_action(proto::SnapshotRequest::CREATE);
-  snapshot.set_path("/d");
-  snapshot.set_name("s");
-  ASSERT_TRUE(Call<proto::SnapshotResponse>(proto::SNAPSHOT, snapshot));
+  TakeSnapshot("/d");
   const uint64_t as_of = half().names.snapshots().all().begin()->first;
   PutChunks("/d/short", 20);
   PutChunks("/d/long", kChunks);
@@ -92,6 +94,18 @@ TEST_F(LongSteps, AConcatUnderASnapshotReadsNothingForEachNewPlace) {
   EXPECT_EQ(half().chunks.OfFile(target, 0, 2 * kChunks, as_of).value().size(), 1U);
   const std::string images = std::string(keys::kImages) + keys::FileChunks(target);
   EXPECT_EQ(half().store.Scan(images, "", 2 * kChunks).value().size(), kChunks + 20);
+}
+
+TEST_F(LongSteps, AConcatOfShortFilesSearchesNoImagesInItsLastStep) {
+  constexpr uint64_t kEach = 5;
+  const InodeId target = PutChunks("/all", 1);
+  std::vector<std::string> sources;
+  for (uint64_t i = 0; i < kChunks / kEach; ++i) PutChunks(sources.emplace_back(fmt::format("/{}", i)), kEach);
+  ASSERT_TRUE(Mkdir("/elsewhere"));
+  TakeSnapshot("/elsewhere");
+  world.AllowRowsPerStep(6 * kChunks);  // three rows are staged for each chunk, and a few for each file
+  ASSERT_TRUE(Call<proto::ConcatResponse>(proto::CONCAT, ConcatOf("/all", sources)));
+  EXPECT_EQ(half().chunks.OfFile(target, 0, 2 * kChunks).value().size(), kChunks + 1);
 }
 
 TEST_F(LongSteps, AConcatReadsAnEarlierSourceAgainInSteps) {
