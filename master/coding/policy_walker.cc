@@ -44,7 +44,7 @@ Task<> PolicyWalker::Run() {
     const uint64_t changes = changes_.count();
     if (!pool_.TakeLeftUndone() && settled_at == changes) continue;
     settled_at.reset();
-    Tally tally;
+    Tally tally(env_);
     const Status passed = co_await Pass(&tally);
     const Nanos pause = std::min(kLongestPause, kPausePerRow * static_cast<int64_t>(tally.examined));
     next_pass = pause > interval_ ? std::optional(env_.Now() + pause) : std::nullopt;
@@ -61,10 +61,10 @@ Task<> PolicyWalker::Run() {
 }
 
 Task<> PolicyWalker::WalkChanged() {
-  for (Tally tally; !store_.failed();) {
+  for (Tally tally(env_); !store_.failed();) {
     if (to_walk_.empty()) {
       co_await changed_.Wait();
-      tally = {};
+      tally.lacks = {};
       continue;
     }
     co_await Pace(&tally, 1);
@@ -78,7 +78,7 @@ Task<> PolicyWalker::WalkChanged() {
 
 Task<Status> PolicyWalker::WalkClosed() {
   PICKET_CO_TRY(co_await closed_.ReadEvents());
-  Tally tally;
+  Tally tally(env_);
   while (const std::optional<InodeId> file = closed_.TakeDue(env_.WallNanos())) {
     co_await Pace(&tally, 1);
     const auto due = IsDue(*file, &tally);
@@ -182,11 +182,10 @@ Task<Status> PolicyWalker::WalkFile(InodeId file, Tally* tally) {
 
 Task<> PolicyWalker::Pace(Tally* tally, size_t rows) {
   tally->examined += rows;
-  if (tally->examined - tally->yielded_at < kStep && !tally->budget.spent()) co_return;
-  tally->yielded_at = tally->examined;
+  if (!tally->pacer.Spend(rows)) co_return;
   co_await env_.Sleep(kYield);
   tally->lacks = {};
-  tally->budget = {};
+  tally->pacer.Reset();
 }
 
 }  // namespace picket

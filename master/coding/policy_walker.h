@@ -13,8 +13,8 @@
 #include <set>
 #include <string>
 
-#include "common/base/rows_touched.h"
 #include "common/env/env.h"
+#include "common/env/step_pacer.h"
 #include "common/env/sync.h"
 #include "master/coding/closed_files.h"
 #include "master/coding/coding_lacks.h"
@@ -56,12 +56,13 @@ class PolicyWalker {
 
  private:
   struct Tally {
+    explicit Tally(Env& env) : pacer(env, kStep) {}
+
+    StepPacer pacer;
     uint64_t examined = 0;
-    uint64_t yielded_at = 0;
     uint64_t waiting = 0;
     std::string lack;
     CodingLacks lacks;  // since the last yield
-    RowBudget budget;
   };
 
   Task<> WalkChanged();

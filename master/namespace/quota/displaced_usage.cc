@@ -113,13 +113,10 @@ void DisplacedUsage::Reread() {
 }
 
 bool DisplacedUsage::MayGoOn(size_t done, const RowBudget& rows) const {
-  return Budget() == SIZE_MAX || (done < Budget() && !rows.spent());
+  return (done < Budget() && !rows.spent()) || PICKET_MUTANT(quota_steps);
 }
 
-size_t DisplacedUsage::Budget() const {
-  if (PICKET_MUTANT(quota_steps)) return SIZE_MAX;
-  return names_.snapshots().StepSize(kWorkPerStep);
-}
+size_t DisplacedUsage::Budget() const { return names_.snapshots().StepSize(kWorkPerStep); }
 
 Status DisplacedUsage::Refresh() {
   PICKET_TRY(Advance(&fresh_));
