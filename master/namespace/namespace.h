@@ -102,10 +102,9 @@ class Namespace {
   // The same for a path as a request gives it: absolute, or beginning at an inode (inode_path.h).
   Result<Resolved> Resolve(const proto::Caller* caller, std::string_view path, Purpose purpose,
                            Reveals reveals = Reveals::kPaths) const;
-  // The same with Purpose::kLive, but a path in the directory of `known` is not followed from the root again.
-  // REQUIRES: `known` was resolved in this step, with that purpose and for this caller.
-  Result<Resolved> ResolveNear(const proto::Caller* caller, const Resolved& known, std::string_view path,
-                               Reveals reveals) const;
+  // The same for each path, with Purpose::kLive. Directories that absolute paths have in common are entered once.
+  Result<std::vector<Resolved>> ResolveAll(const proto::Caller* caller, std::span<const std::string_view> paths,
+                                           Reveals reveals) const;
   // The target alone, for the master itself.
   Result<Entry> Resolve(const Path& path) const { return TargetOf(Resolve(nullptr, kRootInode, path, Purpose::kRead)); }
   Result<std::optional<Entry>> Lookup(InodeId parent, std::string_view name) const;

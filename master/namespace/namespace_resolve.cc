@@ -1,6 +1,8 @@
 // The part of a Namespace that follows paths. Inodes on the way are read only if their mode matters, or in a snapshot.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "common/base/inode_path.h"
@@ -51,6 +53,34 @@ Result<Path> PresentPath(const Namespace& names, const proto::Caller* caller, co
   return Path::Parse(path->ToString().append(given.below));
 }
 
+// A walk along `text` that has reached the last directory in common with `known`, which was resolved from
+// `known_text`. Nothing if the walk must begin at the root, which also finds the error of an invalid path.
+std::optional<Resolved> BranchOff(const Namespace& names, const Resolved& known, std::string_view known_text,
+                                  std::string_view text) {
+  if (!text.starts_with('/') || text.size() > kMaxPathBytes) return std::nullopt;
+  const size_t fork = std::string_view(text.begin(), std::ranges::mismatch(text, known_text).in1).rfind('/');
+  if (fork == std::string_view::npos) return std::nullopt;
+  const auto up = Path::Parse(known_text.substr(fork));
+  const auto down = Path::Parse(text.substr(fork));
+  if (!up || !down || down->is_root() || known.path.is_root() || !known.directory) return std::nullopt;
+  const size_t common = known.path.names().size() - up->names().size();
+  if (common + down->names().size() > kMaxPathDepth) return std::nullopt;
+  size_t depth = known.id || known.blocked ? known.depth - 1 : known.depth;  // of its directory
+  if (depth > 2 * common) return std::nullopt;                               // the root is nearer
+  Result<Entry> directory = *known.directory;
+  for (; directory && depth > common; --depth) directory = names.ParentOf(*directory);
+  if (!directory) return std::nullopt;
+  std::vector<std::string> whole;
+  whole.reserve(common + down->names().size());
+  whole.assign(known.path.names().begin(), known.path.names().begin() + static_cast<ptrdiff_t>(common));
+  whole.insert(whole.end(), down->names().begin(), down->names().end());
+  return Resolved{.path = Path::Join(std::move(whole)),
+                  .depth = depth,
+                  .id = directory->id,
+                  .directory = std::move(*directory),
+                  .target = std::nullopt};
+}
+
 }  // namespace
 
 Status Resolved::CheckExists() const { return id ? Status() : Fail(Unreachable(path, blocked)); }
@@ -87,14 +117,26 @@ Result<Resolved> Namespace::Resolve(const proto::Caller* caller, InodeId start, 
   return at;
 }
 
-Result<Resolved> Namespace::ResolveNear(const proto::Caller* caller, const Resolved& known, std::string_view path,
-                                        Reveals reveals) const {
-  std::optional<Path> sibling = known.id ? known.path.ParseSibling(path) : std::nullopt;
-  if (!sibling) return Resolve(caller, path, Purpose::kLive, reveals);
-  Result<Resolved> at(std::in_place, std::move(*sibling), known.depth - 1);
-  at->id = known.directory->id;
-  if (const Status walked = Walk(caller, Purpose::kLive, &*at); !walked) at = Fail(walked.error());
-  return at;
+Result<std::vector<Resolved>> Namespace::ResolveAll(const proto::Caller* caller,
+                                                    std::span<const std::string_view> paths, Reveals reveals) const {
+  // In sorted order, the paths below each directory are adjacent.
+  std::vector<size_t> order(paths.size());
+  std::iota(order.begin(), order.end(), 0);
+  std::ranges::sort(order, {}, [paths](size_t index) { return paths[index]; });
+  std::vector<Resolved> all(paths.size());
+  std::optional<size_t> previous;
+  for (const size_t index : order) {
+    if (auto begun = previous ? BranchOff(*this, all[*previous], paths[*previous], paths[index]) : std::nullopt) {
+      all[index] = std::move(*begun);
+      PICKET_TRY(Walk(caller, Purpose::kLive, &all[index]));
+    } else {
+      auto at = Resolve(caller, paths[index], Purpose::kLive, reveals);
+      if (!at) return Fail(at.error());
+      all[index] = std::move(*at);
+    }
+    previous = index;
+  }
+  return all;
 }
 
 Status Namespace::Walk(const proto::Caller* caller, Purpose purpose, Resolved* at) const {

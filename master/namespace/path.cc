@@ -82,18 +82,6 @@ Result<Path> Path::Parse(std::string_view text) {
   return path;
 }
 
-std::optional<Path> Path::ParseSibling(std::string_view text) const {
-  if (is_root() || is_anchored() || names_.size() > kMaxPathDepth || text.size() > kMaxPathBytes) return std::nullopt;
-  for (size_t i = 0; i + 1 < names_.size(); ++i) {
-    if (!text.starts_with('/') || !text.substr(1).starts_with(names_[i])) return std::nullopt;
-    text.remove_prefix(1 + names_[i].size());
-  }
-  if (!text.starts_with('/') || !CheckName(text.substr(1))) return std::nullopt;
-  Path sibling = *this;
-  sibling.names_.back() = text.substr(1);
-  return sibling;
-}
-
 Path Path::Parent() const { return Prefix(is_root() ? 0 : names_.size() - 1); }
 
 Path Path::Prefix(size_t count) const {

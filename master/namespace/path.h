@@ -35,8 +35,6 @@ class Path {
  public:
   // Accepts "/", "/a/b", and normalises "//a///b/" to "/a/b". kInvalidArgument names what is wrong.
   static Result<Path> Parse(std::string_view text);
-  // The result of Parse, found faster, if `text` is this path with another valid last name. Otherwise nothing.
-  std::optional<Path> ParseSibling(std::string_view text) const;
   // REQUIRES: every name passes CheckName.
   static Path Join(std::vector<std::string> names) {
     Path path;

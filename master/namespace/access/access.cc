@@ -51,9 +51,8 @@ class Judge {
   bool superuser() const { return superuser_; }
 
   // Resolves the path, and applies `rule` to the result unless the caller is a superuser.
-  Result<Resolved> At(std::string_view path, Purpose purpose, const auto& rule, const Resolved* near = nullptr) const {
-    auto at = near != nullptr ? names_.ResolveNear(&caller_, *near, path, reveals_)
-                              : names_.Resolve(&caller_, path, purpose, reveals_);
+  Result<Resolved> At(std::string_view path, Purpose purpose, const auto& rule) const {
+    auto at = names_.Resolve(&caller_, path, purpose, reveals_);
     if (at && origin_ != nullptr) {
       if (const Status entered = EnterBucket(*origin_, &*at); !entered) at = Fail(entered.error());
     }
@@ -172,8 +171,12 @@ class Judge {
   const proto::S3Origin* origin_ = nullptr;
 };
 
+Status CheckNotSpecial(const Resolved& at) {
+  return at.target && at.target->inode.has_special() ? CheckHasContent(*at.target, at.path.Quoted()) : Status();
+}
+
 Result<Resolved> WithContent(Result<Resolved> at) {
-  if (at && at->target && at->target->inode.has_special()) PICKET_TRY(CheckHasContent(*at->target, at->path.Quoted()));
+  if (at) PICKET_TRY(CheckNotSpecial(*at));
   return at;
 }
 
@@ -452,18 +455,20 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::TruncateReques
 }
 
 Result<std::vector<Resolved>> CheckAccess(const Namespace& names, const proto::ConcatRequest& request) {
-  const auto source = [](const Judge& judge, const Resolved& at) -> Status {
-    if (at.target) PICKET_TRY(judge.MayRead(*at.target));
-    return judge.MayRemove(at);
-  };
   const Judge judge(names, request.caller(), Reveals::kLastName);
-  std::vector<Resolved> files;
-  for (int i = 0; i <= request.sources_size(); ++i) {
-    auto at = WithContent(i == 0 ? judge.AtTarget(request.target(), Purpose::kLive, &Judge::MayWrite)
-                                 : judge.At(request.sources(i - 1), Purpose::kLive, source, &files.back()));
-    if (!at) return Fail(at.error());
-    files.push_back(std::move(*at));
+  auto target = WithContent(judge.AtTarget(request.target(), Purpose::kLive, &Judge::MayWrite));
+  if (!target) return Fail(target.error());
+  const std::vector<std::string_view> paths(request.sources().begin(), request.sources().end());
+  auto files = names.ResolveAll(&request.caller(), paths, Reveals::kLastName);
+  if (!files) return files;
+  for (const Resolved& at : *files) {
+    if (!judge.superuser()) {
+      if (at.target) PICKET_TRY(judge.About(at).MayRead(*at.target));
+      PICKET_TRY(judge.About(at).MayRemove(at));
+    }
+    PICKET_TRY(CheckNotSpecial(at));
   }
+  files->insert(files->begin(), std::move(*target));
   return files;
 }
 

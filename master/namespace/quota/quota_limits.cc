@@ -173,10 +173,10 @@ Status QuotaLimits::CheckRoomForAll(InodeId directory, const std::map<InodeId, u
   if (!limits) return Fail(limits.error());
   for (const Limit& limit : *limits) {
     QuotaUse more;
-    for (const auto& [from, bytes] : bytes_from) {
-      const auto left = quotas_.Covering(from);
-      if (!left) return Fail(left.error());
-      if (std::ranges::count(*left, limit.directory) == 0) more.bytes += bytes;
+    for (Subtree limited = quotas_.SubtreeOf(limit.directory); const auto& [from, bytes] : bytes_from) {
+      const auto counted = limited.Contains(from);
+      if (!counted) return Fail(counted.error());
+      if (!*counted) more.bytes += bytes;
     }
     PICKET_TRY(CheckWithOpen(limit, more, {}));
   }

@@ -64,6 +64,21 @@ TEST_F(DeepTree, AConcatFollowsTheCommonPathOnce) {
   EXPECT_EQ(ChargedNames(), kLevels + 1);
 }
 
+TEST_F(DeepTree, AConcatFromManyDirectoriesBesideASnapshotDoesSoToo) {
+  std::vector<std::string> sources;
+  for (size_t i = 0; i < kFiles; ++i) {
+    ASSERT_TRUE(Do(fs_->Mkdir(NameOf(i), false, 0755)));
+    ASSERT_TRUE(Do(fs_->WriteFile(sources.emplace_back(NameOf(i) + "/f"), PatternBuffer(1, 0, 0), {})));
+  }
+  ASSERT_TRUE(Do(fs_->WriteFile("/top/all", PatternBuffer(1, 0, 0), {})));
+  proto::SnapshotRequest snapshot;
+  snapshot.set_action(proto::SnapshotRequest::CREATE);
+  snapshot.set_path("/top/all");
+  ASSERT_TRUE(Do(fs_->Snapshot(snapshot)));
+  ASSERT_TRUE(Do(fs_->Concat("/top/all", sources, {})));
+  EXPECT_EQ(ChargedNames(), kLevels + kFiles + 1);
+}
+
 TEST_F(DeepTree, ItsOpenFilesAreListedInSteps) {
   std::vector<std::unique_ptr<FileWriter>> writers;
   for (size_t i = 0; i < kFiles; ++i) {

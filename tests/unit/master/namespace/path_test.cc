@@ -101,14 +101,5 @@ TEST(PathTest, QuotedIsOnePrintableLine) {
   EXPECT_LT(Quoted(std::string(10000, 'x')).size(), 400u);
 }
 
-TEST(PathTest, ASiblingIsOnlyAValidNameInTheSameDirectory) {
-  const Path known = Path::Parse("/a/b/c").value();
-  EXPECT_EQ(known.ParseSibling("/a/b/other"), Path::Parse("/a/b/other").value());
-  for (const char* text : {"", "/", "/a/b", "/a/b/", "/a/bb/c", "/ab/c", "a/b/c", "/a/b/c/d", "/a/b/..", "/a/b/\xff"}) {
-    EXPECT_FALSE(known.ParseSibling(text)) << text;
-  }
-  EXPECT_FALSE(Path().ParseSibling("/a"));
-}
-
 }  // namespace
 }  // namespace picket

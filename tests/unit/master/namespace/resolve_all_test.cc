@@ -1,0 +1,57 @@
+// ResolveAll goes on from one path to the next, and must find what Resolve finds from the root.
+#include <fmt/format.h>
+
+#include "tests/unit/master/metadata_half.h"
+
+namespace picket::test {
+namespace {
+
+using ResolveAll = MetadataTest;
+
+std::string DescribePlace(const Resolved& at) {
+  return fmt::format("{} {} {} {} {} {}", at.path.ToString(), at.depth, at.blocked, at.id.value,
+                     at.directory.value_or(Entry()).id.value, at.target.value_or(Entry()).id.value);
+}
+
+void ExpectAsSingly(const Namespace& names, const std::vector<std::string_view>& paths) {
+  proto::Caller bob;
+  bob.set_user("bob");
+  const auto all = names.ResolveAll(&bob, paths, Reveals::kLastName);
+  std::set<std::string> errors;
+  for (size_t i = 0; i < paths.size(); ++i) {
+    const auto one = names.Resolve(&bob, paths[i], Purpose::kLive, Reveals::kLastName);
+    if (!one) errors.insert(one.error().ToString());
+    if (!one || !all) continue;
+    EXPECT_EQ(DescribePlace(all->at(i)), DescribePlace(*one));
+  }
+  EXPECT_TRUE(all ? errors.empty() : errors.contains(all.error().ToString())) << paths.front() << " " << paths.back();
+}
+
+TEST_F(ResolveAll, AgreesWithResolveOnEachPair) {
+  for (const char* directory : {"/a/b/c/d", "/a/b/cc", "/a/b/shut/in"}) ASSERT_TRUE(Mkdir(directory));
+  for (const char* file : {"/f", "/a/b/f", "/a/b/c/f", "/a/b/c/d/f", "/a/b/cc/f", "/a/b/shut/in/f"}) Put(file);
+  proto::SetAttributesRequest chmod;
+  Identify(chmod.mutable_mutation());
+  chmod.set_path("/a/b/shut");
+  chmod.set_mode(0700);
+  ASSERT_TRUE(Call<proto::SetAttributesResponse>(proto::SET_ATTRIBUTES, chmod));
+
+  std::vector<std::string> paths = {"", "/", "//", "/f", "/f/x", "/no/x", "/no/y", "/a/b"};
+  const uint64_t middle = Stat("/a/b").value().inode();
+  for (const char* below :
+       {"",     "f",  "f/",     "f/x",    "f/x/y", "c",     "c/",        "c/f", "c//f", "c/d/f",
+        "cc/f", "no", "no/x/y", "no/x/z", "shut",  "shut/", "shut/in/f", "..",  "\xff", ".snapshot/s"}) {
+    paths.push_back(fmt::format("/a/b/{}", below));
+    paths.push_back(fmt::format("at:{}/{}", middle, below));
+  }
+  std::string too_deep = "/a/b";
+  for (size_t depth = 2; depth <= kMaxPathDepth; ++depth) too_deep += "/x";
+  paths.push_back(too_deep);
+  paths.push_back("/a/b" + std::string(kMaxPathBytes - 4, '/') + "f");
+  for (const std::string& first : paths) {
+    for (const std::string& second : paths) ExpectAsSingly(half().names, {first, second});
+  }
+}
+
+}  // namespace
+}  // namespace picket::test
