@@ -1,5 +1,7 @@
 #include "master/service/chunk_service.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
 #include <tuple>

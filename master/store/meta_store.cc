@@ -71,6 +71,11 @@ bool IsReadSeldom(std::string_view key) {
   return key.starts_with(keys::kLog) || (key.starts_with(keys::kAnswers) && !key.ends_with(kAnswersMark));
 }
 
+Task<> InNextTurn(Env* env, Task<> task) {
+  co_await env->Sleep(Nanos(0));
+  co_await std::move(task);
+}
+
 // What one opening of the database gives.
 struct Opened {
   std::shared_ptr<MetaDatabase> database;
@@ -457,7 +462,9 @@ Result<uint64_t> MetaStore::Stage(Batch batch) {
   }
   if (!m.committing) {
     m.committing = true;
-    m.env.Spawn(m.journal != nullptr ? m.JournalLoop() : m.CommitLoop());
+    Task<> commit = m.journal != nullptr ? m.JournalLoop() : m.CommitLoop();
+    // Staging and encoding a large batch take too long for one turn.
+    m.env.Spawn(group.bytes > kGroupBytes ? InNextTurn(&m.env, std::move(commit)) : std::move(commit));
   }
   return m.staged;
 }
