@@ -6,6 +6,7 @@
 #include "common/base/mutation.h"
 #include "common/identity/data_dir.h"
 #include "common/rpc/master_channel.h"
+#include "master/database/meta_database.h"
 #include "master/group/cluster_groups.h"
 #include "master/master.h"
 #include "master/member_copy.h"

@@ -17,6 +17,7 @@
 #include "master/group/etcd_files.h"
 #include "master/group_tools.h"
 #include "master/master.h"
+#include "master/security/authority.h"
 
 namespace picket {
 namespace {

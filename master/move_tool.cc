@@ -7,6 +7,7 @@
 
 #include "common/obs/log.h"
 #include "common/security/machine_join.h"
+#include "master/database/meta_database.h"
 #include "master/group/etcd_files.h"
 #include "master/group/member.h"
 #include "master/security/principals.h"

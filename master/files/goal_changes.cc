@@ -50,6 +50,7 @@ Task<Result<GoalChanges::Step>> GoalChanges::Take() {
   if (!rows) co_return Fail(rows.error());
   if (rows->empty() && after_.empty()) co_return Step::kNothing;
   Work work;
+  if (!rows->empty()) names_.snapshots().PrepareChange(InodeId(keys::LastNumber(rows->front().key)));
   work.chunks_left = chunks_.StepSize(kMaxChunksPerStep);
   for (const MetaRow& row : *rows) {
     if (work.chunks_left == 0 || work.sharers_read >= kMaxSharersPerStep) break;

@@ -124,6 +124,7 @@ Task<Result<bool>> Reclaimer::Step() {
   if (queued->empty()) co_return false;
   Batch batch;
   std::vector<Part> parts;
+  names_.snapshots().PrepareChange(InodeId(keys::LastNumber(queued->front().key)));
   size_t left = names_.snapshots().StepSize(kMaxPartsPerStep);
   for (const MetaRow& row : *queued) {
     if (left == 0) break;

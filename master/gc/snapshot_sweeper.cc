@@ -1,6 +1,7 @@
 #include "master/gc/snapshot_sweeper.h"
 
 #include "common/base/mutation.h"
+#include "common/base/rows_touched.h"
 #include "common/obs/log.h"
 #include "master/namespace/snapshots/snapshot_replication.h"
 #include "master/store/keys.h"
@@ -105,19 +106,21 @@ Task<Result<bool>> SnapshotSweeper::Step(std::string* after) {
   const size_t step = snapshots_.StepSize(kStep);
   auto images = store_.Scan(keys::kImages, *after, step);
   if (!images) co_return Fail(images.error());
-  const bool more = images->size() == step;
+  bool more = images->size() == step;
   if (more) {
     const std::string last(keys::ImageOf(images->back().key));
     const auto rest = store_.Scan(keys::Images(last), images->back().key, SIZE_MAX);
     if (!rest) co_return Fail(rest.error());
     images->insert(images->end(), rest->begin(), rest->end());
-    *after = keys::Image(last, kNoEnd);
-    retained_.RecountedThrough(last);
   }
   Batch batch;
   std::string_view previous;
-  for (const MetaRow& row : *images) {
+  for (const RowBudget budget; const MetaRow& row : *images) {
     const std::string_view key = keys::ImageOf(row.key);
+    if (budget.spent() && keys::ImageOf(previous) != key) {
+      more = true;
+      break;
+    }
     // It is what snapshots from the image before it on show.
     const uint64_t from = !previous.empty() && keys::ImageOf(previous) == key ? keys::LastNumber(previous) : 0;
     previous = row.key;
@@ -146,7 +149,12 @@ Task<Result<bool>> SnapshotSweeper::Step(std::string* after) {
     }
     if (*chunk && (*chunk)->inode() == kKeptInode.value) chunks_.TurnToGarbage(&batch, id, std::move(**chunk));
   }
-  if (!more) retained_.FinishRecount(&batch);
+  if (more) {
+    *after = keys::Image(keys::ImageOf(previous), kNoEnd);
+    retained_.RecountedThrough(keys::ImageOf(previous));
+  } else {
+    retained_.FinishRecount(&batch);
+  }
   if (!batch.empty()) {
     auto committed = co_await store_.CommitPaced(std::move(batch));
     if (!committed) co_return Fail(committed.error());

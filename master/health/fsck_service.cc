@@ -269,6 +269,7 @@ Task<Status> FsckService::LookAtKeptChunk(Page* page, const SnapshotFinder::Scop
   const auto place = co_await finder.PlaceOf(kept, scope);
   if (!place) co_return Fail(place.error());
   if (!*place) co_return Status();   // it is of another tree, or its snapshot has been removed
+  co_await page->pacer.Pace();
   record = chunks_.Get(kept.chunk);  // the search may have waited
   if (!record) co_return Fail(record.error());
   if (!is_kept(*record) || !IsVisible(names_, page->request.caller(), (*place)->path, scope->top)) co_return Status();

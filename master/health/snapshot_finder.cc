@@ -23,9 +23,9 @@ std::optional<Path> PathIn(const Namespace& names, const Entry& file, uint64_t a
   }
   auto directory = names.PathOf(InodeId(snapshot.directory()));
   if (!directory || !*directory) return std::nullopt;
-  Path path = (*directory)->Child(kSnapshotsName).Child(snapshot.name());
-  for (auto name = below.rbegin(); name != below.rend(); ++name) path = path.Child(*name);
-  return path;
+  std::vector<std::string> whole = (*directory)->Child(kSnapshotsName).Child(snapshot.name()).names();
+  whole.insert(whole.end(), below.rbegin(), below.rend());
+  return Path::Join(std::move(whole));
 }
 
 }  // namespace

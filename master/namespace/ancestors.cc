@@ -1,6 +1,6 @@
 #include "master/namespace/ancestors.h"
 
-#include <algorithm>
+#include <ranges>
 #include <vector>
 
 #include "master/namespace/namespace.h"
@@ -28,19 +28,31 @@ Result<bool> Subtree::Contains(InodeId id) {
 }
 
 Result<std::optional<Path>> DirectoryPaths::Of(InodeId directory) {
-  std::vector<std::string> names;
+  std::vector<Link*> passed;
+  size_t common = 0;
   while (directory != kRootInode) {
     if (!links_.contains(directory)) {
       const auto entry = names_.Get(directory);
       if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
       links_[directory] = entry ? Link{Namespace::ParentId(entry->inode), entry->inode.name()} : Link();
     }
-    const Link& link = links_.at(directory);
+    Link& link = links_.at(directory);
     if (!link.parent) return std::nullopt;
-    names.push_back(link.name);
+    if (link.depth > 0 && link.depth <= trail_.size() && trail_[link.depth - 1] == &link) {
+      common = link.depth;
+      break;
+    }
+    passed.push_back(&link);
     directory = link.parent;
   }
-  std::ranges::reverse(names);
+  trail_.resize(common);
+  for (Link* link : std::views::reverse(passed)) {
+    trail_.push_back(link);
+    link->depth = trail_.size();
+  }
+  std::vector<std::string> names;
+  names.reserve(trail_.size());
+  for (const Link* link : trail_) names.push_back(link->name);
   return Path::Join(std::move(names));
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "common/base/error.h"
 #include "common/base/ids.h"
@@ -43,10 +44,13 @@ class DirectoryPaths {
   struct Link {
     InodeId parent;  // 0: it has no name, or is gone
     std::string name;
+    size_t depth = 0;  // once it is known
   };
 
   const Namespace& names_;
   std::map<InodeId, Link> links_;
+  // The previous path, from the root down.
+  std::vector<const Link*> trail_;
 };
 
 }  // namespace picket

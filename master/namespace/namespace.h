@@ -102,7 +102,11 @@ class Namespace {
   // The same for a path as a request gives it: absolute, or beginning at an inode (inode_path.h).
   Result<Resolved> Resolve(const proto::Caller* caller, std::string_view path, Purpose purpose,
                            Reveals reveals = Reveals::kPaths) const;
-  // The same for each path, with Purpose::kLive. Directories that absolute paths have in common are entered once.
+  // The same, but the directories that an absolute path shares with `known_path` need not be entered again.
+  // REQUIRES: `known` was resolved from that in this step, with the same other arguments; or `known_path` is empty.
+  Result<Resolved> ResolveAfter(const Resolved& known, std::string_view known_path, const proto::Caller* caller,
+                                std::string_view path, Purpose purpose, Reveals reveals) const;
+  // The same for each path, with Purpose::kLive, in the order that enters the fewest directories.
   Result<std::vector<Resolved>> ResolveAll(const proto::Caller* caller, std::span<const std::string_view> paths,
                                            Reveals reveals) const;
   // The target alone, for the master itself.
@@ -130,6 +134,8 @@ class Namespace {
   // The directory that has the inode's name; 0 if there is none.
   static InodeId ParentId(const record::Inode& inode) { return InodeId(inode.parent()); }
   Result<Entry> ParentOf(const Entry& entry) const { return Get(ParentId(entry.inode), entry.as_of); }
+  // Whether ParentOf finds the same entry as the path does. It does not at and next to the top of a snapshot.
+  bool FollowsParent(const Entry& directory) const;
   static bool IsLinked(const record::Inode& inode) { return inode.parent() != 0; }
   static bool IsLinkedAs(const record::Inode& inode, InodeId directory, std::string_view name) {
     return inode.parent() == directory.value && inode.name() == name;

@@ -57,28 +57,30 @@ Result<Path> PresentPath(const Namespace& names, const proto::Caller* caller, co
 // `known_text`. Nothing if the walk must begin at the root, which also finds the error of an invalid path.
 std::optional<Resolved> BranchOff(const Namespace& names, const Resolved& known, std::string_view known_text,
                                   std::string_view text) {
-  if (!text.starts_with('/') || text.size() > kMaxPathBytes) return std::nullopt;
+  if (!known.directory || !text.starts_with('/') || text.size() > kMaxPathBytes) return std::nullopt;
   const size_t fork = std::string_view(text.begin(), std::ranges::mismatch(text, known_text).in1).rfind('/');
   if (fork == std::string_view::npos) return std::nullopt;
   const auto up = Path::Parse(known_text.substr(fork));
   const auto down = Path::Parse(text.substr(fork));
-  if (!up || !down || down->is_root() || known.path.is_root() || !known.directory) return std::nullopt;
+  if (!up || !down || down->is_root() || known.path.is_root()) return std::nullopt;
   const size_t common = known.path.names().size() - up->names().size();
   if (common + down->names().size() > kMaxPathDepth) return std::nullopt;
   size_t depth = known.id || known.blocked ? known.depth - 1 : known.depth;  // of its directory
   if (depth > 2 * common) return std::nullopt;                               // the root is nearer
   Result<Entry> directory = *known.directory;
-  for (; directory && depth > common; --depth) directory = names.ParentOf(*directory);
-  if (!directory) return std::nullopt;
+  for (; directory && depth > common && names.FollowsParent(*directory); --depth)
+    directory = names.ParentOf(*directory);
+  if (!directory || depth > common) return std::nullopt;
   std::vector<std::string> whole;
   whole.reserve(common + down->names().size());
   whole.assign(known.path.names().begin(), known.path.names().begin() + static_cast<ptrdiff_t>(common));
   whole.insert(whole.end(), down->names().begin(), down->names().end());
-  return Resolved{.path = Path::Join(std::move(whole)),
-                  .depth = depth,
-                  .id = directory->id,
-                  .directory = std::move(*directory),
-                  .target = std::nullopt};
+  std::optional<Resolved> at(std::in_place);
+  at->path = Path::Join(std::move(whole));
+  at->depth = depth;
+  at->id = directory->id;
+  if (at->path.IsInSnapshot()) at->target = std::move(*directory);  // Walk would read the present one
+  return at;
 }
 
 }  // namespace
@@ -117,6 +119,22 @@ Result<Resolved> Namespace::Resolve(const proto::Caller* caller, InodeId start, 
   return at;
 }
 
+bool Namespace::FollowsParent(const Entry& directory) const {
+  const auto snapshot = snapshots_.all().find(directory.as_of);
+  if (snapshot == snapshots_.all().end()) return !directory.snapshots;
+  const InodeId top(snapshot->second.directory());
+  return directory.id != top && ParentId(directory.inode) != top;
+}
+
+Result<Resolved> Namespace::ResolveAfter(const Resolved& known, std::string_view known_path,
+                                         const proto::Caller* caller, std::string_view path, Purpose purpose,
+                                         Reveals reveals) const {
+  std::optional<Resolved> at = BranchOff(*this, known, known_path, path);
+  if (!at) return Resolve(caller, path, purpose, reveals);
+  PICKET_TRY(Walk(caller, purpose, &*at));
+  return std::move(*at);
+}
+
 Result<std::vector<Resolved>> Namespace::ResolveAll(const proto::Caller* caller,
                                                     std::span<const std::string_view> paths, Reveals reveals) const {
   // In sorted order, the paths below each directory are adjacent.
@@ -124,17 +142,13 @@ Result<std::vector<Resolved>> Namespace::ResolveAll(const proto::Caller* caller,
   std::iota(order.begin(), order.end(), 0);
   std::ranges::sort(order, {}, [paths](size_t index) { return paths[index]; });
   std::vector<Resolved> all(paths.size());
-  std::optional<size_t> previous;
-  for (const size_t index : order) {
-    if (auto begun = previous ? BranchOff(*this, all[*previous], paths[*previous], paths[index]) : std::nullopt) {
-      all[index] = std::move(*begun);
-      PICKET_TRY(Walk(caller, Purpose::kLive, &all[index]));
-    } else {
-      auto at = Resolve(caller, paths[index], Purpose::kLive, reveals);
-      if (!at) return Fail(at.error());
-      all[index] = std::move(*at);
-    }
+  size_t previous = 0;
+  for (std::string_view known_path; const size_t index : order) {
+    auto at = ResolveAfter(all[previous], known_path, caller, paths[index], Purpose::kLive, reveals);
+    if (!at) return Fail(at.error());
+    all[index] = std::move(*at);
     previous = index;
+    known_path = paths[index];
   }
   return all;
 }

@@ -12,10 +12,11 @@ Status TreeWalk::Begin(const Resolved& top) {
 
 Status TreeWalk::BeginAfter(const Resolved& top, const Path& last) {
   Result<std::optional<Entry>> entry = top.target;
-  Path at = top.path;
-  for (size_t depth = at.names().size(); *entry && (*entry)->is_directory(); ++depth) {
+  entered_ = last;
+  entered_.set_anchor(top.path.anchor());
+  for (size_t depth = top.path.names().size(); *entry && (*entry)->is_directory(); ++depth) {
     if (may_list_ && !may_list_(**entry)) break;
-    Level level{at, **entry, {}, {}, 0, false};
+    Level level{depth, **entry, {}, {}, 0, false};
     if (depth == last.names().size()) {
       levels_.push_back(std::move(level));  // its entries come next
       break;
@@ -25,14 +26,14 @@ Status TreeWalk::BeginAfter(const Resolved& top, const Path& last) {
     entry = names_.Lookup(level.directory, name);
     levels_.push_back(std::move(level));
     if (!entry) return Fail(entry.error());
-    at = at.Child(name);
   }
   return {};
 }
 
 TreeWalk::Item TreeWalk::Enter(Item item) {
   if (!item.entry.is_directory()) return item;
-  levels_.push_back(Level{item.path, item.entry, {}, {}, 0, may_list_ && !may_list_(item.entry)});
+  entered_ = item.path;
+  levels_.push_back(Level{entered_.names().size(), item.entry, {}, {}, 0, may_list_ && !may_list_(item.entry)});
   return item;
 }
 
@@ -79,7 +80,8 @@ Result<std::optional<TreeWalk::Item>> TreeWalk::Next() {
     if (!entry) return Fail(entry.error());
     const bool moved = !Namespace::SelectName(&*entry, level.directory.id, listed.inode.name());
     if (moved && listed.as_of == kNow) continue;
-    Path path = level.path.Child(entry->inode.name());
+    if (entered_.names().size() > level.depth) entered_ = entered_.Prefix(level.depth);
+    Path path = entered_.Child(entry->inode.name());
     return Enter(Item{std::move(path), std::move(*entry)});
   }
   return std::optional<Item>();

@@ -40,7 +40,7 @@ class TreeWalk {
 
  private:
   struct Level {
-    Path path;
+    size_t depth = 0;  // its path is so many names of `entered_`
     Entry directory;
     std::string last;  // the name that what was read ends with
     std::vector<Entry> page;
@@ -54,6 +54,7 @@ class TreeWalk {
   const Namespace& names_;
   const std::function<bool(const Entry&)> may_list_;
   std::optional<Item> top_;
+  Path entered_;
   std::vector<Level> levels_;
 };
 

@@ -81,8 +81,9 @@ Task<> Concat::ReadSources(const proto::ConcatRequest& request, ChunkReading* re
     size_t left = kMaxChunks + 1;  // one more shows that they are too many
     for (const std::string& path : request.sources()) {
       co_await pacer.Pace();
-      const auto source = TargetOf(names_.Resolve(&request.caller(), path, Purpose::kLive));
-      if (!source || left == 0) break;
+      const auto source = names_.Resolve(&request.caller(), path, Purpose::kLive);
+      if (!source || !source->id || left == 0) break;
+      names_.snapshots().PrepareChange(source->directory->id);
       names_.snapshots().PrepareChange(source->id);
       left -= co_await reading->Prepare(&pacer, source->id, left);
     }

@@ -505,8 +505,8 @@ std::string FileService::Serialized(Response response, std::string fields) const
   return fields;
 }
 
-Status FileService::AppendStatus(const proto::StatRequest& request, int number, std::string* message) {
-  const auto at = CheckAccess(names_, request);
+Status FileService::AppendStatus(const proto::StatRequest& request, const Result<Resolved>& at, int number,
+                                 std::string* message) {
   if (!at) return Fail(at.error());
   PICKET_TRY(at->CheckExists());
   if (!at->target) return statuses_.Append(at->id, at->path.name(), number, message);
@@ -518,19 +518,20 @@ Status FileService::AppendStatus(const proto::StatRequest& request, int number, 
 
 Result<std::string> FileService::Stat(const proto::StatRequest& request) {
   std::string status;
-  PICKET_TRY(AppendStatus(request, proto::StatResponse::kStatusFieldNumber, &status));
+  PICKET_TRY(AppendStatus(request, CheckAccess(names_, request), proto::StatResponse::kStatusFieldNumber, &status));
   return Serialized(proto::StatResponse(), std::move(status));
 }
 
 Result<std::string> FileService::StatMany(const proto::StatManyRequest& request) {
   PICKET_TRY(CheckFew(request.paths_size()));
-  proto::StatRequest one;
-  *one.mutable_caller() = request.caller();
+  const proto::StatRequest plain;
   std::string outcomes, outcome;
+  std::pair<Resolved, std::string_view> last;
   for (const std::string& path : request.paths()) {
-    one.set_path(path);
+    auto at = names_.ResolveAfter(last.first, last.second, &request.caller(), path, Purpose::kId, Reveals::kNothing);
     outcome.clear();
-    Status found = AppendStatus(one, proto::NameOutcome::kStatusFieldNumber, &outcome);
+    Status found = AppendStatus(plain, at, proto::NameOutcome::kStatusFieldNumber, &outcome);
+    if (at && at->directory) last = {std::move(*at), path};
     if (!found && IsRetryable(found.error().code)) return Fail(std::move(found).error());
     if (!found) {
       proto::NameOutcome failed;

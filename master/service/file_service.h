@@ -106,7 +106,7 @@ class FileService {
   Result<std::string> Stat(const proto::StatRequest& request);
   Result<std::string> StatMany(const proto::StatManyRequest& request);
   // The status of what the path names, as that field of a message.
-  Status AppendStatus(const proto::StatRequest& request, int number, std::string* message);
+  Status AppendStatus(const proto::StatRequest& request, const Result<Resolved>& at, int number, std::string* message);
   Result<std::string> Access(const proto::AccessRequest& request);
   Result<std::string> List(const proto::ListRequest& request);
   // For a path that may be in a snapshot, where any number of newer names has to be passed over.

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "common/env/step_pacer.h"
 #include "master/coding/coding_totals.h"
 #include "master/coding/policy.h"
 #include "master/namespace/access/access.h"
@@ -73,7 +74,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
     return Fail(Code::kDeadlineExceeded,
                 fmt::format("counting {} takes longer than the caller waits", Quoted(request.path())));
   };
-  while (large_file || !levels.empty()) {
+  for (StepPacer pacer(env_, kSummaryStep); large_file || !levels.empty();) {
     if (auto file = std::exchange(large_file, std::nullopt)) {
       PICKET_CO_TRY(check_caller());
       PICKET_CO_TRY(co_await AddCodedChunks(&env_, options_.chunks, std::move(file->first), file->second));
@@ -86,7 +87,9 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       if (request.as_charged() && Namespace::IsLinkedAs(entry.inode, kRootInode, kTrashName)) continue;
       const Result<bool> counts = with_snapshots && entry.as_of != kNow ? departed.Claim(entry) : true;
       if (!counts) co_return Fail(counts.error());
+      seen = store_.revision();
       if (*counts) count(entry);  // may add a level: `level` is not used after it
+      if (with_snapshots && pacer.Spend()) co_await pacer.Yield();
       continue;
     }
     if (!level.more) {
@@ -122,7 +125,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
     level.last = std::move(page->last);
     level.page = std::move(page->entries);
     level.next = 0;
-    co_await env_.Sleep(Nanos(0));
+    co_await pacer.Yield();
   }
   sum.set_revision(seen);
   PICKET_CO_TRY(co_await store_.Durable(seen));

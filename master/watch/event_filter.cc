@@ -68,9 +68,7 @@ Result<bool> EventFilter::MayUse(InodeId parent, std::string_view directory, uin
   const auto found = names_.PathOf(parent);
   if (!found) return Fail(found.error());
   const std::optional<Path>& now = *found;
-  lookups_ += 3 * (1 + static_cast<size_t>(std::ranges::count(directory, '/')));
   if (!now) return false;
-  lookups_ += 3 * now->names().size();
   const auto entry = names_.Get(parent);
   if (!entry) return Fail(entry.error());
   const proto::Caller& caller = request_.caller();

@@ -21,8 +21,6 @@ class EventFilter {
   // Adds the event to the response as the watcher sees it, without revision, time and cursor. Null: it does not.
   Result<proto::WatchEvent*> Deliver(const NamespaceEvent& event, std::string_view path,
                                      proto::WatchResponse* response);
-  // An estimate of the rows that have been read for permissions.
-  size_t lookups() const { return lookups_; }
 
  private:
   bool Covers(std::string_view path, EventKind kind) const;
@@ -35,7 +33,6 @@ class EventFilter {
   const std::string watched_text_;
   const bool superuser_;
   std::map<std::tuple<InodeId, std::string, uint32_t>, bool> verdicts_;  // by the arguments of MayUse
-  size_t lookups_ = 0;
 };
 
 }  // namespace picket

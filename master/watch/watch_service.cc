@@ -7,6 +7,7 @@
 
 #include "common/base/inode_watch.h"
 #include "common/base/mutation.h"
+#include "common/base/rows_touched.h"
 #include "master/namespace/access/access.h"
 #include "master/store/keys.h"
 #include "master/watch/cursor.h"
@@ -18,7 +19,7 @@ namespace {
 
 constexpr int kEventsPerResponse = 1000;
 constexpr size_t kTextPerResponse = size_t{1} << 20;
-constexpr size_t kWatchWorkPerStep = 4000;  // events and permission lookups, between which other requests do not run
+constexpr size_t kEventsPerStep = 4000;  // other requests do not run between them
 // A request that found nothing pauses this long for each waiting one, which bounds the scans per second of all.
 constexpr Nanos kPausePerWaiter = 1ms;
 
@@ -29,8 +30,8 @@ class EventScan {
       : store_(store), filter_(filter), position_(position), response_(response) {}
 
   bool full() const {
-    return response_->events_size() >= kEventsPerResponse || text_ >= kTextPerResponse ||
-           read_ + filter_.lookups() >= kWatchWorkPerStep;
+    return response_->events_size() >= kEventsPerResponse || text_ >= kTextPerResponse || read_ >= kEventsPerStep ||
+           (read_ > 0 && rows_.spent());
   }
 
   Status ReadRow(std::string_view key, std::string_view row) {
@@ -70,6 +71,7 @@ class EventScan {
   EventFilter& filter_;
   WatchPosition& position_;
   proto::WatchResponse* const response_;
+  const RowBudget rows_;  // for permissions
   size_t read_ = 0;
   size_t text_ = 0;
 };

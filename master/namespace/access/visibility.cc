@@ -78,8 +78,7 @@ bool IsVisible(const Namespace& names, const proto::Caller& caller, const Path& 
     if (!directory || (!owned && !Allows(directory->inode, caller, kMayRead))) return false;
     if (--depth == stated) break;
     owned = directory->inode.owner() == caller.user();
-    const bool live = directory->as_of == kNow && !directory->snapshots;
-    directory = live ? names.ParentOf(*directory) : names.Resolve(path.Prefix(depth - 1));
+    directory = names.FollowsParent(*directory) ? names.ParentOf(*directory) : names.Resolve(path.Prefix(depth - 1));
   }
   return true;
 }

@@ -17,10 +17,13 @@ Status ErasePlacesOfOtherNames(const Namespace& names, InodeId id, std::set<Inod
   if (places->empty()) return {};
   const auto entry = names.Get(id);
   if (!entry) return Fail(entry.error());
-  for (const record::Inode::Name& other : entry->inode.other_names()) {
-    const auto above = names.quotas().PlacesAbove(InodeId(other.parent()));
-    if (!above) return Fail(above.error());
-    for (const InodeId place : *above) places->erase(place);
+  if (!Namespace::HasOtherNames(entry->inode)) return {};
+  for (const InodeId place : std::vector(places->begin(), places->end())) {
+    for (Subtree below = names.quotas().SubtreeOf(place); const auto& other : entry->inode.other_names()) {
+      const auto stays = below.Contains(InodeId(other.parent()));
+      if (!stays) return Fail(stays.error());
+      if (*stays) places->erase(place);
+    }
   }
   return {};
 }

@@ -8,6 +8,7 @@
 #include <span>
 
 #include "common/base/mutation.h"
+#include "common/base/rows_touched.h"
 #include "common/obs/log.h"
 #include "master/namespace/namespace.h"
 #include "master/store/commit_group.h"
@@ -92,7 +93,7 @@ uint64_t Snapshots::Find(InodeId directory, std::string_view name) const {
 size_t Snapshots::StepSize(size_t rows) const {
   constexpr size_t kSmallestStep = 8;
   constexpr size_t kSnapshotsPerRow = 32;  // so many cost as much as the row itself
-  constexpr size_t kLevelsPerRow = 48;
+  constexpr size_t kLevelsPerRow = 16;
   const size_t cost = 1 + (snapshots_.size() / kSnapshotsPerRow) + (deepest_ / kLevelsPerRow);
   return std::max(std::min(rows, kSmallestStep), rows / cost);
 }
@@ -137,6 +138,20 @@ bool Snapshots::Way::Meets(const record::Snapshot& snapshot) const {
   return std::ranges::any_of(branches, [&](const Steps& steps) { return Snapshots::Meets(steps, snapshot); });
 }
 
+void Snapshots::Way::AddPlaces(const record::Snapshot& snapshot, const std::function<bool(InodeId)>& wanted,
+                               std::set<InodeId>* places) const {
+  const InodeId top(snapshot.directory());
+  places->insert(top);
+  std::set<InodeId> shown;  // on the earlier branches
+  for (const Steps& steps : branches) {
+    if (!Snapshots::Meets(steps, snapshot) && !shown.contains(steps.back().first)) continue;
+    for (auto step = steps.begin(); step != steps.end() && step->first != top; ++step) {
+      if (wanted(step->first)) places->insert(step->first);
+      if (&steps != &branches.back()) shown.insert(step->first);
+    }
+  }
+}
+
 bool Snapshots::Meets(const Steps& steps, const record::Snapshot& snapshot) {
   return std::ranges::any_of(steps, [&](const auto& step) {
     const auto& [directory, child] = step;
@@ -146,6 +161,7 @@ bool Snapshots::Meets(const Steps& steps, const record::Snapshot& snapshot) {
 }
 
 Result<Snapshots::Link> Snapshots::LinkAt(InodeId id, uint64_t at) const {
+  ++rows_touched;  // a remembered link costs as much as a cached row
   if (std::exchange(links_revision_, store_.revision()) != store_.revision() || links_.size() >= kMaxLinks) links_.clear();
   const auto known = at == kNow ? links_.end() : links_.upper_bound({id, at});
   if (known != links_.end() && known->first.first == id && known->second.from <= at) return known->second;
@@ -190,10 +206,10 @@ Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const
   Way way;
   const InodeId own = InodeOfRow(key);
   way.branches.emplace_back().emplace_back(own, key.starts_with(keys::kDentries) ? keys::DentryName(key) : std::string_view());
+  // What no snapshot shows then is read as it became later: directories that changed places since can seem to be in
+  // each other. What one shows is reached before such a ring.
+  std::set<InodeId> passed;
   for (size_t branch = 0; branch < way.branches.size(); ++branch) {
-    // What no snapshot shows then is read as it became later: directories that changed places since can seem to be in
-    // each other. What one shows is reached before such a ring.
-    std::set<InodeId> passed;
     for (InodeId id = way.branches[branch].back().first; id != kRootInode && passed.insert(id).second;) {
       auto link = LinkAt(id, at);
       if (!link) return Fail(link.error());
@@ -203,8 +219,8 @@ Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const
       id = link->names.front().first;
       way.branches[branch].push_back(std::move(link->names.front()));
     }
-    deepest_ = std::max(deepest_, passed.size());
   }
+  deepest_ = std::max(deepest_, passed.size());
   return way;
 }
 
@@ -227,17 +243,10 @@ Result<std::set<InodeId>> Snapshots::ShownIn(std::string_view key, uint64_t from
     if (!way) return Fail(way.error());
     std::set<uint64_t> met;  // directories whose further snapshots show it in the same places
     for (; it != snapshots_.end() && it->first < std::min(until, way->until); ++it) {
-      if (met.contains(it->second.directory())) continue;
-      for (const Steps& steps : way->branches) {
-        if (!Meets(steps, it->second)) continue;
-        if (it->second.only().empty()) met.insert(it->second.directory());
-        const InodeId top(it->second.directory());
-        places.insert(top);
-        for (auto step = steps.begin(); step->first != top; ++step) {
-          if (wanted(step->first)) places.insert(step->first);
-        }
-        if (PICKET_MUTANT(quota_every_snapshot)) return places;
-      }
+      if (met.contains(it->second.directory()) || !way->Meets(it->second)) continue;
+      if (it->second.only().empty()) met.insert(it->second.directory());
+      way->AddPlaces(it->second, wanted, &places);
+      if (PICKET_MUTANT(quota_every_snapshot)) return places;
     }
   }
   return places;
@@ -269,7 +278,10 @@ Result<bool> Snapshots::ShowsNow(std::string_view key) const {
   return shown;
 }
 
-void Snapshots::PrepareChange(InodeId id) const { (void)ShowsNow(keys::Inode(id)); }
+void Snapshots::PrepareChange(InodeId id) const {
+  if (snapshots_.empty() || unseen_.Contains(id)) return;
+  if (!Shows(keys::Inode(id), 0, kNoEnd).value_or(true)) unseen_.Add(id);
+}
 
 // ---- what changes ----------------------------------------------------------------------------------
 

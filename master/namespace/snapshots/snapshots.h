@@ -77,7 +77,8 @@ class Snapshots {
   Result<uint64_t> NewestImage(std::string_view key) const;
   // Whether one shows the row as it is now.
   Result<bool> ShowsNow(std::string_view key) const;
-  // Finds out now what a later batch that changes the inode would have to. Errors are left to that batch.
+  // Before a large batch that changes the inode: finds out whether any shows it, and its depth for StepSize. Errors are
+  // left to that batch.
   void PrepareChange(InodeId id) const;
 
   // kSuperseded: a snapshot shows the content of this sealed chunk, which must be copied before it is changed.
@@ -99,9 +100,13 @@ class Snapshots {
   using Steps = std::vector<std::pair<InodeId, std::string>>;
   static bool Meets(const Steps& steps, const record::Snapshot& snapshot);
   struct Way {
-    std::vector<Steps> branches;  // one for each name of a file (I324), and at least one
+    // One for each name of a file (I324), and at least one. A branch ends where it joins an earlier one.
+    std::vector<Steps> branches;
     uint64_t until = kNoEnd;
     bool Meets(const record::Snapshot& snapshot) const;
+    // See ShownIn. REQUIRES: Meets.
+    void AddPlaces(const record::Snapshot& snapshot, const std::function<bool(InodeId)>& wanted,
+                   std::set<InodeId>* places) const;
   };
   // An inode's directories and names at the revisions from `from` to below `until`.
   struct Link {

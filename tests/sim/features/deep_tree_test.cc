@@ -2,6 +2,7 @@
 // too many (I462).
 #include <fmt/format.h>
 
+#include "client/core/links.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace picket::sim {
@@ -34,6 +35,24 @@ class DeepTree : public Scene {
     for (size_t i = 0; const auto& written : Do(WhenAll(&me(), std::move(writes)))) {
       EXPECT_EQ(written.value().name(), std::to_string(i++));
     }
+  }
+  Result<proto::SnapshotResponse> Snapshot(proto::SnapshotRequest::Action action, const std::string& path = "/top") {
+    proto::SnapshotRequest request;
+    request.set_action(action);
+    request.set_path(path);
+    request.set_name("s");
+    return Do(fs_->Snapshot(request));
+  }
+  std::unique_ptr<FileSystem> OrdinaryUser() {
+    FileSystemOptions options;
+    options.master = cluster_.master_endpoint();
+    options.user = "ann";
+    return std::make_unique<FileSystem>(me(), options);
+  }
+  static Task<uint64_t> SumLengths(FileSystem* fs, std::vector<std::string> paths) {
+    uint64_t sum = 0;
+    co_await fs->StatMany(paths, [&sum](size_t, const auto& status) { sum += status.value().length(); });
+    co_return sum;
   }
 
   std::string bottom_ = "/top";
@@ -71,10 +90,7 @@ TEST_F(DeepTree, AConcatFromManyDirectoriesBesideASnapshotDoesSoToo) {
     ASSERT_TRUE(Do(fs_->WriteFile(sources.emplace_back(NameOf(i) + "/f"), PatternBuffer(1, 0, 0), {})));
   }
   ASSERT_TRUE(Do(fs_->WriteFile("/top/all", PatternBuffer(1, 0, 0), {})));
-  proto::SnapshotRequest snapshot;
-  snapshot.set_action(proto::SnapshotRequest::CREATE);
-  snapshot.set_path("/top/all");
-  ASSERT_TRUE(Do(fs_->Snapshot(snapshot)));
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE, "/top/all"));
   ASSERT_TRUE(Do(fs_->Concat("/top/all", sources, {})));
   EXPECT_EQ(ChargedNames(), kLevels + kFiles + 1);
 }
@@ -88,20 +104,43 @@ TEST_F(DeepTree, ItsOpenFilesAreListedInSteps) {
   EXPECT_EQ(Do(fs_->ListLeases("/")).value().size(), kFiles);
 }
 
+TEST_F(DeepTree, AnOrdinaryUserChecksItsSnapshotInSteps) {
+  WriteAll(10);
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE));
+  ASSERT_TRUE(Do(fs_->Remove(bottom_, true, true)));
+  world_.RunFor(10min);
+  const auto ann = OrdinaryUser();
+  std::vector<std::string> kept(kFiles);
+  for (size_t i = 0; i < kFiles; ++i) kept[i] = NameOf(i).replace(0, 4, "/top/.snapshot/s");
+  EXPECT_EQ(Do(SumLengths(ann.get(), kept)), 10 * kFiles);
+  uint64_t bytes = 0;
+  for (std::string cursor;;) {
+    const proto::FsckResponse page = Do(ann->admin().FsckPage("/top", cursor)).value();
+    bytes += page.totals().bytes();
+    cursor = page.cursor();
+    if (cursor.empty()) break;
+  }
+  EXPECT_EQ(bytes, 10 * kFiles);
+}
+
+TEST_F(DeepTree, TheNamesOfAFileShareTheirWayUp) {
+  ASSERT_TRUE(Do(fs_->WriteFile(NameOf(0), PatternBuffer(1, 0, 10), {})));
+  for (size_t i = 1; i < kFiles; ++i) ASSERT_TRUE(Do(links::Link(fs_.get(), NameOf(0), NameOf(i), false)));
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE));
+  ASSERT_TRUE(Do(fs_->Rename("/top/d", "/moved", {})));
+  world_.RunFor(1min);
+  EXPECT_EQ(ChargedNames(), kLevels + 1);
+}
+
 TEST_F(DeepTree, LeavesASnapshotInSteps) {
   WriteAll(10);
-  proto::SnapshotRequest snapshot;
-  snapshot.set_action(proto::SnapshotRequest::CREATE);
-  snapshot.set_path("/top");
-  snapshot.set_name("s");
-  ASSERT_TRUE(Do(fs_->Snapshot(snapshot)));
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE));
   ASSERT_TRUE(Do(fs_->Rename("/top/d", "/moved", {})));
   world_.RunFor(1min);
   EXPECT_EQ(ChargedNames(), kLevels + kFiles);
   ASSERT_TRUE(Do(fs_->Remove("/moved", true, true)));
   world_.RunFor(5min);
-  snapshot.set_action(proto::SnapshotRequest::REMOVE);
-  ASSERT_TRUE(Do(fs_->Snapshot(snapshot)));
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::REMOVE));
   world_.RunFor(1min);
   EXPECT_EQ(ChargedNames(), 1U);
 }

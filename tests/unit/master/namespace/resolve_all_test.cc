@@ -1,4 +1,4 @@
-// ResolveAll goes on from one path to the next, and must find what Resolve finds from the root.
+// ResolveAfter and ResolveAll go on from one path to the next, and must find what Resolve finds from the root.
 #include <fmt/format.h>
 
 #include "tests/unit/master/metadata_half.h"
@@ -8,18 +8,26 @@ namespace {
 
 using ResolveAll = MetadataTest;
 
-std::string DescribePlace(const Resolved& at) {
-  return fmt::format("{} {} {} {} {} {}", at.path.ToString(), at.depth, at.blocked, at.id.value,
-                     at.directory.value_or(Entry()).id.value, at.target.value_or(Entry()).id.value);
+std::string DescribeEntry(const std::optional<Entry>& entry) {
+  return entry ? fmt::format("{} {} {} {}", entry->id.value, entry->as_of, entry->snapshots, entry->inode.name()) : "-";
 }
 
-void ExpectAsSingly(const Namespace& names, const std::vector<std::string_view>& paths) {
-  proto::Caller bob;
-  bob.set_user("bob");
-  const auto all = names.ResolveAll(&bob, paths, Reveals::kLastName);
+std::string DescribePlace(const Result<Resolved>& found) {
+  if (!found) return found.error().ToString();
+  const Resolved& at = *found;
+  return fmt::format("{} {} {} {} {} {}", at.path.ToString(), at.depth, at.blocked, at.id.value,
+                     DescribeEntry(at.directory), DescribeEntry(at.target));
+}
+
+void ExpectAsSingly(const Namespace& names, const proto::Caller* caller, const std::vector<std::string_view>& paths) {
+  if (const auto known = names.Resolve(caller, paths.front(), Purpose::kId)) {
+    const auto next = names.ResolveAfter(*known, paths.front(), caller, paths.back(), Purpose::kId, Reveals::kPaths);
+    EXPECT_EQ(DescribePlace(next), DescribePlace(names.Resolve(caller, paths.back(), Purpose::kId))) << paths.front();
+  }
+  const auto all = names.ResolveAll(caller, paths, Reveals::kLastName);
   std::set<std::string> errors;
   for (size_t i = 0; i < paths.size(); ++i) {
-    const auto one = names.Resolve(&bob, paths[i], Purpose::kLive, Reveals::kLastName);
+    const auto one = names.Resolve(caller, paths[i], Purpose::kLive, Reveals::kLastName);
     if (!one) errors.insert(one.error().ToString());
     if (!one || !all) continue;
     EXPECT_EQ(DescribePlace(all->at(i)), DescribePlace(*one));
@@ -35,21 +43,34 @@ TEST_F(ResolveAll, AgreesWithResolveOnEachPair) {
   chmod.set_path("/a/b/shut");
   chmod.set_mode(0700);
   ASSERT_TRUE(Call<proto::SetAttributesResponse>(proto::SET_ATTRIBUTES, chmod));
+  proto::SnapshotRequest snapshot;
+  Identify(snapshot.mutable_mutation());
+  snapshot.set_action(proto::SnapshotRequest::CREATE);
+  snapshot.set_path("/a/b");
+  snapshot.set_name("s");
+  ASSERT_TRUE(Call<proto::SnapshotResponse>(proto::SNAPSHOT, snapshot));
+  ASSERT_TRUE(Rename("/a/b/cc", "/a/b/c/cc"));
 
   std::vector<std::string> paths = {"", "/", "//", "/f", "/f/x", "/no/x", "/no/y", "/a/b"};
   const uint64_t middle = Stat("/a/b").value().inode();
-  for (const char* below :
-       {"",     "f",  "f/",     "f/x",    "f/x/y", "c",     "c/",        "c/f", "c//f", "c/d/f",
-        "cc/f", "no", "no/x/y", "no/x/z", "shut",  "shut/", "shut/in/f", "..",  "\xff", ".snapshot/s"}) {
+  for (const char* below : {"",          "f",     "f/",   "f/x",       "f/x/y",          "c",          "c/",   "c/f",
+                            "c//f",      "c/d/f", "cc/f", "no",        "no/x/y",         "no/x/z",     "shut", "shut/",
+                            "shut/in/f", "..",    "\xff", ".snapshot", ".snapshot/no/f", ".snapshot/s"}) {
     paths.push_back(fmt::format("/a/b/{}", below));
+    paths.push_back(fmt::format("/a/b/.snapshot/s/{}", below));
     paths.push_back(fmt::format("at:{}/{}", middle, below));
   }
   std::string too_deep = "/a/b";
   for (size_t depth = 2; depth <= kMaxPathDepth; ++depth) too_deep += "/x";
   paths.push_back(too_deep);
   paths.push_back("/a/b" + std::string(kMaxPathBytes - 4, '/') + "f");
+  proto::Caller bob;
+  bob.set_user("bob");
   for (const std::string& first : paths) {
-    for (const std::string& second : paths) ExpectAsSingly(half().names, {first, second});
+    for (const std::string& second : paths) {
+      ExpectAsSingly(half().names, &bob, {first, second});
+      ExpectAsSingly(half().names, nullptr, {first, second});
+    }
   }
 }
 
