@@ -34,7 +34,6 @@ constexpr size_t kAdmittedOneIn = 7;
 // A scan that compares more keys than this has stepped over thousands of removed rows.
 constexpr uint64_t kSlowScanComparisons = 20'000;
 constexpr uint64_t kComparisonsPerRow = 64;
-constexpr uint64_t kSlowSeekComparisons = 500;
 constexpr std::string_view kAnswersMark{"\0\0\0\0\0\0\0\0", 8};  // ends the key of a client's mark: sequence 0
 
 // The rows of groups that are not durable yet, in the order of their keys; of equal keys the newest.
@@ -353,11 +352,7 @@ Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, si
   const std::string from = start_after < prefix ? std::string(prefix) : std::string(start_after) + '\0';
   const uint64_t compared = MetaDatabase::Comparisons();
   uint64_t steps = 0;
-  impl_->empty.Update(impl_->database->writes());
-  MetaDatabase::Cursor disk = impl_->database->Read();
-  const auto position = [&disk] { return disk.valid() ? disk.key() : std::string_view("\xff"); };
-  disk.Seek(impl_->empty.Skip(from));
-  if (MetaDatabase::Comparisons() - compared > kSlowSeekComparisons && disk.status()) impl_->empty.Note(from, position());
+  MetaDatabase::Cursor disk = impl_->empty.Seek(*impl_->database, from);
   for (StagedCursor staged(impl_->pending, from); limit > 0; ++steps) {
     const auto on_disk = disk.valid() ? std::optional(disk.key()) : std::nullopt;
     const auto* const row = staged.row();
@@ -376,7 +371,7 @@ Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, si
   }
   rows_touched += steps + 1;
   if (MetaDatabase::Comparisons() - compared > kSlowScanComparisons + steps * kComparisonsPerRow && CheckWritable()) {
-    impl_->database->CompactSoon(from, std::string(position()));
+    impl_->database->CompactSoon(from, std::string(PositionOf(disk)));
   }
   return disk.status();
 }

@@ -336,6 +336,10 @@ TEST(MetaStoreTest, ManyScansPassTheSameRemovedRowsOnceAndSeeNewOnes) {
   EXPECT_EQ(names_in(500), 1U);
   ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(revision)));
   EXPECT_EQ(names_in(500), 1U);
+
+  const uint64_t before_descent = MetaDatabase::Comparisons();
+  for (uint64_t i = kDirectories - 1; i > 0; --i) ASSERT_EQ(names_in(i), i == 1 || i == 500 ? 1U : 0U) << i;
+  EXPECT_LT(MetaDatabase::Comparisons() - before_descent, 250 * kDirectories);
 }
 
 // Rot inside what was synced: LevelDB skips a damaged piece of its log without a word; the chain of the
