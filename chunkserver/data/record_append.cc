@@ -1,5 +1,7 @@
 #include "chunkserver/data/record_append.h"
 
+#include <fmt/format.h>
+
 #include "chunkserver/fence/blame.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"

@@ -6,6 +6,7 @@
 
 #include "client/core/bucket.h"
 #include "common/base/object_names.h"
+#include "common/rpc/methods.h"
 
 namespace picket {
 namespace {

@@ -1,6 +1,7 @@
 // The part of a local Cluster that gives its superuser, its servers and its etcd their credentials.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 

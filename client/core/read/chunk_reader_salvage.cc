@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/core/read/chunk_reader.h"
+#include "common/base/block.h"
 #include "common/base/mutation.h"
 
 namespace picket {
