@@ -297,7 +297,7 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
         AddStep(page, fmt::format("picket get --salvage {} LOCAL_FILE", ShellWord(path)),
                 "saves what is left, with zeros for what is lost");
       }
-      if (const auto parsed = Path::Parse(path);
+      if (const auto parsed = Path::ParseUnlimited(path);
           parsed && !parsed->IsInSnapshot() && chunk.record.inode() != kKeptInode.value &&
           finding.may_have.size() <= HealthView::kNamed &&
           !finding.awaits_adoption() && (finding.state == Health::LOST || !finding.may_have.empty())) {
@@ -371,7 +371,7 @@ Result<proto::ExplainResponse> ExplainService::ExplainChunk(ChunkId id, const re
   }
   const auto session = sessions_.Find(InodeId(record.inode()));
   if (session && session->HasOpen(id)) {
-    if (auto parsed = Path::Parse(path); parsed && !path.empty()) AddSession(*parsed, *session, &page);
+    if (auto parsed = Path::ParseUnlimited(path); parsed && !path.empty()) AddSession(*parsed, *session, &page);
   }
   AddReplicas(row, &page);
   AddSteps(row, finding, path, &page);

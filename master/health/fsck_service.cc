@@ -348,7 +348,7 @@ Task<Result<bool>> FsckService::LookAtTree(Page* page, Resolved top, proto::Fsck
   if (!resume) {
     PICKET_CO_TRY(walk.Begin(top));
   } else {
-    auto last = Path::Parse(cursor.file().path());
+    auto last = Path::ParseUnlimited(cursor.file().path());
     if (!last || !last->IsWithin(top.path)) {
       co_return Fail(Code::kInvalidArgument, "the fsck cursor is for another path");
     }
@@ -384,7 +384,7 @@ Task<Result<bool>> FsckService::LookAtMovedOut(Page* page, Path top, proto::Fsck
   if (!scope) co_return Fail(scope.error());
   if (scope->snapshots.empty()) co_return true;
   page->moved_out = true;
-  const auto last = Path::Parse(cursor.file().path());
+  const auto last = Path::ParseUnlimited(cursor.file().path());
   std::string after = cursor.moved_after();
   for (size_t looked = 1;; ++looked) {
     const std::string before = after;

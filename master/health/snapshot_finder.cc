@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -14,10 +15,11 @@ namespace {
 std::optional<Path> PathIn(const Namespace& names, const Entry& file, uint64_t as_of, const record::Snapshot& snapshot) {
   if (!Namespace::IsLinked(file.inode)) return std::nullopt;
   std::vector<std::string> below{file.inode.name()};
+  std::set<InodeId> passed;
   for (InodeId at = Namespace::ParentId(file.inode); at.value != snapshot.directory();) {
     // What the snapshot does not show has another place by now, or none: whoever asks looks whether the path is right.
     auto entry = names.Get(at, as_of);
-    if (!entry || !Namespace::IsLinked(entry->inode) || below.size() == kMaxPathDepth) return std::nullopt;
+    if (!entry || !Namespace::IsLinked(entry->inode) || !passed.insert(at).second) return std::nullopt;
     below.push_back(entry->inode.name());
     at = Namespace::ParentId(entry->inode);
   }

@@ -57,13 +57,13 @@ Status CheckChangeable(const Path& path) {
                   .WithNextStep("copy it out of there (picket cp) and change the copy"));
 }
 
-Result<Path> Path::Parse(std::string_view text) {
+Result<Path> Path::Parse(std::string_view text, bool limited) {
   if (text.empty()) return Fail(Code::kInvalidArgument, "the path is empty");
   if (text.front() != '/') {
     return Fail(Code::kInvalidArgument, fmt::format("the path {} is not absolute: it must begin with '/'",
                                                     picket::Quoted(text)));
   }
-  if (text.size() > kMaxPathBytes) {
+  if (text.size() > kMaxPathBytes && limited) {
     return Fail(Code::kInvalidArgument, fmt::format("the path {} has {} bytes; the limit is {}", picket::Quoted(text),
                                                     text.size(), kMaxPathBytes));
   }
@@ -74,7 +74,7 @@ Result<Path> Path::Parse(std::string_view text) {
     text.remove_prefix(std::min(slash + 1, text.size()));
     if (name.empty()) continue;
     PICKET_TRY(CheckName(name));
-    if (path.names_.size() == kMaxPathDepth) {
+    if (path.names_.size() == kMaxPathDepth && limited) {
       return Fail(Code::kInvalidArgument, fmt::format("the path has more than {} components", kMaxPathDepth));
     }
     path.names_.emplace_back(name);

@@ -34,7 +34,9 @@ Status CheckChangeable(const Path& path);
 class Path {
  public:
   // Accepts "/", "/a/b", and normalises "//a///b/" to "/a/b". kInvalidArgument names what is wrong.
-  static Result<Path> Parse(std::string_view text);
+  static Result<Path> Parse(std::string_view text) { return Parse(text, /*limited=*/true); }
+  // For a path that the master has produced. Renames of directories can make it longer and deeper than Parse allows.
+  static Result<Path> ParseUnlimited(std::string_view text) { return Parse(text, /*limited=*/false); }
   // REQUIRES: every name passes CheckName.
   static Path Join(std::vector<std::string> names) {
     Path path;
@@ -76,6 +78,8 @@ class Path {
   bool is_anchored() const { return anchor_.inode != 0; }
 
  private:
+  static Result<Path> Parse(std::string_view text, bool limited);
+
   std::vector<std::string> names_;
   Anchor anchor_;
 };

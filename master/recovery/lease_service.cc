@@ -88,7 +88,7 @@ Task<Result<proto::ListLeasesResponse>> LeaseService::List(proto::ListLeasesRequ
       if (!info) co_return Fail(info.error());
       after = session.inode;
       const std::string& path = info->path().empty() ? info->replaces() : info->path();
-      const auto parsed = Path::Parse(path);
+      const auto parsed = Path::ParseUnlimited(path);
       if (!under.is_root() && (!parsed || !parsed->IsWithin(under))) continue;
       if (parsed ? !IsVisible(names_, request.caller(), *parsed, under)
                  : !path.empty() && !IsSuperuser(names_.superusers(), request.caller())) {

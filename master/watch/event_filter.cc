@@ -1,7 +1,6 @@
 #include "master/watch/event_filter.h"
 
 #include <utility>
-#include <vector>
 
 #include "common/base/mutation.h"
 #include "master/namespace/access/access.h"
@@ -26,12 +25,9 @@ std::string_view DirectoryPart(std::string_view path) { return path.substr(0, st
 
 // As much of a former path as exists now, and the first name that does not.
 Result<Path> SurvivingPart(const Namespace& names, std::string_view path) {
-  std::vector<std::string> part;
-  while (path.size() > 1) {  // renames may have made it longer than Path::Parse allows
-    path.remove_prefix(1);
-    path.remove_prefix(part.emplace_back(path.substr(0, path.find('/'))).size());
-  }
-  const auto at = names.Resolve(nullptr, kRootInode, Path::Join(std::move(part)), Purpose::kId);
+  auto former = Path::ParseUnlimited(path);
+  if (!former) return former;
+  const auto at = names.Resolve(nullptr, kRootInode, std::move(*former), Purpose::kId);
   if (!at) return Fail(at.error());
   return at->path.Prefix(at->blocked ? at->depth : at->depth + 1);
 }

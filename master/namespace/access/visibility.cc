@@ -98,7 +98,7 @@ bool IsVisibleToAll(const Namespace& names, const Path& path, std::string_view u
 
 std::string VisiblePath(const Namespace& names, const proto::Caller& caller, std::string path) {
   if (path.empty() || IsSuperuser(names.superusers(), caller)) return path;
-  const auto parsed = Path::Parse(path);
+  const auto parsed = Path::ParseUnlimited(path);
   return parsed && IsVisible(names, caller, *parsed) ? path : std::string(kHiddenPath);
 }
 

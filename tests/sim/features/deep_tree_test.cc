@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/core/links.h"
+#include "master/namespace/path.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace picket::sim {
@@ -48,6 +49,19 @@ class DeepTree : public Scene {
     options.master = cluster_.master_endpoint();
     options.user = "ann";
     return std::make_unique<FileSystem>(me(), options);
+  }
+  // With a page for each file.
+  uint64_t CheckedBytes(FileSystem* fs, const std::string& path) {
+    proto::FsckRequest request;
+    request.set_path(path);
+    request.set_all_files(true);
+    request.set_max_bytes(1);
+    for (uint64_t bytes = 0;;) {
+      const proto::FsckResponse page = Do(fs->admin().Fsck(request)).value();
+      bytes += page.totals().bytes();
+      if (page.cursor().empty()) return bytes;
+      request.set_cursor(page.cursor());
+    }
   }
   static Task<uint64_t> SumLengths(FileSystem* fs, std::vector<std::string> paths) {
     uint64_t sum = 0;
@@ -113,14 +127,18 @@ TEST_F(DeepTree, AnOrdinaryUserChecksItsSnapshotInSteps) {
   std::vector<std::string> kept(kFiles);
   for (size_t i = 0; i < kFiles; ++i) kept[i] = NameOf(i).replace(0, 4, "/top/.snapshot/s");
   EXPECT_EQ(Do(SumLengths(ann.get(), kept)), 10 * kFiles);
-  uint64_t bytes = 0;
-  for (std::string cursor;;) {
-    const proto::FsckResponse page = Do(ann->admin().FsckPage("/top", cursor)).value();
-    bytes += page.totals().bytes();
-    cursor = page.cursor();
-    if (cursor.empty()) break;
-  }
-  EXPECT_EQ(bytes, 10 * kFiles);
+  EXPECT_EQ(CheckedBytes(ann.get(), "/top"), 10 * kFiles);
+}
+
+TEST_F(DeepTree, IsCheckedAfterAMoveBeyondTheLimitOfPaths) {
+  WriteAll(10);
+  Create({}, NameOf(kFiles));
+  std::string above = "/far";
+  for (size_t depth = kLevels; depth < kMaxPathDepth; ++depth) above += "/d";
+  ASSERT_TRUE(Do(fs_->Mkdir(above, true, 0755)));
+  ASSERT_TRUE(Do(fs_->Rename("/top", above + "/top", {})));
+  EXPECT_EQ(CheckedBytes(fs_.get(), "/far"), 10 * kFiles);
+  EXPECT_EQ(Do(fs_->ListLeases("/far")).value().size(), 1U);
 }
 
 TEST_F(DeepTree, TheNamesOfAFileShareTheirWayUp) {
