@@ -1,5 +1,6 @@
 // Many small operations, each measured alone: names, small files, records, blocks of a large file. The callers are
 // threads of one client; or one caller hands the library many operations at once, of which it has 64 in flight.
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <optional>

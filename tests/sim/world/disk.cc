@@ -1,5 +1,7 @@
 #include "tests/sim/world/disk.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "common/base/crc32c.h"

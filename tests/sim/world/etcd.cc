@@ -1,5 +1,7 @@
 #include "tests/sim/world/etcd.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace picket::sim {

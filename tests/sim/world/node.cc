@@ -1,5 +1,7 @@
 #include "tests/sim/world/node.h"
 
+#include <fmt/format.h>
+
 #include "tests/sim/world/fs.h"
 #include "tests/sim/world/net.h"
 

@@ -1,5 +1,7 @@
 #include "tests/sim/world/world.h"
 
+#include <fmt/format.h>
+
 #include <cstdio>
 #include <cstdlib>
 
