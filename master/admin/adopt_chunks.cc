@@ -13,7 +13,8 @@ namespace picket {
 
 std::vector<Replica> ChunkAdopter::AheadOf(ChunkId chunk, const record::Chunk* record) const {
   std::vector<Replica> replicas = t_.locations.Of(chunk);
-  std::erase_if(replicas, [&](const Replica& replica) { return t_.view.Judge(record, replica) != Worth::kAhead; });
+  std::erase_if(replicas,
+                [&](const Replica& replica) { return t_.view.Judge(chunk, record, replica) != Worth::kAhead; });
   return replicas;
 }
 

@@ -7,6 +7,7 @@
 #include "common/base/erasure/code.h"
 #include "common/base/ids.h"
 #include "common/base/mutation.h"
+#include "master/chunks/deleted_chunks.h"
 #include "master/namespace/snapshots/snapshot_replication.h"
 #include "master/store/keys.h"
 #include "master/txn/history.h"
@@ -67,7 +68,7 @@ bool ChunkTable::IsBeingMade(ChunkId id) const {
 bool ChunkTable::MayBeOurs(ChunkId id) const {
   const auto epoch = static_cast<uint32_t>(id.value >> 32);
   if (epoch == store_.epoch().number) return static_cast<uint32_t>(id.value) <= next_;
-  return IsOfHistory(store_.activations(), epoch);
+  return IsOfHistory(store_.activations(), epoch) || DeletedRecordOf(store_, id).has_value();
 }
 
 Version ChunkTable::NextVersion(const record::Chunk& record) const {
@@ -276,6 +277,7 @@ void ChunkTable::Forget(Batch* batch, ChunkId id) const {
   // The garbage stays, so the next pass tries again.
   if (!record) return;
   if (*record) ReleaseFragments(batch, id, **record);
+  if (*record) NoteDeletion(store_, batch, id, **record);
   batch->Remove(keys::Chunk(id));
   batch->Remove(keys::Unsynced(id));
   batch->Remove(keys::Garbage(id));

@@ -6,19 +6,27 @@
 
 #include "common/base/mutation.h"
 #include "master/chunks/coded_location.h"
+#include "master/chunks/deleted_chunks.h"
 #include "master/store/keys.h"
 
 namespace picket {
 
-Worth ChunkView::Judge(const record::Chunk* record, const Replica& replica) const {
-  return Judged(record, replica).worth;
+Worth ChunkView::Judge(ChunkId chunk, const record::Chunk* record, const Replica& replica) const {
+  return Judged(chunk, record, replica).worth;
 }
 
-JudgedReplica ChunkView::Judged(const record::Chunk* record, const Replica& replica) const {
+JudgedReplica ChunkView::Judged(ChunkId chunk, const record::Chunk* record, const Replica& replica) const {
   const Server* server = servers_.Find(replica.server);
   const bool in_session = server != nullptr && replica.session == server->session;
   const ReplicaFacts facts = FactsOf(replica, server == nullptr ? Incarnation() : server->incarnation);
   JudgedReplica judged{replica, JudgeReplica(record, store_.activations(), facts), in_session, in_session && replica.instance};
+  if (record == nullptr && judged.worth == Worth::kAhead) {
+    const auto deleted = DeletedRecordOf(store_, chunk);
+    if (deleted && (JudgeReplica(&*deleted, store_.activations(), facts) == Worth::kGarbage ||
+                    PICKET_MUTANT(deleted_versions_only))) {
+      judged.worth = Worth::kOrphan;
+    }
+  }
   judged.damaged = IsSalvageSource(record, facts, judged.worth);
   return judged;
 }
@@ -38,12 +46,12 @@ std::vector<JudgedReplica> ChunkView::Replicas(ChunkId chunk, const record::Chun
   const std::vector<Replica> known = locations_.Of(chunk);
   std::vector<JudgedReplica> out;
   out.reserve(known.size() + (record == nullptr ? 0 : static_cast<size_t>(record->coding().fragments_size())));
-  for (const Replica& replica : known) out.push_back(Judged(record, replica));
+  for (const Replica& replica : known) out.push_back(Judged(chunk, record, replica));
   if (record == nullptr) return out;
   for (const proto::Coding::Fragment& fragment : record->coding().fragments()) {
     const record::Chunk own = FragmentRecord(chunk, *record, fragment);
     for (const Replica& replica : locations_.Of(ChunkId(fragment.id()))) {
-      JudgedReplica& judged = out.emplace_back(Judged(&own, replica));
+      JudgedReplica& judged = out.emplace_back(Judged(ChunkId(fragment.id()), &own, replica));
       judged.fragment = ChunkId(fragment.id());
       judged.index = fragment.index();
     }
@@ -52,7 +60,7 @@ std::vector<JudgedReplica> ChunkView::Replicas(ChunkId chunk, const record::Chun
     const ServerId id(member.server());
     if (std::ranges::find(known, id, &Replica::server) != known.end()) continue;
     const Replica granted{id, 0, Version(record->current()), Generation(record->generation()), proto::OPEN};
-    out.push_back({granted, Judge(record, granted)});
+    out.push_back({granted, Judge(chunk, record, granted)});
   }
   return out;
 }

@@ -35,10 +35,10 @@ class ChunkView {
   // The chunk that a fragment belongs to, or any other chunk itself. Nothing if it has no record.
   Result<std::optional<ChunkRow>> OwnerOf(ChunkId chunk) const;
   ServerAvailability AvailabilityOf(ServerId id) const;
-  Worth Judge(const record::Chunk* record, const Replica& replica) const;
+  Worth Judge(ChunkId chunk, const record::Chunk* record, const Replica& replica) const;
 
  private:
-  JudgedReplica Judged(const record::Chunk* record, const Replica& replica) const;
+  JudgedReplica Judged(ChunkId chunk, const record::Chunk* record, const Replica& replica) const;
 
   Env& env_;
   MetaStore& store_;

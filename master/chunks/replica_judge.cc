@@ -58,6 +58,12 @@ Worth JudgeReplica(const record::Chunk* record, const std::vector<record::Activa
   return JudgeReplica(record, history.back().epoch(), replica);
 }
 
+bool IsAheadWithoutRecord(const std::vector<record::Activation>& history, Version version) {
+  ReplicaFacts replica;
+  replica.version = version;
+  return JudgeReplica(nullptr, history, replica) == Worth::kAhead;
+}
+
 bool IsSalvageSource(const record::Chunk* record, const ReplicaFacts& replica, Worth worth) {
   if (worth != Worth::kStale || !record->sealed()) return false;
   if (replica.state == proto::OPEN) return replica.version.value == record->current() && !PICKET_MUTANT(salvage_unsealed);

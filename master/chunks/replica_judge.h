@@ -52,6 +52,8 @@ Worth JudgeReplica(const record::Chunk* record, const std::vector<record::Activa
                    const ReplicaFacts& replica);
 // `record` null: the chunk is unknown. `epoch`: the judging master's number.
 Worth JudgeReplica(const record::Chunk* record, uint32_t epoch, const ReplicaFacts& replica);
+// Whether a replica of this version is ahead if the chunk has no record.
+bool IsAheadWithoutRecord(const std::vector<record::Activation>& history, Version version);
 
 // The replica is marked corrupt or has lost its seal in a power cut, but is not out of date: its intact blocks are those
 // of the sealed chunk. `worth`: as judged above.

@@ -74,9 +74,9 @@ Task<Status> StaleCollector::Walk(std::function<std::vector<ChunkId>(ChunkId)> n
   co_return Status();
 }
 
-Worth StaleCollector::Judge(const record::Chunk* record, Replica replica) const {
+Worth StaleCollector::Judge(ChunkId chunk, const record::Chunk* record, Replica replica) const {
   replica.leaving = Leaving::kNo;
-  return view_.Judge(record, replica);
+  return view_.Judge(chunk, record, replica);
 }
 
 bool StaleCollector::HasPlace(bool known, bool stuck) const {
@@ -90,7 +90,7 @@ Status StaleCollector::Look(ChunkId chunk, std::vector<Victim>* due) {
   std::optional<Replica> victim;
   Suspects now;
   for (const Replica& replica : locations_.Of(chunk)) {
-    const Worth worth = Judge(record, replica);
+    const Worth worth = Judge(chunk, record, replica);
     if (worth != Worth::kStale && worth != Worth::kOrphan && worth != Worth::kAhead) continue;
     const std::pair key(chunk, replica.server);
     Suspect suspect{replica.instance, replica.version, env_.Now()};
@@ -133,7 +133,7 @@ bool StaleCollector::MayGo(ChunkId chunk, const record::Chunk* record, const Rep
     return other.server != replica.server && other.leaving != Leaving::kNo;
   });
   if (other_leaves) return false;
-  switch (Judge(record, replica)) {
+  switch (Judge(chunk, record, replica)) {
     case Worth::kOrphan:
       if (chunks_.IsBeingMade(chunk) && !PICKET_MUTANT(making_is_no_orphan)) return false;
       return chunks_.MayBeOurs(chunk) && (!reserved_.Stands(chunk) || PICKET_MUTANT(reserved_is_no_orphan));

@@ -76,7 +76,7 @@ class StaleCollector {
   using Suspects = std::map<std::pair<ChunkId, ServerId>, Suspect>;
 
   // What it would be worth if no order were under way.
-  Worth Judge(const record::Chunk* record, Replica replica) const;
+  Worth Judge(ChunkId chunk, const record::Chunk* record, Replica replica) const;
   // `next` returns up to kStep chunks above the given one. `ordered`: the chunks that this pass has dealt with.
   Task<Status> Walk(std::function<std::vector<ChunkId>(ChunkId)> next, ChunkId* after, std::set<ChunkId>* ordered);
   std::vector<ChunkId> TakeOrphans();

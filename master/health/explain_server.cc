@@ -56,7 +56,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::ExplainServer(ServerId id, 
       auto record = chunks_.Get(chunk);
       if (!record) co_return Fail(record.error());
       ++replicas;
-      if (!*record || (*record)->inode() == 0 || !IsReadable(view_.Judge(&**record, *mine))) continue;
+      if (!*record || (*record)->inode() == 0 || !IsReadable(view_.Judge(chunk, &**record, *mine))) continue;
       const auto owner = view_.OwnerOf(chunk);
       if (!owner) co_return Fail(owner.error());
       if (*owner && (*owner)->record.has_coding()) {

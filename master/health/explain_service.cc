@@ -240,10 +240,11 @@ void ExplainService::AddReplicas(const ChunkRow& chunk, Page* page) const {
     const bool is_fragment = replica.fragment() != 0;
     const record::Chunk record =
         is_fragment ? FragmentRecord(chunk.id, chunk.record, replica.fragment_index()) : chunk.record;
-    const std::optional<Replica> known = locations_.Find(is_fragment ? ChunkId(replica.fragment()) : chunk.id, id);
+    const ChunkId stored_as = is_fragment ? ChunkId(replica.fragment()) : chunk.id;
+    const std::optional<Replica> known = locations_.Find(stored_as, id);
     ReplicaStanding standing;
     standing.registered = server != nullptr;
-    standing.worth = !known ? Worth::kUnclean : view_.Judge(&record, *known);
+    standing.worth = !known ? Worth::kUnclean : view_.Judge(stored_as, &record, *known);
     if (!known && replica.readable()) standing.worth = Worth::kMember;  // granted, and not reported yet
     standing.state = replica.state();
     standing.version = is_fragment && known ? known->version : Version(replica.version());

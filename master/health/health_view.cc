@@ -159,7 +159,7 @@ std::string HealthView::Leftovers(const ChunkRow& chunk) const {
     } else if (replica.state == proto::CORRUPT) {
       ++corrupt;
     } else {
-      ++counts[static_cast<size_t>(view_.Judge(&chunk.record, replica))];
+      ++counts[static_cast<size_t>(view_.Judge(chunk.id, &chunk.record, replica))];
     }
   }
   std::vector<std::string> parts;

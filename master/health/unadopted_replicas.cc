@@ -23,12 +23,14 @@ bool UnadoptedReplicas::HasSeenAllReports(const Survey& survey) const {
 
 Status UnadoptedReplicas::Add(ChunkId chunk, Survey* survey) const {
   std::vector<Replica> ahead = locations_.Of(chunk);
-  std::erase_if(ahead, [this](const Replica& replica) { return view_.Judge(nullptr, replica) != Worth::kAhead; });
+  std::erase_if(
+      ahead, [this](const Replica& replica) { return !IsAheadWithoutRecord(store_.activations(), replica.version); });
   if (ahead.empty()) return {};
   const auto record = chunks_.Get(chunk);
   if (!record) return Fail(record.error());
   if (*record) return {};
   for (const Replica& replica : ahead) {
+    if (view_.Judge(chunk, nullptr, replica) != Worth::kAhead) continue;
     if (servers_.LivenessOf(replica.server) != Liveness::kDead) ++survey->count;
     if (IsFragmentVersion(replica.version) || FragmentLayout::Applies(kErasureCodes.front(), replica.length)) {
       survey->holders.insert(replica.server);

@@ -41,6 +41,7 @@ inline constexpr std::string_view kSnapshots = "y";    // revision that it shows
 inline constexpr std::string_view kSecurity = "z";     // see master/security/principals.cc
 inline constexpr std::string_view kAttachments = "A";  // attachment → Attachment
 inline constexpr std::string_view kCodingPolicies = "C";  // directory that has a coding policy → empty
+inline constexpr std::string_view kDeletedChunks = "D";  // deleted chunk from before a restore → its versions (Chunk)
 inline constexpr std::string_view kKeptFiles = "K";    // attachment, inode → empty
 inline constexpr std::string_view kRangeLocks = "L";   // inode, attachment → RangeLocks
 inline constexpr std::string_view kSchedules = "S";    // directory → SnapshotSchedule
@@ -97,6 +98,7 @@ inline std::string FileChunk(InodeId file, uint64_t index) { return internal::Ke
 inline std::string FileChunks(InodeId file) { return internal::Key(kFileChunks, file.value); }  // prefix
 inline std::string Garbage(ChunkId id) { return internal::Key(kGarbage, id.value); }
 inline std::string Shares(ChunkId id) { return internal::Key(kShares, id.value); }
+inline std::string DeletedChunk(ChunkId id) { return internal::Key(kDeletedChunks, id.value); }
 inline std::string Unsynced(ChunkId id) { return internal::Key(kUnsynced, id.value); }
 
 inline std::string Session(InodeId file) { return internal::Key(kSessions, file.value); }
