@@ -1,6 +1,7 @@
 // FILE_BATCH and PUT_CHUNKS: concurrent small files share requests, and each keeps its own outcome.
 #include <fmt/format.h>
 
+#include "common/rpc/methods.h"
 #include "common/rpc/put_call.h"
 #include "master/write/reserved_chunks.h"
 #include "proto/trees.pb.h"
