@@ -112,4 +112,8 @@ class LoneGateway:
         return float(found[1]) if found else 0
 
     def resident_bytes(self) -> int:
-        return int(pathlib.Path(f"/proc/{self.process.pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGESIZE")
+        """Without ThreadSanitizer's shadow memory on x86-64, which is a multiple of the program's own."""
+        process = pathlib.Path(f"/proc/{self.process.pid}")
+        shadow = range(1 << 44, 4 << 44) if b"__tsan_init" in (process / "exe").read_bytes() else range(0)
+        mappings = re.findall(r"^([0-9a-f]+)-.*?^Rss: +(\d+)", (process / "smaps").read_text(), re.M | re.S)
+        return 1024 * sum(int(kib) for start, kib in mappings if int(start, 16) not in shadow)
