@@ -22,10 +22,7 @@ JudgedReplica ChunkView::Judged(ChunkId chunk, const record::Chunk* record, cons
   JudgedReplica judged{replica, JudgeReplica(record, store_.activations(), facts), in_session, in_session && replica.instance};
   if (record == nullptr && judged.worth == Worth::kAhead) {
     const auto deleted = DeletedRecordOf(store_, chunk);
-    if (deleted && (JudgeReplica(&*deleted, store_.activations(), facts) == Worth::kGarbage ||
-                    PICKET_MUTANT(deleted_versions_only))) {
-      judged.worth = Worth::kOrphan;
-    }
+    if (deleted) judged.worth = JudgeOfDeleted(*deleted, store_.activations(), facts);
   }
   judged.damaged = IsSalvageSource(record, facts, judged.worth);
   return judged;

@@ -64,6 +64,12 @@ bool IsAheadWithoutRecord(const std::vector<record::Activation>& history, Versio
   return JudgeReplica(nullptr, history, replica) == Worth::kAhead;
 }
 
+Worth JudgeOfDeleted(const record::Chunk& versions, const std::vector<record::Activation>& history,
+                     const ReplicaFacts& replica) {
+  const bool known = JudgeReplica(&versions, history, replica) == Worth::kGarbage;
+  return known || PICKET_MUTANT(deleted_versions_only) ? Worth::kOrphan : Worth::kAhead;
+}
+
 bool IsSalvageSource(const record::Chunk* record, const ReplicaFacts& replica, Worth worth) {
   if (worth != Worth::kStale || !record->sealed()) return false;
   if (replica.state == proto::OPEN) return replica.version.value == record->current() && !PICKET_MUTANT(salvage_unsealed);

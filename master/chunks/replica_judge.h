@@ -54,6 +54,9 @@ Worth JudgeReplica(const record::Chunk* record, const std::vector<record::Activa
 Worth JudgeReplica(const record::Chunk* record, uint32_t epoch, const ReplicaFacts& replica);
 // Whether a replica of this version is ahead if the chunk has no record.
 bool IsAheadWithoutRecord(const std::vector<record::Activation>& history, Version version);
+// For such a replica, if its chunk has left its versions behind (deleted_chunks.h): kOrphan, or still kAhead.
+Worth JudgeOfDeleted(const record::Chunk& versions, const std::vector<record::Activation>& history,
+                     const ReplicaFacts& replica);
 
 // The replica is marked corrupt or has lost its seal in a power cut, but is not out of date: its intact blocks are those
 // of the sealed chunk. `worth`: as judged above.
