@@ -348,7 +348,8 @@ Task<Result<bool>> FsckService::LookAtTree(Page* page, Resolved top, proto::Fsck
   if (!resume) {
     PICKET_CO_TRY(walk.Begin(top));
   } else {
-    auto last = Path::ParseUnlimited(cursor.file().path());
+    const auto last = names_.SurvivingPart(cursor.file().path());
+    if (!last && last.error().code != Code::kInvalidArgument) co_return Fail(last.error());
     if (!last || !last->IsWithin(top.path)) {
       co_return Fail(Code::kInvalidArgument, "the fsck cursor is for another path");
     }
@@ -384,7 +385,7 @@ Task<Result<bool>> FsckService::LookAtMovedOut(Page* page, Path top, proto::Fsck
   if (!scope) co_return Fail(scope.error());
   if (scope->snapshots.empty()) co_return true;
   page->moved_out = true;
-  const auto last = Path::ParseUnlimited(cursor.file().path());
+  const auto last = names_.SurvivingPart(cursor.file().path());
   std::string after = cursor.moved_after();
   for (size_t looked = 1;; ++looked) {
     const std::string before = after;

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -72,6 +73,8 @@ struct Resolved {
   std::optional<Entry> target;
 
   const Entry* target_or_null() const { return target ? &*target : nullptr; }
+  // Whether ResolveAfter can be faster from here than Resolve is from the root.
+  bool is_shortcut() const { return directory && depth > 2; }
   bool has_parent() const { return !blocked && depth + 1 >= path.names().size(); }
   // Both fail with kNotFound or kNotDirectory.
   Status CheckExists() const;
@@ -106,9 +109,11 @@ class Namespace {
   // REQUIRES: `known` was resolved from that in this step, with the same other arguments; or `known_path` is empty.
   Result<Resolved> ResolveAfter(const Resolved& known, std::string_view known_path, const proto::Caller* caller,
                                 std::string_view path, Purpose purpose, Reveals reveals) const;
-  // The same for each path, with Purpose::kLive, in the order that enters the fewest directories.
+  // The same for each path in turn, with Purpose::kLive. The first error ends it, also one from `check`.
   Result<std::vector<Resolved>> ResolveAll(const proto::Caller* caller, std::span<const std::string_view> paths,
-                                           Reveals reveals) const;
+                                           Reveals reveals, const std::function<Status(const Resolved&)>& check) const;
+  // As much of a former path as exists now, and the first name that does not. The rest may have any length.
+  Result<Path> SurvivingPart(std::string_view path) const;
   // The target alone, for the master itself.
   Result<Entry> Resolve(const Path& path) const { return TargetOf(Resolve(nullptr, kRootInode, path, Purpose::kRead)); }
   Result<std::optional<Entry>> Lookup(InodeId parent, std::string_view name) const;

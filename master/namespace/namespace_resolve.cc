@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <numeric>
+#include <map>
 #include <utility>
 
 #include "common/base/inode_path.h"
@@ -53,16 +53,20 @@ Result<Path> PresentPath(const Namespace& names, const proto::Caller* caller, co
   return Path::Parse(path->ToString().append(given.below));
 }
 
+std::string_view CommonPrefix(std::string_view a, std::string_view b) {
+  return {a.begin(), std::ranges::mismatch(a, b).in1};
+}
+
 // A walk along `text` that has reached the last directory in common with `known`, which was resolved from
 // `known_text`. Nothing if the walk must begin at the root, which also finds the error of an invalid path.
 std::optional<Resolved> BranchOff(const Namespace& names, const Resolved& known, std::string_view known_text,
                                   std::string_view text) {
-  if (!known.directory || !text.starts_with('/') || text.size() > kMaxPathBytes) return std::nullopt;
-  const size_t fork = std::string_view(text.begin(), std::ranges::mismatch(text, known_text).in1).rfind('/');
+  if (!known.is_shortcut() || !text.starts_with('/') || text.size() > kMaxPathBytes) return std::nullopt;
+  const size_t fork = CommonPrefix(text, known_text).rfind('/');
   if (fork == std::string_view::npos) return std::nullopt;
   const auto up = Path::Parse(known_text.substr(fork));
   const auto down = Path::Parse(text.substr(fork));
-  if (!up || !down || down->is_root() || known.path.is_root()) return std::nullopt;
+  if (!up || !down || down->is_root()) return std::nullopt;
   const size_t common = known.path.names().size() - up->names().size();
   if (common + down->names().size() > kMaxPathDepth) return std::nullopt;
   size_t depth = known.id || known.blocked ? known.depth - 1 : known.depth;  // of its directory
@@ -136,21 +140,36 @@ Result<Resolved> Namespace::ResolveAfter(const Resolved& known, std::string_view
 }
 
 Result<std::vector<Resolved>> Namespace::ResolveAll(const proto::Caller* caller,
-                                                    std::span<const std::string_view> paths, Reveals reveals) const {
-  // In sorted order, the paths below each directory are adjacent.
-  std::vector<size_t> order(paths.size());
-  std::iota(order.begin(), order.end(), 0);
-  std::ranges::sort(order, {}, [paths](size_t index) { return paths[index]; });
-  std::vector<Resolved> all(paths.size());
-  size_t previous = 0;
-  for (std::string_view known_path; const size_t index : order) {
-    auto at = ResolveAfter(all[previous], known_path, caller, paths[index], Purpose::kLive, reveals);
+                                                    std::span<const std::string_view> paths, Reveals reveals,
+                                                    const std::function<Status(const Resolved&)>& check) const {
+  std::vector<Resolved> all;
+  all.reserve(paths.size());  // `earlier` points into it
+  const Resolved none;
+  std::map<std::string_view, const Resolved*> earlier{{"", &none}};
+  for (const std::string_view path : paths) {
+    // The path that has the most in common with this one is its neighbour in sorted order.
+    const auto after = earlier.upper_bound(path);
+    auto nearest = std::prev(after);
+    if (after != earlier.end() && CommonPrefix(path, after->first).size() > CommonPrefix(path, nearest->first).size()) {
+      nearest = after;
+    }
+    auto at = ResolveAfter(*nearest->second, nearest->first, caller, path, Purpose::kLive, reveals);
     if (!at) return Fail(at.error());
-    all[index] = std::move(*at);
-    previous = index;
-    known_path = paths[index];
+    PICKET_TRY(check(*at));
+    earlier.emplace_hint(after, path, &all.emplace_back(std::move(*at)));
   }
   return all;
+}
+
+Result<Path> Namespace::SurvivingPart(std::string_view path) const {
+  for (size_t end = 0, names = 0, limit = kMaxPathDepth;; limit *= 2) {
+    for (; names < limit && end != std::string_view::npos; ++names) end = path.find('/', end + 1);
+    auto prefix = Path::ParseUnlimited(path.substr(0, end));
+    if (!prefix) return prefix;
+    const auto at = Resolve(nullptr, kRootInode, std::move(*prefix), Purpose::kId);
+    if (!at) return Fail(at.error());
+    if (at->depth < limit) return at->path.Prefix(at->blocked ? at->depth : at->depth + 1);
+  }
 }
 
 Status Namespace::Walk(const proto::Caller* caller, Purpose purpose, Resolved* at) const {

@@ -75,17 +75,22 @@ Task<Result<proto::ConcatResponse>> Concat::Run(proto::ConcatRequest request, Mo
 Task<> Concat::ReadSources(const proto::ConcatRequest& request, ChunkReading* reading) const {
   if (static_cast<size_t>(request.sources_size()) > kMaxSources) co_return;
   constexpr int kMaxPasses = 4;  // then the commit reads what is missing
-  StepPacer pacer(env_);
+  Resolved known;
+  std::string_view known_path;
+  StepPacer pacer(env_, [&known_path] { known_path = {}; });
   for (int pass = 0; pass < kMaxPasses; ++pass) {
     const uint64_t drops = reading->drops();
     size_t left = kMaxChunks + 1;  // one more shows that they are too many
+    std::set<InodeId> directories;
     for (const std::string& path : request.sources()) {
       co_await pacer.Pace();
-      const auto source = names_.Resolve(&request.caller(), path, Purpose::kLive);
+      auto source = names_.ResolveAfter(known, known_path, &request.caller(), path, Purpose::kLive, Reveals::kPaths);
       if (!source || !source->id || left == 0) break;
-      names_.snapshots().PrepareChange(source->directory->id);
-      names_.snapshots().PrepareChange(source->id);
-      left -= co_await reading->Prepare(&pacer, source->id, left);
+      known = std::move(*source);
+      known_path = path;
+      if (directories.insert(known.directory->id).second) names_.snapshots().PrepareChange(known.directory->id);
+      names_.snapshots().PrepareChange(known.id);
+      left -= co_await reading->Prepare(&pacer, known.id, left);
     }
     if (reading->drops() == drops) co_return;  // a drop takes the earlier sources too
   }

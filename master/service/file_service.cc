@@ -528,10 +528,10 @@ Result<std::string> FileService::StatMany(const proto::StatManyRequest& request)
   std::string outcomes, outcome;
   std::pair<Resolved, std::string_view> last;
   for (const std::string& path : request.paths()) {
-    auto at = names_.ResolveAfter(last.first, last.second, &request.caller(), path, Purpose::kId, Reveals::kNothing);
+    auto at = CheckStat(names_, request.caller(), path, last.first, last.second);
     outcome.clear();
     Status found = AppendStatus(plain, at, proto::NameOutcome::kStatusFieldNumber, &outcome);
-    if (at && at->directory) last = {std::move(*at), path};
+    if (at && at->is_shortcut()) last = {std::move(*at), path};
     if (!found && IsRetryable(found.error().code)) return Fail(std::move(found).error());
     if (!found) {
       proto::NameOutcome failed;

@@ -23,15 +23,6 @@ bool IsAtOrBelow(std::string_view path, std::string_view top) {
 
 std::string_view DirectoryPart(std::string_view path) { return path.substr(0, std::max<size_t>(path.rfind('/'), 1)); }
 
-// As much of a former path as exists now, and the first name that does not.
-Result<Path> SurvivingPart(const Namespace& names, std::string_view path) {
-  auto former = Path::ParseUnlimited(path);
-  if (!former) return former;
-  const auto at = names.Resolve(nullptr, kRootInode, std::move(*former), Purpose::kId);
-  if (!at) return Fail(at.error());
-  return at->path.Prefix(at->blocked ? at->depth : at->depth + 1);
-}
-
 }  // namespace
 
 EventFilter::EventFilter(const Namespace& names, const proto::WatchRequest& request, const Path& path)
@@ -71,7 +62,7 @@ Result<bool> EventFilter::MayUse(InodeId parent, std::string_view directory, uin
   if (!Allows(entry->inode, caller, rights) || !IsVisible(names_, caller, *now, watched_)) return false;
   if (now->ToString() == directory || PICKET_MUTANT(watch_former_path)) return true;
   // It has moved, perhaps out of a private directory, whose names the event would give away.
-  const auto former = SurvivingPart(names_, directory);
+  const auto former = names_.SurvivingPart(directory);
   if (!former) return Fail(former.error());
   return IsVisible(names_, caller, *former, watched_);
 }

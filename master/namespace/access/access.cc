@@ -368,7 +368,13 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::StatRequest& r
     const auto rule = [](const Judge& judge, const Entry& entry) { return entry.is_file() ? judge.MayRead(entry) : Status(); };
     return Judge(names, request.caller()).For(request).AtTarget(request.path(), Purpose::kRead, rule);
   }
-  return names.Resolve(&request.caller(), request.path(), Purpose::kId, Reveals::kNothing);
+  const Resolved none;
+  return CheckStat(names, request.caller(), request.path(), none, "");
+}
+
+Result<Resolved> CheckStat(const Namespace& names, const proto::Caller& caller, std::string_view path,
+                           const Resolved& known, std::string_view known_path) {
+  return names.ResolveAfter(known, known_path, &caller, path, Purpose::kId, Reveals::kNothing);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::AccessRequest& request) {
@@ -459,15 +465,14 @@ Result<std::vector<Resolved>> CheckAccess(const Namespace& names, const proto::C
   auto target = WithContent(judge.AtTarget(request.target(), Purpose::kLive, &Judge::MayWrite));
   if (!target) return Fail(target.error());
   const std::vector<std::string_view> paths(request.sources().begin(), request.sources().end());
-  auto files = names.ResolveAll(&request.caller(), paths, Reveals::kLastName);
-  if (!files) return files;
-  for (const Resolved& at : *files) {
+  auto files = names.ResolveAll(&request.caller(), paths, Reveals::kLastName, [&judge](const Resolved& at) -> Status {
     if (!judge.superuser()) {
       if (at.target) PICKET_TRY(judge.About(at).MayRead(*at.target));
       PICKET_TRY(judge.About(at).MayRemove(at));
     }
-    PICKET_TRY(CheckNotSpecial(at));
-  }
+    return CheckNotSpecial(at);
+  });
+  if (!files) return files;
   files->insert(files->begin(), std::move(*target));
   return files;
 }

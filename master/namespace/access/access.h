@@ -87,6 +87,9 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::OpenRequest& r
 Result<Resolved> CheckAccess(const Namespace& names, const proto::TruncateRequest& request);
 Result<std::vector<Resolved>> CheckAccess(const Namespace& names, const proto::ConcatRequest& request);  // target first
 Result<Resolved> CheckAccess(const Namespace& names, const proto::StatRequest& request);
+// One path of STAT or STAT_MANY. See Namespace::ResolveAfter for `known`.
+Result<Resolved> CheckStat(const Namespace& names, const proto::Caller& caller, std::string_view path,
+                           const Resolved& known, std::string_view known_path);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::AccessRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::ListRequest& request);
 Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const proto::RenameRequest& request);

@@ -24,15 +24,33 @@ void ExpectAsSingly(const Namespace& names, const proto::Caller* caller, const s
     const auto next = names.ResolveAfter(*known, paths.front(), caller, paths.back(), Purpose::kId, Reveals::kPaths);
     EXPECT_EQ(DescribePlace(next), DescribePlace(names.Resolve(caller, paths.back(), Purpose::kId))) << paths.front();
   }
-  const auto all = names.ResolveAll(caller, paths, Reveals::kLastName);
-  std::set<std::string> errors;
+  const auto all = names.ResolveAll(caller, paths, Reveals::kLastName, &Resolved::CheckParent);
   for (size_t i = 0; i < paths.size(); ++i) {
     const auto one = names.Resolve(caller, paths[i], Purpose::kLive, Reveals::kLastName);
-    if (!one) errors.insert(one.error().ToString());
-    if (!one || !all) continue;
-    EXPECT_EQ(DescribePlace(all->at(i)), DescribePlace(*one));
+    if (const Status checked = one ? one->CheckParent() : Fail(one.error()); !checked) {
+      EXPECT_EQ(all ? "no error" : all.error().ToString(), checked.error().ToString()) << paths.back();
+      return;
+    }
+    if (all) EXPECT_EQ(DescribePlace(all->at(i)), DescribePlace(*one));
   }
-  EXPECT_TRUE(all ? errors.empty() : errors.contains(all.error().ToString())) << paths.front() << " " << paths.back();
+  EXPECT_TRUE(all) << paths.front() << " " << paths.back();
+}
+
+using SurvivingPart = MetadataTest;
+
+TEST_F(SurvivingPart, IsAllThatIsParsedOfALongPath) {
+  std::string deepest;
+  for (size_t depth = 0; depth < kMaxPathDepth; ++depth) deepest += "/d";
+  ASSERT_TRUE(Mkdir(deepest));
+  const auto part = [this](const std::string& path) { return half().names.SurvivingPart(path).value().ToString(); };
+  EXPECT_EQ(part("/"), "/");
+  EXPECT_EQ(part(deepest), deepest);
+  ASSERT_TRUE(Mkdir("/a"));
+  ASSERT_TRUE(Rename("/d", "/a/d"));
+  EXPECT_EQ(part("/a" + deepest + "/x/y"), "/a" + deepest + "/x");
+  EXPECT_EQ(part("/a/x" + deepest + "/\xff"), "/a/x");
+  Put("/a/f");
+  EXPECT_EQ(part("/a/f/x"), "/a/f");
 }
 
 TEST_F(ResolveAll, AgreesWithResolveOnEachPair) {
