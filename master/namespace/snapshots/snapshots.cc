@@ -288,9 +288,8 @@ void Snapshots::PrepareChange(InodeId id) const {
 void Snapshots::Keep(Batch* batch) const {
   if (snapshots_.empty() || PICKET_MUTANT(snapshot_keeps)) return;
   CommitGroup::Rows changed;  // as the batch leaves them
-  for (auto next = changed.end(); const Batch::Row& row : batch->rows()) {
-    if (!IsOfTree(row.key) || unseen_.Contains(InodeOfRow(row.key))) continue;
-    next = std::next(changed.insert_or_assign(next, row.key, row.value));
+  for (const Batch::Row& row : batch->rows()) {
+    if (IsOfTree(row.key) && !unseen_.Contains(InodeOfRow(row.key))) changed[row.key] = row.value;
   }
   InodeId file;
   size_t places = 0;  // of that file so far
