@@ -1,4 +1,5 @@
 // Changes under a lock (I390 to I393).
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include "client/core/records/record_appender.h"

@@ -1,4 +1,5 @@
 // What one user cannot do to another, and what quotas bound (I224 to I229).
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include <memory>

@@ -1,4 +1,6 @@
 // Snapshots under writers (I125, I255, I256).
+#include <fmt/format.h>
+
 #include "client/core/records/record_appender.h"
 #include "client/core/snapshot_calls.h"
 #include "client/core/write/random_writer.h"

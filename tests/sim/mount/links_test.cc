@@ -1,4 +1,5 @@
 // The master's rules for links, special files and paths at an inode (I320 to I331), on a whole cluster.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <google/protobuf/text_format.h>
 
@@ -6,6 +7,7 @@
 #include <vector>
 
 #include "common/base/inode_path.h"
+#include "common/rpc/methods.h"
 #include "proto/attachments.pb.h"
 #include "proto/links.pb.h"
 #include "proto/watch.pb.h"

@@ -1,4 +1,6 @@
 // Descriptors and listings that stay open while time passes, other clients work, and faults come and go (I394 to I399).
+#include <fmt/format.h>
+
 #include <array>
 #include <set>
 

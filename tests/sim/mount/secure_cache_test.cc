@@ -1,4 +1,6 @@
 // A mount's known answers on a secure group of masters: changes of users, and fail-overs (I480, I481).
+#include <fmt/format.h>
+
 #include "tests/sim/security/secure_scene.h"
 #include "tests/sim/workloads/mounted_host.h"
 

@@ -1,5 +1,7 @@
 #include "tests/sim/network/jobs.h"
 
+#include <fmt/format.h>
+
 #include "client/core/records/record_appender.h"
 #include "client/core/records/record_reader.h"
 #include "common/base/crc32c.h"

@@ -1,4 +1,6 @@
 // How many round trips a writer waits for after each small record.
+#include <fmt/format.h>
+
 #include "tests/sim/network/testbed.h"
 
 namespace picket::sim {

@@ -1,5 +1,7 @@
 #include "tests/sim/network/testbed.h"
 
+#include <fmt/format.h>
+
 #include <cstdlib>
 
 namespace picket::sim {

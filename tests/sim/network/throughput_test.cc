@@ -1,5 +1,7 @@
 // The scenes of bench/network, with smaller files and chunks: what share of the links do clients get?
 // bench/README.md lists the scenes whose floor is below their target.
+#include <fmt/format.h>
+
 #include "tests/sim/network/testbed.h"
 
 namespace picket::sim {

@@ -1,4 +1,5 @@
 // Scheduled backups of the metadata.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include "master/restore.h"

@@ -1,4 +1,5 @@
 // The master takes the user from the connection, whatever a request says.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <google/protobuf/descriptor.h>
 

@@ -2,6 +2,8 @@
 // certificate names, and the chunkservers stay without one.
 #pragma once
 
+#include <fmt/format.h>
+
 #include "common/security/credentials.h"
 #include "tests/sim/security/secure_scene.h"
 

@@ -1,7 +1,9 @@
 // The master's CA and its administration.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include "chunkserver/maintenance/security_keeper.h"
+#include "common/rpc/server.h"
 #include "common/security/credentials.h"
 #include "tests/sim/security/certificates_scene.h"
 

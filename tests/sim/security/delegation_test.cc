@@ -1,6 +1,7 @@
 // Delegation tokens, access keys, user keys and proxy users at the master (I280 to I285).
 #include "client/core/delegation.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include <set>

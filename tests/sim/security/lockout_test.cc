@@ -1,4 +1,5 @@
 // No security command locks anybody out (I235 to I238).
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include "master/security/authority.h"

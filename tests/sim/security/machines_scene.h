@@ -2,6 +2,8 @@
 // are a list that accepts every change, so that only the master's own rules protect the quorum.
 #pragma once
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "common/security/credentials.h"

@@ -1,4 +1,5 @@
 // Invitations for machines, and masters that join and leave (I297 to I301).
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include "proto/cluster_status.pb.h"

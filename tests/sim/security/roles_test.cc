@@ -1,4 +1,5 @@
 // Who may call what: every method against every role, and the connections that are refused altogether.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include <set>

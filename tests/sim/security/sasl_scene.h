@@ -1,6 +1,7 @@
 // A secure cluster with two gateways, and a Hadoop client that can be made to break the rules.
 #pragma once
 
+#include <fmt/format.h>
 #include <google/protobuf/util/delimited_message_util.h>
 
 #include "client/core/delegation.h"

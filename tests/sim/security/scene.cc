@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include "common/identity/server_proof.h"
 #include "common/rpc/methods.h"
 #include "common/security/credentials.h"

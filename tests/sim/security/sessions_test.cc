@@ -1,4 +1,6 @@
 // Sessions and reservations belong to one user, although their ids can be seen or guessed.
+#include <fmt/format.h>
+
 #include "master/files/session_access.h"
 #include "proto/streams.pb.h"
 #include "proto/whole_file.pb.h"

@@ -1,4 +1,5 @@
 // No byte of a chunk is read or written without a token of the connection's user.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include "client/core/read/file_reader.h"
