@@ -71,6 +71,13 @@ class Budget(unittest.TestCase):
         self.budget.give_back(1)
         self.assertTrue(self.budget.allows(Cost(servers=1)))
 
+    def test_decommissions_leave_a_server_for_each_fragment(self):
+        for chunkservers, allowed in ((5, True), (6, False), (7, True)):
+            budget = plan.Budget(chunkservers, replication=3, clients=6)
+            budget.take(1, faults.ALL["drain"].cost)
+            self.assertEqual(budget.allows(faults.ALL["replace-server"].cost), allowed, chunkservers)
+            self.assertTrue(budget.allows(faults.ALL["kill-chunkserver"].cost))
+
     def test_loss_is_alone(self):
         self.budget.take(1, Cost(servers=1, data=True))
         self.assertFalse(self.budget.allows(Cost(servers=1)))

@@ -25,6 +25,7 @@ class Command:
         if self._process is None:
             if time.monotonic() < self._again_at:
                 return False
+            self._output.seek(0)
             self._output.truncate(0)
             self._process = subprocess.Popen(
                 [self._cluster.programs["picket"], *self.arguments], env=self._cluster.user_environment(),

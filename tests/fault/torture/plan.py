@@ -3,6 +3,8 @@
 import random
 from typing import NamedTuple
 
+from .coding import worker as coding
+
 GAP_S = (0.5, 3.0)  # between the starts of two faults
 
 
@@ -44,6 +46,9 @@ class Budget:
     def __init__(self, chunkservers, replication, clients):
         self.servers = max(1, min(replication - 1, chunkservers - replication)) if chunkservers > 1 else 0
         self.clients = max(1, clients // 2)
+        # A cluster that is large enough has coded files, and must keep a server for each of their fragments.
+        coded = chunkservers >= coding.CHUNKSERVERS_MIN
+        self.decommissions = chunkservers - coding.FRAGMENTS if coded else self.servers
         self._active = {}
 
     def allows(self, cost):
@@ -52,6 +57,7 @@ class Budget:
             if cost.servers + cost.master + cost.data and any(c.servers or c.master or c.data for c in costs):
                 return False
         return (sum(c.servers for c in costs) + cost.servers <= self.servers
+                and sum(c.decommissions for c in costs) + cost.decommissions <= self.decommissions
                 and sum(c.master for c in costs) + cost.master <= 1
                 and sum(c.clients for c in costs) + cost.clients <= self.clients)
 

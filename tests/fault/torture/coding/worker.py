@@ -18,7 +18,8 @@ from ..hdfs.history import History
 
 ROOT = "/torture-coding"
 CODE = "rs-3-2"  # survives two lost servers, as three replicas do
-CHUNKSERVERS_MIN = 6  # one more than its fragments, so that a server can be decommissioned
+FRAGMENTS = 5
+CHUNKSERVERS_MIN = FRAGMENTS + 1  # so that a server can be decommissioned
 MIB = 1 << 20
 FILES_MAX = 5
 COMMAND_SECONDS = 20

@@ -9,6 +9,7 @@ class Cost(NamedTuple):
     data: bool = False     # replicas are lost for good: nothing else may be wrong with any server
     master: bool = False
     clients: int = 0
+    decommissions: int = 0  # of `servers`: those that stay out until others have taken all their data
 
 
 class Fault:

@@ -103,6 +103,7 @@ class _Procedure(Fault):
 class Drain(_Procedure):
     name = "drain"
     text = "a chunkserver is decommissioned, killed the moment it is said to be, and taken in again later"
+    cost = Cost(servers=1, decommissions=1)
     weight = 2
 
     def steps(self, world, targets, rng):
@@ -118,6 +119,7 @@ class Drain(_Procedure):
 class ReplaceServer(_Procedure):
     name = "replace-server"
     text = "a chunkserver is decommissioned, its directory removed, and a new one takes its address"
+    cost = Cost(servers=1, decommissions=1)
     weight = 2
 
     def steps(self, world, targets, rng):
