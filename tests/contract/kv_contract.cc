@@ -1,4 +1,5 @@
 // The same cases on the simulated etcd, and on a real one through the production client.
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 
 #include "common/env/sync.h"

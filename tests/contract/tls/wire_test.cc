@@ -1,5 +1,6 @@
 // What a relay between two peers sees at each level, and what it can change.
 #include "common/base/rng.h"
+#include "common/env/posix/net/frame_codec.h"
 #include "tests/contract/tls/tls_fixture.h"
 
 namespace picket::contract {

@@ -2,6 +2,7 @@
 #include "chunkserver/control/standby_reports.h"
 #include "chunkserver/disk/replica_index.h"
 #include "chunkserver/maintenance/scrubber.h"
+#include "common/rpc/server.h"
 #include "proto/disks.pb.h"
 #include "proto/group.pb.h"
 #include "tests/unit/chunkserver/clone_rig.h"

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "common/base/ids.h"
 #include "common/base/rng.h"
 
 namespace picket {

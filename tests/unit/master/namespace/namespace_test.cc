@@ -1,4 +1,6 @@
 // Names, through the master's calls.
+#include <fmt/format.h>
+
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {

@@ -1,4 +1,6 @@
 // Balancing and the removal of excess keep a chunk on as many hosts as it was.
+#include <gtest/gtest.h>
+
 #include "master/replication/balance_plan.h"
 #include "tests/unit/master/repair_case.h"
 
