@@ -184,6 +184,11 @@ class Differential(CopyTest):
         self.run_seeds(ORDINARY)
 
 
+def with_deleted_devices_as_links(statistics: str) -> str:
+    return re.sub(r"(Number of deleted files.*?)(?:link: (\d+), )?dev: (\d+)",
+                  lambda found: f"{found[1]}link: {int(found[2] or 0) + int(found[3])}", statistics)
+
+
 class Archive(Differential):
     """sync -a against rsync -aHS: into the store, within it, and out again."""
 
@@ -285,6 +290,8 @@ class Archive(Differential):
         if not isinstance(target, str):
             self.assertEqual(digests(target), digests(expected), what)
         if same_start and not killed:
+            if self.oracle_miscounts_devices:
+                output = with_deleted_devices_as_links(output)
             compared = r"(?m)^(?:Number of files|Number of deleted files|Total file size):.*"
             self.assertEqual(re.findall(compared, output), re.findall(compared, oracle_output), what)
 
@@ -297,10 +304,15 @@ class Archive(Differential):
         self.random = random.Random(f"archive {seed} {user.pw_uid == 0}")
         self.linked: set[int] = set()
         self.special_kinds = [stat.S_IFIFO, stat.S_IFSOCK]
+        self.oracle_miscounts_devices = False
         with contextlib.suppress(PermissionError):
             if user.pw_uid == 0:
-                os.mknod(self.local / "probe", stat.S_IFCHR, os.makedev(1, 3))
+                (self.local / "probe").mkdir()
+                os.mknod(self.local / "probe/device", stat.S_IFCHR, os.makedev(1, 3))
                 self.special_kinds.append(stat.S_IFCHR)
+                # rsync 3.2.7 counts a deleted device as a link.
+                counts = self.execute("sh", "-c", "mkdir empty && rsync -a --delete --stats empty/ probe")[1]
+                self.oracle_miscounts_devices = "deleted files: 1 (link: 1)" in counts
         self.outside = self.local / "outside"
         self.assertEqual(self.execute("sh", "-c", "mkdir outside && echo kept >outside/a"), (0, ""))
         outside = versions(local_nodes(self.outside))
