@@ -42,6 +42,14 @@ std::set<ServerId> GoneIn(const proto::FsckRequest& request) {
   return gone;
 }
 
+// The path after which a walk of `top` continues. Nothing if the cursor has no path in that tree.
+Result<std::optional<Path>> ResumePoint(const Namespace& names, const proto::FsckCursor& cursor, const Path& top) {
+  auto last = names.SurvivingPart(cursor.file().path());
+  if (!last && last.error().code != Code::kInvalidArgument) return Fail(last.error());
+  if (!last || !last->IsWithin(top)) return std::nullopt;
+  return std::move(*last);
+}
+
 }  // namespace
 
 struct FsckService::Page {
@@ -343,20 +351,14 @@ Task<Result<bool>> FsckService::LookAtItem(Page* page, TreeWalk* walk, TreeWalk:
   co_return true;
 }
 
-Task<Result<bool>> FsckService::LookAtTree(Page* page, Resolved top, proto::FsckCursor cursor, bool resume) {
+Task<Result<bool>> FsckService::LookAtTree(Page* page, Resolved top, proto::FsckCursor cursor,
+                                           std::optional<Path> last) {
   TreeWalk walk(names_, [this, page](const Entry& directory) { return MayList(*page, directory); });
-  if (!resume) {
-    PICKET_CO_TRY(walk.Begin(top));
-  } else {
-    const auto last = names_.SurvivingPart(cursor.file().path());
-    if (!last && last.error().code != Code::kInvalidArgument) co_return Fail(last.error());
-    if (!last || !last->IsWithin(top.path)) {
-      co_return Fail(Code::kInvalidArgument, "the fsck cursor is for another path");
-    }
-    PICKET_CO_TRY(walk.BeginAfter(top, *last));
+  PICKET_CO_TRY(last ? walk.BeginAfter(top, *last) : walk.Begin(top));
+  if (last && cursor.next_index() > 0) {
     const auto resumed = names_.Resolve(nullptr, kRootInode, *last, Purpose::kRead);
     if (!resumed) co_return Fail(resumed.error());
-    if (cursor.next_index() > 0 && resumed->target && resumed->id.value == cursor.file().inode() &&
+    if (resumed->target && resumed->id.value == cursor.file().inode() &&
         IsVisible(names_, page->request.caller(), *last, top.path)) {
       proto::FsckFile file = FileOf(*last, *resumed->target);
       file.set_continued(true);
@@ -370,7 +372,7 @@ Task<Result<bool>> FsckService::LookAtTree(Page* page, Resolved top, proto::Fsck
     auto item = co_await walk.NextInSteps(&page->caller);
     if (!item) co_return Fail(item.error());
     if (!*item) break;
-    auto whole = co_await LookAtItem(page, &walk, std::move(**item), /*is_top=*/!resume && looked == 1);
+    auto whole = co_await LookAtItem(page, &walk, std::move(**item), /*is_top=*/!last && looked == 1);
     if (!whole || !*whole) co_return whole;
     if (page->IsFull(env_.Now())) co_return false;
     co_await page->pacer.Pace();
@@ -385,7 +387,6 @@ Task<Result<bool>> FsckService::LookAtMovedOut(Page* page, Path top, proto::Fsck
   if (!scope) co_return Fail(scope.error());
   if (scope->snapshots.empty()) co_return true;
   page->moved_out = true;
-  const auto last = names_.SurvivingPart(cursor.file().path());
   std::string after = cursor.moved_after();
   for (size_t looked = 1;; ++looked) {
     const std::string before = after;
@@ -395,8 +396,9 @@ Task<Result<bool>> FsckService::LookAtMovedOut(Page* page, Path top, proto::Fsck
     if (*moved && IsVisible(names_, page->request.caller(), **moved, top)) {
       auto root = names_.Resolve(nullptr, kRootInode, **moved, Purpose::kRead);
       if (!root) co_return Fail(root.error());
-      const bool resume = looked == 1 && last && last->IsWithin(**moved);
-      auto whole = co_await LookAtTree(page, std::move(*root), cursor, resume);
+      auto last = looked == 1 ? ResumePoint(names_, cursor, **moved) : std::nullopt;
+      if (!last) co_return Fail(last.error());
+      auto whole = co_await LookAtTree(page, std::move(*root), cursor, std::move(*last));
       if (whole && !*whole) page->last.set_moved_after(before);
       if (!whole || !*whole) co_return whole;
     }
@@ -431,7 +433,12 @@ Task<Result<proto::FsckResponse>> FsckService::Look(proto::FsckRequest request, 
     co_return page.Take();
   }
   if (cursor.moved_after().empty()) {
-    const auto whole = co_await LookAtTree(&page, *at, cursor, /*resume=*/!request.cursor().empty());
+    auto last = ResumePoint(names_, cursor, *top);
+    if (!last) co_return Fail(last.error());
+    if (!*last && !request.cursor().empty()) {
+      co_return Fail(Code::kInvalidArgument, "the fsck cursor is for another path");
+    }
+    const auto whole = co_await LookAtTree(&page, *at, cursor, std::move(*last));
     if (!whole) co_return Fail(whole.error());
     // What is in a snapshot was just walked.
     if (!*whole || top->IsInSnapshot()) co_return page.Take();

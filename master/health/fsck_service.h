@@ -64,8 +64,8 @@ class FsckService {
   struct Page;  // one answer in the making
   Task<Result<proto::FsckResponse>> Serve(proto::FsckRequest request, Deadline deadline);
   Task<Result<proto::FsckResponse>> Look(proto::FsckRequest request, Deadline deadline);
-  // These three return false if the answer is full before their end. Without `resume`, the cursor is ignored.
-  Task<Result<bool>> LookAtTree(Page* page, Resolved top, proto::FsckCursor cursor, bool resume);
+  // These three return false if the answer is full before their end. Without `last`, the cursor is ignored.
+  Task<Result<bool>> LookAtTree(Page* page, Resolved top, proto::FsckCursor cursor, std::optional<Path> last);
   Task<Result<bool>> LookAtItem(Page* page, TreeWalk* walk, TreeWalk::Item item, bool is_top);
   Task<Result<bool>> LookAtMovedOut(Page* page, Path top, proto::FsckCursor cursor);
   bool MayList(const Page& page, const Entry& directory) const;

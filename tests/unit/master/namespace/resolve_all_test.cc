@@ -19,21 +19,27 @@ std::string DescribePlace(const Result<Resolved>& found) {
                      DescribeEntry(at.directory), DescribeEntry(at.target));
 }
 
-void ExpectAsSingly(const Namespace& names, const proto::Caller* caller, const std::vector<std::string_view>& paths) {
-  if (const auto known = names.Resolve(caller, paths.front(), Purpose::kId)) {
-    const auto next = names.ResolveAfter(*known, paths.front(), caller, paths.back(), Purpose::kId, Reveals::kPaths);
-    EXPECT_EQ(DescribePlace(next), DescribePlace(names.Resolve(caller, paths.back(), Purpose::kId))) << paths.front();
-  }
-  const auto all = names.ResolveAll(caller, paths, Reveals::kLastName, &Resolved::CheckParent);
+void ExpectAllAsSingly(const Namespace& names, const proto::Caller* caller, const std::vector<std::string_view>& paths,
+                       const std::function<Status(const Resolved&)>& check) {
+  const auto all = names.ResolveAll(caller, paths, Reveals::kLastName, check);
   for (size_t i = 0; i < paths.size(); ++i) {
     const auto one = names.Resolve(caller, paths[i], Purpose::kLive, Reveals::kLastName);
-    if (const Status checked = one ? one->CheckParent() : Fail(one.error()); !checked) {
+    if (const Status checked = one ? check(*one) : Fail(one.error()); !checked) {
       EXPECT_EQ(all ? "no error" : all.error().ToString(), checked.error().ToString()) << paths.back();
       return;
     }
     if (all) EXPECT_EQ(DescribePlace(all->at(i)), DescribePlace(*one));
   }
   EXPECT_TRUE(all) << paths.front() << " " << paths.back();
+}
+
+void ExpectAsSingly(const Namespace& names, const proto::Caller* caller, const std::vector<std::string_view>& paths) {
+  if (const auto known = names.Resolve(caller, paths.front(), Purpose::kId)) {
+    const auto next = names.ResolveAfter(*known, paths.front(), caller, paths.back(), Purpose::kId, Reveals::kPaths);
+    EXPECT_EQ(DescribePlace(next), DescribePlace(names.Resolve(caller, paths.back(), Purpose::kId))) << paths.front();
+  }
+  ExpectAllAsSingly(names, caller, paths, [](const Resolved& /*at*/) { return Status(); });
+  ExpectAllAsSingly(names, caller, paths, &Resolved::CheckParent);
 }
 
 using SurvivingPart = MetadataTest;
