@@ -256,6 +256,7 @@ const std::vector<record::Activation>& MetaStore::activations() const { return i
 uint64_t MetaStore::revision() const { return impl_->staged; }
 uint64_t MetaStore::durable_revision() const { return impl_->durable; }
 bool MetaStore::failed() const { return impl_->failure && !impl_->out_of_room; }
+const Error& MetaStore::failure() const { return impl_->failure.value(); }
 bool MetaStore::out_of_room() const { return impl_->out_of_room; }
 std::shared_ptr<MetaDatabase> MetaStore::database() const { return impl_->database; }
 void MetaStore::AdoptAt(Batch* batch, uint32_t epoch) {

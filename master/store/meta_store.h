@@ -123,6 +123,8 @@ class MetaStore {
   uint64_t durable_revision() const;
   // True after a failed commit that only a new start can mend.
   bool failed() const;
+  // What the changes in that commit were told: that their outcome is unknown. REQUIRES: failed().
+  const Error& failure() const;
   // True after one that failed for want of room, file descriptors or memory.
   bool out_of_room() const;
   // Whether something may be begun: kReadOnly, with the cause and the next step, after a failed commit and while the disk

@@ -34,6 +34,7 @@ AnswerTable::InFlight::~InFlight() {
 
 void AnswerTable::Leave(uint64_t client, uint64_t sequence) {
   in_flight_.erase({client, sequence});
+  if (store_.failed()) in_doubt_.emplace(client, sequence);
   done_.NotifyAll();
 }
 
@@ -119,6 +120,10 @@ Result<AnswerTable::Admission> AnswerTable::AdmitNow(const proto::MutationId& mu
     }
     admission.answer = std::move(*(*answer)->mutable_body());
     return admission;
+  }
+  // The next start may find this change on the disk, so its repeat must not be told that it was refused (I20).
+  if (in_doubt_.contains({mutation.client(), mutation.sequence()}) && !PICKET_MUTANT(answer_in_doubt)) {
+    return Fail(store_.failure());
   }
   // What changes memory before it stages must not begin when nothing can be staged.
   PICKET_TRY(store_.CheckWritable());

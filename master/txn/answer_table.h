@@ -61,7 +61,7 @@ class AnswerTable {
   // Waits while the same mutation is in progress. kInvalidArgument without a client id or sequence,
   // kConflict when that sequence was another method, kDedupWindowExceeded when the client said that it
   // has the answer (a request that arrives after its retry), the error when the mutation was refused,
-  // kReadOnly when the store has failed.
+  // kReadOnly when the store has failed, and kUnavailable if it failed during this mutation.
   Task<Result<Admission>> Admit(proto::MutationId mutation, proto::Method method);
   // The same without a wait. What an answer that is repeated tells may not be durable yet. REQUIRES: not in progress.
   Result<Admission> AdmitNow(const proto::MutationId& mutation, proto::Method method);
@@ -129,6 +129,7 @@ class AnswerTable {
   const LockFence* locks_ = nullptr;
   Signal done_;
   std::set<std::pair<uint64_t, uint64_t>> in_flight_;
+  std::set<std::pair<uint64_t, uint64_t>> in_doubt_;  // in flight when the store failed, which admits no more
   std::map<uint64_t, Client> clients_;
   std::list<uint64_t> recent_;  // clients, the most recent first
 };

@@ -38,7 +38,7 @@ class Changes {
   template <class Response>
   Task<Result<Admitted<Response>>> Admit(proto::MutationId mutation, proto::Method method,
                                          const proto::Caller* caller = nullptr) const {
-    PICKET_CO_TRY(CheckServing(caller));
+    PICKET_CO_TRY(serving_.Check());
     auto admission = co_await answers_.Admit(mutation, method);
     if (!admission) co_return Fail(admission.error());
     Admitted<Response> admitted;
@@ -100,7 +100,7 @@ class Changes {
   // `change` must leave memory alone when it fails. REQUIRES: the mutation is not in progress (AnswerTable).
   template <class Request, class Change>
   Made Make(const Request& request, proto::Method method, const Change& change) const {
-    if (auto serving = CheckServing(&request.caller()); !serving) return Made{Fail(serving.error())};
+    if (auto serving = serving_.Check(); !serving) return Made{Fail(serving.error())};
     auto admission = answers_.AdmitNow(request.mutation(), method);
     if (!admission) return Made{Fail(admission.error()), store_.revision()};  // it may repeat a staged refusal
     if (admission->answer) return Made{std::move(*admission->answer), store_.revision()};
@@ -139,15 +139,6 @@ class Changes {
   }
 
  private:
-  // A restart may find a change whose sync failed. If its repeat got kReadOnly, a mount would take it for refused, and
-  // renew a lock or session that it does not know of (I399). So mounts wait for the restart.
-  Status CheckServing(const proto::Caller* caller) const {
-    PICKET_TRY(serving_.Check());
-    if (caller == nullptr || caller->attachment() == 0 || !store_.failed()) return {};
-    Error failure = store_.CheckWritable().error();
-    if (failure.code == Code::kReadOnly && !PICKET_MUTANT(mount_awaits_restart)) failure.code = Code::kUnavailable;
-    return Fail(std::move(failure));
-  }
   Status StageRefusal(const proto::MutationId& mutation, const Error& error) const {
     if (Batch batch; answers_.RememberRefusal(&batch, mutation, error)) PICKET_TRY(store_.Stage(std::move(batch)));
     return {};

@@ -11,6 +11,7 @@ import sys
 import tempfile
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import (EXIT_CORRUPT, EXIT_FAILURE, EXIT_NOT_FOUND, EXIT_OK, EXIT_UNAVAILABLE, KIB, MIB, Cluster, ClusterTest, background,
                      eventually, main)
@@ -349,13 +350,17 @@ class Master(FailingClusterTest):
         local = self.make_file("content", MIB)
         self.cluster.ok("put", local, "/before")
         self.cluster.fail(*rules)
-        self.one_line(self.cluster.run("mkdir", "/lost", code=EXIT_UNAVAILABLE), "READ_ONLY", cause, "restart the master")
+        in_doubt = self.enterContext(ThreadPoolExecutor()).submit(self.cluster.ok, "mkdir", "/in-doubt")
+        eventually(lambda: "read-only" in self.cluster.ok("admin", "report").out, "the commit has failed")
         # The disk is well again, but what it lost is not known: nothing but a restart helps.
         self.cluster.fail()
-        self.one_line(self.cluster.run("mkdir", "/later", code=EXIT_UNAVAILABLE), "READ_ONLY", cause)
+        self.one_line(self.cluster.run("mkdir", "/later", code=EXIT_UNAVAILABLE), "READ_ONLY", cause, "restart the master")
         self.same_content(local, "/before")
         self.assertIn("read-only", self.cluster.ok("admin", "report").out)
+        self.assertFalse(in_doubt.done())
         self.restart("master")
+        in_doubt.result()
+        self.cluster.ok("ls", "/in-doubt")
         self.cluster.run("ls", "/later", code=EXIT_NOT_FOUND)
         self.cluster.ok("mkdir", "/later")
         self.cluster.ok("put", local, "/after")

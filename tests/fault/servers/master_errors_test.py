@@ -6,7 +6,7 @@ import pathlib
 import tempfile
 import unittest
 
-from harness import EXIT_OK, EXIT_UNAVAILABLE, eventually, main
+from harness import EXIT_OK, EXIT_UNAVAILABLE, background, eventually, main
 from lone_master import Master, init
 
 
@@ -84,8 +84,10 @@ class MasterErrors(unittest.TestCase):
         for error in ("edquot", "enospc", "eintr"):
             with self.subTest(error), self.start() as master:
                 master.fail(f"fsync */meta/*.log {error} count=1")
-                self.assertNotEqual(master.run("mkdir", f"/{error}").returncode, EXIT_OK)
-                self.expect_read_only(master, "restart the master")
+                with background(master.spawn("mkdir", f"/{error}")) as in_doubt:
+                    eventually(lambda: "refuses changes from now on" in master.log, "the commit has failed")
+                    self.expect_read_only(master, "restart the master")
+                    self.assertNotEqual(in_doubt.poll(), EXIT_OK)
 
     def test_a_commit_has_one_sync(self) -> None:
         master = self.start()

@@ -40,6 +40,22 @@ TEST_F(AnswerTableTest, ARetryGetsTheFirstAnswerAlsoAfterARestart) {
   EXPECT_FALSE(Admit(Id(2, 1))->answer);
 }
 
+TEST_F(AnswerTableTest, ARetryIsNotRefusedIfItsChangeMayHaveBeenMade) {
+  Do(Id(1, 1), "first");
+  {
+    const auto admitted = Admit(Id(1, 2));
+    Batch batch;
+    answers().Remember(&batch, Id(1, 2), proto::MKDIR, "second");
+    answers().SetGate([](proto::Method /*method*/) -> Status { return Fail(Code::kSafeMode, "closed"); });
+    EXPECT_EQ(Admit(Id(1, 1)).value().answer, "first");
+    node.disk().faults.fail_syncs = true;
+    ASSERT_FALSE(sim::RunTask(world, node, half().store.Commit(std::move(batch))).value());
+  }
+  EXPECT_EQ(Admit(Id(1, 1)).value().answer, "first");
+  EXPECT_EQ(CodeOf(Admit(Id(1, 2))), Code::kUnavailable);
+  EXPECT_EQ(CodeOf(Admit(Id(1, 3))), Code::kReadOnly);
+}
+
 // Sequences overtake one another on the way; what is newer than all that is known is not looked up.
 TEST_F(AnswerTableTest, RetriesAreKnownInWhateverOrderTheyCome) {
   for (uint64_t s : {5, 2, 7}) Do(Id(1, s), std::to_string(s));
