@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shlex
 import signal
 import socket
@@ -206,8 +207,8 @@ class Checks(SetupCase):
     @unittest.skipUnless(clock.library(), "libfaketime is not installed")
     def test_a_wrong_clock(self) -> None:
         with open(PICKET, "rb") as program:
-            if b"__asan_init" in program.read():
-                self.skipTest("libfaketime and AddressSanitizer cannot initialise together")
+            if re.search(rb"__[at]san_init", program.read()):
+                self.skipTest("libfaketime and the sanitizer cannot initialise together")
         machine = self.machine(2)
         skewed = {"LD_PRELOAD": clock.library(), "FAKETIME": "+20m", "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
         with self.unchanged(machine):
