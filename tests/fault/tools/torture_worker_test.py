@@ -107,7 +107,7 @@ class EachWorkload(Workload):
 
         def lose_the_last_blocks(op, path, result):
             if op == "read" and len(result["runs"]) > 1:
-                result["runs"].pop()
+                del result["runs"][-2:]  # the kill may have left the last write unacknowledged
         self.assertIn("acknowledged-lost", self.tampered(lose_the_last_blocks))
 
     def test_records(self):
