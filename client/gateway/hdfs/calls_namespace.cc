@@ -24,7 +24,7 @@ Task<Status> TruncateCall(Actor& actor, const hadoop::TruncateRequest& request, 
 
 Task<Status> ConcatCall(Actor& actor, const hadoop::ConcatRequest& request, Empty*) {
   PICKET_CO_TRY(actor.About(request.target()));
-  co_return co_await Concat(actor, {request.sources().begin(), request.sources().end()});
+  co_return co_await hadoop_rules::Concat(actor, {request.sources().begin(), request.sources().end()});
 }
 
 Task<Status> SetPermissionCall(Actor& actor, const hadoop::PermissionRequest& request, Empty*) {

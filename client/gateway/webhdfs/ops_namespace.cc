@@ -93,7 +93,7 @@ Task<Status> ConcatOp(WebCall& call) {
   const std::string list = call.url.Required("sources");
   std::vector<std::string> sources;
   for (const auto source : std::views::split(list, ',')) sources.emplace_back(source.begin(), source.end());
-  co_return co_await call.Run(Concat(call.actor, std::move(sources)));
+  co_return co_await call.Run(hadoop_rules::Concat(call.actor, std::move(sources)));
 }
 
 Task<Status> SetReplicationOp(WebCall& call) {
