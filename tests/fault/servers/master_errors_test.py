@@ -7,7 +7,7 @@ import tempfile
 import unittest
 
 from harness import EXIT_OK, EXIT_UNAVAILABLE, background, eventually, main
-from lone_master import Master, init
+from lone_master import SECONDS, Master, init
 
 
 class MasterErrors(unittest.TestCase):
@@ -81,13 +81,35 @@ class MasterErrors(unittest.TestCase):
                 self.assertEqual(master.paths(), paths)
 
     def test_a_failed_sync_is_final_whatever_its_errno(self) -> None:
+        waiting = []  # each command waits 90 s for a restart, so they wait together
         for error in ("edquot", "enospc", "eintr"):
-            with self.subTest(error), self.start() as master:
-                master.fail(f"fsync */meta/*.log {error} count=1")
-                with background(master.spawn("mkdir", f"/{error}")) as in_doubt:
+            self.directory = self.directory.with_name(error)
+            init(self.directory)
+            master = self.start()
+            master.mkdirs("before", 1)
+            master.fail(f"fsync */meta/*.log {error} count=1")
+            waiting.append((error, master, self.enterContext(background(master.spawn("mkdir", "/in-doubt")))))
+        for error, master, mkdir in waiting:
+            with self.subTest(error):
+                _, message = mkdir.communicate(timeout=SECONDS)
+                self.assertEqual(mkdir.returncode, EXIT_UNAVAILABLE, message)
+                self.assertRegex(message, "UNAVAILABLE: .*whether the change is durable is unknown.*restart the master")
+                self.expect_read_only(master, "restart the master")
+
+    def test_a_change_in_doubt_completes_after_a_restart(self) -> None:
+        for call in ("write", "fsync"):
+            with self.subTest(call), self.start() as master:
+                master.mkdirs(f"before-{call}", 1)
+                master.fail(f"{call} */meta/*.log eio count=1")
+                with background(master.spawn("mkdir", f"/{call}")) as mkdir:
                     eventually(lambda: "refuses changes from now on" in master.log, "the commit has failed")
                     self.expect_read_only(master, "restart the master")
-                    self.assertNotEqual(in_doubt.poll(), EXIT_OK)
+                    self.assertIsNone(mkdir.poll())
+                    master.stop()
+                    with Master(self.directory, listen=master.address) as restarted:
+                        _, message = mkdir.communicate(timeout=SECONDS)
+                        self.assertEqual(mkdir.returncode, EXIT_OK, message)
+                        self.assertIn(f"/{call}", restarted.paths())
 
     def test_a_commit_has_one_sync(self) -> None:
         master = self.start()

@@ -104,10 +104,14 @@ class EachWorkload(Workload):
 
     def test_sequential(self):
         self.run_and_kill("sequential")
+        acknowledged = [[line["worker"], line["incarnation"], line["n"]] for line in self.lines("w1")
+                        if line.get("outcome") == "ok"]
 
         def lose_the_last_blocks(op, path, result):
-            if op == "read" and len(result["runs"]) > 1:
-                del result["runs"][-2:]  # the kill may have left the last write unacknowledged
+            """Up to the last acknowledged write; the kill may have left another one after it."""
+            while op == "read" and result["runs"]:
+                if result["runs"].pop()[2:] in acknowledged:
+                    break
         self.assertIn("acknowledged-lost", self.tampered(lose_the_last_blocks))
 
     def test_records(self):
