@@ -81,8 +81,9 @@ struct ClusterFacts {
   std::map<std::string, std::string> unreachable;  // the error, by the name of the Peer
   size_t untested_ports = 0;
 
-  proto::GroupStatusResponse group;          // empty for a single master
-  std::vector<std::string> joining_masters;  // admitted, but not in `group`
+  proto::GroupStatusResponse group;                    // empty for a single master
+  std::vector<std::string> joining_masters;            // admitted, but not in `group`
+  std::map<std::string, std::string> silent_standbys;  // by address, with the cause; etcd still lists them
   uint64_t etcd_quota = 0;
   std::vector<proto::KnownGateway> gateways;
   std::vector<Peer> peers;

@@ -23,6 +23,9 @@ void JudgeStandbys(const ClusterFacts& facts, CheckResults& results) {
       results.Report("standbys", fmt::format("master {} cannot take over: {}", member.address(), member.problem()));
     } else if (facts.unreachable.contains("master " + member.address())) {
       results.Report("standbys", fmt::format("master {} could not serve: its port is unreachable", member.address()));
+    } else if (const auto silent = facts.silent_standbys.find(member.address());
+               silent != facts.silent_standbys.end()) {
+      results.Report("standbys", fmt::format("master {} does not answer: {}", member.address(), silent->second));
     } else {
       ++ready;
     }

@@ -24,11 +24,18 @@ Task<> StandbyProbe::Refresh(std::vector<std::string> addresses, Nanos patience)
 Task<> StandbyProbe::Ask(std::string address, Endpoint endpoint) {
   const auto channel = channels_.Get(endpoint);
   const proto::GroupStatusRequest request;
-  const Mono sent = env_.Now();
-  const auto status = co_await channel->Call<proto::GroupStatusResponse>(proto::GROUP_STATUS, request, kTimeout);
-  Answer answer;
-  if (status) answer = {*status, -ClockOffsetMs(env_.WallNanos(), env_.Now() - sent, status->wall_ns())};
-  standbys_[address] = {.answer = std::move(answer), .fresh_until = env_.Now() + kFreshFor};
+  Standby standby;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    const Mono sent = env_.Now();
+    const auto status = co_await channel->Call<proto::GroupStatusResponse>(proto::GROUP_STATUS, request, kTimeout);
+    if (status) {
+      standby.answer = {*status, -ClockOffsetMs(env_.WallNanos(), env_.Now() - sent, status->wall_ns()), ""};
+      standby.fresh_until = env_.Now() + kFreshFor;
+      break;
+    }
+    standby.answer.failure = status.error().message;
+  }
+  standbys_[address] = std::move(standby);
   answered_.NotifyAll();
 }
 

@@ -1,5 +1,5 @@
-// Asks the standbys for what etcd does not show: their clocks and certificates. It asks only while somebody wants the
-// cluster's status. Runs on the master's executor.
+// Asks the standbys for what etcd does not show: their clocks, their certificates, and whether they still answer. It
+// asks only while somebody wants the cluster's status. Runs on the master's executor.
 #pragma once
 
 #include <map>
@@ -16,17 +16,19 @@ class StandbyProbe {
  public:
   static constexpr Nanos kFreshFor = 3s;
   static constexpr Nanos kTimeout = 10s;
+  static constexpr int kAttempts = 2;  // the first may use a connection from before the standby restarted
 
   struct Answer {
     proto::GroupStatusResponse status;
     int64_t clock_offset_ms = 0;  // by which its clock is ahead
+    std::string failure;          // why it did not answer
   };
 
   explicit StandbyProbe(Env& env) : env_(env), channels_(env, Channel::Peer::kMaster), answered_(env) {}
 
   // Asks those whose answers are old, and waits for them up to `patience`. Later answers are kept too.
   Task<> Refresh(std::vector<std::string> addresses, Nanos patience);
-  // Empty if it did not answer.
+  // Empty until the first question has ended.
   Answer Latest(const std::string& address) const;
 
  private:

@@ -157,6 +157,7 @@ void StatusService::AddGroup(ClusterFacts* facts) const {
     const StandbyProbe::Answer answer = standbys_.Latest(member.address());
     facts->peers.push_back({"master " + member.address(), member.software(), answer.clock_offset_ms});
     AddEtcdCertificate(answer.status, facts);
+    if (!answer.failure.empty()) facts->silent_standbys[member.address()] = answer.failure;
   }
 }
 

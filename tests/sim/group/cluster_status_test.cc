@@ -2,6 +2,7 @@
 #include "common/base/clock_offset.h"
 #include "common/obs/health_checks.h"
 #include "master/machines/etcd_rules.h"
+#include "master/status/standby_probe.h"
 #include "master/status/verdict.h"
 #include "tests/sim/group/group_scene.h"
 
@@ -247,6 +248,22 @@ TEST_F(ClusterChecks, ADeadGatewayIsMissedAfterFailoversUntilItIsForgotten) {
   AnnounceGatewayAt(2);
   EXPECT_EQ(ResultOf("gateways").failures(), 0);
   EXPECT_EQ(CodeOf(Do(fs_->admin().ForgetGateway("gw"))), Code::kConflict);
+}
+
+TEST_F(ClusterChecks, AStandbyThatHasJustEndedIsNotCalledReady) {
+  LoseRequests(proto::GROUP_STATUS, member(1).name());  // one failure is no alarm
+  for (int i = 0; i < 30; ++i) {
+    EXPECT_EQ(ResultOf("standbys").failures(), 0);
+    world_.RunFor(500ms);
+  }
+  world_.RunFor(StandbyProbe::kFreshFor);
+  cluster_.Stop(member(1));
+  const proto::CheckResult check = ResultOf("standbys");
+  EXPECT_THAT(check.findings(), testing::ElementsAre(testing::HasSubstr("does not answer")));
+  EXPECT_EQ(check.summary(), "1 standby is ready to take over");
+  cluster_.Boot(&member(1));
+  Settle();
+  EXPECT_EQ(ResultOf("standbys").failures(), 0);
 }
 
 TEST_F(ClusterChecks, RunningServersThatCannotBeReachedAreReported) {
