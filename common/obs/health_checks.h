@@ -29,7 +29,7 @@ inline constexpr auto kAll = std::to_array<Definition>({
      "picket admin masters"},
     {"metadata_writable", kCritical, "PicketMetadataReadOnly",
      "Free space on the master's disk or in etcd. If the disk is failing, run 'picket admin backup DIR' before you "
-     "stop the master, and then replace it.",
+     "stop the master, and then replace it. After a failed sync, the master needs a restart.",
      "picket admin report"},
     {"history", kCritical, "PicketHistoryLost", "Start the master on its newest metadata, or adopt the restored ones.",
      "picket admin adopt --dry-run"},

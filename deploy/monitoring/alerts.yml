@@ -26,7 +26,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: The master {{ $labels.instance }} rejects changes.
-          remedy: Free space on the master's disk or in etcd. If the disk is failing, run 'picket admin backup DIR' before you stop the master, and then replace it.
+          remedy: Free space on the master's disk or in etcd. If the disk is failing, run 'picket admin backup DIR' before you stop the master, and then replace it. After a failed sync, the master needs a restart.
           action: Run `picket admin report`.
 
       - alert: PicketHistoryLost

@@ -560,7 +560,7 @@ void MetaStore::Impl::Failed(Error error) {
   }
   Error lost = out_of_room ? Error(Code::kReadOnly, "the change is not made: " + cause).WithNextStep(remedy)
                            : Error(Code::kUnavailable, "whether the change is durable is unknown: " + cause)
-                                 .WithNextStep("restart the master when its disk is well; then repeat the request");
+                                 .WithNextStep("restart the master when its disk is well; then check whether the change was made");
   failure = std::move(lost);
   for (const CommitGroup& group : pending) {
     for (const auto& [key, value] : group.rows) NoteUndone(key);

@@ -19,6 +19,12 @@ bool SaidByMaster(const Error& error) {
   return !Silence(error.code) || error.server != 0 || error.retry_after_ms != 0 || !error.next_step.empty();
 }
 
+// For a request that ends without an answer: any of its attempts may have been executed.
+Error InDoubt(Error error) {
+  error.message += "; a change that was in progress may have been made";
+  return error;
+}
+
 }  // namespace
 
 // Nobody there, no answer, or one that asks to come again with the same request. What a newer attempt
@@ -116,9 +122,11 @@ Task<Result<std::string>> MasterClient::SendAlone(proto::Method method, std::str
     const bool answered = error.code != Code::kNotActive && SaidByMaster(error);
     if (env_.Now() + delay >= deadline) {
       if (answered) co_return Fail(std::move(error));
-      if (!refusal || error.code != Code::kDeadlineExceeded || timeout == kAttemptTimeout) co_return Fail(NoMaster(error));
+      if (!refusal || error.code != Code::kDeadlineExceeded || timeout == kAttemptTimeout) {
+        co_return Fail(InDoubt(NoMaster(error)));
+      }
       // The last attempt had too little time to show that the master is gone.
-      co_return Fail(Error(Code::kUnavailable, refusal->message + "; the last attempt then timed out")
+      co_return Fail(InDoubt(Error(Code::kUnavailable, refusal->message + "; the last attempt then timed out"))
                          .WithNextStep(refusal->next_step));
     }
     refusal = answered ? std::optional(std::move(error)) : std::nullopt;

@@ -93,7 +93,7 @@ class MasterErrors(unittest.TestCase):
             with self.subTest(error):
                 _, message = mkdir.communicate(timeout=SECONDS)
                 self.assertEqual(mkdir.returncode, EXIT_UNAVAILABLE, message)
-                self.assertRegex(message, "UNAVAILABLE: .*whether the change is durable is unknown.*restart the master")
+                self.assertRegex(message, "UNAVAILABLE: .*is durable is unknown.*restart the master.*then check")
                 self.expect_read_only(master, "restart the master")
 
     def test_a_change_in_doubt_completes_after_a_restart(self) -> None:

@@ -70,7 +70,7 @@ Result<std::string_view> ReadHead(const ByteSource& source, std::span<char> head
 std::string GiveUp(Writer& writer, const Error& cause, bool overwrite) {
   if (cause.kind == ErrorKind::kFenced) return "this writer has lost its lease; check the file before writing again";
   if (auto abandoned = writer.Abandon(); !abandoned) {
-    return fmt::format("it stays open until its lease expires, because abandoning it failed too ({})",
+    return fmt::format("it may stay open until its lease expires, because abandoning it failed too ({})",
                        abandoned.error().code);
   }
   return overwrite ? "the old content is unchanged" : "the unfinished file was removed";
@@ -188,7 +188,7 @@ Result<client::FileStatus> Append(Context& context, client::Client& client, Prog
   if (closed) {
     PrependNextStep(&error, fmt::format("{} bytes were appended and remain in the file", writer.bytes_written()));
   } else if (error.kind != ErrorKind::kFenced) {
-    PrependNextStep(&error, fmt::format("{} bytes were appended; the file stays open until its lease runs out, or: "
+    PrependNextStep(&error, fmt::format("{} bytes were appended; the file may stay open until its lease runs out, or: "
                                         "picket lease recover {}",
                                         writer.bytes_acknowledged(), ShellQuoted(path)));
   }

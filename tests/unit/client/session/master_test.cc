@@ -120,6 +120,14 @@ TEST_F(MasterTest, AMasterThatAnswersIsNotCalledSilent) {
   EXPECT_EQ(made.error().next_step, "restart the master when its disk is well");
 }
 
+TEST_F(MasterTest, AChangeWithoutAnAnswerMayHaveBeenMade) {
+  master.always[proto::MKDIR] = Twist::Silence();
+  auto made = Run(files().Mkdir("/d", false, 0755));
+  ASSERT_FALSE(made);
+  EXPECT_EQ(made.error().code, Code::kUnavailable);
+  EXPECT_THAT(made.error().message, AllOf(HasSubstr("no master answers"), HasSubstr("may have been made")));
+}
+
 TEST_F(MasterTest, AShortLastAttemptDoesNotHideTheMastersAnswer) {
   Error busy(Code::kWaitingFor, "the tree is being counted");
   busy.retry_after_ms = 10'000;
@@ -128,7 +136,7 @@ TEST_F(MasterTest, AShortLastAttemptDoesNotHideTheMastersAnswer) {
   auto made = Run(files().Mkdir("/d", false, 0755));
   ASSERT_FALSE(made);
   EXPECT_EQ(made.error().code, Code::kUnavailable);
-  EXPECT_THAT(made.error().message, AllOf(HasSubstr("being counted"), HasSubstr("timed out")));
+  EXPECT_THAT(made.error().message, AllOf(HasSubstr("being counted"), HasSubstr("timed out"), HasSubstr("may have been made")));
 }
 
 TEST_F(MasterTest, FirstUnackedFollowsTheAnswers) {
