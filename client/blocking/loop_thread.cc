@@ -7,6 +7,7 @@
 #include "client/core/credentials/credential_keeper.h"
 #include "common/base/check.h"
 #include "common/env/posix/thread.h"
+#include "common/rpc/known_masters.h"
 
 namespace picket::client {
 namespace {
@@ -22,6 +23,12 @@ PosixOptions EnvironmentOptions(size_t io_threads) {
 // How many processes there are from the first one with a client to this one. To ask the system at each call would take
 // as long as to send it.
 std::atomic<uint32_t> forks = 0;
+
+// The last call may have learned the list, for example while it waited for a fail-over.
+Task<Status> AwaitStoredMasters(Env* env) {
+  if (env->known_masters() != nullptr) co_await env->known_masters()->Flush();
+  co_return Status();
+}
 
 }  // namespace
 
@@ -41,6 +48,7 @@ LoopThread::LoopThread(FileSystemOptions options, WaitMonitor::Report on_wait, s
 }
 
 LoopThread::~LoopThread() {
+  (void)RunAhead<Status>([](FileSystem& files) { return AwaitStoredMasters(&files.env()); });
   lead_.Stop();
   env_.RequestStop();
   thread_.join();

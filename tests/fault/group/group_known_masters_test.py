@@ -1,5 +1,6 @@
 """Users, a chunkserver and a gateway that were told of one master go on without it, also after their own restart."""
 
+import os
 import pathlib
 import subprocess
 from typing import Any
@@ -35,6 +36,22 @@ class Plain(GroupTest):
             with log.open("wb") as output, background(
                     subprocess.Popen([program, "--config", config, "--master", master, *flags], stderr=output)):
                 eventually(lambda: accepted in log.read_text() and known.exists(), f"{role}: {accepted}")
+
+    def test_a_command_that_waits_for_an_active_master_stores_the_list(self) -> None:
+        self.cluster.await_standbys()
+        carol = self.person("carol", self.cluster.masters()["active"])
+        rules = pathlib.Path(self.scratch, "rules")
+        rules.write_text("fsync *masters* delay:300")  # longer than the rest of the command
+        carol.variables.update(LD_PRELOAD=os.environ["PICKET_FAILPOINTS_LIBRARY"], PICKET_FAILPOINTS=str(rules))
+        with self.cluster.paused("etcd-1"):
+            eventually(lambda: not self.cluster.run("admin", "masters", "--json").json["active"], "no master is active")
+            listing = self.enterContext(background(carol.start("ls", "/")))
+            self.assertIn(b"waiting", listing.stderr.readline())
+        self.succeeds(listing)
+        home = pathlib.Path(carol.home)
+        stored, = *home.rglob("known_masters*"), *home.rglob("masters-*")
+        self.assertEqual(stored.suffix, "", "only the temporary file was written")
+        self.assertRegex(stored.read_text(), r"(?m)^masters = .*127.0.0.1")
 
     def test_everybody_outlives_the_only_configured_master(self) -> None:
         self.cluster.await_standbys()
