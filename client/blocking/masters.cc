@@ -115,7 +115,6 @@ Task<GroupAnswers> SurveyGroup(FileSystem* files, std::optional<uint32_t> ends_a
 Task<Status> StoreMastersFrom(FileSystem* files, Endpoint active) {
   MasterChannel channel(files->env(), active);
   PICKET_CO_TRY(co_await channel.Hello(files->options().connect_timeout));
-  co_await files->env().known_masters()->Flush();
   co_return Status();
 }
 
