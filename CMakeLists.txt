@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 include(deploy/compiler.cmake)
-project(picket VERSION 0.3.0 LANGUAGES C CXX)
+project(picket VERSION 0.4.0 LANGUAGES C CXX)
 
 # g++ 12 silently miscompiles everyday coroutine shapes (aggregate temporaries, capturing lambdas or
 # ?: in one expression with co_await are destroyed twice), at every optimisation level.
