@@ -9,6 +9,7 @@ from . import _native
 from ._arguments import Bytes, CreateOptions, Path, as_bytes, as_path, as_paths, unsigned, version
 from ._calls import call, call_with_callback
 from ._connection import Handle
+from ._iterators import CheckedIterator
 from ._namespace import NamespaceCalls, status_or_error
 from ._upload import Upload
 from .errors import InvalidArgumentError, PicketError, checked, translate, warn
@@ -151,4 +152,4 @@ class ContentCalls(NamespaceCalls):
         """Iterates over the records of a file, from the one at `offset`."""
         reader = self._call(lambda native: native.read_records(as_path(path)))
         call(lambda: reader.seek(unsigned("offset", offset)))
-        return iterate_records(Handle(reader, as_path(path)))
+        return CheckedIterator(iterate_records(Handle(reader, as_path(path))), f"reading the records of {path}")

@@ -9,6 +9,7 @@ from . import _native
 from ._arguments import Path, as_path, as_paths, unsigned, version
 from ._calls import call
 from ._connection import Connection
+from ._iterators import CheckedIterator
 from .errors import PicketError, make_error, translate
 from .values import FileStatus, Snapshot
 from .watch import Watch
@@ -52,6 +53,9 @@ class NamespaceCalls:
 
     def scandir(self, path: Path) -> Iterator[FileStatus]:
         """The entries of a directory in the order of their names, fetched a page at a time."""
+        return CheckedIterator(self._entries(path), f"the listing of {path}")
+
+    def _entries(self, path: Path) -> Iterator[FileStatus]:
         after, more = "", True
         while more:
             entries, more, is_file = self._call(lambda native: native.list_page(as_path(path), after, 0))

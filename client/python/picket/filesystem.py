@@ -3,6 +3,7 @@
 import atexit
 import contextlib
 import datetime
+import fnmatch
 import functools
 import glob
 import io
@@ -64,6 +65,13 @@ def _shared_client(environment: object, **options: Any) -> Client:
 
 def _as_list(paths: Any) -> list[Any]:
     return [paths] if isinstance(paths, (str, os.PathLike)) else list(paths)
+
+
+def _pattern_of_names(pattern: str, directory: str) -> str:
+    """What a name in `directory` must match, if it or something below it is to match the glob `pattern`."""
+    depth = directory.rstrip("/").count("/") + 1
+    parts = pattern.split("/")[:depth + 1]
+    return "*" if len(parts) <= depth or any("**" in part for part in parts) else parts[depth]
 
 
 def _this_thread() -> tuple[int, int]:
@@ -149,12 +157,19 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def info(self, path: str, **_: Any) -> dict[str, Any]:
         return self._describe(self.client.stat(self._path(path)))
 
-    def ls(self, path: str, detail: bool = True, **_: Any) -> list[Any]:
+    def ls(self, path: str, detail: bool = True, *, _glob: str = "**", **_: Any) -> list[Any]:
+        path = self._path(path)
+        names = _pattern_of_names(_glob, path)
         try:
-            entries = [entry for entry in self.client.scandir(self._path(path)) if not is_temporary(entry.name)]
+            entries = [entry for entry in self.client.scandir(path)
+                       if (names == "*" or fnmatch.fnmatchcase(entry.name, names)) and not is_temporary(entry.name)]
         except NotADirectoryError:
-            entries = [self.client.stat(self._path(path))]
+            entries = [self.client.stat(path)]
         return [self._describe(entry) if detail else entry.path for entry in entries]
+
+    def glob(self, path: str, *arguments: Any, **options: Any) -> Any:
+        # fsspec collects all listings before it matches them. It passes the options on to ls, which can filter sooner.
+        return super().glob(path, *arguments, _glob=self._path(path), **options)
 
     # fsspec's own versions of the next four take every error for a missing path, so an outage would shorten a dataset.
 

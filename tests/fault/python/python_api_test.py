@@ -12,6 +12,7 @@ import random
 import threading
 import warnings
 import zipfile
+from unittest import mock
 
 from harness import MIB, eventually, main
 from process_cases import ProcessCases
@@ -164,6 +165,14 @@ class Api(ProcessCases, PythonTest):
         expected = [picket.Record(*pair) for pair in sorted(zip(offsets, records))]
         self.assertEqual(list(self.client.read_records(self.path)), expected)
         self.assertEqual(list(self.client.read_records(self.path, expected[-2].offset)), expected[-2:])
+
+    def test_an_interrupted_iterator_does_not_look_exhausted(self):
+        with self.client.append_records(self.path) as log:
+            log.append(b"record")
+        for items in (self.client.scandir(self.dir), self.client.read_records(self.path)):
+            with mock.patch("picket._calls._Call.start", side_effect=KeyboardInterrupt):
+                self.assertRaises(KeyboardInterrupt, next, items)
+            self.assertRaisesRegex(ValueError, f"{self.dir}.* stopped by KeyboardInterrupt", list, items)
 
     def test_update(self):
         def count():

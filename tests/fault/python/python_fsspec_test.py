@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import io
+import itertools
 import os
 import pickle
 import subprocess
@@ -253,6 +254,18 @@ class Fsspec(PythonTest):
         with self.fs.transaction:
             self.fs.pipe_file(self.url, b"data")
             self.assertEqual(self.fs.glob(f"{self.dir}/*") + self.fs.find(self.dir), [])
+
+    def test_glob_keeps_only_what_can_match_and_finds_the_same(self):
+        for name in ("a/x.csv", "a/.y", "a/b/x.csv", "ab/[x].csv", "b/x.txt", "b.csv"):
+            self.fs.pipe_file(f"{self.dir}/{name}", b"")
+        parts = ("*", "**", "a", "a*", "?", "[!a]*", "*.csv", "[[]x].csv", "")
+        for top, first, second in itertools.product((f"picket://{self.dir}", f"{self.dir}*"), parts, parts):
+            pattern = f"{top}/{first}/{second}"
+            self.assertEqual(self.fs.glob(pattern), fsspec.AbstractFileSystem.glob(self.fs, pattern), pattern)
+        with mock.patch.object(self.fs, "_describe", wraps=self.fs._describe) as describe:
+            self.assertEqual(self.fs.glob(f"{self.dir}/[a]/*.csv"), [f"{self.dir}/a/x.csv"])
+        self.assertEqual({call.args[0].path.removeprefix(self.dir) for call in describe.call_args_list},
+                         {"", "/a", "/a/x.csv"})
 
     def test_caches(self):
         self.fs.pipe_file(self.url, data := os.urandom(100_000))
