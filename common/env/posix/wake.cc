@@ -6,6 +6,7 @@
 
 #include <array>
 #include <climits>
+#include <ctime>
 
 namespace picket::posix {
 namespace {
@@ -24,8 +25,13 @@ uint32_t OwnSeat() {
 uint32_t RowOf(uint32_t seat) { return seat / kSeatsInRow; }
 uint32_t BitOf(uint32_t seat) { return 1u << seat % kSeatsInRow; }
 
+// ThreadSanitizer runs a signal's handler only after a raw system call has returned. A wait without a deadline would
+// be restarted instead, so a mount would never see SIGTERM. With any deadline, the wait returns EINTR.
+constexpr timespec kFarDeadline{.tv_sec = INT_MAX};
+constexpr const timespec* kDeadline = __has_feature(thread_sanitizer) ? &kFarDeadline : nullptr;
+
 void Futex(uint32_t row, int operation, uint32_t value, uint32_t bits) {
-  ::syscall(SYS_futex, &wakeups[row], operation | FUTEX_PRIVATE_FLAG, value, nullptr, nullptr, bits);
+  ::syscall(SYS_futex, &wakeups[row], operation | FUTEX_PRIVATE_FLAG, value, kDeadline, nullptr, bits);
 }
 
 }  // namespace

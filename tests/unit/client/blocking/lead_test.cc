@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <csignal>
 #include <deque>
 #include <latch>
 #include <thread>
@@ -134,6 +135,27 @@ TEST(Wake, OfManyThreadsThoseGoOnThatAreNamed) {
   for (size_t i = 0; i < kFirst; ++i) threads[i].join();
   EXPECT_EQ(gone_on, kFirst);
   posix::Wake::Set(std::span(wakes).subspan(kFirst));
+}
+
+TEST(Wake, AWaitingThreadRunsSignalHandlers) {
+  static std::atomic<bool> handled;
+  handled = false;
+  struct sigaction action = {}, previous = {};
+  action.sa_handler = [](int) { handled = true; };
+  action.sa_flags = SA_RESTART;
+  ASSERT_EQ(sigaction(SIGUSR1, &action, &previous), 0);
+  posix::Wake wake;
+  std::thread sender([waiting = &wake, waiter = pthread_self()] {
+    for (int attempt = 0; attempt < 300 && !handled; ++attempt) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+      pthread_kill(waiter, SIGUSR1);
+    }
+    EXPECT_TRUE(handled);
+    posix::Wake::Set({&waiting, 1});
+  });
+  wake.Wait();
+  sender.join();
+  sigaction(SIGUSR1, &previous, nullptr);
 }
 
 }  // namespace
