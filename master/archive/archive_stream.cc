@@ -103,6 +103,8 @@ Task<Status> ArchiveStream::Resume() {
     archived_.reset();
     co_return Status();
   }
+  // An older release would restore its own base, and take the newer log after it for damage.
+  if (last->format() < kArchiveFormat) renew_ = true;
   base_ = base;
   base_bytes_ = files.at(*base);
   position_ = {last->revision(), last->crc()};
