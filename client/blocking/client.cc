@@ -21,6 +21,8 @@ namespace {
 
 Result<> WithoutValue(const Status& done) { return done ? Result<>() : PublicFailure(done.error()); }
 
+Task<bool> HasSequencers(const FileSystem* files) { co_return !files->call().sequencers.empty(); }
+
 class BlockingClient final : public AdminCalls {
  public:
   explicit BlockingClient(std::shared_ptr<ClientLoop> loop)
@@ -112,6 +114,14 @@ class BlockingClient final : public AdminCalls {
     auto view = Run<std::unique_ptr<FileSystem>>([&](FileSystem& files) { return files.UnderLock(std::string(sequencer)); });
     if (!view) return PublicFailure(view.error());
     return std::make_unique<BlockingClient>(std::make_shared<ClientLoop>(loop_->thread(), std::move(*view)));
+  }
+
+  bool IsUnderLock() override { return loop_->Run<bool>([](FileSystem& files) { return HasSequencers(&files); }); }
+
+  Result<bool> CanPublishAtClose() override {
+    const auto can = Run<bool>([](FileSystem& files) { return files.CanPublishAtClose(); });
+    if (!can) return PublicFailure(can.error());
+    return *can;
   }
 
   Result<SequencerState> CheckSequencer(std::string_view text, std::string_view server) override {

@@ -322,6 +322,8 @@ SessionOptions SessionOf(const Conditions& conditions, std::string writer_id, ui
 }
 
 CreateFileOptions ToCore(const CreateOptions& from) {
+  proto::KeepRule keep = from.keep_restrictions ? proto::KEEP_RESTRICTIONS : proto::KEEP_NOTHING;
+  if (from.keep_attributes) keep = from.keep_mode ? proto::KEEP_ALL : proto::KEEP_NOTHING;
   const CreationMode mode(from.mode, 0666);
   return {.overwrite = from.overwrite,
           .parents = from.parents,
@@ -333,7 +335,9 @@ CreateFileOptions ToCore(const CreateOptions& from) {
           .sync = from.sync_on_close,
           .session = SessionOf(from.conditions, from.writer_id, from.soft_limit_ms, from.hard_limit_ms),
           .expected_bytes = from.expected_bytes,
-          .keep_attributes = from.keep_attributes};
+          .keep_attributes = from.keep_attributes,
+          .publish_at_close = from.publish_at_close,
+          .keep = keep};
 }
 
 AppendFileOptions ToCore(const AppendOptions& from) {

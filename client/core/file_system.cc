@@ -211,6 +211,16 @@ Task<Result<proto::WatchResponse>> FileSystem::Watch(WatchQuery query) {
 
 // ---- files -----------------------------------------------------------------------------------------
 
+Task<Status> FileSystem::RequirePublishing() {
+  return RequireFeature(proto::HelloResponse::PUBLISH_AT_CLOSE, "give a file its name and its mode when it is closed");
+}
+
+Task<Result<bool>> FileSystem::CanPublishAtClose() {
+  const Status supported = co_await RequirePublishing();
+  if (!supported && supported.error().code != Code::kUnsupported) co_return Fail(supported.error());
+  co_return supported.has_value();
+}
+
 proto::CreateRequest FileSystem::CreateRequestOf(std::string path, const CreateFileOptions& options) const {
   proto::CreateRequest request;
   request.set_path(std::move(path));
@@ -230,13 +240,17 @@ proto::CreateRequest FileSystem::CreateRequestOf(std::string path, const CreateF
   request.set_reserve(true);
   request.set_expected_bytes(options.expected_bytes);
   request.set_keep_attributes(options.keep_attributes);
+  request.set_publish_at_close(options.publish_at_close);
+  request.set_keep(options.keep);
   *request.mutable_limits() = options.session.limits;
   *request.mutable_conditions() = options.session.conditions;
   return request;
 }
 
 Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(std::string path, CreateFileOptions options) {
-  return Create(CreateRequestOf(std::move(path), options), options.sync, ServerId());
+  proto::CreateRequest request = CreateRequestOf(std::move(path), options);
+  if (UsesPublishing(request)) PICKET_CO_TRY(co_await RequirePublishing());
+  co_return co_await Create(std::move(request), options.sync, ServerId());
 }
 
 Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(proto::CreateRequest request, bool sync, ServerId failed) {

@@ -80,6 +80,9 @@ struct CreateFileOptions {
   SessionOptions session = {};      // with overwrite, the conditions are judged again by Close
   uint64_t expected_bytes = 0;      // 0: unknown
   bool keep_attributes = false;     // of the file that an overwrite replaces
+  // See CreateRequest. Either of these is kUnsupported unless CanPublishAtClose.
+  bool publish_at_close = false;
+  proto::KeepRule keep = proto::KEEP_NOTHING;
 };
 
 struct AppendFileOptions {
@@ -149,9 +152,7 @@ class FileSystem {
   }
   template <class Response, class Request>
   Task<Result<Response>> Change(proto::Method method, Request request) {
-    if (!call_.mutation) return master_->Mutate<Response>(method, std::move(request), Deadline());
-    *request.mutable_mutation() = *call_.mutation;
-    return Ask<Response>(method, request);
+    return master_->Mutate<Response>(method, std::move(request), Deadline(), call_.mutation ? &*call_.mutation : nullptr);
   }
   template <class Response, class Request>
   Task<Result<Response>> ChangeIf(bool changes, proto::Method method, const Request& request) {
@@ -174,6 +175,7 @@ class FileSystem {
   Task<Status> Connect();
   // kUnsupported, saying that the master cannot do `what`, unless the active one has the feature. Success is remembered.
   Task<Status> RequireFeature(proto::HelloResponse::Feature feature, const char* what);
+  Task<Result<bool>> CanPublishAtClose();
 
   Task<Result<proto::FileStatus>> Stat(std::string path);
   // kPermissionDenied unless the user has all of `rights`: 4 read, 2 write, 1 execute.
@@ -298,6 +300,9 @@ class FileSystem {
   FileSystem(std::shared_ptr<Shared> shared, CallContext call);
   proto::OpenRequest OpenRequestOf(std::string path, proto::SessionMode mode, const AppendFileOptions& options) const;
   proto::CreateRequest CreateRequestOf(std::string path, const CreateFileOptions& options) const;
+  // An older master would ignore these fields of the request, which RequirePublishing prevents.
+  static bool UsesPublishing(const proto::CreateRequest& r) { return r.publish_at_close() || r.keep() != proto::KEEP_NOTHING; }
+  Task<Status> RequirePublishing();
   // `failed`: a server that the file's chunks had better avoid.
   Task<Result<std::unique_ptr<FileWriter>>> Create(proto::CreateRequest request, bool sync, ServerId failed);
   Task<Result<proto::FileStatus>> WriteRequested(proto::CreateRequest request, Buffer bytes, bool sync,

@@ -90,6 +90,7 @@ Task<FileSystem::Reflinked> FileSystem::Reflink(FileReflink copy) {
   proto::CopyFileRequest request;
   request.set_source(std::move(copy.source));
   *request.mutable_create() = CreateRequestOf(std::move(copy.target), copy.options);
+  if (UsesPublishing(request.create())) PICKET_CO_TRY(co_await RequirePublishing());
   auto copied = co_await master_->Mutate<proto::CommitFileResponse>(proto::COPY_FILE, std::move(request), Deadline());
   if (!copied && copied.error().code != Code::kUnsupported) co_return Fail(std::move(copied).error());
   if (!copied || !copied->has_status()) co_return std::nullopt;
@@ -128,6 +129,7 @@ Task<Result<proto::FileStatus>> FileSystem::WriteFile(std::string path, Buffer b
 
 Task<Result<proto::FileStatus>> FileSystem::WriteRequested(proto::CreateRequest request, Buffer bytes, bool sync,
                                                            std::vector<std::string>* warnings) {
+  if (UsesPublishing(request)) PICKET_CO_TRY(co_await RequirePublishing());
   request.set_expected_bytes(bytes.size());
   std::optional<ServerId> failed;
   if (!bytes.empty() && bytes.size() <= kMaxPacketSize && request.writer_id().empty()) {
@@ -136,6 +138,8 @@ Task<Result<proto::FileStatus>> FileSystem::WriteRequested(proto::CreateRequest 
     if (*put) co_return std::move(**put);
   }
   request.set_reserve(!failed);
+  // A fenced writer could not remove half a file, and a compare-and-swap must not show one.
+  if (!call_.sequencers.empty() || request.conditions().if_absent()) request.set_publish_at_close(true);
   auto writer = co_await Create(request, sync, failed.value_or(ServerId()));
   if (!writer) co_return Fail(std::move(writer).error());
   if (request.has_content_tag()) (*writer)->set_content_tag(request.content_tag());

@@ -14,9 +14,7 @@
 #include "master/files/directory_defaults.h"
 #include "master/files/file_limits.h"
 #include "master/files/pruning.h"
-#include "master/files/trash.h"
-#include "master/namespace/access/access.h"
-#include "master/namespace/access/visibility.h"
+#include "master/files/publication.h"
 #include "master/namespace/content_tag.h"
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
@@ -35,20 +33,6 @@ Error Exists(const Path& path, const std::optional<SessionTable::Session>& sessi
       .WithTokens(0, session->generation.value)
       .WithHolder(ToString(session->holder()))
       .WithNextStep("choose another name, wait until it is closed, or overwrite it (put -f)");
-}
-
-// For a refusal that begins with the target of a pending overwrite, whose writer may know the directory only by its ID.
-Error WithoutHiddenPath(Error refusal, const Namespace& names, const SessionTable& sessions, const Entry& file,
-                        const Path& directory) {
-  const auto session = sessions.Find(file.id);
-  const auto* const user = session && session->holders[0].user ? &*session->holders[0].user : nullptr;
-  Path target = directory.Child(file.inode.replaces_name());
-  const std::string absolute = target.Quoted();
-  if (!refusal.message.starts_with(absolute) || (user != nullptr && user->superuser())) return refusal;
-  if (IsVisibleToAll(names, directory, user != nullptr ? user->name() : "")) return refusal;
-  target.set_anchor({.inode = file.inode.replaces(), .depth = directory.names().size()});
-  refusal.message.replace(0, absolute.size(), target.Quoted());
-  return refusal;
 }
 
 }  // namespace
@@ -126,16 +110,6 @@ Status OpenFiles::CheckQuotaAtClose(const Entry& entry) const {
   return QuotaLimits(names_).CheckNewFile(entry);
 }
 
-Status OpenFiles::CheckMayReplace(InodeId file, const Entry& directory, const Entry& present) const {
-  const auto session = sessions_.Find(file);
-  if (!session || PICKET_MUTANT(access_swap)) return {};
-  const auto& user = session->holders[0].user;
-  if (!user || user->superuser()) return {};
-  proto::Caller caller;
-  caller.set_user(user->name());
-  return CheckSticky(names_, caller, directory, present);
-}
-
 Result<FileLayout> OpenFiles::LayoutOf(const CreateSpec& spec, const Entry& directory) const {
   FileLayout layout{spec.replication, spec.chunk_size};
   if (layout.replication != 0 && layout.chunk_size != 0) return layout;
@@ -170,15 +144,19 @@ Result<OpenFiles::Site> OpenFiles::Survey(const CreateSpec& spec, Resolved* at) 
   const auto layout = LayoutOf(spec, *at->directory);
   if (!layout) return Fail(layout.error());
   if (std::popcount(layout->chunk_size) > 1) PICKET_TRY(CheckWholeMib());
-  Site site{std::move(leftovers), *layout};
+  Result<std::vector<Entry>> expired;
+  if (spec.exclusive) expired = CheckNotReserved(names_, sessions_, *at, leftovers);
+  if (!expired) return Fail(expired.error());
+  Site site{std::move(leftovers), *layout, std::move(*expired)};
   PICKET_TRY(CheckFits(spec, *at, site));
   return site;
 }
 
-Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spec, Resolved* at) {
+Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, CreateSpec spec, Resolved* at, const proto::CreateRequest* request) {
   auto site = Survey(spec, at);
   if (!site) return Fail(site.error());
-  const bool pending = (at->target && !spec.replace_now) || (spec.bucket_depth != 0 && !PICKET_MUTANT(s3_pending));
+  const bool pending = (at->target && !spec.replace_now) || (spec.publish_at_close && !PICKET_MUTANT(s3_pending));
+  if (pending) PICKET_TRY(keeper_->Defer(*request, *at, &spec));
   if (pending && site->leftovers.empty()) {
     PICKET_TRY(QuotaLimits(names_).CheckOverwrite(at->directory->id));
   }
@@ -191,7 +169,14 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
   bool overwrites = at->target.has_value();
   for (Entry& leftover : site->leftovers) {
     overwrites |= Namespace::IsLinked(leftover.inode);
+    if (pending && Namespace::IsLinked(leftover.inode)) {
+      NoteEvent(batch, EventOf(EventKind::kDelete, leftover), at->path);
+      names_.Touch(batch, &directory);
+    }
     purge_.Add(batch, std::move(leftover), "a writer with the same writer ID created it again");
+  }
+  for (Entry& file : site->expired) {
+    purge_.Add(batch, std::move(file), "its lease was not renewed (soft_limit), and another writer took its name");
   }
   Created created;
   created.entry = NewFile(batch, directory, spec);
@@ -208,6 +193,7 @@ Result<OpenFiles::Created> OpenFiles::Create(Batch* batch, const CreateSpec& spe
     inode.set_replaces(directory.id.value);
     inode.set_replaces_name(std::string(at->path.name()));
     KeepConditions(spec.conditions, &inode);
+    *inode.mutable_publication() = std::move(*spec.publication);
     inode.set_bucket_depth(spec.bucket_depth);
     // Quotas cannot look up parents that this batch creates. It replaces this by the nearest quota.
     if (existing != directory.id && !names_.quotas().all().empty()) inode.set_charged(existing.value);
@@ -281,68 +267,52 @@ Status OpenFiles::CheckAllSealed(const Entry& entry, ChunkId but) const {
                   .WithNextStep("seal the chunk, commit the seal, then close"));
 }
 
-Result<Entry> OpenFiles::Close(Batch* batch, Entry entry, int64_t mtime_ns, EventKind event) {
-  std::optional<Path> directory_path;
-  std::optional<Entry> directory;
-  std::optional<Entry> present;
-  std::optional<StoredUpload> completed;
-  const bool from_s3 = entry.inode.bucket_depth() != 0;
-  if (entry.inode.replaces() != 0) {
-    const InodeId parent(entry.inode.replaces());
-    auto path = names_.PathOf(parent);
-    if (!path) return Fail(path.error());
-    if (!*path || (from_s3 && Trash::Contains(**path))) {
-      return Fail(Error(Code::kNotFound, fmt::format("the directory of file {} ({}) was deleted while it was written",
-                                                     ToString(entry.id), Quoted(entry.inode.replaces_name())))
-                      .WithNextStep("abandon the file and write it elsewhere"));
-    }
-    auto found = names_.Get(parent);
-    if (!found) return Fail(found.error());
-    auto old = names_.Lookup(parent, entry.inode.replaces_name());
-    if (!old) return Fail(old.error());
-    if (*old && (*old)->is_directory()) {
-      return Fail(Error(Code::kIsDirectory, fmt::format("the name {} of file {} became a directory while it was written",
-                                                        Quoted(entry.inode.replaces_name()), ToString(entry.id)))
-                      .WithNextStep("abandon the file and write it elsewhere"));
-    }
-    if (const std::string& id = entry.inode.content_tag().upload_id(); !id.empty()) {
-      auto upload = uploads().FindToRemove((*path)->Child(entry.inode.replaces_name()), id,
-                                           sessions_.Find(entry.id)->holders[0].user);
-      if (!upload) return Fail(WithoutHiddenPath(upload.error(), names_, sessions_, entry, **path));
-      completed = std::move(*upload);
-    }
-    Status allowed = *old ? CheckMayReplace(entry.id, *found, **old) : Status();
-    if (allowed && !PICKET_MUTANT(conditions_swap)) {
-      allowed = CheckConditions(KeptConditions(entry.inode), (*path)->Child(entry.inode.replaces_name()),
-                                *old ? &**old : nullptr, *old && InChange((*old)->id));
-    }
-    if (!allowed) return Fail(WithoutHiddenPath(allowed.error(), names_, sessions_, entry, **path));
-    directory = std::move(*found);
-    directory_path = std::move(*path);
-    present = std::move(*old);
-  }
-
+Result<Entry> OpenFiles::Close(Batch* batch, Entry entry, int64_t mtime_ns, EventKind event, const proto::Caller* closer) {
   const bool unwritten = entry.inode.length() == 0 && mtime_ns != 0 && mtime_ns == entry.inode.mtime_ns();
-  entry.inode.set_mtime_ns(mtime_ns != 0 ? mtime_ns : env_.WallNanos());
-  if (!directory) PICKET_TRY(NoteEventOf(names_, batch, event, entry));
+  const auto session = sessions_.Find(entry.id);
+  SetMtimeAtClose(mtime_ns != 0 ? mtime_ns : env_.WallNanos(), session && session->created, &entry.inode);
+  if (entry.inode.replaces() != 0) return Publish(batch, std::move(entry), event, closer);
+  PICKET_TRY(NoteEventOf(names_, batch, event, entry));
   sessions_.Drop(batch, entry.id);
-  if (!directory) {
-    // A mount ends the session of an unwritten file after close(2) has returned, which must not move the ctime.
-    names_.PutInode(batch, &entry, /*keep_ctime=*/unwritten);
-    return entry;
-  }
-  const std::string name = entry.inode.replaces_name();
-  entry.inode.clear_replaces();
-  entry.inode.clear_replaces_name();
-  ForgetConditions(&entry.inode);
-  entry.inode.clear_bucket_depth();
-  directory->by_s3 = from_s3;
-  if (completed) uploads().Remove(batch, *completed, &*directory);
-  const uint32_t flags = present ? kEventOverwrite : 0;
-  SwapIn(batch, &*directory, name, std::move(present), &entry);
-  NoteEventIn(batch, EventKind::kCreate, entry, directory_path->names(), flags);
-  NoteEventIn(batch, event, entry, directory_path->names());
+  // A mount ends the session of an unwritten file after close(2) has returned, which must not move the ctime.
+  names_.PutInode(batch, &entry, /*keep_ctime=*/unwritten);
   return entry;
+}
+
+Result<Entry> OpenFiles::Publish(Batch* batch, Entry file, EventKind event, const proto::Caller* closer) {
+  const auto session = sessions_.Find(file.id);
+  const auto writer = session ? session->holders[0].user : std::nullopt;
+  proto::CreateRequest request = NotedRequest(file.inode, writer, closer);
+  auto at = PlaceToPublish(names_, request, file);
+  if (!at) return Fail(at.error());
+  if (at->target && at->target->is_directory()) {
+    return Fail(Error(Code::kIsDirectory, fmt::format("{} became a directory while it was written", at->path.Quoted()))
+                    .WithNextStep("abandon the file and write it elsewhere"));
+  }
+  std::optional<StoredUpload> completed;
+  if (const std::string& id = file.inode.content_tag().upload_id(); !id.empty()) {
+    auto upload = uploads().FindToRemove(at->path, id, writer);
+    if (!upload) return Fail(upload.error());
+    completed = std::move(*upload);
+  }
+  if (!PICKET_MUTANT(conditions_swap)) PICKET_TRY(CheckConditionsAt(request.conditions(), *at));
+  if (at->target && file.inode.publication().exclusive()) return Fail(Exists(at->path, sessions_.Find(at->id)));
+  if (!at->target && request.conditions().if_absent()) PICKET_TRY(CheckNotReserved(names_, sessions_, *at, {}));
+  if (file.inode.has_publication()) PICKET_TRY(keeper_->Apply(batch, std::move(request), *at, &file));
+
+  // Nothing can fail from here on.
+  sessions_.Drop(batch, file.id);
+  file.inode.clear_replaces();
+  file.inode.clear_replaces_name();
+  file.inode.clear_publication();
+  ForgetConditions(&file.inode);
+  file.inode.clear_bucket_depth();
+  if (completed) uploads().Remove(batch, *completed, &*at->directory);
+  const uint32_t flags = at->target ? kEventOverwrite : 0;
+  SwapIn(batch, &*at->directory, at->path.name(), std::move(at->target), &file);
+  NoteEvent(batch, EventOf(EventKind::kCreate, file, flags), at->path);
+  NoteEvent(batch, EventOf(event, file), at->path);
+  return file;
 }
 
 Status OpenFiles::Abandon(Batch* batch, InodeId inode, Generation generation, ClientId holder) {

@@ -7,7 +7,7 @@
 // 2. A logical writer that comes back gives up what its old self was making under the same name, in the
 //    batch of the new Create: the old self finds its file gone.
 // 3. Only the session that made a file may abandon it.
-// 4. A file of the S3 interface is pending even if its name is free (I570).
+// 4. With publish_at_close a file is pending even if its name is free (I570). See publication.h for its close.
 // Runs on the master's executor; every change goes into the caller's batch (namespace.h, 3).
 #pragma once
 
@@ -39,6 +39,8 @@ class OpenFiles {
   struct CreateSpec {
     bool overwrite = false;
     bool replace_now = false;   // with overwrite: in the batch of Create instead of that of Close
+    bool publish_at_close = false;
+    bool exclusive = false;     // a name that a pending file has reserved counts as taken
     bool parents = false;
     uint32_t parents_mode = 0755;
     Namespace::Ownership as;
@@ -54,11 +56,26 @@ class OpenFiles {
     std::optional<record::Xattrs> xattrs;
     proto::Conditions conditions;
     SessionTable::Spec session;  // checked by the caller; `inode` is filled in
+    std::optional<record::Inode::Publication> publication;  // of a pending file
   };
+  class AttributeKeeper {
+   public:
+    // For a new pending file: notes the request in `spec`, and makes the file private until Apply.
+    virtual Status Defer(const proto::CreateRequest& request, const Resolved& at, CreateSpec* spec) const = 0;
+    // Gives the pending `file` the attributes that `request` would give a new one now. A failure changes only `file`.
+    virtual Status Apply(Batch* batch, proto::CreateRequest request, const Resolved& at, Entry* file) = 0;
+
+   protected:
+    ~AttributeKeeper() = default;
+  };
+  // Before the first request.
+  void SetAttributeKeeper(AttributeKeeper* keeper) { keeper_ = keeper; }
+
   // Where the file would be made.
   struct Site {
     std::vector<Entry> leftovers;    // of an old self of its writer
     FileLayout layout;
+    std::vector<Entry> expired;      // pending files whose writers have lost their reservation of the name
   };
   // Refuses as Create does, as far as the parent is there. Changes nothing, but takes a leftover out of `at`.
   Result<Site> Survey(const CreateSpec& spec, Resolved* at) const;
@@ -67,8 +84,8 @@ class OpenFiles {
     SessionTable::Session session;
   };
   // kConflict: a condition. kAlreadyExists tells whether the file is open, with holder and generation (mark);
-  // kIsDirectory. kQuotaExceeded.
-  Result<Created> Create(Batch* batch, const CreateSpec& spec, Resolved* at);
+  // kIsDirectory. kQuotaExceeded. REQUIRES: the spec's `request`, if the file may become a pending one.
+  Result<Created> Create(Batch* batch, CreateSpec spec, Resolved* at, const proto::CreateRequest* request = nullptr);
 
   // Checks that the parent exists, or creates it if the spec allows. It is the last thing in a change that may fail.
   Status MakeParents(Batch* batch, const CreateSpec& spec, Resolved* at);
@@ -78,8 +95,9 @@ class OpenFiles {
   // Closes the session and, for a pending overwrite, swaps it in. `entry` is the inode as this batch
   // leaves it (chunk_count and length included); mtime_ns 0 = now. The caller has checked the writer
   // and that every chunk is sealed. kNotFound / kIsDirectory when the name to swap is gone for good;
-  // kConflict when a condition does not hold any more.
-  Result<Entry> Close(Batch* batch, Entry entry, int64_t mtime_ns, EventKind event = EventKind::kClose);
+  // kConflict when a condition does not hold any more; kPermissionDenied and kAlreadyExists as for a Create.
+  Result<Entry> Close(Batch* batch, Entry entry, int64_t mtime_ns, EventKind event = EventKind::kClose,
+                      const proto::Caller* closer = nullptr);
 
   // The inode of a new file, with the ownership and extended attributes of `spec`. It has no name yet.
   Entry NewFile(Batch* batch, const Entry& directory, const CreateSpec& spec, InodeId id = {});
@@ -121,14 +139,15 @@ class OpenFiles {
                                        const std::optional<Entry>& present) const;
   // kQuotaExceeded when the name or the expected bytes do not fit. What the file replaces counts as freed.
   Status CheckFits(const CreateSpec& spec, const Resolved& at, const Site& site) const;
-  // The name may have got another user's file since the overwrite began.
-  Status CheckMayReplace(InodeId file, const Entry& directory, const Entry& present) const;
+  // Close, for a pending file.
+  Result<Entry> Publish(Batch* batch, Entry file, EventKind event, const proto::Caller* closer);
 
   Env& env_;
   Namespace& names_;
   SessionTable& sessions_;
   PurgeQueue& purge_;
   ChunkTable& chunks_;
+  AttributeKeeper* keeper_ = nullptr;
   std::function<Status()> check_whole_mib_;
 };
 

@@ -49,6 +49,7 @@ void PurgeQueue::Queue(Batch* batch, Entry entry, InodeId directory, Nanos perio
   entry.inode.clear_kept_for();
   entry.inode.clear_replaces();
   entry.inode.clear_replaces_name();
+  entry.inode.clear_publication();
   entry.inode.MergeFrom(grace);
   names_.PutInode(batch, &entry);
   // A directory is taken apart at once, and passes its grace on to its entries.

@@ -16,6 +16,8 @@ proto::HelloResponse MasterHello(const ClusterSecret& secret, Epoch epoch) {
   response.add_features(proto::HelloResponse::CODING);
   response.add_features(proto::HelloResponse::LOCK_FENCE);
   response.add_features(proto::HelloResponse::OBJECTS);
+  response.add_features(proto::HelloResponse::ROUTES);
+  response.add_features(proto::HelloResponse::PUBLISH_AT_CLOSE);
   return response;
 }
 

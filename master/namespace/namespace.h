@@ -135,7 +135,9 @@ class Namespace {
   };
   // Looks at up to `limit` names. REQUIRES: `limit` > 0.
   Result<Page> ListPage(const Entry& directory, std::string_view start_after, size_t limit) const;
+  // Multipart uploads do not count.
   Result<bool> IsEmpty(InodeId directory) const;
+  MetaStore& store() const { return store_; }
   // The directory that has the inode's name; 0 if there is none.
   static InodeId ParentId(const record::Inode& inode) { return InodeId(inode.parent()); }
   Result<Entry> ParentOf(const Entry& entry) const { return Get(ParentId(entry.inode), entry.as_of); }
@@ -232,6 +234,8 @@ class Namespace {
   Entry NewInode(Batch* batch, uint32_t type, const Ownership& as, InodeId id = {});
   // The same, with the group and the ACL that it inherits from `directory` (I251).
   Entry NewInodeIn(Batch* batch, const Entry& directory, uint32_t type, const Ownership& as, InodeId id = {});
+  // That inheritance alone, for an entry that has the owner, group and mode of `as`, and no ACL.
+  void Inherit(const Entry& directory, const Ownership& as, Entry* entry) const;
   // Never handed out before.
   InodeId NewId();
   void RemoveInode(Batch* batch, InodeId id);

@@ -11,14 +11,14 @@
 #include "master/coding/policy.h"
 #include "master/files/directory_defaults.h"
 #include "master/files/file_limits.h"
-#include "master/files/session_access.h"
 #include "master/files/trashed_parents.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/set_id.h"
 #include "master/namespace/access/visibility.h"
+#include "master/namespace/content_tag.h"
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
-#include "master/service/kept_attributes.h"
+#include "master/namespace/upload_directories.h"
 
 namespace picket {
 namespace {
@@ -41,6 +41,7 @@ void SetOwnership(const Namespace& names, const proto::SetAttributesRequest& req
   if ((request.has_owner() && request.owner() != inode->owner()) ||
       (request.has_group() && request.group() != inode->group())) {
     ClearSetId(inode);
+    if (inode->type() == kDirectoryInode) inode->set_ownership_changed(true);
   }
   if (request.has_owner()) inode->set_owner(request.owner());
   if (request.has_group()) inode->set_group(request.group());
@@ -83,11 +84,14 @@ FileService::FileService(Env& env, MetaStore& store, const Serving& serving, Ans
       purge_(purge),
       trash_(trash),
       goals_(goals),
+      kept_(store, names, goals),
       statuses_(store, sessions, files, trash),
       removals_(store),
       options_(std::move(options)),
       links_(store, changes_, names, files, purge, {options_.default_replication, options_.default_chunk_size},
-             options_.servers) {}
+             options_.servers) {
+  files.SetAttributeKeeper(&kept_);
+}
 
 void FileService::Register(RpcServer* server) {
   links_.Register(server);
@@ -142,21 +146,6 @@ void FileService::AnswerChange(const Request& request, Responder responder, prot
     if (answer && reserve_for) AddReservation(*reserve_for, &*answer);
     responder.Reply(ToReply(std::move(answer)));
   });
-}
-
-std::optional<FileService::Reserver> FileService::ReserveFor(const proto::CreateRequest& request) const {
-  if (!request.reserve() || options_.reserved == nullptr) return std::nullopt;
-  return Reserver{ClientId(request.holder()), VerifiedUser(request.caller())};
-}
-
-void FileService::AddReservation(const Reserver& writer, std::string* answer) {
-  proto::CreateResponse created;
-  if (!created.ParseFromString(*answer)) return;
-  auto grant = options_.reserved->Reserve(created, writer.holder, writer.user);
-  if (!grant) return;
-  proto::CreateResponse more;
-  *more.mutable_reserved() = std::move(*grant);
-  more.AppendToString(answer);  // messages in a row are one
 }
 
 template <class Request, class Response>
@@ -270,68 +259,6 @@ Result<proto::ManyNamesResponse> FileService::MkdirMany(const proto::MkdirManyRe
   return response;
 }
 
-Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& request, const Resolved& at) const {
-  PICKET_TRY(CheckOutsideTrash(at.path));
-  OpenFiles::CreateSpec spec;
-  spec.overwrite = request.overwrite();
-  spec.replace_now = request.replace_now();
-  spec.parents = request.parents();
-  if (request.has_parents_mode()) spec.parents_mode &= request.parents_mode();
-  spec.as = Namespace::Ownership::Of(request, request.mode());
-  PICKET_TRY(CheckOwnership(spec.as));
-  spec.replication = request.replication();
-  spec.chunk_size = request.chunk_size();
-  spec.default_replication = options_.default_replication;
-  spec.default_chunk_size = options_.default_chunk_size;
-  PICKET_TRY(CheckWishes(spec.replication, spec.chunk_size));
-  spec.session.holder = ClientId(request.holder());
-  spec.session.writer_id = request.writer_id();
-  spec.session.limits = request.limits();
-  if (request.has_from_s3() && request.limits().hard_ms() == 0) {
-    // Nobody can claim a pending object, so a dead gateway's would keep its space and directories until the hard limit.
-    spec.session.limits.set_hard_ms(sessions_.LimitsOf(request.limits()).soft_ms());
-  }
-  spec.session.created = true;
-  spec.session.user = SessionUserOf(names_, request.caller());
-  sessions_.SetFences(request.caller(), &spec.session);
-  spec.expected_bytes = request.expected_bytes();
-  PICKET_TRY(sessions_.CheckSpec(spec.session));
-  spec.conditions = request.conditions();
-  spec.mtime_ns = request.mtime_ns();
-  spec.bucket_depth = request.from_s3().bucket_depth();
-  if (request.overwrite() && request.keep_attributes()) {
-    PICKET_TRY(KeepReplacedAttributes(names_, store_, request.caller(), at.target, &spec));
-  }
-  spec.min_chunk_size = request.min_chunk_size();
-  if (request.has_from_s3() && (!spec.overwrite || spec.replace_now || !request.writer_id().empty())) {
-    return Fail(Code::kInvalidArgument, "an object is written as an overwrite, without replace_now or a writer ID");
-  }
-  if (spec.xattrs || !request.object_attributes().empty()) {
-    auto xattrs = WithObjectAttributes(spec.xattrs.value_or(record::Xattrs()), request.object_attributes(), at.path);
-    if (!xattrs) return Fail(xattrs.error());
-    spec.xattrs = std::move(*xattrs);
-  }
-  return spec;
-}
-
-Result<proto::CreateResponse> FileService::Create(const proto::CreateRequest& request, Batch* batch) {
-  auto at = CheckAccess(names_, request);
-  if (!at) return Fail(at.error());
-  const auto spec = SpecOf(request, *at);
-  if (!spec) return Fail(spec.error());
-  auto created = files_.Create(batch, *spec, &*at);
-  if (!created) return Fail(created.error());
-  proto::CreateResponse response;
-  *response.mutable_status() = files_.StatusOf(created->entry);
-  response.set_generation(created->session.generation.value);
-  response.set_mode(created->session.mode);
-  response.set_soft_limit_ms(static_cast<uint32_t>(created->session.soft_limit / 1ms));
-  response.set_hard_limit_ms(static_cast<uint32_t>(created->session.hard_limit / 1ms));
-  response.set_live_servers(options_.live_servers ? options_.live_servers() : 0);
-  response.set_min_write_replicas(std::min(created->entry.inode.replication(), options_.min_write_replicas));
-  return response;
-}
-
 Result<proto::RenameResponse> FileService::Rename(const proto::RenameRequest& request, Batch* batch) {
   auto places = CheckAccess(names_, request);
   if (!places) return Fail(places.error());
@@ -416,7 +343,12 @@ Result<proto::DeleteResponse> FileService::DeleteEntry(const proto::DeleteReques
     names_.Touch(batch, &*at->directory, entry->is_directory() ? -1 : 0);
     NoteEvent(batch, EventOf(EventKind::kDelete, *entry), at->path);
     if (keeps) response.set_kept_inode(Keep(batch, request.caller(), &*entry, at->directory->id));
-    if (response.kept_inode() == 0) purge_.AddForGood(batch, std::move(*entry), "it was deleted");
+    if (response.kept_inode() != 0) return response;
+    if (request.has_from_s3()) {
+      purge_.AddAfterReaders(batch, std::move(*entry), "it was deleted");
+    } else {
+      purge_.AddForGood(batch, std::move(*entry), "it was deleted");
+    }
     return response;
   }
   std::string user = request.user().empty() ? request.caller().user() : request.user();
@@ -446,7 +378,7 @@ Result<proto::SetAttributesResponse> FileService::SetAttributes(const proto::Set
   std::optional<Entry>& entry = at->target;
   record::Inode& inode = entry->inode;
   SetOwnership(names_, request, &inode);
-  if (request.has_mtime_ns()) inode.set_mtime_ns(request.mtime_ns());
+  if (request.has_mtime_ns()) SetMtime(request.mtime_ns(), &inode);
   if (request.has_atime_ns()) inode.set_atime_ns(request.atime_ns());
   PICKET_TRY(ChangeDefaults(request, at->path, &*entry));
   if (entry->is_file() && request.has_replication()) PICKET_TRY(SetGoal(request, &*entry, batch));
@@ -469,33 +401,6 @@ Status FileService::SetGoal(const proto::SetAttributesRequest& request, Entry* f
   inode.set_replication(goal);
   goals_.Add(batch, file->id);
   return {};
-}
-
-Result<proto::CloseResponse> FileService::Close(const proto::CloseRequest& request, Batch* batch) {
-  PICKET_TRY(CheckSessionUser(names_, sessions_, request));
-  const InodeId id(request.inode());
-  PICKET_TRY(sessions_.CheckWriter(id, Generation(request.generation()), ClientId(request.holder())));
-  auto entry = names_.Get(id);
-  if (!entry) return Fail(entry.error());
-  PICKET_TRY(files_.CheckAlone(id));
-  PICKET_TRY(files_.CheckAllSealed(*entry));
-  PICKET_TRY(files_.CheckQuotaAtClose(*entry));
-  const auto tagged = OpenFiles::TakeContentTag(request.content_tag(), &*entry);
-  if (!tagged) return Fail(tagged.error());
-  auto closed = files_.Close(batch, std::move(*entry), request.mtime_ns());
-  if (!closed) return Fail(closed.error());
-  proto::CloseResponse response;
-  *response.mutable_status() = files_.StatusOf(*closed);
-  if (*tagged) *response.mutable_status()->mutable_content_tag() = request.content_tag();
-  HideUnlistedName(names_, request.caller(), *closed, response.mutable_status());
-  return response;
-}
-
-Result<proto::AbandonResponse> FileService::Abandon(const proto::AbandonRequest& request, Batch* batch) {
-  PICKET_TRY(CheckSessionUser(names_, sessions_, request));
-  PICKET_TRY(files_.Abandon(batch, InodeId(request.inode()), Generation(request.generation()),
-                            ClientId(request.holder())));
-  return proto::AbandonResponse();
 }
 
 template <class Response>
@@ -581,7 +486,7 @@ Task<> FileService::ListInSteps(proto::ListRequest request, Deadline deadline, R
     co_return;
   }
   const size_t limit = PageSizeOf(request);
-  auto entries = co_await names_.ListInSteps(*entry, request.start_after(), limit + 1, &deadline);
+  auto entries = co_await ListWithoutUploads(&names_, *entry, request.start_after(), limit + 1, &deadline);
   AnswerRead(ListOf(std::move(entries), limit), std::move(responder));
 }
 

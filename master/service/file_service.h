@@ -19,6 +19,7 @@
 #include "master/files/trash.h"
 #include "master/namespace/access/removal_check.h"
 #include "master/namespace/namespace.h"
+#include "master/service/kept_attributes.h"
 #include "master/service/link_service.h"
 #include "master/service/object_attributes.h"
 #include "master/txn/answer_table.h"
@@ -135,6 +136,7 @@ class FileService {
   PurgeQueue& purge_;
   Trash& trash_;
   GoalChanges& goals_;
+  KeptAttributeRules kept_;
   FileStatuses statuses_;
   RemovalWatch removals_;
   Options options_;

@@ -244,6 +244,7 @@ WholeFiles::Committing WholeFiles::BeginCommit(proto::CommitFileRequest* request
 Result<std::string> WholeFiles::EndCommit(const proto::CommitFileRequest& request, Committing commit,
                                           const Status& durable) {
   auto answer = changes_.End(request.mutation(), std::move(commit.made), durable);
+  if (!answer && answer.error().code == Code::kOvertaken) return answer;  // its repeat needs the reservation
   if (!answer && !commit.taken) {  // refused before it was looked at
     reserved_.TakeWhole(ChunkId(request.sealed().chunk()), ClientId(request.create().holder()),
                         VerifiedUser(request.create().caller()));

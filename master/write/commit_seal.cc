@@ -142,7 +142,7 @@ Result<proto::CommitSealResponse> CommitSeal::Change(const proto::CommitSealRequ
     PICKET_TRY(files_.CheckAllSealed(*file, /*but=*/changes ? chunk : ChunkId()));
     PICKET_TRY(files_.CheckQuotaAtClose(*file));
     // Ends the session, its open chunk with it; what fails here has changed nothing in memory.
-    auto closed = files_.Close(batch, std::move(*file), request.mtime_ns());
+    auto closed = files_.Close(batch, std::move(*file), request.mtime_ns(), EventKind::kClose, &request.caller());
     if (!closed) return Fail(closed.error());
     file = std::move(closed);
   } else if (changes) {

@@ -23,7 +23,9 @@
 #include "tests/model/features/group_model.h"
 #include "tests/model/features/lock_model.h"
 #include "tests/model/features/object_model.h"
+#include "tests/model/features/order_model.h"
 #include "tests/model/features/packing_model.h"
+#include "tests/model/features/publish_model.h"
 #include "tests/model/features/put_model.h"
 #include "tests/model/features/record_model.h"
 #include "tests/model/features/refusal_model.h"
@@ -66,6 +68,8 @@ std::optional<SearchResult> Run(const std::string& model, const std::vector<std:
   if (model == "suspension") return RunSmall<SuspensionModel, SuspensionRules>(kSuspensionRules, assignments);
   if (model == "attachments") return RunSmall<AttachmentModel, AttachmentRules>(kAttachmentRules, assignments);
   if (model == "locks") return RunSmall<LockModel, LockRules>(kLockRules, assignments);
+  if (model == "publish") return RunSmall<PublishModel, PublishRules>(kPublishRules, assignments);
+  if (model == "order") return RunSmall<OrderModel, OrderRules>(kOrderRules, assignments, kOrderBounds);
   if (model == "objects") return RunSmall<ObjectModel, ObjectRules>(kObjectRules, assignments);
   if (model == "coding") return RunSmall<CodingModel, CodingRules>(kCodingRules, assignments);
   if (model == "sharing") return RunSmall<SharingModel, SharingRules>(kSharingRules, assignments);
@@ -133,6 +137,8 @@ std::vector<std::string> NeverTakenOut(const std::vector<Line>& lines) {
   add("suspension", std::span(kSuspensionRules));
   add("attachments", std::span(kAttachmentRules));
   add("locks", std::span(kLockRules));
+  add("publish", std::span(kPublishRules));
+  add("order", std::span(kOrderRules));
   add("objects", std::span(kObjectRules));
   add("coding", std::span<const Field<CodingRules>>(kCodingRules));
   add("sharing", std::span(kSharingRules));
@@ -209,7 +215,7 @@ int main(int argc, char** argv) {
   CLI::App* run = app.add_subcommand("run", "one configuration");
   run->add_option("MODEL", model,
                   "chunk, puts, packing, sharing, suspension, records, sessions, streams, "
-                  "attachments, locks, objects, coding, group, restore, archive, refusals or watch")
+                  "attachments, locks, order, objects, publish, coding, group, restore, archive, refusals or watch")
       ->required();
   run->add_option("FIELDS", assignments, "key=value");
   CLI::App* suite = app.add_subcommand("suite", "every configuration of a file: each must end as it says");

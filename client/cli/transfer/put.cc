@@ -28,6 +28,7 @@ struct PutOptions {
   bool follow = false;
   bool links = false;
   bool no_sync = false;
+  bool publish_at_close = false;
   bool move = false;
   uint32_t threads = 0;  // 0: not given
   uint32_t replication = 0;
@@ -42,7 +43,8 @@ struct PutOptions {
                                  .replication = replication,
                                  .chunk_size = chunk_size,
                                  .sync_on_close = !no_sync,
-                                 .conditions = conditions};
+                                 .conditions = conditions,
+                                 .publish_at_close = publish_at_close};
     hold.ApplyTo(create);
     return create;
   }
@@ -149,6 +151,7 @@ int PutOrMove(Context& context, const std::vector<std::string>& args, bool move)
     AddRecursive(arguments);
     arguments.Flag("-L,--dereference", options.follow, "Follow symbolic links, which are skipped otherwise")
         .Flag("--links", options.links, "Store symbolic links as links")
+        .Flag("--publish-at-close", options.publish_at_close, "Hide the file until it is complete, also for standard input")
         .Flag("--no-sync", options.no_sync, "Do not wait for the replicas to sync to disk");
   }
   AddHdfsDirect(arguments);

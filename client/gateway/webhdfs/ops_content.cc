@@ -230,7 +230,7 @@ Task<Result<proto::FileStatus>> Upload(WebCall& call, CreateFileOptions options)
   co_return closed;
 }
 
-// The default mode would publish a file that not everybody may read, so such a file passes its attributes on.
+// KEEP_IF_PRIVATE, for a master of release 0.4.0 or older.
 Task<Status> KeepPrivate(WebCall& call, CreateFileOptions* options) {
   proto::FileStatus old;
   const Status found = co_await Stat(call.actor, &old);
@@ -239,6 +239,18 @@ Task<Status> KeepPrivate(WebCall& call, CreateFileOptions* options) {
     options->mode = old.mode() & 0777;
     options->keep_attributes = true;
   }
+  co_return Status();
+}
+
+Task<Status> ChoosePublishing(WebCall& call, CreateFileOptions* options) {
+  // The default mode would publish a file that not everybody may read, so such a file passes its attributes on.
+  const bool keeps = options->overwrite && !call.url.Has("permission");
+  const auto supported = co_await call.actor.fs.CanPublishAtClose();
+  if (!supported) co_return Fail(supported.error());
+  if (!*supported) co_return keeps ? co_await KeepPrivate(call, options) : Status();
+  if (keeps) options->keep = proto::KEEP_IF_PRIVATE;
+  // A body without a length may be Hadoop's output stream, whose file others can see while it is open.
+  options->publish_at_close = call.http.request().length || !call.actor.fs.call().sequencers.empty();
   co_return Status();
 }
 
@@ -261,7 +273,7 @@ Task<Status> CreateOp(WebCall& call) {
   PICKET_CO_TRY(call.url.problem());
   const auto slot = call.actor.context.BeginStream();
   if (!slot) co_return Fail(slot.error());
-  if (options.overwrite && !call.url.Has("permission")) PICKET_CO_TRY(co_await KeepPrivate(call, &options));
+  PICKET_CO_TRY(co_await ChoosePublishing(call, &options));
   const auto created = co_await Upload(call, std::move(options));
   if (!created) co_return Fail(created.error());
   const proto::GatewayInfo& self = call.actor.context.roster.self();

@@ -118,6 +118,14 @@ struct CreateOptions {
   // replication factor unless one is given. It gets only those bits of `mode` that it had. Masters of release 0.2.0 and
   // older ignore this.
   bool keep_attributes = false;
+  // The next three fail with kUnsupported unless Client::CanPublishAtClose.
+  // The file gets its name only from Close, and is discarded if its writer dies or is fenced. Without overwrite, the
+  // name is reserved meanwhile: other exclusive creations fail with kAlreadyExists.
+  bool publish_at_close = false;
+  // With keep_attributes: the permission bits are kept as well, and `mode` counts only if no file is replaced.
+  bool keep_mode = false;
+  // Instead of keep_attributes: keeps the replication factor, and only as much else as stops others from gaining a right.
+  bool keep_restrictions = false;
 };
 
 struct AppendOptions {
@@ -527,6 +535,11 @@ class Client {
   // is undone if the second fails.
   virtual Result<CodingInfo> SetPolicy(std::string_view path, const DirectoryDefaults& defaults,
                                        const std::optional<CodingPolicy>& coding);
+
+  // Whether the master supports CreateOptions::publish_at_close; those up to release 0.4.0 do not. A yes is remembered.
+  virtual Result<bool> CanPublishAtClose() { return false; }
+  // Whether a lock fences this client's changes, through UnderLock or an inherited one.
+  virtual bool IsUnderLock() { return false; }
 };
 
 // The library's version, such as "0.2.0".

@@ -122,7 +122,8 @@ PICKET_FROM_TUPLE(Options, value.master, value.config_file, value.credentials, v
                   value.operation_timeout_ms, value.encrypt, value.inherit_locks);
 PICKET_FROM_TUPLE(Conditions, value.if_version);
 PICKET_FROM_TUPLE(CreateOptions, value.overwrite, value.parents, value.replication, value.sync_on_close,
-                  value.conditions.if_version, value.mode, value.keep_attributes);
+                  value.conditions.if_version, value.mode, value.keep_attributes, value.keep_mode,
+                  value.publish_at_close);
 PICKET_FROM_TUPLE(AppendOptions, value.create, value.made, value.sync_on_close, value.conditions.if_version);
 PICKET_FROM_TUPLE(RemoveOptions, value.recursive, value.skip_trash, value.conditions.if_version);
 PICKET_FROM_TUPLE(LockOptions, value.shared, value.wait_ms, value.writer_id, value.ttl_ms, value.lock_delay_ms);

@@ -2,6 +2,7 @@
 // The Python layer keeps the library's rules about threads and fork().
 #include <openssl/crypto.h>
 
+#include "client/blocking/cancellation.h"
 #include "client/python/native/convert.h"
 #include "client/python/native/gil.h"
 
@@ -138,6 +139,7 @@ void DefineClient(py::module_& module) {
       .def("reflink_files", Blocking(&Client::ReflinkFiles))
       .def("update", Update)
       .def("stat", Blocking(&Client::Stat))
+      .def("can_publish_at_close", Blocking(&Client::CanPublishAtClose))
       .def("stat_many", Blocking(&Client::StatMany))
       .def("list_page", Blocking(&Client::List))
       .def("mkdir", Blocking(&Client::Mkdir))
@@ -169,6 +171,11 @@ PYBIND11_MODULE(_native, module) {
   if (failure_type == nullptr) throw py::error_already_set();
   module.attr("Failure") = py::handle(failure_type);
   module.attr("version") = client::LibraryVersion();
+  Class<client::Cancellation>(module, "Cancellation")
+      .def(py::init())
+      .def("enter", &client::Cancellation::Enter)
+      .def_static("exit", &client::Cancellation::Exit)
+      .def("cancel", &client::Cancellation::Cancel);
   DefineHandles(module);
   DefineClient(module);
   module.def("connect", Connect);

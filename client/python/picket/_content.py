@@ -103,6 +103,8 @@ class ContentCalls(NamespaceCalls):
         return self._write_files(files, CreateOptions(overwrite, parents))
 
     def _options_for(self, paths: list[str], options: CreateOptions) -> list[CreateOptions]:
+        if self._call(lambda native: native.can_publish_at_close()):
+            return [options.publishing()] * len(paths)
         if not options.overwrite:
             return [options] * len(paths)
         # Without the old mode, a replacement can only lose permissions.

@@ -1,8 +1,8 @@
 """The blocking steps of writing one file.
 
-The master hides a replacement until it is closed, and discards that of a dead writer. It does neither for a new file.
-So a new file is written as the replacement of an empty temporary file, which is removed at once. Closing brings the
-temporary name back, and a rename publishes the file.
+The master hides the file until it is closed, and discards that of a dead writer. Up to release 0.4.0 it does so only
+for a replacement. With such a master, a new file is written as the replacement of an empty temporary file, which is
+removed at once. Closing brings the temporary name back, and a rename publishes the file.
 """
 
 import contextlib
@@ -55,6 +55,8 @@ class Upload:
         if append:
             self.native = client.append(path, (True, options, options.sync, options.if_version))
             self.start = FileStatus(*client.stat(path)).size
+        elif client.can_publish_at_close():
+            self.native = client.create(path, options.publishing())
         elif (old := _status_if_exists(client, path)) or options.if_version is not None:
             self.native = client.create(path, options.replacing(old.mode) if old else options)
         else:

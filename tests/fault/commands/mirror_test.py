@@ -112,7 +112,7 @@ class TwoClusters(ClusterTest):
         for name in ("a", "b", "c"):
             self.put(name, os.urandom(3 * MIB // 2))
         with background(self.cluster.start("mirror", *self.there, "--bwlimit=200", "-t1")) as paused:
-            eventually(lambda: self.remote.run("test", "-e", f"{self.top}/a").code == 0, "the round is under way")
+            eventually(lambda: f"{self.top}/a" in self.remote.ok("lease", "ls").out, "the round is under way")
             self.one_line(self.mirror(code=EXIT_CONFLICT), "another mirror")
             freeze(paused.pid)
             self.assertEqual(self.remote.ok("ls", "-C", f"{self.top}/.snapshot").out.split(), [first])
@@ -126,7 +126,7 @@ class TwoClusters(ClusterTest):
     def kill_a_round(self) -> None:
         self.put("big", os.urandom(2 * MIB))
         with background(self.cluster.start("mirror", *self.there, "--bwlimit=100")):
-            eventually(lambda: self.remote.run("test", "-e", f"{self.top}/big").code == 0, "the round is under way")
+            eventually(lambda: f"{self.top}/big" in self.remote.ok("lease", "ls").out, "the round is under way")
 
     def test_after_a_killed_round_hard_links_are_kept_and_a_fail_back_is_refused(self) -> None:
         top = self.top

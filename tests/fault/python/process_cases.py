@@ -105,6 +105,14 @@ class ProcessCases:
         self.assertTrue(ranged.read() == data[MIB:])
         self.assertFalse(any(into), "an interrupted read has written to the caller's buffer")
 
+    def test_an_interrupted_write_is_cancelled(self):
+        self.client.write_bytes(self.path, b"old")
+        with mock.patch("picket._calls._idle_workers", []) as idle:
+            with self.servers_paused():
+                self.interrupt(self.client.write_bytes, self.path, b"late")
+            eventually(lambda: idle, "the interrupted call ends")
+        self.assertEqual(self.client.read_bytes(self.path), b"old")
+
     def test_an_interrupted_wait_does_not_keep_the_lock(self):
         self.interrupt(next, self.client.watch(self.dir))
         with self.servers_paused():
@@ -160,9 +168,8 @@ class ProcessCases:
         writer.write(b"x")
         writer.sync()
         writer.write(b"y")
-        events = self.client.watch(self.dir, timeout=60)
         with paused(*(each["pid"] for each in self.cluster.processes().values() if each["role"] == "chunkserver")):
             with mock.patch("picket._calls.CLEAN_UP_SECONDS", 0.1):
                 self.interrupt(writer.close)
-        self.assertEqual(next(event.kind for event in events if event.kind in ("delete", "rename")), "delete")
+        eventually(lambda: not self.leases(), "the file is abandoned")
         self.holds_only()

@@ -101,12 +101,27 @@ class Api(ProcessCases, PythonTest):
         eventually(lambda: self.client.read_bytes(self.path) == b"onetwo34", "the last byte arrives")
 
     def test_one_of_two_exclusive_creations_wins(self):
-        with self.assertRaises(FileExistsError), self.client.open(self.path, "xb") as late:
-            late.write(b"late")
-            self.client.write_bytes(self.path, b"first", overwrite=False)
+        with self.client.open(self.path, "xb") as first:
+            first.write(b"first")
+            self.assertRaises(FileExistsError, self.client.open, self.path, "x")
+            self.assertRaises(FileExistsError, self.client.write_bytes, self.path, b"late", overwrite=False)
         self.assertRaises(FileExistsError, self.client.open, self.path, "x")
         self.holds_only("file")
         self.assertEqual(self.client.read_bytes(self.path), b"first")
+
+    def test_a_watcher_sees_only_the_final_name(self):
+        events = self.client.watch(self.dir, timeout=60)
+        with self.client.open(self.path, "w") as file:
+            file.write("text")
+        self.assertEqual([(event.kind, event.path) for event in (next(events), next(events))],
+                         [("create", self.path), ("close", self.path)])
+
+    def test_a_change_of_mode_during_a_replacement_stays(self):
+        self.client.write_bytes(self.path, b"")
+        for mode in (0o600, 0o775):
+            with self.client.open(self.path, "wb"):
+                self.client.chmod(self.path, mode)
+            self.assertEqual(self.client.stat(self.path).mode, mode)
 
     def test_a_replacement_keeps_the_mode_and_checks_the_version(self):
         self.client.write_bytes(self.path, b"")

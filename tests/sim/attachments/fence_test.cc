@@ -217,7 +217,8 @@ TEST_F(AttachmentsInAGroup, AFailOverKeepsThemAndCountsAsARenewal) {
   const auto hello = b.Do(b.fs->master().channel().Hello(5s)).value();
   EXPECT_THAT(hello.features(), testing::ElementsAre(proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS,
                                                      proto::HelloResponse::CODING, proto::HelloResponse::LOCK_FENCE,
-                                                     proto::HelloResponse::OBJECTS));
+                                                     proto::HelloResponse::OBJECTS, proto::HelloResponse::ROUTES,
+                                                     proto::HelloResponse::PUBLISH_AT_CLOSE));
 
   world_.RunFor(TestMount::kSoft);
   EXPECT_EQ(b.Lock(file), "OK");

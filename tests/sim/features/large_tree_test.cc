@@ -1,6 +1,7 @@
 // Operations on a directory with more names than one step may read. The world fails such a step (I462).
 #include <fmt/format.h>
 
+#include "common/base/inode_path.h"
 #include "proto/fsck.pb.h"
 #include "tests/sim/cluster/scene.h"
 
@@ -74,7 +75,7 @@ TEST_F(LargeTree, AnAccountStaysWhileAnOverwriteIsChargedToIt) {
   ASSERT_TRUE(Do(fs_->Mkdir("/a/d", true, 0755)) && Do(fs_->Mkdir("/b", false, 0755)));
   ASSERT_TRUE(Limit("/a", 10) && Limit("/a/d", std::nullopt));
   ClosedFile(10, 3, "/a/d/f");
-  Create({.overwrite = true}, "/a/d/f");
+  Create({.overwrite = true}, PathAt(Do(fs_->Stat("/a/d"))->inode(), "f"));  // which follows the rename
   world_.RunFor(25min);
   ASSERT_TRUE(Do(fs_->Rename("/a/d", "/b/d", {})));
   ASSERT_TRUE(Close());

@@ -154,6 +154,9 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
                                                                     const client::CreateOptions& base,
                                                                     const Items& files) {
   const Preserved& preserved = rules.preserved;
+  const auto publishes = client.CanPublishAtClose();
+  if (!publishes) return {files.size(), std::unexpected(publishes.error())};
+  const bool as_new = !rules.keep_existing || context.options.hadoop_shell;
   std::vector<client::Result<client::CreateOptions>> results(files.size(), base);
   std::vector<std::string> paths;
   std::vector<size_t> indices;
@@ -166,6 +169,16 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
                       ? ModeForAnyGroup(file.mode) | (preserved.xattrs ? 0200 : 0)
                       : NewCopyMode(context.options, ModelOfNewCopy(client, file), rules.mirror) | client::kApplyUmask;
     if (preserved.time) create.mtime_ns = file.mtime_ns;
+    // Others may follow or continue a stream. But after losing a lock, the command could not remove half a file.
+    const bool stream = file.source == "-" || !base.writer_id.empty();
+    if (*publishes && (!stream || client.IsUnderLock())) create.publish_at_close = true;
+    // A sparse file is written under another name, and a read-only one is writable while it is replaced.
+    const bool read_only = file.existing && (file.existing->mode & 0200) == 0;
+    if (*publishes && base.overwrite && !preserved.owner && !file.sparse && !read_only) {
+      create.keep_attributes = !as_new;
+      create.keep_mode = !as_new && !preserved.mode;
+      create.keep_restrictions = as_new && !preserved.mode;
+    }
     if (!base.overwrite || (rules.mirror && !file.existing)) continue;
     paths.push_back(file.target);
     indices.push_back(i);
@@ -179,8 +192,9 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
     client::CreateOptions& create = *results[indices[k]];
     if (create.replication == 0) create.replication = old->replication;
     if (create.chunk_size == 0) create.chunk_size = old->chunk_size;
+    if (create.keep_mode || create.keep_restrictions) continue;  // the master decides when it publishes
     // No mode can stand in for an ACL, so a file that has one keeps its attributes.
-    if ((!rules.keep_existing || context.options.hadoop_shell) && (preserved.mode || !old->has_acl)) {
+    if (as_new && (preserved.mode || !old->has_acl)) {
       // The result is a new file, as with mv or Hadoop's shell, but a private file does not become public by that.
       if (preserved.mode) continue;
       create.mode = WithoutUmask(*create.mode) & (old->mode | 0700);

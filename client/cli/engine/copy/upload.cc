@@ -67,13 +67,14 @@ Result<std::string_view> ReadHead(const ByteSource& source, std::span<char> head
 }
 
 // What to say after a failed write: where the file stands now.
-std::string GiveUp(Writer& writer, const Error& cause, bool overwrite) {
+std::string GiveUp(Writer& writer, const Error& cause, const client::CreateOptions& options) {
+  if (cause.kind == ErrorKind::kFenced && options.publish_at_close) return "an unfinished file is never published";
   if (cause.kind == ErrorKind::kFenced) return "this writer has lost its lease; check the file before writing again";
   if (auto abandoned = writer.Abandon(); !abandoned) {
     return fmt::format("it may stay open until its lease expires, because abandoning it failed too ({})",
                        abandoned.error().code);
   }
-  return overwrite ? "the old content is unchanged" : "the unfinished file was removed";
+  return options.overwrite ? "the old content is unchanged" : "the unfinished file was removed";
 }
 
 // A writer's warnings, as they come.
@@ -139,7 +140,7 @@ Result<client::FileStatus> Upload(Context& context, client::Client& client, Prog
   warnings.Pass();
   if (!closed) {
     Error error = closed.error();
-    PrependNextStep(&error, GiveUp(writer, error, options.overwrite));
+    PrependNextStep(&error, GiveUp(writer, error, options));
     return std::unexpected(std::move(error));
   }
   return closed;

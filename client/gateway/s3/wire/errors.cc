@@ -8,6 +8,8 @@ namespace {
 ErrorKind KindOf(const Error& error) {
   if (error.detail == ErrorDetail::kNoBucket) return kNoSuchBucket;
   if (error.detail == ErrorDetail::kNoUpload) return kNoSuchUpload;
+  if (error.detail == ErrorDetail::kDirectoryMoved) return kServiceUnavailable;  // the retry stores the key
+  if (error.detail == ErrorDetail::kNameReserved) return kConditionalRequestConflict;
   if (error.detail == ErrorDetail::kTooManyUploads) return kQuotaExceeded;
   if (error.detail == ErrorDetail::kSourceChanged) return kOperationAborted;
   switch (error.code) {

@@ -149,15 +149,18 @@ TEST_F(OpenFilesTest, AnOverwriteOfAnOpenFileFencesItsWriterAtClose) {
   EXPECT_EQ(CodeOf(Close(*open)), Code::kNotFound);
 }
 
-TEST_F(OpenFilesTest, AnOverwriteFollowsItsDirectory) {
+TEST_F(OpenFilesTest, AnOverwriteDoesNotFollowItsDirectory) {
   Mkdir("/d");
   Mkdir("/e");
   const uint64_t old = Put("/d/f");
   auto over = Create("/d/f", true);
   ASSERT_TRUE(Rename("/d", "/e/d2"));
-  ASSERT_TRUE(Rename("/e/d2/f", "/kept"));
+  EXPECT_EQ(CodeOf(Close(*over)), Code::kNotFound);
+  EXPECT_EQ(Stat("/e/d2/f")->inode(), old);
+  ASSERT_TRUE(Rename("/e/d2", "/d"));
+  ASSERT_TRUE(Rename("/d/f", "/kept"));
   ASSERT_TRUE(Close(*over));
-  EXPECT_EQ(Stat("/e/d2/f")->inode(), over->status().inode());
+  EXPECT_EQ(Stat("/d/f")->inode(), over->status().inode());
   EXPECT_EQ(Stat("/kept")->inode(), old);
 }
 
