@@ -68,6 +68,12 @@ Result<proto::CreateRequest> Bucket::CreateRequestOf(ObjectWrite write) const {
   proto::CreateRequest request = files_->CreateRequestOf(PathOf(write.key), options);
   *request.mutable_from_s3() = origin_;
   *request.mutable_object_attributes() = std::move(write.attributes);
+  if (write.owner_only) {
+    request.set_mode(0600);
+    request.clear_umasked_bits();
+    request.clear_keep_attributes();
+    request.set_keep(proto::KEEP_RESTRICTIONS);
+  }
   if (is_part) request.set_min_chunk_size(write.expected_bytes);
   return request;
 }

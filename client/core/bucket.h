@@ -30,6 +30,7 @@ struct ObjectWrite {
   // ended since.
   std::string upload_id = {};
   uint32_t part_number = 0;  // 1 to kMaxUploadParts
+  bool owner_only = false;   // the file belongs to its writer, and no other user gets a right to it
 };
 
 // See ListKeysRequest and ListUploadsRequest.

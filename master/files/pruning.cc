@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "master/namespace/directory_settings.h"
 #include "master/namespace/events.h"
 
 namespace picket {
@@ -11,10 +12,6 @@ namespace picket {
 Result<bool> Pruning::IsInUse(InodeId directory, const Entry* leaving) const {
   const InodeId leaving_id = leaving != nullptr ? leaving->id : InodeId();
   if (sessions_.HasPendingIn(directory, leaving_id) && !PICKET_MUTANT(s3_prune_pending)) return true;
-  const auto quota = names_.quotas().all().find(directory);
-  const bool limited = quota != names_.quotas().all().end() && Quotas::HasLimits(quota->second);
-  const bool snapshots = names_.snapshots().HasAny(directory) || names_.snapshots().marked().contains(directory);
-  if ((limited || snapshots) && !PICKET_MUTANT(s3_prune_settings)) return true;
   // Later names first: keys are usually deleted in order, and a scan passes over all that were deleted lately.
   const std::string_view name = leaving != nullptr ? leaving->inode.name() : std::string_view();
   auto entries = names_.List(directory, name, 1);
@@ -23,13 +20,21 @@ Result<bool> Pruning::IsInUse(InodeId directory, const Entry* leaving) const {
   return !entries->empty() && entries->front().inode.name() != name;
 }
 
+Result<bool> Pruning::MustStay(const Entry& directory, const Entry* leaving) const {
+  auto used = IsInUse(directory.id, leaving);
+  if (!used || *used || PICKET_MUTANT(s3_prune_settings)) return used;
+  const auto parent = names_.ParentOf(directory);
+  if (!parent) return Fail(parent.error());
+  return HasOwnSettings(names_, directory, *parent);
+}
+
 Status Pruning::Plan(Entry directory, Path path, const Entry& leaving, size_t bucket_depth) {
   path_ = std::move(path);
   remaining_ = std::move(directory);
   while (remaining_.inode.implicit() && path_.names().size() - unused_.size() > bucket_depth) {
-    const auto used = IsInUse(remaining_.id, unused_.empty() ? &leaving : &unused_.back());
-    if (!used) return Fail(used.error());
-    if (*used) break;
+    const auto stays = MustStay(remaining_, unused_.empty() ? &leaving : &unused_.back());
+    if (!stays) return Fail(stays.error());
+    if (*stays) break;
     auto parent = names_.ParentOf(remaining_);
     if (!parent) return Fail(parent.error());
     unused_.push_back(std::exchange(remaining_, std::move(*parent)));
@@ -50,7 +55,7 @@ void Pruning::Apply(Batch* batch) {
   if (unused_.empty()) return;
   size_t depth = path_.names().size();
   for (Entry& directory : unused_) {
-    NoteEventIn(batch, EventKind::kDelete, directory, std::span(path_.names()).first(--depth));
+    NoteEventIn(batch, EventKind::kDelete, directory, std::span(path_.names()).first(--depth), kEventPruned);
     purge_.AddUnreadable(batch, std::move(directory));
   }
   remaining_.by_s3 = true;

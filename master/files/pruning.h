@@ -16,8 +16,8 @@ class Pruning {
   Pruning(const Namespace& names, const SessionTable& sessions, PurgeQueue& purge)
       : names_(names), sessions_(sessions), purge_(purge) {}
 
-  // Whether it has an entry, a pending file, a quota or a snapshot. `leaving`, if any, does not count.
-  Result<bool> IsInUse(InodeId directory, const Entry* leaving = nullptr) const;
+  // Whether it is in use or has settings of its own. `leaving`, if any, does not count.
+  Result<bool> MustStay(const Entry& directory, const Entry* leaving = nullptr) const;
 
   // Before the change. `leaving` is an entry or a pending file of `directory`, which is at `path`.
   Status Plan(Entry directory, Path path, const Entry& leaving, size_t bucket_depth);
@@ -27,6 +27,9 @@ class Pruning {
   void Apply(Batch* batch);
 
  private:
+  // Whether it has an entry or a pending file.
+  Result<bool> IsInUse(InodeId directory, const Entry* leaving) const;
+
   const Namespace& names_;
   const SessionTable& sessions_;
   PurgeQueue& purge_;

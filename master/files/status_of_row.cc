@@ -44,6 +44,9 @@ constexpr int NumberInStatus(int number_in_row) {
     case From::kAclFieldNumber:
     case From::kContentTagFieldNumber:
     case From::kImplicitFieldNumber:
+    case From::kContentChangedFieldNumber:
+    case From::kMtimeChangedFieldNumber:
+    case From::kOwnershipChangedFieldNumber:
     case From::kHasXattrsFieldNumber: return kNotShown;
     default: return kRare;
   }

@@ -24,6 +24,11 @@ std::string UploadTable::KeyOf(const Path& target, std::string_view id) {
   return std::string(keys::kUploads).append(target.Absolute()).append(1, '\0').append(id);
 }
 
+bool UploadTable::HasMoved(const StoredUpload& upload) {
+  const std::string present = KeyOf(upload.path, "");
+  return present.substr(0, present.rfind('/')) != upload.key.substr(0, upload.key.rfind('/'));
+}
+
 Result<uint64_t> UploadTable::CountOf(std::string_view user) const {
   const auto row = store_.View(UploadCountKey(user));
   if (!row) return Fail(row.error());

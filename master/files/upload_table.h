@@ -28,6 +28,8 @@ class UploadTable {
 
   static std::string KeyOf(const Path& target, std::string_view id);
   static std::string_view IdIn(std::string_view key) { return key.substr(key.rfind('\0') + 1); }
+  // Whether its directory is no longer beside its target.
+  static bool HasMoved(const StoredUpload& upload);
 
   Result<uint64_t> CountOf(std::string_view user) const;
   // The row, and its directory wherever that is now. `path` stays the root if that was deleted or has another name.

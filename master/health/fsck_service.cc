@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/visibility.h"
+#include "master/namespace/upload_directories.h"
 #include "master/replication/repair_plan.h"
 #include "master/store/keys.h"
 
@@ -346,7 +347,7 @@ Task<Result<bool>> FsckService::LookAtItem(Page* page, TreeWalk* walk, TreeWalk:
   proto::FsckTotals& totals = *page->response.mutable_totals();
   if (only_counted && PICKET_MUTANT(fsck_counts_trash)) walk->Skip();
   if (!only_counted && !page->moved_out) totals.set_directories(totals.directories() + 1);
-  if (!only_counted && !MayList(*page, entry)) ++page->skipped;
+  if (!only_counted && !MayList(*page, entry) && !IsUploadDirectory(entry)) ++page->skipped;
   page->Done(item.path.ToString());
   co_return true;
 }

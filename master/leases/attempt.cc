@@ -121,7 +121,7 @@ Task<Result<Attempt>> Attempts::Mint(Attempt attempt, record::Chunk record, bool
   if (reopen && record.sealed()) {
     auto file = store_.GetAs<record::Inode>(keys::Inode(attempt.writer.inode));
     if (!file) co_return Fail(file.error());
-    if (*file && (*file)->has_content_tag()) {
+    if (*file && ((*file)->has_content_tag() || ((*file)->has_xattrs() && !(*file)->content_changed()))) {
       DropContentTag(&**file);
       batch.Put(keys::Inode(attempt.writer.inode), **file);
     }

@@ -1,4 +1,4 @@
-// A file's content tag describes its present content, or is absent (I571). Pure.
+// A file's content tag describes its present content, or is absent (I571). So do its object attributes (I631). Pure.
 #pragma once
 
 #include "common/base/error.h"
@@ -10,6 +10,22 @@ namespace picket {
 // For the batch that first allows readers to see other content.
 inline void DropContentTag(record::Inode* file) {
   if (!PICKET_MUTANT(s3_tag_dropped)) file->clear_content_tag();
+  // The attributes of a file that has no name yet describe the content that it is being given.
+  if (file->has_xattrs() && file->parent() != 0) file->set_content_changed(true);
+}
+
+inline void SetMtime(int64_t mtime_ns, record::Inode* inode) {
+  if (inode->has_xattrs() && inode->mtime_ns() != mtime_ns) inode->set_mtime_changed(true);
+  inode->set_mtime_ns(mtime_ns);
+}
+
+// `created`: the session created the file. Then its attributes are meant for the final content: `cp -a` sets them
+// before it closes the copy.
+inline void SetMtimeAtClose(int64_t mtime_ns, bool created, record::Inode* file) {
+  SetMtime(mtime_ns, file);
+  if (!created) return;
+  file->clear_content_changed();
+  file->clear_mtime_changed();
 }
 
 inline Status CheckContentTag(const proto::ContentTag& tag) {

@@ -4,6 +4,7 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 
+#include "master/namespace/upload_directories.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -32,19 +33,46 @@ std::vector<InodeId> Unpack(std::string_view page) {
   return ids;
 }
 
+// Removes the uploads among `ids`. `candidates` are the positions of those that have an upload's name.
+Status EraseUploads(MetaStore& store, const std::vector<size_t>& candidates, std::vector<InodeId>* ids) {
+  for (const size_t index : candidates) {
+    InodeId& id = (*ids)[index];
+    auto inode = store.GetAs<record::Inode>(keys::Inode(id));
+    if (!inode) return Fail(inode.error());
+    if (*inode && IsUploadDirectory(Entry{id, std::move(**inode)})) id = InodeId();
+  }
+  std::erase(*ids, InodeId());
+  return {};
+}
+
 }  // namespace
 
-Result<std::vector<InodeId>> ScanDirectory(MetaStore& store, InodeId directory, std::string_view start_after, size_t limit) {
-  std::vector<InodeId> ids;
+Result<ScannedEntries> ScanDirectory(MetaStore& store, InodeId directory, std::string_view start_after, size_t limit) {
+  constexpr size_t kFurtherPage = 256;
+  ScannedEntries found;
   record::Dentry dentry;
   bool parsed = true;
-  const std::string after = keys::Dentry(directory, start_after);
-  PICKET_TRY(store.Scan(keys::Dentry(directory, ""), after, limit, [&](std::string_view, std::string_view row) {
-    parsed &= dentry.ParseFromArray(row.data(), static_cast<int>(row.size()));
-    ids.emplace_back(dentry.inode());
-  }));
-  if (!parsed) return Fail(Code::kCorrupt, fmt::format("an entry of directory {} does not parse", ToString(directory)));
-  return ids;
+  std::string last = keys::Dentry(directory, start_after);
+  for (size_t size = limit; !last.empty() && found.ids.size() < limit; size = kFurtherPage) {
+    const std::string after = std::exchange(last, {});
+    const size_t full = found.ids.size() + size;
+    std::vector<size_t> candidates;
+    PICKET_TRY(store.Scan(keys::Dentry(directory, ""), after, size, [&](std::string_view key, std::string_view row) {
+      parsed &= dentry.ParseFromArray(row.data(), static_cast<int>(row.size()));
+      const InodeId id(dentry.inode());
+      if (dentry.type() == kDirectoryInode && IsUploadNameOf(id, keys::DentryName(key))) {
+        candidates.push_back(found.ids.size());
+      }
+      found.ids.push_back(id);
+      if (found.ids.size() == full) last = key;
+    }));
+    if (!parsed) return Fail(Code::kCorrupt, fmt::format("an entry of directory {} does not parse", ToString(directory)));
+    if (candidates.empty()) continue;
+    found.met_upload = true;
+    PICKET_TRY(EraseUploads(store, candidates, &found.ids));
+  }
+  if (found.ids.size() > limit) found.ids.resize(limit);
+  return found;
 }
 
 DirectoryPages::DirectoryPages(MetaStore& store) : store_(store) {
@@ -62,8 +90,9 @@ Result<std::vector<InodeId>> DirectoryPages::Get(InodeId directory, std::string_
   const std::string key = PageKey(directory, start_after, limit);
   if (const auto page = pages_.Find(key)) return Unpack(**page);
   auto entries = ScanDirectory(store_, directory, start_after, limit);
-  if (entries) pages_.Put(key, Pack(*entries));
-  return entries;
+  if (!entries) return Fail(entries.error());
+  if (!entries->met_upload) pages_.Put(key, Pack(entries->ids));
+  return std::move(entries->ids);
 }
 
 std::string DirectoryPages::PageKey(InodeId directory, std::string_view start_after, size_t limit) {

@@ -11,8 +11,12 @@
 
 namespace picket {
 
-// Up to `limit` entries as they are now, with names > start_after, in byte order.
-Result<std::vector<InodeId>> ScanDirectory(MetaStore& store, InodeId directory, std::string_view start_after, size_t limit);
+struct ScannedEntries {
+  std::vector<InodeId> ids;
+  bool met_upload = false;  // the result can then change although no name in the directory does
+};
+// Up to `limit` entries as they are now, with names > start_after, in byte order. Multipart uploads are left out.
+Result<ScannedEntries> ScanDirectory(MetaStore& store, InodeId directory, std::string_view start_after, size_t limit);
 
 class DirectoryPages {
  public:

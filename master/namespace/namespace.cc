@@ -8,8 +8,10 @@
 #include "common/base/check.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "master/namespace/directory_pages.h"
 #include "master/namespace/events.h"
 #include "master/namespace/quota/quota_limits.h"
+#include "master/namespace/upload_directories.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -146,9 +148,9 @@ Result<std::vector<Entry>> Namespace::List(InodeId directory, std::string_view s
 }
 
 Result<bool> Namespace::IsEmpty(InodeId directory) const {
-  auto rows = store_.Scan(keys::Dentry(directory, ""), "", 1);
-  if (!rows) return Fail(rows.error());
-  return rows->empty();
+  const auto entries = ScanDirectory(store_, directory, "", 1);
+  if (!entries) return Fail(entries.error());
+  return entries->ids.empty();
 }
 
 Result<std::optional<Path>> Namespace::PathOf(InodeId id) const {
@@ -245,6 +247,7 @@ Result<Namespace::Renamed> Namespace::Rename(Batch* batch, Resolved old_place, R
     return Fail(Code::kInvalidArgument, fmt::format("the directory {} cannot be moved into its own subdirectory {}",
                                                     from.Quoted(), to.Quoted()));
   }
+  PICKET_TRY(CheckNotRenamedToUpload(*source, to));
   if (new_place.blocked || new_parents.empty()) PICKET_TRY(new_place.CheckParent());
   std::optional<Entry>& directory = new_place.directory;
   const Entry* present = new_place.target_or_null();

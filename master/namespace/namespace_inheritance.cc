@@ -14,10 +14,15 @@ void Namespace::SetGroupFromDirectory(Batch* batch, bool from_directory) {
 
 Entry Namespace::NewInodeIn(Batch* batch, const Entry& directory, uint32_t type, const Ownership& as, InodeId id) {
   Entry entry = NewInode(batch, type, as, id);
-  record::Inode& inode = entry.inode;
+  Inherit(directory, as, &entry);
+  return entry;
+}
+
+void Namespace::Inherit(const Entry& directory, const Ownership& as, Entry* entry) const {
+  record::Inode& inode = entry->inode;
   if (as.kept_acl) {
     if (!as.kept_acl->entries().empty() && !PICKET_MUTANT(acl_kept)) *inode.mutable_acl() = *as.kept_acl;
-    return entry;
+    return;
   }
   const record::Inode& parent = directory.inode;
   const bool setgid = (parent.mode() & kSetGroupId) != 0;
@@ -26,15 +31,14 @@ Entry Namespace::NewInodeIn(Batch* batch, const Entry& directory, uint32_t type,
     inode.set_group(parent.group());
     ClearSetId(&inode, kSetGroupId);  // the creator need not be a member (CVE-2018-13405)
   }
-  if (setgid && entry.is_directory()) inode.set_mode(inode.mode() | kSetGroupId);
+  if (setgid && entry->is_directory()) inode.set_mode(inode.mode() | kSetGroupId);
   if (HasDefaultAcl(parent)) {
     FullAcl acl = FullAcl::Of(parent);
     acl.access = acl.defaults;
-    if (entry.is_file()) acl.defaults.clear();
+    if (entry->is_file()) acl.defaults.clear();
     acl.StoreIn(&inode);
     if (!PICKET_MUTANT(acl_create_mode)) inode.set_mode(inode.mode() & (07000 | as.mode | as.umasked_bits));
   }
-  return entry;
 }
 
 Namespace::Ownership Namespace::OwnershipOfParents(const Ownership& file, uint32_t mode, const Entry& directory) const {

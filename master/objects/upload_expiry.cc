@@ -42,12 +42,13 @@ Status UploadExpiry::Examine(std::string key) {
   const bool exists = !upload.path.is_root();
   const bool active = Nanos(env_.WallNanos() - upload.directory.inode.ctime_ns()) < idle_limit_ ||
                       sessions_.HasPendingIn(upload.directory.id, InodeId());
-  if (exists && active && !PICKET_MUTANT(s3_upload_active)) return {};
+  // No listing shows an upload whose directory has moved, so nobody could abort it.
+  if (exists && active && !UploadTable::HasMoved(upload) && !PICKET_MUTANT(s3_upload_active)) return {};
   PICKET_TRY(store_.CheckWritable());
   Batch batch;
   if (exists && uploads_.CheckRemovable(upload)) {
     PICKET_TRY(uploads_.Abort(&batch, upload, sessions_));
-    PICKET_LOG(env_, kInfo, "the idle multipart upload {} is aborted", upload.path.Quoted());
+    PICKET_LOG(env_, kInfo, "the idle or moved multipart upload {} is aborted", upload.path.Quoted());
   } else {
     UploadTable::RemoveRow(&batch, upload);
   }

@@ -53,7 +53,7 @@ Result<proto::DeleteResponse> FileService::DeleteObject(const proto::DeleteReque
   const Entry& entry = *at->target;
   if (entry.inode.has_special()) return Fail(Code::kNotFound, fmt::format("{} is not an object", at->path.Quoted()));
   Pruning pruning(names_, sessions_, purge_);
-  const auto stays = entry.is_directory() ? pruning.IsInUse(entry.id) : Result<bool>(false);
+  const auto stays = entry.is_directory() ? pruning.MustStay(entry) : Result<bool>(false);
   if (!stays) return Fail(stays.error());
   if (*stays) {
     if (!entry.inode.implicit()) PICKET_TRY(RewriteDirectoryObject(at, /*implicit=*/true, {}, batch));

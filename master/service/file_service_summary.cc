@@ -9,6 +9,7 @@
 #include "master/coding/policy.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/snapshots/departed_entries.h"
+#include "master/namespace/upload_directories.h"
 #include "master/service/file_service.h"
 
 namespace picket {
@@ -85,6 +86,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
     if (level.next < level.page.size()) {
       const Entry entry = std::move(level.page[level.next++]);
       if (request.as_charged() && Namespace::IsLinkedAs(entry.inode, kRootInode, kTrashName)) continue;
+      if (!request.as_charged() && IsUploadDirectory(entry)) continue;
       const Result<bool> counts = with_snapshots && entry.as_of != kNow ? departed.Claim(entry) : true;
       if (!counts) co_return Fail(counts.error());
       seen = store_.revision();
@@ -102,7 +104,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       levels.pop_back();
       continue;
     }
-    if (level.last.empty()) {
+    if (level.last.empty() && (level.directory.id == top->id || !IsUploadDirectory(level.directory))) {
       auto directory = names_.Get(level.directory.id, level.directory.as_of);
       const Status allowed = directory ? CheckListing(names_, request.caller(), *directory) : Status();
       if (!allowed && bounded && level.directory.id != top->id) {

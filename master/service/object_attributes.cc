@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <map>
+#include <ranges>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -12,12 +15,43 @@
 #include "master/store/keys.h"
 
 namespace picket {
+namespace {
+
+// Its value has one line "name:value" for each header.
+constexpr std::string_view kHeadersXattr = "user.s3.headers";
+// Where S3 tools store a file's modification time, which they prefer to Last-Modified.
+constexpr auto kMtimeHeaders = std::to_array<std::string_view>(
+    {"x-amz-meta-mtime:", "x-amz-meta-file-mtime:", "x-amz-meta-mc-attrs:", "x-amz-meta-s3cmd-attrs:"});
+
+std::string WithoutMtimeHeaders(std::string_view headers) {
+  std::string kept;
+  for (const auto piece : std::views::split(headers, '\n')) {
+    const std::string_view line(piece.begin(), piece.end());
+    const auto begins_line = [line](std::string_view name) { return line.starts_with(name); };
+    if (!line.empty() && std::ranges::none_of(kMtimeHeaders, begins_line)) kept.append(line) += '\n';
+  }
+  return kept;
+}
+
+record::Xattrs WithoutOutdated(record::Xattrs stored, const Entry& entry) {
+  const bool changed = entry.is_file() && (entry.inode.content_changed() || entry.inode.mtime_changed());
+  if (!changed || PICKET_MUTANT(s3_attributes_outdated)) return stored;
+  record::Xattrs current;
+  for (record::Xattrs::Xattr& xattr : *stored.mutable_xattrs()) {
+    if (entry.inode.content_changed() && xattr.name().starts_with(kObjectAttributePrefix)) continue;
+    if (xattr.name() == kHeadersXattr) xattr.set_value(WithoutMtimeHeaders(xattr.value()));
+    *current.add_xattrs() = std::move(xattr);
+  }
+  return current;
+}
+
+}  // namespace
 
 Result<record::Xattrs> XattrsOf(MetaStore& store, const Entry& entry) {
   if (!entry.inode.has_xattrs()) return record::Xattrs();
   auto row = GetAs<record::Xattrs>(store, keys::Xattrs(entry.id), entry.as_of);
   if (!row) return Fail(row.error());
-  return *row ? std::move(**row) : record::Xattrs();
+  return *row ? WithoutOutdated(std::move(**row), entry) : record::Xattrs();
 }
 
 void PutXattrs(Batch* batch, const record::Xattrs& xattrs, Entry* entry) {
@@ -27,6 +61,8 @@ void PutXattrs(Batch* batch, const record::Xattrs& xattrs, Entry* entry) {
     batch->Remove(keys::Xattrs(entry->id));
   }
   entry->inode.set_has_xattrs(!xattrs.xattrs().empty());
+  entry->inode.clear_content_changed();
+  entry->inode.clear_mtime_changed();
 }
 
 Result<record::Xattrs> WithObjectAttributes(record::Xattrs xattrs, const ObjectAttributeList& attributes,

@@ -7,6 +7,7 @@ namespace picket {
 
 using ObjectAttributeList = google::protobuf::RepeatedPtrField<proto::ObjectAttribute>;
 
+// Without the object attributes that describe an earlier content or modification time (I631).
 Result<record::Xattrs> XattrsOf(MetaStore& store, const Entry& entry);
 // Writes the row, and changes the entry in memory.
 void PutXattrs(Batch* batch, const record::Xattrs& xattrs, Entry* entry);

@@ -5,6 +5,7 @@
 #include "common/base/mutation.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/visibility.h"
+#include "master/namespace/upload_directories.h"
 
 namespace picket {
 namespace {
@@ -22,6 +23,13 @@ bool IsAtOrBelow(std::string_view path, std::string_view top) {
 }
 
 std::string_view DirectoryPart(std::string_view path) { return path.substr(0, std::max<size_t>(path.rfind('/'), 1)); }
+
+std::string_view LastNameIn(std::string_view path) { return path.substr(path.rfind('/') + 1); }
+
+// Whether the entry is a multipart upload or one of its parts.
+bool BelongsToUpload(InodeId id, InodeId parent, std::string_view path) {
+  return IsUploadNameOf(id, LastNameIn(path)) || IsUploadNameOf(parent, LastNameIn(DirectoryPart(path)));
+}
 
 }  // namespace
 
@@ -70,10 +78,11 @@ Result<bool> EventFilter::MayUse(InodeId parent, std::string_view directory, uin
 Result<proto::WatchEvent*> EventFilter::Deliver(const NamespaceEvent& event, std::string_view path,
                                                 proto::WatchResponse* response) {
   const bool rename = event.kind == EventKind::kRename;
-  if (event.kind == EventKind::kAppend && !request_.appends()) return nullptr;
+  if (event.kind == EventKind::kSilent || (event.kind == EventKind::kAppend && !request_.appends())) return nullptr;
   const bool covers_path = Covers(path, event.kind);
   const bool covers_to = rename && Covers(event.detail, event.kind);
   if (!covers_path && !covers_to) return nullptr;
+  if (!rename && BelongsToUpload(event.inode, event.parent, path)) return nullptr;
   const Result<bool> sees_path = MaySee(event.parent, path);
   if (!sees_path) return Fail(sees_path.error());
   const Result<bool> sees_to = rename ? MaySee(event.to_parent, event.detail) : Result<bool>(false);
@@ -82,7 +91,7 @@ Result<proto::WatchEvent*> EventFilter::Deliver(const NamespaceEvent& event, std
 
   WireEvent* out = response->add_events();
   out->set_kind(static_cast<WireEvent::Kind>(event.kind));
-  out->set_flags(event.flags);
+  out->set_flags(event.flags & ~kEventPruned);
   out->set_path(std::string(*sees_path ? path : event.detail));
   if (!*sees_path) {
     out->set_kind(WireEvent::CREATE);

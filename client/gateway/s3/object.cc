@@ -9,6 +9,7 @@
 #include "client/gateway/s3/wire/metadata.h"
 #include "client/gateway/s3/wire/text.h"
 #include "common/base/hex.h"
+#include "common/base/mutation.h"
 
 namespace picket::gateway::s3 {
 namespace {
@@ -50,6 +51,10 @@ S3Result<ObjectAttributes> AttributesOf(const Request& request) {
   AddAttribute(kHeadersAttribute, headers, &attributes);
   AddAttribute(kTagsAttribute, stored_tags, &attributes);
   return attributes;
+}
+
+bool AsksForPrivate(const Request& request) {
+  return Lowered(request.Header("x-amz-acl")) == "private" && !PICKET_MUTANT(s3_private);
 }
 
 S3Result<ChecksumPlan> ChecksumPlanOf(const proto::Upload& upload) {
@@ -110,6 +115,12 @@ Task<S3Result<Object>> FindObject(Call& call, ObjectName name, bool to_read) {
     co_return Object{std::move(summary), std::move(status)};
   }
   co_return Object{Summarize(call.context.env, status), std::move(status)};
+}
+
+Task<S3Result<proto::FileStatus>> FindBucketOrObject(Call& call) {
+  if (call.name.key.empty()) co_return co_await FindBucket(call);
+  S3_CO_ASSIGN(object, co_await FindObject(call, call.name));
+  co_return std::move(object.status);
 }
 
 Task<S3Result<proto::Conditions>> PinConditions(Call& call) {

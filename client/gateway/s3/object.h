@@ -17,12 +17,15 @@ inline constexpr std::string_view kTagsAttribute = "tags";
 inline constexpr std::string_view kPartsAttribute = "parts";
 inline constexpr std::string_view kContentAttribute = "content";    // of a directory
 inline constexpr std::string_view kChecksumAttribute = "checksum";  // of an upload: "ALGORITHM TYPE"
+inline constexpr std::string_view kPrivateAttribute = "private";    // of an upload that AsksForPrivate
 
 // An empty attribute is the same as a missing one.
 std::string_view AttributeIn(const ObjectAttributes& attributes, std::string_view name);
 void AddAttribute(std::string_view name, std::string_view value, ObjectAttributes* attributes);
 // The headers and tags that a request gives its object.
 S3Result<ObjectAttributes> AttributesOf(const Request& request);
+// Whether it states the canned ACL `private`.
+bool AsksForPrivate(const Request& request);
 S3Result<ChecksumPlan> ChecksumPlanOf(const proto::Upload& upload);
 
 // A file without a content tag gets an ETag that ends in "-1", which tells clients that it is not an MD5. While it is
@@ -45,6 +48,7 @@ struct Object : ObjectSummary {
 Task<S3Result<proto::FileStatus>> FindBucket(Call& call);
 // A key that cannot be a path is NoSuchKey. `to_read` also fetches the locations of its chunks.
 Task<S3Result<Object>> FindObject(Call& call, ObjectName name, bool to_read = false);
+Task<S3Result<proto::FileStatus>> FindBucketOrObject(Call& call);
 
 // Judges the call's conditions for a write. The master must check the result in the batch that publishes.
 Task<S3Result<proto::Conditions>> PinConditions(Call& call);

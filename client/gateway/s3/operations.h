@@ -43,6 +43,8 @@ Task<S3Status> AbortMultipartUpload(Call& call);
 Task<S3Status> GetTagging(Call& call);
 Task<S3Status> PutTagging(Call& call);
 Task<S3Status> DeleteTagging(Call& call);
+
+// ops_acl.cc, for buckets and objects
 Task<S3Status> GetAcl(Call& call);
 Task<S3Status> PutAcl(Call& call);
 

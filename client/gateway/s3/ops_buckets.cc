@@ -1,5 +1,6 @@
 // The operations on buckets, which are the directories in s3_root.
 #include <algorithm>
+#include <ranges>
 
 #include "client/gateway/http/url.h"
 #include "client/gateway/s3/object.h"
@@ -37,6 +38,51 @@ Task<S3Status> AbortUploads(Call& call) {
     }
     if (!page.more) co_return S3Status();
   }
+}
+
+Task<S3Status> CheckNoKeys(Call& call) {
+  S3_CO_ASSIGN(keys, co_await call.bucket.List({.limit = 1}));
+  if (keys.entries.empty()) co_return S3Status();
+  co_return Refuse(kBucketNotEmpty, "the bucket still has the key " + Quote(keys.entries.front().key()));
+}
+
+struct FoundDirectory {
+  std::string path;
+  InodeId inode;
+};
+
+// A directory that has settings outlives its keys. Returns the bucket and all of those, parents first.
+Task<S3Result<std::vector<FoundDirectory>>> DirectoriesOfEmptyBucket(Call& call, InodeId bucket) {
+  constexpr size_t kMaxDirectories = 10'000;
+  std::vector<FoundDirectory> found{{call.PathOfBucket(call.name.bucket), bucket}};
+  std::string after;
+  for (size_t next = 0; next < found.size();) {
+    S3_CO_ASSIGN(page, co_await call.fs.List(found[next].path, after, 0));
+    for (const proto::FileStatus& entry : page.entries()) {
+      std::string path = found[next].path + "/" + entry.name();
+      if (entry.type() != proto::DIRECTORY || entry.snapshottable() || found.size() == kMaxDirectories)
+        co_return Refuse(kBucketNotEmpty, "the bucket still has " + Quote(path) + "; delete it with picket rm -r");
+      found.push_back({std::move(path), InodeId(entry.inode())});
+    }
+    after = page.more() ? page.entries().rbegin()->name() : "";
+    if (!page.more()) ++next;
+  }
+  co_return found;
+}
+
+Task<S3Status> RemoveEmptyBucket(Call& call, InodeId bucket) {
+  S3_CO_ASSIGN(directories, co_await DirectoriesOfEmptyBucket(call, bucket));
+  if (directories.size() > 1) {
+    S3_CO_TRY(co_await CheckNoKeys(call));  // one of them may be a new object
+    S3_CO_TRY(co_await call.fs.Access(call.context.options.s3_root, 2));
+  }
+  for (const FoundDirectory& directory : std::views::reverse(directories)) {
+    const auto removed =
+        co_await call.fs.Remove(directory.path, /*recursive=*/false, !call.context.options.trash, directory.inode);
+    if (!removed && removed.error().code == Code::kNotEmpty) co_return Refuse(kBucketNotEmpty, removed.error().message);
+    if (!removed) co_return Fail(removed.error());
+  }
+  co_return S3Status();
 }
 
 }  // namespace
@@ -90,7 +136,11 @@ Task<S3Status> CreateBucket(Call& call) {
   if (FailedWith(found, kNoSuchBucket) || FailedWith(found, kAccessDenied))
     co_return Refuse(kBucketAlreadyExists,
                      "the name " + Quote(call.name.bucket) + " is not available: " + found.error().cause.message);
-  S3_CO_TRY(std::move(found));
+  S3_CO_ASSIGN(bucket, std::move(found));
+  // rclone may ask for `private` here without meaning to end the sharing, and takes this error for a success.
+  if (AsksForPrivate(call.request) && (bucket.mode() & 0077) != 0 && bucket.owner() == call.fs.call().user)
+    co_return Refuse(kBucketAlreadyOwnedByYou, "the bucket " + Quote(call.name.bucket) +
+                                                   " exists and is not private; change that with PutBucketAcl");
   call.http.AddHeader("Location", "/" + PercentEncoded(call.name.bucket));
   co_return call.reply.SendEmpty(200);
 }
@@ -103,19 +153,13 @@ Task<S3Status> HeadBucket(Call& call) {
 
 Task<S3Status> DeleteBucket(Call& call) {
   S3_CO_ASSIGN(directory, co_await FindBucket(call));
-  S3_CO_ASSIGN(keys, co_await call.bucket.List({.limit = 1}));
-  if (!keys.entries.empty())
-    co_return Refuse(kBucketNotEmpty, "the bucket still has the key " + Quote(keys.entries.front().key()));
+  S3_CO_TRY(co_await CheckNoKeys(call));
   S3_CO_TRY(co_await AbortUploads(call));
-  const std::string path = call.PathOfBucket(call.name.bucket);
-  const auto removed =
-      co_await call.fs.Remove(path, /*recursive=*/false, !call.context.options.trash, InodeId(directory.inode()));
+  S3Status removed = co_await RemoveEmptyBucket(call, InodeId(directory.inode()));
   if (removed) co_return call.reply.SendEmpty(204);
-  if (removed.error().code == Code::kNotFound) co_return Refuse(kNoSuchBucket, removed.error().message);
-  if (removed.error().code != Code::kNotEmpty) co_return Fail(removed.error());
-  co_return Refuse(
-      kBucketNotEmpty,
-      removed.error().message + "; S3 does not show links, snapshots or other users' uploads, so look with picket ls");
+  if (!FailedWith(removed, kNoSuchKey)) co_return removed;
+  S3_CO_TRY(co_await FindBucket(call));
+  co_return Refuse(kOperationAborted, "the bucket changed while it was being deleted; try again");
 }
 
 Task<S3Status> GetBucketLocation(Call& call) { return SendEmptyConfiguration(call, "LocationConstraint"); }

@@ -1,9 +1,11 @@
-// The operations that delete objects. A missing key is a success, whatever the conditions.
+// The operations that delete objects. A missing key is a success, unless the request has If-Match
+// (S3 User Guide, "How to perform conditional deletes"). Conditions on the size or time alone do not change that.
 #include <fmt/format.h>
 
 #include "client/gateway/s3/object.h"
 #include "client/gateway/s3/operations.h"
 #include "client/gateway/s3/wire/text.h"
+#include "common/base/mutation.h"
 #include "common/env/sync.h"
 
 namespace picket::gateway::s3 {
@@ -20,10 +22,11 @@ Task<S3Status> DeleteOnce(Call& call, const std::string& key, const Precondition
 }
 
 Task<S3Status> DeleteKey(Call& call, std::string key, Preconditions conditions) {
-  if (!CheckKey(key)) co_return S3Status();
+  const bool must_exist = !conditions.match.empty() && !PICKET_MUTANT(s3_delete_if_match);
+  if (!must_exist && !CheckKey(key)) co_return S3Status();
   S3Status deleted = co_await DeleteOnce(call, key, conditions);
   if (FailedWith(deleted, kConditionalRequestConflict)) deleted = co_await DeleteOnce(call, key, conditions);
-  co_return FailedWith(deleted, kNoSuchKey) ? S3Status() : std::move(deleted);
+  co_return FailedWith(deleted, kNoSuchKey) && !must_exist ? S3Status() : std::move(deleted);
 }
 
 Task<S3Status> DeleteListed(Call& call, const XmlElement& object) {

@@ -115,6 +115,7 @@ Task<S3Result<proto::ContentTag>> PublishParts(Call& call, const std::vector<Lis
   completion.tag.set_upload_id(id);
   S3_CO_ASSIGN(pinned, co_await PinConditions(call));
   ObjectWrite write{.key = call.name.key, .conditions = std::move(pinned)};
+  write.owner_only = !AttributeIn(upload.attributes(), kPrivateAttribute).empty();
   for (const std::string_view name : {kHeadersAttribute, kTagsAttribute})
     AddAttribute(name, AttributeIn(upload.attributes(), name), &write.attributes);
   AddAttribute(kPartsAttribute, EncodePartTable(completion.table, kMaxPartTableBytes), &write.attributes);
@@ -138,6 +139,7 @@ Task<S3Status> CreateMultipartUpload(Call& call) {
     call.http.AddHeader("x-amz-checksum-algorithm", NameOf(*plan.algorithm));
     call.http.AddHeader("x-amz-checksum-type", plan.type());
   }
+  if (AsksForPrivate(call.request)) AddAttribute(kPrivateAttribute, "1", &attributes);
   S3_CO_ASSIGN(upload, co_await call.bucket.BeginUpload(call.name.key, std::move(attributes)));
   XmlWriter xml("InitiateMultipartUploadResult");
   xml.Add("Bucket", call.name.bucket).Add("Key", call.name.key).Add("UploadId", upload.id());

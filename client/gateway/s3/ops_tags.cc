@@ -1,4 +1,4 @@
-// The tags of buckets and objects, and their S3 ACL, which only shows the owner.
+// The tags of buckets and objects.
 #include "client/gateway/s3/object.h"
 #include "client/gateway/s3/operations.h"
 #include "client/gateway/s3/wire/metadata.h"
@@ -8,12 +8,6 @@ namespace picket::gateway::s3 {
 namespace {
 
 std::string TagsXattr() { return std::string(kObjectAttributePrefix).append(kTagsAttribute); }
-
-Task<S3Result<proto::FileStatus>> FindBucketOrObject(Call& call) {
-  if (call.name.key.empty()) co_return co_await FindBucket(call);
-  S3_CO_ASSIGN(object, co_await FindObject(call, call.name));
-  co_return std::move(object.status);
-}
 
 Task<S3Status> ReplaceTags(Call& call, std::string stored) {
   S3_CO_ASSIGN(target, co_await FindBucketOrObject(call));
@@ -55,23 +49,6 @@ Task<S3Status> PutTagging(Call& call) {
 Task<S3Status> DeleteTagging(Call& call) {
   S3_CO_TRY(co_await ReplaceTags(call, ""));
   co_return call.reply.SendEmpty(204);
-}
-
-Task<S3Status> GetAcl(Call& call) {
-  S3_CO_ASSIGN(target, co_await FindBucketOrObject(call));
-  XmlWriter xml("AccessControlPolicy");
-  xml.AddUser("Owner", target.owner()).Open("AccessControlList").Open("Grant");
-  xml.AddUser("Grantee", target.owner(),
-              R"(xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:type="CanonicalUser")");
-  co_return co_await call.reply.SendXml(xml.Add("Permission", "FULL_CONTROL"));
-}
-
-// Route has refused the canned ACLs that would change something.
-Task<S3Status> PutAcl(Call& call) {
-  if (!call.document.empty() || call.request.Header("x-amz-acl").empty())
-    co_return Refuse(kNotImplemented, "Picket does not support S3's grants; use picket chmod or picket setfacl");
-  S3_CO_TRY(co_await FindBucketOrObject(call));
-  co_return call.reply.SendEmpty(200);
 }
 
 }  // namespace picket::gateway::s3

@@ -51,7 +51,9 @@ Task<S3Result<WritePlan>> PlanObject(Call& call) {
   S3_CO_ASSIGN(attributes, AttributesOf(call.request));
   S3_CO_ASSIGN(checksum, ChecksumPlan::Parse(call.request.Header("x-amz-checksum-algorithm"), ""));
   S3_CO_ASSIGN(pinned, co_await PinConditions(call));
-  co_return WritePlan{{call.name.key, std::move(attributes), std::move(pinned)}, checksum.algorithm};
+  ObjectWrite write{call.name.key, std::move(attributes), std::move(pinned)};
+  write.owner_only = AsksForPrivate(call.request);
+  co_return WritePlan{std::move(write), checksum.algorithm};
 }
 
 Task<S3Result<WritePlan>> PlanPart(Call& call) {

@@ -8,6 +8,8 @@
 #include "common/base/mutation.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/access/acl.h"
+#include "master/namespace/directory_settings.h"
+#include "master/namespace/upload_directories.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -16,6 +18,17 @@ namespace {
 bool HasSamePlaceAndPermissions(const record::Inode& a, const record::Inode& b) {
   return Namespace::IsLinkedAs(a, Namespace::ParentId(b), b.name()) && a.mode() == b.mode() && a.owner() == b.owner() &&
          a.group() == b.group() && HasSameAcl(a, b) && Namespace::HasSameOtherNames(a, b);
+}
+
+// Deleting a tree needs no right to the multipart uploads in it, or to the prefixes that S3 would remove with them.
+Status CheckRemovalOf(const Namespace& names, const proto::Caller& caller, const Entry& directory, const Entry& entry) {
+  Status allowed = CheckEmptying(names, caller, directory);
+  if (allowed) allowed = CheckSticky(names, caller, directory, entry);
+  if (allowed || IsUploadDirectory(entry)) return {};
+  if (!entry.inode.implicit() || !CheckListing(names, caller, directory)) return allowed;
+  const auto has_settings = HasOwnSettings(names, entry, directory);
+  if (!has_settings) return Fail(has_settings.error());
+  return *has_settings ? allowed : Status();
 }
 
 }  // namespace
@@ -94,8 +107,8 @@ Status RemovalCheck::CheckChanged(InodeId id, Subtree* tree) {
     if (entry->is_directory()) pending_.push_back(Pending{id, ""});
     const auto directory = names_.ParentOf(*entry);
     if (!directory) return Fail(directory.error());
-    PICKET_TRY(CheckEmptying(names_, caller_, *directory));
-    PICKET_TRY(CheckSticky(names_, caller_, *directory, *entry));
+    if (directory->id != top_ && IsUploadDirectory(*directory)) continue;
+    PICKET_TRY(CheckRemovalOf(names_, caller_, *directory, *entry));
   }
   return {};
 }
@@ -124,17 +137,18 @@ Status RemovalCheck::CheckPage(const Pending& page, size_t* work) {
 
   const auto directory = names_.Get(page.directory);
   if (!directory) return Fail(directory.error());
-  PICKET_TRY(CheckEmptying(names_, caller_, *directory));
-  const bool sticky = IsStickyFor(directory->inode, caller_.user());
+  if (directory->id != top_ && IsUploadDirectory(*directory)) return {};
+  const bool may_remove_all =
+      !IsStickyFor(directory->inode, caller_.user()) && CheckEmptying(names_, caller_, *directory);
   if (!last.empty()) pending_.push_back(Pending{page.directory, std::move(last)});
   std::vector<InodeId> directories;
   for (const Child& child : children) {
     if (child.is_directory) directories.push_back(child.id);
-    if (!sticky) continue;
+    if (may_remove_all) continue;
     *work += kScanCost;
     const auto entry = names_.Get(child.id);
     if (!entry) return Fail(entry.error());
-    PICKET_TRY(CheckSticky(names_, caller_, *directory, *entry));
+    PICKET_TRY(CheckRemovalOf(names_, caller_, *directory, *entry));
   }
   return AddNonEmpty(std::move(directories), work);
 }

@@ -12,6 +12,7 @@
 #include "common/base/shell_word.h"
 #include "master/namespace/access/access.h"
 #include "master/namespace/snapshots/write_search.h"
+#include "master/namespace/upload_directories.h"
 #include "master/store/keys.h"
 
 namespace picket {
@@ -31,8 +32,10 @@ Error ForeignCursor() {
       .WithNextStep("compare them again without a cursor");
 }
 
-// What moves into the trash counts as deleted.
-bool IsTrashEntry(const Entry& entry) { return Namespace::IsLinkedAs(entry.inode, kRootInode, kTrashName); }
+// What moves into the trash or into a multipart upload counts as deleted.
+bool IsLeftOut(const Entry& entry) {
+  return Namespace::IsLinkedAs(entry.inode, kRootInode, kTrashName) || IsUploadDirectory(entry);
+}
 
 // What is at `path` in the nearest snapshot of that name that covers it.
 Result<Entry> StateIn(const Namespace& names, const proto::Caller& caller, const Path& path, const std::string& name) {
@@ -189,7 +192,7 @@ Status DiffWalk::ReadAhead(Side* side, const std::string& after) {
   side->exhausted = page->last.empty();
   side->read_to = std::move(page->last);
   for (Entry& entry : page->entries) {
-    if (!IsTrashEntry(entry)) side->ahead.push_back(std::move(entry));
+    if (!IsLeftOut(entry)) side->ahead.push_back(std::move(entry));
   }
   return {};
 }
@@ -234,7 +237,7 @@ Status DiffWalk::StepToChange(const ChangedNames& changed) {
   if (!later) return Fail(later.error());
   reads_ += 2;
   for (std::optional<Entry>* entry : {&*earlier, &*later}) {
-    if (*entry && IsTrashEntry(**entry)) entry->reset();
+    if (*entry && IsLeftOut(**entry)) entry->reset();
   }
   return CompareName(*name, *earlier, *later);
 }
@@ -307,7 +310,7 @@ Result<std::vector<Entry>> DiffWalk::Locate(InodeId id, const Entry& top) {
     auto entry = names_.Get(id, top.as_of);
     if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
     // The names of a file that has several are created and deleted, never renamed.
-    if (!entry || IsTrashEntry(*entry) || Namespace::HasOtherNames(entry->inode)) break;
+    if (!entry || IsLeftOut(*entry) || Namespace::HasOtherNames(entry->inode)) break;
     const InodeId parent = Namespace::ParentId(entry->inode);
     const auto named = GetAs<record::Dentry>(store_, keys::Dentry(parent, entry->inode.name()), top.as_of);
     if (!named) return Fail(named.error());

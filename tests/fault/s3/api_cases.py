@@ -95,6 +95,28 @@ class ApiCases(S3Case):
         self.cluster.ok("mirror", f"/{self.bucket}/from", f"/{self.bucket}/to")
         self.assert_object("to/k", b"".join(bodies))
 
+    def test_a_delete_with_an_etag_needs_the_object(self) -> None:
+        task = {"Key": "task", "ETag": self.call("put_object", "task")["ETag"]}
+        result = self.s3.delete_objects(Bucket=self.bucket, Delete={"Objects": [task] * 4})
+        self.assertEqual(len(result["Deleted"]), 1)
+        self.assertEqual([error["Code"] for error in result["Errors"]], ["NoSuchKey"] * 3)
+        for key in ("task", "not//a/path"):
+            with self.refused("NoSuchKey"):
+                self.call("delete_object", key, IfMatch="*")
+
+    def test_directories_with_settings_go_with_their_bucket(self) -> None:
+        self.call("put_object", "a/private/")
+        self.owner.ok("chmod", "700", f"/{self.bucket}/a/private")
+        self.call("delete_object", "a/private/")
+        self.owner.ok("ln", "-s", "target", f"/{self.bucket}/link")
+        with self.refused("BucketNotEmpty"):
+            self.s3.delete_bucket(Bucket=self.bucket)
+        self.owner.ok("stat", f"/{self.bucket}/a/private")
+        self.owner.ok("rm", f"/{self.bucket}/link")
+        self.s3.delete_bucket(Bucket=self.bucket)
+        with self.refused("NoSuchBucket"):
+            self.etags()
+
     def test_deleting_a_bucket_ends_its_uploads(self) -> None:
         upload = self.upload_parts("d/k", [b"a", b"b"])
         with self.refused("EntityTooSmall"):

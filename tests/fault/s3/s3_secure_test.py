@@ -74,6 +74,38 @@ class Secure(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.Fencing
         self.owner.ok("setfacl", "-m", "user:bob:r--", f"/{self.bucket}/secret")
         self.assertEqual(bob.get_object(**secret)["Body"].read(), b"secret")
 
+    def test_what_s3_calls_private_is_private(self) -> None:
+        def grantees(acl: Any) -> set[str]:
+            return {grant["Grantee"].get("ID", "everybody") for grant in acl["Grants"]}
+
+        bob = self.connect(self.bob.ok("s3", "key", "create", "--json").json)
+        self.owner.ok("setfacl", "-m", "user:bob:r-x,other::--x,default:user:bob:r-x", f"/{self.bucket}")
+        self.assertEqual(grantees(self.s3.get_bucket_acl(Bucket=self.bucket)), {"ann", "bob", "everybody"})
+        with self.refused("BucketAlreadyOwnedByYou"):
+            self.s3.create_bucket(Bucket=self.bucket, ACL="private")
+        for key in ("shared", "changed", "replaced"):
+            self.call("put_object", key, Body=b"x")
+            self.assertEqual(grantees(self.call("get_object_acl", key)), {"ann", "bob"})
+            self.assertEqual(bob.get_object(Bucket=self.bucket, Key=key)["Body"].read(), b"x")
+        self.call("put_object_acl", "changed", ACL="private")
+        self.call("put_object", "replaced", Body=b"x", ACL="private")
+        self.call("put_object", "large", Body=bytes(2 * MIB), ACL="private")
+        self.call("copy_object", "copy", CopySource=f"{self.bucket}/shared", ACL="private")
+        self.call("complete_multipart_upload", "parts", **self.upload_parts("parts", [b"x"], ACL="private"))
+
+        def assert_private(key: str) -> None:
+            self.assertEqual(grantees(self.call("get_object_acl", key)), {"ann"}, key)
+            with self.refused("AccessDenied"):
+                bob.get_object(Bucket=self.bucket, Key=key)
+
+        for key in ("changed", "replaced", "large", "copy", "parts"):
+            assert_private(key)
+        with self.refused("AccessDenied"):
+            bob.put_bucket_acl(Bucket=self.bucket, ACL="private")
+        self.s3.put_bucket_acl(Bucket=self.bucket, ACL="private")
+        self.assertEqual(grantees(self.s3.get_bucket_acl(Bucket=self.bucket)), {"ann"})
+        assert_private("shared")
+
     def test_quotas_and_metrics_cover_s3(self) -> None:
         self.cluster.ok("quota", "set", "--bytes=3K", f"/{self.bucket}")
         upload = self.upload_parts("parts", [bytes(1024)])

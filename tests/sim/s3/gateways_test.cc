@@ -64,6 +64,33 @@ class S3Gateways : public ObjectScene {
   std::vector<Node*> gateways_{&world_.AddNode("g0"), &world_.AddNode("g1")};
 };
 
+TEST_F(S3Gateways, RacingConditionalDeletesHaveOneWinner) {
+  Must(anns_.Put({"full/f"}, {}, {}));
+  for (const char* key : {"task", "empty/", "full/"}) {
+    Must(Finish(BeginRequest(0, "PUT", key, 0)));
+    const std::string condition = "If-Match: " + ETagHeader(key) + "\r\n";
+    std::vector<Connection> deletes(6);
+    for (size_t i = 0; i < deletes.size(); ++i) deletes[i] = BeginRequest(i % 2, "DELETE", key, 0, condition);
+    std::vector<decltype(Spawn(Finish({})))> racers;
+    racers.reserve(deletes.size());
+    for (const Connection& request : deletes) racers.push_back(Spawn(Finish(request)));
+    std::multiset<int> statuses;
+    for (const auto& racer : racers) statuses.insert(HttpStatus(Await(racer).value()));
+    EXPECT_THAT(statuses, testing::ElementsAre(204, 404, 404, 404, 404, 404)) << key;
+  }
+  EXPECT_EQ(HttpStatus(Must(Finish(BeginRequest(0, "DELETE", "task", 0, "x-amz-if-match-size: 1\r\n")))), 204);
+}
+
+TEST_F(S3Gateways, PrivateRemovesTheRightsOfOthers) {
+  const std::string acl = "x-amz-acl: private\r\n";
+  for (const size_t size : {size_t{10}, kStreamed}) {
+    Must(fs_->WriteFile(kFile, {}, {.overwrite = true, .mode = 0666}));
+    EXPECT_EQ(HttpStatus(Must(Finish(BeginRequest(0, "PUT", "f", size, acl)))), 200);
+    EXPECT_EQ(Must(fs_->Stat(kFile)).mode(), 0600U);
+    EXPECT_EQ(Must(fs_->Stat(kFile)).owner(), "ann");
+  }
+}
+
 TEST_F(S3Gateways, RacingConditionalPutsHaveOneWinner) {
   Rng rng(7);
   const auto delay = [&rng] { return std::chrono::microseconds(rng.Below(20'000)); };

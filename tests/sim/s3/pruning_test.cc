@@ -1,4 +1,5 @@
-// Implicit directories (I572).
+// Implicit directories (I572, I630).
+#include "client/core/acl.h"
 #include "tests/sim/s3/object_scene.h"
 
 namespace picket::sim {
@@ -6,6 +7,9 @@ namespace {
 
 class Prefixes : public ObjectScene {
  protected:
+  void AddAcl(const std::string& path, std::string_view text) {
+    Must(CallAcl(fs_.get(), path, proto::AclRequest::MODIFY, ParseAclText(text, true).value()));
+  }
   Task<Status> WriteAndDelete(std::string key, size_t size, bool skip_trash) {
     for (int round = 0; round < 20; ++round) {
       co_await me().Sleep(std::chrono::milliseconds(me().Random() % 100));
@@ -51,6 +55,53 @@ TEST_F(Prefixes, WhatAnotherInterfaceHasUsedStays) {
   Bucket inner(fs_.get(), "/cold/inner");
   Must(inner.Delete("f", true));
   EXPECT_TRUE(HasPath("inner"));
+}
+
+TEST_F(Prefixes, ADirectoryWithSettingsOutlivesAllItsKeys) {
+  const Names directories = {"mode",  "sticky",      "owner", "group",  "acl",     "default",
+                             "xattr", "replication", "trash", "coding", "schedule"};
+  for (const std::string& name : directories) PutObject(name + "/inner/f");
+  Must(fs_->SetMode("/cold/mode", 0700));
+  Must(fs_->SetMode("/cold/sticky", 01755));
+  Must(fs_->SetOwner("/cold/owner", "ann", ""));
+  Must(fs_->SetOwner("/cold/group", "", "team"));
+  AddAcl("/cold/acl", "user:ann:---");
+  AddAcl("/cold/default", "default:other::---");
+  Must(fs_->SetXattr("/cold/xattr", "user.project", "x", std::nullopt, {}));
+  Must(fs_->SetReplication("/cold/replication", 2, {}));
+  proto::SetAttributesRequest retention;
+  retention.set_path("/cold/trash");
+  retention.set_trash_retention_ms(0);
+  Must(fs_->SetAttributes(retention));
+  SetPolicy(kRs21, "/cold/coding");
+  proto::SnapshotRequest schedule;
+  schedule.set_action(proto::SnapshotRequest::SCHEDULE);
+  schedule.set_path("/cold/schedule");
+  schedule.mutable_schedule()->set_every_ms(3'600'000);
+  schedule.mutable_schedule()->set_keep(1);
+  Must(fs_->Snapshot(schedule));
+  for (const std::string& name : directories) {
+    DeleteKey(name + "/");
+    DeleteKey(name + "/inner/f");
+    ASSERT_TRUE(HasPath(name)) << name;
+    Must(bucket_.AbortUpload(name + "/f", UploadParts(name + "/f", {})));
+    Must(BeginObject({name + "/f"})->Abandon());
+    DeleteKey(name + "/");
+    EXPECT_TRUE(HasPath(name)) << name;
+  }
+  EXPECT_EQ(Keys({.delimiter = "/"}), Names{});
+}
+
+TEST_F(Prefixes, InheritedPermissionsAreNotSettings) {
+  Must(fs_->SetOwner(kDirectory, "", "team"));
+  Must(fs_->SetMode(kDirectory, 02770));
+  AddAcl(kDirectory, "user:ann:rwx,default:user:ann:rwx");
+  Must(anns_.Put({"a/b/f"}, {}, {}));
+  Must(anns_.PutDirectory({"a/c/", Attribute("type", "folder")}));
+  Must(bucket_.AbortUpload("a/d/f", UploadParts("a/d/f", {})));
+  DeleteKey("a/b/f");
+  DeleteKey("a/c/");
+  EXPECT_FALSE(HasPath("a"));
 }
 
 TEST_F(Prefixes, APendingFileKeepsItsDirectoryAlsoAfterARestart) {

@@ -49,6 +49,7 @@ inline constexpr ErrorKind kNoSuchTagSet{"NoSuchTagSet", 404};
 inline constexpr ErrorKind kNoSuchUpload{"NoSuchUpload", 404};
 inline constexpr ErrorKind kNoSuchVersion{"NoSuchVersion", 404};
 inline constexpr ErrorKind kBucketAlreadyExists{"BucketAlreadyExists", 409};
+inline constexpr ErrorKind kBucketAlreadyOwnedByYou{"BucketAlreadyOwnedByYou", 409};
 inline constexpr ErrorKind kBucketNotEmpty{"BucketNotEmpty", 409};
 inline constexpr ErrorKind kConditionalRequestConflict{"ConditionalRequestConflict", 409};
 inline constexpr ErrorKind kOperationAborted{"OperationAborted", 409};
