@@ -25,6 +25,7 @@ ErrorKind KindOf(Code code) {
     case Code::kTokenExpired:
     case Code::kOutOfOrder:
     case Code::kSuperseded:
+    case Code::kOvertaken:
     case Code::kNotEnoughReplicas:
     case Code::kWaitingFor:
     case Code::kShort:

@@ -1,7 +1,7 @@
 // Calls on a client's loop that their caller can stop waiting for.
 //
-// A call that is given up goes on to its end, as an interrupted RPC does in HDFS. So its task owns all that it uses,
-// and never sees the caller's memory.
+// A call that is given up goes on to its end, although the master refuses its further changes by name. So its task owns
+// all that it uses, and never sees the caller's memory.
 #pragma once
 
 #include <memory>
@@ -35,7 +35,7 @@ struct PendingCall {
 
   static std::shared_ptr<PendingCall> Start(Env& env, Task<T> task) {
     auto call = std::make_shared<PendingCall>(env);
-    env.Spawn(Complete(call, std::move(task)));
+    env.Spawn(Complete(call, std::move(task)).OnBehalfOf(call->caller.get()));
     return call;
   }
   Task<bool> WaitFor(uint32_t timeout_ms) {
@@ -44,12 +44,14 @@ struct PendingCall {
   }
   // Returns at once. The result is destroyed on the loop, by `undo` if there is one.
   static Task<bool> GiveUp(Env* env, std::shared_ptr<PendingCall> self, Undo undo) {
+    self->caller->Leave();
     env->Spawn(Discard(std::move(self), undo));
     co_return true;
   }
 
   std::optional<T> result;
   Signal done;
+  const std::shared_ptr<InterruptibleRequester> caller = std::make_shared<InterruptibleRequester>();
 
  private:
   static Task<> Complete(std::shared_ptr<PendingCall> self, Task<T> task) {

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/blocking/cancellation.h"
 #include "client/blocking/lead.h"
 #include "client/blocking/wait_monitor.h"
 #include "client/core/file_system.h"
@@ -44,7 +45,7 @@ class LoopThread {
     Answer<T> answer;
     if (!lead_.TakeOrFollow()) return Followed<T>(&answer, std::move(make));
     const Leading leading(this);
-    env_.Spawn(Deliver<T>(make(files_), &answer, monitor_.get(), nullptr));
+    env_.Spawn(Deliver<T>(make(files_), &answer, monitor_.get(), nullptr).OnBehalfOf(Cancellation::OfThisThread()));
     env_.loop().RunReady();
     // A turn now and then at least: a caller that asks all the time for what is in memory, as how long it still has a
     // lock, would keep the renewals from theirs. Not each time: a reader would receive a piece for each one that waits,
@@ -129,10 +130,12 @@ class LoopThread {
       LoopThread* loop;
       Answer<T>* answer;
       Make make;
+      Requester* requester = Cancellation::OfThisThread();
     } call{this, answer, std::move(make)};
     env_.Post([&call] {
       LoopThread* const loop = call.loop;
-      loop->env_.Spawn(Deliver<T>(call.make(loop->files_), call.answer, loop->monitor_.get(), loop));
+      loop->env_.Spawn(
+          Deliver<T>(call.make(loop->files_), call.answer, loop->monitor_.get(), loop).OnBehalfOf(call.requester));
     });
     answer->here.Wait();
     return std::move(*answer->value);

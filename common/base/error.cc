@@ -47,6 +47,7 @@ std::string_view CodeName(Code code) {
     case Code::kTokenExpired: return "TOKEN_EXPIRED";
     case Code::kOutOfOrder: return "OUT_OF_ORDER";
     case Code::kSuperseded: return "SUPERSEDED";
+    case Code::kOvertaken: return "OVERTAKEN";
     case Code::kTokenForged: return "TOKEN_FORGED";
     case Code::kNotLeaseHolder: return "NOT_LEASE_HOLDER";
     case Code::kLeaseConflict: return "LEASE_CONFLICT";
@@ -77,6 +78,7 @@ bool IsRetryable(Code code) {
     case Code::kTokenExpired:
     case Code::kOutOfOrder:
     case Code::kSuperseded:
+    case Code::kOvertaken:
     case Code::kWaitingFor:
     case Code::kNotActive:
       return true;

@@ -50,6 +50,7 @@ enum class Code : uint16_t {
   kTokenExpired = 53,
   kOutOfOrder = 54,         // serial n+1 only
   kSuperseded = 55,         // a newer attempt took over (F8, D17)
+  kOvertaken = 56,          // the name has changed since the requester was last known to be waiting (I600)
   // Other refusals of the protocol.
   kTokenForged = 60,
   kNotLeaseHolder = 61,
@@ -104,6 +105,9 @@ enum class ErrorDetail : uint8_t {
   kNoUpload = 31,         // kNotFound: the key has no multipart upload with that ID
   kSourceChanged = 32,    // kConflict: the condition on the source of a copy, or on a part, does not hold
   kTooManyUploads = 33,   // kNoSpace: the user has the greatest number of multipart uploads
+  kDirectoryMoved = 50,   // kNotFound: the path of a pending file no longer leads to the directory where it was begun
+  kNameReserved = 51,     // kAlreadyExists: a pending file that was created without overwrite will get the name
+  kNameMoved = 40,        // kConflict: the cached names of a mount no longer lead to that inode
   kInvalidToken = 70,  // kPermissionDenied: a delegation token is malformed, unknown, expired or cancelled
   kProxyDenied = 71,   // kPermissionDenied: a user may not act for another one
 };

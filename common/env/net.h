@@ -101,6 +101,11 @@ class FrameConn {
   virtual size_t UnacknowledgedBytes() const { return QueuedBytes(); }
   // All bytes that have arrived, including those of an incomplete frame.
   virtual uint64_t ReceivedBytes() const { return 0; }
+  // Of an accepted byte stream: how long ago the bytes of the last Recv reached this machine, even if the process was
+  // paused then. It may be 50 ms too short, and bytes that waited together count from the last of them.
+  virtual Nanos InputAge() const { return {}; }
+  // The peer has closed or reset its side, even if Recv has not said so yet. It may cost a system call.
+  virtual bool PeerClosed() const { return false; }
   // The peer is on this machine. It may cost a system call.
   virtual bool Local() const { return false; }
   // Returns when QueuedBytes() <= limit or the connection is broken. One waiter at a time is enough

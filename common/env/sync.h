@@ -113,7 +113,8 @@ Task<std::vector<T>> WhenAll(Env* env, std::vector<Task<T>> tasks) {
   std::vector<T> out;
   if (n == 0) co_return out;
   auto state = std::make_shared<State>(*env, n);
-  for (size_t i = 0; i < n; ++i) env->Spawn(Runner::Run(state, i, std::move(tasks[i])));
+  Requester* const requester = co_await CurrentRequester();
+  for (size_t i = 0; i < n; ++i) env->Spawn(Runner::Run(state, i, std::move(tasks[i])).OnBehalfOf(requester));
   co_await state->done.Wait();
   out.reserve(n);
   for (auto& r : state->results) out.push_back(std::move(*r));

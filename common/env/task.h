@@ -26,6 +26,8 @@ using Mono = std::chrono::time_point<MonoClockTag, Nanos>;
 
 using namespace std::chrono_literals;
 
+class Requester;  // client/core/session/requester.h
+
 // What the frame of every task has.
 struct TaskFrame {
   struct Return : std::suspend_always {
@@ -47,7 +49,19 @@ struct TaskFrame {
 
   std::coroutine_handle<> caller;     // null: it was spawned
   std::coroutine_handle<> outermost;  // of its stack
+  Requester* requester = nullptr;     // see Task::OnBehalfOf
   std::exception_ptr exception;
+};
+
+// `co_await CurrentRequester()` gives the task's requester, or null. It does not wait.
+struct CurrentRequester : std::suspend_always {
+  template <class Promise>
+  bool await_suspend(std::coroutine_handle<Promise> frame) noexcept {
+    requester = frame.promise().requester;
+    return false;
+  }
+  Requester* await_resume() const noexcept { return requester; }
+  Requester* requester = nullptr;
 };
 
 template <class T>
@@ -113,6 +127,13 @@ class [[nodiscard]] Task {
     if (frame_) frame_.destroy();
   }
 
+  // Names who is waiting for this task. The tasks that it awaits inherit that, also through WhenAll; those that it spawns
+  // do not. REQUIRES: `requester` is null, or lives as long as the task runs.
+  Task OnBehalfOf(Requester* requester) && {
+    frame_.promise().requester = requester;
+    return std::move(*this);
+  }
+
   auto operator co_await() && noexcept { return Call{{}, std::move(*this)}; }
 
  private:
@@ -124,6 +145,7 @@ class [[nodiscard]] Task {
     std::coroutine_handle<> await_suspend(std::coroutine_handle<Promise> caller) const noexcept {
       called.frame_.promise().caller = caller;
       called.frame_.promise().outermost = caller.promise().outermost;
+      if (auto& own = called.frame_.promise().requester; own == nullptr) own = caller.promise().requester;
       return called.frame_;
     }
     T await_resume() {

@@ -106,7 +106,7 @@ bool TakeEvent(std::string_view* events, NamespaceEvent* event, std::string* pat
     events->remove_prefix(size);
   }
   const auto [kind, flags, inode, parent, to_parent, mode, replication, chunk_size, length, mtime_ns, shared] = numbers;
-  if (kind == 0 || kind > static_cast<uint64_t>(EventKind::kAppend) || shared > path->size()) return false;
+  if (kind == 0 || kind > static_cast<uint64_t>(EventKind::kSilent) || shared > path->size()) return false;
   path->resize(shared);
   path->append(texts[0]);
   *event = {.kind = static_cast<EventKind>(kind),

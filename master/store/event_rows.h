@@ -15,7 +15,8 @@
 namespace picket {
 
 // The numbers are stored, and equal those of proto::WatchEvent.
-enum class EventKind : uint8_t { kCreate = 1, kClose, kTruncate, kAttributes, kRename, kDelete, kAppend };
+// Watchers never get kSilent: a request for that name has ended without another event, as a delete of a missing file does.
+enum class EventKind : uint8_t { kCreate = 1, kClose, kTruncate, kAttributes, kRename, kDelete, kAppend, kSilent };
 inline constexpr uint32_t kEventDirectory = 1;
 inline constexpr uint32_t kEventOverwrite = 2;
 inline constexpr uint32_t kEventMode = 4;
@@ -25,6 +26,10 @@ inline constexpr uint32_t kEventReplication = 32;
 inline constexpr uint32_t kEventXattrSet = 64;
 inline constexpr uint32_t kEventXattrRemoved = 128;
 inline constexpr uint32_t kEventAcl = 256;
+inline constexpr uint32_t kEventPruned = 512;  // an implicit directory has become empty; watchers do not get this flag
+
+// The counter with the revision up to which events have been removed.
+inline constexpr std::string_view kCompactedCounter = "compacted";
 
 // Everything but the path. It does not own its text.
 struct NamespaceEvent {
@@ -48,10 +53,14 @@ class EventNotes {
   // The event's path is `name` in the directory with these names.
   void Add(const NamespaceEvent& event, std::span<const std::string> directory, std::string_view name);
   bool empty() const { return bytes_.empty(); }
+  // For TakeEvent.
+  std::string_view bytes() const { return bytes_; }
   // What AppendTo adds to the row.
   size_t record_bytes() const;
   // Appends the record of the group's last revision to the group's events row, whose key becomes that revision.
   void AppendTo(CommitGroup* group, int64_t time_ns) const;
+
+  uint64_t arrival_ticket = 0;  // of the request that makes the change (proto::MutationId); it is not stored
 
  private:
   std::string bytes_;

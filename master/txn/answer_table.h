@@ -17,6 +17,7 @@
 #include "master/store/meta_store.h"
 #include "master/txn/attachment_fence.h"
 #include "master/txn/lock_fence.h"
+#include "master/txn/order_fence.h"
 #include "proto/common.pb.h"
 #include "proto/rpc.pb.h"
 
@@ -53,6 +54,8 @@ class AnswerTable {
   void SetGate(std::function<Status(proto::Method)> gate) { gate_ = std::move(gate); }
   void SetAttachments(const AttachmentFence* attachments) { attachments_ = attachments; }
   void SetLocks(const LockFence* locks) { locks_ = locks; }
+  void SetOrder(OrderFence* order) { order_ = order; }
+  OrderFence* order() const { return order_; }
   // kStaleAttachment or kStaleLock if the caller names an attachment or a lock that has ended.
   Status CheckFences(const proto::Caller& caller) const {
     if (caller.attachment() != 0 && attachments_ != nullptr) PICKET_TRY(attachments_->Check(caller.attachment()));
@@ -127,6 +130,7 @@ class AnswerTable {
   std::function<Status(proto::Method)> gate_;
   const AttachmentFence* attachments_ = nullptr;
   const LockFence* locks_ = nullptr;
+  OrderFence* order_ = nullptr;
   Signal done_;
   std::set<std::pair<uint64_t, uint64_t>> in_flight_;
   std::set<std::pair<uint64_t, uint64_t>> in_doubt_;  // in flight when the store failed, which admits no more

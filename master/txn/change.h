@@ -28,16 +28,17 @@ class Changes {
     std::optional<Response> answer;  // it was done before
     AnswerTable::InFlight guard;     // else: go on, holding this
   };
-  // Also refuses a caller whose attachment or lock has ended (I335, I390). A handler that waits afterwards must check again.
-  // The request must outlive the call.
+  // Also refuses a caller whose attachment or lock has ended (I335, I390), and an overtaken change (I600).
+  // A handler that waits afterwards must check again. The request must outlive the call.
   template <class Response, class Request>
     requires requires(const Request& request) { request.caller(); }
   Task<Result<Admitted<Response>>> Admit(const Request& request, proto::Method method) const {
-    return Admit<Response>(request.mutation(), method, &request.caller());
+    return Admit<Response>(request.mutation(), method, &request.caller(), &request);
   }
   template <class Response>
   Task<Result<Admitted<Response>>> Admit(proto::MutationId mutation, proto::Method method,
-                                         const proto::Caller* caller = nullptr) const {
+                                         const proto::Caller* caller = nullptr,
+                                         const OrderFence::Request* request = nullptr) const {
     PICKET_CO_TRY(serving_.Check());
     auto admission = co_await answers_.Admit(mutation, method);
     if (!admission) co_return Fail(admission.error());
@@ -49,6 +50,7 @@ class Changes {
       if (const Status live = caller != nullptr ? CheckFences(*caller) : Status(); !live) {
         co_return Fail(co_await Refuse(mutation, live.error()));
       }
+      if (request != nullptr) PICKET_CO_TRY(CheckOrder(method, *request, mutation));
     } else {
       admitted.answer.emplace();
       if (!admitted.answer->ParseFromString(*admission->answer)) {
@@ -78,6 +80,15 @@ class Changes {
     co_return response;
   }
   Status CheckFences(const proto::Caller& caller) const { return answers_.CheckFences(caller); }
+  // See OrderFence. Requests of clients before release 0.5.0 state no revision, and are not checked.
+  Status CheckOrder(proto::Method method, const OrderFence::Request& request, const proto::MutationId& mutation) const {
+    return IsOrdered(mutation) ? answers_.order()->Check(method, request, mutation) : Status();
+  }
+  template <class Request>
+  void NoteIfSilent(proto::Method method, const Request& request, Batch* batch) const {
+    if (batch->events().empty() && IsOrdered(request.mutation())) answers_.order()->NoteSilent(method, request, batch);
+  }
+  uint64_t IssueTicket() const { return answers_.order() != nullptr ? answers_.order()->IssueTicket() : 0; }
   // What to answer a change that was refused.
   Task<Error> Refuse(proto::MutationId mutation, Error error) const {
     if (const auto staged = StageRefusal(mutation, error); !staged) co_return staged.error();
@@ -106,11 +117,19 @@ class Changes {
     if (admission->answer) return Made{std::move(*admission->answer), store_.revision()};
     Batch batch;
     const Status live = CheckFences(request.caller());
+    // This refusal does not wait for a sync, so that a requester who is still there can repeat the request at once.
+    if (Status first = live ? CheckOrder(method, request, request.mutation()) : Status(); !first) {
+      return Made{Fail(std::move(first).error())};
+    }
     auto changed = live ? change(request, &batch) : Fail(live.error());
     if (!changed) {
-      if (const Status staged = StageRefusal(request.mutation(), changed.error()); !staged) return Made{Fail(staged.error())};
+      Batch refusal;  // S3, Hadoop and `rm -f` report the deletion of a missing name as a success
+      if (method == proto::DELETE && changed.error().code == Code::kNotFound) NoteIfSilent(method, request, &refusal);
+      const Status staged = StageRefusal(request.mutation(), changed.error(), std::move(refusal));
+      if (!staged) return Made{Fail(staged.error())};
       return Made{Fail(changed.error()), store_.revision(), true, std::move(admission->guard)};
     }
+    NoteIfSilent(method, request, &batch);
     changed->set_revision(store_.next_revision());
     std::string answer = changed->SerializeAsString();
     answers_.Remember(&batch, request.mutation(), method, answer);
@@ -139,9 +158,13 @@ class Changes {
   }
 
  private:
-  Status StageRefusal(const proto::MutationId& mutation, const Error& error) const {
-    if (Batch batch; answers_.RememberRefusal(&batch, mutation, error)) PICKET_TRY(store_.Stage(std::move(batch)));
+  Status StageRefusal(const proto::MutationId& mutation, const Error& error, Batch batch = {}) const {
+    const bool remembered = answers_.RememberRefusal(&batch, mutation, error);
+    if (remembered || !batch.events().empty()) PICKET_TRY(store_.Stage(std::move(batch)));
     return {};
+  }
+  bool IsOrdered(const proto::MutationId& mutation) const {
+    return mutation.has_known_revision() && answers_.order() != nullptr;
   }
 
   MetaStore& store_;

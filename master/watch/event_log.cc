@@ -11,7 +11,6 @@
 namespace picket {
 namespace {
 
-constexpr std::string_view kCompactedCounter = "compacted";
 constexpr std::string_view kEventBytesCounter = "event_bytes";
 constexpr Nanos kTrimPeriod = 2s;
 constexpr size_t kTrimmedRowsAtOnce = 1024;

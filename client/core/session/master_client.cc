@@ -101,14 +101,18 @@ Task<MasterClient::Mutation> MasterClient::NewMutation() {
   co_return Mutation(this, ids_.Next());
 }
 
-Task<Result<std::string>> MasterClient::SendAlone(proto::Method method, std::string body, Mono deadline) {
+Task<Result<std::string>> MasterClient::SendAlone(proto::Method method, Queued request, std::span<Queued> items,
+                                                  int item_field) {
+  Mono deadline = request.deadline;
   if (!connection_->reached) PICKET_CO_TRY(co_await FirstContact(deadline));
   std::optional<Error> refusal;  // the master's answer to the previous attempt
   for (int failures = 1;; ++failures) {
     const Nanos timeout = std::min(deadline - env_.Now(), kAttemptTimeout);
     if (timeout <= 0ns) co_return Fail(Code::kDeadlineExceeded, "the operation timed out before the request was sent to the master");
     const uint64_t found = channel_.found();
-    auto reply = co_await channel_.Call(method, body, Payload(), timeout);
+    std::string body = request.Body();
+    for (Queued& item : items) AppendField(item_field, item.Body(), &body);
+    auto reply = co_await channel_.Call(method, std::move(body), Payload(), timeout);
     if (reply) co_return std::move(reply->body);
     Error error = std::move(reply).error();
     if (!SendAgain(error.code)) co_return Fail(std::move(error));

@@ -7,11 +7,13 @@
 
 #include <concepts>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "client/core/session/batcher.h"
 #include "client/core/session/mutation_ids.h"
 #include "client/core/session/peer_table.h"
+#include "client/core/session/requester.h"
 #include "common/base/error.h"
 #include "common/env/env.h"
 #include "common/env/sync.h"
@@ -29,6 +31,7 @@ struct MasterConnection {
   PeerTable peers;
   const Nanos connect_timeout;
   bool reached = false;
+  uint64_t revision = 0;       // the newest that a response has had
   bool serves_batches = true;  // a master of release 0.1.0 does not
 };
 
@@ -63,12 +66,15 @@ class MasterClient {
   // The same for who parses the answer itself.
   template <class Request>
   Task<Result<std::string>> ReadBytes(proto::Method method, const Request& request, Mono deadline) {
-    return Send(method, Serialized(request), deadline);
+    return Send(method, {Serialized(request), deadline});
   }
   // Also notes which of the chunkservers that the client is sent to are congested.
   template <class Response>
   bool Parse(const std::string& bytes, Response* response) const {
     if (!response->ParseFromString(bytes)) return false;
+    if constexpr (requires { response->revision(); }) {
+      connection_->revision = std::max<uint64_t>(connection_->revision, response->revision());
+    }
     if constexpr (std::same_as<Response, proto::WriteGrant> || std::same_as<Response, proto::GetFileResponse>) {
       NoteHops(*response);
     }
@@ -98,14 +104,20 @@ class MasterClient {
   // Waits while too many are open.
   Task<Mutation> NewMutation();
 
-  // A request with an effect.
+  // A request with an effect, under a new ID unless `id` is given. kOvertaken only if the task's requester may have left.
   template <class Response, class Request>
-  Task<Result<Response>> Mutate(proto::Method method, Request request, Mono deadline) {
-    while (ids_.full()) co_await done_.Wait();
-    const Mutation mutation(this, ids_.Next());
+  Task<Result<Response>> Mutate(proto::Method method, Request request, Mono deadline,
+                                const proto::MutationId* id = nullptr) {
+    while (id == nullptr && ids_.full()) co_await done_.Wait();
+    const Mutation mutation(id == nullptr ? this : nullptr, id == nullptr ? ids_.Next() : *id);
     *request.mutable_mutation() = mutation.id();
-    auto reply = co_await Send(method, Serialized(request), deadline);
-    co_return Parsed<Response>(std::move(reply));
+    Requester* const requester = co_await CurrentRequester();
+    Queued change{Serialized(request), deadline, Request::kMutationFieldNumber, requester};
+    auto response = Parsed<Response>(co_await SendChange(method, std::move(change)));
+    if constexpr (requires { response->revision(); }) {
+      if (response && requester != nullptr) requester->NoteChange(response->revision());
+    }
+    co_return response;
   }
 
   // How long one attempt waits for its answer before the connection is doubted.
@@ -131,18 +143,25 @@ class MasterClient {
   void NoteHops(const proto::GetFileResponse& file) const;
   static bool SendAgain(Code code);
   Error NoMaster(const Error& cause) const;
-  // Concurrent requests for whole files share a FILE_BATCH (master_client_batch.cc). Others are sent alone.
-  Task<Result<std::string>> Send(proto::Method method, std::string body, Mono deadline);
-  Task<Result<std::string>> SendAlone(proto::Method method, std::string body, Mono deadline);
   struct Queued {
     std::string body;
     Mono deadline;
+    int mutation_field = 0;          // of a change
+    Requester* requester = nullptr;  // null once the body says that it has left
+    // The body for the next attempt.
+    const std::string& Body();
   };
+  // Repeats an overtaken change for as long as it is wanted (master_client_order.cc).
+  Task<Result<std::string>> SendChange(proto::Method method, Queued change);
+  // Concurrent requests for whole files share a FILE_BATCH (master_client_batch.cc). Others are sent alone.
+  Task<Result<std::string>> Send(proto::Method method, Queued request);
+  // For a FILE_BATCH, `items` are added to the request under the number `item_field`.
+  Task<Result<std::string>> SendAlone(proto::Method method, Queued request, std::span<Queued> items = {}, int item_field = 0);
   Task<std::vector<Result<std::string>>> SendBatch(proto::Method method, std::vector<Queued> requests);
 
   template <class Response>
   static Task<Result<Response>> Typed(MasterClient* self, proto::Method method, std::string body, Mono deadline) {
-    auto reply = co_await self->Send(method, std::move(body), deadline);
+    auto reply = co_await self->Send(method, {std::move(body), deadline});
     co_return self->Parsed<Response>(std::move(reply));
   }
   template <class Response>

@@ -27,10 +27,10 @@ int BatchFieldOf(proto::Method method) {
 
 }  // namespace
 
-Task<Result<std::string>> MasterClient::Send(proto::Method method, std::string body, Mono deadline) {
-  if (BatchFieldOf(method) == 0 || !connection_->serves_batches) return SendAlone(method, std::move(body), deadline);
-  const size_t bytes = body.size();
-  return batches_.Add(method, {std::move(body), deadline}, bytes);
+Task<Result<std::string>> MasterClient::Send(proto::Method method, Queued request) {
+  if (BatchFieldOf(method) == 0 || !connection_->serves_batches) return SendAlone(method, std::move(request));
+  const size_t bytes = request.body.size();
+  return batches_.Add(method, std::move(request), bytes);
 }
 
 Task<std::vector<Result<std::string>>> MasterClient::SendBatch(proto::Method method, std::vector<Queued> requests) {
@@ -39,10 +39,8 @@ Task<std::vector<Result<std::string>>> MasterClient::SendBatch(proto::Method met
   if (requests.size() > 1) {
     proto::FileBatchRequest head;
     head.mutable_mutation()->set_client(client_.value);
-    std::string body = Serialized(head);
-    for (const Queued& request : requests) AppendField(BatchFieldOf(method), request.body, &body);
     const Mono deadline = std::ranges::min(requests, {}, &Queued::deadline).deadline;
-    auto reply = co_await SendAlone(proto::FILE_BATCH, std::move(body), deadline);
+    auto reply = co_await SendAlone(proto::FILE_BATCH, {Serialized(head), deadline}, requests, BatchFieldOf(method));
     auto response = Parsed<proto::FileBatchResponse>(std::move(reply));
     if (response && std::cmp_not_equal(response->outcomes_size(), requests.size())) response = Fail(DoesNotParse());
     if (response) {
@@ -66,7 +64,7 @@ Task<std::vector<Result<std::string>>> MasterClient::SendBatch(proto::Method met
   for (size_t i = 0; i < requests.size(); ++i) {
     if (answers[i] || gave_up[i] || !SendAgain(answers[i].error().code)) continue;
     open.push_back(i);
-    calls.push_back(SendAlone(method, std::move(requests[i].body), requests[i].deadline));
+    calls.push_back(SendAlone(method, std::move(requests[i])));
   }
   auto alone = co_await WhenAll(&env_, std::move(calls));
   for (size_t i = 0; i < open.size(); ++i) answers[open[i]] = std::move(alone[i]);

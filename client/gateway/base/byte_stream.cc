@@ -16,8 +16,13 @@ ByteStream::ByteStream(Env& env, std::unique_ptr<FrameConn> conn)
 
 Task<Status> ByteStream::Fill() {
   while (input_.empty()) {
+    const bool prompt = env_.Now() - waiting_since_ < patience;
     auto frame = co_await conn_->Recv();
     if (!frame) co_return Fail(std::move(frame).error());
+    arrived_ = env_.Now();
+    arrived_ -= conn_->InputAge();
+    if (prompt) waiting_since_ = arrived_;
+    if (on_input) on_input();
     input_ = frame->payload.buffer();
     if (!frame->header.empty()) input_ = Buffer::Copy(frame->header + std::string(input_.view()));
     if (incoming_) incoming_->Apply(input_.view(), input_.data());
@@ -32,6 +37,7 @@ Task<Status> ByteStream::AwaitRequest(Nanos idle_timeout) {
     PICKET_CO_TRY(co_await Fill());
     idle_since_ = Mono::max();
   }
+  waiting_since_ = arrived_;
   ExpireAfter(kRequestTimeout);
   co_return Status();
 }

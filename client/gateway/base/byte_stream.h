@@ -2,6 +2,7 @@
 // Connections closes those whose deadline has passed. One task reads at a time. Runs on one executor.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -61,7 +62,19 @@ class ByteStream {
   Mono idle_since() const { return busy == 0 ? idle_since_ : Mono::max(); }
   const std::string& peer_host() const { return peer_host_; }
 
+  // When the last bytes that were read reached this machine.
+  Mono arrived() const { return arrived_; }
+  // The same, but it stops advancing until the next request once the client has been kept waiting for `patience`.
+  Mono waiting_since() const { return waiting_since_; }
+  Nanos patience{};
+  std::function<void()> on_input;
+
   size_t busy = 0;  // requests in progress beside the reading task
+
+  // What a stopping gateway does with this connection while it lets transfers finish.
+  enum class AtStop : uint8_t { kLeaveOpen, kClose, kAwait };
+  AtStop at_stop = AtStop::kLeaveOpen;
+  bool stopping = false;
 
  private:
   Env& env_;
@@ -72,6 +85,8 @@ class ByteStream {
   std::unique_ptr<StreamCipher> outgoing_;
   bool encrypted_elsewhere_ = false;
   Mono deadline_;
+  Mono arrived_;
+  Mono waiting_since_;
   Mono idle_since_ = Mono::max();
 };
 

@@ -16,6 +16,7 @@
 #include "client/gateway/base/admission.h"
 #include "client/gateway/base/options.h"
 #include "client/gateway/base/refusal_log.h"
+#include "client/gateway/base/revision_history.h"
 #include "client/gateway/base/roster.h"
 
 namespace picket::gateway {
@@ -77,6 +78,7 @@ struct Context {
                            .local_host = options.host}};
   Users users{env, options.secure(), options.groups_of};
   Roster roster{env, options};
+  RevisionHistory history{env, client};
   // These three are set by Gateway.
   std::shared_ptr<Authenticator> authenticator;
   std::shared_ptr<PendingPeers> pending_peers;

@@ -102,6 +102,7 @@ Status Roster::CheckMasterAround() const { return env_.Now() < expected_until_ ?
 
 Task<> Roster::Leave() {
   leaving_ = true;
+  std::erase_if(by_host_, [](const auto& entry) { return entry.second == 0; });  // this gateway
   if (!state_) co_return;
   // If this fails, the master takes the gateway for dead a little later.
   [[maybe_unused]] const auto left = co_await AnnounceGateway(master_, self_, version_, clock_offset_ms_,
@@ -118,6 +119,7 @@ std::vector<const proto::GatewayInfo*> Roster::Nearest(const std::string& client
   order.reserve(all_.size());
   const size_t first = all_.size() > 1 ? env_.Random() % all_.size() : 0;
   for (size_t i = 0; i < all_.size(); ++i) order.push_back(&all_[(first + i) % all_.size()]);
+  if (leaving_ && order.size() > 1) std::erase(order, &all_.front());
   const bool on_this_host = client_ip == self_.ip() || client_ip.starts_with("127.") || client_ip == "::1";
   const auto local = std::ranges::find_if(order, [&](const proto::GatewayInfo* gateway) {
     return on_this_host ? gateway == &all_.front() : gateway->ip() == client_ip;

@@ -27,6 +27,7 @@ class Roster {
 
   // Announces `self`, and goes on doing so. What it learns goes to `followers` too, the rosters of the other loops.
   void Start(const proto::GatewayInfo& self, std::vector<Roster*> followers = {});
+  // Withdraws this gateway. New blocks then go to the others, if there are any.
   Task<> Leave();
   // Whether the master answered the last announcement.
   const Status& state() const { return state_; }

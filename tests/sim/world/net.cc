@@ -230,7 +230,7 @@ bool Socket::Deliver(Socket& to) {
   world_.Mix(sent.checksum);
   if (world_.Passes(node_, to.node_, sent.frame)) {
     to.inbox_bytes_ += sent.frame.header.size() + sent.frame.payload.size();  // as the tap left it
-    to.inbox_.push_back(std::move(sent.frame));
+    to.inbox_.emplace_back(std::move(sent.frame), world_.now());
     if (to.reader_ != nullptr) to.reader_->Set();
   }
   WakeDrained();
@@ -324,6 +324,8 @@ Task<> SimConn::Drained(size_t limit) {
   }
 }
 
+Nanos SimConn::InputAge() const { return socket_->world_.now() - socket_->input_arrived_; }
+
 Task<Result<Frame>> SimConn::Recv() {
   struct Guard {
     std::shared_ptr<Socket> socket;
@@ -335,7 +337,8 @@ Task<Result<Frame>> SimConn::Recv() {
   for (;;) {
     if (socket->closed_) co_return Fail(Code::kConnectionLost, LostTo(socket->peer_name_, "closed"));
     if (!socket->inbox_.empty()) {
-      Frame frame = std::move(socket->inbox_.front());
+      Frame frame = std::move(socket->inbox_.front().first);
+      socket->input_arrived_ = socket->inbox_.front().second;
       socket->inbox_.pop_front();
       socket->inbox_bytes_ -= frame.header.size() + frame.payload.size();
       co_return frame;

@@ -101,7 +101,8 @@ class Socket : public std::enable_shared_from_this<Socket> {
   bool retrying_ = false;
 
   uint64_t received_bytes_ = 0;
-  std::deque<Frame> inbox_;
+  std::deque<std::pair<Frame, Nanos>> inbox_;  // with the time of arrival
+  Nanos input_arrived_{};
   size_t inbox_bytes_ = 0;
   bool fin_received_ = false;
   bool end_seen_ = false;  // Recv has said that the peer closed: from there on Send refuses
@@ -121,6 +122,8 @@ class SimConn final : public FrameConn, public PayloadRelay {
   size_t QueuedBytes() const override { return socket_->queued_bytes(); }
   size_t UnacknowledgedBytes() const override { return socket_->unacknowledged_bytes(); }
   uint64_t ReceivedBytes() const override { return socket_->received_bytes_; }
+  Nanos InputAge() const override;
+  bool PeerClosed() const override { return socket_->fin_received_ || socket_->broken_ || socket_->closed_; }
   bool Local() const override { return socket_->peer_node_ == &node_; }
   Task<> Drained(size_t limit) override;
   Task<Result<Frame>> Recv() override;

@@ -1,6 +1,7 @@
 #include "common/env/posix/net/tcp_conn.h"
 
 #include <linux/sockios.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -202,6 +203,7 @@ Result<std::optional<Frame>> TcpConn::State::NextFrame() {
 bool TcpConn::State::ReadWaiting(size_t& reads_left) {
   const bool woken = std::exchange(readable, false);
   const bool likely = woken || MoreIsWaiting(reads_left);
+  if (likely) NoteArrival();
   if (io.threads() == 0) return likely && ReadNow();
   // One job for the whole of a payload: if it has not all come, it is awaited.
   if (const size_t left = reader().PayloadLeft(); !woken && io.Takes(left)) {
@@ -229,6 +231,15 @@ Task<Result<Frame>> TcpConn::State::ReceiveBytes(std::shared_ptr<State> self) {
   };
   PICKET_CHECK(self->receiver == nullptr);
   if (self->error) co_return Fail(*self->error);
+  if (self->tracks_arrival() && UnreadBytes(self->socket.native_handle()) == 0) {
+    OneShot<> ready(self->env);
+    const Registration waiting{self.get()};
+    self->receiver = &ready;
+    self->AwaitReadable();
+    co_await ready.Wait();
+    if (self->error) co_return Fail(*self->error);
+  }
+  self->NoteArrival();
   Buffer bytes = self->env.Allocate(self->read_size);
   OneShot<> arrived(self->env);
   const Registration registration{self.get()};
@@ -268,7 +279,7 @@ void TcpConn::State::StartRead() {
   AwaitAtLeast(1);
   // Such a read of TLS records has room for many, which the loop would have to decrypt.
   const bool large = tls && (left > 0 || tls->space_was_filled());
-  if (io.Takes(large ? IoThreads::kMinJobBytes : 1)) return AwaitReadable();
+  if (tracks_arrival() || io.Takes(large ? IoThreads::kMinJobBytes : 1)) return AwaitReadable();
   socket.async_read_some(Spaces(), [self = shared_from_this()](const error_code& ec, size_t size) {
     if (!self->loop.dead()) self->OnRead(ec, size);
   });
@@ -395,6 +406,13 @@ size_t TcpConn::UnacknowledgedBytes() const {
   int in_kernel = 0;  // unsent, or sent and not acknowledged
   if (!state_->error) ::ioctl(state_->socket.native_handle(), SIOCOUTQ, &in_kernel);
   return state_->Unsent() + static_cast<size_t>(in_kernel);
+}
+
+Nanos TcpConn::InputAge() const { return state_->tracks_arrival() ? Loop::Now() - state_->arrival.time() : Nanos(); }
+
+bool TcpConn::PeerClosed() const {
+  pollfd ended{.fd = state_->socket.native_handle(), .events = POLLRDHUP};
+  return state_->error || ::poll(&ended, 1, 0) > 0;
 }
 
 bool TcpConn::Local() const {

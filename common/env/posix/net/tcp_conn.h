@@ -45,6 +45,8 @@ class TcpConn : public FrameConn {
   size_t QueuedBytes() const override;
   size_t UnacknowledgedBytes() const override;
   uint64_t ReceivedBytes() const override;
+  Nanos InputAge() const override;
+  bool PeerClosed() const override;
   bool Local() const override;
   Task<> Drained(size_t limit) override;
   Task<Result<Frame>> Recv() override;

@@ -7,6 +7,7 @@
 
 #include "common/env/one_shot.h"
 #include "common/env/posix/net/frame_codec.h"
+#include "common/env/posix/net/input_arrival.h"
 #include "common/env/posix/net/send_queue.h"
 #include "common/env/posix/net/socket_io.h"
 #include "common/env/posix/net/socket_relay.h"
@@ -90,6 +91,10 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
   void AwaitAtLeast(size_t size);
   void OnRead(const boost::system::error_code& ec, size_t size);
   void NoteRead(size_t size);
+  bool tracks_arrival() const { return accepted && !framed; }
+  void NoteArrival() {
+    if (tracks_arrival()) arrival.BeforeRead(socket.native_handle(), received_bytes, Loop::Now());
+  }
 
   void Close();
   // Ends the connection; the first reason stays.
@@ -134,6 +139,7 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
 
   SocketRelay relay{env, socket};
   FrameDecoder decoder;
+  InputArrival arrival;
   uint64_t received_bytes = 0;
   bool decodable = true;          // frames that have come are still handed out after a break
   OneShot<>* receiver = nullptr;  // the Receive that waits for bytes

@@ -17,6 +17,7 @@ Task<> TcpConn::State::Admit(std::shared_ptr<State> self) {
   if (first == kTlsFirstByte) {
     TlsService& service = *self->service;
     if (!service.accepts()) co_return self->RefuseTls();
+    self->NoteArrival();
     auto stream = service.NewServer(self->framed);
     const Mono deadline = self->env.Now() + service.limits().handshake_timeout;
     const Status done = co_await service.handshaker().Run(&self->socket, stream, deadline);
@@ -24,6 +25,7 @@ Task<> TcpConn::State::Admit(std::shared_ptr<State> self) {
       co_return self->Break(done.error().code == Code::kPermissionDenied ? Code::kCorrupt : Code::kConnectionLost,
                             "the TLS handshake failed: " + done.error().message);
     }
+    self->arrival.AfterHandshake(Loop::Now());
     self->BeginTls(std::move(stream));
   }
   self->admitting = false;

@@ -1,0 +1,52 @@
+// Refuses a change that a later change of the same name has overtaken (I600 to I602, docs/protocol/fencing.md).
+//
+// It follows the events of each batch. After a start it reads the newest stored events when a request needs them.
+// Runs on the master's executor.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "master/files/changed_names.h"
+#include "master/files/recent_changes.h"
+#include "master/namespace/namespace.h"
+#include "master/txn/answer_table.h"
+
+namespace picket {
+
+class OvertakenChanges final : public OrderFence {
+ public:
+  OvertakenChanges(Env& env, MetaStore& store, const Namespace& names, AnswerTable& answers);
+
+  Status Check(proto::Method method, const Request& request, const proto::MutationId& mutation) override;
+  void NoteSilent(proto::Method method, const Request& request, Batch* batch) const override;
+  uint64_t IssueTicket() override;
+
+  // The limits on what is read of earlier activations.
+  static constexpr uint64_t kLoadedRevisions = 4096;
+  static constexpr size_t kLoadedBytes = 4 << 20;
+
+ private:
+  // Ticks are microseconds since the start, made unique. A ticket is a tick plus a random number of this activation.
+  uint64_t NextTick();
+  // 0 for a ticket of another activation.
+  uint64_t TickOf(uint64_t ticket) const;
+  uint64_t StartRevision();
+  Status LoadStoredEvents();
+  // Nothing if the name is malformed or leads nowhere, which is for the handler to say.
+  Result<std::optional<Path>> PathOf(const ChangedName& name) const;
+  Result<bool> IsOvertaken(const ChangedName& name, const Path& path, const proto::Caller& caller,
+                           const RecentChanges::Known& known) const;
+  Error Refusal(const ChangedName& name, std::string_view cause);
+
+  Env& env_;
+  MetaStore& store_;
+  const Namespace& names_;
+  const Mono started_;
+  uint64_t tick_ = RecentChanges::kBeforeStart;
+  std::optional<uint64_t> start_revision_;  // the last one whose events were not seen when it was staged
+  bool loaded_ = false;
+  RecentChanges recent_;
+};
+
+}  // namespace picket

@@ -1,0 +1,126 @@
+// Requests that a gateway delivers after their client may have given up.
+#include <fmt/format.h>
+
+#include "client/gateway/base/byte_stream.h"
+#include "client/gateway/gateway.h"
+#include "tests/sim/s3/object_scene.h"
+#include "tests/sim/workloads/hdfs_client.h"
+
+namespace picket::sim {
+namespace {
+
+class LateRequests : public ObjectScene {
+ protected:
+  using Connection = std::shared_ptr<gateway::ByteStream>;
+  static constexpr size_t kStreamed = (1 << 20) + 1000;
+
+  LateRequests() {
+    Must(fs_->SetMode(kDirectory, 0777));
+    for (Node* node : gateways_) {
+      gateway::Options options = GatewayOptions(*node, cluster_.master_endpoint());
+      options.s3 = Endpoint(node->host(), gateway::kS3Port);
+      node->Start([options](Env& env) {
+        auto process = std::make_unique<Running<gateway::Gateway>>(env, options);
+        PICKET_CHECK(process->object.Start().has_value());
+        return process;
+      });
+    }
+    world_.RunFor(1s);
+    EXPECT_EQ(Answer(S3(0, "PUT", 10)), 200);
+  }
+
+  // The last `withheld` bytes are not sent.
+  Connection Http(size_t at, uint16_t port, const std::string& line, size_t size = 0, size_t withheld = 0) {
+    auto stream = std::make_shared<gateway::ByteStream>(
+        me(), Must(me().net().Connect(Endpoint(gateways_[at]->host(), port), 5s)));
+    stream->Send(fmt::format("{} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n", line, size),
+                 PatternBuffer(1, 0, size - withheld));
+    return stream;
+  }
+  Connection S3(size_t at, const std::string& method, size_t size = 0, size_t withheld = 0) {
+    const auto expires = (Nanos(me().WallNanos()) + 1h) / 1s;
+    const auto line = fmt::format("{} {}?AWSAccessKeyId=ann&Signature=any&Expires={}", method, path_, expires);
+    return Http(at, gateway::kS3Port, line, size, withheld);
+  }
+  int Answer(const Connection& request) { return std::stoi(std::string(Must(request->Read(12)).view().substr(9))); }
+  uint64_t Length() { return Must(fs_->Stat(path_)).length(); }
+
+  const std::string path_ = bucket_.PathOf("k");
+  std::vector<Node*> gateways_{&world_.AddNode("g0"), &world_.AddNode("g1")};
+};
+
+TEST_F(LateRequests, APausedGatewayChangesNothingAlthoughTheConnectionsAreOpen) {
+  gateways_[0]->Pause();
+  const std::vector<Connection> s3{S3(0, "PUT", 30), S3(0, "PUT", kStreamed), S3(0, "DELETE")};
+  const Connection web = Http(0, gateway::kHttpPort, "DELETE /webhdfs/v1" + path_ + "?op=DELETE&user.name=ann");
+  HdfsClient hdfs(me(), {gateways_[0]->host()}, "ann");
+  hadoop::PathAndNumbers removal;
+  removal.set_path(path_);
+  removal.set_first(0);
+  Capture(proto::DELETE);
+  const auto rpc = Spawn(hdfs.Call("delete", removal));
+  world_.RunFor(1s);
+  ASSERT_EQ(Answer(S3(1, "PUT", 20)), 200);
+  me().Pause();  // so the HDFS client does not retry
+  gateways_[0]->Resume();
+  world_.RunFor(5s);
+  EXPECT_EQ(TakeCaptured(proto::DELETE).size(), 3U);
+  gateways_[0]->Pause();
+  me().Resume();
+  for (const Connection& request : s3) EXPECT_EQ(Answer(request), 503);
+  EXPECT_EQ(Answer(web), 403);
+  EXPECT_EQ(Length(), 20U);
+  gateways_[0]->Resume();
+  (void)Await(rpc);
+}
+
+TEST_F(LateRequests, AClosedConnectionIsEnoughHoweverShortThePause) {
+  gateways_[0]->Pause();
+  S3(0, "DELETE")->Close();
+  ASSERT_EQ(Answer(S3(1, "PUT", 20)), 200);
+  gateways_[0]->Resume();
+  world_.RunFor(5s);
+  EXPECT_TRUE(HasPath("k"));
+}
+
+TEST_F(LateRequests, OneWhoseClientHasLeftIsCancelledAndOneThatWaitsSucceeds) {
+  cluster_.Apply({.kind = FaultKind::kKill, .node = master().name(), .lasts = 5s});
+  const Connection left = S3(0, "DELETE");
+  world_.RunFor(3s);
+  left->Close();
+  world_.RunFor(30s);
+  EXPECT_EQ(Answer(S3(1, "HEAD")), 200);
+  EXPECT_EQ(Answer(S3(0, "PUT", 20)), 200);
+  cluster_.Apply({.kind = FaultKind::kKill, .node = master().name(), .lasts = 5s});
+  const Connection waits = S3(0, "DELETE");
+  EXPECT_EQ(Answer(waits), 204);
+}
+
+TEST_F(LateRequests, ASequentialClientSeesNoError) {
+  for (size_t size = 1; size <= 12; ++size) {
+    if (size % 3 == 0) Must(fs_->SetTime(path_, 1));
+    ASSERT_EQ(Answer(S3(size % 2, "PUT", size)), 200);
+    EXPECT_EQ(Length(), size);
+  }
+}
+
+TEST_F(LateRequests, AClientThatIsStillSendingIsNotOvertaken) {
+  const Connection slow = S3(0, "PUT", kStreamed, 1);
+  world_.RunFor(5s);
+  ASSERT_EQ(Answer(S3(1, "PUT", 20)), 200);
+  slow->Send("x");
+  EXPECT_EQ(Answer(slow), 200);
+  EXPECT_EQ(Length(), kStreamed);
+}
+
+TEST_F(LateRequests, RacingWritersAllFinishOnSlowServers) {
+  for (size_t i = 0; i < 3; ++i) server(i).Pause();
+  std::vector<Connection> racers(16);
+  for (size_t i = 0; i < racers.size(); ++i) racers[i] = S3(i % 2, "PUT", 100 + i);
+  world_.RunFor(1s);
+  for (size_t i = 0; i < 3; ++i) server(i).Resume();
+  for (const Connection& racer : racers) EXPECT_EQ(Answer(racer), 200);
+}
+
+}  // namespace
+}  // namespace picket::sim
