@@ -38,16 +38,22 @@ class WebHdfs:
 
 
 @contextlib.contextmanager
-def gateway(cluster: LocalCluster, programs: Programs) -> Iterator[WebHdfs]:
-    """Runs a gateway without TLS. Its Hadoop RPC is at cluster.address("gateway-rpc")."""
-    http = cluster.address("gateway-http")
+def running_gateway(cluster: LocalCluster, programs: Programs, *flags: str) -> Iterator[None]:
+    """Does not wait until it serves. Its Hadoop RPC is at cluster.address("gateway-rpc")."""
     command = [str(programs.gateway), f"--master={cluster.environment['PICKET_MASTER']}", "--data=127.0.0.1:0",
-               f"--listen={cluster.address('gateway-rpc')}", f"--http={http}"]
-    web = WebHdfs(cluster, f"http://{http}", f"user.name={getpass.getuser()}")
+               f"--listen={cluster.address('gateway-rpc')}", f"--http={cluster.address('gateway-http')}", *flags]
     with open(cluster.directory / "gateway.log", "ab") as log:
         with subprocess.Popen(command, env=cluster.environment, stdin=subprocess.DEVNULL, stderr=log) as process:
             try:
-                eventually(lambda: web.attempt("GET", "/?op=LISTSTATUS")[0] == 200, f"{programs.gateway} serves")
-                yield web
+                yield
             finally:
                 process.kill()
+
+
+@contextlib.contextmanager
+def gateway(cluster: LocalCluster, programs: Programs, *flags: str) -> Iterator[WebHdfs]:
+    """Runs a gateway without TLS."""
+    web = WebHdfs(cluster, f"http://{cluster.address('gateway-http')}", f"user.name={getpass.getuser()}")
+    with running_gateway(cluster, programs, *flags):
+        eventually(lambda: web.attempt("GET", "/?op=LISTSTATUS")[0] == 200, f"{programs.gateway} serves")
+        yield web

@@ -25,19 +25,13 @@ class ReleasedGroup(unittest.TestCase):
         self.manifest = json.loads((self.directory / "manifest.json").read_text())
         self.programs = Programs.under_test()
 
-    def move(self, cluster: LocalCluster, now: float) -> None:
-        """Sets the clock of later processes, and gives the credentials the masters' new addresses."""
-        cluster.set_clock(now)
-        for masters in self.directory.rglob("masters"):
-            masters.write_text(cluster.environment["PICKET_MASTER"] + "\n")
-
     def group(self, age_seconds: int) -> SecureGroup:
         group = SecureGroup(self.directory, self.programs)
         self.enterContext(group)
-        self.move(group, min(time.time(), self.manifest["made"]) - HOUR)  # etcd's certificates must suit both clocks
+        group.move(min(time.time(), self.manifest["made"]) - HOUR)  # etcd's certificates must suit both clocks
         group.start_etcd()
         group.load_journal(self.manifest["journal"])
-        self.move(group, self.manifest["made"] + age_seconds)
+        group.move(self.manifest["made"] + age_seconds)
         return group
 
     def start(self, cluster: LocalCluster, master: str) -> None:
@@ -92,7 +86,7 @@ class ReleasedGroup(unittest.TestCase):
     def test_the_backup_is_restored_as_a_single_master(self) -> None:
         cluster = self.enterContext(LocalCluster(self.directory, self.programs))
         cluster.environment["PICKET_CREDENTIALS"] = str(self.directory / SUPERUSER)
-        self.move(cluster, self.manifest["made"] + HOUR)
+        cluster.move(self.manifest["made"] + HOUR)
         restored, other = self.directory / MASTER, self.directory / MASTERS[1]
         shutil.rmtree(restored)
         cluster.tool(self.programs.master, "restore", "--from", self.directory / "backup", "--dir", restored,

@@ -9,6 +9,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from gateways import WebHdfs
 from local_cluster import LocalCluster, Programs, eventually, expect
 from mounts import Mount
+from s3_client import S3Client
 
 FILE_SIZES = (1000, 100_000, 2_500_000)  # through the put log, one chunk, several chunks
 CODED_SIZE = 4 << 20
@@ -24,11 +25,11 @@ def content(label: str, size: int) -> bytes:
 class Load:
     """Clients that write and read until they are stopped. No operation may fail.
 
-    The options add clients of coded files, of a mount and of a gateway.
+    The options add clients of coded files, of a mount, of WebHDFS and of S3.
     """
 
     def __init__(self, cluster: LocalCluster, prefix: str = "", coded: bool = False, mount: Mount | None = None,
-                 web: WebHdfs | None = None) -> None:
+                 web: WebHdfs | None = None, s3: S3Client | None = None) -> None:
         self._cluster = cluster
         self._prefix = prefix
         self._stop = threading.Event()
@@ -40,7 +41,7 @@ class Load:
         self._records = cluster.spawn("records", "append", "--lines", "--sync", f"{self._prefix}/records")
         self._writers = [self._stream, self._records]
         self._changed: dict[str, bytes] = {}  # each entry belongs to one client
-        self._mount, self._web = mount, web
+        self._mount, self._web, self._s3 = mount, web, s3
         steps = [self._put, self._overwrite, self._append, self._append_record]
         if coded:
             self._store_coded_files()
@@ -51,6 +52,9 @@ class Load:
             steps.append(self._use_mount)
         if web:
             steps.append(self._use_gateway)
+        if s3:
+            s3.call("PUT", "/bucket")
+            steps.append(self._use_s3)
         self.rounds = {step.__name__.lstrip("_"): 0 for step in steps}
         self._pool = ThreadPoolExecutor(len(steps))
         self._workers: list[Future[None]] = [self._pool.submit(self._repeat, step) for step in steps]
@@ -140,6 +144,18 @@ class Load:
         self._web.call("PUT", f"{path}?op=CREATE&overwrite=true", data)
         self._changed[path] = data
         expect(self._web.call("GET", f"{path}?op=OPEN") == data, True, f"{path} holds what was written")
+
+    def _use_s3(self, number: int) -> None:
+        assert self._s3
+        path, data = "/bucket/implicit/object", content(f"object {number}", 100_000)
+        if number % 2:
+            self._s3.call("PUT", path, data)
+        else:
+            self._s3.call("DELETE", path)
+            upload = self._s3.begin_upload(path)
+            self._s3.complete(path, upload, [self._s3.put_part(path, upload, 1, data)])
+        self._changed[path] = data
+        expect(self._s3.call("GET", path).body == data, True, f"{path} holds what was written")
 
     def wait_for_progress(self) -> None:
         """Waits until each client has begun and finished another round."""

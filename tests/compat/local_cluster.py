@@ -129,6 +129,12 @@ class LocalCluster:
         self.environment.update(LD_PRELOAD=str(shim), CLOCK_SHIM_SECONDS=str(int(now - time.time())))
         self.environment.setdefault("ASAN_OPTIONS", "verify_asan_link_order=0")
 
+    def move(self, now: float) -> None:
+        """For an unpacked fixture: sets the clock, and gives the credentials the masters' new addresses."""
+        self.set_clock(now)
+        for masters in self.directory.rglob("masters"):
+            masters.write_text(self.environment["PICKET_MASTER"] + "\n")
+
     def address(self, name: str) -> str:
         while name not in self.addresses:
             if (address := free_address()) not in self.addresses.values():
@@ -147,6 +153,16 @@ class LocalCluster:
         self._servers[name].send_signal(how)
         self._servers[name].wait(COMMAND_SECONDS_MAX)
         del self._servers[name]
+
+    def restart(self, name: str, programs: Programs) -> None:
+        self.stop(name)
+        self.start(name, programs)
+        self.wait_until_serving()
+
+    def is_listening(self, name: str) -> bool:
+        host, _, port = self.addresses[name].partition(":")
+        with socket.socket() as probe:
+            return probe.connect_ex((host, int(port))) == 0
 
     def wait_for_refusal(self, name: str, cause: str) -> None:
         """The server must fail by itself, and give that cause in its last lines."""

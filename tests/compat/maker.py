@@ -194,6 +194,12 @@ class Maker:
         self.files["/coded/rs-3-2/.snapshot/coded/file"] = self.files["/coded/rs-3-2/file"]
         self.files["/coded/copy"] = self.files["/coded/rs-2-1/file"]
 
+    def holes(self) -> None:
+        """Blocks of zeros, in a file whose chunk size is no power of two."""
+        path = "/closed/zeros"
+        self.files[path] = pattern(path, 70_000) + bytes(3 * MIB) + pattern(path, 1000)
+        self.do(f"put --chunk-size 3M - {path}", self.files[path])
+
     def mounted_files(self, mount: Mount) -> None:
         self.do("mkdir /mounted")
         self.do("attr set --chunk-size 1M /mounted")
@@ -258,6 +264,13 @@ class Maker:
         holder = self.cluster.spawn("lock", *options, path, "--", "sh", "-c", "echo $PICKET_SEQUENCER; exec cat")
         assert holder.stdout
         return str(holder.stdout.readline(), "utf-8").strip()
+
+    def file_open_under_a_lock(self) -> None:
+        path = "/open/fenced"
+        self.cluster.environment["PICKET_FENCE"] = self.hold_lock("/locks/fencing", "--writer-id=holder")
+        writer, self.files[path] = self.cluster.spawn("appendToFile", "--sync", "-", path), pattern(path, 3000)
+        del self.cluster.environment["PICKET_FENCE"]
+        self.feed(writer, self.files[path], path, "cat", shows=self.files[path])
 
     def lock_delay(self) -> None:
         self.hold_lock("/locks/delayed", "--ttl=2s", "--lock-delay=1h")

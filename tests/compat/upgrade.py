@@ -1,21 +1,24 @@
 """The checks of tests/upgrade, on two existing builds: upgrade.py OLD_BUILD NEW_BUILD."""
 
 import contextlib
+import getpass
 import json
 import pathlib
 import shutil
 import subprocess
 import sys
 import tempfile
-import tomllib
 from collections.abc import Iterator
 
+import bindings
 import interface
+import mixed_sites
 from gateways import WebHdfs, gateway
 from load import STALL_SECONDS_MAX, Load
 from local_cluster import MASTER, LocalCluster, Programs, eventually, expect
 from machines import CHUNKSERVER_UNIT, ETCD_UNIT, FOUNDERS, GATEWAY_UNIT, MASTER_UNIT, Machines, master_of
 from mounts import Mount, require_fuse
+from s3_client import S3Client
 from secure_group import MASTERS, SecureGroup
 
 MASTER_SETTINGS = ("suspect_after=8s", "dead_after=15s", "repair_grace=0s")
@@ -42,10 +45,15 @@ def load_of(old: Programs, cluster: LocalCluster, with_gateway: bool = False) ->
     with contextlib.ExitStack() as stack:
         mount: Mount | None = None
         web: WebHdfs | None = None
+        s3: S3Client | None = None
+        flags = []
+        if with_gateway and old.release().has("s3"):
+            s3 = S3Client(cluster, f"http://{cluster.address('gateway-s3')}", f"{getpass.getuser()}:not-checked")
+            flags.append(f"--s3={cluster.address('gateway-s3')}")
         if old.release().has("mounts"):
             mount = stack.enter_context(Mount(cluster, old))
-            web = stack.enter_context(gateway(cluster, old)) if with_gateway else None
-        load = stack.enter_context(Load(cluster, coded=old.release().has("coding"), mount=mount, web=web))
+            web = stack.enter_context(gateway(cluster, old, *flags)) if with_gateway else None
+        load = stack.enter_context(Load(cluster, coded=old.release().has("coding"), mount=mount, web=web, s3=s3))
         load.wait_for_progress()
         yield load
         load.finish()
@@ -135,9 +143,7 @@ def upgrade_chunkservers(cluster: LocalCluster, load: Load, new: Programs) -> No
 
 def upgrade_master(cluster: LocalCluster, load: Load, name: str, new: Programs) -> None:
     say(f"upgrading {name} under load")
-    cluster.stop(name)
-    cluster.start(name, new)
-    cluster.wait_until_serving()
+    cluster.restart(name, new)
     load.wait_for_progress()
 
 
@@ -165,12 +171,6 @@ def rolling_upgrade(old: Programs, new: Programs, directory: pathlib.Path) -> No
         verify(cluster, load, new)
 
 
-def raised_format(old: Programs, master_directory: pathlib.Path) -> int | None:
-    """The format of an upgraded master's directory, unless it is still the release's."""
-    found = int(tomllib.loads((master_directory / "picket.toml").read_text())["format"])
-    return found if found != old.release().master_format else None
-
-
 def rolling_upgrade_of_a_group(old: Programs, new: Programs, directory: pathlib.Path) -> None:
     """The standbys go first. Once one of them has led, the old release serves again only if the format is its own."""
     say("a secure group")
@@ -188,7 +188,7 @@ def rolling_upgrade_of_a_group(old: Programs, new: Programs, directory: pathlib.
             say(f"failing over to {first}")
             group.wait_for_group()
             group.fail_over(first)
-            if raised := raised_format(old, directory / first):
+            if raised := old.release().raised_format(directory / first):
                 group.wait_for_refusal(active, f"writes format {raised}")
             else:
                 say(f"failing back to the old release on {active}")
@@ -273,7 +273,18 @@ def main() -> None:
             say(what)
             if lost := interface.lost_json_keys(release, client, servers):
                 raise RuntimeError(f"JSON keys are missing: {', '.join(lost)}")
+            if release.has("bindings"):
+                bindings.run_python(release, client, servers)
+                if reason := bindings.java_skip_reason():
+                    say(f"SKIPPED: the Java program: {reason}")
+                else:
+                    bindings.run_java(release, client, servers)
         directory = pathlib.Path(tempfile.mkdtemp(prefix="picket-upgrade-"))
+        if release.has("sites"):
+            say("a new gateway and a new mirror with the old servers")
+            mixed_sites.new_clients_of_old_servers(old, new, directory / "old-sites")
+            say("an old gateway and an old mirror during an upgrade, and a restore from the archive")
+            mixed_sites.old_clients_during_an_upgrade(old, new, directory / "upgraded-sites")
         rolling_upgrade(old, new, directory)
         if release.has("groups"):
             rolling_upgrade_of_a_group(old, new, directory / "group")

@@ -23,6 +23,8 @@ EXIT_FENCED = 5
 EXIT_CURSOR_EXPIRED = 10
 # A new master repairs nothing for dead_after plus repair_grace, which is 90 s by default.
 EARLY_REPAIR = ("--suspect-after=8s", "--dead-after=12s", "--repair-grace=0s", "--coding-interval=500ms")
+# Releases up to 0.4.0 recorded wrong checksums for files with holes. These are computed from the files' bytes.
+CORRECTED_CHECKSUMS = {"/closed/sparse": "f022f5f1", "/mounted/sparse": "a1491594"}
 
 
 def lost_fragments(chunk: Any) -> list[int]:
@@ -105,6 +107,8 @@ class ReleasedData(unittest.TestCase):
 
     def check_metadata(self) -> None:
         for query, recorded in self.manifest["queries"].items():
+            for entry in recorded["entries"] if query.startswith("checksum") else ():
+                entry["checksum"] = CORRECTED_CHECKSUMS.get(entry["path"], entry["checksum"])
             self.assertEqual(without_new_keys(self.cluster.json(*query.split()), recorded), recorded, query)
         for server, names in self.manifest["quarantine"].items():
             entries = self.cluster.json("quarantine", "ls", server)["entries"]
@@ -197,7 +201,7 @@ class FirstRelease(ReleasedData):
         self.assertIn("format = 3\n", identity.read_text())
         self.cluster.start(MASTER, self.programs)
         eventually(lambda: self.cluster.attempt("ls", "/").returncode == 0, "the master responds")
-        self.assertIn("format = 7\n", identity.read_text())
+        self.assertIn("format = 8\n", identity.read_text())
         cursor = self.cluster.json("watch", "--print-cursor", "/")["cursor"]
         self.cluster.stop(MASTER)
         self.cluster.start(MASTER, self.programs)
@@ -245,11 +249,11 @@ class SecondRelease(SinceSecondRelease):
         identity, backup = self.directory / MASTER / "picket.toml", self.directory / "new-backup"
         self.assertIn("format = 4\n", identity.read_text())
         self.assertEqual(start(), "creator")
-        self.assertIn("format = 7\n", identity.read_text())
+        self.assertIn("format = 8\n", identity.read_text())
         self.cluster.run("admin", "new-file-group", "directory")
         self.cluster.run("setfacl", "-m", "user:bob:r--", "/closed/small")
         self.cluster.run("admin", "backup", str(backup))
-        self.assertIn("format = 7\n", (backup / "manifest").read_text())
+        self.assertIn("format = 8\n", (backup / "manifest").read_text())
         self.cluster.stop(MASTER)
         shutil.rmtree(self.directory / MASTER)
         self.cluster.tool(self.programs.master, "restore", "--from", backup, "--dir", self.directory / MASTER,
@@ -258,34 +262,12 @@ class SecondRelease(SinceSecondRelease):
         self.assertIn(b"user:bob:r--", self.cluster.run("getfacl", "/closed/small"))
 
 
-class ThirdRelease(SinceSecondRelease):
-    release = "2b339c78"
+class SinceThirdRelease(SinceSecondRelease):
     changed = (*SinceSecondRelease.changed, "/coded/rs-3-2/file", "/coded/rs-2-1/file", "/mounted/sparse")
 
     def coded_chunks(self) -> dict[str, Any]:
         files = (self.cluster.json("chunk", "show", path) for path in self.files if "/coded/" in path)
         return {chunk["id"]: chunk for file in files for chunk in file["chunks"] if "coding" in chunk}
-
-    def test_coded_files_are_read_without_some_fragments_which_are_then_rebuilt(self) -> None:
-        """Each chunk loses as many data fragments as it has parity fragments, so all of those are needed."""
-        lost = {chunk: coding["fragments"][:coding["parity"]] for chunk, coding in self.manifest["coded"].items()}
-        for fragment in (fragment for fragments in lost.values() for fragment in fragments):
-            for file in self.directory.glob(f"*/replicas/{fragment['id']}.*"):
-                file.unlink()
-        self.files = {path: recorded for path, recorded in self.files.items() if "/coded/" in path}
-        self.records = {}
-        self.cluster = self.new_cluster(*EARLY_REPAIR)
-        self.start_in_safe_mode()
-        self.check_content()
-        self.assertEqual({name: lost_fragments(chunk) for name, chunk in self.coded_chunks().items()},
-                         {name: [fragment["index"] for fragment in fragments] for name, fragments in lost.items()})
-        self.cluster.run("admin", "safemode", "force-exit")
-        new, content = "/coded/rs-3-2/new", bytes(3 << 20)
-        self.cluster.run("put", "-", new, stdin=content)
-        self.files[new] = digest(content)
-        eventually(lambda: "coding" in self.cluster.json("chunk", "show", new)["chunks"][0], "the policy applies")
-        eventually(lambda: not any(map(lost_fragments, self.coded_chunks().values())), "the fragments are rebuilt")
-        self.check_content()
 
     def test_a_mount_shows_the_same_tree_and_respects_the_locks_of_the_killed_one(self) -> None:
         if reason := prepare_fuse():
@@ -340,7 +322,45 @@ class ThirdRelease(SinceSecondRelease):
         self.assertEqual(self.cluster.run("stat", "%h", "/links/below/third"), b"2\n")
 
 
-del ReleasedData, SinceSecondRelease  # only their subclasses are run
+class ThirdRelease(SinceThirdRelease):
+    release = "2b339c78"
+
+    def test_coded_files_are_read_without_some_fragments_which_are_then_rebuilt(self) -> None:
+        """Each chunk loses as many data fragments as it has parity fragments, so all of those are needed."""
+        lost = {chunk: coding["fragments"][:coding["parity"]] for chunk, coding in self.manifest["coded"].items()}
+        for fragment in (fragment for fragments in lost.values() for fragment in fragments):
+            for file in self.directory.glob(f"*/replicas/{fragment['id']}.*"):
+                file.unlink()
+        self.files = {path: recorded for path, recorded in self.files.items() if "/coded/" in path}
+        self.records = {}
+        self.cluster = self.new_cluster(*EARLY_REPAIR)
+        self.start_in_safe_mode()
+        self.check_content()
+        self.assertEqual({name: lost_fragments(chunk) for name, chunk in self.coded_chunks().items()},
+                         {name: [fragment["index"] for fragment in fragments] for name, fragments in lost.items()})
+        self.cluster.run("admin", "safemode", "force-exit")
+        new, content = "/coded/rs-3-2/new", bytes(3 << 20)
+        self.cluster.run("put", "-", new, stdin=content)
+        self.files[new] = digest(content)
+        eventually(lambda: "coding" in self.cluster.json("chunk", "show", new)["chunks"][0], "the policy applies")
+        eventually(lambda: not any(map(lost_fragments, self.coded_chunks().values())), "the fragments are rebuilt")
+        self.check_content()
+
+
+class FourthRelease(SinceThirdRelease):
+    release = "dc8070d2"
+    changed = (*SinceThirdRelease.changed, "/closed/zeros")
+
+    def check_locks(self) -> None:
+        """A file that was opened under a lock is closed before the next holder gets the lock."""
+        self.assertTrue(self.cluster.json("ls", "/open/fenced")["entries"][0]["open"])
+        super().check_locks()
+        listed = self.cluster.run("lock", "--writer-id=holder", "/locks/fencing", "--", str(self.programs.picket),
+                                  "ls", "--json", "/open/fenced")
+        self.assertFalse(json.loads(listed)["entries"][0]["open"])
+
+
+del ReleasedData, SinceSecondRelease, SinceThirdRelease  # only their subclasses are run
 
 if __name__ == "__main__":
     main()

@@ -1,0 +1,53 @@
+"""Runs the Python and Java programs that were written against a release, with the package and the jar of any build."""
+
+import contextlib
+import pathlib
+import sys
+import tempfile
+from collections.abc import Iterator
+
+from fixtures import HERE
+from local_cluster import MASTER, LocalCluster, Programs, expect
+from releases import Release
+
+sys.path.append(str(HERE.parent / "fault/hdfs"))
+
+import conda_env  # noqa: E402
+import hadoop  # noqa: E402
+
+
+def java_skip_reason() -> str:
+    return conda_env.skip_reason()
+
+
+@contextlib.contextmanager
+def _new_cluster(servers: Programs) -> Iterator[LocalCluster]:
+    with (tempfile.TemporaryDirectory(prefix="picket-compat-") as scratch,
+          LocalCluster(pathlib.Path(scratch), servers, "--default-replication=1") as cluster):
+        cluster.create(servers, ["chunkserver-1"])
+        yield cluster
+
+
+def _built(client: Programs, name: str, target: str) -> pathlib.Path:
+    path = client.picket.parents[1] / name
+    if not path.exists():
+        raise RuntimeError(f"{path} does not exist; build the target {target}")
+    return path
+
+
+def run_python(release: Release, client: Programs, servers: Programs) -> None:
+    package = _built(client, "python/site", "picket-python")
+    with _new_cluster(servers) as cluster:
+        cluster.environment["PYTHONPATH"] = str(package)
+        program = HERE / f"released_program_{release}.py"
+        expect(cluster.tool(package.with_name("interpreter").read_text(), "-B", program), "passed\n", program.name)
+
+
+def run_java(release: Release, client: Programs, servers: Programs) -> None:
+    jar = _built(client, "java/picket-hadoop.jar", "picket-hadoop")
+    with _new_cluster(servers) as cluster:
+        program = HERE / f"ReleasedProgram_{release}.java"
+        ended = cluster.run("lock", "/ended", "--", "printenv", "PICKET_SEQUENCER").decode().strip()
+        command = hadoop.java_command(program, cluster.directory, more=(jar,))
+        expect(cluster.run("lock", "/held", "--", *command, cluster.addresses[MASTER], ended), b"passed\n",
+               program.name)

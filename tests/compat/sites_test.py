@@ -1,0 +1,67 @@
+"""Today's programs continue a release's S3 objects, access keys, uploads, metadata archive, schedule and mirror.
+
+They run two hours after the fixture was made, so its schedule is due, and its certificates and uploads never age.
+"""
+
+import json
+import shutil
+import sys
+import unittest
+
+import objects
+import protection
+from fixtures import HERE, unpack
+from local_cluster import MASTER, Programs
+from releases import RELEASES, Release
+from sites import Sites
+
+sys.path.append(str(HERE.parent / "fault"))
+
+import own_network  # noqa: E402
+
+
+class ReleasedSites(unittest.TestCase):
+    release: Release
+
+    def setUp(self) -> None:
+        """Starts all servers but the secure cluster's master."""
+        directory = unpack(self, f"{self.release}-sites.tar.xz")
+        self.manifest = json.loads((directory / "manifest.json").read_text())
+        self.programs = Programs.under_test()
+        self.sites = self.enterContext(Sites(directory, self.programs))
+        for cluster in (self.sites, self.sites.offsite):  # the second lies inside the first one's directory
+            cluster.move(self.manifest["made"] + 2 * protection.SCHEDULE_SECONDS)
+        for cluster, name in self.sites.servers()[:-1]:
+            cluster.start(name, self.programs)
+        self.sites.offsite.wait_until_serving()
+
+    def check_and_use(self) -> None:
+        with self.sites.gateway(self.programs):
+            objects.check(self.sites, self.manifest["s3"])
+            objects.use(self.sites, self.manifest["s3"])
+        protection.check_schedule(self.sites, self.manifest["protection"])
+        protection.continue_mirror(self.sites, self.manifest["protection"])
+
+    def test_the_directories_open_and_an_older_archive_is_rewritten(self) -> None:
+        bases = self.sites.archive_bases()
+        self.sites.start(MASTER, self.programs)
+        self.sites.wait_until_serving()
+        self.check_and_use()
+        if self.release.raised_format(self.sites.directory / MASTER):
+            self.sites.wait_for_new_bases(bases)
+
+    def test_the_master_is_restored_from_the_archive(self) -> None:
+        shutil.rmtree(self.sites.directory / MASTER)
+        self.sites.start_from_archive(self.programs)
+        self.check_and_use()
+
+
+def load_tests(loader: unittest.TestLoader, *_: object) -> unittest.TestSuite:
+    cases = (type(f"Sites_{release}", (ReleasedSites,), {"release": release})
+             for release in RELEASES if release.has("sites"))
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
+
+
+if __name__ == "__main__":
+    own_network.enter()  # a restore also calls the addresses that the fixture's servers had
+    unittest.main(verbosity=2)
