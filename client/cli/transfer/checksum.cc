@@ -1,10 +1,10 @@
 #include <fmt/format.h>
 
+#include "client/cli/engine/tree/file_checksum.h"
 #include "client/cli/output/file_kind.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
-#include "common/base/crc32c.h"
 
 namespace picket::cli {
 namespace {
@@ -46,17 +46,12 @@ Result<uint32_t> Checksum(Client& client, const FileStatus& file) {
   }
   const auto chunks = client.Chunks(file.path);
   if (!chunks) return std::unexpected(chunks.error());
-  uint32_t sum = 0;
   for (const client::ChunkInfo& chunk : *chunks) {
     if (!chunk.sealed) {
       return Refused(ErrorKind::kConflict, "CONFLICT", "the file is being written", "try again when it is closed");
     }
-    const unsigned char bytes[4] = {
-        static_cast<unsigned char>(chunk.digest), static_cast<unsigned char>(chunk.digest >> 8),
-        static_cast<unsigned char>(chunk.digest >> 16), static_cast<unsigned char>(chunk.digest >> 24)};
-    sum = Crc32c(bytes, sizeof bytes, sum);
   }
-  return sum;
+  return ChecksumOfChunks(client, file, *chunks);
 }
 
 }  // namespace
