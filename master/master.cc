@@ -181,7 +181,7 @@ Status Master::Serve() {
     const uint64_t attachment = SetCallerHost(r);
     return attachment == 0 ? Status() : p.attachment_service.Admit(r, attachment);
   });
-  if (base_->audit.enabled()) p.server.SetRecorder(AuditRequests(&base_->audit));
+  if (base_->audit.enabled()) p.server.SetRecorder(AuditRequests(&base_->audit, &p.names));
   PICKET_TRY(p.server.Start(options_.listen));
   const Endpoint advertised = Advertised(options_, p.server.port());
   p.report.SetAddress(advertised);
@@ -262,6 +262,7 @@ void Master::RegisterHandlers() {
   p.xattrs.Register(&p.server);
   p.coding_service.Register(&p.server);
   p.snapshots.Register(&p.server);
+  p.chunk_service.set_read_grace(p.purge.configured_grace());
   p.chunk_service.Register(&p.server);
   p.tokens.Register(&p.server);
   p.lease_service.Register(&p.server);

@@ -1,5 +1,6 @@
 // OPEN_FILE_REPORT (attachments.proto): tells a mount which of its open files have changed, and prolongs the read grace
-// of those that were deleted (I394). It keeps no table. Runs on the master's executor.
+// of those that were deleted (I394). Other readers report for the grace alone (I640).
+// It keeps no table. Runs on the master's executor.
 #pragma once
 
 #include "common/rpc/server.h"
@@ -12,8 +13,9 @@ namespace picket {
 class OpenFileReports {
  public:
   static constexpr int kMaxFiles = 1024;
-  // A report prolongs a grace to ReadGrace::kProlongedTo if less than kProlongedBelow is left.
-  static constexpr Nanos kProlongedBelow = 90s;
+  // A mount's report prolongs a grace to ReadGrace::kProlongedTo. Another reader's prolongs it to read_grace, or to
+  // this.
+  static constexpr Nanos kMinReaderGrace = 15s;
 
   OpenFileReports(Env& env, MetaStore& store, const Serving& serving, Namespace& names, const SessionTable& sessions,
                   PurgeQueue& purge)
@@ -23,7 +25,8 @@ class OpenFileReports {
 
  private:
   Task<Result<proto::OpenFileReportResponse>> Take(proto::OpenFileReportRequest report);
-  Status Prolong(Entry holder);
+  // Writes nothing while three quarters of `period` are left.
+  Status Prolong(Entry holder, Nanos period);
 
   Env& env_;
   MetaStore& store_;

@@ -23,6 +23,9 @@ class PurgeQueue {
   void NoteMount() { mounts_until_ = env_.Now() + kMountSilence; }
   Nanos mount_grace() const { return env_.Now() < mounts_until_ ? kMountGrace : 0s; }
   Nanos read_grace() const { return std::max(read_grace_, mount_grace()); }
+  Nanos configured_grace() const { return read_grace_; }
+  // Long enough for every reader to report the files that it is reading.
+  Nanos report_wait() const { return read_grace() > 0s ? kMountGrace : 0s; }
   // The cluster is full: what is kept for readers is reclaimed now.
   void EndGrace() {
     grace_ended_ = true;
@@ -38,6 +41,11 @@ class PurgeQueue {
   void AddFrom(Batch* batch, Entry entry, InodeId directory, std::string_view reason);
   // The same with a grace for mounts only.
   void AddForGood(Batch* batch, Entry entry, std::string_view reason);
+  // The same with a grace for those who are reading it now.
+  void AddAfterReaders(Batch* batch, Entry entry, std::string_view reason) {
+    const InodeId directory = Namespace::ParentId(entry.inode);
+    Queue(batch, std::move(entry), directory, std::min(read_grace(), report_wait()), reason);
+  }
   // The same for an entry of a directory that is taken apart, with what is left of that directory's grace.
   void AddChild(Batch* batch, Entry child, const Entry& directory);
   // The same without a grace.

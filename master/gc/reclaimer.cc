@@ -75,8 +75,8 @@ Task<> Reclaimer::Run(BackgroundTasks::Reporter reporter, BackgroundTasks::Repor
 Result<std::optional<Nanos>> Reclaimer::QueueExpired() {
   PICKET_TRY(store_.CheckWritable());
   const bool all = purge_.TakeGraceEnded();
-  // Until then, no report of a mount could prolong a grace.
-  if (const Nanos left = resumed_ + purge_.mount_grace() - env_.Now(); left > 0s && !all) return left;
+  // Until then, no report of a reader could prolong a grace.
+  if (const Nanos left = resumed_ + purge_.report_wait() - env_.Now(); left > 0s && !all) return left;
   auto rows = store_.Scan(keys::kGrace, grace_after_, kMaxPartsPerStep);
   if (rows && rows->empty() && !std::exchange(grace_after_, "").empty()) rows = store_.Scan(keys::kGrace, "", kMaxPartsPerStep);
   if (!rows) return Fail(rows.error());

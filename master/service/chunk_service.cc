@@ -231,6 +231,7 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
       response.set_end_reason(sessions_.ends().OfSession(file->id, Generation(request.ended_generation())));
     }
     response.set_revision(store_.revision());
+    response.set_read_grace_ms(static_cast<uint32_t>(read_grace_ / 1ms));
   }
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   if (!file) co_return Fail(file.error());

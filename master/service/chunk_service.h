@@ -43,6 +43,8 @@ class ChunkService {
   // Sees each location that GetFile is about to give to a reader, and may add replicas to it or refuse.
   using LocationHook = std::function<Status(const ChunkRow&, proto::ChunkLocation*)>;
   void SetLocationHook(LocationHook hook) { location_hook_ = std::move(hook); }
+  // GetFile tells it to readers, which time their OPEN_FILE_REPORT by it.
+  void set_read_grace(Nanos period) { read_grace_ = period; }
 
   Task<Result<proto::WriteGrant>> Grant(proto::GrantRequest request, Deadline deadline);
   // kNotFound, kIsDirectory. Sees only what is durable. Issues read tokens to a verified caller who may read.
@@ -67,6 +69,7 @@ class ChunkService {
   ChunkCopier* const copier_;
   const TokenKeys* const keys_;
   LocationHook location_hook_;
+  Nanos read_grace_{};
 };
 
 }  // namespace picket

@@ -17,6 +17,7 @@
 
 #include "client/core/read/coded_chunk.h"
 #include "client/core/read/race_policy.h"
+#include "client/core/read/read_reports.h"
 #include "client/core/session/location_cache.h"
 #include "client/core/session/master_client.h"
 #include "common/env/env.h"
@@ -55,10 +56,11 @@ class ChunkReader {
 
   // What the ChunkReaders of all users of a client share.
   struct Shared {
-    explicit Shared(Env& env) : channels(env) {}
+    explicit Shared(Env& env) : channels(env), reports(std::make_shared<ReadReports>(env)) {}
     proto::GetFileResponse opened;  // its memory serves every Open
     LocationCache cache;
     ChannelPool channels;
+    const std::shared_ptr<ReadReports> reports;
     Mono next_refresh;
     int hedge_debt = 0;  // how many reads it takes until the budget of hedges is full again
   };
@@ -77,6 +79,9 @@ class ChunkReader {
   // fails only if the master does or access is denied. REQUIRES: `offset` is a block boundary.
   static Task<Result<SalvagedBytes>> ReadWhatIsLeft(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index,
                                                     uint64_t offset, uint64_t size);
+
+  // The file outlasts its replacement for as long as the result is held and is told of progress.
+  std::shared_ptr<ReadReports::Reader> BeginReading(FileView file);
 
   // These ask the master for a page of a file's chunks; where they are is remembered.
   Task<Result<proto::FileStatus>> Open(std::string path, Mono deadline, const proto::S3Origin* from_s3 = nullptr);

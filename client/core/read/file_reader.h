@@ -60,6 +60,7 @@ class FileReader {
   Env& env_;
   const std::shared_ptr<ChunkReader> chunks_;
   const proto::FileStatus status_;
+  const std::shared_ptr<ReadReports::Reader> reading_ = chunks_->BeginReading(FileView(status_));
   bool growing_;
   uint64_t length_;        // readable, as far as known; never falls
   uint64_t open_end_ = 0;  // how far the newest open chunk was seen to be readable

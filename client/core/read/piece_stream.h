@@ -52,10 +52,11 @@ class PieceStream {
 
   PieceStream(Env& env, Range range, uint64_t chunk_size, Budget budget, Fetch fetch)
       : env_(env), chunk_size_(chunk_size), budget_(budget), fetch_(std::move(fetch)), rest_(range) {}
-  PieceStream(Env& env, Range range, uint64_t chunk_size, Budget budget, std::shared_ptr<ChunkReader> chunks,
+  PieceStream(Env& env, Range range, uint64_t chunk_size, Budget budget, const std::shared_ptr<ChunkReader>& chunks,
               FileView file)
       : PieceStream(env, range, chunk_size, budget,
-                    [chunks = std::move(chunks), file, chunk_size](uint64_t at, uint64_t size) {
+                    [chunks, file, chunk_size, reading = chunks->BeginReading(file)](uint64_t at, uint64_t size) {
+                      reading->NoteProgress();
                       return ChunkReader::Read(chunks, file, at / chunk_size, at % chunk_size, size);
                     }) {}
 

@@ -48,6 +48,7 @@ class RecordReader {
   Env& env_;
   const std::shared_ptr<ChunkReader> chunks_;
   const proto::FileStatus status_;
+  const std::shared_ptr<ReadReports::Reader> reading_ = chunks_->BeginReading(FileView(status_));
   uint64_t index_ = 0;     // of the present chunk
   uint64_t position_ = 0;  // in it
   uint64_t length_ = 0;    // of it: readable, as far as known

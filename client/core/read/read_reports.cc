@@ -1,0 +1,79 @@
+#include "client/core/read/read_reports.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "proto/attachments.pb.h"
+
+namespace picket {
+
+// A snapshot keeps its files by itself.
+bool ReadReports::Reader::NeedsReports() const {
+  return reports_->read_grace_ > 0s && file_.as_of == 0 && !PICKET_MUTANT(client_reports_reads);
+}
+
+void ReadReports::Reader::NoteProgress() {
+  if (!NeedsReports()) return;
+  progressed_ = reports_->env_.Now();
+  if (std::exchange(active_, true)) return;
+  if (reports_->readers_.size() >= reports_->drop_at_size_) reports_->DropEndedAndIdle();
+  reports_->readers_.push_back(weak_from_this());
+  reports_->Start();
+}
+
+void ReadReports::Reader::ReportOnce() {
+  if (!NeedsReports() || reports_->reported_once_ >= kMaxReportedOnce) return;
+  if (reports_->AddToNextReport(*this)) ++reports_->reported_once_;
+  reports_->Start();
+}
+
+void ReadReports::DropEndedAndIdle() {
+  std::erase_if(readers_, [now = env_.Now()](const std::weak_ptr<Reader>& entry) {
+    const auto reader = entry.lock();
+    if (reader) reader->active_ = now - reader->progressed_ < kIdleAfter;
+    return !reader || !reader->active_;
+  });
+  drop_at_size_ = (2 * readers_.size()) + 16;
+}
+
+bool ReadReports::AddToNextReport(const Reader& reader) {
+  UserFiles& report = next_report_[reader.user_->client()];
+  report.user = reader.user_;
+  return report.files.insert(reader.file_.inode).second;
+}
+
+void ReadReports::Start() {
+  if (!std::exchange(running_, true)) env_.Spawn(Run(shared_from_this()));
+}
+
+Task<> ReadReports::Run(std::shared_ptr<ReadReports> self) {
+  while (!self->readers_.empty() || !self->next_report_.empty()) {
+    co_await self->env_.Sleep(std::clamp(self->read_grace_ / 4, kMinInterval, kMaxInterval));
+    self->DropEndedAndIdle();
+    for (const auto& entry : self->readers_) {
+      if (const auto reader = entry.lock()) self->AddToNextReport(*reader);
+    }
+    auto reports = std::exchange(self->next_report_, {});
+    self->reported_once_ = 0;
+    for (auto& [user, report] : reports) co_await self->Send(std::move(report));
+  }
+  self->running_ = false;
+}
+
+// A report that fails is made up for by the next one.
+Task<> ReadReports::Send(UserFiles report) {
+  for (auto file = report.files.begin(); file != report.files.end() && read_grace_ > 0s;) {
+    proto::OpenFileReportRequest request;
+    request.set_from_reader(true);
+    for (; file != report.files.end() && request.files_size() < kMaxFilesPerRequest; ++file) {
+      request.add_files()->set_inode(file->value);
+    }
+    const auto response = co_await report.user->Read<proto::OpenFileReportResponse>(proto::OPEN_FILE_REPORT, request,
+                                                                                    env_.Now() + kMaxInterval);
+    if (!response) break;
+    read_grace_ = response->read_grace_ms() * 1ms;
+  }
+}
+
+}  // namespace picket
