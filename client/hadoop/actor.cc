@@ -24,7 +24,7 @@ Status CheckPath(std::string_view path) {
 Status Actor::About(const std::string& text) {
   request.path = text;
   PICKET_TRY(CheckPath(text));
-  path = MasterPath(text);
+  path = names.Stored(MasterPath(text));
   // As in HDFS, other operations simply find nothing there.
   const bool changes = IsOneOf(request.operation, "create mkdirs rename rename2 delete setpermission setowner");
   return changes ? CheckNotReserved(path) : Status();

@@ -8,6 +8,7 @@
 
 #include "client/core/file_system.h"
 #include "client/hadoop/java_exception.h"
+#include "client/hadoop/name_mapping.h"
 
 namespace picket::hadoop_rules {
 
@@ -33,9 +34,14 @@ class Actor {
   const std::string& client_address() const { return fs.call().client_address; }
   // Checks the path that the request is about, and sets `path` and `request.path`.
   Status About(const std::string& text);
+  // The master's path of an entry in the listing of `path`. A file's own entry has no name.
+  std::string PathOfEntry(const std::string& name) const {
+    return name.empty() ? path : path + "/" + names.Stored(name);
+  }
 
   FileSystem fs;
   bool trash;
+  NameMapping names;  // the operations take and return names as the client sees them
   proto::Conditions conditions;
   RequestInfo request{.user = user(), .host = client_address()};
   std::string path;  // as the master takes it

@@ -15,9 +15,9 @@ namespace {
 bool IsRoot(std::string_view path) { return path.find_first_not_of('/') == path.npos; }
 
 // Prepares a further path of a request for the master.
-Status TranslatePath(std::string* path) {
+Status TranslatePath(const Actor& actor, std::string* path) {
   PICKET_TRY(CheckPath(*path));
-  *path = MasterPath(*path);
+  *path = actor.names.Stored(MasterPath(*path));
   return CheckNotReserved(*path);
 }
 
@@ -43,6 +43,7 @@ Task<Status> Stat(Actor& actor, proto::FileStatus* status) {
   }
   Status found = co_await AsStatus(actor.fs.Stat(actor.path), status);
   if (!found && IsAbsent(found.error())) found.error().code = Code::kNotFound;
+  if (found) actor.names.Show(status);
   co_return found;
 }
 
@@ -63,9 +64,11 @@ Task<Status> List(Actor& actor, std::string start_after, proto::ListResponse* pa
     *page = ReservedListing(start_after);
     co_return Status();
   }
-  Status listed = co_await AsStatus(actor.fs.List(actor.path, std::move(start_after), 0), page);
+  Status listed = co_await AsStatus(actor.fs.List(actor.path, actor.names.Stored(std::move(start_after)), 0), page);
   if (!listed && IsAbsent(listed.error())) listed.error().code = Code::kNotFound;
-  if (listed && IsRoot(actor.path)) {
+  PICKET_CO_TRY(listed);
+  for (proto::FileStatus& entry : *page->mutable_entries()) actor.names.Show(&entry);
+  if (IsRoot(actor.path)) {
     auto& entries = *page->mutable_entries();
     const auto trash = std::ranges::find(entries, ".Trash", &proto::FileStatus::name);
     if (trash != entries.end()) entries.erase(trash);
@@ -85,7 +88,7 @@ Task<Status> CreateSymlink(Actor& actor, std::string target, bool parents) {
   PICKET_CO_TRY(CheckNotReserved(actor.path));
   proto::SpecialFile link;
   link.set_kind(proto::SpecialFile::SYMLINK);
-  link.set_target(std::move(target));
+  link.set_target(actor.names.StoredTarget(std::move(target)));
   co_return co_await AsStatus(links::MakeNode(&actor.fs, actor.path, std::move(link), {.parents = parents}));
 }
 
@@ -97,7 +100,7 @@ Task<Result<std::string>> GetLinkTarget(Actor& actor) {
 }
 
 Task<Result<bool>> Rename(Actor& actor, std::string to) {
-  PICKET_CO_TRY(TranslatePath(&to));
+  PICKET_CO_TRY(TranslatePath(actor, &to));
   if (IsRoot(actor.path)) co_return false;
   Status renamed = co_await actor.fs.Rename(actor.path, to, {.into_directory = true, .conditions = actor.conditions});
   if (renamed) co_return true;
@@ -108,7 +111,7 @@ Task<Result<bool>> Rename(Actor& actor, std::string to) {
 }
 
 Task<Status> RenameExactly(Actor& actor, std::string to, bool overwrite) {
-  PICKET_CO_TRY(TranslatePath(&to));
+  PICKET_CO_TRY(TranslatePath(actor, &to));
   Status renamed = co_await actor.fs.Rename(
       actor.path, to, {.overwrite = overwrite, .replace_empty_directory = overwrite, .conditions = actor.conditions});
   if (!renamed && renamed.error().code == Code::kInvalidArgument) {
@@ -141,7 +144,7 @@ Task<Status> Truncate(Actor& actor, uint64_t length, ClientId holder) {
 }
 
 Task<Status> Concat(Actor& actor, std::vector<std::string> sources) {
-  for (std::string& source : sources) PICKET_CO_TRY(TranslatePath(&source));
+  for (std::string& source : sources) PICKET_CO_TRY(TranslatePath(actor, &source));
   co_return AsFileRequest(co_await AsStatus(actor.fs.Concat(actor.path, sources, actor.conditions)), actor.path);
 }
 

@@ -14,11 +14,30 @@ using proto::SnapshotChange;
 
 constexpr size_t kMaxWholeDiffBytes = 16 << 20;
 
+snapshots::Answer WithShownNames(NameMapping names, snapshots::Answer call) {
+  auto answer = co_await std::move(call);
+  if (!answer) co_return answer;
+  for (SnapshotChange& change : *answer->mutable_changes()) {
+    change.set_path(names.Shown(change.path()));
+    change.set_target(names.Shown(change.target()));
+  }
+  for (proto::SnapshotInfo& snapshot : *answer->mutable_snapshots()) {
+    snapshot.set_name(names.Shown(snapshot.name()));
+    snapshot.set_path(names.Shown(snapshot.path()));
+    snapshot.set_content(names.Shown(snapshot.content()));
+  }
+  for (proto::SnapshottableDirectory& directory : *answer->mutable_directories()) {
+    directory.set_path(names.Shown(directory.path()));
+    names.Show(directory.mutable_status());
+  }
+  co_return answer;
+}
+
 // Runs a call that names snapshots. `missing`: HDFS's words for one that does not exist.
 snapshots::Answer WithSnapshots(Actor& actor, std::vector<std::string> names, std::string missing,
                                 snapshots::Answer call) {
   for (const std::string& name : names) PICKET_CO_TRY(CheckText("the snapshot name", name));
-  auto answer = co_await std::move(call);
+  auto answer = co_await WithShownNames(actor.names, std::move(call));
   if (answer || answer.error().code != Code::kNotFound) co_return answer;
   PICKET_CO_TRY(co_await actor.fs.Stat(actor.path));
   co_return Fail(Code::kConflict, fmt::format("{} ({})", missing, answer.error().message));
@@ -26,9 +45,18 @@ snapshots::Answer WithSnapshots(Actor& actor, std::vector<std::string> names, st
 
 }  // namespace
 
+snapshots::Answer ListSnapshots(Actor& actor) {
+  return WithShownNames(actor.names, snapshots::ListOwn(actor.fs, actor.path));
+}
+
+snapshots::Answer ListSnapshottable(Actor& actor) {
+  return WithShownNames(actor.names, snapshots::ListDirectories(actor.fs));
+}
+
 snapshots::Answer DiffPage(Actor& actor, const std::string& from, const std::string& to, std::string cursor) {
-  return WithSnapshots(actor, {from, to}, "Cannot find the snapshot of directory " + actor.path,
-                       snapshots::Diff(actor.fs, actor.path, from, to, std::move(cursor)));
+  return WithSnapshots(
+      actor, {from, to}, "Cannot find the snapshot of directory " + actor.path,
+      snapshots::Diff(actor.fs, actor.path, actor.names.Stored(from), actor.names.Stored(to), std::move(cursor)));
 }
 
 uint64_t GroupOf(const SnapshotChange& change) {
@@ -37,20 +65,22 @@ uint64_t GroupOf(const SnapshotChange& change) {
 
 Task<Result<std::string>> CreateSnapshot(Actor& actor, std::string name) {
   PICKET_CO_TRY(CheckText("the snapshot name", name));
-  const auto taken = co_await snapshots::Take(actor.fs, actor.path, std::move(name));
+  const auto taken = co_await snapshots::Take(actor.fs, actor.path, actor.names.Stored(std::move(name)));
   if (!taken) co_return Fail(taken.error());
-  co_return taken->snapshots(0).content();
+  co_return actor.names.Shown(taken->snapshots(0).content());
 }
 
 Task<Status> DeleteSnapshot(Actor& actor, std::string name) {
   const std::string missing = fmt::format("Cannot delete snapshot {} from path {}", name, actor.path);
-  co_return co_await AsStatus(WithSnapshots(actor, {name}, missing, snapshots::Remove(actor.fs, actor.path, name)));
+  co_return co_await AsStatus(
+      WithSnapshots(actor, {name}, missing, snapshots::Remove(actor.fs, actor.path, actor.names.Stored(name))));
 }
 
 Task<Status> RenameSnapshot(Actor& actor, std::string name, std::string new_name) {
   const std::string missing = fmt::format("The snapshot {} does not exist", name);
   co_return co_await AsStatus(
-      WithSnapshots(actor, {name, new_name}, missing, snapshots::Rename(actor.fs, actor.path, name, new_name)));
+      WithSnapshots(actor, {name, new_name}, missing,
+                    snapshots::Rename(actor.fs, actor.path, actor.names.Stored(name), actor.names.Stored(new_name))));
 }
 
 Task<Result<std::vector<SnapshotChange>>> WholeSnapshotDiff(Actor& actor, std::string from, std::string to) {

@@ -21,6 +21,9 @@ Task<Status> AllowSnapshots(Actor& actor) {
 Task<Result<std::string>> CreateSnapshot(Actor& actor, std::string name);
 Task<Status> DeleteSnapshot(Actor& actor, std::string name);
 Task<Status> RenameSnapshot(Actor& actor, std::string name, std::string new_name);
+snapshots::Answer ListSnapshots(Actor& actor);
+// In the whole cluster.
+snapshots::Answer ListSnapshottable(Actor& actor);
 
 snapshots::Answer DiffPage(Actor& actor, const std::string& from, const std::string& to, std::string cursor);
 // The inode under which a report lists the change.

@@ -41,6 +41,7 @@ struct Session::Connection {
     const auto start = [&](FileSystem& files) {
       const auto actor = std::make_shared<rules::Actor>(files, trash);
       actor->request.operation = operation;
+      actor->names.escapes_colons = escape_colons;
       const Status valid = actor->About(std::string(path));
       return valid ? KeepingAlive(actor, rule(*actor)) : Refuse<T>(valid.error());
     };
@@ -55,6 +56,7 @@ struct Session::Connection {
 
   std::shared_ptr<ClientLoop> loop;  // as the session's user, under its locks
   bool trash = true;
+  bool escape_colons = false;
 };
 
 }  // namespace picket::client::hadoop

@@ -79,7 +79,7 @@ picket::Result<std::shared_ptr<ClientLoop>> StartSession(const SessionSettings& 
 Outcome<Session> Session::Connect(const SessionSettings& settings) {
   auto loop = StartSession(settings);
   if (!loop) return std::unexpected(ExceptionFor(loop.error()));
-  return Session(std::make_shared<Connection>(std::move(*loop), settings.trash));
+  return Session(std::make_shared<Connection>(std::move(*loop), settings.trash, settings.escape_colons));
 }
 
 Exception Session::Connection::Explain(picket::Error error, std::string_view operation, std::string_view path) const {

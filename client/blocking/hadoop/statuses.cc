@@ -33,7 +33,7 @@ Task<picket::Result<std::vector<Block>>> BlocksAt(rules::Actor& actor, std::stri
 
 Task<> AddBlocks(rules::Actor* actor, Listing::Entry* entry, Status* outcome) {
   if (!*outcome || entry->info.directory) co_return;
-  std::string path = entry->name.empty() ? actor->path : actor->path + "/" + entry->name;
+  std::string path = actor->PathOfEntry(entry->name);
   auto blocks = co_await BlocksAt(*actor, std::move(path), 0, UINT64_MAX);
   if (blocks) {
     entry->blocks = std::move(*blocks);

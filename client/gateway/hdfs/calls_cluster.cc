@@ -76,7 +76,7 @@ Task<Status> CorruptFilesCall(GatewayActor& actor, const hadoop::PathAndText& re
     const auto page = co_await actor.fs.admin().FsckPage(actor.path, *cursor);
     if (!page) co_return IsAbsent(page.error()) ? Status() : Fail(page.error());
     for (const proto::FsckFile& file : page->files()) {
-      if (file.state() >= proto::Health::MISSING) out->add_paths(file.path());
+      if (file.state() >= proto::Health::MISSING) out->add_paths(actor.names.Shown(file.path()));
     }
     cursor = page->cursor();
     if (cursor->empty()) co_return Status();

@@ -153,6 +153,10 @@ Task<Status> EditsCall(Actor& actor, const hadoop::Number& txid, hadoop::EditsRe
       continue;
     }
     PICKET_CO_TRY(asked);
+    for (Watched& event : *page.mutable_events()) {
+      event.set_path(actor.names.Shown(event.path()));
+      event.set_to(actor.names.Shown(event.to()));
+    }
     AddInotifyBatches(page, first, list);
     if (page.revision() >= first || !page.partial()) break;
     request.cursor = page.cursor();

@@ -61,7 +61,7 @@ Task<Status> GetFileInfoCall(GatewayActor& actor, const PathRequest&, hadoop::St
 
 Task<> LocateEntry(GatewayActor* actor, hadoop::FileStatus* entry, Status* outcome) {
   if (entry->type() != 2 || !*outcome) co_return;
-  const std::string path = entry->name().empty() ? actor->path : actor->path + "/" + entry->name();
+  const std::string path = actor->PathOfEntry(entry->name());
   hadoop::LocatedBlocks* locations = entry->mutable_locations();
   Status located = co_await DescribeLocations(*actor, path, 0, UINT64_MAX, locations);
   if (located) co_return;

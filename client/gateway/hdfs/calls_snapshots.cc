@@ -30,7 +30,7 @@ Task<Status> SnapshotDiffPageCall(Actor& actor, const hadoop::TwoSnapshots& requ
 }
 
 Task<Status> SnapshotsCall(Actor& actor, const PathRequest&, hadoop::SnapshotsResponse* response) {
-  const auto found = co_await snapshots::ListOwn(actor.fs, actor.path);
+  const auto found = co_await ListSnapshots(actor);
   if (!found) co_return Fail(found.error());
   auto* list = response->mutable_list();
   for (const proto::SnapshotInfo& snapshot : found->snapshots()) {
@@ -45,7 +45,7 @@ Task<Status> SnapshotsCall(Actor& actor, const PathRequest&, hadoop::SnapshotsRe
 }
 
 Task<Status> SnapshottableCall(Actor& actor, const hadoop::Empty&, hadoop::SnapshottableResponse* response) {
-  const auto found = co_await snapshots::ListDirectories(actor.fs);
+  const auto found = co_await ListSnapshottable(actor);
   if (!found) co_return Fail(found.error());
   for (const proto::SnapshottableDirectory& directory : found->directories()) {
     auto* entry = response->mutable_list()->add_entries();

@@ -125,7 +125,7 @@ Task<Status> AddTrashRoot(Actor& actor, std::string user, Json* roots) {
                     {"length", 0},
                     {"modification_time", MillisOf(status)},
                     {"owner", ShownName(status.owner())},
-                    {"path", actor.path}});
+                    {"path", actor.request.path}});
   co_return Status();
 }
 

@@ -73,13 +73,13 @@ Task<Status> SnapshotDiffPageOp(WebCall& call) {
 }
 
 Task<Status> SnapshotsOp(WebCall& call) {
-  const auto found = co_await snapshots::ListOwn(call.actor.fs, call.actor.path);
+  const auto found = co_await ListSnapshots(call.actor);
   if (!found) co_return Fail(found.error());
   co_return call.Answer({{"SnapshotList", SnapshotArray(found->snapshots())}});
 }
 
 Task<Status> SnapshottableOp(WebCall& call) {
-  const auto found = co_await snapshots::ListDirectories(call.actor.fs);
+  const auto found = co_await ListSnapshottable(call.actor);
   if (!found) co_return Fail(found.error());
   co_return call.Answer({{"SnapshottableDirectoryList", SnapshotArray(found->directories())}});
 }

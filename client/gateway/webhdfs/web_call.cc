@@ -31,6 +31,7 @@ std::string SubjectPath(const WebCall& call) {
 // Its status, if it exists.
 Task<Result<std::optional<proto::FileStatus>>> SubjectOf(WebCall& call) {
   GatewayActor subject(call.actor.context, call.actor.fs.call());
+  subject.names = call.actor.names;
   PICKET_CO_TRY(subject.About(SubjectPath(call)));
   proto::FileStatus status;
   const Status found = co_await Stat(subject, &status);
@@ -89,6 +90,8 @@ Task<Status> Dispatch(Context& context, Exchange& http, Url url, CallContext cal
   info->user = call.actor.user();
   info->host = call.actor.client_address();
   call.actor.request.operation = info->operation;
+  const std::string_view agent = http.request().Header("user-agent");  // Hadoop's client sends that of the JDK
+  call.actor.names.escapes_colons = agent.starts_with("Java/") || agent.contains(" Java/");
   PICKET_CO_TRY(call.actor.About(info->path));
   co_return co_await RunWithConditions(call, operation->second);
 }

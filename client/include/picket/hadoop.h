@@ -33,6 +33,7 @@ struct SessionSettings {
   // ends the call with a timeout, but the call may still take effect. A reader can then be used further. A writer
   // should only be closed, and its file has a prefix of what was written.
   std::function<bool()> keep_waiting = {};
+  bool escape_colons = false;  // a colon in a name is shown as "~u003A", because Hadoop's Path cannot have one
 };
 
 struct FileInfo {

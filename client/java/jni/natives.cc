@@ -63,7 +63,7 @@ jbyteArray Answer(const JvmCall& call, const hadoop::Outcome<std::string>& reply
 // The bytes are those of Settings.java.
 jlong Connect(JNIEnv* /*env*/, const JvmCall& call, jbyteArray bytes) {
   Decoder given(call.BytesOf(bytes));
-  hadoop::SessionSettings settings{.keep_waiting = JvmCall::KeepWaiting};
+  hadoop::SessionSettings settings{.keep_waiting = JvmCall::KeepWaiting, .escape_colons = true};
   settings.client.master = given.Take<std::string>();
   settings.client.user = given.Take<std::string>();
   settings.client.credentials = given.Take<std::string>();

@@ -7,6 +7,8 @@
 
 #include "common/base/check.h"
 
+#include "common/base/printable.h"
+
 namespace picket::gateway::s3 {
 namespace {
 
@@ -124,7 +126,12 @@ XmlWriter& XmlWriter::Text(std::string_view text) {
 }
 
 XmlWriter& XmlWriter::AddUser(std::string_view name, std::string_view user, std::string_view attributes) {
-  return Open(name, attributes).Add("ID", user).Add("DisplayName", user).Close();
+  // No encoding-type covers owners, so a character that XML 1.0 forbids would fail the whole listing.
+  std::string shown = Printable(user);
+  for (const std::string_view forbidden : {"\uFFFE", "\uFFFF"}) {
+    while (shown.contains(forbidden)) shown.replace(shown.find(forbidden), forbidden.size(), "\uFFFD");
+  }
+  return Open(name, attributes).Add("ID", shown).Add("DisplayName", shown).Close();
 }
 
 std::string XmlWriter::Finish() {
