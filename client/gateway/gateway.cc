@@ -12,6 +12,7 @@
 #include "client/gateway/http/http_port.h"
 #include "client/gateway/s3/front_end.h"
 #include "client/gateway/webhdfs/front_end.h"
+#include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "common/rpc/known_masters.h"
 #include "common/security/security_metrics.h"
@@ -122,6 +123,9 @@ Status Gateway::Start() {
   if (options.kerberos != nullptr) self.set_kerberos_principal(options.kerberos->principal().ToString());
   context_.roster.Start(self, MemberOfEach(extra_contexts_, &Context::roster));
   context_.env.Spawn(ports_.ExpireLoop());
+  for (Context* const loop : context_.loops) {
+    loop->env.Post([loop] { loop->env.Spawn(loop->history.Run(&loop->first().history)); });
+  }
   if (!extra_contexts_.empty() && context_.env.known_masters()) context_.env.Spawn(ShareKnownMasters());
   const std::string web =
       fmt::format("{}://{}/webhdfs/v1", self.tls() ? "https" : "http", Endpoint(options.host, *http).ToString());
@@ -145,17 +149,46 @@ Task<Status> Gateway::StartSecure() {
   co_return Start();
 }
 
+Task<bool> Gateway::DrainLoops() {
+  bool running = false;
+  for (HdfsContext& hdfs : hdfs_) {
+    auto drain = [loop = &hdfs] { return loop->context.connections->Drain() > 0 || loop->ExpectsStep(); };
+    if (co_await CallOnLoop(&context_.env, &hdfs.context.env, std::move(drain))) running = true;
+  }
+  co_return running;
+}
+
+Task<> Gateway::AwaitTransfers() {
+  Env& env = context_.env;
+  const Mono until = env.Now() + context_.options.drain_timeout;
+  for (bool first = true; co_await DrainLoops(); first = false) {
+    if (env.Now() >= until || PICKET_MUTANT(gateway_drains)) {
+      PICKET_LOG(env, kWarning,
+                 "transfers are still running and are cut off; to give them longer, raise drain_timeout");
+      break;
+    }
+    if (first) PICKET_LOG(env, kInfo, "waiting up to {} s for running transfers", context_.options.drain_timeout / 1s);
+    co_await env.Sleep(20ms);
+  }
+}
+
 Task<> Gateway::Stop() {
+  stopping_ = true;
+  // Hadoop's ports stay open, because a running transfer needs a new connection for its next block.
+  ports_.StopListening(self().http_port());
+  ports_.StopListening(self().s3_port());
+  co_await context_.roster.Leave();
+  co_await AwaitTransfers();
   co_await ports_.CloseAll();
   // An upload whose connection has ended removes its new file, which would otherwise stay open until its lease expires.
   constexpr Nanos kMaxWaitForStreams = 2s;
   const Mono until = context_.env.Now() + kMaxWaitForStreams;
   while (context_.all_streams > 0 && context_.env.Now() < until) co_await context_.env.Sleep(10ms);
-  co_await context_.roster.Leave();
   co_await context_.audit.Flush();
 }
 
 Result<std::string> Gateway::Health() const {
+  if (stopping_) return Fail(Code::kUnavailable, "the gateway is stopping");
   PICKET_TRY(context_.roster.state());
   PICKET_TRY(context_.admission.CheckInformed());
   return "serving";

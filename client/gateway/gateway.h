@@ -24,7 +24,8 @@ class Gateway {
   Status Start();
   // Instead of Start, with Options::credentials. kPermissionDenied if they are unusable.
   Task<Status> StartSecure();
-  // Closes every connection; clients with fail-over go on at another gateway.
+  // Lets running transfers finish, for Options::drain_timeout at most (I641), and then closes every connection. Clients
+  // with fail-over go on at another gateway.
   Task<> Stop();
 
   Task<> Measure(MetricsPage* page);
@@ -39,12 +40,16 @@ class Gateway {
   // Passes each new list of masters on to the other loops, for ever.
   Task<> ShareKnownMasters();
   Task<Counters> SumCounters();
+  // Closes the HTTP connections that have become idle, and returns whether a transfer is still running.
+  Task<bool> DrainLoops();
+  Task<> AwaitTransfers();
 
   Context context_;  // of the first loop
   std::deque<FirstLoopAcceptor> extra_acceptors_;
   std::deque<Context> extra_contexts_;
   std::deque<HdfsContext> hdfs_;  // one for each loop
   Ports ports_;
+  bool stopping_ = false;
 };
 
 }  // namespace picket::gateway

@@ -114,6 +114,12 @@ void Bind(Config* config, Settings* s) {
       "serves Hadoop RPC.");
   config->Duration("idle_timeout", &o.idle_timeout, 1s, 24h,
                    "A connection is closed if its client neither sends nor receives for this long.");
+  config->Duration("client_patience", &o.client_patience, 0s, 1h,
+                   "Must be below the shortest timeout of clients behind a proxy. A request that has waited longer "
+                   "gets an error to retry if its name was changed meanwhile.");
+  config->Duration("drain_timeout", &o.drain_timeout, 0s, 1h,
+                   "How long running transfers may go on after SIGTERM. Keep it 5 s below the stop timeout of the "
+                   "service or container.");
   config->Duration("operation_timeout", &o.operation_timeout, 1s, 1h,
                    "How long a request waits for the master or the chunkservers. Keep it below the client's RPC "
                    "timeout, which is 2 minutes in Hadoop. Counting a tree can take longer, for as long as the "

@@ -22,6 +22,7 @@ namespace fs = std::filesystem;
 
 constexpr size_t kDefaultChunkservers = 3;
 constexpr auto kStopGrace = std::chrono::seconds(15);
+constexpr auto kGatewayStopGrace = std::chrono::seconds(30);  // above its default drain_timeout
 
 DevResult<std::string> ServerProgram(const std::string& role) {
   if (auto program = FindServerProgram(role)) return *program;
@@ -345,7 +346,7 @@ DevResult<> Cluster::StopAll(const std::vector<Member>& members, bool* in_time) 
     if (running.empty()) continue;
     waits_for_(fmt::format("every {} in {} to stop", role, layout_.directory()));
     if (role != "etcd") {
-      *in_time = StopProcesses(running, kStopGrace) && *in_time;
+      *in_time = StopProcesses(running, role == "gateway" ? kGatewayStopGrace : kStopGrace) && *in_time;
       continue;
     }
     // One at a time: a leader waits 7 s to hand over to a member that is stopping too.

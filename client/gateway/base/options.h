@@ -61,6 +61,8 @@ struct Options {
   Nanos idle_timeout = 8min;
   AuditOptions audit = {};
   Nanos operation_timeout = 90s;
+  Nanos drain_timeout = 20s;      // systemd and Kubernetes kill a process 30 s after SIGTERM
+  Nanos client_patience = 500ms;  // see WaitingClient
 
   // The groups of a user, the primary one first; empty if the user is unknown. May block.
   std::function<std::vector<std::string>(const std::string& user)> groups_of;

@@ -86,6 +86,12 @@ Task<> Ports::ExpireLoop() {
   return loop(0).ExpireLoop();
 }
 
+void Ports::StopListening(uint32_t port_number) {
+  for (const Port& port : ports_) {
+    if (port.listener->port() == port_number) port.listener->Close();
+  }
+}
+
 Task<> Ports::CloseAll() {
   for (const Port& port : ports_) port.listener->Close();
   for (Loop& loop : loops_) {

@@ -30,6 +30,8 @@ class Ports {
   Result<uint16_t> ListenOnEveryLoop(const Endpoint& at, bool accept_tls, std::vector<Handler> handlers);
   // Runs for ever.
   Task<> ExpireLoop();
+  // Its connections stay open.
+  void StopListening(uint32_t port_number);
   Task<> CloseAll();
 
   size_t connections() const;

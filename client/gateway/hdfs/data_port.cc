@@ -35,6 +35,12 @@ struct BlockRange : PieceStream {
   uint64_t index = 0;
 };
 
+// What is kept of a block that was sent, until the client has read it to its end.
+struct SentBlock {
+  uint64_t relayed = 0;  // the key to confirm; 0 if nothing was relayed
+  std::shared_ptr<ReadReports::Reader> reading;
+};
+
 // [begin, end) of a block that a reader was shown.
 Task<Result<BlockRange>> OpenRange(Context& context, const ByteStream& stream, const hadoop::BaseHeader& header,
                                    uint64_t begin, uint64_t end) {
@@ -64,7 +70,7 @@ Task<uint64_t> BeginRelay(HdfsContext& hdfs, const hadoop::ClientHeader& header)
 }
 
 // Once the response has left, a failure can only end the connection; that is kConnectionLost.
-Task<Status> SendBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::ReadBlock& request, uint64_t* relayed) {
+Task<Status> SendBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::ReadBlock& request, SentBlock* sent) {
   Context& context = hdfs.context;
   const bool stored_crcs = IsJavaClient(request.header().client()) && request.length() >= kLargeReadBytes;
   const uint32_t unit = stored_crcs ? kBlockSize : kCrcUnit;
@@ -75,6 +81,8 @@ Task<Status> SendBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::Read
   Result<ChunkBytes> piece;
   if (!range->done()) piece = co_await range->Next();
   if (!piece) co_return Fail(std::move(piece).error());
+  sent->reading = range->chunks->BeginReading(range->file);
+  sent->reading->ReportOnce();
 
   hadoop::BlockOpResponse response;
   response.set_status(kOpSuccess);
@@ -101,8 +109,9 @@ Task<Status> SendBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::Read
     const bool may_relay = stored_crcs && !context.options.secure();
     if (may_relay && header.sequence() == 1 && end - static_cast<uint64_t>(header.offset()) >= kMinRelayBytes) {
       const auto chunk = range->chunks->Cached(range->file, range->index);
-      if (chunk) *relayed = co_await BeginRelay(hdfs, request.header());
-      if (*relayed != 0) PICKET_CO_TRY(co_await RelayPackets(context, stream, *chunk, bytes.from, end, &header));
+      if (chunk) sent->relayed = co_await BeginRelay(hdfs, request.header());
+      if (sent->relayed != 0) PICKET_CO_TRY(co_await RelayPackets(context, stream, *chunk, bytes.from, end, &header));
+      sent->reading->NoteProgress();
       range->Seek(request.header().base().block().id() + static_cast<uint64_t>(header.offset()));
     }
     if (range->done()) continue;
@@ -125,6 +134,7 @@ Task<Status> SendChecksum(Context& context, ByteStream& stream, const hadoop::Ch
   if (!range) co_return Fail(std::move(range).error());
   auto checksum = co_await BlockChecksum(&*range, request.options().type() == kComposite);
   if (!checksum) co_return Fail(std::move(checksum).error());
+  range->chunks->BeginReading(range->file)->ReportOnce();
   hadoop::BlockOpResponse response;
   response.set_status(kOpSuccess);
   hadoop::BlockOpResponse::BlockChecksum* out = response.mutable_block_checksum();
@@ -138,7 +148,7 @@ Task<Status> SendChecksum(Context& context, ByteStream& stream, const hadoop::Ch
 }
 
 // `name` is set to that of the operation.
-Task<Status> RunDataOp(HdfsContext& hdfs, ByteStream& stream, std::string_view* name, uint64_t* relayed) {
+Task<Status> RunDataOp(HdfsContext& hdfs, ByteStream& stream, std::string_view* name, SentBlock* sent) {
   Context& context = hdfs.context;
   const auto start = co_await stream.Read(3);
   if (!start) co_return Fail(start.error());
@@ -152,6 +162,7 @@ Task<Status> RunDataOp(HdfsContext& hdfs, ByteStream& stream, std::string_view* 
   stream.NeverExpire();
   const auto slot = context.BeginStream();
   if (!slot) co_return Fail(slot.error());
+  stream.at_stop = ByteStream::AtStop::kAwait;
   if (op == kWriteBlock) {
     *name = "writeBlock";
     hadoop::WriteBlock request;
@@ -162,7 +173,7 @@ Task<Status> RunDataOp(HdfsContext& hdfs, ByteStream& stream, std::string_view* 
     *name = "readBlock";
     hadoop::ReadBlock request;
     PICKET_CO_TRY(ParseMessage("the request", bytes->view(), &request));
-    co_return co_await SendBlock(hdfs, stream, request, relayed);
+    co_return co_await SendBlock(hdfs, stream, request, sent);
   }
   if (op == kBlockChecksum) {
     *name = "blockChecksum";
@@ -203,6 +214,33 @@ Task<bool> AdmitDataClient(Context& context, ByteStream& stream) {
   co_return false;
 }
 
+// Returns whether the connection can take another operation.
+Task<bool> ServeDataOp(HdfsContext* hdfs, ByteStream* stream) {
+  Context* const context = &hdfs->context;
+  std::string_view name = "other";
+  SentBlock sent;
+  const Status done = co_await RunDataOp(*hdfs, *stream, &name, &sent);
+  context->counters.Count("data", name, done.has_value());
+  if (!done) {
+    if (done.error().code == Code::kConnectionLost) co_return false;
+    context->refusals.Add("data", {.operation = name, .host = stream->peer_host()}, done.error());
+    SendFailure(*stream, done.error());
+    stream->at_stop = ByteStream::AtStop::kLeaveOpen;
+    co_await stream->Linger();
+    co_return false;
+  }
+  if (name != "readBlock") co_return false;
+  // A reader sends a status, and may then use the connection again.
+  constexpr size_t kMaxStatusBytes = 64;
+  constexpr uint64_t kChecksumsOk = 6;
+  if (!co_await stream->AwaitRequest(context->options.idle_timeout)) co_return false;
+  const auto said = co_await stream->ReadDelimited(kMaxStatusBytes);
+  hadoop::Number status;
+  if (!said || !ParseMessage("the status", said->view(), &status)) co_return false;
+  if (status.value() == kChecksumsOk && sent.relayed != 0) hdfs->unconfirmed().Confirm(&context->env, sent.relayed);
+  co_return true;
+}
+
 }  // namespace
 
 Task<> ServeData(HdfsContext* hdfs, std::shared_ptr<ByteStream> stream) {
@@ -210,26 +248,10 @@ Task<> ServeData(HdfsContext* hdfs, std::shared_ptr<ByteStream> stream) {
   if (context->options.secure() && !co_await AdmitDataClient(*context, *stream)) co_return;
   const Nanos idle_timeout = context->options.idle_timeout;
   for (Nanos timeout = kRequestTimeout; co_await stream->AwaitRequest(timeout); timeout = idle_timeout) {
-    std::string_view name = "other";
-    uint64_t relayed = 0;
-    const Status done = co_await RunDataOp(*hdfs, *stream, &name, &relayed);
-    context->counters.Count("data", name, done.has_value());
-    if (!done) {
-      if (done.error().code == Code::kConnectionLost) co_return;
-      context->refusals.Add("data", {.operation = name, .host = stream->peer_host()}, done.error());
-      SendFailure(*stream, done.error());
-      co_await stream->Linger();
-      co_return;
-    }
-    if (name != "readBlock") co_return;
-    // A reader sends a status, and may then use the connection again.
-    constexpr size_t kMaxStatusBytes = 64;
-    constexpr uint64_t kChecksumsOk = 6;
-    if (!co_await stream->AwaitRequest(idle_timeout)) co_return;
-    const auto said = co_await stream->ReadDelimited(kMaxStatusBytes);
-    hadoop::Number status;
-    if (!said || !ParseMessage("the status", said->view(), &status)) co_return;
-    if (status.value() == kChecksumsOk && relayed != 0) hdfs->unconfirmed().Confirm(&context->env, relayed);
+    const bool reusable = co_await ServeDataOp(hdfs, stream.get());
+    if (stream->at_stop == ByteStream::AtStop::kAwait) hdfs->ExpectNextStep();
+    if (!reusable) co_return;
+    stream->at_stop = ByteStream::AtStop::kLeaveOpen;
   }
 }
 

@@ -23,9 +23,17 @@ struct HdfsContext {
     return PICKET_MUTANT(gateway_unconfirmed_of_all_loops) ? unconfirmed_reads : loops.front()->unconfirmed_reads;
   }
 
+  // The transfer of a file takes several connections and calls, and the gateway does not know which is the last. A
+  // stopping gateway therefore waits for the steps that are running, and a little for the next one.
+  static constexpr Nanos kWaitForNextStep = 2s;
+  void ExpectNextStep() { next_step_until = context.env.Now() + kWaitForNextStep; }
+  bool ExpectsStep() const { return writer_calls > 0 || context.env.Now() < next_step_until; }
+
   Context& context;
   std::vector<HdfsContext*> loops{this};                            // as Context::loops
   std::map<std::string, std::weak_ptr<BlockWriter>> block_writers;  // of the blocks that this loop is receiving
+  size_t writer_calls = 0;                                          // in progress
+  Mono next_step_until;
 
   // Used only on the first loop.
   UnconfirmedReads unconfirmed_reads{context.env};

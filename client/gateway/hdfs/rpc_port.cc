@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "client/gateway/base/waiting_client.h"
 #include "client/gateway/hadoop/rules.h"
 #include "client/gateway/hdfs/calls.h"
 #include "client/gateway/hdfs/mapping.h"
@@ -91,6 +92,8 @@ Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame
   caller->client_address = connection.stream->peer_host();
   RpcActor actor(connection.hdfs, std::move(*caller));
   actor.verified = std::move(verified);
+  // Java counts its retries, and Go's client does not. Nothing in a call tells hdfs-native from Java.
+  actor.names.escapes_colons = frame.header.retry_count() >= 0;
   actor.request.operation = info->operation;
   const std::unique_ptr<Message> response(call.response->New());
   Status done = call.about(actor, *request);
@@ -101,10 +104,21 @@ Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame
 }
 
 // `bytes` holds what `frame` points into.
-Task<> RunCall(std::shared_ptr<RpcConnection> connection, Calls::const_iterator call, RpcFrame frame, Buffer bytes) {
+Task<> RunCall(std::shared_ptr<RpcConnection> connection, Calls::const_iterator call, RpcFrame frame, Buffer bytes,
+               Mono arrived) {
   Context& context = connection->context;
   RequestInfo info{.operation = call->first};
-  const Status done = co_await Execute(*connection, call->second, frame, &info);
+  Task<Status> handler = Execute(*connection, call->second, frame, &info);
+  if (call->second.mutates)
+    handler = WaitingClient::ServeCall(&context, connection->stream, arrived, std::move(handler));
+  const bool of_writer =
+      call->first == "create" || call->first == "append" || call->first == "addBlock" || call->first == "complete";
+  if (of_writer) ++connection->hdfs.writer_calls;
+  const Status done = co_await std::move(handler);
+  if (of_writer) {
+    --connection->hdfs.writer_calls;
+    connection->hdfs.ExpectNextStep();
+  }
   if (!done) {
     info.host = connection->stream->peer_host();
     context.refusals.Add("rpc", info, done.error());
@@ -179,7 +193,8 @@ Task<Status> HandleFrame(std::shared_ptr<RpcConnection> connection, RpcFrame* fr
   }
   ++connection->stream->busy;
   connection->request_bytes += bytes.size();
-  connection->context.env.Spawn(RunCall(connection, call, std::move(*frame), std::move(bytes)));
+  connection->context.env.Spawn(
+      RunCall(connection, call, std::move(*frame), std::move(bytes), connection->stream->arrived()));
   co_return Status();
 }
 

@@ -51,7 +51,7 @@ void Exchange::AddHeader(std::string_view name, std::string_view value) {
 std::string Exchange::BeginHead(unsigned status, std::string_view type, std::optional<uint64_t> length) {
   begun_ = true;
   chunked_ = !length && request().http11;
-  keep_alive_ = !last_ && parser_.done() && request().keep_alive && request().http11;
+  keep_alive_ = !last_ && !stream_.stopping && parser_.done() && request().keep_alive && request().http11;
   if (!type.empty()) AddHeader("Content-Type", type);
   if (length && status != 204 && status != 304) AddHeader("Content-Length", std::to_string(*length));
   if (chunked_) AddHeader("Transfer-Encoding", "chunked");
@@ -102,6 +102,7 @@ Task<> ServeRequests(std::shared_ptr<ByteStream> stream, Nanos idle_timeout,
     Exchange http(*stream, idle_timeout);
     Status answered = co_await http.ReadHead();
     if (!answered && answered.error().code == Code::kConnectionLost) co_return;
+    stream->at_stop = ByteStream::AtStop::kAwait;
     std::optional<unsigned> status;
     if (!answered && answered.error().code == Code::kQuotaExceeded) status = 431;
     if (answered) answered = co_await answer(http);
@@ -110,6 +111,7 @@ Task<> ServeRequests(std::shared_ptr<ByteStream> stream, Nanos idle_timeout,
     timeout = http.idle_timeout();
     stream->ExpireAfter(timeout);
     co_await stream->Drained(0);
+    stream->at_stop = ByteStream::AtStop::kClose;
     if (http.reusable()) continue;
     if (!http.request_read()) co_await stream->Linger();
     co_return;

@@ -30,6 +30,8 @@ class Exchange {
     last_ = last;
   }
   Nanos idle_timeout() const { return idle_timeout_; }
+  // A stopping gateway does not wait for this request.
+  void MarkLongPoll() { stream_.at_stop = ByteStream::AtStop::kClose; }
   // `check` is called for each piece of a streamed body, and its error ends the transfer.
   void CheckEachPiece(std::function<Task<Status>()> check) { check_ = std::move(check); }
 

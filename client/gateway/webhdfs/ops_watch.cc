@@ -35,6 +35,7 @@ Task<Status> WatchOp(WebCall& call) {
   // Waiting watches must not fill the window of the user's connection to the master.
   const auto slot = call.actor.context.BeginStream();
   if (!slot) co_return Fail(slot.error());
+  call.http.MarkLongPoll();
 
   proto::WatchResponse page;
   const Status asked = co_await AsStatus(call.actor.fs.Watch(request), &page);

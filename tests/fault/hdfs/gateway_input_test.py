@@ -464,7 +464,7 @@ class Limits(InputTest):
         eventually(lambda: gateway.metric("picket_gateway_peers") == 2, "it knows the other gateway")
 
     def test_sigterm_costs_a_writer_nothing(self):
-        gateway, path = self.another_gateway(), f"{self.dir}/file"
+        gateway, path = self.another_gateway(drain_timeout="1s"), f"{self.dir}/file"
         client = Client(Settings([gateway.rpc, self.gateway.rpc], SUPERUSER, TIMEOUT_S, TIMEOUT_S), "DFSClient_test")
         self.addCleanup(client.close)
         stream = OutputStream.create(client, path, MIB)

@@ -71,7 +71,7 @@ class Loops(InputTest):
         self.assertEqual([rest_of(connection) for connection in uploads], [b""] * LOOPS)
 
     def test_a_gateway_that_is_stopped_removes_its_unfinished_uploads(self):
-        gateway = self.start()
+        gateway = self.start(drain_timeout="1s")
         for number in range(8):
             line = "PUT " + target("CREATE", f"{self.dir}/unfinished{number}", datanode="true")
             self.connect(gateway.http, request(line, f"Content-Length: {8 * MIB}")).send(bytes(2 * MIB))

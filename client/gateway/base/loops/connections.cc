@@ -58,6 +58,16 @@ void Connections::CloseIf(const std::function<bool(const PeerIdentity&)>& refuse
   }
 }
 
+size_t Connections::Drain() {
+  size_t awaited = 0;
+  for (const auto& stream : streams_) {
+    stream->stopping = true;
+    if (stream->at_stop == ByteStream::AtStop::kClose) stream->Close();
+    if (stream->at_stop == ByteStream::AtStop::kAwait) ++awaited;
+  }
+  return awaited;
+}
+
 void Connections::CloseAll() {
   closed_ = true;
   for (const auto& stream : streams_) stream->Close();

@@ -31,6 +31,8 @@ class Connections {
   // False if none is idle.
   bool CloseLongestIdle();
   void CloseIf(const std::function<bool(const PeerIdentity&)>& refused);
+  // One round of a stop: applies each connection's `at_stop`, and returns how many are to be waited for.
+  size_t Drain();
   // Also closes those that come later.
   void CloseAll();
 
