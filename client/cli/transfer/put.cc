@@ -151,7 +151,8 @@ int PutOrMove(Context& context, const std::vector<std::string>& args, bool move)
     AddRecursive(arguments);
     arguments.Flag("-L,--dereference", options.follow, "Follow symbolic links, which are skipped otherwise")
         .Flag("--links", options.links, "Store symbolic links as links")
-        .Flag("--publish-at-close", options.publish_at_close, "Hide the file until it is complete, also for standard input")
+        .Flag("--publish-at-close", options.publish_at_close,
+              "Hide the file until it is complete, also for standard input")
         .Flag("--no-sync", options.no_sync, "Do not wait for the replicas to sync to disk");
   }
   AddHdfsDirect(arguments);

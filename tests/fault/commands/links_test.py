@@ -220,7 +220,7 @@ class HiddenPaths(LinksTest):
     def test_an_overwrite_that_cannot_close_does_not_learn_where_its_directory_went(self) -> None:
         self.begin("overwriter", ORDINARY)
         os.mkfifo(self.local / "input")
-        for mode, change, cause in ("777", "touch {}/file", "has changed"), ("1777", "chown root {}/file", "sticky"):
+        for mode, change in ("777", "touch {}/file"), ("1777", "chown root {}/file"):
             directory, moved = f"{self.remote}/{mode}", f"{self.secret}/{mode}"
             self.cluster.ok("mkdir", directory)
             self.cluster.ok("chmod", mode, directory)
@@ -235,7 +235,7 @@ class HiddenPaths(LinksTest):
                     self.cluster.ok(*change.format(directory).split())
                     self.cluster.ok("mv", directory, moved)
                 refusal = writer.communicate(timeout=180)[0]
-            self.assertEqual((cause in refusal, "secret" in refusal), (True, False), refusal)
+            self.assertEqual(("was moved" in refusal, "secret" in refusal), (True, False), refusal)
 
 
 class Archive(LinksTest):

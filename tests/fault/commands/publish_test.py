@@ -5,7 +5,9 @@ import pathlib
 import subprocess
 from collections.abc import Iterator
 
-from harness import EXIT_FENCED, EXIT_OK, MIB, PICKET, ClusterTest, background, eventually, main
+from harness import EXIT_OK, MIB, PICKET, ClusterTest, background, eventually, main
+
+EXIT_FENCED = 5
 
 
 class Publishing(ClusterTest):
