@@ -21,7 +21,9 @@ picket_library(picket_sim_cluster
   COLD_FOLDERS runner
   LINK picket_sim picket_master picket_chunkserver picket_client_core picket_gateway picket_mount)
 # A run spends its time in the roles, so -O2 would cost the build more here than it saves the tests.
-target_compile_options(picket_sim_cluster PRIVATE $<$<CONFIG:Release>:-O1>)
+if(NOT CMAKE_CXX_FLAGS_RELEASE MATCHES "-O0")  # the precompiled header would not fit
+  target_compile_options(picket_sim_cluster PRIVATE $<$<CONFIG:Release>:-O1>)
+endif()
 target_compile_definitions(picket_sim_cluster_cold PRIVATE "PICKET_SCENARIOS=\"${CMAKE_CURRENT_SOURCE_DIR}/scenarios\"")
 
 picket_executable(picket-sim COLD SOURCES runner/picket_sim.cc LINK picket_sim_cluster CLI11::CLI11 picket_mutation_switch)

@@ -230,7 +230,9 @@ void Cluster::Boot(Node* node) {
     node->Start([this, i](Env& env) {
       auto process = std::make_unique<ClientProcess>(env, ClientOptions(master_endpoint()));
       if (shape_.gateways) {
-        PICKET_CHECK(process->gateway.emplace(env, GatewayOptions(*clients_[i], master_endpoint())).Start().has_value());
+        gateway::Options options = GatewayOptions(*clients_[i], master_endpoint());
+        options.s3 = Endpoint(options.host, gateway::kS3Port);
+        PICKET_CHECK(process->gateway.emplace(env, options).Start().has_value());
       }
       process->on_end = [this, i] { workload_->ProcessEnded(i); };
       env.Spawn(Work::Run(&env, &process->fs, this, i));

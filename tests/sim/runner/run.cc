@@ -160,7 +160,7 @@ RunResult Run(const Plan& plan, const RunOptions& options) {
   if (options.level == LogLevel::kDebug) config.log_ring_lines = 100'000;
   World world(config, plan.seed);
   Cluster::Shape shape = ToShape(plan.settings);
-  shape.gateways = std::ranges::count(plan.work, kGatewayWorkload) > 0;
+  shape.gateways = std::ranges::count(plan.work, kGatewayWorkload) + std::ranges::count(plan.work, kInterfaceWorkload) > 0;
   shape.prepare = options.prepare;
   CodingChecker coding(&world);
   world.AddObserver([&coding](Node&, const ProtocolEvent& event) { coding.OnEvent(event); });

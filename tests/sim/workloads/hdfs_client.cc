@@ -4,6 +4,7 @@
 
 #include "client/gateway/base/options.h"
 #include "client/gateway/hdfs/wire.h"
+#include "common/env/one_shot.h"
 
 namespace picket::sim {
 namespace {
@@ -22,7 +23,7 @@ Task<Result<std::unique_ptr<ByteStream>>> Dial(Env* env, std::string host, uint1
 }
 
 Task<Status> ReadInto(HdfsClient* client, ByteStream* stream, MessageLite* message) {
-  const ScopedTimer timer(client->env, client->timeout, [stream] { stream->Close(); });
+  const StreamTimeout timer(*stream, client->timeout);
   const auto bytes = co_await stream->ReadDelimited(kHdfsMessageLimit);
   if (!bytes) co_return Fail(bytes.error());
   co_return message == nullptr ? Status() : gateway::ParseMessage("the answer", bytes->view(), message);
@@ -50,12 +51,29 @@ Task<Result<std::unique_ptr<ByteStream>>> StartDataOp(HdfsClient* client, std::s
 Code CodeOfException(std::string_view name) {
   if (name.ends_with(".LeaseExpiredException")) return Code::kStaleGeneration;
   if (name.ends_with(".FileNotFoundException")) return Code::kNotFound;
+  if (name.ends_with(".FileAlreadyExistsException")) return Code::kAlreadyExists;
   if (name.ends_with(".AlreadyBeingCreatedException")) return Code::kLeaseConflict;
   return name.ends_with(".StandbyException") || name.ends_with(".RetriableException") ? Code::kUnavailable
                                                                                       : Code::kIoError;
 }
 
+Task<> ReportResponse(std::shared_ptr<ByteStream> stream, std::shared_ptr<OneShot<Status>> arrived) {
+  arrived->Set(co_await stream->Fill());
+}
+
 }  // namespace
+
+Task<Status> AwaitResponse(std::shared_ptr<ByteStream> stream, Nanos timeout, bool hides_disconnection) {
+  Env& env = stream->env();
+  if (!hides_disconnection) {
+    const StreamTimeout timer(*stream, timeout);
+    co_return co_await stream->Fill();
+  }
+  const auto arrived = std::make_shared<OneShot<Status>>(env);
+  env.Spawn(ReportResponse(stream, arrived));
+  const ScopedTimer timer(env, timeout, [arrived] { arrived->Set(Fail(Code::kDeadlineExceeded, "no response")); });
+  co_return co_await arrived->Wait();
+}
 
 HdfsClient::HdfsClient(Env& environment, std::vector<std::string> gateway_hosts, std::string user_name)
     : env(environment),
@@ -64,11 +82,12 @@ HdfsClient::HdfsClient(Env& environment, std::vector<std::string> gateway_hosts,
       name("DFSClient_" + ToHex(env.Random())) {}
 
 Task<Status> HdfsClient::CallAt(std::string host, std::string frames, MessageLite* response) {
-  const auto stream = co_await Dial(&env, std::move(host), gateway::kRpcPort);
+  const Result<std::shared_ptr<ByteStream>> stream = co_await Dial(&env, std::move(host), gateway::kRpcPort);
   if (!stream) co_return Fail(stream.error());
   (*stream)->Send(std::move(frames));
+  PICKET_CO_TRY(co_await AwaitResponse(*stream, timeout, hides_disconnection));
   {
-    const ScopedTimer timer(env, timeout, [&stream] { (*stream)->Close(); });
+    const StreamTimeout timer(**stream, timeout);
     PICKET_CO_TRY(co_await (*stream)->Read(4));
   }
   hadoop::ResponseHeader header;
@@ -108,7 +127,7 @@ Task<Status> HdfsClient::ReadBlock(hadoop::LocatedBlock block, std::string host,
   const auto stream = co_await StartDataOp(this, std::move(host), 81, request, &response);
   if (!stream) co_return Fail(stream.error());
   for (hadoop::PacketHeader header; !header.last();) {
-    const ScopedTimer timer(env, timeout, [&stream] { (*stream)->Close(); });
+    const StreamTimeout timer(**stream, timeout);
     const auto prefix = co_await (*stream)->Read(gateway::kPacketPrefixBytes);
     if (!prefix) co_return Fail(prefix.error());
     const auto rest = co_await (*stream)->Read(gateway::PacketSize(prefix->view()).value());

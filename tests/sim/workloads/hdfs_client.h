@@ -12,13 +12,31 @@
 
 namespace picket::sim {
 
+// Closes the stream unless the scope ends in time.
+class StreamTimeout {
+ public:
+  StreamTimeout(gateway::ByteStream& stream, Nanos timeout)
+      : timer_(stream.env(), timeout, [&stream, scope = std::weak_ptr(scope_)] {
+          if (!scope.expired()) stream.Close();
+        }) {}
+
+ private:
+  // A timer that has fired during a pause cannot be cancelled, and may run after the end of the scope.
+  const std::shared_ptr<Unit> scope_ = std::make_shared<Unit>();
+  const ScopedTimer timer_;
+};
+
+// Waits for the first byte of a gateway's response. After the timeout it closes the connection, unless it hides the
+// disconnection as a proxy may: then the connection stays open until the gateway responds.
+Task<Status> AwaitResponse(std::shared_ptr<gateway::ByteStream> stream, Nanos timeout, bool hides_disconnection);
+
 class HdfsClient {
  public:
   // `hosts` have gateways on the standard ports.
   HdfsClient(Env& env, std::vector<std::string> hosts, std::string user);
 
   // An exception is an error whose message begins with the class name: kStaleGeneration for LeaseExpiredException,
-  // kNotFound, kLeaseConflict, and kIoError for the rest.
+  // kNotFound, kAlreadyExists, kLeaseConflict, and kIoError for the rest.
   Task<Status> Call(std::string method, const google::protobuf::MessageLite& request,
                     google::protobuf::MessageLite* response = nullptr);
   // All that is readable of a file, through the gateway on `host`.
@@ -32,6 +50,7 @@ class HdfsClient {
   size_t gateway = 0;  // that calls go to
   int32_t next_call_id = 0;
   Nanos timeout = 20s;  // for each answer
+  bool hides_disconnection = false;
 
  private:
   Task<Status> CallAt(std::string host, std::string frames, google::protobuf::MessageLite* response);
@@ -73,7 +92,8 @@ class HdfsWriter {
   HdfsWriter(HdfsClient* client, std::string path, uint64_t pattern)
       : client_(client), path_(std::move(path)), pattern_(pattern) {}
 
-  Task<Status> Create(uint64_t block_size, uint32_t replication = 3);
+  // With `overwrite` it also creates missing parents.
+  Task<Status> Create(uint64_t block_size, uint32_t replication = 3, bool overwrite = false);
   Task<Status> Append();
   // Followed by an hflush or an hsync.
   Task<Status> Write(uint64_t size, bool sync);

@@ -11,12 +11,13 @@ constexpr uint64_t kWriterCrcUnit = 512;
 
 }  // namespace
 
-Task<Status> HdfsWriter::Create(uint64_t block_size, uint32_t replication) {
+Task<Status> HdfsWriter::Create(uint64_t block_size, uint32_t replication, bool overwrite) {
   hadoop::CreateRequest request;
   request.set_path(path_);
   request.mutable_permission()->set_value(0644);
   request.set_client(client_->name);
-  request.set_flags(1);
+  request.set_flags(overwrite ? 3 : 1);
+  request.set_parents(overwrite);
   request.set_replication(replication);
   request.set_block_size(block_size);
   hadoop::StatusResponse response;

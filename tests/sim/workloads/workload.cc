@@ -9,7 +9,7 @@ namespace picket::sim {
 namespace {
 
 using Maker = std::unique_ptr<Workload> (*)(const Surroundings&);
-constexpr std::array<std::pair<std::string_view, Maker>, 11> kAll = {{
+constexpr std::array<std::pair<std::string_view, Maker>, 12> kAll = {{
     {"write_read", MakeWriteRead},
     {"namespace_mix", MakeNamespaceMix},
     {"contest", MakeContest},
@@ -21,6 +21,7 @@ constexpr std::array<std::pair<std::string_view, Maker>, 11> kAll = {{
     {kMountWorkload, MakeMounts},
     {kCodingWorkload, MakeCoding},
     {kJobWorkload, MakeFencedJobs},
+    {kInterfaceWorkload, MakeInterfaces},
 }};
 
 }  // namespace

@@ -70,6 +70,7 @@ std::unique_ptr<Workload> MakeSnapshotWriters(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeGatewayStreams(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeMounts(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeFencedJobs(const Surroundings& surroundings);
+std::unique_ptr<Workload> MakeInterfaces(const Surroundings& surroundings);
 // The steps of MakeSnapshots, on files that are large enough for erasure coding, under changing policies.
 std::unique_ptr<Workload> MakeCoding(const Surroundings& surroundings);
 // Every client does the work of each.
@@ -83,6 +84,8 @@ inline constexpr std::string_view kJobWorkload = "fenced_jobs";
 inline constexpr std::string_view kCodingWorkload = "coding";
 // It needs a cluster with gateways, and runs only where it is named.
 inline constexpr std::string_view kGatewayWorkload = "gateway_streams";
+// It needs gateways too, and a network that does not delay requests to them. It runs only where it is named.
+inline constexpr std::string_view kInterfaceWorkload = "interfaces";
 const std::vector<std::string>& WorkloadNames();
 // REQUIRES: `names` are of WorkloadNames, at least one.
 std::unique_ptr<Workload> MakeWorkload(const std::vector<std::string>& names, const Surroundings& surroundings);
