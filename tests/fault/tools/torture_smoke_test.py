@@ -39,7 +39,7 @@ class Smoke(unittest.TestCase):
 
     def command(self, *more):
         return [TOOL, "run", "--seed", "1", "--dir", self.directory, "--clients", "3",
-                "--workloads", "sequential,records,contest", *more]
+                "--workloads", "sequential,records,contest", "--interfaces", "none", *more]
 
     def start_and_wait_for_faults(self):
         process = subprocess.Popen(self.command("--minutes", "5", "--faults", FAULTS + ",disk-full"), stdout=subprocess.DEVNULL,
@@ -125,6 +125,15 @@ class Smoke(unittest.TestCase):
         self.assertGreater(report["mounts"]["operations"]["update"]["ok"], 2)
         self.assertGreater(report["mounts"]["operations"]["read_counter"]["ok"], 0)
         self.assertTrue(report["faults"])
+        self.nothing_left()
+
+    def test_all_interfaces_agree(self):
+        done = subprocess.run(self.command("--minutes", "0.25", "--scenario", "interfaces", "--interfaces", "all", "--clients", "1",
+                                           "--chunkservers", "3", "--json"), capture_output=True, text=True, timeout=240)
+        self.assertEqual(done.returncode, 0, done.stdout[:3000] + done.stderr[-3000:])
+        checked = json.loads(done.stdout)["checked"]
+        self.assertGreater(checked["interface_rounds_judged"], 1)
+        self.assertLessEqual({"library", "cli", "s3", "webhdfs", "hdfs"}, set(checked["interfaces"].split(",")))
         self.nothing_left()
 
     def test_interrupted(self):

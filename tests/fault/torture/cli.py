@@ -13,6 +13,7 @@ import time
 from . import faults, programs, report, sandbox, scenarios, verdict
 from .cluster import SetupFailed
 from .coding import worker as coding
+from .interfaces import nodes as interface_nodes
 from .links import bridge
 from .mounts import nodes as mount_nodes
 from .run import Run, repro_command
@@ -62,6 +63,8 @@ def parser():
                      help=f"with an HDFS and an S3 client [{GATEWAYS} if picket-gateway is found, else 0]")
     run.add_argument("--mounts", type=int, metavar="N",
                      help=f"each with a client that locks and writes files in it [{MOUNTS} with FUSE and namespaces, else 0]")
+    run.add_argument("--interfaces", metavar="LIST", default="all",
+                     help="through which one more client uses the same names: a list with commas, all, or none [all]")
     run.add_argument("--secure", action="store_true", help="a cluster that requires TLS and certificates")
     run.add_argument("--production-timers", action="store_true", help="leases and time-outs as shipped; a long run")
     run.add_argument("--network", choices=("auto", "namespaces", "loopback"), default="auto",
@@ -110,6 +113,7 @@ def list_all():
     show("Faults", {name: fault.text for name, fault in faults.ALL.items()})
     worker = programs.find("picket-torture-worker")
     show("Workloads", user_workloads(worker) if worker else {"(picket-torture-worker not found)": ""})
+    show("Interfaces", interface_nodes.NAMES)
     show("Scenarios", {name: text for name, (text, _) in scenarios.SCENARIOS.items()})
     return EXIT_PASSED
 
@@ -167,6 +171,7 @@ def run(options, arguments):
     if options.mounts and options.no_mounts_reason:
         return fail(EXIT_CANNOT, f"no mounts here: {options.no_mounts_reason}; --mounts 0 does without")
     options.workloads = chosen("workload", options.workloads, list(user_workloads(options.programs["picket-torture-worker"])))
+    options.interfaces = chosen("interface", options.interfaces, list(interface_nodes.NAMES))
     options.preload = options.programs["libpicket-failpoints.so"] is not None
     options.small_disk = "disk-full" in options.fault_names
     options.arguments = arguments

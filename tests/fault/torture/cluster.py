@@ -12,6 +12,7 @@ import time
 from . import settings
 from .coding import worker as coding
 from .group.members import Group
+from .interfaces import nodes as interfaces
 from .links.loopback import HOST, free_port
 from .mounts.nodes import Mounts
 from .node import Node
@@ -46,7 +47,7 @@ def superuser():
 
 class Cluster:
     def __init__(self, directory, programs, network, events, options):
-        """options: masters, chunkservers, clients, gateways, mounts, workloads, seed, production_timers,
+        """options: masters, chunkservers, clients, gateways, mounts, interfaces, workloads, seed, production_timers,
         preload (of disk faults), small_disk, secure."""
         self.directory = directory
         self.programs = programs
@@ -72,6 +73,8 @@ class Cluster:
         self.s3_clients = [self._s3_client()] if serves_s3 else []
         self.coding_clients = [self._coding_client()] if options.chunkservers >= coding.CHUNKSERVERS_MIN else []
         self.mounts = Mounts(self, options.mounts, {"PICKET_MASTER": self.master_list, **self._login})
+        self.interface_clients = [interfaces.make_client(self, superuser(), {
+            "PICKET_MASTER": self.master_list, **self._login})] if options.interfaces else []
         self.finals = [self.final, *([self._hdfs_client("h-final", "final", "--final")] if self.gateways else []),
                        *self.mounts.finals]
 
@@ -86,7 +89,8 @@ class Cluster:
 
     @property
     def clients(self):
-        return [*self.workers, *self.hdfs_clients, *self.s3_clients, *self.coding_clients, *self.mounts.clients]
+        return [*self.workers, *self.hdfs_clients, *self.s3_clients, *self.coding_clients, *self.mounts.clients,
+                *self.interface_clients]
 
     @property
     def nodes(self):
@@ -135,6 +139,7 @@ class Cluster:
                           {key: os.environ[key] for key in PASSED_ON if key in os.environ})
         host, ports = node.address.partition(":")[0] or HOST, [free_port() for _ in range(4)]
         node.listen = node.address = f"{host}:{ports[0]}"
+        node.http_address = f"{host}:{ports[2]}"
         node.s3_address = f"{host}:{ports[3]}"
         self._configure(node, settings.gateway(host, ports, self.master_list, setting_names(program))
                         + (settings.secure_gateway(host, self.credentials(name), superuser()) if self._login else ""))

@@ -17,7 +17,7 @@ class Node:
     def __init__(self, name, role, argv, log, network, events, environment=None):
         self.name = name
         self.role = role  # "master", "etcd", "chunkserver", "worker", "gateway", "hdfs-client", "mount", "mount-client",
-        # "coding-client", "s3-client"
+        # "coding-client", "s3-client", "interfaces-client"
         self.listen = ""
         self.address = ""
         self.argv = list(argv)

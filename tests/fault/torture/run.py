@@ -229,6 +229,7 @@ def repro_command(options):
              "--chunkservers", str(options.chunkservers), "--clients", str(options.clients),
              "--gateways", str(options.gateways), "--mounts", str(options.mounts),
              "--faults", ",".join(options.fault_names) or "none", "--workloads", ",".join(options.workloads)]
+    words += ["--interfaces", ",".join(options.interfaces) or "none"]
     if options.masters > 1:
         words += ["--masters", str(options.masters)]
     if options.secure:

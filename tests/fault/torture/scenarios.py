@@ -10,6 +10,9 @@ SCENARIOS = {
     "processes": ("processes die and stop", lambda fault: fault.__module__.endswith(".process")),
     "gateways": ("only gateways die and stop, which must cost the HDFS writer no error",
                  lambda fault: fault.name.endswith("-gateway")),
+    "interfaces": ("gateways, masters, mounts and clients die and stop, so that clients time out and retry elsewhere",
+                   lambda fault: fault.__module__.endswith(".process")
+                   and fault.name.endswith(("-gateway", "-master", "-mount", "-client"))),
     "mounts": ("only mounts die and stop", lambda fault: fault.name.endswith("-mount")),
     "failover": ("masters and etcd die, stop and are cut off; for --masters 3",
                  lambda fault: fault.__module__.endswith(".group") or fault.name in (

@@ -1,8 +1,8 @@
 """The judge of a run: from the histories alone, was every promise kept? See README.md, "The checker"."""
 
 from . import (checker_appends, checker_coding, checker_counters, checker_figures, checker_files, checker_hdfs,
-               checker_history, checker_mounts, checker_names, checker_records, checker_registers, checker_s3,
-               checker_snapshots, checker_tokens)
+               checker_history, checker_interfaces, checker_mounts, checker_names, checker_records, checker_registers,
+               checker_s3, checker_snapshots, checker_tokens)
 
 FATAL = {"INTEGRITY": "integrity", "HISTORY_LOST": "history-lost"}
 
@@ -24,6 +24,7 @@ def check(run_dir):
     s3_winners = checker_s3.check(run_dir, violations)
     through_mounts = checker_mounts.check(run_dir, violations)
     coded_reads = checker_coding.check(run_dir, violations)
+    through_interfaces = checker_interfaces.check(run_dir, violations)
     return {"violations": violations.found,
             "operations": checker_figures.operations_by_outcome(history),
             "operations_checked": len(history.operations),
@@ -31,6 +32,7 @@ def check(run_dir):
             **({"s3_winners_checked": s3_winners} if s3_winners else {}),
             **({"mount_operations_checked": through_mounts} if through_mounts else {}),
             **({"coded_reads_checked": coded_reads} if coded_reads else {}),
+            **through_interfaces,
             "trees_judged": judged,
             "trees_undecided": undecided,
             "refusals": checker_figures.refusals_by_code(history),

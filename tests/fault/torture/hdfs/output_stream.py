@@ -52,8 +52,8 @@ class OutputStream:
         self._unacknowledged: collections.deque[Packet] = collections.deque()
 
     @classmethod
-    def create(cls, client: Client, path: str, block_size: int) -> OutputStream:
-        request = {1: path, 2: {1: 0o644}, 3: client.name, 4: 1, 5: True, 6: 3, 7: block_size}
+    def create(cls, client: Client, path: str, block_size: int, overwrite: bool = False) -> OutputStream:
+        request = {1: path, 2: {1: 0o644}, 3: client.name, 4: 3 if overwrite else 1, 5: True, 6: 3, 7: block_size}
         return cls(client, path, client.call("create", request).message(1))
 
     @classmethod

@@ -6,6 +6,7 @@
 
 #include <cstdio>
 
+#include "tests/fault/torture/worker/interfaces.h"
 #include "tests/fault/torture/worker/workload.h"
 
 namespace picket::torture {
@@ -23,6 +24,8 @@ struct Arguments {
   uint64_t max_mib = 48;
   uint32_t timeout_ms = 30000;
   bool list = false;
+  bool serve_model = false;
+  bool serve_steps = false;
 };
 
 const Workload* Find(std::string_view name) {
@@ -94,7 +97,11 @@ int main(int argc, char** argv) {
   app.add_option("--root", arguments.root, "directory in the cluster, last part the workload's name");
   app.add_option("--max-mib", arguments.max_mib, "of finished files that it leaves behind");
   app.add_option("--timeout-ms", arguments.timeout_ms, "of one operation");
+  app.add_flag("--serve-model", arguments.serve_model, "plan and judge rounds through all interfaces, from standard input");
+  app.add_flag("--serve-steps", arguments.serve_steps, "carry out steps of such rounds, from standard input");
   CLI11_PARSE(app, argc, argv);
+  if (arguments.serve_model) return ServeModel();
+  if (arguments.serve_steps) return ServeSteps();
   if (arguments.list) return List();
   const Workload* workload = Find(arguments.workload);
   if (workload == nullptr || arguments.history.empty() || arguments.root.empty()) {

@@ -1,0 +1,1 @@
+"""The workload that uses the same names through all interfaces."""
