@@ -24,6 +24,7 @@ namespace {
 constexpr int kMaxAuditItems = 16384;  // more than any handler accepts
 // So that one invalid request cannot fill the queue.
 constexpr size_t kMaxItemsOfFailedRequest = 64;
+constexpr size_t kMaxResolvedItems = 64;  // each takes a walk to the root
 constexpr size_t kMaxReasonBytes = 512;
 constexpr size_t kUsualLineBytes = 240;
 
@@ -115,6 +116,9 @@ void DescribeSender(const RpcRequest& request, bool admitted, AuditFields* out) 
   }
 }
 
+// Such a request has done nothing, and its repetition is logged.
+bool IsRepeatedAtOnce(const Error& error) { return error.code == Code::kOvertaken; }
+
 void DescribeFailure(const Error& error, AuditFields* out) {
   out->Text("result", CodeName(error.code));
   if (error.code == Code::kPermissionDenied) out->Text("reason", AbbreviatedMessage(error.message, kMaxReasonBytes));
@@ -158,8 +162,8 @@ void DescribeCredential(proto::Method method, const std::string& body, AuditFiel
 // Describes the request at once, because its handler consumes it.
 class AuditRecord final : public RequestRecord {
  public:
-  AuditRecord(AuditLog* log, const RpcRequest& request, bool admitted)
-      : log_(*log), method_(request.method), routine_(IsRoutine(method_)) {
+  AuditRecord(AuditLog* log, const Namespace* names, const RpcRequest& request, bool admitted)
+      : log_(*log), method_(request.method), routine_(IsRoutine(method_)), names_(routine_ ? nullptr : names) {
     line_.Reserve(kUsualLineBytes);
     DescribeSender(request, admitted, &line_);
     if (request.message == nullptr) {
@@ -182,12 +186,13 @@ class AuditRecord final : public RequestRecord {
     const int count = std::min(fields.CountItems(*request.message), kMaxAuditItems);
     for (int i = 0; i < count; ++i) {
       items_.push_back({method_});
-      fields.DescribeItem(*request.message, i, &items_.back().fields);
+      fields.DescribeItem(*request.message, i, NamesForItem(), &items_.back().fields);
     }
   }
 
   void Finish(const Result<RpcReply>& reply) override {
     if (routine_ && (reply || reply.error().code != Code::kPermissionDenied)) return;
+    if (!reply && IsRepeatedAtOnce(reply.error())) return;
     if (items_.empty()) {
       reply ? DescribeSuccess(method_, reply->body, &line_) : DescribeFailure(reply.error(), &line_);
       if (reply) DescribeCredential(method_, reply->body, &line_);
@@ -200,6 +205,7 @@ class AuditRecord final : public RequestRecord {
     reply ? DescribeOutcomes(reply->body) : FailItems(reply.error());
     AuditFields line;
     for (const Item& item : items_) {
+      if (item.repeated) continue;
       line = line_;
       log_.Write(line.Add(item.fields));
     }
@@ -209,12 +215,15 @@ class AuditRecord final : public RequestRecord {
   struct Item {
     proto::Method method;
     AuditFields fields = {};
+    bool repeated = false;
   };
 
-  static const RequestFields& DescribeOperation(proto::Method method, const google::protobuf::Message& request,
-                                                AuditFields* out) {
+  const Namespace* NamesForItem() const { return items_.size() <= kMaxResolvedItems ? names_ : nullptr; }
+
+  const RequestFields& DescribeOperation(proto::Method method, const google::protobuf::Message& request,
+                                         AuditFields* out) const {
     const AuditedMethod& audited = *FindAudited(method);
-    audited.fields.Describe(request, &out->Text("op", audited.name));
+    audited.fields.Describe(request, NamesForItem(), &out->Text("op", audited.name));
     return audited.fields;
   }
 
@@ -239,11 +248,12 @@ class AuditRecord final : public RequestRecord {
     if (method_ == proto::FILE_BATCH) batch.ParseFromString(body);
     if (method_ == proto::STAT_MANY || method_ == proto::MKDIR_MANY) names.ParseFromString(body);
     for (int i = 0; i < std::ssize(items_); ++i) {
-      auto& [method, fields] = items_[static_cast<size_t>(i)];
+      auto& [method, fields, repeated] = items_[static_cast<size_t>(i)];
       if (i < users.imports_size())
         fields.Text("outcome", proto::ImportedUser::Outcome_Name(users.imports(i).outcome()));
       if (i < batch.outcomes_size()) {
         const auto& outcome = batch.outcomes(i);
+        repeated = outcome.has_error() && IsRepeatedAtOnce(FromProto(outcome.error()));
         outcome.has_error() ? DescribeFailure(FromProto(outcome.error()), &fields)
                             : DescribeSuccess(method, outcome.response(), &fields);
       } else if (i >= names.outcomes_size() || names.outcomes(i).has_status()) {
@@ -259,6 +269,7 @@ class AuditRecord final : public RequestRecord {
   AuditLog& log_;
   const proto::Method method_;
   bool routine_;
+  const Namespace* const names_;
   bool begins_object_ = false;
   AuditFields line_;  // with items, what their lines share
   std::vector<Item> items_;
@@ -311,9 +322,9 @@ bool IsRoutine(proto::Method method) {
   }
 }
 
-RpcServer::Recorder AuditRequests(AuditLog* log) {
-  return [log](const RpcRequest& request, const Error* refusal) {
-    return std::make_unique<AuditRecord>(log, request, refusal == nullptr);
+RpcServer::Recorder AuditRequests(AuditLog* log, const Namespace* names) {
+  return [log, names](const RpcRequest& request, const Error* refusal) {
+    return std::make_unique<AuditRecord>(log, names, request, refusal == nullptr);
   };
 }
 

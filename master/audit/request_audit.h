@@ -9,10 +9,12 @@
 
 namespace picket {
 
+class Namespace;
+
 // Steps of write sessions, traffic between servers and periodic status queries. They are logged only if denied.
 bool IsRoutine(proto::Method method);
 
-// The log must outlive the server's requests.
-RpcServer::Recorder AuditRequests(AuditLog* log);
+// Both must outlive the server's requests.
+RpcServer::Recorder AuditRequests(AuditLog* log, const Namespace* names = nullptr);
 
 }  // namespace picket

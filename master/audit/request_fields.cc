@@ -7,7 +7,9 @@
 #include <array>
 
 #include "common/base/ids.h"
+#include "common/base/inode_path.h"
 #include "common/base/mutation.h"
+#include "master/namespace/namespace.h"
 
 namespace picket {
 namespace {
@@ -94,13 +96,31 @@ std::string ElementText(const google::protobuf::Message& message, const FieldDes
   }
 }
 
+// Empty if the inode has no name.
+std::string AbsolutePathOf(const Namespace* names, const InodePath& given) {
+  if (names == nullptr || PICKET_MUTANT(audit_absolute_paths)) return "";
+  const std::optional<Path> path = names->PathOf(InodeId(given.inode)).value_or(std::nullopt);
+  if (!path) return "";
+  return path->is_root() && !given.below.empty() ? std::string(given.below) : path->ToString().append(given.below);
+}
+
+// An inode's ID would tell nothing once it is deleted.
+void DescribeText(std::string_view key, std::string_view text, const Namespace* names, AuditFields* out) {
+  std::string absolute;
+  if (key == "path" || key == "to" || key == "source") {
+    const auto given = ParseInodePath(text, text.starts_with(kAtPathPrefix) ? kAtPathPrefix : kInodePathPrefix);
+    if (given) absolute = AbsolutePathOf(names, *given);
+  }
+  out->Text(key, absolute.empty() ? text : absolute);
+}
+
 void DescribeValue(const google::protobuf::Message& message, const FieldDescriptor* field, std::string_view key,
-                   AuditFields* out) {
+                   const Namespace* names, AuditFields* out) {
   const auto& values = *message.GetReflection();
   std::string scratch;
   switch (field->cpp_type()) {
     case FieldDescriptor::CPPTYPE_STRING:
-      out->Text(key, values.GetStringReference(message, field, &scratch));
+      DescribeText(key, values.GetStringReference(message, field, &scratch), names, out);
       break;
     case FieldDescriptor::CPPTYPE_MESSAGE:
       out->Text(key, MessageText(values.GetMessage(message, field)));
@@ -128,7 +148,8 @@ void DescribeValue(const google::protobuf::Message& message, const FieldDescript
 
 }  // namespace
 
-RequestFields::RequestFields(const google::protobuf::Descriptor& type) {
+RequestFields::RequestFields(const google::protobuf::Descriptor& type)
+    : path_(type.FindFieldByName("path")), inode_(type.FindFieldByName("inode")) {
   for (int i = 0; i < type.field_count(); ++i) {
     const FieldDescriptor& field = *type.field(i);
     if (const std::string_view key = ItemKeyOf(field); !key.empty()) items_ = {&field, key};
@@ -145,12 +166,16 @@ bool RequestFields::IsLogged(const FieldDescriptor& field) {
   return !AuditKeyOf(field).empty() || !ItemKeyOf(field).empty();
 }
 
-void RequestFields::Describe(const google::protobuf::Message& request, AuditFields* out) const {
-  Describe(request, fields_, out);
+void RequestFields::Describe(const google::protobuf::Message& request, const Namespace* names, AuditFields* out) const {
+  const auto& values = *request.GetReflection();
+  if (path_ != nullptr && inode_ != nullptr && !values.HasField(request, path_) && values.HasField(request, inode_)) {
+    out->Text("path", AbsolutePathOf(names, {values.GetUInt64(request, inode_), ""}));
+  }
+  Describe(request, fields_, names, out);
 }
 
 void RequestFields::Describe(const google::protobuf::Message& message, const std::vector<Field>& fields,
-                             AuditFields* out) {
+                             const Namespace* names, AuditFields* out) {
   const auto& values = *message.GetReflection();
   for (const auto& [field, key, inner] : fields) {
     if (field->is_repeated()) {
@@ -160,9 +185,9 @@ void RequestFields::Describe(const google::protobuf::Message& message, const std
       }
       out->Text(key, text);
     } else if (!inner.empty()) {
-      Describe(values.GetMessage(message, field), inner, out);
+      Describe(values.GetMessage(message, field), inner, names, out);
     } else if (key == "action" || values.HasField(message, field)) {
-      DescribeValue(message, field, key, out);
+      DescribeValue(message, field, key, names, out);
     }
   }
 }
@@ -171,8 +196,9 @@ int RequestFields::CountItems(const google::protobuf::Message& request) const {
   return items_.descriptor == nullptr ? 0 : request.GetReflection()->FieldSize(request, items_.descriptor);
 }
 
-void RequestFields::DescribeItem(const google::protobuf::Message& request, int index, AuditFields* out) const {
-  out->Text(items_.key, ElementText(request, items_.descriptor, index));
+void RequestFields::DescribeItem(const google::protobuf::Message& request, int index, const Namespace* names,
+                                 AuditFields* out) const {
+  DescribeText(items_.key, ElementText(request, items_.descriptor, index), names, out);
 }
 
 }  // namespace picket

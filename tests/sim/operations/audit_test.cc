@@ -4,6 +4,7 @@
 
 #include <sstream>
 
+#include "common/base/inode_path.h"
 #include "master/audit/request_audit.h"
 #include "master/audit/request_fields.h"
 #include "proto/many_names.pb.h"
@@ -93,6 +94,22 @@ TEST_F(Audit, EachItemOfABatchHasItsOwnLineAndResult) {
                                            HasSubstr(R"("op":"STAT_MANY","path":"/missing","result":"NOT_FOUND")"),
                                            HasSubstr(R"("op":"RESERVE_FILE","path":"/","result":"SKIPPED")"),
                                            HasSubstr(R"("op":"RESERVE_FILE","path":"/missing","result":"OK")")));
+}
+
+TEST_F(Audit, WhatIsNamedByAnInodeIsLoggedWithItsPath) {
+  const uint64_t root = Do(fs_->Stat("/")).value().inode();
+  const uint64_t directory = Do(fs_->Mkdir("/d", false, 0755)).value().inode();
+  ASSERT_TRUE(Do(fs_->WriteFile("/d/f", Buffer::Copy("x"), {})));
+  proto::GetFileRequest read;
+  read.set_inode(Do(fs_->Stat("/d/f")).value().inode());
+  Lines(master());
+  ASSERT_TRUE(Do(fs_->Ask<proto::GetFileResponse>(proto::GET_FILE, read)));
+  ASSERT_TRUE(Do(fs_->Rename(PathAt(directory, "f"), PathAt(root, "g"), false)));
+  ASSERT_TRUE(Do(fs_->Remove(fmt::format("inode:{}", directory), false, true)));
+  ASSERT_FALSE(Do(fs_->Stat(PathAt(directory))));
+  EXPECT_THAT(Lines(master()), ElementsAre(HasSubstr(R"("op":"GET_FILE","path":"/d/f","inode":)"),
+                                           HasSubstr(R"("op":"RENAME","path":"/d/f","to":"/g")"),
+                                           HasSubstr(R"("op":"DELETE","path":"/d")"), HasSubstr(PathAt(directory))));
 }
 
 TEST_F(Audit, ARefusedClaimIsNotLoggedAsTheUser) {
