@@ -11,6 +11,12 @@ namespace {
 
 constexpr uint64_t kSmallPart = 64 << 10;
 
+Task<Status> SyncAndPublish(picket::RandomWriter* file, LengthPublisher* publisher, uint64_t length) {
+  PICKET_CO_TRY(co_await file->Sync());
+  co_await publisher->Publish(length);
+  co_return Status();
+}
+
 }  // namespace
 
 Result<> BlockingRandomWriter::WriteAt(uint64_t offset, const void* data, size_t size) {
@@ -27,6 +33,7 @@ Result<> BlockingRandomWriter::WriteAt(uint64_t offset, const void* data, size_t
     bytes += part;
     size -= part;
     written_ += part;
+    end_ = std::max(end_, offset);
   }
   return {};
 }
@@ -38,14 +45,19 @@ Result<> BlockingRandomWriter::Flush() {
 }
 
 Result<> BlockingRandomWriter::Sync() {
-  auto done = loop_->Run<Status>([file = file_.get()](FileSystem&) { return file->Sync(); });
+  auto done = loop_->Run<Status>([this](FileSystem& files) {
+    if (!publisher_) publisher_ = std::make_unique<LengthPublisher>(files, file_->status());
+    return SyncAndPublish(file_.get(), publisher_.get(), end_);
+  });
   if (!done) return PublicFailure(done.error());
   return {};
 }
 
 Result<FileStatus> BlockingRandomWriter::Close() {
-  auto status =
-      loop_->Run<picket::Result<proto::FileStatus>>([file = file_.get()](FileSystem&) { return file->Close(); });
+  auto status = loop_->Run<picket::Result<proto::FileStatus>>([this](FileSystem&) {
+    publisher_.reset();
+    return file_->Close();
+  });
   if (!status) return PublicFailure(status.error());
   return Public(*status, path_);
 }

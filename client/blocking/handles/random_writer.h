@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/blocking/loop_thread.h"
+#include "client/core/length_publisher.h"
 #include "picket/client.h"
 
 namespace picket::client {
@@ -14,7 +15,10 @@ class BlockingRandomWriter final : public RandomWriter {
  public:
   BlockingRandomWriter(std::shared_ptr<LoopThread> loop, std::unique_ptr<picket::RandomWriter> file, std::string path)
       : loop_(std::move(loop)), file_(std::move(file)), path_(std::move(path)), warnings_(file_->warnings()) {}
-  ~BlockingRandomWriter() override { loop_->Dispose(std::move(file_)); }
+  ~BlockingRandomWriter() override {
+    if (publisher_) loop_->Dispose(std::move(publisher_));
+    loop_->Dispose(std::move(file_));
+  }
 
   Result<> WriteAt(uint64_t offset, const void* data, size_t size) override;
   Result<> Flush() override;
@@ -26,7 +30,9 @@ class BlockingRandomWriter final : public RandomWriter {
  private:
   const std::shared_ptr<LoopThread> loop_;
   std::unique_ptr<picket::RandomWriter> file_;
+  std::unique_ptr<LengthPublisher> publisher_;
   const std::string path_;
+  uint64_t end_ = 0;  // of the furthest write
   uint64_t written_ = 0;
   std::vector<std::string> warnings_;
 };

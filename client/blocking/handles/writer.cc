@@ -5,6 +5,7 @@
 
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
+#include "client/core/length_publisher.h"
 #include "client/core/session/packet.h"
 #include "client/core/streams.h"
 #include "common/base/check.h"
@@ -28,6 +29,7 @@ struct BlockingWriter::File {
   }
 
   Task<picket::Result<proto::FileStatus>> TakeClose(Buffer gathered) {
+    publisher.reset();
     PICKET_CO_TRY(co_await Take(std::move(gathered), nullptr));
     auto status = co_await writer->Close();
     Learn();
@@ -55,6 +57,13 @@ struct BlockingWriter::File {
     co_return status;
   }
 
+  Task<Status> TakeSync(FileSystem files, Buffer gathered) {
+    PICKET_CO_TRY(co_await Take(std::move(gathered), &FileWriter::Sync));
+    if (!publisher) publisher.emplace(files, writer->status());
+    co_await publisher->Publish(writer->status().length() + writer->bytes_written());
+    co_return Status();
+  }
+
   Task<Status> PublishLength(FileSystem files) const {
     const uint64_t length = writer->status().length() + writer->bytes_written();
     co_return co_await streams::PublishLength(&files, NameIn(files), length);
@@ -69,6 +78,7 @@ struct BlockingWriter::File {
 
   const std::unique_ptr<FileWriter> writer;
   std::optional<FifoLock> turns;
+  std::optional<LengthPublisher> publisher;
   // As of the last task, so the caller may read them while none runs.
   uint64_t acknowledged = 0;
   std::vector<std::string> warnings;
@@ -147,10 +157,17 @@ Result<> BlockingWriter::Advance(size_t size) {
 }
 
 Result<> BlockingWriter::Flush() { return Pass(&FileWriter::Flush); }
-Result<> BlockingWriter::Sync() { return Pass(&FileWriter::Sync); }
+
+Result<> BlockingWriter::Sync() {
+  // A program for Hadoop asks for the length itself.
+  if (closing_ == Closing::kAsHdfs) return Pass(&FileWriter::Sync);
+  auto status = Run<void>([&](FileSystem& files) { return file_->TakeSync(files, TakeGathered()); });
+  if (!status) return Ends(status.error());
+  return {};
+}
 
 Result<> BlockingWriter::SyncAndPublishLength() {
-  if (auto synced = Sync(); !synced) return synced;
+  if (auto synced = Pass(&FileWriter::Sync); !synced) return synced;
   auto status = Run<void>([&](FileSystem& files) { return file_->PublishLength(files); });
   if (!status) return PublicFailure(status.error());
   return {};
@@ -166,7 +183,10 @@ Result<FileStatus> BlockingWriter::Close() {
 }
 
 Result<> BlockingWriter::Abandon() {
-  auto status = Run<void>([&](FileSystem&) { return file_->writer->Abandon(); });
+  auto status = Run<void>([&](FileSystem&) {
+    file_->publisher.reset();
+    return file_->writer->Abandon();
+  });
   // A writer that can't be given up is as it was.
   if (!status && status.error().code == Code::kInvalidArgument) return PublicFailure(status.error());
   TakeGathered();

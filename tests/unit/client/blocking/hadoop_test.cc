@@ -5,6 +5,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <thread>
 
 #include "tests/unit/client/local_cluster.h"
 
@@ -34,6 +35,19 @@ TEST(HadoopSession, SharesFilesAndHandlesWithAClient) {
     EXPECT_EQ(file.reader->ReadPiecesAt(1, SIZE_MAX, take).value(), content.size() - 1);
     EXPECT_EQ(file.reader->Reader::ReadPiecesAt(2, SIZE_MAX, take).value(), content.size() - 2);
     EXPECT_TRUE(read == content.substr(1) + content.substr(2));
+
+    // Other writers need not ask for the length. Their sync waits for it only briefly.
+    const auto comes_to_list = [&](uint64_t length) {
+      for (int attempt = 0; attempt < 600; ++attempt) {
+        if (session.GetFileInfo("/native").value().value().length == length) return true;
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+      }
+      return false;
+    };
+    const auto native = client->Create("/native", {}).value();
+    EXPECT_TRUE(native->Write("synced") && native->Sync() && comes_to_list(6) && native->Close());
+    const auto random = client->OpenForWrite("/native").value();
+    EXPECT_TRUE(random->WriteAt(8, "more") && random->Sync() && comes_to_list(12) && random->Close());
 
     ASSERT_TRUE(session.RecoverLease("/log"));
     EXPECT_TRUE(session.ExceptionOf(writer->Close().error(), "/log").class_name.ends_with(".LeaseExpiredException"));
