@@ -5,6 +5,7 @@
 #include "client/mount/operations/files.h"
 #include "client/mount/operations/metadata.h"
 #include "client/mount/operations/open_file_reports.h"
+#include "client/mount/operations/path_walks.h"
 #include "client/mount/operations/reads.h"
 #include "client/mount/state/interruptible.h"
 #include "client/mount/state/progress_watch.h"
@@ -25,7 +26,7 @@ struct Mount::Parts {
   template <class T>
   Task<Result<T>> NotingStale(uint32_t pid, Task<Result<T>> call) {
     auto result = co_await std::move(call);
-    if (!result && IsFenced(result.error().code) && !PICKET_MUTANT(mount_proof_after_stale)) cache.NoteStale(pid);
+    if (!result && IsFenced(result.error().code) && !PICKET_MUTANT(mount_proof_after_stale)) walks.NoteStale(pid);
     co_return result;
   }
   template <class T>
@@ -38,6 +39,16 @@ struct Mount::Parts {
   Task<Result<T>> AfterFindingRoot(UserRef user, Task<Result<T>> call) {
     const Client client = attachment.As(user);
     PICKET_CO_TRY(co_await FindRoot(client.get()));
+    co_return co_await std::move(call);
+  }
+  // For a change of the node's own attributes.
+  template <class T>
+  Task<Result<T>> RunAt(const Caller& caller, NodeId node, Task<Result<T>> call) {
+    return Run(caller, AfterArriving(caller, node, std::move(call)));
+  }
+  template <class T>
+  Task<Result<T>> AfterArriving(Caller caller, NodeId node, Task<Result<T>> call) {
+    PICKET_CO_TRY(co_await walks.ArriveAt(std::move(caller), node));
     co_return co_await std::move(call);
   }
   Task<Status> FindRoot(FileSystem* client);
@@ -85,6 +96,7 @@ struct Mount::Parts {
   Names names{env, options, attachment, nodes, fence, cache, revalidation};
   Files files{env, options, attachment, nodes, handles, fence, revalidation, sessions, writes, locks, names};
   Directories directories{env, options, cache, nodes, handles};
+  PathWalks walks{env, options, attachment, nodes, cache, names, files, directories};
   Metadata metadata{env, attachment, nodes, handles, fence, cache, revalidation, writes};
 };
 
@@ -156,8 +168,9 @@ Counters Mount::counters() const {
 Task<Result<Entry>> Mount::Parts::Lookup(Caller caller, NodeId parent, std::string name) {
   close_groups.LookupBegan(parent, caller.pid);
   const Mono begun = env.Now();
-  auto entry = co_await names.Lookup(caller, parent, std::move(name));
+  auto entry = co_await walks.Lookup(caller, parent, std::move(name));
   files.LookupEnded(caller.pid, begun, entry.has_value());
+  if (!entry && IsFenced(entry.error().code)) files.NoteStale(caller.pid);
   co_return entry;
 }
 
@@ -172,7 +185,7 @@ Task<Result<Attributes>> Mount::GetAttributes(const Caller& caller, NodeId node)
 }
 
 Task<Result<Attributes>> Mount::SetAttributes(const Caller& caller, NodeId node, AttributeChange change) {
-  return parts_->Run(caller, parts_->metadata.Set(caller, node, std::move(change)));
+  return parts_->RunAt(caller, node, parts_->metadata.Set(caller, node, std::move(change)));
 }
 
 Task<Status> Mount::Access(const Caller& caller, NodeId node, uint32_t rights) {
@@ -237,7 +250,7 @@ Task<Result<Created>> Mount::Create(const Caller& caller, NodeId parent, std::st
 }
 
 Task<Result<Opened>> Mount::Open(const Caller& caller, NodeId node, OpenFlags flags) {
-  return parts_->Run(caller, parts_->files.Open(caller, node, flags),
+  return parts_->Run(caller, parts_->walks.Open(caller, node, flags),
                      [this](const Result<Opened>& opened) { parts_->env.Spawn(Release(opened->handle)); });
 }
 
@@ -294,7 +307,7 @@ Task<> Mount::Release(HandleId handle) { return parts_->files.Release(handle); }
 // ---- directories -----------------------------------------------------------------------------------
 
 Task<Result<HandleId>> Mount::OpenDirectory(const Caller& caller, NodeId node) {
-  return parts_->Run(caller, parts_->directories.Open(caller, node),
+  return parts_->Run(caller, parts_->walks.OpenDirectory(caller, node),
                      [this](const Result<HandleId>& handle) { ReleaseDirectory(*handle); });
 }
 
@@ -304,7 +317,7 @@ Task<Result<std::vector<DirectoryEntry>>> Mount::ReadDirectory(const Caller& cal
   return parts_->Run(caller, parts_->directories.Read(caller, handle, offset, plus, std::move(fits)));
 }
 
-void Mount::ReleaseDirectory(HandleId handle) { parts_->directories.Release(handle); }
+void Mount::ReleaseDirectory(HandleId handle) { parts_->walks.ReleaseDirectory(handle); }
 
 // ---- extended attributes ---------------------------------------------------------------------------
 
@@ -317,12 +330,14 @@ Task<Result<std::vector<std::string>>> Mount::ListXattrs(const Caller& caller, N
 }
 
 Task<Status> Mount::SetXattr(const Caller& caller, NodeId node, std::string name, std::string value, XattrMode mode) {
-  return parts_->Run(caller, parts_->metadata.ChangeXattr(caller, node, std::move(name), std::move(value), mode));
+  return parts_->RunAt(caller, node,
+                       parts_->metadata.ChangeXattr(caller, node, std::move(name), std::move(value), mode));
 }
 
 Task<Status> Mount::RemoveXattr(const Caller& caller, NodeId node, std::string name) {
-  return parts_->Run(
-      caller, parts_->metadata.ChangeXattr(caller, node, std::move(name), std::nullopt, XattrMode::kCreateOrReplace));
+  return parts_->RunAt(
+      caller, node,
+      parts_->metadata.ChangeXattr(caller, node, std::move(name), std::nullopt, XattrMode::kCreateOrReplace));
 }
 
 Task<Result<proto::Acl>> Mount::GetAcl(const Caller& caller, NodeId node) {
@@ -330,7 +345,7 @@ Task<Result<proto::Acl>> Mount::GetAcl(const Caller& caller, NodeId node) {
 }
 
 Task<Status> Mount::SetAcl(const Caller& caller, NodeId node, bool defaults, const proto::Acl& entries) {
-  return parts_->Run(caller, parts_->metadata.SetAcl(caller, node, defaults, entries));
+  return parts_->RunAt(caller, node, parts_->metadata.SetAcl(caller, node, defaults, entries));
 }
 
 // ---- locks -----------------------------------------------------------------------------------------

@@ -12,8 +12,20 @@ namespace picket::mount {
 // What a thread wants of the path that it is looking up.
 enum class Intent : uint8_t {
   kProbe,        // only to examine it, as stat(2) and access(2) do
+  kReadLink,     // readlink(2)
+  kRead,         // to open it for reading only
+  kList,         // to open it as opendir(3) and fts(3) do
   kOther,        // or it cannot be told
   kNotYetKnown,  // the thread has not begun to wait
+};
+
+struct SystemCall {
+  SystemCall(Intent wanted = Intent::kOther, uint64_t hash = 0) : intent(wanted), id(hash) {}
+  bool operator==(const SystemCall&) const = default;
+
+  Intent intent;
+  uint64_t id;  // equal for the lookups of one call; 0: they cannot be told from those of the next
+  bool relies_on_directory = false;  // chdir(2) or mkdir(2)
 };
 
 struct Options {
@@ -23,6 +35,7 @@ struct Options {
   bool read_only = false;
   bool trash = false;                         // the last name of a file goes to the trash, unless the file is open
   bool several_users = false;                 // allow_other
+  bool cache_names = false;                   // the kernel caches names, although that can misdirect a call
   uint32_t replication = 0;                   // of new files; 0: the cluster's default
   uint32_t soft_limit_ms = 0;                 // of the attachment; 0: the cluster's
   uint32_t hard_limit_ms = 24 * 3600 * 1000;  // a laptop that sleeps keeps what nobody else has asked for
@@ -36,14 +49,14 @@ struct Options {
   uint64_t max_nodes = 100'000;                         // beyond it the kernel is asked to forget the oldest
   uint64_t max_listed_entries = 50'000;  // that open directories keep; beyond it a page is dropped after each call
   // The process (thread group) of a thread, or 0 if it is gone or hidden. Null: each pid is a process. It is called
-  // when a lock is taken, and for changes only while some handle has lost a lock.
+  // when a lock is taken, and otherwise seldom.
   std::function<uint32_t(uint32_t pid)> process_of = {};
   // The parent of a process, or 0 if unknown. Null: none has one. It is called only while some handle has lost a lock.
   std::function<uint32_t(uint32_t process)> parent_of = {};
   // Whether a process has a descriptor with that st_ino. Null: none has. It is called as seldom as `parent_of`.
   std::function<bool(uint32_t process, uint64_t inode)> has_open = {};
-  // Null: kOther. It is called only for a name whose answer is known, while the thread's call is unanswered.
-  std::function<Intent(uint32_t pid)> intent_of = {};
+  // Null: kOther. It is called for each lookup, while that is unanswered.
+  std::function<SystemCall(uint32_t pid)> intent_of = {};
 };
 
 }  // namespace picket::mount

@@ -15,8 +15,8 @@ std::string ErrnoName(int error_number) {
 }
 
 bool NeedsExplanation(std::string_view operation, int error_number) {
-  // The kernel repeats an open that got ESTALE, and the program sees nothing of it.
-  if (error_number == ESTALE) return operation != "open";
+  // The kernel repeats the walk of a path that got ESTALE, and the program sees nothing of it.
+  if (error_number == ESTALE) return operation != "open" && operation != "opendir" && operation != "lookup";
   return error_number == EIO || error_number == EBUSY || error_number == ENOSPC || error_number == EDQUOT;
 }
 

@@ -1,6 +1,7 @@
 #include "client/mount/fuse/process_status.h"
 
 #include <fcntl.h>
+#include <sched.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -47,10 +48,9 @@ uint64_t NumberAfter(std::string_view text, std::string_view label, int base) {
 constexpr uint64_t kEndingSignals =
     1U << (SIGKILL - 1) | 1U << (SIGINT - 1) | 1U << (SIGTERM - 1) | 1U << (SIGHUP - 1) | 1U << (SIGQUIT - 1);
 
-// None of these numbers is an open, an exec or a change of a name in the 32-bit interfaces of x86-64 and arm64.
 constexpr std::array kProbingCalls = {
 #ifdef SYS_lstat
-    SYS_stat,       SYS_lstat,    SYS_access,
+    SYS_stat,       SYS_lstat,     SYS_access,
 #endif
 #ifdef SYS_newfstatat
     SYS_newfstatat,
@@ -58,7 +58,55 @@ constexpr std::array kProbingCalls = {
 #ifdef SYS_faccessat2
     SYS_faccessat2,
 #endif
-    SYS_statx,      SYS_faccessat};
+    SYS_statx,      SYS_faccessat, SYS_getxattr, SYS_lgetxattr, SYS_listxattr, SYS_llistxattr, SYS_statfs};
+
+mount::SystemCall CallOfOpen(uint64_t flags, uint64_t id) {
+  if ((flags & O_PATH) != 0) return {};  // as for chdir
+  if ((flags & (O_ACCMODE | O_CREAT | O_TRUNC)) != O_RDONLY) return {mount::Intent::kOther, id};
+  if ((flags & O_DIRECTORY) == 0) return {mount::Intent::kRead, id};
+  return {(flags & O_NONBLOCK) != 0 ? mount::Intent::kList : mount::Intent::kOther, id};
+}
+
+mount::SystemCall RelyingOnDirectory(mount::SystemCall call) {
+  call.relies_on_directory = true;
+  return call;
+}
+
+// The line has the call's number, and in hexadecimal six arguments, the stack pointer and the program counter.
+mount::SystemCall ParseSystemCall(std::string_view line) {
+  std::array<uint64_t, 7> words{};
+  std::string_view rest = line;
+  for (uint64_t& word : words) {
+    const size_t start = rest.find(" 0x");
+    if (start == std::string_view::npos) return {};
+    rest.remove_prefix(start + 3);
+    word = NumberAfter(rest, "", 16);
+  }
+  // A 32-bit program has other numbers, and a worker of io_uring has no stack pointer.
+  if (words.back() <= UINT32_MAX) return {};
+  const auto number = static_cast<int>(NumberAfter(line, "", 10));
+  const uint64_t id = std::hash<std::string_view>()(line);
+  switch (number) {
+#ifdef SYS_open
+    case SYS_open:
+      return CallOfOpen(words[1], id);
+    case SYS_readlink:
+#endif
+    case SYS_readlinkat:
+      return {mount::Intent::kReadLink, id};
+    case SYS_openat:
+      return CallOfOpen(words[2], id);
+    case SYS_chdir:  // the next one may have the same arguments, and begin where this one ends
+      return RelyingOnDirectory({});
+#ifdef SYS_mkdir
+    case SYS_mkdir:
+#endif
+    case SYS_mkdirat:
+      return RelyingOnDirectory({mount::Intent::kOther, id});
+    default:
+      return {std::ranges::count(kProbingCalls, number) > 0 ? mount::Intent::kProbe : mount::Intent::kOther, id};
+  }
+}
 
 // Empty if it cannot be read.
 std::string ReadProcFile(const std::string& path) {
@@ -109,11 +157,14 @@ bool MayReadIntents() {
   return ProcIsOwn() && version >= std::pair<uint64_t, uint64_t>(5, 7) && yama <= (::geteuid() == 0 ? 2U : 0U);
 }
 
-mount::Intent ReadIntent(uint32_t thread) {
-  const std::string call = ReadProcFile("/proc/" + std::to_string(thread) + "/syscall");
-  if (call.starts_with("running")) return mount::Intent::kNotYetKnown;
-  const auto number = static_cast<int>(NumberAfter(call, "", 10));
-  return std::ranges::count(kProbingCalls, number) > 0 ? mount::Intent::kProbe : mount::Intent::kOther;
+mount::SystemCall ReadIntent(uint32_t thread) {
+  const std::string path = "/proc/" + std::to_string(thread) + "/syscall";
+  std::string line = ReadProcFile(path);
+  if (line.starts_with("running")) {
+    ::sched_yield();  // its request has usually made this thread take its processor
+    line = ReadProcFile(path);
+  }
+  return line.starts_with("running") ? mount::Intent::kNotYetKnown : ParseSystemCall(line);
 }
 
 }  // namespace picket::fuse

@@ -31,6 +31,6 @@ bool HasInodeOpen(uint32_t process, uint64_t inode);
 // attempt.
 bool MayReadIntents();
 // By the thread's system call. REQUIRES: MayReadIntents, and the thread's lookup is unanswered.
-mount::Intent ReadIntent(uint32_t thread);
+mount::SystemCall ReadIntent(uint32_t thread);
 
 }  // namespace picket::fuse

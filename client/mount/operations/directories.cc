@@ -8,11 +8,11 @@
 
 namespace picket::mount {
 
-Task<Result<HandleId>> Directories::Open(Caller caller, NodeId id) {
+Task<Result<HandleId>> Directories::Open(Caller caller, NodeId id, proto::Route* route, bool may_defer) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   const auto listing = std::make_shared<Listing>(*node, Caller{.user = caller.user, .pid = caller.pid});
-  const Status loaded = co_await Load(listing, "", kFirstPageEntries);
+  const Status loaded = co_await Load(listing, "", kFirstPageEntries, route, may_defer);
   if (!loaded) co_return FailOfNode(loaded.error());
   const HandleId handle = handles_.NewId();
   open_[handle] = listing;
@@ -26,10 +26,13 @@ int Directories::Listing::IndexAfter(const std::string& name) const {
   return static_cast<int>(next - entries.begin());
 }
 
-Task<Status> Directories::Load(ListingRef listing, std::string after, uint32_t limit) {
+Task<Status> Directories::Load(ListingRef listing, std::string after, uint32_t limit, proto::Route* route,
+                               bool may_defer) {
   const uint64_t entry_changes = listing->node->entry_changes;
   Answer<proto::ListResponse> answer{{}, env_.Now()};
-  if (!listing->node->removed) answer = co_await cache_.List(listing->opener, listing->node, after, limit);
+  if (!listing->node->removed) {
+    answer = co_await cache_.List(listing->opener, listing->node, after, limit, route, may_defer);
+  }
   Result<proto::ListResponse>& page = answer.value;
   if (!page) co_return Fail(std::move(page).error());
   if (page->is_file()) co_return Refuse(std::errc::not_a_directory, "it is a file");

@@ -20,7 +20,8 @@ class Directories {
   Directories(Env& env, const Options& options, MetadataCache& cache, NodeTable& nodes, Handles& handles)
       : env_(env), options_(options), cache_(cache), nodes_(nodes), handles_(handles) {}
 
-  Task<Result<HandleId>> Open(Caller caller, NodeId node);
+  // See MetadataCache::List for the route.
+  Task<Result<HandleId>> Open(Caller caller, NodeId node, proto::Route* route, bool may_defer);
   Task<Result<std::vector<DirectoryEntry>>> Read(Caller caller, HandleId id, uint64_t offset, bool plus, Fits fits);
   void Release(HandleId id);
   size_t size() const { return open_.size(); }
@@ -49,7 +50,8 @@ class Directories {
   };
   using ListingRef = std::shared_ptr<Listing>;
 
-  Task<Status> Load(ListingRef listing, std::string after, uint32_t limit);
+  Task<Status> Load(ListingRef listing, std::string after, uint32_t limit, proto::Route* route = nullptr,
+                    bool may_defer = false);
   // Makes the page follow that name.
   Task<Status> Reach(Caller caller, ListingRef listing, std::string name);
   // The name after which the listing goes on at `offset`. Nothing: that is beyond its end.

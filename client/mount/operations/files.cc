@@ -45,7 +45,9 @@ Task<Result<Created>> Files::Create(Caller caller, NodeId parent_id, std::string
     if (!parent) co_return Fail(parent.error());
     auto created = co_await CreateNew(caller, *parent, name, made, flags);
     if (created) co_return created;
-    if (flags.exclusive && created.error().code == Code::kIsDirectory) created.error().code = Code::kAlreadyExists;
+    const bool taken = created.error().code == Code::kIsDirectory ||
+                       (created.error().code == Code::kConflict && RefusalOf(created.error()) == 0);
+    if (flags.exclusive && taken) created.error().code = Code::kAlreadyExists;
     if (flags.exclusive || created.error().code != Code::kAlreadyExists) co_return created;
     // Another client has created it since the kernel's lookup, and may delete it again.
     created = co_await OpenExisting(caller, parent_id, name, flags);
@@ -58,6 +60,7 @@ Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::strin
   auto request = names_.NewRequest<proto::CreateRequest>(caller, *parent, name, made);
   request.set_replication(options_.replication);
   request.set_reserve(flags.write);
+  if (flags.exclusive) request.mutable_conditions()->set_if_absent(true);  // a hidden file may have reserved the name
   *request.mutable_limits() = sessions_.limits();
   Client client;
   auto answer =
@@ -102,36 +105,45 @@ void Files::LookupEnded(uint32_t pid, Mono begun, bool found) {
   }
 }
 
-Task<Result<Opened>> Files::Open(Caller caller, NodeId id, OpenFlags flags) {
+void Files::NoteStale(uint32_t pid) {
+  if (told_stale_.size() >= kMaxToldStale) told_stale_.erase(told_stale_.begin());
+  told_stale_[pid] = {env_.Now()};
+}
+
+Task<Result<Opened>> Files::Open(Caller caller, NodeId id, OpenFlags flags, std::optional<FileAnswer> answer) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   const auto told = told_stale_.extract(caller.pid);
   const bool repeated = told && !told.mapped().name_missing && env_.Now() - told.mapped().when < kRepeatedWithin;
-  auto opened = co_await OpenNode(caller, *node, flags, repeated);
-  if (!opened && IsFenced(opened.error().code) && !repeated) {
-    if (told_stale_.size() >= kMaxToldStale) told_stale_.erase(told_stale_.begin());
-    told_stale_[caller.pid] = {env_.Now()};
-  }
+  auto opened = co_await OpenNode(caller, *node, flags, repeated, answer);
+  if (!opened && IsFenced(opened.error().code) && !repeated) NoteStale(caller.pid);
   co_return opened;
 }
 
-Task<Result<Opened>> Files::OpenNode(Caller caller, NodeRef node, OpenFlags flags, bool looked_up) {
+Task<Result<Opened>> Files::OpenNode(Caller caller, NodeRef node, OpenFlags flags, bool looked_up,
+                                     std::optional<FileAnswer> answer) {
   if (flags.write) PICKET_CO_TRY(fence_.CheckWritable(*node));
   if (flags.truncate) PICKET_CO_TRY(fence_.MayChange(caller, *node));
   const NodeTable::Use use(nodes_, node);
   co_await names_.AwaitRemovals(node);
   ++node->active->opening;
-  auto opened = co_await Prepare(std::move(caller), node, flags, looked_up);
+  auto opened = co_await Prepare(std::move(caller), node, flags, looked_up, answer);
   --node->active->opening;
   if (!opened) co_await names_.ReleaseIfUnused(node);
   co_return opened;
 }
 
-Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags, bool looked_up) {
+Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags, bool looked_up,
+                                    std::optional<FileAnswer> answer) {
   // Whatever ended a dead node, ESTALE makes the kernel look up a new one.
   if (!co_await fence_.Confirm(node)) co_return Stale("the node is dead");
   const bool by_name = !looked_up && node->names.size() == 1 && node->name_count() == 1;
-  auto revision = co_await Ask(caller, node, flags, by_name);
+  Result<uint64_t> revision;
+  if (answer && env_.Now() - answer->received < kOpenedWithin && RightsToOpen(flags) == kReadRight && !node->removed) {
+    revision = answer->revision;
+  } else {
+    revision = co_await Ask(caller, node, flags, by_name);
+  }
   // The file had the name during this call, and the kernel will not try again.
   if (!revision && IsFenced(revision.error().code) && looked_up && !PICKET_MUTANT(mount_opens_replaced)) {
     if (auto replaced = co_await AskForReplaced(caller, node, flags)) {

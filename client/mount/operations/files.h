@@ -8,6 +8,12 @@
 
 namespace picket::mount {
 
+// A lookup has located the file for reading, as the user who now opens it.
+struct FileAnswer {
+  uint64_t revision = 0;
+  Mono received;
+};
+
 class Files {
  public:
   Files(Env& env, const Options& options, Attachment& attachment, NodeTable& nodes, Handles& handles, Fence& fence,
@@ -25,17 +31,21 @@ class Files {
         names_(names) {}
 
   Task<Result<Created>> Create(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags);
-  Task<Result<Opened>> Open(Caller caller, NodeId node, OpenFlags flags);
+  Task<Result<Opened>> Open(Caller caller, NodeId node, OpenFlags flags, std::optional<FileAnswer> answer);
   Task<Status> Flush(HandleRef handle, uint64_t lock_owner);
   Task<Status> Fsync(HandleRef handle, bool data_only);
   Task<> Release(HandleId id);
   // Tells the repetition of an open from the thread's next one.
   void LookupEnded(uint32_t pid, Mono begun, bool found);
+  // The kernel will now walk the path of that thread for the last time.
+  void NoteStale(uint32_t pid);
+  Task<Result<proto::GetFileResponse>> AskAt(Caller caller, std::string path, bool locate);
 
  private:
   static constexpr size_t kMaxToldStale = 1024;
   static constexpr Nanos kRepeatedWithin = 1s;
   static constexpr Nanos kLookupRepeatedWithin = 100ms;
+  static constexpr Nanos kOpenedWithin = 100ms;  // of its lookup
 
   struct ToldStale {
     Mono when;
@@ -45,11 +55,12 @@ class Files {
   Task<Result<Created>> CreateNew(Caller caller, NodeRef parent, std::string name, NewNode made, OpenFlags flags);
   Task<Result<Created>> OpenExisting(Caller caller, NodeId parent, std::string name, OpenFlags flags);
   // `looked_up`: the kernel has just looked the name up, and will not do so again.
-  Task<Result<Opened>> OpenNode(Caller caller, NodeRef node, OpenFlags flags, bool looked_up);
-  Task<Result<Opened>> Prepare(Caller caller, NodeRef node, OpenFlags flags, bool looked_up);
+  Task<Result<Opened>> OpenNode(Caller caller, NodeRef node, OpenFlags flags, bool looked_up,
+                                std::optional<FileAnswer> answer = {});
+  Task<Result<Opened>> Prepare(Caller caller, NodeRef node, OpenFlags flags, bool looked_up,
+                               std::optional<FileAnswer> answer);
   // Gets the status as that user, and checks the rights. Returns the master's revision.
   Task<Result<uint64_t>> Ask(Caller caller, NodeRef node, OpenFlags flags, bool by_name);
-  Task<Result<proto::GetFileResponse>> AskAt(Caller caller, std::string path, bool locate);
   // The same for a file that has just lost its name. Nothing if that is not possible.
   Task<std::optional<uint64_t>> AskForReplaced(Caller caller, NodeRef node, OpenFlags flags);
   Opened AddHandle(const Caller& caller, const NodeRef& node, OpenFlags flags);

@@ -64,28 +64,40 @@ Task<> Names::AwaitRemovals(NodeRef node) {
   while (node->removals > 0) co_await removal_ended_.Wait();
 }
 
-Task<Result<Entry>> Names::Lookup(Caller caller, NodeId parent_id, std::string name) {
+Task<Result<Entry>> Names::Lookup(Caller caller, NodeId parent_id, std::string name, proto::Route route) {
   const auto parent = nodes_.Get(parent_id);
   if (!parent) co_return Fail(parent.error());
   if (!IsUtf8(name)) co_return Fail(Code::kNotFound, "no name is invalid UTF-8");
   PICKET_CO_TRY(CheckEntryName(name));
-  auto [status, as_of] = co_await cache_.Lookup(caller, *parent, name);
+  const NodeRef before = nodes_.Child(**parent, name);
+  const uint64_t changes = (*parent)->entry_changes;
+  auto answer = co_await cache_.AskName(caller.user, *parent, name, std::move(route));
+  if (!answer.value && answer.value.error().detail == ErrorDetail::kNameMoved) co_return Fail(answer.value.error());
+  // The kernel does not lock the directory for this. An answer must not undo what this mount has done to the name.
+  if ((*parent)->entry_changes != changes && nodes_.Child(**parent, name) != before) {
+    co_return co_await Lookup(std::move(caller), parent_id, std::move(name));
+  }
+  co_return co_await Enter(std::move(caller), *parent, std::move(name), std::move(answer));
+}
+
+Task<Result<Entry>> Names::Enter(Caller caller, NodeRef parent, std::string name, Answer<proto::FileStatus> answer) {
+  auto& [status, as_of] = answer;
   if (!status) {
-    if (status.error().code == Code::kNotFound) nodes_.DropName(**parent, name);
+    if (status.error().code == Code::kNotFound) nodes_.DropName(*parent, name);
     // Linux 6.1 takes any failure for the end of the name: it would detach the mounts below a directory, and break
     // getcwd(3) there for all users. So a known directory is returned without validity, and the next call is refused.
-    const NodeRef known = nodes_.Child(**parent, name);
+    const NodeRef known = nodes_.Child(*parent, name);
     if (!known || !known->is_directory() || PICKET_MUTANT(mount_refusal_keeps_name)) {
       co_return Fail(std::move(status).error());
     }
     ++known->lookups;
     nodes_.Expire(*known);
-    co_return nodes_.EntryOf(**parent, *known);
+    co_return nodes_.EntryOf(*parent, *known);
   }
   if (const NodeRef known = nodes_.OfInode(status->inode())) std::ignore = fence_.Check(known);
-  const NodeRef node = nodes_.Enter(*parent, name, std::move(*status), as_of);
+  const NodeRef node = nodes_.Enter(parent, name, std::move(*status), as_of);
   if (node->written_elsewhere()) co_await revalidation_.Measure(caller.user, node);
-  co_return nodes_.EntryOf(**parent, *node);
+  co_return nodes_.EntryOf(*parent, *node);
 }
 
 Result<NodeRef> Names::ParentToChange(const Caller& caller, NodeId parent_id, const std::string& name) const {
@@ -132,6 +144,17 @@ Task<Result<Entry>> Names::Mkdir(Caller caller, NodeId parent_id, std::string na
       caller, nullptr, proto::MKDIR, NewRequest<proto::MkdirRequest>(caller, **parent, name, made));
   if (!answer) co_return Fail(std::move(answer).error());
   co_return nodes_.EntryOf(**parent, *Added(*parent, name, std::move(*answer->mutable_status())));
+}
+
+Task<> Names::KeepFromPruning(Caller caller, NodeRef parent, std::string name) {
+  const NodeRef node = nodes_.Child(*parent, name);
+  if (!node || !node->status.implicit() || node->kept_from_pruning || !fence_.CheckWritable(*node)) co_return;
+  auto request = NewRequest<proto::MkdirRequest>(caller, *parent, name, {});
+  request.set_parents(true);
+  request.mutable_conditions()->set_if_revision(node->status.create_revision());
+  // A master that takes no changes must not keep anybody out of a directory.
+  const auto kept = co_await fence_.Change<proto::MkdirResponse>(caller, nullptr, proto::MKDIR, std::move(request));
+  node->kept_from_pruning = kept.has_value();
 }
 
 Task<Result<Entry>> Names::Link(Caller caller, NodeId node_id, NodeId parent_id, std::string name) {

@@ -23,9 +23,14 @@ class Names {
         cache_(cache),
         revalidation_(revalidation) {}
 
-  Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name);
+  // Asks the master, which also confirms the route to the parent.
+  Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name, proto::Route route = {});
+  // Completes a lookup that has its answer.
+  Task<Result<Entry>> Enter(Caller caller, NodeRef parent, std::string name, Answer<proto::FileStatus> answer);
   Task<Result<Entry>> Mknod(Caller caller, NodeId parent, std::string name, NewNode made, std::string target);
   Task<Result<Entry>> Mkdir(Caller caller, NodeId parent, std::string name, NewNode made);
+  // If that name is a directory which S3 would remove with its last object, asks the master to keep it.
+  Task<> KeepFromPruning(Caller caller, NodeRef parent, std::string name);
   Task<Result<Entry>> Link(Caller caller, NodeId node, NodeId parent, std::string name);
   Task<Status> Remove(Caller caller, NodeId parent, std::string name, proto::FileType type);
   Task<Status> Rename(Caller caller, NodeId parent, std::string name, NodeId new_parent, std::string new_name,

@@ -13,6 +13,16 @@ Status CheckFileEnd(uint64_t offset, uint64_t size) {
   return Refuse(std::errc::file_too_large, "a file cannot be longer than 2^60 bytes");
 }
 
+// REQUIRES: all that the writer was given is synced.
+Task<> PublishSynced(std::shared_ptr<Session> session, bool urgent) {
+  const RandomWriter& writer = *session->writer;
+  const uint64_t length = session->flushed_length;
+  // The master knows the length of a sealed chunk.
+  if (length == 0 || !writer.OpenLength((length - 1) / writer.status().chunk_size())) co_return;
+  if (!session->publisher) session->publisher.emplace(*session->client, writer.status());
+  co_await session->publisher->Publish(length, urgent);
+}
+
 }  // namespace
 
 // ---- into the buffer -------------------------------------------------------------------------------
@@ -218,6 +228,8 @@ Task<Status> Writes::TendInTurn(NodeRef node, std::shared_ptr<Session> session) 
       const Status synced = co_await session->writer->Sync();
       PICKET_CO_TRY(Judge(node, *session, synced));
       session->uncommitted_bytes -= uncommitted;
+      co_await PublishSynced(session, /*urgent=*/true);
+      PICKET_CO_TRY(Judge(node, *session, Status()));
     }
   }
   if (syncs || session->time_due) (void)co_await StoreTime(node, session, mtime_ns);
@@ -269,7 +281,10 @@ Task<Status> Writes::Sync(NodeRef node, bool data_only) {
   const auto turn = co_await node->active->session_turn.Lock();
   PICKET_CO_TRY(co_await CommitInTurn(node, /*close=*/false));
   const std::shared_ptr<Session> session = node->active->session;
-  if (!session || session->mtime_ns == session->stored_mtime_ns) co_return Status();
+  if (!session) co_return Status();
+  co_await PublishSynced(session, /*urgent=*/!data_only);
+  PICKET_CO_TRY(Judge(node, *session, Status()));
+  if (session->mtime_ns == session->stored_mtime_ns) co_return Status();
   session->time_due = true;
   if (!data_only) {
     const Status stored = co_await StoreTime(node, session, session->mtime_ns);
@@ -318,6 +333,7 @@ Task<Status> Writes::CommitInTurn(NodeRef node, bool close) {
     fence_.memory_freed().NotifyAll();
     co_return Status();
   }
+  session->publisher.reset();
   auto closed = co_await session->writer->Close();
   PICKET_CO_TRY(Judge(node, *session, closed ? Status() : Fail(closed.error())));
   if (node->cached == node->content()) node->cached = {closed->generation(), closed->length()};

@@ -14,6 +14,7 @@ Task<Status> Attachment::Connect() {
   PICKET_CO_TRY(co_await fs_.Connect());
   const auto hello = co_await fs_.Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
   if (!hello) co_return Fail(hello.error());
+  confirms_routes_ = std::ranges::count(hello->features(), proto::HelloResponse::ROUTES) > 0;
   for (const auto feature : {proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS}) {
     if (std::ranges::count(hello->features(), feature) > 0) continue;
     co_return Fail(Error(Code::kUnsupported,

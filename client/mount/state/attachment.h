@@ -43,6 +43,7 @@ class Attachment {
   bool Holds(const Client& client) const { return id_ != 0 && client->call().attachment == id_; }
 
   uint64_t id() const { return id_; }
+  bool confirms_routes() const { return confirms_routes_; }  // the master has the feature ROUTES
   const std::string& NameOf(const UserRef& user) const { return user ? user->name : fs_.call().user; }
 
  private:
@@ -58,6 +59,7 @@ class Attachment {
   const Options& options_;
   const std::function<void(const Error&)> on_loss_;
   uint64_t id_ = 0;
+  bool confirms_routes_ = false;
   bool detached_ = false;  // for good
   Mono valid_until_;
   Signal changed_{env_};

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "client/mount/state/handles.h"
+#include "client/mount/state/interruptible.h"
 
 namespace picket::mount {
 
@@ -72,6 +73,7 @@ class Fence {
   template <class Response, class Request>
   Task<Result<Response>> Change(Caller caller, NodeRef subject, proto::Method method, Request request,
                                 Client* used = nullptr) {
+    const auto process = std::make_shared<CallingProcess>(caller);
     while (true) {
       if (attachment_.id() == 0) PICKET_CO_TRY(co_await attachment_.Ensure());
       if (subject) PICKET_CO_TRY(Check(subject));
@@ -79,7 +81,8 @@ class Fence {
       const Client client = attachment_.As(caller.user);
       if (!attachment_.Holds(client)) continue;
       if constexpr (requires { request.holder(); }) request.set_holder(client->id().value);
-      auto answer = co_await client->Change<Response>(method, request);
+      auto answer = co_await client->Change<Response>(method, request).OnBehalfOf(process.get());
+      if (!answer && answer.error().code == Code::kOvertaken && process->HasLeft()) co_return Interrupted();
       nodes_.cache_period().NoteOwnChange();
       if (used != nullptr) *used = client;
       if (answer || !co_await ShouldRepeat(client, answer.error())) co_return answer;

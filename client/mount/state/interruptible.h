@@ -6,7 +6,9 @@
 #include <memory>
 #include <optional>
 
+#include "client/core/session/requester.h"
 #include "client/mount/types.h"
+#include "common/base/mutation.h"
 #include "common/env/sync.h"
 
 namespace picket::mount {
@@ -19,6 +21,16 @@ inline std::unexpected<Error> Interrupted() { return Refuse(std::errc::interrupt
 inline Status CheckWanted(const Caller& caller) {
   return caller.interrupt && caller.interrupt->abandoned() ? Interrupted() : Status();
 }
+
+// The process that waits for a change. Once it has been killed, the change must not overtake a later one.
+class CallingProcess final : public Requester {
+ public:
+  explicit CallingProcess(const Caller& caller) : interrupt_(caller.interrupt) {}
+  bool HasLeft() override { return interrupt_ && interrupt_->abandoned() && !PICKET_MUTANT(mount_cancels); }
+
+ private:
+  const std::shared_ptr<Interrupt> interrupt_;
+};
 
 template <class T>
 class Interruptible {

@@ -70,6 +70,17 @@ std::optional<proto::FileStatus> KnownAnswers::FindEntry(const UserRef& user, ui
   return StatusOf(user, name, target->second);
 }
 
+bool KnownAnswers::HasSubdirectory(const UserRef& user, uint64_t directory, const std::string& name, uint64_t inode) {
+  const Record* const parent = FindAllowed(user, directory, kExecuteRight);
+  const Record* const child = Find(user, inode);
+  if (parent == nullptr || !parent->directory || child == nullptr) return false;
+  const auto target = parent->directory->names.find(name);
+  if (target == parent->directory->names.end() || target->second.inode != inode) return false;
+  // Since then, a deletion would have erased the child's record, and a rename would have begun a new era.
+  const uint64_t seen = target->second.status_serial;
+  return seen > child->serial && (seen > rights_era_ || seen == child->status_serial);
+}
+
 bool KnownAnswers::IsMissing(const UserRef& user, uint64_t directory, const std::string& name) {
   const Record* const record = Find(user, directory);
   return record != nullptr && record->directory && record->directory->missing.contains(name);

@@ -26,6 +26,8 @@ class KnownAnswers {
 
   std::optional<proto::FileStatus> FindStatus(const UserRef& user, uint64_t inode);
   std::optional<proto::FileStatus> FindEntry(const UserRef& user, uint64_t directory, const std::string& name);
+  // Unlike FindEntry, it outlasts changes of the subdirectory's own entries.
+  bool HasSubdirectory(const UserRef& user, uint64_t directory, const std::string& name, uint64_t inode);
   bool IsMissing(const UserRef& user, uint64_t directory, const std::string& name);
   std::optional<proto::ListResponse> FindPage(const UserRef& user, uint64_t directory, const std::string& after,
                                               int limit);
@@ -39,7 +41,7 @@ class KnownAnswers {
 
   void InodeChanged(uint64_t inode, bool deleted);
   // Names and attributes stay, but are found again only after the master has let the user into their directory.
-  void RightsChanged() { ++rights_era_; }
+  void RightsChanged() { rights_era_ = ++serial_; }
   void Clear() { cleared_at_ = ++serial_; }
 
  private:

@@ -1,8 +1,5 @@
 #include "client/mount/state/metadata_cache.h"
 
-#include "client/mount/state/interruptible.h"
-#include "common/base/mutation.h"
-
 namespace picket::mount {
 namespace {
 
@@ -10,10 +7,21 @@ bool IsLiveName(const Node& parent, const std::string& name) {
   return !parent.in_snapshot() && name != kSnapshotDirectory;
 }
 
-// Whether an open that finds this goes on to ask the master for the name (Files::Prepare). With any other answer it
-// could miss a file that was just closed.
-bool IsCheckedByOpen(const Result<proto::FileStatus>& entry) {
-  return entry && entry->type() == proto::REGULAR && !entry->has_special() && entry->link_count() <= 1;
+template <class Response, class Request>
+Task<Result<Response>> AskAlong(Client client, proto::Method method, Request request, proto::Route route) {
+  if (!route.path().empty()) *request.mutable_route() = std::move(route);
+  auto response = co_await client->Ask<Response>(method, request);
+  if (!response && response.error().detail == ErrorDetail::kNameMoved) response.error().code = Code::kStaleGeneration;
+  co_return response;
+}
+
+Task<Result<proto::FileStatus>> StatAlong(Client client, std::string path, proto::Route route) {
+  proto::StatRequest request;
+  request.set_path(std::move(path));
+  auto response =
+      co_await AskAlong<proto::StatResponse>(std::move(client), proto::STAT, std::move(request), std::move(route));
+  if (!response) co_return Fail(std::move(response).error());
+  co_return std::move(*response->mutable_status());
 }
 
 }  // namespace
@@ -35,49 +43,41 @@ bool MetadataCache::IsWorthPolling(const Node& node) const {
   return !node.in_snapshot() && !changed_here;
 }
 
-Task<bool> MetadataCache::OnlyProbes(Caller caller) {
-  if (PICKET_MUTANT(mount_answers_for_probes)) co_return true;
-  for (int attempt = 0; attempt < kIntentAttempts && options_.intent_of && CheckWanted(caller); ++attempt) {
-    const Intent intent = options_.intent_of(caller.pid);
-    if (intent != Intent::kNotYetKnown) co_return intent == Intent::kProbe;
-    co_await env_.Sleep(kIntentDelay);
-  }
-  co_return false;
-}
-
 Task<std::optional<Answer<proto::FileStatus>>> MetadataCache::FindName(Caller caller, NodeRef parent,
                                                                        std::string name) {
-  // The kernel asks for a name that it has cached only to be sure, as before an exclusive creation.
-  const NodeRef cached = nodes_.Child(*parent, name);
-  if (!IsLiveName(*parent, name) || (cached && env_.Now() < cached->name_valid_until)) co_return std::nullopt;
+  if (!IsLiveName(*parent, name)) co_return std::nullopt;
   const uint64_t directory = parent->key.first;
   const auto find = [&]() -> std::optional<Result<proto::FileStatus>> {
     if (auto status = answers_.FindEntry(caller.user, directory, name)) return std::move(*status);
     if (!IsWorthPolling(*parent) || !answers_.IsMissing(caller.user, directory, name)) return std::nullopt;
     return Result<proto::FileStatus>(Fail(Code::kNotFound, "the name does not exist"));
   };
-  const auto known = find();
-  if (!known) co_return std::nullopt;
-  const bool needs_probe = !IsCheckedByOpen(*known);
-  if (needs_probe && !co_await OnlyProbes(caller)) co_return std::nullopt;
-  auto answer = co_await Proven<proto::FileStatus>(caller, find);
-  // Another call may have replaced it meanwhile.
-  if (answer && !needs_probe && !IsCheckedByOpen(answer->value)) answer.reset();
-  co_return answer;
+  co_return co_await Proven<proto::FileStatus>(caller, find);
 }
 
-Task<Answer<proto::FileStatus>> MetadataCache::Lookup(Caller caller, NodeRef parent, std::string name) {
-  if (auto known = co_await FindName(caller, parent, name)) co_return std::move(*known);
-  const Client client = attachment_.As(caller.user);
+Task<bool> MetadataCache::ProvesDirectory(UserRef user, NodeRef parent, std::string name, uint64_t inode, Mono needed) {
+  const auto known = [&] { return answers_.HasSubdirectory(user, parent->key.first, name, inode); };
+  if (!IsLiveName(*parent, name) || !known()) co_return false;
+  const bool current = co_await stream_.CatchUp(user, needed);
+  co_return current&& known();
+}
+
+Task<Status> MetadataCache::Confirm(UserRef user, proto::Route route) {
+  PICKET_CO_TRY(co_await StatAlong(attachment_.As(user), route.path(), route));
+  co_return Status();
+}
+
+Task<Answer<proto::FileStatus>> MetadataCache::AskName(UserRef user, NodeRef parent, std::string name,
+                                                       proto::Route route) {
   const Mono asked = env_.Now();
   const uint64_t position = stream_.position();
-  auto status = co_await client->Stat(parent->PathOf(name));
+  auto status = co_await StatAlong(attachment_.As(user), parent->PathOf(name), std::move(route));
   const bool answered = status || status.error().code == Code::kNotFound;
-  if (answered && IsLiveName(*parent, name) && stream_.Covers(caller.user, position)) {
+  if (answered && IsLiveName(*parent, name) && stream_.Covers(user, position)) {
     if (status) {
-      answers_.KeepEntry(caller.user, parent->key.first, name, *status);
+      answers_.KeepEntry(user, parent->key.first, name, *status);
     } else {
-      answers_.KeepMissing(caller.user, parent->key.first, name);
+      answers_.KeepMissing(user, parent->key.first, name);
     }
   }
   co_return Answer<proto::FileStatus>{std::move(status), asked};
@@ -101,12 +101,12 @@ Task<Answer<proto::FileStatus>> MetadataCache::AskStat(UserRef user, NodeRef nod
 }
 
 Task<Answer<proto::ListResponse>> MetadataCache::List(Caller caller, NodeRef directory, std::string after,
-                                                      uint32_t limit) {
+                                                      uint32_t limit, proto::Route* route, bool may_defer) {
   const uint64_t inode = directory->key.first;
   // Whoever lists a directory again expects news, so one poll serves one listing of it.
   if (after.empty() && directory->listed >= stream_.proven()) stream_.Restart(caller.pid);
   std::optional<Answer<proto::ListResponse>> answer;
-  if (IsWorthPolling(*directory)) {
+  if (IsWorthPolling(*directory) && (route == nullptr || route->path().empty() || may_defer)) {
     const auto entries = static_cast<int>(limit != 0 ? limit : kPageEntries);
     const auto find = [&] { return answers_.FindPage(caller.user, inode, after, entries); };
     answer = co_await Proven<proto::ListResponse>(caller, find);
@@ -115,12 +115,19 @@ Task<Answer<proto::ListResponse>> MetadataCache::List(Caller caller, NodeRef dir
     const Client client = attachment_.As(caller.user);
     const Mono asked = env_.Now();
     const uint64_t position = stream_.position();
-    auto page = co_await client->List(directory->Path(), after, limit);
+    proto::ListRequest request;
+    request.set_path(directory->Path());
+    request.set_start_after(after);
+    request.set_limit(limit);
+    proto::Route sent;
+    if (route != nullptr) sent.Swap(route);
+    auto page = co_await AskAlong<proto::ListResponse>(client, proto::LIST, std::move(request), std::move(sent));
     const bool keeps = page && !directory->in_snapshot() && stream_.Covers(caller.user, position);
     if (keeps) answers_.KeepPage(caller.user, inode, after, *page);
     answer.emplace(std::move(page), asked);
   }
   directory->listed = env_.Now();
+  directory->listed_by = caller.pid;
   co_return std::move(*answer);
 }
 

@@ -1,5 +1,5 @@
 // Answers questions about names, attributes and rights: from the known answers if the change stream proves them, and
-// otherwise from the master (docs/protocol/mount.md, I481 to I483). What is in a snapshot is always asked for.
+// otherwise from the master (docs/protocol/mount.md, I481, I482). What is in a snapshot is always asked for.
 #pragma once
 
 #include <string>
@@ -20,40 +20,44 @@ class MetadataCache {
       : env_(env),
         options_(options),
         attachment_(attachment),
-        nodes_(nodes),
         answers_(2 * std::min(options.max_nodes, UINT64_MAX / 2)),
         stream_(env, kernel, options, attachment, nodes, answers_) {}
 
   void Start() { stream_.Begin(nullptr); }
 
-  Task<Answer<proto::FileStatus>> Lookup(Caller caller, NodeRef parent, std::string name);
+  // Never asks for the name.
+  Task<std::optional<Answer<proto::FileStatus>>> FindName(Caller caller, NodeRef parent, std::string name);
+  // Whether a poll from `needed` or later proves that the name leads to that directory.
+  Task<bool> ProvesDirectory(UserRef user, NodeRef parent, std::string name, uint64_t inode, Mono needed);
+  // These always ask. A route may be empty. If it no longer holds, the error is ESTALE with kNameMoved.
+  Task<Answer<proto::FileStatus>> AskName(UserRef user, NodeRef parent, std::string name, proto::Route route);
+  Task<Status> Confirm(UserRef user, proto::Route route);
+
   Task<Answer<proto::FileStatus>> Stat(Caller caller, NodeRef node);
   // The same, always from the master.
   Task<Answer<proto::FileStatus>> AskStat(UserRef user, NodeRef node);
-  // `limit` 0: a page of the usual size.
-  Task<Answer<proto::ListResponse>> List(Caller caller, NodeRef directory, std::string after, uint32_t limit);
+  // `limit` 0: a page of the usual size. `route` may be null, and is cleared once the master has confirmed it. Only
+  // with `may_defer` can a known answer leave it unconfirmed.
+  Task<Answer<proto::ListResponse>> List(Caller caller, NodeRef directory, std::string after, uint32_t limit,
+                                         proto::Route* route, bool may_defer);
   Task<Status> Access(Caller caller, NodeRef node, uint32_t rights);
 
-  // The thread was told ESTALE. The kernel now looks its path up once more, and must not find the same again.
-  void NoteStale(uint32_t pid) { stream_.Restart(pid); }
+  // The thread's next use of a known answer needs a new poll.
+  void ExpectNews(uint32_t pid) { stream_.Restart(pid); }
+  Mono NeededBy(uint32_t pid) { return stream_.NeededBy(pid); }
 
  private:
   static constexpr uint32_t kPageEntries = 1000;
-  static constexpr int kIntentAttempts = 4;
-  static constexpr Nanos kIntentDelay = 50us;
 
   // What `find` returns once the stream has caught up. It is called before that too, so that a miss costs no poll.
   template <class T, class Find>
   Task<std::optional<Answer<T>>> Proven(Caller caller, Find find);
-  Task<std::optional<Answer<proto::FileStatus>>> FindName(Caller caller, NodeRef parent, std::string name);
-  Task<bool> OnlyProbes(Caller caller);
   // Whether a poll may prove what is known of the node. It would not after a change by this mount.
   bool IsWorthPolling(const Node& node) const;
 
   Env& env_;
   const Options& options_;
   Attachment& attachment_;
-  NodeTable& nodes_;
   KnownAnswers answers_;
   ChangeStream stream_;
 };

@@ -10,6 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "client/core/length_publisher.h"
 #include "client/mount/state/attachment.h"
 #include "client/mount/state/extents.h"
 #include "client/mount/state/range_set.h"
@@ -22,6 +23,7 @@ inline constexpr std::string_view kSnapshotDirectory = ".snapshot";
 struct Session {
   Client client;  // of its first writer
   std::shared_ptr<RandomWriter> writer;
+  std::optional<LengthPublisher> publisher;
   uint64_t length = 0;          // of the file, with all writes
   uint64_t handed_length = 0;   // with those that the writer has
   uint64_t flushed_length = 0;  // with those that the replicas serve
@@ -115,7 +117,9 @@ struct Node {
   std::unique_ptr<std::unordered_map<std::string, NodeId>> children;  // the inverse of `names`
   uint64_t entry_changes = 0;  // of a directory: counts this mount's changes of its entries
   Mono listed;                 // when a page of it was last read
-  Mono name_valid_until;       // in the kernel's cache
+  uint32_t listed_by = 0;      // by which thread
+  bool kept_from_pruning = false;
+  Mono name_valid_until;       // for calls that only examine it
   std::list<NodeId>::iterator use;
 
   proto::FileStatus status;

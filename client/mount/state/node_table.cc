@@ -43,6 +43,12 @@ NodeRef NodeTable::Child(const Node& parent, const std::string& name) const {
   return it == parent.children->end() ? nullptr : Find(it->second);
 }
 
+NodeRef NodeTable::RecentChild(const Node& parent, const std::string& name) const {
+  NodeRef node = Child(parent, name);
+  return node && env_.Now() < node->name_valid_until && node->names.back() == Node::Name{parent.id, name} ? node
+                                                                                                          : nullptr;
+}
+
 Node::Key NodeTable::KeyOf(const Node& parent, const std::string& name, const proto::FileStatus& status) {
   const bool lists_snapshots = !parent.in_snapshot() && name == kSnapshotDirectory;
   return {status.inode(), lists_snapshots ? Node::kSnapshotList : status.as_of()};
@@ -81,10 +87,23 @@ NodeRef NodeTable::Enter(const NodeRef& parent, const std::string& name, proto::
 }
 
 Entry NodeTable::EntryOf(const Node& parent, Node& node) const {
-  Entry entry{.node = node.id, .attributes = ReportAttributes(node, env_.Now())};
   const bool shared = options_.several_users && SearchDependsOnMaster(parent.status);
-  if (!shared) entry.valid_for = entry.attributes.valid_for;
-  node.name_valid_until = env_.Now() + entry.valid_for;
+  node.name_valid_until = shared ? Mono() : node.valid_until;
+  return Report(node);
+}
+
+Entry NodeTable::Revisit(Node& node) {
+  ++node.lookups;
+  Touch(node);
+  return Report(node);
+}
+
+Entry NodeTable::Report(Node& node) const {
+  Entry entry{.node = node.id, .attributes = ReportAttributes(node, env_.Now())};
+  // The kernel would use a cached name for every call, and tell the mount nothing of chdir(2) or O_PATH (I610).
+  if (options_.cache_names || PICKET_MUTANT(mount_moved_names)) {
+    entry.valid_for = std::max(node.name_valid_until - env_.Now(), Nanos(0));
+  }
   // A listing has only the sealed length of an open file.
   if (node.written_elsewhere()) entry.attributes.valid_for = Nanos(0);
   return entry;
@@ -122,7 +141,10 @@ void NodeTable::AddName(Node& parent, const std::string& name, Node& node) {
 }
 
 void NodeTable::DropName(Node& parent, const std::string& name) {
-  if (const NodeRef node = Child(parent, name)) std::erase(node->names, Node::Name{parent.id, name});
+  if (const NodeRef node = Child(parent, name)) {
+    std::erase(node->names, Node::Name{parent.id, name});
+    if (!node->names.empty()) node->name_valid_until = Mono();  // the others may be older
+  }
   if (parent.children && parent.children->erase(name) > 0 && parent.children->empty()) parent.children.reset();
 }
 

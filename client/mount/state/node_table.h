@@ -24,10 +24,14 @@ class NodeTable {
   // These return null if there is none. They never return a dead node.
   NodeRef OfInode(uint64_t inode) const;
   NodeRef Child(const Node& parent, const std::string& name) const;
+  // The same, if the master has given it that name within the cache's timeout.
+  NodeRef RecentChild(const Node& parent, const std::string& name) const;
 
   // The node of a directory entry whose status was asked for at `asked`. It counts one lookup.
   NodeRef Enter(const NodeRef& parent, const std::string& name, proto::FileStatus status, Mono asked);
   Entry EntryOf(const Node& parent, Node& node) const;
+  // Counts one more lookup of a known name, and prolongs nothing.
+  Entry Revisit(Node& node);
   void Forget(NodeId id, uint64_t lookups);
   static Node::Key KeyOf(const Node& parent, const std::string& name, const proto::FileStatus& status);
 
@@ -71,6 +75,7 @@ class NodeTable {
   };
 
   NodeRef Find(NodeId id) const;
+  Entry Report(Node& node) const;
   NodeRef Add(const Node::Key& key, proto::FileStatus status);
   std::list<NodeId>& ByUse(const Node& node) { return by_use_[node.is_directory() ? 1 : 0]; }
   void Touch(Node& node);

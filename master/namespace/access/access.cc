@@ -8,6 +8,7 @@
 
 #include "common/base/mutation.h"
 #include "master/namespace/access/acl.h"
+#include "master/namespace/access/route.h"
 #include "master/namespace/access/set_id.h"
 #include "master/namespace/access/visibility.h"
 #include "master/namespace/buckets.h"
@@ -364,6 +365,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::SetAttributesR
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::StatRequest& request) {
+  if (request.has_route()) PICKET_TRY(CheckRoute(names, request.caller(), request.route()));
   if (request.has_from_s3()) {
     const auto rule = [](const Judge& judge, const Entry& entry) { return entry.is_file() ? judge.MayRead(entry) : Status(); };
     return Judge(names, request.caller()).For(request).AtTarget(request.path(), Purpose::kRead, rule);
@@ -388,6 +390,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::AccessRequest&
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::ListRequest& request) {
+  if (request.has_route()) PICKET_TRY(CheckRoute(names, request.caller(), request.route()));
   const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
     return entry.is_directory() ? judge.MayRead(entry) : Status();
   };

@@ -178,6 +178,17 @@ TEST_F(MountFence, WaitingCallsCanBeInterrupted) {
   EXPECT_EQ(b_.mount().counters().write_sessions, 0U);
 }
 
+TEST_F(MountFence, TheChangeOfAKilledProcessSparesALaterFile) {
+  Put(a_, "f", "old");
+  const mount::Caller killed{.interrupt = std::make_shared<mount::Interrupt>()};
+  killed.interrupt->Raise();
+  LoseRequests(proto::DELETE, "");
+  EXPECT_EQ(Try(a_, a_->Unlink(killed, "f")), Text(std::errc::interrupted));
+  ASSERT_TRUE(Do(fs_->WriteFile("/m/f", Buffer::Copy("new"), {.overwrite = true})));
+  world_.RunFor(1min);
+  EXPECT_TRUE(Do(fs_->Stat("/m/f")));
+}
+
 TEST_F(MountFence, AFullQuotaFailsTheCloseAndLeavesNoSession) {
   ASSERT_TRUE(Do(fs_->SetQuota("/m", {}, {.max = 30'000})));
   for (const size_t size : {size_t{20'000}, 3 * kMiB}) {

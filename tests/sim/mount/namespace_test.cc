@@ -174,6 +174,8 @@ TEST_F(MountNames, BuffersStayWithinTheirBounds) {
 }
 
 TEST_F(MountNames, ASmallFileTakesFewRequests) {
+  Mount(a_, {.intent_of = [](uint32_t) { return mount::Intent::kRead; }});  // the only known name is looked up by Get
+  world_.RunFor(1s);
   std::vector<std::string> sent;
   world_.AddSendObserver([&sent, this](Node& from, Node&, uint64_t, const Frame& frame) {
     proto::RpcHeader header;

@@ -143,7 +143,7 @@ TEST_F(MountOpenFiles, AMountThatLocksAloneGoesOnCaching) {
   for (const LockType type : {LockType::kExclusive, LockType::kUnlock, LockType::kExclusive}) {
     Must(a_, a_->Lock(file, type));
   }
-  EXPECT_GT(Must(a_, a_.mount().Lookup({}, kRootNode, "lock")).valid_for, 0s);
+  EXPECT_GT(Must(a_, a_.mount().Lookup({}, kRootNode, "lock")).attributes.valid_for, 0s);
 }
 
 TEST_F(MountOpenFiles, ANewFileThatIsDeletedRightAfterItsLookupStillOpens) {

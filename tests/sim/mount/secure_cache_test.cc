@@ -17,7 +17,8 @@ class SecureMountCache : public SecureScene {
     node_.identity = std::make_shared<PeerIdentity>(PeerIdentity{.role = Role::kUser, .name = "ann"});
     node_.Start([this](Env& env) {
       const FileSystem fs(env, {.master = cluster_.master_endpoint(), .user = "ann", .group = "anns"});
-      return std::make_unique<Running<MountedHost>>(env, fs, mount::Options{.root = "/m"});
+      const mount::Options options{.root = "/m", .intent_of = [](uint32_t) { return mount::Intent::kProbe; }};
+      return std::make_unique<Running<MountedHost>>(env, fs, options);
     });
     EXPECT_EQ(Said(RunTask(world_, node_, mount().Start(), 1min).value()), "");
     for (const char* name : {"f", "g", "f", "g"}) EXPECT_EQ(ModeASecondLater(name), "644");

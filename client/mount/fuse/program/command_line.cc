@@ -22,7 +22,7 @@ Usage:
   picket-mount --unmount DIRECTORY
 
 Options of -o:
-  ro, allow_other, trash, nonempty, dev, suid, noexec, sync, encrypt,
+  ro, allow_other, trash, nonempty, dev, suid, noexec, sync, encrypt, cache_names,
   config=FILE, credentials=DIRECTORY, replication=N, soft_limit=DURATION,
   hard_limit=DURATION, stop_timeout=DURATION, cache_timeout=DURATION,
   write_buffer=SIZE, read_buffer=SIZE, max_nodes=N, metrics=ADDRESS,
@@ -132,11 +132,9 @@ Status ApplyOption(std::string_view option, bool sloppy, Settings* s) {
     const Status parsed = parser->second(option.substr(name.size() + 1));
     return parsed ? parsed : refuse(parsed.error().message);
   }
-  const std::map<std::string, bool*> switches = {{"trash", &s->mount.trash},
-                                                 {"nonempty", &s->nonempty},
-                                                 {"encrypt", &s->encrypt},
-                                                 {"allow_other", &s->mount.several_users},
-                                                 {"ro", &s->mount.read_only}};
+  const std::map<std::string, bool*> switches = {
+      {"trash", &s->mount.trash}, {"cache_names", &s->mount.cache_names},   {"nonempty", &s->nonempty},
+      {"encrypt", &s->encrypt},   {"allow_other", &s->mount.several_users}, {"ro", &s->mount.read_only}};
   const bool for_kernel = std::ranges::count(kKernelOptions, name) > 0;
   // The kernel checks permissions exactly if the mount serves several users.
   if (for_kernel || switches.contains(name) || name == "default_permissions") {

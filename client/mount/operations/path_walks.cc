@@ -1,0 +1,248 @@
+#include "client/mount/operations/path_walks.h"
+
+#include "client/mount/state/interruptible.h"
+#include "common/base/mutation.h"
+
+namespace picket::mount {
+namespace {
+
+constexpr Nanos kTraversedWithin = 10s;  // of the listing of the parent
+
+bool OnlyExamines(Intent intent) { return intent == Intent::kProbe || intent == Intent::kReadLink; }
+
+// Such a call sends a further request after each directory that it finds. Others may end in the kernel, as chdir(2)
+// does, or a mkdir(2) that fails with EEXIST.
+bool GoesOnAfterDirectory(Intent intent) { return intent == Intent::kRead || intent == Intent::kList; }
+
+bool IsSymlink(const proto::FileStatus& status) { return status.special().kind() == proto::SpecialFile::SYMLINK; }
+
+// Whether a kernel that checks permissions is sure to let that user enter and list it.
+bool IsOpenTo(const proto::FileStatus& directory, const std::string& user) {
+  if (directory.owner() == user) return (directory.mode() & 0500) == 0500;
+  return !directory.extended_acl() && (directory.mode() & 0555) == 0555;
+}
+
+std::string PathAlong(const proto::Route& route, const Node& parent, const std::string& name) {
+  return route.path().empty() ? parent.PathOf(name) : route.path() + "/" + name;
+}
+
+}  // namespace
+
+// ---- threads ---------------------------------------------------------------------------------------
+
+Task<SystemCall> PathWalks::CallOf(Caller caller) {
+  if (PICKET_MUTANT(mount_answers_for_probes)) co_return Intent::kProbe;
+  if (!options_.intent_of || options_.cache_timeout == 0ns || caller.pid == kHiddenProcess) co_return SystemCall();
+  for (Nanos delay = kFirstIntentDelay; delay <= kLastIntentDelay && CheckWanted(caller); delay *= 2) {
+    SystemCall call = options_.intent_of(caller.pid);
+    if (GoesOnAfterDirectory(call.intent) && !attachment_.confirms_routes()) call.intent = Intent::kOther;
+    if (call.intent != Intent::kNotYetKnown) co_return call;
+    co_await env_.Sleep(delay);
+  }
+  co_return Intent::kNotYetKnown;
+}
+
+PathWalks::Walk PathWalks::Take(uint32_t pid) {
+  const auto found = walks_.find(pid);
+  if (found == walks_.end()) return {};
+  Walk ended;
+  ended.call = found->second.call;
+  return std::exchange(found->second, std::move(ended));
+}
+
+void PathWalks::Keep(const Caller& caller, Walk walk) {
+  if (!CheckWanted(caller)) return;  // the thread may be in its next call
+  if (walks_.size() >= kMaxWalks) {
+    std::erase_if(walks_, [this](const auto& other) {
+      const bool pending = !other.second.route.path().empty() || other.second.refused;
+      return !pending || (options_.process_of && options_.process_of(other.first) == 0);
+    });
+  }
+  walks_[caller.pid] = std::move(walk);
+}
+
+void PathWalks::NoteStale(uint32_t pid) {
+  cache_.ExpectNews(pid);
+  if (const auto walk = walks_.find(pid); walk != walks_.end()) {
+    walk->second.uncached_until = env_.Now() + kRepeatedWithin;
+  }
+}
+
+// ---- lookups ---------------------------------------------------------------------------------------
+
+Task<Result<Entry>> PathWalks::Lookup(Caller caller, NodeId parent_id, std::string name) {
+  const auto parent = nodes_.Get(parent_id);
+  if (!parent) co_return Fail(parent.error());
+  const SystemCall call = co_await CallOf(caller);
+  PICKET_CO_TRY(CheckWanted(caller));
+  Walk walk = Take(caller.pid);
+  if (call.intent != Intent::kNotYetKnown && walk.call.intent != Intent::kNotYetKnown && call != walk.call) walk = {};
+  if (std::exchange(walk.call, call) != call) walk.began = env_.Now();
+  walk.file.reset();
+
+  // After any error for a name that it knows, the kernel asks once more in the same directory.
+  Node::Name step{parent_id, name};
+  if (std::exchange(walk.refused, std::nullopt) == step && !PICKET_MUTANT(mount_route_refused_twice)) {
+    Keep(caller, std::move(walk));
+    co_return Stale("a directory on the path has lost its name");
+  }
+  auto entry = co_await Step(caller, *parent, std::move(name), &walk);
+  if (entry && call.relies_on_directory) co_await names_.KeepFromPruning(caller, *parent, step.name);
+  walk.end = entry && !OnlyExamines(call.intent) ? entry->node : 0;
+  if (!entry && entry.error().detail == ErrorDetail::kNameMoved) walk.refused = std::move(step);
+  Keep(caller, std::move(walk));
+  co_return entry;
+}
+
+Task<Result<Entry>> PathWalks::Step(Caller caller, NodeRef parent, std::string name, Walk* walk) {
+  const Intent intent = walk->call.intent;
+  bool cached = env_.Now() >= walk->uncached_until;
+  if (walk->end != parent->id && !OnlyExamines(intent)) {
+    walk->began = env_.Now();
+    // A poll has proven that route. Any other was left by "..", and has yet to be confirmed.
+    if (intent == Intent::kOther) walk->route.Clear();
+    cached = cached && walk->route.path().empty();
+    if (!cached || !GoesOnAfterDirectory(intent)) {
+      PICKET_CO_TRY(co_await ConfirmOpened(caller, parent->id));
+    } else if (const auto handles = UnconfirmedOf(caller, parent->id); !handles.empty()) {
+      walk->route = unconfirmed_.at(handles.front()).route;
+    }
+  }
+  if (cached && OnlyExamines(intent)) {
+    if (auto entry = co_await Probe(caller, parent, name, intent)) co_return std::move(*entry);
+  } else if (cached && walk->route.path().size() < kMaxRouteBytes) {
+    if (auto entry = co_await LocateFile(caller, parent, name, walk)) co_return std::move(*entry);
+    if (auto entry = co_await PassDirectory(caller, parent, name, walk)) co_return std::move(*entry);
+  }
+  co_return co_await names_.Lookup(std::move(caller), parent->id, std::move(name), std::exchange(walk->route, {}));
+}
+
+Task<std::optional<Result<Entry>>> PathWalks::Probe(Caller caller, NodeRef parent, std::string name, Intent intent) {
+  // Whoever reads a symbolic link may go on to open its target.
+  const auto serves = [intent](const proto::FileStatus& found) {
+    return intent == Intent::kProbe || !IsSymlink(found);
+  };
+  if (const NodeRef node = nodes_.RecentChild(*parent, name); node && serves(node->status)) {
+    co_return nodes_.Revisit(*node);
+  }
+  auto known = co_await cache_.FindName(caller, parent, name);
+  if (!known || (known->value && !serves(*known->value))) co_return std::nullopt;
+  co_return co_await names_.Enter(std::move(caller), std::move(parent), std::move(name), std::move(*known));
+}
+
+Task<std::optional<Entry>> PathWalks::PassDirectory(Caller caller, NodeRef parent, std::string name, Walk* walk) {
+  const NodeRef node = nodes_.Child(*parent, name);
+  if (!node || !node->is_directory()) co_return std::nullopt;
+  const Intent intent = walk->call.intent;
+  Mono needed = walk->began;
+  bool known = false;
+  if (GoesOnAfterDirectory(intent) &&
+      (!options_.several_users || IsOpenTo(node->status, attachment_.NameOf(caller.user)))) {
+    // A traversal may never send its route, so it needs the same proof as the listings that it gets.
+    known = (intent == Intent::kRead || node->in_snapshot()) && nodes_.RecentChild(*parent, name);
+    needed = cache_.NeededBy(caller.pid);
+  } else if (walk->call.id == 0 || (intent != Intent::kOther && !walk->route.path().empty())) {
+    co_return std::nullopt;
+  }
+  if (PICKET_MUTANT(mount_walk_polls)) needed = Mono();
+  if (!known) known = co_await cache_.ProvesDirectory(caller.user, parent, name, node->key.first, needed);
+  if (!known || nodes_.Child(*parent, name) != node) co_return std::nullopt;
+  walk->route.set_path(PathAlong(walk->route, *parent, name));
+  walk->route.set_inode(node->key.first);
+  co_return nodes_.Revisit(*node);
+}
+
+// Sends the request of the coming open, which then answers the lookup too.
+Task<std::optional<Entry>> PathWalks::LocateFile(Caller caller, NodeRef parent, std::string name, Walk* walk) {
+  const NodeRef node = nodes_.Child(*parent, name);
+  if (walk->call.intent != Intent::kRead || !node || node->is_directory() || node->status.has_special()) {
+    co_return std::nullopt;
+  }
+  const Mono asked = env_.Now();
+  auto file = co_await files_.AskAt(caller, PathAlong(walk->route, *parent, name), /*locate=*/true);
+  if (!file || NodeTable::KeyOf(*parent, name, file->status()) != node->key || nodes_.Child(*parent, name) != node) {
+    co_return std::nullopt;
+  }
+  auto entry = co_await names_.Enter(caller, parent, std::move(name), {std::move(*file->mutable_status()), asked});
+  if (!entry) co_return std::nullopt;
+  walk->route.Clear();
+  walk->file = {file->revision(), env_.Now()};
+  co_return std::move(*entry);
+}
+
+// ---- the ends of walks -----------------------------------------------------------------------------
+
+Task<Result<Opened>> PathWalks::Open(Caller caller, NodeId node, OpenFlags flags) {
+  const Walk walk = Take(caller.pid);
+  return files_.Open(std::move(caller), node, flags, walk.end == node ? walk.file : std::nullopt);
+}
+
+Task<Status> PathWalks::ArriveAt(Caller caller, NodeId node) {
+  if (Take(caller.pid).end == node) co_return Status();
+  co_return co_await ConfirmOpened(std::move(caller), node);
+}
+
+Task<Result<HandleId>> PathWalks::OpenDirectory(Caller caller, NodeId id) {
+  const auto node = nodes_.Get(id);
+  if (!node) co_return Fail(node.error());
+  Walk walk = Take(caller.pid);
+  if (walk.end != id) PICKET_CO_TRY(co_await ConfirmOpened(caller, id));
+  const bool lists = walk.call.intent == Intent::kList && walk.end == id;
+  const bool traverses = lists && ContinuesTraversal(caller, **node);
+  if (lists && !traverses) cache_.ExpectNews(caller.pid);
+  auto handle = co_await directories_.Open(caller, id, &walk.route, traverses);
+  if (!handle || walk.route.path().empty()) co_return handle;
+  Unconfirmed& opened = unconfirmed_[*handle];
+  opened.node = id;
+  opened.opener = {.user = caller.user, .pid = caller.pid};
+  opened.route = std::move(walk.route);
+  // Or a much later rename would count against a descriptor that is kept.
+  opened.check.emplace(env_, options_.cache_timeout / 2,
+                       [this, kept = *handle] { env_.Spawn(ConfirmInBackground(kept)); });
+  co_return handle;
+}
+
+void PathWalks::ReleaseDirectory(HandleId handle) {
+  unconfirmed_.erase(handle);
+  directories_.Release(handle);
+}
+
+// ---- traversals ------------------------------------------------------------------------------------
+
+// The thread has just got this name from a listing, as ls -R and find do.
+bool PathWalks::ContinuesTraversal(const Caller& caller, const Node& directory) const {
+  if (directory.names.empty() || unconfirmed_.size() >= kMaxUnconfirmed) return false;
+  const NodeRef parent = nodes_.Get(directory.names.back().parent).value_or(nullptr);
+  return parent && parent->listed_by == caller.pid && directory.listed < parent->listed &&
+         env_.Now() - parent->listed < kTraversedWithin;
+}
+
+std::vector<HandleId> PathWalks::UnconfirmedOf(const Caller& caller, NodeId node) const {
+  std::vector<HandleId> handles;
+  for (const auto& [handle, opened] : unconfirmed_) {
+    if (opened.node != node || PICKET_MUTANT(mount_traversal_confirmed)) continue;
+    const uint32_t opener = opened.opener.pid;
+    if (opener == caller.pid ||
+        (options_.process_of && options_.process_of(opener) == options_.process_of(caller.pid))) {
+      handles.push_back(handle);
+    }
+  }
+  return handles;
+}
+
+Task<Status> PathWalks::ConfirmOpened(Caller caller, NodeId node) {
+  for (const HandleId handle : UnconfirmedOf(caller, node)) PICKET_CO_TRY(co_await Confirm(handle));
+  co_return Status();
+}
+
+Task<Status> PathWalks::Confirm(HandleId handle) {
+  const auto opened = unconfirmed_.find(handle);
+  if (opened == unconfirmed_.end()) co_return Status();
+  PICKET_CO_TRY(co_await cache_.Confirm(opened->second.opener.user, opened->second.route));
+  unconfirmed_.erase(handle);
+  co_return Status();
+}
+
+Task<> PathWalks::ConfirmInBackground(HandleId handle) { (void)co_await Confirm(handle); }
+
+}  // namespace picket::mount
