@@ -38,6 +38,7 @@
 #include "master/files/goal_changes.h"
 #include "master/files/held_locks.h"
 #include "master/files/open_files.h"
+#include "master/files/overtaken_changes.h"
 #include "master/files/purge_queue.h"
 #include "master/files/session_table.h"
 #include "master/files/trash.h"
@@ -272,6 +273,7 @@ struct Master::Parts {
                  &fencing_log),
         attachments(env, store, answers, sessions, fencing_log),
         held_locks(names, answers, sessions, secret.cluster, [this](const auto& lock) { return keys.Check(lock); }),
+        overtaken(env, store, names, answers),
         range_locks(env, store),
         purge(env, names, sessions, o.read_grace),
         chunks(store, &names.snapshots()),
@@ -475,6 +477,7 @@ struct Master::Parts {
   SessionTable sessions;
   AttachmentTable attachments;
   HeldLocks held_locks;
+  OvertakenChanges overtaken;
   RangeLockTable range_locks;
   PurgeQueue purge;
   ChunkTable chunks;

@@ -1,5 +1,6 @@
-#include "client/blocking/cancellation.h"
+#include "picket/cancellation.h"
 
+#include "client/blocking/loop_thread.h"
 #include "client/core/session/requester.h"
 
 namespace picket::client {
@@ -14,6 +15,7 @@ Cancellation::Cancellation() : requester_(std::make_shared<InterruptibleRequeste
 void Cancellation::Enter() const { requester_of_thread = requester_.get(); }
 void Cancellation::Exit() { requester_of_thread = nullptr; }
 void Cancellation::Cancel() const { requester_->Leave(); }
-Requester* Cancellation::OfThisThread() { return requester_of_thread; }
+
+Requester* RequesterOfThisThread() { return requester_of_thread; }
 
 }  // namespace picket::client

@@ -11,7 +11,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/blocking/cancellation.h"
 #include "client/blocking/lead.h"
 #include "client/blocking/wait_monitor.h"
 #include "client/core/file_system.h"
@@ -25,6 +24,9 @@ struct CredentialOptions;
 }  // namespace picket
 
 namespace picket::client {
+
+// That of the Cancellation which this thread has entered, or null.
+Requester* RequesterOfThisThread();
 
 class LoopThread {
  public:
@@ -45,7 +47,7 @@ class LoopThread {
     Answer<T> answer;
     if (!lead_.TakeOrFollow()) return Followed<T>(&answer, std::move(make));
     const Leading leading(this);
-    env_.Spawn(Deliver<T>(make(files_), &answer, monitor_.get(), nullptr).OnBehalfOf(Cancellation::OfThisThread()));
+    env_.Spawn(Deliver<T>(make(files_), &answer, monitor_.get(), nullptr).OnBehalfOf(RequesterOfThisThread()));
     env_.loop().RunReady();
     // A turn now and then at least: a caller that asks all the time for what is in memory, as how long it still has a
     // lock, would keep the renewals from theirs. Not each time: a reader would receive a piece for each one that waits,
@@ -130,7 +132,7 @@ class LoopThread {
       LoopThread* loop;
       Answer<T>* answer;
       Make make;
-      Requester* requester = Cancellation::OfThisThread();
+      Requester* requester = RequesterOfThisThread();
     } call{this, answer, std::move(make)};
     env_.Post([&call] {
       LoopThread* const loop = call.loop;

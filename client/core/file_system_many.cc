@@ -42,6 +42,7 @@ class Many {
       : env_(env), paths_(paths), way_(std::move(way)), take_(std::move(take)), room_(env) {}
 
   Task<> Run() {
+    requester_ = co_await CurrentRequester();
     for (size_t first = 0, count = 0; first < paths_.size(); first += count) {
       count = Neighbours(first);
       while (in_flight_ + count > FileSystem::kManyInFlight) co_await room_.Wait();
@@ -64,7 +65,7 @@ class Many {
   }
 
   Task<> Together(size_t first, size_t count) {
-    auto answer = co_await way_.together(paths_.subspan(first, count));
+    auto answer = co_await way_.together(paths_.subspan(first, count)).OnBehalfOf(requester_);
     if (answer && static_cast<size_t>(answer->outcomes_size()) != count) {
       answer = Fail(Code::kInternal, "the master has not answered for each name");
     }
@@ -90,7 +91,7 @@ class Many {
     if (!reachable_) co_return Done(index, Fail(reachable_.error()));
     // No message can carry it.
     if (!IsUtf8(paths_[index])) co_return Done(index, Fail(Code::kInvalidArgument, "the path is not valid UTF-8"));
-    const auto status = co_await way_.alone(paths_[index]);
+    const auto status = co_await way_.alone(paths_[index]).OnBehalfOf(requester_);
     Done(index, status);
   }
 
@@ -108,6 +109,7 @@ class Many {
   const Way way_;
   const TakeStatus take_;
   Signal room_;
+  Requester* requester_ = nullptr;
   size_t in_flight_ = 0;  // names
   Status reachable_;
 };

@@ -53,6 +53,7 @@ std::string_view JavaClassOf(const Error& error) {
       return "org.apache.hadoop.hdfs.server.namenode.SafeModeException";
     case Code::kWaitingFor:
     case Code::kSuperseded:
+    case Code::kOvertaken:
       return "org.apache.hadoop.ipc.RetriableException";
     case Code::kUnavailable:
     case Code::kDeadlineExceeded:

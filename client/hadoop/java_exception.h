@@ -1,4 +1,4 @@
-// Picket's errors as the Java exceptions that HDFS would throw (docs/protocol/gateway.md, "Errors"). Pure.
+// Picket's errors as the Java exceptions that HDFS would throw (docs/hdfs.md, "Exceptions"). Pure.
 #pragma once
 
 #include <string>

@@ -186,6 +186,8 @@ Task<Result<proto::GatewaysResponse>> GatewayList::Answer(proto::GatewaysRequest
   proto::GatewaysResponse response;
   response.set_version(version_);
   response.set_wall_ns(env_.WallNanos());
+  response.set_revision(store_.durable_revision());
+  response.set_ticket(changes_.IssueTicket());
   response.set_default_replication(defaults_.replication);
   response.set_default_chunk_size(defaults_.chunk_size);
   response.set_superuser(IsSuperuser(names_.superusers(), request.caller()));

@@ -21,6 +21,7 @@ Result<bool> Pruning::IsInUse(InodeId directory, const Entry* leaving) const {
 }
 
 Result<bool> Pruning::MustStay(const Entry& directory, const Entry* leaving) const {
+  if (directory.inode.relied_on()) return true;
   auto used = IsInUse(directory.id, leaving);
   if (!used || *used || PICKET_MUTANT(s3_prune_settings)) return used;
   const auto parent = names_.ParentOf(directory);

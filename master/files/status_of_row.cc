@@ -40,13 +40,14 @@ constexpr int NumberInStatus(int number_in_row) {
     case From::kCreateRevisionFieldNumber: return To::kCreateRevisionFieldNumber;
     case From::kModRevisionFieldNumber: return To::kModRevisionFieldNumber;
     case From::kStoredBytesFieldNumber: return To::kStoredBytesFieldNumber;
+    case From::kImplicitFieldNumber: return To::kImplicitFieldNumber;
     case From::kParentFieldNumber:
     case From::kAclFieldNumber:
     case From::kContentTagFieldNumber:
-    case From::kImplicitFieldNumber:
     case From::kContentChangedFieldNumber:
     case From::kMtimeChangedFieldNumber:
     case From::kOwnershipChangedFieldNumber:
+    case From::kReliedOnFieldNumber:
     case From::kHasXattrsFieldNumber: return kNotShown;
     default: return kRare;
   }

@@ -49,6 +49,7 @@ proto::FileStatus ToFileStatus(const Entry& entry, bool open, ClientId holder) {
   if (Namespace::HasOtherNames(inode)) s.set_link_count(1 + static_cast<uint32_t>(inode.other_names_size()));
   if (inode.kept_for() != 0) s.set_link_count(0);
   if (inode.has_subdirectories()) s.set_subdirectories(inode.subdirectories());
+  s.set_implicit(inode.implicit());
   s.set_length(inode.length());
   s.set_replication(inode.replication());
   s.set_chunk_size(inode.chunk_size());
@@ -183,6 +184,11 @@ Result<Entry> Namespace::MakeDirectory(Batch* batch, Resolved* at, bool parents,
   if (at->target) {
     if (at->target->is_file()) return Fail(Code::kAlreadyExists, fmt::format("{} exists and is a file", path.Quoted()));
     if (!parents) return Fail(Code::kAlreadyExists, fmt::format("the directory {} exists", path.Quoted()));
+    // The caller relies on the directory from now on, so S3 must not remove it with its last object (I630).
+    if (at->target->inode.implicit() && !at->directory->by_s3 && !PICKET_MUTANT(s3_prune_used)) {
+      at->target->inode.set_relied_on(true);
+      PutUnchanged(batch, *at->target);
+    }
     return std::move(*at->target);
   }
   if (!at->has_parent() && !parents) {

@@ -109,7 +109,6 @@ bool MayReadObject(const Namespace& names, const proto::Caller& caller, const En
 
 Status DescribeObject(MetaStore& store, const Namespace& names, const proto::Caller& caller, const Entry& entry,
                       proto::FileStatus* status) {
-  status->set_implicit(entry.inode.implicit());
   if (!MayReadObject(names, caller, entry)) return {};
   if (entry.inode.has_content_tag()) *status->mutable_content_tag() = entry.inode.content_tag();
   return ReadObjectAttributes(store, entry, status->mutable_object_attributes());

@@ -147,6 +147,7 @@ Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request
   for (const Mono counted_by = SettleBy(env_.Now(), deadline);;) {
     // From here to Stage without a co_await: what is counted is what is there.
     const Status fenced = changes_.CheckFences(request.caller());
+    if (fenced) PICKET_CO_TRY(changes_.CheckOrder(proto::QUOTA, request, request.mutation()));
     Result<Entry> directory = fenced ? Directory(request) : Fail(fenced.error());
     Result<std::optional<Quotas::Tally>> below = std::optional(Quotas::Tally());
     Quotas& quotas = names_.quotas();
@@ -177,6 +178,7 @@ Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request
     if (request.has_max_bytes()) max_bytes = request.max_bytes();
     Batch batch;
     quotas.Set(&batch, directory->id, directory->inode, **below, max_names, max_bytes);
+    changes_.NoteIfSilent(proto::QUOTA, request, &batch);
     proto::QuotaResponse response;
     names_.retained().RequestRecount();
     bool settled = true;

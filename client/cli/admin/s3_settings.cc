@@ -31,9 +31,10 @@ std::string AwsProfile(const S3Settings& settings) {
 }
 
 std::string RcloneRemote(const S3Settings& settings) {
-  return "[picket]\ntype = s3\nprovider = Other\n" + IniLine("access_key_id", settings.access_key_id) +
-         IniLine("secret_access_key", settings.secret_access_key) + IniLine("endpoint", settings.endpoint) +
-         IniLine("override.ca_cert", settings.ca_file);
+  // Without an ACL, an older rclone asks for `private`, which would keep the bucket's other users from its files.
+  return "[picket]\ntype = s3\nprovider = Other\nacl = bucket-owner-full-control\n" +
+         IniLine("access_key_id", settings.access_key_id) + IniLine("secret_access_key", settings.secret_access_key) +
+         IniLine("endpoint", settings.endpoint) + IniLine("override.ca_cert", settings.ca_file);
 }
 
 }  // namespace picket::cli

@@ -88,7 +88,8 @@ Task<Status> SessionFile::CommitSeal(proto::CommitSealRequest request, bool clos
   if (close && content_tag) *request.mutable_content_tag() = *content_tag;
   finishing = close;
   const Mono deadline = env.Now() + options.patience;
-  auto committed = co_await master->Mutate<proto::CommitSealResponse>(proto::COMMIT_SEAL, std::move(request), deadline);
+  auto committed = co_await master->Mutate<proto::CommitSealResponse>(proto::COMMIT_SEAL, std::move(request), deadline)
+                       .OnBehalfOf(closer.get());
   finishing = false;
   PICKET_CO_TRY(Usable());
   if (!committed) co_return Fail(std::move(committed).error());
@@ -127,7 +128,8 @@ Task<Result<proto::FileStatus>> SessionFile::SendClose(int64_t mtime, Nanos time
   request.set_mtime_ns(mtime);
   if (content_tag) *request.mutable_content_tag() = *content_tag;
   finishing = true;
-  auto response = co_await master->Mutate<proto::CloseResponse>(proto::CLOSE, std::move(request), env.Now() + timeout);
+  auto response = co_await master->Mutate<proto::CloseResponse>(proto::CLOSE, std::move(request), env.Now() + timeout)
+                      .OnBehalfOf(closer.get());
   finishing = false;
   if (!response) co_return Fail(std::move(response).error());
   NoteRevision(response->revision());

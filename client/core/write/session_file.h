@@ -64,6 +64,7 @@ struct SessionFile {
   std::optional<Error> error;
   std::optional<proto::FileStatus> closed;
   std::optional<proto::ContentTag> content_tag = {};  // goes with the close
+  std::shared_ptr<Requester> closer = {};             // who waits for the close
 
   InodeId inode() const { return InodeId(opened.status.inode()); }
   Generation generation() const { return Generation(opened.generation); }

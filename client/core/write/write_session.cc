@@ -144,6 +144,7 @@ Task<Status> WriteSession::Sync(std::shared_ptr<WriteSession> self) {
 Task<Result<proto::FileStatus>> WriteSession::Close(std::shared_ptr<WriteSession> self) {
   if (self->file_.closed) co_return *self->file_.closed;
   PICKET_CO_TRY(self->Usable());
+  if (Requester* const closer = co_await CurrentRequester()) self->file_.closer = closer->shared_from_this();
   self->BeginClose();
   PICKET_CO_TRY(
       co_await Await(self, [](const WriteSession& s, uint64_t) { return s.file_.closed.has_value(); }, 0));

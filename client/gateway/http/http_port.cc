@@ -4,6 +4,7 @@
 #include <string>
 
 #include "client/gateway/http/cross_site.h"
+#include "client/gateway/http/on_behalf.h"
 
 namespace picket::gateway {
 namespace {
@@ -48,9 +49,10 @@ Task<bool> ServeMonitor(RoutedRequest request) {
 
 Task<> ServeHttp(HttpSite site, Context* context, std::shared_ptr<ByteStream> stream) {
   HttpPeerLimits limits(*context, *stream);
+  const auto answer = [&site, context, &limits](Exchange& http) { return AnswerRequest(site, *context, http, limits); };
   co_await ServeRequests(
       stream, context->options.idle_timeout,
-      [&site, context, &limits](Exchange& http) { return AnswerRequest(site, *context, http, limits); },
+      OnBehalfOfClient(context, stream, answer),
       [&site, context](Exchange& http, const Error& error, std::optional<unsigned> status) {
         context->counters.Count(site.protocol, "malformed", false);
         context->refusals.Add(site.protocol, {.operation = "request", .host = http.client_ip()}, error);

@@ -1,5 +1,6 @@
 #include "client/gateway/s3/front_end.h"
 
+#include "client/gateway/http/on_behalf.h"
 #include "client/gateway/http/peer_limits.h"
 #include "client/gateway/s3/authentication.h"
 #include "client/gateway/s3/content.h"
@@ -74,9 +75,10 @@ Task<Status> AnswerS3Request(Context& context, Exchange& http, HttpPeerLimits& l
 
 Task<> Serve(Context* context, std::shared_ptr<ByteStream> stream) {
   HttpPeerLimits limits(*context, *stream);
+  const auto answer = [context, &limits](Exchange& http) { return AnswerS3Request(*context, http, limits); };
   co_await ServeRequests(
       stream, context->options.idle_timeout,
-      [context, &limits](Exchange& http) { return AnswerS3Request(*context, http, limits); },
+      OnBehalfOfClient(context, stream, answer),
       [context](Exchange& http, const Error& error, std::optional<unsigned> status) {
         context->counters.Count("s3", "malformed", false);
         context->refusals.Add("s3", {.operation = "request", .host = http.client_ip()}, error);

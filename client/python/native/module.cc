@@ -2,9 +2,9 @@
 // The Python layer keeps the library's rules about threads and fork().
 #include <openssl/crypto.h>
 
-#include "client/blocking/cancellation.h"
 #include "client/python/native/convert.h"
 #include "client/python/native/gil.h"
+#include "picket/cancellation.h"
 
 namespace picket::python {
 namespace {

@@ -1,8 +1,8 @@
 """Makes the library's blocking calls interruptible.
 
-Python runs signal handlers only in the main thread, and the library cannot cancel a call. So the main thread passes its
-calls to a worker and waits for them. An interrupted call runs on to its end, and must own all memory that it uses.
-Other threads call the library directly.
+Python runs signal handlers only in the main thread, and the library cannot end a call early. So the main thread passes
+its calls to a worker and waits for them. An interrupted call runs on to its end, and must own all memory that it uses.
+The master refuses its further changes by name. Other threads call the library directly.
 """
 
 import _thread
@@ -44,6 +44,7 @@ class _Call(Generic[T]):
         self._function = [function]
         self._error: list[Exception] = []
         self.done = False
+        self.cancellation = _native.Cancellation()
         self.messages: queue.SimpleQueue[Callable[[], None] | None] = queue.SimpleQueue()
 
     def start(self) -> bool:
@@ -86,7 +87,9 @@ def _work(inbox: "queue.SimpleQueue[_Call[Any]]") -> None:
     needed = _this_thread.is_worker = True
     while needed:
         pending = inbox.get()
+        pending.cancellation.enter()
         pending.run()
+        pending.cancellation.exit()
         if needed := len(_idle_workers) < _MAX_IDLE_WORKERS:
             _idle_workers.append(inbox)
         pending.done = True
@@ -100,12 +103,15 @@ def is_interruptible() -> bool:
 
 def call(function: Callable[[], T], undo: Callable[[T], object] | None = None) -> T:
     """Runs a function that calls the binding. `undo` gets its result if the caller has stopped waiting."""
-    if not is_interruptible() or not (pending := _Call(function)).start():
+    if not is_interruptible():
         return _direct(function)
+    pending, started = _Call(function), False
     try:
-        return pending.result()
+        started = pending.start()
+        return pending.result() if started else _direct(function)
     except BaseException:
-        if undo and (not pending.done or hasattr(pending, "value")):
+        pending.cancellation.cancel()
+        if undo and started and (not pending.done or hasattr(pending, "value")):
             take_back = undo
             _Call(lambda: take_back(pending.result())).start()
         raise
@@ -126,6 +132,7 @@ def call_with_callback(function: Callable[[Change], T], callback: Change) -> T:
     try:
         return pending.result() if is_interruptible() and pending.start() else _direct(lambda: function(callback))
     finally:
+        pending.cancellation.cancel()
         answers.put(None)
 
 

@@ -6,6 +6,7 @@ import random
 import signal
 import subprocess
 import threading
+import time
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
@@ -47,6 +48,31 @@ class FencingCases(S3Case):
         for number, size in enumerate([100] * 8 + [MIB + 1] * 2):
             etag = self.race(clients, f"{number}/key", size, IfNoneMatch="*")
             self.race(clients, f"{number}/key", size, IfMatch=etag)
+
+    def test_a_paused_gateway_does_not_deliver_overtaken_requests(self) -> None:
+        """Their connections stay open, as behind a proxy. Some are new, and some were in use before the pause."""
+        name, pid = {"Bucket": self.bucket, "Key": "k"}, self.cluster.pid("gateway-2")
+        endpoint = self.cluster.processes()["gateway-2"]["s3"]
+        clients = [self.connect(endpoint=endpoint) for _ in range(4)]
+        for client in clients[:2]:
+            client.put_object(**name, Body=bytes(2 * MIB))
+        sent = threading.Semaphore(0)
+        for client in clients:
+            client.meta.events.register("before-send", lambda **_: sent.release())
+        with ThreadPoolExecutor(len(clients)) as pool:
+            freeze(pid)
+            try:
+                late = [pool.submit(client.delete_object, **name) for client in clients[::2]]
+                late += [pool.submit(client.put_object, **name, Body=b"older") for client in clients[1::2]]
+                self.assertTrue(all(sent.acquire(timeout=COMMAND_SECONDS_MAX) for _ in clients))
+                time.sleep(3)  # boto3 sends a body after a second without "100 Continue"
+                self.owner.ok("put", "-f", "-", f"/{self.bucket}/k", stdin=b"newest")
+            finally:
+                os.kill(pid, signal.SIGCONT)
+        for request in late:
+            with self.refused("ServiceUnavailable"):
+                request.result()
+        self.assert_object("k", b"newest")
 
     def held_put(self, key: str, content: bytes) -> tuple[HoldingRelay, Future[Any]]:
         """A PUT of which the second gateway has got half."""
