@@ -24,7 +24,7 @@ struct SystemCall {
   bool operator==(const SystemCall&) const = default;
 
   Intent intent;
-  uint64_t id;  // equal for the lookups of one call; 0: they cannot be told from those of the next
+  uint64_t id;                       // equal for the lookups of one call; 0: they cannot be told from those of the next
   bool relies_on_directory = false;  // chdir(2) or mkdir(2)
 };
 
@@ -51,10 +51,12 @@ struct Options {
   // The process (thread group) of a thread, or 0 if it is gone or hidden. Null: each pid is a process. It is called
   // when a lock is taken, and otherwise seldom.
   std::function<uint32_t(uint32_t pid)> process_of = {};
-  // The parent of a process, or 0 if unknown. Null: none has one. It is called only while some handle has lost a lock.
+  // The parent of a process, or 0 if unknown. Null: none has one. It is called seldom.
   std::function<uint32_t(uint32_t process)> parent_of = {};
   // Whether a process has a descriptor with that st_ino. Null: none has. It is called as seldom as `parent_of`.
   std::function<bool(uint32_t process, uint64_t inode)> has_open = {};
+  // The last name in the path of a thread's working directory. Null or empty: unknown.
+  std::function<std::string(uint32_t pid)> working_directory_of = {};
   // Null: kOther. It is called for each lookup, while that is unanswered.
   std::function<SystemCall(uint32_t pid)> intent_of = {};
 };

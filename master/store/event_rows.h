@@ -15,7 +15,8 @@
 namespace picket {
 
 // The numbers are stored, and equal those of proto::WatchEvent.
-// Watchers never get kSilent: a request for that name has ended without another event, as a delete of a missing file does.
+// Watchers never get kSilent: a request for that name has ended without another event, as a delete of a missing file
+// does.
 enum class EventKind : uint8_t { kCreate = 1, kClose, kTruncate, kAttributes, kRename, kDelete, kAppend, kSilent };
 inline constexpr uint32_t kEventDirectory = 1;
 inline constexpr uint32_t kEventOverwrite = 2;

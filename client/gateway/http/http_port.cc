@@ -50,14 +50,13 @@ Task<bool> ServeMonitor(RoutedRequest request) {
 Task<> ServeHttp(HttpSite site, Context* context, std::shared_ptr<ByteStream> stream) {
   HttpPeerLimits limits(*context, *stream);
   const auto answer = [&site, context, &limits](Exchange& http) { return AnswerRequest(site, *context, http, limits); };
-  co_await ServeRequests(
-      stream, context->options.idle_timeout,
-      OnBehalfOfClient(context, stream, answer),
-      [&site, context](Exchange& http, const Error& error, std::optional<unsigned> status) {
-        context->counters.Count(site.protocol, "malformed", false);
-        context->refusals.Add(site.protocol, {.operation = "request", .host = http.client_ip()}, error);
-        site.render_error(http, error, status);
-      });
+  co_await ServeRequests(stream, context->options.idle_timeout, OnBehalfOfClient(context, stream, answer),
+                         [&site, context](Exchange& http, const Error& error, std::optional<unsigned> status) {
+                           context->counters.Count(site.protocol, "malformed", false);
+                           context->refusals.Add(site.protocol, {.operation = "request", .host = http.client_ip()},
+                                                 error);
+                           site.render_error(http, error, status);
+                         });
 }
 
 }  // namespace picket::gateway

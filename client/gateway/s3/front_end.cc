@@ -76,15 +76,14 @@ Task<Status> AnswerS3Request(Context& context, Exchange& http, HttpPeerLimits& l
 Task<> Serve(Context* context, std::shared_ptr<ByteStream> stream) {
   HttpPeerLimits limits(*context, *stream);
   const auto answer = [context, &limits](Exchange& http) { return AnswerS3Request(*context, http, limits); };
-  co_await ServeRequests(
-      stream, context->options.idle_timeout,
-      OnBehalfOfClient(context, stream, answer),
-      [context](Exchange& http, const Error& error, std::optional<unsigned> status) {
-        context->counters.Count("s3", "malformed", false);
-        context->refusals.Add("s3", {.operation = "request", .host = http.client_ip()}, error);
-        const S3Error refusal(status ? kHeadersTooLarge : kInvalidRequest, error.message);
-        http.Respond(refusal.kind.status, kXmlType, Reply(context->env, http).ErrorDocument(refusal));
-      });
+  co_await ServeRequests(stream, context->options.idle_timeout, OnBehalfOfClient(context, stream, answer),
+                         [context](Exchange& http, const Error& error, std::optional<unsigned> status) {
+                           context->counters.Count("s3", "malformed", false);
+                           context->refusals.Add("s3", {.operation = "request", .host = http.client_ip()}, error);
+                           const S3Error refusal(status ? kHeadersTooLarge : kInvalidRequest, error.message);
+                           http.Respond(refusal.kind.status, kXmlType,
+                                        Reply(context->env, http).ErrorDocument(refusal));
+                         });
 }
 
 }  // namespace picket::gateway::s3

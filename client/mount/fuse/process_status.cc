@@ -150,6 +150,14 @@ bool HasInodeOpen(uint32_t process, uint64_t inode) {
   return false;
 }
 
+std::string ReadWorkingDirectoryName(uint32_t thread) {
+  constexpr std::string_view kDeleted = " (deleted)";
+  std::error_code ignored;
+  std::string name = std::filesystem::read_symlink("/proc/" + std::to_string(thread) + "/cwd", ignored).filename();
+  if (name.ends_with(kDeleted)) name.resize(name.size() - kDeleted.size());
+  return name;
+}
+
 bool MayReadIntents() {
   const std::string release = ReadProcFile("/proc/sys/kernel/osrelease");
   const std::pair version(NumberAfter(release, "", 10), NumberAfter(release, ".", 10));

@@ -26,6 +26,8 @@ ProcessStatus ReadProcessStatus(uint32_t thread);
 // Whether the process has a descriptor with that st_ino, on any file system. It sends no request to one. False if this
 // process may not look, and before Linux 5.14.
 bool HasInodeOpen(uint32_t process, uint64_t inode);
+// Empty if it cannot be read. The kernel asks no file system for it.
+std::string ReadWorkingDirectoryName(uint32_t thread);
 
 // False before Linux 5.7, where execve(2) holds that lock during its lookups too, and if Yama would refuse and log each
 // attempt.

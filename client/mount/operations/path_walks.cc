@@ -203,7 +203,9 @@ Task<Result<HandleId>> PathWalks::OpenDirectory(Caller caller, NodeId id) {
 }
 
 void PathWalks::ReleaseDirectory(HandleId handle) {
-  unconfirmed_.erase(handle);
+  if (const auto opened = unconfirmed_.find(handle); opened != unconfirmed_.end()) opened->second.released = true;
+  std::erase_if(unconfirmed_,
+                [this](const auto& entry) { return entry.second.released && !IsWorkingDirectory(entry.second); });
   directories_.Release(handle);
 }
 
@@ -217,15 +219,28 @@ bool PathWalks::ContinuesTraversal(const Caller& caller, const Node& directory) 
          env_.Now() - parent->listed < kTraversedWithin;
 }
 
+// The mount is not told of fchdir(2).
+bool PathWalks::IsWorkingDirectory(const Unconfirmed& opened) const {
+  return options_.working_directory_of &&
+         opened.route.path().ends_with("/" + options_.working_directory_of(opened.opener.pid));
+}
+
+bool PathWalks::IsOrDescendsFrom(uint32_t pid, uint32_t opener) const {
+  constexpr int kMaxGenerations = 128;
+  if (pid == opener || !options_.process_of) return pid == opener;
+  const uint32_t ancestor = options_.process_of(opener);
+  uint32_t process = options_.process_of(pid);
+  for (int i = 0; i < kMaxGenerations && process != 0 && process != ancestor; ++i) {
+    process = options_.parent_of ? options_.parent_of(process) : 0;
+  }
+  return process != 0 && process == ancestor;
+}
+
 std::vector<HandleId> PathWalks::UnconfirmedOf(const Caller& caller, NodeId node) const {
   std::vector<HandleId> handles;
   for (const auto& [handle, opened] : unconfirmed_) {
     if (opened.node != node || PICKET_MUTANT(mount_traversal_confirmed)) continue;
-    const uint32_t opener = opened.opener.pid;
-    if (opener == caller.pid ||
-        (options_.process_of && options_.process_of(opener) == options_.process_of(caller.pid))) {
-      handles.push_back(handle);
-    }
+    if (IsOrDescendsFrom(caller.pid, opened.opener.pid)) handles.push_back(handle);
   }
   return handles;
 }

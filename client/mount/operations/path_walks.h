@@ -62,6 +62,7 @@ class PathWalks {
     Caller opener;
     proto::Route route;
     std::optional<ScopedTimer> check;
+    bool released = false;  // but the opener has made it its working directory
   };
 
   Task<SystemCall> CallOf(Caller caller);
@@ -74,7 +75,9 @@ class PathWalks {
   Task<std::optional<Entry>> LocateFile(Caller caller, NodeRef parent, std::string name, Walk* walk);
 
   bool ContinuesTraversal(const Caller& caller, const Node& directory) const;
-  // Confirms the routes by which the caller's process has that directory open.
+  bool IsWorkingDirectory(const Unconfirmed& opened) const;
+  bool IsOrDescendsFrom(uint32_t pid, uint32_t opener) const;
+  // Confirms the routes by which the caller's process, or an ancestor of it, has that directory open.
   Task<Status> ConfirmOpened(Caller caller, NodeId node);
   std::vector<HandleId> UnconfirmedOf(const Caller& caller, NodeId node) const;
   Task<Status> Confirm(HandleId handle);

@@ -119,7 +119,7 @@ struct Node {
   Mono listed;                 // when a page of it was last read
   uint32_t listed_by = 0;      // by which thread
   bool kept_from_pruning = false;
-  Mono name_valid_until;       // for calls that only examine it
+  Mono name_valid_until;  // for calls that only examine it
   std::list<NodeId>::iterator use;
 
   proto::FileStatus status;

@@ -21,7 +21,10 @@ class MountMovedNames : public MountScene {
     for (const auto method : kCounted) Capture(method);
   }
   void MountB() {
-    Mount(b_, {.intent_of = [this](uint32_t) { return call_; }});
+    Mount(b_, {.process_of = [](uint32_t pid) { return pid; },
+               .parent_of = [this](uint32_t process) { return process == kChild ? thread_.pid : 0; },
+               .working_directory_of = [this](uint32_t) { return working_directory_; },
+               .intent_of = [this](uint32_t) { return call_; }});
     world_.RunFor(2s);
   }
   void MakeTree(const std::string& content) {
@@ -53,6 +56,8 @@ class MountMovedNames : public MountScene {
     return count;
   }
 
+  static constexpr uint32_t kChild = 70;
+  std::string working_directory_;
   const mount::Caller thread_{.pid = 7};
   mount::SystemCall call_;
   int moves_ = 0;
@@ -145,6 +150,16 @@ TEST_F(MountMovedNames, ATraversalChangesNothingInADirectoryThatHadLostItsName) 
   }
   EXPECT_EQ(Try(b_, b_.mount().SetAttributes(thread_, old, {.atime_now = true, .mtime_now = true})), "ESTALE");
   Must(b_, b_.mount().Lookup({.pid = 8}, old, "f"));
+}
+
+TEST_F(MountMovedNames, NorDoesItsChildAfterItHasEnteredAndClosedThatDirectory) {
+  List({"a", "a/b", "a/b/c", "a", "a/b"});
+  Replace("a/b/c");
+  const NodeId old = Walk(Intent::kList, "a/b/c");
+  working_directory_ = "c";
+  b_.mount().ReleaseDirectory(Must(b_, b_.mount().OpenDirectory(thread_, old)));
+  EXPECT_EQ(Try(b_, b_.mount().Lookup(Call(Intent::kOther), old, "f")), "ESTALE");
+  EXPECT_EQ(Try(b_, b_.mount().Lookup({.pid = kChild}, old, "f")), "ESTALE");
 }
 
 TEST_F(MountMovedNames, ADescriptorThatATraversalKeepsOutlastsARename) {

@@ -47,6 +47,7 @@ mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim) 
   options.process_of = [](uint32_t thread) { return ReadProcessStatus(thread).process; };
   options.parent_of = [](uint32_t process) { return ReadProcessStatus(process).parent; };
   options.has_open = HasInodeOpen;
+  options.working_directory_of = ReadWorkingDirectoryName;
   if (MayReadIntents()) options.intent_of = ReadIntent;
   return options;
 }
