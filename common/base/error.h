@@ -108,6 +108,7 @@ enum class ErrorDetail : uint8_t {
   kDirectoryMoved = 50,   // kNotFound: the path of a pending file no longer leads to the directory where it was begun
   kNameReserved = 51,     // kAlreadyExists: a pending file that was created without overwrite will get the name
   kNameMoved = 40,        // kConflict: the cached names of a mount no longer lead to that inode
+  kOverwritten = 41,      // kOvertaken: this overwrite may count as made just before a concurrent one (I604)
   kInvalidToken = 70,  // kPermissionDenied: a delegation token is malformed, unknown, expired or cancelled
   kProxyDenied = 71,   // kPermissionDenied: a user may not act for another one
 };

@@ -40,6 +40,8 @@ Status CheckWishes(uint32_t replication, uint64_t chunk_size) {
 
 Status CheckOutsideTrash(const Path& path) {
   if (!Trash::Contains(path)) return {};
+  // For whoever still holds it by its inode, as a mount does, it has been deleted.
+  if (path.is_anchored()) return Fail(Code::kNotFound, fmt::format("{} has been moved to the trash", path.Quoted()));
   return Fail(Error(Code::kInvalidArgument, fmt::format("{} is in the trash, where nothing can be created or written",
                                                         path.Quoted()))
                   .WithNextStep("choose a path outside /.Trash"));

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/mutation.h"
 #include "master/namespace/conditions.h"
@@ -13,6 +14,7 @@ namespace picket {
 OvertakenChanges::OvertakenChanges(Env& env, MetaStore& store, const Namespace& names, AnswerTable& answers)
     : env_(env), store_(store), names_(names), started_(env.Now()) {
   answers.SetOrder(this);
+  store_.OnFailure([this] { overwrites_.clear(); });
   store_.AddHook(BatchHook::kObserver, [this](Batch* batch) {
     StartRevision();
     const EventNotes& events = batch->events();
@@ -91,6 +93,14 @@ Result<std::optional<Path>> OvertakenChanges::PathOf(const ChangedName& name) co
   return name.child.empty() ? std::move(*path) : path->Child(name.child);
 }
 
+proto::Conditions OvertakenChanges::ConditionsOf(const ChangedName& name) const {
+  if (!name.pending_file) return name.conditions != nullptr ? *name.conditions : proto::Conditions();
+  const Entry file = names_.Get(name.pending_file).value_or(Entry());
+  proto::Conditions conditions = KeptConditions(file.inode);
+  if (file.inode.publication().exclusive()) conditions.set_if_absent(true);
+  return conditions;
+}
+
 Result<bool> OvertakenChanges::IsOvertaken(const ChangedName& name, const Path& path, const proto::Caller& caller,
                                            const RecentChanges::Known& known) const {
   using enum ChangedName::Effect;
@@ -102,9 +112,7 @@ Result<bool> OvertakenChanges::IsOvertaken(const ChangedName& name, const Path& 
   // A request that can have no effect gets its usual answer.
   const std::optional<Entry>& target = at->target;
   if (target ? name.effect == kCreates : name.effect == kModifies || name.effect == kRemovesTree) return false;
-  proto::Conditions conditions = name.conditions != nullptr ? *name.conditions : proto::Conditions();
-  if (name.pending_file) conditions = KeptConditions(names_.Get(name.pending_file).value_or(Entry()).inode);
-  if (!CheckConditions(conditions, path, at->target_or_null(), /*in_change=*/false)) return false;
+  if (!CheckConditions(ConditionsOf(name), path, at->target_or_null(), /*in_change=*/false)) return false;
   if (found == RecentChanges::Found::kChanged) return true;
   // The name was neither moved nor deleted, so a file's inode tells of all its changes.
   return target && (target->is_directory() || target->inode.mod_revision() > known.until.revision);
@@ -117,7 +125,7 @@ Error OvertakenChanges::Refusal(const ChangedName& name, std::string_view cause)
       .WithNextStep("send it again if it is still wanted");
 }
 
-Status OvertakenChanges::Check(proto::Method method, const Request& request, const proto::MutationId& mutation) {
+Status OvertakenChanges::Judge(proto::Method method, const Request& request, const proto::MutationId& mutation) {
   const bool abandoned = mutation.abandoned() && !PICKET_MUTANT(abandoned_change);
   if (PICKET_MUTANT(overtaken_change) || (!abandoned && mutation.known_revision() == store_.revision())) return {};
   // A revision that does not exist yet is of a history that a restore has replaced.
@@ -141,6 +149,44 @@ Status OvertakenChanges::Check(proto::Method method, const Request& request, con
     return Fail(Refusal(name, "it was delayed, and may be older than another change there"));
   }
   return {};
+}
+
+std::string OvertakenChanges::OverwrittenPath(proto::Method method, const Request& request) const {
+  if (method != proto::COMMIT_FILE && method != proto::CLOSE && method != proto::COMMIT_SEAL) return "";
+  const NamesOfRequest changed = NamesChangedBy(method, request);
+  if (changed.names.empty() || changed.names[0].effect != ChangedName::Effect::kReplaces) return "";
+  const std::optional<Path> path = PathOf(changed.names[0]).value_or(std::nullopt);
+  return path && ConditionsOf(changed.names[0]).ByteSizeLong() == 0 ? path->Absolute() : "";
+}
+
+Status OvertakenChanges::Check(proto::Method method, const Request& request, const proto::MutationId& mutation) {
+  Status verdict = Judge(method, request, mutation);
+  checked_.path.clear();
+  if (verdict) {
+    if (mutation.known_ticket() != 0)
+      checked_ = {mutation.client(), mutation.sequence(), OverwrittenPath(method, request)};
+    return verdict;
+  }
+  const uint64_t arrived = TickOf(mutation.arrival_ticket());
+  if (verdict.error().code != Code::kOvertaken || mutation.abandoned() || arrived == 0) return verdict;
+  // A client that was still waiting after this request had arrived cannot be the one that sent it.
+  const auto other = overwrites_.find(OverwrittenPath(method, request));
+  if (other != overwrites_.end() && (other->second >= arrived || PICKET_MUTANT(overwritten_concurrently))) {
+    verdict.error().detail = ErrorDetail::kOverwritten;
+  }
+  return verdict;
+}
+
+void OvertakenChanges::NoteMade(const proto::MutationId& mutation) {
+  constexpr size_t kBytesPerEntry = 96;
+  if (checked_.path.empty() || checked_.client != mutation.client() || checked_.sequence != mutation.sequence()) return;
+  overwrite_bytes_ += kBytesPerEntry + checked_.path.size();
+  if (overwrite_bytes_ > kMaxOverwriteBytes) {
+    overwrites_.clear();
+    overwrite_bytes_ = 0;
+  }
+  uint64_t& tick = overwrites_[std::exchange(checked_.path, {})];
+  tick = std::max(tick, TickOf(mutation.known_ticket()));
 }
 
 void OvertakenChanges::NoteSilent(proto::Method method, const Request& request, Batch* batch) const {

@@ -98,6 +98,7 @@ Result<proto::CommitFileResponse> WholeFiles::Make(const proto::CommitFileReques
   file.inode.set_replication(chunk->replication());
   file.inode.set_chunk_size(chunk->chunk_size());
   seals_.Seal(batch, request.sealed(), *chunk, &file.inode);
+  seals_.NoteSealed(request.sealed(), *chunk);
   return Link(batch, *plan, &*at, std::move(file));
 }
 

@@ -140,6 +140,7 @@ void AnswerTable::Remember(Batch* batch, const proto::MutationId& mutation, prot
   const uint64_t client = mutation.client();
   const uint64_t sequence = mutation.sequence();
   batch->events().arrival_ticket = mutation.arrival_ticket();
+  if (order_ != nullptr && method != proto::METHOD_UNKNOWN) order_->NoteMade(mutation);
   const uint64_t old_mark = Mark(client).value_or(0);
   if (sequence < old_mark) return;  // given up by the client in the meantime
   // Others may have come in such numbers since the mutation was admitted that its client was forgotten, and met anew.

@@ -50,7 +50,10 @@ class Changes {
       if (const Status live = caller != nullptr ? CheckFences(*caller) : Status(); !live) {
         co_return Fail(co_await Refuse(mutation, live.error()));
       }
-      if (request != nullptr) PICKET_CO_TRY(CheckOrder(method, *request, mutation));
+      if (const Status first = request != nullptr ? CheckOrder(method, *request, mutation) : Status(); !first) {
+        if (first.error().detail == ErrorDetail::kOverwritten) PICKET_CO_TRY(co_await store_.ReadBarrier());
+        co_return Fail(first.error());
+      }
     } else {
       admitted.answer.emplace();
       if (!admitted.answer->ParseFromString(*admission->answer)) {
@@ -117,9 +120,9 @@ class Changes {
     if (admission->answer) return Made{std::move(*admission->answer), store_.revision()};
     Batch batch;
     const Status live = CheckFences(request.caller());
-    // This refusal does not wait for a sync, so that a requester who is still there can repeat the request at once.
+    // This refusal seldom waits for a sync, so that a requester who is still there can repeat the request at once.
     if (Status first = live ? CheckOrder(method, request, request.mutation()) : Status(); !first) {
-      return Made{Fail(std::move(first).error())};
+      return Made{Fail(first.error()), first.error().detail == ErrorDetail::kOverwritten ? store_.revision() : 0};
     }
     auto changed = live ? change(request, &batch) : Fail(live.error());
     if (!changed) {

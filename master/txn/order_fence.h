@@ -17,9 +17,12 @@ class OrderFence {
   virtual ~OrderFence() = default;
 
   // kOvertaken (I600), with a new ticket as its token and the durable revision as its mark.
+  // With the detail kOverwritten, the refusal must wait until all that is staged is durable.
   virtual Status Check(proto::Method method, const Request& request, const proto::MutationId& mutation) = 0;
   // For a request that has ended without an event. Adds one, so that it still overtakes earlier requests (I601).
   virtual void NoteSilent(proto::Method method, const Request& request, Batch* batch) const = 0;
+  // The change is about to be staged, in the same turn as its Check.
+  virtual void NoteMade(const proto::MutationId& mutation) = 0;
   // A number that orders this moment among the changes of this activation.
   virtual uint64_t IssueTicket() = 0;
 };

@@ -168,6 +168,7 @@ Task<Result<proto::CommitSealResponse>> CommitSeal::Run(proto::CommitSealRequest
     auto refusal = co_await changes_.Refuse(request.mutation(), before ? changed.error() : before.error());
     co_return Fail(std::move(refusal));
   }
+  if (!before->sealed && !request.drop_empty()) NoteSealed(request, before->record);
   auto answer = co_await changes_.Commit(std::move(batch), request.mutation(), proto::COMMIT_SEAL, std::move(*changed));
   if (answer && !before->sealed) Committed(request, std::move(before->record), before->made);
   co_return answer;
@@ -188,6 +189,7 @@ Task<Status> CommitSeal::Suspend(MetaStore& store, proto::CommitSealRequest requ
   } else {
     sessions_.Suspend(&batch, file->id, ChunkId(request.chunk()));
   }
+  NoteSealed(request, before->record);
   PICKET_CO_TRY(co_await store.Commit(std::move(batch)));
   Committed(request, std::move(before->record), false);
   env_.Reached("chunk_suspended");
@@ -202,7 +204,7 @@ void CommitSeal::Committed(const proto::CommitSealRequest& request, record::Chun
   leases_.Void(chunk);
   servers_.writes().Ended(chunk);
   if (request.drop_empty()) return;
-  NoteSealed(request, before);
+  locations_.attention().Add(chunk);  // the set may have shrunk below the goal
   before.set_length(request.length());
   TraceChunk(env_, ProtocolEvent::Kind::kChunkSealed, chunk, before, request.digest());
 }
@@ -223,7 +225,6 @@ void CommitSeal::NoteSealed(const proto::CommitSealRequest& request, const recor
     replica.length = request.length();
     replica.digest = request.digest();
     locations_.Update(chunk, replica);
-    locations_.attention().Add(chunk);  // the set may have shrunk below the goal
   }
 }
 

@@ -55,6 +55,8 @@ class CommitSeal {
   Status CheckPut(const proto::CommitSealRequest& request, const record::Chunk& reserved) const;
   // The sealed record into `batch`; the caller puts `file`.
   void Seal(Batch* batch, const proto::CommitSealRequest& request, const record::Chunk& before, record::Inode* file) const;
+  // In the turn that stages it. Otherwise fsck and the status would find a sealed chunk without replicas.
+  void NoteSealed(const proto::CommitSealRequest& request, const record::Chunk& before);
   // When that batch is durable.
   void Committed(const proto::CommitSealRequest& request, record::Chunk before, bool put);
 
@@ -68,7 +70,6 @@ class CommitSeal {
   Result<Before> CheckReserved(const proto::CommitSealRequest& request, const ChunkWriter& writer) const;
   Status CheckMembersAndLength(const proto::CommitSealRequest& request, const record::Chunk& record) const;
   Result<proto::CommitSealResponse> Change(const proto::CommitSealRequest& request, const Before& before, Batch* batch);
-  void NoteSealed(const proto::CommitSealRequest& request, const record::Chunk& before);
 
   Env& env_;
   const Changes changes_;

@@ -74,8 +74,11 @@ Task<S3Status> StoreBody(Call& call, WritePlan plan) {
   S3_CO_ASSIGN(decoder, BodyDecoder::For(call.request, call.chain, std::move(rules)));
   RequestBody body(call.http, std::move(decoder));
   const auto stored = co_await Store(call, std::move(plan.write), body);
-  if (!stored) co_return co_await ExplainFailedWrite(call, stored.error());
-  call.context.counters.bytes_written += stored->length();
+  // An overwrite inherits permissions, so it would not have undone a request for a private object.
+  const bool overwritten =
+      !stored && stored.error().cause.detail == ErrorDetail::kOverwritten && !AsksForPrivate(call.request);
+  if (!stored && !overwritten) co_return co_await ExplainFailedWrite(call, stored.error());
+  if (stored) call.context.counters.bytes_written += stored->length();
   call.http.AddHeader("ETag", '"' + body.tag.etag() + '"');
   if (const auto checksum = Checksum::Decode(body.tag.checksum())) {
     call.http.AddHeader(checksum->header(), checksum->value);

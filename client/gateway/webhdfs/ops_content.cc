@@ -275,9 +275,12 @@ Task<Status> CreateOp(WebCall& call) {
   if (!slot) co_return Fail(slot.error());
   PICKET_CO_TRY(co_await ChoosePublishing(call, &options));
   const auto created = co_await Upload(call, std::move(options));
-  if (!created) co_return Fail(created.error());
+  // An overwrite may inherit permissions, so it would not have undone those that the request states.
+  const bool overwritten =
+      !created && created.error().detail == ErrorDetail::kOverwritten && !call.url.Has("permission");
+  if (!created && !overwritten) co_return Fail(created.error());
   const proto::GatewayInfo& self = call.actor.context.roster.self();
-  call.AddETag(*created);
+  if (created) call.AddETag(*created);
   call.http.AddHeader("Location", "hdfs://" + Endpoint(self.host(), static_cast<uint16_t>(self.rpc_port())).ToString() +
                                       PercentEncoded(call.actor.request.path));
   call.http.Respond(201, kBytesType, "");

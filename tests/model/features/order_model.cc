@@ -51,6 +51,7 @@ void OrderModel::GatewaySteps(const State& s, uint8_t index, std::vector<Step>* 
                          (!request.waited_long || rules_.client_patience == 0);
   if (request.phase == OrderPhase::kInSocket) {
     step("reads the request", OrderPhase::kAtGateway, rules_.known_at_arrival == 0);
+    out->back().next.requests[index].arrival_ticket = ++out->back().next.tick;
   } else if (request.phase == OrderPhase::kAtGateway) {
     if (may_learn) step("hears from the master", OrderPhase::kAtGateway, true);
     step("sends the change", OrderPhase::kToMaster, false);
@@ -69,12 +70,17 @@ void OrderModel::Judge(const State& s, uint8_t index, std::vector<Step>* out) co
   if (s.changed_revision > request.known_revision && s.changed_tick > request.known_ticket &&
       rules_.overtaken_change != 0) {
     step("is refused").requests[index].phase = OrderPhase::kRefused;
+    if (request.arrival_ticket == 0) return;
+    if (s.overwriter_ticket < request.arrival_ticket && rules_.overwritten_concurrently != 0) return;
+    EndOrderedRequest(&step("counts as made before the last one"), index);
+    if (s.newest_made < index) out->back().violation = "I604: an acknowledged change yields to an earlier one";
     return;
   }
   for (const bool silent : {false, true}) {
     State& next = step(silent ? "finds nothing to do" : "is made");
     if (index < s.newest_made) out->back().violation = "I600: a change is made after a later one";
     next.newest_made = index;
+    next.overwriter_ticket = request.known_ticket;
     EndOrderedRequest(&next, index);
     if (silent && rules_.overtaken_by_silent == 0) continue;
     next.changed_revision = ++next.revision;
@@ -94,9 +100,11 @@ void OrderModel::Successors(const State& s, std::vector<Step>* out) const {
   if (s.restarted) return;
   State& next = AddOrderStep(s, {"the master", 0, "restarts"}, out);
   next.restarted = true;
+  next.overwriter_ticket = 0;
   next.tick = next.changed_tick = 1;
   if (rules_.overtaken_before_start == 0) next.changed_revision = 0;
   for (State::Request& request : next.requests) {
+    request.arrival_ticket = 0;
     if (rules_.ticket_of_activation != 0) request.known_ticket = 0;
   }
 }

@@ -1,4 +1,4 @@
-// Overtaken changes (I600 to I603): one client changes one name three times, each time through another gateway. It may
+// Overtaken changes (I600 to I604): one client changes one name three times, each time through another gateway. It may
 // give up on a request at any moment and go on. Gateways pause anywhere, and the master restarts and forgets.
 // A library is a gateway whose client never hides that it has left.
 #pragma once
@@ -14,15 +14,16 @@
 namespace picket::model {
 
 struct OrderRules {
-  int overtaken_change = 1;        // the master refuses a change that is older than the name's last one
-  int overtaken_by_silent = 1;     // ... also if that one found nothing to do
-  int overtaken_before_start = 1;  // ... or was made before the master started
-  int overtaken_forgotten = 1;     // ... or has left the master's memory
-  int ticket_of_activation = 1;    // a ticket is void after a restart
-  int known_at_arrival = 1;        // a request begins with what was known when it arrived, not when it was read
-  int client_connected = 1;        // it learns more only while its connection is open
-  int client_patience = 1;         // ... and its client has not waited for long
-  int overtaken_repeated = 1;      // a request that may learn more is repeated after a refusal
+  int overtaken_change = 1;          // the master refuses a change that is older than the name's last one
+  int overtaken_by_silent = 1;       // ... also if that one found nothing to do
+  int overtaken_before_start = 1;    // ... or was made before the master started
+  int overtaken_forgotten = 1;       // ... or has left the master's memory
+  int ticket_of_activation = 1;      // a ticket is void after a restart
+  int known_at_arrival = 1;          // a request begins with what was known when it arrived, not when it was read
+  int client_connected = 1;          // it learns more only while its connection is open
+  int client_patience = 1;           // ... and its client has not waited for long
+  int overtaken_repeated = 1;        // a request that may learn more is repeated after a refusal
+  int overwritten_concurrently = 1;  // an overtaken request succeeds only if its overtaker waited beyond its arrival
 
   int proxy = 0;            // 1: the connection may stay open after the client has given up
   int hasty = 0;            // 1: ... even before the gateway's clock says that it has waited for long
@@ -39,6 +40,7 @@ inline constexpr Field<OrderRules> kOrderRules[] = {
     {"client_connected", &OrderRules::client_connected},
     {"client_patience", &OrderRules::client_patience},
     {"overtaken_repeated", &OrderRules::overtaken_repeated},
+    {"overwritten_concurrently", &OrderRules::overwritten_concurrently},
 };
 inline constexpr Field<OrderRules> kOrderBounds[] = {
     {"proxy", &OrderRules::proxy},
@@ -53,6 +55,7 @@ struct OrderState {
     Phase phase = Phase::kUnsent;
     uint8_t known_revision = 0;
     uint8_t known_ticket = 0;  // 0: none
+    uint8_t arrival_ticket = 0;
     bool closed = false;
     bool waited_long = false;
   };
@@ -67,6 +70,7 @@ struct OrderState {
   // What the master remembers of the name's last change, or of the newest one that it has forgotten.
   uint8_t changed_revision = 0;
   uint8_t changed_tick = 0;
+  uint8_t overwriter_ticket = 0;  // the known_ticket of that change
 
   uint64_t Hash() const { return HashBytes(*this); }
 };

@@ -122,5 +122,31 @@ TEST_F(LateRequests, RacingWritersAllFinishOnSlowServers) {
   for (const Connection& racer : racers) EXPECT_EQ(Answer(racer), 200);
 }
 
+TEST_F(LateRequests, ASlowOverwriteCountsAsMadeBeforeAConcurrentOne) {
+  for (const size_t size : {size_t{30}, kStreamed}) {
+    world_.Cut(*gateways_[0], server(0));
+    world_.Cut(*gateways_[0], server(1));
+    world_.Cut(*gateways_[0], server(2));
+    const Connection slow = S3(0, "PUT", size);
+    world_.RunFor(2s);
+    ASSERT_EQ(Answer(S3(1, "PUT", 20)), 200);
+    world_.HealAll();
+    EXPECT_EQ(Answer(slow), 200) << size;
+    EXPECT_EQ(Length(), 20U);
+  }
+}
+
+TEST_F(LateRequests, ButNotBeforeAnEarlierAttemptOfItsOwnClient) {
+  gateways_[0]->Pause();
+  const Connection abandoned = S3(0, "PUT", 20);
+  world_.RunFor(1s);
+  LoseRequests(proto::COMMIT_FILE, "");
+  const Connection newer = S3(1, "PUT", 30);
+  world_.RunFor(1s);
+  gateways_[0]->Resume();
+  ASSERT_EQ(Answer(abandoned), 200);
+  EXPECT_EQ(Answer(newer), 503);
+}
+
 }  // namespace
 }  // namespace picket::sim
