@@ -22,7 +22,6 @@ class MountMovedNames : public MountScene {
   }
   void MountB() {
     Mount(b_, {.process_of = [](uint32_t pid) { return pid; },
-               .parent_of = [this](uint32_t process) { return process == kChild ? thread_.pid : 0; },
                .working_directory_of = [this](uint32_t) { return working_directory_; },
                .intent_of = [this](uint32_t) { return call_; }});
     world_.RunFor(2s);
@@ -56,9 +55,9 @@ class MountMovedNames : public MountScene {
     return count;
   }
 
-  static constexpr uint32_t kChild = 70;
+  static constexpr uint32_t kChild = 71;
   std::string working_directory_;
-  const mount::Caller thread_{.pid = 7};
+  const mount::Caller thread_{.pid = 70};
   mount::SystemCall call_;
   int moves_ = 0;
 };

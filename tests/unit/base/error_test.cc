@@ -21,7 +21,7 @@ std::vector<Code> AllCodes() {
 TEST(Error, CodesHaveDistinctNames) {
   std::set<std::string_view> names;
   for (const Code c : AllCodes()) EXPECT_TRUE(names.insert(CodeName(c)).second) << CodeName(c);
-  EXPECT_EQ(names.size(), 47u);
+  EXPECT_EQ(names.size(), 48u);
 }
 
 // Numbers are on the wire: these may never change.
