@@ -165,7 +165,7 @@ TEST_F(LateChanges, ATreeThatChangesDuringEveryRoundTripCanBeRenamed) {
   world_.RunFor(50ms);
   EXPECT_EQ(CodeOf(Do(distant.Rename("/busy", "/moved", false))), Code::kOk);
   stop = true;
-  (void)Await(writer);
+  std::ignore = Await(writer);
 }
 
 TEST(RecentChanges, WhatIsForgottenCountsAsChanged) {

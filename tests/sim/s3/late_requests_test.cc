@@ -71,7 +71,7 @@ TEST_F(LateRequests, APausedGatewayChangesNothingAlthoughTheConnectionsAreOpen) 
   EXPECT_EQ(Answer(web), 403);
   EXPECT_EQ(Length(), 20U);
   gateways_[0]->Resume();
-  (void)Await(rpc);
+  std::ignore = Await(rpc);
 }
 
 TEST_F(LateRequests, AClosedConnectionIsEnoughHoweverShortThePause) {
