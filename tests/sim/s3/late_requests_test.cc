@@ -140,11 +140,12 @@ TEST_F(LateRequests, ButNotBeforeAnEarlierAttemptOfItsOwnClient) {
   gateways_[0]->Pause();
   const Connection abandoned = S3(0, "PUT", 20);
   world_.RunFor(1s);
-  LoseRequests(proto::COMMIT_FILE, "");
+  for (size_t i = 0; i < 3; ++i) world_.Cut(*gateways_[1], server(i));
   const Connection newer = S3(1, "PUT", 30);
   world_.RunFor(1s);
   gateways_[0]->Resume();
   ASSERT_EQ(Answer(abandoned), 200);
+  world_.HealAll();
   EXPECT_EQ(Answer(newer), 503);
 }
 
