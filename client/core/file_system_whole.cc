@@ -129,7 +129,8 @@ Task<Result<proto::FileStatus>> FileSystem::WriteFile(std::string path, Buffer b
 
 Task<Result<proto::FileStatus>> FileSystem::WriteRequested(proto::CreateRequest request, Buffer bytes, bool sync,
                                                            std::vector<std::string>* warnings) {
-  if (UsesPublishing(request)) PICKET_CO_TRY(co_await RequirePublishing());
+  // A master of release 0.4.0 also hides an object until it is closed, and its mode alone makes it private.
+  if (UsesPublishing(request) && !request.has_from_s3()) PICKET_CO_TRY(co_await RequirePublishing());
   request.set_expected_bytes(bytes.size());
   std::optional<ServerId> failed;
   if (!bytes.empty() && bytes.size() <= kMaxPacketSize && request.writer_id().empty()) {
