@@ -6,10 +6,29 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "master/files/publication.h"
+#include "master/namespace/access/access.h"
 #include "master/namespace/conditions.h"
 #include "master/store/keys.h"
+#include "proto/whole_file.pb.h"
 
 namespace picket {
+namespace {
+
+// Whether its path and its writer's permissions would let the request publish its file now. REQUIRES: it has one.
+bool CouldPublishNow(const Namespace& names, proto::Method method, const OrderFence::Request& request) {
+  if (method == proto::COMMIT_FILE) {
+    return CheckAccess(names, static_cast<const proto::CommitFileRequest&>(request).create()).has_value();
+  }
+  const NamesOfRequest changed = NamesChangedBy(method, request);
+  const auto file = names.Get(changed.names.front().pending_file);
+  if (!file) return false;
+  proto::CreateRequest create = NotedRequest(file->inode, std::nullopt, nullptr);
+  *create.mutable_caller() = *changed.caller;
+  return PlaceToPublish(names, create, *file).has_value();
+}
+
+}  // namespace
 
 OvertakenChanges::OvertakenChanges(Env& env, MetaStore& store, const Namespace& names, AnswerTable& answers)
     : env_(env), store_(store), names_(names), started_(env.Now()) {
@@ -171,7 +190,8 @@ Status OvertakenChanges::Check(proto::Method method, const Request& request, con
   if (verdict.error().code != Code::kOvertaken || mutation.abandoned() || arrived == 0) return verdict;
   // A client that was still waiting after this request had arrived cannot be the one that sent it.
   const auto other = overwrites_.find(OverwrittenPath(method, request));
-  if (other != overwrites_.end() && (other->second >= arrived || PICKET_MUTANT(overwritten_concurrently))) {
+  if (other != overwrites_.end() && (other->second >= arrived || PICKET_MUTANT(overwritten_concurrently)) &&
+      CouldPublishNow(names_, method, request)) {
     verdict.error().detail = ErrorDetail::kOverwritten;
   }
   return verdict;

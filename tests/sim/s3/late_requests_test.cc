@@ -149,5 +149,20 @@ TEST_F(LateRequests, ButNotBeforeAnEarlierAttemptOfItsOwnClient) {
   EXPECT_EQ(Answer(newer), 503);
 }
 
+TEST_F(LateRequests, NorIfItsWriterHasLostThePermission) {
+  for (const size_t size : {size_t{30}, kStreamed}) {
+    for (size_t i = 0; i < 3; ++i) world_.Cut(*gateways_[0], server(i));
+    const Connection slow = S3(0, "PUT", size);
+    world_.RunFor(2s);
+    ASSERT_EQ(Answer(S3(1, "PUT", 20)), 200);
+    Must(fs_->SetMode(path_, 0444));
+    Must(fs_->SetMode(kDirectory, 0555));
+    world_.HealAll();
+    EXPECT_EQ(Answer(slow), 503) << size;
+    Must(fs_->SetMode(kDirectory, 0777));
+    Must(fs_->SetMode(path_, 0644));
+  }
+}
+
 }  // namespace
 }  // namespace picket::sim
