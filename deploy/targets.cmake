@@ -15,7 +15,7 @@ set(PICKET_COMPILE_ALONE
   client/blocking/hadoop common/base/mutation common/env/posix/asio_impl
   # These have a clash of names that unity.py cannot resolve.
   client/blocking/convert client/cli/admin/fsck_report client/cli/demo client/cli/dev/cluster_secure
-  master/leases/reconciler
+  master/writing/leases/reconciler
   tests/contract/posix_env_test tests/model/features
   tests/sim/checkers/cell_history tests/sim/checkers/linearizable_test tests/sim/checkers/name_history
   tests/sim/world/event_text tests/unit/chunkserver/control tests/unit/chunkserver/replica

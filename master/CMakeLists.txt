@@ -8,7 +8,7 @@ add_custom_command(
   DEPENDS ${CMAKE_SOURCE_DIR}/proto/etcd.proto
   VERBATIM)
 set_source_files_properties(${etcd_messages} PROPERTIES COMPILE_OPTIONS -w)
-file(GLOB etcd_sources CONFIGURE_DEPENDS etcd/*.cc)
+file(GLOB etcd_sources CONFIGURE_DEPENDS operations/etcd/*.cc)
 picket_library(picket_etcd
   SOURCES ${etcd_sources} ${etcd_messages}
   LINK picket_env protobuf::libprotobuf fmt::fmt ${NGHTTP2_LIBRARY})
@@ -19,7 +19,8 @@ list(FILTER master_sources EXCLUDE REGEX "/main\\.cc$")
 list(REMOVE_ITEM master_sources ${etcd_sources})
 picket_library(picket_master
   SOURCES ${master_sources}
-  COLD_FOLDERS . admin archive coding disaster gc group health machines recovery security status watch
+  COLD_FOLDERS . tools writing/recovery upkeep/coding upkeep/gc operations/admin operations/archive operations/disaster
+    operations/group operations/health operations/machines operations/security operations/status operations/watch
   LINK picket_audit picket_etcd picket_env picket_rpc picket_rpc_metrics picket_proto picket_identity picket_security picket_peer_gate leveldb::leveldb fmt::fmt)
 
 picket_executable(picket-master COLD SOURCES main.cc LINK picket_master picket_daemon picket_allocator)

@@ -4,14 +4,14 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "common/rpc/methods.h"
-#include "master/admin/chunk_size_support.h"
-#include "master/audit/request_audit.h"
-#include "master/gate/claims.h"
-#include "master/group/group_service.h"
 #include "master/master_parts.h"
-#include "master/member_copy.h"
+#include "master/metadata/txn/load_rows.h"
+#include "master/operations/admin/chunk_size_support.h"
+#include "master/operations/audit/request_audit.h"
+#include "master/operations/gate/claims.h"
+#include "master/operations/group/group_service.h"
 #include "master/start_checks.h"
-#include "master/txn/load_rows.h"
+#include "master/tools/member_copy.h"
 
 namespace picket {
 namespace {

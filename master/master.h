@@ -11,10 +11,10 @@
 #include "common/identity/cluster_secret.h"
 #include "common/obs/audit_log.h"
 #include "common/obs/metrics.h"
-#include "master/group/group_file.h"
-#include "master/group/group_options.h"
-#include "master/store/backup_status.h"
-#include "master/store/metadata_marker.h"
+#include "master/metadata/store/backup_status.h"
+#include "master/metadata/store/metadata_marker.h"
+#include "master/operations/group/group_file.h"
+#include "master/operations/group/group_options.h"
 #include "proto/rpc.pb.h"
 
 namespace picket {

@@ -1,15 +1,15 @@
 // The settings that repair, conversion, balancing and the departure of servers get. Only for master_parts.h.
 #pragma once
 
-#include "master/admin/server_admin.h"
-#include "master/chunks/safe_mode.h"
-#include "master/coding/conversion_pool.h"
+#include "master/chunks/state/safe_mode.h"
 #include "master/master.h"
-#include "master/replication/balancer.h"
-#include "master/replication/departures.h"
-#include "master/replication/excess_remover.h"
-#include "master/replication/repairer.h"
-#include "master/txn/serving.h"
+#include "master/metadata/txn/serving.h"
+#include "master/operations/admin/server_admin.h"
+#include "master/upkeep/coding/conversion_pool.h"
+#include "master/upkeep/replication/balancer.h"
+#include "master/upkeep/replication/departures.h"
+#include "master/upkeep/replication/excess_remover.h"
+#include "master/upkeep/replication/repairer.h"
 
 namespace picket {
 

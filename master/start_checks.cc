@@ -2,7 +2,7 @@
 
 #include <bit>
 
-#include "master/files/session_table.h"
+#include "master/writing/files/session_table.h"
 
 namespace picket {
 

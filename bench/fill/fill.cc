@@ -5,9 +5,9 @@
 
 #include "common/env/posix/posix_env.h"
 #include "common/env/sync.h"
-#include "master/chunks/chunk_table.h"
-#include "master/namespace/namespace.h"
-#include "master/store/meta_log.h"
+#include "master/chunks/state/chunk_table.h"
+#include "master/metadata/namespace/namespace.h"
+#include "master/metadata/store/meta_log.h"
 
 namespace picket::bench {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "common/base/replica_digest.h"
 #include "common/identity/server_proof.h"
-#include "master/chunks/location_map.h"
+#include "master/chunks/state/location_map.h"
 #include "proto/disks.pb.h"
 
 namespace picket::bench {

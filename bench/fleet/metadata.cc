@@ -3,13 +3,13 @@
 #include "common/base/block.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
-#include "master/chunks/chunk_table.h"
-#include "master/database/meta_database.h"
+#include "master/chunks/state/chunk_table.h"
 #include "master/master.h"
-#include "master/namespace/namespace.h"
-#include "master/store/keys.h"
-#include "master/store/meta_log.h"
-#include "master/store/meta_store.h"
+#include "master/metadata/database/meta_database.h"
+#include "master/metadata/namespace/namespace.h"
+#include "master/metadata/store/keys.h"
+#include "master/metadata/store/meta_log.h"
+#include "master/metadata/store/meta_store.h"
 
 namespace picket::bench {
 namespace {

@@ -11,7 +11,7 @@
 #include "common/base/erasure/code.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
-#include "master/store/meta_store.h"
+#include "master/metadata/store/meta_store.h"
 
 namespace picket::bench {
 

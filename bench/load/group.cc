@@ -8,7 +8,7 @@
 
 #include "bench/load/workload.h"
 #include "common/env/posix/posix_env.h"
-#include "master/etcd/etcd_kv.h"
+#include "master/operations/etcd/etcd_kv.h"
 #include "picket/client.h"
 
 namespace picket::bench {

@@ -10,8 +10,8 @@
 #include <fstream>
 #include <string>
 
-#include "master/store/backup_format.h"
-#include "master/store/keys.h"
+#include "master/metadata/store/backup_format.h"
+#include "master/metadata/store/keys.h"
 #include "proto/records.pb.h"
 
 namespace picket::bench {

@@ -16,7 +16,7 @@
 #include "common/env/posix/net/frame_codec.h"
 #include "common/env/posix/posix_env.h"
 #include "common/rpc/server.h"
-#include "master/namespace/namespace.h"
+#include "master/metadata/namespace/namespace.h"
 #include "proto/rpc.pb.h"
 
 namespace picket::bench {

@@ -1,5 +1,5 @@
 // One endpoint of etcd, as a group of masters uses it. Each call is one attempt; retries are the caller's.
-// Production: master/etcd. Simulator: tests/sim.
+// Production: master/operations/etcd. Simulator: tests/sim.
 //
 // After an error other than kInvalidArgument, a transaction may have been applied, or may still be applied later.
 // kNoSpace: etcd is at its quota, and accepts only reads and deletes. Other failures are kUnavailable,

@@ -1,5 +1,5 @@
 // The list of checks behind `picket cluster status`, the console and deploy/monitoring/alerts.yml.
-// master/status/verdict.h decides them. Their names and alerts are part of the public interface.
+// master/operations/status/verdict.h decides them. Their names and alerts are part of the public interface.
 #pragma once
 
 #include <array>

@@ -1,8 +1,8 @@
 // The production etcd client against real servers that are unsuitable, and against a scripted peer in the simulator.
 #include <gmock/gmock.h>
 
-#include "master/etcd/grpc_channel.h"
-#include "master/etcd/grpc_connection.h"
+#include "master/operations/etcd/grpc_channel.h"
+#include "master/operations/etcd/grpc_connection.h"
 #include "proto/etcd.pb.h"
 #include "tests/contract/kv_fixture.h"
 

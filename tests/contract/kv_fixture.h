@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "master/etcd/etcd_kv.h"
+#include "master/operations/etcd/etcd_kv.h"
 #include "tests/contract/etcd_process.h"
 #include "tests/contract/posix_fixture.h"
 #include "tests/sim/world/etcd.h"

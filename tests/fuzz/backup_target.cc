@@ -2,7 +2,7 @@
 #include "common/base/check.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
-#include "master/store/backup_format.h"
+#include "master/metadata/store/backup_format.h"
 #include "tests/fuzz/target.h"
 
 namespace picket::fuzz {

@@ -11,7 +11,7 @@
 #include "common/obs/config.h"
 #include "common/obs/toml.h"
 #include "common/obs/units.h"
-#include "master/namespace/path.h"
+#include "master/metadata/namespace/path.h"
 #include "tests/fuzz/target.h"
 
 namespace picket::fuzz {

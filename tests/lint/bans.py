@@ -55,13 +55,13 @@ _EXEMPT = {
     ("common/env/env.cc", "exception"),
     ("common/env/task.cc", "thread"),
     ("common/obs/toml.cc", "exception"),
-    ("master/database/deferred_env.cc", "thread"),
-    ("master/database/deferred_env.h", "thread"),
-    ("master/database/range_compactor.cc", "thread"),
-    ("master/database/range_compactor.h", "thread"),
-    ("master/database/removed_runs.cc", "thread"),
-    ("master/database/table_sums.cc", "thread"),
-    ("master/database/table_sums.h", "thread"),
+    ("master/metadata/database/deferred_env.cc", "thread"),
+    ("master/metadata/database/deferred_env.h", "thread"),
+    ("master/metadata/database/range_compactor.cc", "thread"),
+    ("master/metadata/database/range_compactor.h", "thread"),
+    ("master/metadata/database/removed_runs.cc", "thread"),
+    ("master/metadata/database/table_sums.cc", "thread"),
+    ("master/metadata/database/table_sums.h", "thread"),
 }
 
 

@@ -20,7 +20,7 @@ _PLACES = [
     ("common/pch/", "pch"),
     ("proto/", "proto"),
     ("master/main.cc", "master_main"),
-    ("master/restore_cluster_command.h", "master_main"),
+    ("master/tools/restore_cluster_command.h", "master_main"),
     ("master/", "master"),
     ("chunkserver/main.cc", "chunkserver_main"),
     ("chunkserver/", "chunkserver"),
@@ -89,12 +89,12 @@ _WORLD_HEADERS = re.compile(
     re.X,
 )
 # LevelDB calls it from threads of its own.
-_WORLD_HEADERS_ALLOWED = {"master/database/deferred_env.h", "master/database/range_compactor.h",
-                          "master/database/table_sums.h"}
+_WORLD_HEADERS_ALLOWED = {"master/metadata/database/deferred_env.h", "master/metadata/database/range_compactor.h",
+                          "master/metadata/database/table_sums.h"}
 
 _LEVELDB_ALLOWED = re.compile(
-    r"^(?:master/database/meta_database\.cc"
-    r"|master/database/(?:acknowledged_file|deferred_env|leveldb_support|range_compactor|recovery_files"
+    r"^(?:master/metadata/database/meta_database\.cc"
+    r"|master/metadata/database/(?:acknowledged_file|deferred_env|leveldb_support|range_compactor|recovery_files"
     r"|removed_runs|table_sums)"
     r"\.(?:h|cc)"
     r"|common/env/posix/.*|tests/.*|bench/.*)$")
@@ -102,9 +102,12 @@ _LEVELDB_ALLOWED = re.compile(
 # The folders of each component, lowest first. A file may include its own folder and those before it; the files at the
 # component's root may include all of them.
 FOLDERS = {
-    "master/": ("database store txn events namespace servers chunks fragments files leases write recovery gc "
-                "replication coding attachments service objects health watch security gate admin archive disaster "
-                "status audit etcd group machines").split(),
+    "master/": "metadata chunks writing upkeep operations tools".split(),
+    "master/metadata/": "database store txn events namespace".split(),
+    "master/chunks/": "servers state fragments".split(),
+    "master/writing/": "files leases write recovery attachments service objects".split(),
+    "master/upkeep/": "gc replication coding".split(),
+    "master/operations/": "health watch security gate admin archive disaster status audit etcd group machines".split(),
     "chunkserver/": "disk fence replica store coding data control archive maintenance".split(),
     "client/core/": "session read write records credentials".split(),
     "client/gateway/": "base auth http hadoop hdfs webhdfs s3 console".split(),
@@ -157,7 +160,7 @@ def check(source, exists):
     for line, target in source.includes:
         if target.startswith("leveldb/"):
             if not _LEVELDB_ALLOWED.match(source.path):
-                yield source.finding(line, "leveldb", f"{target} belongs behind master/database/meta_database.cc or the environment")
+                yield source.finding(line, "leveldb", f"{target} belongs behind master/metadata/database/meta_database.cc or the environment")
             continue
         if layer in SIMULATED and _WORLD_HEADERS.match(target) and source.path not in _WORLD_HEADERS_ALLOWED:
             yield source.finding(line, "world", f"<{target}> reaches around the seam; go through Env")

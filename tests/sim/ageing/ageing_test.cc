@@ -6,9 +6,9 @@
 #include <cstdlib>
 #include <iostream>
 
-#include "master/database/meta_database.h"
-#include "master/store/keys.h"
-#include "master/store/meta_log.h"
+#include "master/metadata/database/meta_database.h"
+#include "master/metadata/store/keys.h"
+#include "master/metadata/store/meta_log.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace picket::sim {

@@ -3,7 +3,7 @@
 #include <random>
 
 #include "common/base/inode_path.h"
-#include "master/attachments/lock_table.h"
+#include "master/writing/attachments/lock_table.h"
 #include "tests/sim/attachments/test_mount.h"
 #include "tests/sim/cluster/scene.h"
 

@@ -6,8 +6,8 @@
 #include "chunkserver/replica/replica_file.h"
 #include "chunkserver/store/replica_store.h"
 #include "common/base/crc32c.h"
-#include "master/group/group_file.h"
-#include "master/group_tools.h"
+#include "master/operations/group/group_file.h"
+#include "master/tools/group_tools.h"
 #include "tests/sim/world/net.h"
 
 namespace picket::sim {

@@ -6,7 +6,7 @@
 #include <map>
 
 #include "common/base/printable.h"
-#include "master/database/meta_database.h"
+#include "master/metadata/database/meta_database.h"
 
 namespace picket::sim {
 namespace {

@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "master/chunks/chunk_table.h"
+#include "master/chunks/state/chunk_table.h"
 #include "proto/cluster_status.pb.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/disk_margin.h"

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "client/core/coding_calls.h"
-#include "master/namespace/snapshots/write_search.h"
+#include "master/metadata/namespace/snapshots/write_search.h"
 #include "proto/fsck.pb.h"
 #include "proto/links.pb.h"
 #include "tests/sim/coding/conversion_scene.h"

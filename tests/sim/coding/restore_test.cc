@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "client/core/metadata_backup.h"
-#include "master/chunks/replica_judge.h"
-#include "master/restore.h"
+#include "master/chunks/state/replica_judge.h"
+#include "master/tools/restore.h"
 #include "proto/cluster_status.pb.h"
 #include "proto/fsck.pb.h"
 #include "proto/quarantine.pb.h"

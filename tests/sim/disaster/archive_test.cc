@@ -2,7 +2,7 @@
 #include <map>
 
 #include "common/identity/server_proof.h"
-#include "master/archive/archive_format.h"
+#include "master/operations/archive/archive_format.h"
 #include "proto/xattr.pb.h"
 #include "tests/sim/disaster/disaster_scene.h"
 

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 
 #include "chunkserver/control/heartbeat.h"
-#include "master/files/goal_changes.h"
+#include "master/writing/files/goal_changes.h"
 #include "proto/explain.pb.h"
 #include "proto/fsck.pb.h"
 #include "proto/quarantine.pb.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "master/servers/registration.h"
+#include "master/chunks/servers/registration.h"
 #include "proto/fsck.pb.h"
 #include "tests/sim/cluster/scene.h"
 

@@ -2,9 +2,9 @@
 #include <gmock/gmock.h>
 
 #include "client/core/metadata_backup.h"
-#include "master/database/meta_database.h"
-#include "master/restore.h"
-#include "master/store/keys.h"
+#include "master/metadata/database/meta_database.h"
+#include "master/metadata/store/keys.h"
+#include "master/tools/restore.h"
 #include "proto/records.pb.h"
 #include "tests/sim/cluster/scene.h"
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/core/links.h"
-#include "master/namespace/path.h"
+#include "master/metadata/namespace/path.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace picket::sim {

@@ -1,8 +1,8 @@
 // The master's fencing log and traffic history, and how chunkservers report to them.
 #include "chunkserver/fence/refusal_log.h"
 #include "client/core/session/master_client.h"
-#include "master/events/fencing_log.h"
-#include "master/events/traffic_history.h"
+#include "master/metadata/events/fencing_log.h"
+#include "master/metadata/events/traffic_history.h"
 #include "proto/events.pb.h"
 #include "tests/sim/cluster/scene.h"
 

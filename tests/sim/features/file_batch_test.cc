@@ -3,7 +3,7 @@
 
 #include "common/rpc/methods.h"
 #include "common/rpc/put_call.h"
-#include "master/write/reserved_chunks.h"
+#include "master/writing/write/reserved_chunks.h"
 #include "proto/trees.pb.h"
 #include "tests/sim/cluster/fence_scene.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "master/files/session_table.h"
+#include "master/writing/files/session_table.h"
 #include "proto/fsck.pb.h"
 #include "proto/scrub.pb.h"
 #include "tests/sim/cluster/fence_scene.h"

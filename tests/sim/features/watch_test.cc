@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "client/core/metadata_backup.h"
-#include "master/restore.h"
+#include "master/tools/restore.h"
 #include "proto/watch.pb.h"
 #include "tests/sim/cluster/scene.h"
 

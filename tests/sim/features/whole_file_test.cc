@@ -1,6 +1,6 @@
 // Whole files: stored first, and made in one commit; and whatever comes between the two.
 #include "common/rpc/congestion.h"
-#include "master/write/reserved_chunks.h"
+#include "master/writing/write/reserved_chunks.h"
 #include "proto/whole_file.pb.h"
 #include "tests/sim/cluster/fence_scene.h"
 

@@ -1,6 +1,6 @@
 // What comes to the master late, twice, or from somebody who is nobody: reports of chunkservers and requests of clients
 // undo nothing that is newer, and are executed once.
-#include "master/servers/registration.h"
+#include "master/chunks/servers/registration.h"
 #include "proto/chunkserver_master.pb.h"
 #include "tests/sim/cluster/fence_scene.h"
 

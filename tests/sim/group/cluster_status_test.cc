@@ -1,9 +1,9 @@
 // The checks of CLUSTER_STATUS, the known gateways, the event of a fail-over, and bounded directory sizes.
 #include "common/base/clock_offset.h"
 #include "common/obs/health_checks.h"
-#include "master/machines/etcd_rules.h"
-#include "master/status/standby_probe.h"
-#include "master/status/verdict.h"
+#include "master/operations/machines/etcd_rules.h"
+#include "master/operations/status/standby_probe.h"
+#include "master/operations/status/verdict.h"
 #include "tests/sim/group/group_scene.h"
 
 namespace picket::sim {

@@ -1,6 +1,6 @@
 // etcd's endpoints belong to different clusters (I239, I240), or etcd is slow.
-#include "master/etcd/etcd_addresses.h"
-#include "master/group/etcd_endpoints.h"
+#include "master/operations/etcd/etcd_addresses.h"
+#include "master/operations/group/etcd_endpoints.h"
 #include "tests/sim/group/group_scene.h"
 
 namespace picket::sim {

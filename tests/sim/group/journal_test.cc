@@ -1,5 +1,5 @@
 // The journal is one chain with one writer, and every member's database is a prefix of it (I150 to I153, I155).
-#include "master/group/catch_up_log.h"
+#include "master/operations/group/catch_up_log.h"
 #include "tests/sim/group/group_scene.h"
 
 namespace picket::sim {

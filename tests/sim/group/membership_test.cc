@@ -1,6 +1,6 @@
 // A single master becomes a group and a group a single master, and a group is backed up.
 #include "client/core/metadata_backup.h"
-#include "master/restore.h"
+#include "master/tools/restore.h"
 #include "tests/sim/group/group_scene.h"
 
 namespace picket::sim {

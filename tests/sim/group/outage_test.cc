@@ -1,6 +1,6 @@
 // etcd has no quorum or no room, or a master's disk is full or hangs.
-#include "master/group/catch_up_log.h"
-#include "master/group/journal_client.h"
+#include "master/operations/group/catch_up_log.h"
+#include "master/operations/group/journal_client.h"
 #include "tests/sim/group/group_scene.h"
 
 namespace picket::sim {

@@ -6,8 +6,8 @@
 #include <gmock/gmock.h>
 
 #include "client/core/metadata_backup.h"
-#include "master/group/group_file.h"
-#include "master/group_tools.h"
+#include "master/operations/group/group_file.h"
+#include "master/tools/group_tools.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace picket::sim {

@@ -5,8 +5,8 @@
 #include <sstream>
 
 #include "common/base/inode_path.h"
-#include "master/audit/request_audit.h"
-#include "master/audit/request_fields.h"
+#include "master/operations/audit/request_audit.h"
+#include "master/operations/audit/request_fields.h"
 #include "proto/many_names.pb.h"
 #include "proto/trees.pb.h"
 #include "tests/sim/cluster/scene.h"

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
-#include "master/restore.h"
+#include "master/tools/restore.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace picket::sim {

@@ -2,7 +2,7 @@
 #include "client/core/metadata_backup.h"
 #include "client/core/records/record_appender.h"
 #include "client/core/records/record_reader.h"
-#include "master/restore.h"
+#include "master/tools/restore.h"
 #include "proto/quarantine.pb.h"
 #include "tests/sim/s3/object_scene.h"
 

@@ -1,8 +1,8 @@
 // The master's refusal of overtaken changes, and the library's part in it.
 #include "client/core/acl.h"
 #include "client/core/links.h"
-#include "master/files/recent_changes.h"
-#include "master/store/event_rows.h"
+#include "master/metadata/store/event_rows.h"
+#include "master/writing/files/recent_changes.h"
 #include "tests/sim/s3/object_scene.h"
 
 namespace picket::sim {

@@ -7,7 +7,7 @@
 #include <sstream>
 
 #include "common/rpc/message_bytes.h"
-#include "master/gate/claims.h"
+#include "master/operations/gate/claims.h"
 #include "proto/gateways.pb.h"
 #include "proto/machines.pb.h"
 #include "proto/trees.pb.h"

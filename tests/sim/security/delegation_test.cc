@@ -8,7 +8,7 @@
 
 #include "client/core/metadata_backup.h"
 #include "common/base/printable.h"
-#include "master/security/delegation_table.h"
+#include "master/operations/security/delegation_table.h"
 #include "tests/sim/security/secure_scene.h"
 
 namespace picket::sim {

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
-#include "master/security/authority.h"
+#include "master/operations/security/authority.h"
 #include "tests/sim/security/certificates_scene.h"
 
 namespace picket::sim {

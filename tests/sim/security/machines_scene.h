@@ -8,11 +8,11 @@
 
 #include "common/security/credentials.h"
 #include "common/security/machine_join.h"
-#include "master/etcd/etcd_admin.h"
-#include "master/group/etcd_files.h"
-#include "master/group_tools.h"
-#include "master/join_tools.h"
-#include "master/security_tools.h"
+#include "master/operations/etcd/etcd_admin.h"
+#include "master/operations/group/etcd_files.h"
+#include "master/tools/group_tools.h"
+#include "master/tools/join_tools.h"
+#include "master/tools/security_tools.h"
 #include "tests/sim/security/secure_scene.h"
 
 namespace picket::sim {

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "common/security/peer_gate.h"
-#include "master/gate/caller_gate.h"
+#include "master/operations/gate/caller_gate.h"
 #include "proto/group.pb.h"
 #include "tests/sim/security/secure_scene.h"
 

@@ -1,7 +1,7 @@
 // Sessions and reservations belong to one user, although their ids can be seen or guessed.
 #include <fmt/format.h>
 
-#include "master/files/session_access.h"
+#include "master/writing/files/session_access.h"
 #include "proto/streams.pb.h"
 #include "proto/whole_file.pb.h"
 #include "tests/sim/security/secure_scene.h"

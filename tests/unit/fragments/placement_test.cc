@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "master/fragments/fragment_placement.h"
+#include "master/chunks/fragments/fragment_placement.h"
 
 namespace picket::test {
 namespace {

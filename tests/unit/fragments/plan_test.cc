@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "master/chunks/consent.h"
-#include "master/replication/departure_plan.h"
-#include "master/replication/fragment_plan.h"
+#include "master/chunks/state/consent.h"
+#include "master/upkeep/replication/departure_plan.h"
+#include "master/upkeep/replication/fragment_plan.h"
 
 namespace picket::test {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
-#include "master/leases/grant_plan.h"
+#include "master/writing/leases/grant_plan.h"
 #include "proto/data.pb.h"
 #include "proto/quarantine.pb.h"
 

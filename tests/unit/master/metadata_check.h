@@ -6,7 +6,7 @@
 #include <map>
 #include <set>
 
-#include "master/store/keys.h"
+#include "master/metadata/store/keys.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {

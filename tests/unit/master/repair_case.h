@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "master/replication/repair_plan.h"
+#include "master/upkeep/replication/repair_plan.h"
 
 namespace picket::test {
 

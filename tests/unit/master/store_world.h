@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "master/store/meta_store.h"
+#include "master/metadata/store/meta_store.h"
 #include "tests/sim/world/node.h"
 #include "tests/sim/world/world.h"
 

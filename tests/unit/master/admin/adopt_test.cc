@@ -1,7 +1,7 @@
 // Another history that chunkservers have seen: the master stops, and an operator decides.
 #include <gmock/gmock.h>
 
-#include "master/admin/adopt_plan.h"
+#include "master/operations/disaster/adopt_plan.h"
 #include "proto/quarantine.pb.h"
 #include "proto/repair.pb.h"
 #include "proto/snapshot.pb.h"

@@ -1,7 +1,7 @@
 // Servers out of service and back, and an even load: by a whole master.
 #include <gmock/gmock.h>
 
-#include "master/health/chunk_census.h"
+#include "master/operations/health/chunk_census.h"
 #include "proto/operations.pb.h"
 #include "proto/repair.pb.h"
 #include "tests/unit/master/repair_half.h"

@@ -1,8 +1,8 @@
 // Operators' commands on more entries than one page has. The fake chunkservers list as release 0.2.0 does.
 #include "client/core/file_system.h"
-#include "master/admin/adopt_service.h"
-#include "master/admin/quarantine_service.h"
-#include "master/health/fsck_service.h"
+#include "master/operations/admin/quarantine_service.h"
+#include "master/operations/disaster/adopt_service.h"
+#include "master/operations/health/fsck_service.h"
 #include "tests/unit/master/cluster_half.h"
 
 namespace picket::test {

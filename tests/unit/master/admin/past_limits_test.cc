@@ -2,10 +2,10 @@
 #include <fmt/format.h>
 
 #include "common/security/credentials.h"
-#include "master/admin/gateway_list.h"
-#include "master/security/certificate_service.h"
-#include "master/servers/server_duties.h"
-#include "master/watch/event_log.h"
+#include "master/chunks/servers/server_duties.h"
+#include "master/operations/admin/gateway_list.h"
+#include "master/operations/security/certificate_service.h"
+#include "master/operations/watch/event_log.h"
 #include "proto/events.pb.h"
 #include "proto/explain.pb.h"
 #include "proto/quarantine.pb.h"

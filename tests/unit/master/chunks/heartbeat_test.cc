@@ -1,7 +1,7 @@
 // Heartbeats at the master: their order, and what it lets chunkservers let go.
 #include <gmock/gmock.h>
 
-#include "master/chunks/consent.h"
+#include "master/chunks/state/consent.h"
 #include "tests/unit/master/cluster_half.h"
 
 namespace picket::test {

@@ -1,5 +1,5 @@
 // The compact location map against a plain one, and the hints that a standby leaves to its term.
-#include "master/chunks/location_map.h"
+#include "master/chunks/state/location_map.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "master/chunks/margin.h"
+#include "master/chunks/state/margin.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Which replicas count for which decision.
-#include "master/chunks/redundancy.h"
+#include "master/chunks/state/redundancy.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "master/chunks/replica_judge.h"
+#include "master/chunks/state/replica_judge.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // What safe mode waits for, what it keeps from happening, and how it ends.
-#include "master/chunks/safe_mode.h"
+#include "master/chunks/state/safe_mode.h"
 
 #include <gmock/gmock.h>
 

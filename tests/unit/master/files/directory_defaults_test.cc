@@ -1,5 +1,5 @@
 // What directories say for the files below them.
-#include "master/files/directory_defaults.h"
+#include "master/writing/files/directory_defaults.h"
 
 #include "tests/unit/master/metadata_half.h"
 

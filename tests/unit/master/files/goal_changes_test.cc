@@ -1,5 +1,5 @@
 // SETREP: a file's new goal comes to its chunks.
-#include "master/files/goal_changes.h"
+#include "master/writing/files/goal_changes.h"
 
 #include "tests/unit/master/metadata_half.h"
 

@@ -1,5 +1,5 @@
 // Whose steps a write session takes, for requests without a caller and for rows of the first release.
-#include "master/files/session_access.h"
+#include "master/writing/files/session_access.h"
 
 #include "tests/unit/master/metadata_half.h"
 

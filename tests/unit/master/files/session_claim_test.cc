@@ -1,5 +1,5 @@
 // Who may have a file's write session: the pure judge.
-#include "master/files/session_claim.h"
+#include "master/writing/files/session_claim.h"
 
 #include "tests/unit/master/metadata_half.h"
 

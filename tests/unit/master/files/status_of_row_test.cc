@@ -1,9 +1,9 @@
-#include "master/files/status_of_row.h"
+#include "master/writing/files/status_of_row.h"
 
 #include <gtest/gtest.h>
 
 #include "common/base/rng.h"
-#include "master/namespace/namespace.h"
+#include "master/metadata/namespace/namespace.h"
 
 namespace picket {
 namespace {

@@ -1,5 +1,5 @@
 // Deleting: the trash, its expiry, and the reclaimer.
-#include "master/files/read_grace.h"
+#include "master/writing/files/read_grace.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {

@@ -1,7 +1,7 @@
 // Replicas that count for nothing: which are taken away, when, and on whose word.
 #include <gmock/gmock.h>
 
-#include "master/gc/stale_collector.h"
+#include "master/upkeep/gc/stale_collector.h"
 #include "tests/unit/master/cluster_half.h"
 
 namespace picket::test {

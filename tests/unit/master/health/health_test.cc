@@ -1,9 +1,9 @@
 // What is said of chunks and replicas: the pure judges.
-#include "master/health/health.h"
+#include "master/operations/health/health.h"
 
 #include <gmock/gmock.h>
 
-#include "master/health/explanation.h"
+#include "master/operations/health/explanation.h"
 
 namespace picket {
 namespace {

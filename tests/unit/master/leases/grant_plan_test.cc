@@ -1,9 +1,9 @@
-#include "master/leases/grant_plan.h"
+#include "master/writing/leases/grant_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "master/leases/promises.h"
+#include "master/writing/leases/promises.h"
 
 namespace picket {
 namespace {

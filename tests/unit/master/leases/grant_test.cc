@@ -1,7 +1,7 @@
 // Grants of primary leases against chunkservers that misbehave. Each test of a finding bears its name.
 #include <gmock/gmock.h>
 
-#include "master/leases/grant_plan.h"
+#include "master/writing/leases/grant_plan.h"
 #include "tests/unit/master/cluster_half.h"
 
 namespace picket::test {

@@ -2,7 +2,7 @@
 // that dies leaves behind.
 #include <gmock/gmock.h>
 
-#include "master/files/session_table.h"
+#include "master/writing/files/session_table.h"
 #include "tests/unit/master/cluster_half.h"
 
 namespace picket::test {

@@ -1,6 +1,6 @@
 // Files that stay for a mount after their last name has gone (I328).
-#include "master/files/kept_files.h"
-#include "master/namespace/access/visibility.h"
+#include "master/metadata/namespace/access/visibility.h"
+#include "master/writing/files/kept_files.h"
 #include "tests/unit/master/links/links_fixture.h"
 
 namespace picket::test {

@@ -1,5 +1,5 @@
 // Who may do what with a name.
-#include "master/namespace/access/access.h"
+#include "master/metadata/namespace/access/access.h"
 
 #include "proto/quota.pb.h"
 #include "proto/xattr.pb.h"

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 
 #include "common/base/rows_touched.h"
-#include "master/namespace/tree_walk.h"
+#include "master/metadata/namespace/tree_walk.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {

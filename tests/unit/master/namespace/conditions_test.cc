@@ -1,5 +1,5 @@
 // Conditions: the judge by itself, and in every call that takes them.
-#include "master/namespace/conditions.h"
+#include "master/metadata/namespace/conditions.h"
 
 #include "tests/unit/master/metadata_half.h"
 

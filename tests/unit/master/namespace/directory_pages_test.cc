@@ -1,8 +1,8 @@
-#include "master/namespace/directory_pages.h"
+#include "master/metadata/namespace/directory_pages.h"
 
 #include <gtest/gtest.h>
 
-#include "master/store/keys.h"
+#include "master/metadata/store/keys.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket {

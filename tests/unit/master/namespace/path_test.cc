@@ -1,4 +1,4 @@
-#include "master/namespace/path.h"
+#include "master/metadata/namespace/path.h"
 
 #include <gtest/gtest.h>
 

@@ -1,8 +1,8 @@
 // Quotas: limits, and a use that is right whatever happens. CheckMetadata counts it anew (metadata_check.h).
-#include "master/namespace/quota/quotas.h"
+#include "master/metadata/namespace/quota/quotas.h"
 
 #include "common/base/rng.h"
-#include "master/namespace/quota/quota_limits.h"
+#include "master/metadata/namespace/quota/quota_limits.h"
 #include "tests/unit/master/metadata_check.h"
 #include "tests/unit/master/metadata_half.h"
 

@@ -1,6 +1,6 @@
 // What changes between two steps of the check of a recursive delete.
-#include "master/namespace/access/removal_check.h"
-#include "master/namespace/access/acl.h"
+#include "master/metadata/namespace/access/acl.h"
+#include "master/metadata/namespace/access/removal_check.h"
 
 #include <fmt/format.h>
 

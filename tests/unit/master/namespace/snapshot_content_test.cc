@@ -1,7 +1,7 @@
 // Snapshots and the bytes of files: open chunks are sealed, what is changed later is copied first, what is deleted
 // stays as long as a snapshot shows it, and the master may die at every step of it.
-#include "master/service/snapshot_service.h"
-#include "master/write/chunk_copier.h"
+#include "master/writing/service/snapshot_service.h"
+#include "master/writing/write/chunk_copier.h"
 #include "proto/snapshot.pb.h"
 #include "tests/unit/master/recovery_half.h"
 

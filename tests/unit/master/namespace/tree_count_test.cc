@@ -1,7 +1,7 @@
 // A count in steps against a count in one go, with changes between the steps (I460).
 #include <fmt/format.h>
 
-#include "master/namespace/quota/tree_count.h"
+#include "master/metadata/namespace/quota/tree_count.h"
 
 #include <tuple>
 

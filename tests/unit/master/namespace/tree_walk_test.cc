@@ -1,4 +1,4 @@
-#include "master/namespace/tree_walk.h"
+#include "master/metadata/namespace/tree_walk.h"
 
 #include "tests/unit/master/metadata_half.h"
 

@@ -1,6 +1,6 @@
 // The state matrix of lease recovery: every pair and triple of what a participant can be, against the rules as
 // docs/protocol/recovery.md states them; and the findings of the model checker, each by name.
-#include "master/recovery/recovery_plan.h"
+#include "master/writing/recovery/recovery_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // Which servers are too full, and which moves make it better.
-#include "master/replication/balance_plan.h"
+#include "master/upkeep/replication/balance_plan.h"
 
 #include <gmock/gmock.h>
 

@@ -1,7 +1,7 @@
 // What a server that is to go is needed for, and what repair and grants make of servers that are not in service.
-#include "master/replication/departure_plan.h"
+#include "master/upkeep/replication/departure_plan.h"
 
-#include "master/leases/grant_plan.h"
+#include "master/writing/leases/grant_plan.h"
 
 #include <gmock/gmock.h>
 

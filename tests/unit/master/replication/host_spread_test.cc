@@ -1,7 +1,7 @@
 // Balancing and the removal of excess keep a chunk on as many hosts as it was.
 #include <gtest/gtest.h>
 
-#include "master/replication/balance_plan.h"
+#include "master/upkeep/replication/balance_plan.h"
 #include "tests/unit/master/repair_case.h"
 
 namespace picket::test {

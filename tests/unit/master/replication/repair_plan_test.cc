@@ -1,5 +1,5 @@
 // What a chunk needs: tables of who has what, and the step that follows.
-#include "master/replication/repair_plan.h"
+#include "master/upkeep/replication/repair_plan.h"
 
 #include <gmock/gmock.h>
 

@@ -1,5 +1,5 @@
 // The order in which chunks get another replica.
-#include "master/replication/repair_queue.h"
+#include "master/upkeep/replication/repair_queue.h"
 
 #include <gmock/gmock.h>
 

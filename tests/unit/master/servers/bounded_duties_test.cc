@@ -1,10 +1,10 @@
 // The master's duties towards chunkservers take bounded steps, and keep nothing for ever (I462).
 #include <gmock/gmock.h>
 
-#include "master/group/hot_locations.h"
-#include "master/servers/lease_table.h"
-#include "master/servers/placement.h"
-#include "master/servers/server_table.h"
+#include "master/chunks/servers/lease_table.h"
+#include "master/chunks/servers/placement.h"
+#include "master/chunks/servers/server_table.h"
+#include "master/operations/group/hot_locations.h"
 #include "proto/operations.pb.h"
 #include "tests/unit/master/cluster_half.h"
 

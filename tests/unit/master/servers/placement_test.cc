@@ -1,4 +1,4 @@
-#include "master/servers/placement.h"
+#include "master/chunks/servers/placement.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // Registration, reports and liveness of servers, and a lost history, on a master with fake chunkservers.
-#include "master/chunks/chunk_report.h"
+#include "master/chunks/state/chunk_report.h"
 #include "tests/unit/master/chunk_half.h"
 
 namespace picket::test {

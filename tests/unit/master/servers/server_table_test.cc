@@ -1,9 +1,9 @@
 // Who is alive, as the master hears it.
-#include "master/servers/server_table.h"
+#include "master/chunks/servers/server_table.h"
 
 #include <gtest/gtest.h>
 
-#include "master/servers/named_server.h"
+#include "master/chunks/servers/named_server.h"
 #include "tests/sim/world/node.h"
 #include "tests/sim/world/world.h"
 

@@ -1,9 +1,9 @@
 // The master's soft state: servers, locations, leases.
 #include <gtest/gtest.h>
 
-#include "master/chunks/location_map.h"
-#include "master/servers/lease_table.h"
-#include "master/servers/server_table.h"
+#include "master/chunks/servers/lease_table.h"
+#include "master/chunks/servers/server_table.h"
+#include "master/chunks/state/location_map.h"
 #include "tests/sim/world/node.h"
 #include "tests/sim/world/world.h"
 

@@ -2,7 +2,7 @@
 #include <set>
 
 #include "common/identity/token_signer.h"
-#include "master/servers/token_keys.h"
+#include "master/chunks/servers/token_keys.h"
 #include "tests/unit/master/cluster_half.h"
 #include "tests/unit/master/store_world.h"
 

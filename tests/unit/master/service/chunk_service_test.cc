@@ -1,5 +1,5 @@
 // New chunks, seals, locations and garbage, on a master with fake chunkservers.
-#include "master/servers/server_table.h"
+#include "master/chunks/servers/server_table.h"
 #include "tests/unit/master/chunk_half.h"
 
 namespace picket::test {

@@ -1,5 +1,5 @@
 // CONCAT: chunks change their file, nothing else.
-#include "master/service/concat.h"
+#include "master/writing/service/concat.h"
 
 #include "tests/unit/master/metadata_half.h"
 

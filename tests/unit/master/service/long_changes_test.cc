@@ -1,8 +1,8 @@
 // Changes whose reading takes many steps, and what happens in between (I462).
 #include <fmt/format.h>
 
-#include "master/chunks/chunk_reading.h"
-#include "master/store/keys.h"
+#include "master/chunks/state/chunk_reading.h"
+#include "master/metadata/store/keys.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {

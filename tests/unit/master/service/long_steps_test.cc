@@ -2,9 +2,9 @@
 #include <fmt/format.h>
 
 #include "common/base/rows_touched.h"
-#include "master/chunks/chunk_reading.h"
-#include "master/files/sharing_files.h"
-#include "master/security/delegation_table.h"
+#include "master/chunks/state/chunk_reading.h"
+#include "master/operations/security/delegation_table.h"
+#include "master/writing/files/sharing_files.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {

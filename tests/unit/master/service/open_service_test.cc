@@ -1,5 +1,5 @@
 // OPEN_FILE and RELEASE: who gets a file's write session, and who is told to go.
-#include "master/service/open_service.h"
+#include "master/writing/service/open_service.h"
 
 #include "tests/unit/master/metadata_half.h"
 

@@ -1,5 +1,5 @@
 // Extended attributes.
-#include "master/service/xattr_service.h"
+#include "master/writing/service/xattr_service.h"
 
 #include "tests/unit/master/metadata_half.h"
 

@@ -5,10 +5,10 @@
 
 #include "client/core/metadata_backup.h"
 #include "common/identity/cluster_secret.h"
-#include "master/admin/backup_service.h"
-#include "master/restore.h"
-#include "master/store/backup_format.h"
-#include "master/store/keys.h"
+#include "master/metadata/store/backup_format.h"
+#include "master/metadata/store/keys.h"
+#include "master/operations/admin/backup_service.h"
+#include "master/tools/restore.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket::test {

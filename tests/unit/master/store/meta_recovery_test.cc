@@ -5,8 +5,8 @@
 #include <map>
 #include <string>
 
-#include "master/database/acknowledged_file.h"
-#include "master/database/meta_database.h"
+#include "master/metadata/database/acknowledged_file.h"
+#include "master/metadata/database/meta_database.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket::test {

@@ -1,12 +1,12 @@
-#include "master/store/meta_store.h"
+#include "master/metadata/store/meta_store.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <set>
 
-#include "master/store/keys.h"
-#include "master/store/meta_log.h"
+#include "master/metadata/store/keys.h"
+#include "master/metadata/store/meta_log.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket {

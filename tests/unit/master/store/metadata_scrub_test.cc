@@ -1,11 +1,11 @@
 // Damage to the files of the metadata, of the kinds that LevelDB's checksums of single blocks show and those that they
 // do not: found, told, and never served as truth.
-#include "master/store/metadata_scrubber.h"
+#include "master/metadata/store/metadata_scrubber.h"
 
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
-#include "master/database/meta_database.h"
-#include "master/database/table_sums.h"
+#include "master/metadata/database/meta_database.h"
+#include "master/metadata/database/table_sums.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket::test {

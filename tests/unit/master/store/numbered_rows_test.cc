@@ -3,7 +3,7 @@
 
 #include <numeric>
 
-#include "master/store/keys.h"
+#include "master/metadata/store/keys.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket {

@@ -1,5 +1,5 @@
 // With a real LevelDB and real threads, which the simulator does not have.
-#include "master/database/range_compactor.h"
+#include "master/metadata/database/range_compactor.h"
 
 #include <gtest/gtest.h>
 

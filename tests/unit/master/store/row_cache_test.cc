@@ -1,4 +1,4 @@
-#include "master/store/row_cache.h"
+#include "master/metadata/store/row_cache.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
 // After a failed commit, each table in memory reads only the rows that the commit would have changed (I462).
 #include <fmt/format.h>
 
-#include "master/attachments/attachment_table.h"
-#include "master/attachments/lock_table.h"
-#include "master/security/principals.h"
+#include "master/operations/security/principals.h"
+#include "master/writing/attachments/attachment_table.h"
+#include "master/writing/attachments/lock_table.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket::test {

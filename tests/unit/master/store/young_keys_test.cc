@@ -1,9 +1,9 @@
-#include "master/store/young_keys.h"
+#include "master/metadata/store/young_keys.h"
 
 #include <gtest/gtest.h>
 
 #include "common/base/rng.h"
-#include "master/store/keys.h"
+#include "master/metadata/store/keys.h"
 
 namespace picket {
 namespace {

@@ -1,4 +1,4 @@
-#include "master/txn/answer_table.h"
+#include "master/metadata/txn/answer_table.h"
 
 #include "tests/unit/master/metadata_half.h"
 

@@ -1,4 +1,4 @@
-#include "master/txn/durable_queue.h"
+#include "master/metadata/txn/durable_queue.h"
 
 #include <vector>
 

@@ -1,4 +1,4 @@
-#include "master/txn/history.h"
+#include "master/metadata/txn/history.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The master's disk fills, and empties: nothing is lost, nothing half happens, and it goes on by itself.
-#include "master/txn/metadata_room.h"
+#include "master/metadata/txn/metadata_room.h"
 
 #include "common/env/one_shot.h"
 #include "tests/unit/master/store_world.h"

@@ -1,0 +1,520 @@
+#include "master/metadata/namespace/access/access.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "master/metadata/namespace/access/acl.h"
+#include "master/metadata/namespace/access/route.h"
+#include "master/metadata/namespace/access/set_id.h"
+#include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/buckets.h"
+#include "master/metadata/namespace/special_files.h"
+#include "proto/acl.pb.h"
+#include "proto/coding.pb.h"
+#include "proto/links.pb.h"
+#include "proto/many_names.pb.h"
+#include "proto/metadata_backup.pb.h"
+#include "proto/objects.pb.h"
+#include "proto/quota.pb.h"
+#include "proto/snapshot.pb.h"
+#include "proto/xattr.pb.h"
+
+namespace picket {
+namespace {
+
+constexpr uint32_t kSticky = 01000;
+
+// One request's caller and what it may do at the paths that the request names.
+class Judge {
+ public:
+  Judge(const Namespace& names, const proto::Caller& caller, Reveals reveals = Reveals::kPaths)
+      : names_(names), caller_(caller), superuser_(IsSuperuser(names.superusers(), caller)), reveals_(reveals) {}
+
+  // The same, whose refusals call things by the path that was resolved.
+  Judge About(const Resolved& at) const {
+    Judge judge = *this;
+    judge.at_ = &at;
+    return judge;
+  }
+
+  // The same, for a request that may come from the S3 interface.
+  Judge For(const auto& request) const { return request.has_from_s3() ? InBucket(request.from_s3()) : *this; }
+  Judge InBucket(const proto::S3Origin& origin) const {
+    Judge judge = *this;
+    judge.origin_ = &origin;
+    return judge;
+  }
+
+  bool superuser() const { return superuser_; }
+
+  // Resolves the path, and applies `rule` to the result unless the caller is a superuser.
+  Result<Resolved> At(std::string_view path, Purpose purpose, const auto& rule) const {
+    auto at = names_.Resolve(&caller_, path, purpose, reveals_);
+    if (at && origin_ != nullptr) {
+      if (const Status entered = EnterBucket(*origin_, &*at); !entered) at = Fail(entered.error());
+    }
+    if (!at || superuser_) return at;
+    if (const Status allowed = std::invoke(rule, About(*at), *at); !allowed) at = Fail(allowed.error());
+    return at;
+  }
+  // What is at the path, if anything is, must allow it.
+  Result<Resolved> AtTarget(std::string_view path, Purpose purpose, const auto& rule) const {
+    return At(path, purpose, [&rule](const Judge& judge, const Resolved& at) {
+      return at.target ? std::invoke(rule, judge, *at.target) : Status();
+    });
+  }
+
+  Status Has(const Entry& entry, uint32_t rights, std::string_view what) const {
+    if (Allows(entry.inode, caller_, rights)) return {};
+    return Fail(Denied(entry, fmt::format("{} {}", what, entry.is_directory() ? "this directory" : "it"),
+                       "ask its owner or a superuser for permission (picket chmod, chown, chgrp)"));
+  }
+  Status MayRead(const Entry& entry) const {
+    if (PICKET_MUTANT(access_read)) return {};
+    return Has(entry, kMayRead, entry.is_directory() ? "list" : "read");
+  }
+  Status MayWrite(const Entry& entry) const {
+    if (PICKET_MUTANT(access_write)) return {};
+    return Has(entry, kMayWrite, "write to");
+  }
+  // A descriptor outlives the mode that it was opened with, and the owner could change the mode anyway.
+  bool OwnsByInode(const Entry& entry) const { return entry.anonymous && caller_.user() == entry.inode.owner(); }
+  Status MayWriteContent(const Entry& entry) const { return OwnsByInode(entry) ? Status() : MayWrite(entry); }
+  // A name outlives the rights that it was made with (fs.protected_hardlinks of Linux).
+  Status MayLink(const Entry& file) const {
+    if (caller_.user() == file.inode.owner() || PICKET_MUTANT(access_link)) return {};
+    const bool plain = !file.inode.has_special() && (file.inode.mode() & (kSetUserId | kSetGroupId)) == 0;
+    if (plain && Allows(file.inode, caller_, kMayRead | kMayWrite)) return {};
+    return Fail(NotOwner(file, "make a hard link to it"));
+  }
+  Status MayMake(const Entry& directory) const {
+    if (PICKET_MUTANT(access_make)) return {};
+    return Has(directory, kMayWrite, "create, delete or rename entries in");
+  }
+  Status MayCreate(const Entry& directory, const auto& request) const {
+    PICKET_TRY(MayMake(directory));
+    return MayBe(request.owner(), request.group());
+  }
+  Status MayOverwrite(const Resolved& at, const auto& request) const {
+    if (!at.target) return MayCreate(*at.directory, request);
+    PICKET_TRY(MayWrite(*at.target));
+    PICKET_TRY(MayRemove(at));
+    return MayBe(request.owner(), request.group());
+  }
+  Status MayChangeXattrs(const Entry& entry) const {
+    if (entry.is_directory() && IsStickyFor(entry.inode, caller_.user())) {
+      return Owns(entry, "change the extended attributes of a directory with the sticky bit");
+    }
+    return MayWrite(entry);
+  }
+  // The name goes away, or means something else.
+  Status MayRemove(const Resolved& at) const {
+    PICKET_TRY(MayMake(*at.directory));
+    return at.target ? PassesSticky(*at.directory, *at.target) : Status();
+  }
+  Status PassesSticky(const Entry& directory, const Entry& entry) const {
+    if (!IsStickyFor(directory.inode, caller_.user()) || caller_.user() == entry.inode.owner()) return {};
+    return Fail(NotOwner(entry, "delete, rename or replace it, because its directory has the sticky bit"));
+  }
+  Status Owns(const Entry& entry, std::string_view what) const {
+    if (caller_.user() == entry.inode.owner() || PICKET_MUTANT(access_owner)) return {};
+    return Fail(NotOwner(entry, what));
+  }
+  // What is made bears the caller's name.
+  Status MayBe(const std::string& owner, const std::string& group) const {
+    const bool itself = owner == caller_.user() && (group.empty() || IsGroupMember(caller_, group));
+    if (itself || PICKET_MUTANT(access_claim)) return {};
+    return Fail(Error(Code::kPermissionDenied, fmt::format("user {} may not act as user {} of group {}",
+                                                           Quoted(caller_.user()), Quoted(owner), Quoted(group)))
+                    .WithNextStep("act under your own name, or ask a superuser"));
+  }
+
+  Error Denied(const Entry& entry, std::string_view what,
+               std::string next_step = "ask its owner or a superuser to do it") const {
+    const record::Inode& inode = entry.inode;
+    return Error(Code::kPermissionDenied,
+                 fmt::format("{}: user {}{} may not {} ({}{}, mode {:04o}{})",
+                             Subject(entry), Quoted(caller_.user()),
+                             caller_.host().empty() ? "" : " on host " + caller_.host(),
+                             what, inode.owner().empty() ? "owned by the superuser" : "owner " + Quoted(inode.owner()),
+                             inode.group().empty() ? "" : ", group " + Quoted(inode.group()), inode.mode(),
+                             HasAclMask(inode) ? ", and an ACL that picket getfacl shows" : ""))
+        .WithNextStep(std::move(next_step));
+  }
+  // EPERM, not EACCES.
+  Error NotOwner(const Entry& entry, std::string_view what,
+                 std::string next_step = "ask its owner or a superuser to do it") const {
+    return Denied(entry, what, std::move(next_step)).WithDetail(ErrorDetail::kNotOwner);
+  }
+
+ private:
+  // Neither what an anchored path conceals, nor another name of a file, nor the hidden path that a snapshot's entry
+  // has been moved to.
+  std::string Subject(const Entry& entry) const {
+    const bool several = Namespace::HasOtherNames(entry.inode);
+    const bool past = entry.as_of != kNow;
+    if (at_ != nullptr && (several || past || at_->path.is_anchored())) {
+      return (entry.id == at_->id ? at_->path : at_->path.Parent().Prefix(at_->depth)).Quoted();
+    }
+    const auto path = several ? std::nullopt : names_.PathOf(entry.id).value_or(std::nullopt);
+    return path && (!past || IsVisible(names_, caller_, *path)) ? path->Quoted() : "inode " + ToString(entry.id);
+  }
+
+  const Namespace& names_;
+  const proto::Caller& caller_;
+  const bool superuser_;
+  const Reveals reveals_;
+  const Resolved* at_ = nullptr;
+  const proto::S3Origin* origin_ = nullptr;
+};
+
+Status CheckNotSpecial(const Resolved& at) {
+  return at.target && at.target->inode.has_special() ? CheckHasContent(*at.target, at.path.Quoted()) : Status();
+}
+
+Result<Resolved> WithContent(Result<Resolved> at) {
+  if (at) PICKET_TRY(CheckNotSpecial(*at));
+  return at;
+}
+
+}  // namespace
+
+bool IsGroupMember(const proto::Caller& caller, std::string_view group) {
+  return std::ranges::find(caller.groups(), group) != caller.groups().end();
+}
+
+bool IsSuperuser(const Namespace::Superusers& superusers, const proto::Caller& caller) {
+  if (caller.verified() && !PICKET_MUTANT(verified_superuser)) return caller.superuser();
+  return caller.user() == superusers.user || (!superusers.group.empty() && IsGroupMember(caller, superusers.group));
+}
+
+bool Allows(const record::Inode& inode, const proto::Caller& caller, uint32_t rights) {
+  const uint32_t mode = inode.mode();
+  uint32_t given = mode;
+  if (caller.user() == inode.owner()) {
+    given = mode >> 6;
+  } else if (HasAclMask(inode)) {
+    return AclAllows(inode, caller, rights);
+  } else if (IsGroupMember(caller, inode.group())) {
+    given = mode >> 3;
+  }
+  return (given & rights) == rights;
+}
+
+Status CheckSnapshotOwner(const Namespace& names, const proto::Caller& caller, const Entry& subject) {
+  const Judge judge(names, caller);
+  return judge.superuser() ? Status() : judge.Owns(subject, "take or remove snapshots of it");
+}
+
+Status CheckEntering(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
+  const Judge judge(names, caller);
+  return judge.superuser() ? Status() : judge.About(at).Has(*at.directory, kMayEnter, "enter");
+}
+
+Status CheckListing(const Namespace& names, const proto::Caller& caller, const Entry& directory) {
+  const Judge judge(names, caller);
+  if (judge.superuser()) return {};
+  return judge.Has(directory, kMayRead | kMayEnter, "list");
+}
+
+Status CheckEmptying(const Namespace& names, const proto::Caller& caller, const Entry& directory) {
+  const Judge judge(names, caller);
+  if (judge.superuser() || PICKET_MUTANT(access_tree)) return {};
+  return judge.Has(directory, kMayRead | kMayWrite | kMayEnter, "delete what is in");
+}
+
+bool IsStickyFor(const record::Inode& directory, const std::string& user) {
+  return (directory.mode() & kSticky) != 0 && user != directory.owner() && !PICKET_MUTANT(access_sticky);
+}
+
+Status CheckSticky(const Namespace& names, const proto::Caller& caller, const Entry& directory, const Entry& entry) {
+  const Judge judge(names, caller);
+  return judge.superuser() ? Status() : judge.PassesSticky(directory, entry);
+}
+
+// ---- names -----------------------------------------------------------------------------------------
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirRequest& request) {
+  const auto rule = [&](const Judge& judge, const Resolved& at) -> Status {
+    if (at.target && request.has_from_s3()) return judge.MayChangeXattrs(*at.target);
+    return at.target ? Status() : judge.MayCreate(*at.directory, request);
+  };
+  return Judge(names, request.caller(), Reveals::kLastName).For(request).At(request.path(), Purpose::kLive, rule);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirManyRequest& request) {
+  const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
+    PICKET_TRY(judge.Has(entry, kMayEnter, "enter"));
+    return judge.MayCreate(entry, request);
+  };
+  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.directory(), Purpose::kRead, rule);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::CreateRequest& request) {
+  const auto rule = [&](const Judge& judge, const Resolved& at) -> Status {
+    return request.overwrite() ? judge.MayOverwrite(at, request) : judge.MayCreate(*at.directory, request);
+  };
+  return Judge(names, request.caller(), Reveals::kLastName).For(request).At(request.path(), Purpose::kLive, rule);
+}
+
+// UploadTable::Find checks the owner of an upload that exists.
+Result<Resolved> CheckAccess(const Namespace& names, const proto::UploadRequest& request) {
+  const auto rule = [&](const Judge& judge, const Resolved& at) {
+    return request.action() == proto::UploadRequest::BEGIN ? judge.MayOverwrite(at, request) : Status();
+  };
+  return Judge(names, request.caller()).InBucket(request.from_s3()).At(request.path(), Purpose::kLive, rule);
+}
+
+Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const proto::RenameRequest& request) {
+  const Judge judge(names, request.caller(), Reveals::kLastName);
+  auto from = judge.At(request.from(), Purpose::kLive, &Judge::MayRemove);
+  if (!from) return Fail(from.error());
+  auto to = names.Resolve(&request.caller(), request.to(), Purpose::kLive, Reveals::kLastName);
+  if (to && request.into_directory() && to->target && to->target->is_directory() && !from->path.is_root()) {
+    // As text, because it may become too long.
+    to = names.Resolve(&request.caller(), to->path.Child(from->path.name()).ToString(), Purpose::kLive, Reveals::kLastName);
+  }
+  if (!to) return Fail(to.error());
+  if (!judge.superuser()) {
+    PICKET_TRY(judge.About(*to).MayRemove(*to));
+    // A new parent gives the tree other defaults, quotas and snapshots. Linux asks for `w` too.
+    const std::optional<Entry>& moved = from->target;
+    if (moved && moved->is_directory() && !moved->inode.trashed() && from->directory->id != to->directory->id &&
+        moved->inode.owner() != request.caller().user() && !PICKET_MUTANT(access_move_directory)) {
+      PICKET_TRY(judge.About(*from).Has(*moved, kMayWrite, "move"));
+    }
+  }
+  return Result<std::pair<Resolved, Resolved>>(std::in_place, std::move(*from), std::move(*to));
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::DeleteRequest& request) {
+  const auto rule = [&](const Judge& judge, const Resolved& at) -> Status {
+    PICKET_TRY(judge.MayRemove(at));
+    return request.user().empty() ? Status() : judge.MayBe(request.user(), "");
+  };
+  const Reveals reveals = request.recursive() ? Reveals::kPaths : Reveals::kLastName;
+  return Judge(names, request.caller(), reveals).For(request).At(request.path(), Purpose::kLive, rule);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::MakeNodeRequest& request) {
+  const auto rule = [&](const Judge& judge, const Resolved& at) -> Status {
+    PICKET_TRY(judge.MayCreate(*at.directory, request));
+    if (request.overwrite()) PICKET_TRY(judge.MayRemove(at));
+    if (!IsDevice(request.special()) || PICKET_MUTANT(access_device)) return {};
+    return Fail(judge.NotOwner(*at.directory, "create a device in it", "ask a superuser"));
+  };
+  return Judge(names, request.caller(), Reveals::kLastName).At(request.path(), Purpose::kLive, rule);
+}
+
+Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const proto::LinkRequest& request) {
+  auto file = Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.existing(), Purpose::kLive, &Judge::MayLink);
+  if (!file && file.error().detail == ErrorDetail::kInSnapshot) {
+    file.error().message = fmt::format("{} is in a snapshot, and cannot get another name", Quoted(request.existing()));
+    file.error().next_step = "copy it (picket cp), or make a symbolic link to it";
+  }
+  if (!file) return Fail(file.error());
+  const auto rule = [&](const Judge& judge, const Resolved& at) {
+    return request.overwrite() ? judge.MayRemove(at) : judge.MayMake(*at.directory);
+  };
+  auto to = Judge(names, request.caller(), Reveals::kLastName).At(request.path(), Purpose::kLive, rule);
+  if (!to) return Fail(to.error());
+  return Result<std::pair<Resolved, Resolved>>(std::in_place, std::move(*file), std::move(*to));
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::StatFileSystemRequest& request) {
+  return names.Resolve(&request.caller(), request.path(), Purpose::kRead, Reveals::kNothing);
+}
+
+bool OnlyClearsSetId(const proto::SetAttributesRequest& request, const record::Inode& file) {
+  // The master may have cleared more of them already, when the session was opened.
+  return request.caller().attachment() != 0 && file.type() == kFileInode && request.caller().user() != file.owner() &&
+         (((request.mode() ^ file.mode()) & ~(kSetUserId | kSetGroupId)) == 0 || PICKET_MUTANT(access_clear_set_id)) &&
+         Allows(file, request.caller(), kMayWrite);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::SetAttributesRequest& request) {
+  const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
+    const bool gives = request.has_owner() && request.owner() != entry.inode.owner();
+    if (gives && !PICKET_MUTANT(access_give)) return Fail(judge.NotOwner(entry, "change its owner", "ask a superuser"));
+    // HDFS lets a writer state the owner and group that the file has. POSIX does not.
+    if (request.caller().attachment() != 0 && (request.has_owner() || request.has_group())) {
+      PICKET_TRY(judge.Owns(entry, "set its owner or group"));
+    }
+    if (request.has_mode() && !OnlyClearsSetId(request, entry.inode)) PICKET_TRY(judge.Owns(entry, "set its mode"));
+    if (request.has_group() && request.group() != entry.inode.group()) {
+      PICKET_TRY(judge.Owns(entry, "set its group"));
+      if (!IsGroupMember(request.caller(), request.group()) && !PICKET_MUTANT(access_group)) {
+        return Fail(judge.NotOwner(entry, fmt::format("set its group to {} without being a member", Quoted(request.group())),
+                                   "choose one of your groups, or ask a superuser"));
+      }
+    }
+    // Also a request that changes no value raises the version, which others' conditions compare.
+    if (request.caller().user() != entry.inode.owner()) PICKET_TRY(judge.MayWrite(entry));
+    const bool others = request.has_replication() || request.has_chunk_size() || request.has_trash_retention_ms() ||
+                        request.inherit_trash_retention();
+    if (others && entry.is_directory() && !PICKET_MUTANT(access_defaults)) {
+      return judge.Owns(entry, "set its replication factor, chunk size or trash retention");
+    }
+    return others ? judge.MayWrite(entry) : Status();
+  };
+  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), Purpose::kLive, rule);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::StatRequest& request) {
+  if (request.has_route()) PICKET_TRY(CheckRoute(names, request.caller(), request.route()));
+  if (request.has_from_s3()) {
+    const auto rule = [](const Judge& judge, const Entry& entry) { return entry.is_file() ? judge.MayRead(entry) : Status(); };
+    return Judge(names, request.caller()).For(request).AtTarget(request.path(), Purpose::kRead, rule);
+  }
+  const Resolved none;
+  return CheckStat(names, request.caller(), request.path(), none, "");
+}
+
+Result<Resolved> CheckStat(const Namespace& names, const proto::Caller& caller, std::string_view path,
+                           const Resolved& known, std::string_view known_path) {
+  return names.ResolveAfter(known, known_path, &caller, path, Purpose::kId, Reveals::kNothing);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::AccessRequest& request) {
+  const auto rule = [rights = request.rights()](const Judge& judge, const Entry& entry) -> Status {
+    if ((rights & kMayRead) != 0) PICKET_TRY(judge.MayRead(entry));
+    if ((rights & kMayWrite) != 0) PICKET_TRY(judge.MayWrite(entry));
+    PICKET_TRY(judge.Has(entry, rights & kMayEnter, entry.is_directory() ? "enter" : "execute"));
+    return judge.Has(entry, rights & 7, "combine the rights of several groups for");
+  };
+  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), Purpose::kRead, rule);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::ListRequest& request) {
+  if (request.has_route()) PICKET_TRY(CheckRoute(names, request.caller(), request.route()));
+  const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
+    return entry.is_directory() ? judge.MayRead(entry) : Status();
+  };
+  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), Purpose::kRead, rule);
+}
+
+// What is in it is judged on the way (CheckListing).
+Result<Resolved> CheckAccess(const Namespace& names, const proto::SummaryRequest& request) {
+  return names.Resolve(&request.caller(), request.path(), Purpose::kRead);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::XattrRequest& request) {
+  const bool reads = request.action() == proto::XattrRequest::GET;
+  const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
+    return reads ? judge.MayRead(entry) : judge.MayChangeXattrs(entry);
+  };
+  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), reads ? Purpose::kRead : Purpose::kLive, rule);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::AclRequest& request) {
+  if (request.action() == proto::AclRequest::GET) {
+    return names.Resolve(&request.caller(), request.path(), Purpose::kRead, Reveals::kNothing);
+  }
+  const auto rule = [](const Judge& judge, const Entry& entry) { return judge.Owns(entry, "change its ACL"); };
+  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), Purpose::kLive, rule);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::CodingRequest& request) {
+  if (request.action() == proto::CodingRequest::GET)
+    return names.Resolve(&request.caller(), request.path(), Purpose::kRead);
+  const auto rule = [](const Judge& judge, const Entry& entry) {
+    return judge.Owns(entry, "change its coding policy");
+  };
+  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, rule);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::QuotaRequest& request) {
+  const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
+    if (request.action() == proto::QuotaRequest::LIST) return judge.MayRead(entry);
+    if (PICKET_MUTANT(access_quota)) return {};
+    return Fail(judge.Denied(entry, "change its quota", "ask a superuser"));
+  };
+  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, rule);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::SnapshotRequest& request) {
+  const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
+    if (request.action() == proto::SnapshotRequest::LIST || request.action() == proto::SnapshotRequest::LIST_SCHEDULES) {
+      return judge.MayRead(entry);
+    }
+    return CheckSnapshotOwner(names, request.caller(), entry);
+  };
+  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, rule);
+}
+
+// ---- content ---------------------------------------------------------------------------------------
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::OpenRequest& request) {
+  const auto rule = [&](const Judge& judge, const Resolved& at) -> Status {
+    if (!at.target) return request.create() ? judge.MayCreate(*at.directory, request) : Status();
+    // A shared lock keeps writers out, so read permission is not enough (Chubby §2.4).
+    if (request.mode() == proto::SHARED_LOCK && PICKET_MUTANT(access_shared_lock)) return {};
+    return judge.MayWriteContent(*at.target);
+  };
+  return WithContent(Judge(names, request.caller(), Reveals::kNothing).At(request.path(), Purpose::kLive, rule));
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::TruncateRequest& request) {
+  const Judge judge(names, request.caller(), Reveals::kNothing);
+  return WithContent(judge.AtTarget(request.path(), Purpose::kLive, &Judge::MayWriteContent));
+}
+
+Result<std::vector<Resolved>> CheckAccess(const Namespace& names, const proto::ConcatRequest& request) {
+  const Judge judge(names, request.caller(), Reveals::kLastName);
+  auto target = WithContent(judge.AtTarget(request.target(), Purpose::kLive, &Judge::MayWrite));
+  if (!target) return Fail(target.error());
+  const std::vector<std::string_view> paths(request.sources().begin(), request.sources().end());
+  auto files = names.ResolveAll(&request.caller(), paths, Reveals::kLastName, [&judge](const Resolved& at) -> Status {
+    if (!judge.superuser()) {
+      if (at.target) PICKET_TRY(judge.About(at).MayRead(*at.target));
+      PICKET_TRY(judge.About(at).MayRemove(at));
+    }
+    return CheckNotSpecial(at);
+  });
+  if (!files) return files;
+  files->insert(files->begin(), std::move(*target));
+  return files;
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::GetFileRequest& request) {
+  const auto rule = [](const Judge& judge, const Entry& entry) {
+    return entry.is_directory() || judge.OwnsByInode(entry) ? Status() : judge.MayRead(entry);
+  };
+  const Judge judge(names, request.caller(), Reveals::kNothing);
+  if (!request.path().empty()) return WithContent(judge.For(request).AtTarget(request.path(), Purpose::kRead, rule));
+  if (judge.superuser()) return {};
+  auto file = names.Get(InodeId(request.inode()), request.as_of());
+  if (file && request.caller().attachment() != 0 && request.caller().user() == file->inode.owner()) return {};
+  // A writer asks where the chunks are that it goes on in.
+  if (file && !Allows(file->inode, request.caller(), kMayWrite)) PICKET_TRY(judge.MayRead(*file));
+  return {};
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::RecoverLeaseRequest& request) {
+  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, &Judge::MayWrite);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::ListLeasesRequest& request) {
+  return Judge(names, request.caller())
+      .AtTarget(request.under().empty() ? "/" : request.under(), Purpose::kRead, &Judge::MayRead);
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::ShowLeaseRequest& request) {
+  return names.Resolve(&request.caller(), request.path(), Purpose::kLive);
+}
+
+Status CheckAccess(const Namespace& names, const proto::MetadataBackupRequest& request) {
+  if (IsSuperuser(names.superusers(), request.caller()) || PICKET_MUTANT(access_backup)) return {};
+  return Fail(Error(Code::kPermissionDenied, fmt::format("{} may not back up the metadata",
+                                                         request.caller().user().empty() ? "a user without a name"
+                                                                                         : request.caller().user()))
+                  .WithNextStep(request.caller().verified()
+                                    ? "ask a superuser"
+                                    : "ask as the user that runs the master, or as a member of its supergroup"));
+}
+
+}  // namespace picket

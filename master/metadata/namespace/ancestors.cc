@@ -1,0 +1,59 @@
+#include "master/metadata/namespace/ancestors.h"
+
+#include <ranges>
+#include <vector>
+
+#include "master/metadata/namespace/namespace.h"
+
+namespace picket {
+
+Subtree::Subtree(const Namespace& names, InodeId top)
+    : Subtree(top, [&names](InodeId id) -> Result<InodeId> {
+        const auto entry = names.Get(id);
+        if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+        return entry ? Namespace::ParentId(entry->inode) : InodeId();
+      }) {}
+
+Result<bool> Subtree::Contains(InodeId id) {
+  std::vector<InodeId> passed;
+  while (!known_.contains(id)) {
+    passed.push_back(id);
+    const auto up = up_(id);
+    if (!up) return Fail(up.error());
+    id = *up;
+  }
+  const bool within = known_.at(id);
+  for (const InodeId below : passed) known_.emplace(below, within);
+  return within;
+}
+
+Result<std::optional<Path>> DirectoryPaths::Of(InodeId directory) {
+  std::vector<Link*> passed;
+  size_t common = 0;
+  while (directory != kRootInode) {
+    if (!links_.contains(directory)) {
+      const auto entry = names_.Get(directory);
+      if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+      links_[directory] = entry ? Link{Namespace::ParentId(entry->inode), entry->inode.name()} : Link();
+    }
+    Link& link = links_.at(directory);
+    if (!link.parent) return std::nullopt;
+    if (link.depth > 0 && link.depth <= trail_.size() && trail_[link.depth - 1] == &link) {
+      common = link.depth;
+      break;
+    }
+    passed.push_back(&link);
+    directory = link.parent;
+  }
+  trail_.resize(common);
+  for (Link* link : std::views::reverse(passed)) {
+    trail_.push_back(link);
+    link->depth = trail_.size();
+  }
+  std::vector<std::string> names;
+  names.reserve(trail_.size());
+  for (const Link* link : trail_) names.push_back(link->name);
+  return Path::Join(std::move(names));
+}
+
+}  // namespace picket

@@ -1,0 +1,47 @@
+#include "master/metadata/namespace/buckets.h"
+
+#include <fmt/format.h>
+
+#include "common/base/mutation.h"
+#include "common/base/object_names.h"
+
+namespace picket {
+namespace {
+
+Error NoSuchBucket(const Path& bucket) {
+  return Error(Code::kNotFound, fmt::format("there is no bucket {}", bucket.Quoted()))
+      .WithDetail(ErrorDetail::kNoBucket)
+      .WithNextStep("create it first");
+}
+
+}  // namespace
+
+Error NoSuchUpload(const Path& path) {
+  return Error(Code::kNotFound, fmt::format("{}: the multipart upload has ended, or was never begun", path.Quoted()))
+      .WithDetail(ErrorDetail::kNoUpload)
+      .WithNextStep("begin a new upload");
+}
+
+Status EnterBucket(const proto::S3Origin& origin, Resolved* at) {
+  const std::vector<std::string>& names = at->path.names();
+  const size_t depth = origin.bucket_depth();
+  if (at->path.is_anchored() || depth == 0 || depth >= names.size()) {
+    return Fail(Code::kInvalidArgument, fmt::format("{} does not consist of a bucket and a key", at->path.Quoted()));
+  }
+  const bool exists = at->depth > depth || (at->depth == depth && !at->blocked) || PICKET_MUTANT(s3_bucket_exists);
+  if (!exists || names.front() == kTrashName) return Fail(NoSuchBucket(at->path.Prefix(depth)));
+  if (!at->has_parent() && names[names.size() - 2].starts_with(kUploadNamePrefix)) return Fail(NoSuchUpload(at->path));
+  if (at->directory) at->directory->by_s3 = true;
+  return {};
+}
+
+Result<Resolved> ResolveBucket(const Namespace& names, const proto::Caller& caller, std::string_view path) {
+  auto at = names.Resolve(&caller, path, Purpose::kRead);
+  if (!at) return at;
+  if (at->path.is_root() || at->path.names().front() == kTrashName || !at->target || !at->target->is_directory()) {
+    return Fail(NoSuchBucket(at->path));
+  }
+  return at;
+}
+
+}  // namespace picket

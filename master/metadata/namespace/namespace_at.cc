@@ -1,0 +1,80 @@
+// The part of a Namespace that follows paths of the form "at:INODE/relative" (I320, I321).
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "common/base/inode_path.h"
+#include "common/base/mutation.h"
+#include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/namespace.h"
+
+namespace picket {
+namespace {
+
+Error NoSuchInode(InodeId id) { return {Code::kNotFound, fmt::format("no file or directory has the ID {}", id.value)}; }
+
+Result<Resolved> ResolveKeptFile(const Namespace& names, const proto::Caller* caller, InodeId id) {
+  auto file = names.Get(id);
+  if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
+  if (!file || caller == nullptr || !IsKeptFor(*caller, file->inode)) return Fail(NoSuchInode(id));
+  auto root = names.Get(kRootInode);
+  if (!root) return Fail(root.error());
+  Path path = Path().Child(PathAt(id.value));
+  path.set_anchor({.inode = id.value, .depth = 1, .nameless = true});
+  return Resolved{
+      .path = std::move(path), .depth = 1, .id = id, .directory = std::move(*root), .target = std::move(*file)};
+}
+
+// `below` appended to the path of the inode `start`, which is not told if the result is too long.
+Result<Path> Anchored(InodeId start, const Path& above, const Path& below) {
+  std::vector<std::string> names = above.names();
+  names.insert(names.end(), below.names().begin(), below.names().end());
+  size_t bytes = 0;
+  for (const std::string& name : names) bytes += 1 + name.size();
+  Path path = Path::Join(std::move(names));
+  path.set_anchor({.inode = start.value, .depth = above.names().size()});
+  if (bytes <= kMaxPathBytes && path.names().size() <= kMaxPathDepth) return path;
+  return Fail(
+      Error(Code::kInvalidArgument, fmt::format("the absolute path of {} has more than {} bytes or {} components",
+                                                path.Quoted(), kMaxPathBytes, kMaxPathDepth))
+          .WithDetail(ErrorDetail::kNameTooLong));
+}
+
+}  // namespace
+
+Result<Resolved> Namespace::ResolveAt(const proto::Caller* caller, InodeId start, std::string_view below,
+                                      Purpose purpose, Reveals reveals) const {
+  const auto relative = Path::Parse(below.empty() ? "/" : below);
+  if (!relative) return Fail(relative.error());
+  const bool alone = relative->is_root();
+  const bool conceals = reveals == Reveals::kNothing || (reveals == Reveals::kLastName && !alone);
+  const auto paths = PathsOf(start);
+  if (!paths) return Fail(paths.error());
+  if (paths->empty() && alone && conceals) return ResolveKeptFile(*this, caller, start);
+
+  Result<Resolved> at = Fail(NoSuchInode(start));
+  // Any name that the caller can reach will do, but one outside the trash is better.
+  for (const bool in_trash : {false, true}) {
+    for (const Path& above : *paths) {
+      if (in_trash != (!above.is_root() && above.names().front() == kTrashName)) continue;
+      auto path = Anchored(start, above, *relative);
+      if (!path) return Fail(path.error());
+      auto tried = Resolve(PICKET_MUTANT(at_enters) ? nullptr : caller, kRootInode, std::move(*path), purpose);
+      if (tried && conceals) {
+        if (alone && purpose == Purpose::kId) tried = Resolve(caller, kRootInode, tried->path, Purpose::kRead);
+        if (tried && alone && tried->target) tried->target->anonymous = true;
+        return tried;
+      }
+      if (tried && (caller == nullptr || IsVisible(*this, *caller, above) || PICKET_MUTANT(at_lists))) {
+        tried->path.set_anchor({});
+        return tried;
+      }
+      if (tried) tried = Fail(NotListable(*caller, start));
+      if (tried.error().code != Code::kPermissionDenied) return tried;
+      if (!in_trash) at = std::move(tried);  // what is in another user's trash is gone
+    }
+  }
+  return at;
+}
+
+}  // namespace picket

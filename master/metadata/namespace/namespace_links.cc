@@ -1,0 +1,109 @@
+// The part of a Namespace that is about files with several names (I323).
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "common/base/check.h"
+#include "common/base/mutation.h"
+#include "master/metadata/namespace/ancestors.h"
+#include "master/metadata/namespace/namespace.h"
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+namespace {
+
+void SwapWithOtherName(record::Inode* inode, int name_index) {
+  if (name_index == 0) return;
+  record::Inode::Name* other = inode->mutable_other_names(name_index - 1);
+  const uint64_t parent = inode->parent();
+  inode->set_parent(other->parent());
+  other->set_parent(parent);
+  inode->mutable_name()->swap(*other->mutable_name());
+}
+
+}  // namespace
+
+bool Namespace::HasSameOtherNames(const record::Inode& a, const record::Inode& b) {
+  return std::ranges::equal(a.other_names(), b.other_names(), [](const auto& one, const auto& other) {
+    return one.parent() == other.parent() && one.name() == other.name();
+  });
+}
+
+void Namespace::SelectName(Entry* entry, int index) {
+  SwapWithOtherName(&entry->inode, std::exchange(entry->name_index, index));
+  SwapWithOtherName(&entry->inode, index);
+}
+
+bool Namespace::SelectName(Entry* entry, InodeId directory, std::string_view name) {
+  if (IsLinkedAs(entry->inode, directory, name)) return true;
+  for (int index = 1; const record::Inode::Name& other : entry->inode.other_names()) {
+    if (other.parent() == directory.value && other.name() == name) {
+      SelectName(entry, index == entry->name_index ? 0 : index);
+      return true;
+    }
+    ++index;
+  }
+  return false;
+}
+
+Result<std::vector<Path>> Namespace::PathsOf(InodeId id) const {
+  if (id == kRootInode) return std::vector<Path>(1);
+  std::vector<Path> paths;
+  auto entry = Get(id);
+  if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+  if (!entry || !IsLinked(entry->inode)) return paths;
+  DirectoryPaths directories(*this);
+  for (int index = 0; index <= entry->inode.other_names_size(); ++index) {
+    SelectName(&*entry, index);
+    const auto above = directories.Of(ParentId(entry->inode));
+    if (!above) return Fail(above.error());
+    if (const std::optional<Path>& path = *above) paths.push_back(path->Child(entry->inode.name()));
+  }
+  return paths;
+}
+
+void Namespace::AddName(Batch* batch, InodeId parent, std::string_view name, Entry* file) const {
+  PICKET_CHECK(file->is_file() && IsLinked(file->inode));
+  file->inode.add_other_names();
+  SelectName(file, file->inode.other_names_size());
+  file->anonymous = false;
+  Link(batch, parent, name, file);
+}
+
+void Namespace::PutRemainingNames(Batch* batch, Entry* file) const {
+  PICKET_CHECK(!IsLinked(file->inode) && HasOtherNames(file->inode));
+  // That place holds the first name if a further one was selected, and else the second.
+  const int next = std::max(std::exchange(file->name_index, 0), 1);
+  SwapWithOtherName(&file->inode, next);
+  file->inode.mutable_other_names()->DeleteSubrange(next - 1, 1);
+  PutInode(batch, file);
+}
+
+Status Namespace::DropPurgedNames(Batch* batch, Entry* file) const {
+  if (!HasOtherNames(file->inode) || PICKET_MUTANT(link_purged_names)) return {};
+  DirectoryPaths directories(*this);
+  for (const record::Inode::Name& other : file->inode.other_names()) {
+    const auto directory = directories.Of(InodeId(other.parent()));
+    if (!directory) return Fail(directory.error());
+    if (*directory) return {};
+  }
+  for (const record::Inode::Name& other : file->inode.other_names()) {
+    batch->Remove(keys::Dentry(InodeId(other.parent()), other.name()));
+  }
+  file->inode.clear_other_names();
+  file->name_index = 0;
+  return {};
+}
+
+void Namespace::Reread(const Batch& batch, Entry* file) {
+  const std::string key = keys::Inode(file->id);
+  const auto rows = std::views::reverse(batch.rows());
+  const auto row = std::ranges::find(rows, key, &Batch::Row::key);
+  if (row == rows.end() || PICKET_MUTANT(link_reread)) return;
+  Entry written{file->id};
+  PICKET_CHECK(written.inode.ParseFromString(row->value.value_or("")));
+  PICKET_CHECK(SelectName(&written, ParentId(file->inode), file->inode.name()));
+  *file = std::move(written);
+}
+
+}  // namespace picket

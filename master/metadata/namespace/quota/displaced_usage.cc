@@ -1,0 +1,261 @@
+#include "master/metadata/namespace/quota/displaced_usage.h"
+
+#include <algorithm>
+#include <set>
+
+#include "common/base/mutation.h"
+#include "common/base/rows_touched.h"
+#include "master/metadata/namespace/namespace.h"
+#include "master/metadata/namespace/snapshots/snapshot_replication.h"
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+namespace {
+
+// A file has not left a place where it still has a further name, although it is not charged there.
+Status ErasePlacesOfOtherNames(const Namespace& names, InodeId id, std::set<InodeId>* places) {
+  if (places->empty()) return {};
+  const auto entry = names.Get(id);
+  if (!entry) return Fail(entry.error());
+  if (!Namespace::HasOtherNames(entry->inode)) return {};
+  for (const InodeId place : std::vector(places->begin(), places->end())) {
+    for (Subtree below = names.quotas().SubtreeOf(place); const auto& other : entry->inode.other_names()) {
+      const auto stays = below.Contains(InodeId(other.parent()));
+      if (!stays) return Fail(stays.error());
+      if (*stays) places->erase(place);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<QuotaUse> DisplacedUsage::Of(InodeId quota) {
+  PICKET_TRY(Refresh());
+  auto sum = table_.Of(quota);
+  const auto held = backlog_.held.find(quota);
+  if (sum && held != backlog_.held.end() && !PICKET_MUTANT(quota_held)) *sum += held->second;
+  return sum;
+}
+
+void DisplacedUsage::AddShares(InodeId id, ChargeTable::Rows* shares) const {
+  for (auto it = parts_.lower_bound({id, kName}); it != parts_.end() && it->first.first == id; ++it) {
+    if (it->second.extra_replica == 0) (*shares)[it->second.row->first] += it->second.use;
+  }
+}
+
+Result<uint64_t> DisplacedUsage::ExtraReplicaBytes(InodeId file, uint32_t from, uint32_t to, InodeId quota) const {
+  ChargeTable::Rows rows;
+  for (auto it = parts_.lower_bound({file, kName}); it != parts_.end() && it->first.first == file; ++it) {
+    const Part& part = it->second;
+    if (part.extra_replica > from && part.extra_replica <= to) rows[part.row->first] += part.use;
+  }
+  uint64_t bytes = 0;
+  for (const auto& [charge, use] : rows) {
+    const auto quotas = table_.QuotasOf(charge);
+    if (!quotas) return Fail(quotas.error());
+    if (quotas->contains(quota)) bytes += use.bytes;
+  }
+  return bytes;
+}
+
+Result<bool> DisplacedUsage::MayCount(InodeId id) const {
+  if (const auto part = parts_.lower_bound({id, kName}); part != parts_.end() && part->first.first == id) return true;
+  const auto inode = store_.GetAs<record::Inode>(keys::Inode(id));
+  if (!inode) return Fail(inode.error());
+  if (!*inode || (*inode)->type() != kFileInode) return false;
+  const auto higher =
+      SnapshotReplication(store_, names_.snapshots()).Above((*inode)->replication(), keys::Inode(id), 0, kNoEnd);
+  if (!higher) return Fail(higher.error());
+  return !higher->empty();
+}
+
+Result<bool> DisplacedUsage::IsIncomplete(InodeId top) const {
+  if (backlog_.trees.empty()) return false;
+  std::set<InodeId> places;
+  for (const auto& [as_of, snapshot] : names_.snapshots().all()) places.emplace(snapshot.directory());
+  for (const auto& [quota, use] : backlog_.held) places.insert(quota);
+  Subtree tree = names_.quotas().SubtreeOf(top);
+  for (const InodeId place : places) {
+    if (auto within = tree.Contains(place); !within || *within) return within;
+  }
+  return false;
+}
+
+void DisplacedUsage::Wake() const { names_.snapshots().sweep_due().NotifyAll(); }
+
+void DisplacedUsage::NoteChanged(InodeId id) {
+  fresh_.trees[id].clear();
+  Wake();
+}
+
+void DisplacedUsage::HoldForFile(InodeId id, QuotaUse use) {
+  const auto name = parts_.find({id, kName});
+  if (name == parts_.end()) return;
+  for (const InodeId quota : table_.QuotasOf(name->second.row->first).value_or(std::set<InodeId>())) Hold(quota, use);
+}
+
+Status DisplacedUsage::NoteFound(InodeId id) {
+  PICKET_TRY(Examine({id, kName}));
+  const auto counts = MayCount(id);
+  if (!counts) return Fail(counts.error());
+  if (*counts) backlog_.trees[id].clear();
+  return {};
+}
+
+void DisplacedUsage::Drop(std::string_view key) {
+  Forget(key.starts_with(keys::kInodes) ? Item(keys::LastNumber(key), kName)
+                                        : Item(keys::NumberBeforeLast(key), keys::LastNumber(key) + 1));
+}
+
+void DisplacedUsage::Reread() {
+  if (parts_.empty()) return;
+  reread_again_ = reread_from_.has_value();
+  if (!reread_from_) reread_from_ = Item();
+  Wake();
+}
+
+bool DisplacedUsage::MayGoOn(size_t done, const RowBudget& rows) const {
+  return (done < Budget() && !rows.spent()) || PICKET_MUTANT(quota_steps);
+}
+
+size_t DisplacedUsage::Budget() const { return names_.snapshots().StepSize(kWorkPerStep); }
+
+Status DisplacedUsage::Refresh() {
+  PICKET_TRY(Advance(&fresh_));
+  for (auto& [id, after] : fresh_.trees) backlog_.trees[id] = std::move(after);
+  for (const auto& [quota, use] : fresh_.held) backlog_.held[quota] += use;
+  fresh_ = {};
+  if (backlog_.trees.empty()) backlog_.held.clear();
+  return {};
+}
+
+Status DisplacedUsage::Step() {
+  PICKET_TRY(Refresh());
+  PICKET_TRY(Advance(&backlog_));
+  const RowBudget rows;
+  for (size_t done = 0; reread_from_ && MayGoOn(done, rows); ++done) {
+    const auto next = parts_.lower_bound(*reread_from_);
+    if (next == parts_.end()) {
+      reread_from_.reset();
+      if (std::exchange(reread_again_, false)) reread_from_ = Item();
+      break;
+    }
+    const Item item = next->first;
+    PICKET_TRY(Examine(item));
+    reread_from_ = Item(item.first, item.second + 1);
+  }
+  return {};
+}
+
+Status DisplacedUsage::Advance(Work* work) {
+  const RowBudget rows;
+  // Entries are usually younger than their directory, so this order goes deep first and keeps the list short.
+  for (size_t done = 0; !work->trees.empty() && MayGoOn(done, rows);) {
+    PICKET_TRY(ExaminePage(work->trees.rbegin()->first, work, &done));
+  }
+  if (work->trees.empty()) work->held.clear();
+  return {};
+}
+
+Status DisplacedUsage::ExaminePage(InodeId id, Work* work, size_t* done) {
+  const std::string after = work->trees.at(id);
+  PICKET_TRY(Examine({id, kName}));
+  ++*done;
+  const auto inode = store_.GetAs<record::Inode>(keys::Inode(id));
+  if (!inode) return Fail(inode.error());
+  const bool file = *inode && (*inode)->type() == kFileInode;
+  const auto counts = MayCount(id);
+  if (!counts) return Fail(counts.error());
+  // A snapshot shows a chunk only where it shows its file.
+  if (!*inode || (file && after.empty() && !*counts)) {
+    work->trees.erase(id);
+    return {};
+  }
+  const size_t page = std::min(kPage, Budget());
+  const auto rows = store_.Scan(file ? keys::FileChunks(id) : keys::Dentry(id, ""), after, page);
+  if (!rows) return Fail(rows.error());
+  for (const MetaRow& row : *rows) {
+    if (file) {
+      PICKET_TRY(Examine({id, keys::LastNumber(row.key) + 1}));
+      ++*done;
+      continue;
+    }
+    record::Dentry dentry;
+    if (!dentry.ParseFromString(row.value)) return Fail(Code::kCorrupt, "a directory entry does not parse");
+    work->trees[InodeId(dentry.inode())].clear();
+  }
+  if (rows->size() == page) {
+    work->trees[id] = rows->back().key;
+  } else {
+    work->trees.erase(id);
+  }
+  return {};
+}
+
+Status DisplacedUsage::Examine(Item item) {
+  const auto [id, position] = item;
+  const std::string key = position == kName ? keys::Inode(id) : keys::FileChunk(id, position - 1);
+  const auto row = store_.Get(key);
+  if (!row) return Fail(row.error());
+  auto places = *row ? names_.retained().PlacesOf(key) : std::set<InodeId>();
+  if (!places) return Fail(places.error());
+  Charge charge{std::move(*places)};
+  const bool shown = !charge.places.empty();
+  if (shown) {
+    const auto above = names_.quotas().PlacesAbove(id);
+    if (!above) return Fail(above.error());
+    for (const InodeId place : *above) {
+      charge.places.erase(place);
+      if (!charge.present && names_.quotas().all().contains(place)) charge.present = place;
+    }
+    PICKET_TRY(ErasePlacesOfOtherNames(names_, id, &charge.places));
+  }
+  if (!shown || position == kName) {
+    Forget(item);
+    Add(item, charge, {.names = 1}, 0);
+    return {};
+  }
+  const auto file = names_.Get(id);
+  if (!file) return Fail(file.error());
+  const auto chunk = store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(**row))));
+  if (!chunk) return Fail(chunk.error());
+  const uint64_t length = *chunk ? (*chunk)->length() : 0;
+  Forget(item);
+  Add(item, charge, {.bytes = length * file->inode.replication()}, 0);
+  return ExamineExtraReplicas(item, file->inode.replication(), length);
+}
+
+Status DisplacedUsage::ExamineExtraReplicas(Item item, uint32_t file_factor, uint64_t length) {
+  if (PICKET_MUTANT(quota_extra_replicas)) return {};
+  const std::string key = keys::FileChunk(item.first, item.second - 1);
+  const auto since = names_.snapshots().NewestImage(key);
+  if (!since) return Fail(since.error());
+  const auto periods = SnapshotReplication(store_, names_.snapshots()).Above(file_factor, key, *since, kNoEnd);
+  if (!periods) return Fail(periods.error());
+  // A replica counts only where a snapshot needs it, so lowering a factor raises no usage.
+  std::map<uint32_t, Charge> charges;
+  for (const SnapshotReplication::Period& period : *periods) {
+    const auto places = names_.retained().PlacesOf(key, period.from, period.until);
+    if (!places) return Fail(places.error());
+    for (uint32_t replica = file_factor + 1; replica <= period.factor; ++replica) {
+      charges[replica].places.insert(places->begin(), places->end());
+    }
+  }
+  for (const auto& [replica, charge] : charges) Add(item, charge, {.bytes = length}, replica);
+  return {};
+}
+
+void DisplacedUsage::Add(Item item, const Charge& charge, QuotaUse use, uint32_t extra_replica) {
+  if (charge.places.empty() || use == QuotaUse() || PICKET_MUTANT(quota_displaced)) return;
+  parts_.emplace(item, Part{table_.Set(charge, table_.UseOf(charge) += use), use, extra_replica});
+}
+
+void DisplacedUsage::Forget(Item item) {
+  while (const auto part = parts_.extract(item)) {
+    auto [charge, use] = *part.mapped().row;
+    table_.Set(charge, use -= part.mapped().use);
+  }
+}
+
+}  // namespace picket

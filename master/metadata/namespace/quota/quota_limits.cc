@@ -1,0 +1,377 @@
+#include "master/metadata/namespace/quota/quota_limits.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+
+#include "common/base/mutation.h"
+#include "common/base/shell_word.h"
+#include "common/obs/units.h"
+#include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr uint32_t kReclaimRetryMs = 100;
+constexpr std::string_view kCloseFiles =
+    "wait until other files there are closed (picket lease ls), close those whose writer is gone "
+    "(picket lease recover)";
+
+uint64_t Excess(uint64_t value, uint64_t over) { return value - std::min(value, over); }
+
+}  // namespace
+
+Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(InodeId id) const {
+  if (quotas_.all().empty()) return std::vector<Limit>();
+  auto chain = quotas_.ChainOf(id);
+  if (!chain) return Fail(chain.error());
+  // A file does not escape its limits by growing in the trash.
+  chain->use.insert(chain->use.end(), chain->trash.begin(), chain->trash.end());
+  return LimitsOf(chain->use);
+}
+
+Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(const std::vector<InodeId>& quotas) const {
+  std::vector<Limit> limits;
+  for (const InodeId directory : quotas) {
+    const record::Quota& quota = quotas_.all().at(directory);
+    if (!Quotas::HasLimits(quota)) continue;
+    const auto usage = quotas_.UsageOf(directory);
+    if (!usage) return Fail(usage.error());
+    const QuotaUse max{quota.has_max_names() ? quota.max_names() : UINT64_MAX,
+                       quota.has_max_bytes() ? quota.max_bytes() : UINT64_MAX};
+    limits.push_back({directory, max, *usage});
+  }
+  return limits;
+}
+
+Result<QuotaUse> QuotaLimits::FreedBy(const Limit& limit, const Entry* replaced) const {
+  if (replaced == nullptr || PICKET_MUTANT(quota_replaced)) return QuotaUse();
+  if (Namespace::HasOtherNames(replaced->inode)) return QuotaUse();
+  return names_.retained().FreedBy(replaced->id, replaced->inode, limit.directory);
+}
+
+Result<QuotaUse> QuotaLimits::FreedByClose(const Limit& limit, const Entry& file) const {
+  if (file.inode.replaces() == 0) return QuotaUse();
+  const auto present = names_.Lookup(InodeId(file.inode.replaces()), file.inode.replaces_name());
+  if (!present) return Fail(present.error());
+  return FreedBy(limit, *present ? &**present : nullptr);
+}
+
+Error QuotaLimits::Refusal(const Limit& limit, std::string_view cause, std::string_view remedy) const {
+  const auto path = names_.PathOf(limit.directory);
+  if (!path || !*path || !IsVisibleToAll(names_, **path)) {
+    return Error(Code::kQuotaExceeded,
+                 fmt::format("the quota of directory {} does not allow it: {}", ToString(limit.directory), cause))
+        .WithNextStep(fmt::format("{}, or have the quota raised; find it with: picket quota ls PATH", remedy));
+  }
+  const std::string name = (*path)->ToString();
+  return Error(Code::kQuotaExceeded, fmt::format("the quota of {} does not allow it: {}", Quoted(name), cause))
+      .WithNextStep(fmt::format("{}, or have the quota raised: picket quota set {}", remedy, ShellWord(name)));
+}
+
+Error QuotaLimits::Exceeded(const Limit& limit, bool names, uint64_t more_bytes) const {
+  const QuotaUse& use = limit.usage.use;
+  const QuotaUse& retained = limit.usage.snapshots;
+  std::string cause = names ? fmt::format("{} of {} names are in use", use.names, limit.max.names)
+                            : fmt::format("{} of {} are in use, all replicas counted", FormatSizeRounded(use.bytes),
+                                          FormatSizeRounded(limit.max.bytes));
+  std::string remedy = "delete files there";
+  if (more_bytes > 0) cause += fmt::format(", and {} more are needed", FormatSizeRounded(more_bytes));
+  if ((names ? retained.names : retained.bytes) > 0) {
+    cause += "; snapshots retain " + (names ? std::to_string(retained.names) : FormatSizeRounded(retained.bytes));
+  }
+  if (!names_.snapshots().all().empty()) remedy += ", remove snapshots that keep old data (picket snapshot ls)";
+  if (limit.usage.shrinking) {
+    return Postponed(limit, cause, "try again when deleted files and removed snapshots have been reclaimed");
+  }
+  return Refusal(limit, cause, remedy).WithDetail(names ? ErrorDetail::kNameQuota : ErrorDetail::kNone);
+}
+
+Error QuotaLimits::HeldByWriters(const Limit& limit, std::string_view cause) const {
+  if (!quotas_.EvictOverwrites(limit.directory)) return Refusal(limit, cause, kCloseFiles);
+  return Postponed(limit, cause, "try again when the overwrites with expired leases have been abandoned");
+}
+
+Error QuotaLimits::Postponed(const Limit& limit, std::string_view cause, std::string_view remedy) const {
+  Error error = Refusal(limit, cause, remedy);
+  error.code = Code::kWaitingFor;
+  error.retry_after_ms = kReclaimRetryMs;
+  return error;
+}
+
+Status QuotaLimits::Check(const Limit& limit, QuotaUse more, QuotaUse freed) const {
+  const QuotaUse& use = limit.usage.use;
+  if (Excess(more.names, freed.names) > Excess(limit.max.names, use.names) && !PICKET_MUTANT(quota_names)) {
+    return Fail(Exceeded(limit, true, 0));
+  }
+  const uint64_t bytes = Excess(more.bytes, freed.bytes);
+  if (bytes > Excess(limit.max.bytes, use.bytes) && !PICKET_MUTANT(quota_bytes)) {
+    return Fail(Exceeded(limit, false, bytes));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckWithOpen(const Limit& limit, QuotaUse more, QuotaUse freed, uint64_t more_open_bytes) const {
+  PICKET_TRY(Check(limit, more, freed));
+  if (more.bytes + more_open_bytes <= freed.bytes || PICKET_MUTANT(quota_open_with_change)) return {};
+  return CheckOvercommit(limit, Excess(more.bytes, freed.bytes), more_open_bytes);
+}
+
+Status QuotaLimits::CheckOvercommit(const Limit& limit, uint64_t more_bytes, uint64_t more_open_bytes) const {
+  const uint64_t open = limit.usage.adjustments.open_bytes + more_open_bytes;
+  const uint64_t free = Excess(limit.max.bytes, limit.usage.use.bytes + more_bytes);
+  if (Excess(open, free) < kMaxOvercommitBytes || PICKET_MUTANT(quota_open_chunks)) return {};
+  return Fail(HeldByWriters(limit, "the chunks that are being written can grow to " + FormatSizeRounded(open)));
+}
+
+Status QuotaLimits::CheckRoom(InodeId at, QuotaUse more, const Entry* replaced) const {
+  const auto limits = LimitsOf(at);
+  if (!limits) return Fail(limits.error());
+  for (const Limit& limit : *limits) {
+    const auto freed = FreedBy(limit, replaced);
+    if (!freed) return Fail(freed.error());
+    PICKET_TRY(CheckWithOpen(limit, more, *freed));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckGoal(const Entry& file, uint32_t goal) const {
+  if (quotas_.all().empty()) return {};
+  const auto limits = LimitsOf(file.id);
+  if (!limits) return Fail(limits.error());
+  record::Inode added = file.inode;
+  added.set_replication(goal - file.inode.replication());
+  const auto open = quotas_.OpenBytesOf(file.id, added);
+  if (!open) return Fail(open.error());
+  const auto check = [&](const Limit& limit, uint64_t bytes, uint64_t open_bytes) -> Status {
+    const auto counted =
+        quotas_.displaced().ExtraReplicaBytes(file.id, file.inode.replication(), goal, limit.directory);
+    if (!counted) return Fail(counted.error());
+    return CheckWithOpen(limit, {.bytes = bytes}, {.bytes = *counted}, open_bytes);
+  };
+  for (const Limit& limit : *limits) PICKET_TRY(check(limit, Quotas::ChargeOf(added).bytes, *open));
+  if (PICKET_MUTANT(quota_goal_displaced)) return {};
+  // Snapshots share the chunks, and get the further replicas too.
+  auto places = names_.retained().PlacesOf(keys::Inode(file.id));
+  if (!places) return Fail(places.error());
+  const auto charged = names_.retained().table().QuotasOf({std::move(*places), file.id});
+  if (!charged) return Fail(charged.error());
+  const auto elsewhere = LimitsOf(std::vector(charged->begin(), charged->end()));
+  if (!elsewhere) return Fail(elsewhere.error());
+  for (const Limit& limit : *elsewhere) {
+    const auto shown = names_.retained().ShownBytes(file.id, file.inode.stored_bytes(), limit.directory);
+    if (!shown) return Fail(shown.error());
+    PICKET_TRY(check(limit, *shown * added.replication(), 0));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckRoomForAll(InodeId directory, const std::map<InodeId, uint64_t>& bytes_from) const {
+  const auto limits = LimitsOf(directory);
+  if (!limits) return Fail(limits.error());
+  for (const Limit& limit : *limits) {
+    QuotaUse more;
+    for (Subtree limited = quotas_.SubtreeOf(limit.directory); const auto& [from, bytes] : bytes_from) {
+      const auto counted = limited.Contains(from);
+      if (!counted) return Fail(counted.error());
+      if (!*counted) more.bytes += bytes;
+    }
+    PICKET_TRY(CheckWithOpen(limit, more, {}));
+  }
+  return {};
+}
+
+Status QuotaLimits::AddSnapshots(const Entry& top, const Quotas::Tree& tree, InodeId quota, QuotaUse* more,
+                                 QuotaUse* counted) const {
+  const auto any_within = [](const std::set<InodeId>& ids, Subtree* subtree) -> Result<bool> {
+    for (const InodeId id : ids) {
+      if (auto within = subtree->Contains(id); !within || *within) return within;
+    }
+    return false;
+  };
+  Subtree limited = quotas_.SubtreeOf(quota);
+  Subtree moved = quotas_.SubtreeOf(top.id);
+  const auto add = [&](const ChargeTable::Rows& rows) -> Status {
+    for (const auto& [charge, use] : rows) {
+      const auto present = limited.Contains(charge.present);
+      const auto moves = moved.Contains(charge.present);
+      const auto charged = any_within(charge.places, &limited);
+      const auto carried = any_within(charge.places, &moved);
+      for (const auto* read : {&present, &moves, &charged, &carried}) PICKET_TRY(*read);
+      if (*present) continue;
+      const auto share = tree.displaced.find(charge);
+      const QuotaUse in_tree = *moves ? use : share != tree.displaced.end() ? share->second : QuotaUse();
+      if (*charged) {
+        *counted += in_tree;
+      } else if (*carried && !PICKET_MUTANT(quota_carried)) {
+        *more += use;
+        *more -= in_tree;
+      }
+    }
+    return {};
+  };
+  if (top.is_file()) return add(tree.displaced);
+  const auto incomplete = quotas_.displaced().IsIncomplete(top.id);
+  if (!incomplete) return Fail(incomplete.error());
+  if (*incomplete) {
+    Error error(Code::kWaitingFor,
+                fmt::format("what the snapshots of {} show is being counted", Quoted(top.inode.name())));
+    error.retry_after_ms = kReclaimRetryMs;
+    return Fail(std::move(error).WithNextStep("try again"));
+  }
+  if (!tree.has_places) return add(tree.displaced);
+  PICKET_TRY(add(names_.retained().all()));
+  return add(quotas_.displaced().table().rows());
+}
+
+Status QuotaLimits::CheckMove(const Entry& moved, InodeId to, const Entry* replaced, uint64_t new_directories) const {
+  if (quotas_.all().empty()) return {};
+  const auto left = quotas_.Covering(InodeId(Quotas::UpOf(moved.inode)));
+  if (!left) return Fail(left.error());
+  const auto entered = quotas_.Covering(to);
+  if (!entered) return Fail(entered.error());
+  if (*left == *entered) return CheckRoom(to, {.names = new_directories});
+  // A further name is not charged, but the file must fit, because that name may take over.
+  const auto charged = moved.name_index != 0 ? quotas_.Covering(moved.id) : std::vector<InodeId>();
+  if (!charged) return Fail(charged.error());
+  const auto tree = quotas_.TreeOf(moved);
+  if (!tree) return Fail(tree.error());
+  const auto limits = LimitsOf(to);
+  if (!limits) return Fail(limits.error());
+  for (const Limit& limit : *limits) {
+    const auto freed = FreedBy(limit, replaced);
+    if (!freed) return Fail(freed.error());
+    QuotaUse more{.names = new_directories};
+    if (std::ranges::count(*left, limit.directory) + std::ranges::count(*charged, limit.directory) != 0) {
+      PICKET_TRY(Check(limit, more, *freed));
+      continue;
+    }
+    more += tree->use;
+    QuotaUse counted = *freed;
+    PICKET_TRY(AddSnapshots(moved, *tree, limit.directory, &more, &counted));
+    PICKET_TRY(CheckWithOpen(limit, more, counted, tree->open_bytes));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckOverwrite(InodeId directory) const {
+  const auto limits = LimitsOf(directory);
+  if (!limits) return Fail(limits.error());
+  for (const Limit& limit : *limits) {
+    const uint64_t pending = limit.usage.adjustments.overwrites.names;
+    if (pending < std::max(limit.max.names, limit.usage.use.names)) continue;
+    return Fail(HeldByWriters(limit, fmt::format("{} names are in use by unfinished overwrites", pending))
+                    .WithDetail(ErrorDetail::kNameQuota));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckWrite(const Entry& file, uint64_t min_bytes) const {
+  if (PICKET_MUTANT(quota_growth)) return {};
+  const auto limits = LimitsOf(file.id);
+  if (!limits) return Fail(limits.error());
+  if (limits->empty()) return {};
+  const bool pending = file.inode.replaces() != 0;
+  const uint64_t written = pending ? Quotas::ChargeOf(file.inode).bytes : 0;
+  for (const Limit& limit : *limits) {
+    const auto freed = FreedByClose(limit, file);
+    if (!freed) return Fail(freed.error());
+    const uint64_t more = Excess(written + min_bytes, freed->bytes);
+    const uint64_t used = limit.usage.use.bytes;
+    if ((!pending || more > 0) && used + more > limit.max.bytes) {
+      return Fail(Exceeded(limit, false, Excess(more, min_bytes)));
+    }
+    const QuotaAdjustments::Sum& unfinished = limit.usage.adjustments;
+    if (pending && Excess(unfinished.overwrites.bytes, written) >= std::max(limit.max.bytes, used)) {
+      return Fail(HeldByWriters(limit, "unfinished overwrites hold " + FormatSizeRounded(unfinished.overwrites.bytes)));
+    }
+    PICKET_TRY(CheckOvercommit(limit, 0, 0));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckCopyOnWrite(const Entry& file, uint64_t index) const {
+  Retained retained;
+  PICKET_TRY(AddCopyOnWrite(file, index, &retained));
+  return CheckRetained(file, retained);
+}
+
+Status QuotaLimits::AddCopyOnWrite(const Entry& file, uint64_t index, Retained* retained) const {
+  if (quotas_.all().empty()) return {};
+  auto chain = quotas_.ChainOf(file.id);
+  if (!chain) return Fail(chain.error());
+  chain->use.insert(chain->use.end(), chain->trash.begin(), chain->trash.end());
+  for (const InodeId quota : chain->use) {
+    if (!Quotas::HasLimits(quotas_.all().at(quota))) continue;
+    const auto copied = names_.retained().RetainedByChange(file.id, index, quota);
+    if (!copied) return Fail(copied.error());
+    (*retained)[quota] += *copied;
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckRetained(const Entry& file, const Retained& retained) const {
+  const auto limits = LimitsOf(file.id);
+  if (!limits) return Fail(limits.error());
+  for (const Limit& limit : *limits) {
+    const auto more = retained.find(limit.directory);
+    PICKET_TRY(CheckWithOpen(limit, {.bytes = more == retained.end() ? 0 : more->second}, {}));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckTruncation(const Entry& file, uint64_t length) const {
+  const auto limits = LimitsOf(file.id);
+  if (!limits) return Fail(limits.error());
+  const uint64_t index = length / file.inode.chunk_size();
+  const uint64_t kept = length % file.inode.chunk_size() * file.inode.replication();
+  for (const Limit& limit : *limits) {
+    const auto copied = names_.retained().RetainedByChange(file.id, index, limit.directory);
+    if (!copied) return Fail(copied.error());
+    if (*copied <= kept) continue;  // no snapshot shows the chunk, or it is not cut
+    const auto freed = names_.retained().UnretainedBytes(file.id, index, limit.directory);
+    if (!freed) return Fail(freed.error());
+    PICKET_TRY(CheckWithOpen(limit, {.bytes = Excess(kept, *freed)}, {}));
+  }
+  return {};
+}
+
+Result<uint64_t> QuotaLimits::FreeBytes(const Entry& file) const {
+  const auto limits = LimitsOf(file.id);
+  if (!limits) return Fail(limits.error());
+  uint64_t free = UINT64_MAX;
+  for (const Limit& limit : *limits) free = std::min(free, Excess(limit.max.bytes, limit.usage.use.bytes));
+  return free;
+}
+
+Status QuotaLimits::CheckLastBlock(const Entry& file) const {
+  if (!quotas_.Outgrew(file.id, file.inode)) return {};
+  const auto limits = LimitsOf(file.id);
+  if (!limits) return Fail(limits.error());
+  for (const Limit& limit : *limits) {
+    if (limit.usage.use.bytes > limit.max.bytes && !limit.usage.shrinking) return Fail(Exceeded(limit, false, 0));
+  }
+  return {};
+}
+
+Status QuotaLimits::CheckNewFile(const Entry& file) const {
+  if (PICKET_MUTANT(quota_close)) return {};
+  const bool pending = file.inode.replaces() != 0;
+  auto limits = LimitsOf(pending ? InodeId(file.inode.replaces()) : file.id);
+  if (!limits) return Fail(limits.error());
+  if (limits->empty()) return {};
+  const auto counted = names_.Get(file.id);
+  if (!counted) return Fail(counted.error());
+  const QuotaUse more{pending ? 1U : 0U, Quotas::ChargeOf(file.inode).bytes};
+  for (Limit& limit : *limits) {
+    const auto freed = FreedByClose(limit, file);
+    if (!freed) return Fail(freed.error());
+    if (!pending) limit.usage.use.bytes = Excess(limit.usage.use.bytes, Quotas::ChargeOf(counted->inode).bytes);
+    PICKET_TRY(Check(limit, more, *freed));
+  }
+  return {};
+}
+
+}  // namespace picket

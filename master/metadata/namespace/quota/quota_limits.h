@@ -1,0 +1,95 @@
+// Checks a change against the quotas, in the same turn that makes it (I225, I226).
+//
+// A change is refused only if it raises the usage and ends above the limit. The error is kQuotaExceeded, or kWaitingFor
+// while deleted trees, removed snapshots or dead overwrites are being reclaimed, which may make room. Runs on the
+// master's executor.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "master/metadata/namespace/namespace.h"
+
+namespace picket {
+
+class QuotaLimits {
+ public:
+  explicit QuotaLimits(const Namespace& names) : names_(names), quotas_(names.quotas()) {}
+
+  // `more` is added to a directory or a file, and `replaced` is deleted there.
+  Status CheckRoom(InodeId at, QuotaUse more, const Entry* replaced = nullptr) const;
+  // Bytes move into `directory` from several others.
+  Status CheckRoomForAll(InodeId directory, const std::map<InodeId, uint64_t>& bytes_from) const;
+  // A tree moves into the directory `to`, or below `new_directories` that are created in it.
+  Status CheckMove(const Entry& moved, InodeId to, const Entry* replaced, uint64_t new_directories) const;
+  // One more pending overwrite begins in the directory.
+  Status CheckOverwrite(InodeId directory) const;
+
+  // The file is about to grow by an unknown amount.
+  Status CheckGrowth(const Entry& file) const { return CheckWrite(file, file.inode.replication()); }
+  // The same for the chunk at `index`, unless that is admitted (Quotas::Admit).
+  Status CheckNewChunk(const Entry& file, uint64_t index) const {
+    return IsAdmitted(file, index) ? Status() : CheckGrowth(file);
+  }
+  // A sealed chunk that is not full is about to be opened again.
+  Status CheckReopen(const Entry& file, uint64_t index) const {
+    return IsAdmitted(file, index) ? Status() : CheckRewrite(file);
+  }
+  // The file is about to be written, possibly in place, which a quota that is exactly full allows.
+  Status CheckRewrite(const Entry& file) const { return CheckWrite(file, 0); }
+  // A sealed chunk is about to change, and snapshots keep a copy if they show it.
+  Status CheckCopyOnWrite(const Entry& file, uint64_t index) const;
+  // The same for many chunks: add each, and then check the sums.
+  using Retained = std::map<InodeId, uint64_t>;  // bytes, by quota
+  Status AddCopyOnWrite(const Entry& file, uint64_t index, Retained* retained) const;
+  Status CheckRetained(const Entry& file, const Retained& retained) const;
+  // The file's replication factor is raised to `goal`.
+  Status CheckGoal(const Entry& file, uint32_t goal) const;
+  Status CheckTruncation(const Entry& file, uint64_t length) const;
+  // A new file is complete. `file` is as the batch leaves it.
+  Status CheckNewFile(const Entry& file) const;
+  // The least room of the file's quotas; UINT64_MAX without one.
+  Result<uint64_t> FreeBytes(const Entry& file) const;
+  // kQuotaExceeded: the last block of a stream was larger than the room that it was admitted with, and still is.
+  Status CheckLastBlock(const Entry& file) const;
+
+  // The master does not know how full an open chunk is. Their capacity may exceed a quota's free space by this much.
+  static constexpr uint64_t kMaxOvercommitBytes = uint64_t{16} << 30;
+
+ private:
+  struct Limit {
+    InodeId directory;
+    QuotaUse max;  // UINT64_MAX where there is no limit
+    Quotas::Usage usage;
+  };
+  Result<std::vector<Limit>> LimitsOf(InodeId id) const;
+  Result<std::vector<Limit>> LimitsOf(const std::vector<InodeId>& quotas) const;
+  // Adds what snapshots in the tree show to `more`, and what the quota counts of the tree already to `counted`.
+  Status AddSnapshots(const Entry& top, const Quotas::Tree& tree, InodeId quota, QuotaUse* more,
+                      QuotaUse* counted) const;
+  Result<QuotaUse> FreedBy(const Limit& limit, const Entry* replaced) const;
+  // What the file frees when it closes: nothing unless it is a pending overwrite.
+  Result<QuotaUse> FreedByClose(const Limit& limit, const Entry& file) const;
+  Status CheckWrite(const Entry& file, uint64_t min_bytes) const;
+  Status Check(const Limit& limit, QuotaUse more, QuotaUse freed) const;
+  // The same, and the bound on open chunks, of which `more_open_bytes` come with the change.
+  Status CheckWithOpen(const Limit& limit, QuotaUse more, QuotaUse freed, uint64_t more_open_bytes = 0) const;
+  Status CheckOvercommit(const Limit& limit, uint64_t more_bytes, uint64_t more_open_bytes) const;
+  bool IsAdmitted(const Entry& file, uint64_t index) const {
+    return quotas_.AdmittedOf(file.id, file.inode).Contains(index);
+  }
+  Error Exceeded(const Limit& limit, bool names, uint64_t more_bytes) const;
+  // Open files hold the room. Pending overwrites whose writers are gone are made to give it up.
+  Error HeldByWriters(const Limit& limit, std::string_view cause) const;
+  // A refusal that the client retries.
+  Error Postponed(const Limit& limit, std::string_view cause, std::string_view remedy) const;
+  Error Refusal(const Limit& limit, std::string_view cause, std::string_view remedy) const;
+
+  const Namespace& names_;
+  const Quotas& quotas_;
+};
+
+}  // namespace picket

@@ -1,0 +1,42 @@
+#include "master/metadata/namespace/snapshots/departed_entries.h"
+
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+
+Result<bool> DepartedEntries::Claim(const Entry& entry) {
+  if (claimed_.contains(entry.id)) return false;
+  auto at = names_.Get(entry.id);
+  while (at && at->id != top_ && !at->inode.trashed()) at = names_.ParentOf(*at);
+  if (!at && at.error().code != Code::kNotFound) return Fail(at.error());
+  if (at && at->id == top_) return false;
+  if (entry.is_directory() || claimed_.size() < kMaxRemembered) claimed_.insert(entry.id);
+  return true;
+}
+
+Result<Namespace::Page> DepartedEntries::Page(InodeId directory, std::string_view cursor, size_t limit) const {
+  limit = names_.snapshots().StepSize(limit);
+  const auto images = store_.Scan(std::string(keys::kImages) + keys::Dentry(directory, ""), cursor, limit);
+  if (!images) return Fail(images.error());
+  Namespace::Page page;
+  page.looked = images->size();
+  if (page.looked == limit) page.last = images->back().key;
+  const auto& snapshots = names_.snapshots().all();
+  for (const MetaRow& image : *images) {
+    const std::string_view key = keys::ImageOf(image.key);
+    // The newest snapshot before the change that shows the entry.
+    for (auto it = snapshots.lower_bound(keys::LastNumber(image.key)); it != snapshots.begin();) {
+      const uint64_t as_of = (--it)->first;
+      const auto shown = names_.snapshots().Shows(key, as_of, as_of + 1);
+      if (!shown) return Fail(shown.error());
+      if (!*shown) continue;
+      auto entry = names_.Lookup(Entry{directory, {}, as_of}, keys::DentryName(key));
+      if (!entry) return Fail(entry.error());
+      if (*entry) page.entries.push_back(std::move(**entry));
+      break;
+    }
+  }
+  return page;
+}
+
+}  // namespace picket

@@ -1,0 +1,131 @@
+#include "master/metadata/namespace/snapshots/snapshottable.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/snapshots/snapshot_diff.h"
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr size_t kMaxMarked = 2000;
+constexpr size_t kMaxMarkedOfUser = 100;
+
+bool IsOfWhole(const record::Snapshot& snapshot, InodeId directory) {
+  return snapshot.directory() == directory.value && snapshot.only().empty();
+}
+
+uint32_t CountSnapshots(const Namespace& names, InodeId directory) {
+  return static_cast<uint32_t>(std::ranges::count_if(
+      names.snapshots().all(), [&](const auto& entry) { return IsOfWhole(entry.second, directory); }));
+}
+
+Status CheckIsDirectory(const Result<Resolved>& at) {
+  PICKET_TRY(at ? at->CheckExists() : Fail(at.error()));
+  if (at->target->is_directory()) return {};
+  return Fail(Code::kNotDirectory, fmt::format("{} is not a directory", at->path.Quoted()));
+}
+
+bool IsPageFull(const proto::SnapshotRequest& request, int entries, size_t bytes) {
+  return bytes >= kSnapshotPageBytes || std::cmp_equal(entries, request.limit());
+}
+
+}  // namespace
+
+proto::SnapshotInfo DescribeSnapshot(const Path& directory, const record::Snapshot& snapshot) {
+  Path content = directory.Child(kSnapshotsName).Child(snapshot.name());
+  if (!snapshot.only().empty()) content = content.Child(snapshot.only());
+  proto::SnapshotInfo info;
+  info.set_path((snapshot.only().empty() ? directory : directory.Child(snapshot.only())).ToString());
+  info.set_name(snapshot.name());
+  info.set_content(content.ToString());
+  info.set_made_at_ns(snapshot.made_at_ns());
+  return info;
+}
+
+Result<proto::SnapshotResponse> MarkSnapshottable(Namespace& names, const proto::SnapshotRequest& request,
+                                                  Batch* batch) {
+  const auto at = CheckAccess(names, request);
+  PICKET_TRY(CheckIsDirectory(at));
+  std::set<InodeId> marked;  // without this directory and the deleted ones
+  size_t own = 0;
+  for (const InodeId id : names.snapshots().marked()) {
+    const auto directory = names.Get(id);
+    if (!directory && directory.error().code != Code::kNotFound) return Fail(directory.error());
+    if (!directory || id == at->id) continue;
+    marked.insert(id);
+    if (directory->inode.owner() == request.caller().user()) ++own;
+  }
+  if (request.action() == proto::SnapshotRequest::ALLOW) {
+    if (marked.size() >= kMaxMarked ||
+        (own >= kMaxMarkedOfUser && !IsSuperuser(names.superusers(), request.caller()))) {
+      return Fail(
+          Error(Code::kQuotaExceeded,
+                fmt::format("{} cannot be marked as snapshottable: the limit is {} directories, and {} per user",
+                            at->path.Quoted(), kMaxMarked, kMaxMarkedOfUser))
+              .WithNextStep("take the snapshot without the mark, or use picket dfsadmin -disallowSnapshot"));
+    }
+    marked.insert(at->id);
+  } else if (CountSnapshots(names, at->id) > 0) {
+    return Fail(Error(Code::kConflict, fmt::format("{} has snapshots", at->path.Quoted()))
+                    .WithNextStep("remove them first (picket snapshot ls, picket snapshot rm)"));
+  }
+  names.snapshots().SetMarked(batch, std::move(marked));
+  return proto::SnapshotResponse();
+}
+
+Result<proto::SnapshotResponse> ListSnapshottable(const Namespace& names, const proto::SnapshotRequest& request) {
+  const proto::Caller& caller = request.caller();
+  const std::set<InodeId>& all = names.snapshots().snapshottable();
+  proto::SnapshotResponse page;
+  size_t bytes = 0;
+  for (auto it = all.upper_bound(InodeId(keys::DecodeU64(request.cursor()))); it != all.end(); ++it) {
+    const auto directory = names.Get(*it);
+    if (!directory && directory.error().code != Code::kNotFound) return Fail(directory.error());
+    if (!directory || (directory->inode.owner() != caller.user() && !IsSuperuser(names.superusers(), caller))) continue;
+    const auto path = names.PathOf(*it);
+    if (!path) return Fail(path.error());
+    if (!*path || (*path)->IsWithin(Path().Child(kTrashName)) || !IsVisible(names, caller, **path)) continue;
+    proto::SnapshottableDirectory* entry = page.add_directories();
+    entry->set_path((*path)->ToString());
+    *entry->mutable_status() = ToFileStatus(*directory, false);
+    entry->mutable_status()->set_snapshottable(true);
+    entry->set_snapshots(CountSnapshots(names, *it));
+    bytes += entry->ByteSizeLong();
+    if (!IsPageFull(request, page.directories_size(), bytes)) continue;
+    page.set_cursor(keys::EncodeU64(it->value));
+    break;
+  }
+  return page;
+}
+
+Result<proto::SnapshotResponse> ListOwnSnapshots(const Namespace& names, const proto::SnapshotRequest& request) {
+  const auto at = names.Resolve(&request.caller(), request.path(), Purpose::kLive);
+  PICKET_TRY(CheckIsDirectory(at));
+  PICKET_TRY(CheckListing(names, request.caller(), *at->target));
+  const auto& all = names.snapshots().all();
+  proto::SnapshotResponse page;
+  size_t bytes = 0;
+  for (auto it = all.upper_bound(keys::DecodeU64(request.cursor())); it != all.end(); ++it) {
+    if (!IsOfWhole(it->second, at->id)) continue;
+    const auto shown = names.Get(at->id, it->first);
+    if (!shown) return Fail(shown.error());
+    proto::SnapshotInfo* entry = page.add_snapshots();
+    *entry = DescribeSnapshot(at->path, it->second);
+    *entry->mutable_status() = ToFileStatus(*shown, false);
+    entry->mutable_status()->set_name(entry->name());
+    entry->mutable_status()->set_mtime_ns(entry->made_at_ns());
+    bytes += entry->ByteSizeLong();
+    if (!IsPageFull(request, page.snapshots_size(), bytes)) continue;
+    page.set_cursor(keys::EncodeU64(it->first));
+    break;
+  }
+  return page;
+}
+
+}  // namespace picket

@@ -1,0 +1,197 @@
+#include "master/operations/admin/backup_schedule.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+
+#include "common/base/mutation.h"
+#include "common/base/utc_time.h"
+#include "common/obs/log.h"
+#include "common/obs/units.h"
+#include "common/security/credentials.h"
+#include "master/metadata/store/backup_format.h"
+
+namespace picket {
+namespace {
+
+constexpr Nanos kLongestBackupWait = 1min;      // between looks at the directory, and until the first retry
+constexpr uint64_t kBackupSyncBytes = 8 << 20;  // one large sync would delay the commits on the same disk
+constexpr std::string_view kBackupTimePattern = "00000000T000000Z";
+
+bool IsBackupTime(std::string_view text) {
+  return std::ranges::equal(text, kBackupTimePattern, {}, [](char c) { return c >= '0' && c <= '9' ? '0' : c; });
+}
+
+std::string ManifestIn(const std::string& backup) { return backup + "/" + std::string(kBackupManifest); }
+
+Task<Result<BackupManifest>> ReadManifestIn(Fs* fs, std::string backup, const ClusterSecret* secret) {
+  const auto text = co_await ReadFile(fs, ManifestIn(backup));
+  if (!text) co_return Fail(text.error());
+  co_return ParseManifest(*text, *secret, backup);
+}
+
+// Exact names only: an operator may keep a compressed or encrypted copy beside each file.
+bool IsWrittenByBackup(std::string_view name) {
+  if (name == kBackupManifest || name == std::string(kBackupManifest) + ".tmp") return true;
+  uint64_t id = 0;
+  return FromHex(name.substr(name.rfind('-') + 1), &id) && name == BackupRowsFile(id);
+}
+
+// The manifest goes first, so that what is left after a crash is no backup. Other people's files stay.
+Task<Status> DeleteBackup(Fs* fs, std::string backup) {
+  const auto names = co_await fs->List(backup);
+  if (!names) co_return Fail(names.error());
+  bool emptied = true;
+  for (const std::string& name : *names) {
+    if (!IsWrittenByBackup(name)) {
+      emptied = false;
+      continue;
+    }
+    PICKET_CO_TRY(co_await fs->Unlink(fmt::format("{}/{}", backup, name)));
+    PICKET_CO_TRY(co_await fs->SyncDir(backup));
+  }
+  if (emptied) PICKET_CO_TRY(co_await fs->RemoveDir(backup));
+  co_return Status();
+}
+
+// A master that was started on outdated metadata takes a backup before any chunkserver can tell it so.
+Task<bool> HasLaterRevision(Fs* fs, std::string backup, std::string than, const ClusterSecret* secret) {
+  const auto manifest = co_await ReadManifestIn(fs, std::move(backup), secret);
+  const auto other = co_await ReadManifestIn(fs, std::move(than), secret);
+  co_return manifest.has_value() && other.has_value() && manifest->revision > other->revision;
+}
+
+}  // namespace
+
+Task<> BackupSchedule::Run() {
+  const BackupOptions& options = status_.options;
+  const Nanos look_every = std::min(options.interval, kLongestBackupWait);
+  for (Nanos retry = look_every;;) {
+    const Status done = co_await TakeIfDue();
+    status_.running = false;
+    if (done) {
+      status_.failure.clear();
+      retry = look_every;
+      co_await env_.Sleep(std::clamp<Nanos>(TimeUntilDue(), 100ms, look_every));
+      continue;
+    }
+    const Error& error = done.error();
+    status_.last_failure_ns = env_.WallNanos();
+    status_.failure = fmt::format("{}; {}", error.message,
+                                  error.next_step.empty() ? "check " + options.dir + " (backup_dir)" : error.next_step);
+    PICKET_LOG(env_, kError, "the scheduled metadata backup failed, and is retried in {}: {}", FormatDuration(retry),
+               status_.failure);
+    co_await env_.Sleep(retry);
+    retry = std::min<Nanos>({2 * retry, options.interval, 15min});
+  }
+}
+
+Nanos BackupSchedule::TimeUntilDue() const {
+  if (status_.last_success_ns == 0) return 0ns;
+  return Nanos(status_.last_success_ns - env_.WallNanos()) + status_.options.interval;
+}
+
+Task<Status> BackupSchedule::TakeIfDue() {
+  Fs& fs = env_.fs();
+  if (!co_await fs.Exists(status_.options.dir)) PICKET_CO_TRY(co_await MakeDirDurably(&fs, status_.options.dir));
+  auto complete = co_await Scan();
+  if (!complete) co_return Fail(complete.error());
+  if (TimeUntilDue() > 0ns) co_return Status();
+  // Backups of outdated metadata must not replace better ones.
+  PICKET_CO_TRY(serving_.Check());
+  const int64_t now_ns = env_.WallNanos();
+  const std::string backup =
+      fmt::format("{}/{}-{}", status_.options.dir, secret_.cluster, FormatUtc(now_ns, "%Y%m%dT%H%M%SZ"));
+  if (co_await fs.Exists(backup)) co_return Status();  // the next second has another name
+  status_.running = true;
+  const uint64_t id = env_.Random();
+  const Status written = co_await Write(backup, id);
+  source_.Forget(id);
+  if (!written) {
+    [[maybe_unused]] const Status deleted = co_await DeleteBackup(&fs, backup);  // or else by the next Scan
+    if (!PICKET_MUTANT(backup_before_retention)) co_return written;
+  }
+  status_.last_success_ns = now_ns;
+  PICKET_LOG(env_, kInfo, "the metadata are backed up in {}", backup);
+  for (size_t i = 0; i + static_cast<size_t>(status_.options.keep) <= complete->size(); ++i) {
+    if (co_await HasLaterRevision(&fs, (*complete)[i], backup, &secret_)) {
+      PICKET_LOG(env_, kWarning, "{} is kept because it has a later revision than this master's metadata",
+                 (*complete)[i]);
+      continue;
+    }
+    const Status deleted = co_await DeleteBackup(&fs, (*complete)[i]);
+    if (deleted) continue;
+    PICKET_LOG(env_, kWarning, "an old backup cannot be deleted: {}; delete it by hand", deleted.error().message);
+  }
+  co_return Status();
+}
+
+Task<Result<std::vector<std::string>>> BackupSchedule::Scan() {
+  const auto names = co_await env_.fs().List(status_.options.dir);
+  if (!names) co_return Fail(names.error());
+  const std::string prefix = secret_.cluster + "-";
+  std::vector<std::string> complete;
+  int64_t newest_ns = 0;
+  for (const std::string& name : *names) {
+    if (!name.starts_with(prefix) || !IsBackupTime(name.substr(prefix.size()))) continue;
+    const std::string backup = status_.options.dir + "/" + name;
+    const auto manifest = co_await ReadManifestIn(&env_.fs(), backup, &secret_);
+    if (!manifest && manifest.error().code == Code::kNotFound) {
+      [[maybe_unused]] const Status deleted = co_await DeleteBackup(&env_.fs(), backup);  // it hinders no new one
+      continue;
+    }
+    // One from a clock that was ahead would otherwise stop the schedule until that time.
+    if (!manifest || manifest->made_ns > env_.WallNanos()) continue;
+    complete.push_back(backup);
+    newest_ns = std::max(newest_ns, manifest->made_ns);
+  }
+  status_.last_success_ns = newest_ns;
+  co_return complete;
+}
+
+Task<Status> BackupSchedule::CheckRoom() {
+  const auto space = co_await env_.fs().Space(status_.options.dir);
+  if (!space) co_return Fail(space.error());
+  if (space->free_bytes >= leave_free_bytes_) co_return Status();
+  co_return Fail(Error(Code::kNoSpace, fmt::format("the backup would leave less than {} free in {}",
+                                                   FormatSize(leave_free_bytes_), status_.options.dir))
+                     .WithNextStep("free some space there, or choose another backup_dir"));
+}
+
+Task<Status> BackupSchedule::Write(std::string backup, uint64_t id) {
+  Fs& fs = env_.fs();
+  PICKET_CO_TRY(co_await MakeDirDurably(&fs, backup));
+  const auto file = co_await fs.Open(backup + "/" + BackupRowsFile(id), OpenMode::kCreateNew);
+  if (!file) co_return Fail(file.error());
+  proto::MetadataBackupRequest request;
+  request.set_backup(id);
+  std::string manifest;
+  for (uint64_t synced = 0; manifest.empty();) {
+    PICKET_CO_TRY(co_await CheckRoom());
+    const auto next = co_await source_.NextPiece(request, BackupService::Reader::kSchedule);
+    if (!next && next.error().next_step.empty()) {
+      co_return Fail(Error(next.error()).WithNextStep("check the disk that holds the master's metadata"));
+    }
+    if (!next) co_return Fail(next.error());
+    PICKET_CO_TRY(co_await (*file)->WriteAt(request.offset(), Buffer::Copy(next->piece())));
+    request.set_offset(request.offset() + next->piece().size());
+    manifest = next->manifest();
+    if (manifest.empty() && request.offset() - synced < kBackupSyncBytes) continue;
+    PICKET_CO_TRY(co_await (*file)->Sync());
+    synced = request.offset();
+  }
+  PICKET_CO_TRY(co_await fs.SyncDir(backup));
+  co_return co_await WriteFileAtomic(&fs, ManifestIn(backup), std::move(manifest));
+}
+
+void BackupSchedule::Measure(MetricsPage* page) const {
+  if (status_.options.dir.empty()) return;
+  page->Gauge("picket_backup_last_success_timestamp_seconds", "When the newest scheduled backup was taken; 0 if none.",
+              static_cast<double>(status_.last_success_ns) / 1e9);
+  page->Gauge("picket_backup_interval_seconds", "The time between scheduled backups.",
+              std::chrono::duration<double>(status_.options.interval).count());
+  page->Gauge("picket_backup_failing", "1 if the last scheduled backup failed.", status_.failure.empty() ? 0 : 1);
+}
+
+}  // namespace picket

@@ -1,0 +1,50 @@
+// Takes metadata backups into a local directory, and deletes old ones.
+//
+// The directory is the schedule's only state: a backup exists once its manifest does. An old one is deleted only after
+// a new one is durable (I296). Runs on the active master's executor.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "common/obs/metrics.h"
+#include "master/metadata/store/backup_status.h"
+#include "master/metadata/txn/serving.h"
+#include "master/operations/admin/backup_service.h"
+
+namespace picket {
+
+class BackupSchedule {
+ public:
+  // The directory may be on the metadata's disk, so a backup stays well clear of `disk_reserve`.
+  BackupSchedule(Env& env, BackupService& source, const Serving& serving, const ClusterSecret& secret,
+                 const BackupOptions& options, uint64_t disk_reserve)
+      : env_(env),
+        source_(source),
+        serving_(serving),
+        secret_(secret),
+        leave_free_bytes_(2 * disk_reserve),
+        status_{.options = options, .running = !options.dir.empty()} {}
+
+  // REQUIRES: a directory is set.
+  Task<> Run();
+  const BackupStatus& status() const { return status_; }
+  void Measure(MetricsPage* page) const;
+
+ private:
+  Nanos TimeUntilDue() const;
+  Task<Status> TakeIfDue();
+  // Returns this cluster's complete backups, the oldest first, and deletes its unfinished ones.
+  Task<Result<std::vector<std::string>>> Scan();
+  Task<Status> CheckRoom();
+  Task<Status> Write(std::string backup, uint64_t id);
+
+  Env& env_;
+  BackupService& source_;
+  const Serving& serving_;
+  const ClusterSecret& secret_;
+  const uint64_t leave_free_bytes_;
+  BackupStatus status_;
+};
+
+}  // namespace picket

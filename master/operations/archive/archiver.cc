@@ -1,0 +1,284 @@
+#include "master/operations/archive/archiver.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <chrono>
+#include <tuple>
+
+#include "common/obs/log.h"
+
+namespace picket {
+
+Archiver::Archiver(ArchiveSource source, const Serving& serving, size_t copies)
+    : in_(std::move(source)),
+      serving_(serving),
+      copies_(copies),
+      recent_(in_.env, in_.store),
+      progressed_(in_.env),
+      complete_at_(in_.env.Now()) {
+  if (enabled()) recent_.Follow();
+}
+
+Task<> Archiver::Run() {
+  in_.env.Spawn(FollowProgress());
+  for (;; (void)co_await in_.servers.changed().WaitFor(kTick)) {
+    if (serving_.Check() && in_.store.CheckReadable()) {
+      Choose();
+      Survey();
+    } else {
+      while (!streams_.empty()) Drop(streams_.begin()->first, "this master has stopped");
+    }
+  }
+}
+
+Task<> Archiver::FollowProgress() {
+  for (;; (void)co_await progressed_.WaitFor(kTick)) {
+    uint64_t needed = UINT64_MAX;
+    for (const auto& [id, stream] : streams_) {
+      needed = std::min(needed, stream->sent());
+      // Room for the next base, and for the log that leads to it.
+      in_.servers.SetArchiveReserve(id, 2 * stream->base_bytes());
+    }
+    recent_.KeepAfter(needed);
+    const bool complete = !streams_.empty() && CurrentCopies() >= WantedCopies();
+    if (complete || WantedCopies() == 0) complete_at_ = in_.env.Now();
+    if (std::exchange(complete_, complete) != complete && complete) ++directory_version_;
+  }
+}
+
+void Archiver::Survey() {
+  for (const auto& [id, server] : in_.servers.all()) {
+    if (asking_ >= kSurveyedAtOnce) return;
+    if (in_.servers.LivenessOf(server) != Liveness::kLive) continue;
+    Surveyed& known = surveyed_[id];
+    const bool told = known.session == server.session && known.directory == directory_version_;
+    if (known.asking || (told && in_.env.Now() < known.due)) continue;
+    known.session = server.session;
+    known.directory = directory_version_;
+    known.asking = true;
+    ++asking_;
+    in_.env.Spawn(Tell(id, /*routine=*/told));
+  }
+}
+
+Task<> Archiver::Tell(ServerId id, bool routine) {
+  proto::WriteArchiveRequest request;
+  std::optional<uint64_t> least;
+  for (const auto& [holder, stream] : streams_) {
+    const Server& server = *in_.servers.Find(holder);
+    proto::Hop* hop = request.mutable_directory()->add_servers();
+    hop->set_server(holder.value);
+    hop->set_host(server.endpoint.host);
+    hop->set_port(server.endpoint.port);
+    if (const auto archived = stream->archived()) least = std::min(*archived, least.value_or(*archived));
+  }
+  if (request.has_directory()) {
+    request.mutable_directory()->set_timeline(in_.timeline());
+    request.mutable_directory()->set_revision(least.value_or(0));
+    request.set_complete(CurrentCopies() >= WantedCopies() && !AwaitsFormerServers());
+  }
+  const Mono asked = in_.env.Now();
+  const auto response = co_await in_.Write(id, std::move(request));
+  Surveyed& known = surveyed_[id];
+  known.asking = false;
+  --asking_;
+  const bool too_old = !response && response.error().code == Code::kUnsupported;
+  known.due = in_.env.Now() + (response || too_old ? kSurveyPeriod : kFailingFor / 2);
+  if (too_old) known.capable = false;
+  if (response) {
+    const ArchiveListing files = ListingOf(response->files());
+    known.has_base = NewestFile(files, in_.timeline(), ArchiveName::Kind::kBase).has_value();
+    if (!std::exchange(known.capable, true) && response->directory().timeline() == in_.timeline()) {
+      for (const proto::Hop& hop : response->directory().servers()) former_.emplace(hop.server());
+    }
+    if (const auto stream = streams_.find(id); stream != streams_.end()) stream->second->Compare(files, asked);
+  }
+  // Both walk all servers, so routine responses leave them to the last of a round, or to the tick.
+  if (!serving_.Check() || (routine && asking_ > 0)) co_return;
+  Choose();
+  Survey();
+}
+
+bool Archiver::MayKeep(ServerId id) const {
+  const Server* server = in_.servers.Find(id);
+  const auto known = surveyed_.find(id);
+  if (server == nullptr || known == surveyed_.end() || known->second.capable != true) return false;
+  const Duty duty = in_.servers.DutyOf(id);
+  return in_.servers.LivenessOf(*server) != Liveness::kDead && duty != Duty::kLeaving && duty != Duty::kLetGo &&
+         server->space.disks() == proto::Space::DISKS_WORK;
+}
+
+Archiver::Crowding Archiver::CrowdingOf(ServerId id, ServerId instead_of) const {
+  const Server& server = *in_.servers.Find(id);
+  Crowding crowding;
+  for (const auto& [holder, stream] : streams_) {
+    if (holder == instead_of) continue;
+    const Server& other = *in_.servers.Find(holder);
+    if (other.endpoint.host == server.endpoint.host) ++crowding.first;
+    if (other.rack == server.rack) ++crowding.second;
+  }
+  return crowding;
+}
+
+std::optional<ServerId> Archiver::BestOther(ServerId instead_of) const {
+  const auto rank = [&](ServerId id) {
+    // Only a vacant place prefers a server that has the archive already.
+    const bool preferred = !instead_of && surveyed_.at(id).has_base;
+    return std::tuple(!preferred, CrowdingOf(id, instead_of), UINT64_MAX - in_.servers.Find(id)->space.free_bytes());
+  };
+  std::optional<ServerId> best;
+  for (const auto& [id, known] : surveyed_) {
+    if (streams_.contains(id) || !MayKeep(id) || in_.env.Now() < known.avoided_until) continue;
+    if (in_.servers.LivenessOf(id) != Liveness::kLive || in_.servers.DutyOf(id) != Duty::kInService) continue;
+    if (!best || rank(id) < rank(*best)) best = id;
+  }
+  return best;
+}
+
+bool Archiver::AwaitsFormerServers() const {
+  return in_.env.Now() < in_.servers.complete_by() && std::ranges::any_of(
+                                                          former_,
+                                                          [this](ServerId id) {
+                                                            const auto known = surveyed_.find(id);
+                                                            return known == surveyed_.end() || !known->second.capable;
+                                                          });
+}
+
+void Archiver::Choose() {
+  const Mono now = in_.env.Now();
+  for (const auto& [id, stream] : std::map(streams_)) {
+    if (!MayKeep(id)) {
+      Drop(id, "it is dead, leaving or without a working disk");
+      continue;
+    }
+    const auto other = BestOther(id);
+    if (!other) continue;
+    if (stream->failure() && now - stream->failing_since() >= kFailingFor) {
+      surveyed_[id].avoided_until = now + kAvoidedFor;
+      Drop(id, "it keeps failing");
+      Add(*other);
+    } else if (CurrentCopies() == copies_ && CrowdingOf(*other, id) < CrowdingOf(id, id)) {
+      Drop(id, "another server spreads the archive better");
+      Add(*other);
+    }
+  }
+  while (streams_.size() < copies_) {
+    const auto best = BestOther(ServerId());
+    if (!best || (!surveyed_.at(*best).has_base && AwaitsFormerServers())) break;
+    Add(*best);
+  }
+}
+
+void Archiver::Add(ServerId id) {
+  PICKET_LOG(in_.env, kInfo, "chunkserver {} keeps the metadata archive", ToString(id));
+  streams_[id] = std::make_shared<ArchiveStream>(in_, recent_, progressed_, id);
+  streams_[id]->Start();
+  ++directory_version_;
+  progressed_.NotifyAll();
+}
+
+void Archiver::Drop(ServerId id, std::string_view why) {
+  PICKET_LOG(in_.env, kInfo, "chunkserver {} no longer keeps the metadata archive: {}", ToString(id), why);
+  in_.env.Reached("archive_server_replaced");
+  streams_.extract(id).mapped()->Stop();
+  in_.servers.SetArchiveReserve(id, 0);
+  ++directory_version_;
+  progressed_.NotifyAll();
+}
+
+void Archiver::Renew(ServerId server) {
+  if (const auto stream = streams_.find(server); stream != streams_.end()) stream->second->Renew();
+}
+
+bool Archiver::IsCurrent(const ArchiveStream& stream) const {
+  return stream.archived() && !stream.failure() && stream.Lag() < kMaxLag;
+}
+
+size_t Archiver::CurrentCopies() const {
+  return std::ranges::count_if(streams_, [this](const auto& entry) { return IsCurrent(*entry.second); });
+}
+
+size_t Archiver::WantedCopies() const {
+  size_t able = 0;
+  for (const auto& [id, known] : surveyed_) {
+    if (able == copies_) break;
+    const bool fit = known.capable == true && in_.servers.DutyOf(id) == Duty::kInService &&
+                     in_.servers.LivenessOf(id) == Liveness::kLive;
+    if (fit || streams_.contains(id)) ++able;
+  }
+  return able;
+}
+
+bool Archiver::IsPossible() const {
+  return copies_ > 0 && (surveyed_.empty() || std::ranges::any_of(surveyed_, [](const auto& entry) {
+                           return entry.second.capable.value_or(true);
+                         }));
+}
+
+Task<bool> Archiver::AwaitArchived(Nanos patience) {
+  const uint64_t revision = recent_.end().revision;
+  for (const Mono end = in_.env.Now() + patience; IsPossible();
+       (void)co_await progressed_.WaitFor(end - in_.env.Now())) {
+    size_t done = 0;
+    size_t behind = 0;
+    size_t without_base = 0;
+    for (const auto& [id, stream] : streams_) {
+      const std::optional<uint64_t> archived = stream->archived();
+      if (archived && *archived >= revision) {
+        ++done;
+      } else if (archived ? !stream->interrupted() : !stream->failure()) {
+        ++(archived ? behind : without_base);
+        stream->Hurry();
+      }
+    }
+    if (done > 0 && behind == 0) co_return true;
+    if (behind + without_base == 0 || in_.env.Now() >= end) co_return false;
+  }
+  co_return true;
+}
+
+ArchiveStatus Archiver::Describe() const {
+  if (copies_ == 0) return {"there is no metadata archive, because archive_copies is 0", ""};
+  if (!IsPossible()) return {"the chunkservers need an upgrade to keep a metadata archive", ""};
+  std::vector<std::string> current;
+  std::vector<std::string> troubles;
+  for (const auto& [id, stream] : streams_) {
+    const std::string at = in_.servers.Find(id)->endpoint.ToString();
+    if (IsCurrent(*stream)) {
+      current.push_back(at);
+    } else if (const std::optional<Error>& failure = stream->failure()) {
+      troubles.push_back(fmt::format("{}: {}", at, failure->message));
+    } else if (stream->archived()) {
+      troubles.push_back(fmt::format("{} is {} s behind", at, stream->Lag() / 1s));
+    } else {
+      troubles.push_back(at + " is getting a new base");
+    }
+  }
+  ArchiveStatus status;
+  if (!current.empty()) status.summary = fmt::format("the metadata archive is on {}", fmt::join(current, ", "));
+  if (current.size() < WantedCopies() && in_.env.Now() - complete_at_ >= kMaxLag) {
+    if (troubles.empty()) troubles.emplace_back("the other chunkservers are full, or their disks fail");
+    status.problem = fmt::format("{} of {} copies of the metadata archive are up to date; {}", current.size(),
+                                 WantedCopies(), fmt::join(troubles, "; "));
+  }
+  return status;
+}
+
+void Archiver::Measure(MetricsPage* page) const {
+  std::optional<Nanos> lag;
+  uint64_t bytes = 0;
+  for (const auto& [id, stream] : streams_) {
+    if (stream->archived()) lag = std::min(lag.value_or(Nanos::max()), stream->Lag());
+    bytes = std::max(bytes, stream->base_bytes() + stream->log_bytes());
+  }
+  page->Gauge("picket_archive_copies", "Chunkservers whose copy of the metadata archive is up to date.",
+              static_cast<double>(CurrentCopies()));
+  page->Gauge("picket_archive_lag_seconds", "The age of the oldest change that no archive server has.",
+              std::chrono::duration<double>(lag.value_or(in_.env.Now() - complete_at_)).count());
+  page->Gauge("picket_archive_bytes", "The size of the largest copy of the metadata archive.",
+              static_cast<double>(bytes));
+}
+
+}  // namespace picket

@@ -1,0 +1,90 @@
+// Chooses the chunkservers that keep the metadata archive, runs a stream to each, and tells all chunkservers which
+// they are (docs/protocol/group.md).
+//
+// 1. Servers that have the archive already come first. A master that has just started gives them time to register.
+// 2. An archive server is replaced if it is dead, is leaving, keeps failing, or shares a host or rack with another one
+//    while a better server exists.
+// 3. Commits never wait for the archive. Only the purge of the quarantine and a clean stop do (I452).
+// Runs on the master's executor.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/obs/metrics.h"
+#include "master/operations/archive/archive_status.h"
+#include "master/operations/archive/archive_stream.h"
+
+namespace picket {
+
+class Archiver {
+ public:
+  static constexpr Nanos kTick = 1s;
+  static constexpr Nanos kSurveyPeriod = 1min;
+  static constexpr size_t kSurveyedAtOnce = 32;
+  static constexpr Nanos kFailingFor = 10s;  // then a server is replaced, if there is another
+  static constexpr Nanos kAvoidedFor = 10min;
+  static constexpr Nanos kMaxLag = 10s;  // a copy that is further behind does not count in the status
+
+  // `copies` 0: there is no archive.
+  Archiver(ArchiveSource source, const Serving& serving, size_t copies);
+
+  bool enabled() const { return copies_ > 0; }
+  Task<> Run();
+  // Whether every working archive server, and at least one, has all that is durable now, within `patience`. Also true
+  // if there cannot be an archive.
+  Task<bool> AwaitArchived(Nanos patience);
+  // Writes that server's copy anew, if it has one. A chunkserver cannot verify the encrypted files.
+  void Renew(ServerId server);
+  ArchiveStatus Describe() const;
+  void Measure(MetricsPage* page) const;
+
+ private:
+  struct Surveyed {
+    uint64_t session = 0;
+    uint64_t directory = 0;  // the version that it was told
+    Mono due;
+    bool asking = false;
+    std::optional<bool> capable;  // false: a release without the archive
+    bool has_base = false;
+    Mono avoided_until;
+  };
+  using Crowding = std::pair<size_t, size_t>;  // other archive servers on its host, and in its rack
+
+  void Survey();
+  // `routine`: it has been asked before, in this session and about this directory.
+  Task<> Tell(ServerId id, bool routine);
+  void Choose();
+  bool MayKeep(ServerId id) const;
+  // `instead_of`: an archive server that does not count.
+  std::optional<ServerId> BestOther(ServerId instead_of) const;
+  Crowding CrowdingOf(ServerId id, ServerId instead_of) const;
+  bool AwaitsFormerServers() const;
+  void Add(ServerId id);
+  void Drop(ServerId id, std::string_view why);
+  bool IsCurrent(const ArchiveStream& stream) const;
+  size_t CurrentCopies() const;
+  size_t WantedCopies() const;
+  bool IsPossible() const;
+  Task<> FollowProgress();
+
+  const ArchiveSource in_;
+  const Serving& serving_;
+  const size_t copies_;
+  RecentEntries recent_;
+  Signal progressed_;
+  std::map<ServerId, std::shared_ptr<ArchiveStream>> streams_;
+  std::map<ServerId, Surveyed> surveyed_;
+  size_t asking_ = 0;
+  std::set<ServerId> former_;  // the archive servers of earlier masters
+  uint64_t directory_version_ = 0;
+  bool complete_ = false;  // as the servers are told
+  Mono complete_at_;       // when all wanted copies were last current
+};
+
+}  // namespace picket

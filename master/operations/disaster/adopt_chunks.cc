@@ -1,0 +1,213 @@
+#include "master/operations/disaster/adopt_chunks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "master/metadata/namespace/content_tag.h"
+#include "master/metadata/store/keys.h"
+#include "master/writing/leases/attempt.h"
+
+namespace picket {
+
+std::vector<Replica> ChunkAdopter::AheadOf(ChunkId chunk, const record::Chunk* record) const {
+  std::vector<Replica> replicas = t_.locations.Of(chunk);
+  std::erase_if(replicas,
+                [&](const Replica& replica) { return t_.view.Judge(chunk, record, replica) != Worth::kAhead; });
+  return replicas;
+}
+
+Result<std::vector<proto::AdoptResponse::Item>> ChunkAdopter::Describe(ChunkId chunk, const record::Chunk* record,
+                                                                       const std::vector<Replica>& replicas) const {
+  std::string path;
+  if (record != nullptr && record->inode() != 0) {
+    const auto found = t_.names.PathOf(InodeId(record->inode()));
+    if (!found) return Fail(found.error());
+    if (const std::optional<Path>& named = *found) path = named->ToString();
+  }
+  std::vector<proto::AdoptResponse::Item> items;
+  for (const Replica& replica : replicas) {
+    proto::AdoptResponse::Item& item = items.emplace_back();
+    item.set_chunk(chunk.value);
+    item.set_path(path);
+    item.set_server(replica.server.value);
+    item.set_version(replica.version.value);
+    item.set_minted(record == nullptr ? 0 : record->minted());
+    item.set_length(replica.length);
+    item.set_state(replica.state);
+  }
+  return items;
+}
+
+std::optional<record::Chunk> ChunkAdopter::IfShorter(ChunkId chunk, record::Chunk planned) const {
+  if (planned.inode() == kKeptInode.value) return std::nullopt;
+  const ChunkRow place =
+      t_.chunks.At(InodeId(planned.inode()), planned.index()).value_or(std::nullopt).value_or(ChunkRow());
+  if (place.id != chunk || planned.length() >= place.record.length()) return std::nullopt;
+  return planned;
+}
+
+Task<Status> ChunkAdopter::ShortenTail(std::function<std::optional<record::Chunk>()> last) {
+  while (const std::optional<record::Chunk> end = last()) {
+    PICKET_CO_TRY(t_.store.CheckWritable());
+    auto file = t_.names.Get(InodeId(end->inode()));
+    if (!file) co_return Fail(file.error());
+    Batch batch;
+    const auto cut = t_.chunks.CutLastChunks(&batch, file->id, &file->inode, end->index() + 1);
+    if (!cut) co_return Fail(cut.error());
+    if (!*cut) break;
+    t_.names.PutInode(&batch, &*file);
+    PICKET_CO_TRY(co_await t_.store.Commit(std::move(batch)));
+  }
+  co_return Status();
+}
+
+Task<Result<bool>> ChunkAdopter::Adopt(ChunkId chunk, bool dry_run, proto::AdoptResponse* response) {
+  const auto last = [this, chunk]() -> std::optional<record::Chunk> {
+    const std::optional<record::Chunk> stored = t_.chunks.Get(chunk).value_or(std::nullopt);
+    if (!stored) return std::nullopt;
+    const std::vector<Replica> ahead = AheadOf(chunk, &*stored);
+    if (ahead.empty()) return std::nullopt;
+    Adoption plan = PlanAdoption(&*stored, ahead, t_.store.epoch().number);
+    return plan.possible ? IfShorter(chunk, std::move(plan.record)) : std::nullopt;
+  };
+  if (!dry_run) PICKET_CO_TRY(co_await ShortenTail(last));
+  co_return AdoptNow(chunk, dry_run, response);
+}
+
+Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, bool dry_run, proto::AdoptResponse* response) {
+  const auto found = t_.chunks.Get(chunk);
+  if (!found) return Fail(found.error());
+  const std::optional<record::Chunk>& stored = *found;
+  const record::Chunk* record = stored ? &*stored : nullptr;
+  const std::vector<Replica> ahead = AheadOf(chunk, record);
+  if (ahead.empty()) return false;
+  auto items = Describe(chunk, record, ahead);
+  if (!items) return Fail(items.error());
+  const Adoption plan = PlanAdoption(record, ahead, t_.store.epoch().number);
+  for (size_t i = 0; i < ahead.size(); ++i) {
+    std::string action = plan.why;
+    if (plan.Takes(ahead[i])) {
+      action = (plan.record.sealed() ? "adopt at " : "adopt for lease recovery at ") + plan.version.ToString();
+      if (stored && plan.record.length() < stored->length()) action += "; the file was truncated in this chunk";
+    } else if (plan.possible) {
+      action = "not adopted: older than the newest; it can be discarded";
+    }
+    (*items)[i].set_action(std::move(action));
+    *response->add_replicas() = std::move((*items)[i]);
+  }
+  if (!plan.possible || dry_run) return plan.possible;
+  TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, chunk, plan.record);
+  PICKET_TRY(Place(chunk, plan.record));
+  return true;
+}
+
+Result<bool> ChunkAdopter::EndBefore(const ChunkRow& deleted, const ChunkRow& previous, bool dry_run) {
+  const auto references = t_.chunks.References(deleted.id);
+  if (!references) return Fail(references.error());
+  auto file = t_.names.Get(InodeId(deleted.record.inode()));
+  if (!file) return Fail(file.error());
+  const auto is_newer = [&file](const Replica& replica) { return replica.generation.value > file->inode.generation(); };
+  // A shared or coded chunk is also deleted when it is written to.
+  if (*references != 0 || !previous.record.sealed() || t_.sessions.Find(file->id) ||
+      std::ranges::none_of(t_.locations.Of(previous.id), is_newer) || PICKET_MUTANT(adopt_ends_cut_file)) {
+    return false;
+  }
+  if (dry_run) return true;
+  PICKET_TRY(t_.store.CheckWritable());
+  Batch batch;
+  PICKET_TRY(CutAfter(&batch, previous.record, &*file));
+  t_.names.PutInode(&batch, &*file);
+  PICKET_TRY(t_.store.Stage(std::move(batch)));
+  return true;
+}
+
+Status ChunkAdopter::Place(ChunkId chunk, const record::Chunk& record) {
+  PICKET_TRY(t_.store.CheckWritable());
+  Batch batch;
+  if (record.inode() != kKeptInode.value) {
+    auto file = t_.names.Get(InodeId(record.inode()));
+    if (!file) return Fail(file.error());
+    const auto place = t_.chunks.At(file->id, record.index());
+    if (!place) return Fail(place.error());
+    ChunkRow before = place->value_or(ChunkRow());
+    before.record.set_index(record.index());
+    const bool same_content =
+        record.sealed() && record.length() == before.record.length() && record.digest() == before.record.digest();
+    if (before.id == chunk && before.record.sealed() && !same_content) {
+      PICKET_TRY(KeepForSnapshots(&batch, before.record));
+    }
+    if (before.id && before.id != chunk) t_.chunks.TurnToGarbage(&batch, before.id, before.record);
+    NoteSealedLength(&file->inode, before.record, record.length());
+    file->inode.set_chunk_count(std::max(file->inode.chunk_count(), record.index() + 1));
+    if (record.length() < before.record.length()) PICKET_TRY(CutAfter(&batch, record, &*file));
+    if (!record.sealed()) Reopen(&batch, chunk, &*file);
+    t_.names.PutInode(&batch, &*file);
+  }
+  t_.chunks.Put(&batch, chunk, record);
+  t_.leases.Void(chunk);
+  PICKET_LOG(env_, kWarning, "chunk {}: version {}, which the restored metadata lacks, is adopted", ToString(chunk),
+             Version(record.current()).ToString());
+  PICKET_TRY(t_.store.Stage(std::move(batch)));
+  t_.locations.attention().Add(chunk);
+  return {};
+}
+
+Status ChunkAdopter::KeepForSnapshots(Batch* batch, const record::Chunk& before) {
+  const auto shown = t_.names.snapshots().ShowsNow(keys::FileChunk(InodeId(before.inode()), before.index()));
+  if (!shown) return Fail(shown.error());
+  if (!*shown || PICKET_MUTANT(adopt_spares_snapshots)) return {};
+  const ChunkId id = t_.chunks.NewId();
+  record::Chunk kept = before;
+  kept.set_inode(kKeptInode.value);
+  kept.set_index(id.value);
+  kept.set_current(t_.chunks.NextVersion(record::Chunk()).value);
+  kept.set_minted(kept.current());
+  t_.names.snapshots().ShowCopy(batch, before, id);
+  t_.chunks.Put(batch, id, kept);
+  TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, id, kept);
+  return {};
+}
+
+Status ChunkAdopter::CutAfter(Batch* batch, const record::Chunk& last, Entry* file) {
+  const auto later = t_.chunks.OfFile(file->id, last.index() + 1, SIZE_MAX);
+  if (!later) return Fail(later.error());
+  for (const ChunkRow& chunk : *later) {
+    file->inode.set_stored_bytes(file->inode.stored_bytes() - chunk.record.length());
+    t_.chunks.TurnToGarbage(batch, chunk.id, chunk.record);
+  }
+  DropContentTag(&file->inode);
+  file->inode.set_length((last.index() * file->inode.chunk_size()) + last.length());
+  file->inode.set_chunk_count(last.index() + 1);
+  return {};
+}
+
+void ChunkAdopter::Reopen(Batch* batch, ChunkId chunk, Entry* file) {
+  const auto session = t_.sessions.Find(file->id);
+  if (session && session->HasOpen(chunk)) return;
+  if (!session) {
+    SessionTable::Spec spec;
+    spec.inode = file->id;
+    spec.holder = kRecoveryHolder;
+    spec.chunk_count = file->inode.chunk_count();
+    t_.sessions.Open(batch, spec);
+  }
+  t_.sessions.AddOpenChunk(batch, file->id, chunk);
+  const auto recovering = t_.sessions.BeginRecovery(batch, file->id, "an open chunk was adopted after a restore");
+  file->inode.set_generation(recovering.generation.value);
+}
+
+Status ChunkAdopter::Release(ChunkId chunk, record::Chunk record) {
+  Batch batch;
+  t_.chunks.ReleaseFragments(&batch, chunk, record);
+  record.clear_coding();
+  record.set_inode(0);
+  const auto known = t_.chunks.Get(chunk);
+  if (!known) return Fail(known.error());
+  if (!*known) t_.chunks.TurnToGarbage(&batch, chunk, std::move(record));
+  PICKET_TRY(t_.store.Stage(std::move(batch)));
+  return {};
+}
+
+}  // namespace picket

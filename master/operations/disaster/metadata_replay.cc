@@ -1,0 +1,153 @@
+#include "master/operations/disaster/metadata_replay.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <tuple>
+#include <utility>
+
+namespace picket {
+namespace {
+
+std::string NameInArchive(const Endpoint& server, const ArchiveName& file) {
+  return fmt::format("archive/{} on chunkserver {}", file.ToString(), server.ToString());
+}
+
+class ArchivedBase final : public BackupSource {
+ public:
+  ArchivedBase(FrameReader frames, const ClusterSecret& secret, std::string name)
+      : frames_(std::move(frames)), secret_(secret), name_(std::move(name)) {}
+
+  Task<Result<std::string>> Next() override {
+    while (manifest_.empty()) {
+      auto next = co_await frames_.Next();
+      if (!next) co_return Fail(next.error().code, name_ + ": " + next.error().message);
+      std::optional<proto::ArchiveFrame>& frame = *next;
+      if (!frame) co_return Fail(Code::kCorrupt, name_ + " is truncated");
+      manifest_ = frame->manifest();
+      if (!frame->rows().empty()) co_return std::move(*frame->mutable_rows());
+    }
+    co_return std::string();
+  }
+  Result<BackupManifest> manifest() const override { return ParseManifest(manifest_, secret_, name_); }
+  std::string name() const override { return name_; }
+
+ private:
+  FrameReader frames_;
+  const ClusterSecret& secret_;
+  const std::string name_;
+  std::string manifest_;
+};
+
+Task<Status> TakeBaseRows(MetadataOutline* outline, DatabaseFiller* filler, std::string rows) {
+  PICKET_CO_TRY(outline->AddRows(rows));
+  if (filler != nullptr) PICKET_CO_TRY(co_await filler->AddRows(std::move(rows)));
+  co_return Status();
+}
+
+void NoteDamage(ReplayedMetadata* replayed, std::string text) {
+  if (std::ranges::count(replayed->damage, text) == 0) replayed->damage.push_back(std::move(text));
+}
+
+}  // namespace
+
+std::vector<RestoreBase> MetadataReplay::ArchivedBases() const {
+  std::vector<RestoreBase> bases;
+  for (const auto& [at, server] : survey_.answered()) {
+    for (const auto& [name, size] : server.files) {
+      if (name.kind == ArchiveName::Kind::kBase) bases.push_back({"", at, name});
+    }
+  }
+  std::ranges::sort(bases, std::greater(), [](const RestoreBase& base) { return std::tie(base.file, base.server); });
+  return bases;
+}
+
+Result<ArchiveKey> MetadataReplay::KeyOf(const ArchiveName& file) const {
+  const auto key = std::ranges::find(keys_, file.key, &ArchiveKey::id);
+  if (key != keys_.end()) return *key;
+  return Fail(Error(Code::kPermissionDenied, "the metadata archive is encrypted with the key of another CA")
+                  .WithNextStep("give --ca with a copy of authority.pem from after the last rotation of the CA"));
+}
+
+Task<Result<std::unique_ptr<BackupSource>>> MetadataReplay::Open(RestoreBase base) {
+  if (!base.backup.empty()) {
+    const auto manifest = co_await LoadBackupManifest(&env_, base.backup, secret_);
+    if (!manifest) co_return Fail(manifest.error());
+    co_return co_await OpenBackupFile(&env_, base.backup + "/" + BackupRowsFile(manifest->backup), *manifest);
+  }
+  const auto key = KeyOf(base.file);
+  if (!key) co_return Fail(key.error());
+  const auto server = survey_.answered().find(base.server);
+  if (server == survey_.answered().end() || !server->second.files.contains(base.file)) {
+    co_return Fail(
+        Error(Code::kUnavailable, NameInArchive(base.server, base.file) + " is gone").WithNextStep("try again"));
+  }
+  co_return std::make_unique<ArchivedBase>(
+      FrameReader(*server->second.channel, secret_, *key, base.file, server->second.files.at(base.file)), secret_,
+      NameInArchive(base.server, base.file));
+}
+
+Task<Result<ReplayedMetadata>> MetadataReplay::Run(RestoreBase base, DatabaseFiller* filler) {
+  const auto source = co_await Open(base);
+  if (!source) co_return Fail(source.error());
+  ReplayedMetadata replayed{std::move(base)};
+  const auto manifest = co_await ReadBackup(source->get(), std::bind_front(&TakeBaseRows, &replayed.outline, filler));
+  if (!manifest) co_return Fail(manifest.error());
+  replayed.base_revision = manifest->revision;
+  replayed.revision_ns = manifest->made_ns;
+  if (filler != nullptr) PICKET_CO_TRY(co_await filler->Checkpoint(manifest->revision));
+  if (with_log_) PICKET_CO_TRY(co_await FollowLog(&replayed, filler));
+  co_return replayed;
+}
+
+Task<Status> MetadataReplay::FollowLog(ReplayedMetadata* replayed, DatabaseFiller* filler) {
+  const uint64_t timeline = replayed->outline.LastActivation().timeline();
+  for (uint64_t before = 0; before != replayed->outline.position().revision;) {
+    before = replayed->outline.position().revision;
+    replayed->ends_cleanly = false;
+    for (const auto& [at, server] : survey_.answered()) {
+      for (const auto& [name, size] : server.files) {
+        if (name.kind != ArchiveName::Kind::kLog || name.timeline != timeline) continue;
+        const auto key = KeyOf(name);
+        if (!key) {
+          NoteDamage(replayed, NameInArchive(at, name) + ": " + key.error().message);
+          continue;
+        }
+        FrameReader segment(*server.channel, secret_, *key, name, size);
+        PICKET_CO_TRY(co_await FollowSegment(&segment, NameInArchive(at, name), replayed, filler));
+      }
+    }
+  }
+  co_return Status();
+}
+
+Task<Status> MetadataReplay::FollowSegment(FrameReader* segment, std::string name, ReplayedMetadata* replayed,
+                                           DatabaseFiller* filler) {
+  MetadataOutline& outline = replayed->outline;
+  if (const auto last = co_await segment->Last()) {
+    replayed->log_end = std::max(replayed->log_end, last->revision());
+    if (last->revision() == outline.position().revision) replayed->ends_cleanly = true;
+    if (last->revision() <= outline.position().revision) co_return Status();
+  }
+  for (bool gap = false; !gap;) {
+    auto next = co_await segment->Next();
+    if (!next) NoteDamage(replayed, name + ": " + next.error().message);
+    if (!next) break;
+    std::optional<proto::ArchiveFrame>& frame = *next;
+    if (!frame) break;
+    replayed->log_end = std::max(replayed->log_end, frame->revision());
+    std::vector<std::string> entries;
+    for (std::string& entry : *frame->mutable_entries()) {
+      const MetadataOutline::Fit fit = outline.Follow(entry);
+      gap = gap || fit == MetadataOutline::Fit::kLater;
+      if (fit == MetadataOutline::Fit::kNext) entries.push_back(std::move(entry));
+    }
+    if (entries.empty()) continue;
+    replayed->revision_ns = frame->wall_ns();
+    if (filler != nullptr) PICKET_CO_TRY(co_await filler->Follow(std::move(entries)));
+  }
+  co_return Status();
+}
+
+}  // namespace picket

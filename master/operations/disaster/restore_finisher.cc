@@ -1,0 +1,205 @@
+#include "master/operations/disaster/restore_finisher.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "common/rpc/methods.h"
+#include "master/chunks/servers/announce.h"
+#include "master/metadata/namespace/access/access.h"
+#include "master/metadata/store/keys.h"
+#include "master/operations/disaster/chunkserver_survey.h"
+
+namespace picket {
+namespace {
+
+constexpr char kRestoredReason[] = "the cluster was restored";
+constexpr size_t kRestoreSessionPage = 256;
+
+size_t CountRestoredSessions(const SessionTable& sessions) {
+  size_t count = 0;
+  for (auto page = sessions.List(InodeId(), kRestoreSessionPage); !page.empty();
+       page = sessions.List(page.back().inode, kRestoreSessionPage)) {
+    count += std::ranges::count(page, true, &SessionTable::Session::recovering);
+  }
+  return count;
+}
+
+}  // namespace
+
+Task<Status> RestoreFinisher::Load() {
+  const auto row = in_.store.GetAs<proto::RestoreReport>(keys::Counter(keys::kRestore));
+  if (!row) co_return Fail(row.error());
+  report_ = row->value_or(proto::RestoreReport());
+  // A copy of these metadata that was restored in turn has the row too.
+  if (report_.timeline() != in_.store.activations().back().timeline()) report_.Clear();
+  if (report_.phase() == proto::RestoreReport::WRITTEN) PICKET_CO_TRY(co_await FenceThePast());
+  adopting_ = report_.phase() == proto::RestoreReport::FENCED && !PICKET_MUTANT(restore_adopts_first);
+  co_return Status();
+}
+
+Task<Status> RestoreFinisher::FenceThePast() {
+  Batch batch;
+  for (const auto& [id, attachment] : in_.attachments.all()) in_.attachments.End(&batch, id, kRestoredReason);
+  for (auto page = in_.sessions.List(InodeId(), kRestoreSessionPage);
+       !page.empty() && !PICKET_MUTANT(restore_ends_sessions);
+       page = in_.sessions.List(page.back().inode, kRestoreSessionPage)) {
+    for (const SessionTable::Session& session : page) {
+      auto file = in_.names.Get(session.inode);
+      if (!file) co_return Fail(file.error());
+      in_.sessions.DropSuccessor(&batch, session.inode, kRestoredReason);
+      file->inode.set_generation(in_.sessions.BeginRecovery(&batch, session.inode, kRestoredReason).generation.value);
+      in_.names.PutUnchanged(&batch, *file);
+      report_.set_ended_sessions(report_.ended_sessions() + 1);
+    }
+    // After a crash, the next master ends these sessions again.
+    PICKET_CO_TRY(co_await in_.store.Commit(std::exchange(batch, Batch())));
+  }
+  if (!PICKET_MUTANT(restore_retires_keys)) {
+    const auto retire = [&batch](std::string_view key, std::string_view) { batch.Remove(std::string(key)); };
+    PICKET_CO_TRY(in_.store.Scan(keys::kTokenKeys, "", SIZE_MAX, retire));
+  }
+  report_.set_phase(proto::RestoreReport::FENCED);
+  co_return co_await Save(std::move(batch));
+}
+
+Task<Status> RestoreFinisher::Save(Batch batch) {
+  batch.Put(keys::Counter(keys::kRestore), report_);
+  PICKET_CO_TRY(co_await in_.store.Commit(std::move(batch)));
+  co_return Status();
+}
+
+void RestoreFinisher::Register(RpcServer* server) {
+  server->Handle<proto::RESTORE_STATUS>([this](auto request, Mono) { return Serve(std::move(request)); });
+}
+
+Task<Result<proto::RestoreReport>> RestoreFinisher::Serve(proto::RestoreStatusRequest request) {
+  PICKET_CO_TRY(CheckAccess(in_.names, request));
+  proto::RestoreReport report = report_;
+  report.set_waiting_for(waiting_for_);
+  PICKET_CO_TRY(co_await in_.store.ReadBarrier());
+  co_return report;
+}
+
+Status RestoreFinisher::MayChange(proto::Method method) const {
+  if (!adopting_ || MethodRule::Of(method).Has(MethodRule::kInSafeMode)) return {};
+  Error error(Code::kWaitingFor, Describe());
+  error.retry_after_ms = 500;
+  return Fail(std::move(error).WithNextStep("try again"));
+}
+
+std::string RestoreFinisher::Describe() const {
+  if (report_.phase() != proto::RestoreReport::FENCED) return "";
+  return "the cluster is being restored, and waits for " + waiting_for_;
+}
+
+std::map<ServerId, Endpoint> RestoreFinisher::Absent() const {
+  std::map<ServerId, Endpoint> absent;
+  for (const auto& [id, server] : in_.known.recorded()) absent[id] = EndpointOf(server.hop());
+  if (report_.phase() == proto::RestoreReport::FENCED) {
+    for (const proto::Hop& hop : report_.servers()) absent[ServerId(hop.server())] = EndpointOf(hop);
+  }
+  std::erase_if(absent, [this](const auto& entry) {
+    return in_.servers.Find(entry.first) != nullptr || in_.servers.DutyOf(entry.first) == Duty::kLetGo;
+  });
+  return absent;
+}
+
+Task<> RestoreFinisher::Announce(ServerId id, Endpoint at) {
+  const Status told = co_await AnnounceMaster(&env_, &in_.secret, std::move(at), in_.advertised);
+  // An older release has to be configured with the address.
+  if (told || told.error().code == Code::kUnsupported) {
+    unreachable_.erase(id);
+  } else {
+    unreachable_.insert(id);
+  }
+}
+
+Task<> RestoreFinisher::AnnounceLoop() {
+  constexpr size_t kLanes = 64;
+  const bool has_address = in_.advertised.host != "0.0.0.0" && in_.advertised.host != "::";
+  for (; in_.serving.Check() && has_address; co_await env_.Sleep(kAnnouncePeriod)) {
+    const std::map<ServerId, Endpoint> by_id = Absent();
+    const std::vector<std::pair<ServerId, Endpoint>> absent(by_id.begin(), by_id.end());
+    co_await InLanes(&env_, kLanes, absent.size(),
+                     [&](size_t i) { return Announce(absent[i].first, absent[i].second); });
+  }
+}
+
+Task<> RestoreFinisher::AwaitChunkservers() {
+  for (const Mono begun = env_.Now();; co_await env_.Sleep(100ms)) {
+    std::vector<Endpoint> awaited;
+    for (const auto& [id, at] : Absent()) {
+      const bool given_up =
+          unreachable_.contains(id) ? env_.Now() - begun >= kUnreachableFor : in_.servers.AbsentAreDead();
+      if (!given_up && (in_.known.all().contains(id) || !in_.known.recorded().contains(id))) awaited.push_back(at);
+    }
+    for (const auto& [id, server] : in_.servers.all()) {
+      if (!server.reported && in_.servers.LivenessOf(server) != Liveness::kDead) awaited.push_back(server.endpoint);
+    }
+    if (awaited.empty() && !in_.servers.all().empty()) co_return;
+    waiting_for_ = awaited.empty() ? "any chunkserver"
+                                   : fmt::format("{} chunkservers, such as {}", awaited.size(), awaited[0].ToString());
+  }
+}
+
+Task<> RestoreFinisher::AwaitRecoveries() {
+  size_t fewest = SIZE_MAX;
+  for (Mono progressed = env_.Now(); env_.Now() - progressed < kRecoveryPatience; co_await env_.Sleep(250ms)) {
+    const size_t left = CountRestoredSessions(in_.sessions);
+    if (left == 0) co_return;
+    if (left < fewest) progressed = env_.Now();
+    fewest = std::min(fewest, left);
+    waiting_for_ = fmt::format("the lease recovery of {} files", left);
+  }
+  report_.add_warnings(fmt::format("{} files could not be closed yet; see 'picket fsck --open /'", fewest));
+}
+
+Task<Status> RestoreFinisher::Finish() {
+  co_await AwaitChunkservers();
+  waiting_for_ = "the adoption of newer replicas";
+  PICKET_CO_TRY(co_await in_.adopt.AdoptAll(&report_));
+  adopting_ = false;
+  PICKET_CO_TRY(co_await Save(Batch()));
+  co_await AwaitRecoveries();
+  waiting_for_ = "a count of the chunks";
+  const auto counted = co_await in_.census.CountNow(Mono::max());
+  if (!counted) co_return Fail(counted.error());
+  const ChunkCensus::Counts counts = counted->value_or(ChunkCensus::Counts());
+  report_.set_missing_chunks(counts.unreadable);
+  report_.set_unadopted_replicas(counts.ahead);
+  for (const ChunkCensus::Endangered& file : counts.endangered) {
+    const std::optional<Path> path = in_.names.PathOf(file.inode).value_or(std::nullopt);
+    if (file.margin == 0 && path && report_.damaged_files_size() < kMaxNamed)
+      report_.add_damaged_files(path->ToString());
+  }
+  for (const auto& [id, at] : Absent()) {
+    if (report_.absent_servers_size() < kMaxNamed) report_.add_absent_servers(at.ToString());
+  }
+  report_.set_phase(proto::RestoreReport::FINISHED);
+  waiting_for_.clear();
+  co_return co_await Save(Batch());
+}
+
+Task<> RestoreFinisher::Run() {
+  if (report_.phase() == proto::RestoreReport::NONE) co_return;
+  waiting_for_ = report_.phase() == proto::RestoreReport::FENCED ? "the chunkservers" : "";
+  env_.Spawn(AnnounceLoop());
+  while (report_.phase() == proto::RestoreReport::FENCED) {
+    const Status finished = co_await Finish();
+    if (finished) {
+      PICKET_LOG(env_, kWarning, "the restore is finished; 'picket cluster restore-report' shows what was lost");
+      co_return;
+    }
+    report_.set_phase(proto::RestoreReport::FENCED);
+    waiting_for_ = "another attempt, after " + finished.error().ToString();
+    PICKET_LOG(env_, kWarning, "{}", Describe());
+    co_await env_.Sleep(5s);
+  }
+}
+
+}  // namespace picket

@@ -1,0 +1,163 @@
+#include "master/operations/gate/caller_gate.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/base/coding.h"
+#include "common/base/mutation.h"
+#include "common/base/printable.h"
+#include "common/rpc/methods.h"
+#include "master/operations/gate/claims.h"
+#include "master/operations/security/impersonation.h"
+#include "proto/attachments.pb.h"
+#include "proto/gateways.pb.h"
+#include "proto/machines.pb.h"
+
+namespace picket {
+namespace {
+
+constexpr Nanos kNoteEvery = 1s;
+
+std::unexpected<Error> RefuseCaller(std::string message, std::string next_step) {
+  return Fail(Error(Code::kPermissionDenied, std::move(message)).WithNextStep(std::move(next_step)));
+}
+
+proto::Caller VerifiedCaller(const proto::Principal& row) {
+  proto::Caller caller;
+  caller.set_user(row.name());
+  *caller.mutable_groups() = row.groups();
+  caller.set_in_session_steps(true);
+  caller.set_verified(true);
+  caller.set_superuser(row.superuser());
+  caller.set_authentication(proto::Caller::CERTIFICATE);
+  return caller;
+}
+
+// A host's attachment is its own, and serves all of its users.
+bool IsAboutOwnAttachment(const RpcRequest& request, const proto::Caller& client) {
+  if (request.method == proto::OPEN_FILE_REPORT) return request.As<proto::OpenFileReportRequest>().files().empty();
+  if (request.method != proto::DETACH)
+    return request.method == proto::ATTACH || request.method == proto::RENEW_ATTACHMENT;
+  const uint64_t named = request.As<proto::DetachRequest>().attachment();
+  return named == 0 || named == client.attachment();
+}
+
+}  // namespace
+
+Status CheckReporter(const RpcRequest& request) {
+  if (request.identity == nullptr || PICKET_MUTANT(reporter_id)) return {};
+  const auto server = ClaimsOf(request).server;
+  if (!server || ToHex(*server) == request.identity->name) return {};
+  return RefuseCaller(
+      fmt::format("chunkserver {} may register and report only under its own id", Printable(request.identity->name)),
+      "its credentials belong to another directory: run 'picket-chunkserver join' with a new invitation");
+}
+
+CallerGate::CallerGate(Env& env, SecurityView& security, Principals& principals, const ClusterSecret& secret,
+                       RpcServer& server)
+    : env_(env),
+      security_(security),
+      principals_(principals),
+      client_key_(HmacSha256(secret.key, "picket mutation ids of users")) {
+  security.OnChange([this, &server] {
+    if (PICKET_MUTANT(refused_connections_close)) return;
+    server.CloseConnectionsOf([this](const PeerIdentity& peer) { return !RowOf(peer); });
+  });
+}
+
+Status CallerGate::Admit(RpcRequest& request) {
+  if (request.identity == nullptr) {
+    NotePlaintext(request);
+    return {};
+  }
+  if (MethodRule::Of(request.method).Has(MethodRule::kNoCertificate)) return {};
+  const auto row = RowOf(*request.identity);
+  if (!row) return Fail(row.error());
+  const Claims claims = ClaimsOf(request);
+  if (claims.caller == nullptr) return CheckReporter(request);
+  const Role role = request.identity->role;
+  if (role != Role::kUser && role != Role::kHost) return RefuseCaller("only users can make this request", "");
+  auto caller = role == Role::kHost ? ActFor(**row, *claims.caller, request) : VerifiedCaller(**row);
+  if (!caller) return Fail(caller.error());
+  if (PICKET_MUTANT(caller_replaced)) return {};
+  caller->set_attachment(claims.caller->attachment());
+  *caller->mutable_sequencers() = claims.caller->sequencers();
+  SetCaller(request, *caller);
+  if (claims.mutation == nullptr || claims.mutation->client() == 0) return {};
+  if (role == Role::kUser && !PICKET_MUTANT(mutation_id_of_user)) {
+    claims.mutation->set_client(ClientIdOf(caller->user(), claims.mutation->client()));
+  } else if ((*row)->mount_only() && !PICKET_MUTANT(mount_only_mutation_ids)) {
+    // No user's name has a slash.
+    claims.mutation->set_client(ClientIdOf("host/" + (*row)->name(), claims.mutation->client()));
+  }
+  return {};
+}
+
+void CallerGate::NotePlaintext(const RpcRequest& request) {
+  const Mono now = env_.Now();
+  if (now - noted_since_ >= kNoteEvery) {
+    noted_.clear();
+    noted_since_ = now;
+  }
+  if (noted_.contains(request.peer)) return;
+  std::string user;
+  if (request.method == proto::HEARTBEAT && security_.state().mode() == proto::SecurityState::OFFERED) {
+    user = RoleName(Role::kChunkserver);
+  } else if (const proto::Caller* const claimed = ClaimsOf(request).caller) {
+    user = claimed->user();
+  } else {
+    return;
+  }
+  noted_.insert(request.peer);
+  principals_.NotePlaintext(std::move(user), request.peer, now);
+}
+
+Result<const proto::Principal*> CallerGate::RowOf(const PeerIdentity& peer) const {
+  const proto::Principal* const row = principals_.Find(peer.role, peer.name);
+  const bool needed = peer.role == Role::kUser || peer.role == Role::kHost || peer.role == Role::kMonitor;
+  if (row != nullptr ? !row->revoked() || PICKET_MUTANT(revoked_row) : !needed) return row;
+  return RefuseCaller(fmt::format("{} '{}' {}", RoleName(peer.role), Printable(peer.name),
+                                  row != nullptr ? "has been revoked" : "is not known to this cluster"),
+                      "ask an administrator for a new invitation");
+}
+
+Result<proto::Caller> CallerGate::ActFor(const proto::Principal& host, const proto::Caller& client,
+                                         const RpcRequest& request) const {
+  if (request.method == proto::GATEWAYS && request.As<proto::GatewaysRequest>().has_self()) {
+    if (host.mount_only() && !PICKET_MUTANT(mount_only_no_gateway)) {
+      return RefuseCaller(fmt::format("host '{}' may only mount, and may not be a gateway", Printable(host.name())),
+                          "an administrator can change that with 'picket user modify --role host --no-mount-only'");
+    }
+    // The host speaks for itself, and this request can do nothing else.
+    proto::Caller itself = VerifiedCaller(host);
+    itself.set_superuser(true);
+    return itself;
+  }
+  if (IsAboutOwnAttachment(request, client)) {
+    proto::Caller itself = VerifiedCaller(host);
+    itself.set_superuser(false);
+    return itself;
+  }
+  const auto user = EffectiveUser(principals_, host, client);
+  if (!user) return Fail(user.error());
+  proto::Caller caller = VerifiedCaller(**user);
+  if (client.real_user() != client.user()) caller.set_real_user(client.real_user());
+  caller.set_client_address(client.client_address());
+  caller.set_authentication(client.authentication());
+  caller.set_token_number(client.token_number());
+  return caller;
+}
+
+uint64_t CallerGate::ClientIdOf(const std::string& user, uint64_t client) {
+  if (client_ids_.size() >= kMaxClientIds) client_ids_.clear();
+  auto [at, fresh] = client_ids_.try_emplace({client, user});
+  if (fresh) {
+    std::string text;
+    PutFixed(&text, client);
+    at->second = std::max<uint64_t>(LoadFixed<uint64_t>(HmacSha256(client_key_, text + user).data()), 1);
+  }
+  return at->second;
+}
+
+}  // namespace picket

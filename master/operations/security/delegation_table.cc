@@ -1,0 +1,213 @@
+#include "master/operations/security/delegation_table.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "common/base/printable.h"
+#include "common/security/hadoop_token.h"
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr size_t kUserSaltBytes = 32;
+
+struct TokenKindTraits {
+  char salt_rows;
+  char token_rows;
+  char owner_rows;
+  std::string_view counter;  // of the last number
+  std::string_view plural;
+  std::string_view remove_command;
+};
+
+TokenKindTraits TraitsOfKind(DelegationTable::Kind kind) {
+  if (kind == DelegationTable::Kind::kAccessKeys) return {'K', 'T', 'N', "access_key", "access keys", "s3 key rm"};
+  return {'k', 't', 'n', "delegation_token", "delegation tokens", "token cancel"};
+}
+
+std::string SaltRowKey(DelegationTable::Kind kind, const std::string& user) {
+  return std::string(keys::kSecurity) + TraitsOfKind(kind).salt_rows + user;
+}
+
+std::string TokenRowPrefix(DelegationTable::Kind kind, const std::string& owner) {
+  return std::string(keys::kSecurity) + TraitsOfKind(kind).token_rows + (owner.empty() ? "" : owner + '\0');
+}
+
+std::string TokenRowKey(DelegationTable::Kind kind, const std::string& owner, uint32_t number) {
+  std::string key = TokenRowPrefix(kind, owner);
+  PutBigEndian64(&key, number);
+  return key;
+}
+
+std::string TokenOwnerKey(DelegationTable::Kind kind, uint32_t number) {
+  std::string key = std::string(keys::kSecurity) + TraitsOfKind(kind).owner_rows;
+  PutBigEndian64(&key, number);
+  return key;
+}
+
+Error UnknownToken(uint32_t number) {
+  return InvalidToken(
+      fmt::format("delegation token {} is unknown: it was cancelled, has expired or is of another cluster", number));
+}
+
+}  // namespace
+
+std::string DeriveUserKey(const ClusterSecret& secret, const proto::UserSalt& salt) {
+  return HmacSha256(HmacSha256(secret.key, "picket user keys"), salt.salt());
+}
+
+Result<proto::UserSalt> DelegationTable::CurrentSalt(const std::string& user) {
+  const auto row = store_.GetAs<proto::UserSalt>(SaltRowKey(kind_, user));
+  if (!row) return Fail(row.error());
+  if (kind_ == Kind::kAccessKeys) return row->value_or(proto::UserSalt());  // like certificates, they survive a restore
+  const auto timeline = store_.Get(keys::Counter(keys::kRestoredTimeline));
+  if (!timeline) return Fail(timeline.error());
+  // Restored metadata cannot tell which tokens were cancelled after the backup.
+  if (*row && ((*row)->timeline() == timeline->value_or("") || PICKET_MUTANT(delegation_restore))) return **row;
+  proto::UserSalt none;
+  none.set_timeline(timeline->value_or(""));
+  return none;
+}
+
+Result<proto::UserSalt> DelegationTable::EnsureSalt(const std::string& user) {
+  auto salt = CurrentSalt(user);
+  if (!salt || salt->key_id() != 0) return salt;
+  PICKET_TRY(principals_.CheckNoHostChanging());
+  salt->set_salt(env_.RandomBytes(kUserSaltBytes));
+  salt->set_key_id(static_cast<uint32_t>(env_.Random() % INT32_MAX + 1));
+  Batch batch;
+  batch.Put(SaltRowKey(kind_, user), *salt);
+  PICKET_TRY(store_.Stage(std::move(batch)));
+  return salt;
+}
+
+void DelegationTable::RemoveSalt(Batch* batch, Kind kind, const std::string& user) {
+  batch->Remove(SaltRowKey(kind, user));
+}
+
+Task<Status> DelegationTable::RemoveSalts(std::function<bool(const std::string& user)> selected) {
+  for (const Kind kind : kAllKinds) {
+    const std::string prefix = SaltRowKey(kind, "");
+    for (std::string after;;) {
+      const auto rows = store_.Scan(prefix, after, kPageRows);
+      if (!rows) co_return Fail(rows.error());
+      Batch batch;
+      for (const MetaRow& row : *rows) {
+        if (selected(row.key.substr(prefix.size()))) batch.Remove(row.key);
+      }
+      if (!batch.empty()) PICKET_CO_TRY(store_.Stage(std::move(batch)));
+      if (rows->size() < kPageRows) break;
+      after = rows->back().key;
+      PICKET_CO_TRY(co_await store_.ReadBarrier());  // a failed commit would bring the salts back
+      co_await env_.Sleep(0ns);
+    }
+  }
+  co_return Status();
+}
+
+Status DelegationTable::CheckInForce(const proto::DelegationToken& token) {
+  const auto salt = CurrentSalt(token.owner());
+  if (!salt) return Fail(salt.error());
+  if (salt->key_id() != token.key_id() && !PICKET_MUTANT(delegation_salt)) {
+    return Fail(InvalidToken(fmt::format("delegation token {} was cancelled with all of its owner's", token.number())));
+  }
+  const bool expires = kind_ == Kind::kTokens || token.expires_ms() != 0;
+  if (expires && NowMs() >= token.expires_ms() && !PICKET_MUTANT(delegation_expiry)) {
+    return Fail(InvalidToken(fmt::format("delegation token {} has expired", token.number())));
+  }
+  return {};
+}
+
+Result<proto::DelegationToken> DelegationTable::Find(const std::string& owner, uint32_t number) {
+  auto row = store_.GetAs<proto::DelegationToken>(TokenRowKey(kind_, owner, number));
+  if (!row) return Fail(row.error());
+  if (!*row) return Fail(UnknownToken(number));
+  PICKET_TRY(CheckInForce(**row));
+  return std::move(**row);
+}
+
+Result<proto::DelegationToken> DelegationTable::FindByIdentifier(std::string_view identifier) {
+  const auto named = ParseTokenIdentifier(identifier);
+  if (!named) return Fail(named.error());
+  auto token = Find(named->owner(), named->number());
+  if (token && EncodeTokenIdentifier(*token) != identifier && !PICKET_MUTANT(delegation_identifier)) {
+    return Fail(UnknownToken(named->number()));
+  }
+  return token;
+}
+
+Result<proto::DelegationToken> DelegationTable::FindByNumber(uint32_t number) {
+  const auto owner = store_.Get(TokenOwnerKey(kind_, number));
+  if (!owner) return Fail(owner.error());
+  if (!*owner) return Fail(UnknownToken(number));
+  return Find(**owner, number);
+}
+
+Status DelegationTable::Allocate(Batch* batch, proto::DelegationToken* token, int64_t limit) {
+  auto salt = EnsureSalt(token->owner());
+  if (!salt) return Fail(salt.error());
+  if (salt->tokens() >= limit) {
+    return Fail(Error(Code::kQuotaExceeded,
+                      fmt::format("user '{}' has {} {}, and the master's max_tokens_per_user is {}",
+                                  Printable(token->owner()), salt->tokens(), TraitsOfKind(kind_).plural, limit))
+                    .WithNextStep(fmt::format("cancel some with 'picket {}', or wait until they have expired",
+                                              TraitsOfKind(kind_).remove_command)));
+  }
+  const auto last = store_.Get(keys::Counter(TraitsOfKind(kind_).counter));
+  if (!last) return Fail(last.error());
+  auto number = static_cast<uint32_t>(keys::DecodeU64(last->value_or("")));
+  for (bool taken = true; taken;) {  // Hadoop's numbers have 31 bits, so they can wrap around
+    number = number % INT32_MAX + 1;
+    const auto owner = store_.Get(TokenOwnerKey(kind_, number));
+    if (!owner) return Fail(owner.error());
+    taken = owner->has_value();
+  }
+  token->set_number(number);
+  token->set_key_id(salt->key_id());
+  salt->set_tokens(salt->tokens() + 1);
+  batch->Put(keys::Counter(TraitsOfKind(kind_).counter), keys::EncodeU64(number));
+  batch->Put(SaltRowKey(kind_, token->owner()), *salt);
+  batch->Put(TokenOwnerKey(kind_, number), token->owner());
+  return {};
+}
+
+void DelegationTable::Put(Batch* batch, const proto::DelegationToken& token) const {
+  batch->Put(TokenRowKey(kind_, token.owner(), token.number()), token);
+}
+
+Status DelegationTable::Remove(Batch* batch, std::span<const proto::DelegationToken> tokens) {
+  std::map<std::string, proto::UserSalt> changed;
+  for (const proto::DelegationToken& token : tokens) {
+    batch->Remove(TokenRowKey(kind_, token.owner(), token.number()));
+    batch->Remove(TokenOwnerKey(kind_, token.number()));
+    const auto salt = CurrentSalt(token.owner());
+    if (!salt) return Fail(salt.error());
+    if (salt->key_id() != token.key_id()) continue;
+    proto::UserSalt& counted = changed.try_emplace(token.owner(), *salt).first->second;
+    counted.set_tokens(counted.tokens() - 1);
+  }
+  for (const auto& [user, salt] : changed) batch->Put(SaltRowKey(kind_, user), salt);
+  return {};
+}
+
+Result<DelegationTable::Page> DelegationTable::ReadPage(const std::string& owner, const std::string& cursor) {
+  const std::string prefix = TokenRowPrefix(kind_, owner);
+  const auto rows = store_.Scan(prefix, prefix + cursor, kPageRows);
+  if (!rows) return Fail(rows.error());
+  Page page;
+  for (const MetaRow& row : *rows) {
+    proto::DelegationToken token;
+    if (!token.ParseFromString(row.value)) return Fail(Code::kCorrupt, "a token's row in the metadata does not parse");
+    const Status in_force = CheckInForce(token);
+    if (!in_force && in_force.error().detail != ErrorDetail::kInvalidToken) return Fail(in_force.error());
+    (in_force ? page.in_force : page.ended).push_back(std::move(token));
+  }
+  if (rows->size() == kPageRows) page.cursor = rows->back().key.substr(prefix.size());
+  return page;
+}
+
+}  // namespace picket

@@ -1,0 +1,94 @@
+// The input of the checks of `picket cluster status`.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/obs/background_tasks.h"
+#include "master/operations/archive/archive_status.h"
+#include "master/operations/health/chunk_census.h"
+#include "proto/events.pb.h"
+#include "proto/gateways.pb.h"
+#include "proto/group.pb.h"
+
+namespace picket {
+
+// What the active master knows. Times are Unix times, and a text that describes a problem is empty if there is none.
+struct ClusterFacts {
+  // A running server other than the active master.
+  struct Peer {
+    std::string name;  // "gateway 10.0.0.7:8020"
+    std::string software;
+    int64_t clock_offset_ms = 0;
+  };
+  struct Certificate {
+    std::string holder;
+    int64_t issued_ns = 0;
+    int64_t expires_ns = 0;
+  };
+  struct Backups {
+    int64_t last_ns = 0;       // 0: this master knows of none
+    Nanos period{};            // 0: no schedule
+    std::string failure = {};  // of the last scheduled attempt
+  };
+
+  // What safe mode waits for.
+  enum class SafeModeCause : uint8_t { kStartup, kOperator, kAbsentServers, kLostChunks };
+
+  int64_t now_ns = 0;
+  proto::ActivityResponse activity;  // `cluster`, the totals of the chunkservers, and those that are missed
+
+  std::string not_active;  // its tenure has lapsed
+  std::string read_only;
+  std::string disk_problem;
+  std::string history_lost;
+  std::string safe_mode;
+  SafeModeCause safe_mode_cause = SafeModeCause::kStartup;
+  std::string metadata_scrub;
+  std::string audit_log;
+  std::optional<uint64_t> metadata_free_bytes;
+  Backups backups;
+  ArchiveStatus archive;
+  size_t failing_schedules = 0;
+
+  std::optional<ChunkCensus::Counts> census;
+  Nanos census_age{};
+  std::string census_problem;
+  ClusterLayout layout;
+  uint64_t chunks_with_last_replica = 0;
+  uint64_t blocked_repairs = 0;
+  bool repair_is_off = false;
+  Nanos repair_starts_in{};
+  uint64_t waiting_recoveries = 0;  // files
+  std::vector<BackgroundTasks::Trouble> task_troubles;
+  std::vector<std::string> server_task_troubles;  // of chunkservers
+  std::vector<std::string> scrub_problems;
+  std::vector<std::string> disk_problems;
+  // The missed servers that count as dead because their last disk has failed, each with its finding.
+  std::map<ServerId, std::string> without_disk;
+  size_t servers_in_service = 0;   // and live
+  size_t servers_for_a_write = 0;  // at the default replication
+  size_t default_replication = 0;
+  uint64_t default_chunk_size = 0;
+  size_t servers_with_room = 0;                 // of those in service, for a chunk of that size
+  std::vector<std::string> full_servers;        // the others, each with its reason
+  std::vector<std::string> vanished_servers;    // not suspect yet, but their port and their heartbeats have both ceased
+  std::vector<std::string> unreported_servers;  // live, but they have not reported their replicas for long
+  std::map<ServerId, ServerId> successors;      // of the servers that another has replaced at their address
+
+  std::map<std::string, std::string> unreachable;  // the error, by the name of the Peer
+  size_t untested_ports = 0;
+
+  proto::GroupStatusResponse group;                    // empty for a single master
+  std::vector<std::string> joining_masters;            // admitted, but not in `group`
+  std::map<std::string, std::string> silent_standbys;  // by address, with the cause; etcd still lists them
+  uint64_t etcd_quota = 0;
+  std::vector<proto::KnownGateway> gateways;
+  std::vector<Peer> peers;
+  std::vector<Certificate> certificates;
+  std::optional<int64_t> ca_expires_ns;  // of the CA that lasts longest
+};
+
+}  // namespace picket

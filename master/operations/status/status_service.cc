@@ -1,0 +1,254 @@
+#include "master/operations/status/status_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/obs/units.h"
+#include "common/security/pki.h"
+#include "master/chunks/servers/named_server.h"
+
+namespace picket {
+namespace {
+
+void AddNewestCertificate(const proto::Principal* principal, std::string holder, ClusterFacts* facts) {
+  if (principal == nullptr || principal->revoked() || principal->certificates().empty()) return;
+  const auto newest = std::ranges::max(principal->certificates(), {}, &proto::Principal::Certificate::serial);
+  if (StandsForUnlisted(newest)) return;
+  // A serial is the time of issue.
+  facts->certificates.push_back({std::move(holder), static_cast<int64_t>(newest.serial()), newest.expires_ns()});
+}
+
+void AddEtcdCertificate(const proto::GroupStatusResponse& master, ClusterFacts* facts) {
+  if (master.etcd_certificate_expires_ns() == 0) return;
+  facts->certificates.push_back({"master " + master.self().address() + " for etcd", master.etcd_certificate_issued_ns(),
+                                 master.etcd_certificate_expires_ns()});
+}
+
+bool IsRunningStandby(const proto::GroupStatusResponse& group, const proto::GroupStatusResponse::Member& member) {
+  return member.role() == "standby" && member.address() != group.self().address();
+}
+
+}  // namespace
+
+void StatusService::Register(RpcServer* server) {
+  server->Handle<proto::CLUSTER_STATUS>([this](const auto& request, Mono) { return Serve(request.gateways()); });
+}
+
+Task<Result<proto::ClusterStatusResponse>> StatusService::Serve(bool with_gateways) {
+  const ClusterFacts facts = co_await Gather();
+  proto::ClusterStatusResponse response = JudgeCluster(facts);
+  if (with_gateways) response.mutable_gateways()->Add(facts.gateways.begin(), facts.gateways.end());
+  co_return response;
+}
+
+Task<> StatusService::Measure(MetricsPage* page) {
+  const proto::ClusterStatusResponse status = JudgeCluster(co_await Gather());
+  for (const proto::CheckResult& check : status.checks()) {
+    page->Gauge("picket_check_failures", "Servers, chunks and so on that fail a check of 'picket cluster status'.",
+                static_cast<double>(check.failures()), {{"check", check.name()}});
+  }
+}
+
+Task<> StatusService::ProbePorts() {
+  for (;;) {
+    co_await env_.Sleep(PortProbe::kPeriod);
+    ports_.Advance(RunningServers(in_.group()));
+  }
+}
+
+Task<> StatusService::WatchServerTasks() {
+  for (;;) {
+    co_await env_.Sleep(kServerTaskPoll);
+    server_problems_ = co_await in_.scrub.Problems();
+  }
+}
+
+std::map<std::string, PortProbe::Target> StatusService::RunningServers(const proto::GroupStatusResponse& group) const {
+  std::map<std::string, PortProbe::Target> running;
+  for (const auto& member : group.members()) {
+    const auto address = ParseEndpoint(member.address());
+    if (address && IsRunningStandby(group, member)) running["master " + member.address()] = {.address = *address};
+  }
+  for (const auto& [id, server] : in_.servers.all()) {
+    const Duty duty = in_.servers.DutyOf(id);
+    if (duty == Duty::kLetGo || duty == Duty::kMaintenance || in_.servers.LivenessOf(server) != Liveness::kLive)
+      continue;
+    running["chunkserver " + server.endpoint.ToString()] = {server.endpoint, in_.servers.CongestionOf(server),
+                                                            server.session, server.heard};
+  }
+  return running;
+}
+
+void StatusService::AddPorts(ClusterFacts* facts) const {
+  for (const auto& [name, target] : RunningServers(facts->group)) {
+    std::string problem = ports_.ProblemOf(name, target);
+    if (problem.empty()) {
+      if (!ports_.Answered(name)) ++facts->untested_ports;
+    } else if (ports_.HeardSinceFailure(name, target)) {
+      facts->unreachable[name] = std::move(problem);
+    } else {
+      facts->vanished_servers.push_back(name);
+    }
+  }
+}
+
+Task<ClusterFacts> StatusService::Gather() {
+  ClusterFacts facts;
+  (void)co_await in_.census.AskFresh(kPatience);
+  facts.group = in_.group();
+  std::vector<std::string> standbys;
+  for (const auto& member : facts.group.members()) {
+    if (IsRunningStandby(facts.group, member)) standbys.push_back(member.address());
+  }
+  co_await standbys_.Refresh(std::move(standbys), kPatience);
+
+  facts.now_ns = env_.WallNanos();
+  facts.census = in_.census.last();
+  if (facts.census) facts.census_age = env_.Now() - facts.census->ended;
+  facts.census_problem = in_.census.Problem();
+  AddMaster(&facts);
+  AddGroup(&facts);
+  AddChunkservers(&facts);
+  AddRoom(&facts);
+  AddBackgroundWork(&facts);
+  AddPorts(&facts);
+  AddGateways(&facts);
+  AddCertificates(&facts);
+  co_return facts;
+}
+
+void StatusService::AddMaster(ClusterFacts* facts) const {
+  *facts->activity.mutable_cluster() = in_.report.Summarize(facts->census);
+  if (const Status tenure = in_.store.CheckTenure(); !tenure) {
+    facts->not_active = tenure.error().message;
+  } else if (const Status writable = in_.store.CheckWritable(); !writable) {
+    facts->read_only = writable.error().message;
+  }
+  facts->disk_problem = in_.room.disk_problem();
+  if (!in_.serving.Check()) facts->history_lost = in_.serving.Describe();
+  if (in_.safe_mode.mode() != proto::SafeModeResponse::OFF) facts->safe_mode = in_.safe_mode.Describe();
+  using Cause = ClusterFacts::SafeModeCause;
+  if (in_.safe_mode.mode() == proto::SafeModeResponse::MANUAL) {
+    facts->safe_mode_cause = Cause::kOperator;
+  } else if (in_.safe_mode.LacksChunks()) {
+    facts->safe_mode_cause = in_.safe_mode.HasHeardAll() ? Cause::kLostChunks : Cause::kAbsentServers;
+  }
+  facts->metadata_scrub = in_.scrubber.Describe();
+  if (!in_.audit_log) facts->audit_log = in_.audit_log.error().message;
+  // It is 0 until it has been measured.
+  if (in_.room.free_bytes() > 0 || in_.room.full()) facts->metadata_free_bytes = in_.room.free_bytes();
+  facts->backups = in_.backups();
+  facts->archive = in_.archive();
+  facts->failing_schedules = in_.failing_schedules();
+}
+
+void StatusService::AddGroup(ClusterFacts* facts) const {
+  facts->etcd_quota = in_.settings.etcd_quota;
+  const proto::GroupMembership admitted = in_.membership().value_or(proto::GroupMembership());
+  for (const auto& master : admitted.masters()) {
+    const auto same = [&master](const auto& member) { return member.address() == master.address(); };
+    if (master.removed() || std::ranges::any_of(facts->group.members(), same)) continue;
+    facts->joining_masters.push_back(master.address());
+  }
+  AddEtcdCertificate(facts->group, facts);
+  for (const auto& member : facts->group.members()) {
+    if (!IsRunningStandby(facts->group, member)) continue;
+    const StandbyProbe::Answer answer = standbys_.Latest(member.address());
+    facts->peers.push_back({"master " + member.address(), member.software(), answer.clock_offset_ms});
+    AddEtcdCertificate(answer.status, facts);
+    if (!answer.failure.empty()) facts->silent_standbys[member.address()] = answer.failure;
+  }
+}
+
+void StatusService::AddChunkservers(ClusterFacts* facts) const {
+  in_.activity.AddServers(/*all=*/false, &facts->activity);
+  facts->servers_in_service = in_.servers.live_count();
+  facts->servers_for_a_write = in_.settings.servers_for_a_write;
+  facts->successors = FindReplaced(in_.servers, in_.known);
+  facts->layout = in_.servers.Layout();
+  facts->chunks_with_last_replica = in_.repairer.queue().waiting(RepairPriority::kLastCopy);
+  facts->blocked_repairs = in_.repairer.queue().blocked_count();
+  for (const auto& [id, server] : in_.servers.all()) {
+    if (in_.servers.DutyOf(id) == Duty::kLetGo || server.forgotten) continue;
+    const std::string name = "chunkserver " + server.endpoint.ToString();
+    AddNewestCertificate(in_.principals.Find(Role::kChunkserver, ToHex(id.value)), name, facts);
+    const bool live = in_.servers.LivenessOf(server) == Liveness::kLive;
+    // A server whose last disk has failed counts as dead.
+    const bool diskless = !live && server.has_no_working_disk() && !facts->successors.contains(id);
+    const auto trouble = in_.disks.troubles().find(id);
+    if (diskless && in_.servers.DutyOf(id) != Duty::kMaintenance) {
+      facts->without_disk[id] = fmt::format("chunkserver {} at {} has no working disk: {}", ToString(id),
+                                            server.endpoint.ToString(), server.space.disk_faults());
+    } else if ((live || diskless) && trouble != in_.disks.troubles().end()) {
+      facts->disk_problems.push_back(name + " " + trouble->second);
+    } else if (live && server.space.disks() != proto::Space::DISKS_WORK) {
+      facts->disk_problems.push_back(name + " has no working disk: " + server.space.disk_faults());
+    }
+    if (live && !server.reported && env_.Now() - server.unreported_since >= kLongestReport) {
+      facts->unreported_servers.push_back(name);
+    }
+    if (live) facts->peers.push_back({name, server.software, in_.activity.ClockOffsetMsOf(id)});
+  }
+}
+
+void StatusService::AddRoom(ClusterFacts* facts) const {
+  constexpr size_t kMaxNamed = 5;
+  facts->default_replication = in_.settings.default_replication;
+  facts->default_chunk_size = in_.settings.default_chunk_size;
+  for (const PlacementCandidate& candidate : in_.servers.Candidates()) {
+    if (!candidate.live) continue;
+    if (candidate.free_bytes >= in_.settings.default_chunk_size) {
+      ++facts->servers_with_room;
+    } else if (facts->full_servers.size() < kMaxNamed) {
+      facts->full_servers.push_back(fmt::format("{} has {} free for new chunks",
+                                                in_.servers.Find(candidate.server)->endpoint.ToString(),
+                                                FormatSizeRounded(candidate.free_bytes)));
+    }
+  }
+}
+
+void StatusService::AddBackgroundWork(ClusterFacts* facts) const {
+  facts->repair_is_off = in_.settings.repair_is_off;
+  facts->repair_starts_in = in_.repairer.StartsIn();
+  facts->waiting_recoveries = in_.recoverer.waiting_count();
+  facts->task_troubles = in_.tasks.Troubles();
+  const Nanos period = in_.settings.metadata_scrub_period;
+  const int64_t began_ns = in_.scrubber.progress().pass_began_ns();
+  if (period == 0ns) {
+    facts->scrub_problems.emplace_back("the master does not scrub its metadata: metadata_scrub_period is 0");
+  } else if (began_ns != 0 && Nanos(facts->now_ns - began_ns) > period + 10min) {
+    facts->scrub_problems.emplace_back(
+        "the master's scrub of its metadata is overdue: raise metadata_scrub_bandwidth or metadata_scrub_period");
+  }
+  for (const proto::ServerScrub& answer : server_problems_) {
+    const Server* server = in_.servers.Find(ServerId(answer.hop().server()));
+    if (server == nullptr || in_.servers.DutyOf(server->id) == Duty::kLetGo) continue;
+    const std::string prefix = fmt::format("chunkserver {}: ", server->endpoint.ToString());
+    if (!answer.status().problem().empty()) facts->scrub_problems.push_back(prefix + answer.status().problem());
+    for (const std::string& trouble : answer.task_troubles()) facts->server_task_troubles.push_back(prefix + trouble);
+  }
+}
+
+void StatusService::AddGateways(ClusterFacts* facts) const {
+  for (const auto& [address, gateway] : in_.gateways.all()) {
+    facts->gateways.push_back(gateway.row);
+    if (!gateway.listed) continue;
+    facts->peers.push_back({"gateway " + address.ToString(), gateway.row.software(), gateway.clock_offset_ms});
+  }
+}
+
+void StatusService::AddCertificates(ClusterFacts* facts) const {
+  const auto& all = in_.principals.all();
+  for (const Role role : {Role::kHost, Role::kMonitor}) {
+    for (auto at = all.lower_bound({role, ""}); at != all.end() && at->first.first == role; ++at) {
+      AddNewestCertificate(&at->second, fmt::format("{} '{}'", RoleName(role), at->first.second), facts);
+    }
+  }
+  for (const auto& authority : in_.principals.state().authorities()) {
+    const auto ca = pki::Inspect(authority.certificate());
+    if (ca) facts->ca_expires_ns = std::max(facts->ca_expires_ns.value_or(0), ca->identity.expires_ns);
+  }
+}
+
+}  // namespace picket

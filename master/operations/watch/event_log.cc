@@ -1,0 +1,116 @@
+#include "master/operations/watch/event_log.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/obs/log.h"
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr std::string_view kEventBytesCounter = "event_bytes";
+constexpr Nanos kTrimPeriod = 2s;
+constexpr size_t kTrimmedRowsAtOnce = 1024;
+constexpr uint64_t kTrimmedBytesAtOnce = uint64_t{4} << 20;
+
+}  // namespace
+
+EventLog::EventLog(Env& env, MetaStore& store, const Serving& serving, Options options)
+    : env_(env), store_(store), serving_(serving), options_(options), staged_(env) {
+  store_.AddHook(BatchHook::kEventLog, [this](Batch* batch) {
+    if (batch->events().empty()) return;
+    bytes_ += batch->events().record_bytes();
+    batch->Put(keys::Counter(kEventBytesCounter), keys::EncodeU64(bytes_));
+    newest_event_ = store_.next_revision();
+    staged_.NotifyAll();
+  });
+  store_.OnFailure([this] {
+    newest_event_ = std::min(newest_event_, store_.revision());
+    bool found = false;
+    if (const Status read = ReadCounters(&found); !read)
+      PICKET_LOG(env_, kError, "events: {}", read.error().ToString());
+  });
+}
+
+Error EventLog::DamagedRow(std::string_view key) {
+  return Error(Code::kCorrupt, fmt::format("the events of revision {} do not parse", keys::LastNumber(key)));
+}
+
+Status EventLog::ReadCounters(bool* found) {
+  const auto compacted = store_.Get(keys::Counter(kCompactedCounter));
+  if (!compacted) return Fail(compacted.error());
+  const auto bytes = store_.Get(keys::Counter(kEventBytesCounter));
+  if (!bytes) return Fail(bytes.error());
+  *found = compacted->has_value();
+  compacted_ = keys::DecodeU64(compacted->value_or(""));
+  bytes_ = keys::DecodeU64(bytes->value_or(""));
+  return {};
+}
+
+Status EventLog::Load() {
+  bool found = false;
+  PICKET_TRY(ReadCounters(&found));
+  if (found) return {};
+  // New metadata have only activations, and so lack no event.
+  if (store_.revision() > store_.activations().size()) compacted_ = store_.revision();
+  Batch batch;
+  batch.Put(keys::Counter(kCompactedCounter), keys::EncodeU64(compacted_));
+  PICKET_TRY(store_.Stage(std::move(batch)));
+  return {};
+}
+
+Result<bool> EventLog::TrimSome() {
+  const int64_t expired_ns = env_.WallNanos() - options_.retention.count();
+  if (bytes_ == 0 || (bytes_ <= options_.retention_bytes && oldest_ns_ > expired_ns)) return false;
+  PICKET_TRY(store_.CheckWritable());
+  Batch batch;
+  uint64_t last = compacted_;
+  uint64_t freed = 0;
+  bool due = true;
+  const MetaStore::Visitor visit = [&](std::string_view key, std::string_view row) {
+    if (!due) return;
+    EventRecord first;  // a row that does not parse counts as expired
+    std::string_view rest = row;
+    TakeEventRecord(&rest, &first);
+    oldest_ns_ = first.time_ns;
+    // A row that is not durable may still grow.
+    due = keys::LastNumber(key) <= store_.durable_revision() &&
+          (first.time_ns <= expired_ns || bytes_ > options_.retention_bytes + freed);
+    if (!due) return;
+    batch.Remove(std::string(key));
+    last = keys::LastNumber(key);
+    freed += row.size();
+  };
+  while (due && batch.rows().size() < kTrimmedRowsAtOnce && freed < kTrimmedBytesAtOnce) {
+    const uint64_t before = last;
+    PICKET_TRY(store_.Scan(keys::kEvents, keys::Events(last), kRowsPerScan, visit));
+    if (last == before) break;
+  }
+  if (batch.empty()) return false;
+  const uint64_t left = bytes_ - std::min(bytes_, freed);
+  batch.Put(keys::Counter(kCompactedCounter), keys::EncodeU64(last));
+  batch.Put(keys::Counter(kEventBytesCounter), keys::EncodeU64(left));
+  PICKET_TRY(store_.Stage(std::move(batch)));
+  compacted_ = last;
+  bytes_ = left;
+  return due;
+}
+
+Task<> EventLog::Run(BackgroundTasks::Reporter reporter) {
+  for (;;) {
+    co_await env_.Sleep(kTrimPeriod);
+    for (bool again = true; again && !serving_.quiet();) {
+      if (store_.failed() || !serving_.Check()) co_return;
+      const auto trimmed = TrimSome();
+      reporter.End(trimmed ? nullptr : &trimmed.error());
+      if (!trimmed) PICKET_LOG(env_, kWarning, "removing old events: {}", trimmed.error().ToString());
+      again = trimmed && *trimmed;
+      if (again) again = (co_await store_.ReadBarrier()).has_value();
+    }
+  }
+}
+
+}  // namespace picket

@@ -1,0 +1,55 @@
+// Table `j` as a whole: how far back it reaches, how large it is, and the removal of its oldest rows.
+//
+// Every event after compacted_revision() is in the table. That revision rises in the batch that removes rows.
+// Runs on the master's executor.
+#pragma once
+
+#include <cstdint>
+
+#include "common/env/env.h"
+#include "common/env/sync.h"
+#include "common/obs/background_tasks.h"
+#include "master/metadata/store/meta_store.h"
+#include "master/metadata/txn/serving.h"
+
+namespace picket {
+
+class EventLog {
+ public:
+  struct Options {
+    Nanos retention;
+    uint64_t retention_bytes = 0;
+  };
+  EventLog(Env& env, MetaStore& store, const Serving& serving, Options options);
+
+  // Right after the store's activation. For metadata of an earlier format, it stages that events begin now.
+  Status Load();
+  // Removes the rows that are beyond the retention.
+  Task<> Run(BackgroundTasks::Reporter reporter = {});
+
+  uint64_t compacted_revision() const { return compacted_; }
+  // Of the newest batch with events that this process has staged.
+  uint64_t newest_event() const { return newest_event_; }
+  // Notified when such a batch is staged.
+  Signal& staged() { return staged_; }
+
+  static constexpr size_t kRowsPerScan = 16;  // a row can have as many bytes as a commit group
+  static Error DamagedRow(std::string_view key);
+
+ private:
+  Status ReadCounters(bool* found);
+  // Stages the removal of a bounded number of rows. True: more may be due.
+  Result<bool> TrimSome();
+
+  Env& env_;
+  MetaStore& store_;
+  const Serving& serving_;
+  const Options options_;
+  Signal staged_;
+  uint64_t compacted_ = 0;
+  uint64_t bytes_ = 0;
+  uint64_t newest_event_ = 0;
+  int64_t oldest_ns_ = 0;  // the time of the oldest row when it was last read
+};
+
+}  // namespace picket

@@ -1,0 +1,47 @@
+// WATCH: a long poll for the events after a cursor. Nothing is kept between requests.
+//
+// A watcher gets each event that it may see once and in order, or an error (I159). Like every read, a response waits
+// until what it tells is durable. Runs on the master's executor.
+#pragma once
+
+#include "common/rpc/server.h"
+#include "master/metadata/namespace/namespace.h"
+#include "master/operations/watch/event_log.h"
+#include "master/operations/watch/inode_log.h"
+
+namespace picket {
+namespace proto {
+class WatchRequest;
+class WatchResponse;
+}  // namespace proto
+
+struct WatchPosition;
+
+class WatchService {
+ public:
+  WatchService(Env& env, MetaStore& store, const Namespace& names, EventLog& log)
+      : env_(env), store_(store), names_(names), log_(log), inodes_(store) {}
+
+  void Register(RpcServer* server);
+
+  // Below MasterClient::kAttemptTimeout.
+  static constexpr Nanos kLongestWait = 10s;
+
+ private:
+  Task<Result<proto::WatchResponse>> Watch(proto::WatchRequest request, Mono deadline);
+  // Adds a bounded number of events after `position`, and advances it. An empty position begins at the request's
+  // cursor.
+  Status Step(const proto::WatchRequest& request, std::optional<WatchPosition>* position,
+              proto::WatchResponse* response);
+  // For the path kEveryInode. It does not wait for a change.
+  Task<Result<proto::WatchResponse>> WatchInodes(std::string cursor);
+
+  Env& env_;
+  MetaStore& store_;
+  const Namespace& names_;
+  EventLog& log_;
+  InodeLog inodes_;
+  int64_t waiting_ = 0;  // requests
+};
+
+}  // namespace picket

@@ -1,0 +1,191 @@
+#include "master/upkeep/coding/policy_walker.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "common/obs/log.h"
+#include "master/metadata/namespace/tree_walk.h"
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+namespace {
+
+// A file with several names is visited under the first, whose policy applies.
+bool NeedsWalk(const Entry& file) { return file.name_index == 0 && MayHaveCodedChunks(file.inode); }
+
+bool IsWalkedSeparately(const Entry& directory) {
+  return directory.inode.has_coding() || Namespace::IsLinkedAs(directory.inode, kRootInode, kTrashName);
+}
+
+}  // namespace
+
+void PolicyWalker::OnPolicyChanged(InodeId directory) {
+  if (to_walk_.size() < kMaxChanged) to_walk_.insert(directory);
+  changed_.NotifyAll();
+}
+
+Task<> PolicyWalker::Run() {
+  if (!pool_.enabled()) {
+    status_.state = "off";
+    co_return;
+  }
+  env_.Spawn(WalkChanged());
+  std::optional<uint64_t> settled_at;  // the count of changes at which a pass left nothing for later
+  std::optional<Mono> next_pass;       // if the last one was so large that it is followed by a longer pause
+  while (!store_.failed()) {
+    co_await env_.Sleep(interval_);
+    if (!next_pass) {
+      closed_.Skip();
+    } else if (const Status walked = co_await WalkClosed(); !walked) {
+      PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", walked.error().ToString());
+    }
+    if (next_pass && env_.Now() < *next_pass) continue;
+    const uint64_t changes = changes_.count();
+    if (!pool_.TakeLeftUndone() && settled_at == changes) continue;
+    settled_at.reset();
+    Tally tally(env_);
+    const Status passed = co_await Pass(&tally);
+    const Nanos pause = std::min(kLongestPause, kPausePerRow * static_cast<int64_t>(tally.examined));
+    next_pass = pause > interval_ ? std::optional(env_.Now() + pause) : std::nullopt;
+    if (!passed) {
+      PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", passed.error().ToString());
+      continue;
+    }
+    if (std::string lack = pool_.TakeLack(); !lack.empty()) tally.lack = std::move(lack);
+    ++status_.passes;
+    status_.waiting = tally.waiting;
+    if (tally.waiting == 0 && tally.lack.empty()) settled_at = changes;
+    status_.lack = std::move(tally.lack);
+  }
+}
+
+Task<> PolicyWalker::WalkChanged() {
+  for (Tally tally(env_); !store_.failed();) {
+    if (to_walk_.empty()) {
+      co_await changed_.Wait();
+      tally.lacks = {};
+      continue;
+    }
+    co_await Pace(&tally, 1);
+    co_await pool_.WaitWhilePaused();
+    const InodeId directory = to_walk_.extract(to_walk_.begin()).value();
+    const Status walked = co_await WalkTree(directory, &tally);
+    if (!tally.lack.empty()) status_.lack = std::exchange(tally.lack, {});
+    if (!walked) PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", walked.error().ToString());
+  }
+}
+
+Task<Status> PolicyWalker::WalkClosed() {
+  PICKET_CO_TRY(co_await closed_.ReadEvents());
+  Tally tally(env_);
+  while (const std::optional<InodeId> file = closed_.TakeDue(env_.WallNanos())) {
+    co_await Pace(&tally, 1);
+    const auto due = IsDue(*file, &tally);
+    if (!due) co_return Fail(due.error());
+    if (*due) PICKET_CO_TRY(co_await WalkFile(*file, &tally));
+  }
+  co_return Status();
+}
+
+Result<bool> PolicyWalker::IsDue(InodeId file, Tally* tally) {
+  const auto entry = names_.Get(file);
+  if (!entry && entry.error().code == Code::kNotFound) return false;
+  if (!entry) return Fail(entry.error());
+  const auto applied = CodingPolicyOf(names_, *entry);
+  if (!applied) return Fail(applied.error());
+  if (!applied->in_force() || !entry->is_file()) return false;
+  const int64_t wait_ns = applied->replicates() ? 0 : applied->after().count();
+  const int64_t mtime_ns = entry->inode.mtime_ns();
+  if (wait_ns == 0 || mtime_ns <= env_.WallNanos() - wait_ns)
+    return tally->lacks.For(applied->policy, servers_).empty();
+  // A user may have set any time.
+  closed_.Add(file, std::min(mtime_ns, INT64_MAX - wait_ns) + wait_ns);
+  return false;
+}
+
+Task<Status> PolicyWalker::Pass(Tally* tally) {
+  for (std::string after;;) {
+    const auto rows = store_.Scan(keys::kCodingPolicies, after, 1);
+    if (!rows) co_return Fail(rows.error());
+    if (rows->empty()) co_return Status();
+    after = rows->front().key;
+    co_await Pace(tally, 1);
+    co_await pool_.WaitWhilePaused();
+    const InodeId id(keys::LastNumber(after));
+    const auto directory = names_.Get(id);
+    if (!directory && directory.error().code != Code::kNotFound) co_return Fail(directory.error());
+    if (directory && directory->inode.has_coding()) {
+      PICKET_CO_TRY(co_await WalkTree(id, tally));
+      continue;
+    }
+    Batch batch;
+    batch.Remove(after);
+    PICKET_CO_TRY(store_.Stage(std::move(batch)));
+  }
+}
+
+Result<std::optional<Resolved>> PolicyWalker::TopOf(InodeId directory, Tally* tally) const {
+  const auto found_path = names_.PathOf(directory);
+  if (!found_path) return Fail(found_path.error());
+  const std::optional<Path>& path = *found_path;
+  if (!path) return std::nullopt;
+  auto entry = names_.Get(directory);
+  if (!entry) return Fail(entry.error());
+  const auto applied = CodingPolicyOf(names_, *entry);
+  if (!applied) return Fail(applied.error());
+  if (!applied->in_force()) return std::nullopt;
+  if (const std::string& lack = tally->lacks.For(applied->policy, servers_); !lack.empty()) {
+    tally->lack = lack;
+    return std::nullopt;
+  }
+  auto top = names_.Resolve(nullptr, kRootInode, *path, Purpose::kLive);
+  if (!top) return Fail(top.error());
+  return std::move(*top);
+}
+
+Task<Status> PolicyWalker::WalkTree(InodeId directory, Tally* tally) {
+  const auto found = TopOf(directory, tally);
+  if (!found) co_return Fail(found.error());
+  const std::optional<Resolved>& top = *found;
+  if (!top) co_return Status();
+  TreeWalk walk(names_);
+  PICKET_CO_TRY(walk.Begin(*top));
+  for (;;) {
+    co_await Pace(tally, 1);
+    const auto next = walk.Next();
+    if (!next) co_return Fail(next.error());
+    const std::optional<TreeWalk::Item>& item = *next;
+    if (!item) co_return Status();
+    const Entry& entry = item->entry;
+    if (entry.is_directory() && entry.id != directory && IsWalkedSeparately(entry)) walk.Skip();
+    if (entry.is_file() && NeedsWalk(entry)) PICKET_CO_TRY(co_await WalkFile(entry.id, tally));
+  }
+}
+
+Task<Status> PolicyWalker::WalkFile(InodeId file, Tally* tally) {
+  for (uint64_t next = 0;;) {
+    const auto subjects = conversion_.SubjectsOf(file, next, kStep);
+    if (!subjects) co_return Fail(subjects.error());
+    for (const Conversion::Subject& subject : *subjects) {
+      next = subject.chunk.record.index() + 1;
+      if (subject.plan.step == CodingPlan::Step::kKeep) continue;
+      bool started = false;
+      if (subject.plan.step != CodingPlan::Step::kWait)
+        started = co_await pool_.Start(file, next - 1, subject.chunk.id);
+      if (!started) ++tally->waiting;
+    }
+    co_await Pace(tally, subjects->size());
+    if (subjects->size() < kStep) co_return Status();
+  }
+}
+
+Task<> PolicyWalker::Pace(Tally* tally, size_t rows) {
+  tally->examined += rows;
+  if (!tally->pacer.Spend(rows)) co_return;
+  co_await env_.Sleep(kYield);
+  tally->lacks = {};
+  tally->pacer.Reset();
+}
+
+}  // namespace picket

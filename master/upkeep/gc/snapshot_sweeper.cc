@@ -1,0 +1,165 @@
+#include "master/upkeep/gc/snapshot_sweeper.h"
+
+#include "common/base/mutation.h"
+#include "common/base/rows_touched.h"
+#include "common/obs/log.h"
+#include "master/metadata/namespace/snapshots/snapshot_replication.h"
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr Nanos kPauseAfterError = 10s;
+constexpr Nanos kQuietPause = 1s;
+constexpr Nanos kLongSweep = 1min;
+
+}  // namespace
+
+Task<> SnapshotSweeper::Run(BackgroundTasks::Reporter reporter) {
+  reporter_ = reporter;
+  while (!store_.failed() && serving_.Check()) {
+    if (serving_.quiet()) {
+      co_await env_.Sleep(kQuietPause);
+      continue;
+    }
+    auto swept = co_await reporter.Step(Sweep());
+    if (!swept) {
+      PICKET_LOG(env_, kWarning, "giving back what removed snapshots kept: {}", swept.error().ToString());
+      co_await env_.Sleep(kPauseAfterError);
+    } else if (displaced_.busy()) {
+      co_await env_.Sleep(Nanos(0));
+    } else if (!*swept) {
+      // Nothing ran between the look at the mark and here, so no removal is missed.
+      co_await snapshots_.sweep_due().Wait();
+    }
+  }
+}
+
+Task<Result<bool>> SnapshotSweeper::Sweep() {
+  PICKET_CO_TRY(displaced_.Step());
+  const std::string mark = keys::Counter(keys::kSnapshotSweep);
+  auto asked = store_.Get(mark);
+  if (!asked) co_return Fail(asked.error());
+  if (!*asked && !retained_.recount_due()) co_return false;
+  retained_.BeginRecount();
+  pass_began_ = env_.Now();
+  std::string after;
+  for (bool more = true; more;) {
+    PICKET_CO_TRY(serving_.Check());
+    auto stepped = co_await Step(&after);
+    if (!stepped) co_return Fail(stepped.error());
+    more = *stepped;
+    ++steps_;
+    reporter_.NoteProgress();
+    PICKET_CO_TRY(displaced_.Step());
+    co_await env_.Sleep(Nanos(0));
+  }
+  if (!*asked) co_return true;
+  auto now = store_.Get(mark);
+  if (!now) co_return Fail(now.error());
+  if (*now != *asked) co_return true;  // another one has been removed since: once more
+  Batch batch;
+  batch.Remove(mark);
+  auto committed = co_await store_.Commit(std::move(batch));
+  if (!committed) co_return Fail(committed.error());
+  co_return true;
+}
+
+Result<BackgroundTasks::Backlog> SnapshotSweeper::MeasureBacklog() const {
+  const auto asked = store_.Get(keys::Counter(keys::kSnapshotSweep));
+  if (!asked) return Fail(asked.error());
+  const bool due = asked->has_value() || retained_.recount_due();
+  const bool behind = due && env_.Now() - pass_began_ >= kLongSweep;
+  return BackgroundTasks::Backlog{due ? 1U : 0U, "passes", steps_, env_.Now(), "", behind};
+}
+
+Status SnapshotSweeper::ReviewFile(Batch* batch, InodeId file, const record::Row& image) {
+  record::Inode then;
+  if (!then.ParseFromString(image.value()) || then.type() != kFileInode) return {};
+  const auto now = store_.GetAs<record::Inode>(keys::Inode(file));
+  if (!now) return Fail(now.error());
+  if (*now && (*now)->replication() < then.replication()) goals_.Add(batch, file);
+  return {};
+}
+
+Status SnapshotSweeper::ReviewKeptChunk(Batch* batch, std::string_view image_key, ChunkId id, uint64_t from) {
+  auto chunk = chunks_.Get(id);
+  if (!chunk) return Fail(chunk.error());
+  const auto references = chunks_.References(id);
+  if (!references) return Fail(references.error());
+  if (!*chunk || (*chunk)->inode() != kKeptInode.value || *references > 1) return {};
+  const auto shown =
+      SnapshotReplication(store_, snapshots_).Highest(0, keys::ImageOf(image_key), from, keys::LastNumber(image_key));
+  if (!shown) return Fail(shown.error());
+  if (*shown == 0 || *shown >= (*chunk)->replication()) return {};
+  (*chunk)->set_replication(*shown);
+  chunks_.Put(batch, id, **chunk);
+  attention_.Add(id);
+  // This pass has counted the old factor, so another one follows.
+  batch->Put(keys::Counter(keys::kSnapshotSweep), keys::EncodeU64(store_.next_revision()));
+  return {};
+}
+
+Task<Result<bool>> SnapshotSweeper::Step(std::string* after) {
+  PICKET_CO_TRY(store_.CheckWritable());
+  // From here to Stage without a wait.
+  const size_t step = snapshots_.StepSize(kStep);
+  auto images = store_.Scan(keys::kImages, *after, step);
+  if (!images) co_return Fail(images.error());
+  bool more = images->size() == step;
+  if (more) {
+    const std::string last(keys::ImageOf(images->back().key));
+    const auto rest = store_.Scan(keys::Images(last), images->back().key, SIZE_MAX);
+    if (!rest) co_return Fail(rest.error());
+    images->insert(images->end(), rest->begin(), rest->end());
+  }
+  Batch batch;
+  std::string_view previous;
+  for (const RowBudget budget; const MetaRow& row : *images) {
+    const std::string_view key = keys::ImageOf(row.key);
+    if (budget.spent() && keys::ImageOf(previous) != key) {
+      more = true;
+      break;
+    }
+    // It is what snapshots from the image before it on show.
+    const uint64_t from = !previous.empty() && keys::ImageOf(previous) == key ? keys::LastNumber(previous) : 0;
+    previous = row.key;
+    record::Row image;
+    if (!image.ParseFromString(row.value)) co_return Fail(Code::kCorrupt, "the image of a metadata row does not parse");
+    const auto shown = snapshots_.Shows(key, from, keys::LastNumber(row.key));
+    if (!shown) co_return Fail(shown.error());
+    if (key.starts_with(keys::kInodes)) PICKET_CO_TRY(ReviewFile(&batch, InodeId(keys::LastNumber(key)), image));
+    if (*shown && !PICKET_MUTANT(snapshot_sweep_needed)) {
+      PICKET_CO_TRY(retained_.Recount(key, image, from, keys::LastNumber(row.key)));
+      if (key.starts_with(keys::kFileChunks) && !image.remove()) {
+        PICKET_CO_TRY(ReviewKeptChunk(&batch, row.key, ChunkId(keys::DecodeU64(image.value())), from));
+      }
+      continue;
+    }
+    batch.Remove(row.key);
+    if (!key.starts_with(keys::kFileChunks) || image.remove()) continue;
+    const ChunkId id(keys::DecodeU64(image.value()));
+    auto chunk = chunks_.Get(id);
+    if (!chunk) co_return Fail(chunk.error());
+    const auto references = chunks_.References(id);
+    if (!references) co_return Fail(references.error());
+    if (*chunk && *references > 0) {  // the image's reference goes, not that of the file in the record
+      (*chunk)->set_inode(kKeptInode.value);
+      (*chunk)->set_index(id.value);
+    }
+    if (*chunk && (*chunk)->inode() == kKeptInode.value) chunks_.TurnToGarbage(&batch, id, std::move(**chunk));
+  }
+  if (more) {
+    *after = keys::Image(keys::ImageOf(previous), kNoEnd);
+    retained_.RecountedThrough(keys::ImageOf(previous));
+  } else {
+    retained_.FinishRecount(&batch);
+  }
+  if (!batch.empty()) {
+    auto committed = co_await store_.CommitPaced(std::move(batch));
+    if (!committed) co_return Fail(committed.error());
+  }
+  co_return more;
+}
+
+}  // namespace picket

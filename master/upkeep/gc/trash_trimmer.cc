@@ -1,0 +1,192 @@
+#include "master/upkeep/gc/trash_trimmer.h"
+
+#include <algorithm>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "master/metadata/namespace/events.h"
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr Nanos kTrimPause = 100ms;
+constexpr Nanos kTrimRetry = 10s;
+constexpr Nanos kLongestTrimDelay = 10s;
+constexpr size_t kTreesPerSync = 256;
+
+}  // namespace
+
+Task<> TrashTrimmer::Run(BackgroundTasks::Reporter reporter) {
+  while (!store_.failed() && serving_.Check()) {
+    for (const InodeId quota : quotas_.TakeGrown()) grown_.try_emplace(quota, env_.Now());
+    if (grown_.empty() && quotas_.unreleased().empty() && (scanned_ || quotas_.all().empty())) {
+      reporter.End(nullptr);
+      co_await quotas_.trash_due().Wait();
+      continue;
+    }
+    const Status passed = serving_.quiet() ? Status() : co_await reporter.Step(Pass());
+    with_trash_.clear();
+    pacer_.Reset();
+    if (!passed) {
+      PICKET_LOG(env_, kWarning, "trimming the trash: {}", passed.error().ToString());
+      scanned_ = false;
+    }
+    co_await env_.Sleep(passed ? kTrimPause : kTrimRetry);
+  }
+}
+
+Status TrashTrimmer::CheckMayChange() const {
+  PICKET_TRY(serving_.Check());
+  if (serving_.quiet()) return Fail(Code::kUnavailable, "the master has paused its background work");
+  return store_.CheckWritable();
+}
+
+Task<Status> TrashTrimmer::Pass() {
+  if (!std::exchange(scanned_, true)) {
+    PICKET_CO_TRY(co_await ReleaseAll(keys::kTrash));
+    PICKET_CO_TRY(co_await ReleaseAll(keys::kOwnTrash));
+  }
+  for (const InodeId tree : std::set(quotas_.unreleased())) PICKET_CO_TRY(co_await Release(tree));
+  // Inner quotas first: what they give up makes room in the outer ones too.
+  std::multimap<size_t, InodeId, std::greater<>> by_depth;
+  for (const auto& [quota, since] : grown_) {
+    co_await pacer_.Pace();
+    const auto covering = quotas_.Covering(quota);
+    if (!covering) co_return Fail(covering.error());
+    by_depth.emplace(covering->size(), quota);
+  }
+  for (const auto& [depth, quota] : by_depth) {
+    co_await pacer_.Pace();
+    PICKET_CO_TRY(co_await Trim(quota));
+  }
+  co_return co_await store_.ReadBarrier();
+}
+
+Task<Status> TrashTrimmer::ReleaseAll(std::string_view index) {
+  for (std::string after;;) {
+    const auto rows = store_.Scan(index, after, kTreesPerSync);
+    if (!rows) co_return Fail(rows.error());
+    if (rows->empty()) co_return Status();
+    for (const MetaRow& row : *rows) PICKET_CO_TRY(co_await Release(InodeId(keys::LastNumber(row.key))));
+    after = rows->back().key;
+    PICKET_CO_TRY(co_await store_.ReadBarrier());
+  }
+}
+
+Task<Status> TrashTrimmer::Release(InodeId tree) {
+  co_await env_.Sleep(Nanos(0));
+  auto entry = names_.Get(tree);
+  if (!entry) co_return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
+  PICKET_CO_TRY(quotas_.CanLeaveTrash(*entry));  // asks for the account long before a purge needs it
+  if (!entry->inode.trashed() || entry->inode.released()) co_return Status();
+  PICKET_CO_TRY(CheckMayChange());
+  const bool counts = entry->inode.charged() != 0 || quotas_.all().contains(kRootInode);
+  if (counts && entry->is_directory() && !quotas_.all().contains(tree)) {
+    const auto content = quotas_.BelowOrAsk(tree);
+    if (!content) co_return Fail(content.error());
+    if (!*content) {
+      quotas_.NoteUnreleased(tree);  // for a later pass
+      co_return Status();
+    }
+  }
+  Batch batch;
+  entry->inode.set_released(true);
+  names_.PutUnchanged(&batch, *entry);
+  PICKET_CO_TRY(store_.Stage(std::move(batch)));
+  co_return Status();
+}
+
+Result<bool> TrashTrimmer::IsOverfull(InodeId quota) const {
+  const record::Quota& stored = quotas_.all().at(quota);
+  const auto usage = quotas_.UsageOf(quota);
+  if (!usage) return Fail(usage.error());
+  const auto displaced = quotas_.displaced().Of(quota);
+  if (!displaced) return Fail(displaced.error());
+  QuotaUse total = usage->use;
+  if (!PICKET_MUTANT(trash_spared)) total -= usage->adjustments.unfinished;
+  // Trash that a snapshot shows is in the usage already.
+  total += {stored.trash_names() - std::min(stored.trash_names(), displaced->names),
+            stored.trash_bytes() - std::min(stored.trash_bytes(), displaced->bytes)};
+  return (stored.has_max_names() && total.names > stored.max_names() && stored.trash_names() > 0) ||
+         (stored.has_max_bytes() && total.bytes > stored.max_bytes() && stored.trash_bytes() > 0);
+}
+
+Task<Status> TrashTrimmer::FindQuotasWithTrash() {
+  for (InodeId after;;) {
+    co_await pacer_.Pace();
+    const auto next = quotas_.all().upper_bound(after);
+    if (next == quotas_.all().end()) co_return Status();
+    after = next->first;
+    if (next->second.trash_names() == 0) continue;
+    const auto chain = quotas_.ChainOf(after);
+    if (!chain) co_return Fail(chain.error());
+    for (const InodeId above : chain->use) with_trash_[above].push_back(after);
+    for (const InodeId above : chain->trash) with_trash_[above].push_back(after);
+  }
+}
+
+Task<Status> TrashTrimmer::FindOldest(InodeId quota, std::set<Oldest>* oldest) {
+  if (with_trash_.empty()) PICKET_CO_TRY(co_await FindQuotasWithTrash());
+  for (const InodeId charged : with_trash_[quota]) {
+    co_await pacer_.Pace();
+    PICKET_CO_TRY(AddOldest(charged, oldest));
+  }
+  co_return Status();
+}
+
+Status TrashTrimmer::AddOldest(InodeId charged, std::set<Oldest>* oldest) const {
+  return store_.Scan(Quotas::TrashOf(charged), "", 1, [&](std::string_view key, std::string_view) {
+    oldest->emplace(keys::NumberBeforeLast(key), InodeId(keys::LastNumber(key)), charged);
+  });
+}
+
+Status TrashTrimmer::DeleteFirst(InodeId quota, std::set<Oldest>* oldest) {
+  const Oldest first = oldest->extract(oldest->begin()).value();
+  const auto [trashed_at, tree, charged] = first;
+  const auto chain = quotas_.ChainOf(charged);
+  if (!chain) return Fail(chain.error());
+  if (std::ranges::count(chain->use, quota) + std::ranges::count(chain->trash, quota) == 0) return {};
+  PICKET_TRY(AddOldest(charged, oldest));
+  if (oldest->erase(first) == 0) return {};  // it was restored, or has expired
+  auto entry = names_.Get(tree);
+  if (!entry) return Fail(entry.error());
+  PICKET_TRY(CheckMayChange());
+  const auto ready = quotas_.CanLeaveTrash(*entry);
+  if (!ready) return Fail(ready.error());
+  if (!*ready) {
+    oldest->clear();  // the next pass goes on
+    return {};
+  }
+  Batch batch;
+  PICKET_TRY(NoteEventOf(names_, &batch, EventKind::kDelete, *entry));
+  purge_.Add(&batch, std::move(*entry), "it was deleted, and left the trash because its quota needed the room");
+  PICKET_TRY(store_.Stage(std::move(batch)));
+  return AddOldest(charged, oldest);
+}
+
+Task<Status> TrashTrimmer::Trim(InodeId quota) {
+  std::set<Oldest> oldest;
+  for (size_t round = 0; quotas_.all().contains(quota) && !PICKET_MUTANT(trash_gives_way); ++round) {
+    const auto overfull = IsOverfull(quota);
+    if (!overfull) co_return overfull.error().code == Code::kWaitingFor ? Status() : Fail(overfull.error());
+    if (!*overfull) break;
+    const auto usage = quotas_.UsageOf(quota);
+    if (!usage) co_return Fail(usage.error());
+    const bool room_may_come = usage->shrinking && env_.Now() < grown_.at(quota) + kLongestTrimDelay;
+    const bool used_up = round > kTreesPerSync || (round > 0 && oldest.empty());
+    if (room_may_come || used_up) co_return Status();  // the next pass goes on
+    if (round == 0) {
+      // This may yield, so only the next round deletes, after its own look at the usage.
+      PICKET_CO_TRY(co_await FindOldest(quota, &oldest));
+      if (oldest.empty()) break;
+      continue;
+    }
+    PICKET_CO_TRY(DeleteFirst(quota, &oldest));
+    co_await env_.Sleep(Nanos(0));
+  }
+  grown_.erase(quota);
+  co_return Status();
+}
+
+}  // namespace picket

@@ -1,0 +1,99 @@
+// Takes away replicas that a chunk has beyond its goal: its server came back after others were copied, or its goal
+// was lowered (design §5).
+//
+// 1. A chunk must have had too many for `settle`: servers come and go.
+// 2. Right before the order leaves the plan is made again, from what is true then: the goal is met without the
+//    victim by replicas whose live servers reported them in their present session, no attempt is under way, and no
+//    other replica of the chunk is being deleted.
+//    The whole replicas of a coded chunk wait only for kSettleWhole, and go together, each after its own check.
+// 3. Never while the master may not delete: in safe mode, or when its history is lost.
+// 4. If fewer than three replicas are to stay, one of them is read in full first: the victim may be the only intact one.
+// Which one goes is the plan's matter (repair_plan.h).
+// Runs on the master's executor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+
+#include "common/env/env.h"
+#include "common/obs/background_tasks.h"
+#include "master/chunks/servers/verify_order.h"
+#include "master/chunks/state/location_map.h"
+#include "master/metadata/txn/serving.h"
+#include "master/upkeep/gc/delete_orders.h"
+#include "master/upkeep/replication/repair_view.h"
+
+namespace picket {
+
+class ExcessRemover {
+ public:
+  struct Options {
+    Nanos tick = 1s;
+    Nanos settle = 60s;
+    RepairRules rules;
+    std::function<bool()> may_delete;  // not in safe mode; unset: always
+  };
+  ExcessRemover(Env& env, MetaStore& store, const Serving& serving, const RepairView& view,
+                const LocationMap& locations, DeleteOrders& deletes, Orders& orders, const ServerTable& servers,
+                Options options)
+      : env_(env),
+        store_(store),
+        serving_(serving),
+        view_(view),
+        locations_(locations),
+        deletes_(deletes),
+        orders_(orders),
+        servers_(servers),
+        options_(std::move(options)),
+        verified_(env) {}
+
+  // A look at the chunk found one too many; or found none.
+  void Note(ChunkId chunk, bool whole_of_coded = false);
+  void Forget(ChunkId chunk) { due_.erase(chunk); }
+  // Runs as long as the master may delete.
+  Task<> Run();
+
+  // The chunks whose removal is due, among the first kStep.
+  BackgroundTasks::Backlog MeasureBacklog() const;
+  uint64_t removed() const { return removed_; }
+
+  static constexpr size_t kMaxNoted = 100'000;  // the pass finds the others again
+  static constexpr size_t kStep = 256;
+  static constexpr size_t kMaxAtOnce = 8;  // whole replicas of one chunk
+  static constexpr uint32_t kUnverifiedFrom = 3;  // the replication factor: a salvage repairs scattered damage
+  static constexpr size_t kMaxVerified = 8;       // chunks at once
+  // Longer than a heartbeat, in which a server would report a new fragment that it has lost already.
+  static constexpr Nanos kSettleWhole = 5s;
+
+ private:
+  bool MayDelete() const;
+  struct Choice {
+    Victim victim;
+    bool whole_of_coded = false;
+    std::vector<SealedReplica> to_verify = {};  // one of these must be intact; empty: none has to be read
+  };
+  // The victim that is due, as the tables show it now.
+  std::optional<Choice> Choose(ChunkId chunk) const;
+  // True: the next victim need not wait.
+  Task<bool> Remove(ChunkId chunk, std::set<ServerId> intact = {});
+  Task<> VerifyAndRemove(SealedReplica survivor, std::set<ServerId> intact);
+
+  Env& env_;
+  MetaStore& store_;
+  const Serving& serving_;
+  const RepairView& view_;
+  const LocationMap& locations_;
+  DeleteOrders& deletes_;
+  Orders& orders_;
+  const ServerTable& servers_;
+  const Options options_;
+  std::multiset<ChunkId> verifying_;
+  Signal verified_;
+  std::map<ChunkId, Mono> due_;  // when each has had too many for long enough
+  uint64_t removed_ = 0;
+  uint64_t looked_at_ = 0;  // chunks that were due
+};
+
+}  // namespace picket

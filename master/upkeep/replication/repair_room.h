@@ -1,0 +1,32 @@
+// How repair, balancing and the removal of excess replicas see the space of a server. Pure.
+//
+// 1. Copies leave some headroom on every server. Without it a cluster that loses a server while it is nearly full would
+//    fill up completely, and could neither take a write nor convert files to erasure coding, which frees space.
+// 2. A chunk that the next failure would lose may use half of the headroom.
+// 3. A server reports its space with each heartbeat, so the orders that it got since then count too.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "master/upkeep/replication/repair_plan.h"
+
+namespace picket {
+
+// A sixteenth of the space that the server has for replicas, and at most 256 MiB.
+uint64_t HeadroomOf(const RepairServer& server);
+
+// The bytes that a copy of that priority may take.
+uint64_t RoomForCopy(const RepairServer& server, RepairPriority priority);
+
+// Another copy of that size might not fit beside the recent ones. The server's next heartbeats will tell.
+bool AwaitsSpaceReport(const RepairServer& server, uint64_t bytes);
+
+// The share of its space for replicas that replicas take, from 0 to 1. It falls with every deletion, although the bytes
+// stay in quarantine and the disk is as full as before.
+double FillOf(const RepairServer& server);
+
+// As DescribeUnfit, for a copy of that size and priority.
+std::string DescribeNoRoom(const RepairServers& servers, uint64_t bytes, RepairPriority priority);
+
+}  // namespace picket

@@ -1,0 +1,108 @@
+#include "master/writing/attachments/attachment_reaper.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+
+namespace picket {
+
+Task<> AttachmentReaper::ScanLoop() {
+  for (uint64_t after = 0; !store_.failed();) {
+    const Mono asleep = env_.Now();
+    const Nanos wait = after == 0 ? kScanInterval : 0ns;
+    co_await env_.Sleep(wait);
+    // After a pause of the master, renewals are still on their way.
+    if (env_.Now() - asleep >= wait + kScanInterval || !MayWork()) {
+      after = 0;
+      continue;
+    }
+    Batch batch;
+    after = EndExpired(&batch, after);
+    if (after == 0) RemoveLocksOfDeletedFiles(&batch);
+    if (!batch.empty()) std::ignore = store_.Stage(std::move(batch));  // after a failure the tables are read again
+  }
+}
+
+uint64_t AttachmentReaper::EndExpired(Batch* batch, uint64_t after) {
+  size_t examined = 0;
+  for (auto it = attachments_.all().upper_bound(after); it != attachments_.all().end(); ++it) {
+    const auto& [id, attachment] = *it;
+    std::string reason = barred_(attachment.row);
+    if (reason.empty() && env_.Now() - attachment.renewed >= attachment.hard_limit()) {
+      reason = "it was not renewed within its hard limit (hard_limit)";
+    }
+    if (!reason.empty()) attachments_.End(batch, id, std::move(reason));
+    if (++examined == kAttachmentsPerStep) return id;
+  }
+  return 0;
+}
+
+// No request can reach these locks, and inode numbers are not reused. They only count against the limits.
+void AttachmentReaper::RemoveLocksOfDeletedFiles(Batch* batch) {
+  const std::vector<InodeId> files = locks_.Files(last_scanned_, kFilesPerScan);
+  last_scanned_ = files.size() == kFilesPerScan ? files.back() : InodeId();
+  for (const InodeId id : files) {
+    const auto file = names_.Get(id);
+    const bool deleted =
+        file ? id != kRootInode && Namespace::IsDetached(file->inode) && file->inode.readable_until_ns() == 0
+             : file.error().code == Code::kNotFound;
+    if (deleted) locks_.RemoveOfFile(batch, id);
+    if (batch->rows().size() < kRowsPerScan) continue;
+    last_scanned_ = id;
+    return;
+  }
+}
+
+Task<> AttachmentReaper::ReleaseLoop() {
+  while (!store_.failed()) {
+    for (const auto& [id, attachment] : attachments_.all()) {
+      if (attachment.ended() && MayWork() && releasing_.insert(id).second) env_.Spawn(Release(id));
+    }
+    co_await attachments_.ended().WaitFor(kScanInterval);
+  }
+}
+
+Task<> AttachmentReaper::BeginRecovery(uint64_t id, InodeId file) {
+  const auto session = sessions_.Find(file);
+  const auto* const attachment = attachments_.Find(id);
+  if (!session || session->attachment != id || attachment == nullptr || !attachment->ended()) co_return;
+  if (recoverer_.Runs(file)) co_return;
+  Recoverer::Ask ask;
+  ask.inode = file;
+  ask.reason = "its mount's attachment ended: " + attachment->row.end_reason();
+  ask.deadline = env_.Now() + kScanInterval;
+  (void)co_await recoverer_.Begin(std::move(ask));  // Release looks at the session again
+}
+
+Task<> AttachmentReaper::Release(uint64_t id) {
+  InodeId last_kept;  // an attachment that has ended keeps no further file
+  for (Nanos pause = 5ms; MayWork();) {
+    const auto* const attachment = attachments_.Find(id);
+    if (attachment == nullptr || !attachment->ended()) break;
+    std::vector<InodeId> open = sessions_.OfAttachment(id);
+    if (PICKET_MUTANT(recovery_before_locks))
+      std::erase_if(open, [this](InodeId file) { return recoverer_.Runs(file); });
+    if (!open.empty()) {
+      co_await InLanes(&env_, kFencedAtOnce, open.size(), [&](size_t i) { return BeginRecovery(id, open[i]); });
+      co_await env_.Sleep(pause);
+      pause = std::min<Nanos>(2 * pause, 1s);
+      continue;
+    }
+    Batch batch;
+    locks_.RemoveOfAttachment(&batch, id);
+    if (batch.empty()) {
+      const auto released = kept_.ReleaseSome(&batch, id, &last_kept);
+      if (!released) {
+        PICKET_LOG(env_, kWarning, "attachment {}: {}", Generation(id).ToString(), released.error().ToString());
+        break;
+      }
+      if (*released == 0) attachments_.Remove(&batch, id);
+    }
+    if (!co_await store_.Commit(std::move(batch))) break;
+  }
+  releasing_.erase(id);
+}
+
+}  // namespace picket

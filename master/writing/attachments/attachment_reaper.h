@@ -1,0 +1,72 @@
+// Ends attachments at their hard limit or on revocation, and releases what ended ones hold, in this order:
+//
+//   write sessions, until their recovery has finished → range locks (I337) → kept files → the attachment's row
+//
+// Each step follows from the tables alone, so a new master continues it. It also removes the locks of deleted files.
+// Runs on the master's executor.
+#pragma once
+
+#include <functional>
+#include <set>
+#include <string>
+
+#include "master/metadata/namespace/namespace.h"
+#include "master/metadata/txn/serving.h"
+#include "master/writing/attachments/attachment_table.h"
+#include "master/writing/attachments/lock_table.h"
+#include "master/writing/files/kept_files.h"
+#include "master/writing/recovery/recovery.h"
+
+namespace picket {
+
+class AttachmentReaper {
+ public:
+  // Why the attachment must end although it may be renewed; else empty.
+  using Barred = std::function<std::string(const record::Attachment&)>;
+  static constexpr Nanos kScanInterval = 2s;
+  static constexpr size_t kFencedAtOnce = 64;   // sessions of one attachment
+  static constexpr size_t kFilesPerScan = 256;  // of those with locks
+  static constexpr size_t kRowsPerScan = 1024;  // that it removes; a file has one for each mount
+  static constexpr size_t kAttachmentsPerStep = 256;
+
+  AttachmentReaper(Env& env, MetaStore& store, const Serving& serving, Namespace& names, SessionTable& sessions,
+                   Recoverer& recoverer, AttachmentTable& attachments, RangeLockTable& locks, KeptFiles kept,
+                   Barred barred)
+      : env_(env),
+        store_(store),
+        serving_(serving),
+        names_(names),
+        sessions_(sessions),
+        recoverer_(recoverer),
+        attachments_(attachments),
+        locks_(locks),
+        kept_(kept),
+        barred_(std::move(barred)) {}
+
+  // These run as long as the master serves.
+  Task<> ScanLoop();
+  Task<> ReleaseLoop();
+
+ private:
+  bool MayWork() const { return serving_.Check() && !serving_.quiet() && store_.CheckWritable(); }
+  // Examines a page of the attachments above `after`. Returns the `after` of the next page; 0 if none follows.
+  uint64_t EndExpired(Batch* batch, uint64_t after);
+  void RemoveLocksOfDeletedFiles(Batch* batch);
+  Task<> Release(uint64_t id);
+  Task<> BeginRecovery(uint64_t id, InodeId file);
+
+  Env& env_;
+  MetaStore& store_;
+  const Serving& serving_;
+  Namespace& names_;
+  SessionTable& sessions_;
+  Recoverer& recoverer_;
+  AttachmentTable& attachments_;
+  RangeLockTable& locks_;
+  const KeptFiles kept_;
+  const Barred barred_;
+  std::set<uint64_t> releasing_;
+  InodeId last_scanned_;
+};
+
+}  // namespace picket

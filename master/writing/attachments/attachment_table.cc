@@ -1,0 +1,182 @@
+#include "master/writing/attachments/attachment_table.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+
+#include "common/base/check.h"
+#include "common/base/mutation.h"
+#include "common/base/printable.h"
+#include "common/obs/log.h"
+#include "master/metadata/store/keys.h"
+#include "master/metadata/txn/load_rows.h"
+
+namespace picket {
+namespace {
+
+std::unexpected<Error> StaleAttachment(uint64_t id, std::string_view what) {
+  return Fail(Error(Code::kStaleAttachment, fmt::format("attachment {} {}", Generation(id).ToString(), what))
+                  .WithTokens(id, 0)
+                  .WithNextStep("attach again; the mount's write sessions and locks are lost"));
+}
+
+}  // namespace
+
+record::Attachment::Role AttachmentRoleOf(const PeerIdentity* peer) {
+  if (peer == nullptr) return record::Attachment::PLAINTEXT;
+  return peer->role == Role::kHost ? record::Attachment::HOST : record::Attachment::USER;
+}
+
+// Without TLS nothing tells a mount that serves several users from several mounts.
+bool AttachmentTable::Attachment::Serves(const PeerIdentity* peer) const {
+  return row.role() == AttachmentRoleOf(peer) && (peer == nullptr || peer->name == row.principal());
+}
+
+AttachmentTable::AttachmentTable(Env& env, MetaStore& store, AnswerTable& answers, SessionTable& sessions,
+                                 FencingLog& log)
+    : env_(env), store_(store), sessions_(sessions), log_(log), ended_(env) {
+  answers.SetAttachments(this);
+  sessions.SetAttachments(this);
+  store_.OnUndone(std::string(keys::kAttachments), "attachments", [this](std::string_view key) -> Status {
+    all_.erase(keys::LastNumber(key));
+    auto stored = store_.GetAs<record::Attachment>(key);
+    if (!stored) return Fail(stored.error());
+    if (std::optional<record::Attachment>& row = *stored) all_[keys::LastNumber(key)] = {std::move(*row), env_.Now()};
+    return {};
+  });
+}
+
+Result<bool> AttachmentTable::LoadPage(std::string* after) {
+  if (after->empty()) all_.clear();
+  const Mono renewed = env_.Now() - (PICKET_MUTANT(attachments_renewed) ? 24h : 0h);
+  const auto keep = [&](std::string_view key, auto row) { all_[keys::LastNumber(key)] = {std::move(row), renewed}; };
+  return LoadRows<record::Attachment>(store_, keys::kAttachments, "attachments", after, keep);
+}
+
+const AttachmentTable::Attachment* AttachmentTable::Find(uint64_t id) const {
+  const auto found = all_.find(id);
+  return found == all_.end() ? nullptr : &found->second;
+}
+
+bool AttachmentTable::IsSilent(const Attachment& attachment) const {
+  return env_.Now() - attachment.renewed >= attachment.soft_limit() || PICKET_MUTANT(attachment_soft_limit);
+}
+
+void AttachmentTable::Record(FencingEvent::Kind kind, uint64_t id, std::string detail) const {
+  const Attachment* const attachment = Find(id);
+  log_.Add({.kind = kind,
+            .token = id,
+            .detail = std::move(detail),
+            .user = attachment != nullptr ? attachment->row.principal() : ""});
+}
+
+Result<uint64_t> AttachmentTable::Add(Batch* batch, record::Attachment row) {
+  size_t own = 0;
+  uint64_t earlier = 0;
+  for (const auto& [id, other] : all_) {
+    if (other.row.role() != row.role() || other.row.principal() != row.principal()) continue;
+    ++own;
+    if (!other.ended() && !row.mount_id().empty() && other.row.mount_id() == row.mount_id()) earlier = id;
+  }
+  if (own >= kMaxOfPrincipal || all_.size() >= kMaxAttachments) {
+    return Fail(
+        Error(Code::kNoSpace, fmt::format("there are too many mounts: at most {} of one user or host, and {} in all",
+                                          kMaxOfPrincipal, kMaxAttachments))
+            .WithNextStep("unmount some; 'picket lease mounts' lists them"));
+  }
+  End(batch, earlier, "the directory was mounted again");
+  PICKET_CHECK(last_number_ < std::numeric_limits<uint32_t>::max());  // the next start has a new epoch
+  const uint64_t id = Generation(store_.epoch().number, ++last_number_).value;
+  batch->Put(keys::Attachment(id), row);
+  all_[id] = {std::move(row), env_.Now()};
+  Record(FencingEvent::Kind::kGrant, id, "mount");
+  return id;
+}
+
+void AttachmentTable::End(Batch* batch, uint64_t id, std::string reason) {
+  const auto found = all_.find(id);
+  if (found == all_.end() || found->second.ended()) return;
+  record::Attachment& row = found->second.row;
+  PICKET_LOG(env_, kInfo, "attachment {} of {} at {} ends: {}", Generation(id).ToString(), Printable(row.principal()),
+             row.address(), reason);
+  if (reason != kUnmounted) {
+    Record(FencingEvent::Kind::kTakeover, id, "a mount's attachment ended: " + reason);
+    ++fenced_;
+  }
+  row.set_end_reason(std::move(reason));
+  if (!PICKET_MUTANT(attachment_durable)) batch->Put(keys::Attachment(id), row);
+  ended_.NotifyAll();
+}
+
+void AttachmentTable::EndIfSilent(Batch* batch, uint64_t id, InodeId file) {
+  const Attachment* const attachment = Find(id);
+  if (attachment == nullptr || !IsSilent(*attachment)) return;
+  End(batch, id,
+      fmt::format("it was not renewed for {} s (soft_limit), and its file {} was needed",
+                  (env_.Now() - attachment->renewed) / 1s, ToString(file)));
+}
+
+void AttachmentTable::Remove(Batch* batch, uint64_t id) {
+  reasons_.NoteSession(InodeId(), Generation(id), all_.at(id).row.end_reason());
+  all_.erase(id);
+  batch->Remove(keys::Attachment(id));
+}
+
+Status AttachmentTable::Admit(uint64_t id, const PeerIdentity* peer) {
+  const Attachment* const attachment = Find(id);
+  if (attachment == nullptr) {
+    // Otherwise somebody else could get the ID while this request waits.
+    if (id > Generation(store_.epoch().number, last_number_).value) return StaleAttachment(id, "was never issued");
+    return {};
+  }
+  if (!attachment->Serves(peer) && !PICKET_MUTANT(attachment_principal)) {
+    return StaleAttachment(id, "belongs to another user or host");
+  }
+  // A renewal visits every session, so not each request makes one.
+  if (!attachment->ended() && env_.Now() - attachment->renewed >= attachment->soft_limit() / 2) std::ignore = Renew(id);
+  return {};
+}
+
+Status AttachmentTable::Renew(uint64_t id) {
+  const auto found = all_.find(id);
+  if (found != all_.end() && PICKET_MUTANT(attachment_final)) found->second.row.clear_end_reason();
+  PICKET_TRY(Check(id));
+  if (found == all_.end()) return {};
+  found->second.renewed = env_.Now();
+  if (!PICKET_MUTANT(attachment_renews_sessions)) sessions_.RenewAttached(id);
+  return {};
+}
+
+Status AttachmentTable::Check(uint64_t id) const {
+  const Attachment* const attachment = Find(id);
+  if ((attachment != nullptr && !attachment->ended()) || PICKET_MUTANT(attachment_checked)) return {};
+  Record(FencingEvent::Kind::kRefusal, id, std::string(CodeName(Code::kStaleAttachment)));
+  const std::string reason =
+      attachment != nullptr ? attachment->row.end_reason() : reasons_.OfSession(InodeId(), Generation(id));
+  return StaleAttachment(id, reason.empty() ? "has ended" : "has ended: " + reason);
+}
+
+proto::SessionLimits AttachmentTable::LimitsOf(uint64_t id) const {
+  proto::SessionLimits limits;
+  if (const Attachment* const attachment = Find(id)) {
+    limits.set_soft_ms(attachment->row.soft_limit_ms());
+    limits.set_hard_ms(attachment->row.hard_limit_ms());
+  }
+  return limits;
+}
+
+void AttachmentTable::RenewAll() {
+  for (auto& [id, attachment] : all_) attachment.renewed = env_.Now();
+}
+
+void AttachmentTable::Measure(MetricsPage* page) const {
+  const auto ending = std::ranges::count_if(all_, [](const auto& one) { return one.second.ended(); });
+  const char* const help = "Attachments of mounts. An ending one waits for the recovery of its write sessions.";
+  page->Gauge("picket_attachments", help, static_cast<double>(std::ssize(all_) - ending), {{"state", "live"}});
+  page->Gauge("picket_attachments", help, static_cast<double>(ending), {{"state", "ending"}});
+  page->Counter("picket_attachments_fenced_total", "Attachments that ended otherwise than by unmounting.",
+                static_cast<double>(fenced_));
+}
+
+}  // namespace picket

@@ -1,0 +1,93 @@
+// Attachments: the leases under which mounts hold write sessions, range locks and kept files
+// (docs/protocol/mount.md).
+//
+// 1. An attachment is live, then ended, then removed, and never goes back (I336). Its row says which.
+// 2. IDs are epoch << 32 | n, like generations, so none is used twice.
+// 3. The time of the last renewal is in memory only. A new master counts every attachment as just renewed (I340).
+// 4. What is in memory is what is staged. When the store fails, it is read again.
+// Runs on the master's executor.
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "common/env/env.h"
+#include "common/env/peer.h"
+#include "common/env/sync.h"
+#include "common/obs/metrics.h"
+#include "master/metadata/events/fencing_log.h"
+#include "master/metadata/txn/answer_table.h"
+#include "master/metadata/txn/attachment_fence.h"
+#include "master/writing/files/end_reasons.h"
+#include "master/writing/files/session_table.h"
+#include "proto/attachment_records.pb.h"
+
+namespace picket {
+
+class AttachmentTable final : public AttachmentFence {
+ public:
+  static constexpr size_t kMaxAttachments = 65536;
+  static constexpr size_t kMaxOfPrincipal = 16384;
+  static constexpr std::string_view kUnmounted = "it was unmounted";  // the one end that fences nobody
+
+  struct Attachment {
+    record::Attachment row;
+    Mono renewed;
+
+    bool ended() const { return !row.end_reason().empty(); }
+    Nanos soft_limit() const { return std::chrono::milliseconds(row.soft_limit_ms()); }
+    Nanos hard_limit() const { return std::chrono::milliseconds(row.hard_limit_ms()); }
+    // Whether a connection with that identity (null: without TLS) may use it.
+    bool Serves(const PeerIdentity* peer) const;
+  };
+
+  // Makes itself the fence of `answers` and `sessions`.
+  AttachmentTable(Env& env, MetaStore& store, AnswerTable& answers, SessionTable& sessions, FencingLog& log);
+  AttachmentTable(const AttachmentTable&) = delete;
+
+  // See load_rows.h.
+  Result<bool> LoadPage(std::string* after);
+  const std::map<uint64_t, Attachment>& all() const { return all_; }
+  // Null if there is none. Valid until the next suspension.
+  const Attachment* Find(uint64_t id) const;
+  bool IsSilent(const Attachment& attachment) const;
+
+  // Adds it, and ends an earlier one of the same principal and mount ID. kNoSpace beyond the limits.
+  Result<uint64_t> Add(Batch* batch, record::Attachment row);
+  // Does nothing unless it is live. REQUIRES: `reason` is not empty.
+  void End(Batch* batch, uint64_t id, std::string reason);
+  // REQUIRES: it has ended and holds nothing.
+  void Remove(Batch* batch, uint64_t id);
+  // Signalled by End, possibly before the batch is staged.
+  Signal& ended() { return ended_; }
+
+  // For every request that names an attachment, reads included: kStaleAttachment if it is not the connection's (I338).
+  // Such a request also shows that the mount is alive.
+  Status Admit(uint64_t id, const PeerIdentity* peer);
+  // Renews it and its sessions, unless Check refuses.
+  Status Renew(uint64_t id);
+
+  Status Check(uint64_t id) const override;
+  proto::SessionLimits LimitsOf(uint64_t id) const override;
+  void EndIfSilent(Batch* batch, uint64_t id, InodeId file) override;
+  void RenewAll() override;
+
+  void Measure(MetricsPage* page) const;
+
+ private:
+  void Record(FencingEvent::Kind kind, uint64_t id, std::string detail) const;
+
+  Env& env_;
+  MetaStore& store_;
+  SessionTable& sessions_;
+  FencingLog& log_;
+  std::map<uint64_t, Attachment> all_;
+  uint32_t last_number_ = 0;  // of this epoch
+  EndReasons reasons_;        // outlast the rows
+  uint64_t fenced_ = 0;
+  Signal ended_;
+};
+
+record::Attachment::Role AttachmentRoleOf(const PeerIdentity* peer);
+
+}  // namespace picket

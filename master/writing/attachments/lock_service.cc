@@ -1,0 +1,136 @@
+#include "master/writing/attachments/lock_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "common/base/mutation.h"
+#include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/access/visibility.h"
+#include "master/writing/files/read_grace.h"
+
+namespace picket {
+namespace {
+
+constexpr Nanos kEndedHolderPoll = 20ms;
+
+Status CheckLockRequest(const proto::LockRangeRequest& request) {
+  const proto::RangeLock& lock = request.lock();
+  if (request.caller().attachment() == 0) return Fail(Code::kInvalidArgument, "a range lock needs an attachment");
+  if (!proto::RangeLock::Type_IsValid(lock.type())) {
+    return Fail(Code::kInvalidArgument, fmt::format("there is no lock of type {}", static_cast<int>(lock.type())));
+  }
+  if (lock.flock() || lock.first() <= lock.last()) return {};
+  return Fail(Code::kInvalidArgument,
+              fmt::format("a lock cannot begin at byte {} and end at byte {}", lock.first(), lock.last()));
+}
+
+Error Deadlock(InodeId file) {
+  return Error(Code::kConflict, fmt::format("waiting for the lock on file {} would be a deadlock", ToString(file)))
+      .WithDetail(ErrorDetail::kDeadlock)
+      .WithNextStep("release a lock first");
+}
+
+}  // namespace
+
+void RangeLockService::Register(RpcServer* server) {
+  server->Handle<proto::LOCK_RANGE>([this](auto request, Mono deadline) { return Lock(std::move(request), deadline); });
+  server->Handle<proto::TEST_LOCK>([this](auto request, Mono) { return Test(std::move(request)); });
+}
+
+Result<Entry> RangeLockService::LockableFile(const Request& request) const {
+  const proto::Caller& caller = request.caller();
+  auto file = names_.Get(InodeId(request.inode()));
+  if (!file) return file;
+  // Other mounts may still have it open.
+  if (file->inode.readable_until_ns() != 0 && !Namespace::IsLinked(file->inode) &&
+      ReadGrace(env_, names_).MayRead(caller, *file)) {
+    return file;
+  }
+  if (file->id != kRootInode && Namespace::IsDetached(file->inode)) {
+    return Fail(Code::kNotFound, fmt::format("file {} does not exist any more: it was deleted", ToString(file->id)));
+  }
+  if (PICKET_MUTANT(range_lock_access)) return file;
+  PICKET_TRY(CheckReachable(names_, caller, *file));
+  // The owner may have opened the file before a chmod, and could change the mode anyway.
+  if (IsSuperuser(names_.superusers(), caller) || file->inode.owner() == caller.user() ||
+      Allows(file->inode, caller, kMayRead) || Allows(file->inode, caller, kMayWrite)) {
+    return file;
+  }
+  return Fail(
+      Error(Code::kPermissionDenied, fmt::format("user {} may neither read nor write file {}, and so may not lock it",
+                                                 Quoted(caller.user()), ToString(file->id)))
+          .WithNextStep("ask its owner or a superuser for permission (picket chmod, chown, chgrp)"));
+}
+
+Result<proto::LockRangeResponse> RangeLockService::Look(const Request& request) const {
+  PICKET_TRY(CheckLockRequest(request));
+  Response response;
+  response.set_revision(store_.revision());
+  const LockedRange wanted = FromProto(request.lock(), request.caller().attachment());
+  if (wanted.type == proto::RangeLock::UNLOCK) return response;  // whatever has become of the file
+  const auto file = LockableFile(request);
+  if (!file) return Fail(file.error());
+  if (const auto held = locks_.Conflicting(file->id, wanted); !held.empty()) {
+    *response.mutable_conflict() = ToProto(held.front());
+  } else {
+    *response.mutable_status() = files_.StatusOf(*file);
+    HideUnlistedName(names_, request.caller(), *file, response.mutable_status());
+    if (const auto since = locks_.released().SinceOthers(file->id, wanted.owner.attachment)) {
+      response.set_released_elsewhere_ms(static_cast<uint32_t>(*since / 1ms));
+    }
+  }
+  return response;
+}
+
+bool RangeLockService::EndSilentHolders(Batch* batch, InodeId file, const LockedRange& wanted) {
+  const std::vector<LockedRange> held = locks_.Conflicting(file, wanted);
+  const auto yields = [&](const LockedRange& lock) {
+    const auto* const holder = attachments_.Find(lock.owner.attachment);
+    if (holder == nullptr || lock.owner.attachment == wanted.owner.attachment) return false;
+    return holder->ended() || attachments_.IsSilent(*holder);
+  };
+  if (!std::ranges::all_of(held, yields)) return false;
+  for (const LockedRange& lock : held) attachments_.EndIfSilent(batch, lock.owner.attachment, file);
+  return true;
+}
+
+Task<Result<proto::LockRangeResponse>> RangeLockService::Lock(Request request, Mono deadline) {
+  const Mono until = std::min(env_.Now() + kMaxWaitForEnded, deadline);
+  const InodeId file(request.inode());
+  const LockedRange wanted = FromProto(request.lock(), request.caller().attachment());
+  for (;;) {
+    auto admitted = co_await changes_.Admit<Response>(request, proto::LOCK_RANGE);
+    if (!admitted) co_return Fail(admitted.error());
+    if (admitted->answer) co_return std::move(*admitted->answer);
+    // From here to Stage without a wait.
+    Batch batch;
+    Result<Response> response = Look(request);
+    if (response && response->has_conflict()) {
+      const bool freed_soon = EndSilentHolders(&batch, file, wanted);
+      if (freed_soon && (!batch.empty() || env_.Now() < until)) {
+        if (!batch.empty()) PICKET_CO_TRY(store_.Stage(std::move(batch)));
+        co_await env_.Sleep(kEndedHolderPoll);
+        continue;
+      }
+      if (request.will_wait() && !waiters_.Wait(file, wanted)) response = Fail(Deadlock(file));
+    } else if (response) {
+      waiters_.Leave(wanted.owner);
+      if (const Status set = locks_.Set(&batch, file, wanted); !set) response = Fail(set.error());
+    }
+    if (!response) co_return Fail(co_await changes_.Refuse(request.mutation(), response.error()));
+    if (batch.empty()) co_return co_await changes_.AnswerUnchanged(request.mutation(), std::move(*response));
+    co_return co_await changes_.Commit(std::move(batch), request.mutation(), proto::LOCK_RANGE, std::move(*response));
+  }
+}
+
+Task<Result<proto::LockRangeResponse>> RangeLockService::Test(Request request) {
+  Result<Response> response = Look(request);
+  if (response) {
+    if (const Status live = attachments_.Check(request.caller().attachment()); !live) response = Fail(live.error());
+  }
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return response;
+}
+
+}  // namespace picket

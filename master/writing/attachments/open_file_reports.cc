@@ -1,0 +1,61 @@
+#include "master/writing/attachments/open_file_reports.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "common/env/step_pacer.h"
+#include "master/metadata/namespace/access/visibility.h"
+
+namespace picket {
+
+void OpenFileReports::Register(RpcServer* server) {
+  server->Handle<proto::OPEN_FILE_REPORT>([this](auto report, Mono) { return Take(std::move(report)); });
+}
+
+Status OpenFileReports::Prolong(Entry holder, Nanos period) {
+  const int64_t now = env_.WallNanos();
+  if (holder.inode.readable_until_ns() >= now + (period * 3 / 4).count() || PICKET_MUTANT(grace_prolonged)) return {};
+  // The Reclaimer waits for another report before it goes on.
+  if (!serving_.Check() || serving_.quiet() || !store_.CheckWritable()) return {};
+  holder.inode.set_readable_until_ns(now + period.count());
+  Batch batch;
+  names_.PutUnchanged(&batch, holder);
+  PICKET_TRY(store_.Stage(std::move(batch)));
+  return {};
+}
+
+Task<Result<proto::OpenFileReportResponse>> OpenFileReports::Take(proto::OpenFileReportRequest report) {
+  if (report.files_size() > kMaxFiles) {
+    co_return Fail(Code::kInvalidArgument,
+                   fmt::format("the report names {} files; the limit is {}", report.files_size(), kMaxFiles));
+  }
+  if (!report.from_reader()) purge_.NoteMount();
+  const Nanos period = report.from_reader() ? std::max(purge_.read_grace(), kMinReaderGrace) : ReadGrace::kProlongedTo;
+  const ReadGrace grace(env_, names_);
+  std::set<InodeId> ordinary;
+  proto::OpenFileReportResponse response;
+  StepPacer pacer(env_, [&ordinary] { ordinary.clear(); });  // they may have been deleted meanwhile
+  for (const proto::OpenFileReportRequest::File& known : report.files()) {
+    if (pacer.Spend()) co_await pacer.Yield();
+    const auto file = names_.Get(InodeId(known.inode()));
+    if (!file && file.error().code != Code::kNotFound) co_return Fail(file.error());
+    if (!file || !file->is_file()) continue;
+    auto holder = grace.HolderOf(*file, &ordinary);
+    const bool in_grace = holder && grace.MayRead(report.caller(), *file);
+    if (in_grace) PICKET_CO_TRY(Prolong(std::move(*holder), period));
+    if (report.from_reader()) continue;
+    const bool changed = file->inode.generation() != known.generation() || file->inode.length() != known.length() ||
+                         sessions_.IsOpen(file->id);
+    if (changed && (in_grace || CheckReadable(names_, report.caller(), *file))) response.add_changed(known.inode());
+  }
+  response.set_revision(store_.revision());
+  response.set_read_grace_ms(static_cast<uint32_t>(purge_.configured_grace() / 1ms));
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return response;
+}
+
+}  // namespace picket

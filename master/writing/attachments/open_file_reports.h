@@ -1,0 +1,39 @@
+// OPEN_FILE_REPORT (attachments.proto): tells a mount which of its open files have changed, and prolongs the read grace
+// of those that were deleted (I394). Other readers report for the grace alone (I640).
+// It keeps no table. Runs on the master's executor.
+#pragma once
+
+#include "common/rpc/server.h"
+#include "master/metadata/txn/serving.h"
+#include "master/writing/files/purge_queue.h"
+#include "proto/attachments.pb.h"
+
+namespace picket {
+
+class OpenFileReports {
+ public:
+  static constexpr int kMaxFiles = 1024;
+  // A mount's report prolongs a grace to ReadGrace::kProlongedTo. Another reader's prolongs it to read_grace, or to
+  // this.
+  static constexpr Nanos kMinReaderGrace = 15s;
+
+  OpenFileReports(Env& env, MetaStore& store, const Serving& serving, Namespace& names, const SessionTable& sessions,
+                  PurgeQueue& purge)
+      : env_(env), store_(store), serving_(serving), names_(names), sessions_(sessions), purge_(purge) {}
+
+  void Register(RpcServer* server);
+
+ private:
+  Task<Result<proto::OpenFileReportResponse>> Take(proto::OpenFileReportRequest report);
+  // Writes nothing while three quarters of `period` are left.
+  Status Prolong(Entry holder, Nanos period);
+
+  Env& env_;
+  MetaStore& store_;
+  const Serving& serving_;
+  Namespace& names_;
+  const SessionTable& sessions_;
+  PurgeQueue& purge_;
+};
+
+}  // namespace picket

@@ -1,0 +1,59 @@
+#include "master/writing/objects/upload_expiry.h"
+
+#include <algorithm>
+
+#include "common/base/mutation.h"
+#include "common/obs/log.h"
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+
+Task<> UploadExpiry::Run(BackgroundTasks::Reporter reporter) {
+  while (!store_.failed()) {
+    co_await env_.Sleep(std::min<Nanos>(idle_limit_ / 4, 10min));
+    const Status passed = co_await reporter.Step(Pass(reporter));
+    if (!passed) PICKET_LOG(env_, kWarning, "removing idle multipart uploads: {}", passed.error().ToString());
+  }
+}
+
+Task<Status> UploadExpiry::Pass(BackgroundTasks::Reporter reporter) {
+  constexpr size_t kRowsPerCommit = 64;
+  Status outcome;
+  for (std::string after; !paused_();) {
+    const auto rows = store_.Scan(keys::kUploads, after, kRowsPerCommit);
+    if (!rows) co_return Fail(rows.error());
+    if (rows->empty()) break;
+    for (const MetaRow& row : *rows) {
+      if (Status examined = Examine(row.key); !examined) outcome = std::move(examined);
+      co_await env_.Sleep(0ns);
+    }
+    after = rows->back().key;
+    PICKET_CO_TRY(co_await store_.ReadBarrier());
+    reporter.NoteProgress();
+  }
+  co_return outcome;
+}
+
+Status UploadExpiry::Examine(std::string key) {
+  const auto found = uploads_.Read(std::move(key));
+  if (!found) return Fail(found.error());
+  if (!*found || paused_()) return {};
+  const StoredUpload& upload = **found;
+  const bool exists = !upload.path.is_root();
+  const bool active = Nanos(env_.WallNanos() - upload.directory.inode.ctime_ns()) < idle_limit_ ||
+                      sessions_.HasPendingIn(upload.directory.id, InodeId());
+  // No listing shows an upload whose directory has moved, so nobody could abort it.
+  if (exists && active && !UploadTable::HasMoved(upload) && !PICKET_MUTANT(s3_upload_active)) return {};
+  PICKET_TRY(store_.CheckWritable());
+  Batch batch;
+  if (exists && uploads_.CheckRemovable(upload)) {
+    PICKET_TRY(uploads_.Abort(&batch, upload, sessions_));
+    PICKET_LOG(env_, kInfo, "the idle or moved multipart upload {} is aborted", upload.path.Quoted());
+  } else {
+    UploadTable::RemoveRow(&batch, upload);
+  }
+  PICKET_TRY(store_.Stage(std::move(batch)));
+  return {};
+}
+
+}  // namespace picket

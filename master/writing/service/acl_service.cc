@@ -1,0 +1,76 @@
+#include "master/writing/service/acl_service.h"
+
+#include <utility>
+
+#include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/access/acl_change.h"
+#include "master/metadata/namespace/access/set_id.h"
+#include "master/metadata/namespace/events.h"
+
+namespace picket {
+
+void AclService::Register(RpcServer* server) {
+  server->Handle<proto::ACL>([this](auto request, Mono) {
+    if (request.action() == proto::AclRequest::GET) return Get(std::move(request));
+    return changes_.Run<proto::AclRequest, proto::AclResponse>(
+        std::move(request), proto::ACL, [this](const auto& r, Batch* batch) { return Change(r, batch); });
+  });
+  server->Handle<proto::NEW_FILE_GROUP>([this](auto request, Mono) {
+    if (!request.has_from_directory()) return GetGroupRule();
+    return changes_.Run<proto::NewFileGroupRequest, proto::NewFileGroupResponse>(
+        std::move(request), proto::NEW_FILE_GROUP,
+        [this](const auto& r, Batch* batch) { return SetGroupRule(r, batch); });
+  });
+}
+
+Task<Result<proto::AclResponse>> AclService::Get(proto::AclRequest request) {
+  const auto entry = TargetOf(files_.OrInGrace(CheckAccess(names_, request), request.caller(), request.path()));
+  proto::AclResponse response;
+  response.set_revision(store_.revision());
+  if (entry) {
+    *response.mutable_status() = files_.StatusOf(*entry);
+    *response.mutable_acl() = FullAcl::Of(entry->inode).ToProto();
+  }
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  if (!entry) co_return Fail(entry.error());
+  co_return response;
+}
+
+Result<proto::AclResponse> AclService::Change(const proto::AclRequest& request, Batch* batch) {
+  auto at = CheckAccess(names_, request);
+  if (!at) return Fail(at.error());
+  PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
+  Entry& entry = *at->target;
+  const auto acl = ChangedAcl(entry.inode, request);
+  if (!acl) return Fail(acl.error());
+  acl->StoreIn(&entry.inode);
+  if (!IsSuperuser(names_.superusers(), request.caller()) && !IsGroupMember(request.caller(), entry.inode.group())) {
+    ClearSetId(&entry.inode, kSetGroupId);  // as chmod does (CVE-2016-7097)
+  }
+  names_.PutInode(batch, &entry);
+  const std::string entries = acl->ToProto().SerializeAsString();
+  NamespaceEvent event = EventOf(EventKind::kAttributes, entry, kEventAcl);
+  event.detail = entries;
+  NoteEventAtEachName(names_, batch, event, entry, at->path);
+  proto::AclResponse response;
+  *response.mutable_status() = files_.StatusOf(entry);
+  return response;
+}
+
+Task<Result<proto::NewFileGroupResponse>> AclService::GetGroupRule() {
+  proto::NewFileGroupResponse response;
+  response.set_revision(store_.revision());
+  response.set_from_directory(names_.group_from_directory());
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return response;
+}
+
+Result<proto::NewFileGroupResponse> AclService::SetGroupRule(const proto::NewFileGroupRequest& request, Batch* batch) {
+  PICKET_TRY(CheckAccess(names_, request));
+  names_.SetGroupFromDirectory(batch, request.from_directory());
+  proto::NewFileGroupResponse response;
+  response.set_from_directory(request.from_directory());
+  return response;
+}
+
+}  // namespace picket

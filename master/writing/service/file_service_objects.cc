@@ -1,0 +1,68 @@
+// MKDIR and DELETE for the S3 interface, to which a directory is either an empty object or only a prefix.
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "master/metadata/namespace/events.h"
+#include "master/writing/files/pruning.h"
+#include "master/writing/service/file_service.h"
+#include "master/writing/service/object_attributes.h"
+
+namespace picket {
+
+Result<Entry> FileService::PutDirectoryObject(const proto::MkdirRequest& request, Resolved* at, Batch* batch) {
+  const Entry* const present = at->target_or_null();
+  if (present != nullptr && present->is_file()) {
+    return Fail(Code::kNotDirectory, fmt::format("{} is a file", at->path.Quoted()));
+  }
+  const bool is_object = present != nullptr && !present->inode.implicit();
+  PICKET_TRY(CheckConditions(request.conditions(), at->path, is_object ? present : nullptr, false));
+  if (present != nullptr) {
+    PICKET_TRY(RewriteDirectoryObject(at, /*implicit=*/false, request.object_attributes(), batch));
+    return std::move(*at->target);
+  }
+  const auto xattrs = WithObjectAttributes({}, request.object_attributes(), at->path);
+  if (!xattrs) return Fail(xattrs.error());
+  auto made = names_.MakeDirectory(batch, at, request.parents(), Namespace::Ownership::Of(request, request.mode()));
+  if (!made) return made;
+  made->inode.clear_implicit();
+  PutXattrs(batch, *xattrs, &*made);
+  names_.PutInode(batch, &*made);
+  return made;
+}
+
+Status FileService::RewriteDirectoryObject(Resolved* at, bool implicit, const ObjectAttributeList& attributes,
+                                           Batch* batch) {
+  Entry& directory = *at->target;
+  auto xattrs = XattrsOf(store_, directory);
+  if (xattrs) xattrs = WithObjectAttributes(std::move(*xattrs), attributes, at->path);
+  if (!xattrs) return Fail(xattrs.error());
+  PutXattrs(batch, *xattrs, &directory);
+  directory.by_s3 = true;
+  directory.inode.set_implicit(implicit);
+  names_.Touch(batch, &directory);
+  NoteEvent(batch, EventOf(EventKind::kAttributes, directory, kEventMtime), at->path);
+  return {};
+}
+
+Result<proto::DeleteResponse> FileService::DeleteObject(const proto::DeleteRequest& request, Resolved* at,
+                                                        Batch* batch) {
+  if (request.recursive() || request.keep()) {
+    return Fail(Code::kInvalidArgument, "the deletion of an object cannot be recursive, or keep the file");
+  }
+  const Entry& entry = *at->target;
+  if (entry.inode.has_special()) return Fail(Code::kNotFound, fmt::format("{} is not an object", at->path.Quoted()));
+  Pruning pruning(names_, sessions_, purge_);
+  const auto stays = entry.is_directory() ? pruning.MustStay(entry) : Result<bool>(false);
+  if (!stays) return Fail(stays.error());
+  if (*stays) {
+    if (!entry.inode.implicit()) PICKET_TRY(RewriteDirectoryObject(at, /*implicit=*/true, {}, batch));
+    return proto::DeleteResponse();
+  }
+  PICKET_TRY(pruning.Plan(*at->directory, at->path.Parent(), entry, request.from_s3().bucket_depth()));
+  auto response = DeleteEntry(request, at, batch);
+  if (response) pruning.Apply(batch);
+  return response;
+}
+
+}  // namespace picket

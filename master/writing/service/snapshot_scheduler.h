@@ -1,0 +1,63 @@
+// Takes and removes the snapshots of directories that have a schedule.
+//
+// 1. A snapshot is due when the newest one of the schedule is older than the interval, so there is no other state.
+// 2. An old one is removed only after a new one exists, and only if the schedule has made it.
+// 3. They count towards the limit of the directory's owner.
+// Runs on the master's executor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "common/obs/background_tasks.h"
+#include "master/writing/service/snapshot_service.h"
+
+namespace picket {
+
+class SnapshotScheduler {
+ public:
+  static constexpr Nanos kShortestInterval = 1s;
+  static constexpr Nanos kLongestInterval = 24h * 3650;
+  static constexpr uint32_t kMaxKept = 400;
+  static constexpr size_t kMaxSchedules = 256;
+  static constexpr size_t kMaxSchedulesOfOwner = 32;  // unless a superuser sets them
+  static constexpr Nanos kRetryAfter = 1min;
+
+  // It serves the actions SCHEDULE and LIST_SCHEDULES of `snapshots`.
+  SnapshotScheduler(Env& env, MetaStore& store, const Serving& serving, Changes changes, Namespace& names,
+                    SnapshotService& snapshots, std::function<bool()> paused);
+
+  Task<> Run(BackgroundTasks::Reporter reporter);
+  // The schedules whose last attempt has failed.
+  size_t failing() const { return failures_.size(); }
+
+ private:
+  using Schedules = std::map<InodeId, record::SnapshotSchedule>;
+  struct Failure {
+    Error error;
+    Mono retry_at;
+  };
+  Result<Schedules> Load() const;
+  // The revisions of the snapshots that the directory's schedule has made, the oldest first.
+  std::vector<uint64_t> SnapshotsOf(InodeId directory) const;
+  Task<Result<proto::SnapshotResponse>> Serve(proto::SnapshotRequest request);
+  Result<proto::SnapshotResponse> Set(const proto::SnapshotRequest& request, Batch* batch);
+  Status CheckRoom(const Entry& directory, const proto::Caller& caller) const;
+  Task<Result<proto::SnapshotResponse>> List(proto::SnapshotRequest request) const;
+  Task<Status> Pass();
+  Task<Status> Follow(InodeId directory, record::SnapshotSchedule schedule);
+
+  Env& env_;
+  MetaStore& store_;
+  const Serving& serving_;
+  const Changes changes_;
+  Namespace& names_;
+  SnapshotService& snapshots_;
+  const std::function<bool()> paused_;
+  std::map<InodeId, Failure> failures_;
+  Signal changed_;
+};
+
+}  // namespace picket

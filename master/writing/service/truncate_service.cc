@@ -1,0 +1,151 @@
+#include "master/writing/service/truncate_service.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "common/base/inode_path.h"
+#include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/access/set_id.h"
+#include "master/metadata/namespace/content_tag.h"
+#include "master/metadata/namespace/quota/quota_limits.h"
+#include "master/writing/files/file_limits.h"
+#include "master/writing/files/session_access.h"
+#include "master/writing/files/session_claim.h"
+#include "master/writing/service/open_service.h"
+#include "master/writing/write/add_chunk.h"
+
+namespace picket {
+
+void TruncateService::Register(RpcServer* server) {
+  server->Handle<proto::TRUNCATE>([this](auto request, Mono deadline) { return Run(std::move(request), deadline); });
+}
+
+Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest& request,
+                                                    const SessionTable::Spec& spec) {
+  auto at = CheckAccess(names_, request);
+  if (!at) return Fail(at.error());
+  const Path& path = at->path;
+  PICKET_TRY(CheckOutsideTrash(path));
+  PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
+  const auto session = sessions_.Find(at->id);
+  Step step;
+  step.entry = std::move(*at->target);
+  record::Inode& inode = step.entry.inode;
+  if (step.entry.is_directory()) return Fail(Code::kIsDirectory, fmt::format("{} is a directory", path.Quoted()));
+  auto claim = JudgeClaim(path, session ? &*session : nullptr, spec, env_.Now());
+  if (!claim) return Fail(claim.error());
+  if (claim->way == Claim::Way::kAwait || (session && !session->open_chunks.empty())) {
+    step.recover = claim->reason.empty() ? "lease recovery for " + DescribeUser(spec.user)
+                                         : claim->reason + ", to truncate the file";
+    return step;
+  }
+  if (request.may_grow() && request.length() > AddChunk::kMaxFileBytes) {
+    return Fail(Error(Code::kInvalidArgument, fmt::format("{} cannot have {} bytes; the limit is {}", path.Quoted(),
+                                                          request.length(), AddChunk::kMaxFileBytes))
+                    .WithDetail(ErrorDetail::kTooLarge));
+  }
+  if (request.length() > inode.length() && !request.may_grow()) {
+    return Fail(Error(Code::kInvalidArgument, fmt::format("{} has {} bytes and cannot be cut to {}", path.Quoted(),
+                                                          inode.length(), request.length()))
+                    .WithDetail(ErrorDetail::kBeyondEnd)
+                    .WithNextStep("to make it longer, write beyond its end: picket write --offset"));
+  }
+  if (request.length() == inode.length()) return step;
+  const bool cuts_a_chunk = request.length() < inode.length() && request.length() % inode.chunk_size() != 0;
+  if (cuts_a_chunk && check_not_lost_) PICKET_TRY(check_not_lost_(step.entry.id, request.length() / inode.chunk_size()));
+  PICKET_TRY(QuotaLimits(names_).CheckTruncation(step.entry, request.length()));
+  ClearSetIdOnWrite(spec.user, &inode);
+  DropContentTag(&inode);
+  sessions_.NoteEnd(step.entry.id, claim->reason + ", to truncate the file");
+  sessions_.Drop(&step.batch, step.entry.id, !claim->own_writer);
+  SessionTable::Spec own = spec;
+  own.inode = step.entry.id;
+  sessions_.Open(&step.batch, own);
+  const SessionTable::Session fenced =
+      sessions_.BeginRecovery(&step.batch, step.entry.id, fmt::format("it is cut to {} bytes", request.length()));
+  inode.set_generation(fenced.generation.value);
+  inode.set_truncate_to(request.length());
+  if (request.length() > inode.length()) {
+    inode.set_length(request.length());  // the recovery then finds nothing to cut, and closes the file
+    names_.PutInode(&step.batch, &step.entry);
+  } else {
+    names_.PutUnchanged(&step.batch, step.entry);
+  }
+  step.begun = true;
+  return step;
+}
+
+Task<Result<proto::TruncateResponse>> TruncateService::Run(proto::TruncateRequest request, Mono deadline) {
+  SessionTable::Spec spec;
+  spec.holder = ClientId(request.holder());
+  spec.writer_id = request.writer_id();
+  spec.user = SessionUserOf(names_, request.caller());
+  sessions_.SetFences(request.caller(), &spec);
+  const Status good = sessions_.CheckSpec(spec);
+  for (;;) {
+    auto admitted = co_await changes_.Admit<proto::TruncateResponse>(request, proto::TRUNCATE);
+    if (!admitted) co_return Fail(admitted.error());
+    if (admitted->answer) {
+      auto ended = co_await Ended(std::move(request), std::move(*admitted->answer), deadline);
+      co_return ended;
+    }
+    // From here to Stage without a co_await: what is read is what is changed.
+    Result<Step> step = good ? Look(request, spec) : Fail(good.error());
+    if (!step) {
+      auto refusal = co_await changes_.Refuse(request.mutation(), step.error());
+      co_return Fail(std::move(refusal));
+    }
+    if (step->recover.empty()) {
+      proto::TruncateResponse response;
+      if (step->begun) response.mutable_status()->set_inode(step->entry.id.value);
+      else *response.mutable_status() = files_.StatusOf(step->entry);
+      auto begun = co_await changes_.Commit(std::move(step->batch), request.mutation(), proto::TRUNCATE, std::move(response));
+      if (!begun) co_return Fail(begun.error());
+      auto ended = co_await Ended(std::move(request), std::move(*begun), deadline);
+      co_return ended;
+    }
+    Recoverer::Ask ask;
+    ask.inode = step->entry.id;
+    ask.reason = std::move(step->recover);
+    ask.deadline = deadline;
+    auto closed = co_await recover_(std::move(ask));
+    if (!closed && closed.error().code != Code::kNotFound) {
+      auto refusal = co_await changes_.Refuse(request.mutation(), closed.error());
+      co_return Fail(std::move(refusal));
+    }
+  }
+}
+
+Task<Result<proto::TruncateResponse>> TruncateService::Ended(proto::TruncateRequest request, proto::TruncateResponse begun,
+                                                             Mono deadline) {
+  if (begun.status().type() != proto::FILE_TYPE_UNKNOWN) co_return begun;
+  const InodeId inode(begun.status().inode());
+  auto entry = names_.Get(inode);
+  // The file's first name may be one that the caller does not know.
+  const auto for_caller = [by_inode = request.path().starts_with(kAtPathPrefix)](Entry file) {
+    file.anonymous = by_inode || Namespace::HasOtherNames(file.inode);
+    return file;
+  };
+  if (entry && entry->inode.has_truncate_to()) {
+    Recoverer::Ask ask;
+    ask.inode = inode;
+    ask.reason = fmt::format("it is cut to {} bytes", entry->inode.truncate_to());
+    ask.truncate_to = entry->inode.truncate_to();
+    ask.deadline = deadline;
+    ask.then = [this, for_caller, mutation = request.mutation()](Batch* batch, Entry* closed) -> Status {
+      proto::TruncateResponse response;
+      *response.mutable_status() = ToFileStatus(for_caller(*closed), false);
+      changes_.Remember(batch, mutation, proto::TRUNCATE, &response);
+      return {};
+    };
+    entry = co_await recover_(std::move(ask));
+  }
+  if (!entry) co_return Fail(entry.error());
+  *begun.mutable_status() = files_.StatusOf(for_caller(*entry));
+  begun.set_revision(std::max(begun.revision(), store_.revision()));
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return begun;
+}
+
+}  // namespace picket

@@ -1,0 +1,140 @@
+#include "master/writing/service/xattr_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "common/base/utf8.h"
+#include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/events.h"
+#include "master/metadata/store/keys.h"
+#include "master/writing/service/object_attributes.h"
+
+namespace picket {
+namespace {
+
+constexpr std::string_view kUser = "user.";
+constexpr std::string_view kTrusted = "trusted.";
+constexpr std::string_view kRaw = "raw.";
+
+Error NoSuch(const Path& path, std::string_view name) {
+  return Error(Code::kNotFound, fmt::format("{} has no attribute {}", path.Quoted(), Quoted(name)))
+      .WithDetail(ErrorDetail::kNoXattr);
+}
+
+// I269.
+Status CheckXattrUser(const Namespace& names, const proto::Caller& caller, const Path& path, std::string_view name) {
+  if (!name.starts_with(kTrusted) || IsSuperuser(names.superusers(), caller) || PICKET_MUTANT(xattr_trusted)) return {};
+  return Fail(Error(Code::kPermissionDenied, fmt::format("{}: user {} may not read or change the attribute {}",
+                                                         path.Quoted(), Quoted(caller.user()), Quoted(name)))
+                  .WithNextStep("ask a superuser, or begin its name with 'user.'"));
+}
+
+}  // namespace
+
+Status CheckXattrName(std::string_view name) {
+  if (name.empty()) return Fail(Code::kInvalidArgument, "an attribute needs a name");
+  if (!IsUtf8(name) || name.contains('\0') || name.size() > kMaxNameBytes) {
+    return Fail(Code::kInvalidArgument, fmt::format("the name of an attribute is up to {} bytes of UTF-8 without NUL, "
+                                                    "not {}",
+                                                    kMaxNameBytes, Quoted(name)));
+  }
+  for (const std::string_view space : {kUser, kTrusted, kRaw}) {
+    if (name.starts_with(space) && name.size() > space.size()) return {};
+  }
+  return Fail(Error(Code::kUnsupported, fmt::format("the attribute {} is not in a supported namespace", Quoted(name)))
+                  .WithNextStep("begin its name with 'user.'"));
+}
+
+Status CheckXattrLimits(const Path& path, const record::Xattrs& xattrs) {
+  size_t bytes = 0;
+  for (const auto& xattr : xattrs.xattrs()) bytes += xattr.name().size() + xattr.value().size();
+  const bool fits = xattrs.xattrs_size() <= XattrService::kMaxXattrs && bytes <= XattrService::kMaxBytes;
+  if (fits || PICKET_MUTANT(xattr_bounds)) return {};
+  return Fail(Error(Code::kInvalidArgument,
+                    fmt::format("{} would have {} attributes of {} bytes; the limits are {} and {}", path.Quoted(),
+                                xattrs.xattrs_size(), bytes, XattrService::kMaxXattrs, XattrService::kMaxBytes))
+                  .WithDetail(ErrorDetail::kTooLarge)
+                  .WithNextStep("remove some (picket setfattr -x), or keep it in a file"));
+}
+
+void XattrService::Register(RpcServer* server) {
+  server->Handle<proto::XATTR>([this](auto request, Mono) { return Run(std::move(request)); });
+}
+
+Task<Result<proto::XattrResponse>> XattrService::Run(proto::XattrRequest request) {
+  if (request.action() != proto::XattrRequest::GET) {
+    auto changed = co_await changes_.Run<proto::XattrRequest, proto::XattrResponse>(
+        std::move(request), proto::XATTR, [this](const auto& r, Batch* batch) { return Change(r, batch); });
+    co_return changed;
+  }
+  auto got = Get(request);
+  if (got) got->set_revision(store_.revision());
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return got;
+}
+
+Result<proto::XattrResponse> XattrService::Get(const proto::XattrRequest& request) const {
+  const auto at = files_.OrInGrace(CheckAccess(names_, request), request.caller(), request.path());
+  if (!at) return Fail(at.error());
+  PICKET_TRY(at->CheckExists());
+  auto present = XattrsOf(store_, *at->target);
+  if (!present) return Fail(present.error());
+  const std::string& name = request.xattr().name();
+  PICKET_TRY(CheckXattrUser(names_, request.caller(), at->path, name));
+  proto::XattrResponse response;
+  response.set_knows_must_exist(true);
+  for (auto& xattr : *present->mutable_xattrs()) {
+    if (!name.empty() && xattr.name() != name) continue;
+    if (!CheckXattrUser(names_, request.caller(), at->path, xattr.name())) continue;
+    proto::Xattr* out = response.add_xattrs();
+    out->set_name(std::move(*xattr.mutable_name()));
+    out->set_value(std::move(*xattr.mutable_value()));
+  }
+  if (!name.empty() && response.xattrs().empty()) return Fail(NoSuch(at->path, name));
+  return response;
+}
+
+Result<proto::XattrResponse> XattrService::Change(const proto::XattrRequest& request, Batch* batch) {
+  const std::string& name = request.xattr().name();
+  PICKET_TRY(CheckXattrName(name));
+  auto resolved = CheckAccess(names_, request);
+  if (!resolved) return Fail(resolved.error());
+  const Path& path = resolved->path;
+  PICKET_TRY(CheckXattrUser(names_, request.caller(), path, name));
+  PICKET_TRY(files_.CheckTarget(request.conditions(), *resolved));
+  std::optional<Entry>& entry = resolved->target;
+  auto present = XattrsOf(store_, *entry);
+  if (!present) return Fail(present.error());
+  auto* all = present->mutable_xattrs();
+  const auto at = std::ranges::lower_bound(*all, name, {}, [](const auto& xattr) -> const std::string& { return xattr.name(); });
+  const bool is_there = at != all->end() && at->name() == name;
+  if (request.has_must_exist() && request.must_exist() != is_there && !PICKET_MUTANT(xattr_must_exist)) {
+    if (!is_there) return Fail(NoSuch(path, name));
+    return Fail(Code::kAlreadyExists, fmt::format("{} already has the attribute {}", path.Quoted(), Quoted(name)));
+  }
+  if (request.action() == proto::XattrRequest::REMOVE) {
+    if (!is_there) return Fail(NoSuch(path, name));
+    all->erase(at);
+  } else if (is_there) {
+    at->set_value(request.xattr().value());
+  } else {
+    const auto place = at - all->begin();
+    auto* added = all->Add();
+    added->set_name(name);
+    added->set_value(request.xattr().value());
+    std::rotate(all->begin() + place, all->end() - 1, all->end());
+  }
+  if (request.action() == proto::XattrRequest::SET) PICKET_TRY(CheckXattrLimits(path, *present));
+  PutXattrs(batch, *present, &*entry);
+  names_.PutInode(batch, &*entry);
+  const bool removed = request.action() == proto::XattrRequest::REMOVE;
+  NamespaceEvent event = EventOf(EventKind::kAttributes, *entry, removed ? kEventXattrRemoved : kEventXattrSet);
+  event.detail = name;
+  NoteEventAtEachName(names_, batch, event, *entry, path);
+  return proto::XattrResponse();
+}
+
+}  // namespace picket
