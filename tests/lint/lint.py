@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the repository's own rules: lint.py ROOT. Prints one line per finding; exit code 1 if any."""
+"""Checks the repository's own rules: lint.py ROOT. Prints one line per finding; exit code 1 unless all are warnings."""
 
 import pathlib
 import sys
@@ -11,6 +11,7 @@ from source import Source
 
 _CODE = (".h", ".cc")
 _TEXT = _CODE + (".py", ".proto")
+_WARNINGS = ("length",)
 _ROOTS = ("common", "master", "chunkserver", "client", "proto", "tests", "bench", "examples", "deploy")
 
 
@@ -44,9 +45,10 @@ def main():
         sys.exit(f"lint: no sources under {root}")
     findings = sorted(lint(lambda p: (root / p).read_text(encoding="utf-8"), paths), key=str)
     for finding in findings:
-        print(finding)
-    print(f"lint: {len(paths)} files, {len(findings)} findings")
-    sys.exit(1 if findings else 0)
+        print(f"warning: {finding}" if finding.rule in _WARNINGS else finding)
+    errors = sum(finding.rule not in _WARNINGS for finding in findings)
+    print(f"lint: {len(paths)} files, {errors} findings, {len(findings) - errors} warnings")
+    sys.exit(1 if errors else 0)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,10 @@
 #!/usr/bin/env python3
 """Every rule must flag what it is for, and leave its look-alikes alone."""
 
+import pathlib
+import subprocess
+import sys
+import tempfile
 import unittest
 
 import bans
@@ -217,6 +221,15 @@ class LintSelfTest(unittest.TestCase):
     def test_findings_name_the_line(self):
         files = {"master/x.cc": "int a;\n\nstd::mutex m;\n"}
         self.assertEqual([f.line for f in lint.lint(files.get, list(files))], [3])
+
+    def test_a_long_file_is_a_warning_and_hides_no_error(self):
+        for last_line, code in (("int a;", 0), ("std::mutex m;", 1)):
+            with self.subTest(last_line), tempfile.TemporaryDirectory() as root:
+                pathlib.Path(root, "master").mkdir()
+                pathlib.Path(root, "master/x.cc").write_text("\n" * 700 + last_line)
+                done = subprocess.run([sys.executable, "-B", lint.__file__, root], capture_output=True, text=True)
+                self.assertEqual(done.returncode, code, done.stderr)
+                self.assertIn("warning: master/x.cc", done.stdout)
 
     def test_every_simulated_layer_is_a_layer(self):
         self.assertLessEqual(layers.SIMULATED, set(layers._ALLOWED))

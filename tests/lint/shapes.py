@@ -35,7 +35,7 @@ def _unordered_names(code):
 
 def check_length(source):
     if len(source.lines) > MAX_LINES + 1:
-        yield source.finding(MAX_LINES + 1, "length", f"{len(source.lines)} lines: past {MAX_LINES} there is a seam to cut at")
+        yield source.finding(MAX_LINES + 1, "length", f"{len(source.lines) - 1} lines; split the file if it has more than one job")
 
 
 def check_unordered(source, header):
