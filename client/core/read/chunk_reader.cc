@@ -88,15 +88,13 @@ ChunkReader::ChunkReader(Env& env, std::shared_ptr<Shared> shared, std::shared_p
       shared_(std::move(shared)) {}
 
 std::shared_ptr<ReadReports::Reader> ChunkReader::BeginReading(FileView file) {
-  auto reader = std::make_shared<ReadReports::Reader>(shared_->reports, master_, file);
-  reader->NoteProgress();
-  return reader;
+  return shared_->reports->Begin(master_, file);
 }
 
 // ---- where it is -----------------------------------------------------------------------------------
 
 void ChunkReader::Remember(const proto::GetFileResponse& file) {
-  shared_->reports->set_read_grace(file.read_grace_ms() * 1ms);
+  shared_->reports->SetReadGrace(file.read_grace_ms() * 1ms);
   for (auto& place : PlacesOf(file)) cache_.Put(user_, FileView(file.status()), std::move(place));
 }
 
@@ -139,7 +137,7 @@ Task<Result<ChunkPlace>> ChunkReader::Find(std::shared_ptr<ChunkReader> self, Fi
   const proto::GetFileRequest request = LocateRequest(file, index, kLocatePage);
   auto answer = co_await self->master_->Read<proto::GetFileResponse>(proto::GET_FILE, request, deadline);
   if (!answer) co_return Fail(std::move(answer).error());
-  self->shared_->reports->set_read_grace(answer->read_grace_ms() * 1ms);
+  self->shared_->reports->SetReadGrace(answer->read_grace_ms() * 1ms);
   std::optional<ChunkPlace> found;
   for (auto& place : PlacesOf(*answer)) {
     if (place.index == index) found = place;

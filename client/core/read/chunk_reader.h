@@ -80,7 +80,7 @@ class ChunkReader {
   static Task<Result<SalvagedBytes>> ReadWhatIsLeft(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index,
                                                     uint64_t offset, uint64_t size);
 
-  // The file outlasts its replacement for as long as the result is held and is told of progress.
+  // The file outlasts its replacement for as long as the result is held.
   std::shared_ptr<ReadReports::Reader> BeginReading(FileView file);
 
   // These ask the master for a page of a file's chunks; where they are is remembered.

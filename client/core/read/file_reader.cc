@@ -55,7 +55,6 @@ Task<Result<ChunkBytes>> FileReader::InSlot(std::shared_ptr<Slots> slots, Task<R
 }
 
 Task<Result<ChunkBytes>> FileReader::ReadPiece(uint64_t offset, uint64_t size, uint64_t lane) const {
-  reading_->NoteProgress();
   const uint64_t chunk_size = status_.chunk_size();
   const bool in_open = open_end_ > offset && open_end_ / chunk_size == offset / chunk_size;
   const uint64_t least = in_open ? std::min(size, open_end_ - offset) : 0;
@@ -129,7 +128,6 @@ PieceStream& FileReader::Stream() {
 }
 
 Task<Result<Buffer>> FileReader::Read() {
-  reading_->NoteProgress();
   if (growing_ && Stream().position() >= length_) PICKET_CO_TRY(co_await LookAgain());
   PieceStream& stream = Stream();
   stream.set_end(length_);

@@ -56,7 +56,6 @@ class PieceStream {
               FileView file)
       : PieceStream(env, range, chunk_size, budget,
                     [chunks, file, chunk_size, reading = chunks->BeginReading(file)](uint64_t at, uint64_t size) {
-                      reading->NoteProgress();
                       return ChunkReader::Read(chunks, file, at / chunk_size, at % chunk_size, size);
                     }) {}
 

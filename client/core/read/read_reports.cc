@@ -9,31 +9,30 @@
 namespace picket {
 
 // A snapshot keeps its files by itself.
-bool ReadReports::Reader::NeedsReports() const {
-  return reports_->read_grace_ > 0s && file_.as_of == 0 && !PICKET_MUTANT(client_reports_reads);
+bool ReadReports::Reader::NeedsReports() const { return file_.as_of == 0 && !PICKET_MUTANT(client_reports_reads); }
+
+std::shared_ptr<ReadReports::Reader> ReadReports::Begin(std::shared_ptr<MasterClient> user, FileView file) {
+  auto reader = std::make_shared<Reader>(shared_from_this(), std::move(user), file);
+  if (!reader->NeedsReports()) return reader;
+  if (readers_.size() >= drop_at_size_) DropEnded();
+  readers_.push_back(reader);
+  Start();
+  return reader;
 }
 
-void ReadReports::Reader::NoteProgress() {
-  if (!NeedsReports()) return;
-  progressed_ = reports_->env_.Now();
-  if (std::exchange(active_, true)) return;
-  if (reports_->readers_.size() >= reports_->drop_at_size_) reports_->DropEndedAndIdle();
-  reports_->readers_.push_back(weak_from_this());
-  reports_->Start();
+void ReadReports::SetReadGrace(Nanos period) {
+  read_grace_ = period;
+  if (!readers_.empty()) Start();
 }
 
 void ReadReports::Reader::ReportOnce() {
-  if (!NeedsReports() || reports_->reported_once_ >= kMaxReportedOnce) return;
+  if (!NeedsReports() || reports_->read_grace_ == 0s || reports_->reported_once_ >= kMaxReportedOnce) return;
   if (reports_->AddToNextReport(*this)) ++reports_->reported_once_;
   reports_->Start();
 }
 
-void ReadReports::DropEndedAndIdle() {
-  std::erase_if(readers_, [now = env_.Now()](const std::weak_ptr<Reader>& entry) {
-    const auto reader = entry.lock();
-    if (reader) reader->active_ = now - reader->progressed_ < kIdleAfter;
-    return !reader || !reader->active_;
-  });
+void ReadReports::DropEnded() {
+  std::erase_if(readers_, [](const std::weak_ptr<Reader>& reader) { return reader.expired(); });
   drop_at_size_ = (2 * readers_.size()) + 16;
 }
 
@@ -44,13 +43,13 @@ bool ReadReports::AddToNextReport(const Reader& reader) {
 }
 
 void ReadReports::Start() {
-  if (!std::exchange(running_, true)) env_.Spawn(Run(shared_from_this()));
+  if (read_grace_ > 0s && !std::exchange(running_, true)) env_.Spawn(Run(shared_from_this()));
 }
 
 Task<> ReadReports::Run(std::shared_ptr<ReadReports> self) {
-  while (!self->readers_.empty() || !self->next_report_.empty()) {
+  while ((self->read_grace_ > 0s && !self->readers_.empty()) || !self->next_report_.empty()) {
     co_await self->env_.Sleep(std::clamp(self->read_grace_ / 4, kMinInterval, kMaxInterval));
-    self->DropEndedAndIdle();
+    self->DropEnded();
     for (const auto& entry : self->readers_) {
       if (const auto reader = entry.lock()) self->AddToNextReport(*reader);
     }

@@ -16,16 +16,12 @@ namespace picket {
 
 class ReadReports : public std::enable_shared_from_this<ReadReports> {
  public:
-  // A reader that has made no progress for this long is not reported until it goes on.
-  static constexpr Nanos kIdleAfter = 1min;
-
-  // One reader of one file. Its reports end when it is destroyed.
-  class Reader : public std::enable_shared_from_this<Reader> {
+  // One reader of one file. It is reported until it is destroyed: buffers hide the progress of a slow consumer.
+  class Reader {
    public:
     Reader(std::shared_ptr<ReadReports> reports, std::shared_ptr<MasterClient> user, FileView file)
         : reports_(std::move(reports)), user_(std::move(user)), file_(file) {}
 
-    void NoteProgress();
     // Puts the file into the next report even if this reader is gone by then. For a client that reads a file in many
     // short requests.
     void ReportOnce();
@@ -37,14 +33,13 @@ class ReadReports : public std::enable_shared_from_this<ReadReports> {
     const std::shared_ptr<ReadReports> reports_;
     const std::shared_ptr<MasterClient> user_;
     const FileView file_;
-    Mono progressed_;
-    bool active_ = false;
   };
 
   explicit ReadReports(Env& env) : env_(env) {}
 
   // As the master states it. Nothing is reported while it is 0, as it is with a master of release 0.4.0 or older.
-  void set_read_grace(Nanos period) { read_grace_ = period; }
+  void SetReadGrace(Nanos period);
+  std::shared_ptr<Reader> Begin(std::shared_ptr<MasterClient> user, FileView file);
 
  private:
   static constexpr Nanos kMinInterval = 100ms;
@@ -57,7 +52,7 @@ class ReadReports : public std::enable_shared_from_this<ReadReports> {
     std::set<InodeId> files;
   };
 
-  void DropEndedAndIdle();
+  void DropEnded();
   // False if the next report has the file already.
   bool AddToNextReport(const Reader& reader);
   void Start();

@@ -72,7 +72,6 @@ Task<Result<RecordReader::Step>> RecordReader::FindFrame(RecordHeader* header) {
 }
 
 Task<Result<std::optional<RecordReader::Record>>> RecordReader::Next() {
-  reading_->NoteProgress();
   bool looked = false;
   while (true) {
     Step step = Step::kNextChunk;

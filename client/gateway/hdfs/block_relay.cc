@@ -56,9 +56,7 @@ Task<Status> RelayFrom(Context& context, ByteStream& stream, const ChunkPlace& c
   auto* const relay = conn ? dynamic_cast<PayloadRelay*>(conn->get()) : nullptr;
   if (relay == nullptr) co_return Status();
   auto offset = static_cast<uint64_t>(packet->offset());
-  // The ordinary reader also reports the progress of a slow client to the master.
-  const Mono until = context.env.Now() + (ReadReports::kIdleAfter / 2);
-  for (uint64_t asked = offset; offset < end && context.env.Now() < until; offset += kRelayedPacketBytes) {
+  for (uint64_t asked = offset; offset < end; offset += kRelayedPacketBytes) {
     // Several requests at once wake the chunkserver once.
     const bool refill = asked - offset <= kRelayAheadBytes / 2;
     for (; refill && asked < std::min(end, offset + kRelayAheadBytes); asked += kRelayedPacketBytes) {

@@ -35,7 +35,8 @@ struct BlockRange : PieceStream {
   uint64_t index = 0;
 };
 
-// What is kept of a block that was sent, until the client has read it to its end.
+// What is kept of the last block that a connection has sent. Java confirms a block as soon as it has buffered the last
+// packet, but it keeps the connection until the application has read that packet.
 struct SentBlock {
   uint64_t relayed = 0;  // the key to confirm; 0 if nothing was relayed
   std::shared_ptr<ReadReports::Reader> reading;
@@ -111,7 +112,6 @@ Task<Status> SendBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::Read
       const auto chunk = range->chunks->Cached(range->file, range->index);
       if (chunk) sent->relayed = co_await BeginRelay(hdfs, request.header());
       if (sent->relayed != 0) PICKET_CO_TRY(co_await RelayPackets(context, stream, *chunk, bytes.from, end, &header));
-      sent->reading->NoteProgress();
       range->Seek(request.header().base().block().id() + static_cast<uint64_t>(header.offset()));
     }
     if (range->done()) continue;
@@ -215,11 +215,11 @@ Task<bool> AdmitDataClient(Context& context, ByteStream& stream) {
 }
 
 // Returns whether the connection can take another operation.
-Task<bool> ServeDataOp(HdfsContext* hdfs, ByteStream* stream) {
+Task<bool> ServeDataOp(HdfsContext* hdfs, ByteStream* stream, SentBlock* sent) {
   Context* const context = &hdfs->context;
   std::string_view name = "other";
-  SentBlock sent;
-  const Status done = co_await RunDataOp(*hdfs, *stream, &name, &sent);
+  sent->relayed = 0;
+  const Status done = co_await RunDataOp(*hdfs, *stream, &name, sent);
   context->counters.Count("data", name, done.has_value());
   if (!done) {
     if (done.error().code == Code::kConnectionLost) co_return false;
@@ -237,7 +237,7 @@ Task<bool> ServeDataOp(HdfsContext* hdfs, ByteStream* stream) {
   const auto said = co_await stream->ReadDelimited(kMaxStatusBytes);
   hadoop::Number status;
   if (!said || !ParseMessage("the status", said->view(), &status)) co_return false;
-  if (status.value() == kChecksumsOk && sent.relayed != 0) hdfs->unconfirmed().Confirm(&context->env, sent.relayed);
+  if (status.value() == kChecksumsOk && sent->relayed != 0) hdfs->unconfirmed().Confirm(&context->env, sent->relayed);
   co_return true;
 }
 
@@ -247,8 +247,9 @@ Task<> ServeData(HdfsContext* hdfs, std::shared_ptr<ByteStream> stream) {
   Context* const context = &hdfs->context;
   if (context->options.secure() && !co_await AdmitDataClient(*context, *stream)) co_return;
   const Nanos idle_timeout = context->options.idle_timeout;
+  SentBlock sent;
   for (Nanos timeout = kRequestTimeout; co_await stream->AwaitRequest(timeout); timeout = idle_timeout) {
-    const bool reusable = co_await ServeDataOp(hdfs, stream.get());
+    const bool reusable = co_await ServeDataOp(hdfs, stream.get(), &sent);
     if (stream->at_stop == ByteStream::AtStop::kAwait) hdfs->ExpectNextStep();
     if (!reusable) co_return;
     stream->at_stop = ByteStream::AtStop::kLeaveOpen;

@@ -45,11 +45,11 @@ class SlowReaders(SecureTest):
 
         def read_until_grace_ends() -> bool:
             for path, read in readers.items():
-                received[path] += read(100 * KIB)
+                received[path] += read(10 * KIB)  # so what a client has buffered lasts longer than the grace period
             time.sleep(0.5)
             return not is_kept("/unread")
 
-        eventually(read_until_grace_ends, "the file without a reader is purged")
+        eventually(read_until_grace_ends, "the file without a reader is purged", seconds=240)
         self.assertEqual([path for path in paths if is_kept(path)], list(readers))
         for path, read in readers.items():
             for _ in range(len(DATA) // MIB):

@@ -96,18 +96,10 @@ TEST_F(LongTransfers, AMasterThatWasAwayWaitsForReports) {
   ReadSlowly(*reader);
 }
 
-TEST_F(LongTransfers, AnIdleReaderKeepsNothing) {
+TEST_F(LongTransfers, AReaderWhoseConsumerIsSlowKeepsItsFile) {
   const auto reader = OpenNew();
   PutObject("f");
-  world_.RunFor(ReadReports::kIdleAfter + 20s);
-  EXPECT_FALSE(IsKept());
-}
-
-TEST_F(LongTransfers, AReaderThatGoesOnIsReportedAgain) {
-  const auto reader = OpenNew();
-  world_.RunFor(2 * ReadReports::kIdleAfter);
-  Must(reader->ReadAt(0, 1));
-  PutObject("f");
+  world_.RunFor(10min);
   ReadSlowly(*reader);
 }
 
