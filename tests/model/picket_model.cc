@@ -21,12 +21,14 @@
 #include "tests/model/features/attachment_model.h"
 #include "tests/model/features/coding_model.h"
 #include "tests/model/features/group_model.h"
+#include "tests/model/features/guard_model.h"
 #include "tests/model/features/lock_model.h"
 #include "tests/model/features/object_model.h"
 #include "tests/model/features/order_model.h"
 #include "tests/model/features/packing_model.h"
 #include "tests/model/features/publish_model.h"
 #include "tests/model/features/put_model.h"
+#include "tests/model/features/queue_model.h"
 #include "tests/model/features/record_model.h"
 #include "tests/model/features/refusal_model.h"
 #include "tests/model/features/restore_model.h"
@@ -34,6 +36,7 @@
 #include "tests/model/features/sharing_model.h"
 #include "tests/model/features/stream_model.h"
 #include "tests/model/features/suspension_model.h"
+#include "tests/model/features/token_model.h"
 #include "tests/model/features/watch_model.h"
 #include "tests/model/search.h"
 
@@ -68,6 +71,9 @@ std::optional<SearchResult> Run(const std::string& model, const std::vector<std:
   if (model == "suspension") return RunSmall<SuspensionModel, SuspensionRules>(kSuspensionRules, assignments);
   if (model == "attachments") return RunSmall<AttachmentModel, AttachmentRules>(kAttachmentRules, assignments);
   if (model == "locks") return RunSmall<LockModel, LockRules>(kLockRules, assignments);
+  if (model == "guards") return RunSmall<GuardModel, GuardRules>(kGuardRules, assignments);
+  if (model == "tokens") return RunSmall<TokenModel, TokenRules>(kTokenRules, assignments);
+  if (model == "queue") return RunSmall<QueueModel, QueueRules>(kQueueRules, assignments);
   if (model == "publish") return RunSmall<PublishModel, PublishRules>(kPublishRules, assignments);
   if (model == "order") return RunSmall<OrderModel, OrderRules>(kOrderRules, assignments, kOrderBounds);
   if (model == "objects") return RunSmall<ObjectModel, ObjectRules>(kObjectRules, assignments);
@@ -137,6 +143,9 @@ std::vector<std::string> NeverTakenOut(const std::vector<Line>& lines) {
   add("suspension", std::span(kSuspensionRules));
   add("attachments", std::span(kAttachmentRules));
   add("locks", std::span(kLockRules));
+  add("guards", std::span(kGuardRules));
+  add("tokens", std::span(kTokenRules));
+  add("queue", std::span(kQueueRules));
   add("publish", std::span(kPublishRules));
   add("order", std::span(kOrderRules));
   add("objects", std::span(kObjectRules));
@@ -215,7 +224,8 @@ int main(int argc, char** argv) {
   CLI::App* run = app.add_subcommand("run", "one configuration");
   run->add_option("MODEL", model,
                   "chunk, puts, packing, sharing, suspension, records, sessions, streams, "
-                  "attachments, locks, order, objects, publish, coding, group, restore, archive, refusals or watch")
+                  "attachments, locks, guards, tokens, queue, order, objects, publish, "
+                  "coding, group, restore, archive, refusals or watch")
       ->required();
   run->add_option("FIELDS", assignments, "key=value");
   CLI::App* suite = app.add_subcommand("suite", "every configuration of a file: each must end as it says");
