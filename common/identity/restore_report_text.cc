@@ -33,6 +33,15 @@ std::string DescribeRestoredChunks(const proto::RestoreReport& report) {
   return text;
 }
 
+std::string DescribeRestoredGuards(const proto::RestoreReport& report) {
+  std::string text = fmt::format("Guards: {}; set any later ones again\n", report.guards());
+  for (const std::string& path : report.guarded_directories()) text += fmt::format("  on {}\n", Printable(path));
+  if (report.guards() > static_cast<uint64_t>(report.guarded_directories_size())) {
+    text += "  'picket guard ls' lists all of them\n";
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string DescribeRestore(const proto::RestoreReport& report) {
@@ -44,6 +53,7 @@ std::string DescribeRestore(const proto::RestoreReport& report) {
           ? fmt::format("Lost changes: at least {}, all after that time\n", report.seen_revision() - report.revision())
           : "Lost changes: none that a chunkserver has heard of; any made after that time\n";
   for (const std::string& warning : report.warnings()) text += fmt::format("Warning: {}\n", Printable(warning));
+  if (report.phase() == proto::RestoreReport::FINISHED) text += DescribeRestoredGuards(report);
   if (report.phase() == proto::RestoreReport::FINISHED) text += DescribeRestoredChunks(report);
   return text;
 }

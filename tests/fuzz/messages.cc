@@ -21,6 +21,7 @@
 #include "proto/fsck.pb.h"
 #include "proto/gateways.pb.h"
 #include "proto/group.pb.h"
+#include "proto/guards.pb.h"
 #include "proto/links.pb.h"
 #include "proto/machines.pb.h"
 #include "proto/many_names.pb.h"

@@ -13,6 +13,8 @@
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/metadata/namespace/upload_directories.h"
 #include "master/metadata/store/keys.h"
+#include "master/metadata/txn/duty_handle.h"
+#include "master/metadata/txn/load_rows.h"
 
 namespace picket {
 namespace {
@@ -72,7 +74,8 @@ Namespace::Namespace(Env& env, MetaStore& store, Superusers superusers)
       superusers_(std::move(superusers)),
       quotas_(env, store, *this),
       snapshots_(env, store),
-      retained_(env, store, quotas_, snapshots_) {
+      retained_(env, store, quotas_, snapshots_),
+      guards_(store) {
   store_.OnFailure([this] {
     if (auto loaded = LoadCount(); !loaded) PICKET_LOG(env_, kError, "inodes: {}", loaded.error().ToString());
   });
@@ -93,6 +96,7 @@ Task<Status> Namespace::Open() {
   PICKET_CO_TRY(co_await quotas_.Load());
   PICKET_CO_TRY(snapshots_.Load());
   PICKET_CO_TRY(co_await retained_.Load());
+  PICKET_CO_TRY(co_await LoadInSteps(&env_, &guards_));
   auto root = Get(kRootInode);
   if (root) co_return Status();
   if (root.error().code != Code::kNotFound) co_return Fail(root.error());
@@ -107,7 +111,7 @@ Task<Status> Namespace::Open() {
   PutInode(&batch, &made);
   SetGroupFromDirectory(&batch, true);  // an upgraded cluster lacks the row
   batch.Put(keys::Counter(kInodeCounter), keys::EncodeU64(++inode_count_));
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await DutyHandle(store_, MasterDuty::kStartUp).Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   co_return Status();
 }
@@ -227,7 +231,7 @@ Result<std::vector<std::optional<Entry>>> Namespace::MakeDirectories(Batch* batc
   if (free.empty()) return made;
   // A condition tells neighbours apart by create_revision: all but the last get that of an empty batch.
   uint64_t revision = store_.next_revision();
-  for (size_t i = 1; i < free.size(); ++i) PICKET_TRY(store_.Stage(Batch()));
+  for (size_t i = 1; i < free.size(); ++i) PICKET_TRY(store_.SkipRevision());
   Touch(batch, &directory, static_cast<int>(free.size()));
   for (const size_t i : free) {
     made[i] = NewInodeIn(batch, directory, kDirectoryInode, as);

@@ -20,6 +20,7 @@
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/rpc/deadline.h"
+#include "master/metadata/namespace/guards/guard_table.h"
 #include "master/metadata/namespace/path.h"
 #include "master/metadata/namespace/quota/quotas.h"
 #include "master/metadata/namespace/quota/retained_usage.h"
@@ -51,7 +52,11 @@ struct Entry {
 
 // What a path is resolved for, which decides the inodes that are read.
 enum class Purpose {
-  kLive,  // `directory` and `target`. A path in a snapshot is kPermissionDenied.
+  // `directory` and `target`, for any change. kPermissionDenied for a path in a snapshot and, if there is a caller, for
+  // one that a guard pins, or covers with a lock that the caller does not name (guards/guard_check.h).
+  kLive,
+  kInPlace,  // as kLive, for a change that leaves the target at its path, so it may be pinned
+  kExempt,   // as kLive, but no guard is judged
   kRead,  // `target`, which may be in a snapshot
   kId,    // only `id`; in a snapshot, `target` too
 };
@@ -71,6 +76,8 @@ struct Resolved {
   InodeId id;                      // of the target; 0 if there is none
   std::optional<Entry> directory;  // the parent, or else the deepest directory above that exists; of the root, itself
   std::optional<Entry> target;
+  InodeId guard;                   // the guarded directory on the path, if any; not set for kRead and kId
+  size_t guard_depth = 0;          // how many names lead to it
 
   const Entry* target_or_null() const { return target ? &*target : nullptr; }
   // Whether ResolveAfter can be faster from here than Resolve is from the root.
@@ -185,6 +192,8 @@ class Namespace {
   Quotas& quotas() { return quotas_; }
   const Snapshots& snapshots() const { return snapshots_; }
   Snapshots& snapshots() { return snapshots_; }
+  const GuardTable& guards() const { return guards_; }
+  GuardTable& guards() { return guards_; }
   const RetainedUsage& retained() const { return retained_; }
   RetainedUsage& retained() { return retained_; }
 
@@ -250,6 +259,7 @@ class Namespace {
  private:
   Status LoadCount();
   Status Walk(const proto::Caller* caller, Purpose purpose, Resolved* at) const;
+  Status FollowNames(const proto::Caller* caller, Purpose purpose, Resolved* at) const;
   Result<Resolved> ResolveAt(const proto::Caller* caller, InodeId start, std::string_view below, Purpose purpose,
                              Reveals reveals) const;
   Status CheckKept(uint64_t as_of) const;
@@ -262,6 +272,7 @@ class Namespace {
   Quotas quotas_;
   Snapshots snapshots_;
   RetainedUsage retained_;
+  GuardTable guards_;
   uint32_t last_inode_ = 0;  // of this epoch
   uint64_t inode_count_ = 0;
   bool group_from_directory_ = false;

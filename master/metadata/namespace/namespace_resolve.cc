@@ -9,6 +9,7 @@
 #include "common/base/mutation.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/guard_check.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/metadata/store/keys.h"
 
@@ -53,6 +54,8 @@ Result<Path> PresentPath(const Namespace& names, const proto::Caller* caller, co
   return Path::Parse(path->ToString().append(given.below));
 }
 
+bool IsLive(Purpose purpose) { return purpose != Purpose::kRead && purpose != Purpose::kId; }
+
 std::string_view CommonPrefix(std::string_view a, std::string_view b) {
   return {a.begin(), std::ranges::mismatch(a, b).in1};
 }
@@ -83,6 +86,10 @@ std::optional<Resolved> BranchOff(const Namespace& names, const Resolved& known,
   at->path = Path::Join(std::move(whole));
   at->depth = depth;
   at->id = directory->id;
+  if (known.guard_depth <= depth) {
+    at->guard = known.guard;
+    at->guard_depth = known.guard_depth;
+  }
   if (at->path.IsInSnapshot()) at->target = std::move(*directory);  // Walk would read the present one
   return at;
 }
@@ -173,6 +180,19 @@ Result<Path> Namespace::SurvivingPart(std::string_view path) const {
 }
 
 Status Namespace::Walk(const proto::Caller* caller, Purpose purpose, Resolved* at) const {
+  if (guards_.empty() || !IsLive(purpose)) return FollowNames(caller, purpose, at);
+  if (at->id != kRootInode && at->depth == 0) {
+    const auto above = GuardOfDirectory(*this, at->id);
+    if (!above) return Fail(above.error());
+    at->guard = *above;
+  }
+  PICKET_TRY(FollowNames(caller, purpose, at));
+  if (caller == nullptr || purpose == Purpose::kExempt) return {};
+  if (purpose == Purpose::kLive) PICKET_TRY(CheckNotPinned(*this, *caller, *at));
+  return CheckGuard(*this, *caller, *at);
+}
+
+Status Namespace::FollowNames(const proto::Caller* caller, Purpose purpose, Resolved* at) const {
   InodeId directory = at->id;
   if (directory != kRootInode && at->depth == 0) {
     const auto above = PathOf(directory);
@@ -185,9 +205,10 @@ Status Namespace::Walk(const proto::Caller* caller, Purpose purpose, Resolved* a
   }
   const bool checked = caller != nullptr && !IsSuperuser(superusers_, *caller) && !PICKET_MUTANT(access_enter);
   const bool in_snapshot = at->path.IsInSnapshot();
-  if (in_snapshot && purpose == Purpose::kLive) return CheckChangeable(at->path);
+  if (in_snapshot && IsLive(purpose)) return CheckChangeable(at->path);
   if (in_snapshot) PICKET_TRY(LoadEntry(store_, directory, &at->target));
   record::Dentry dentry;
+  const bool finds_guard = IsLive(purpose) && !guards_.empty();
   for (const std::vector<std::string>& names = at->path.names(); at->id && at->depth < names.size();) {
     directory = std::exchange(at->id, InodeId());
     if (in_snapshot) at->directory = std::exchange(at->target, std::nullopt);
@@ -208,9 +229,13 @@ Status Namespace::Walk(const proto::Caller* caller, Purpose purpose, Resolved* a
     const uint32_t type = in_snapshot ? at->target->inode.type() : dentry.type();
     at->blocked = ++at->depth < names.size() && type != kDirectoryInode;
     if (!at->blocked) at->id = in_snapshot ? at->target->id : InodeId(dentry.inode());
+    if (finds_guard && guards_.HasGuard(at->id)) {
+      at->guard = at->id;
+      at->guard_depth = at->depth;
+    }
   }
   if (at->blocked) at->target.reset();
-  if (purpose == Purpose::kLive) PICKET_TRY(LoadEntry(store_, directory, &at->directory));
+  if (IsLive(purpose)) PICKET_TRY(LoadEntry(store_, directory, &at->directory));
   if (!at->id || purpose == Purpose::kId) return {};
   PICKET_TRY(LoadEntry(store_, at->id, &at->target));
   if (HasOtherNames(at->target->inode)) SelectName(&*at->target, directory, at->path.name());

@@ -44,12 +44,15 @@ inline constexpr std::string_view kCodingPolicies = "C";  // directory that has 
 inline constexpr std::string_view kDeletedChunks = "D";  // deleted chunk from before a restore → its versions (Chunk)
 inline constexpr std::string_view kKeptFiles = "K";    // attachment, inode → empty
 inline constexpr std::string_view kRangeLocks = "L";   // inode, attachment → RangeLocks
+inline constexpr std::string_view kLockMarks = "M";    // path of a lock → LockMark; its creator, path → empty
 inline constexpr std::string_view kSchedules = "S";    // directory → SnapshotSchedule
 inline constexpr std::string_view kGrace = "G";        // readable_until_ns, inode → empty
 inline constexpr std::string_view kGateways = "W";     // RPC address → KnownGateway (gateways.proto)
 inline constexpr std::string_view kQuotaTrash = "T";   // quota, trashed_at_ns, inode → empty
 inline constexpr std::string_view kUploads = "U";      // path of the target, NUL, upload ID → Upload
 inline constexpr std::string_view kUploadCounts = "V";  // user → rows in kUploads (EncodeU64)
+inline constexpr std::string_view kGuards = "F";       // directory → Guard
+inline constexpr std::string_view kSentOrders = "O";   // number → SentOrder
 
 // In the table of counters: an operator adopted, and the next activation has this number.
 inline constexpr std::string_view kAdoptedEpoch = "adopted_epoch";
@@ -66,6 +69,8 @@ inline constexpr std::string_view kEverCoded = "ever_coded";
 inline constexpr std::string_view kNewFileGroup = "new_file_group";
 // In the same: the revision of the newest removal of a snapshot whose images have not all been looked at since.
 inline constexpr std::string_view kSnapshotSweep = "snapshot_sweep";
+// In the same: the number of lock marks; followed by "/" and a user, of those that this user has created.
+inline constexpr std::string_view kLockMarkCount = "lock_marks";
 // In the same: SnapshottableMarks.
 inline constexpr std::string_view kSnapshottable = "snapshottable";
 // In the same, followed by directories: what only snapshots retain there, as the `names` and `bytes` of a Quota.
@@ -121,6 +126,8 @@ inline std::string OwnTrash(int64_t expires_ns, InodeId id) {
   return internal::Key(kOwnTrash, static_cast<uint64_t>(expires_ns), id.value);
 }
 
+inline std::string Guard(InodeId directory) { return internal::Key(kGuards, directory.value); }
+inline std::string SentOrder(uint64_t number) { return internal::Key(kSentOrders, number); }
 inline std::string Schedule(InodeId directory) { return internal::Key(kSchedules, directory.value); }
 inline std::string Snapshot(uint64_t revision) { return internal::Key(kSnapshots, revision); }
 // The images of a row: a prefix. Names have no NUL, and the keys of the other tables in here are of one length.

@@ -7,12 +7,14 @@
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/identity/sequencer_text.h"
 #include "common/rpc/error_proto.h"
 #include "common/security/pki.h"
 #include "master/operations/audit/request_fields.h"
 #include "master/operations/gate/claims.h"
 #include "proto/attachments.pb.h"
 #include "proto/delegation.pb.h"
+#include "proto/guards.pb.h"
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
 #include "proto/security.pb.h"
@@ -116,6 +118,22 @@ void DescribeSender(const RpcRequest& request, bool admitted, AuditFields* out) 
   }
 }
 
+// The locks that the request names. Their sequencers are never logged, because a former holder could use them (I675).
+void DescribeLocks(const RpcRequest& request, AuditFields* out) {
+  const proto::Caller* const caller = ClaimsOf(request).caller;
+  if (caller == nullptr || caller->sequencers().empty()) return;
+  std::string paths;
+  std::string generations;
+  for (int i = 0; i < std::min(caller->sequencers_size(), kMaxSequencers); ++i) {
+    const auto lock = ParseSequencer(caller->sequencers(i));
+    if (!lock) continue;
+    const char* const separator = generations.empty() ? "" : ",";
+    paths.append(separator).append(PICKET_MUTANT(audit_no_sequencer) ? caller->sequencers(i) : lock->path());
+    generations.append(separator).append(Generation(lock->generation()).ToString());
+  }
+  out->Text("under_lock", paths).Text("lock_generation", generations);
+}
+
 // Such a request has done nothing, and its repetition is logged.
 bool IsRepeatedAtOnce(const Error& error) { return error.code == Code::kOvertaken; }
 
@@ -170,6 +188,9 @@ class AuditRecord final : public RequestRecord {
       line_.Text("op", proto::Method_IsValid(method_) ? proto::Method_Name(method_) : std::to_string(method_));
       return;
     }
+    DescribeLocks(request, &line_);
+    if (method_ == proto::GUARD)
+      resets_mark_ = request.As<proto::GuardRequest>().action() == proto::GuardRequest::RESET;
     if (method_ == proto::METADATA_BACKUP) routine_ = request.As<proto::MetadataBackupRequest>().offset() > 0;
     // An object exists only once it is closed. Its inode connects that line with the one that has its path.
     if (method_ == proto::CREATE) begins_object_ = request.As<proto::CreateRequest>().has_from_s3();
@@ -198,6 +219,9 @@ class AuditRecord final : public RequestRecord {
       if (reply) DescribeCredential(method_, reply->body, &line_);
       if (proto::CreateResponse created; reply && begins_object_ && created.ParseFromString(reply->body)) {
         line_.Text("inode", ToHex(created.status().inode()));
+      }
+      if (proto::GuardResponse reset; reply && resets_mark_ && reset.ParseFromString(reply->body)) {
+        for (const auto& former : reset.marks()) line_.Number("former_mark", former.token());
       }
       log_.Write(line_);
       return;
@@ -271,6 +295,7 @@ class AuditRecord final : public RequestRecord {
   bool routine_;
   const Namespace* const names_;
   bool begins_object_ = false;
+  bool resets_mark_ = false;
   AuditFields line_;  // with items, what their lines share
   std::vector<Item> items_;
 };
@@ -296,6 +321,7 @@ bool IsRoutine(proto::Method method) {
     case proto::OPEN_FILE_REPORT:
     case proto::LOCK_RANGE:
     case proto::TEST_LOCK:
+    case proto::WAIT_LOCK:
     case proto::RELEASE_KEPT:
     case proto::STAT_FILE_SYSTEM:
     case proto::CHECK_SEQUENCER:

@@ -31,6 +31,8 @@ constexpr auto kLoggedFields = std::to_array<std::string_view>({
     // Links and mounts.
     "special", "may_grow", "keep", "keep_replaced", "inodes", "attachment", "mount_point", "root", "mount_id",
     "mount_only",
+    // Locks.
+    "outside_token", "mark",
 });
 // clang-format on
 

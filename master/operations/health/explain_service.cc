@@ -9,9 +9,11 @@
 #include "common/base/shell_word.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/guard_check.h"
 #include "master/operations/health/explanation.h"
 #include "master/operations/health/snapshot_finder.h"
 #include "master/writing/files/describe_holder.h"
+#include "master/writing/guards/guard_listing.h"
 #include "proto/repair.pb.h"
 
 namespace picket {
@@ -28,6 +30,24 @@ std::string DescribeSurvival(const Margin& margin) {
                      margin[kRackLevel]);
 }
 
+// The guard that covers the path, or one that pins it.
+Status ExplainGuard(const Namespace& names, const SessionTable& sessions, const proto::ExplainRequest& request,
+                    proto::ExplainResponse* page) {
+  if (names.guards().empty() || !request.subject().starts_with('/')) return {};
+  const auto at = names.Resolve(&request.caller(), request.subject(), Purpose::kExempt);
+  if (!at) return at.error().detail == ErrorDetail::kInSnapshot ? Status() : Fail(at.error());
+  if (const Status free = CheckNotPinned(names, request.caller(), *at); !free) page->add_reasons(free.error().message);
+  if (!at->guard) return {};
+  const auto guard = GuardListing(names, sessions, request.caller()).Describe(at->guard, at->path);
+  if (!guard) return Fail(guard.error());
+  const std::string held = guard->holder().empty() ? "held" : "held by " + guard->holder();
+  AddFact(page, "guard",
+          fmt::format("{}, with the lock {} ({})", guard->path(), guard->lock(), guard->held() ? held : "not held"));
+  if (guard->arming()) page->add_reasons("its guard is being armed, so earlier writers may remain");
+  AddStep(page, fmt::format("picket lock {} -- COMMAND", ShellWord(guard->lock())), "runs a command that may change it");
+  return {};
+}
+
 }  // namespace
 
 void ExplainService::Register(RpcServer* server) {
@@ -41,6 +61,7 @@ Task<Result<proto::ExplainResponse>> ExplainService::Serve(proto::ExplainRequest
   auto page = co_await (request.subject().starts_with('/') ? ExplainPath(*at, request.caller(), deadline)
                                                            : Explain(request.subject(), request.caller(), deadline));
   if (page) {
+    PICKET_CO_TRY(ExplainGuard(names_, sessions_, request, &*page));
     page->set_revision(store_.revision());
     if (safe_mode_.mode() != proto::SafeModeResponse::OFF) {
       page->add_reasons(safe_mode_.Describe() + "; no replicas are copied or deleted");

@@ -9,6 +9,7 @@
 #include "common/base/mutation.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/conditions.h"
+#include "master/metadata/namespace/guards/guard_check.h"
 #include "master/writing/files/describe_holder.h"
 #include "master/writing/files/trash.h"
 
@@ -34,6 +35,7 @@ Result<Resolved> PlaceByDirectory(const Namespace& names, const proto::CreateReq
   auto at = names.Resolve(nullptr, PathAt(file.inode.replaces(), name), Purpose::kLive, Reveals::kLastName);
   if (HasLeftItsDirectory(at, file)) return Fail(DirectoryMoved(name));
   if (!at) return at;
+  PICKET_TRY(CheckNotPinned(names, request.caller(), *at));
   if (at->target && !request.caller().superuser()) {
     PICKET_TRY(CheckSticky(names, request.caller(), *at->directory, *at->target));
   }
@@ -88,7 +90,7 @@ proto::CreateRequest NotedRequest(const record::Inode& file, const std::optional
 
 Result<Resolved> PlaceToPublish(const Namespace& names, const proto::CreateRequest& request, const Entry& file) {
   if (!file.inode.has_publication() || PICKET_MUTANT(publish_path)) return PlaceByDirectory(names, request, file);
-  auto at = CheckAccess(names, request);
+  auto at = CheckAccessAtClose(names, request);
   // After a move, a refusal would be about some other directory.
   const bool moved = !at && at.error().code == Code::kPermissionDenied
                          ? HasLeftItsDirectory(names.Resolve(nullptr, request.path(), Purpose::kLive), file)

@@ -258,6 +258,14 @@ bool SessionTable::HasPendingIn(InodeId directory, InodeId except) const {
   return false;
 }
 
+std::set<InodeId> SessionTable::PendingIn(InodeId directory) const {
+  std::set<InodeId> files;
+  const std::string prefix = keys::Dentry(directory, "");
+  auto it = of_replaced_.lower_bound({prefix, InodeId()});
+  for (; it != of_replaced_.end() && it->first.starts_with(prefix); ++it) files.insert(it->second);
+  return files;
+}
+
 SessionTable::Session SessionTable::Open(Batch* batch, const Spec& spec) {
   PICKET_CHECK(!sessions_.contains(spec.inode));
   Session session;

@@ -189,6 +189,8 @@ class SessionTable {
   std::set<InodeId> MayReplace(InodeId directory, std::string_view name) const;
   // Whether a file other than `except` may get a name in the directory when it is closed.
   bool HasPendingIn(InodeId directory, InodeId except) const;
+  // The files that are known to get a name in the directory when they are closed.
+  std::set<InodeId> PendingIn(InodeId directory) const;
   // The file whose session was opened with that generation; 0 if there is none.
   InodeId OfFirstGeneration(Generation generation) const;
   // The exclusive sessions of that client on inodes above `after`, in their order, at most `limit`.

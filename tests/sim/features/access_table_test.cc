@@ -168,6 +168,8 @@ const AccessRow kAccessRows[] = {
     {proto::LIST_LEASES, "ListLeases", "under: '$D'", kNeedsR, Given::kLock},
     {proto::LIST_LEASES, "ListLeases", "", kNeedsR, Given::kLock, "$D/secret"},
     {proto::CHECK_SEQUENCER, "CheckSequencer", "text: 'picket1.x'", kAnybody},
+    {proto::GUARD, "Guard", "action: GET path: '$D/secret'", kNeedsX},
+    {proto::GUARD, "Guard", "action: SET path: '$D/sub' lock: '$D/secret'", kOwnerOnly},
     {proto::QUOTA, "Quota", "action: LIST path: '$D'", kNeedsR},
     {proto::QUOTA, "Quota", "action: LIST path: '/'", kNeedsR, Given::kQuota, "$D/sub"},
     {proto::QUOTA, "Quota", "action: SET path: '$D' max_names: 99", kSuperuserOnly},
@@ -184,6 +186,7 @@ const AccessRow kAccessRows[] = {
     {proto::EXPLAIN, "Explain", "subject: '$H'", kNeedsR, Given::kNothing, "secret"},
     {proto::DESCRIBE_CHUNK, "DescribeChunk", "chunk: $C", kNeedsR, Given::kNothing, "secret"},
 
+    {proto::WAIT_LOCK, "WaitLock", "holder: 7 waiter: 1", kAnybody},
     {proto::HELLO, "Hello", "", kAnybody},
     {proto::CLUSTER_REPORT, "ClusterReport", "", kAnybody},
     {proto::CLUSTER_STATUS, "ClusterStatus", "", kAnybody},

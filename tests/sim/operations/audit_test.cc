@@ -59,8 +59,8 @@ TEST_F(Audit, EveryMethodIsLoggedUnlessItIsRoutineAndNotDenied) {
 // A new text field may be a path or a secret. Add it to request_fields.cc, or to the list here.
 TEST(AuditedFields, EveryTextOfARequestIsLoggedOrLeftOutOnPurpose) {
   using google::protobuf::FieldDescriptor;
-  const std::set<std::string> left_out = {"addresses", "after",      "cursor",      "etcd_peer_url",
-                                          "groups",    "public_key", "start_after", "writer_id"};
+  const std::set<std::string> left_out = {"addresses",  "after",       "cursor",    "etcd_peer_url", "groups",
+                                          "public_key", "start_after", "writer_id", "after_path"};
   const auto check = [&](proto::Method method, const std::string& name) {
     if (MethodRule::Of(method).at_master == MethodRule::kNobody || IsRoutine(method)) return;
     const auto* type = google::protobuf::DescriptorPool::generated_pool()->FindMessageTypeByName(name);

@@ -12,6 +12,7 @@
 #include "master/metadata/namespace/access/set_id.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/buckets.h"
+#include "master/metadata/namespace/guards/guard_check.h"
 #include "master/metadata/namespace/special_files.h"
 #include "proto/acl.pb.h"
 #include "proto/coding.pb.h"
@@ -181,6 +182,36 @@ Result<Resolved> WithContent(Result<Resolved> at) {
   return at;
 }
 
+// In place, because moving a Resolved is expensive.
+void Require(const Status& allowed, Result<Resolved>* at) {
+  if (!allowed) *at = Fail(allowed.error());
+}
+
+// For a request that replaces files, and fails on a directory.
+void RequireReplaceable(const Namespace& names, const proto::Caller& caller, Result<Resolved>* at) {
+  if (*at && (*at)->target && names.guards().IsLock((*at)->id)) Require(CheckNotPinned(names, caller, **at), at);
+}
+
+Result<Resolved> CheckCreation(const Namespace& names, const proto::CreateRequest& request, Purpose purpose) {
+  const auto rule = [&](const Judge& judge, const Resolved& at) -> Status {
+    return request.overwrite() ? judge.MayOverwrite(at, request) : judge.MayCreate(*at.directory, request);
+  };
+  auto at = Judge(names, request.caller(), Reveals::kLastName).For(request).At(request.path(), purpose, rule);
+  if (request.overwrite()) RequireReplaceable(names, request.caller(), &at);
+  return at;
+}
+
+// Compared as a whole, so that an attribute that is added later needs the lock of a guard.
+bool SetsAtMostReplication(const proto::SetAttributesRequest& request) {
+  proto::SetAttributesRequest rest = request;
+  rest.clear_mutation();
+  rest.clear_path();
+  rest.clear_conditions();
+  rest.clear_caller();
+  rest.clear_replication();
+  return rest.ByteSizeLong() == 0;
+}
+
 }  // namespace
 
 bool IsGroupMember(const proto::Caller& caller, std::string_view group) {
@@ -243,7 +274,12 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirRequest& 
     if (at.target && request.has_from_s3()) return judge.MayChangeXattrs(*at.target);
     return at.target ? Status() : judge.MayCreate(*at.directory, request);
   };
-  return Judge(names, request.caller(), Reveals::kLastName).For(request).At(request.path(), Purpose::kLive, rule);
+  auto at = Judge(names, request.caller(), Reveals::kLastName).For(request).At(request.path(), Purpose::kExempt, rule);
+  if (!at || !at->guard) return at;
+  // `mkdir -p` of a directory that exists changes nothing, unless S3 could have removed it.
+  const bool changes = !at->target || request.has_from_s3() || at->target->inode.implicit();
+  if (changes) Require(CheckGuard(names, request.caller(), *at), &at);
+  return at;
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirManyRequest& request) {
@@ -251,14 +287,15 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirManyReque
     PICKET_TRY(judge.Has(entry, kMayEnter, "enter"));
     return judge.MayCreate(entry, request);
   };
-  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.directory(), Purpose::kRead, rule);
+  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.directory(), Purpose::kInPlace, rule);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::CreateRequest& request) {
-  const auto rule = [&](const Judge& judge, const Resolved& at) -> Status {
-    return request.overwrite() ? judge.MayOverwrite(at, request) : judge.MayCreate(*at.directory, request);
-  };
-  return Judge(names, request.caller(), Reveals::kLastName).For(request).At(request.path(), Purpose::kLive, rule);
+  return CheckCreation(names, request, Purpose::kInPlace);
+}
+
+Result<Resolved> CheckAccessAtClose(const Namespace& names, const proto::CreateRequest& request) {
+  return CheckCreation(names, request, Purpose::kExempt);
 }
 
 // UploadTable::Find checks the owner of an upload that exists.
@@ -266,17 +303,18 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::UploadRequest&
   const auto rule = [&](const Judge& judge, const Resolved& at) {
     return request.action() == proto::UploadRequest::BEGIN ? judge.MayOverwrite(at, request) : Status();
   };
-  return Judge(names, request.caller()).InBucket(request.from_s3()).At(request.path(), Purpose::kLive, rule);
+  const Purpose purpose = request.action() == proto::UploadRequest::GET ? Purpose::kExempt : Purpose::kInPlace;
+  return Judge(names, request.caller()).InBucket(request.from_s3()).At(request.path(), purpose, rule);
 }
 
 Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const proto::RenameRequest& request) {
   const Judge judge(names, request.caller(), Reveals::kLastName);
   auto from = judge.At(request.from(), Purpose::kLive, &Judge::MayRemove);
   if (!from) return Fail(from.error());
-  auto to = names.Resolve(&request.caller(), request.to(), Purpose::kLive, Reveals::kLastName);
+  auto to = names.Resolve(&request.caller(), request.to(), Purpose::kInPlace, Reveals::kLastName);
   if (to && request.into_directory() && to->target && to->target->is_directory() && !from->path.is_root()) {
     // As text, because it may become too long.
-    to = names.Resolve(&request.caller(), to->path.Child(from->path.name()).ToString(), Purpose::kLive, Reveals::kLastName);
+    to = names.Resolve(&request.caller(), to->path.Child(from->path.name()).ToString(), Purpose::kInPlace, Reveals::kLastName);
   }
   if (!to) return Fail(to.error());
   if (!judge.superuser()) {
@@ -288,6 +326,7 @@ Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const 
       PICKET_TRY(judge.About(*from).Has(*moved, kMayWrite, "move"));
     }
   }
+  if (!names.guards().empty()) PICKET_TRY(CheckGuardedRename(names, request, *from, *to));
   return Result<std::pair<Resolved, Resolved>>(std::in_place, std::move(*from), std::move(*to));
 }
 
@@ -297,7 +336,14 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::DeleteRequest&
     return request.user().empty() ? Status() : judge.MayBe(request.user(), "");
   };
   const Reveals reveals = request.recursive() ? Reveals::kPaths : Reveals::kLastName;
-  return Judge(names, request.caller(), reveals).For(request).At(request.path(), Purpose::kLive, rule);
+  // Without `recursive`, an ancestor of a guard stays because it is not empty.
+  const Purpose purpose = request.recursive() ? Purpose::kLive : Purpose::kInPlace;
+  auto at = Judge(names, request.caller(), reveals).For(request).At(request.path(), purpose, rule);
+  RequireReplaceable(names, request.caller(), &at);
+  if (at && at->guard && at->guard == at->id && request.only_type() != proto::REGULAR) {
+    Require(CheckNotPinned(names, request.caller(), *at), &at);
+  }
+  return at;
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::MakeNodeRequest& request) {
@@ -307,11 +353,13 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::MakeNodeReques
     if (!IsDevice(request.special()) || PICKET_MUTANT(access_device)) return {};
     return Fail(judge.NotOwner(*at.directory, "create a device in it", "ask a superuser"));
   };
-  return Judge(names, request.caller(), Reveals::kLastName).At(request.path(), Purpose::kLive, rule);
+  auto at = Judge(names, request.caller(), Reveals::kLastName).At(request.path(), Purpose::kInPlace, rule);
+  if (request.overwrite()) RequireReplaceable(names, request.caller(), &at);
+  return at;
 }
 
 Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const proto::LinkRequest& request) {
-  auto file = Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.existing(), Purpose::kLive, &Judge::MayLink);
+  auto file = Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.existing(), Purpose::kExempt, &Judge::MayLink);
   if (!file && file.error().detail == ErrorDetail::kInSnapshot) {
     file.error().message = fmt::format("{} is in a snapshot, and cannot get another name", Quoted(request.existing()));
     file.error().next_step = "copy it (picket cp), or make a symbolic link to it";
@@ -320,8 +368,10 @@ Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const 
   const auto rule = [&](const Judge& judge, const Resolved& at) {
     return request.overwrite() ? judge.MayRemove(at) : judge.MayMake(*at.directory);
   };
-  auto to = Judge(names, request.caller(), Reveals::kLastName).At(request.path(), Purpose::kLive, rule);
+  auto to = Judge(names, request.caller(), Reveals::kLastName).At(request.path(), Purpose::kInPlace, rule);
+  if (request.overwrite()) RequireReplaceable(names, request.caller(), &to);
   if (!to) return Fail(to.error());
+  PICKET_TRY(CheckGuardedLink(names, request.caller(), *file, *to));
   return Result<std::pair<Resolved, Resolved>>(std::in_place, std::move(*file), std::move(*to));
 }
 
@@ -361,7 +411,9 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::SetAttributesR
     }
     return others ? judge.MayWrite(entry) : Status();
   };
-  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), Purpose::kLive, rule);
+  const bool exempt = request.has_replication() && SetsAtMostReplication(request);
+  const Purpose purpose = exempt ? Purpose::kExempt : Purpose::kInPlace;
+  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), purpose, rule);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::StatRequest& request) {
@@ -407,7 +459,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::XattrRequest& 
   const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
     return reads ? judge.MayRead(entry) : judge.MayChangeXattrs(entry);
   };
-  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), reads ? Purpose::kRead : Purpose::kLive, rule);
+  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), reads ? Purpose::kRead : Purpose::kInPlace, rule);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::AclRequest& request) {
@@ -415,7 +467,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::AclRequest& re
     return names.Resolve(&request.caller(), request.path(), Purpose::kRead, Reveals::kNothing);
   }
   const auto rule = [](const Judge& judge, const Entry& entry) { return judge.Owns(entry, "change its ACL"); };
-  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), Purpose::kLive, rule);
+  return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), Purpose::kInPlace, rule);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::CodingRequest& request) {
@@ -424,7 +476,8 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::CodingRequest&
   const auto rule = [](const Judge& judge, const Entry& entry) {
     return judge.Owns(entry, "change its coding policy");
   };
-  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, rule);
+  const Purpose purpose = SetsAtMostReplication(request.defaults()) ? Purpose::kExempt : Purpose::kInPlace;
+  return Judge(names, request.caller()).AtTarget(request.path(), purpose, rule);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::QuotaRequest& request) {
@@ -433,7 +486,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::QuotaRequest& 
     if (PICKET_MUTANT(access_quota)) return {};
     return Fail(judge.Denied(entry, "change its quota", "ask a superuser"));
   };
-  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, rule);
+  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kExempt, rule);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::SnapshotRequest& request) {
@@ -443,7 +496,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::SnapshotReques
     }
     return CheckSnapshotOwner(names, request.caller(), entry);
   };
-  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, rule);
+  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kExempt, rule);
 }
 
 // ---- content ---------------------------------------------------------------------------------------
@@ -455,17 +508,19 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::OpenRequest& r
     if (request.mode() == proto::SHARED_LOCK && PICKET_MUTANT(access_shared_lock)) return {};
     return judge.MayWriteContent(*at.target);
   };
-  return WithContent(Judge(names, request.caller(), Reveals::kNothing).At(request.path(), Purpose::kLive, rule));
+  auto at = WithContent(Judge(names, request.caller(), Reveals::kNothing).At(request.path(), Purpose::kInPlace, rule));
+  if (at && at->guard) Require(CheckNoInnerLock(names, request, at->guard), &at);
+  return at;
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::TruncateRequest& request) {
   const Judge judge(names, request.caller(), Reveals::kNothing);
-  return WithContent(judge.AtTarget(request.path(), Purpose::kLive, &Judge::MayWriteContent));
+  return WithContent(judge.AtTarget(request.path(), Purpose::kInPlace, &Judge::MayWriteContent));
 }
 
 Result<std::vector<Resolved>> CheckAccess(const Namespace& names, const proto::ConcatRequest& request) {
   const Judge judge(names, request.caller(), Reveals::kLastName);
-  auto target = WithContent(judge.AtTarget(request.target(), Purpose::kLive, &Judge::MayWrite));
+  auto target = WithContent(judge.AtTarget(request.target(), Purpose::kInPlace, &Judge::MayWrite));
   if (!target) return Fail(target.error());
   const std::vector<std::string_view> paths(request.sources().begin(), request.sources().end());
   auto files = names.ResolveAll(&request.caller(), paths, Reveals::kLastName, [&judge](const Resolved& at) -> Status {
@@ -495,7 +550,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::GetFileRequest
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::RecoverLeaseRequest& request) {
-  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kLive, &Judge::MayWrite);
+  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kInPlace, &Judge::MayWrite);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::ListLeasesRequest& request) {
@@ -504,7 +559,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::ListLeasesRequ
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::ShowLeaseRequest& request) {
-  return names.Resolve(&request.caller(), request.path(), Purpose::kLive);
+  return names.Resolve(&request.caller(), request.path(), Purpose::kExempt);
 }
 
 Status CheckAccess(const Namespace& names, const proto::MetadataBackupRequest& request) {

@@ -23,6 +23,7 @@
 // 4. What is made belongs to whoever asks.
 // 5. Operators' calls (safe mode, quarantine, adoption, disks, servers' duties, balance, scrubbing) answer questions for
 //    everybody; whatever else they do is for superusers.
+// 6. Guards bind superusers too (guards/guard_check.h).
 // Without TLS the caller is who the request says, which keeps users from mistakes only. With TLS it is `verified`
 // (master/operations/gate/caller_gate.h), and is a superuser only if its row says so.
 // A refusal is kPermissionDenied and names path, user, the missing right, and the owner.
@@ -77,6 +78,8 @@ bool Allows(const record::Inode& inode, const proto::Caller& caller, uint32_t ri
 Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirManyRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::CreateRequest& request);
+// The same when a pending file gets its name. Its session stands for the lock of a guard (I671).
+Result<Resolved> CheckAccessAtClose(const Namespace& names, const proto::CreateRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::MakeNodeRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::UploadRequest& request);
 // The existing file first.

@@ -380,7 +380,7 @@ Error NoSuchSnapshot(const Path& path, std::string_view name) {
 namespace {
 
 Result<DiffWalk> BeginDiff(MetaStore& store, const Namespace& names, const proto::SnapshotRequest& request) {
-  const auto at = names.Resolve(&request.caller(), request.path(), Purpose::kLive);
+  const auto at = names.Resolve(&request.caller(), request.path(), Purpose::kExempt);
   if (!at) return Fail(at.error());
   const auto from = StateIn(names, request.caller(), at->path, request.name());
   if (!from) return Fail(from.error());

@@ -105,7 +105,7 @@ Result<proto::SnapshotResponse> ListSnapshottable(const Namespace& names, const 
 }
 
 Result<proto::SnapshotResponse> ListOwnSnapshots(const Namespace& names, const proto::SnapshotRequest& request) {
-  const auto at = names.Resolve(&request.caller(), request.path(), Purpose::kLive);
+  const auto at = names.Resolve(&request.caller(), request.path(), Purpose::kExempt);
   PICKET_TRY(CheckIsDirectory(at));
   PICKET_TRY(CheckListing(names, request.caller(), *at->target));
   const auto& all = names.snapshots().all();

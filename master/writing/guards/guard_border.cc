@@ -1,0 +1,94 @@
+#include "master/writing/guards/guard_border.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "master/metadata/namespace/guards/guard_check.h"
+#include "master/metadata/txn/fence_rule.h"
+
+namespace picket {
+
+GuardBorder::GuardBorder(Env& env, AnswerTable& answers, Namespace& names, const LockFence& locks, BorderWatch& watch)
+    : env_(env), names_(names), locks_(locks), watch_(watch), begun_(env) {
+  answers.SetGuards(this);
+  names.guards().SetWriters(this);
+}
+
+void GuardBorder::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the survey of renames across guards",
+              .effect = TaskEffect::kObserves,
+              .interval = 10s,
+              .signal = &begun_,
+              .step = std::bind_front(&GuardBorder::Step, this)});
+}
+
+bool GuardBorder::NamesLock(const proto::Caller& caller, InodeId lock) const {
+  return std::ranges::any_of(locks_.LocksOf(caller), [lock](const proto::Sequencer& named) {
+    return named.inode() == lock.value && (named.mode() == proto::EXCLUSIVE || PICKET_MUTANT(guard_exclusive));
+  });
+}
+
+Status GuardBorder::Check(proto::Method method, const google::protobuf::MessageLite& request,
+                          const proto::Caller& caller, InodeId file) const {
+  if (names_.guards().empty() || FenceRule::Of(method).guard != FenceRule::kGuarded) return {};
+  auto entry = names_.Get(file);
+  if (!entry) return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
+  const auto guard = GuardOfFile(names_, std::move(*entry));
+  if (!guard) return Fail(guard.error());
+  if (!*guard || PICKET_MUTANT(guard_rechecked)) return {};
+  PICKET_TRY(CheckNamesLock(names_, caller, *guard));
+  if (method != proto::OPEN_FILE) return {};
+  return CheckNoInnerLock(names_, static_cast<const proto::OpenRequest&>(request), *guard);
+}
+
+Status GuardBorder::CheckMove(const proto::Caller& caller, const Resolved& from, const Resolved& to) {
+  const BorderSurvey::Goal goal{from.id, to.guard, to.guard ? names_.guards().all().at(to.guard).lock : InodeId()};
+  const Entry& source = *from.target_or_null();
+  const auto findings = source.is_file() ? BorderSurvey(watch_, goal).OfFile(source) : SurveyTree(goal, from.path);
+  if (!findings) return Fail(findings.error());
+  if (findings->empty()) return {};
+  std::string what = fmt::format("{} cannot be moved to {}", from.path.Quoted(), to.path.Quoted());
+  if (const Resolved& inside = to.guard ? to : from; inside.guard) {
+    what += " while " + PathsOfGuard(names_, caller, inside.guard, inside.path).Describe();
+  }
+  return Fail(findings->ToError(names_, caller, what, "'picket lease recover'"));
+}
+
+Result<BorderFindings> GuardBorder::SurveyTree(const BorderSurvey::Goal& goal, const Path& path) {
+  auto earlier = moves_.extract(goal);
+  auto survey = earlier.empty() ? std::make_unique<BorderSurvey>(watch_, goal) : std::move(earlier.mapped().survey);
+  auto step = survey->Step();
+  if (!step) return Fail(step.error());
+  if (auto& findings = *step) return std::move(*findings);
+  Error error(Code::kWaitingFor,
+              fmt::format("{} is being searched for hard links and open files that a guard forbids", path.Quoted()));
+  error.retry_after_ms = 100;
+  if (moves_.size() < kMaxMoves) {
+    moves_[goal] = {std::move(survey), env_.Now()};
+    begun_.NotifyAll();
+    error.detail = ErrorDetail::kInProgress;
+  }
+  return Fail(std::move(error).WithNextStep("try again"));
+}
+
+StepResult GuardBorder::Step(const TaskContext& task) {
+  std::erase_if(moves_, [this](const auto& move) { return env_.Now() - move.second.asked > kKeepSurvey; });
+  bool walking = false;
+  for (auto it = moves_.begin(); it != moves_.end();) {
+    const BorderSurvey::Goal goal = it->first;
+    const auto findings = it->second.survey->Step();
+    if (!findings) co_return Fail(findings.error());
+    walking = walking || !*findings;
+    co_await env_.Sleep(0ns);
+    PICKET_CO_TRY(task.MayGoOn());
+    it = moves_.upper_bound(goal);
+  }
+  if (walking) co_return NextStep::More();
+  // A finished survey keeps up with the changes, so that the client's next attempt needs only one step.
+  co_return moves_.empty() ? NextStep::Idle() : NextStep::Idle(5ms);
+}
+
+}  // namespace picket

@@ -1,0 +1,131 @@
+#include "master/writing/guards/guard_plan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "common/base/object_names.h"
+#include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/guards/guard_check.h"
+#include "master/writing/files/trash.h"
+
+namespace picket {
+namespace {
+
+std::unexpected<Error> CannotGuard(Code code, const Resolved& directory, std::string_view why, std::string next_step) {
+  return Fail(Error(code, fmt::format("{} cannot be guarded: {}", directory.path.Quoted(), why))
+                  .WithNextStep(std::move(next_step)));
+}
+
+// The master deletes these by itself.
+bool ExpiresByItself(const Path& path) {
+  const auto is_upload = [](const std::string& name) { return name.starts_with(kUploadNamePrefix); };
+  return Trash::Contains(path) || std::ranges::any_of(path.names(), is_upload);
+}
+
+Status CheckGuardOwner(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
+  PICKET_TRY(at.CheckExists());
+  const Entry& directory = *at.target_or_null();
+  if (!directory.is_directory()) return CannotGuard(Code::kNotDirectory, at, "it is a file", "guard its directory");
+  if (IsSuperuser(names.superusers(), caller) || directory.inode.owner() == caller.user()) return {};
+  return CannotGuard(Code::kPermissionDenied, at, fmt::format("user {} does not own it", Quoted(caller.user())),
+                     "ask its owner or a superuser");
+}
+
+Status CheckGuardPlaces(const Namespace& names, const proto::Caller& caller, const Resolved& at, const Resolved& lock) {
+  const auto invalid = [&at](std::string_view why, std::string next_step) {
+    return CannotGuard(Code::kInvalidArgument, at, why, std::move(next_step));
+  };
+  if (at.path.is_root()) return invalid("its lock file could not lie outside it", "guard a directory below it");
+  if (ExpiresByItself(at.path) || ExpiresByItself(lock.path)) {
+    return invalid("it or its lock file is in the trash or in a multipart upload", "choose other paths");
+  }
+  if (at.guard) {
+    return CannotGuard(at.guard == at.id ? Code::kAlreadyExists : Code::kInvalidArgument, at,
+                       PathsOfGuard(names, caller, at.guard, at.path).Describe() + " already, and guards do not nest",
+                       "use that lock, or clear that guard first");
+  }
+  if (names.guards().IsPinned(at.id)) {
+    const GuardPaths inner = PathsOfGuard(names, caller, names.guards().GuardThatPins(at.id), at.path);
+    return invalid(fmt::format("it contains a guard or the lock file of one ({})", inner.Describe()),
+                   "clear that guard first");
+  }
+  if (!lock.guard && !lock.path.IsWithin(at.path)) return {};
+  return invalid(fmt::format("the lock file {} would lie in a guarded directory", lock.path.Quoted()),
+                 "choose a lock file outside all guarded directories");
+}
+
+Status CheckGuardLimits(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
+  if (names.guards().all().size() >= GuardTable::kMaxGuards) {
+    return CannotGuard(Code::kNoSpace, at,
+                       fmt::format("the cluster has {} guards, which is the limit", GuardTable::kMaxGuards),
+                       "clear some, or guard a common parent");
+  }
+  const size_t count = names.guards().CountOf(caller.user());
+  if (count < GuardTable::kMaxGuardsOfUser || IsSuperuser(names.superusers(), caller)) return {};
+  return CannotGuard(Code::kNoSpace, at,
+                     fmt::format("user {} has set {} guards, which is the limit", Quoted(caller.user()), count),
+                     "clear some, guard a common parent, or ask a superuser");
+}
+
+Status CheckGuardLock(const Namespace& names, const SessionTable& sessions, const proto::Caller& caller,
+                      const Resolved& at, const Resolved& lock) {
+  const auto unfit = [&](Code code, std::string_view why, std::string next_step) {
+    return CannotGuard(code, at, fmt::format("the lock file {} {}", lock.path.Quoted(), why), std::move(next_step));
+  };
+  if (lock.blocked) return lock.CheckExists();
+  if (!lock.target) return unfit(Code::kNotFound, "does not exist", "create it");
+  const record::Inode& file = lock.target->inode;
+  if (lock.target->is_directory()) return unfit(Code::kIsDirectory, "is a directory", "name a file");
+  if (file.has_special() || Namespace::HasOtherNames(file)) {
+    return unfit(Code::kInvalidArgument, "is not a regular file with one name", "choose another lock file");
+  }
+  if (!IsSuperuser(names.superusers(), caller) && !Allows(file, caller, kMayWrite)) {
+    return unfit(Code::kPermissionDenied, "is not writable for user " + Quoted(caller.user()),
+                 "choose a lock that you may take");
+  }
+  // That session could delete the file by its inode.
+  const auto session = sessions.Find(lock.id);
+  if (!session || !session->created || PICKET_MUTANT(guard_lock_closed)) return {};
+  return unfit(Code::kLeaseConflict, "is still being created", "close it first");
+}
+
+Status NoteGuardChain(const Namespace& names, InodeId id, google::protobuf::RepeatedField<uint64_t>* chain) {
+  while (id != kRootInode) {
+    chain->Add(id.value);
+    const auto entry = names.Get(id);
+    if (!entry) return Fail(entry.error());
+    id = Namespace::ParentId(entry->inode);
+  }
+  std::reverse(chain->mutable_data(), chain->mutable_data() + chain->size());
+  return {};
+}
+
+}  // namespace
+
+Result<GuardPlan> PlanGuard(const Namespace& names, const SessionTable& sessions, const proto::GuardRequest& request) {
+  const proto::Caller& caller = request.caller();
+  const auto at = names.Resolve(&caller, request.path(), Purpose::kExempt);
+  if (!at) return Fail(at.error());
+  PICKET_TRY(CheckGuardOwner(names, caller, *at));
+  const auto lock = names.Resolve(&caller, request.lock(), Purpose::kExempt);
+  if (!lock) return Fail(lock.error());
+  GuardPlan plan{*at->target_or_null(), lock->id, {}};
+  if (at->guard == at->id && names.guards().all().at(at->id).lock == lock->id) {
+    auto present = names.guards().RowOf(at->id);
+    if (!present) return Fail(present.error());
+    plan.row = std::move(*present);
+    return plan;
+  }
+  PICKET_TRY(CheckGuardPlaces(names, caller, *at, *lock));
+  PICKET_TRY(CheckGuardLimits(names, caller, *at));
+  PICKET_TRY(CheckGuardLock(names, sessions, caller, *at, *lock));
+  PICKET_TRY(NoteGuardChain(names, at->id, plan.row.mutable_directory_chain()));
+  PICKET_TRY(NoteGuardChain(names, lock->id, plan.row.mutable_lock_chain()));
+  plan.row.set_set_by(caller.user());
+  return plan;
+}
+
+}  // namespace picket
