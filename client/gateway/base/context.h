@@ -24,9 +24,6 @@ namespace picket::gateway {
 class Authenticator;
 class Connections;
 class PendingPeers;
-namespace s3 {
-class Md5Batch;
-}  // namespace s3
 
 struct Counters {
   struct Requests {
@@ -83,7 +80,6 @@ struct Context {
   std::shared_ptr<Authenticator> authenticator;
   std::shared_ptr<PendingPeers> pending_peers;
   Connections* connections = nullptr;
-  std::weak_ptr<s3::Md5Batch> md5_batch;  // of the large S3 uploads in progress
   Counters counters;
   RefusalLog refusals{env};
 

@@ -14,21 +14,10 @@ struct WritePlan {
   std::optional<Algorithm> checksum = {};
 };
 
-// Null for content that comes in one piece, and so meets no other in the batch.
-std::shared_ptr<Md5Batch> Md5BatchFor(Context& context, std::optional<uint64_t> length) {
-  constexpr uint64_t kMinBytes = 1 << 20;
-  if (length && *length < kMinBytes) return nullptr;
-  std::shared_ptr<Md5Batch> batch = context.md5_batch.lock();
-  if (!batch) context.md5_batch = batch = std::make_shared<Md5Batch>();
-  return batch;
-}
-
 class CopiedRange final : public ContentSource {
  public:
   CopiedRange(Call& call, const Object& source, PieceStream::Range range, std::optional<Algorithm> checksum)
-      : reply_(call.reply),
-        reader_(call, source.status, range),
-        hasher_(checksum, Md5BatchFor(call.context, range.end - range.begin)) {
+      : reply_(call.reply), reader_(call, source.status, range), hasher_(checksum) {
     length = range.end - range.begin;
   }
 
@@ -68,10 +57,8 @@ Task<S3Status> StoreBody(Call& call, WritePlan plan) {
   // HTTP would take the body for empty, and the object would be lost.
   if (call.request.length && !call.request.headers.contains("content-length"))
     co_return Refuse(kMissingContentLength, "the header Content-Length is missing");
-  const auto decoded_length = ParseNumber(call.request.Header("x-amz-decoded-content-length"));
-  BodyRules rules{.max_bytes = kMaxPutBytes, .checksum = plan.checksum};
-  rules.md5_batch = Md5BatchFor(call.context, decoded_length ? decoded_length : call.request.length);
-  S3_CO_ASSIGN(decoder, BodyDecoder::For(call.request, call.chain, std::move(rules)));
+  const BodyRules rules{.max_bytes = kMaxPutBytes, .checksum = plan.checksum};
+  S3_CO_ASSIGN(decoder, BodyDecoder::For(call.request, call.chain, rules));
   RequestBody body(call.http, std::move(decoder));
   const auto stored = co_await Store(call, std::move(plan.write), body);
   // An overwrite inherits permissions, so it would not have undone a request for a private object.

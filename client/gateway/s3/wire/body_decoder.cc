@@ -10,19 +10,19 @@
 namespace picket::gateway::s3 {
 
 void ContentHasher::Update(std::string_view bytes) {
-  md5_->Update(bytes);
+  md5_.Update(bytes);
   if (checksum_) checksum_->Update(bytes);
 }
 
 ContentDigests ContentHasher::Finish() {
-  if (!checksum_) return {md5_->Finish()};
-  return {md5_->Finish(), Checksum{checksum_->algorithm(), ToBase64(checksum_->Finish())}};
+  if (!checksum_) return {md5_.Finish()};
+  return {md5_.Finish(), Checksum{checksum_->algorithm(), ToBase64(checksum_->Finish())}};
 }
 
 S3Result<BodyDecoder> BodyDecoder::For(const Request& request, const std::optional<SignatureChain>& chain,
                                        BodyRules rules) {
   BodyDecoder decoder;
-  decoder.rules_ = std::move(rules);
+  decoder.rules_ = rules;
   S3_TRY(decoder.ExpectPayload(request, chain));
   S3_TRY(decoder.CheckLimit(decoder.length_.value_or(0)));
   S3_TRY(decoder.ExpectChecksums(request));
@@ -68,7 +68,7 @@ S3Status BodyDecoder::ExpectChecksums(const Request& request) {
     return Refuse(kInvalidRequest, fmt::format("the checksum {} was announced, but the request has {}",
                                                NameOf(*rules_.checksum), NameOf(*computed)));
   }
-  if (computed || rules_.md5_batch) content_ = ContentHasher(computed, rules_.md5_batch);
+  if (computed) content_ = ContentHasher(computed);
   return {};
 }
 

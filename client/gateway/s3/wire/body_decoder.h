@@ -8,7 +8,6 @@
 
 #include "client/gateway/s3/wire/aws_chunked.h"
 #include "client/gateway/s3/wire/checksum.h"
-#include "client/gateway/s3/wire/md5_batch.h"
 
 namespace picket::gateway::s3 {
 
@@ -19,13 +18,12 @@ struct ContentDigests {
 
 class ContentHasher {
  public:
-  explicit ContentHasher(std::optional<Algorithm> checksum = {}, std::shared_ptr<Md5Batch> batch = nullptr)
-      : md5_(std::make_unique<Md5Stream>(std::move(batch))), checksum_(checksum) {}
+  explicit ContentHasher(std::optional<Algorithm> checksum = {}) : checksum_(checksum) {}
   void Update(std::string_view bytes);
   ContentDigests Finish();
 
  private:
-  std::unique_ptr<Md5Stream> md5_;
+  Hasher md5_{Algorithm::kMd5};
   std::optional<Hasher> checksum_;
 };
 
@@ -33,7 +31,6 @@ struct BodyRules {
   uint64_t max_bytes = 0;
   bool checksum_is_of_body = true;         // false if x-amz-checksum-* describes something else
   std::optional<Algorithm> checksum = {};  // is computed even if the request states none
-  std::shared_ptr<Md5Batch> md5_batch = {};
 };
 
 class BodyDecoder {

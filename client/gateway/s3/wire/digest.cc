@@ -1,6 +1,7 @@
 #include "client/gateway/s3/wire/digest.h"
 
 #include <isa-l/crc.h>
+#include <openssl/core_names.h>
 #include <openssl/evp.h>
 
 #include <array>
@@ -69,6 +70,24 @@ const EVP_MD* MethodOf(Algorithm algorithm) {
   return algorithm == Algorithm::kSha1 ? sha1 : sha256;
 }
 
+EVP_MAC_CTX* NewHmacContext(std::string digest) {
+  EVP_MAC* const method = EVP_MAC_fetch(nullptr, "HMAC", nullptr);
+  PICKET_CHECK(method != nullptr);
+  EVP_MAC_CTX* const context = EVP_MAC_CTX_new(method);
+  EVP_MAC_free(method);
+  const std::array parameters = {OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest.data(), 0),
+                                 OSSL_PARAM_construct_end()};
+  PICKET_CHECK(context != nullptr && EVP_MAC_CTX_set_params(context, parameters.data()) == 1);
+  return context;
+}
+
+// A copy needs no look-ups either.
+EVP_MAC_CTX* CopyHmacContext(Algorithm algorithm) {
+  static const EVP_MAC_CTX* const sha1 = NewHmacContext("SHA1");
+  static const EVP_MAC_CTX* const sha256 = NewHmacContext("SHA256");
+  return EVP_MAC_CTX_dup(algorithm == Algorithm::kSha1 ? sha1 : sha256);
+}
+
 }  // namespace
 
 Hasher::Hasher(Algorithm algorithm)
@@ -108,17 +127,17 @@ std::string DigestOf(Algorithm algorithm, std::string_view bytes) {
   return hasher.Finish();
 }
 
-// RFC 2104. OpenSSL's HMAC spends most of its time on such look-ups, and a signature takes five.
-std::string HmacOf(Algorithm algorithm, std::string_view key, std::string_view bytes) {
-  constexpr size_t kBlockBytes = 64;  // of all three hashes
-  std::string padded = key.size() > kBlockBytes ? DigestOf(algorithm, key) : std::string(key);
-  padded.resize(kBlockBytes);
-  const auto keyed = [&](char pad, std::string_view text) {
-    std::string input = padded;
-    for (char& byte : input) byte = static_cast<char>(byte ^ pad);
-    return DigestOf(algorithm, input.append(text));
-  };
-  return keyed(0x5c, keyed(0x36, bytes));
+Hmac::Hmac(Algorithm algorithm) : context_(CopyHmacContext(algorithm), EVP_MAC_CTX_free) { PICKET_CHECK(context_); }
+
+std::string Hmac::Of(std::string_view key, std::string_view bytes) {
+  // To OpenSSL, a null pointer means the previous key.
+  const auto* key_data = reinterpret_cast<const unsigned char*>(key.empty() ? "" : key.data());
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  size_t size = 0;
+  PICKET_CHECK(EVP_MAC_init(context_.get(), key_data, key.size(), nullptr) == 1);
+  PICKET_CHECK(EVP_MAC_update(context_.get(), reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size()) == 1);
+  PICKET_CHECK(EVP_MAC_final(context_.get(), digest.data(), &size, digest.size()) == 1);
+  return {digest.begin(), digest.begin() + size};
 }
 
 // crc(A B) = crc(A) * x^(8 |B|) + crc(B), modulo the polynomial.

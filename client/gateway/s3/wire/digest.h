@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+struct evp_mac_ctx_st;
 struct evp_md_ctx_st;
 
 namespace picket::gateway::s3 {
@@ -31,8 +32,18 @@ class Hasher {
 };
 
 std::string DigestOf(Algorithm algorithm, std::string_view bytes);
-// REQUIRES: !IsCrc(algorithm).
-std::string HmacOf(Algorithm algorithm, std::string_view key, std::string_view bytes);
+
+// One object serves many keys and messages, which is cheaper than a new one for each.
+class Hmac {
+ public:
+  // REQUIRES: SHA-1 or SHA-256.
+  explicit Hmac(Algorithm algorithm);
+
+  std::string Of(std::string_view key, std::string_view bytes);
+
+ private:
+  std::unique_ptr<evp_mac_ctx_st, void (*)(evp_mac_ctx_st*)> context_;
+};
 
 struct PartDigest {
   uint64_t size = 0;

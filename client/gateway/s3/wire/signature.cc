@@ -171,16 +171,16 @@ S3Result<Signature> Signature::Parse(const Request& request, const HttpRequest& 
 S3Result<SignatureChain> Signature::Verify(const Request& request, std::string_view secret) const {
   SignatureChain chain{"AWS4" + std::string(secret), timestamp + "\n" + scope, value};
   if (version2) {
-    if (SameSignature(value, ToBase64(HmacOf(Algorithm::kSha1, secret, Version2Text(request, timestamp)))))
+    if (SameSignature(value, ToBase64(Hmac(Algorithm::kSha1).Of(secret, Version2Text(request, timestamp)))))
       return chain;
   } else {
-    for (std::string_view rest = scope; !rest.empty();)
-      chain.key = HmacOf(Algorithm::kSha256, chain.key, TakeUntil('/', &rest));
+    Hmac hmac(Algorithm::kSha256);
+    for (std::string_view rest = scope; !rest.empty();) chain.key = hmac.Of(chain.key, TakeUntil('/', &rest));
     // Most clients sign the path as they send it. A proxy or a browser may have changed its escapes since.
     for (const std::string& path : {std::string(request.encoded_path()), PercentEncoded(request.path)}) {
       const std::string text = fmt::format("{}\n{}\n{}", kVersion4, chain.time_and_scope,
                                            Sha256Hex(CanonicalRequest(request, path, signed_headers)));
-      if (SameSignature(value, BytesToHex(HmacOf(Algorithm::kSha256, chain.key, text)))) return chain;
+      if (SameSignature(value, BytesToHex(hmac.Of(chain.key, text)))) return chain;
     }
   }
   return Refuse(
@@ -190,7 +190,7 @@ S3Result<SignatureChain> Signature::Verify(const Request& request, std::string_v
 
 S3Status SignatureChain::Advance(std::string_view kind, std::string_view hashes, std::string_view signature) {
   const std::string text = fmt::format("{}-{}\n{}\n{}\n{}", kVersion4, kind, time_and_scope, previous, hashes);
-  previous = BytesToHex(HmacOf(Algorithm::kSha256, key, text));
+  previous = BytesToHex(Hmac(Algorithm::kSha256).Of(key, text));
   if (SameSignature(previous, signature) || PICKET_MUTANT(s3_chunk_signature)) return {};
   return Refuse(kSignatureDoesNotMatch, "a signature in the body does not match its chunk or trailer");
 }
