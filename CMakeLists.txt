@@ -1,16 +1,9 @@
 cmake_minimum_required(VERSION 3.25)
 include(deploy/compiler.cmake)
+# As in the tested builds. CMake's default would also turn the libraries' assertions off.
+set(CMAKE_CXX_FLAGS_RELEASE -O2 CACHE STRING "compiler options of the build type Release")
 project(picket VERSION 0.4.0 LANGUAGES C CXX)
-
-# g++ 12 silently miscompiles everyday coroutine shapes (aggregate temporaries, capturing lambdas or
-# ?: in one expression with co_await are destroyed twice), at every optimisation level.
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19)
-  message(FATAL_ERROR
-    "Picket needs clang 19 or newer, found ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}.\n"
-    "g++ 12 miscompiles C++20 coroutines (objects in a co_await expression are destroyed twice), so it "
-    "would build a store that corrupts memory.\n"
-    "Install the tools with deploy/install-deps, then configure with: cmake --preset release")
-endif()
+picket_check_compiler()
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -30,6 +23,11 @@ if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # The tunable puts the compiler's heap on huge pages, which saves page faults and TLB misses.
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1
     GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ${CCACHE})
+  # The compiler is faster still with the allocator that the servers use.
+  find_library(MIMALLOC_LIBRARY mimalloc)
+  if(MIMALLOC_LIBRARY MATCHES "[.]so$" AND NOT CMAKE_CROSSCOMPILING)
+    list(INSERT CMAKE_CXX_COMPILER_LAUNCHER 1 LD_PRELOAD=${MIMALLOC_LIBRARY} MIMALLOC_LARGE_OS_PAGES=1)
+  endif()
 endif()
 
 find_package(Python3 3.10 REQUIRED COMPONENTS Interpreter)
@@ -51,7 +49,7 @@ find_library(PROMETHEUS_CORE_LIBRARY prometheus-cpp-core REQUIRED)
 
 # Other versions have warnings of their own, which must not keep a user from building.
 set(tested_tools OFF)
-if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 20 AND NOT PICKET_PROTOBUF_HAS_ABSEIL)
+if(CMAKE_CXX_COMPILER_VERSION MATCHES "^19[.]" AND NOT PICKET_PROTOBUF_HAS_ABSEIL)
   set(tested_tools ON)
 endif()
 option(PICKET_WERROR "treat warnings as errors" ${tested_tools})
@@ -66,7 +64,7 @@ target_compile_definitions(picket_options INTERFACE
 target_compile_options(picket_options INTERFACE
   -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wno-missing-field-initializers
   $<$<BOOL:${PICKET_WERROR}>:-Werror> -fno-omit-frame-pointer
-  "$<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>")
+  "$<$<COMPILE_LANG_AND_ID:CXX,Clang>:SHELL:-Xclang -fno-pch-timestamp>")
 # SSE 4.2 and POPCNT, which every x86-64 server since 2009 has. Other architectures use the compiler's default.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
   target_compile_options(picket_options INTERFACE -march=x86-64-v2)
@@ -98,9 +96,19 @@ add_subdirectory(common)
 add_subdirectory(master)
 add_subdirectory(chunkserver)
 add_subdirectory(client)
+target_compile_options(picket_hadoop_proto PRIVATE ${PICKET_COLD_OPTIONS})
 include(deploy/optimize.cmake)
 add_subdirectory(deploy)
 add_subdirectory(bench)
 if(BUILD_TESTING)
   add_subdirectory(tests)
 endif()
+
+# The programs and libraries that users get.
+add_custom_target(picket_shipped)
+foreach(target picket picket-master picket-chunkserver picket-gateway picket-mount picket_client_archive
+    picket-torture-worker picket-failpoints picket-hadoop picket-python picket-python-package)
+  if(TARGET ${target})
+    add_dependencies(picket_shipped ${target})
+  endif()
+endforeach()

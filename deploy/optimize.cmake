@@ -30,7 +30,8 @@ block()
     # Named by its content: another profile is another command line, and the libraries are compiled again.
     file(MD5 ${text} digest)
     set(indexed ${CMAKE_BINARY_DIR}/${digest}.profdata)
-    execute_process(COMMAND ${LLVM_PROFDATA} merge --output=${indexed} ${text} COMMAND_ERROR_IS_FATAL ANY)
+    execute_process(COMMAND ${LLVM_PROFDATA} merge --output=${indexed}.new ${text} COMMAND_ERROR_IS_FATAL ANY)
+    file(COPY_FILE ${indexed}.new ${indexed} ONLY_IF_DIFFERENT)
     list(APPEND options -fprofile-use=${indexed} -Wno-backend-plugin -ffunction-sections)
 
     # The chunkserver, of which three take part in each write, is optimised once more when it is linked. That takes a

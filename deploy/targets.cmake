@@ -1,12 +1,26 @@
-# How Picket's libraries and programs are compiled. Two things keep a clean build short:
+# How Picket's libraries and programs are compiled. These keep a clean build short:
 #
 # * The sources of one target are compiled as one translation unit, so their headers are parsed and their templates
 #   instantiated once.
 # * Code that is not on the path of a request ("cold") is compiled with PICKET_COLD_OPTIONS.
+# * PICKET_INLINE_LESS lowers the cost of optimising the rest.
+#
+# The last two make slower programs, so they are off by default. The presets of the quickstart and the tests set them.
 
 option(PICKET_UNITY "compile the sources of each target as one translation unit" ON)
 option(PICKET_UNITY_BY_FOLDER "one translation unit for each folder: a slower clean build, faster rebuilds" OFF)
-set(PICKET_COLD_OPTIONS -O0 CACHE STRING "compiler options for code that is not on the path of a request")
+set(PICKET_COLD_OPTIONS "" CACHE STRING "compiler options for code that is not on the path of a request")
+option(PICKET_INLINE_LESS "inline only the smallest functions: a faster build, slower programs" OFF)
+
+# Folders that requests pass through once, and that are costly to optimise. They count as cold, except in a build with a
+# profile, which inlines across the whole path of a request.
+set(PICKET_COLD_WITHOUT_PROFILE
+  chunkserver/coding chunkserver/coding/building chunkserver/coding/salvage
+  client/blocking client/blocking/hadoop
+  client/gateway/auth client/gateway/hdfs client/gateway/hdfs/secure client/gateway/s3
+  master/operations/audit master/writing/attachments master/writing/files master/writing/leases master/writing/objects
+  master/writing/service master/writing/write)
+list(TRANSFORM PICKET_COLD_WITHOUT_PROFILE PREPEND ${PROJECT_SOURCE_DIR}/)
 
 # Files and folders that are a translation unit of their own.
 set(PICKET_COMPILE_ALONE
@@ -21,6 +35,10 @@ set(PICKET_COMPILE_ALONE
   tests/sim/world/event_text tests/unit/chunkserver/control tests/unit/chunkserver/replica
   tests/unit/chunkserver/replica/overwrite_test tests/unit/client/write/write_test
   tests/unit/master/leases/grant_plan_test tests/unit/master/recovery/recovery_plan_test)
+
+# The generated files, for tools that parse the sources without building them. It needs Ninja.
+add_custom_target(picket_generated DEPENDS ${PROJECT_BINARY_DIR}/proto/etcd.pb.h ${PROJECT_BINARY_DIR}/proto/hdfs/hadoop.pb.h)
+add_dependencies(picket_generated picket_proto_sources)
 
 # picket_unity(TARGET): replaces the target's sources with translation units that include them.
 function(picket_unity target)
@@ -67,6 +85,7 @@ function(picket_unity target)
   # ALL, because tests/lint/new-code also reads the units of targets that are not built by default.
   add_custom_target(${target}_units ALL DEPENDS ${outputs})
   add_dependencies(${target} ${target}_units)
+  add_dependencies(picket_generated ${target}_units)
   set_property(TARGET ${target} PROPERTY SOURCES ${outputs} ${compiled})
 endfunction()
 
@@ -78,6 +97,10 @@ function(picket_compile target cold)
     target_precompile_headers(${target} REUSE_FROM picket_cold_pch)
   else()
     target_precompile_headers(${target} REUSE_FROM picket_pch)
+    # The simulator spends most of its time in the libraries that are left out here.
+    if(PICKET_INLINE_LESS AND CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT target MATCHES "^picket_(base|env|rpc|sim.*)$")
+      target_compile_options(${target} PRIVATE "SHELL:-mllvm -inline-threshold=25" "SHELL:-mllvm -inlinehint-threshold=50")
+    endif()
   endif()
 endfunction()
 
@@ -91,6 +114,9 @@ endfunction()
 # COLD_FOLDERS names the cold part of a library that is not cold as a whole; "." is the library's own folder.
 function(picket_library name)
   cmake_parse_arguments(ARG "COLD" "" "SOURCES;COLD_FOLDERS;LINK" ${ARGN})
+  if(ARG_COLD_FOLDERS AND NOT PICKET_PROFILE)
+    list(APPEND ARG_COLD_FOLDERS ${PICKET_COLD_WITHOUT_PROFILE})
+  endif()
   set(cold_sources)
   foreach(folder ${ARG_COLD_FOLDERS})
     cmake_path(ABSOLUTE_PATH folder NORMALIZE)

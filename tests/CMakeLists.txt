@@ -30,6 +30,12 @@ endif()
 # Tests and simulations allocate and free large buffers all the time. Keeping that memory saves its page faults.
 set(test_heap GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.mmap_threshold=0x2000000:glibc.malloc.trim_threshold=0x40000000)
 
+# tests/run installs Hadoop and the other clients before it configures. A build without them skips their tests.
+if(NOT DEFINED ENV{PICKET_CONDA_ENV} AND NOT EXISTS ${PROJECT_SOURCE_DIR}/build/hdfs-clients/conda)
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/without_clients.cmake "set(ENV{PICKET_BUILT_WITHOUT_CLIENTS} 1)\n")
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/without_clients.cmake)
+endif()
+
 # Each test has one label for its kind, with a budget in budgets.toml. The preset "quick" runs the tests with the labels
 # that it names, and those with the further label `quick`. A test with CONFIGURATIONS quick runs only there.
 
@@ -53,7 +59,8 @@ function(picket_test name)
   target_precompile_headers(${name} REUSE_FROM picket_test_pch)
   picket_unity(${name})
   string(REGEX MATCH "^[a-z]+" label ${name})
-  gtest_discover_tests(${name} DISCOVERY_TIMEOUT 60
+  # A build at the lowest priority may get no processor for minutes.
+  gtest_discover_tests(${name} DISCOVERY_TIMEOUT 3600
     PROPERTIES TIMEOUT ${test_seconds} ENVIRONMENT ${test_heap} LABELS ${label})
 endfunction()
 

@@ -1,6 +1,6 @@
 """Builds the wheel for pip (PEP 517) with Debian's tools alone, so that no package index is needed.
 
-CMake builds the package with the preset `release`, or in the configured directory that PICKET_BUILD_DIR names.
+CMake builds the package with the preset `optimized`, or in the configured directory that PICKET_BUILD_DIR names.
 """
 
 import base64
@@ -36,11 +36,11 @@ def _build_package() -> pathlib.Path:
     if missing := [tool for tool in ("cmake", "ninja", "patchelf", "strip") if not shutil.which(tool)]:
         sys.exit(f"picket cannot be built without {', '.join(missing)}; {NEXT_STEP}")
     given = os.environ.get("PICKET_BUILD_DIR")
-    build = ROOT / (given or "build/release")
+    build = ROOT / (given or "build/optimized")
     if given and not (build / "CMakeCache.txt").exists():
         sys.exit(f"PICKET_BUILD_DIR: {build} is not a configured build directory; unset the variable")
     jobs = os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or str(len(os.sched_getaffinity(0)))
-    for arguments in ([str(build) if given else "--preset=release", f"-DPICKET_PYTHON={sys.executable}"],
+    for arguments in ([str(build) if given else "--preset=optimized", f"-DPICKET_PYTHON={sys.executable}"],
                       ["--build", str(build), "--parallel", jobs, "--target", "picket-python-package"]):
         if subprocess.run(["cmake", *arguments], cwd=ROOT).returncode != 0:
             sys.exit(f"cmake failed; see above. It needs Picket's libraries, pybind11 and Python.h: {NEXT_STEP}")

@@ -40,7 +40,7 @@ def rules(path, text, others=None):
 BAD = [
     # folders
     ("chunkserver/disk/x.cc", '#include "chunkserver/fence/fence.h"', "folder"),
-    ("master/store/x.cc", '#include "master/master.h"', "folder"),
+    ("master/metadata/store/x.cc", '#include "master/master.h"', "folder"),
     ("master/misc/x.cc", "", "folder"),
     ("client/gateway/http/x.cc", '#include "client/gateway/hadoop/rules.h"', "folder"),
     ("client/gateway/base/x.cc", '#include "proto/hdfs/hadoop.pb.h"', "hadoop"),

@@ -104,6 +104,8 @@ DATA_TOOLS = Environment("conda-data", "the S3 clients and Python's data tools",
 
 def skip_reason() -> str:
     """Why there can be no environment, or "" if there can."""
+    if os.environ.get("PICKET_BUILT_WITHOUT_CLIENTS") and shutil.which("micromamba"):  # see tests/CMakeLists.txt
+        return f"this build lacks the conda-forge clients; run `{INSTALL_COMMAND}`, then configure and build again"
     if os.environ.get("PICKET_CONDA_ENV") or shutil.which("micromamba"):
         return ""
     return "micromamba is not on the PATH, so the conda-forge clients (Hadoop, Spark and others) cannot be installed"

@@ -1,0 +1,69 @@
+"""What CMake configures for a user, a packager and an editor, and the build's progress. Nothing is compiled."""
+
+import json
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+
+SOURCE = pathlib.Path(os.environ["PICKET_SOURCE_DIR"])
+
+
+class BuildSetup(unittest.TestCase):
+    def setUp(self) -> None:
+        self.build = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="picket-fault-")))
+
+    def configure(self, *arguments: str, code: int = 0, **variables: str) -> str:
+        """Returns the warnings and errors."""
+        inherited = {key: value for key, value in os.environ.items() if key not in ("CXX", "CXXFLAGS")}
+        done = subprocess.run(["cmake", "-S", SOURCE, "-B", self.build, "-GNinja", "-DBUILD_TESTING=OFF", *arguments],
+                              env=inherited | variables, capture_output=True, text=True)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return " ".join(done.stderr.split())
+
+    def commands(self) -> dict[str, str]:
+        entries = json.loads((self.build / "compile_commands.json").read_text())
+        return {entry["file"]: entry["command"] for entry in entries}
+
+    def assert_optimised(self) -> None:
+        self.assertEqual({tuple(re.findall(r" (-O\w|-inline)", line)) for line in self.commands().values()}, {("-O2",)})
+
+    def test_gcc_is_refused_and_the_next_attempt_is_optimised(self) -> None:
+        self.assertRegex(self.configure(CXX="g++", code=1), r"needs clang 19 or newer, but \S+ is GNU.* unset CXX")
+        self.configure()
+        self.assert_optimised()
+        self.assertIn("CXX=g++ is not used", self.configure(CXX="g++"))
+
+    def test_the_image_and_pip_are_optimised_and_cxx_is_used(self) -> None:
+        (image,) = re.findall(r"ARG PRESET=(\w+)", (SOURCE / "deploy/container/Containerfile").read_text())
+        self.assertIn(f'"--preset={image}"', (SOURCE / "client/python/build_backend.py").read_text())
+        own = pathlib.Path(os.environ["PICKET_MASTER_PROGRAM"]).parents[1] / "compile_commands.json"
+        compiler = self.build / "site-compiler"
+        compiler.write_text(f'#!/bin/sh\nexec {json.loads(own.read_text())[0]["command"].split()[0]} "$@"\n')
+        compiler.chmod(0o755)
+        self.configure("--preset", image, CXX=str(compiler))
+        self.assert_optimised()
+        self.assertEqual({line.split()[0] for line in self.commands().values()}, {str(compiler)})
+
+    def test_an_editor_finds_every_file_of_the_product(self) -> None:
+        self.configure("--preset", "editor")
+        files = {str(path) for top in ("chunkserver", "client", "common", "master")
+                 for path in (SOURCE / top).rglob("*.cc")}
+        self.assertEqual(files - self.commands().keys(), {f"{SOURCE}/client/example/hello.cc"})  # a project of its own
+
+    def test_a_silent_build_is_reported_and_keeps_its_output_and_exit_code(self) -> None:
+        driver = "import runpy, sys; sys.exit(runpy.run_path(sys.argv[1])['run'](sys.argv[2:], 0.1))"
+        build = "timeout 300 sh -c 'read line' folder/slow.cc; echo ended; exit 3"
+        with subprocess.Popen([sys.executable, "-c", driver, SOURCE / "deploy/progress", "sh", "-c", build], text=True,
+                              stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+            self.assertTrue(any(line.endswith("still compiling slow.cc\n") for line in process.stdout))
+            process.stdin.close()
+            self.assertIn("ended\n", process.stdout.read())
+        self.assertEqual(process.returncode, 3)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
