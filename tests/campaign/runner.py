@@ -1,69 +1,46 @@
-"""Runs steps in order, and records their results so that a later run can go on."""
+"""Runs steps side by side, and records their results so that a later run can go on."""
 
-import contextlib
 import dataclasses
 import fcntl
-import hashlib
 import json
 import os
 import pathlib
 import signal
-import subprocess
 import sys
 import time
 
-STOP_SECONDS_MAX = 60  # for an interrupted step to clean up
+from .digests import Checkout, digest_of
+from .job import Job, interrupt
+from .schedule import Step, fits, with_dependencies
+
 PASSED, FAILED, INTERRUPTED, NOT_RUN = "passed", "FAILED", "interrupted", "not run"
 
 
-@dataclasses.dataclass(frozen=True)
-class Step:
-    name: str
-    command: str  # for bash, in the root of the checkout; $SOURCES is the digest of the sources
-    after: str = ""  # an earlier step that must have passed
-    obstacle: str = ""  # why this machine cannot run it
-
-
-@dataclasses.dataclass(frozen=True)
+@dataclasses.dataclass
 class Result:
     state: str
-    seconds: float
-    sources: str
-
-
-def digest_of_sources(root: pathlib.Path) -> str:
-    """Covers the contents of all files that git does not ignore, so committing them changes nothing."""
-    listing = subprocess.run(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=root,
-                             stdout=subprocess.PIPE)
-    if listing.returncode != 0:
-        sys.exit(f"git cannot list the files of {root}; these checks need a clone of the repository")
-    digest = hashlib.sha256()
-    for name in sorted(set(listing.stdout.split(b"\0"))):
-        if (path := root / os.fsdecode(name)).is_file():
-            digest.update(name + b"\0" + hashlib.sha256(path.read_bytes()).digest())
-    return digest.hexdigest()[:16]
-
-
-def await_end(process: subprocess.Popen[bytes]) -> None:
-    """Gives the processes of an interrupted step time to remove their clusters, and then kills them."""
-    deadline = time.monotonic() + STOP_SECONDS_MAX
-    with contextlib.suppress(ProcessLookupError):
-        with contextlib.suppress(KeyboardInterrupt):
-            while time.monotonic() < deadline:
-                process.poll()
-                os.killpg(process.pid, 0)
-                time.sleep(0.1)
-        os.killpg(process.pid, signal.SIGKILL)
-    process.wait()
+    digest: str  # of the step when it began
+    commit: str
+    outputs: str = ""  # their digest when it ended
+    seconds: float = 0
 
 
 class Campaign:
-    """Keeps the results and the logs in `directory`. A result counts only for the sources on which it was reached."""
+    """Keeps the results and the logs in `directory`. A result counts only for the inputs on which it was reached."""
 
     def __init__(self, root: pathlib.Path, directory: pathlib.Path, steps: list[Step]) -> None:
-        self._root, self._directory = root, directory
-        self._steps = {step.name: step for step in steps}
-        self._sources = digest_of_sources(root)
+        self._root, self._directory, self._steps = root, directory, steps
+        self._running: dict[Job, Result] = {}
+        self._survey()
+
+    def _survey(self) -> None:
+        """Computes the digests anew."""
+        self._checkout = Checkout(self._root)
+        self._outputs = {step.name: self._checkout.digest_of_outputs(step.outputs) for step in self._steps}
+        self._digests: dict[str, str] = {}
+        for step in self._steps:
+            earlier = [self._digests[name] + self._outputs[name] for name in step.after]
+            self._digests[step.name] = digest_of([step.command, self._checkout.digest_of_inputs(step.inputs), *earlier])
 
     def _result(self, name: str) -> Result | None:
         try:
@@ -71,46 +48,58 @@ class Campaign:
         except (OSError, ValueError, TypeError):
             return None  # the step runs again
 
-    def _record(self, name: str, state: str, seconds: float) -> None:
-        (self._directory / f"{name}.json").write_text(json.dumps(vars(Result(state, seconds, self._sources))))
+    def _record(self, name: str, result: Result) -> None:
+        (self._directory / f"{name}.json").write_text(json.dumps(vars(result)))
 
     def _state(self, name: str) -> str:
         result = self._result(name)
-        return result.state if result and result.sources == self._sources else NOT_RUN
+        if not result or result.digest != self._digests[name]:
+            return NOT_RUN
+        return NOT_RUN if result.state == PASSED and result.outputs != self._outputs[name] else result.state
 
     def _obstacle(self, step: Step) -> str:
-        return step.obstacle or (f"needs {step.after}" if step.after and self._state(step.after) != PASSED else "")
+        return step.obstacle or next((f"needs {name}" for name in step.after if self._state(name) != PASSED), "")
 
     def _log(self, name: str) -> pathlib.Path:
         return self._directory / f"{name}.log"
 
-    def _execute(self, step: Step, lock: int) -> None:
+    def _start(self, step: Step, lock: int) -> None:
         print(f"==> {time.strftime('%T')} {step.name}: {step.command}\n    log: {self._log(step.name)}", flush=True)
-        begun, state = time.monotonic(), INTERRUPTED
-        self._record(step.name, state, 0)  # in case this process is killed
-        # The step is interrupted when the pipe closes, which also happens if this process is killed. Its shell holds
-        # the lock too, and so keeps the next run out until the step has ended.
-        shell = f'{{ read -r; kill -INT 0; }} <&0 {lock}>&- & bash -eo pipefail -c "$0" {lock}>&- </dev/null; exit'
-        watched, lifeline = os.pipe()
-        with self._log(step.name).open("w") as log:
-            process = subprocess.Popen(
-                ["bash", "-c", shell, step.command], cwd=self._root, env=os.environ | {"SOURCES": self._sources},
-                stdin=watched, stdout=log, stderr=log, pass_fds=[lock], process_group=0)
-        os.close(watched)
-        try:
-            with open(lifeline, "wb"):
-                state = PASSED if process.wait() == 0 else FAILED
-        except KeyboardInterrupt:
-            await_end(process)
-            raise
-        finally:
-            self._record(step.name, state, time.monotonic() - begun)
+        result = Result(INTERRUPTED, self._digests[step.name], self._checkout.commit())
+        self._record(step.name, result)  # in case this process is killed
+        self._running[Job(step, self._root, self._log(step.name), result.digest, lock)] = result
+
+    def _finish(self, job: Job, state: str) -> None:
+        job.lifeline.close()
+        name, result = job.step.name, self._running.pop(job)
+        result.state, result.outputs, result.seconds = state, self._outputs[name], time.monotonic() - job.begun
+        print(f"<== {time.strftime('%T')} {name}: {state} after {result.seconds / 60:.1f} minutes", flush=True)
+        if result.digest != self._digests[name]:
+            result.digest = ""  # it is not known which version the step saw
+            print(f"    the sources changed during {name}, so its result does not count", flush=True)
+        self._record(name, result)
         if state == FAILED:
-            print(*self._log(step.name).read_text(errors="replace").splitlines()[-15:], sep="\n", flush=True)
-        # It is not known which version of a changed file the step saw, so it counts for the earlier sources only.
-        if (sources := digest_of_sources(self._root)) != self._sources:
-            print(f"    the sources changed during {step.name}; no result so far counts for the new ones", flush=True)
-            self._sources = sources
+            print(*self._log(name).read_text(errors="replace").splitlines()[-15:], sep="\n", flush=True)
+
+    def _execute(self, waiting: list[Step], lock: int) -> None:
+        """Starts each step at most once, and earlier ones first."""
+        while True:
+            unsettled = {job.step.name for job in self._running}  # these may still change their outputs
+            for step in list(waiting):
+                if unsettled.intersection(step.after):
+                    unsettled.add(step.name)
+                elif self._state(step.name) != PASSED:
+                    unsettled.add(step.name)
+                    if not self._obstacle(step) and fits(step, [job.step for job in self._running]):
+                        waiting.remove(step)
+                        self._start(step, lock)
+            if not self._running:
+                return
+            while not (ended := [job for job in self._running if job.process.poll() is not None]):
+                time.sleep(0.1)
+            self._survey()
+            for job in ended:
+                self._finish(job, PASSED if job.process.returncode == 0 else FAILED)
 
     def run(self, chosen: list[str], again: bool) -> int:
         """Runs the chosen steps and those that they depend on, prints the table, and returns the exit code."""
@@ -124,21 +113,19 @@ class Campaign:
         for ending in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             if ending != signal.SIGHUP or signal.getsignal(ending) != signal.SIG_IGN:  # nohup
                 signal.signal(ending, signal.default_int_handler)
-        wanted = set(chosen)
-        for step in reversed(self._steps.values()):
-            if step.name in wanted and not step.obstacle:
-                wanted.add(step.after)
-            if again and step.name in chosen:
-                (self._directory / f"{step.name}.json").unlink(missing_ok=True)
+        for name in chosen if again else ():
+            (self._directory / f"{name}.json").unlink(missing_ok=True)
+        begun = time.monotonic()
         try:
-            for step in self._steps.values():
-                if step.name in wanted and self._state(step.name) != PASSED and not self._obstacle(step):
-                    self._execute(step, lock)
+            self._execute(with_dependencies(self._steps, chosen), lock)
         except KeyboardInterrupt:
+            interrupt(list(self._running))
+            for job in list(self._running):
+                self._finish(job, INTERRUPTED)
             print(f"{self.table()}\nInterrupted. Run the command again, without --again, to go on.")
             return 130
-        print(self.table())
-        return 0 if all(self._state(name) == PASSED for name in chosen) else 1
+        print(f"{self.table()}\nThis run took {(time.monotonic() - begun) / 60:.1f} minutes.")
+        return 0 if all(self._state(step.name) == PASSED for step in with_dependencies(self._steps, chosen)) else 1
 
     def is_running(self) -> bool:
         """Whether a run, or one of its steps, holds the lock."""
@@ -150,19 +137,21 @@ class Campaign:
         return False
 
     def table(self, running: bool = False) -> str:
-        lines = ["", f"{'STEP':<14} {'RESULT':<12} {'MINUTES':>7}"]
-        for step in self._steps.values():
+        lines = ["", f"{'STEP':<14} {'RESULT':<12} {'MINUTES':>7}  COMMIT"]
+        for step in self._steps:
             state, result = self._state(step.name), self._result(step.name)
             minutes, remark = "", ""
             if result and state != NOT_RUN:
                 minutes = f"{result.seconds / 60:.1f}"
-                remark = "" if state == PASSED else str(self._log(step.name).relative_to(self._root))
+                log = "" if state == PASSED else self._log(step.name).relative_to(self._root)
+                remark = f"{result.commit:<9}  {log}"
             else:
-                remark = f"{result.state} on other sources" if result else self._obstacle(step)
+                earlier = f"{result.state} on other sources or programs, at {result.commit}" if result else ""
+                remark = earlier or self._obstacle(step)
             if running and result and state == INTERRUPTED and result.seconds == 0:
                 state, minutes = "running", ""
             lines.append(f"{step.name:<14} {state:<12} {minutes:>7}  {remark}".rstrip())
-        states = [self._state(name) for name in self._steps]
+        states = [self._state(step.name) for step in self._steps]
         passed, failed = states.count(PASSED), states.count(FAILED)
         verdict = "every check has passed" if passed == len(states) else "NOT ready for a release"
         lines.append(f"\nOf {len(states)} steps, {passed} passed, {failed} failed and {len(states) - passed - failed} "

@@ -1,0 +1,127 @@
+"""The steps of tests/release. Where several could start, the first in the list does."""
+
+import os
+import pathlib
+import runpy
+import shutil
+
+from .manual import tests_of_the_manual
+from .schedule import HALF, SPARE, Step
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+NO_PROSE = ("!*.md", "!docs/*.png", "!docs/*.svg")
+CODE = ("*", *NO_PROSE, "!deploy/man/*")
+PRODUCT = ("CMake*", "deploy/*.cmake", "deploy/unity.py", "chunkserver/*", "client/*", "common/*", "master/*",
+           "proto/*", *NO_PROSE)
+COMPILED = (*PRODUCT, "*/CMakeLists.txt", "*.cc", "*.h", "*.def", "*.inc")
+SHIPPED = (*PRODUCT, "*/CMakeLists.txt", "deploy/systemd/*", "tests/fault/torture/worker/*", "tests/fault/failpoints/*",
+           *NO_PROSE)
+HARNESS = ("tests/fault/*", "!*_test.py", *NO_PROSE)
+SANITIZED = ("tests/*", "!tests/mutants*", "!tests/packages/*", "!tests/campaign/*", *NO_PROSE)
+PACKAGE_TESTS = ("tests/packages/*", *NO_PROSE)
+
+PROGRAMS = ("client/cli/picket", "master/picket-master", "chunkserver/picket-chunkserver",
+            "client/gateway/picket-gateway", "client/mount/picket-mount")
+ON_DIST = 'PICKET_BUILD_DIR="$PWD/build/dist"'
+# Installed at the start, because two runs of apt must not overlap.
+PACKAGING_TOOLS = ("debhelper dh-python dpkg-dev lintian debootstrap systemd-container "
+                   "podman podman-compose runc netavark aardvark-dns iptables")
+WITH_THREADS = ("picket picket-master picket-chunkserver picket-gateway picket-mount picket-failpoints picket-os-shim "
+                "contract_posix contract_threads contract_prefetcher contract_gateway_loops unit_client_blocking")
+
+NEEDS_ROOT = "" if os.geteuid() == 0 else "needs root"
+NEEDS_CONDA = "" if shutil.which("micromamba") else "needs micromamba"
+
+
+def build(preset: str) -> str:
+    return f'cmake --build --preset {preset} --parallel "$(nproc)"'
+
+
+def programs_in(directory: str) -> tuple[str, ...]:
+    return tuple(f"{directory}/{program}" for program in PROGRAMS)
+
+
+def seeds(*ranges: str) -> str:
+    """One process for each range. They share the ledger, from which they also resume."""
+    return (f"echo {' '.join(ranges)} | xargs -P {len(ranges)} -n 1 build/dist/tests/sim/picket-sim --derive $SOURCES "
+            "--commit $SOURCES --ledger build/release-checks/seeds-$SOURCES.ledger --seeds")
+
+
+def gate() -> list[Step]:
+    manual = f"'^({'|'.join(tests_of_the_manual(ROOT))})$'"
+    last = runpy.run_path(str(ROOT / "tests/compat/releases.py"))["RELEASES"][-1]
+    tools, programs, tests = ("tools",), ("programs",), ("test-programs",)
+    return [
+        Step("tools", f"tests/run --install && deploy/install-deps {PACKAGING_TOOLS}",
+             ("deploy/install-deps", "tests/fault/hdfs/conda_env.py")),
+        Step("profile", "bench/train", (*PRODUCT, "bench/train", "bench/*.py", "bench/load/*"), tools,
+             ("build/dist/picket.proftext",)),
+        Step("programs", f"cmake --preset dist -DPICKET_PYTHON=/usr/bin/python3 && {build('dist')} -t picket_shipped",
+             SHIPPED, ("profile",), programs_in("build/dist")),
+        Step("test-programs", build("dist"), COMPILED, programs, ("build/dist/tests/sim/picket-sim",)),
+
+        # These use the processor time that the other steps leave.
+        Step("last-release", f"tests/upgrade --release {last} --build-only", ("tests/upgrade",), tools,
+             programs_in(f"build/{last}/build/release"), SPARE),
+        Step("asan-build", f"cmake --preset asan && {build('asan')}", COMPILED, tools, programs_in("build/asan"),
+             SPARE),
+        # Cleaned first, because the step `tsan` runs all the unit and contract tests that it finds built.
+        Step("tsan-build", f"cmake --preset tsan && {build('tsan')} --clean-first -t {WITH_THREADS}", COMPILED, tools,
+             programs_in("build/tsan"), SPARE),
+        Step("lint", "cmake --preset release -B build/lint && cmake --build build/lint -t picket_generated && "
+             "tests/lint/new-code --build build/lint", CODE, tools, share=SPARE),
+        Step("seeds", seeds("1..250", "251..500"), ("tests/sim/*", *NO_PROSE), tests, share=SPARE),
+
+        Step("suite", f"tests/run --preset dist -E {manual}", ("*", *NO_PROSE), tests),
+        Step("manual", f"tests/run --preset dist -R {manual}", after=tests),
+
+        # These have one thread, or mostly wait.
+        Step("mutants", f"{ON_DIST} tests/mutants", ("tests/*", "!*.py", "!tests/packages/*", *NO_PROSE), tests,
+             share=HALF),
+        Step("package", f"{ON_DIST} deploy/package",
+             ("tests/fault/torture/*", *NO_PROSE, "deploy/*", "docs/*", "CHANGELOG.md", "LICENSE"), programs,
+             ("build/packages/*.deb",), HALF, "build/dist"),
+        Step("packages", "tests/packages/run --packages build/packages", PACKAGE_TESTS, ("package",), share=HALF,
+             obstacle=NEEDS_ROOT),
+        Step("torture", f"{ON_DIST} tests/torture --minutes 10", (*HARNESS, "tests/torture"), programs, share=HALF,
+             exclusive="torture"),
+        Step("torture-group", f"{ON_DIST} tests/torture --minutes 10 --masters 3 --secure", (*HARNESS, "tests/torture"),
+             programs, share=HALF, exclusive="torture"),
+        Step("image", "tests/packages/image --build build/dist",
+             (*PACKAGE_TESTS, "deploy/container/*", ".dockerignore", "LICENSE", "docs/install.md"), programs,
+             share=HALF, obstacle=NEEDS_ROOT),
+        Step("wheel", f"{ON_DIST} tests/packages/wheel build/dist",
+             (*HARNESS, "tests/fault/python/*", "tests/packages/wheel", "pyproject.toml", "LICENSE", "docs/python.md"),
+             programs, share=HALF, exclusive="build/dist"),
+        Step("upgrade", f"tests/upgrade --old-build build/{last}/build/release --new-build build/dist",
+             ("tests/compat/*", *HARNESS), ("last-release", *tests), share=HALF),
+
+        Step("asan", "tests/sanitize asan --no-build -j 3 -C quick -L '^(unit|contract|sim|quick)$' -LE lint",
+             SANITIZED, ("asan-build",)),
+        Step("tsan", "tests/sanitize tsan --no-build -j 3 -L '^(unit|contract|quick)$' -LE lint && "
+             "tests/sanitize tsan --no-build -j 3 -R '^fault_(gateway_loops|mount_parallel|transfer)$'",
+             SANITIZED, ("tsan-build",)),
+    ]
+
+
+def long_campaigns() -> list[Step]:
+    tools, tests = ("tools",), ("test-programs",)
+    return [
+        Step("spark", "tests/run --preset dist -C long -R fault_spark_native", (*CODE, "docs/hdfs.md"), tests,
+             obstacle=NEEDS_CONDA),
+        Step("all-upgrades", "tests/upgrade --new-build build/dist", CODE, ("last-release", *tests)),
+        Step("wheel-source", "tests/packages/wheel build/dist", CODE, ("programs",)),
+        Step("image-source", "tests/packages/image --only local", CODE, tools, obstacle=NEEDS_ROOT),
+        Step("plain-cmake", 'cmake -B build/plain && cmake --build build/plain -j "$(nproc)" && '
+             "ctest --test-dir build/plain -j 6 --output-on-failure", CODE, tools),
+        Step("debian-12", "tests/packages/fresh-debian --suite bookworm --quick", CODE, tools, obstacle=NEEDS_ROOT),
+        Step("debian-13", "tests/packages/fresh-debian --suite trixie --quick", CODE, tools, obstacle=NEEDS_ROOT),
+        Step("newer-tools", "tests/newer-tools", CODE, tools, obstacle=NEEDS_CONDA),
+        Step("each-file", "tests/lint/each-file", (*COMPILED, "tests/lint/each-file"), tools, share=SPARE),
+        Step("more-seeds", seeds("1..1000", "1001..2000"), ("tests/sim/*", *NO_PROSE), tests, share=SPARE),
+        Step("ageing", f"{build('dist')} -t sim_ageing && build/dist/tests/sim/sim_ageing", COMPILED, tests),
+        Step("ageing-hour", f"{ON_DIST} bench/ageing", CODE, tests),
+        Step("asan-suite", "tests/sanitize asan", CODE, ("asan-build",)),
+        Step("tsan-suite", "tests/sanitize tsan", CODE, ("tsan-build",)),
+    ]
