@@ -34,6 +34,7 @@ void LockModel::SuccessorSteps(const State& s, std::vector<Step>* out) const {
   const auto step = [&](const char* text) -> State& { return AddLockStep(s, "the successor", text, out); };
   step(s.moved ? "moves the lock's file back" : "moves the lock's file away").moved = !s.moved;
   if (s.valid()) return;
+  if (s.order_row && rules_.lock_awaits_orders != 0) return;
   const bool found = s.bound && (!s.moved || rules_.lock_streams_by_path != 0);
   const bool begun = s.session == BoundSession::kRecovering && rules_.lock_awaits_finish == 0;
   if (found && !begun && rules_.lock_awaits_streams != 0) return;
@@ -69,13 +70,41 @@ void LockModel::MasterSteps(const State& s, std::vector<Step>* out) const {
   }
   State& next = step("fails over");
   next.open_suspended = false;
+  next.order_waits = false;
+  if (rules_.sent_orders_durable == 0) next.order_row = false;
   if (rules_.lock_sessions_durable == 0) next.bound = false;
+}
+
+void LockModel::OrderSteps(const State& s, std::vector<Step>* out) const {
+  const auto step = [&](const char* text) -> State& { return AddLockStep(s, "the master", text, out); };
+  if (s.valid() && !s.order_row && !s.order_left) {
+    State& next = step("records a purge of the job");
+    next.order_row = next.order_waits = true;
+  }
+  if (s.order_waits) {
+    State& next = step("resumes the purge");
+    next.order_waits = false;
+    // Its number is below that of a barrier that has removed its row.
+    next.order_left = (s.valid() || rules_.order_rechecks == 0) && (s.order_row || rules_.order_barrier == 0);
+    if (next.order_left && !s.valid()) out->back().violation = "I650: an order leaves after its lock has ended";
+  }
+  if (s.order_row && !s.valid()) {
+    State& next = step("gets the answer to a barrier");
+    next.order_row = false;
+    if (rules_.order_barrier != 0) next.order_left = false;
+  }
+  if (s.order_left) {
+    State& next = AddLockStep(s, "the chunkserver", "purges, and answers", out);
+    next.order_left = next.order_row = false;
+    if (s.successor_came) out->back().violation = "I651: an order is obeyed after the successor got the lock";
+  }
 }
 
 void LockModel::Successors(const State& s, std::vector<Step>* out) const {
   JobSteps(s, out);
   SuccessorSteps(s, out);
   MasterSteps(s, out);
+  OrderSteps(s, out);
 }
 
 std::string LockModel::Describe(const State& s) const {

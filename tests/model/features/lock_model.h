@@ -22,6 +22,10 @@ struct LockRules {
   int lock_awaits_finish = 1;     // ... until their recovery has finished, and not only begun
   int lock_streams_by_path = 1;   // ... also if the path leads to another file now
   int lock_moved_ends = 1;        // locking the path ends the lock on a file that was moved away from it
+  int order_rechecks = 1;         // an order leaves only in a step that has checked the lock
+  int lock_awaits_orders = 1;     // the next holder waits for an order that has left
+  int sent_orders_durable = 1;    // ... also after a fail-over
+  int order_barrier = 1;          // a chunkserver refuses an order that a barrier has overtaken
 };
 inline constexpr Field<LockRules> kLockRules[] = {
     {"lock_checked", &LockRules::lock_checked},
@@ -33,6 +37,10 @@ inline constexpr Field<LockRules> kLockRules[] = {
     {"lock_awaits_finish", &LockRules::lock_awaits_finish},
     {"lock_streams_by_path", &LockRules::lock_streams_by_path},
     {"lock_moved_ends", &LockRules::lock_moved_ends},
+    {"order_rechecks", &LockRules::order_rechecks},
+    {"lock_awaits_orders", &LockRules::lock_awaits_orders},
+    {"sent_orders_durable", &LockRules::sent_orders_durable},
+    {"order_barrier", &LockRules::order_barrier},
 };
 
 struct LockState {
@@ -47,6 +55,10 @@ struct LockState {
   bool open_suspended = false;  // an OPEN_FILE of the job was admitted and waits
   // The replicas.
   bool token_valid = false;
+  // A purge of the job.
+  bool order_row = false;    // durable at the master
+  bool order_waits = false;  // for the sync of that row
+  bool order_left = false;   // and may still be obeyed
 
   bool valid() const { return held && !moved; }
   uint64_t Hash() const { return HashBytes(*this); }
@@ -67,6 +79,7 @@ class LockModel {
  private:
   void JobSteps(const State& state, std::vector<Step>* out) const;
   void SuccessorSteps(const State& state, std::vector<Step>* out) const;
+  void OrderSteps(const State& state, std::vector<Step>* out) const;
   void MasterSteps(const State& state, std::vector<Step>* out) const;
 
   const LockRules rules_;
