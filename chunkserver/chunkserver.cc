@@ -14,6 +14,7 @@
 #include "chunkserver/data/seal.h"
 #include "chunkserver/data/sequencer_check.h"
 #include "chunkserver/fence/access_gate.h"
+#include "chunkserver/fence/order_barrier.h"
 #include "chunkserver/fence/token_verifier.h"
 #include "chunkserver/maintenance/disk_keeper.h"
 #include "chunkserver/maintenance/quarantine_service.h"
@@ -116,6 +117,7 @@ struct Chunkserver::Parts {
         describer(gate, store, source),
         archive(e, gate, state, store, {o.reserve_bytes, o.quarantined_for}),
         quarantine(e, gate, state, store, changes),
+        barrier(e, gate),
         scrubber(e, store, changes, ScrubOptions(o)),
         scrubs(gate, scrubber, reads, tasks),
         disks(e, gate, state, store, leases, changes, verifier, secret, {o.reserve_bytes, o.disk_patience, o.restart}),
@@ -181,6 +183,7 @@ struct Chunkserver::Parts {
   cs::FragmentDescriber describer;
   cs::ArchiveService archive;
   cs::QuarantineService quarantine;
+  cs::OrderBarrier barrier;
   cs::Scrubber scrubber;
   cs::ScrubService scrubs;
   cs::DiskKeeper disks;
@@ -233,7 +236,7 @@ void Chunkserver::Parts::Register() {
   server.Handle<proto::FINISH_RECOVERY>(bind_front(&cs::RecoveryService::Finish, &recoveries));
   server.Handle<proto::GRANT_LEASE>(bind_front(&cs::OrderService::Grant, &orders));
   server.Handle<proto::REVOKE_LEASE>(bind_front(&cs::OrderService::Revoke, &orders));
-  server.Handle<proto::DELETE_REPLICA>(bind_front(&cs::OrderService::Delete, &orders));
+  server.Handle<proto::DELETE_REPLICA>(barrier.Around(&cs::OrderService::Delete, &orders));
   server.Handle<proto::CLONE_REPLICA>(bind_front(&cs::CloneService::Clone, &clones));
   server.Handle<proto::BUILD_FRAGMENT>(bind_front(&cs::CloneService::Build, &clones));
   server.Handle<proto::DESCRIBE_FRAGMENTS>(bind_front(&cs::FragmentDescriber::Describe, &describer));
@@ -241,8 +244,8 @@ void Chunkserver::Parts::Register() {
   server.Handle<proto::READ_ARCHIVE>(bind_front(&cs::ArchiveService::Read, &archive));
   server.Handle<proto::CANCEL_CLONE>(bind_front(&cs::CloneService::Cancel, &clones));
   server.Handle<proto::LIST_QUARANTINE>(bind_front(&cs::QuarantineService::List, &quarantine));
-  server.Handle<proto::RESTORE_REPLICA>(bind_front(&cs::QuarantineService::Restore, &quarantine));
-  server.Handle<proto::PURGE_QUARANTINE>(bind_front(&cs::QuarantineService::Purge, &quarantine));
+  server.Handle<proto::RESTORE_REPLICA>(barrier.Around(&cs::QuarantineService::Restore, &quarantine));
+  server.Handle<proto::PURGE_QUARANTINE>(barrier.Around(&cs::QuarantineService::Purge, &quarantine));
   server.Handle<proto::SCRUB_REPLICAS>(bind_front(&cs::ScrubService::Scrub, &scrubs));
   server.Handle<proto::MANAGE_DISKS, ServerKind::kChunkserver>(bind_front(&cs::DiskKeeper::Manage, &disks));
   server.Handle<proto::DESCRIBE_REPLICA>(bind_front(&cs::OrderService::Describe, &orders));

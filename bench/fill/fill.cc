@@ -8,6 +8,7 @@
 #include "master/chunks/state/chunk_table.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/metadata/store/meta_log.h"
+#include "tests/support/test_duty.h"
 
 namespace picket::bench {
 namespace {
@@ -60,7 +61,7 @@ class Filler {
       chunk.set_replication(3);
       chunks_.Put(&batch, chunks_.NewId(), chunk);
     }
-    auto staged = store_.Stage(std::move(batch));
+    auto staged = TestDuty::Of(store_).Stage(std::move(batch));
     return staged ? Status() : Fail(staged.error());
   }
 
@@ -74,7 +75,8 @@ class Filler {
       if (!entry) co_return Fail(entry.error());
       Batch batch;
       names_.Touch(&batch, &*entry);
-      if (auto committed = co_await store_.Commit(std::move(batch)); !committed) co_return Fail(committed.error());
+      if (auto committed = co_await TestDuty::Of(store_).Commit(std::move(batch)); !committed)
+        co_return Fail(committed.error());
     }
     co_return Status();
   }

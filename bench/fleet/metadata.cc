@@ -10,6 +10,7 @@
 #include "master/metadata/store/keys.h"
 #include "master/metadata/store/meta_log.h"
 #include "master/metadata/store/meta_store.h"
+#include "tests/support/test_duty.h"
 
 namespace picket::bench {
 namespace {
@@ -90,14 +91,14 @@ Task<Status> MetadataMaker::Make(std::string dir, Shape shape) {
   PICKET_CO_TRY(tables_->store.database()->Commit(rest, /*sync=*/false));
   Batch counter;
   counter.Put(keys::Counter("inodes"), keys::EncodeU64(inodes));
-  if (auto staged = tables_->store.Stage(std::move(counter)); !staged) co_return Fail(staged.error());
+  if (auto staged = TestDuty::Of(tables_->store).Stage(std::move(counter)); !staged) co_return Fail(staged.error());
   // A start checks the newest entries of the log: as a rule they are of small changes, not of whole files.
   for (size_t change = 0; change < MetaLog::kRevisionsKept; ++change) {
     auto root = tables_->names.Get(kRootInode);
     if (!root) co_return Fail(root.error());
     Batch batch;
     tables_->names.PutInode(&batch, &*root);
-    auto staged = tables_->store.Stage(std::move(batch));
+    auto staged = TestDuty::Of(tables_->store).Stage(std::move(batch));
     if (!staged) co_return Fail(staged.error());
   }
   co_return co_await tables_->store.ReadBarrier();
@@ -111,7 +112,7 @@ Task<Status> MetadataMaker::MakeDirectories(Shape shape) {
     auto made = tables_->names.MakeDirectory(&batch, &*at, true, {"bench", "bench", 0755});
     if (!made) co_return Fail(made.error());
     directories_.push_back(made->id);
-    if (auto staged = tables_->store.Stage(std::move(batch)); !staged) co_return Fail(staged.error());
+    if (auto staged = TestDuty::Of(tables_->store).Stage(std::move(batch)); !staged) co_return Fail(staged.error());
   }
   co_return co_await tables_->store.ReadBarrier();
 }

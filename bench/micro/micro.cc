@@ -16,8 +16,10 @@
 #include "common/env/posix/net/frame_codec.h"
 #include "common/env/posix/posix_env.h"
 #include "common/rpc/server.h"
+#include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/namespace.h"
 #include "proto/rpc.pb.h"
+#include "tests/support/test_duty.h"
 
 namespace picket::bench {
 namespace {
@@ -95,28 +97,53 @@ struct Loop {
   PosixEnv env;
 };
 
+struct Names {
+  Names() : store(loop.env, {.dir = scratch}), names(loop.env, store) {
+    PICKET_CHECK(loop.Await(store.Open()));
+    PICKET_CHECK(loop.Await(names.Open()));
+    Batch batch;
+    auto at = names.Resolve(nullptr, kRootInode, path, Purpose::kLive);
+    PICKET_CHECK(at && names.MakeDirectory(&batch, &*at, /*parents=*/true, {}));
+    PICKET_CHECK(loop.Await(TestDuty::Of(store).Commit(std::move(batch))));
+  }
+  ~Names() {
+    loop.env.TearDown();
+    std::filesystem::remove_all(scratch);
+  }
+  const std::string scratch = std::filesystem::temp_directory_path() / ("picket-micro-" + std::to_string(::getpid()));
+  const Path path = *Path::Parse("/logs/2026/december/today");
+  Loop loop;
+  MetaStore store;
+  Namespace names;
+};
+
 // A path of four names, as a master resolves it for every call.
 Step Lookup() {
-  struct Master {
-    Master() : store(loop.env, {.dir = scratch}), names(loop.env, store) {
-      PICKET_CHECK(loop.Await(store.Open()));
-      PICKET_CHECK(loop.Await(names.Open()));
-      Batch batch;
-      auto at = names.Resolve(nullptr, kRootInode, path, Purpose::kLive);
-      PICKET_CHECK(at && names.MakeDirectory(&batch, &*at, /*parents=*/true, {}));
-      PICKET_CHECK(loop.Await(store.Commit(std::move(batch))));
-    }
-    ~Master() {
-      loop.env.TearDown();
-      std::filesystem::remove_all(scratch);
-    }
-    const std::string scratch = std::filesystem::temp_directory_path() / ("picket-micro-" + std::to_string(::getpid()));
-    const Path path = *Path::Parse("/logs/2026/december/today");
-    Loop loop;
-    MetaStore store;
-    Namespace names;
+  return [master = std::make_shared<Names>()] { PICKET_CHECK(master->names.Resolve(master->path)); };
+}
+
+// A change beside that many guards, from its check to its staging. Nothing is written, so that the count repeats.
+template <size_t kGuardCount>
+Step MkdirBesideGuards() {
+  auto master = std::make_shared<Names>();
+  record::Guard above;
+  for (size_t depth = 1; depth <= master->path.names().size(); ++depth) {
+    above.add_directory_chain(master->names.Resolve(master->path.Prefix(depth))->id.value);
+  }
+  for (size_t i = 0; i < kGuardCount; ++i) {
+    record::Guard row = above;
+    row.add_directory_chain(master->names.NewId().value);
+    row.add_lock_chain(master->names.NewId().value);
+    Batch unwritten;
+    master->names.guards().Put(&unwritten, row);
+  }
+  return [master, request = proto::MkdirRequest(), made = 0]() mutable {
+    request.set_path(master->path.Absolute() + "/" + std::to_string(++made));
+    auto at = CheckAccess(master->names, request);
+    Batch batch;
+    PICKET_CHECK(at && master->names.MakeDirectory(&batch, &*at, /*parents=*/false, {}));
+    PICKET_CHECK(TestDuty::Of(master->store).Stage(std::move(batch)));
   };
-  return [master = std::make_shared<Master>()] { PICKET_CHECK(master->names.Resolve(master->path)); };
 }
 
 // A call and its answer over loopback; both ends are on one thread.
@@ -139,9 +166,15 @@ Step Call() {
 }
 
 const std::map<std::string, Step (*)()>& Steps() {
-  static const std::map<std::string, Step (*)()> steps{
-      {"crc32c_64k", Checksum},   {"fence", Fence}, {"frame", Frames}, {"lookup", Lookup}, {"rpc", Call},
-      {"rpc_header", RpcHeaders}, {"slot", Slots}};
+  static const std::map<std::string, Step (*)()> steps{{"crc32c_64k", Checksum},
+                                                       {"fence", Fence},
+                                                       {"frame", Frames},
+                                                       {"lookup", Lookup},
+                                                       {"rpc", Call},
+                                                       {"rpc_header", RpcHeaders},
+                                                       {"slot", Slots},
+                                                       {"mkdir", MkdirBesideGuards<0>},
+                                                       {"mkdir_guards", MkdirBesideGuards<GuardTable::kMaxGuards>}};
   return steps;
 }
 

@@ -83,8 +83,8 @@ struct MethodRule {
   // An unknown method gets a rule that allows nobody.
   static constexpr MethodRule Of(proto::Method method) {
     switch (method) {
-#define ROW(name, request, response, master, chunkserver, proof, size, liveness, when, flags) \
-  case proto::name:                                                                           \
+#define ROW(name, request, response, master, chunkserver, proof, size, liveness, when, flags, fence) \
+  case proto::name:                                                                                  \
     return {master, chunkserver, proof, size, liveness, when, flags};
 #include "common/rpc/methods.def"
       case proto::METHOD_UNKNOWN:

@@ -6,18 +6,26 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <concepts>
 #include <optional>
 #include <string>
 
 #include "common/env/env.h"
 #include "common/identity/server_proof.h"
 #include "common/rpc/client.h"
+#include "common/rpc/methods.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/metadata/store/meta_store.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/records.pb.h"
 
 namespace picket {
+
+// A request can send these only through FencedOrders.
+template <class Request>
+concept DestructiveOrder =
+    std::same_as<Request, proto::DeleteReplicaRequest> || std::same_as<Request, proto::RestoreReplicaRequest> ||
+    std::same_as<Request, proto::PurgeQuarantineRequest>;
 
 class Orders {
  public:
@@ -30,23 +38,10 @@ class Orders {
   // kUnavailable without sending when the server is not registered, or as another boot than the one meant.
   // An error names the server (Error::server).
   template <class Response, class Request>
+    requires(!DestructiveOrder<Request>)
   Task<Result<Response>> Send(proto::Method method, ServerId server, Incarnation incarnation, AttemptId attempt,
                               Request request, Nanos timeout, ProgressReport progress = {}) {
-    auto channel = Prepare(server, incarnation, attempt, request.mutable_header());
-    if (!channel) co_return Fail(channel.error());
-    std::string message = request.SerializeAsString();
-    Payload proof(Buffer::Copy(ServerProof(secret_, method, message)));
-    auto reply = co_await (*channel)->Call(method, std::move(message), std::move(proof), timeout, std::move(progress));
-    Response response;
-    if (reply && !response.ParseFromString(reply->body)) {
-      reply = Fail(Code::kCorrupt, "the response of chunkserver " + ToString(server) + " does not parse");
-    }
-    if (!reply) {
-      Error error = std::move(reply).error();
-      if (error.server == 0) error.server = server.value;
-      co_return Fail(std::move(error));
-    }
-    co_return std::move(response);
+    return Transmit<Response>(method, server, incarnation, attempt, std::move(request), timeout, std::move(progress));
   }
 
   // Tells the server to end a CLONE_REPLICA or BUILD_FRAGMENT. If the replica is stored all the same, it is reported.
@@ -71,6 +66,28 @@ class Orders {
   static constexpr Nanos kBaseTime = 20s;  // beside the bytes: syncs, and a server that is busy
 
  private:
+  friend class DeleteOrders;
+  friend class FencedOrders;
+
+  template <class Response, class Request>
+  Task<Result<Response>> Transmit(proto::Method method, ServerId server, Incarnation incarnation, AttemptId attempt,
+                                  Request request, Nanos timeout, ProgressReport progress = {}) {
+    auto channel = Prepare(server, incarnation, attempt, request.mutable_header());
+    if (!channel) co_return Fail(channel.error());
+    std::string message = request.SerializeAsString();
+    Payload proof(Buffer::Copy(ServerProof(secret_, method, message)));
+    auto reply = co_await (*channel)->Call(method, std::move(message), std::move(proof), timeout, std::move(progress));
+    Response response;
+    if (reply && !response.ParseFromString(reply->body)) {
+      reply = Fail(Code::kCorrupt, "the response of chunkserver " + ToString(server) + " does not parse");
+    }
+    if (!reply) {
+      Error error = std::move(reply).error();
+      if (error.server == 0) error.server = server.value;
+      co_return Fail(std::move(error));
+    }
+    co_return std::move(response);
+  }
   Result<std::shared_ptr<Channel>> Prepare(ServerId server, Incarnation incarnation, AttemptId attempt,
                                            proto::OrderHeader* header);
 

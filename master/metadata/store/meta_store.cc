@@ -436,7 +436,7 @@ void MetaStore::Impl::Note(std::string_view key, const std::optional<std::string
   }
 }
 
-Result<uint64_t> MetaStore::Stage(Batch batch) {
+Result<uint64_t> MetaStore::Stage(Batch&& batch) {
   Impl& m = *impl_;
   if (m.out_of_room) {  // the caller may have changed its table in memory already
     for (const Batch::Row& row : batch.rows()) m.NoteUndone(row.key);

@@ -29,12 +29,25 @@
 #include "common/env/env.h"
 #include "master/metadata/store/event_rows.h"
 #include "master/metadata/store/journal.h"
+#include "master/metadata/store/master_duty.h"
 #include "master/metadata/store/metadata_marker.h"
 #include "proto/records.pb.h"
+#include "proto/rpc.pb.h"
 
 namespace picket {
 
 class MetaDatabase;
+namespace proto {
+class Caller;
+}  // namespace proto
+
+// For whom a batch is staged: a request, a duty, or both if a request has joined a duty's batch.
+struct BatchAuthor {
+  MasterDuty duty = MasterDuty::kNone;
+  proto::Method method = proto::METHOD_UNKNOWN;
+  const proto::Caller* caller = nullptr;
+  const google::protobuf::MessageLite* request = nullptr;  // of the method's type; a session's step names its session
+};
 
 // Row changes that become durable together or not at all.
 class Batch {
@@ -51,8 +64,13 @@ class Batch {
   std::vector<Row> TakeRows() && { return std::move(rows_); }
   // What watchers are told of this batch.
   EventNotes& events() { return events_; }
+  const BatchAuthor& author() const { return author_; }
 
  private:
+  friend class DutyHandle;
+  friend class Mutation;
+
+  BatchAuthor author_;
   std::vector<Row> rows_;
   EventNotes events_;
 };
@@ -183,20 +201,26 @@ class MetaStore {
 
   // kCorrupt when damaged, kUnavailable while it is opened again.
   Status CheckReadable() const;
-  // Gives the batch the next revision and makes it visible; returns the revision. kReadOnly after a failed commit.
-  Result<uint64_t> Stage(Batch batch);
+  // Uses up one revision and changes no row.
+  Result<uint64_t> SkipRevision() { return Stage(Batch()); }
   // Returns when that revision is durable, or with the cause why it never will be.
   Task<Status> Durable(uint64_t revision);
-  // Stage, then Durable.
-  Task<Result<uint64_t>> Commit(Batch batch);
   // Waits while the compaction of removed rows is behind. A scan steps over all of those in one turn of the executor.
   Task<> AwaitCompaction();
-  // Commit, then AwaitCompaction: for background work that removes rows in bulk.
-  Task<Result<uint64_t>> CommitPaced(Batch batch);
   // For answers that only read: everything they may have seen is durable on return.
   Task<Status> ReadBarrier() { return Durable(revision()); }
 
  private:
+  friend class DutyHandle;
+  friend class Mutation;
+
+  // Gives the batch the next revision and makes it visible; returns the revision. kReadOnly after a failed commit.
+  Result<uint64_t> Stage(Batch&& batch);
+  // Stage, then Durable.
+  Task<Result<uint64_t>> Commit(Batch batch);
+  // Commit, then AwaitCompaction: for background work that removes rows in bulk.
+  Task<Result<uint64_t>> CommitPaced(Batch batch);
+
   struct Impl;
   Status CheckStageable() const;
   std::unique_ptr<Impl> impl_;

@@ -12,6 +12,7 @@
 #include "common/env/env.h"
 #include "master/metadata/store/meta_store.h"
 #include "master/metadata/txn/answer_table.h"
+#include "master/metadata/txn/mutation.h"
 #include "master/metadata/txn/serving.h"
 #include "proto/common.pb.h"
 #include "proto/rpc.pb.h"
@@ -26,79 +27,43 @@ class Changes {
   template <class Response>
   struct Admitted {
     std::optional<Response> answer;  // it was done before
-    AnswerTable::InFlight guard;     // else: go on, holding this
+    Mutation mutation;               // else: go on with this; a retry waits until it is destroyed
   };
-  // Also refuses a caller whose attachment or lock has ended (I335, I390), and an overtaken change (I600).
-  // A handler that waits afterwards must check again. The request must outlive the call.
+  // Also refuses a caller whose attachment or lock has ended (I335, I390).
+  // The request must stay in place while the mutation is used.
   template <class Response, class Request>
-    requires requires(const Request& request) { request.caller(); }
-  Task<Result<Admitted<Response>>> Admit(const Request& request, proto::Method method) const {
-    return Admit<Response>(request.mutation(), method, &request.caller(), &request);
-  }
-  template <class Response>
-  Task<Result<Admitted<Response>>> Admit(proto::MutationId mutation, proto::Method method,
-                                         const proto::Caller* caller = nullptr,
-                                         const OrderFence::Request* request = nullptr) const {
+  Task<Result<Admitted<Response>>> Admit(const Request& request, proto::Method method,
+                                         Mono deadline = Mono::max()) const {
     PICKET_CO_TRY(serving_.Check());
-    auto admission = co_await answers_.Admit(mutation, method);
+    auto admission = co_await answers_.Admit(request.mutation(), method);
     if (!admission) co_return Fail(admission.error());
-    Admitted<Response> admitted;
-    admitted.guard = std::move(admission->guard);
-    if (!admission->answer) {
-      // Memory changes before the batch is staged, and a store that failed refuses it (HDFS-17861).
-      PICKET_CO_TRY(store_.CheckWritable());
-      if (const Status live = caller != nullptr ? CheckFences(*caller) : Status(); !live) {
-        co_return Fail(co_await Refuse(mutation, live.error()));
-      }
-      if (const Status first = request != nullptr ? CheckOrder(method, *request, mutation) : Status(); !first) {
-        if (first.error().detail == ErrorDetail::kOverwritten) PICKET_CO_TRY(co_await store_.ReadBarrier());
-        co_return Fail(first.error());
-      }
-    } else {
-      admitted.answer.emplace();
-      if (!admitted.answer->ParseFromString(*admission->answer)) {
+    Admitted<Response> admitted{std::nullopt, Mutation(store_, answers_, method, request, deadline)};
+    admitted.mutation.in_flight_ = std::move(admission->guard);
+    if (admission->answer) {
+      if (!admitted.answer.emplace().ParseFromString(*admission->answer)) {
         co_return Fail(Code::kCorrupt, "the remembered answer does not parse");
       }
+    } else if (const Status live = admitted.mutation.CheckFences(); !live) {
+      co_return Fail(co_await admitted.mutation.Refuse(live.error()));
     }
     co_return admitted;
   }
-  // The answer's row into the batch that makes the change; its revision is the batch's.
-  template <class Response>
-  void Remember(Batch* batch, const proto::MutationId& mutation, proto::Method method, Response* response) const {
-    response->set_revision(store_.next_revision());
-    answers_.Remember(batch, mutation, method, response->SerializeAsString());
-  }
-  template <class Response>
-  Task<Result<Response>> Commit(Batch batch, proto::MutationId mutation, proto::Method method, Response response) const {
-    Remember(&batch, mutation, method, &response);
-    auto committed = co_await store_.Commit(std::move(batch));
-    if (!committed) co_return Fail(committed.error());
-    co_return response;
-  }
-  // For a mutation that turned out to change nothing. It writes no row.
-  template <class Response>
-  Task<Result<Response>> AnswerUnchanged(proto::MutationId mutation, Response response) const {
-    PICKET_CO_TRY(co_await store_.ReadBarrier());
-    if (!PICKET_MUTANT(answer_unwritten)) answers_.KeepUnwritten(mutation, response.SerializeAsString());
-    co_return response;
-  }
-  Status CheckFences(const proto::Caller& caller) const { return answers_.CheckFences(caller); }
-  // See OrderFence. Requests of clients before release 0.5.0 state no revision, and are not checked.
-  Status CheckOrder(proto::Method method, const OrderFence::Request& request, const proto::MutationId& mutation) const {
-    return IsOrdered(mutation) ? answers_.order()->Check(method, request, mutation) : Status();
-  }
+  // For a request that has no mutation id, because repeating it is harmless. Its response cannot be stored.
   template <class Request>
-  void NoteIfSilent(proto::Method method, const Request& request, Batch* batch) const {
-    if (batch->events().empty() && IsOrdered(request.mutation())) answers_.order()->NoteSilent(method, request, batch);
+  Result<Mutation> AdmitRepeatable(const Request& request, proto::Method method) const {
+    Mutation mutation(store_, answers_, method, request, Mono::max());
+    PICKET_TRY(mutation.CheckFences());
+    return mutation;
   }
   uint64_t IssueTicket() const { return answers_.order() != nullptr ? answers_.order()->IssueTicket() : 0; }
-  // What to answer a change that was refused.
-  Task<Error> Refuse(proto::MutationId mutation, Error error) const {
-    if (const auto staged = StageRefusal(mutation, error); !staged) co_return staged.error();
-    auto durable = co_await store_.ReadBarrier();
-    if (!durable) co_return durable.error();
-    answers_.Refuse(mutation, error);
-    co_return error;
+
+  // See SentOrders. A lock must not be granted while there are any (I651).
+  bool HasOrdersUnder(InodeId lock, const std::string& path) const {
+    return answers_.sent_orders() != nullptr && answers_.sent_orders()->AnyUnder(lock, path);
+  }
+  // REQUIRES: HasOrdersUnder was true.
+  Task<Status> SettleOrders(InodeId lock, std::string path, Mono deadline) const {
+    return answers_.sent_orders()->Settle(lock, std::move(path), deadline);
   }
 
   bool InProgress(const proto::MutationId& mutation) const { return answers_.InProgress(mutation); }
@@ -118,27 +83,18 @@ class Changes {
     auto admission = answers_.AdmitNow(request.mutation(), method);
     if (!admission) return Made{Fail(admission.error()), store_.revision()};  // it may repeat a staged refusal
     if (admission->answer) return Made{std::move(*admission->answer), store_.revision()};
-    Batch batch;
-    const Status live = CheckFences(request.caller());
-    // This refusal seldom waits for a sync, so that a requester who is still there can repeat the request at once.
-    if (Status first = live ? CheckOrder(method, request, request.mutation()) : Status(); !first) {
-      return Made{Fail(first.error()), first.error().detail == ErrorDetail::kOverwritten ? store_.revision() : 0};
-    }
-    auto changed = live ? change(request, &batch) : Fail(live.error());
-    if (!changed) {
-      Batch refusal;  // S3, Hadoop and `rm -f` report the deletion of a missing name as a success
-      if (method == proto::DELETE && changed.error().code == Code::kNotFound) NoteIfSilent(method, request, &refusal);
-      const Status staged = StageRefusal(request.mutation(), changed.error(), std::move(refusal));
-      if (!staged) return Made{Fail(staged.error())};
-      return Made{Fail(changed.error()), store_.revision(), true, std::move(admission->guard)};
-    }
-    NoteIfSilent(method, request, &batch);
-    changed->set_revision(store_.next_revision());
-    std::string answer = changed->SerializeAsString();
-    answers_.Remember(&batch, request.mutation(), method, answer);
-    auto staged = store_.Stage(std::move(batch));
-    if (!staged) return Made{Fail(staged.error())};
-    return Made{std::move(answer), *staged, false, std::move(admission->guard)};
+    Mutation mutation(store_, answers_, method, request, Mono::max());
+    Result<std::string> answer = mutation.Apply([&](Batch* batch) -> Result<std::string> {
+      auto changed = change(request, batch);
+      if (!changed) return Fail(std::move(changed).error());
+      mutation.NoteIfSilent(batch);
+      changed->set_revision(store_.next_revision());
+      std::string response = changed->SerializeAsString();
+      answers_.Remember(batch, request.mutation(), method, response);
+      return response;
+    });
+    if (!answer) return Refused(&mutation, std::move(answer).error(), std::move(admission->guard));
+    return Made{std::move(answer), mutation.staged_, false, std::move(admission->guard)};
   }
   // What to answer, when it is known whether `made.revision` is durable.
   Result<std::string> End(const proto::MutationId& mutation, Made made, const Status& durable) const {
@@ -161,13 +117,16 @@ class Changes {
   }
 
  private:
-  Status StageRefusal(const proto::MutationId& mutation, const Error& error, Batch batch = {}) const {
-    const bool remembered = answers_.RememberRefusal(&batch, mutation, error);
-    if (remembered || !batch.events().empty()) PICKET_TRY(store_.Stage(std::move(batch)));
-    return {};
-  }
-  bool IsOrdered(const proto::MutationId& mutation) const {
-    return mutation.has_known_revision() && answers_.order() != nullptr;
+  // Mutation::Refuse without its wait.
+  Made Refused(Mutation* mutation, Error error, AnswerTable::InFlight guard) const {
+    if (mutation->may_repeat_) {
+      const uint64_t revision = error.detail == ErrorDetail::kOverwritten ? store_.revision() : 0;
+      return Made{Fail(std::move(error)), revision};
+    }
+    Batch refusal;  // S3, Hadoop and `rm -f` report the deletion of a missing name as a success
+    if (mutation->method_ == proto::DELETE && error.code == Code::kNotFound) mutation->NoteIfSilent(&refusal);
+    if (Status staged = mutation->StageRefusal(error, std::move(refusal)); !staged) return Made{Fail(staged.error())};
+    return Made{Fail(std::move(error)), store_.revision(), true, std::move(guard)};
   }
 
   MetaStore& store_;

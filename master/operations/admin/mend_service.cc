@@ -56,7 +56,12 @@ Result<proto::MendChunkResponse> MendService::BeginRecovery(ChunkId id) {
 
 Task<Result<proto::MendChunkResponse>> MendService::Serve(proto::MendChunkRequest request) {
   PICKET_CO_TRY(CheckAccess(names_, request));
-  if (request.recover()) co_return BeginRecovery(ChunkId(request.chunk()));
+  if (request.recover() || request.source() != 0) {
+    // Either begins in this turn. Copies may finish later, like a repair: they have the recorded content.
+    auto mutation = changes_.AdmitRepeatable(request, proto::MEND_CHUNK);
+    if (!mutation) co_return Fail(mutation.error());
+    if (request.recover()) co_return mutation->Apply([&](Batch*) { return BeginRecovery(ChunkId(request.chunk())); });
+  }
   const auto lost = SealedChunk(ChunkId(request.chunk()));
   if (!lost) co_return Fail(lost.error());
   proto::MendChunkResponse response;

@@ -10,6 +10,7 @@
 #include "master/chunks/state/chunk_table.h"
 #include "master/chunks/state/chunk_view.h"
 #include "master/metadata/namespace/namespace.h"
+#include "master/metadata/txn/change.h"
 #include "master/writing/recovery/recovery.h"
 #include "master/writing/write/chunk_copier.h"
 #include "proto/quarantine.pb.h"
@@ -18,9 +19,15 @@ namespace picket {
 
 class MendService {
  public:
-  MendService(Env& env, const Namespace& names, const ChunkTable& chunks, const ChunkView& view, ChunkCopier& copier,
-              Recoverer& recoverer)
-      : env_(env), names_(names), chunks_(chunks), view_(view), copier_(copier), recoverer_(recoverer) {}
+  MendService(Changes changes, Env& env, const Namespace& names, const ChunkTable& chunks, const ChunkView& view,
+              ChunkCopier& copier, Recoverer& recoverer)
+      : changes_(changes),
+        env_(env),
+        names_(names),
+        chunks_(chunks),
+        view_(view),
+        copier_(copier),
+        recoverer_(recoverer) {}
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -31,6 +38,7 @@ class MendService {
   // kNotFound or kConflict unless it is a sealed chunk that is still in use.
   Result<ChunkRow> SealedChunk(ChunkId id) const;
 
+  const Changes changes_;
   Env& env_;
   const Namespace& names_;
   const ChunkTable& chunks_;

@@ -121,14 +121,12 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::Serve(proto::Quaranti
   auto admitted = co_await changes_.Admit<proto::QuarantineResponse>(request, proto::QUARANTINE);
   if (!admitted) co_return Fail(admitted.error());
   if (admitted->answer) co_return std::move(*admitted->answer);
-  const proto::MutationId mutation = request.mutation();
-  auto acted = co_await Act(std::move(request));
+  auto acted = co_await Act(Actor(admitted->mutation), request);
   if (!acted) co_return Fail(acted.error());
-  auto answer = co_await changes_.Commit(Batch(), mutation, proto::QUARANTINE, std::move(*acted));
-  co_return answer;
+  co_return co_await admitted->mutation.Answer(std::move(*acted));
 }
 
-Task<Result<proto::QuarantineResponse>> QuarantineService::Act(proto::QuarantineRequest request) {
+Task<Result<proto::QuarantineResponse>> QuarantineService::Act(Actor actor, proto::QuarantineRequest request) {
   const ServerId server(request.server());
   const bool restore = request.action() == proto::QuarantineRequest::RESTORE;
   auto selected = co_await Select(request);
@@ -139,9 +137,9 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::Act(proto::Quarantine
   std::vector<proto::QuarantineEntry*> found;
   for (auto& entry : *response.mutable_entries()) found.push_back(&entry);
   if (restore) {
-    co_await Restore(server, found);
+    PICKET_CO_TRY(co_await Restore(actor, server, found));
   } else {
-    PICKET_CO_TRY(co_await Purge(server, found, request.force()));
+    PICKET_CO_TRY(co_await Purge(actor, server, found, request.force()));
   }
   for (const std::string& name : wanted) {
     proto::QuarantineEntry* gone = response.add_entries();
@@ -151,14 +149,14 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::Act(proto::Quarantine
   co_return response;
 }
 
-Task<Status> QuarantineService::BringBack(ServerId server, ChunkId chunk, std::string name) {
+Task<Status> QuarantineService::BringBack(Actor actor, ServerId server, ChunkId chunk, std::string name) {
   const Server* row = servers_.Find(server);
   const uint64_t session = row == nullptr ? 0 : row->session;
   proto::RestoreReplicaRequest order;
   order.set_name(std::move(name));
-  auto restored = co_await orders_.Send<proto::RestoreReplicaResponse>(
-      proto::RESTORE_REPLICA, server, row == nullptr ? Incarnation() : row->incarnation, orders_.NewAttempt(),
-      std::move(order), kOrderTimeout);
+  auto restored = co_await fenced_.Send<proto::RestoreReplicaResponse>(
+      actor, proto::RESTORE_REPLICA, server, row == nullptr ? Incarnation() : row->incarnation, std::move(order),
+      kOrderTimeout);
   if (!restored) co_return Fail(restored.error());
   if (servers_.FindSession(server, session) != nullptr) {
     locations_.Update(chunk, FromReport(server, session, restored->replica()));
@@ -167,14 +165,17 @@ Task<Status> QuarantineService::BringBack(ServerId server, ChunkId chunk, std::s
   co_return Status();
 }
 
-Task<> QuarantineService::Restore(ServerId server, std::vector<proto::QuarantineEntry*> entries) {
+Task<Status> QuarantineService::Restore(Actor actor, ServerId server, std::vector<proto::QuarantineEntry*> entries) {
   for (proto::QuarantineEntry* entry : entries) {
-    const Status restored = co_await BringBack(server, ChunkId(entry->chunk()), entry->name());
+    const Status restored = co_await BringBack(actor, server, ChunkId(entry->chunk()), entry->name());
+    if (!restored && restored.error().code == Code::kStaleLock) co_return restored;
     if (!restored) entry->set_refused(restored.error().ToString());
   }
+  co_return Status();
 }
 
-Task<Status> QuarantineService::Purge(ServerId server, std::vector<proto::QuarantineEntry*> entries, bool force) {
+Task<Status> QuarantineService::Purge(Actor actor, ServerId server, std::vector<proto::QuarantineEntry*> entries,
+                                      bool force) {
   PICKET_CO_TRY(safe_mode_.CheckDelete());
   proto::PurgeQuarantineRequest order;
   StepPacer pacer(env_);
@@ -209,8 +210,8 @@ Task<Status> QuarantineService::Purge(ServerId server, std::vector<proto::Quaran
   }
   auto boot = BootOf(server);
   if (!boot) co_return Fail(boot.error());
-  auto purged = co_await orders_.Send<proto::PurgeQuarantineResponse>(
-      proto::PURGE_QUARANTINE, server, *boot, orders_.NewAttempt(), std::move(order), kOrderTimeout);
+  auto purged = co_await fenced_.Send<proto::PurgeQuarantineResponse>(actor, proto::PURGE_QUARANTINE, server, *boot,
+                                                                      std::move(order), kOrderTimeout);
   if (!purged) co_return Fail(purged.error());
   co_return Status();
 }

@@ -21,6 +21,7 @@
 #include "master/chunks/state/safe_mode.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/metadata/txn/change.h"
+#include "master/writing/leases/fenced_orders.h"
 #include "proto/client_master.pb.h"
 #include "proto/quarantine.pb.h"
 
@@ -28,9 +29,11 @@ namespace picket {
 
 class QuarantineService {
  public:
-  QuarantineService(Env& env, Changes changes, MetaStore& store, Namespace& names, ChunkTable& chunks, ChunkView& view,
-                    ServerTable& servers, LocationMap& locations, Orders& orders, const SafeMode& safe_mode)
-      : env_(env),
+  QuarantineService(FencedOrders& fenced, Env& env, Changes changes, MetaStore& store, Namespace& names,
+                    ChunkTable& chunks, ChunkView& view, ServerTable& servers, LocationMap& locations, Orders& orders,
+                    const SafeMode& safe_mode)
+      : fenced_(fenced),
+        env_(env),
         changes_(changes),
         store_(store),
         names_(names),
@@ -45,7 +48,7 @@ class QuarantineService {
   void Register(RpcServer* server);
   void SetArchiveBarrier(ArchiveBarrier barrier) { archived_ = std::move(barrier); }
   // Has the server take that entry out of its quarantine.
-  Task<Status> BringBack(ServerId server, ChunkId chunk, std::string name);
+  Task<Status> BringBack(Actor actor, ServerId server, ChunkId chunk, std::string name);
   // kNotFound: no such server has registered; what the server answers. An entry that the action did not touch
   // says why; one that is gone already counts as purged.
   Task<Result<proto::QuarantineResponse>> Serve(proto::QuarantineRequest request);
@@ -61,11 +64,12 @@ class QuarantineService {
   // The entries that the request is about: those it names, or one page of all.
   Task<Result<proto::QuarantineResponse>> Select(proto::QuarantineRequest request);
   Status Annotate(proto::QuarantineEntry* entry) const;
-  Task<Result<proto::QuarantineResponse>> Act(proto::QuarantineRequest request);
-  Task<> Restore(ServerId server, std::vector<proto::QuarantineEntry*> entries);
-  Task<Status> Purge(ServerId server, std::vector<proto::QuarantineEntry*> entries, bool force);
+  Task<Result<proto::QuarantineResponse>> Act(Actor actor, proto::QuarantineRequest request);
+  Task<Status> Restore(Actor actor, ServerId server, std::vector<proto::QuarantineEntry*> entries);
+  Task<Status> Purge(Actor actor, ServerId server, std::vector<proto::QuarantineEntry*> entries, bool force);
   Result<Incarnation> BootOf(ServerId server) const;
 
+  FencedOrders& fenced_;
   Env& env_;
   Changes changes_;
   MetaStore& store_;

@@ -48,22 +48,24 @@ std::optional<record::Chunk> ChunkAdopter::IfShorter(ChunkId chunk, record::Chun
   return planned;
 }
 
-Task<Status> ChunkAdopter::ShortenTail(std::function<std::optional<record::Chunk>()> last) {
+Task<Status> ChunkAdopter::ShortenTail(const Actor* actor, std::function<std::optional<record::Chunk>()> last) {
   while (const std::optional<record::Chunk> end = last()) {
     PICKET_CO_TRY(t_.store.CheckWritable());
     auto file = t_.names.Get(InodeId(end->inode()));
     if (!file) co_return Fail(file.error());
-    Batch batch;
-    const auto cut = t_.chunks.CutLastChunks(&batch, file->id, &file->inode, end->index() + 1);
+    const auto cut = actor->Apply([&](Batch* batch) {
+      auto any = t_.chunks.CutLastChunks(batch, file->id, &file->inode, end->index() + 1);
+      if (any && *any) t_.names.PutInode(batch, &*file);
+      return any;
+    });
     if (!cut) co_return Fail(cut.error());
     if (!*cut) break;
-    t_.names.PutInode(&batch, &*file);
-    PICKET_CO_TRY(co_await t_.store.Commit(std::move(batch)));
+    PICKET_CO_TRY(co_await t_.store.ReadBarrier());
   }
   co_return Status();
 }
 
-Task<Result<bool>> ChunkAdopter::Adopt(ChunkId chunk, bool dry_run, proto::AdoptResponse* response) {
+Task<Result<bool>> ChunkAdopter::Adopt(ChunkId chunk, const Actor* actor, proto::AdoptResponse* response) {
   const auto last = [this, chunk]() -> std::optional<record::Chunk> {
     const std::optional<record::Chunk> stored = t_.chunks.Get(chunk).value_or(std::nullopt);
     if (!stored) return std::nullopt;
@@ -72,11 +74,11 @@ Task<Result<bool>> ChunkAdopter::Adopt(ChunkId chunk, bool dry_run, proto::Adopt
     Adoption plan = PlanAdoption(&*stored, ahead, t_.store.epoch().number);
     return plan.possible ? IfShorter(chunk, std::move(plan.record)) : std::nullopt;
   };
-  if (!dry_run) PICKET_CO_TRY(co_await ShortenTail(last));
-  co_return AdoptNow(chunk, dry_run, response);
+  if (actor != nullptr) PICKET_CO_TRY(co_await ShortenTail(actor, last));
+  co_return AdoptNow(chunk, actor, response);
 }
 
-Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, bool dry_run, proto::AdoptResponse* response) {
+Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, const Actor* actor, proto::AdoptResponse* response) {
   const auto found = t_.chunks.Get(chunk);
   if (!found) return Fail(found.error());
   const std::optional<record::Chunk>& stored = *found;
@@ -97,13 +99,13 @@ Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, bool dry_run, proto::AdoptRes
     (*items)[i].set_action(std::move(action));
     *response->add_replicas() = std::move((*items)[i]);
   }
-  if (!plan.possible || dry_run) return plan.possible;
+  if (!plan.possible || actor == nullptr) return plan.possible;
   TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, chunk, plan.record);
-  PICKET_TRY(Place(chunk, plan.record));
+  PICKET_TRY(Place(actor, chunk, plan.record));
   return true;
 }
 
-Result<bool> ChunkAdopter::EndBefore(const ChunkRow& deleted, const ChunkRow& previous, bool dry_run) {
+Result<bool> ChunkAdopter::EndBefore(const ChunkRow& deleted, const ChunkRow& previous, const Actor* actor) {
   const auto references = t_.chunks.References(deleted.id);
   if (!references) return Fail(references.error());
   auto file = t_.names.Get(InodeId(deleted.record.inode()));
@@ -114,18 +116,23 @@ Result<bool> ChunkAdopter::EndBefore(const ChunkRow& deleted, const ChunkRow& pr
       std::ranges::none_of(t_.locations.Of(previous.id), is_newer) || PICKET_MUTANT(adopt_ends_cut_file)) {
     return false;
   }
-  if (dry_run) return true;
+  if (actor == nullptr) return true;
   PICKET_TRY(t_.store.CheckWritable());
-  Batch batch;
-  PICKET_TRY(CutAfter(&batch, previous.record, &*file));
-  t_.names.PutInode(&batch, &*file);
-  PICKET_TRY(t_.store.Stage(std::move(batch)));
-  return true;
+  return actor->Apply([&](Batch* batch) -> Result<bool> {
+    PICKET_TRY(CutAfter(batch, previous.record, &*file));
+    t_.names.PutInode(batch, &*file);
+    return true;
+  });
 }
 
-Status ChunkAdopter::Place(ChunkId chunk, const record::Chunk& record) {
+Status ChunkAdopter::Place(const Actor* actor, ChunkId chunk, const record::Chunk& record) {
   PICKET_TRY(t_.store.CheckWritable());
-  Batch batch;
+  PICKET_TRY(actor->Apply([&](Batch* batch) { return PlaceIn(batch, chunk, record); }));
+  t_.locations.attention().Add(chunk);
+  return {};
+}
+
+Status ChunkAdopter::PlaceIn(Batch* batch, ChunkId chunk, const record::Chunk& record) {
   if (record.inode() != kKeptInode.value) {
     auto file = t_.names.Get(InodeId(record.inode()));
     if (!file) return Fail(file.error());
@@ -136,21 +143,19 @@ Status ChunkAdopter::Place(ChunkId chunk, const record::Chunk& record) {
     const bool same_content =
         record.sealed() && record.length() == before.record.length() && record.digest() == before.record.digest();
     if (before.id == chunk && before.record.sealed() && !same_content) {
-      PICKET_TRY(KeepForSnapshots(&batch, before.record));
+      PICKET_TRY(KeepForSnapshots(batch, before.record));
     }
-    if (before.id && before.id != chunk) t_.chunks.TurnToGarbage(&batch, before.id, before.record);
+    if (before.id && before.id != chunk) t_.chunks.TurnToGarbage(batch, before.id, before.record);
     NoteSealedLength(&file->inode, before.record, record.length());
     file->inode.set_chunk_count(std::max(file->inode.chunk_count(), record.index() + 1));
-    if (record.length() < before.record.length()) PICKET_TRY(CutAfter(&batch, record, &*file));
-    if (!record.sealed()) Reopen(&batch, chunk, &*file);
-    t_.names.PutInode(&batch, &*file);
+    if (record.length() < before.record.length()) PICKET_TRY(CutAfter(batch, record, &*file));
+    if (!record.sealed()) Reopen(batch, chunk, &*file);
+    t_.names.PutInode(batch, &*file);
   }
-  t_.chunks.Put(&batch, chunk, record);
+  t_.chunks.Put(batch, chunk, record);
   t_.leases.Void(chunk);
   PICKET_LOG(env_, kWarning, "chunk {}: version {}, which the restored metadata lacks, is adopted", ToString(chunk),
              Version(record.current()).ToString());
-  PICKET_TRY(t_.store.Stage(std::move(batch)));
-  t_.locations.attention().Add(chunk);
   return {};
 }
 
@@ -198,16 +203,16 @@ void ChunkAdopter::Reopen(Batch* batch, ChunkId chunk, Entry* file) {
   file->inode.set_generation(recovering.generation.value);
 }
 
-Status ChunkAdopter::Release(ChunkId chunk, record::Chunk record) {
-  Batch batch;
-  t_.chunks.ReleaseFragments(&batch, chunk, record);
-  record.clear_coding();
-  record.set_inode(0);
-  const auto known = t_.chunks.Get(chunk);
-  if (!known) return Fail(known.error());
-  if (!*known) t_.chunks.TurnToGarbage(&batch, chunk, std::move(record));
-  PICKET_TRY(t_.store.Stage(std::move(batch)));
-  return {};
+Status ChunkAdopter::Release(const Actor* actor, ChunkId chunk, record::Chunk record) {
+  return actor->Apply([&](Batch* batch) -> Status {
+    t_.chunks.ReleaseFragments(batch, chunk, record);
+    record.clear_coding();
+    record.set_inode(0);
+    const auto known = t_.chunks.Get(chunk);
+    if (!known) return Fail(known.error());
+    if (!*known) t_.chunks.TurnToGarbage(batch, chunk, std::move(record));
+    return {};
+  });
 }
 
 }  // namespace picket

@@ -5,7 +5,9 @@
 // 2. A chunk that became shorter was truncated, so its file ends there.
 // 3. Open replicas leave the file in lease recovery, which finds their common content.
 // Each change is staged without a wait. A long tail goes first, from its end, so a crash leaves a prefix of the old
-// content and the adoption can be repeated. Runs on the master's executor.
+// content and the adoption can be repeated.
+// In all parts of ADOPT, a null `actor` means a dry run; what only changes something requires one.
+// Runs on the master's executor.
 #pragma once
 
 #include <functional>
@@ -16,6 +18,7 @@
 #include "master/chunks/servers/lease_table.h"
 #include "master/chunks/state/chunk_view.h"
 #include "master/metadata/namespace/namespace.h"
+#include "master/metadata/txn/actor.h"
 #include "master/operations/disaster/adopt_plan.h"
 #include "master/writing/files/session_table.h"
 #include "proto/quarantine.pb.h"
@@ -42,22 +45,23 @@ class ChunkAdopter {
   Result<std::vector<proto::AdoptResponse::Item>> Describe(ChunkId chunk, const record::Chunk* record,
                                                            const std::vector<Replica>& replicas) const;
   // Adopts the chunk's replicas that are ahead of its record, and adds their lines. True if there were any to adopt.
-  Task<Result<bool>> Adopt(ChunkId chunk, bool dry_run, proto::AdoptResponse* response);
+  Task<Result<bool>> Adopt(ChunkId chunk, const Actor* actor, proto::AdoptResponse* response);
   // Puts the chunk at the place that its record names, in place of the one that is there.
-  Status Place(ChunkId chunk, const record::Chunk& record);
+  Status Place(const Actor* actor, ChunkId chunk, const record::Chunk& record);
   // For a chunk that was deleted after the restored metadata. If the one before it in its file was written since, the
   // file was truncated, and it ends there now, so that it is no mix of old and new content. Returns whether it does.
-  Result<bool> EndBefore(const ChunkRow& deleted, const ChunkRow& previous, bool dry_run);
+  Result<bool> EndBefore(const ChunkRow& deleted, const ChunkRow& previous, const Actor* actor);
   // To be awaited just before Place or EndBefore: removes most of the chunks that those would remove in one step.
   // `last` gives the chunk that is to end its file, if any. It is asked before each batch, and after the last wait.
-  Task<Status> ShortenTail(std::function<std::optional<record::Chunk>()> last);
+  Task<Status> ShortenTail(const Actor* actor, std::function<std::optional<record::Chunk>()> last);
   // The planned record, if it is shorter than the one at the chunk's place.
   std::optional<record::Chunk> IfShorter(ChunkId chunk, record::Chunk planned) const;
   // For replicas without a record whose content exists elsewhere, or that have none.
-  Status Release(ChunkId chunk, record::Chunk record);
+  Status Release(const Actor* actor, ChunkId chunk, record::Chunk record);
 
  private:
-  Result<bool> AdoptNow(ChunkId chunk, bool dry_run, proto::AdoptResponse* response);
+  Result<bool> AdoptNow(ChunkId chunk, const Actor* actor, proto::AdoptResponse* response);
+  Status PlaceIn(Batch* batch, ChunkId chunk, const record::Chunk& record);
   Status KeepForSnapshots(Batch* batch, const record::Chunk& before);
   Status CutAfter(Batch* batch, const record::Chunk& last, Entry* file);
   void Reopen(Batch* batch, ChunkId chunk, Entry* file);

@@ -92,7 +92,7 @@ Result<std::optional<CopyAdopter::Match>> CopyAdopter::Find(ChunkId id, const Re
   return match;
 }
 
-Task<Result<std::string>> CopyAdopter::Restore(Match match, std::set<uint64_t> named, bool dry_run) {
+Task<Result<std::string>> CopyAdopter::Restore(Match match, std::set<uint64_t> named, const Actor* actor) {
   const size_t count = match.missing.size();
   if (count > 1) {
     const ChunkId first = match.missing.front().id;
@@ -105,14 +105,15 @@ Task<Result<std::string>> CopyAdopter::Restore(Match match, std::set<uint64_t> n
     }
   }
   std::string action = fmt::format("restore the missing chunk {} from this copy", ToString(match.missing.front().id));
-  if (dry_run) co_return action;
+  if (actor == nullptr) co_return action;
   for (const ChunkRow& chunk : match.missing) {
+    PICKET_CO_TRY(actor->Check());
     PICKET_CO_TRY(co_await copier_.Recreate(chunk, match.copy));
     env_.Reached("decoded_copy_adopted");
     PICKET_LOG(env_, kInfo, "chunk {}: an operator restored it from its copy {}", ToString(chunk.id),
                ToString(match.copy.id));
   }
-  if (match.missing.size() == count) PICKET_CO_TRY(adopter_.Release(match.copy.id, match.copy.record));
+  if (match.missing.size() == count) PICKET_CO_TRY(adopter_.Release(actor, match.copy.id, match.copy.record));
   co_return action;
 }
 

@@ -46,7 +46,7 @@ class CopyAdopter {
   // For a replica that is ahead. `header`: null unless it is a fragment.
   Result<std::optional<Match>> Find(ChunkId id, const Result<proto::CodedChunk>* header) const;
   // Returns the action for the operator; the error says why nothing was restored. `named`: the request's chunks.
-  Task<Result<std::string>> Restore(Match match, std::set<uint64_t> named, bool dry_run);
+  Task<Result<std::string>> Restore(Match match, std::set<uint64_t> named, const Actor* actor);
 
   static constexpr size_t kStep = 256;
 

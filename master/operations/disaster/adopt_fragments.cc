@@ -148,7 +148,7 @@ Result<std::map<uint32_t, ServerId>> FragmentAdopter::FindFragments(ChunkRow* ch
   return missing;
 }
 
-Task<Result<std::string>> FragmentAdopter::Adopt(proto::CodedChunk of, bool dry_run) {
+Task<Result<std::string>> FragmentAdopter::Adopt(proto::CodedChunk of, const Actor* actor) {
   auto chunk = Plan(of);
   if (!chunk) co_return Fail(chunk.error());
   const auto missing = FindFragments(&*chunk);
@@ -156,23 +156,24 @@ Task<Result<std::string>> FragmentAdopter::Adopt(proto::CodedChunk of, bool dry_
   std::string action =
       fmt::format("adopt as a fragment of chunk {} ({})", ToString(chunk->id), CodeOf(chunk->record).Name());
   if (!missing->empty()) action += fmt::format(", and rebuild {} more", missing->size());
-  if (dry_run) co_return action;
+  if (actor == nullptr) co_return action;
+  PICKET_CO_TRY(actor->Check());
   if (!adopting_.insert(chunk->id).second) co_return Fail(Code::kWaitingFor, "it is being adopted already");
   const FragmentBuilder::StillWanted wanted = [this] { return t_.serving.Check(); };
   Status status = co_await builder_.Build(&*chunk, *missing, wanted);
   if (status && !PICKET_MUTANT(adopt_verified)) status = co_await builder_.Verify(*chunk, wanted);
-  if (status) status = co_await Commit(std::move(of), chunk->record);
+  if (status) status = co_await Commit(actor, std::move(of), chunk->record);
   adopting_.erase(chunk->id);
   PICKET_CO_TRY(status);
   co_return action;
 }
 
-Task<Status> FragmentAdopter::Commit(proto::CodedChunk of, record::Chunk verified) {
+Task<Status> FragmentAdopter::Commit(const Actor* actor, proto::CodedChunk of, record::Chunk verified) {
   const auto last = [this, &of] {
     auto planned = Plan(of);
     return planned ? t_.adopter.IfShorter(planned->id, std::move(planned->record)) : std::nullopt;
   };
-  PICKET_CO_TRY(co_await t_.adopter.ShortenTail(last));
+  PICKET_CO_TRY(co_await t_.adopter.ShortenTail(actor, last));
   // From here to Stage without a wait.
   auto chunk = Plan(of);
   if (!chunk) co_return Fail(chunk.error());
@@ -188,15 +189,18 @@ Task<Status> FragmentAdopter::Commit(proto::CodedChunk of, record::Chunk verifie
   if (!before.sealed() || before.current() != chunk->record.current()) {
     record::Chunk whole = chunk->record;
     whole.clear_coding();
-    PICKET_CO_TRY(t_.adopter.Place(chunk->id, whole));
+    PICKET_CO_TRY(t_.adopter.Place(actor, chunk->id, whole));
   }
-  Batch batch;
-  if (const auto session = t_.sessions.Find(inode); session && session->HasOpen(chunk->id)) {
-    t_.sessions.RemoveOpenChunk(&batch, inode, chunk->id);
-  }
-  t_.chunks.PutCoded(&batch, chunk->id, chunk->record, *references);
-  t_.leases.Void(chunk->id);
-  PICKET_CO_TRY(co_await t_.store.Commit(std::move(batch)));
+  const auto commit = [&](Batch* batch) {
+    if (const auto session = t_.sessions.Find(inode); session && session->HasOpen(chunk->id)) {
+      t_.sessions.RemoveOpenChunk(batch, inode, chunk->id);
+    }
+    t_.chunks.PutCoded(batch, chunk->id, chunk->record, *references);
+    t_.leases.Void(chunk->id);
+    return Status();
+  };
+  PICKET_CO_TRY(actor->Apply(commit));
+  PICKET_CO_TRY(co_await t_.store.ReadBarrier());
   builder_.TraceCommitted(*chunk);
   t_.locations.attention().Add(chunk->id);
   env_.Reached("coding_adopted");

@@ -50,7 +50,7 @@ class FragmentAdopter {
   // Of those `candidates` that are fragments without a record.
   Task<Result<Headers>> ReadHeaders(std::vector<ChunkId> candidates);
   // Restores the coding, durably. Returns the action for the operator; the error says why it was not adopted.
-  Task<Result<std::string>> Adopt(proto::CodedChunk of, bool dry_run);
+  Task<Result<std::string>> Adopt(proto::CodedChunk of, const Actor* actor);
   Status CheckMayDiscard(const Result<proto::CodedChunk>& header) const;
 
   static constexpr size_t kMaxPerRequest = 256;
@@ -62,7 +62,7 @@ class FragmentAdopter {
   Result<ChunkRow> Plan(const proto::CodedChunk& of) const;
   // Takes the digests from the fragments' replicas, and returns a server for each fragment that has none.
   Result<std::map<uint32_t, ServerId>> FindFragments(ChunkRow* chunk) const;
-  Task<Status> Commit(proto::CodedChunk of, record::Chunk verified);
+  Task<Status> Commit(const Actor* actor, proto::CodedChunk of, record::Chunk verified);
 
   Env& env_;
   const Tables t_;

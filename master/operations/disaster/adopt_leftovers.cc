@@ -30,11 +30,11 @@ bool LeftoverAdopter::IsMissing(const ChunkRow& chunk) const {
          in_.adopter.AheadOf(chunk.id, &chunk.record).empty();
 }
 
-Task<Status> LeftoverAdopter::Run(bool dry_run, proto::AdoptResponse* response, proto::RestoreReport* report) {
+Task<Status> LeftoverAdopter::Run(const Actor* actor, proto::AdoptResponse* response, proto::RestoreReport* report) {
   const FifoLock::Ticket turn = co_await turn_.Lock();
   auto recordless = co_await in_.survey.Find();
   if (!recordless) co_return Fail(recordless.error());
-  Work work{dry_run, response, report, std::move(*recordless)};
+  Work work{actor, response, report, std::move(*recordless)};
   PICKET_CO_TRY(co_await ReleaseNeedless(&work));
   PICKET_CO_TRY(co_await RestoreFromCopies(&work));
   // Before such a copy is taken for the successor of its chunk, which may have more redundancy.
@@ -74,7 +74,8 @@ Task<Status> LeftoverAdopter::ReleaseNeedless(Work* work) {
     // The chunk may have got these very fragments since the survey.
     const auto recorded = in_.chunks.Get(chunk.fragments.empty() ? id : chunk.fragments.front());
     if (!recorded) co_return Fail(recorded.error());
-    if (release && !*recorded && !work->dry_run) PICKET_CO_TRY(in_.adopter.Release(id, std::move(needless)));
+    if (release && !*recorded && work->actor != nullptr)
+      PICKET_CO_TRY(in_.adopter.Release(work->actor, id, std::move(needless)));
     next = stored || release || chunk.chunk_size == 0 ? work->recordless.erase(next) : std::next(next);
   }
   co_return Status();
@@ -97,12 +98,12 @@ Task<Status> LeftoverAdopter::RestoreFromCopies(Work* work) {
     std::optional<CopyAdopter::Match>& match = *found;
     if (!match) continue;
     const ChunkRow missing = match->missing.front();
-    const auto action = co_await in_.copies.Restore(std::move(*match), {}, work->dry_run);
+    const auto action = co_await in_.copies.Restore(std::move(*match), {}, work->actor);
     // After a failure it is kept for another attempt, or for the operator's choice.
     work->recordless.erase(id);
     if (!action) continue;
     work->found.insert(missing.id);
-    if (!work->dry_run) AddLine(work, missing.id, missing.record, "restore from its copy " + ToString(id));
+    if (work->actor != nullptr) AddLine(work, missing.id, missing.record, "restore from its copy " + ToString(id));
   }
   co_return Status();
 }
@@ -165,11 +166,11 @@ Task<Result<bool>> LeftoverAdopter::ReplaceBySuccessor(Work* work, ChunkRow miss
     if (!plan.possible) continue;
     plan.record.set_replication(missing.record.replication());
     AddLine(work, id, plan.record, "replace the chunk " + ToString(missing.id) + ", with which it begins");
-    if (!work->dry_run) PICKET_CO_TRY(in_.adopter.Place(id, plan.record));
+    if (work->actor != nullptr) PICKET_CO_TRY(in_.adopter.Place(work->actor, id, plan.record));
     work->recordless.erase(id);
     work->report->set_adopted_chunks(work->report->adopted_chunks() + 1);
     // Snapshots and copies still need the old one.
-    co_return in_.chunks.References(missing.id).value_or(1) == (work->dry_run ? 1 : 0);
+    co_return in_.chunks.References(missing.id).value_or(1) == (work->actor == nullptr ? 1 : 0);
   }
   co_return false;
 }
@@ -199,7 +200,9 @@ Task<Status> LeftoverAdopter::Unquarantine(Work* work, std::vector<ChunkRow> mis
   }
   std::map<ChunkId, const ChunkRow*> returned;
   for (const auto& [key, entry] : newest) {
-    if (!work->dry_run && !co_await in_.quarantine.BringBack(entry->server, entry->chunk, entry->name)) continue;
+    if (work->actor != nullptr &&
+        !co_await in_.quarantine.BringBack(*work->actor, entry->server, entry->chunk, entry->name))
+      continue;
     const ChunkRow* chunk = wanted.at(entry->chunk).chunk;
     returned[chunk->id] = chunk;
   }
@@ -210,7 +213,7 @@ Task<Status> LeftoverAdopter::Unquarantine(Work* work, std::vector<ChunkRow> mis
     work->report->set_unquarantined_chunks(work->report->unquarantined_chunks() + 1);
     NameReverted(InodeId(chunk->record.inode()), work->report);
     proto::AdoptResponse ignored;
-    PICKET_CO_TRY(co_await in_.adopter.Adopt(id, work->dry_run, &ignored));
+    PICKET_CO_TRY(co_await in_.adopter.Adopt(id, work->actor, &ignored));
     work->found.insert(id);
   }
   for (const auto& [id, chunk] : returned) {
@@ -228,22 +231,22 @@ void LeftoverAdopter::NameReverted(InodeId file, proto::RestoreReport* report) c
   }
 }
 
-Result<bool> LeftoverAdopter::EndBefore(const Work& work, const ChunkRow& deleted, bool dry_run) {
+Result<bool> LeftoverAdopter::EndBefore(const Work& work, const ChunkRow& deleted, const Actor* actor) {
   const InodeId file(deleted.record.inode());
   if (deleted.record.index() == 0 || file == kKeptInode) return false;
   const auto rows = in_.chunks.OfFile(file, deleted.record.index() - 1, 2);
   if (!rows) return Fail(rows.error());
   if (rows->size() < 2 || rows->back().id != deleted.id || work.found.contains(rows->front().id)) return false;
-  return in_.adopter.EndBefore(deleted, rows->front(), dry_run);
+  return in_.adopter.EndBefore(deleted, rows->front(), actor);
 }
 
 Task<Status> LeftoverAdopter::EndIfTruncated(Work* work, ChunkRow deleted) {
   // The deleted chunk itself stays to the end, since it is the evidence.
   const auto last = [this, work, &deleted] {
-    return EndBefore(*work, deleted, /*dry_run=*/true).value_or(false) ? std::optional(deleted.record) : std::nullopt;
+    return EndBefore(*work, deleted, /*actor=*/nullptr).value_or(false) ? std::optional(deleted.record) : std::nullopt;
   };
-  if (!work->dry_run) PICKET_CO_TRY(co_await in_.adopter.ShortenTail(last));
-  const auto ended = EndBefore(*work, deleted, work->dry_run);
+  if (work->actor != nullptr) PICKET_CO_TRY(co_await in_.adopter.ShortenTail(work->actor, last));
+  const auto ended = EndBefore(*work, deleted, work->actor);
   if (!ended) co_return Fail(ended.error());
   if (*ended) AddLine(work, deleted.id, deleted.record, "end the file before this chunk, where it was truncated");
   co_return Status();
@@ -258,7 +261,7 @@ Status LeftoverAdopter::ReleaseCopyOf(Work* work, const ChunkRow& chunk, ChunkId
     return {};
   }
   work->recordless.erase(copy);
-  return work->dry_run ? Status() : in_.adopter.Release(copy, GarbageFor(copy));
+  return work->actor == nullptr ? Status() : in_.adopter.Release(work->actor, copy, GarbageFor(copy));
 }
 
 Task<Status> LeftoverAdopter::ReleaseDecodedCopies(Work* work) {
@@ -310,8 +313,8 @@ Task<Status> LeftoverAdopter::FillLostAndFound(Work* work) {
     PICKET_CO_TRY(in_.serving.Check());
     const std::optional<Path> owner = in_.names.PathOf(work->recordless.at(ids.front()).inode).value_or(std::nullopt);
     if (owner) line.set_action(fmt::format("{}, which were written to {}", line.action(), owner->Quoted()));
-    if (!work->dry_run) {
-      const auto path = co_await in_.lost_and_found.MakeFile(ids, &work->recordless, &pacer);
+    if (work->actor != nullptr) {
+      const auto path = co_await in_.lost_and_found.MakeFile(work->actor, ids, &work->recordless, &pacer);
       if (path) {
         if (owner && work->report->warnings_size() < kMaxWarnings) {
           work->report->add_warnings(fmt::format(

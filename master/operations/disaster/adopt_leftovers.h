@@ -44,11 +44,11 @@ class LeftoverAdopter {
   LeftoverAdopter(Env& env, Parts parts) : env_(env), in_(parts), turn_(env) {}
 
   // Adds lines to the response, and its counts to the report.
-  Task<Status> Run(bool dry_run, proto::AdoptResponse* response, proto::RestoreReport* report);
+  Task<Status> Run(const Actor* actor, proto::AdoptResponse* response, proto::RestoreReport* report);
 
  private:
   struct Work {
-    bool dry_run;
+    const Actor* actor;
     proto::AdoptResponse* response;
     proto::RestoreReport* report;
     RecordlessChunks recordless = {};
@@ -61,7 +61,7 @@ class LeftoverAdopter {
   Task<Result<bool>> ReplaceBySuccessor(Work* work, ChunkRow missing, std::vector<ChunkId> candidates);
   Task<Status> Unquarantine(Work* work, std::vector<ChunkRow> missing);
   void NameReverted(InodeId file, proto::RestoreReport* report) const;
-  Result<bool> EndBefore(const Work& work, const ChunkRow& deleted, bool dry_run);
+  Result<bool> EndBefore(const Work& work, const ChunkRow& deleted, const Actor* actor);
   Task<Status> EndIfTruncated(Work* work, ChunkRow deleted);
   Task<Status> ReleaseDecodedCopies(Work* work);
   Status ReleaseCopyOf(Work* work, const ChunkRow& chunk, ChunkId copy);

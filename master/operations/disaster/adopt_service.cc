@@ -107,11 +107,15 @@ Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptReques
   }
   for (auto& item : deferred) *response.add_replicas() = std::move(item);
   if (!request.dry_run() && (response.next() == 0 || !request.has_after())) {
-    Batch batch;
-    MetaStore::AdoptAt(&batch, epoch);
-    batch.Put(keys::Counter(keys::kAdoptedTimeline), keys::EncodeU64(TimelineAbove(timeline, env_.WallNanos())));
-    auto committed = co_await store_.Commit(std::move(batch));
-    if (!committed) co_return Fail(committed.error());
+    auto mutation = changes_.AdmitRepeatable(request, proto::ADOPT);
+    if (!mutation) co_return Fail(mutation.error());
+    const auto adopt = [&](Batch* batch) {
+      MetaStore::AdoptAt(batch, epoch);
+      batch->Put(keys::Counter(keys::kAdoptedTimeline), keys::EncodeU64(TimelineAbove(timeline, env_.WallNanos())));
+      return Status();
+    };
+    PICKET_CO_TRY(mutation->Apply(adopt));
+    PICKET_CO_TRY(co_await mutation->Durable());
     PICKET_LOG(env_, kWarning, "by an operator's decision the next start serves in epoch {}, above every mark seen",
                epoch);
   }
@@ -138,9 +142,9 @@ Status AdoptService::KeepRequested(const proto::AdoptRequest& request, const Fra
   return {};
 }
 
-Task<Status> AdoptService::AdoptCoded(proto::AdoptRequest request, const FragmentAdopter::Headers* headers,
-                                      std::vector<ChunkId>* chunks, proto::AdoptResponse* response,
-                                      ProgressReport progress) {
+Task<Status> AdoptService::AdoptCoded(const Actor* actor, proto::AdoptRequest request,
+                                      const FragmentAdopter::Headers* headers, std::vector<ChunkId>* chunks,
+                                      proto::AdoptResponse* response, ProgressReport progress) {
   const std::set<uint64_t> named(request.chunks().begin(), request.chunks().end());
   const std::vector<ChunkId> page = std::exchange(*chunks, {});
   std::map<uint64_t, std::string> actions;  // by chunk; for fragments, by the first one of their coding
@@ -180,8 +184,7 @@ Task<Status> AdoptService::AdoptCoded(proto::AdoptRequest request, const Fragmen
       }
       if ((of == nullptr && !*match) || !actions.try_emplace(key).second) continue;
       started.push_back(key);
-      adoptions.push_back(*match ? copies_.Restore(std::move(**match), named, request.dry_run())
-                                 : fragments_.Adopt(*of, request.dry_run()));
+      adoptions.push_back(*match ? copies_.Restore(std::move(**match), named, actor) : fragments_.Adopt(*of, actor));
     }
     const auto work = std::make_shared<bool>();
     if (!adoptions.empty()) env_.Spawn(KeepCallerWaiting(&env_, work, progress));
@@ -204,7 +207,7 @@ Status AdoptService::CheckMayDiscard(ChunkId chunk, const Result<proto::CodedChu
                                    "with 'picket rm -skipTrash'");
 }
 
-Task<Status> AdoptService::DiscardChunk(ChunkId chunk, const Result<proto::CodedChunk>* header, bool dry_run,
+Task<Status> AdoptService::DiscardChunk(ChunkId chunk, const Result<proto::CodedChunk>* header, const Actor* actor,
                                         proto::AdoptResponse* response) {
   auto found = chunks_.Get(chunk);
   if (!found) co_return Fail(found.error());
@@ -219,8 +222,8 @@ Task<Status> AdoptService::DiscardChunk(ChunkId chunk, const Result<proto::Coded
       action = "not quarantined: " + may.error().message;
     } else if (!deletes_.Allowed()) {
       action = "not now: safe mode is on; end it with 'picket admin safemode force-exit'";
-    } else if (victim && !dry_run) {
-      auto deleted = co_await deletes_.Delete(*victim);
+    } else if (victim && actor != nullptr) {
+      auto deleted = co_await deletes_.Delete(*victim, fenced_, *actor);
       if (!deleted) action = "not quarantined: " + deleted.error().ToString();
     }
     (*items)[i].set_action(std::move(action));
@@ -229,7 +232,7 @@ Task<Status> AdoptService::DiscardChunk(ChunkId chunk, const Result<proto::Coded
   co_return Status();
 }
 
-Status AdoptService::AcceptLoss(ChunkId chunk, bool dry_run, proto::AdoptResponse* response) {
+Status AdoptService::AcceptLoss(ChunkId chunk, const Actor* actor, proto::AdoptResponse* response) {
   auto record = chunks_.Get(chunk);
   if (!record) return Fail(record.error());
   if (!*record || !(*record)->integrity()) return {};
@@ -243,25 +246,27 @@ Status AdoptService::AcceptLoss(ChunkId chunk, bool dry_run, proto::AdoptRespons
                                           : "will be completed from the longest replica");
     *response->add_replicas() = std::move(item);
   }
-  if (dry_run) return {};
-  PICKET_LOG(env_, kWarning,
-             "chunk {}: by an operator's decision it goes on with the most that is left, {} bytes as "
-             "reported",
-             ToString(chunk), most);
-  recoverer_.AcceptLoss(InodeId((*record)->inode()), chunk);
-  return {};
+  if (actor == nullptr) return {};
+  return actor->Apply([&](Batch*) {
+    PICKET_LOG(env_, kWarning,
+               "chunk {}: by an operator's decision it goes on with the most that is left, {} bytes as "
+               "reported",
+               ToString(chunk), most);
+    recoverer_.AcceptLoss(InodeId((*record)->inode()), chunk);
+    return Status();
+  });
 }
 
-Task<Result<proto::AdoptResponse>> AdoptService::Page(proto::AdoptRequest request, ProgressReport progress,
-                                                      proto::RestoreReport* report) {
+Task<Result<proto::AdoptResponse>> AdoptService::Page(const Actor* actor, proto::AdoptRequest request,
+                                                      ProgressReport progress, proto::RestoreReport* report) {
   ++pages_under_way_;
-  auto page = co_await MakePage(std::move(request), std::move(progress), report);
+  auto page = co_await MakePage(actor, std::move(request), std::move(progress), report);
   if (--pages_under_way_ == 0 && (!page || page->next() == 0)) co_await copies_.Clear();
   co_return page;
 }
 
-Task<Result<proto::AdoptResponse>> AdoptService::MakePage(proto::AdoptRequest request, ProgressReport progress,
-                                                          proto::RestoreReport* report) {
+Task<Result<proto::AdoptResponse>> AdoptService::MakePage(const Actor* actor, proto::AdoptRequest request,
+                                                          ProgressReport progress, proto::RestoreReport* report) {
   proto::AdoptResponse response;
   auto chunks = co_await FindAhead(request, &response);
   if (!chunks) co_return Fail(chunks.error());
@@ -269,7 +274,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::MakePage(proto::AdoptRequest re
   if (!headers) co_return Fail(headers.error());
   PICKET_CO_TRY(co_await copies_.Prepare(*chunks, request.after() == 0));
   PICKET_CO_TRY(KeepRequested(request, *headers, &*chunks));
-  if (!request.discard()) PICKET_CO_TRY(co_await AdoptCoded(request, &*headers, &*chunks, &response, progress));
+  if (!request.discard()) PICKET_CO_TRY(co_await AdoptCoded(actor, request, &*headers, &*chunks, &response, progress));
   PICKET_CO_TRY(serving_.Check());
   response.set_epoch(store_.epoch().number);
   const Mono until = env_.Now() + kPageTime;
@@ -278,34 +283,35 @@ Task<Result<proto::AdoptResponse>> AdoptService::MakePage(proto::AdoptRequest re
     co_await pacer.Pace(ChunkAdopter::kItemsPerChunk);
     PICKET_CO_TRY(serving_.Check());
     if (request.discard()) {
-      PICKET_CO_TRY(co_await DiscardChunk(chunk, HeaderIn(*headers, chunk), request.dry_run(), &response));
+      PICKET_CO_TRY(co_await DiscardChunk(chunk, HeaderIn(*headers, chunk), actor, &response));
       if (request.has_after() && env_.Now() >= until) {
         response.set_next(chunk.value);
         break;
       }
     } else {
-      const auto adopted = co_await adopter_.Adopt(chunk, request.dry_run(), &response);
+      const auto adopted = co_await adopter_.Adopt(chunk, actor, &response);
       if (!adopted) co_return Fail(adopted.error());
       if (*adopted) report->set_adopted_chunks(report->adopted_chunks() + 1);
     }
   }
   for (uint64_t chunk : request.chunks()) {
     if (request.discard() || request.after() != 0) break;
-    PICKET_CO_TRY(AcceptLoss(ChunkId(chunk), request.dry_run(), &response));
+    PICKET_CO_TRY(AcceptLoss(ChunkId(chunk), actor, &response));
   }
   if (!request.discard() && request.chunks().empty() && response.next() == 0) {
     const auto work = std::make_shared<bool>();
     env_.Spawn(KeepCallerWaiting(&env_, work, progress));
-    PICKET_CO_TRY(co_await leftovers_.Run(request.dry_run(), &response, report));
+    PICKET_CO_TRY(co_await leftovers_.Run(actor, &response, report));
   }
   co_return response;
 }
 
-Task<Status> AdoptService::AdoptAll(proto::RestoreReport* report) {
+Task<Status> AdoptService::AdoptAll(DutyHandle duty, proto::RestoreReport* report) {
   proto::AdoptRequest request;
   request.set_after(0);
+  const Actor actor(duty);
   do {
-    const auto page = co_await Page(request, {}, report);
+    const auto page = co_await Page(&actor, request, {}, report);
     if (!page) co_return Fail(page.error());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
     request.set_after(page->next());
@@ -327,25 +333,24 @@ Task<Result<proto::AdoptResponse>> AdoptService::Serve(proto::AdoptRequest reque
             .WithNextStep("see what it waits for: picket admin safemode get; to end it: picket admin safemode "
                           "force-exit"));
   }
-  AnswerTable::InFlight guard;
-  if (!request.dry_run()) {
-    auto admitted = co_await changes_.Admit<proto::AdoptResponse>(request, proto::ADOPT);
-    if (!admitted) co_return Fail(admitted.error());
-    if (admitted->answer) co_return std::move(*admitted->answer);
-    guard = std::move(admitted->guard);
-  }
   proto::RestoreReport ignored;
-  auto page = co_await Page(request, std::move(progress), &ignored);
-  if (!page) co_return page;
-  proto::AdoptResponse response = std::move(*page);
   if (request.dry_run()) {
-    co_await HidePaths(&pacer, &names_, request.caller(), response.mutable_replicas());
-    response.set_revision(store_.revision());
+    auto page = co_await Page(nullptr, request, std::move(progress), &ignored);
+    if (!page) co_return page;
+    co_await HidePaths(&pacer, &names_, request.caller(), page->mutable_replicas());
+    page->set_revision(store_.revision());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
-    co_return response;
+    co_return page;
   }
-  auto answer = co_await changes_.Commit(Batch(), request.mutation(), proto::ADOPT, std::move(response));
-  co_return answer;
+  auto admitted = co_await changes_.Admit<proto::AdoptResponse>(request, proto::ADOPT);
+  if (!admitted) co_return Fail(admitted.error());
+  if (admitted->answer) co_return std::move(*admitted->answer);
+  const Actor actor(admitted->mutation);
+  auto page = co_await Page(&actor, request, std::move(progress), &ignored);
+  if (!page) co_return page;
+  // A page reports most failures only in its lines, but a lost lock must fail the request.
+  const auto answer = [&page](Batch*) { return std::move(page); };
+  co_return co_await admitted->mutation.Commit(answer);
 }
 
 }  // namespace picket

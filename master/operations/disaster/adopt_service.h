@@ -32,6 +32,7 @@
 #include "master/operations/disaster/adopt_fragments.h"
 #include "master/operations/disaster/adopt_leftovers.h"
 #include "master/upkeep/gc/delete_orders.h"
+#include "master/writing/leases/fenced_orders.h"
 #include "master/writing/recovery/recovery.h"
 #include "proto/client_master.pb.h"
 #include "proto/quarantine.pb.h"
@@ -40,11 +41,12 @@ namespace picket {
 
 class AdoptService {
  public:
-  AdoptService(Env& env, Changes changes, MetaStore& store, Namespace& names, ChunkTable& chunks,
-               LocationMap& locations, DeleteOrders& deletes, Recoverer& recoverer,
-               const Registration& registration, const Serving& serving, FragmentAdopter& fragments,
-               CopyAdopter& copies, ChunkAdopter& adopter, LeftoverAdopter& leftovers)
-      : env_(env),
+  AdoptService(FencedOrders& fenced, Env& env, Changes changes, MetaStore& store, Namespace& names, ChunkTable& chunks,
+               LocationMap& locations, DeleteOrders& deletes, Recoverer& recoverer, const Registration& registration,
+               const Serving& serving, FragmentAdopter& fragments, CopyAdopter& copies, ChunkAdopter& adopter,
+               LeftoverAdopter& leftovers)
+      : fenced_(fenced),
+        env_(env),
         changes_(changes),
         store_(store),
         names_(names),
@@ -63,7 +65,7 @@ class AdoptService {
   void Register(RpcServer* server);
   Task<Result<proto::AdoptResponse>> Serve(proto::AdoptRequest request, ProgressReport progress);
   // All pages, for a restore. Adds its counts to the report.
-  Task<Status> AdoptAll(proto::RestoreReport* report);
+  Task<Status> AdoptAll(DutyHandle duty, proto::RestoreReport* report);
 
   static constexpr size_t kStep = 256;               // chunks looked at between two turns
   static constexpr size_t kMaxChunksPerCall = 5000;  // with replicas ahead, for a client that sends no cursor
@@ -78,23 +80,25 @@ class AdoptService {
   Task<Result<proto::AdoptResponse>> AdoptHistory(proto::AdoptRequest request);
   uint32_t EpochAboveMarks() const;
   // Of a master that serves. What it changes is staged.
-  Task<Result<proto::AdoptResponse>> Page(proto::AdoptRequest request, ProgressReport progress, proto::RestoreReport* report);
-  Task<Result<proto::AdoptResponse>> MakePage(proto::AdoptRequest request, ProgressReport progress,
+  Task<Result<proto::AdoptResponse>> Page(const Actor* actor, proto::AdoptRequest request, ProgressReport progress,
+                                          proto::RestoreReport* report);
+  Task<Result<proto::AdoptResponse>> MakePage(const Actor* actor, proto::AdoptRequest request, ProgressReport progress,
                                               proto::RestoreReport* report);
   // A fragment or a decoded copy is also asked for by the ID of its chunk.
   Status KeepRequested(const proto::AdoptRequest& request, const FragmentAdopter::Headers& headers,
                        std::vector<ChunkId>* chunks) const;
   // Adopts the fragments and decoded copies among `chunks`, which keeps the others. If that takes longer than
   // kPageTime, the page ends early and the cursor is set.
-  Task<Status> AdoptCoded(proto::AdoptRequest request, const FragmentAdopter::Headers* headers,
+  Task<Status> AdoptCoded(const Actor* actor, proto::AdoptRequest request, const FragmentAdopter::Headers* headers,
                           std::vector<ChunkId>* chunks, proto::AdoptResponse* response, ProgressReport progress);
   Status CheckMayDiscard(ChunkId chunk, const Result<proto::CodedChunk>* header) const;
   // `header`: null unless it is a fragment.
-  Task<Status> DiscardChunk(ChunkId chunk, const Result<proto::CodedChunk>* header, bool dry_run,
+  Task<Status> DiscardChunk(ChunkId chunk, const Result<proto::CodedChunk>* header, const Actor* actor,
                             proto::AdoptResponse* response);
   // Of a chunk that was stopped (INTEGRITY): its file is recovered at the most that is left. Any other: nothing.
-  Status AcceptLoss(ChunkId chunk, bool dry_run, proto::AdoptResponse* response);
+  Status AcceptLoss(ChunkId chunk, const Actor* actor, proto::AdoptResponse* response);
 
+  FencedOrders& fenced_;
   Env& env_;
   Changes changes_;
   MetaStore& store_;

@@ -63,7 +63,7 @@ Adoption LostAndFound::Plan(ChunkId id, const RecordlessChunk& chunk, InodeId fi
 }
 
 // A user may have made something of that name, in order to read what arrives there.
-Result<Entry> LostAndFound::Directory() {
+Result<Entry> LostAndFound::Directory(const Actor* actor) {
   constexpr uint32_t kPrivateMode = 0700;
   const Namespace::Superusers& superusers = t_.names.superusers();
   for (int attempt = 0;; ++attempt) {
@@ -75,35 +75,32 @@ Result<Entry> LostAndFound::Directory() {
       if (found->is_directory() && inode.owner() == superusers.user && inode.mode() == kPrivateMode) return *found;
       continue;
     }
-    Batch batch;
     const Namespace::Ownership as{
         .owner = superusers.user, .group = superusers.group, .mode = kPrivateMode, .kept_acl = proto::Acl()};
-    auto made = t_.names.MakeDirectory(&batch, &*at, /*parents=*/false, as);
-    if (made) PICKET_TRY(t_.store.Stage(std::move(batch)));
-    return made;
+    return actor->Apply([&](Batch* batch) { return t_.names.MakeDirectory(batch, &*at, /*parents=*/false, as); });
   }
 }
 
-Result<Entry> LostAndFound::NewFile(std::string name, uint64_t chunk_size) {
+Result<Entry> LostAndFound::NewFile(const Actor* actor, std::string name, uint64_t chunk_size) {
   PICKET_TRY(t_.store.CheckWritable());
-  auto directory = Directory();
+  auto directory = Directory(actor);
   if (!directory) return directory;
   for (;; name += "+") {
     const auto taken = t_.names.Lookup(directory->id, name);
     if (!taken) return Fail(taken.error());
     if (!*taken) break;
   }
-  Batch batch;
-  const Namespace::Ownership as{.owner = directory->inode.owner(), .group = directory->inode.group(), .mode = 0600};
-  Entry file = t_.names.NewInode(&batch, kFileInode, as);
-  file.inode.set_replication(t_.replication);
-  file.inode.set_chunk_size(chunk_size);
-  t_.names.Link(&batch, directory->id, name, &file);
-  t_.names.Touch(&batch, &*directory);
-  const std::vector<std::string> parents = {directory->inode.name()};
-  NoteEventIn(&batch, EventKind::kCreate, file, parents);
-  PICKET_TRY(t_.store.Stage(std::move(batch)));
-  return file;
+  return actor->Apply([&](Batch* batch) -> Result<Entry> {
+    const Namespace::Ownership as{.owner = directory->inode.owner(), .group = directory->inode.group(), .mode = 0600};
+    Entry file = t_.names.NewInode(batch, kFileInode, as);
+    file.inode.set_replication(t_.replication);
+    file.inode.set_chunk_size(chunk_size);
+    t_.names.Link(batch, directory->id, name, &file);
+    t_.names.Touch(batch, &*directory);
+    const std::vector<std::string> parents = {directory->inode.name()};
+    NoteEventIn(batch, EventKind::kCreate, file, parents);
+    return file;
+  });
 }
 
 Status LostAndFound::CheckNotDeleted(InodeId file) const {
@@ -113,11 +110,12 @@ Status LostAndFound::CheckNotDeleted(InodeId file) const {
   return Fail(Code::kConflict, "the file was deleted while it was being made");
 }
 
-Task<Result<Path>> LostAndFound::MakeFile(std::vector<ChunkId> ids, const RecordlessChunks* chunks, StepPacer* pacer) {
+Task<Result<Path>> LostAndFound::MakeFile(const Actor* actor, std::vector<ChunkId> ids, const RecordlessChunks* chunks,
+                                          StepPacer* pacer) {
   const RecordlessChunk& first = chunks->at(ids.front());
   // The rest of a file that the metadata know begins with that file's inode number.
   const std::string name = (first.inode ? ToString(first.inode) + "-" : "") + ToString(ids.front());
-  const auto file = NewFile(name, first.chunk_size);
+  const auto file = NewFile(actor, name, first.chunk_size);
   if (!file) co_return Fail(file.error());
   bool sealed = true;  // an open chunk begins a lease recovery, which must find the file complete
   for (uint64_t index = 0; index < ids.size(); ++index) {
@@ -127,10 +125,10 @@ Task<Result<Path>> LostAndFound::MakeFile(std::vector<ChunkId> ids, const Record
     const Adoption plan = Plan(ids[index], chunk, file->id, index);
     if (!plan.possible)
       co_return Fail(Code::kUnavailable, "the replicas of chunk " + ToString(ids[index]) + " have changed");
-    PICKET_CO_TRY(t_.adopter.Place(ids[index], plan.record));
+    PICKET_CO_TRY(t_.adopter.Place(actor, ids[index], plan.record));
     sealed = sealed && plan.record.sealed();
     // If this fails, the chunk has a record now, and the next adoption tries again.
-    if (chunk.coded) (void)co_await t_.fragments.Adopt(*chunk.coded, /*dry_run=*/false);
+    if (chunk.coded) (void)co_await t_.fragments.Adopt(*chunk.coded, actor);
   }
   PICKET_CO_TRY(co_await t_.store.ReadBarrier());
   const auto directory = t_.names.ParentOf(*file);

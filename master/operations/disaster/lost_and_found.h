@@ -27,14 +27,15 @@ class LostAndFound {
   // The chunks of each file to be made.
   static Task<std::vector<std::vector<ChunkId>>> GroupIntoFiles(const RecordlessChunks* chunks, StepPacer* pacer);
   // Returns the file's path. `ids` is one of those groups. A long file is visible before it is complete.
-  Task<Result<Path>> MakeFile(std::vector<ChunkId> ids, const RecordlessChunks* chunks, StepPacer* pacer);
+  Task<Result<Path>> MakeFile(const Actor* actor, std::vector<ChunkId> ids, const RecordlessChunks* chunks,
+                              StepPacer* pacer);
   // The record of a chunk at that place; not `possible` if its replicas cannot be used.
   Adoption Plan(ChunkId id, const RecordlessChunk& chunk, InodeId file, uint64_t index) const;
 
  private:
-  Result<Entry> Directory();
+  Result<Entry> Directory(const Actor* actor);
   Status CheckNotDeleted(InodeId file) const;
-  Result<Entry> NewFile(std::string name, uint64_t chunk_size);
+  Result<Entry> NewFile(const Actor* actor, std::string name, uint64_t chunk_size);
 
   const Tables t_;
 };

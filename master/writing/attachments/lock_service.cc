@@ -71,8 +71,13 @@ Result<proto::LockRangeResponse> RangeLockService::Look(const Request& request) 
   if (wanted.type == proto::RangeLock::UNLOCK) return response;  // whatever has become of the file
   const auto file = LockableFile(request);
   if (!file) return Fail(file.error());
-  if (const auto held = locks_.Conflicting(file->id, wanted); !held.empty()) {
-    *response.mutable_conflict() = ToProto(held.front());
+  const auto guard_lock = flocks_.GuardLockFor(request);
+  if (!guard_lock) return Fail(guard_lock.error());
+  response.set_guard_lock(*guard_lock);
+  const auto held = locks_.Conflicting(file->id, wanted);
+  const auto conflict = held.empty() ? flocks_.SessionAgainst(file->id, wanted) : ToProto(held.front());
+  if (conflict && guard_lock->empty()) {
+    *response.mutable_conflict() = *conflict;
   } else {
     *response.mutable_status() = files_.StatusOf(*file);
     HideUnlistedName(names_, request.caller(), *file, response.mutable_status());
@@ -85,6 +90,7 @@ Result<proto::LockRangeResponse> RangeLockService::Look(const Request& request) 
 
 bool RangeLockService::EndSilentHolders(Batch* batch, InodeId file, const LockedRange& wanted) {
   const std::vector<LockedRange> held = locks_.Conflicting(file, wanted);
+  if (held.empty()) return flocks_.EndExpiredSession(file);
   const auto yields = [&](const LockedRange& lock) {
     const auto* const holder = attachments_.Find(lock.owner.attachment);
     if (holder == nullptr || lock.owner.attachment == wanted.owner.attachment) return false;
@@ -103,24 +109,27 @@ Task<Result<proto::LockRangeResponse>> RangeLockService::Lock(Request request, M
     auto admitted = co_await changes_.Admit<Response>(request, proto::LOCK_RANGE);
     if (!admitted) co_return Fail(admitted.error());
     if (admitted->answer) co_return std::move(*admitted->answer);
-    // From here to Stage without a wait.
-    Batch batch;
-    Result<Response> response = Look(request);
-    if (response && response->has_conflict()) {
-      const bool freed_soon = EndSilentHolders(&batch, file, wanted);
-      if (freed_soon && (!batch.empty() || env_.Now() < until)) {
-        if (!batch.empty()) PICKET_CO_TRY(store_.Stage(std::move(batch)));
-        co_await env_.Sleep(kEndedHolderPoll);
-        continue;
+    Mutation& mutation = admitted->mutation;
+    bool waits = false;
+    bool changed = false;
+    auto answer = mutation.Apply([&](Batch* batch) -> Result<Response> {
+      Result<Response> response = Look(request);
+      if (!response || !response->guard_lock().empty()) return response;
+      if (response->has_conflict()) {
+        const bool freed_soon = EndSilentHolders(batch, file, wanted);
+        waits = !batch->empty() || (freed_soon && env_.Now() < until);
+        if (!waits && request.will_wait() && !waiters_.Wait(file, wanted)) return Fail(Deadlock(file));
+        return response;
       }
-      if (request.will_wait() && !waiters_.Wait(file, wanted)) response = Fail(Deadlock(file));
-    } else if (response) {
       waiters_.Leave(wanted.owner);
-      if (const Status set = locks_.Set(&batch, file, wanted); !set) response = Fail(set.error());
-    }
-    if (!response) co_return Fail(co_await changes_.Refuse(request.mutation(), response.error()));
-    if (batch.empty()) co_return co_await changes_.AnswerUnchanged(request.mutation(), std::move(*response));
-    co_return co_await changes_.Commit(std::move(batch), request.mutation(), proto::LOCK_RANGE, std::move(*response));
+      PICKET_TRY(locks_.Set(batch, file, wanted));
+      changed = !batch->empty();
+      if (changed) mutation.Remember(batch, &*response);
+      return response;
+    });
+    if (!answer || changed) co_return co_await mutation.Finish(std::move(answer));
+    if (!waits) co_return co_await mutation.AnswerUnchanged(std::move(*answer));
+    co_await env_.Sleep(kEndedHolderPoll);
   }
 }
 

@@ -10,6 +10,7 @@
 #include "common/rpc/server.h"
 #include "master/metadata/txn/change.h"
 #include "master/writing/attachments/attachment_table.h"
+#include "master/writing/attachments/flock_exclusion.h"
 #include "master/writing/attachments/lock_table.h"
 #include "master/writing/attachments/lock_waiters.h"
 #include "master/writing/files/open_files.h"
@@ -21,7 +22,7 @@ class RangeLockService {
   static constexpr Nanos kMaxWaitForEnded = 5s;
 
   RangeLockService(Env& env, MetaStore& store, Changes changes, Namespace& names, OpenFiles& files,
-                   AttachmentTable& attachments, RangeLockTable& locks)
+                   AttachmentTable& attachments, RangeLockTable& locks, const FlockExclusion& flocks)
       : env_(env),
         store_(store),
         changes_(changes),
@@ -29,6 +30,7 @@ class RangeLockService {
         files_(files),
         attachments_(attachments),
         locks_(locks),
+        flocks_(flocks),
         waiters_(env, locks) {}
 
   void Register(RpcServer* server);
@@ -52,6 +54,7 @@ class RangeLockService {
   OpenFiles& files_;
   AttachmentTable& attachments_;
   RangeLockTable& locks_;
+  const FlockExclusion& flocks_;
   LockWaiters waiters_;
 };
 

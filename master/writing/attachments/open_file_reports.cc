@@ -9,6 +9,7 @@
 #include "common/base/mutation.h"
 #include "common/env/step_pacer.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/txn/duty_handle.h"
 
 namespace picket {
 
@@ -24,7 +25,7 @@ Status OpenFileReports::Prolong(Entry holder, Nanos period) {
   holder.inode.set_readable_until_ns(now + period.count());
   Batch batch;
   names_.PutUnchanged(&batch, holder);
-  PICKET_TRY(store_.Stage(std::move(batch)));
+  PICKET_TRY(DutyHandle(store_, MasterDuty::kAttachments).Stage(std::move(batch)));
   return {};
 }
 

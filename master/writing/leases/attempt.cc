@@ -85,13 +85,13 @@ Result<record::Chunk> Attempts::Check(const Attempt& attempt) const {
   return record;
 }
 
-Task<Result<Attempt>> Attempts::Begin(ChunkWriter writer, bool reopen) {
+Task<Result<Attempt>> Attempts::Begin(Actor actor, ChunkWriter writer, bool reopen) {
   auto record = reopen ? AdmitReopen(writer) : Admit(writer);
   if (!record) co_return Fail(record.error());
   Attempt attempt;
   attempt.id = orders_.NewAttempt();
   attempt.writer = writer;
-  auto minted = co_await Mint(attempt, std::move(*record), reopen);
+  auto minted = co_await Mint(actor, attempt, std::move(*record), reopen);
   co_return minted;
 }
 
@@ -110,28 +110,32 @@ Attempt Attempts::Fence(Batch* batch, const ChunkWriter& writer, record::Chunk* 
 Task<Result<Attempt>> Attempts::Next(Attempt attempt) {
   auto record = Check(attempt);
   if (!record) co_return Fail(record.error());
-  auto minted = co_await Mint(attempt, std::move(*record), false);
+  auto minted = co_await Mint(Actor(DutyHandle(store_, MasterDuty::kPipelines)), attempt, std::move(*record), false);
   co_return minted;
 }
 
-Task<Result<Attempt>> Attempts::Mint(Attempt attempt, record::Chunk record, bool reopen) {
-  attempt.to = chunks_.NextVersion(record);
-  record.set_minted(attempt.to.value);
-  Batch batch;
-  if (reopen && record.sealed()) {
-    auto file = store_.GetAs<record::Inode>(keys::Inode(attempt.writer.inode));
-    if (!file) co_return Fail(file.error());
-    if (*file && ((*file)->has_content_tag() || ((*file)->has_xattrs() && !(*file)->content_changed()))) {
-      DropContentTag(&**file);
-      batch.Put(keys::Inode(attempt.writer.inode), **file);
-    }
-    record.set_generation(attempt.writer.generation.value);
-    sessions_.AddOpenChunk(&batch, attempt.writer.inode, attempt.writer.chunk);
+Status Attempts::Reopen(Batch* batch, const ChunkWriter& writer, record::Chunk* record) {
+  auto file = store_.GetAs<record::Inode>(keys::Inode(writer.inode));
+  if (!file) return Fail(file.error());
+  if (*file && ((*file)->has_content_tag() || ((*file)->has_xattrs() && !(*file)->content_changed()))) {
+    DropContentTag(&**file);
+    batch->Put(keys::Inode(writer.inode), **file);
   }
-  chunks_.Put(&batch, attempt.writer.chunk, record);
-  auto staged = store_.Stage(std::move(batch));
-  if (!staged) co_return Fail(staged.error());
-  if (!PICKET_MUTANT(mint_before_use)) PICKET_CO_TRY(co_await store_.Durable(*staged));
+  record->set_generation(writer.generation.value);
+  sessions_.AddOpenChunk(batch, writer.inode, writer.chunk);
+  return {};
+}
+
+Task<Result<Attempt>> Attempts::Mint(Actor actor, Attempt attempt, record::Chunk record, bool reopen) {
+  const auto mint = [&](Batch* batch) -> Status {
+    attempt.to = chunks_.NextVersion(record);
+    record.set_minted(attempt.to.value);
+    if (reopen && record.sealed()) PICKET_TRY(Reopen(batch, attempt.writer, &record));
+    chunks_.Put(batch, attempt.writer.chunk, record);
+    return {};
+  };
+  PICKET_CO_TRY(actor.Apply(mint));
+  if (!PICKET_MUTANT(mint_before_use)) PICKET_CO_TRY(co_await store_.ReadBarrier());
   record.set_current(attempt.to.value);
   TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, attempt.writer.chunk, record);
   auto still = Check(attempt);

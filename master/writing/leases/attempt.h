@@ -11,6 +11,7 @@
 #include "master/chunks/servers/orders.h"
 #include "master/chunks/state/chunk_table.h"
 #include "master/metadata/store/meta_store.h"
+#include "master/metadata/txn/actor.h"
 #include "master/metadata/txn/serving.h"
 #include "master/writing/files/session_table.h"
 
@@ -47,7 +48,7 @@ class Attempts {
   Result<record::Chunk> AdmitReopen(const ChunkWriter& writer) const;
   // Mints a number for a new attempt, which ends every earlier one. Durable on return. `reopen`: of a sealed
   // chunk too, which is among the session's open_chunks and bears its generation from the same batch on.
-  Task<Result<Attempt>> Begin(ChunkWriter writer, bool reopen = false);
+  Task<Result<Attempt>> Begin(Actor actor, ChunkWriter writer, bool reopen = false);
   // Of a recovery, whose number is minted in the caller's batch, with the new generation: the attempt to go on
   // with when that batch is durable. `record` as the batch leaves it. REQUIRES: the session is in recovery.
   Attempt Fence(Batch* batch, const ChunkWriter& writer, record::Chunk* record);
@@ -59,7 +60,8 @@ class Attempts {
  private:
   Status CheckOneMore(const SessionTable::Session& session, ChunkId chunk) const;
   Result<record::Chunk> AdmitAny(const ChunkWriter& writer) const;
-  Task<Result<Attempt>> Mint(Attempt attempt, record::Chunk record, bool reopen);
+  Task<Result<Attempt>> Mint(Actor actor, Attempt attempt, record::Chunk record, bool reopen);
+  Status Reopen(Batch* batch, const ChunkWriter& writer, record::Chunk* record);
 
   Env& env_;
   MetaStore& store_;

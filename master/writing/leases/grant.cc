@@ -161,7 +161,7 @@ std::vector<ServerId> Granter::LeftOut(const Work& work, const std::vector<recor
 
 Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
   if (!work->ask.for_snapshot) PICKET_CO_TRY(chunks_.CheckNotHeld(work->ask.writer.inode));
-  auto attempt = co_await attempts_.Begin(work->ask.writer, work->ask.reopen);
+  auto attempt = co_await attempts_.Begin(ActorOf(work->ask), work->ask.writer, work->ask.reopen);
   if (!attempt) co_return Fail(attempt.error());
   auto record = attempts_.Check(*attempt);
   if (!record) co_return Fail(record.error());
@@ -340,11 +340,13 @@ Task<Result<proto::WriteGrant>> Granter::Commit(std::shared_ptr<Work> work, Form
   }
   proto::WriteGrant grant = giver_.ToGrant(writer, *record, formed.length);
   grant.set_revision(store_.next_revision());
-  Batch batch;
-  chunks_.Put(&batch, writer.chunk, *record);
-  if (work->ask.remember) work->ask.remember(&batch, grant);
-  auto committed = co_await store_.Commit(std::move(batch));
-  if (!committed) co_return Fail(committed.error());
+  const auto commit = [&](Batch* batch) {
+    chunks_.Put(batch, writer.chunk, *record);
+    if (work->ask.mutation != nullptr) work->ask.mutation->Remember(batch, &grant);
+    return Status();
+  };
+  PICKET_CO_TRY(ActorOf(work->ask).Apply(commit));
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
   TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, writer.chunk, *record, formed.set.size());
   leases_.Void(writer.chunk);  // of the version before, which is fenced
   servers_.writes().Ended(writer.chunk);
@@ -366,6 +368,12 @@ Task<Result<proto::WriteGrant>> Granter::Commit(std::shared_ptr<Work> work, Form
   co_return grant;
 }
 
+Task<Result<uint64_t>> Granter::DiscardNew(ChunkId chunk, record::Chunk record) {
+  Batch batch;
+  chunks_.TurnToGarbage(&batch, chunk, std::move(record));
+  return duty().Commit(std::move(batch));
+}
+
 Task<Status> Granter::Stop(Attempt attempt, GrantPlan plan) {
   const std::string name = "chunk " + ToString(attempt.writer.chunk);
   if (plan.contradiction) {
@@ -374,7 +382,7 @@ Task<Status> Granter::Stop(Attempt attempt, GrantPlan plan) {
     record->set_integrity(true);
     Batch batch;
     chunks_.Put(&batch, attempt.writer.chunk, *record);
-    auto committed = co_await store_.Commit(std::move(batch));
+    auto committed = co_await duty().Commit(std::move(batch));
     if (!committed) co_return Fail(committed.error());
     PICKET_LOG(env_, kError, "INTEGRITY: {} is frozen: {}", name, plan.why);
   }

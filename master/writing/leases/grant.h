@@ -60,8 +60,7 @@ class Granter {
     std::string reason;            // for the log
     Mono deadline;                 // when the caller must have its answer
     bool reopen = false;           // a sealed chunk too
-    // Adds the answer's row to the committing batch; may run more than once, the last one holds.
-    std::function<void(Batch*, const proto::WriteGrant&)> remember;
+    Mutation* mutation = nullptr;  // of the request, whose answer the grant becomes; null: the master asks
     std::function<Status()> may_reopen;  // asked in the turn that opens the chunk, after any wait
     bool for_snapshot = false;           // all other grants wait while a snapshot of the file is being taken
   };
@@ -69,6 +68,8 @@ class Granter {
   // Attempts::Admit. On success `current`, `members` and the answer are durable and the primary has its lease.
   Task<Result<proto::WriteGrant>> Grant(Ask ask);
   const Reconciler& reconciler() const { return reconciler_; }
+  // Makes garbage of a new chunk that got into no file. Durable on return.
+  Task<Result<uint64_t>> DiscardNew(ChunkId chunk, record::Chunk record);
 
   // After the master's start: until when a write that has enough replicas waits for further chunkservers to register.
   // The first call fixes the time, so that a writer waits only once.
@@ -85,6 +86,8 @@ class Granter {
   // What one round came to: a grant, or none and a reason to go on with another one.
   using Outcome = std::optional<proto::WriteGrant>;
 
+  DutyHandle duty() const { return {store_, MasterDuty::kPipelines}; }
+  Actor ActorOf(const Ask& ask) const { return ask.mutation != nullptr ? Actor(*ask.mutation) : Actor(duty()); }
   Task<Result<Outcome>> RunRound(std::shared_ptr<Work> work);
   // Before a sealed chunk is opened again: soon after the start, its replicas may not all be reported.
   Task<> AwaitReports(std::shared_ptr<Work> work);

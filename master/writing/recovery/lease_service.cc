@@ -168,7 +168,7 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
   const std::optional<Entry>& present = at->target;
   auto targets = co_await Targets(*at, deadline);
   PICKET_CO_TRY(co_await store_.ReadBarrier());
-  if (!targets && !admission->answer) co_return Fail(co_await changes_.Refuse(request.mutation(), targets.error()));
+  if (!targets && !admission->answer) co_return Fail(co_await admission->mutation.Refuse(targets.error()));
   if (!targets) co_return Fail(targets.error());
   // A pending overwrite has permissions of its own, and the file that it replaces may be gone.
   if (!admission->answer && !present && !IsSuperuser(names_.superusers(), request.caller())) {
@@ -189,31 +189,33 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
       return !session || !session->recovering;
     });
   }
+  if (!admission->answer) {
+    const auto allowed = admission->mutation.Apply([&](Batch*) { return CheckAccess(names_, request); });
+    if (!allowed) co_return Fail(co_await admission->mutation.Refuse(allowed.error()));
+  }
   bool remembered = admission->answer.has_value();
   for (InodeId inode : *targets) {
     Recoverer::Ask ask;
     ask.inode = inode;
     ask.reason = "lease recovery by " + DescribeUser(SessionUserOf(names_, request.caller()));
     ask.deadline = deadline;
+    ask.mutation = admission->mutation.ForJob(request);
     const auto told = std::make_shared<bool>(false);
     if (!remembered) {
-      ask.fenced = [this, told, mutation = request.mutation()](Batch* batch, const Entry& fenced) {
+      ask.fenced = [told, mutation = ask.mutation](Batch* batch, const Entry& fenced) {
         proto::RecoverLeaseResponse kept;
         kept.set_generation(fenced.inode.generation());
-        changes_.Remember(batch, mutation, proto::RECOVER_LEASE, &kept);
+        mutation->Remember(batch, &kept);
         *told = true;
       };
     }
     if (!admission->answer) PICKET_CO_TRY(co_await recoverer_.CancelTakeOver(ask));
-    if (!remembered) PICKET_CO_TRY(changes_.CheckFences(request.caller()));
     auto fenced = co_await recoverer_.Begin(std::move(ask));
     if (!fenced) co_return Fail(fenced.error());
     response.set_generation(fenced->value);
     remembered = remembered || *told;
   }
-  if (!remembered) {
-    PICKET_CO_TRY(co_await changes_.Commit(Batch(), request.mutation(), proto::RECOVER_LEASE, response));
-  }
+  if (!remembered) PICKET_CO_TRY(co_await admission->mutation.Answer(response));
   for (InodeId inode : *targets) {
     if (!request.wait()) break;
     const auto session = sessions_.Find(inode);

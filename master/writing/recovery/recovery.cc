@@ -19,6 +19,10 @@ bool IsOvertaken(Code code) {
   return code == Code::kSuperseded || code == Code::kStaleGeneration || code == Code::kNotLeaseHolder;
 }
 
+Status JoinIfAsked(Mutation* mutation, Batch* batch) {
+  return mutation == nullptr ? Status() : mutation->Join(batch, [](Batch*) { return Status(); });
+}
+
 std::string_view StateName(MemberAnswer::State state) {
   switch (state) {
     case MemberAnswer::State::kWaiting: return "waiting";
@@ -65,9 +69,13 @@ const RecoveryRound* Recoverer::Job::round() const {
 
 std::shared_ptr<Recoverer::Job> Recoverer::Start(Ask ask, bool* mine) {
   const InodeId inode = ask.inode;
+  if (ask.mutation) ask.mutation->BindTo(inode);
   auto found = jobs_.find(inode);
   *mine = found == jobs_.end();
-  if (!*mine) return found->second;
+  if (!*mine) {
+    if (!ask.mutation) found->second->depends_on.reset();
+    return found->second;
+  }
   PICKET_LOG(env_, kInfo, "file {}: its write session is recovered ({})", ToString(inode), ask.reason);
   auto job = std::make_shared<Job>(env_, std::move(ask));
   jobs_[inode] = job;
@@ -75,28 +83,32 @@ std::shared_ptr<Recoverer::Job> Recoverer::Start(Ask ask, bool* mine) {
   return job;
 }
 
-Task<Result<Entry>> Recoverer::Recover(Ask ask) {
-  const Mono deadline = ask.deadline;
-  bool mine = false;
-  const std::shared_ptr<Job> job = Start(std::move(ask), &mine);
-  while (!job->result) {
-    const Nanos left = deadline - env_.Now();
-    if (left <= Nanos(0)) co_return Fail(Waiting(*job));
-    co_await job->changed.WaitFor(left);
+Task<Result<std::shared_ptr<Recoverer::Job>>> Recoverer::Await(Ask ask, bool only_fence, bool* mine) {
+  for (;;) {
+    const std::shared_ptr<Job> job = Start(ask, mine);
+    while (!job->result && !(only_fence && job->generation)) {
+      const Nanos left = ask.deadline - env_.Now();
+      if (left <= Nanos(0)) co_return Fail(Waiting(*job));
+      co_await job->changed.WaitFor(left);
+    }
+    if (*mine || !job->refused) co_return job;
   }
+}
+
+Task<Result<Entry>> Recoverer::Recover(Ask ask) {
+  bool mine = false;
+  const auto awaited = co_await Await(std::move(ask), /*only_fence=*/false, &mine);
+  if (!awaited) co_return Fail(awaited.error());
+  const std::shared_ptr<Job>& job = *awaited;
   if (mine && *job->result && !job->then) co_return Fail(job->then.error());
   co_return *job->result;
 }
 
 Task<Result<Generation>> Recoverer::Begin(Ask ask) {
-  const Mono deadline = ask.deadline;
   bool mine = false;
-  const std::shared_ptr<Job> job = Start(std::move(ask), &mine);
-  while (!job->generation && !job->result) {
-    const Nanos left = deadline - env_.Now();
-    if (left <= Nanos(0)) co_return Fail(Waiting(*job));
-    co_await job->changed.WaitFor(left);
-  }
+  const auto awaited = co_await Await(std::move(ask), /*only_fence=*/true, &mine);
+  if (!awaited) co_return Fail(awaited.error());
+  const std::shared_ptr<Job>& job = *awaited;
   if (job->generation) co_return job->generation;
   if (!*job->result) co_return Fail(job->result->error());
   co_return Generation((*job->result)->inode.generation());
@@ -111,7 +123,9 @@ Task<Status> Recoverer::CancelTakeOver(Ask ask) {
   }
   PICKET_CO_TRY(store_.CheckWritable());
   Batch batch;
-  if (sessions_.DropSuccessor(&batch, ask.inode, std::move(ask.reason))) PICKET_CO_TRY(store_.Stage(std::move(batch)));
+  if (ask.mutation) ask.mutation->BindTo(ask.inode);
+  PICKET_CO_TRY(JoinIfAsked(ask.mutation.get(), &batch));
+  if (sessions_.DropSuccessor(&batch, ask.inode, std::move(ask.reason))) PICKET_CO_TRY(duty_.Stage(std::move(batch)));
   co_return Status();
 }
 
@@ -135,10 +149,10 @@ Error Recoverer::Waiting(const Job& job) const {
 
 Task<> Recoverer::RunJob(Recoverer* self, std::shared_ptr<Job> job) {
   Nanos pause = self->options_.retry;
-  while (self->options_.paused && self->options_.paused()) co_await self->env_.Sleep(100ms);
+  while (self->serving_.adopting()) co_await self->env_.Sleep(100ms);
   for (;;) {
     auto outcome = co_await self->Attend(job);
-    if (outcome || IsFinal(outcome.error().code)) {
+    if (outcome || job->refused || IsFinal(outcome.error().code)) {
       job->result = std::move(outcome);
       break;
     }
@@ -220,7 +234,7 @@ Task<Status> Recoverer::Shorten(std::shared_ptr<Job> job) {
     PICKET_CO_TRY(serving_.Check());
     PICKET_CO_TRY(store_.CheckWritable());
     job->phase = kShorteningPhase;
-    PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
+    PICKET_CO_TRY(co_await duty_.Commit(std::move(batch)));
     job->failure.clear();
   }
 }
@@ -258,9 +272,14 @@ Task<Result<Recoverer::Begun>> Recoverer::Fence(std::shared_ptr<Job> job) {
   const auto stopped = [&](const Target& t) { return t.chunk.record.integrity() && !LossIsAccepted(inode, t.chunk.id); };
   const bool all_stopped = !targets->empty() && std::ranges::all_of(*targets, stopped);
   if (all_stopped && session->recovering) co_return Fail(IsStopped(targets->front().chunk.id));
+  Batch batch;
+  if (!session->recovering) {
+    const Status entitled = JoinIfAsked(job->depends_on.get(), &batch);
+    job->refused = !entitled;
+    PICKET_CO_TRY(entitled);
+  }
   ++job->attempts;
   job->phase = "fencing";
-  Batch batch;
   const bool fresh = !session->recovering || !PICKET_MUTANT(recovery_fresh_generation);
   const Generation generation =
       fresh ? sessions_.BeginRecovery(&batch, inode, job->ask.reason).generation : session->generation;
@@ -272,7 +291,7 @@ Task<Result<Recoverer::Begun>> Recoverer::Fence(std::shared_ptr<Job> job) {
   }
   names_.PutUnchanged(&batch, *entry);
   if (!job->generation && job->ask.fenced) job->ask.fenced(&batch, *entry);
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await duty_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
 
   Begun begun{std::move(*entry), std::move(*targets)};
@@ -392,18 +411,21 @@ bool Recoverer::Describe(InodeId inode, proto::LeaseInfo* out) const {
   return true;
 }
 
-Task<> Recoverer::Run() {
-  while (!store_.failed()) {
-    if (MayScan()) co_await Scan();
-    co_await RemoveEndedDelays();
-    bool stood_still = true;
-    while (stood_still) {
-      const Mono asleep = env_.Now();
-      co_await env_.Sleep(options_.scan_interval);
-      // Then renewals are still on their way: nobody is silent before they had the time to come.
-      stood_still = env_.Now() - asleep >= 2 * options_.scan_interval && !PICKET_MUTANT(scan_after_pause);
-    }
-  }
+void Recoverer::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = kTaskName,
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kLeaseRecovery,
+              .interval = options_.scan_interval,
+              .starts_at_once = true,
+              .step = std::bind_front(&Recoverer::Step, this)});
+}
+
+StepResult Recoverer::Step(const TaskContext& task) {
+  // After a pause of the master, renewals are still on their way: nobody is silent before they had the time to come.
+  if (task.late() >= options_.scan_interval && !PICKET_MUTANT(scan_after_pause)) co_return NextStep::Idle();
+  co_await Scan(task);
+  co_await RemoveEndedDelays(task);
+  co_return NextStep::Idle();
 }
 
 bool Recoverer::HelpsReaders(ChunkId chunk) const {
@@ -433,7 +455,7 @@ std::string Recoverer::ReasonToRecover(const SessionTable::Session& session) con
   return helps ? "its open chunk is unreadable, and the lease was not renewed (soft_limit)" : "";
 }
 
-Task<> Recoverer::Scan() {
+Task<> Recoverer::Scan(const TaskContext& task) {
   auto busy = static_cast<size_t>(std::ranges::count_if(jobs_, [](const auto& job) { return !job.second->waits(); }));
   SessionTable::Overdue soft;
   SessionTable::Overdue hard;
@@ -450,7 +472,7 @@ Task<> Recoverer::Scan() {
     co_await env_.Sleep(0ns);
     // After a pause of the master, renewals are still on their way.
     const bool paused = env_.Now() - now >= options_.scan_interval && !PICKET_MUTANT(scan_after_pause);
-    if (paused || store_.failed() || !MayScan()) co_return;
+    if (paused || !task.MayGoOn()) co_return;
   }
   sessions_.NoteExpired(soft, hard);
 }
@@ -474,11 +496,11 @@ void Recoverer::Examine(const SessionTable::Session& session, Mono now, size_t* 
 }
 
 // Otherwise their rows would pile up, and each new master would begin them all again.
-Task<> Recoverer::RemoveEndedDelays() {
-  for (InodeId after; MayScan() && store_.CheckWritable();) {
+Task<> Recoverer::RemoveEndedDelays(const TaskContext& task) {
+  for (InodeId after; task.MayGoOn();) {
     Batch batch;
     after = sessions_.RemoveEndedDelays(&batch, after);
-    if (!batch.empty() && !store_.Stage(std::move(batch))) co_return;
+    if (!batch.empty() && !duty_.Stage(std::move(batch))) co_return;
     if (!after) co_return;
     co_await env_.Sleep(0ns);
   }
@@ -497,7 +519,7 @@ Task<> Recoverer::DropHolder(InodeId inode, ClientId holder, bool delayed) {
                     .detail = "it stopped renewing its shared lease"});
   Batch batch;
   sessions_.Leave(&batch, inode, holder, delayed);
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await duty_.Commit(std::move(batch));
   if (!committed) PICKET_LOG(env_, kWarning, "file {}: {}", ToString(inode), committed.error().ToString());
 }
 

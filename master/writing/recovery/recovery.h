@@ -41,6 +41,7 @@
 #include "master/chunks/state/chunk_view.h"
 #include "master/chunks/state/location_map.h"
 #include "master/metadata/namespace/namespace.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/writing/files/open_files.h"
 #include "master/writing/files/session_table.h"
 #include "master/writing/leases/attempt.h"
@@ -51,6 +52,8 @@ namespace picket {
 
 class Recoverer {
  public:
+  static constexpr const char* kTaskName = "lease recovery";
+
   struct Options {
     Nanos scan_interval = 2s;   // for sessions past their limits, and those left by a crash
     Nanos retry = 2s;           // after an attempt that could not be brought to its end; doubled up to the next
@@ -61,7 +64,6 @@ class Recoverer {
     std::function<bool(InodeId)> copy_progresses;  // of make_writable, for that file
     // A reason to recover a session whose holders may no longer use it; else empty.
     std::function<std::string(const SessionTable::Session&)> barred;
-    std::function<bool()> paused;  // no attempt begins while it is true
   };
   Recoverer(Env& env, MetaStore& store, Namespace& names, SessionTable& sessions, OpenFiles& files, ChunkTable& chunks,
             ServerTable& servers, LocationMap& locations, LeaseTable& leases, Orders& orders, Attempts& attempts,
@@ -82,6 +84,8 @@ class Recoverer {
     Then then;
     Mono deadline;                         // the job goes on after it, this call does not
     Fenced fenced;
+    // Of the request that asks (Mutation::ForJob). The writer is not fenced if that has lost its own right by then.
+    std::shared_ptr<Mutation> mutation;
   };
   // Returns the closed file when it is closed (and `then` is committed, if this call began the job); a file
   // without a session is success. kWaitingFor at the deadline, naming servers and reasons; kNotFound: the file
@@ -113,12 +117,14 @@ class Recoverer {
   // that nobody can read and a living member knows (its readers wait for nothing else), and what a crash left in
   // recovery;
   // drops holders of shared sessions that stopped renewing, and locks that ran out.
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
 
  private:
   struct Job {
     explicit Job(Env& env, Ask a) : ask(std::move(a)), changed(env) {}
     const Ask ask;
+    std::shared_ptr<Mutation> depends_on = ask.mutation;  // null once the master itself wants the recovery
+    bool refused = false;                                 // by that mutation, before anything was changed
     Generation generation;   // that fences the writer; 0: not fenced yet
     uint32_t attempts = 0;
     bool accepted = false;   // a loss, since this attempt looked which chunks are stopped
@@ -151,6 +157,8 @@ class Recoverer {
   };
 
   std::shared_ptr<Job> Start(Ask ask, bool* mine);
+  // Starts or joins the file's job, and waits for its end or, with `only_fence`, until the writer is fenced.
+  Task<Result<std::shared_ptr<Job>>> Await(Ask ask, bool only_fence, bool* mine);
   static Task<> RunJob(Recoverer* self, std::shared_ptr<Job> job);
   // One attempt: fence, agree, finish, commit.
   Task<Result<Entry>> Attend(std::shared_ptr<Job> job);
@@ -176,18 +184,19 @@ class Recoverer {
   void NoteSealed(const RecoveryRound& round, const RecoveryPlan& plan);
   Task<Status> Stop(const RecoveryRound& round, std::string why);
   Error Waiting(const Job& job) const;
-  bool MayScan() const { return serving_.Check() && !serving_.quiet(); }
-  Task<> Scan();
+  Task<> Scan(const TaskContext& task);
   // `busy`: the jobs that count against scanned_jobs.
   void Examine(const SessionTable::Session& session, Mono now, size_t* busy);
-  Task<> RemoveEndedDelays();
+  Task<> RemoveEndedDelays(const TaskContext& task);
   // Why the master recovers the session by itself; "": it does not.
   std::string ReasonToRecover(const SessionTable::Session& session) const;
   bool HelpsReaders(ChunkId chunk) const;
   Task<> DropHolder(InodeId inode, ClientId holder, bool delayed);
+  StepResult Step(const TaskContext& task);
 
   Env& env_;
   MetaStore& store_;
+  const DutyHandle duty_{store_, MasterDuty::kLeaseRecovery};
   Namespace& names_;
   SessionTable& sessions_;
   OpenFiles& files_;

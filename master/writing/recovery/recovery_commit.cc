@@ -45,7 +45,7 @@ Task<Status> Recoverer::Commit(std::shared_ptr<Job> job, std::shared_ptr<Recover
     names_.PutInode(&batch, &*entry);
   }
   if (round) round->committed = env_.Now();  // the participants see the batch from now on, not the attempt
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await duty_.Commit(std::move(batch));
   if (!committed) {
     if (round) round->over = true;
     co_return Fail(committed.error());
@@ -142,7 +142,7 @@ Task<Result<Entry>> Recoverer::Abandon(std::shared_ptr<Job> job) {
   if (!entry) co_return Fail(entry.error());
   Batch batch;
   PICKET_CO_TRY(files_.Abandon(&batch, inode, job->generation, kRecoveryHolder));
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await duty_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   PICKET_LOG(env_, kInfo, "file {}: the overwrite of {} is abandoned", ToString(inode),
              Quoted(entry->inode.replaces_name()));
@@ -183,7 +183,7 @@ Task<Status> Recoverer::Stop(const RecoveryRound& round, std::string why) {
   record->set_integrity(true);
   Batch batch;
   chunks_.Put(&batch, chunk, *record);
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await duty_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   PICKET_LOG(env_, kError, "INTEGRITY: chunk {} is frozen: {}", ToString(chunk), why);
   Error error = IsStopped(chunk);

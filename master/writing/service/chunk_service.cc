@@ -125,9 +125,7 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
   ask.slow = ServerId(request.slow_server());
   ask.reason = request.reason().substr(0, 200);
   ask.deadline = deadline.answer_by();
-  ask.remember = [this, mutation = request.mutation()](Batch* batch, proto::WriteGrant grant) {
-    changes_.Remember(batch, mutation, proto::GRANT, &grant);
-  };
+  ask.mutation = &admission->mutation;
   FifoLock::Ticket turn;
   if (const auto session = sessions_.Find(ask.writer.inode); session && session->shared()) {
     if (session->mode == proto::SHARED_LOCK) co_return Fail(Code::kConflict, "a shared lock does not allow writing");

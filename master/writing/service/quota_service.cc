@@ -140,55 +140,60 @@ Result<Entry> QuotaService::Directory(const proto::QuotaRequest& request) const 
   return entry;
 }
 
+Result<QuotaService::Setting> QuotaService::TrySet(const proto::QuotaRequest& request, Batch* batch) {
+  const Result<Entry> directory = Directory(request);
+  if (!directory) return Fail(directory.error());
+  Quotas& quotas = names_.quotas();
+  const auto present = quotas.all().find(directory->id);
+  const bool made = present != quotas.all().end();
+  const bool adds =
+      (request.has_max_names() || request.has_max_bytes()) && !(made && Quotas::HasLimits(present->second));
+  if (adds && HasMostQuotas(quotas)) {
+    return Fail(Code::kInvalidArgument, fmt::format("there are {} quotas already, the limit", Quotas::kMaxQuotas));
+  }
+  Result<std::optional<Quotas::Tally>> below = std::optional(Quotas::Tally());
+  if (!made) below = quotas.BelowOrAsk(directory->id);
+  if (!below) return Fail(below.error());
+  Setting setting{*directory, std::nullopt};
+  if (!*below) return setting;
+  std::optional<uint64_t> max_names;
+  std::optional<uint64_t> max_bytes;
+  if (made && present->second.has_max_names()) max_names = present->second.max_names();
+  if (made && present->second.has_max_bytes()) max_bytes = present->second.max_bytes();
+  if (request.clear_names()) max_names.reset();
+  if (request.clear_bytes()) max_bytes.reset();
+  if (request.has_max_names()) max_names = request.max_names();
+  if (request.has_max_bytes()) max_bytes = request.max_bytes();
+  quotas.Set(batch, directory->id, directory->inode, **below, max_names, max_bytes);
+  names_.retained().RequestRecount();
+  // The quota exists in memory by now, so a failed read must not keep the batch from being staged.
+  const record::Quota& stored = quotas.all().at(directory->id);
+  const proto::QuotaInfo unadjusted = ToQuotaInfo(request.path(), stored, {Quotas::TallyOf(stored).use, {}});
+  *setting.response.emplace().add_quotas() =
+      Describe(request.path(), directory->id, &setting.settled).value_or(unadjusted);
+  return setting;
+}
+
 Task<Result<proto::QuotaResponse>> QuotaService::Set(proto::QuotaRequest request, Mono deadline) {
-  auto admitted = co_await changes_.Admit<proto::QuotaResponse>(request.mutation(), proto::QUOTA);
+  auto admitted = co_await changes_.Admit<proto::QuotaResponse>(request, proto::QUOTA);
   if (!admitted) co_return Fail(admitted.error());
   if (admitted->answer) co_return std::move(*admitted->answer);
-  for (const Mono counted_by = SettleBy(env_.Now(), deadline);;) {
-    // From here to Stage without a co_await: what is counted is what is there.
-    const Status fenced = changes_.CheckFences(request.caller());
-    if (fenced) PICKET_CO_TRY(changes_.CheckOrder(proto::QUOTA, request, request.mutation()));
-    Result<Entry> directory = fenced ? Directory(request) : Fail(fenced.error());
-    Result<std::optional<Quotas::Tally>> below = std::optional(Quotas::Tally());
-    Quotas& quotas = names_.quotas();
-    const auto present = directory ? quotas.all().find(directory->id) : quotas.all().end();
-    const bool made = present != quotas.all().end();
-    if (directory && !made) below = quotas.BelowOrAsk(directory->id);
-    const bool adds =
-        (request.has_max_names() || request.has_max_bytes()) && !(made && Quotas::HasLimits(present->second));
-    if (directory && adds && HasMostQuotas(quotas)) {
-      directory = Fail(Code::kInvalidArgument, fmt::format("there are {} quotas already, the limit", Quotas::kMaxQuotas));
+  Mutation& mutation = admitted->mutation;
+  for (const Mono counted_by = SettleBy(env_.Now(), deadline);; co_await env_.Sleep(kCountPoll)) {
+    auto set = mutation.Apply([&](Batch* batch) {
+      auto setting = TrySet(request, batch);
+      if (!setting || !setting->response) return setting;
+      mutation.NoteIfSilent(batch);
+      mutation.Remember(batch, &*setting->response);
+      return setting;
+    });
+    if (!set) co_return Fail(co_await mutation.Refuse(set.error()));
+    if (set->response) {
+      PICKET_CO_TRY(co_await mutation.Durable());
+      if (set->settled) co_return std::move(*set->response);
+      co_return co_await Recounted(std::move(*set->response), set->directory.id, deadline);
     }
-    if (!directory || !below) {
-      auto refusal = co_await changes_.Refuse(request.mutation(), directory ? below.error() : directory.error());
-      co_return Fail(std::move(refusal));
-    }
-    if (!*below) {
-      if (env_.Now() >= counted_by) co_return Fail(Quotas::BeingCounted(directory->inode));
-      co_await env_.Sleep(kCountPoll);
-      continue;
-    }
-    std::optional<uint64_t> max_names;
-    std::optional<uint64_t> max_bytes;
-    if (made && present->second.has_max_names()) max_names = present->second.max_names();
-    if (made && present->second.has_max_bytes()) max_bytes = present->second.max_bytes();
-    if (request.clear_names()) max_names.reset();
-    if (request.clear_bytes()) max_bytes.reset();
-    if (request.has_max_names()) max_names = request.max_names();
-    if (request.has_max_bytes()) max_bytes = request.max_bytes();
-    Batch batch;
-    quotas.Set(&batch, directory->id, directory->inode, **below, max_names, max_bytes);
-    changes_.NoteIfSilent(proto::QUOTA, request, &batch);
-    proto::QuotaResponse response;
-    names_.retained().RequestRecount();
-    bool settled = true;
-    // The quota exists in memory by now, so a failed read or a wait must not keep the batch from being staged.
-    const record::Quota& stored = quotas.all().at(directory->id);
-    const proto::QuotaInfo unadjusted = ToQuotaInfo(request.path(), stored, {Quotas::TallyOf(stored).use, {}});
-    *response.add_quotas() = Describe(request.path(), directory->id, &settled).value_or(unadjusted);
-    auto answer = co_await changes_.Commit(std::move(batch), request.mutation(), proto::QUOTA, std::move(response));
-    if (!answer || settled) co_return answer;
-    co_return co_await Recounted(std::move(*answer), directory->id, deadline);
+    if (env_.Now() >= counted_by) co_return Fail(Quotas::BeingCounted(set->directory.inode));
   }
 }
 

@@ -35,6 +35,12 @@ class QuotaService {
   // The limited directories at, above and below the path that the caller may see, by their paths.
   Task<Result<std::map<std::string, InodeId>>> Find(proto::Caller caller, Path path) const;
   Task<Result<proto::QuotaResponse>> Set(proto::QuotaRequest request, Mono deadline);
+  struct Setting {
+    Entry directory;
+    std::optional<proto::QuotaResponse> response;  // none: the tree is still being counted
+    bool settled = true;                           // see Describe
+  };
+  Result<Setting> TrySet(const proto::QuotaRequest& request, Batch* batch);
   // The directory that is limited, if the caller may.
   Result<Entry> Directory(const proto::QuotaRequest& request) const;
   // Clears `*settled` if background work may still change the usage.

@@ -249,17 +249,18 @@ Result<SnapshotService::Writers> SnapshotService::WritersIn(const record::Snapsh
   return writers;
 }
 
-Task<> SnapshotService::Settle(InodeId file, std::string name, proto::Caller caller, Mono until, Status* all) {
+Task<> SnapshotService::Settle(InodeId file, std::string name, const Taking* taking, Status* all) {
   const auto session = sessions_.Find(file);
   if (!*all || !session || (session->open_chunks.empty() && !session->recovering)) co_return;
   Recoverer::Ask ask;
   ask.inode = file;
   ask.reason = "snapshot " + Quoted(name) + " is taken";
-  ask.deadline = until;
+  ask.deadline = taking->until;
+  ask.mutation = taking->mutation;
   Error error;
   bool recovers = MustRecover(*session);
   if (!recovers) {
-    const Status suspended = co_await suspender_->Suspend(file, until);
+    const Status suspended = co_await suspender_->Suspend(file, taking->until);
     const auto now = sessions_.Find(file);
     if (suspended || !now || now->generation != session->generation) co_return;
     error = suspended.error();
@@ -277,7 +278,7 @@ Task<> SnapshotService::Settle(InodeId file, std::string name, proto::Caller cal
     error = Error(Code::kNotEnoughReplicas, (path ? path->Quoted() + ": " : "") + error.message)
                 .WithNextStep("its writer goes on; see which servers are missing (picket admin report), then try again");
   }
-  if (path && !IsVisible(names_, caller, *path)) {
+  if (path && !IsVisible(names_, taking->caller, *path)) {
     error.message = "it is in a directory that you may not list";
     error.next_step = "try again, or ask a superuser to look at it with 'picket lease ls'";
   }
@@ -333,7 +334,7 @@ Task<Status> SnapshotService::SettleWriters(record::Snapshot wanted, Writers wri
     taking->until = std::min(taking->until, env_.Now() + kHeldAtMost);
   }
   Status all;
-  const auto settle = [&](size_t i) { return Settle(files[i], wanted.name(), taking->caller, taking->until, &all); };
+  const auto settle = [&](size_t i) { return Settle(files[i], wanted.name(), taking, &all); };
   co_await InLanes(&env_, kSettledAtOnce, files.size(), settle);
   co_return all;
 }
@@ -343,23 +344,28 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::Create(proto::SnapshotReq
     auto admitted = co_await changes_.Admit<proto::SnapshotResponse>(request, proto::SNAPSHOT);
     if (!admitted) co_return Fail(admitted.error());
     if (admitted->answer) co_return std::move(*admitted->answer);
-    // From here to Stage without a co_await: nothing can change in what is taken.
-    auto wanted = Wanted(request);
-    const Result<Writers> writers = wanted ? WritersIn(*wanted, &taking) : Fail(wanted.error());
-    if (!writers) co_return Fail(co_await changes_.Refuse(request.mutation(), writers.error()));
-    if (MayTakeNow(*writers, taking)) {
-      Batch batch;
-      auto added = Add(std::move(*wanted), *writers, &batch);
-      if (!added) co_return Fail(co_await changes_.Refuse(request.mutation(), added.error()));
-      co_return co_await changes_.Commit(std::move(batch), request.mutation(), proto::SNAPSHOT, std::move(*added));
-    }
+    Mutation& mutation = admitted->mutation;
+    Result<record::Snapshot> wanted;
+    std::optional<proto::SnapshotResponse> response;
+    const auto writers = mutation.Apply([&](Batch* batch) -> Result<Writers> {
+      wanted = Wanted(request);
+      Result<Writers> found = wanted ? WritersIn(*wanted, &taking) : Fail(wanted.error());
+      if (!found || !MayTakeNow(*found, taking)) return found;
+      auto added = Add(*wanted, *found, batch);
+      if (!added) return Fail(added.error());
+      mutation.Remember(batch, &response.emplace(std::move(*added)));
+      return found;
+    });
+    if (!writers) co_return Fail(co_await mutation.Refuse(writers.error()));
+    if (response) co_return co_await mutation.Finish<proto::SnapshotResponse>(std::move(*response));
+    if (!taking.mutation) taking.mutation = mutation.ForJob(request);
     const Status settled = co_await SettleWriters(std::move(*wanted), *writers, &taking);
     if (taking.ran_out_of_time) co_return Fail(settled.error());
-    if (!settled) co_return Fail(co_await changes_.Refuse(request.mutation(), settled.error()));
+    if (!settled) co_return Fail(co_await mutation.Refuse(settled.error()));
   }
 }
 
-Task<Status> SnapshotService::TakeScheduled(InodeId directory) {
+Task<Status> SnapshotService::TakeScheduled(DutyHandle duty, InodeId directory) {
   constexpr Nanos kPatience = 30s;
   proto::Caller anybody;  // whoever may list the schedule sees its failure
   anybody.set_user("/");
@@ -371,14 +377,14 @@ Task<Status> SnapshotService::TakeScheduled(InodeId directory) {
     if (MayTakeNow(*writers, taking)) {
       Batch batch;
       PICKET_CO_TRY(Add(std::move(*wanted), *writers, &batch));
-      PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
+      PICKET_CO_TRY(co_await duty.Commit(std::move(batch)));
       co_return Status();
     }
     PICKET_CO_TRY(co_await SettleWriters(std::move(*wanted), *writers, &taking));
   }
 }
 
-Task<Status> SnapshotService::RemoveScheduled(std::vector<uint64_t> revisions) {
+Task<Status> SnapshotService::RemoveScheduled(DutyHandle duty, std::vector<uint64_t> revisions) {
   PICKET_CO_TRY(store_.CheckWritable());
   Batch batch;
   Snapshots& snapshots = names_.snapshots();
@@ -386,14 +392,14 @@ Task<Status> SnapshotService::RemoveScheduled(std::vector<uint64_t> revisions) {
     PICKET_CO_TRY(NoteSnapshotEvent(names_, &batch, EventKind::kDelete, snapshots.all().at(as_of)));
   }
   snapshots.Remove(&batch, revisions);
-  PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
+  PICKET_CO_TRY(co_await duty.Commit(std::move(batch)));
   co_return Status();
 }
 
 // ---- the others ------------------------------------------------------------------------------------
 
 Result<uint64_t> SnapshotService::FindOwned(const proto::SnapshotRequest& request) const {
-  const auto reached = names_.Resolve(&request.caller(), request.path(), Purpose::kLive);
+  const auto reached = names_.Resolve(&request.caller(), request.path(), Purpose::kExempt);
   const Result<Path> path = reached ? Result<Path>(reached->path) : Path::Parse(request.path());
   if (!path) return Fail(reached.error());
   const Snapshots& snapshots = names_.snapshots();

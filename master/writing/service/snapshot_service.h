@@ -44,8 +44,8 @@ class SnapshotService {
   // For snapshot_scheduler.h.
   using ScheduleHandler = std::function<Task<Result<proto::SnapshotResponse>>(proto::SnapshotRequest)>;
   void ServeSchedulesWith(ScheduleHandler handler) { schedules_ = std::move(handler); }
-  Task<Status> TakeScheduled(InodeId directory);
-  Task<Status> RemoveScheduled(std::vector<uint64_t> revisions);
+  Task<Status> TakeScheduled(DutyHandle duty, InodeId directory);
+  Task<Status> RemoveScheduled(DutyHandle duty, std::vector<uint64_t> revisions);
 
   static constexpr size_t kSettledAtOnce = 64;  // files
   static constexpr Nanos kHeldAtMost = 10s;
@@ -67,6 +67,7 @@ class SnapshotService {
     std::shared_ptr<void> hold = {};
     bool ran_out_of_time = false;
     std::shared_ptr<WriterSearch> search = {};
+    std::shared_ptr<Mutation> mutation = {};  // null for a schedule
   };
   Task<Result<proto::SnapshotResponse>> Create(proto::SnapshotRequest request, Mono deadline);
   bool MayTakeNow(const Writers& writers, const Taking& taking) const;
@@ -84,7 +85,7 @@ class SnapshotService {
   Result<Writers> WritersIn(const record::Snapshot& wanted, Taking* taking);
   void AddWriter(InodeId file, Writers* writers) const;
   // Recovers or suspends the file, unless `*all` is an error already. Stores its failure there.
-  Task<> Settle(InodeId file, std::string name, proto::Caller caller, Mono until, Status* all);
+  Task<> Settle(InodeId file, std::string name, const Taking* taking, Status* all);
   Result<proto::SnapshotResponse> Add(record::Snapshot wanted, const Writers& writers, Batch* batch);
   // The revision of the snapshot that the request names, if its caller may remove or rename it.
   Result<uint64_t> FindOwned(const proto::SnapshotRequest& request) const;

@@ -73,7 +73,7 @@ Result<InodeId> StreamService::InodeOf(const proto::StreamName& name, const prot
   const Generation first(name.first_generation());
   if (const InodeId inode = sessions_.OfFirstGeneration(first)) return inode;
   // The session has ended, or the client knows no generation. The path says which file to explain.
-  const auto file = TargetOf(names_.Resolve(&caller, name.path(), Purpose::kLive));
+  const auto file = TargetOf(names_.Resolve(&caller, name.path(), Purpose::kExempt));
   if (!file) return Fail(file.error());
   return file->id;
 }
@@ -108,6 +108,7 @@ Result<StreamService::Stream> StreamService::Resolve(const proto::StreamName& na
                 fmt::format("session {} of file {} is a lock, a record append or a pending overwrite, and no stream",
                             session->generation.ToString(), ToString(*inode)));
   }
+  PICKET_TRY(sessions_.CheckLocks(*session));
   return Stream{std::move(*file), std::move(*session)};
 }
 
@@ -145,7 +146,7 @@ proto::StreamState StreamService::StateOf(const Stream& stream) const {
 Result<proto::StreamState> StreamService::Look(const proto::FindStreamRequest& request) {
   const auto stream = ResolveSettled(request.name(), request.caller());
   if (!stream) return Fail(stream.error());
-  PICKET_TRY(changes_.CheckFences(request.caller()));
+  PICKET_TRY(changes_.AdmitRepeatable(request, proto::FIND_STREAM));
   const Entry& file = stream->file;
   const ClientId holder(request.name().holder());
   if (request.exact() && !PICKET_MUTANT(stream_own_generation)) {
@@ -181,41 +182,46 @@ Task<Result<proto::StreamState>> StreamService::Find(proto::FindStreamRequest re
   co_return state;
 }
 
+std::optional<proto::StreamState> StreamService::BeginTakeOver(Stream stream, const std::string& reason, Batch* batch) {
+  Entry& file = stream.file;
+  // The admission of the writer's block does not survive a change of master, nor cover a copy for a snapshot.
+  const uint64_t index = file.inode.length() / file.inode.chunk_size();
+  Status room = QuotaLimits(names_).CheckReopen(file, index);
+  if (room) room = QuotaLimits(names_).CheckCopyOnWrite(file, index);
+  const bool sealed = stream.session.open_chunks.empty();
+  if (!sealed || !PICKET_MUTANT(takeover_generation)) stream.session = sessions_.TakeOver(batch, file.id, reason);
+  file.inode.set_generation(stream.session.generation.value);
+  names_.PutUnchanged(batch, file);
+  if (!sealed) return std::nullopt;
+  proto::StreamState state = StateOf(stream);
+  state.set_over_quota(!room && room.error().code == Code::kQuotaExceeded);
+  return state;
+}
+
 Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest request, Mono deadline) {
   auto admitted = co_await changes_.Admit<proto::StreamState>(request, proto::TAKE_OVER);
   if (!admitted) co_return Fail(admitted.error());
   if (admitted->answer) co_return std::move(*admitted->answer);
+  Mutation& mutation = admitted->mutation;
   for (;;) {
-    // From here to Stage without a wait.
     PICKET_CO_TRY(store_.CheckWritable());
-    const Status live = changes_.CheckFences(request.caller());
-    auto stream = live ? Resolve(request.name(), request.caller()) : Fail(live.error());
-    if (!stream) co_return Fail(co_await changes_.Refuse(request.mutation(), stream.error()));
-    Entry& file = stream->file;
     Recoverer::Ask ask;
-    ask.inode = file.id;
     ask.reason = "its writer went on through another gateway";
     ask.deadline = deadline;
-    if (!stream->session.recovering && !recoverer_.Runs(file.id)) {
-      // The admission of the writer's block does not survive a change of master, nor cover a copy for a snapshot.
-      const uint64_t index = file.inode.length() / file.inode.chunk_size();
-      Status room = QuotaLimits(names_).CheckReopen(file, index);
-      if (room) room = QuotaLimits(names_).CheckCopyOnWrite(file, index);
-      Batch batch;
-      const bool sealed = stream->session.open_chunks.empty();
-      if (!sealed || !PICKET_MUTANT(takeover_generation)) {
-        stream->session = sessions_.TakeOver(&batch, file.id, ask.reason);
-      }
-      file.inode.set_generation(stream->session.generation.value);
-      names_.PutUnchanged(&batch, file);
-      if (sealed) {
-        proto::StreamState state = StateOf(*stream);
-        state.set_over_quota(!room && room.error().code == Code::kQuotaExceeded);
-        co_return co_await changes_.Commit(std::move(batch), request.mutation(), proto::TAKE_OVER, std::move(state));
-      }
-      // Not awaited: the recovery's first batch comes after it, and nothing else may start one in between.
-      PICKET_CO_TRY(store_.Stage(std::move(batch)));
-    }
+    std::optional<proto::StreamState> state;
+    const Status begun = mutation.Apply([&](Batch* batch) -> Status {
+      auto stream = Resolve(request.name(), request.caller());
+      if (!stream) return Fail(stream.error());
+      ask.inode = stream->file.id;
+      if (stream->session.recovering || recoverer_.Runs(ask.inode)) return {};
+      state = BeginTakeOver(std::move(*stream), ask.reason, batch);
+      if (state) mutation.Remember(batch, &*state);
+      return {};
+    });
+    if (!begun) co_return Fail(co_await mutation.Refuse(begun.error()));
+    if (state) co_return co_await mutation.Finish<proto::StreamState>(std::move(*state));
+    // That batch is not awaited: the recovery's first one comes after it, and nothing else may start one in between.
+    ask.mutation = mutation.ForJob(request);
     auto recovered = co_await recoverer_.Recover(std::move(ask));
     if (!recovered && recovered.error().code != Code::kNotFound) co_return Fail(recovered.error());
   }

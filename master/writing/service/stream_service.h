@@ -47,6 +47,8 @@ class StreamService {
   Result<proto::StreamState> Look(const proto::FindStreamRequest& request);
   Task<Result<proto::StreamState>> Find(proto::FindStreamRequest request);
   Task<Result<proto::StreamState>> TakeOver(proto::TakeOverRequest request, Mono deadline);
+  // Gives the stream a new generation. Returns the answer, unless an open chunk must be recovered first.
+  std::optional<proto::StreamState> BeginTakeOver(Stream stream, const std::string& reason, Batch* batch);
   Result<proto::StreamState> PublishLength(const proto::PublishLengthRequest& request, Batch* batch);
   Result<proto::CloseResponse> Close(const proto::CloseStreamRequest& request, Batch* batch);
   Task<Result<proto::RenewResponse>> Renew(proto::RenewHolderRequest request);

@@ -22,7 +22,7 @@ void TruncateService::Register(RpcServer* server) {
 }
 
 Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest& request,
-                                                    const SessionTable::Spec& spec) {
+                                                    const SessionTable::Spec& spec, Batch* batch) {
   auto at = CheckAccess(names_, request);
   if (!at) return Fail(at.error());
   const Path& path = at->path;
@@ -58,19 +58,19 @@ Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest
   ClearSetIdOnWrite(spec.user, &inode);
   DropContentTag(&inode);
   sessions_.NoteEnd(step.entry.id, claim->reason + ", to truncate the file");
-  sessions_.Drop(&step.batch, step.entry.id, !claim->own_writer);
+  sessions_.Drop(batch, step.entry.id, !claim->own_writer);
   SessionTable::Spec own = spec;
   own.inode = step.entry.id;
-  sessions_.Open(&step.batch, own);
+  sessions_.Open(batch, own);
   const SessionTable::Session fenced =
-      sessions_.BeginRecovery(&step.batch, step.entry.id, fmt::format("it is cut to {} bytes", request.length()));
+      sessions_.BeginRecovery(batch, step.entry.id, fmt::format("it is cut to {} bytes", request.length()));
   inode.set_generation(fenced.generation.value);
   inode.set_truncate_to(request.length());
   if (request.length() > inode.length()) {
     inode.set_length(request.length());  // the recovery then finds nothing to cut, and closes the file
-    names_.PutInode(&step.batch, &step.entry);
+    names_.PutInode(batch, &step.entry);
   } else {
-    names_.PutUnchanged(&step.batch, step.entry);
+    names_.PutUnchanged(batch, step.entry);
   }
   step.begun = true;
   return step;
@@ -84,41 +84,42 @@ Task<Result<proto::TruncateResponse>> TruncateService::Run(proto::TruncateReques
   sessions_.SetFences(request.caller(), &spec);
   const Status good = sessions_.CheckSpec(spec);
   for (;;) {
-    auto admitted = co_await changes_.Admit<proto::TruncateResponse>(request, proto::TRUNCATE);
+    auto admitted = co_await changes_.Admit<proto::TruncateResponse>(request, proto::TRUNCATE, deadline);
     if (!admitted) co_return Fail(admitted.error());
-    if (admitted->answer) {
-      auto ended = co_await Ended(std::move(request), std::move(*admitted->answer), deadline);
-      co_return ended;
-    }
-    // From here to Stage without a co_await: what is read is what is changed.
-    Result<Step> step = good ? Look(request, spec) : Fail(good.error());
-    if (!step) {
-      auto refusal = co_await changes_.Refuse(request.mutation(), step.error());
-      co_return Fail(std::move(refusal));
-    }
+    Mutation& mutation = admitted->mutation;
+    if (admitted->answer) co_return co_await Ended(&mutation, request, std::move(*admitted->answer));
+    proto::TruncateResponse response;
+    auto step = mutation.Apply([&](Batch* batch) {
+      Result<Step> found = good ? Look(request, spec, batch) : Fail(good.error());
+      if (!found || !found->recover.empty()) return found;
+      if (found->begun) {
+        response.mutable_status()->set_inode(found->entry.id.value);
+      } else {
+        *response.mutable_status() = files_.StatusOf(found->entry);
+      }
+      mutation.Remember(batch, &response);
+      return found;
+    });
+    if (!step) co_return Fail(co_await mutation.Refuse(step.error()));
     if (step->recover.empty()) {
-      proto::TruncateResponse response;
-      if (step->begun) response.mutable_status()->set_inode(step->entry.id.value);
-      else *response.mutable_status() = files_.StatusOf(step->entry);
-      auto begun = co_await changes_.Commit(std::move(step->batch), request.mutation(), proto::TRUNCATE, std::move(response));
-      if (!begun) co_return Fail(begun.error());
-      auto ended = co_await Ended(std::move(request), std::move(*begun), deadline);
-      co_return ended;
+      PICKET_CO_TRY(co_await mutation.Durable());
+      co_return co_await Ended(&mutation, request, std::move(response));
     }
     Recoverer::Ask ask;
     ask.inode = step->entry.id;
     ask.reason = std::move(step->recover);
     ask.deadline = deadline;
+    ask.mutation = mutation.ForJob(request);
     auto closed = co_await recover_(std::move(ask));
     if (!closed && closed.error().code != Code::kNotFound) {
-      auto refusal = co_await changes_.Refuse(request.mutation(), closed.error());
+      auto refusal = co_await mutation.Refuse(closed.error());
       co_return Fail(std::move(refusal));
     }
   }
 }
 
-Task<Result<proto::TruncateResponse>> TruncateService::Ended(proto::TruncateRequest request, proto::TruncateResponse begun,
-                                                             Mono deadline) {
+Task<Result<proto::TruncateResponse>> TruncateService::Ended(const Mutation* mutation, proto::TruncateRequest request,
+                                                             proto::TruncateResponse begun) {
   if (begun.status().type() != proto::FILE_TYPE_UNKNOWN) co_return begun;
   const InodeId inode(begun.status().inode());
   auto entry = names_.Get(inode);
@@ -132,11 +133,11 @@ Task<Result<proto::TruncateResponse>> TruncateService::Ended(proto::TruncateRequ
     ask.inode = inode;
     ask.reason = fmt::format("it is cut to {} bytes", entry->inode.truncate_to());
     ask.truncate_to = entry->inode.truncate_to();
-    ask.deadline = deadline;
-    ask.then = [this, for_caller, mutation = request.mutation()](Batch* batch, Entry* closed) -> Status {
+    ask.deadline = mutation->deadline();
+    ask.then = [for_caller, job = mutation->ForJob(request)](Batch* batch, Entry* closed) -> Status {
       proto::TruncateResponse response;
       *response.mutable_status() = ToFileStatus(for_caller(*closed), false);
-      changes_.Remember(batch, mutation, proto::TRUNCATE, &response);
+      job->Remember(batch, &response);
       return {};
     };
     entry = co_await recover_(std::move(ask));

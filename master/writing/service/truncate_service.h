@@ -47,15 +47,14 @@ class TruncateService {
 
  private:
   struct Step {
-    Batch batch;
     Entry entry;
     std::string recover;  // not empty: the file is recovered first
     bool begun = false;   // else: there is nothing to cut
   };
-  Result<Step> Look(const proto::TruncateRequest& request, const SessionTable::Spec& spec);
+  Result<Step> Look(const proto::TruncateRequest& request, const SessionTable::Spec& spec, Batch* batch);
   // The end of a truncation that is under way, and the status then.
-  Task<Result<proto::TruncateResponse>> Ended(proto::TruncateRequest request, proto::TruncateResponse begun,
-                                              Mono deadline);
+  Task<Result<proto::TruncateResponse>> Ended(const Mutation* mutation, proto::TruncateRequest request,
+                                              proto::TruncateResponse begun);
 
   Env& env_;
   MetaStore& store_;

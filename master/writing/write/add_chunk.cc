@@ -176,7 +176,7 @@ Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, De
     if (!spot) co_return Fail(spot.error());
     if (!spot->present) {
       PICKET_CO_TRY(QuotaLimits(names_).CheckNewChunk(spot->file, request.index()));
-      auto made = co_await Make(request, std::move(spot->file), deadline.answer_by());
+      auto made = co_await Make(&admission->mutation, request, std::move(spot->file), deadline.answer_by());
       co_return made;
     }
     present = spot->present;
@@ -187,7 +187,8 @@ Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, De
       co_return std::move(*standing);
     }
   }
-  auto granted = co_await GrantAgain(request, present, "its chunk is there already", deadline.answer_by());
+  auto granted =
+      co_await GrantAgain(&admission->mutation, request, present, "its chunk is there already", deadline.answer_by());
   co_return granted;
 }
 
@@ -204,20 +205,19 @@ Task<> AddChunk::SealReopened(proto::AddChunkRequest request, Mono deadline) {
   (void)co_await options_.suspender->SuspendInTurn(session->inode, chunk, until);
 }
 
-Task<Result<proto::WriteGrant>> AddChunk::GrantAgain(proto::AddChunkRequest request, ChunkId chunk, std::string reason,
-                                                     Mono deadline) {
+Task<Result<proto::WriteGrant>> AddChunk::GrantAgain(Mutation* mutation, proto::AddChunkRequest request, ChunkId chunk,
+                                                     std::string reason, Mono deadline) {
   Granter::Ask ask;
   ask.writer = WriterOfNew(request, chunk);
   ask.reason = std::move(reason);
   ask.deadline = deadline;
-  ask.remember = [this, mutation = request.mutation()](Batch* batch, proto::WriteGrant answer) {
-    changes_.Remember(batch, mutation, proto::ADD_CHUNK, &answer);
-  };
+  ask.mutation = mutation;
   auto granted = co_await granter_.Grant(std::move(ask));
   co_return granted;
 }
 
-Task<Result<proto::WriteGrant>> AddChunk::Make(proto::AddChunkRequest request, Entry file, Mono deadline) {
+Task<Result<proto::WriteGrant>> AddChunk::Make(Mutation* mutation, proto::AddChunkRequest request, Entry file,
+                                               Mono deadline) {
   co_await AwaitServers(request, file, deadline);
   PICKET_CO_TRY(CheckNotFull(file));
 
@@ -245,13 +245,16 @@ Task<Result<proto::WriteGrant>> AddChunk::Make(proto::AddChunkRequest request, E
     co_await Discard(attempt, std::move(fresh), replicas.ordered);
     co_return Fail(error);
   }
-  uint64_t revision = 0;
-  auto staged = Stage(request, attempt, replicas.created, &revision);
+  auto staged = mutation->Apply([&](Batch* batch) {
+    auto grant = AddToFile(request, attempt, replicas.created, batch);
+    if (grant) mutation->Remember(batch, &*grant);
+    return grant;
+  });
   if (!staged) {
     co_await Discard(attempt, std::move(fresh), replicas.ordered);
     co_return Fail(staged.error());
   }
-  PICKET_CO_TRY(co_await store_.Durable(revision));
+  PICKET_CO_TRY(co_await mutation->Durable());
   TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, attempt.writer.chunk, fresh, replicas.created.size());
 
   auto given = co_await giver_.Give(attempt, *staged, replicas.created[0].received);
@@ -259,7 +262,8 @@ Task<Result<proto::WriteGrant>> AddChunk::Make(proto::AddChunkRequest request, E
   if (given.error().code == Code::kSuperseded) co_return Fail(given.error());
   PICKET_LOG(env_, kWarning, "chunk {}: the first primary did not take its lease: {}", ToString(attempt.writer.chunk),
              given.error().ToString());
-  auto granted = co_await GrantAgain(request, attempt.writer.chunk, "the first primary did not take its lease", deadline);
+  auto granted = co_await GrantAgain(mutation, request, attempt.writer.chunk,
+                                     "the first primary did not take its lease", deadline);
   co_return granted;
 }
 
@@ -340,8 +344,8 @@ Task<Result<AddChunk::Created>> AddChunk::CreateOne(Attempt attempt, Entry file,
   co_return created;
 }
 
-Result<proto::WriteGrant> AddChunk::Stage(const proto::AddChunkRequest& request, const Attempt& attempt,
-                                          const std::vector<Created>& created, uint64_t* revision) {
+Result<proto::WriteGrant> AddChunk::AddToFile(const proto::AddChunkRequest& request, const Attempt& attempt,
+                                              const std::vector<Created>& created, Batch* batch) {
   auto spot = Check(request);
   if (!spot && !PICKET_MUTANT(add_chunk_rechecks)) return Fail(spot.error());
   if (spot && spot->present) {
@@ -373,14 +377,9 @@ Result<proto::WriteGrant> AddChunk::Stage(const proto::AddChunkRequest& request,
   file->inode.set_chunk_count(std::max(file->inode.chunk_count(), request.index() + 1));
   DropContentTag(&file->inode);
   proto::WriteGrant grant = giver_.ToGrant(attempt.writer, record, 0);
-  Batch batch;
-  chunks_.Put(&batch, attempt.writer.chunk, record);
-  names_.PutInode(&batch, &*file);
-  sessions_.AddOpenChunk(&batch, file->id, attempt.writer.chunk);
-  changes_.Remember(&batch, request.mutation(), proto::ADD_CHUNK, &grant);
-  auto staged = store_.Stage(std::move(batch));
-  if (!staged) return Fail(staged.error());
-  *revision = *staged;
+  chunks_.Put(batch, attempt.writer.chunk, record);
+  names_.PutInode(batch, &*file);
+  sessions_.AddOpenChunk(batch, file->id, attempt.writer.chunk);
   return grant;
 }
 
@@ -388,10 +387,8 @@ Task<> AddChunk::Discard(Attempt attempt, record::Chunk record, size_t ordered) 
   servers_.writes().Ended(attempt.writer.chunk);
   // An order without an answer may have been obeyed, or will be.
   if (ordered == 0) co_return;
-  Batch batch;
-  chunks_.TurnToGarbage(&batch, attempt.writer.chunk, std::move(record));
   // On a failure they stay behind as orphans.
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await granter_.DiscardNew(attempt.writer.chunk, std::move(record));
   if (!committed) {
     PICKET_LOG(env_, kWarning, "chunk {}: up to {} replicas become orphans: {}", ToString(attempt.writer.chunk), ordered,
                committed.error().ToString());

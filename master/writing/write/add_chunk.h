@@ -86,10 +86,10 @@ class AddChunk {
   // A record appender that has seen a chunk sealed never returns to it, and one that has reopened it since may never
   // seal it. So the master does. REQUIRES: the file's turn.
   Task<> SealReopened(proto::AddChunkRequest request, Mono deadline);
-  Task<Result<proto::WriteGrant>> Make(proto::AddChunkRequest request, Entry file, Mono deadline);
+  Task<Result<proto::WriteGrant>> Make(Mutation* mutation, proto::AddChunkRequest request, Entry file, Mono deadline);
   // Of a chunk that exists; remembered as the answer.
-  Task<Result<proto::WriteGrant>> GrantAgain(proto::AddChunkRequest request, ChunkId chunk, std::string reason,
-                                             Mono deadline);
+  Task<Result<proto::WriteGrant>> GrantAgain(Mutation* mutation, proto::AddChunkRequest request, ChunkId chunk,
+                                             std::string reason, Mono deadline);
   std::vector<ServerId> Choose(const Entry& file, const std::vector<ServerId>& exclude, size_t count,
                                const std::vector<Created>& present, const std::string& preferred_host) const;
   // Soon after the start: for those still to register, before fewer replicas are made than asked.
@@ -98,9 +98,8 @@ class AddChunk {
   Task<Result<Created>> CreateOne(Attempt attempt, Entry file, ServerId server);
   // Of servers that were asked at `begun`, whoever took much longer than most.
   void NoteSlow(const std::vector<ServerId>& targets, const std::vector<Result<Created>>& results, Mono begun);
-  // Stages the chunk and its answer.
-  Result<proto::WriteGrant> Stage(const proto::AddChunkRequest& request, const Attempt& attempt,
-                                  const std::vector<Created>& created, uint64_t* revision);
+  Result<proto::WriteGrant> AddToFile(const proto::AddChunkRequest& request, const Attempt& attempt,
+                                      const std::vector<Created>& created, Batch* batch);
   // What was or may yet be created without getting into a file is garbage.
   Task<> Discard(Attempt attempt, record::Chunk record, size_t ordered);
   void NoteReplicas(const Attempt& attempt, const std::vector<Created>& created);

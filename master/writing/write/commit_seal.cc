@@ -159,22 +159,20 @@ Task<Result<proto::CommitSealResponse>> CommitSeal::Run(proto::CommitSealRequest
   auto admitted = co_await changes_.Admit<proto::CommitSealResponse>(request, proto::COMMIT_SEAL);
   if (!admitted) co_return Fail(admitted.error());
   if (admitted->answer) co_return std::move(*admitted->answer);
-  // From here to Stage without a wait.
-  auto before = Check(request);
-  Batch batch;
-  Result<proto::CommitSealResponse> changed;
-  if (before) changed = Change(request, *before, &batch);
-  if (!before || !changed) {
-    auto refusal = co_await changes_.Refuse(request.mutation(), before ? changed.error() : before.error());
-    co_return Fail(std::move(refusal));
-  }
-  if (!before->sealed && !request.drop_empty()) NoteSealed(request, before->record);
-  auto answer = co_await changes_.Commit(std::move(batch), request.mutation(), proto::COMMIT_SEAL, std::move(*changed));
+  Result<Before> before = Before();
+  const auto seal = [&](Batch* batch) -> Result<proto::CommitSealResponse> {
+    before = Check(request);
+    if (!before) return Fail(before.error());
+    auto changed = Change(request, *before, batch);
+    if (changed && !before->sealed && !request.drop_empty()) NoteSealed(request, before->record);
+    return changed;
+  };
+  auto answer = co_await admitted->mutation.Commit(seal);
   if (answer && !before->sealed) Committed(request, std::move(before->record), before->made);
   co_return answer;
 }
 
-Task<Status> CommitSeal::Suspend(MetaStore& store, proto::CommitSealRequest request) {
+Task<Status> CommitSeal::Suspend(DutyHandle duty, proto::CommitSealRequest request) {
   auto before = Check(request);
   if (!before) co_return Fail(before.error());
   if (before->sealed) co_return Status();
@@ -190,7 +188,7 @@ Task<Status> CommitSeal::Suspend(MetaStore& store, proto::CommitSealRequest requ
     sessions_.Suspend(&batch, file->id, ChunkId(request.chunk()));
   }
   NoteSealed(request, before->record);
-  PICKET_CO_TRY(co_await store.Commit(std::move(batch)));
+  PICKET_CO_TRY(co_await duty.Commit(std::move(batch)));
   Committed(request, std::move(before->record), false);
   env_.Reached("chunk_suspended");
   co_return Status();

@@ -48,7 +48,7 @@ class CommitSeal {
   // seal), kInvalidArgument (length), kQuotaExceeded (of a reserved chunk).
   Task<Result<proto::CommitSealResponse>> Run(proto::CommitSealRequest request);
   // The same for a seal by the master: the chunk becomes suspended (chunk_suspender.h). Durable on return.
-  Task<Status> Suspend(MetaStore& store, proto::CommitSealRequest request);
+  Task<Status> Suspend(DutyHandle duty, proto::CommitSealRequest request);
 
   // ---- its steps, for a chunk that gets its file with them (whole_files.h)
   // Of a chunk that was put whole: every member has it, and may still be one.
