@@ -10,6 +10,7 @@
 // Runs on one executor. The task that renews keeps it alive until it is released, lost or detached.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,11 +25,13 @@ namespace picket {
 
 struct LockOptions {
   bool shared = false;          // others may share it; else nobody else has it
-  Nanos wait{};                 // for its present holders to leave
+  Nanos wait{};                 // for its present holders and earlier waiters
   std::string writer_id;        // of the logical holder: after a restart it takes its own lock over at once
   proto::SessionLimits limits;  // 0: the cluster's
   uint32_t lock_delay_ms = 0;   // others are kept out that long after an end that was no release; 0: the cluster's
   Nanos renew_period{};         // at most; 0: a third of the soft limit
+  std::optional<uint64_t> token = {};       // of an outside grantor
+  std::function<bool()> keep_waiting = {};  // asked during the wait; false ends it, as does a requester that has left
 };
 
 class LockSession : public std::enable_shared_from_this<LockSession> {
@@ -36,7 +39,7 @@ class LockSession : public std::enable_shared_from_this<LockSession> {
   // What OPEN_FILE refuses: kLeaseConflict and kLockDelayed once the wait is over, and every other refusal.
   // The file is made if it is missing, with its directories.
   static Task<Result<std::shared_ptr<LockSession>>> Acquire(Env* env, std::shared_ptr<MasterClient> master,
-                                                            proto::OpenRequest request, Nanos wait, Nanos renew_period,
+                                                            proto::OpenRequest request, LockOptions options,
                                                             Nanos timeout);
 
   // Ends it in order, without a lock-delay. Of a lost lock: what lost it.
@@ -52,7 +55,6 @@ class LockSession : public std::enable_shared_from_this<LockSession> {
   const std::optional<Error>& lost() const { return lost_; }
 
   static constexpr int kMarginPercent = 2;
-  static constexpr Nanos kLongestPause = 500ms;  // between two attempts to get a lock that is held
 
  private:
   LockSession(Env& env, std::shared_ptr<MasterClient> master, proto::OpenResponse opened, Mono asked);

@@ -32,11 +32,17 @@ Error Conflict(const Path& path, const SessionTable::Session& session, Nanos lef
 
 }  // namespace
 
-Result<Claim> JudgeClaim(const Path& path, const SessionTable::Session* session, const SessionTable::Spec& spec, Mono now) {
+Result<Claim> JudgeClaim(const Path& path, const SessionTable::Session* session, const SessionTable::Spec& spec, Mono now,
+                         bool outranks) {
   Claim claim;
   if (session == nullptr) return claim;
   if (session->recovering) {
     claim.way = Claim::Way::kAwait;
+    return claim;
+  }
+  if (outranks) {
+    claim.way = Claim::Way::kTakeOver;
+    claim.reason = DescribeUser(spec.user) + " took the lock with the newest outside token";
     return claim;
   }
   const bool same_mode = session->shared() && session->mode == spec.mode;

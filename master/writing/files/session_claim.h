@@ -2,6 +2,7 @@
 //
 //   nobody holds it                                    → free
 //   the master is recovering it                        → await its end
+//   the asker's outside token outranks the holder's    → take over, at once
 //   the same shared mode                               → join: another holder under the same generation
 //   every holder is the asker's own logical writer     → take over, at once
 //   nobody has renewed it for the soft limit           → take over (a claim)
@@ -27,7 +28,8 @@ struct Claim {
   bool own_writer = false;   // it takes over from itself
 };
 // `session`: the one that is open, or nullptr. kLeaseConflict with holder, generation (mark), the time that
-// is left and the next step.
-Result<Claim> JudgeClaim(const Path& path, const SessionTable::Session* session, const SessionTable::Spec& spec, Mono now);
+// is left and the next step. `outranks`: see LockMarks::Judge.
+Result<Claim> JudgeClaim(const Path& path, const SessionTable::Session* session, const SessionTable::Spec& spec, Mono now,
+                         bool outranks = false);
 
 }  // namespace picket

@@ -12,12 +12,14 @@
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/writing/files/file_limits.h"
+#include "master/writing/files/lock_marks.h"
 #include "master/writing/files/session_access.h"
 
 namespace picket {
 namespace {
 
 constexpr size_t kStreamsEndedAtOnce = 64;
+constexpr Nanos kUnknownTurnPause = 50ms;
 
 uint32_t InMillis(Nanos n) { return static_cast<uint32_t>(n / 1ms); }
 
@@ -52,6 +54,7 @@ OpenService::OpenService(Env& env, MetaStore& store, Changes changes, Namespace&
       options_(std::move(options)) {}
 
 void OpenService::Register(RpcServer* server) {
+  turns_.Register(server);
   server->Handle<proto::OPEN_FILE>([this](auto request, Mono deadline) { return Open(std::move(request), deadline); });
   server->Handle<proto::RELEASE>([this](auto request, Mono deadline) { return Release(std::move(request), deadline); });
 }
@@ -65,6 +68,10 @@ Result<SessionTable::Spec> OpenService::SpecOf(const proto::OpenRequest& request
   spec.lock = request.lock() || spec.mode == proto::SHARED_LOCK;
   if (spec.lock && spec.mode == proto::RECORD_APPEND) {
     return Fail(Code::kInvalidArgument, "a lock is exclusive or shared, not for record append");
+  }
+  // A lock that is relative to an inode could move away from its mark, and stay valid.
+  if (request.has_outside_token() && (!spec.lock || spec.mode != proto::EXCLUSIVE || !request.path().starts_with('/'))) {
+    return Fail(Code::kInvalidArgument, "an outside token needs an exclusive lock on an absolute path");
   }
   spec.holder = ClientId(request.holder());
   spec.writer_id = request.writer_id();
@@ -106,7 +113,7 @@ SessionTable::Session OpenService::OpenIn(Batch* batch, SessionTable::Spec spec,
   return session;
 }
 
-Result<OpenService::Step> OpenService::Make(const proto::OpenRequest& request, Resolved* at,
+Result<OpenService::Step> OpenService::Make(Batch* batch, const proto::OpenRequest& request, Resolved* at,
                                             const SessionTable::Spec& spec) {
   OpenFiles::CreateSpec file;
   file.parents = request.parents();
@@ -121,32 +128,64 @@ Result<OpenService::Step> OpenService::Make(const proto::OpenRequest& request, R
   file.conditions = request.conditions();
   file.session = spec;
   Step step;
-  auto made = files_.Create(&step.batch, file, at);
+  auto made = files_.Create(batch, file, at);
   if (!made) return Fail(made.error());
   step.entry = std::move(made->entry);
   step.opened = std::move(made->session);
   return step;
 }
 
-Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, const SessionTable::Spec& spec,
-                                            Searched* searched) {
-  auto at = CheckAccess(names_, request);
+Result<OpenService::Step> OpenService::Look(Batch* batch, Call* call) {
+  auto at = CheckAccess(names_, call->request);
   if (!at) return Fail(at.error());
-  const Path& path = at->path;
-  PICKET_TRY(CheckOutsideTrash(path));
-  if (!at->target && request.create()) {
-    auto streams = StreamsBefore(spec, InodeId());
-    if (!streams.empty()) return Step{.streams = std::move(streams)};
-    return Make(request, &*at, spec);
+  call->path = at->path;
+  PICKET_TRY(CheckOutsideTrash(at->path));
+  if (at->target || !call->request.create()) {
+    PICKET_TRY(files_.CheckTarget(call->request.conditions(), *at));
+    if (at->target->is_directory()) return Fail(Code::kIsDirectory, fmt::format("{} is a directory", at->path.Quoted()));
   }
-  PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
-  const auto session = sessions_.Find(at->id);
+  return call->spec.lock ? LookAtLock(batch, call, &*at) : LookAtWrite(batch, call, &*at);
+}
+
+Result<Claim> OpenService::ClaimOf(const SessionTable::Spec& spec, const Resolved& at, bool outranks) const {
+  const auto session = sessions_.Find(at.id);
+  auto claim = JudgeClaim(at.path, session ? &*session : nullptr, spec, env_.Now(), outranks);
+  // One that is about to begin would fence whoever is let in now.
+  if (claim && options_.recovery_runs(at.id) && !PICKET_MUTANT(open_awaits_recovery)) claim->way = Claim::Way::kAwait;
+  return claim;
+}
+
+Result<OpenService::Step> OpenService::LookAtLock(Batch* batch, Call* call, Resolved* at) {
+  const proto::OpenRequest& request = call->request;
+  const auto outranks = LockMarks(names_).Judge(batch, request, at->path, at->target_or_null());
+  if (!outranks) return Fail(outranks.error());
+  const auto claim = ClaimOf(call->spec, *at, *outranks);
+  if (*outranks) {
+    turns_.Dismiss(at->path);
+  } else {
+    const LockQueue::Turn turn = turns_.Join(request, call->spec, *at, claim && claim->own_writer, &call->place);
+    if (!claim) return Fail(claim.error());
+    if (auto delayed = claim->way == Claim::Way::kFree ? Delayed(at->path, at->id) : std::nullopt) return Fail(*delayed);
+    // A caller that may not ask again is not refused for the sake of a waiter that has gone.
+    if (turn == LockQueue::Turn::kUnknown && !request.will_wait() && env_.Now() < call->deadline) {
+      return Step{.awaits_turn = true};
+    }
+    if (turn != LockQueue::Turn::kNow) return Fail(LockTurns::Behind(at->path));
+  }
+  if (at->target) return Take(batch, *call, std::move(*at->target), *claim, *outranks);
+  if (Step step = LeftBehind(call->spec, InodeId()); step.awaits_last_holder()) return step;
+  return Make(batch, request, at, call->spec);
+}
+
+Result<OpenService::Step> OpenService::LookAtWrite(Batch* batch, Call* call, Resolved* at) {
+  const proto::OpenRequest& request = call->request;
+  if (!at->target) return Make(batch, request, at, call->spec);
   Entry& entry = *at->target;
-  if (entry.is_directory()) return Fail(Code::kIsDirectory, fmt::format("{} is a directory", path.Quoted()));
-  if (!spec.lock) PICKET_TRY(CheckQuotaToOpen(names_, request, entry));
-  auto claim = JudgeClaim(path, session ? &*session : nullptr, spec, env_.Now());
+  PICKET_TRY(CheckQuotaToOpen(names_, request, entry));
+  const auto claim = ClaimOf(call->spec, *at, /*outranks=*/false);
   if (!claim) return Fail(claim.error());
-  if (!spec.lock && !request.reopens_by_index()) {
+  Searched* const searched = &call->searched;
+  if (!request.reopens_by_index()) {
     if (searched->generation != entry.inode.generation()) *searched = {entry.inode.generation(), 0};
     uint64_t rest = 0;
     auto shared = chunks_.SharedOf(entry.id, std::max(FirstWritable(request, entry.inode), searched->below), &rest);
@@ -161,100 +200,81 @@ Result<OpenService::Step> OpenService::Look(const proto::OpenRequest& request, c
       return Step{.searches_on = true};
     }
   }
-  // One that is about to begin would fence whoever is let in now.
-  if (options_.recovery_runs(entry.id) && !PICKET_MUTANT(open_awaits_recovery)) claim->way = Claim::Way::kAwait;
+  return Take(batch, *call, std::move(entry), *claim, /*outranks=*/false);
+}
 
-  Step step;
-  step.own_writer = claim->own_writer;
-  switch (claim->way) {
-    case Claim::Way::kAwait:
-      step.await = true;
-      break;
-    case Claim::Way::kJoin: {
-      SessionTable::Spec joined = spec;
-      joined.inode = entry.id;
-      joined.mode = session->mode;
-      step.opened = sessions_.Join(&step.batch, joined);
-      if (!spec.lock && ClearSetIdOnWrite(spec.user, &entry.inode)) names_.PutInode(&step.batch, &entry);
-      break;
+OpenService::Step OpenService::Take(Batch* batch, const Call& call, Entry entry, const Claim& claim, bool outranks) {
+  const SessionTable::Spec& spec = call.spec;
+  const auto session = sessions_.Find(entry.id);
+  if (claim.way == Claim::Way::kAwait) return Step{.entry = std::move(entry), .await = true};
+  if (claim.way == Claim::Way::kTakeOver) {
+    if (!session->open_chunks.empty()) {
+      return Step{.entry = std::move(entry), .recover = claim.reason, .own_writer = claim.own_writer};
     }
-    case Claim::Way::kTakeOver:
-      if (!session->open_chunks.empty()) {
-        step.recover = claim->reason;
-        break;
-      }
-      // Nothing is unsealed under it: it ends here.
-      sessions_.NoteEnd(entry.id, claim->reason);
-      sessions_.Drop(&step.batch, entry.id, !claim->own_writer);
-      if (!session->lock) NoteEventAtEachName(names_, &step.batch, EventOf(EventKind::kClose, entry), entry, path);
-      if (spec.lock && !claim->own_writer) step.refusal = Delayed(path, entry.id);
-      if (!step.refusal) step.streams = StreamsBefore(spec, entry.id);
-      if (!step.refusal && step.streams.empty()) step.opened = OpenIn(&step.batch, spec, &entry);
-      break;
-    case Claim::Way::kFree:
-      if (auto delayed = spec.lock ? Delayed(path, entry.id) : std::nullopt) return Fail(std::move(*delayed));
-      step.streams = StreamsBefore(spec, entry.id);
-      if (step.streams.empty()) step.opened = OpenIn(&step.batch, spec, &entry);
-      break;
+    // Nothing is unsealed under it: it ends here.
+    const bool delays = !claim.own_writer && !outranks;
+    sessions_.NoteEnd(entry.id, claim.reason);
+    sessions_.Drop(batch, entry.id, delays);
+    if (!session->lock) NoteEventAtEachName(names_, batch, EventOf(EventKind::kClose, entry), entry, call.path);
+    if (auto delayed = spec.lock && delays ? Delayed(call.path, entry.id) : std::nullopt) return Step{.refusal = delayed};
   }
-  if (step.opened && !spec.lock && claim->way != Claim::Way::kJoin) {
-    NoteEventAtEachName(names_, &step.batch, EventOf(EventKind::kAppend, entry), entry, path);
+  if (auto flock = FlockAgainst(batch, call, entry.id)) return Step{.refusal = std::move(flock)};
+  Step step;
+  if (claim.way == Claim::Way::kJoin) {
+    SessionTable::Spec joined = spec;
+    joined.inode = entry.id;
+    joined.mode = session->mode;
+    step.opened = sessions_.Join(batch, joined);
+    if (!spec.lock && ClearSetIdOnWrite(spec.user, &entry.inode)) names_.PutInode(batch, &entry);
+  } else {
+    step = LeftBehind(spec, entry.id);
+    if (!step.awaits_last_holder()) step.opened = OpenIn(batch, spec, &entry);
+    if (!spec.lock) NoteEventAtEachName(names_, batch, EventOf(EventKind::kAppend, entry), entry, call.path);
   }
   step.entry = std::move(entry);
   return step;
 }
 
 Task<Result<proto::OpenResponse>> OpenService::Open(proto::OpenRequest request, Mono deadline) {
-  auto spec = SpecOf(request);
+  Call call{std::move(request), deadline};
+  auto answer = co_await Serve(&call);
+  if (call.place) turns_.Finish(call.request, call.place, answer ? nullptr : &answer.error());
+  if (!answer) co_return answer;
+  co_return co_await Complete(std::move(call.request), std::move(*answer));
+}
+
+Task<Result<proto::OpenResponse>> OpenService::Serve(Call* call) {
+  auto spec = SpecOf(call->request);
   Status good = spec ? Status() : Fail(spec.error());
-  for (Searched searched;;) {
+  if (spec) call->spec = std::move(*spec);
+  for (;;) {
     // At each turn: a recovery that an earlier call of this request began may have opened its session.
-    auto admitted = co_await changes_.Admit<proto::OpenResponse>(request, proto::OPEN_FILE);
+    auto admitted = co_await changes_.Admit<proto::OpenResponse>(call->request, proto::OPEN_FILE, call->deadline);
     if (!admitted) co_return Fail(admitted.error());
-    if (admitted->answer) {
-      auto again = co_await Complete(std::move(request), std::move(*admitted->answer));
-      co_return again;
+    if (admitted->answer) co_return std::move(*admitted->answer);
+    Mutation& mutation = admitted->mutation;
+    auto step = mutation.Apply([&](Batch* batch) -> Result<Step> {
+      PICKET_TRY(good);
+      auto next = Look(batch, call);
+      if (next && next->opened) next->answer = Grant(batch, mutation, *call, *next->entry, *next->opened);
+      return next;
+    });
+    if (!step || step->refusal) co_return Fail(co_await mutation.Refuse(step ? *step->refusal : step.error()));
+    if (step->answer) co_return co_await mutation.Finish<proto::OpenResponse>(std::move(*step->answer));
+    if (step->searches_on || step->awaits_turn) {
+      co_await env_.Sleep(step->awaits_turn ? kUnknownTurnPause : 0ns);
+    } else if (!step->shared.empty()) {
+      good = co_await options_.make_writable(step->entry->id, std::move(step->shared), call->deadline);
+    } else if (step->awaits_last_holder()) {
+      PICKET_CO_TRY(co_await mutation.Durable());
+      good = co_await AwaitLastHolder(std::move(*step), call->spec.locked_path, call->deadline);
+    } else {
+      // Without a wait before it, so that the recovery meets the session that was judged.
+      auto claimed = co_await Claimed(mutation.ForJob(call->request), *call, std::move(*step));
+      if (!claimed) co_return Fail(co_await mutation.Refuse(claimed.error()));
+      if (*claimed) co_return std::move(**claimed);
+      // It is closed, and somebody else may have it by now.
     }
-    // From here to Stage without a co_await: what is read is what is changed.
-    Result<Step> step = good ? Look(request, *spec, &searched) : Fail(good.error());
-    if (step && step->searches_on) {
-      co_await env_.Sleep(0ns);
-      continue;
-    }
-    if (step && !step->shared.empty()) {
-      good = co_await options_.make_writable(step->entry->id, std::move(step->shared), deadline);
-      continue;
-    }
-    if (step && !step->streams.empty()) {
-      good = co_await EndStreams(std::move(*step), spec->locked_path, deadline);
-      continue;
-    }
-    if (step && step->opened) {
-      IssueSequencer(&step->batch, request.path(), *step->opened, spec->holder);
-      auto answer = co_await changes_.Commit(std::move(step->batch), request.mutation(), proto::OPEN_FILE,
-                                             Answer(*step->entry, *step->opened));
-      if (!answer) co_return Fail(answer.error());
-      auto complete = co_await Complete(std::move(request), std::move(*answer));
-      co_return complete;
-    }
-    if (step && step->refusal) {
-      auto ended = co_await store_.Commit(std::move(step->batch));
-      if (!ended) co_return Fail(ended.error());
-    }
-    if (!step || step->refusal) {
-      auto refusal = co_await changes_.Refuse(request.mutation(), step ? *step->refusal : step.error());
-      co_return Fail(std::move(refusal));
-    }
-    auto claimed = co_await Claimed(request, *spec, std::move(*step), deadline);
-    if (!claimed) {
-      auto refusal = co_await changes_.Refuse(request.mutation(), claimed.error());
-      co_return Fail(std::move(refusal));
-    }
-    if (*claimed) {
-      auto complete = co_await Complete(std::move(request), std::move(**claimed));
-      co_return complete;
-    }
-    // It is closed, and somebody else may have it by now.
   }
 }
 
@@ -264,9 +284,18 @@ std::vector<std::pair<InodeId, Generation>> OpenService::StreamsBefore(const Ses
   return sessions_.OpenedUnder(lock, spec.locked_path);
 }
 
-Task<Status> OpenService::EndStreams(Step step, std::string path, Mono deadline) {
+OpenService::Step OpenService::LeftBehind(const SessionTable::Spec& spec, InodeId lock) const {
+  return {.streams = StreamsBefore(spec, lock), .orders = spec.lock && changes_.HasOrdersUnder(lock, spec.locked_path)};
+}
+
+std::optional<Error> OpenService::FlockAgainst(Batch* batch, const Call& call, InodeId file) const {
+  if (!call.spec.lock || !options_.flock_against) return std::nullopt;
+  return options_.flock_against(batch, call.path, file, call.spec);
+}
+
+Task<Status> OpenService::AwaitLastHolder(Step step, std::string path, Mono deadline) {
+  if (step.streams.empty()) co_return co_await changes_.SettleOrders(step.entry ? step.entry->id : InodeId(), path, deadline);
   env_.Reached("lock_awaits_streams");
-  if (!step.batch.empty()) PICKET_CO_TRY(co_await store_.Commit(std::move(step.batch)));
   Status outcome;
   const auto end = [&](size_t i) {
     return EndStream(step.streams[i].first, step.streams[i].second, path, deadline, &outcome);
@@ -289,33 +318,44 @@ Task<> OpenService::EndStream(InodeId file, Generation first_generation, std::st
   *outcome = Fail(std::move(closed).error());
 }
 
-void OpenService::IssueSequencer(Batch* batch, const std::string& path, const SessionTable::Session& session,
-                                 ClientId holder) {
-  if (session.lock && options_.sequencer) sessions_.NoteSequencer(batch, options_.sequencer(path, session, holder));
+proto::OpenResponse OpenService::Grant(Batch* batch, const Mutation& mutation, const Call& call, const Entry& entry,
+                                       const SessionTable::Session& session) {
+  if (session.lock && options_.sequencer) {
+    sessions_.NoteSequencer(batch, options_.sequencer(call.request.path(), session, call.spec.holder));
+  }
+  proto::OpenResponse answer = Answer(entry, session);
+  mutation.Remember(batch, &answer);
+  return answer;
 }
 
-Task<Result<std::optional<proto::OpenResponse>>> OpenService::Claimed(proto::OpenRequest request,
-                                                                      SessionTable::Spec spec, Step step, Mono deadline) {
+bool OpenService::MayLockRecovered(Batch* batch, const Call& call, const Entry& closed, bool own_writer) const {
+  // A mark may have been set or raised during the recovery.
+  if (call.request.has_outside_token() || !LockMarks(names_).Judge(batch, call.request, call.path, &closed)) {
+    return PICKET_MUTANT(mark_rechecked);
+  }
+  // A lock that was not released: its delay has just begun.
+  if (!own_writer && sessions_.LockDelayLeft(closed.id) > Nanos(0)) return false;
+  return !LeftBehind(call.spec, closed.id).awaits_last_holder() && !FlockAgainst(batch, call, closed.id);
+}
+
+Task<Result<std::optional<proto::OpenResponse>>> OpenService::Claimed(std::shared_ptr<Mutation> job, Call call, Step step) {
   auto answer = std::make_shared<std::optional<proto::OpenResponse>>();
   Recoverer::Ask ask;
   ask.inode = step.entry->id;
-  ask.deadline = deadline;
-  ask.reason = step.await ? "lease recovery for " + DescribeUser(spec.user) : step.recover;
+  ask.deadline = call.deadline;
+  ask.reason = step.await ? "lease recovery for " + DescribeUser(call.spec.user) : step.recover;
   if (!step.await) {
-    ask.then = [this, answer, spec, own_writer = step.own_writer, mutation = request.mutation(),
-                caller = request.caller(), path = request.path(),
-                anonymous = step.entry->anonymous](Batch* batch, Entry* closed) -> Status {
-      if (!PICKET_MUTANT(attachment_rechecked)) PICKET_TRY(changes_.CheckFences(caller));
-      closed->anonymous = anonymous || Namespace::HasOtherNames(closed->inode);
-      // A lock that was not released: its delay has just begun.
-      if (spec.lock && !own_writer && sessions_.LockDelayLeft(closed->id) > Nanos(0)) return {};
-      if (!StreamsBefore(spec, closed->id).empty()) return {};
-      if (!spec.lock) PICKET_TRY(NoteEventOf(names_, batch, EventKind::kAppend, *closed));
-      const SessionTable::Session session = OpenIn(batch, spec, closed);
-      IssueSequencer(batch, path, session, spec.holder);
-      answer->emplace(Answer(*closed, session));
-      changes_.Remember(batch, mutation, proto::OPEN_FILE, &**answer);
-      return {};
+    ask.mutation = job;
+    ask.then = [this, answer, job, call, own_writer = step.own_writer, anonymous = step.entry->anonymous](Batch* closing,
+                                                                                                         Entry* closed) {
+      return job->Join(closing, [&](Batch* batch) -> Status {
+        closed->anonymous = anonymous || Namespace::HasOtherNames(closed->inode);
+        if (call.spec.lock && !MayLockRecovered(batch, call, *closed, own_writer)) return {};
+        if (!call.spec.lock) PICKET_TRY(NoteEventOf(names_, batch, EventKind::kAppend, *closed));
+        const SessionTable::Session session = OpenIn(batch, call.spec, closed);
+        answer->emplace(Grant(batch, *job, call, *closed, session));
+        return {};
+      });
     };
   }
   auto closed = co_await options_.recover(std::move(ask));
@@ -357,7 +397,7 @@ Task<Result<proto::OpenResponse>> OpenService::Complete(proto::OpenRequest reque
   co_return response;
 }
 
-Result<OpenService::Step> OpenService::LookAtRelease(const proto::ReleaseRequest& request) {
+Result<OpenService::Step> OpenService::LookAtRelease(Batch* batch, const proto::ReleaseRequest& request) {
   const InodeId inode(request.inode());
   const ClientId holder(request.holder());
   PICKET_TRY(CheckSessionUser(names_, sessions_, request));
@@ -367,8 +407,8 @@ Result<OpenService::Step> OpenService::LookAtRelease(const proto::ReleaseRequest
   const SessionTable::Session session = *sessions_.Find(inode);
   Step step;
   if (session.holders.size() > 1) {
-    sessions_.Unbind(&step.batch, inode, holder);
-    sessions_.Leave(&step.batch, inode, holder);
+    sessions_.Unbind(batch, inode, holder);
+    sessions_.Leave(batch, inode, holder);
     return step;
   }
   if (!session.shared() && !session.lock) {
@@ -383,13 +423,13 @@ Result<OpenService::Step> OpenService::LookAtRelease(const proto::ReleaseRequest
   }
   if (session.mode == proto::RECORD_APPEND) {
     PICKET_TRY(files_.CheckAllSealed(*entry));
-    auto closed = files_.Close(&step.batch, std::move(*entry), 0);
+    auto closed = files_.Close(batch, std::move(*entry), 0);
     if (!closed) return Fail(closed.error());
     return step;
   }
   // Who held it alone and says that nothing is on its way ends a delay too.
-  if (session.shared()) sessions_.Drop(&step.batch, inode);
-  else sessions_.Forget(&step.batch, inode);
+  if (session.shared()) sessions_.Drop(batch, inode);
+  else sessions_.Forget(batch, inode);
   return step;
 }
 
@@ -415,33 +455,33 @@ Task<Result<proto::ReleaseResponse>> OpenService::Release(proto::ReleaseRequest 
     }
     co_return std::move(*admitted->answer);
   }
-  auto step = LookAtRelease(request);
-  if (!step) {
-    auto refusal = co_await changes_.Refuse(request.mutation(), step.error());
-    co_return Fail(std::move(refusal));
-  }
-  if (!step->recover.empty()) {
-    auto answer = std::make_shared<std::optional<proto::ReleaseResponse>>();
-    Recoverer::Ask ask;
-    ask.inode = step->entry->id;
-    ask.reason = std::move(step->recover);
-    ask.deadline = deadline;
-    // The release is done when nobody can write under it any more; the answer waits for the end.
-    ask.fenced = [this, answer, mutation = request.mutation()](Batch* batch, const Entry&) {
-      changes_.Remember(batch, mutation, proto::RELEASE, &answer->emplace());
-    };
-    ask.then = [this](Batch* batch, Entry* closed) -> Status {
-      sessions_.Forget(batch, closed->id);  // it was released: no lock-delay
-      return {};
-    };
-    auto closed = co_await options_.recover(std::move(ask));
-    if (!closed) co_return Fail(closed.error());
-    if (*answer) co_return std::move(**answer);
-    // Somebody else began it: closed all the same, and the answer is kept here.
-  }
-  auto answer = co_await changes_.Commit(std::move(step->batch), request.mutation(), proto::RELEASE,
-                                         proto::ReleaseResponse());
-  co_return answer;
+  Mutation& mutation = admitted->mutation;
+  proto::ReleaseResponse response;
+  auto step = mutation.Apply([&](Batch* batch) {
+    auto next = LookAtRelease(batch, request);
+    if (next && next->recover.empty()) mutation.Remember(batch, &response);
+    return next;
+  });
+  if (!step) co_return Fail(co_await mutation.Refuse(step.error()));
+  if (step->recover.empty()) co_return co_await mutation.Finish<proto::ReleaseResponse>(response);
+  auto answer = std::make_shared<std::optional<proto::ReleaseResponse>>();
+  Recoverer::Ask ask;
+  ask.inode = step->entry->id;
+  ask.reason = std::move(step->recover);
+  ask.deadline = deadline;
+  // The release is done when nobody can write under it any more; the answer waits for the end.
+  ask.fenced = [answer, job = mutation.ForJob(request)](Batch* batch, const Entry&) {
+    job->Remember(batch, &answer->emplace());
+  };
+  ask.then = [this](Batch* batch, Entry* closed) -> Status {
+    sessions_.Forget(batch, closed->id);  // it was released: no lock-delay
+    return {};
+  };
+  auto closed = co_await options_.recover(std::move(ask));
+  if (!closed) co_return Fail(closed.error());
+  if (*answer) co_return std::move(**answer);
+  // Somebody else began it: closed all the same, and the answer is kept here.
+  co_return co_await mutation.Answer(response);
 }
 
 }  // namespace picket

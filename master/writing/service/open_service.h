@@ -9,6 +9,7 @@
 // 4. A lock that was not released keeps others from the lock for its lock-delay; its own writer comes back at
 //    once. Sessions that write wait for no lock-delay: their bytes are fenced.
 // 5. A lock is granted only when every session that was opened under its last holders has ended (I391).
+// 6. A lock goes to the highest outside token (lock_marks.h), or else in the order of arrival (lock_turns.h).
 // Runs on the master's executor.
 #pragma once
 
@@ -26,6 +27,7 @@
 #include "master/writing/files/session_claim.h"
 #include "master/writing/files/session_table.h"
 #include "master/writing/recovery/recovery.h"
+#include "master/writing/service/lock_turns.h"
 #include "proto/client_master.pb.h"
 
 namespace picket {
@@ -45,6 +47,8 @@ class OpenService {
     uint32_t min_write_replicas = 2;
     uint32_t default_replication = 3;
     uint64_t default_chunk_size = 64 << 20;
+    // FlockExclusion::FlockAgainst.
+    std::function<std::optional<Error>(Batch*, const Path&, InodeId, const SessionTable::Spec&)> flock_against = {};
   };
   OpenService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions, OpenFiles& files,
               ChunkTable& chunks, Options options);
@@ -63,7 +67,6 @@ class OpenService {
  private:
   // What one look at the file comes to.
   struct Step {
-    Batch batch;
     std::optional<SessionTable::Session> opened;
     std::optional<Entry> entry;
     std::string recover;            // not empty: the file is recovered first, for this reason
@@ -72,8 +75,13 @@ class OpenService {
     bool searches_on = false;       // it has more chunks than one look may search for those
     // Sessions under the last lock, with their first generations. They are recovered after the batch.
     std::vector<std::pair<InodeId, Generation>> streams;
+    bool orders = false;            // orders that were sent under the last lock may still take effect
+    bool awaits_turn = false;       // earlier waiters may have gone
     bool own_writer = false;
     std::optional<Error> refusal;   // after the batch
+    std::optional<proto::OpenResponse> answer;
+
+    bool awaits_last_holder() const { return orders || !streams.empty(); }
   };
   // How far the file of that generation has been searched for shared chunks. A chunk that is coded behind this cursor
   // is refused to the writer by ChunkTable::CheckOwn.
@@ -81,21 +89,42 @@ class OpenService {
     uint64_t generation = 0;
     uint64_t below = 0;
   };
+  // One OPEN_FILE request, and what it keeps from one look to the next.
+  struct Call {
+    proto::OpenRequest request;
+    Mono deadline;
+    SessionTable::Spec spec = {};
+    Path path = {};
+    Searched searched = {};
+    LockQueue::Place place = {};
+  };
   Result<SessionTable::Spec> SpecOf(const proto::OpenRequest& request) const;
-  Result<Step> Look(const proto::OpenRequest& request, const SessionTable::Spec& spec, Searched* searched);
-  Result<Step> Make(const proto::OpenRequest& request, Resolved* at, const SessionTable::Spec& spec);
+  Task<Result<proto::OpenResponse>> Serve(Call* call);
+  Result<Step> Look(Batch* batch, Call* call);
+  Result<Step> LookAtLock(Batch* batch, Call* call, Resolved* at);
+  Result<Step> LookAtWrite(Batch* batch, Call* call, Resolved* at);
+  Result<Claim> ClaimOf(const SessionTable::Spec& spec, const Resolved& at, bool outranks) const;
+  // Carries out the claim of a file that exists. `outranks`: see LockMarks::Judge.
+  Step Take(Batch* batch, const Call& call, Entry entry, const Claim& claim, bool outranks);
+  Result<Step> Make(Batch* batch, const proto::OpenRequest& request, Resolved* at, const SessionTable::Spec& spec);
   SessionTable::Session OpenIn(Batch* batch, SessionTable::Spec spec, Entry* entry);
   std::vector<std::pair<InodeId, Generation>> StreamsBefore(const SessionTable::Spec& spec, InodeId lock) const;
-  Task<Status> EndStreams(Step step, std::string path, Mono deadline);
+  // What the lock's last holder has left unfinished.
+  Step LeftBehind(const SessionTable::Spec& spec, InodeId lock) const;
+  std::optional<Error> FlockAgainst(Batch* batch, const Call& call, InodeId file) const;
+  Task<Status> AwaitLastHolder(Step step, std::string path, Mono deadline);
   Task<> EndStream(InodeId file, Generation first_generation, std::string path, Mono deadline, Status* outcome) const;
-  void IssueSequencer(Batch* batch, const std::string& path, const SessionTable::Session& session, ClientId holder);
+  // Issues the sequencer of a session that `batch` opens, and stores the answer.
+  proto::OpenResponse Grant(Batch* batch, const Mutation& mutation, const Call& call, const Entry& entry,
+                            const SessionTable::Session& session);
   // Recovers for a claimant, or awaits a recovery: the answer, if its session was opened in the closing batch.
-  Task<Result<std::optional<proto::OpenResponse>>> Claimed(proto::OpenRequest request, SessionTable::Spec spec,
-                                                           Step step, Mono deadline);
+  Task<Result<std::optional<proto::OpenResponse>>> Claimed(std::shared_ptr<Mutation> job, Call call, Step step);
+  // If not, the claimant looks again.
+  bool MayLockRecovered(Batch* batch, const Call& call, const Entry& closed, bool own_writer) const;
   proto::OpenResponse Answer(const Entry& entry, const SessionTable::Session& session) const;
   // Adds what is true now.
   Task<Result<proto::OpenResponse>> Complete(proto::OpenRequest request, proto::OpenResponse response) const;
-  Result<Step> LookAtRelease(const proto::ReleaseRequest& request);
+  Result<Step> LookAtRelease(Batch* batch, const proto::ReleaseRequest& request);
   Task<Status> Ended(proto::ReleaseRequest request, Mono deadline) const;
   std::optional<Error> Delayed(const Path& path, InodeId inode) const;
 
@@ -107,6 +136,7 @@ class OpenService {
   OpenFiles& files_;
   ChunkTable& chunks_;
   const Options options_;
+  LockTurns turns_{env_, names_, sessions_};
 };
 
 }  // namespace picket

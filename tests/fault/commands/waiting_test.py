@@ -65,7 +65,7 @@ class Waiting(ClusterTest):
         waiter = self.start("lock", "--wait=2m", "/lock", "--", "true")
         setrep = self.start("setrep", "--json", "-w", "2", "/f")
         self.assertIn(b"1 chunkservers are live", setrep.stderr.readline())
-        self.assert_notice(waiter, "the lock of /lock", "is locked by user")
+        self.assert_notice(waiter, "lease or lock to end", "'/lock' is locked by user")
         self.assert_notice(setrep, "2 replicas of /f")
         holder.stdin.close()
         self.assertEqual(waiter.wait(60), EXIT_OK)

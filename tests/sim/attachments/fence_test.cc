@@ -218,7 +218,8 @@ TEST_F(AttachmentsInAGroup, AFailOverKeepsThemAndCountsAsARenewal) {
   EXPECT_THAT(hello.features(), testing::ElementsAre(proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS,
                                                      proto::HelloResponse::CODING, proto::HelloResponse::LOCK_FENCE,
                                                      proto::HelloResponse::OBJECTS, proto::HelloResponse::ROUTES,
-                                                     proto::HelloResponse::PUBLISH_AT_CLOSE));
+                                                     proto::HelloResponse::PUBLISH_AT_CLOSE, proto::HelloResponse::GUARDS,
+                                                     proto::HelloResponse::OUTSIDE_TOKENS));
 
   world_.RunFor(TestMount::kSoft);
   EXPECT_EQ(b.Lock(file), "OK");

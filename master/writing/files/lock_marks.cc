@@ -1,0 +1,221 @@
+#include "master/writing/files/lock_marks.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "common/base/mutation.h"
+#include "common/base/shell_word.h"
+#include "master/metadata/namespace/access/access.h"
+#include "master/metadata/store/keys.h"
+
+namespace picket {
+namespace {
+
+constexpr size_t kMarksPerPage = 48;  // with the longest paths they fit in a listing's response
+
+std::string MarkKey(std::string_view path) { return std::string(keys::kLockMarks).append(path); }
+
+// Of an empty row, by which users list their own marks.
+std::string CreatorKey(std::string_view creator, std::string_view path) {
+  return fmt::format("{}{}:{}{}", keys::kLockMarks, creator.size(), creator, path);
+}
+
+Error TokenRequired(const Path& path) {
+  return Error(Code::kPermissionDenied,
+               fmt::format("the lock of {} follows an outside leader, and the request has no token", path.Quoted()))
+      .WithDetail(ErrorDetail::kTokenRequired)
+      .WithNextStep(fmt::format("pass the leader's token (picket lock --token N), or make it an ordinary lock again: "
+                                "picket guard reset {}",
+                                ShellWord(path.ToString())));
+}
+
+Error MarkSuspended(const Path& path) {
+  return Error(Code::kStaleLock, fmt::format("the lock of {} is suspended, because a restore of the metadata may have "
+                                             "lost its highest token",
+                                             path.Quoted()))
+      .WithDetail(ErrorDetail::kMarkSuspended)
+      .WithNextStep("have its owner state the present leader's token: picket guard reset --token N " +
+                    ShellWord(path.ToString()));
+}
+
+// The message leaves out the mark, which a replaced leader must not be tempted to outbid.
+Error TokenTooLow(const Path& path, uint64_t token) {
+  return Error(Code::kStaleLock,
+               fmt::format("the lock of {} has seen a higher token than {}, so there is a newer leader", path.Quoted(),
+                           token))
+      .WithDetail(ErrorDetail::kTokenTooLow)
+      .WithNextStep("win the election again; if the grantor was rebuilt or that token was wrong: picket guard reset " +
+                    ShellWord(path.ToString()));
+}
+
+Error TokenUsed(const Path& path, uint64_t token) {
+  return Error(Code::kStaleLock,
+               fmt::format("another holder has already used token {} for the lock of {}", token, path.Quoted()))
+      .WithDetail(ErrorDetail::kTokenTooLow)
+      .WithNextStep("win the election again; a leader that uses its token twice needs the same --writer-id each time");
+}
+
+// As LockMarks::Judge.
+Result<bool> CompareWithMark(const Path& path, const record::LockMark& claim, const record::LockMark& mark) {
+  if (claim.token() < mark.token() && !PICKET_MUTANT(mark_compared)) return Fail(TokenTooLow(path, claim.token()));
+  if (claim.token() != mark.token() || mark.client() == 0 || PICKET_MUTANT(mark_one_writer)) return true;
+  if (claim.user() == mark.user() && claim.writer_id() == mark.writer_id()) {
+    if (!claim.writer_id().empty()) return true;
+    // The request that raised the mark goes on. Other calls of that client take turns, as they do without a token.
+    if (claim.client() == mark.client()) return claim.sequence() == mark.sequence();
+  }
+  return Fail(TokenUsed(path, claim.token()));
+}
+
+bool OwnsLock(const proto::Caller& caller, const Resolved& at, const std::optional<record::LockMark>& mark) {
+  if (at.target) return at.target->inode.owner() == caller.user();
+  return (mark && mark->creator() == caller.user()) || (at.directory && at.directory->inode.owner() == caller.user());
+}
+
+}  // namespace
+
+Result<LockMarks::Row> LockMarks::Read(const Path& path) const {
+  return store_.GetAs<record::LockMark>(MarkKey(path.Absolute()));
+}
+
+bool LockMarks::IsSuspended(const record::LockMark& mark) const {
+  return mark.timeline() != store_.activations().back().timeline() && !PICKET_MUTANT(mark_suspended);
+}
+
+// All names of a file are one lock, so a hard link would be a way round the mark.
+Status LockMarks::CheckOtherNames(const Path& path, const Entry& file) const {
+  if (!Namespace::HasOtherNames(file.inode) || PICKET_MUTANT(mark_other_names)) return {};
+  const auto paths = names_.PathsOf(file.id);
+  if (!paths) return Fail(paths.error());
+  for (const Path& other : *paths) {
+    const auto mark = Read(other);
+    if (!mark) return Fail(mark.error());
+    if (other == path || !mark->has_value()) continue;
+    return Fail(
+        Error(Code::kPermissionDenied, path.Quoted() + " is a hard link to a lock that follows an outside leader")
+            .WithDetail(ErrorDetail::kTokenRequired)
+            .WithNextStep("lock it by its other name, or remove the link"));
+  }
+  return {};
+}
+
+Result<bool> LockMarks::Judge(Batch* batch, const proto::OpenRequest& request, const Path& path,
+                              const Entry* file) const {
+  if (file != nullptr) PICKET_TRY(CheckOtherNames(path, *file));
+  const auto row = Read(path);
+  if (!row) return Fail(row.error());
+  const Row& mark = *row;
+  if (!request.has_outside_token()) {
+    if (mark && !PICKET_MUTANT(mark_required)) return Fail(TokenRequired(path));
+    return false;
+  }
+  record::LockMark claim;
+  claim.set_token(request.outside_token());
+  claim.set_user(request.caller().user());
+  claim.set_writer_id(request.writer_id());
+  claim.set_client(request.holder());
+  claim.set_sequence(request.mutation().sequence());
+  if (mark) {
+    if (IsSuspended(*mark)) return Fail(MarkSuspended(path));
+    auto outranks = CompareWithMark(path, claim, *mark);
+    if (!outranks || (claim.token() == mark->token() && mark->client() != 0)) return outranks;
+  }
+  PICKET_TRY(Put(batch, request.caller(), path, mark, std::move(claim)));
+  return true;
+}
+
+Status LockMarks::Put(Batch* batch, const proto::Caller& caller, const Path& path, const Row& old,
+                      record::LockMark mark) const {
+  const uint64_t limit = IsSuperuser(names_.superusers(), caller) ? kMaxMarks : kMaxMarksOfUser;
+  if (!old) {
+    PICKET_TRY(Count(batch, caller.user(), /*added=*/true, limit));
+    batch->Put(CreatorKey(caller.user(), path.Absolute()), "");
+  }
+  mark.set_creator(old ? old->creator() : caller.user());
+  mark.set_timeline(store_.activations().back().timeline());
+  batch->Put(MarkKey(path.Absolute()), mark);
+  return {};
+}
+
+Status LockMarks::Count(Batch* batch, const std::string& creator, bool added, uint64_t limit_of_user) const {
+  const auto count = [&](const std::string& key, uint64_t limit, const std::string& whose) -> Status {
+    const auto row = store_.Get(key);
+    if (!row) return Fail(row.error());
+    const uint64_t before = keys::DecodeU64(row->value_or(""));
+    if (added && before >= limit) {
+      return Fail(
+          Error(Code::kNoSpace, fmt::format("{} has reached the limit of {} locks with outside tokens", whose, limit))
+              .WithNextStep("remove the marks of unused locks with 'picket guard reset'"));
+    }
+    if (added || before > 1) {
+      batch->Put(key, keys::EncodeU64(added ? before + 1 : before - 1));
+    } else {
+      batch->Remove(key);
+    }
+    return {};
+  };
+  const std::string total = keys::Counter(keys::kLockMarkCount);
+  PICKET_TRY(count(total, kMaxMarks, "the cluster"));
+  return count(total + "/" + creator, limit_of_user, "user " + Quoted(creator));
+}
+
+Result<std::optional<LockMarks::Info>> LockMarks::Find(const Path& path) const {
+  const auto row = Read(path);
+  if (!row) return Fail(row.error());
+  if (const Row& mark = *row) return Info{path.Absolute(), mark->token(), IsSuspended(*mark)};
+  return std::nullopt;
+}
+
+Result<std::optional<LockMarks::Info>> LockMarks::Reset(Batch* batch, const proto::Caller& caller,
+                                                        std::string_view path, std::optional<uint64_t> token) const {
+  const auto at = names_.Resolve(&caller, path, Purpose::kExempt);
+  if (!at) return Fail(at.error());
+  const auto row = Read(at->path);
+  if (!row) return Fail(row.error());
+  const Row& old = *row;
+  if (!old && !token) PICKET_TRY(at->CheckExists());
+  if (!old && at->target && at->target->is_directory()) {
+    return Fail(Error(Code::kIsDirectory, at->path.Quoted() + " is a directory").WithNextStep("name the lock's file"));
+  }
+  if (!IsSuperuser(names_.superusers(), caller) && !OwnsLock(caller, *at, old) && !PICKET_MUTANT(mark_reset_owner)) {
+    return Fail(Error(Code::kPermissionDenied, fmt::format("user {} does not own the lock {}, and so may not reset it",
+                                                           Quoted(caller.user()), at->path.Quoted()))
+                    .WithDetail(ErrorDetail::kNotOwner)
+                    .WithNextStep("ask its owner or a superuser"));
+  }
+  if (token) {
+    record::LockMark mark;
+    mark.set_token(*token);
+    PICKET_TRY(Put(batch, caller, at->path, old, std::move(mark)));
+  } else if (old) {
+    PICKET_TRY(Count(batch, old->creator(), /*added=*/false, kMaxMarks));
+    batch->Remove(MarkKey(at->path.Absolute()));
+    batch->Remove(CreatorKey(old->creator(), at->path.Absolute()));
+  }
+  return Find(at->path);  // the batch is not staged yet
+}
+
+Result<LockMarks::Page> LockMarks::List(const proto::Caller& caller, std::string_view under,
+                                        std::string_view start_after) const {
+  const auto at = names_.Resolve(&caller, under, Purpose::kId);
+  if (!at) return Fail(at.error());
+  // A scan of all marks would put paths that the caller may not see into `next`.
+  const bool all = IsSuperuser(names_.superusers(), caller);
+  const std::string prefix = all ? MarkKey("") : CreatorKey(caller.user(), "");
+  const std::string after = start_after.empty() ? "" : prefix + std::string(start_after);
+  const auto rows = store_.Scan(prefix + at->path.Absolute(), after, kMarksPerPage);
+  if (!rows) return Fail(rows.error());
+  Page page;
+  for (const MetaRow& row : *rows) {
+    const auto path = Path::ParseUnlimited(std::string_view(row.key).substr(prefix.size()));
+    if (!path) return Fail(path.error());
+    const auto found = Find(*path);
+    if (!found) return Fail(found.error());
+    if (const std::optional<Info>& mark = *found; mark && path->IsWithin(at->path)) page.marks.push_back(*mark);
+  }
+  if (rows->size() == kMarksPerPage) page.next = rows->back().key.substr(prefix.size());
+  return page;
+}
+
+}  // namespace picket
