@@ -15,13 +15,14 @@ picket_library(picket_etcd
 
 # The master: its library (everything but main, so that tests and the simulator link it) and its program.
 file(GLOB_RECURSE master_sources CONFIGURE_DEPENDS *.cc)
-list(FILTER master_sources EXCLUDE REGEX "/main\\.cc$")
+list(FILTER master_sources EXCLUDE REGEX "/(main|program/settings)\\.cc$")
 list(REMOVE_ITEM master_sources ${etcd_sources})
 picket_library(picket_master
   SOURCES ${master_sources}
-  COLD_FOLDERS . tools writing/recovery upkeep/coding upkeep/gc operations/admin operations/archive operations/disaster
+  COLD_FOLDERS . options metadata chunks writing upkeep operations tools
+    writing/recovery writing/guards upkeep/coding upkeep/gc operations/admin operations/archive operations/disaster
     operations/group operations/health operations/machines operations/security operations/status operations/watch
   LINK picket_audit picket_etcd picket_env picket_rpc picket_rpc_metrics picket_proto picket_identity picket_security picket_peer_gate leveldb::leveldb fmt::fmt)
 
-picket_executable(picket-master COLD SOURCES main.cc LINK picket_master picket_daemon picket_allocator)
+picket_executable(picket-master COLD SOURCES main.cc program/settings.cc LINK picket_master picket_daemon picket_allocator)
 install(TARGETS picket-master RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})

@@ -3,7 +3,8 @@
 
 #include <optional>
 
-#include "master/master.h"
+#include "master/operations/group/group_file.h"
+#include "master/options/master_options.h"
 
 namespace picket {
 

@@ -25,11 +25,6 @@ void BackgroundTasks::Reporter::NoteProgress() const {
   if (state_ != nullptr && state_->step_began) Begin();
 }
 
-Task<> BackgroundTasks::Supervise(State* state, Task<> loop) {
-  co_await std::move(loop);
-  state->ended = true;
-}
-
 void BackgroundTasks::NoteBacklog(const std::string& name, Backlog backlog) {
   State& task = tasks_[name];
   const Backlog& before = task.backlog;
@@ -46,9 +41,7 @@ std::vector<BackgroundTasks::Trouble> BackgroundTasks::Troubles() const {
   for (const auto& [name, task] : tasks_) {
     const Nanos stalled = task.backlog.counted - task.progressed;
     const Nanos behind = task.backlog.counted - task.fell_behind;
-    if (task.ended) {
-      troubles.push_back({name + " has stopped", ""});
-    } else if (!task.error.empty() && task.last_failure - task.first_failure >= failing_for_) {
+    if (!task.error.empty() && task.last_failure - task.first_failure >= failing_for_) {
       troubles.push_back({fmt::format("{} has been failing for {} min: {}", name,
                                       (env_.Now() - task.first_failure) / 1min, task.error),
                           ""});

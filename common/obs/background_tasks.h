@@ -1,4 +1,4 @@
-// Knows whether a server's background tasks work. A task is in trouble if its loop has ended, if its steps keep
+// Knows whether a server's background tasks work. A task is in trouble if its steps keep
 // failing, if one step does not end, if its backlog does not shrink, or if it does not catch up. Nothing but the
 // cluster's status depends on it. Runs on one executor.
 #pragma once
@@ -35,7 +35,8 @@ class BackgroundTasks {
       End(result ? nullptr : &result.error());
       co_return result;
     }
-    // For a step that never suspends. `error` is null if it succeeded, or if nothing is left to do.
+    // The two halves of Step. `error` is null if the step succeeded, or if nothing is left to do.
+    void Begin() const;
     void End(const Error* error) const;
     // For a step that has many parts: one more is done, so the step does not hang.
     void NoteProgress() const;
@@ -43,7 +44,6 @@ class BackgroundTasks {
    private:
     friend class BackgroundTasks;
     Reporter(Env* env, State* state) : env_(env), state_(state) {}
-    void Begin() const;
 
     Env* env_ = nullptr;
     State* state_ = nullptr;
@@ -67,8 +67,6 @@ class BackgroundTasks {
   explicit BackgroundTasks(Env& env, Nanos failing_for = 1min) : env_(env), failing_for_(failing_for) {}
 
   Reporter ReporterOf(const std::string& name) { return {&env_, &tasks_[name]}; }
-  // Spawns a loop that is to run for as long as the server serves.
-  void Spawn(const std::string& name, Task<> loop) { env_.Spawn(Supervise(&tasks_[name], std::move(loop))); }
   // To be called regularly.
   void NoteBacklog(const std::string& name, Backlog backlog);
 
@@ -76,7 +74,6 @@ class BackgroundTasks {
 
  private:
   struct State {
-    bool ended = false;
     std::optional<Mono> step_began;
     std::string error;  // of the last step
     Mono first_failure;
@@ -85,7 +82,6 @@ class BackgroundTasks {
     Mono progressed;
     Mono fell_behind;
   };
-  static Task<> Supervise(State* state, Task<> loop);
 
   Env& env_;
   const Nanos failing_for_;

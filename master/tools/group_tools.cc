@@ -4,14 +4,17 @@
 #include <fmt/ranges.h>
 
 #include "common/base/mutation.h"
+#include "common/identity/cluster_secret.h"
 #include "common/identity/data_dir.h"
 #include "common/rpc/master_channel.h"
-#include "master/master.h"
 #include "master/metadata/database/meta_database.h"
+#include "master/metadata/store/metadata_marker.h"
 #include "master/metadata/store/timeline.h"
 #include "master/operations/group/cluster_groups.h"
+#include "master/operations/group/group_file.h"
 #include "master/operations/security/authority.h"
 #include "master/operations/security/principals.h"
+#include "master/options/master_options.h"
 #include "master/tools/member_copy.h"
 #include "master/tools/stopped_master.h"
 

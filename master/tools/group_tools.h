@@ -6,7 +6,7 @@
 
 #include "common/identity/cluster_secret.h"
 #include "common/security/pki.h"
-#include "master/operations/group/group_options.h"
+#include "master/options/group_options.h"
 #include "master/tools/restore.h"
 
 namespace picket {

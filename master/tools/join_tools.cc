@@ -9,14 +9,16 @@
 #include "common/base/hex.h"
 #include "common/base/printable.h"
 #include "common/base/text_input.h"
+#include "common/identity/cluster_secret.h"
 #include "common/identity/data_dir.h"
 #include "common/obs/log.h"
 #include "common/obs/text_file.h"
 #include "common/security/credentials.h"
 #include "common/security/machine_join.h"
-#include "master/master.h"
 #include "master/operations/group/etcd_files.h"
+#include "master/operations/group/group_file.h"
 #include "master/operations/security/authority.h"
+#include "master/options/master_options.h"
 #include "master/tools/group_tools.h"
 
 namespace picket {

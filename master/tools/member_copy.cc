@@ -1,10 +1,11 @@
 #include "master/tools/member_copy.h"
 
+#include "common/identity/cluster_secret.h"
 #include "common/identity/server_proof.h"
 #include "common/rpc/master_channel.h"
 #include "common/rpc/retry.h"
-#include "master/master.h"
 #include "master/operations/group/catch_up_log.h"
+#include "master/options/master_options.h"
 #include "master/tools/restore.h"
 #include "proto/metadata_backup.pb.h"
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "master/operations/group/group_options.h"
+#include "master/options/group_options.h"
 
 namespace picket {
 

@@ -5,12 +5,14 @@
 #include <functional>
 #include <memory>
 
+#include "common/identity/cluster_secret.h"
 #include "common/identity/data_dir.h"
-#include "master/master.h"
+#include "master/metadata/store/backup_status.h"
 #include "master/metadata/store/metadata_marker.h"
 #include "master/operations/disaster/backup_reader.h"
 #include "master/operations/disaster/database_filler.h"
 #include "master/operations/security/authority.h"
+#include "master/options/master_options.h"
 
 namespace picket {
 namespace {

@@ -9,14 +9,15 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/identity/cluster_secret.h"
 #include "common/identity/data_dir.h"
 #include "common/identity/restore_report_text.h"
-#include "master/master.h"
 #include "master/metadata/store/keys.h"
 #include "master/metadata/store/timeline.h"
 #include "master/operations/disaster/metadata_replay.h"
 #include "master/operations/security/authority.h"
 #include "master/operations/security/principals.h"
+#include "master/options/master_options.h"
 #include "master/tools/restore.h"
 
 namespace picket {

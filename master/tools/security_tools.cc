@@ -4,10 +4,12 @@
 
 #include "common/base/printable.h"
 #include "common/base/shell_word.h"
+#include "common/identity/cluster_secret.h"
 #include "common/identity/data_dir.h"
-#include "master/master.h"
+#include "master/operations/group/group_file.h"
 #include "master/operations/security/ca_trial.h"
 #include "master/operations/security/certificate_service.h"
+#include "master/options/master_options.h"
 
 namespace picket {
 namespace {

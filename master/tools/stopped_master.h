@@ -7,10 +7,10 @@
 
 #include "common/identity/cluster_secret.h"
 #include "common/identity/data_dir.h"
-#include "master/master.h"
 #include "master/metadata/store/meta_store.h"
 #include "master/operations/group/group_file.h"
-#include "master/operations/group/group_options.h"
+#include "master/options/group_options.h"
+#include "master/options/master_options.h"
 
 namespace picket {
 

@@ -20,7 +20,7 @@ _PLACES = [
     ("common/pch/", "pch"),
     ("proto/", "proto"),
     ("master/main.cc", "master_main"),
-    ("master/tools/restore_cluster_command.h", "master_main"),
+    ("master/program/", "master_main"),
     ("master/", "master"),
     ("chunkserver/main.cc", "chunkserver_main"),
     ("chunkserver/", "chunkserver"),
@@ -102,10 +102,10 @@ _LEVELDB_ALLOWED = re.compile(
 # The folders of each component, lowest first. A file may include its own folder and those before it; the files at the
 # component's root may include all of them.
 FOLDERS = {
-    "master/": "metadata chunks writing upkeep operations tools".split(),
-    "master/metadata/": "database store txn events namespace".split(),
+    "master/": "options metadata chunks writing upkeep operations tools".split(),
+    "master/metadata/": "database store txn tasks events namespace".split(),
     "master/chunks/": "servers state fragments".split(),
-    "master/writing/": "files leases write recovery attachments service objects".split(),
+    "master/writing/": "files leases write recovery attachments service guards objects".split(),
     "master/upkeep/": "gc replication coding".split(),
     "master/operations/": "health watch security gate admin archive disaster status audit etcd group machines".split(),
     "chunkserver/": "disk fence replica store coding data control archive maintenance".split(),
@@ -124,7 +124,8 @@ _HADOOP_HEADERS = re.compile(r"proto/hdfs/|client/hadoop/|.*/hadoop_|client/gate
 def check_folders(source, exists):
     """Includes that run against the order of a component's folders."""
     for component in FOLDERS:
-        if source.path.startswith(component):
+        # A program's command line stands above its component.
+        if source.path.startswith(component) and layer_of(source.path) != "master_main":
             yield from _check_order(source, exists, component)
 
 

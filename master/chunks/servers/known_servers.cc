@@ -100,23 +100,22 @@ void KnownServers::Note(Batch* batch) {
   }
 }
 
-Task<> KnownServers::Run() {
-  for (;;) {
-    Batch batch;
-    if (store_.CheckWritable()) Note(&batch);
-    if (!batch.empty()) {
-      auto committed = co_await store_.Commit(std::move(batch));
-      if (!committed) {
-        PICKET_LOG(env_, kWarning, "known servers are not noted: {}", committed.error().ToString());
-        if (store_.failed()) co_return;
-        co_await servers_.changed().Wait();
-      }
-      // Somebody may have registered meanwhile.
-      continue;
-    }
-    if (store_.failed()) co_return;
-    co_await servers_.changed().Wait();
-  }
+void KnownServers::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the recording of chunkservers",
+              .effect = TaskEffect::kKeepsRecords,
+              .duty = MasterDuty::kServerRecords,
+              .signal = &servers_.changed(),
+              .starts_at_once = true,
+              .retry = 1s,
+              .step = std::bind_front(&KnownServers::Step, this)});
+}
+
+StepResult KnownServers::Step(const TaskContext& task) {
+  Batch batch;
+  Note(&batch);
+  if (batch.empty()) co_return NextStep::Idle();
+  PICKET_CO_TRY(co_await task.duty().Commit(std::move(batch)));
+  co_return NextStep::More();  // somebody may have registered meanwhile
 }
 
 }  // namespace picket

@@ -14,6 +14,7 @@
 #include "common/env/env.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/metadata/store/meta_store.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "proto/client_master.pb.h"
 
 namespace picket {
@@ -24,8 +25,8 @@ class KnownServers {
 
   // After MetaStore::Open.
   Status Load();
-  // Notes who registers, as long as the store takes changes.
-  Task<> Run();
+  // Notes who registers.
+  void AddTasks(TaskRunner* tasks);
   // Applies to the servers that have not registered with this master, at the next note.
   void StopExpectingAbsent() { stop_expecting_ = true; }
 
@@ -43,6 +44,7 @@ class KnownServers {
   // What has changed, into `batch`.
   void Note(Batch* batch);
   void Remember(ServerId id, proto::ServerReport row);
+  StepResult Step(const TaskContext& task);
 
   Env& env_;
   MetaStore& store_;

@@ -48,18 +48,17 @@ Task<Status> TokenKeys::Open() {
   if (waiting() || keys_.size() >= kMaxKeys) co_return Status();
   Batch batch;
   Mint(&batch);
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await duty_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   co_return Status();
 }
 
-Task<> TokenKeys::Run(BackgroundTasks::Reporter reporter) {
-  while (!store_.failed()) {
-    co_await env_.Sleep(kLook);
-    if (!store_.CheckWritable()) continue;
-    auto stepped = co_await reporter.Step(Step());
-    if (!stepped) PICKET_LOG(env_, kWarning, "the token keys stay as they are: {}", stepped.error().ToString());
-  }
+void TokenKeys::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "token key rotation",
+              .effect = TaskEffect::kKeepsRecords,
+              .duty = MasterDuty::kTokenKeys,
+              .interval = kLook,
+              .step = [this](const TaskContext&) { return IdleAfter(Step()); }});
 }
 
 Task<Status> TokenKeys::Step() {
@@ -70,7 +69,7 @@ Task<Status> TokenKeys::Step() {
   if (env_.Now() - rotated_ < options_.rotation) co_return Status();
   Batch batch;
   Rotate(&batch);
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await duty_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   co_return Status();
 }
@@ -124,7 +123,7 @@ Task<Status> TokenKeys::SignWithNewest(Batch batch) {
   batch.Put(keys::TokenKey(id), keys_.at(id).row);  // the commit that made it may have found no room
   batch.Put(keys::Counter(kSigningCounter), keys::EncodeU64(id));
   if (PICKET_MUTANT(durable_key_signs)) signing_ = id;
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await duty_.Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   signing_ = id;
   PICKET_LOG(env_, kInfo, "token key {} signs from now on", ToHex(id));

@@ -17,9 +17,9 @@
 #include "common/env/env.h"
 #include "common/identity/cluster_secret.h"
 #include "common/identity/token_signer.h"
-#include "common/obs/background_tasks.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/metadata/store/meta_store.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/client_master.pb.h"
 
@@ -36,8 +36,8 @@ class TokenKeys {
   // After MetaStore::Open: reads the keys and makes what this epoch adds durable. kCorrupt: a key does not
   // open with this secret.
   Task<Status> Open();
-  // Rotates, and moves on to a new key, as long as the store takes changes. REQUIRES: Open.
-  Task<> Run(BackgroundTasks::Reporter reporter = {});
+  // REQUIRES: Open.
+  void AddTasks(TaskRunner* tasks);
   // One look: signs with the newest key once all have it; rotates when that is due. Durable on return.
   Task<Status> Step();
 
@@ -86,6 +86,7 @@ class TokenKeys {
   uint64_t signing_ = 0;
   uint32_t last_id_ = 0;  // of this epoch
   Mono rotated_;
+  const DutyHandle duty_{store_, MasterDuty::kTokenKeys};  // Open needs it too
 };
 
 }  // namespace picket

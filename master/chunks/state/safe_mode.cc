@@ -54,8 +54,6 @@ Mode::Mode SafeMode::mode() const { return manual_ ? Mode::MANUAL : starting_ ? 
 
 bool SafeMode::MayDelete() const { return mode() == Mode::OFF || PICKET_MUTANT(quiet_deletes); }
 
-bool SafeMode::MayRepair() const { return mode() == Mode::OFF; }
-
 Status SafeMode::CheckDelete() const {
   if (MayDelete()) return {};
   env_.Reached("safe_mode_refused_delete");
@@ -95,6 +93,7 @@ std::string SafeMode::Describe() const {
 
 void SafeMode::SetManual(bool manual) {
   manual_ = manual;
+  serving_.SetSafeMode(manual_ || starting_);
   serving_.SetQuiet(manual && !PICKET_MUTANT(quiet_background));
   changed_.NotifyAll();
 }
@@ -222,36 +221,41 @@ void SafeMode::EndStart(std::string_view why) {
   PICKET_LOG(env_, kInfo, "startup safe mode has ended: {}; chunks may be repaired and deleted{}", why,
              manual_ ? " when the operator leaves safe mode" : "");
   starting_ = false;
+  serving_.SetSafeMode(manual_);
   enough_since_.reset();
   changed_.NotifyAll();
 }
 
-Task<> SafeMode::Run() {
-  while (starting_ && !store_.failed()) {
-    const Mono begun = env_.Now();
-    auto count = co_await Count();
-    // An operator may have ended it meanwhile.
-    if (!starting_) co_return;
-    const uint64_t before = count_ ? count_->at_goal : 0;
-    if (count) {
-      count_ = std::move(*count);
-      Judge(*count_);
-    } else {
-      PICKET_LOG(env_, kWarning, "counting the chunks for safe mode: {}", count.error().ToString());
-    }
-    if (!starting_) co_return;
-    const Nanos took = env_.Now() - begun;
-    if (reports_.Update()) {
-      // A count decides nothing meanwhile, and takes the time that the reports need.
-      const Mono next = env_.Now() + std::max(kInterval, took * kIdlePauses);
-      while (env_.Now() < next && reports_.Update()) co_await env_.Sleep(kInterval);
-      continue;
-    }
-    const bool idle = count_ && count_->at_goal == before;
-    Nanos pause = std::max(kInterval, took * (idle ? kIdlePauses : kPauses));
-    if (enough_since_) pause = std::min(pause, std::max(kInterval, extension_left()));
-    co_await env_.Sleep(pause);
+void SafeMode::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the count for safe mode",
+              .effect = TaskEffect::kObserves,
+              .interval = kInterval,
+              .starts_at_once = true,
+              .retry = 1s,
+              .step = [this](const TaskContext&) { return Step(); }});
+}
+
+StepResult SafeMode::Step() {
+  if (!starting_) co_return NextStep::Done();
+  const Mono begun = env_.Now();
+  auto count = co_await Count();
+  // An operator may have ended it meanwhile.
+  if (!starting_) co_return NextStep::Done();
+  if (!count) co_return Fail(count.error());
+  const uint64_t before = count_ ? count_->at_goal : 0;
+  count_ = std::move(*count);
+  Judge(*count_);
+  if (!starting_) co_return NextStep::Done();
+  const Nanos took = env_.Now() - begun;
+  if (reports_.Update()) {
+    // A count decides nothing meanwhile, and takes the time that the reports need.
+    const Mono next = env_.Now() + std::max(kInterval, took * kIdlePauses);
+    while (env_.Now() < next && reports_.Update()) co_await env_.Sleep(kInterval);
+    co_return NextStep::More();
   }
+  Nanos pause = std::max(kInterval, took * (count_->at_goal == before ? kIdlePauses : kPauses));
+  if (enough_since_) pause = std::min(pause, std::max(kInterval, extension_left()));
+  co_return NextStep::Pause(pause);
 }
 
 }  // namespace picket

@@ -45,6 +45,7 @@
 #include "master/chunks/state/chunk_table.h"
 #include "master/chunks/state/chunk_view.h"
 #include "master/metadata/store/meta_store.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/serving.h"
 #include "proto/client_master.pb.h"
 #include "proto/repair.pb.h"
@@ -78,15 +79,13 @@ class SafeMode {
   // After MetaStore::Open: whether an operator had entered it.
   Status Load();
   // Counts until the start is over.
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
 
   proto::SafeModeResponse::Mode mode() const;
   // The start is not over, whatever an operator says besides.
   bool starting() const { return starting_; }
   // Orders to delete a replica, records of garbage to forget, replicas in quarantine to purge.
   bool MayDelete() const;
-  // Replicas to copy, and goals to judge.
-  bool MayRepair() const;
   // What MayDelete forbids, as a refusal: kSafeMode with the next step.
   Status CheckDelete() const;
   // Something new may be begun: kSafeMode while an operator wants quiet.
@@ -130,6 +129,7 @@ class SafeMode {
   void Judge(const SafeModeCount& count);
   void EndStart(std::string_view why);
   void SetManual(bool manual);
+  StepResult Step();
 
   Env& env_;
   MetaStore& store_;

@@ -1,4 +1,4 @@
-// The settings and the state of scheduled metadata backups.
+// The state of scheduled metadata backups.
 #pragma once
 
 #include <cstdint>
@@ -6,18 +6,13 @@
 #include <string_view>
 
 #include "common/env/env.h"
+#include "master/options/backup_options.h"
 
 namespace picket {
 
 // In the master's directory since format 7: the Unix time, in nanoseconds, of the last backup that a client took or
 // that the directory was restored from, as a decimal number. Only the cluster's status depends on it.
 inline constexpr std::string_view kLastBackupFile = "last_backup";
-
-struct BackupOptions {
-  std::string dir = {};  // empty: no backups are scheduled
-  Nanos interval = 6h;
-  int64_t keep = 8;
-};
 
 // Times are of the wall clock; 0 means never.
 struct BackupStatus {

@@ -13,7 +13,6 @@
 namespace picket {
 namespace {
 
-constexpr Nanos kSweepPeriod = 1h;
 constexpr size_t kSweptPerStep = 1024;     // rows
 constexpr size_t kRowsPerSweptClient = 4;  // what its scans cost
 // More forgotten sequences than this are looked up instead of removed one by one.
@@ -215,22 +214,13 @@ void AnswerTable::KeepUnwritten(const proto::MutationId& mutation, Result<std::s
   if (client.refused.size() > kMaxRefusalsPerClient) client.refused.erase(client.refused.begin());
 }
 
-Task<> AnswerTable::SweepLoop(BackgroundTasks::Reporter reporter) {
-  for (;;) {
-    co_await env_.Sleep(kSweepPeriod);
-    auto swept = co_await reporter.Step(Sweep());
-    if (!swept) PICKET_LOG(env_, kWarning, "forgetting old answers: {}", swept.error().ToString());
-    if (store_.failed()) co_return;
-  }
-}
-
-Task<Status> AnswerTable::Sweep() {
+Task<Status> AnswerTable::Sweep(DutyHandle duty) {
   const int64_t oldest = env_.WallNanos() - kKeepNanos;
   for (std::string after;;) {
     Batch batch;
     const auto ended = SweepStep(oldest, &after, &batch);
     if (!ended) co_return Fail(ended.error());
-    if (!batch.empty()) PICKET_CO_TRY(co_await store_.CommitPaced(std::move(batch)));
+    if (!batch.empty()) PICKET_CO_TRY(co_await duty.CommitPaced(std::move(batch)));
     if (*ended) co_return Status();
     co_await env_.Sleep(0ns);
   }

@@ -13,11 +13,13 @@
 
 #include "common/base/error.h"
 #include "common/env/sync.h"
-#include "common/obs/background_tasks.h"
 #include "master/metadata/store/meta_store.h"
 #include "master/metadata/txn/attachment_fence.h"
+#include "master/metadata/txn/duty_handle.h"
+#include "master/metadata/txn/guard_fence.h"
 #include "master/metadata/txn/lock_fence.h"
 #include "master/metadata/txn/order_fence.h"
+#include "master/metadata/txn/sent_orders.h"
 #include "proto/common.pb.h"
 #include "proto/rpc.pb.h"
 
@@ -56,11 +58,10 @@ class AnswerTable {
   void SetLocks(const LockFence* locks) { locks_ = locks; }
   void SetOrder(OrderFence* order) { order_ = order; }
   OrderFence* order() const { return order_; }
-  // kStaleAttachment or kStaleLock if the caller names an attachment or a lock that has ended.
-  Status CheckFences(const proto::Caller& caller) const {
-    if (caller.attachment() != 0 && attachments_ != nullptr) PICKET_TRY(attachments_->Check(caller.attachment()));
-    return caller.sequencers().empty() || locks_ == nullptr ? Status() : locks_->Check(caller);
-  }
+  // May be null while there is no guard.
+  void SetGuards(GuardFence* guards) { guards_ = guards; }
+  void SetSentOrders(SentOrders* orders) { sent_orders_ = orders; }
+  SentOrders* sent_orders() const { return sent_orders_; }
   // Waits while the same mutation is in progress. kInvalidArgument without a client id or sequence,
   // kConflict when that sequence was another method, kDedupWindowExceeded when the client said that it
   // has the answer (a request that arrives after its retry), the error when the mutation was refused,
@@ -90,10 +91,8 @@ class AnswerTable {
   // Adds a final refusal of such a mutation to the batch, and returns whether it did.
   bool RememberRefusal(Batch* batch, const proto::MutationId& mutation, const Error& error);
 
-  // Runs for ever: forgets the answers of clients from which nothing came for kKeepNanos.
-  Task<> SweepLoop(BackgroundTasks::Reporter reporter = {});
-  // One pass; durable on return.
-  Task<Status> Sweep();
+  // Forgets the answers of clients from which nothing came for kKeepNanos. Durable on return.
+  Task<Status> Sweep(DutyHandle duty);
 
   static constexpr size_t kMaxAnswersPerClient = 1024;
   // A gateway's client keeps more while they are younger than a call that is still being retried can be.
@@ -104,6 +103,14 @@ class AnswerTable {
   static constexpr int64_t kKeepNanos = int64_t{24} * 3600 * 1'000'000'000;
 
  private:
+  friend class Mutation;
+
+  // kStaleAttachment or kStaleLock if the caller names an attachment or a lock that has ended.
+  Status CheckFences(const proto::Caller& caller) const {
+    if (caller.attachment() != 0 && attachments_ != nullptr) PICKET_TRY(attachments_->Check(caller.attachment()));
+    return caller.sequencers().empty() || locks_ == nullptr ? Status() : locks_->Check(caller);
+  }
+
   // The rows of a gateway's client. They may be many, so each of its answers reads another page of them.
   struct Kept {
     std::deque<std::pair<uint64_t, Mono>> rows;  // sequences in order, and since when they are known
@@ -131,6 +138,8 @@ class AnswerTable {
   const AttachmentFence* attachments_ = nullptr;
   const LockFence* locks_ = nullptr;
   OrderFence* order_ = nullptr;
+  GuardFence* guards_ = nullptr;
+  SentOrders* sent_orders_ = nullptr;
   Signal done_;
   std::set<std::pair<uint64_t, uint64_t>> in_flight_;
   std::set<std::pair<uint64_t, uint64_t>> in_doubt_;  // in flight when the store failed, which admits no more

@@ -20,13 +20,6 @@ std::optional<Error> MasterDirectoryProblem(const std::string& dir, const Direct
           "disk, and restart the master");
 }
 
-Task<> MetadataRoom::Run() {
-  for (;;) {
-    co_await Look();
-    co_await env_.Sleep(kInterval);
-  }
-}
-
 void MetadataRoom::WatchDirectory(const std::string& dir, std::string cluster) {
   const auto note = [this, dir](const DirectoryProbe::Finding& finding) {
     if (gone_) return;
@@ -41,13 +34,10 @@ void MetadataRoom::WatchDirectory(const std::string& dir, std::string cluster) {
   probe_.emplace(env_, MasterProbeOptions(dir, std::move(cluster)), note);
 }
 
-Task<> MetadataRoom::Look() {
+Task<Status> MetadataRoom::Look() {
   const auto space = co_await env_.fs().Space(options_.dir);
-  if (gone_) co_return;
-  if (!space) {
-    PICKET_LOG(env_, kWarning, "how much room the metadata have is unknown: {}", space.error().ToString());
-    co_return;
-  }
+  if (gone_) co_return Status();
+  if (!space) co_return Fail(space.error());
   free_bytes_ = space->free_bytes;
   Judge();
   if (store_.out_of_room()) {
@@ -56,6 +46,7 @@ Task<> MetadataRoom::Look() {
     const bool corrupt = !readable && readable.error().code == Code::kCorrupt;
     if (!full_ && !corrupt) co_await GoOn();
   }
+  co_return Status();
 }
 
 void MetadataRoom::Judge() {

@@ -36,10 +36,8 @@ class MetadataRoom {
   MetadataRoom(Env& env, MetaStore& store, Serving& serving, Options options)
       : env_(env), store_(store), serving_(serving), options_(std::move(options)) {}
 
-  // For ever.
-  Task<> Run();
-  // One look; Run's.
-  Task<> Look();
+  // To be called every kInterval.
+  Task<Status> Look();
 
   // Tests the directory of a single master from now on. A member of a group tests its own.
   void WatchDirectory(const std::string& dir, std::string cluster);

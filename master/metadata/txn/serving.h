@@ -28,6 +28,12 @@ class Serving {
   void SetQuiet(bool quiet) { quiet_ = quiet; }
   void SetFull(bool full) { full_ = full; }
   void SetLapsed(bool lapsed) { lapsed_ = lapsed; }  // the tenure of a group's active master
+  // At startup or manual; SafeMode keeps it current.
+  bool safe_mode() const { return safe_mode_; }
+  void SetSafeMode(bool safe_mode) { safe_mode_ = safe_mode; }
+  // A restore has not yet adopted the newer replicas (I456).
+  bool adopting() const { return adopting_; }
+  void SetAdopting(bool adopting) { adopting_ = adopting; }
   // The other members of this master's group, for chunkservers to report to.
   const std::vector<std::string>& standbys() const { return standbys_; }
   void SetStandbys(std::vector<std::string> standbys) { standbys_ = std::move(standbys); }
@@ -45,6 +51,8 @@ class Serving {
   bool quiet_ = false;
   bool full_ = false;
   bool lapsed_ = false;
+  bool safe_mode_ = false;
+  bool adopting_ = false;
   std::vector<std::string> standbys_;
   uint64_t security_number_ = 0;
   std::string security_;

@@ -64,27 +64,35 @@ Task<bool> HasLaterRevision(Fs* fs, std::string backup, std::string than, const 
 
 }  // namespace
 
-Task<> BackupSchedule::Run() {
+void BackupSchedule::AddTasks(TaskRunner* tasks) {
+  if (status_.options.dir.empty()) return;
+  tasks->Add({.name = "the backup schedule",
+              .effect = TaskEffect::kObserves,
+              .interval = LookInterval(),
+              .starts_at_once = true,
+              .long_steps = true,
+              .step = [this](const TaskContext&) { return Step(); }});
+}
+
+Nanos BackupSchedule::LookInterval() const { return std::min(status_.options.interval, kLongestBackupWait); }
+
+// A failed backup is no error of the step, because the cluster's status has a check of its own for it.
+StepResult BackupSchedule::Step() {
   const BackupOptions& options = status_.options;
-  const Nanos look_every = std::min(options.interval, kLongestBackupWait);
-  for (Nanos retry = look_every;;) {
-    const Status done = co_await TakeIfDue();
-    status_.running = false;
-    if (done) {
-      status_.failure.clear();
-      retry = look_every;
-      co_await env_.Sleep(std::clamp<Nanos>(TimeUntilDue(), 100ms, look_every));
-      continue;
-    }
-    const Error& error = done.error();
-    status_.last_failure_ns = env_.WallNanos();
-    status_.failure = fmt::format("{}; {}", error.message,
-                                  error.next_step.empty() ? "check " + options.dir + " (backup_dir)" : error.next_step);
-    PICKET_LOG(env_, kError, "the scheduled metadata backup failed, and is retried in {}: {}", FormatDuration(retry),
-               status_.failure);
-    co_await env_.Sleep(retry);
-    retry = std::min<Nanos>({2 * retry, options.interval, 15min});
+  const Status done = co_await TakeIfDue();
+  status_.running = false;
+  if (done) {
+    status_.failure.clear();
+    co_return NextStep::Pause(std::clamp<Nanos>(TimeUntilDue(), 100ms, LookInterval()));
   }
+  retry_ = status_.failure.empty() ? LookInterval() : std::min<Nanos>({2 * retry_, options.interval, 15min});
+  const Error& error = done.error();
+  status_.last_failure_ns = env_.WallNanos();
+  status_.failure = fmt::format("{}; {}", error.message,
+                                error.next_step.empty() ? "check " + options.dir + " (backup_dir)" : error.next_step);
+  PICKET_LOG(env_, kError, "the scheduled metadata backup failed, and is retried in {}: {}", FormatDuration(retry_),
+             status_.failure);
+  co_return NextStep::Pause(retry_);
 }
 
 Nanos BackupSchedule::TimeUntilDue() const {

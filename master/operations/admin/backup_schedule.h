@@ -9,6 +9,7 @@
 
 #include "common/obs/metrics.h"
 #include "master/metadata/store/backup_status.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/serving.h"
 #include "master/operations/admin/backup_service.h"
 
@@ -26,8 +27,8 @@ class BackupSchedule {
         leave_free_bytes_(2 * disk_reserve),
         status_{.options = options, .running = !options.dir.empty()} {}
 
-  // REQUIRES: a directory is set.
-  Task<> Run();
+  // Adds none unless a directory is set.
+  void AddTasks(TaskRunner* tasks);
   const BackupStatus& status() const { return status_; }
   void Measure(MetricsPage* page) const;
 
@@ -38,6 +39,8 @@ class BackupSchedule {
   Task<Result<std::vector<std::string>>> Scan();
   Task<Status> CheckRoom();
   Task<Status> Write(std::string backup, uint64_t id);
+  Nanos LookInterval() const;
+  StepResult Step();
 
   Env& env_;
   BackupService& source_;
@@ -45,6 +48,7 @@ class BackupSchedule {
   const ClusterSecret& secret_;
   const uint64_t leave_free_bytes_;
   BackupStatus status_;
+  Nanos retry_{};  // the pause after the last failure
 };
 
 }  // namespace picket

@@ -100,30 +100,35 @@ Result<bool> DiskService::IsNeeded(ServerId server, ChunkId chunk, std::string* 
 
 // ---- the watch -------------------------------------------------------------------------------------
 
-Task<> DiskService::Run() {
-  Mono ask_all_at = env_.Now() + kWatchEvery;
-  while (true) {
-    co_await env_.Sleep(kLookEvery);
-    const bool all = env_.Now() >= ask_all_at;
-    if (all) ask_all_at = env_.Now() + kWatchEvery;
-    std::vector<Task<bool>> asks;
-    for (const auto& [id, server] : servers_.all()) {
-      if (IsGone(servers_, server)) {
-        troubles_.erase(id);
-        seen_.erase(id);
-        continue;
-      }
-      if (server.space.disks() == proto::Space::DISKS_FAILED) {
-        troubles_[id] = "has no working disk: " + server.space.disk_faults();
-        seen_[id] = {true, troubles_[id]};
-      }
-      if (servers_.LivenessOf(server) != Liveness::kLive) continue;
-      const std::pair<bool, std::string> now(server.space.free_bytes() == 0, server.space.disk_faults());
-      const bool changed = std::exchange(seen_[id], now) != now;
-      if (all || changed) asks.push_back(Watch(this, id));
+void DiskService::AddTasks(TaskRunner* tasks) {
+  ask_all_at_ = env_.Now() + kWatchEvery;
+  tasks->Add({.name = "the monitoring of disks",
+              .effect = TaskEffect::kObserves,
+              .interval = kLookEvery,
+              .step = [this](const TaskContext&) { return Step(); }});
+}
+
+StepResult DiskService::Step() {
+  const bool all = env_.Now() >= ask_all_at_;
+  if (all) ask_all_at_ = env_.Now() + kWatchEvery;
+  std::vector<Task<bool>> asks;
+  for (const auto& [id, server] : servers_.all()) {
+    if (IsGone(servers_, server)) {
+      troubles_.erase(id);
+      seen_.erase(id);
+      continue;
     }
-    (void)co_await WhenAll(&env_, std::move(asks));
+    if (server.space.disks() == proto::Space::DISKS_FAILED) {
+      troubles_[id] = "has no working disk: " + server.space.disk_faults();
+      seen_[id] = {true, troubles_[id]};
+    }
+    if (servers_.LivenessOf(server) != Liveness::kLive) continue;
+    const std::pair<bool, std::string> now(server.space.free_bytes() == 0, server.space.disk_faults());
+    const bool changed = std::exchange(seen_[id], now) != now;
+    if (all || changed) asks.push_back(Watch(this, id));
   }
+  (void)co_await WhenAll(&env_, std::move(asks));
+  co_return NextStep::Idle();
 }
 
 Task<bool> DiskService::Watch(DiskService* self, ServerId server) {

@@ -17,6 +17,7 @@
 #include "master/chunks/servers/server_table.h"
 #include "master/chunks/state/chunk_view.h"
 #include "master/metadata/namespace/namespace.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "proto/disks.pb.h"
 
 namespace picket {
@@ -32,7 +33,7 @@ class DiskService {
   Task<Result<proto::DisksResponse>> Serve(proto::DisksRequest request);
 
   // Asks every live server what has failed or is full; at once if its heartbeat shows a change.
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
   // One clause for each server with a disk that has failed, is full or is read-only; empty: none is known.
   std::string Describe() const;
   const std::map<ServerId, std::string>& troubles() const { return troubles_; }
@@ -49,6 +50,7 @@ class DiskService {
   // kConflict when a chunk there has no other replica that counts.
   Task<Status> CheckRemoval(ServerId server, std::string path);
   Result<bool> IsNeeded(ServerId server, ChunkId chunk, std::string* path) const;
+  StepResult Step();
 
   Env& env_;
   Namespace& names_;
@@ -58,6 +60,7 @@ class DiskService {
   std::map<ServerId, std::string> troubles_;  // of registered servers: what Describe says of each
   // As of their last heartbeat: whether they had no room, and the faults of their disks.
   std::map<ServerId, std::pair<bool, std::string>> seen_;
+  Mono ask_all_at_;
 };
 
 }  // namespace picket

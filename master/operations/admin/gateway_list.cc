@@ -119,21 +119,26 @@ void GatewayList::MarkDown(Known* gateway, proto::KnownGateway::State state, Nan
   unsaved_.insert(GatewayAddress(gateway->row.info()));
 }
 
-Task<> GatewayList::Run() {
-  for (;;) {
-    co_await env_.Sleep(1s);
-    for (auto& [address, gateway] : gateways_) {
-      if (IsGatewayDown(gateway)) continue;
-      if (!store_.CheckTenure()) gateway.heard = env_.Now();  // announcements are refused meanwhile
-      const Nanos silence = env_.Now() - gateway.heard;
-      if (silence >= kDeadAfter) MarkDown(&gateway, proto::KnownGateway::DEAD, silence);
-    }
-    Save();
+void GatewayList::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the monitoring of gateways",
+              .effect = TaskEffect::kObserves,
+              .interval = 1s,
+              .step = [this](const TaskContext&) { return Step(); }});
+}
+
+StepResult GatewayList::Step() {
+  for (auto& [address, gateway] : gateways_) {
+    if (IsGatewayDown(gateway)) continue;
+    if (!store_.CheckTenure()) gateway.heard = env_.Now();  // announcements are refused meanwhile
+    const Nanos silence = env_.Now() - gateway.heard;
+    if (silence >= kDeadAfter) MarkDown(&gateway, proto::KnownGateway::DEAD, silence);
   }
+  Save();
+  co_return NextStep::Idle();
 }
 
 void GatewayList::Save() {
-  if (unsaved_.empty() || serving_.quiet() || !serving_.Check() || !store_.CheckWritable()) return;
+  if (unsaved_.empty() || !JudgeTask(store_, serving_, TaskEffect::kChangesMetadata).runs()) return;
   Batch batch;
   for (const Endpoint& address : unsaved_) {
     if (const auto known = gateways_.find(address); known != gateways_.end()) {
@@ -142,7 +147,7 @@ void GatewayList::Save() {
       batch.Remove(GatewayKey(address));
     }
   }
-  if (store_.Stage(std::move(batch))) unsaved_.clear();
+  if (DutyHandle(store_, MasterDuty::kServerRecords).Stage(std::move(batch))) unsaved_.clear();
 }
 
 Result<Endpoint> GatewayList::FindNamed(const std::string& name) const {

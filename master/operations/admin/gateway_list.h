@@ -8,6 +8,7 @@
 #include "common/rpc/server.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/metadata/namespace/namespace.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/change.h"
 #include "master/writing/files/file_layout.h"
 #include "proto/gateways.pb.h"
@@ -41,7 +42,7 @@ class GatewayList {
   // Before server->Start.
   void Register(RpcServer* server);
   // Notices gateways that have gone silent.
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
 
   const std::map<Endpoint, Known>& all() const { return gateways_; }
 
@@ -54,6 +55,7 @@ class GatewayList {
   Result<proto::ForgetGatewayResponse> Forget(const proto::ForgetGatewayRequest& request, Batch* batch);
   // Stages the changed rows, unless the master takes no changes now.
   void Save();
+  StepResult Step();
 
   Env& env_;
   MetaStore& store_;

@@ -144,27 +144,44 @@ bool ServerAdmin::IsDead(ServerId id) const {
   return server == nullptr ? servers_.AbsentAreDead() : servers_.LivenessOf(*server) == Liveness::kDead;
 }
 
-Task<> ServerAdmin::ForgetReplaced() {
+void ServerAdmin::AddTasks(TaskRunner* tasks, LocationMap* locations) {
+  tasks->Add({.name = "the removal of replaced chunkservers",
+              .effect = TaskEffect::kKeepsRecords,
+              .duty = MasterDuty::kServerRecords,
+              .interval = kReplacedLook,
+              .step = std::bind_front(&ServerAdmin::ForgetReplaced, this)});
+  tasks->Add({.name = "the release of forgotten chunkservers",
+              .effect = TaskEffect::kObserves,
+              .interval = kReplacedRetry,
+              .starts_at_once = true,
+              .step = [this, locations](const TaskContext&) { return DropForgottenLocations(locations); }});
+}
+
+// Forgets each dead server whose address another has taken, once no chunk is missing.
+StepResult ServerAdmin::ForgetReplaced(const TaskContext& task) {
   const auto dead = [this](const auto& replaced) { return IsDead(replaced.first); };
-  for (Nanos pause = kReplacedLook; !store_.failed();) {
-    co_await env_.Sleep(std::exchange(pause, kReplacedLook));
-    if (std::ranges::none_of(FindReplaced(servers_, known_), dead)) continue;
-    const Status complete = co_await CheckNothingIsMissing();
-    if (!complete || !store_.CheckWritable()) {
-      pause = kReplacedRetry;
-      continue;
-    }
-    Batch batch;
-    for (const auto& [old, successor] : FindReplaced(servers_, known_)) {
-      if (!IsDead(old)) continue;
-      Unlist(&batch, old);
-      PICKET_LOG(env_, kInfo, "chunkserver {} is forgotten: {} has replaced it at its address, and no chunk is missing",
-                 ToString(old), ToString(successor));
-    }
-    if (batch.empty()) continue;
-    const auto committed = co_await store_.Commit(std::move(batch));
-    if (!committed) PICKET_LOG(env_, kWarning, "replaced chunkservers stay listed: {}", committed.error().ToString());
+  if (std::ranges::none_of(FindReplaced(servers_, known_), dead)) co_return NextStep::Idle();
+  const Status complete = co_await CheckNothingIsMissing();
+  if (!complete) co_return NextStep::Pause(kReplacedRetry);
+  PICKET_CO_TRY(task.MayGoOn());
+  Batch batch;
+  for (const auto& [old, successor] : FindReplaced(servers_, known_)) {
+    if (!IsDead(old)) continue;
+    Unlist(&batch, old);
+    PICKET_LOG(env_, kInfo, "chunkserver {} is forgotten: {} has replaced it at its address, and no chunk is missing",
+               ToString(old), ToString(successor));
   }
+  if (!batch.empty()) PICKET_CO_TRY(co_await task.duty().Commit(std::move(batch)));
+  co_return NextStep::Idle();
+}
+
+// Frees the locations of forgotten servers. Such a server has to register and report again anyway (I463).
+StepResult ServerAdmin::DropForgottenLocations(LocationMap* locations) {
+  std::erase_if(forgotten_at_, [this](const auto& entry) { return !IsForgotten(entry.first); });
+  const auto due = std::ranges::find_if(forgotten_at_, [this](const auto& e) { return !NeedsLocations(e.second); });
+  if (due == forgotten_at_.end()) co_return NextStep::Idle();
+  if (locations->RemoveServer(due->first, kLocationsDroppedAtOnce)) forgotten_at_.erase(due);
+  co_return NextStep::Pause(kLocationDropPause);
 }
 
 void ServerAdmin::Unlist(Batch* batch, ServerId id) {
@@ -184,16 +201,6 @@ bool ServerAdmin::NeedsLocations(Mono forgotten) const {
   const std::optional<ChunkCensus::Counts>& counts = census_.last();
   if (!counts || counts->begun < forgotten || counts->chunks[proto::Health::MISSING] > 0) return true;
   return counts->chunks[proto::Health::UNDER_GOAL] > 0 && env_.Now() < forgotten + kRepairPatience;
-}
-
-Task<> ServerAdmin::DropForgottenLocations(LocationMap* locations) {
-  for (;;) {
-    std::erase_if(forgotten_at_, [this](const auto& entry) { return !IsForgotten(entry.first); });
-    const auto due = std::ranges::find_if(forgotten_at_, [this](const auto& e) { return !NeedsLocations(e.second); });
-    const bool drops = due != forgotten_at_.end();
-    if (drops && locations->RemoveServer(due->first, kLocationsDroppedAtOnce)) forgotten_at_.erase(due);
-    co_await env_.Sleep(drops ? kLocationDropPause : kReplacedRetry);
-  }
 }
 
 Status ServerAdmin::CheckOthers(ServerId server, const std::string& name) const {

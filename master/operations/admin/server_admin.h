@@ -9,6 +9,7 @@
 #include "common/rpc/server.h"
 #include "master/chunks/servers/known_servers.h"
 #include "master/chunks/servers/server_duties.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/change.h"
 #include "master/operations/health/chunk_census.h"
 #include "master/upkeep/replication/departures.h"
@@ -40,10 +41,7 @@ class ServerAdmin {
 
   // Before server->Start.
   void Register(RpcServer* server);
-  // Forgets each dead server whose address another has taken, once no chunk is missing. For ever.
-  Task<> ForgetReplaced();
-  // Frees the locations of forgotten servers. Such a server has to register and report again anyway (I463). For ever.
-  Task<> DropForgottenLocations(LocationMap* locations);
+  void AddTasks(TaskRunner* tasks, LocationMap* locations);
 
   static constexpr uint64_t kMaxMaintenanceMs = uint64_t{30} * 24 * 3600 * 1000;
 
@@ -73,6 +71,8 @@ class ServerAdmin {
   // What would rid the cluster of the coded chunks among those that are listed.
   std::string CodingRemedies(const Departures::Progress& progress) const;
   std::string ProgressOf(Duty duty, const Departures::Progress* progress) const;
+  StepResult ForgetReplaced(const TaskContext& task);
+  StepResult DropForgottenLocations(LocationMap* locations);
 
   Env& env_;
   const Changes changes_;

@@ -21,31 +21,46 @@ Archiver::Archiver(ArchiveSource source, const Serving& serving, size_t copies)
   if (enabled()) recent_.Follow();
 }
 
-Task<> Archiver::Run() {
-  in_.env.Spawn(FollowProgress());
-  for (;; (void)co_await in_.servers.changed().WaitFor(kTick)) {
-    if (serving_.Check() && in_.store.CheckReadable()) {
-      Choose();
-      Survey();
-    } else {
-      while (!streams_.empty()) Drop(streams_.begin()->first, "this master has stopped");
-    }
-  }
+void Archiver::AddTasks(TaskRunner* tasks) {
+  if (!enabled()) return;
+  tasks->Add({.name = "the metadata archive",
+              .effect = TaskEffect::kPublishes,
+              .interval = kTick,
+              .signal = &in_.servers.changed(),
+              .starts_at_once = true,
+              .step = [this](const TaskContext&) { return Step(); },
+              .on_pause = [this] { return DropAll(); }});
+  tasks->Add({.name = "the monitoring of the metadata archive",
+              .effect = TaskEffect::kObserves,
+              .interval = kTick,
+              .signal = &progressed_,
+              .starts_at_once = true,
+              .step = [this](const TaskContext&) { return FollowProgress(); }});
 }
 
-Task<> Archiver::FollowProgress() {
-  for (;; (void)co_await progressed_.WaitFor(kTick)) {
-    uint64_t needed = UINT64_MAX;
-    for (const auto& [id, stream] : streams_) {
-      needed = std::min(needed, stream->sent());
-      // Room for the next base, and for the log that leads to it.
-      in_.servers.SetArchiveReserve(id, 2 * stream->base_bytes());
-    }
-    recent_.KeepAfter(needed);
-    const bool complete = !streams_.empty() && CurrentCopies() >= WantedCopies();
-    if (complete || WantedCopies() == 0) complete_at_ = in_.env.Now();
-    if (std::exchange(complete_, complete) != complete && complete) ++directory_version_;
+StepResult Archiver::Step() {
+  Choose();
+  Survey();
+  co_return NextStep::Idle();
+}
+
+Task<> Archiver::DropAll() {
+  while (!streams_.empty()) Drop(streams_.begin()->first, "this master has stopped");
+  co_return;
+}
+
+StepResult Archiver::FollowProgress() {
+  uint64_t needed = UINT64_MAX;
+  for (const auto& [id, stream] : streams_) {
+    needed = std::min(needed, stream->sent());
+    // Room for the next base, and for the log that leads to it.
+    in_.servers.SetArchiveReserve(id, 2 * stream->base_bytes());
   }
+  recent_.KeepAfter(needed);
+  const bool complete = !streams_.empty() && CurrentCopies() >= WantedCopies();
+  if (complete || WantedCopies() == 0) complete_at_ = in_.env.Now();
+  if (std::exchange(complete_, complete) != complete && complete) ++directory_version_;
+  co_return NextStep::Idle();
 }
 
 void Archiver::Survey() {

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "common/obs/metrics.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/operations/archive/archive_status.h"
 #include "master/operations/archive/archive_stream.h"
 
@@ -35,7 +36,7 @@ class Archiver {
   Archiver(ArchiveSource source, const Serving& serving, size_t copies);
 
   bool enabled() const { return copies_ > 0; }
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
   // Whether every working archive server, and at least one, has all that is durable now, within `patience`. Also true
   // if there cannot be an archive.
   Task<bool> AwaitArchived(Nanos patience);
@@ -71,7 +72,9 @@ class Archiver {
   size_t CurrentCopies() const;
   size_t WantedCopies() const;
   bool IsPossible() const;
-  Task<> FollowProgress();
+  StepResult FollowProgress();
+  StepResult Step();
+  Task<> DropAll();
 
   const ArchiveSource in_;
   const Serving& serving_;

@@ -13,6 +13,7 @@
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/store/keys.h"
 #include "master/operations/disaster/chunkserver_survey.h"
+#include "master/writing/guards/guard_listing.h"
 
 namespace picket {
 namespace {
@@ -38,7 +39,7 @@ Task<Status> RestoreFinisher::Load() {
   // A copy of these metadata that was restored in turn has the row too.
   if (report_.timeline() != in_.store.activations().back().timeline()) report_.Clear();
   if (report_.phase() == proto::RestoreReport::WRITTEN) PICKET_CO_TRY(co_await FenceThePast());
-  adopting_ = report_.phase() == proto::RestoreReport::FENCED && !PICKET_MUTANT(restore_adopts_first);
+  in_.serving.SetAdopting(report_.phase() == proto::RestoreReport::FENCED && !PICKET_MUTANT(restore_adopts_first));
   co_return Status();
 }
 
@@ -57,19 +58,20 @@ Task<Status> RestoreFinisher::FenceThePast() {
       report_.set_ended_sessions(report_.ended_sessions() + 1);
     }
     // After a crash, the next master ends these sessions again.
-    PICKET_CO_TRY(co_await in_.store.Commit(std::exchange(batch, Batch())));
+    PICKET_CO_TRY(co_await duty_.Commit(std::exchange(batch, Batch())));
   }
   if (!PICKET_MUTANT(restore_retires_keys)) {
     const auto retire = [&batch](std::string_view key, std::string_view) { batch.Remove(std::string(key)); };
     PICKET_CO_TRY(in_.store.Scan(keys::kTokenKeys, "", SIZE_MAX, retire));
   }
+  PICKET_CO_TRY(ReportGuards(in_.names, &report_));
   report_.set_phase(proto::RestoreReport::FENCED);
   co_return co_await Save(std::move(batch));
 }
 
 Task<Status> RestoreFinisher::Save(Batch batch) {
   batch.Put(keys::Counter(keys::kRestore), report_);
-  PICKET_CO_TRY(co_await in_.store.Commit(std::move(batch)));
+  PICKET_CO_TRY(co_await duty_.Commit(std::move(batch)));
   co_return Status();
 }
 
@@ -86,7 +88,7 @@ Task<Result<proto::RestoreReport>> RestoreFinisher::Serve(proto::RestoreStatusRe
 }
 
 Status RestoreFinisher::MayChange(proto::Method method) const {
-  if (!adopting_ || MethodRule::Of(method).Has(MethodRule::kInSafeMode)) return {};
+  if (!in_.serving.adopting() || MethodRule::Of(method).Has(MethodRule::kInSafeMode)) return {};
   Error error(Code::kWaitingFor, Describe());
   error.retry_after_ms = 500;
   return Fail(std::move(error).WithNextStep("try again"));
@@ -116,17 +118,6 @@ Task<> RestoreFinisher::Announce(ServerId id, Endpoint at) {
     unreachable_.erase(id);
   } else {
     unreachable_.insert(id);
-  }
-}
-
-Task<> RestoreFinisher::AnnounceLoop() {
-  constexpr size_t kLanes = 64;
-  const bool has_address = in_.advertised.host != "0.0.0.0" && in_.advertised.host != "::";
-  for (; in_.serving.Check() && has_address; co_await env_.Sleep(kAnnouncePeriod)) {
-    const std::map<ServerId, Endpoint> by_id = Absent();
-    const std::vector<std::pair<ServerId, Endpoint>> absent(by_id.begin(), by_id.end());
-    co_await InLanes(&env_, kLanes, absent.size(),
-                     [&](size_t i) { return Announce(absent[i].first, absent[i].second); });
   }
 }
 
@@ -162,8 +153,8 @@ Task<> RestoreFinisher::AwaitRecoveries() {
 Task<Status> RestoreFinisher::Finish() {
   co_await AwaitChunkservers();
   waiting_for_ = "the adoption of newer replicas";
-  PICKET_CO_TRY(co_await in_.adopt.AdoptAll(&report_));
-  adopting_ = false;
+  PICKET_CO_TRY(co_await in_.adopt.AdoptAll(duty_, &report_));
+  in_.serving.SetAdopting(false);
   PICKET_CO_TRY(co_await Save(Batch()));
   co_await AwaitRecoveries();
   waiting_for_ = "a count of the chunks";
@@ -185,21 +176,43 @@ Task<Status> RestoreFinisher::Finish() {
   co_return co_await Save(Batch());
 }
 
-Task<> RestoreFinisher::Run() {
-  if (report_.phase() == proto::RestoreReport::NONE) co_return;
-  waiting_for_ = report_.phase() == proto::RestoreReport::FENCED ? "the chunkservers" : "";
-  env_.Spawn(AnnounceLoop());
-  while (report_.phase() == proto::RestoreReport::FENCED) {
-    const Status finished = co_await Finish();
-    if (finished) {
-      PICKET_LOG(env_, kWarning, "the restore is finished; 'picket cluster restore-report' shows what was lost");
-      co_return;
-    }
-    report_.set_phase(proto::RestoreReport::FENCED);
-    waiting_for_ = "another attempt, after " + finished.error().ToString();
-    PICKET_LOG(env_, kWarning, "{}", Describe());
-    co_await env_.Sleep(5s);
+void RestoreFinisher::AddTasks(TaskRunner* tasks) {
+  if (report_.phase() == proto::RestoreReport::NONE) return;
+  if (in_.advertised.host != "0.0.0.0" && in_.advertised.host != "::") {
+    tasks->Add({.name = "the announcement of the restored master",
+                .effect = TaskEffect::kPublishes,
+                .interval = kAnnouncePeriod,
+                .starts_at_once = true,
+                .step = [this](const TaskContext&) { return AnnounceToAbsent(); }});
   }
+  if (report_.phase() != proto::RestoreReport::FENCED) return;
+  waiting_for_ = "the chunkservers";
+  tasks->Add({.name = "the restore",
+              .effect = TaskEffect::kKeepsRecords,
+              .duty = MasterDuty::kRestore,
+              .interval = 5s,
+              .starts_at_once = true,
+              .long_steps = true,
+              .step = [this](const TaskContext&) { return Step(); }});
+}
+
+StepResult RestoreFinisher::AnnounceToAbsent() {
+  constexpr size_t kLanes = 64;
+  const std::map<ServerId, Endpoint> by_id = Absent();
+  const std::vector<std::pair<ServerId, Endpoint>> absent(by_id.begin(), by_id.end());
+  co_await InLanes(&env_, kLanes, absent.size(), [&](size_t i) { return Announce(absent[i].first, absent[i].second); });
+  co_return NextStep::Idle();
+}
+
+StepResult RestoreFinisher::Step() {
+  const Status finished = co_await Finish();
+  if (finished) {
+    PICKET_LOG(env_, kWarning, "the restore is finished; 'picket cluster restore-report' shows what was lost");
+    co_return NextStep::Done();
+  }
+  report_.set_phase(proto::RestoreReport::FENCED);
+  waiting_for_ = "another attempt, after " + finished.error().ToString();
+  co_return Fail(finished.error());
 }
 
 }  // namespace picket

@@ -13,6 +13,7 @@
 #include <string>
 
 #include "master/chunks/servers/known_servers.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/operations/disaster/adopt_service.h"
 #include "master/operations/health/chunk_census.h"
 #include "master/writing/attachments/attachment_table.h"
@@ -29,7 +30,7 @@ class RestoreFinisher {
 
   struct Parts {
     MetaStore& store;
-    const Serving& serving;
+    Serving& serving;
     const ClusterSecret& secret;
     const Endpoint& advertised;
     const Namespace& names;
@@ -46,10 +47,9 @@ class RestoreFinisher {
   Task<Status> Load();
   // Before server->Start.
   void Register(RpcServer* server);
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
 
-  bool adopting() const { return adopting_; }
-  // kWaitingFor while adopting().
+  // kWaitingFor while Serving::adopting().
   Status MayChange(proto::Method method) const;
   // Empty unless a restore is under way.
   std::string Describe() const;
@@ -59,18 +59,19 @@ class RestoreFinisher {
   Task<Status> Save(Batch batch);
   Task<Result<proto::RestoreReport>> Serve(proto::RestoreStatusRequest request);
   std::map<ServerId, Endpoint> Absent() const;
-  Task<> AnnounceLoop();
   Task<> Announce(ServerId id, Endpoint at);
   Task<> AwaitChunkservers();
   Task<> AwaitRecoveries();
   Task<Status> Finish();
+  StepResult AnnounceToAbsent();
+  StepResult Step();
 
   Env& env_;
   const Parts in_;
   proto::RestoreReport report_;
-  bool adopting_ = false;
   std::string waiting_for_;
   std::set<ServerId> unreachable_;
+  const DutyHandle duty_{in_.store, MasterDuty::kRestore};  // Load needs it too
 };
 
 }  // namespace picket

@@ -8,7 +8,7 @@
 
 #include "common/env/sync.h"
 #include "master/operations/group/etcd_choice.h"
-#include "master/operations/group/group_options.h"
+#include "master/options/group_options.h"
 
 namespace picket {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "master/metadata/store/keys.h"
-#include "master/upkeep/coding/coding_totals.h"
+#include "master/writing/files/coding_totals.h"
 
 namespace picket {
 

@@ -1,5 +1,5 @@
 // What erasure coding policies ask for chunks, and how far that is done, for reports. The decision is the converter's
-// (master/upkeep/coding/policy.h). Runs on the master's executor.
+// (master/writing/files/coding_policy.h). Runs on the master's executor.
 #pragma once
 
 #include <functional>
@@ -12,7 +12,7 @@
 #include "master/chunks/state/redundancy.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/upkeep/coding/coding_lacks.h"
-#include "master/upkeep/coding/policy.h"
+#include "master/writing/files/coding_policy.h"
 #include "master/writing/files/session_table.h"
 #include "proto/fsck.pb.h"
 

@@ -8,7 +8,7 @@
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/operations/health/explain_service.h"
 #include "master/operations/health/explanation.h"
-#include "master/upkeep/coding/coding_totals.h"
+#include "master/writing/files/coding_totals.h"
 
 namespace picket {
 

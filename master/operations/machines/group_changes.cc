@@ -365,12 +365,13 @@ Task<Status> GroupChanges::Reconcile() {
   co_return WantsAnotherVoter(etcd_.members()) ? co_await PromoteLearner() : Status();
 }
 
-Task<> GroupChanges::Run() {
-  for (std::string logged;; co_await env_.Sleep(EtcdMonitor::kPeriod / 2)) {
-    const Status status = co_await Reconcile();
-    const std::string problem = status ? "" : status.error().message;
-    if (std::exchange(logged, problem) != problem && !status) env_.Log(LogLevel::kWarning, problem);
-  }
+void GroupChanges::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the change of the group's members",
+              .effect = TaskEffect::kKeepsRecords,
+              .duty = MasterDuty::kSecurity,
+              .interval = EtcdMonitor::kPeriod / 2,
+              .starts_at_once = true,
+              .step = [this](const TaskContext&) { return IdleAfter(Reconcile()); }});
 }
 
 }  // namespace picket

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "master/metadata/tasks/task_runner.h"
 #include "master/operations/group/member.h"
 #include "master/operations/machines/machine_invitations.h"
 #include "master/operations/security/security_admin.h"
@@ -21,7 +22,7 @@ class GroupChanges {
                SecurityAdmin& security, MachineInvitations& invitations);
 
   // Records changed addresses. If Picket manages etcd, also promotes the learner and finishes interrupted removals.
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
 
   // Whether the machine with that token may run a master at `address`.
   Status CheckJoin(const std::string& address, const std::string& token_hash);

@@ -78,8 +78,8 @@ void MachineService::Register(RpcServer* server) {
   server->HandleWhole<proto::JOIN_CLUSTER>([this](RpcRequest request) { return Join(std::move(request)); });
 }
 
-void MachineService::Start() {
-  if (group_) env_.Spawn(group_->Run());
+void MachineService::AddTasks(TaskRunner* tasks) {
+  if (group_) group_->AddTasks(tasks);
 }
 
 Status MachineService::CheckSecure() const {

@@ -16,7 +16,7 @@ class MachineService {
 
   // Before server->Start.
   void Register(RpcServer* server);
-  void Start();
+  void AddTasks(TaskRunner* tasks);
 
  private:
   using AdminRequest = proto::MachineAdminRequest;

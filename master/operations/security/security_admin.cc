@@ -325,16 +325,22 @@ Task<Status> SecurityAdmin::FinishEnrolling() {
   co_return Status();
 }
 
-Task<> SecurityAdmin::Run() {
-  for (std::string logged;; co_await env_.Sleep(CaRotation::kPollPeriod)) {
-    if (view_.state().authorities().empty()) continue;
-    const FifoLock::Ticket turn = co_await turn_.Lock();
-    Status status = co_await FinishEnrolling();
-    if (status) status = co_await rotation_.Advance();
-    if (status) status = co_await ImportSuperuserGrant();
-    const std::string problem = status ? "" : status.error().ToString();
-    if (std::exchange(logged, problem) != problem && !status) PICKET_LOG(env_, kWarning, "security: {}", problem);
-  }
+void SecurityAdmin::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "CA rotation",
+              .effect = TaskEffect::kKeepsRecords,
+              .duty = MasterDuty::kSecurity,
+              .interval = CaRotation::kPollPeriod,
+              .starts_at_once = true,
+              .step = [this](const TaskContext&) { return Step(); }});
+}
+
+StepResult SecurityAdmin::Step() {
+  if (view_.state().authorities().empty()) co_return NextStep::Idle();
+  const FifoLock::Ticket turn = co_await turn_.Lock();
+  PICKET_CO_TRY(co_await FinishEnrolling());
+  PICKET_CO_TRY(co_await rotation_.Advance());
+  PICKET_CO_TRY(co_await ImportSuperuserGrant());
+  co_return NextStep::Idle();
 }
 
 std::string SecurityAdmin::ReasonToEnd(const SessionTable::Session& session) const {

@@ -6,6 +6,7 @@
 
 #include "master/chunks/servers/known_servers.h"
 #include "master/chunks/servers/server_table.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/serving.h"
 #include "master/operations/security/ca_rotation.h"
 #include "master/operations/security/certificate_service.h"
@@ -35,7 +36,7 @@ class SecurityAdmin {
   Task<Status> Begin();
   // Before server->Start.
   void Register(RpcServer* server);
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
 
   // Why a write session must be recovered although it may be renewed; empty if it need not.
   std::string ReasonToEnd(const SessionTable::Session& session) const;
@@ -54,6 +55,7 @@ class SecurityAdmin {
   Task<Result<RpcReply>> Serve(RpcRequest raw);
   Task<Result<RpcReply>> Enable(RpcRequest raw);
   Task<Status> Act(Request request, const PeerIdentity* caller, Response* response);
+  StepResult Step();
   Status Publish();
   Task<Status> Require(bool force);
   Task<Status> FinishEnrolling();

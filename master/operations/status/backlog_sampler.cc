@@ -1,32 +1,33 @@
 #include "master/operations/status/backlog_sampler.h"
+#include "master/upkeep/coding/policy_walker.h"
+#include "master/upkeep/gc/garbage_collector.h"
+#include "master/writing/recovery/recovery.h"
 
 #include <utility>
 
 namespace picket {
 
-Task<> BacklogSampler::Run() {
-  for (;;) {
-    co_await env_.Sleep(kPeriod);
-    Sample();
-    in_.census.KeepRecent();
-  }
+void BacklogSampler::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the measuring of backlogs",
+              .effect = TaskEffect::kObserves,
+              .interval = kPeriod,
+              .step = [this, tasks](const TaskContext&) { return Step(tasks); }});
 }
 
-void BacklogSampler::Note(const std::string& task, BackgroundTasks::Backlog backlog) {
-  // A pause is reported by the check of its cause. Afterwards the task gets its full time again.
-  if (in_.serving.quiet() || in_.safe_mode.starting()) {
-    backlog.left = 0;
-    backlog.behind = false;
-  }
-  tasks_.NoteBacklog(task, std::move(backlog));
+StepResult BacklogSampler::Step(TaskRunner* tasks) {
+  tasks->SampleBacklogs();
+  Sample(tasks);
+  in_.census.KeepRecent();
+  co_return NextStep::Idle();
 }
 
-void BacklogSampler::Sample() {
+void BacklogSampler::Sample(TaskRunner* tasks) {
   const Mono now = env_.Now();
   uint64_t repairs = 0;
   for (size_t i = 0; i < kRepairPriorities; ++i)
     repairs += in_.repairer.queue().waiting(static_cast<RepairPriority>(i));
-  Note(kRepair, {repairs, "chunks", in_.repairer.counts().done, now, "picket admin repair status"});
+  tasks->NoteBacklog(Repairer::kTaskName,
+                     {repairs, "chunks", in_.repairer.counts().done, now, "picket admin repair status"});
 
   BackgroundTasks::Backlog leaving{0, "chunks", 0, now, ""};
   for (const auto& [id, duty] : in_.servers.duties()) {
@@ -35,21 +36,18 @@ void BacklogSampler::Sample() {
     leaving.left += progress->chunks;
     leaving.command = "picket server show " + ToString(id);
   }
-  Note(kDecommissioning, std::move(leaving));
+  tasks->NoteBacklog(Departures::kTaskName, std::move(leaving));
 
   const auto expired = in_.sessions.Expired(SessionTable::Limit::kHard);
-  Note(kLeaseRecovery, {expired.count, "files", expired.oldest.value, now, "picket fsck --open /"});
-
-  for (const auto& [task, measure] : measures_) {
-    // If the metadata cannot be read, the task's own steps fail too.
-    if (auto backlog = measure()) Note(task, std::move(*backlog));
-  }
+  tasks->NoteBacklog(Recoverer::kTaskName, {expired.count, "files", expired.oldest.value, now, "picket fsck --open /"});
 
   if (!in_.census.last()) return;
   const ChunkCensus::Counts& census = *in_.census.last();
-  Note(kGarbageCollection, {census.undeleted, "chunks", census.first_undeleted.value, census.ended, ""});
-  Note(kConversion, {census.due_conversions, "chunks", in_.conversions.converted + in_.conversions.decoded,
-                     census.ended, "picket admin repair status"});
+  tasks->NoteBacklog(GarbageCollector::kTaskName,
+                     {census.undeleted, "chunks", census.first_undeleted.value, census.ended, ""});
+  tasks->NoteBacklog(PolicyWalker::kTaskName,
+                     {census.due_conversions, "chunks", in_.conversions.converted + in_.conversions.decoded,
+                      census.ended, "picket admin repair status"});
 }
 
 }  // namespace picket

@@ -50,18 +50,26 @@ Task<> StatusService::Measure(MetricsPage* page) {
   }
 }
 
-Task<> StatusService::ProbePorts() {
-  for (;;) {
-    co_await env_.Sleep(PortProbe::kPeriod);
-    ports_.Advance(RunningServers(in_.group()));
-  }
+void StatusService::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the probing of ports",
+              .effect = TaskEffect::kObserves,
+              .interval = PortProbe::kPeriod,
+              .step = [this](const TaskContext&) { return ProbePorts(); }});
+  tasks->Add({.name = "the monitoring of the chunkservers' tasks",
+              .effect = TaskEffect::kObserves,
+              .interval = kServerTaskPoll,
+              .step = [this](const TaskContext&) { return WatchServerTasks(); }});
 }
 
-Task<> StatusService::WatchServerTasks() {
-  for (;;) {
-    co_await env_.Sleep(kServerTaskPoll);
-    server_problems_ = co_await in_.scrub.Problems();
-  }
+// In the background, because a port that drops packets takes longer to detect than a request may wait.
+StepResult StatusService::ProbePorts() {
+  ports_.Advance(RunningServers(in_.group()));
+  co_return NextStep::Idle();
+}
+
+StepResult StatusService::WatchServerTasks() {
+  server_problems_ = co_await in_.scrub.Problems();
+  co_return NextStep::Idle();
 }
 
 std::map<std::string, PortProbe::Target> StatusService::RunningServers(const proto::GroupStatusResponse& group) const {

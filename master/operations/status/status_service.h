@@ -6,6 +6,7 @@
 
 #include "common/obs/metrics.h"
 #include "master/metadata/store/metadata_scrubber.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/metadata_room.h"
 #include "master/operations/admin/disk_service.h"
 #include "master/operations/admin/gateway_list.h"
@@ -65,10 +66,7 @@ class StatusService {
   // Before server->Start.
   void Register(RpcServer* server);
   Task<> Measure(MetricsPage* page);
-  // Runs all the time, because a port that drops packets takes longer to detect than a request may wait.
-  Task<> ProbePorts();
-  // Asks the chunkservers regularly whether their scrubs and other background tasks work.
-  Task<> WatchServerTasks();
+  void AddTasks(TaskRunner* tasks);
 
  private:
   Task<Result<proto::ClusterStatusResponse>> Serve(bool with_gateways);
@@ -82,6 +80,8 @@ class StatusService {
   void AddBackgroundWork(ClusterFacts* facts) const;
   void AddGateways(ClusterFacts* facts) const;
   void AddCertificates(ClusterFacts* facts) const;
+  StepResult ProbePorts();
+  StepResult WatchServerTasks();
 
   Env& env_;
   const Sources in_;

@@ -18,8 +18,8 @@ constexpr uint64_t kTrimmedBytesAtOnce = uint64_t{4} << 20;
 
 }  // namespace
 
-EventLog::EventLog(Env& env, MetaStore& store, const Serving& serving, Options options)
-    : env_(env), store_(store), serving_(serving), options_(options), staged_(env) {
+EventLog::EventLog(Env& env, MetaStore& store, Options options)
+    : env_(env), store_(store), options_(options), staged_(env) {
   store_.AddHook(BatchHook::kEventLog, [this](Batch* batch) {
     if (batch->events().empty()) return;
     bytes_ += batch->events().record_bytes();
@@ -58,14 +58,13 @@ Status EventLog::Load() {
   if (store_.revision() > store_.activations().size()) compacted_ = store_.revision();
   Batch batch;
   batch.Put(keys::Counter(kCompactedCounter), keys::EncodeU64(compacted_));
-  PICKET_TRY(store_.Stage(std::move(batch)));
+  PICKET_TRY(DutyHandle(store_, MasterDuty::kStartUp).Stage(std::move(batch)));
   return {};
 }
 
-Result<bool> EventLog::TrimSome() {
+Result<bool> EventLog::TrimSome(DutyHandle duty) {
   const int64_t expired_ns = env_.WallNanos() - options_.retention.count();
   if (bytes_ == 0 || (bytes_ <= options_.retention_bytes && oldest_ns_ > expired_ns)) return false;
-  PICKET_TRY(store_.CheckWritable());
   Batch batch;
   uint64_t last = compacted_;
   uint64_t freed = 0;
@@ -93,24 +92,26 @@ Result<bool> EventLog::TrimSome() {
   const uint64_t left = bytes_ - std::min(bytes_, freed);
   batch.Put(keys::Counter(kCompactedCounter), keys::EncodeU64(last));
   batch.Put(keys::Counter(kEventBytesCounter), keys::EncodeU64(left));
-  PICKET_TRY(store_.Stage(std::move(batch)));
+  PICKET_TRY(duty.Stage(std::move(batch)));
   compacted_ = last;
   bytes_ = left;
   return due;
 }
 
-Task<> EventLog::Run(BackgroundTasks::Reporter reporter) {
-  for (;;) {
-    co_await env_.Sleep(kTrimPeriod);
-    for (bool again = true; again && !serving_.quiet();) {
-      if (store_.failed() || !serving_.Check()) co_return;
-      const auto trimmed = TrimSome();
-      reporter.End(trimmed ? nullptr : &trimmed.error());
-      if (!trimmed) PICKET_LOG(env_, kWarning, "removing old events: {}", trimmed.error().ToString());
-      again = trimmed && *trimmed;
-      if (again) again = (co_await store_.ReadBarrier()).has_value();
-    }
-  }
+void EventLog::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "event expiry",
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kEventExpiry,
+              .interval = kTrimPeriod,
+              .step = std::bind_front(&EventLog::Step, this)});
+}
+
+StepResult EventLog::Step(const TaskContext& task) {
+  const auto more = TrimSome(task.duty());
+  if (!more) co_return Fail(more.error());
+  if (!*more) co_return NextStep::Idle();
+  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  co_return NextStep::More();
 }
 
 }  // namespace picket

@@ -8,9 +8,8 @@
 
 #include "common/env/env.h"
 #include "common/env/sync.h"
-#include "common/obs/background_tasks.h"
 #include "master/metadata/store/meta_store.h"
-#include "master/metadata/txn/serving.h"
+#include "master/metadata/tasks/task_runner.h"
 
 namespace picket {
 
@@ -20,12 +19,12 @@ class EventLog {
     Nanos retention;
     uint64_t retention_bytes = 0;
   };
-  EventLog(Env& env, MetaStore& store, const Serving& serving, Options options);
+  EventLog(Env& env, MetaStore& store, Options options);
 
   // Right after the store's activation. For metadata of an earlier format, it stages that events begin now.
   Status Load();
   // Removes the rows that are beyond the retention.
-  Task<> Run(BackgroundTasks::Reporter reporter = {});
+  void AddTasks(TaskRunner* tasks);
 
   uint64_t compacted_revision() const { return compacted_; }
   // Of the newest batch with events that this process has staged.
@@ -39,11 +38,11 @@ class EventLog {
  private:
   Status ReadCounters(bool* found);
   // Stages the removal of a bounded number of rows. True: more may be due.
-  Result<bool> TrimSome();
+  Result<bool> TrimSome(DutyHandle duty);
+  StepResult Step(const TaskContext& task);
 
   Env& env_;
   MetaStore& store_;
-  const Serving& serving_;
   const Options options_;
   Signal staged_;
   uint64_t compacted_ = 0;

@@ -8,8 +8,8 @@
 #include "master/chunks/servers/server_table.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/metadata/txn/change.h"
-#include "master/upkeep/coding/policy.h"
 #include "master/upkeep/coding/policy_walker.h"
+#include "master/writing/files/coding_policy.h"
 #include "master/writing/files/open_files.h"
 #include "proto/coding.pb.h"
 

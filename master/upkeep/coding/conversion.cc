@@ -108,7 +108,7 @@ Task<Status> Conversion::Convert(Subject subject, std::vector<ServerId> targets)
     co_await Abandon(std::move(planned));
     co_return Fail(batch.error());
   }
-  PICKET_CO_TRY(co_await store_.Commit(std::move(*batch)));
+  PICKET_CO_TRY(co_await duty_.Commit(std::move(*batch)));
   builder_.TraceCommitted(planned);
   attention_.Add(planned.id);
   co_return Status();
@@ -143,7 +143,7 @@ Result<Batch> Conversion::CommitBatch(ChunkRow* planned) const {
 Task<> Conversion::Abandon(ChunkRow planned) {
   Batch batch;
   chunks_.ReleaseFragments(&batch, planned.id, planned.record);
-  const auto committed = co_await store_.Commit(std::move(batch));
+  const auto committed = co_await duty_.Commit(std::move(batch));
   if (committed) co_return;
   PICKET_LOG(env_, kWarning, "chunk {}: the fragments of a failed conversion become orphans: {}", ToString(planned.id),
              committed.error().ToString());

@@ -16,9 +16,10 @@
 #include "master/chunks/state/attention.h"
 #include "master/chunks/state/chunk_table.h"
 #include "master/metadata/namespace/namespace.h"
+#include "master/metadata/txn/duty_handle.h"
 #include "master/metadata/txn/serving.h"
 #include "master/upkeep/coding/fragment_builder.h"
-#include "master/upkeep/coding/policy.h"
+#include "master/writing/files/coding_policy.h"
 #include "master/writing/files/session_table.h"
 #include "master/writing/write/chunk_copier.h"
 
@@ -67,6 +68,7 @@ class Conversion {
   Attention& attention_;
   const ChunkCopier& copier_;
   FragmentBuilder& builder_;
+  const DutyHandle duty_{store_, MasterDuty::kConversion};
 };
 
 }  // namespace picket

@@ -25,55 +25,73 @@ void PolicyWalker::OnPolicyChanged(InodeId directory) {
   changed_.NotifyAll();
 }
 
-Task<> PolicyWalker::Run() {
+void PolicyWalker::AddTasks(TaskRunner* tasks) {
   if (!pool_.enabled()) {
     status_.state = "off";
-    co_return;
+    return;
   }
-  env_.Spawn(WalkChanged());
-  std::optional<uint64_t> settled_at;  // the count of changes at which a pass left nothing for later
-  std::optional<Mono> next_pass;       // if the last one was so large that it is followed by a longer pause
-  while (!store_.failed()) {
-    co_await env_.Sleep(interval_);
-    if (!next_pass) {
-      closed_.Skip();
-    } else if (const Status walked = co_await WalkClosed(); !walked) {
-      PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", walked.error().ToString());
-    }
-    if (next_pass && env_.Now() < *next_pass) continue;
-    const uint64_t changes = changes_.count();
-    if (!pool_.TakeLeftUndone() && settled_at == changes) continue;
-    settled_at.reset();
-    Tally tally(env_);
-    const Status passed = co_await Pass(&tally);
-    const Nanos pause = std::min(kLongestPause, kPausePerRow * static_cast<int64_t>(tally.examined));
-    next_pass = pause > interval_ ? std::optional(env_.Now() + pause) : std::nullopt;
-    if (!passed) {
-      PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", passed.error().ToString());
-      continue;
-    }
-    if (std::string lack = pool_.TakeLack(); !lack.empty()) tally.lack = std::move(lack);
-    ++status_.passes;
-    status_.waiting = tally.waiting;
-    if (tally.waiting == 0 && tally.lack.empty()) settled_at = changes;
-    status_.lack = std::move(tally.lack);
-  }
+  tasks->Add({.name = kTaskName,
+              .effect = TaskEffect::kConvertsChunks,
+              .duty = MasterDuty::kConversion,
+              .interval = interval_,
+              .long_steps = true,
+              .step = std::bind_front(&PolicyWalker::Step, this),
+              .on_pause = [this] { return ShowPause(); }});
+  tasks->Add({.name = "the conversion for changed coding policies",
+              .effect = TaskEffect::kConvertsChunks,
+              .signal = &changed_,
+              .starts_at_once = true,
+              .retry = ConversionPool::kRecheckInterval,
+              .long_steps = true,
+              .step = [this](const TaskContext&) { return WalkChanged(); },
+              .on_pause = [this] { return ShowPause(); }});
 }
 
-Task<> PolicyWalker::WalkChanged() {
-  for (Tally tally(env_); !store_.failed();) {
-    if (to_walk_.empty()) {
-      co_await changed_.Wait();
-      tally.lacks = {};
-      continue;
-    }
+Task<> PolicyWalker::ShowPause() {
+  const auto policies = store_.Scan(keys::kCodingPolicies, "", 1);
+  if (policies && !policies->empty()) co_await pool_.WaitWhilePaused();  // which keeps the reason in the status
+}
+
+StepResult PolicyWalker::Step(const TaskContext& task) {
+  Status walked;
+  if (next_pass_) {
+    walked = co_await WalkClosed();
+  } else {
+    closed_.Skip();
+  }
+  if (!next_pass_ || env_.Now() >= *next_pass_) passed_ = co_await PassIfChanged(task);
+  PICKET_CO_TRY(passed_);
+  PICKET_CO_TRY(walked);
+  co_return NextStep::Idle();
+}
+
+Task<Status> PolicyWalker::PassIfChanged(const TaskContext& task) {
+  const uint64_t changes = changes_.count();
+  if (!pool_.TakeLeftUndone() && settled_at_ == changes) co_return Status();
+  settled_at_.reset();
+  Tally tally(env_);
+  const Status passed = co_await Pass(task, &tally);
+  const Nanos pause = std::min(kLongestPause, kPausePerRow * static_cast<int64_t>(tally.examined));
+  next_pass_ = pause > interval_ ? std::optional(env_.Now() + pause) : std::nullopt;
+  PICKET_CO_TRY(passed);
+  if (std::string lack = pool_.TakeLack(); !lack.empty()) tally.lack = std::move(lack);
+  ++status_.passes;
+  status_.waiting = tally.waiting;
+  if (tally.waiting == 0 && tally.lack.empty()) settled_at_ = changes;
+  status_.lack = std::move(tally.lack);
+  co_return Status();
+}
+
+StepResult PolicyWalker::WalkChanged() {
+  for (Tally tally(env_); !to_walk_.empty();) {
     co_await Pace(&tally, 1);
     co_await pool_.WaitWhilePaused();
     const InodeId directory = to_walk_.extract(to_walk_.begin()).value();
     const Status walked = co_await WalkTree(directory, &tally);
     if (!tally.lack.empty()) status_.lack = std::exchange(tally.lack, {});
-    if (!walked) PICKET_LOG(env_, kWarning, "looking for chunks to convert: {}", walked.error().ToString());
+    PICKET_CO_TRY(walked);
   }
+  co_return NextStep::Idle();
 }
 
 Task<Status> PolicyWalker::WalkClosed() {
@@ -104,7 +122,7 @@ Result<bool> PolicyWalker::IsDue(InodeId file, Tally* tally) {
   return false;
 }
 
-Task<Status> PolicyWalker::Pass(Tally* tally) {
+Task<Status> PolicyWalker::Pass(const TaskContext& task, Tally* tally) {
   for (std::string after;;) {
     const auto rows = store_.Scan(keys::kCodingPolicies, after, 1);
     if (!rows) co_return Fail(rows.error());
@@ -121,7 +139,7 @@ Task<Status> PolicyWalker::Pass(Tally* tally) {
     }
     Batch batch;
     batch.Remove(after);
-    PICKET_CO_TRY(store_.Stage(std::move(batch)));
+    PICKET_CO_TRY(task.duty().Stage(std::move(batch)));
   }
 }
 

@@ -18,6 +18,7 @@
 #include "common/env/sync.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/metadata/namespace/namespace.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/upkeep/coding/closed_files.h"
 #include "master/upkeep/coding/coding_lacks.h"
 #include "master/upkeep/coding/conversion.h"
@@ -29,6 +30,8 @@ namespace picket {
 
 class PolicyWalker {
  public:
+  static constexpr const char* kTaskName = "erasure coding conversion";
+
   // `interval`: the shortest pause between two passes.
   PolicyWalker(Env& env, MetaStore& store, const DataChanges& changes, const Namespace& names,
                const ServerTable& servers, const Conversion& conversion, ConversionPool& pool, ConversionStatus& status,
@@ -45,7 +48,7 @@ class PolicyWalker {
         closed_(env, store),
         changed_(env) {}
 
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
   void OnPolicyChanged(InodeId directory);
 
   static constexpr size_t kStep = 256;  // entries and chunks between two yields
@@ -65,16 +68,19 @@ class PolicyWalker {
     CodingLacks lacks;  // since the last yield
   };
 
-  Task<> WalkChanged();
   Task<Status> WalkClosed();
   // False if nothing is to be done for the file now. One that is only too young is queued again.
   Result<bool> IsDue(InodeId file, Tally* tally);
-  Task<Status> Pass(Tally* tally);
+  Task<Status> Pass(const TaskContext& task, Tally* tally);
   Task<Status> WalkTree(InodeId directory, Tally* tally);
   // The directory, unless there is nothing to do in it.
   Result<std::optional<Resolved>> TopOf(InodeId directory, Tally* tally) const;
   Task<Status> WalkFile(InodeId file, Tally* tally);
   Task<> Pace(Tally* tally, size_t rows);
+  Task<> ShowPause();
+  StepResult Step(const TaskContext& task);
+  Task<Status> PassIfChanged(const TaskContext& task);
+  StepResult WalkChanged();
 
   Env& env_;
   MetaStore& store_;
@@ -88,6 +94,9 @@ class PolicyWalker {
   ClosedFiles closed_;
   std::set<InodeId> to_walk_;
   Signal changed_;
+  std::optional<uint64_t> settled_at_;  // the count of changes at which a pass left nothing for later
+  std::optional<Mono> next_pass_;       // if the last one was so large that it is followed by a longer pause
+  Status passed_;                       // of the last pass
 };
 
 }  // namespace picket

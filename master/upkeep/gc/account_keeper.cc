@@ -16,32 +16,49 @@ constexpr Nanos kRecountPause = 10ms;  // after each step, since nobody waits fo
 
 }  // namespace
 
-Task<> AccountKeeper::Run(BackgroundTasks::Reporter reporter) {
-  env_.Spawn(RemoveIdleAccounts());
-  while (MayRun()) {
-    if (quotas_.wanted_accounts().empty()) {
-      co_await quotas_.account_wanted().Wait();
-    } else if (serving_.quiet()) {
-      co_await env_.Sleep(kCountRetry);
-    } else if (const Status advanced = co_await reporter.Step(AdvanceCounts()); !advanced) {
-      PICKET_LOG(env_, kWarning, "counting a tree for its quota: {}", advanced.error().ToString());
-      co_await env_.Sleep(kCountRetry);
-    }
+void AccountKeeper::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the counting for quotas",
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kAccounting,
+              .signal = &quotas_.account_wanted(),
+              .starts_at_once = true,
+              .retry = kCountRetry,
+              .step = std::bind_front(&AccountKeeper::Count, this)});
+  tasks->Add({.name = "the removal of unused quota accounts",
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kAccounting,
+              .interval = kKeptFor,
+              .starts_at_once = true,
+              .long_steps = true,
+              .step = std::bind_front(&AccountKeeper::RemoveIdleAccounts, this)});
+}
+
+StepResult AccountKeeper::Count(const TaskContext& task) {
+  if (quotas_.wanted_accounts().empty()) co_return NextStep::Idle();
+  PICKET_CO_TRY(co_await AdvanceCounts(task));
+  co_return NextStep::More();
+}
+
+StepResult AccountKeeper::RemoveIdleAccounts(const TaskContext& task) {
+  for (const InodeId directory : without_limits_) {
+    const Status removed = co_await RemoveIfIdle(task, directory);
+    recount_.reset();
+    PICKET_CO_TRY(removed);
   }
+  without_limits_.clear();
+  for (const auto& [directory, quota] : quotas_.all()) {
+    if (!Quotas::HasLimits(quota)) without_limits_.push_back(directory);
+  }
+  co_return NextStep::Idle();
 }
 
-Status AccountKeeper::CheckMayChange() const {
-  PICKET_TRY(serving_.Check());
-  return store_.CheckWritable();
-}
-
-Task<Status> AccountKeeper::AdvanceCounts() {
+Task<Status> AccountKeeper::AdvanceCounts(const TaskContext& task) {
   for (const InodeId directory : quotas_.wanted_accounts()) {
     if (counts_.size() == kCountsAtOnce) break;
     counts_.try_emplace(directory, names_, directory);
   }
   for (auto count = counts_.begin(); count != counts_.end();) {
-    const auto ended = Advance(count->first);
+    const auto ended = Advance(task, count->first);
     if (!ended) co_return Fail(ended.error());
     if (*ended) quotas_.wanted_accounts().erase(count->first);
     count = *ended ? counts_.erase(count) : std::next(count);
@@ -50,8 +67,8 @@ Task<Status> AccountKeeper::AdvanceCounts() {
   co_return Status();
 }
 
-Result<bool> AccountKeeper::Advance(InodeId directory) {
-  PICKET_TRY(CheckMayChange());
+Result<bool> AccountKeeper::Advance(const TaskContext& task, InodeId directory) {
+  PICKET_TRY(task.MayGoOn());
   const auto entry = names_.Get(directory);
   if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
   if (!entry || quotas_.all().contains(directory)) return true;
@@ -61,25 +78,8 @@ Result<bool> AccountKeeper::Advance(InodeId directory) {
   if (!*below) return false;
   Batch batch;
   quotas_.Set(&batch, directory, entry->inode, **below, std::nullopt, std::nullopt);
-  PICKET_TRY(store_.Stage(std::move(batch)));
+  PICKET_TRY(task.duty().Stage(std::move(batch)));
   return true;
-}
-
-Task<> AccountKeeper::RemoveIdleAccounts() {
-  while (MayRun()) {
-    std::vector<InodeId> accounts;
-    for (const auto& [directory, quota] : quotas_.all()) {
-      if (!Quotas::HasLimits(quota)) accounts.push_back(directory);
-    }
-    co_await env_.Sleep(kKeptFor);
-    for (const InodeId directory : accounts) {
-      const Status removed = co_await RemoveIfIdle(directory);
-      recount_.reset();
-      if (removed) continue;
-      PICKET_LOG(env_, kInfo, "unused quota accounts stay for now: {}", removed.error().ToString());
-      break;
-    }
-  }
 }
 
 Result<bool> AccountKeeper::MayBeIdle(InodeId directory) const {
@@ -90,15 +90,15 @@ Result<bool> AccountKeeper::MayBeIdle(InodeId directory) const {
   return *path && !Trash::Contains(**path);
 }
 
-Task<Status> AccountKeeper::RemoveIfIdle(InodeId directory) {
+Task<Status> AccountKeeper::RemoveIfIdle(const TaskContext& task, InodeId directory) {
   TreeCount& count = recount_.emplace(names_, directory);
   Result<std::optional<Quotas::Tally>> below;
   while (!*below) {
     co_await env_.Sleep(kRecountPause);
-    PICKET_CO_TRY(CheckMayChange());
+    PICKET_CO_TRY(task.MayGoOn());
     const auto idle = MayBeIdle(directory);
     if (!idle) co_return Fail(idle.error());
-    if (!*idle || serving_.quiet()) co_return Status();
+    if (!*idle) co_return Status();
     below = count.Step();
     if (!below) co_return Fail(below.error());
   }
@@ -108,7 +108,7 @@ Task<Status> AccountKeeper::RemoveIfIdle(InodeId directory) {
   Batch batch;
   quotas_.RemoveAccount(&batch, directory);
   names_.retained().RequestRecount();
-  PICKET_CO_TRY(store_.Stage(std::move(batch)));
+  PICKET_CO_TRY(task.duty().Stage(std::move(batch)));
   co_return Status();
 }
 

@@ -10,41 +10,36 @@
 #include <map>
 #include <optional>
 
-#include "common/obs/background_tasks.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/metadata/namespace/quota/tree_count.h"
-#include "master/metadata/txn/serving.h"
+#include "master/metadata/tasks/task_runner.h"
 
 namespace picket {
 
 class AccountKeeper {
  public:
-  AccountKeeper(Env& env, MetaStore& store, const Serving& serving, Namespace& names)
-      : env_(env), store_(store), serving_(serving), names_(names), quotas_(names.quotas()) {}
+  AccountKeeper(Env& env, Namespace& names) : env_(env), names_(names), quotas_(names.quotas()) {}
 
-  // Runs as long as the master may change the metadata.
-  Task<> Run(BackgroundTasks::Reporter reporter = {});
+  void AddTasks(TaskRunner* tasks);
 
   static constexpr Nanos kKeptFor = 10min;  // at least, so that a command that gave up waiting can be repeated
   static constexpr size_t kCountsAtOnce = 16;
 
  private:
-  bool MayRun() const { return !store_.failed() && serving_.Check(); }
-  Status CheckMayChange() const;
-  Task<Status> AdvanceCounts();
+  Task<Status> AdvanceCounts(const TaskContext& task);
   // True if the directory no longer waits.
-  Result<bool> Advance(InodeId directory);
-  Task<> RemoveIdleAccounts();
-  Task<Status> RemoveIfIdle(InodeId directory);
+  Result<bool> Advance(const TaskContext& task, InodeId directory);
+  Task<Status> RemoveIfIdle(const TaskContext& task, InodeId directory);
   Result<bool> MayBeIdle(InodeId directory) const;
+  StepResult Count(const TaskContext& task);
+  StepResult RemoveIdleAccounts(const TaskContext& task);
 
   Env& env_;
-  MetaStore& store_;
-  const Serving& serving_;
   Namespace& names_;
   Quotas& quotas_;
   std::map<InodeId, TreeCount> counts_;
   std::optional<TreeCount> recount_;
+  std::vector<InodeId> without_limits_;  // the accounts that existed kKeptFor ago
 };
 
 }  // namespace picket

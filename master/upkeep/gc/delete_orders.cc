@@ -43,24 +43,28 @@ void DeleteOrders::Start(const Victim& victim) {
 }
 
 Task<> DeleteOrders::Run(DeleteOrders* self, Victim victim) {
-  auto deleted = co_await self->Delete(victim);
+  auto deleted = co_await self->Delete(victim, nullptr, nullptr);
   if (deleted) co_return;
   PICKET_LOG(self->env_, kInfo, "chunk {} on chunkserver {} was not deleted: {}", ToString(victim.chunk),
              ToString(victim.replica.server), deleted.error().ToString());
 }
 
-Task<Result<proto::DeleteReplicaResponse>> DeleteOrders::Send(Victim victim) {
+Task<Result<proto::DeleteReplicaResponse>> DeleteOrders::Send(Victim victim, FencedOrders* fenced, const Actor* actor) {
   // A change that is only staged may yet be taken back, by a full disk or a power cut; a deletion is not.
   if (!PICKET_MUTANT(delete_when_durable)) PICKET_CO_TRY(co_await store_.ReadBarrier());
   proto::DeleteReplicaRequest request;
   request.set_chunk(victim.chunk.value);
   request.set_version(victim.replica.version.value);
   request.set_instance(victim.replica.instance.value);
-  co_return co_await orders_.Send<proto::DeleteReplicaResponse>(
+  if (fenced != nullptr) {
+    co_return co_await fenced->Send<proto::DeleteReplicaResponse>(*actor, proto::DELETE_REPLICA, victim.replica.server,
+                                                                  victim.incarnation, std::move(request), 10s);
+  }
+  co_return co_await orders_.Transmit<proto::DeleteReplicaResponse>(
       proto::DELETE_REPLICA, victim.replica.server, victim.incarnation, orders_.NewAttempt(), std::move(request), 10s);
 }
 
-Task<Status> DeleteOrders::Delete(Victim victim) {
+Task<Status> DeleteOrders::Delete(Victim victim, FencedOrders* fenced, const Actor* actor) {
   PICKET_CO_TRY(safe_mode_.CheckDelete());
   const ServerId at = victim.replica.server;
   const std::pair key(victim.chunk, at);
@@ -70,7 +74,7 @@ Task<Status> DeleteOrders::Delete(Victim victim) {
   ++in_flight_at_[at];
   unanswered_since_.try_emplace(at, env_.Now());
   locations_.SetLeaving(victim.chunk, at, victim.replica.instance, Leaving::kOrdered);
-  auto response = co_await Send(victim);
+  auto response = co_await Send(victim, fenced, actor);
   in_flight_.erase(key);
   --in_flight_at_[at];
   if (response || response.error().code != Code::kDeadlineExceeded) {
@@ -84,7 +88,7 @@ Task<Status> DeleteOrders::Delete(Victim victim) {
   }
   // The fence's word that it is not that replica any more is final; anything else says nothing.
   const Code code = response.error().code;
-  const bool refused = code == Code::kStaleVersion || code == Code::kConflict;
+  const bool refused = code == Code::kStaleVersion || code == Code::kConflict || code == Code::kStaleLock;
   locations_.SetLeaving(victim.chunk, at, victim.replica.instance, refused ? Leaving::kNo : Leaving::kUnanswered);
   co_return Fail(response.error());
 }

@@ -20,6 +20,7 @@
 #include "master/chunks/state/location_map.h"
 #include "master/chunks/state/safe_mode.h"
 #include "master/metadata/store/meta_store.h"
+#include "master/writing/leases/fenced_orders.h"
 
 namespace picket {
 
@@ -56,8 +57,10 @@ class DeleteOrders {
   bool HasRoom(ServerId server) const;
   // Sends the order in the background, unless one is under way or its server says something else by now.
   void Start(const Victim& victim);
-  // The same, to its end. kSafeMode; kSuperseded when the server says something else by now.
-  Task<Status> Delete(Victim victim);
+  // The same for a request, to its end. kSafeMode; kSuperseded when the server says something else by now.
+  Task<Status> Delete(Victim victim, FencedOrders& orders, const Actor& actor) {
+    return Delete(victim, &orders, &actor);
+  }
 
   // Orders that are started in one turn of the executor leave together, beyond this, and share the server's syncs.
   static constexpr size_t kMaxInFlightPerServer = 8;
@@ -65,7 +68,9 @@ class DeleteOrders {
 
  private:
   static Task<> Run(DeleteOrders* self, Victim victim);
-  Task<Result<proto::DeleteReplicaResponse>> Send(Victim victim);
+  // Both pointers are null for the master's own deletions.
+  Task<Status> Delete(Victim victim, FencedOrders* fenced, const Actor* actor);
+  Task<Result<proto::DeleteReplicaResponse>> Send(Victim victim, FencedOrders* fenced, const Actor* actor);
   bool StillThere(const Victim& victim) const;
 
   Env& env_;

@@ -19,18 +19,12 @@ size_t RowsToForget(const record::Chunk& garbage) {
 
 }  // namespace
 
-Task<> GarbageCollector::Run(BackgroundTasks::Reporter reporter) {
-  for (;;) {
-    const Nanos rest = std::min(kLongestGarbagePause, kPausePerWaitingRecord * static_cast<int64_t>(fruitless_));
-    co_await env_.Sleep(std::max(options_.interval, rest));
-    while (!leases_.Sweep()) co_await env_.Sleep(Nanos(0));
-    auto ok = co_await reporter.Step(Pass());
-    if (ok) continue;
-    const bool stops = store_.failed() || !serving_.Check();
-    PICKET_LOG(env_, kWarning, "the garbage collector {}: {}", stops ? "stops" : "tries again later",
-               ok.error().ToString());
-    if (stops) co_return;
-  }
+void GarbageCollector::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = kTaskName,
+              .effect = TaskEffect::kDeletesReplicas,
+              .duty = MasterDuty::kGarbageCollection,
+              .interval = options_.interval,
+              .step = std::bind_front(&GarbageCollector::Pass, this)});
 }
 
 Mono GarbageCollector::EveryoneHeardAt() const {
@@ -56,7 +50,7 @@ bool GarbageCollector::IsGivenUp(ServerId id, const record::Chunk& garbage) cons
 bool GarbageCollector::Look(const ChunkRow& garbage, Mono heard, std::vector<Victim>* due, FirstSeen* still) const {
   const auto entry = first_seen_.find(garbage.id);
   const bool known = entry != first_seen_.end();
-  const Mono seen = known && entry->second > paused_at_ ? entry->second : env_.Now();
+  const Mono seen = known && entry->second >= resumed_ ? entry->second : env_.Now();
   const std::vector<Replica> replicas = locations_.Of(garbage.id);
   for (const Replica& replica : replicas) {
     // A version that this history did not mint is an operator's matter (D14).
@@ -73,13 +67,13 @@ bool GarbageCollector::Look(const ChunkRow& garbage, Mono heard, std::vector<Vic
   return false;
 }
 
-Task<Status> GarbageCollector::Pass() {
+StepResult GarbageCollector::Pass(const TaskContext& task) {
   ChunkId after;
   size_t looked = 0;
   bool acted = false;
-  if (!deletes_.Allowed()) paused_at_ = env_.Now();
-  while (deletes_.Allowed()) {
-    PICKET_CO_TRY(serving_.Check());
+  resumed_ = task.resumed();
+  for (;;) {
+    PICKET_CO_TRY(task.MayGoOn());
     auto rows = chunks_.Garbage(after, kStep);
     if (!rows) co_return Fail(rows.error());
     std::vector<Victim> due;
@@ -101,21 +95,21 @@ Task<Status> GarbageCollector::Pass() {
     looked += rows->size();
     acted = acted || !gone.empty() || !due.empty();
     // Before any wait: a server that reports one of them meanwhile would be left with an orphan.
-    if (!gone.empty()) PICKET_CO_TRY(co_await Forget(std::move(gone)));
+    if (!gone.empty()) PICKET_CO_TRY(co_await Forget(task, std::move(gone)));
     for (const Victim& victim : due) {
       if (!co_await deletes_.Room(victim.replica.server)) continue;
-      PICKET_CO_TRY(serving_.Check());
+      PICKET_CO_TRY(task.MayGoOn());
       deletes_.Start(victim);
     }
     if (last) break;
     after = rows->back().id;
     co_await env_.Sleep(Nanos(0));
   }
-  fruitless_ = acted ? 0 : looked;
-  co_return Status();
+  const Nanos rest = std::min(kLongestGarbagePause, kPausePerWaitingRecord * static_cast<int64_t>(acted ? 0 : looked));
+  co_return NextStep::Pause(std::max(options_.interval, rest));
 }
 
-Task<Status> GarbageCollector::Forget(std::vector<ChunkId> gone) {
+Task<Status> GarbageCollector::Forget(const TaskContext& task, std::vector<ChunkId> gone) {
   Batch batch;
   for (ChunkId id : gone) {
     chunks_.Forget(&batch, id);
@@ -125,7 +119,7 @@ Task<Status> GarbageCollector::Forget(std::vector<ChunkId> gone) {
       if (server != nullptr && !PICKET_MUTANT(given_up_reports)) server->must_report = true;
     }
   }
-  auto committed = co_await store_.CommitPaced(std::move(batch));
+  auto committed = co_await task.duty().CommitPaced(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   co_return Status();
 }

@@ -14,19 +14,19 @@
 #include <vector>
 
 #include "common/env/env.h"
-#include "common/obs/background_tasks.h"
-#include "master/chunks/servers/lease_table.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/chunks/state/chunk_table.h"
 #include "master/chunks/state/chunk_view.h"
 #include "master/chunks/state/location_map.h"
-#include "master/metadata/txn/serving.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/upkeep/gc/delete_orders.h"
 
 namespace picket {
 
 class GarbageCollector {
  public:
+  static constexpr const char* kTaskName = "garbage collection";
+
   struct Options {
     Nanos interval = 2s;
     // A chunk is garbage for at least that long before its record goes: more than a create order and two
@@ -36,8 +36,7 @@ class GarbageCollector {
     Nanos dead_after = 60s;
   };
   GarbageCollector(Env& env, MetaStore& store, ChunkTable& chunks, ServerTable& servers, LocationMap& locations,
-                   const ChunkView& view, LeaseTable& leases, DeleteOrders& deletes, const Serving& serving,
-                   Options options)
+                   const ChunkView& view, DeleteOrders& deletes, Options options)
       : env_(env),
         activated_(env.Now()),
         store_(store),
@@ -45,15 +44,12 @@ class GarbageCollector {
         servers_(servers),
         locations_(locations),
         view_(view),
-        leases_(leases),
         deletes_(deletes),
-        serving_(serving),
         options_(options) {}
 
-  // Runs as long as the master may delete.
-  Task<> Run(BackgroundTasks::Reporter reporter = {});
+  void AddTasks(TaskRunner* tasks);
   // One pass over the garbage: orders what is due, forgets what is gone.
-  Task<Status> Pass();
+  StepResult Pass(const TaskContext& task);
 
   static constexpr size_t kStep = 256;               // garbage chunks looked at between two turns
   static constexpr size_t kMaxRemembered = 500'000;  // the settle time of others begins when there is room
@@ -67,7 +63,7 @@ class GarbageCollector {
   bool IsGivenUp(ServerId server, const record::Chunk& garbage) const;
   // The oldest last contact with a server that is not dead. Mono::min() if one has not reported, or none is registered.
   Mono EveryoneHeardAt() const;
-  Task<Status> Forget(std::vector<ChunkId> gone);
+  Task<Status> Forget(const TaskContext& task, std::vector<ChunkId> gone);
 
   Env& env_;
   const Mono activated_;
@@ -76,13 +72,10 @@ class GarbageCollector {
   ServerTable& servers_;
   LocationMap& locations_;
   const ChunkView& view_;
-  LeaseTable& leases_;
   DeleteOrders& deletes_;
-  const Serving& serving_;
   const Options options_;
   FirstSeen first_seen_;  // of the garbage there is
-  Mono paused_at_;        // by safe mode, last: what was seen before counts as not seen
-  size_t fruitless_ = 0;  // the records of the last pass, if it could do nothing about any
+  Mono resumed_;          // after the last pause: what was seen before counts as not seen
 };
 
 }  // namespace picket

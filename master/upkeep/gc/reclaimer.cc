@@ -8,7 +8,6 @@
 namespace picket {
 namespace {
 constexpr Nanos kPauseAfterError = 10s;
-constexpr Nanos kQuietPause = 1s;
 constexpr Nanos kClockCheck = 1min;  // the wall clock may jump
 // Deletions that follow each other are taken apart together: a look at the queue passes all that was deleted from it
 // lately, since LevelDB keeps that for a while, and each step is a sync.
@@ -40,43 +39,37 @@ Status ReadChildren(const Namespace& names, InodeId directory, std::string after
 
 }  // namespace
 
-Task<> Reclaimer::Run(BackgroundTasks::Reporter reporter, BackgroundTasks::Reporter trimmer_reporter,
-                      BackgroundTasks::Reporter keeper_reporter) {
-  env_.Spawn(trimmer_.Run(trimmer_reporter));
-  env_.Spawn(accounts_.Run(keeper_reporter));
-  resumed_ = env_.Now();
-  co_await store_.AwaitCompaction();  // as a standby, it has applied removals without waiting
-  while (!store_.failed() && serving_.Check()) {
-    if (serving_.quiet()) {
-      co_await env_.Sleep(kQuietPause);
-      resumed_ = env_.Now();
-      continue;
-    }
-    const auto next_expiry = QueueExpired();
-    if (!next_expiry) reporter.End(&next_expiry.error());
-    Result<bool> stepped = next_expiry ? co_await reporter.Step(Step()) : Fail(next_expiry.error());
-    if (!stepped) {
-      PICKET_LOG(env_, kWarning, "reclaiming deleted files: {}", stepped.error().ToString());
-      co_await env_.Sleep(kPauseAfterError);
-    } else if (!*stepped) {
-      // Nothing ran between the look at the queue and here, so no addition is missed.
-      if (*next_expiry) {
-        co_await purge_.added().WaitFor(std::min(**next_expiry, kClockCheck));
-      } else {
-        co_await purge_.added().Wait();
-      }
-      co_await env_.Sleep(kGatherFor);
-    } else if (caught_up_) {
-      co_await env_.Sleep(kGatherFor);  // else each deletion that came during the commit would get a step of its own
-    }
-  }
+void Reclaimer::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the purge of deleted files",
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kPurge,
+              .signal = &purge_.added(),
+              .starts_at_once = true,
+              .retry = kPauseAfterError,
+              .step = std::bind_front(&Reclaimer::Advance, this),
+              .backlog = [this] { return MeasureBacklog(); }});
 }
 
-Result<std::optional<Nanos>> Reclaimer::QueueExpired() {
-  PICKET_TRY(store_.CheckWritable());
+StepResult Reclaimer::Advance(const TaskContext& task) {
+  if (!std::exchange(started_, true)) {
+    co_await store_.AwaitCompaction();  // as a standby, it has applied removals without waiting
+    PICKET_CO_TRY(task.MayGoOn());
+  }
+  if (std::exchange(idle_, false)) co_return NextStep::Pause(kGatherFor);
+  const auto next_expiry = QueueExpired(task);
+  if (!next_expiry) co_return Fail(next_expiry.error());
+  const auto stepped = co_await Step(task.duty());
+  if (!stepped) co_return Fail(stepped.error());
+  // Without the pause, each deletion that came during the commit would get a step of its own.
+  if (*stepped) co_return caught_up_ ? NextStep::Pause(kGatherFor) : NextStep::More();
+  idle_ = true;
+  co_return *next_expiry ? NextStep::Idle(std::min(**next_expiry, kClockCheck)) : NextStep::Idle();
+}
+
+Result<std::optional<Nanos>> Reclaimer::QueueExpired(const TaskContext& task) {
   const bool all = purge_.TakeGraceEnded();
   // Until then, no report of a reader could prolong a grace.
-  if (const Nanos left = resumed_ + purge_.report_wait() - env_.Now(); left > 0s && !all) return left;
+  if (const Nanos left = task.resumed() + purge_.report_wait() - env_.Now(); left > 0s && !all) return left;
   auto rows = store_.Scan(keys::kGrace, grace_after_, kMaxPartsPerStep);
   if (rows && rows->empty() && !std::exchange(grace_after_, "").empty()) rows = store_.Scan(keys::kGrace, "", kMaxPartsPerStep);
   if (!rows) return Fail(rows.error());
@@ -109,12 +102,11 @@ Result<std::optional<Nanos>> Reclaimer::QueueExpired() {
   // Only a full step leaves a hint, so that no row stays behind it when the clock has been set back.
   grace_after_ = expired.size() == kMaxPartsPerStep ? rows->back().key : "";
   for (Entry& file : expired) purge_.AddUnreadable(&batch, std::move(file));
-  if (!batch.empty()) PICKET_TRY(store_.Stage(std::move(batch)));
+  if (!batch.empty()) PICKET_TRY(task.duty().Stage(std::move(batch)));
   return next;
 }
 
-Task<Result<bool>> Reclaimer::Step() {
-  PICKET_CO_TRY(store_.CheckWritable());
+Task<Result<bool>> Reclaimer::Step(DutyHandle duty) {
   auto queued = store_.Scan(keys::kPurge, queue_after_, kMaxPartsPerStep);
   if (queued && queued->size() < kMaxPartsPerStep && !queue_after_.empty()) {
     queue_after_.clear();
@@ -144,7 +136,7 @@ Task<Result<bool>> Reclaimer::Step() {
   caught_up_ = left > 0 && queued->size() < kMaxPartsPerStep &&
                std::ranges::all_of(parts, [](const Part& part) { return part.children.empty(); });
   for (Part& part : parts) Take(&batch, std::move(part));
-  auto committed = co_await store_.CommitPaced(std::move(batch));
+  auto committed = co_await duty.CommitPaced(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   ++steps_;
   co_return true;

@@ -5,12 +5,9 @@
 
 #include <vector>
 
-#include "common/obs/background_tasks.h"
 #include "master/chunks/state/chunk_table.h"
 #include "master/metadata/namespace/namespace.h"
-#include "master/metadata/txn/serving.h"
-#include "master/upkeep/gc/account_keeper.h"
-#include "master/upkeep/gc/trash_trimmer.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/writing/files/purge_queue.h"
 #include "master/writing/files/session_table.h"
 
@@ -18,24 +15,12 @@ namespace picket {
 
 class Reclaimer {
  public:
-  Reclaimer(Env& env, MetaStore& store, const Serving& serving, Namespace& names, SessionTable& sessions,
-            PurgeQueue& purge, ChunkTable& chunks)
-      : env_(env),
-        store_(store),
-        serving_(serving),
-        names_(names),
-        sessions_(sessions),
-        purge_(purge),
-        chunks_(chunks),
-        trimmer_(env, store, serving, names, purge),
-        accounts_(env, store, serving, names) {}
+  Reclaimer(Env& env, MetaStore& store, Namespace& names, SessionTable& sessions, PurgeQueue& purge, ChunkTable& chunks)
+      : env_(env), store_(store), names_(names), sessions_(sessions), purge_(purge), chunks_(chunks) {}
 
-  // Runs as long as the master may delete and its store is well, and so do the TrashTrimmer and the AccountKeeper
-  // that it starts.
-  Task<> Run(BackgroundTasks::Reporter reporter = {}, BackgroundTasks::Reporter trimmer_reporter = {},
-             BackgroundTasks::Reporter keeper_reporter = {});
+  void AddTasks(TaskRunner* tasks);
   // One step; false when the queue is empty. Durable on return.
-  Task<Result<bool>> Step();
+  Task<Result<bool>> Step(DutyHandle duty);
   // What is queued, or should be by now. It is behind when that is a whole step or more.
   Result<BackgroundTasks::Backlog> MeasureBacklog() const;
 
@@ -54,20 +39,18 @@ class Reclaimer {
     bool last = false;  // nothing is left of it
   };
   // Queues files whose grace is over. Returns the time until the next one is, if any waits.
-  Result<std::optional<Nanos>> QueueExpired();
+  Result<std::optional<Nanos>> QueueExpired(const TaskContext& task);
   Result<Part> Read(Entry entry, size_t limit) const;
   void MoveHints(const Part& part);
   void Take(Batch* batch, Part part);
+  StepResult Advance(const TaskContext& task);
 
   Env& env_;
   MetaStore& store_;
-  const Serving& serving_;
   Namespace& names_;
   SessionTable& sessions_;
   PurgeQueue& purge_;
   ChunkTable& chunks_;
-  TrashTrimmer trimmer_;
-  AccountKeeper accounts_;
   // Where the last step ended. A look from the beginning passes every row that was removed lately; one is taken before
   // anything is called empty, so these are hints only.
   std::string queue_after_;
@@ -76,9 +59,10 @@ class Reclaimer {
   std::string child_after_;
   InodeId file_;
   uint64_t next_index_ = 0;
-  Mono resumed_;            // when it began, or last waited for the master to take changes
   bool caught_up_ = false;  // the last step took all that there was
   uint64_t steps_ = 0;      // that were committed
+  bool started_ = false;
+  bool idle_ = false;  // the last step found the queue empty
 };
 
 }  // namespace picket

@@ -10,32 +10,29 @@ namespace picket {
 namespace {
 
 constexpr Nanos kPauseAfterError = 10s;
-constexpr Nanos kQuietPause = 1s;
 constexpr Nanos kLongSweep = 1min;
 
 }  // namespace
 
-Task<> SnapshotSweeper::Run(BackgroundTasks::Reporter reporter) {
-  reporter_ = reporter;
-  while (!store_.failed() && serving_.Check()) {
-    if (serving_.quiet()) {
-      co_await env_.Sleep(kQuietPause);
-      continue;
-    }
-    auto swept = co_await reporter.Step(Sweep());
-    if (!swept) {
-      PICKET_LOG(env_, kWarning, "giving back what removed snapshots kept: {}", swept.error().ToString());
-      co_await env_.Sleep(kPauseAfterError);
-    } else if (displaced_.busy()) {
-      co_await env_.Sleep(Nanos(0));
-    } else if (!*swept) {
-      // Nothing ran between the look at the mark and here, so no removal is missed.
-      co_await snapshots_.sweep_due().Wait();
-    }
-  }
+void SnapshotSweeper::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = kTaskName,
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kSnapshots,
+              .signal = &snapshots_.sweep_due(),
+              .starts_at_once = true,
+              .retry = kPauseAfterError,
+              .step = std::bind_front(&SnapshotSweeper::Advance, this),
+              .backlog = [this] { return MeasureBacklog(); }});
 }
 
-Task<Result<bool>> SnapshotSweeper::Sweep() {
+StepResult SnapshotSweeper::Advance(const TaskContext& task) {
+  const auto swept = co_await Sweep(task);
+  if (!swept) co_return Fail(swept.error());
+  if (displaced_.busy()) co_return NextStep::Pause(0ns);
+  co_return *swept ? NextStep::More() : NextStep::Idle();
+}
+
+Task<Result<bool>> SnapshotSweeper::Sweep(const TaskContext& task) {
   PICKET_CO_TRY(displaced_.Step());
   const std::string mark = keys::Counter(keys::kSnapshotSweep);
   auto asked = store_.Get(mark);
@@ -45,12 +42,12 @@ Task<Result<bool>> SnapshotSweeper::Sweep() {
   pass_began_ = env_.Now();
   std::string after;
   for (bool more = true; more;) {
-    PICKET_CO_TRY(serving_.Check());
-    auto stepped = co_await Step(&after);
+    PICKET_CO_TRY(task.MayGoOn());
+    auto stepped = co_await Step(task, &after);
     if (!stepped) co_return Fail(stepped.error());
     more = *stepped;
     ++steps_;
-    reporter_.NoteProgress();
+    task.NoteProgress();
     PICKET_CO_TRY(displaced_.Step());
     co_await env_.Sleep(Nanos(0));
   }
@@ -60,7 +57,7 @@ Task<Result<bool>> SnapshotSweeper::Sweep() {
   if (*now != *asked) co_return true;  // another one has been removed since: once more
   Batch batch;
   batch.Remove(mark);
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await task.duty().Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   co_return true;
 }
@@ -100,8 +97,7 @@ Status SnapshotSweeper::ReviewKeptChunk(Batch* batch, std::string_view image_key
   return {};
 }
 
-Task<Result<bool>> SnapshotSweeper::Step(std::string* after) {
-  PICKET_CO_TRY(store_.CheckWritable());
+Task<Result<bool>> SnapshotSweeper::Step(const TaskContext& task, std::string* after) {
   // From here to Stage without a wait.
   const size_t step = snapshots_.StepSize(kStep);
   auto images = store_.Scan(keys::kImages, *after, step);
@@ -156,7 +152,7 @@ Task<Result<bool>> SnapshotSweeper::Step(std::string* after) {
     retained_.FinishRecount(&batch);
   }
   if (!batch.empty()) {
-    auto committed = co_await store_.CommitPaced(std::move(batch));
+    auto committed = co_await task.duty().CommitPaced(std::move(batch));
     if (!committed) co_return Fail(committed.error());
   }
   co_return more;

@@ -11,21 +11,21 @@
 #pragma once
 
 #include "common/env/env.h"
-#include "common/obs/background_tasks.h"
 #include "master/chunks/state/chunk_table.h"
 #include "master/metadata/namespace/namespace.h"
-#include "master/metadata/txn/serving.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/writing/files/goal_changes.h"
 
 namespace picket {
 
 class SnapshotSweeper {
  public:
-  SnapshotSweeper(Env& env, MetaStore& store, const Serving& serving, Namespace& names, ChunkTable& chunks,
-                  GoalChanges& goals, Attention& attention)
+  static constexpr const char* kTaskName = "the snapshot sweep";
+
+  SnapshotSweeper(Env& env, MetaStore& store, Namespace& names, ChunkTable& chunks, GoalChanges& goals,
+                  Attention& attention)
       : env_(env),
         store_(store),
-        serving_(serving),
         snapshots_(names.snapshots()),
         retained_(names.retained()),
         displaced_(names.quotas().displaced()),
@@ -33,10 +33,9 @@ class SnapshotSweeper {
         goals_(goals),
         attention_(attention) {}
 
-  // Runs as long as the master may delete and its store is well.
-  Task<> Run(BackgroundTasks::Reporter reporter = {});
+  void AddTasks(TaskRunner* tasks);
   // Looks at every image, if a snapshot has been removed or a recount is due; false otherwise. Durable on return.
-  Task<Result<bool>> Sweep();
+  Task<Result<bool>> Sweep(const TaskContext& task);
   // The pass that is due or under way. It is behind while one pass takes long.
   Result<BackgroundTasks::Backlog> MeasureBacklog() const;
 
@@ -45,22 +44,21 @@ class SnapshotSweeper {
  private:
   // One page of them behind `after`, which moves on; false: it was the last one. The images of one row are
   // never split between pages.
-  Task<Result<bool>> Step(std::string* after);
+  Task<Result<bool>> Step(const TaskContext& task, std::string* after);
   // Has the file's chunks examined again, if this image of its inode has a higher factor than the file.
   Status ReviewFile(Batch* batch, InodeId file, const record::Row& image);
   // Lowers a chunk that only this image names to the highest factor of the snapshots that still show it.
   Status ReviewKeptChunk(Batch* batch, std::string_view image_key, ChunkId id, uint64_t from);
+  StepResult Advance(const TaskContext& task);
 
   Env& env_;
   MetaStore& store_;
-  const Serving& serving_;
   Snapshots& snapshots_;
   RetainedUsage& retained_;
   DisplacedUsage& displaced_;
   ChunkTable& chunks_;
   GoalChanges& goals_;
   Attention& attention_;
-  BackgroundTasks::Reporter reporter_;
   Mono pass_began_;     // the latest one
   uint64_t steps_ = 0;  // that have succeeded
 };

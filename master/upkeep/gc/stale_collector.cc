@@ -7,26 +7,21 @@
 
 namespace picket {
 
-Task<> StaleCollector::Run(BackgroundTasks::Reporter reporter) {
-  for (;;) {
-    co_await env_.Sleep(options_.interval);
-    auto ok = co_await reporter.Step(Pass());
-    if (ok) continue;
-    const bool stops = store_.failed() || !serving_.Check();
-    PICKET_LOG(env_, kWarning, "collecting stale replicas {}: {}", stops ? "stops" : "is tried again later",
-               ok.error().ToString());
-    if (stops) co_return;
-  }
+void StaleCollector::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "stale replica collection",
+              .effect = TaskEffect::kDeletesReplicas,
+              .interval = options_.interval,
+              .step = [this](const TaskContext& task) { return IdleAfter(Pass(task)); }});
 }
 
-Task<Status> StaleCollector::Pass() {
+Task<Status> StaleCollector::Pass(const TaskContext& task) {
   std::set<ChunkId> ordered;
   ChunkId unused;
-  PICKET_CO_TRY(co_await Walk([this](ChunkId) { return TakeOrphans(); }, &unused, &ordered));
-  PICKET_CO_TRY(co_await Walk([this](ChunkId after) { return NextSuspects(after); }, &suspects_after_, &ordered));
-  PICKET_CO_TRY(co_await Walk([this](ChunkId after) { return locations_.NextIrregular(after, kStep); },
-                              &irregular_after_, &ordered));
-  co_return co_await Walk([this](ChunkId after) { return locations_.Next(after, kStep); }, &after_, &ordered);
+  PICKET_CO_TRY(co_await Walk(task, [this](ChunkId) { return TakeOrphans(); }, &unused, &ordered));
+  PICKET_CO_TRY(co_await Walk(task, [this](ChunkId after) { return NextSuspects(after); }, &suspects_after_, &ordered));
+  PICKET_CO_TRY(co_await Walk(
+      task, [this](ChunkId after) { return locations_.NextIrregular(after, kStep); }, &irregular_after_, &ordered));
+  co_return co_await Walk(task, [this](ChunkId after) { return locations_.Next(after, kStep); }, &after_, &ordered);
 }
 
 std::vector<ChunkId> StaleCollector::TakeOrphans() {
@@ -43,11 +38,11 @@ std::vector<ChunkId> StaleCollector::NextSuspects(ChunkId after) const {
   return chunks;
 }
 
-Task<Status> StaleCollector::Walk(std::function<std::vector<ChunkId>(ChunkId)> next, ChunkId* after,
-                                  std::set<ChunkId>* ordered) {
+Task<Status> StaleCollector::Walk(const TaskContext& task, std::function<std::vector<ChunkId>(ChunkId)> next,
+                                  ChunkId* after, std::set<ChunkId>* ordered) {
   Nanos fruitless{};
-  for (size_t looked = 0; looked < kMaxPerPass && fruitless < kFruitlessTime && deletes_.Allowed(); looked += kStep) {
-    PICKET_CO_TRY(serving_.Check());
+  for (size_t looked = 0; looked < kMaxPerPass && fruitless < kFruitlessTime; looked += kStep) {
+    PICKET_CO_TRY(task.MayGoOn());
     const Mono begun = env_.Now();
     const std::vector<ChunkId> chunks = next(*after);
     const bool last = chunks.size() < kStep;
@@ -61,7 +56,7 @@ Task<Status> StaleCollector::Walk(std::function<std::vector<ChunkId>(ChunkId)> n
     for (const Victim& victim : due) {
       ordered->insert(victim.chunk);
       if (!co_await deletes_.Room(victim.replica.server)) continue;
-      PICKET_CO_TRY(serving_.Check());
+      PICKET_CO_TRY(task.MayGoOn());
       auto record = chunks_.Get(victim.chunk);
       if (!record) co_return Fail(record.error());
       if (!MayGo(victim.chunk, *record ? &**record : nullptr, victim.replica)) continue;

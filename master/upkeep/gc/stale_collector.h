@@ -21,11 +21,10 @@
 #include <vector>
 
 #include "common/env/env.h"
-#include "common/obs/background_tasks.h"
 #include "master/chunks/state/chunk_table.h"
 #include "master/chunks/state/chunk_view.h"
 #include "master/chunks/state/location_map.h"
-#include "master/metadata/txn/serving.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/upkeep/gc/delete_orders.h"
 #include "master/writing/files/session_table.h"
 #include "master/writing/write/reserved_chunks.h"
@@ -39,26 +38,22 @@ class StaleCollector {
     Nanos settle = 60s;
     Nanos orphan_grace = 1h;
   };
-  StaleCollector(Env& env, MetaStore& store, ChunkTable& chunks, SessionTable& sessions, const ChunkView& view,
-                 LocationMap& locations, const ReservedChunks& reserved, DeleteOrders& deletes, const Serving& serving,
-                 Options options)
+  StaleCollector(Env& env, ChunkTable& chunks, SessionTable& sessions, const ChunkView& view, LocationMap& locations,
+                 const ReservedChunks& reserved, DeleteOrders& deletes, Options options)
       : env_(env),
-        store_(store),
         chunks_(chunks),
         sessions_(sessions),
         view_(view),
         locations_(locations),
         reserved_(reserved),
         deletes_(deletes),
-        serving_(serving),
         options_(options) {}
 
-  // Runs as long as the master may delete.
-  Task<> Run(BackgroundTasks::Reporter reporter = {});
+  void AddTasks(TaskRunner* tasks);
   // Looks at the orphans that repair has met, at the known suspects, at chunks whose replicas differ, and at all.
   // Each of these walks goes on from where it ended before, for at most kMaxPerPass chunks, or until steps that found
   // nothing have taken kFruitlessTime.
-  Task<Status> Pass();
+  Task<Status> Pass(const TaskContext& task);
 
   static constexpr size_t kStep = 256;             // chunks looked at between two turns
   static constexpr size_t kMaxPerPass = 100'000;
@@ -78,7 +73,8 @@ class StaleCollector {
   // What it would be worth if no order were under way.
   Worth Judge(ChunkId chunk, const record::Chunk* record, Replica replica) const;
   // `next` returns up to kStep chunks above the given one. `ordered`: the chunks that this pass has dealt with.
-  Task<Status> Walk(std::function<std::vector<ChunkId>(ChunkId)> next, ChunkId* after, std::set<ChunkId>* ordered);
+  Task<Status> Walk(const TaskContext& task, std::function<std::vector<ChunkId>(ChunkId)> next, ChunkId* after,
+                    std::set<ChunkId>* ordered);
   std::vector<ChunkId> TakeOrphans();
   std::vector<ChunkId> NextSuspects(ChunkId after) const;
   // Suspects that cannot be deleted get only half of the table, so that they never keep the others out.
@@ -90,14 +86,12 @@ class StaleCollector {
   bool EnoughWithout(ChunkId chunk, const record::Chunk& record) const;
 
   Env& env_;
-  MetaStore& store_;
   ChunkTable& chunks_;
   SessionTable& sessions_;
   const ChunkView& view_;
   LocationMap& locations_;
   const ReservedChunks& reserved_;
   DeleteOrders& deletes_;
-  const Serving& serving_;
   const Options options_;
   // Where the walks go on.
   ChunkId suspects_after_;

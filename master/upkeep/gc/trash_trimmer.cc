@@ -17,37 +17,33 @@ constexpr size_t kTreesPerSync = 256;
 
 }  // namespace
 
-Task<> TrashTrimmer::Run(BackgroundTasks::Reporter reporter) {
-  while (!store_.failed() && serving_.Check()) {
-    for (const InodeId quota : quotas_.TakeGrown()) grown_.try_emplace(quota, env_.Now());
-    if (grown_.empty() && quotas_.unreleased().empty() && (scanned_ || quotas_.all().empty())) {
-      reporter.End(nullptr);
-      co_await quotas_.trash_due().Wait();
-      continue;
-    }
-    const Status passed = serving_.quiet() ? Status() : co_await reporter.Step(Pass());
-    with_trash_.clear();
-    pacer_.Reset();
-    if (!passed) {
-      PICKET_LOG(env_, kWarning, "trimming the trash: {}", passed.error().ToString());
-      scanned_ = false;
-    }
-    co_await env_.Sleep(passed ? kTrimPause : kTrimRetry);
-  }
+void TrashTrimmer::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "trash trimming",
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kTrashExpiry,
+              .signal = &quotas_.trash_due(),
+              .starts_at_once = true,
+              .retry = kTrimRetry,
+              .step = std::bind_front(&TrashTrimmer::Step, this)});
 }
 
-Status TrashTrimmer::CheckMayChange() const {
-  PICKET_TRY(serving_.Check());
-  if (serving_.quiet()) return Fail(Code::kUnavailable, "the master has paused its background work");
-  return store_.CheckWritable();
+StepResult TrashTrimmer::Step(const TaskContext& task) {
+  for (const InodeId quota : quotas_.TakeGrown()) grown_.try_emplace(quota, env_.Now());
+  if (grown_.empty() && quotas_.unreleased().empty() && (scanned_ || quotas_.all().empty())) co_return NextStep::Idle();
+  const Status passed = co_await Pass(task);
+  with_trash_.clear();
+  pacer_.Reset();
+  if (passed) co_return NextStep::Pause(kTrimPause);
+  scanned_ = false;
+  co_return Fail(passed.error());
 }
 
-Task<Status> TrashTrimmer::Pass() {
+Task<Status> TrashTrimmer::Pass(const TaskContext& task) {
   if (!std::exchange(scanned_, true)) {
-    PICKET_CO_TRY(co_await ReleaseAll(keys::kTrash));
-    PICKET_CO_TRY(co_await ReleaseAll(keys::kOwnTrash));
+    PICKET_CO_TRY(co_await ReleaseAll(task, keys::kTrash));
+    PICKET_CO_TRY(co_await ReleaseAll(task, keys::kOwnTrash));
   }
-  for (const InodeId tree : std::set(quotas_.unreleased())) PICKET_CO_TRY(co_await Release(tree));
+  for (const InodeId tree : std::set(quotas_.unreleased())) PICKET_CO_TRY(co_await Release(task, tree));
   // Inner quotas first: what they give up makes room in the outer ones too.
   std::multimap<size_t, InodeId, std::greater<>> by_depth;
   for (const auto& [quota, since] : grown_) {
@@ -58,29 +54,29 @@ Task<Status> TrashTrimmer::Pass() {
   }
   for (const auto& [depth, quota] : by_depth) {
     co_await pacer_.Pace();
-    PICKET_CO_TRY(co_await Trim(quota));
+    PICKET_CO_TRY(co_await Trim(task, quota));
   }
   co_return co_await store_.ReadBarrier();
 }
 
-Task<Status> TrashTrimmer::ReleaseAll(std::string_view index) {
+Task<Status> TrashTrimmer::ReleaseAll(const TaskContext& task, std::string_view index) {
   for (std::string after;;) {
     const auto rows = store_.Scan(index, after, kTreesPerSync);
     if (!rows) co_return Fail(rows.error());
     if (rows->empty()) co_return Status();
-    for (const MetaRow& row : *rows) PICKET_CO_TRY(co_await Release(InodeId(keys::LastNumber(row.key))));
+    for (const MetaRow& row : *rows) PICKET_CO_TRY(co_await Release(task, InodeId(keys::LastNumber(row.key))));
     after = rows->back().key;
     PICKET_CO_TRY(co_await store_.ReadBarrier());
   }
 }
 
-Task<Status> TrashTrimmer::Release(InodeId tree) {
+Task<Status> TrashTrimmer::Release(const TaskContext& task, InodeId tree) {
   co_await env_.Sleep(Nanos(0));
   auto entry = names_.Get(tree);
   if (!entry) co_return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
   PICKET_CO_TRY(quotas_.CanLeaveTrash(*entry));  // asks for the account long before a purge needs it
   if (!entry->inode.trashed() || entry->inode.released()) co_return Status();
-  PICKET_CO_TRY(CheckMayChange());
+  PICKET_CO_TRY(task.MayGoOn());
   const bool counts = entry->inode.charged() != 0 || quotas_.all().contains(kRootInode);
   if (counts && entry->is_directory() && !quotas_.all().contains(tree)) {
     const auto content = quotas_.BelowOrAsk(tree);
@@ -93,7 +89,7 @@ Task<Status> TrashTrimmer::Release(InodeId tree) {
   Batch batch;
   entry->inode.set_released(true);
   names_.PutUnchanged(&batch, *entry);
-  PICKET_CO_TRY(store_.Stage(std::move(batch)));
+  PICKET_CO_TRY(task.duty().Stage(std::move(batch)));
   co_return Status();
 }
 
@@ -141,7 +137,7 @@ Status TrashTrimmer::AddOldest(InodeId charged, std::set<Oldest>* oldest) const 
   });
 }
 
-Status TrashTrimmer::DeleteFirst(InodeId quota, std::set<Oldest>* oldest) {
+Status TrashTrimmer::DeleteFirst(const TaskContext& task, InodeId quota, std::set<Oldest>* oldest) {
   const Oldest first = oldest->extract(oldest->begin()).value();
   const auto [trashed_at, tree, charged] = first;
   const auto chain = quotas_.ChainOf(charged);
@@ -151,7 +147,7 @@ Status TrashTrimmer::DeleteFirst(InodeId quota, std::set<Oldest>* oldest) {
   if (oldest->erase(first) == 0) return {};  // it was restored, or has expired
   auto entry = names_.Get(tree);
   if (!entry) return Fail(entry.error());
-  PICKET_TRY(CheckMayChange());
+  PICKET_TRY(task.MayGoOn());
   const auto ready = quotas_.CanLeaveTrash(*entry);
   if (!ready) return Fail(ready.error());
   if (!*ready) {
@@ -161,11 +157,11 @@ Status TrashTrimmer::DeleteFirst(InodeId quota, std::set<Oldest>* oldest) {
   Batch batch;
   PICKET_TRY(NoteEventOf(names_, &batch, EventKind::kDelete, *entry));
   purge_.Add(&batch, std::move(*entry), "it was deleted, and left the trash because its quota needed the room");
-  PICKET_TRY(store_.Stage(std::move(batch)));
+  PICKET_TRY(task.duty().Stage(std::move(batch)));
   return AddOldest(charged, oldest);
 }
 
-Task<Status> TrashTrimmer::Trim(InodeId quota) {
+Task<Status> TrashTrimmer::Trim(const TaskContext& task, InodeId quota) {
   std::set<Oldest> oldest;
   for (size_t round = 0; quotas_.all().contains(quota) && !PICKET_MUTANT(trash_gives_way); ++round) {
     const auto overfull = IsOverfull(quota);
@@ -182,7 +178,7 @@ Task<Status> TrashTrimmer::Trim(InodeId quota) {
       if (oldest.empty()) break;
       continue;
     }
-    PICKET_CO_TRY(DeleteFirst(quota, &oldest));
+    PICKET_CO_TRY(DeleteFirst(task, quota, &oldest));
     co_await env_.Sleep(Nanos(0));
   }
   grown_.erase(quota);

@@ -14,20 +14,18 @@
 #include <vector>
 
 #include "common/env/step_pacer.h"
-#include "common/obs/background_tasks.h"
 #include "master/metadata/namespace/namespace.h"
-#include "master/metadata/txn/serving.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/writing/files/purge_queue.h"
 
 namespace picket {
 
 class TrashTrimmer {
  public:
-  TrashTrimmer(Env& env, MetaStore& store, const Serving& serving, Namespace& names, PurgeQueue& purge)
-      : env_(env), store_(store), serving_(serving), names_(names), quotas_(names.quotas()), purge_(purge) {}
+  TrashTrimmer(Env& env, MetaStore& store, Namespace& names, PurgeQueue& purge)
+      : env_(env), store_(store), names_(names), quotas_(names.quotas()), purge_(purge) {}
 
-  // Runs as long as the master may delete and its store is well.
-  Task<> Run(BackgroundTasks::Reporter reporter = {});
+  void AddTasks(TaskRunner* tasks);
 
  private:
   static constexpr uint64_t kQuotasPerStep = 128;
@@ -35,22 +33,21 @@ class TrashTrimmer {
   // The oldest tree that is charged to a quota: when it was trashed, its inode, and that quota.
   using Oldest = std::tuple<uint64_t, InodeId, InodeId>;
 
-  Status CheckMayChange() const;
-  Task<Status> Pass();
-  Task<Status> ReleaseAll(std::string_view index);
-  Task<Status> Release(InodeId tree);
-  Task<Status> Trim(InodeId quota);
+  Task<Status> Pass(const TaskContext& task);
+  Task<Status> ReleaseAll(const TaskContext& task, std::string_view index);
+  Task<Status> Release(const TaskContext& task, InodeId tree);
+  Task<Status> Trim(const TaskContext& task, InodeId quota);
   Result<bool> IsOverfull(InodeId quota) const;
   Task<Status> FindQuotasWithTrash();
   // Adds one for the quota and for each below it. They may be outdated on return.
   Task<Status> FindOldest(InodeId quota, std::set<Oldest>* oldest);
   Status AddOldest(InodeId charged, std::set<Oldest>* oldest) const;
   // Deletes the first tree, unless it has left the quota's trash since, and puts the next one in its place.
-  Status DeleteFirst(InodeId quota, std::set<Oldest>* oldest);
+  Status DeleteFirst(const TaskContext& task, InodeId quota, std::set<Oldest>* oldest);
+  StepResult Step(const TaskContext& task);
 
   Env& env_;
   MetaStore& store_;
-  const Serving& serving_;
   Namespace& names_;
   Quotas& quotas_;
   PurgeQueue& purge_;

@@ -32,7 +32,6 @@ void Balancer::Register(RpcServer* server) {
 std::string Balancer::Obstacle() const {
   const std::string repair = repairer_.State();
   if (repair != "running") return repair;
-  if (options_.may_delete && !options_.may_delete()) return "safe mode";
   size_t waiting = 0;
   for (size_t i = 0; i < kRepairPriorities; ++i) waiting += repairer_.queue().waiting(static_cast<RepairPriority>(i));
   return waiting > 0 ? fmt::format("{} under-replicated chunks have priority", waiting) : "";
@@ -185,16 +184,20 @@ Task<Result<bool>> Balancer::BeginMoves() {
   co_return more;
 }
 
-Task<> Balancer::Run() {
-  for (;;) {
-    co_await env_.Sleep(options_.tick);
-    if (store_.failed() || !serving_.Check()) co_return;
-    FollowMoves();
-    if (!Wanted() || !Obstacle().empty()) continue;
-    auto begun = co_await BeginMoves();
-    if (!begun) PICKET_LOG(env_, kWarning, "balancing is tried again later: {}", begun.error().ToString());
-    stuck_ = begun && !*begun;
-  }
+void Balancer::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "balancing",
+              .effect = TaskEffect::kCopiesReplicas,
+              .interval = options_.tick,
+              .step = [this](const TaskContext&) { return Step(); }});
+}
+
+StepResult Balancer::Step() {
+  FollowMoves();
+  if (!Wanted() || !Obstacle().empty()) co_return NextStep::Idle();
+  const auto begun = co_await BeginMoves();
+  stuck_ = begun && !*begun;
+  PICKET_CO_TRY(begun);
+  co_return NextStep::Idle();
 }
 
 // ---- who asks --------------------------------------------------------------------------------------

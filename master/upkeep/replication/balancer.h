@@ -16,6 +16,7 @@
 
 #include "common/env/env.h"
 #include "common/rpc/server.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/serving.h"
 #include "master/upkeep/replication/balance_plan.h"
 #include "master/upkeep/replication/clone_orders.h"
@@ -31,14 +32,13 @@ class Balancer {
     Nanos tick = 500ms;
     size_t max_copies = 16;
     RepairRules rules;
-    std::function<bool()> may_delete;  // not in safe mode; unset: always
   };
   Balancer(Env& env, MetaStore& store, const Serving& serving, const RepairView& view, const LocationMap& locations,
            const ServerTable& servers, const Repairer& repairer, CloneOrders& clones, Options options);
 
   // Before server->Start.
   void Register(RpcServer* server);
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
 
   static constexpr Nanos kPatience = 30s;
   static constexpr size_t kStep = 256;              // chunks looked at between two turns of the executor
@@ -75,6 +75,7 @@ class Balancer {
   // Begins what may be begun; false: every chunk was looked at, and no move makes it better.
   Task<Result<bool>> BeginMoves();
   Result<bool> BeginMove(ChunkId id, ServerId source, const Look& look);
+  StepResult Step();
 
   Env& env_;
   MetaStore& store_;

@@ -18,12 +18,11 @@ bool IsOpenOn(const record::Chunk& chunk, ServerId server) {
 
 }  // namespace
 
-Departures::Departures(Env& env, MetaStore& store, const Serving& serving, const RepairView& view,
-                       const LocationMap& locations, const ServerTable& servers, const SessionTable& sessions,
-                       ServerDuties& duties, OpenMover& mover, Options options)
+Departures::Departures(Env& env, MetaStore& store, const RepairView& view, const LocationMap& locations,
+                       const ServerTable& servers, const SessionTable& sessions, ServerDuties& duties, OpenMover& mover,
+                       Options options)
     : env_(env),
       store_(store),
-      serving_(serving),
       view_(view),
       locations_(locations),
       servers_(servers),
@@ -47,21 +46,22 @@ uint64_t Departures::SessionOf(ServerId server) const {
   return known == nullptr ? 0 : known->session;
 }
 
-Task<> Departures::Run(BackgroundTasks::Reporter reporter) {
-  Nanos pause = options_.tick;
-  for (;;) {
-    co_await wake_.WaitFor(pause);
-    if (store_.failed() || !serving_.Check()) co_return;
-    pause = options_.tick;
-    if (duties_.all().empty()) reporter.End(nullptr);
-    if (serving_.quiet() || duties_.all().empty()) continue;
-    const Mono begun = env_.Now();
-    looked_at_ = 0;
-    changed_ = false;
-    auto ok = co_await reporter.Step(Tick());
-    if (!ok) PICKET_LOG(env_, kWarning, "servers that leave are looked at again later: {}", ok.error().ToString());
-    pause = std::max(pause, PauseAfter(env_.Now() - begun));
-  }
+void Departures::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = kTaskName,
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kServerRecords,
+              .interval = options_.tick,
+              .signal = &wake_,
+              .step = std::bind_front(&Departures::Step, this)});
+}
+
+StepResult Departures::Step(const TaskContext& task) {
+  if (duties_.all().empty()) co_return NextStep::Idle();
+  const Mono begun = env_.Now();
+  looked_at_ = 0;
+  changed_ = false;
+  PICKET_CO_TRY(co_await Tick(task));
+  co_return NextStep::Idle(std::max(options_.tick, PauseAfter(env_.Now() - begun)));
 }
 
 Nanos Departures::PauseAfter(Nanos walk) const {
@@ -79,8 +79,8 @@ Nanos Departures::PauseAfter(Nanos walk) const {
   return pause;
 }
 
-Task<Status> Departures::Tick() {
-  PICKET_CO_TRY(co_await EndMaintenance());
+Task<Status> Departures::Tick(const TaskContext& task) {
+  PICKET_CO_TRY(co_await EndMaintenance(task));
   std::erase_if(progress_, [&](const auto& entry) { return !duties_.all().contains(entry.first); });
   std::vector<ServerId> servers;
   for (const auto& [id, duty] : duties_.all()) {
@@ -94,12 +94,13 @@ Task<Status> Departures::Tick() {
     const Progress* before = ProgressOf(id);
     changed_ = changed_ || before == nullptr || before->chunks != counted->chunks;
     progress_[id] = *counted;
-    if (DutyOf(duty) == Duty::kLeaving && counted->chunks == 0) PICKET_CO_TRY(co_await LetGo(id, std::move(*counted)));
+    if (DutyOf(duty) == Duty::kLeaving && counted->chunks == 0)
+      PICKET_CO_TRY(co_await LetGo(task, id, std::move(*counted)));
   }
   co_return Status();
 }
 
-Task<Status> Departures::EndMaintenance() {
+Task<Status> Departures::EndMaintenance(const TaskContext& task) {
   Batch batch;
   const auto duties = duties_.all();
   for (const auto& [id, duty] : duties) {
@@ -110,7 +111,7 @@ Task<Status> Departures::EndMaintenance() {
     PICKET_CO_TRY(duties_.Set(&batch, id, proto::ServerDuty::IN_SERVICE));
   }
   if (batch.empty()) co_return Status();
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await task.duty().Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   co_return Status();
 }
@@ -224,10 +225,10 @@ Task<Result<bool>> Departures::IsWrittenTo(ServerId server) {
   co_return written;
 }
 
-Task<Status> Departures::LetGo(ServerId server, Progress progress) {
+Task<Status> Departures::LetGo(const TaskContext& task, ServerId server, Progress progress) {
   const auto is_current = [&] {
     return SessionOf(server) == progress.session && duties_.Of(server).since_ns() == progress.duty_since &&
-           DutyOf(duties_.Of(server)) == Duty::kLeaving && !serving_.quiet();
+           DutyOf(duties_.Of(server)) == Duty::kLeaving && task.MayGoOn();
   };
   if (!is_current()) co_return Status();
   auto written = co_await IsWrittenTo(server);
@@ -236,7 +237,7 @@ Task<Status> Departures::LetGo(ServerId server, Progress progress) {
   if (!is_current() || (*written && !PICKET_MUTANT(let_go_open))) co_return Status();
   Batch batch;
   PICKET_CO_TRY(duties_.Set(&batch, server, proto::ServerDuty::DECOMMISSIONED));
-  auto committed = co_await store_.Commit(std::move(batch));
+  auto committed = co_await task.duty().Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   env_.Reached("server_let_go");
   PICKET_LOG(env_, kInfo, "chunkserver {} is decommissioned: nothing needs it, it may be stopped", ToString(server));

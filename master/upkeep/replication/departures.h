@@ -20,10 +20,9 @@
 
 #include "common/env/env.h"
 #include "common/env/sync.h"
-#include "common/obs/background_tasks.h"
 #include "master/chunks/servers/server_duties.h"
 #include "master/chunks/state/location_map.h"
-#include "master/metadata/txn/serving.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/upkeep/replication/open_mover.h"
 #include "master/upkeep/replication/repair_view.h"
 
@@ -31,6 +30,8 @@ namespace picket {
 
 class Departures {
  public:
+  static constexpr const char* kTaskName = "decommissioning";
+
   struct Options {
     Nanos tick = 500ms;
     RepairRules rules;
@@ -51,11 +52,11 @@ class Departures {
     int64_t duty_since = 0;  // the duty that it was counted for
   };
 
-  Departures(Env& env, MetaStore& store, const Serving& serving, const RepairView& view, const LocationMap& locations,
+  Departures(Env& env, MetaStore& store, const RepairView& view, const LocationMap& locations,
              const ServerTable& servers, const SessionTable& sessions, ServerDuties& duties, OpenMover& mover,
              Options options);
 
-  Task<> Run(BackgroundTasks::Reporter reporter = {});
+  void AddTasks(TaskRunner* tasks);
   // Somebody changed a duty.
   void Wake() { wake_.NotifyAll(); }
   // Of the last whole walk for its present duty; null: there is none yet.
@@ -69,9 +70,9 @@ class Departures {
   static constexpr Nanos kLongestRest = 30min;
 
  private:
-  Task<Status> Tick();
+  Task<Status> Tick(const TaskContext& task);
   Nanos PauseAfter(Nanos walk) const;
-  Task<Status> EndMaintenance();
+  Task<Status> EndMaintenance(const TaskContext& task);
   Task<Result<Progress>> Count(ServerId server);
   void Look(ServerId server, ChunkId chunk, const std::optional<record::Chunk>& found, const RepairServers& servers,
             Progress* progress) const;
@@ -81,12 +82,12 @@ class Departures {
   // behind the walk and keep the server as a member, so every batch that is staged meanwhile is observed too.
   Task<Result<bool>> IsWrittenTo(ServerId server);
   void Observe(const Batch& batch);
-  Task<Status> LetGo(ServerId server, Progress progress);
+  Task<Status> LetGo(const TaskContext& task, ServerId server, Progress progress);
   uint64_t SessionOf(ServerId server) const;
+  StepResult Step(const TaskContext& task);
 
   Env& env_;
   MetaStore& store_;
-  const Serving& serving_;
   const RepairView& view_;
   const LocationMap& locations_;
   const ServerTable& servers_;

@@ -14,40 +14,41 @@ void ExcessRemover::Note(ChunkId chunk, bool whole_of_coded) {
   if (due_.size() < kMaxNoted) due_.try_emplace(chunk, env_.Now() + settle);
 }
 
-bool ExcessRemover::MayDelete() const {
-  if (!serving_.Check() || store_.failed()) return false;
-  return !options_.may_delete || options_.may_delete();
-}
-
 BackgroundTasks::Backlog ExcessRemover::MeasureBacklog() const {
-  const auto is_due = [this](const auto& entry) { return MayDelete() && entry.second <= env_.Now(); };
+  const auto is_due = [this](const auto& entry) { return entry.second <= env_.Now(); };
   const auto left = static_cast<uint64_t>(std::ranges::count_if(due_ | std::views::take(kStep), is_due));
   return {left, "chunks", looked_at_, env_.Now(), "picket admin repair status"};
 }
 
-Task<> ExcessRemover::Run() {
-  for (;;) {
-    co_await env_.Sleep(options_.tick);
-    if (store_.failed() || !serving_.Check()) co_return;
-    ChunkId after;
-    for (bool more = true; more && MayDelete();) {
-      std::vector<ChunkId> due;
-      size_t looked = 0;
-      auto it = due_.upper_bound(after);
-      for (; it != due_.end() && looked < kStep && due.size() < view_.PlansPerStep(); ++it, ++looked) {
-        after = it->first;
-        if (env_.Now() >= it->second || PICKET_MUTANT(excess_settles)) due.push_back(it->first);
-      }
-      more = it != due_.end();
-      for (ChunkId chunk : due) {
-        while (verifying_.size() >= kMaxVerified) co_await verified_.Wait();
-        if (verifying_.contains(chunk)) continue;
-        for (size_t removed = 0; removed < kMaxAtOnce; ++removed) {
-          if (!co_await Remove(chunk)) break;
-        }
-      }
-      if (more) co_await env_.Sleep(Nanos(0));
+void ExcessRemover::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "excess replica removal",
+              .effect = TaskEffect::kDeletesReplicas,
+              .interval = options_.tick,
+              .step = std::bind_front(&ExcessRemover::Pass, this),
+              .backlog = [this] { return MeasureBacklog(); }});
+}
+
+StepResult ExcessRemover::Pass(const TaskContext& task) {
+  for (ChunkId after;;) {
+    std::vector<ChunkId> due;
+    size_t looked = 0;
+    auto it = due_.upper_bound(after);
+    for (; it != due_.end() && looked < kStep && due.size() < view_.PlansPerStep(); ++it, ++looked) {
+      after = it->first;
+      if (env_.Now() >= it->second || PICKET_MUTANT(excess_settles)) due.push_back(it->first);
     }
+    const bool more = it != due_.end();
+    for (ChunkId chunk : due) {
+      while (verifying_.size() >= kMaxVerified) co_await verified_.Wait();
+      if (verifying_.contains(chunk)) continue;
+      for (size_t removed = 0; removed < kMaxAtOnce; ++removed) {
+        if (!co_await Remove(task, chunk)) break;
+      }
+      task.NoteProgress();
+    }
+    if (!more) co_return NextStep::Idle();
+    co_await env_.Sleep(Nanos(0));
+    PICKET_CO_TRY(task.MayGoOn());
   }
 }
 
@@ -71,11 +72,11 @@ std::optional<ExcessRemover::Choice> ExcessRemover::Choose(ChunkId chunk) const 
   return choice;
 }
 
-Task<> ExcessRemover::VerifyAndRemove(SealedReplica survivor, std::set<ServerId> intact) {
+Task<> ExcessRemover::VerifyAndRemove(const TaskContext& task, SealedReplica survivor, std::set<ServerId> intact) {
   const Status verified = co_await VerifyReplica(&orders_, &servers_, survivor);
   intact.insert(survivor.server);
   if (verified) {
-    (void)co_await Remove(survivor.chunk, std::move(intact));
+    (void)co_await Remove(task, survivor.chunk, std::move(intact));
   } else {
     PICKET_LOG(env_, kWarning, "chunk {} keeps its excess replica for now: {}", ToString(survivor.chunk),
                verified.error().ToString());
@@ -85,18 +86,18 @@ Task<> ExcessRemover::VerifyAndRemove(SealedReplica survivor, std::set<ServerId>
   verified_.NotifyAll();
 }
 
-Task<bool> ExcessRemover::Remove(ChunkId chunk, std::set<ServerId> intact) {
+Task<bool> ExcessRemover::Remove(const TaskContext& task, ChunkId chunk, std::set<ServerId> intact) {
   auto choice = Choose(chunk);
   if (choice && !deletes_.HasRoom(choice->victim.replica.server)) {
     if (!co_await deletes_.Room(choice->victim.replica.server)) co_return false;
     choice = Choose(chunk);
   }
-  if (!MayDelete()) choice.reset();
+  if (!task.MayGoOn()) choice.reset();
   ++looked_at_;
   const auto is_intact = [&intact](const SealedReplica& replica) { return intact.contains(replica.server); };
   if (choice && !choice->to_verify.empty() && std::ranges::none_of(choice->to_verify, is_intact)) {
     verifying_.insert(chunk);
-    env_.Spawn(VerifyAndRemove(choice->to_verify.front(), std::move(intact)));
+    env_.Spawn(VerifyAndRemove(task, choice->to_verify.front(), std::move(intact)));
     co_return false;
   }
   due_.erase(chunk);

@@ -18,10 +18,9 @@
 #include <set>
 
 #include "common/env/env.h"
-#include "common/obs/background_tasks.h"
 #include "master/chunks/servers/verify_order.h"
 #include "master/chunks/state/location_map.h"
-#include "master/metadata/txn/serving.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/upkeep/gc/delete_orders.h"
 #include "master/upkeep/replication/repair_view.h"
 
@@ -33,14 +32,10 @@ class ExcessRemover {
     Nanos tick = 1s;
     Nanos settle = 60s;
     RepairRules rules;
-    std::function<bool()> may_delete;  // not in safe mode; unset: always
   };
-  ExcessRemover(Env& env, MetaStore& store, const Serving& serving, const RepairView& view,
-                const LocationMap& locations, DeleteOrders& deletes, Orders& orders, const ServerTable& servers,
-                Options options)
+  ExcessRemover(Env& env, const RepairView& view, const LocationMap& locations, DeleteOrders& deletes, Orders& orders,
+                const ServerTable& servers, Options options)
       : env_(env),
-        store_(store),
-        serving_(serving),
         view_(view),
         locations_(locations),
         deletes_(deletes),
@@ -52,8 +47,7 @@ class ExcessRemover {
   // A look at the chunk found one too many; or found none.
   void Note(ChunkId chunk, bool whole_of_coded = false);
   void Forget(ChunkId chunk) { due_.erase(chunk); }
-  // Runs as long as the master may delete.
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
 
   // The chunks whose removal is due, among the first kStep.
   BackgroundTasks::Backlog MeasureBacklog() const;
@@ -68,7 +62,6 @@ class ExcessRemover {
   static constexpr Nanos kSettleWhole = 5s;
 
  private:
-  bool MayDelete() const;
   struct Choice {
     Victim victim;
     bool whole_of_coded = false;
@@ -77,12 +70,11 @@ class ExcessRemover {
   // The victim that is due, as the tables show it now.
   std::optional<Choice> Choose(ChunkId chunk) const;
   // True: the next victim need not wait.
-  Task<bool> Remove(ChunkId chunk, std::set<ServerId> intact = {});
-  Task<> VerifyAndRemove(SealedReplica survivor, std::set<ServerId> intact);
+  Task<bool> Remove(const TaskContext& task, ChunkId chunk, std::set<ServerId> intact = {});
+  Task<> VerifyAndRemove(const TaskContext& task, SealedReplica survivor, std::set<ServerId> intact);
+  StepResult Pass(const TaskContext& task);
 
   Env& env_;
-  MetaStore& store_;
-  const Serving& serving_;
   const RepairView& view_;
   const LocationMap& locations_;
   DeleteOrders& deletes_;

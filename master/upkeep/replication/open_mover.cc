@@ -48,28 +48,36 @@ bool OpenMover::CanGainReplica(const record::Chunk& record) const {
   return !live.empty() && live.size() < record.replication() && servers_.AnyFit(record.chunk_size(), live);
 }
 
-Task<> OpenMover::Replenish(const Serving* serving) {
+void OpenMover::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the repair of open chunks",
+              .effect = TaskEffect::kChangesMetadata,
+              .interval = kScanPeriod,
+              .long_steps = true,
+              .step = std::bind_front(&OpenMover::Replenish, this)});
+}
+
+StepResult OpenMover::Replenish(const TaskContext& task) {
   constexpr size_t kSessionsPerStep = 256;
-  while (serving->Check() && !PICKET_MUTANT(open_chunk_replenished)) {
-    co_await env_.Sleep(kScanPeriod);
-    std::set<ChunkId> found;
-    for (auto page = sessions_.List(InodeId(), kSessionsPerStep); !page.empty();
-         page = sessions_.List(page.back().inode, kSessionsPerStep)) {
-      StepPacer pacer(env_);
-      for (const SessionTable::Session& session : page) {
-        for (const ChunkId chunk : session.open_chunks) {
-          co_await pacer.Pace();  // a file may have many
-          const auto record = chunks_.Get(chunk);
-          if (!record || !*record || !CanGainReplica(**record)) continue;
-          found.insert(chunk);
-          while (in_flight_.size() >= kMaxInFlight) co_await env_.Sleep(100ms);
-          if (serving->Check() && !serving->quiet()) Move(chunk);
-        }
+  if (PICKET_MUTANT(open_chunk_replenished)) co_return NextStep::Done();
+  std::set<ChunkId> found;
+  for (auto page = sessions_.List(InodeId(), kSessionsPerStep); !page.empty();
+       page = sessions_.List(page.back().inode, kSessionsPerStep)) {
+    StepPacer pacer(env_);
+    for (const SessionTable::Session& session : page) {
+      for (const ChunkId chunk : session.open_chunks) {
+        co_await pacer.Pace();  // a file may have many
+        const auto record = chunks_.Get(chunk);
+        if (!record || !*record || !CanGainReplica(**record)) continue;
+        found.insert(chunk);
+        while (in_flight_.size() >= kMaxInFlight) co_await env_.Sleep(100ms);
+        PICKET_CO_TRY(task.MayGoOn());
+        Move(chunk);
       }
-      co_await env_.Sleep(Nanos(0));
     }
-    under_replicated_ = std::move(found);
+    co_await env_.Sleep(Nanos(0));
   }
+  under_replicated_ = std::move(found);
+  co_return NextStep::Idle();
 }
 
 void OpenMover::Move(ChunkId chunk) {

@@ -15,6 +15,7 @@
 #include "common/env/env.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/chunks/state/chunk_table.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/serving.h"
 #include "master/writing/files/session_table.h"
 #include "master/writing/leases/grant.h"
@@ -33,7 +34,7 @@ class OpenMover {
   void Move(ChunkId chunk);
   // Looks at all open chunks every kScanPeriod, and moves those that lacked replicas at the scan before too. Most chunks
   // are sealed sooner, and are then re-replicated without interrupting a writer.
-  Task<> Replenish(const Serving* serving);
+  void AddTasks(TaskRunner* tasks);
 
   static constexpr Nanos kScanPeriod = 60s;
   static constexpr size_t kMaxInFlight = 8;
@@ -53,6 +54,7 @@ class OpenMover {
   // An error names the joiner or the source, or no server if there is no point in going on.
   Task<Status> Prefetch(ChunkId chunk, ServerId joiner);
   static Task<> Run(OpenMover* self, ChunkId chunk);
+  StepResult Replenish(const TaskContext& task);
 
   Env& env_;
   ChunkTable& chunks_;

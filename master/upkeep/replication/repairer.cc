@@ -28,42 +28,42 @@ Repairer::Repairer(Env& env, MetaStore& store, const Serving& serving, RepairVie
       [this](const Clone& clone, Result<proto::CloneReplicaResponse> answer) { OnEnd(clone, std::move(answer)); });
 }
 
-bool Repairer::MayRepair() const {
-  if (!serving_.Check() || store_.failed()) return false;
-  if (options_.may_repair && !options_.may_repair()) return false;
-  return env_.Now() >= started_ + options_.first_after;
-}
+bool Repairer::MayRepair() const { return JudgeTask(store_, serving_, kEffect).runs() && StartsIn() == 0ns; }
 
 Nanos Repairer::StartsIn() const { return std::max<Nanos>(started_ + options_.first_after - env_.Now(), Nanos(0)); }
 
 std::string Repairer::State() const {
-  if (!serving_.Check()) return "history lost";
-  if (store_.failed()) return "stopped: the metadata store has failed";
-  if (options_.may_repair && !options_.may_repair()) return "safe mode";
-  if (!MayRepair()) return "starting: servers have time to register";
-  return "running";
+  if (const TaskVerdict verdict = JudgeTask(store_, serving_, kEffect); !verdict.runs())
+    return std::string(verdict.reason);
+  return StartsIn() > 0ns ? "starting: servers have time to register" : "running";
 }
 
-Task<> Repairer::Run() {
-  bool go_on = false;
-  for (;;) {
-    if (!std::exchange(go_on, false)) co_await wake_.WaitFor(options_.tick);
-    if (!MayRepair()) {
-      for (StepPacer pacer(env_, kStep); !clones_.under_way().empty() && !MayRepair();) {
-        GiveUp(clones_.under_way().begin()->first, State());
-        if (pacer.Spend()) co_await pacer.Yield();
-      }
-      if (store_.failed() || !serving_.Check()) co_return;
-      continue;
-    }
-    const Mono begun = env_.Now();
-    const uint64_t done = counts_.done;
-    auto ok = co_await Tick();
-    if (!ok) PICKET_LOG(env_, kWarning, "repair is tried again later: {}", ok.error().ToString());
-    // Planning must not take most of the master's time. Copies that end meanwhile are replaced together.
-    if (!fast_pass_ && !clones_.under_way().empty()) co_await env_.Sleep(std::min(2 * (env_.Now() - begun), options_.tick));
-    go_on = ok && (fast_pass_ || counts_.done != done);
+void Repairer::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = kTaskName,
+              .effect = kEffect,
+              .interval = options_.tick,
+              .signal = &wake_,
+              .step = [this](const TaskContext&) { return Step(); },
+              .on_pause = [this] { return CancelCopies(); }});
+}
+
+Task<> Repairer::CancelCopies() {
+  for (StepPacer pacer(env_, kStep); !clones_.under_way().empty() && !MayRepair();) {
+    GiveUp(clones_.under_way().begin()->first, State());
+    if (pacer.Spend()) co_await pacer.Yield();
   }
+}
+
+StepResult Repairer::Step() {
+  if (StartsIn() > 0ns) co_return NextStep::Idle();
+  const Mono begun = env_.Now();
+  const uint64_t done = counts_.done;
+  const Status ticked = co_await Tick();
+  // Planning must not take most of the master's time. Copies that end meanwhile are replaced together.
+  if (!fast_pass_ && !clones_.under_way().empty())
+    co_await env_.Sleep(std::min(2 * (env_.Now() - begun), options_.tick));
+  PICKET_CO_TRY(ticked);
+  co_return fast_pass_ || counts_.done != done ? NextStep::More() : NextStep::Idle();
 }
 
 Task<Status> Repairer::Tick() {

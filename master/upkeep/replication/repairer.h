@@ -25,6 +25,7 @@
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "master/chunks/state/location_map.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/serving.h"
 #include "master/upkeep/replication/clone_orders.h"
 #include "master/upkeep/replication/excess_remover.h"
@@ -36,12 +37,13 @@ namespace picket {
 
 class Repairer {
  public:
+  static constexpr const char* kTaskName = "repair";
+
   struct Options {
     Nanos tick = 1s;
     Nanos pass_pause = 10s;   // between two passes over all records
     Nanos first_after = 90s;  // since the start: a server not seen by then counts as missed
     RepairRules rules;
-    std::function<bool()> may_repair;  // not in safe mode; unset: always
   };
   struct Counts {
     uint64_t done = 0;
@@ -55,8 +57,7 @@ class Repairer {
   Repairer(Env& env, MetaStore& store, const Serving& serving, RepairView& view, LocationMap& locations,
            ServerTable& servers, CloneOrders& clones, ExcessRemover& excess, Options options);
 
-  // Runs as long as the master may copy.
-  Task<> Run();
+  void AddTasks(TaskRunner* tasks);
 
   const RepairQueue& queue() const { return queue_; }
   const Counts& counts() const { return counts_; }
@@ -79,6 +80,8 @@ class Repairer {
   static constexpr Nanos kMaxBackoff = 60s;
 
  private:
+  static constexpr TaskEffect kEffect = TaskEffect::kCopiesReplicas;
+
   // As a server was at the last tick.
   struct Known {
     uint64_t session = 0;
@@ -114,6 +117,8 @@ class Repairer {
   // kSuperseded: it does not count. From here no wait.
   Status Complete(const Clone& clone, const proto::CloneReplicaResponse& answer);
   void GiveUp(ChunkId chunk, const std::string& why);
+  Task<> CancelCopies();
+  StepResult Step();
 
   Env& env_;
   MetaStore& store_;

@@ -8,21 +8,37 @@
 
 namespace picket {
 
-Task<> AttachmentReaper::ScanLoop() {
-  for (uint64_t after = 0; !store_.failed();) {
-    const Mono asleep = env_.Now();
-    const Nanos wait = after == 0 ? kScanInterval : 0ns;
-    co_await env_.Sleep(wait);
-    // After a pause of the master, renewals are still on their way.
-    if (env_.Now() - asleep >= wait + kScanInterval || !MayWork()) {
-      after = 0;
-      continue;
-    }
-    Batch batch;
-    after = EndExpired(&batch, after);
-    if (after == 0) RemoveLocksOfDeletedFiles(&batch);
-    if (!batch.empty()) std::ignore = store_.Stage(std::move(batch));  // after a failure the tables are read again
+void AttachmentReaper::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "mount expiry",
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kAttachments,
+              .interval = kScanInterval,
+              .step = std::bind_front(&AttachmentReaper::Scan, this)});
+  tasks->Add({.name = "the release of ended mounts",
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kAttachments,
+              .interval = kScanInterval,
+              .signal = &attachments_.ended(),
+              .starts_at_once = true,
+              .step = std::bind_front(&AttachmentReaper::BeginReleases, this)});
+}
+
+StepResult AttachmentReaper::Scan(const TaskContext& task) {
+  // After a pause of the master, renewals are still on their way.
+  if (task.late() >= kScanInterval) co_return NextStep::Idle();
+  Batch batch;
+  scan_after_ = EndExpired(&batch, scan_after_);
+  if (scan_after_ == 0) RemoveLocksOfDeletedFiles(&batch);
+  if (!batch.empty()) PICKET_CO_TRY(task.duty().Stage(std::move(batch)));  // after a failure the tables are read again
+  co_return scan_after_ == 0 ? NextStep::Idle() : NextStep::Pause(0ns);
+}
+
+StepResult AttachmentReaper::BeginReleases(const TaskContext& task) {
+  for (const auto& [id, attachment] : attachments_.all()) {
+    if (attachment.ended() && releasing_.insert(id).second) env_.Spawn(Release(task, id));
   }
+  PICKET_CO_TRY(std::exchange(released_, Status()));
+  co_return NextStep::Idle();
 }
 
 uint64_t AttachmentReaper::EndExpired(Batch* batch, uint64_t after) {
@@ -55,15 +71,6 @@ void AttachmentReaper::RemoveLocksOfDeletedFiles(Batch* batch) {
   }
 }
 
-Task<> AttachmentReaper::ReleaseLoop() {
-  while (!store_.failed()) {
-    for (const auto& [id, attachment] : attachments_.all()) {
-      if (attachment.ended() && MayWork() && releasing_.insert(id).second) env_.Spawn(Release(id));
-    }
-    co_await attachments_.ended().WaitFor(kScanInterval);
-  }
-}
-
 Task<> AttachmentReaper::BeginRecovery(uint64_t id, InodeId file) {
   const auto session = sessions_.Find(file);
   const auto* const attachment = attachments_.Find(id);
@@ -76,9 +83,9 @@ Task<> AttachmentReaper::BeginRecovery(uint64_t id, InodeId file) {
   (void)co_await recoverer_.Begin(std::move(ask));  // Release looks at the session again
 }
 
-Task<> AttachmentReaper::Release(uint64_t id) {
+Task<> AttachmentReaper::Release(const TaskContext& task, uint64_t id) {
   InodeId last_kept;  // an attachment that has ended keeps no further file
-  for (Nanos pause = 5ms; MayWork();) {
+  for (Nanos pause = 5ms; task.MayGoOn();) {
     const auto* const attachment = attachments_.Find(id);
     if (attachment == nullptr || !attachment->ended()) break;
     std::vector<InodeId> open = sessions_.OfAttachment(id);
@@ -95,12 +102,13 @@ Task<> AttachmentReaper::Release(uint64_t id) {
     if (batch.empty()) {
       const auto released = kept_.ReleaseSome(&batch, id, &last_kept);
       if (!released) {
-        PICKET_LOG(env_, kWarning, "attachment {}: {}", Generation(id).ToString(), released.error().ToString());
+        released_ =
+            Fail(released.error().code, "attachment " + Generation(id).ToString() + ": " + released.error().message);
         break;
       }
       if (*released == 0) attachments_.Remove(&batch, id);
     }
-    if (!co_await store_.Commit(std::move(batch))) break;
+    if (!co_await task.duty().Commit(std::move(batch))) break;
   }
   releasing_.erase(id);
 }

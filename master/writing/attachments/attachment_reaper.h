@@ -11,7 +11,7 @@
 #include <string>
 
 #include "master/metadata/namespace/namespace.h"
-#include "master/metadata/txn/serving.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/writing/attachments/attachment_table.h"
 #include "master/writing/attachments/lock_table.h"
 #include "master/writing/files/kept_files.h"
@@ -29,12 +29,9 @@ class AttachmentReaper {
   static constexpr size_t kRowsPerScan = 1024;  // that it removes; a file has one for each mount
   static constexpr size_t kAttachmentsPerStep = 256;
 
-  AttachmentReaper(Env& env, MetaStore& store, const Serving& serving, Namespace& names, SessionTable& sessions,
-                   Recoverer& recoverer, AttachmentTable& attachments, RangeLockTable& locks, KeptFiles kept,
-                   Barred barred)
+  AttachmentReaper(Env& env, Namespace& names, SessionTable& sessions, Recoverer& recoverer,
+                   AttachmentTable& attachments, RangeLockTable& locks, KeptFiles kept, Barred barred)
       : env_(env),
-        store_(store),
-        serving_(serving),
         names_(names),
         sessions_(sessions),
         recoverer_(recoverer),
@@ -43,21 +40,18 @@ class AttachmentReaper {
         kept_(kept),
         barred_(std::move(barred)) {}
 
-  // These run as long as the master serves.
-  Task<> ScanLoop();
-  Task<> ReleaseLoop();
+  void AddTasks(TaskRunner* tasks);
 
  private:
-  bool MayWork() const { return serving_.Check() && !serving_.quiet() && store_.CheckWritable(); }
   // Examines a page of the attachments above `after`. Returns the `after` of the next page; 0 if none follows.
   uint64_t EndExpired(Batch* batch, uint64_t after);
   void RemoveLocksOfDeletedFiles(Batch* batch);
-  Task<> Release(uint64_t id);
+  Task<> Release(const TaskContext& task, uint64_t id);
   Task<> BeginRecovery(uint64_t id, InodeId file);
+  StepResult Scan(const TaskContext& task);
+  StepResult BeginReleases(const TaskContext& task);
 
   Env& env_;
-  MetaStore& store_;
-  const Serving& serving_;
   Namespace& names_;
   SessionTable& sessions_;
   Recoverer& recoverer_;
@@ -67,6 +61,8 @@ class AttachmentReaper {
   const Barred barred_;
   std::set<uint64_t> releasing_;
   InodeId last_scanned_;
+  uint64_t scan_after_ = 0;
+  Status released_;  // the last failure of Release, which the next step reports
 };
 
 }  // namespace picket

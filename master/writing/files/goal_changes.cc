@@ -10,7 +10,7 @@ namespace picket {
 namespace {
 
 constexpr Nanos kPauseAfterError = 10s;
-constexpr Nanos kPause = 1s;   // while files are open, or an operator wants quiet
+constexpr Nanos kPause = 1s;   // while files are open, or their shared chunks cannot be copied
 constexpr Nanos kYield = 1ms;  // after a step that found nothing to change
 
 }  // namespace
@@ -23,32 +23,22 @@ void GoalChanges::Add(Batch* batch, InodeId file) {
   added_.NotifyAll();
 }
 
-Task<> GoalChanges::Run(BackgroundTasks::Reporter reporter) {
-  while (!store_.failed() && serving_.Check()) {
-    if (serving_.quiet()) {
-      co_await env_.Sleep(kPause);
-      continue;
-    }
-    auto step = co_await reporter.Step(Take());
-    if (!step) {
-      PICKET_LOG(env_, kWarning, "giving chunks their new goal: {}", step.error().ToString());
-      co_await env_.Sleep(kPauseAfterError);
-    } else if (*step == Step::kWaits) {
-      co_await added_.WaitFor(kPause);
-    } else if (*step == Step::kNothing) {
-      // Nothing ran between the look at the table and here, so no addition is missed.
-      co_await added_.Wait();
-    }
-  }
+void GoalChanges::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the change of replication factors",
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kReplication,
+              .signal = &added_,
+              .starts_at_once = true,
+              .retry = kPauseAfterError,
+              .step = [this](const TaskContext& task) { return Take(task.duty()); }});
 }
 
-Task<Result<GoalChanges::Step>> GoalChanges::Take() {
-  PICKET_CO_TRY(store_.CheckWritable());
+StepResult GoalChanges::Take(DutyHandle duty) {
   if (PICKET_MUTANT(goal_rounds)) after_.clear();
   if (after_.empty()) again_ = false;
   auto rows = store_.Scan(keys::kGoalChanges, after_, kMaxFilesPerStep);
   if (!rows) co_return Fail(rows.error());
-  if (rows->empty() && after_.empty()) co_return Step::kNothing;
+  if (rows->empty() && after_.empty()) co_return NextStep::Idle();
   Work work;
   if (!rows->empty()) names_.snapshots().PrepareChange(InodeId(keys::LastNumber(rows->front().key)));
   work.chunks_left = chunks_.StepSize(kMaxChunksPerStep);
@@ -61,11 +51,11 @@ Task<Result<GoalChanges::Step>> GoalChanges::Take() {
   if (work.batch.empty()) {
     co_await env_.Sleep(kYield);
   } else {
-    auto committed = co_await store_.Commit(std::move(work.batch));
+    auto committed = co_await duty.Commit(std::move(work.batch));
     if (!committed) co_return Fail(committed.error());
     for (const auto& [chunk, goal] : work.goals) attention_.Add(chunk);
   }
-  co_return again_ || !after_.empty() ? Step::kWorked : Step::kWaits;
+  co_return again_ || !after_.empty() ? NextStep::More() : NextStep::Idle(kPause);
 }
 
 Status GoalChanges::TakeFile(const MetaRow& row, Work* work) {

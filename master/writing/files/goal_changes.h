@@ -12,11 +12,10 @@
 
 #include "common/env/env.h"
 #include "common/env/sync.h"
-#include "common/obs/background_tasks.h"
 #include "master/chunks/state/attention.h"
 #include "master/chunks/state/chunk_table.h"
 #include "master/metadata/namespace/namespace.h"
-#include "master/metadata/txn/serving.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/writing/files/session_table.h"
 #include "master/writing/files/sharing_files.h"
 
@@ -24,11 +23,10 @@ namespace picket {
 
 class GoalChanges {
  public:
-  GoalChanges(Env& env, MetaStore& store, const Serving& serving, const Namespace& names, const SessionTable& sessions,
-              ChunkTable& chunks, Attention& attention, MakeWritableFn make_writable = {})
+  GoalChanges(Env& env, MetaStore& store, const Namespace& names, const SessionTable& sessions, ChunkTable& chunks,
+              Attention& attention, MakeWritableFn make_writable = {})
       : env_(env),
         store_(store),
-        serving_(serving),
         names_(names),
         sessions_(sessions),
         chunks_(chunks),
@@ -38,12 +36,9 @@ class GoalChanges {
 
   // The file's goal becomes another one in this batch.
   void Add(Batch* batch, InodeId file);
-  // Runs as long as the master may change something and its store is well.
-  Task<> Run(BackgroundTasks::Reporter reporter = {});
-  // What one step came to. Durable on return.
-  // kWaits: only files are left whose last chunk is open, or whose shared chunks cannot be copied now.
-  enum class Step { kNothing, kWorked, kWaits };
-  Task<Result<Step>> Take();
+  void AddTasks(TaskRunner* tasks);
+  // One step; durable on return.
+  StepResult Take(DutyHandle duty);
 
   static constexpr size_t kMaxChunksPerStep = 512;
   static constexpr size_t kMaxFilesPerStep = 64;
@@ -62,7 +57,6 @@ class GoalChanges {
 
   Env& env_;
   MetaStore& store_;
-  const Serving& serving_;
   const Namespace& names_;
   const SessionTable& sessions_;
   ChunkTable& chunks_;

@@ -120,18 +120,20 @@ void Trash::Restored(Batch* batch, Entry* entry) const {
   names_.PutInode(batch, entry);
 }
 
-Task<> Trash::ExpireLoop(BackgroundTasks::Reporter reporter) {
-  for (;;) {
-    co_await env_.Sleep(kExpiryPeriod);
-    for (;;) {
-      if (store_.failed() || !serving_.Check()) co_return;
-      if (serving_.quiet()) break;
-      auto expired = co_await reporter.Step(ExpireSome());
-      if (!expired) PICKET_LOG(env_, kWarning, "emptying the trash: {}", expired.error().ToString());
-      if (!expired || *expired == 0) break;
-    }
-    expired_until_.clear();  // after an error, rows may be left behind the cursors
-  }
+void Trash::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "trash expiry",
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kTrashExpiry,
+              .interval = kExpiryPeriod,
+              .step = std::bind_front(&Trash::Step, this),
+              .backlog = [this] { return MeasureBacklog(); }});
+}
+
+StepResult Trash::Step(const TaskContext& task) {
+  const auto expired = co_await ExpireSome(task.duty());
+  if (expired) co_return *expired > 0 ? NextStep::More() : NextStep::Idle();
+  expired_until_.clear();  // rows may be left behind the cursors
+  co_return Fail(expired.error());
 }
 
 Status Trash::CollectExpired(std::string_view index, int64_t until_ns, std::vector<Entry>* expired, Batch* batch,
@@ -161,9 +163,8 @@ Status Trash::CollectExpired(std::string_view index, int64_t until_ns, std::vect
   return {};
 }
 
-Task<Result<size_t>> Trash::ExpireSome() {
+Task<Result<size_t>> Trash::ExpireSome(DutyHandle duty) {
   const int64_t now_ns = env_.WallNanos();
-  PICKET_CO_TRY(store_.CheckWritable());
   Batch batch;
   size_t count = 0;
   std::vector<Entry> expired;  // handed over when nothing can fail any more
@@ -177,7 +178,7 @@ Task<Result<size_t>> Trash::ExpireSome() {
   for (Entry& entry : expired) {
     purge_.AddForGood(&batch, std::move(entry), "it was deleted, and its time in the trash is over (trash_retention)");
   }
-  auto committed = co_await store_.CommitPaced(std::move(batch));
+  auto committed = co_await duty.CommitPaced(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   expired_ += count;
   co_return count;

@@ -11,9 +11,8 @@
 #include <string_view>
 #include <vector>
 
-#include "common/obs/background_tasks.h"
 #include "master/metadata/namespace/namespace.h"
-#include "master/metadata/txn/serving.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/writing/files/purge_queue.h"
 
 namespace picket {
@@ -23,8 +22,8 @@ class Trash {
   struct Options {
     uint64_t retention_ms = uint64_t{3} * 24 * 3600 * 1000;
   };
-  Trash(Env& env, MetaStore& store, const Serving& serving, Namespace& names, PurgeQueue& purge, Options options)
-      : env_(env), store_(store), serving_(serving), names_(names), purge_(purge), options_(options) {}
+  Trash(Env& env, MetaStore& store, Namespace& names, PurgeQueue& purge, Options options)
+      : env_(env), store_(store), names_(names), purge_(purge), options_(options) {}
 
   // True for /.Trash and everything below it.
   static bool Contains(const Path& path);
@@ -41,10 +40,9 @@ class Trash {
   // Adds where a trashed root was, and when it goes.
   void Describe(const Entry& entry, proto::FileStatus* status) const;
 
-  // Runs as long as the master may delete and its store is well.
-  Task<> ExpireLoop(BackgroundTasks::Reporter reporter = {});
+  void AddTasks(TaskRunner* tasks);
   // Hands what is over its time to the purge queue, at most kMaxExpiredAtOnce; how many. Durable on return.
-  Task<Result<size_t>> ExpireSome();
+  Task<Result<size_t>> ExpireSome(DutyHandle duty);
   // The trashed roots that should have expired by now.
   Result<BackgroundTasks::Backlog> MeasureBacklog() const;
 
@@ -56,9 +54,10 @@ class Trash {
   Status CollectExpired(std::string_view index, int64_t until_ns, std::vector<Entry>* expired, Batch* batch,
                         size_t* count);
   Result<Entry> DirectoryIn(Batch* batch, Entry* parent, std::string_view name, const Namespace::Ownership& as);
+  StepResult Step(const TaskContext& task);
+
   Env& env_;
   MetaStore& store_;
-  const Serving& serving_;
   Namespace& names_;
   PurgeQueue& purge_;
   Options options_;

@@ -8,43 +8,43 @@
 
 namespace picket {
 
-Task<> UploadExpiry::Run(BackgroundTasks::Reporter reporter) {
-  while (!store_.failed()) {
-    co_await env_.Sleep(std::min<Nanos>(idle_limit_ / 4, 10min));
-    const Status passed = co_await reporter.Step(Pass(reporter));
-    if (!passed) PICKET_LOG(env_, kWarning, "removing idle multipart uploads: {}", passed.error().ToString());
-  }
+void UploadExpiry::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "multipart upload expiry",
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kUploadExpiry,
+              .interval = std::min<Nanos>(idle_limit_ / 4, 10min),
+              .step = [this](const TaskContext& task) { return IdleAfter(Pass(task)); }});
 }
 
-Task<Status> UploadExpiry::Pass(BackgroundTasks::Reporter reporter) {
+Task<Status> UploadExpiry::Pass(const TaskContext& task) {
   constexpr size_t kRowsPerCommit = 64;
   Status outcome;
-  for (std::string after; !paused_();) {
+  for (std::string after;;) {
     const auto rows = store_.Scan(keys::kUploads, after, kRowsPerCommit);
     if (!rows) co_return Fail(rows.error());
     if (rows->empty()) break;
     for (const MetaRow& row : *rows) {
-      if (Status examined = Examine(row.key); !examined) outcome = std::move(examined);
+      PICKET_CO_TRY(task.MayGoOn());
+      if (Status examined = Examine(task.duty(), row.key); !examined) outcome = std::move(examined);
       co_await env_.Sleep(0ns);
     }
     after = rows->back().key;
     PICKET_CO_TRY(co_await store_.ReadBarrier());
-    reporter.NoteProgress();
+    task.NoteProgress();
   }
   co_return outcome;
 }
 
-Status UploadExpiry::Examine(std::string key) {
+Status UploadExpiry::Examine(DutyHandle duty, std::string key) {
   const auto found = uploads_.Read(std::move(key));
   if (!found) return Fail(found.error());
-  if (!*found || paused_()) return {};
+  if (!*found) return {};
   const StoredUpload& upload = **found;
   const bool exists = !upload.path.is_root();
   const bool active = Nanos(env_.WallNanos() - upload.directory.inode.ctime_ns()) < idle_limit_ ||
                       sessions_.HasPendingIn(upload.directory.id, InodeId());
   // No listing shows an upload whose directory has moved, so nobody could abort it.
   if (exists && active && !UploadTable::HasMoved(upload) && !PICKET_MUTANT(s3_upload_active)) return {};
-  PICKET_TRY(store_.CheckWritable());
   Batch batch;
   if (exists && uploads_.CheckRemovable(upload)) {
     PICKET_TRY(uploads_.Abort(&batch, upload, sessions_));
@@ -52,7 +52,7 @@ Status UploadExpiry::Examine(std::string key) {
   } else {
     UploadTable::RemoveRow(&batch, upload);
   }
-  PICKET_TRY(store_.Stage(std::move(batch)));
+  PICKET_TRY(duty.Stage(std::move(batch)));
   return {};
 }
 

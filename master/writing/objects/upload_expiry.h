@@ -6,36 +6,28 @@
 #include <string>
 #include <utility>
 
-#include "common/obs/background_tasks.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/writing/files/upload_table.h"
 
 namespace picket {
 
 class UploadExpiry {
  public:
-  // Nothing is removed while `paused` returns true.
-  UploadExpiry(Env& env, MetaStore& store, const SessionTable& sessions, UploadTable uploads, Nanos idle_limit,
-               std::function<bool()> paused)
-      : env_(env),
-        store_(store),
-        sessions_(sessions),
-        uploads_(uploads),
-        idle_limit_(idle_limit),
-        paused_(std::move(paused)) {}
+  UploadExpiry(Env& env, MetaStore& store, const SessionTable& sessions, UploadTable uploads, Nanos idle_limit)
+      : env_(env), store_(store), sessions_(sessions), uploads_(uploads), idle_limit_(idle_limit) {}
 
-  Task<> Run(BackgroundTasks::Reporter reporter);
+  void AddTasks(TaskRunner* tasks);
 
  private:
   // Goes on after an error, and returns the last one.
-  Task<Status> Pass(BackgroundTasks::Reporter reporter);
-  Status Examine(std::string key);
+  Task<Status> Pass(const TaskContext& task);
+  Status Examine(DutyHandle duty, std::string key);
 
   Env& env_;
   MetaStore& store_;
   const SessionTable& sessions_;
   const UploadTable uploads_;
   const Nanos idle_limit_;
-  const std::function<bool()> paused_;
 };
 
 }  // namespace picket

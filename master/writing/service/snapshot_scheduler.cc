@@ -16,16 +16,9 @@
 
 namespace picket {
 
-SnapshotScheduler::SnapshotScheduler(Env& env, MetaStore& store, const Serving& serving, Changes changes,
-                                     Namespace& names, SnapshotService& snapshots, std::function<bool()> paused)
-    : env_(env),
-      store_(store),
-      serving_(serving),
-      changes_(changes),
-      names_(names),
-      snapshots_(snapshots),
-      paused_(std::move(paused)),
-      changed_(env) {
+SnapshotScheduler::SnapshotScheduler(Env& env, MetaStore& store, Changes changes, Namespace& names,
+                                     SnapshotService& snapshots)
+    : env_(env), store_(store), changes_(changes), names_(names), snapshots_(snapshots), changed_(env) {
   snapshots_.ServeSchedulesWith(std::bind_front(&SnapshotScheduler::Serve, this));
 }
 
@@ -134,24 +127,32 @@ Task<Result<proto::SnapshotResponse>> SnapshotScheduler::List(proto::SnapshotReq
   co_return response;
 }
 
-Task<> SnapshotScheduler::Run(BackgroundTasks::Reporter reporter) {
-  for (;;) {
-    if (serving_.Check() && !serving_.quiet() && !paused_() && store_.CheckWritable())
-      (void)co_await reporter.Step(Pass());
-    const auto schedules = Load();
-    (void)co_await changed_.WaitFor(schedules && schedules->empty() ? 1h : Nanos(kShortestInterval / 2));
-  }
+void SnapshotScheduler::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "the snapshot schedule",
+              .effect = TaskEffect::kChangesMetadata,
+              .duty = MasterDuty::kSnapshots,
+              .interval = kShortestInterval / 2,
+              .signal = &changed_,
+              .starts_at_once = true,
+              .step = std::bind_front(&SnapshotScheduler::Step, this)});
+}
+
+StepResult SnapshotScheduler::Step(const TaskContext& task) {
+  PICKET_CO_TRY(co_await Pass(task));
+  const auto schedules = Load();
+  co_return schedules && schedules->empty() ? NextStep::Idle(1h) : NextStep::Idle();
 }
 
 // Fails for as long as one schedule does. A user who is at the limit is no fault of the cluster.
-Task<Status> SnapshotScheduler::Pass() {
+Task<Status> SnapshotScheduler::Pass(const TaskContext& task) {
   const auto schedules = Load();
   if (!schedules) co_return Fail(schedules.error());
   std::erase_if(failures_, [&](const auto& failure) { return !schedules->contains(failure.first); });
   for (const auto& [id, schedule] : *schedules) {
     if (const auto failed = failures_.find(id); failed != failures_.end() && env_.Now() < failed->second.retry_at)
       continue;
-    const Status followed = co_await Follow(id, schedule);
+    PICKET_CO_TRY(task.MayGoOn());
+    const Status followed = co_await Follow(task, id, schedule);
     failures_.erase(id);
     if (followed) continue;
     PICKET_LOG(env_, kWarning, "the scheduled snapshot of directory {}: {}", ToString(id), followed.error().ToString());
@@ -165,28 +166,29 @@ Task<Status> SnapshotScheduler::Pass() {
   co_return Status();
 }
 
-Task<Status> SnapshotScheduler::Follow(InodeId directory, record::SnapshotSchedule schedule) {
+Task<Status> SnapshotScheduler::Follow(const TaskContext& task, InodeId directory, record::SnapshotSchedule schedule) {
   const auto found = names_.PathOf(directory);
   if (!found && found.error().code != Code::kNotFound) co_return Fail(found.error());
   const std::optional<Path> path = found.value_or(std::nullopt);
   if (!path || !CheckOutsideTrash(*path)) {
     Batch batch;
     batch.Remove(keys::Schedule(directory));
-    PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
+    PICKET_CO_TRY(co_await task.duty().Commit(std::move(batch)));
     co_return Status();
   }
   std::vector<uint64_t> made = SnapshotsOf(directory);
   // After the clock was set back, the newest seems to be in the future.
   const Nanos age(made.empty() ? INT64_MAX : env_.WallNanos() - names_.snapshots().all().at(made.back()).made_at_ns());
   Status taken;
-  if (std::chrono::abs(age) >= schedule.every_ms() * 1ms) taken = co_await snapshots_.TakeScheduled(directory);
+  if (std::chrono::abs(age) >= schedule.every_ms() * 1ms)
+    taken = co_await snapshots_.TakeScheduled(task.duty(), directory);
   const auto current = store_.GetAs<record::SnapshotSchedule>(keys::Schedule(directory));
   if (!current) co_return Fail(current.error());
   const std::optional<record::SnapshotSchedule>& now = *current;
   made = SnapshotsOf(directory);
   if (!now || made.size() <= now->keep()) co_return taken;
   made.resize(made.size() - now->keep());
-  PICKET_CO_TRY(co_await snapshots_.RemoveScheduled(std::move(made)));
+  PICKET_CO_TRY(co_await snapshots_.RemoveScheduled(task.duty(), std::move(made)));
   co_return taken;
 }
 

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "common/obs/background_tasks.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/writing/service/snapshot_service.h"
 
 namespace picket {
@@ -26,10 +26,9 @@ class SnapshotScheduler {
   static constexpr Nanos kRetryAfter = 1min;
 
   // It serves the actions SCHEDULE and LIST_SCHEDULES of `snapshots`.
-  SnapshotScheduler(Env& env, MetaStore& store, const Serving& serving, Changes changes, Namespace& names,
-                    SnapshotService& snapshots, std::function<bool()> paused);
+  SnapshotScheduler(Env& env, MetaStore& store, Changes changes, Namespace& names, SnapshotService& snapshots);
 
-  Task<> Run(BackgroundTasks::Reporter reporter);
+  void AddTasks(TaskRunner* tasks);
   // The schedules whose last attempt has failed.
   size_t failing() const { return failures_.size(); }
 
@@ -46,16 +45,15 @@ class SnapshotScheduler {
   Result<proto::SnapshotResponse> Set(const proto::SnapshotRequest& request, Batch* batch);
   Status CheckRoom(const Entry& directory, const proto::Caller& caller) const;
   Task<Result<proto::SnapshotResponse>> List(proto::SnapshotRequest request) const;
-  Task<Status> Pass();
-  Task<Status> Follow(InodeId directory, record::SnapshotSchedule schedule);
+  Task<Status> Pass(const TaskContext& task);
+  Task<Status> Follow(const TaskContext& task, InodeId directory, record::SnapshotSchedule schedule);
+  StepResult Step(const TaskContext& task);
 
   Env& env_;
   MetaStore& store_;
-  const Serving& serving_;
   const Changes changes_;
   Namespace& names_;
   SnapshotService& snapshots_;
-  const std::function<bool()> paused_;
   std::map<InodeId, Failure> failures_;
   Signal changed_;
 };

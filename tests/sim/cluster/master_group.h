@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "master/operations/group/group_options.h"
+#include "master/options/group_options.h"
 #include "tests/sim/checkers/group_checker.h"
 #include "tests/sim/cluster/fault_script.h"
 #include "tests/sim/world/etcd.h"

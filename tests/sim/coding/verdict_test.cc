@@ -169,9 +169,7 @@ Task<Status> StepOfTask(Env* env, Nanos lasts, bool fails) {
   co_return Status();
 }
 
-Task<> LoopThatEnds(Env* env) { co_await env->Sleep(1s); }
-
-TEST_F(Verdicts, ATaskThatFailsHangsOrEndsIsInTrouble) {
+TEST_F(Verdicts, ATaskThatFailsOrHangsIsInTrouble) {
   BackgroundTasks tasks(me());
   const BackgroundTasks::Reporter reporter = tasks.ReporterOf("sweep");
   const auto troubled_by = [](const std::string& text) {
@@ -190,10 +188,6 @@ TEST_F(Verdicts, ATaskThatFailsHangsOrEndsIsInTrouble) {
   EXPECT_THAT(tasks.Troubles(), troubled_by("has not finished a step"));
   EXPECT_TRUE(Await(slow));
   EXPECT_THAT(tasks.Troubles(), IsEmpty());
-
-  tasks.Spawn("sweep", LoopThatEnds(&me()));
-  world_.RunFor(2s);
-  EXPECT_THAT(tasks.Troubles(), troubled_by("has stopped"));
 }
 
 }  // namespace

@@ -1,8 +1,28 @@
 #include "tests/unit/master/metadata_half.h"
 
+#include <set>
+
 #include "tests/unit/master/metadata_check.h"
 
 namespace picket::test {
+
+Task<Status> MetadataHalf::Open() {
+  writing.Connect(&upcalls);
+  PICKET_CO_TRY(co_await store.Open());
+  PICKET_CO_TRY(co_await metadata.Load());
+  PICKET_CO_TRY(co_await writing.Load());
+  PICKET_CO_TRY(co_await cluster.Load());
+  writing.Register(&server);
+  PICKET_CO_TRY(server.Start(Endpoint("node-0", kMasterPort)));
+  writing.AddTasks(&metadata.tasks);
+  upkeep.AddTasks(&metadata.tasks);
+  metadata.tasks.Start([this](const TaskRow& task) {
+    using enum MasterDuty;  // the other duties need chunkservers or mounts
+    return background && std::set{kPurge, kTrashExpiry, kAccounting, kReplication, kSnapshots}.contains(task.duty);
+  });
+  opened = true;
+  co_return Status();
+}
 
 void MetadataTest::TearDown() {
   if (node.alive()) CheckMetadata(half());
@@ -43,7 +63,7 @@ Task<Result<Entry>> FakeRecoverer::Attend(std::shared_ptr<Job> job) {
     entry->inode.set_generation(session.generation.value);
     half_.names.PutUnchanged(&batch, *entry);
     if (job->ask.fenced) job->ask.fenced(&batch, *entry);
-    auto committed = co_await half_.store.Commit(std::move(batch));
+    auto committed = co_await TestDuty::Of(half_.store).Commit(std::move(batch));
     if (!committed) co_return Fail(committed.error());
   }
   while (hold) co_await half_.env.Sleep(10ms);
@@ -80,7 +100,7 @@ Task<Result<Entry>> FakeRecoverer::Attend(std::shared_ptr<Job> job) {
   auto closed = half_.files.Close(&batch, std::move(*entry), 0);
   if (!closed) co_return closed;
   if (job->ask.then) EXPECT_TRUE(job->ask.then(&batch, &*closed));
-  auto committed = co_await half_.store.Commit(std::move(batch));
+  auto committed = co_await TestDuty::Of(half_.store).Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   co_return closed;
 }

@@ -12,32 +12,13 @@
 
 #include "common/rpc/client.h"
 #include "common/rpc/server.h"
-#include "master/chunks/state/chunk_table.h"
-#include "master/metadata/namespace/namespace.h"
 #include "master/metadata/store/keys.h"
-#include "master/metadata/store/meta_store.h"
-#include "master/metadata/txn/answer_table.h"
-#include "master/metadata/txn/load_rows.h"
-#include "master/upkeep/gc/reclaimer.h"
-#include "master/upkeep/gc/snapshot_sweeper.h"
-#include "master/writing/files/goal_changes.h"
-#include "master/writing/files/open_files.h"
-#include "master/writing/files/purge_queue.h"
-#include "master/writing/files/session_table.h"
-#include "master/writing/files/trash.h"
-#include "master/writing/service/concat.h"
-#include "master/writing/service/file_service.h"
-#include "master/writing/service/open_service.h"
-#include "master/writing/service/quota_service.h"
-#include "master/writing/service/snapshot_service.h"
-#include "master/writing/service/truncate_service.h"
-#include "master/writing/service/xattr_service.h"
+#include "master/upkeep/upkeep.h"
 #include "tests/sim/world/node.h"
 #include "tests/sim/world/world.h"
+#include "tests/support/test_duty.h"
 
 namespace picket::test {
-
-inline constexpr uint16_t kMasterPort = 7400;
 
 struct MetadataHalf;
 
@@ -62,97 +43,46 @@ class FakeRecoverer {
   std::map<InodeId, std::shared_ptr<Job>> jobs_;
 };
 
+// In the place of Operations: it objects to nothing.
+struct NoObjections final : WritingUpcalls {
+  Status CheckNotLost(ChunkId) const override { return {}; }
+  Status CheckServersTakeWholeMib() const override { return {}; }
+  std::string ReasonToEnd(const SessionTable::Session&) const override { return ""; }
+  std::string ReasonToDetach(const record::Attachment&) const override { return ""; }
+};
+
+// The master's parts below Operations, without chunkservers.
 struct MetadataHalf {
-  explicit MetadataHalf(Env& e)
-      : env(e),
-        store(e, MetaStore::Options{"meta", 1 << 20}),
-        answers(e, store),
-        names(e, store),
-        sessions(e, store, SessionTable::Options{}),
-        purge(e, names, sessions),
-        chunks(store, &names.snapshots()),
-        files(e, names, sessions, purge, chunks),
-        trash(e, store, serving, names, purge, Trash::Options{}),
-        reclaimer(e, store, serving, names, sessions, purge, chunks),
-        goals(e, store, serving, names, sessions, chunks, attention),
-        service(e, store, serving, answers, names, sessions, files, purge, trash, goals, FileService::Options{}),
-        recoverer(*this),
-        open(e, store, Changes(store, answers, serving), names, sessions, files, chunks, OpenOptions()),
-        truncate(e, store, Changes(store, answers, serving), names, sessions, files,
-                 [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }),
-        concat(e, Changes(store, answers, serving), names, sessions, files, purge, chunks),
-        quotas(e, store, Changes(store, answers, serving), names),
-        xattrs(store, Changes(store, answers, serving), names, files),
-        snapshots(e, store, Changes(store, answers, serving), names, sessions,
-                  [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }),
-        sweeper(e, store, serving, names, chunks, goals, attention),
-        server(e) {}
-
-  OpenService::Options OpenOptions() {
-    OpenService::Options out;
-    out.recover = [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); };
-    out.describe = [](const ChunkRow& chunk) {
-      proto::ChunkLocation location;
-      location.set_chunk(chunk.id.value);
-      return location;
-    };
-    out.sequencer = [](const std::string& path, const SessionTable::Session& session, ClientId holder) {
-      proto::Sequencer s;
-      s.set_path(path);
-      s.set_inode(session.inode.value);
-      s.set_generation(session.generation.value);
-      s.set_holder(holder.value);
-      s.set_mode(session.mode);
-      return s;
-    };
-    return out;
-  }
-
-  Task<Status> Open() {
-    PICKET_CO_TRY(co_await store.Open());
-    PICKET_CO_TRY(co_await names.Open());
-    PICKET_CO_TRY(co_await LoadInSteps(&env, &sessions));
-    service.Register(&server);
-    open.Register(&server);
-    truncate.Register(&server);
-    concat.Register(&server);
-    quotas.Register(&server);
-    xattrs.Register(&server);
-    snapshots.Register(&server);
-    PICKET_CO_TRY(server.Start(Endpoint("node-0", kMasterPort)));
-    if (background) env.Spawn(reclaimer.Run());
-    if (background) env.Spawn(goals.Run());
-    if (background) env.Spawn(sweeper.Run());
-    if (background) env.Spawn(trash.ExpireLoop());
-    opened = true;
-    co_return Status();
-  }
+  explicit MetadataHalf(Env& e) : env(e) {}
+  Task<Status> Open();
 
   Env& env;
   bool background = true;
   bool opened = false;
-  Serving serving;
-  MetaStore store;
-  AnswerTable answers;
-  Namespace names;
-  SessionTable sessions;
-  PurgeQueue purge;
-  ChunkTable chunks;
-  OpenFiles files;
-  Trash trash;
-  Reclaimer reclaimer;
-  Attention attention;
-  GoalChanges goals;
-  FileService service;
-  FakeRecoverer recoverer;
-  OpenService open;
-  TruncateService truncate;
-  Concat concat;
-  QuotaService quotas;
-  XattrService xattrs;
-  SnapshotService snapshots;
-  SnapshotSweeper sweeper;
-  RpcServer server;
+  const MasterOptions options;
+  const ClusterSecret secret{"0123456789abcdef", std::string(kSecretBytes, 'k')};
+  MetaStore store{env, MetaStore::Options{"meta", 1 << 20}};
+  NoObjections upcalls;
+  FakeRecoverer recoverer{*this};
+
+  Metadata metadata{env, options, store, secret, "meta"};
+  Chunks cluster{env, options, metadata};
+  Writing writing{env, options, metadata, cluster, std::bind_front(&FakeRecoverer::Recover, &recoverer)};
+  Upkeep upkeep{env, options, metadata, cluster, writing};
+  RpcServer server{env};
+
+  // Short names for the tests.
+  Serving& serving = metadata.serving;
+  AnswerTable& answers = metadata.answers;
+  Namespace& names = metadata.names;
+  ChunkTable& chunks = cluster.chunks;
+  SessionTable& sessions = writing.sessions;
+  PurgeQueue& purge = writing.purge;
+  OpenFiles& files = writing.files;
+  Trash& trash = writing.trash;
+  GoalChanges& goals = writing.goals;
+  Reclaimer& reclaimer = upkeep.reclaimer;
+  SnapshotSweeper& sweeper = upkeep.sweeper;
 };
 
 // A master node and a client node.
@@ -315,7 +245,7 @@ class MetadataTest : public ::testing::Test {
     }
     m.chunks.Put(&batch, id, chunk);
     m.names.PutInode(&batch, &*entry);
-    auto committed = sim::RunTask(world, node, m.store.Commit(std::move(batch)));
+    auto committed = sim::RunTask(world, node, TestDuty::Of(m.store).Commit(std::move(batch)));
     EXPECT_TRUE(committed && *committed);
     return id;
   }

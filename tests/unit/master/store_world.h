@@ -11,6 +11,7 @@
 #include "master/metadata/store/meta_store.h"
 #include "tests/sim/world/node.h"
 #include "tests/sim/world/world.h"
+#include "tests/support/test_duty.h"
 
 namespace picket::test {
 
@@ -43,7 +44,7 @@ struct StoreWorldOf {
   Process& process() { return *node.As<Process>(); }
   MetaStore& store() { return process().store; }
   std::optional<Result<uint64_t>> Commit(Batch batch) {
-    return sim::RunTask(world, node, store().Commit(std::move(batch)));
+    return sim::RunTask(world, node, TestDuty::Of(store()).Commit(std::move(batch)));
   }
   sim::World world;
   sim::Node& node;

@@ -10,6 +10,7 @@
 #include "proto/explain.pb.h"
 #include "proto/quarantine.pb.h"
 #include "proto/snapshot.pb.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 #include "tests/unit/master/repair_half.h"
 
@@ -52,7 +53,7 @@ class MasterPastLimits : public RepairTest {
     ASSERT_TRUE(sim::RunTask(world, master_node, store.Open()).value());
     Batch batch;
     fill(store, &batch);
-    ASSERT_TRUE(sim::RunTask(world, master_node, store.Commit(std::move(batch))).value());
+    ASSERT_TRUE(sim::RunTask(world, master_node, TestDuty::Of(store).Commit(std::move(batch))).value());
     RestartMaster();
   }
 };
@@ -282,11 +283,12 @@ TEST_F(TablesPastLimits, TheSweeperRemovesMoreThanOneStepOfImages) {
 }
 
 TEST_F(TablesPastLimits, MoreThanOneBatchOfEventsIsTrimmedInOnePeriod) {
-  EventLog log(node, half().store, half().serving, {.retention = 0s});
+  EventLog log(node, half().store, {.retention = 0s});
   EXPECT_TRUE(log.Load());
   for (int i = 0; i < 1100; ++i) EXPECT_TRUE(Mkdir(fmt::format("/{}", i)));
   EXPECT_GE(Rows(keys::kEvents), 1100U);
-  node.Spawn(log.Run());
+  log.AddTasks(&half().metadata.tasks);
+  half().metadata.tasks.Start([](const TaskRow& task) { return task.duty == MasterDuty::kEventExpiry; });
   world.RunFor(3s);
   EXPECT_EQ(Rows(keys::kEvents), 0U);
   Restart();  // the store refers to `log`
@@ -297,7 +299,7 @@ TEST_F(TablesPastLimits, AFullDutyTableRefusesOnlyNewServers) {
   proto::ServerDuty duty;
   duty.set_kind(proto::ServerDuty::DECOMMISSIONED);
   for (uint64_t id = 1; id <= ServerDuties::kMax; ++id) batch.Put(keys::ServerDuty(ServerId(id)), duty);
-  ASSERT_TRUE(sim::RunTask(world, node, half().store.Commit(std::move(batch))).value());
+  ASSERT_TRUE(sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))).value());
   ServerTable servers(node, {});
   ServerDuties duties(node, half().store, servers);
   EXPECT_TRUE(duties.Load());

@@ -1,6 +1,7 @@
 // SETREP: a file's new goal comes to its chunks.
 #include "master/writing/files/goal_changes.h"
 
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -42,12 +43,13 @@ TEST_F(GoalChangesTest, TheChunksFollowInBoundedSteps) {
   }
   entry.inode.set_chunk_count(chunks);
   m.names.PutInode(&batch, &entry);
-  ASSERT_TRUE(*sim::RunTask(world, node, m.store.Commit(std::move(batch))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(m.store).Commit(std::move(batch))));
 
   ASSERT_EQ(SetGoal("/f", 5), Code::kOk);
   EXPECT_EQ(Stat("/f")->replication(), 5u);
   EXPECT_EQ(With(file, 5), 0u);
-  EXPECT_EQ(**sim::RunTask(world, node, half().goals.Take()), GoalChanges::Step::kWorked);
+  EXPECT_EQ(sim::RunTask(world, node, half().goals.Take(TestDuty::Of(half().store))).value()->kind,
+            NextStep::Kind::kMore);
   EXPECT_EQ(With(file, 5), GoalChanges::kMaxChunksPerStep);
   // A crash in the middle goes on from there.
   background = true;
@@ -72,7 +74,7 @@ TEST_F(GoalChangesTest, AnOpenChunkIsLookedAtAgain) {
   Batch batch;
   half().chunks.Put(&batch, open, sealed);
   half().sessions.RemoveOpenChunk(&batch, file, half().sessions.Find(file)->open_chunks.at(0));
-  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))));
   EXPECT_TRUE(world.RunUntil([this] { return Settled(); }, 10s));
   EXPECT_EQ(With(file, 5), 2u);
 }

@@ -1,6 +1,7 @@
 // Whose steps a write session takes, for requests without a caller and for rows of the first release.
 #include "master/writing/files/session_access.h"
 
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -48,7 +49,7 @@ TEST_F(SessionAccessTest, ARowOfTheFirstReleaseIsBoundToNobody) {
   row.clear_user();
   Batch batch;
   batch.Put(keys::Session(InodeId(inode)), row);
-  ASSERT_TRUE(sim::RunTask(world, node, half().store.Commit(std::move(batch))).value());
+  ASSERT_TRUE(sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))).value());
   Restart();
   EXPECT_EQ(StepBy(nullptr, inode), Code::kOk);
   EXPECT_EQ(StepBy("ann", inode), Code::kOk);

@@ -1,5 +1,6 @@
 // Deleting: the trash, its expiry, and the reclaimer.
 #include "master/writing/files/read_grace.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -28,7 +29,7 @@ class TrashTest : public MetadataTest {
       }
       Entry next = m.names.NewInode(&batch, kDirectoryInode, Namespace::Ownership{"ann", "staff", 0755});
       m.names.Link(&batch, at.id, "next", &next);
-      EXPECT_TRUE(m.store.Stage(std::move(batch)));
+      EXPECT_TRUE(TestDuty::Of(m.store).Stage(std::move(batch)));
       at = next;
     }
     return static_cast<size_t>(directories) * static_cast<size_t>(files);
@@ -148,7 +149,7 @@ TEST_F(TrashTest, AGraceRowFlattensTheAclsThatDoNotFit) {
     directory.inode.mutable_acl()->add_entries()->set_name(std::string(3000, 'u'));  // a user without rights
     m.names.PutInode(&batch, &directory);
   }
-  ASSERT_TRUE(m.store.Stage(std::move(batch)));
+  ASSERT_TRUE(TestDuty::Of(m.store).Stage(std::move(batch)));
   const record::Inode row = ReadGrace(node, m.names).Begin(at("/a/b/c"), at("/a/b").id, 1min);
   ASSERT_EQ(row.trashed_parents_size(), 2);
   EXPECT_TRUE(row.trashed_parents(0).has_acl());
@@ -212,7 +213,7 @@ TEST_F(TrashTest, FortyThousandNamesGoByOneSmallBatchAndThenInBoundedSteps) {
       Entry file = m.names.NewInode(&batch, kFileInode, {"ann", "staff", 0644});
       m.names.Link(&batch, directory.id, "f" + std::to_string(f), &file);
     }
-    ASSERT_TRUE(m.store.Stage(std::move(batch)));
+    ASSERT_TRUE(TestDuty::Of(m.store).Stage(std::move(batch)));
   }
   ASSERT_TRUE(*sim::RunTask(world, node, m.store.ReadBarrier()));
   auto deleted = Delete("/huge", true, true);
@@ -221,7 +222,7 @@ TEST_F(TrashTest, FortyThousandNamesGoByOneSmallBatchAndThenInBoundedSteps) {
   ASSERT_TRUE(entry && *entry);
   EXPECT_LT((*entry)->rows_size(), 10);
   for (uint64_t before = m.names.inode_count(); !PurgeQueueEmpty(); before = m.names.inode_count()) {
-    auto stepped = sim::RunTask(world, node, m.reclaimer.Step());
+    auto stepped = sim::RunTask(world, node, m.reclaimer.Step(TestDuty::Of(m.store)));
     ASSERT_TRUE(stepped && *stepped);
     ASSERT_LE(before - m.names.inode_count(), Reclaimer::kMaxPartsPerStep);
   }

@@ -23,8 +23,12 @@ class TaskBacklogs : public MetadataTest {
     request.set_name("s");
     return Call<proto::SnapshotResponse>(proto::SNAPSHOT, request).has_value();
   }
-  bool Purge() { return sim::RunTask(world, node, half().reclaimer.Step()).value().has_value(); }
-  bool Sweep() { return sim::RunTask(world, node, half().sweeper.Sweep()).value().has_value(); }
+  bool Purge() {
+    return sim::RunTask(world, node, half().reclaimer.Step(TestDuty::Of(half().store))).value().has_value();
+  }
+  bool Sweep() {
+    return sim::RunTask(world, node, half().metadata.tasks.StepOnce(SnapshotSweeper::kTaskName)).value().has_value();
+  }
 };
 
 TEST_F(TaskBacklogs, OfThePurge) {
@@ -48,7 +52,7 @@ TEST_F(TaskBacklogs, OfTheTrashCountsOnlyWhatIsOverdue) {
   const BackgroundTasks::Backlog waiting = half().trash.MeasureBacklog().value();
   EXPECT_EQ(waiting.left, 1U);
   EXPECT_TRUE(waiting.behind);
-  ASSERT_TRUE(sim::RunTask(world, node, half().trash.ExpireSome()).value());
+  ASSERT_TRUE(sim::RunTask(world, node, half().trash.ExpireSome(TestDuty::Of(half().store))).value());
   const BackgroundTasks::Backlog done = half().trash.MeasureBacklog().value();
   EXPECT_EQ(done.left, 0U);
   EXPECT_NE(done.marker, waiting.marker);

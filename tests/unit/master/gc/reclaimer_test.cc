@@ -1,4 +1,5 @@
 // The reclaimer's steps: all or nothing, in memory as on the disk.
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -11,7 +12,7 @@ class ReclaimerTest : public MetadataTest {
     Restart();
   }
   bool Step() {
-    auto stepped = sim::RunTask(world, node, half().reclaimer.Step());
+    auto stepped = sim::RunTask(world, node, half().reclaimer.Step(TestDuty::Of(half().store)));
     return stepped && *stepped;
   }
 };
@@ -27,7 +28,7 @@ TEST_F(ReclaimerTest, AStepThatFailsChangesNothingInMemory) {
   const std::string place = keys::FileChunk(broken, 7);
   Batch damage;
   damage.Put(place, keys::EncodeU64(4711));  // a chunk that has no record
-  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(damage))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(damage))));
   ASSERT_TRUE(Delete("/d", true, true));
   ASSERT_TRUE(Delete("/broken", false, true));
   ASSERT_TRUE(half().sessions.IsOpen(writing));
@@ -38,7 +39,7 @@ TEST_F(ReclaimerTest, AStepThatFailsChangesNothingInMemory) {
 
   Batch repair;
   repair.Remove(place);
-  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(repair))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(repair))));
   while (!PurgeQueueEmpty()) ASSERT_TRUE(Step());
   EXPECT_FALSE(half().sessions.IsOpen(writing));
   EXPECT_EQ(half().names.inode_count(), 1u);

@@ -1,4 +1,5 @@
 // LINK, and what further names mean for everything else (I323 to I327, I329).
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/links/links_fixture.h"
 
 namespace picket::test {
@@ -175,7 +176,7 @@ TEST_F(HardLinkTest, AFileHasAtMost1024Names) {
     batch.Put(keys::Dentry(directory, name->name()), dentry);
   }
   half().names.PutInode(&batch, &file);
-  ASSERT_TRUE(sim::RunTask(world, node, half().store.Commit(std::move(batch))).value());
+  ASSERT_TRUE(sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))).value());
   EXPECT_TRUE(Link("/b/second", "/b/last"));
   EXPECT_EQ(DetailOf(Link("/b/second", "/b/one-more")), ErrorDetail::kTooManyLinks);
   ASSERT_TRUE(Delete("/a/d", true, true));

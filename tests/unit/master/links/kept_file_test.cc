@@ -1,6 +1,7 @@
 // Files that stay for a mount after their last name has gone (I328).
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/writing/files/kept_files.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/links/links_fixture.h"
 
 namespace picket::test {
@@ -82,7 +83,7 @@ TEST_F(KeptFileTest, AllOfAnAttachmentAreReleasedInSteps) {
   for (const size_t expected : {KeptFiles::kMaxPerBatch, size_t{1}, size_t{0}}) {
     Batch batch;
     EXPECT_EQ(kept().ReleaseSome(&batch, kMount), expected);
-    ASSERT_TRUE(sim::RunTask(world, node, half().store.Commit(std::move(batch))).value());
+    ASSERT_TRUE(sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))).value());
   }
   WaitForReclaim();
   EXPECT_EQ(half().names.inode_count(), 1U);

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/inode_path.h"
+#include "master/metadata/txn/load_rows.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -18,6 +19,17 @@ class LinksFixture : public MetadataTest {
   static constexpr uint64_t kMount = 41;
   static constexpr uint64_t kOtherMount = 42;
   static constexpr uint64_t kReplicas = 3;
+
+  // Both mounts are attached.
+  LinksFixture() {
+    record::Attachment row;
+    row.set_soft_limit_ms(60'000);
+    row.set_hard_limit_ms(1'200'000);
+    Batch batch;
+    for (const uint64_t id : {kMount, kOtherMount}) batch.Put(keys::Attachment(id), row);
+    EXPECT_TRUE(sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))).value());
+    EXPECT_TRUE(sim::RunTask(world, node, LoadInSteps(&node, &half().writing.attachments)).value());
+  }
 
   // Who sends the following requests. "" is the superuser.
   void As(const std::string& user, uint64_t attachment = 0) {

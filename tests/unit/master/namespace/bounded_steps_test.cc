@@ -3,6 +3,7 @@
 
 #include "common/base/rows_touched.h"
 #include "master/metadata/namespace/tree_walk.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -20,7 +21,7 @@ class NamespaceSteps : public MetadataTest {
   }
   Entry At(const std::string& path) { return half().names.Resolve(Path::Parse(path).value()).value(); }
   void Commit(Batch batch) {
-    const auto committed = sim::RunTask(world, node, half().store.Commit(std::move(batch)));
+    const auto committed = sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch)));
     ASSERT_TRUE(committed && *committed);
   }
   // Adds entries with the names "m0", "m1" and so on.
@@ -129,6 +130,7 @@ TEST_F(NamespaceSteps, ASnapshotIsTakenBesideManyWriters) {
   ASSERT_TRUE(Mkdir("/d") && Mkdir("/busy"));
   OpenMany("/busy", kAllowedRows, true);
   AddChunk(InodeId(Create("/d/f").value().status().inode()), false);
+  world.RunFor(half().options.soft_limit + 1s);  // a live writer would be suspended, which needs chunkservers
   world.AllowRowsPerStep(kAllowedRows);
   EXPECT_TRUE(Take("/d", "s"));
   EXPECT_EQ(half().recoverer.begun, 1U);

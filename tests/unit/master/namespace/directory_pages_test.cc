@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "master/metadata/store/keys.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket {
@@ -25,12 +26,12 @@ TEST(DirectoryPages, ShowEveryChangeAtOnce) {
     auto& names = directories[directory];
     const std::string name = std::to_string(rng.Below(5));
     if (rng.Chance(0.05)) {
-      ASSERT_TRUE(w.store().Stage(Naming(directory, name, names[name] = InodeId(i))));
+      ASSERT_TRUE(TestDuty::Of(w.store()).Stage(Naming(directory, name, names[name] = InodeId(i))));
     } else if (rng.Chance(0.03)) {
       Batch batch;
       batch.Remove(keys::Dentry(directory, name));
       names.erase(name);
-      ASSERT_TRUE(w.store().Stage(std::move(batch)));
+      ASSERT_TRUE(TestDuty::Of(w.store()).Stage(std::move(batch)));
     }
     const std::string after = rng.Chance(0.5) ? "" : name;
     const size_t limit = 2 + rng.Below(2);
@@ -47,7 +48,7 @@ TEST(DirectoryPages, ShowNothingThatAFailedCommitDropped) {
   w.MustOpen();
   DirectoryPages pages(w.store());
   w.node.disk().faults.fail_writes = true;
-  const uint64_t revision = *w.store().Stage(Naming(InodeId(1), "a", InodeId(7)));
+  const uint64_t revision = *TestDuty::Of(w.store()).Stage(Naming(InodeId(1), "a", InodeId(7)));
   EXPECT_EQ(pages.Get(InodeId(1), "", 10).value().size(), 1u);
   ASSERT_FALSE(*sim::RunTask(w.world, w.node, w.store().Durable(revision)));
   EXPECT_EQ(pages.Get(InodeId(1), "", 10).value().size(), 0u);

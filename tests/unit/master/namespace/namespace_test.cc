@@ -1,6 +1,7 @@
 // Names, through the master's calls.
 #include <fmt/format.h>
 
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -94,7 +95,7 @@ TEST_F(NamespaceTest, ALargeDirectoryIsListedInBoundedPages) {
       Entry file = m.names.NewInode(&batch, kFileInode, Namespace::Ownership{"ann", "staff", 0644});
       m.names.Link(&batch, big, fmt::format("{:06}", i), &file);
     }
-    ASSERT_TRUE(m.store.Stage(std::move(batch)));
+    ASSERT_TRUE(TestDuty::Of(m.store).Stage(std::move(batch)));
   }
   int seen = 0;
   std::string after;

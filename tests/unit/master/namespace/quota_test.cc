@@ -3,6 +3,7 @@
 
 #include "common/base/rng.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_check.h"
 #include "tests/unit/master/metadata_half.h"
 
@@ -56,7 +57,7 @@ class QuotaTest : public MetadataTest {
         Entry file = m.names.NewInode(&batch, kFileInode, {"ann", "staff", 0644});
         m.names.Link(&batch, directory.id, "f" + std::to_string(f), &file);
       }
-      EXPECT_TRUE(*sim::RunTask(world, node, m.store.Commit(std::move(batch))));
+      EXPECT_TRUE(*sim::RunTask(world, node, TestDuty::Of(m.store).Commit(std::move(batch))));
     }
     return made;
   }
@@ -216,7 +217,7 @@ TEST_F(QuotaTest, TheTrashOfAnEarlierReleaseStopsCounting) {
   old.inode.clear_released();
   Batch batch;
   half().names.PutUnchanged(&batch, old);
-  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))));
   EXPECT_EQ(CodeOf(Mkdir("/q/new")), Code::kWaitingFor);
   background = true;
   Restart();
@@ -291,7 +292,7 @@ TEST_F(QuotaTest, ALargeTreeThatAnEarlierReleaseReleasedGetsAnAccount) {
   old.inode.set_released(true);
   Batch batch;
   half().names.PutUnchanged(&batch, old);
-  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))));
   ASSERT_FALSE(half().names.quotas().all().contains(old.id));
   background = true;
   Restart();
@@ -320,7 +321,7 @@ TEST_F(QuotaTest, ATreeThatLeavesASnapshotIsExaminedInSteps) {
     Entry file = m.names.NewInode(&files, kFileInode, {"ann", "staff", 0644});
     m.names.Link(&files, top.id, std::to_string(i), &file);
   }
-  ASSERT_TRUE(*sim::RunTask(world, node, m.store.Commit(std::move(files))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(m.store).Commit(std::move(files))));
   ASSERT_TRUE(Limit("/q", kFiles + 3, std::nullopt));
   ASSERT_TRUE(Limit("/q/d", std::nullopt, std::nullopt));  // the account that its move would wait for
   proto::SnapshotRequest snapshot;
@@ -336,8 +337,9 @@ TEST_F(QuotaTest, ATreeThatLeavesASnapshotIsExaminedInSteps) {
                              *m.names.Resolve(nullptr, "/d", Purpose::kLive), false));
   Quotas::Usage during;
   bool busy = false;
-  const auto stage = [](MetadataHalf* on, Batch batch, InodeId quota, Quotas::Usage* usage, bool* left) -> Task<Status> {
-    const uint64_t revision = on->store.Stage(std::move(batch)).value();
+  const auto stage = [](MetadataHalf* on, Batch batch, InodeId quota, Quotas::Usage* usage,
+                        bool* left) -> Task<Status> {
+    const uint64_t revision = TestDuty::Of(on->store).Stage(std::move(batch)).value();
     *usage = on->names.quotas().UsageOf(quota).value();
     *left = on->names.quotas().displaced().busy();
     co_return co_await on->store.Durable(revision);

@@ -1,9 +1,10 @@
 // What changes between two steps of the check of a recursive delete.
-#include "master/metadata/namespace/access/acl.h"
 #include "master/metadata/namespace/access/removal_check.h"
+#include "master/metadata/namespace/access/acl.h"
 
 #include <fmt/format.h>
 
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -78,7 +79,7 @@ TEST_F(RemovalCheckTest, AChangeOfOnlyTheAclIsCheckedAgain) {
     acl.StoreIn(&entry.inode);
     Batch batch;
     half().names.PutInode(&batch, &entry);
-    ASSERT_TRUE(half().store.Stage(std::move(batch)));
+    ASSERT_TRUE(TestDuty::Of(half().store).Stage(std::move(batch)));
   };
   grant(7);
   EXPECT_EQ(VerdictAfter([] {}), Code::kOk);

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 
 #include "common/base/rng.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_check.h"
 #include "tests/unit/master/metadata_half.h"
 
@@ -278,7 +279,7 @@ TEST_F(SnapshotTest, ChunksOfASnapshotStayInTheirFile) {
   target->inode.set_length(target->inode.chunk_size());
   Batch batch;
   m.names.PutInode(&batch, &*target);
-  ASSERT_TRUE(sim::RunTask(world, node, m.store.Commit(std::move(batch))));
+  ASSERT_TRUE(sim::RunTask(world, node, TestDuty::Of(m.store).Commit(std::move(batch))));
   auto refused = Call<proto::ConcatResponse>(proto::CONCAT, r);
   EXPECT_EQ(CodeOf(refused), Code::kConflict) << refused.error().ToString();
   EXPECT_EQ(Picture("/.snapshot/s"), before);
@@ -471,7 +472,7 @@ TEST_P(SnapshotRunTest, QuotasCountEveryChunkAndEveryInodeOnce) {
   ASSERT_FALSE(counted.empty());
   Batch batch;
   for (const auto& [charge, use] : counted) batch.Remove(RetainedUsage::KeyOf(charge));
-  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))));
   Restart();
   check();
   EXPECT_TRUE(half().names.retained().all() == counted);
@@ -507,12 +508,12 @@ TEST_F(SnapshotTest, WhatIsRetainedDuringARecountIsCountedOnce) {
   retained.RecountedThrough(keys::Inode(InodeId()));
   for (uint64_t i = 0; i < kFiles; ++i) ASSERT_TRUE(Delete("/d/" + std::to_string(i), false, true));
   for (uint64_t parts = 0; parts < 2 * kFiles; parts += Reclaimer::kMaxPartsPerStep) {
-    ASSERT_TRUE(*sim::RunTask(world, node, half().reclaimer.Step()));
+    ASSERT_TRUE(*sim::RunTask(world, node, half().reclaimer.Step(TestDuty::Of(half().store))));
   }
   ASSERT_TRUE(PurgeQueueEmpty());
   Batch batch;
   retained.FinishRecount(&batch);
-  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))));
   EXPECT_TRUE(retained.all().begin()->second == (QuotaUse{0, before.bytes}));
   // A whole one takes several steps.
   background = true;

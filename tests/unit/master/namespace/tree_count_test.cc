@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "common/base/rng.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_check.h"
 #include "tests/unit/master/metadata_half.h"
 
@@ -23,7 +24,7 @@ class TreeCountTest : public MetadataTest {
       Entry file = m.names.NewInode(&batch, kFileInode, {"ann", "staff", 0644});
       m.names.Link(&batch, directory, "f" + std::to_string(i), &file);
     }
-    ASSERT_TRUE(*sim::RunTask(world, node, m.store.Commit(std::move(batch))));
+    ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(m.store).Commit(std::move(batch))));
     directories_.push_back(directory);
   }
   InodeId IdOf(const std::string& path) { return half().names.Resolve(*Path::Parse(path))->id; }

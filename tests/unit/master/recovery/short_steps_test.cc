@@ -1,6 +1,7 @@
 // Large files and tables, with a limit on the rows that one step of the master may touch (I462).
 #include <fmt/format.h>
 
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 #include "tests/unit/master/recovery_half.h"
 
@@ -73,7 +74,7 @@ TEST_F(RecoveryInShortSteps, LockDelaysAreLoadedInPagesAndGoWhenTheyHaveEnded) {
     delay.set_delay_ms(i == 1500 ? 60'000 : 1000);
     batch.Put(keys::LockDelay(InodeId(1000 + i)), delay);
   }
-  ASSERT_TRUE(sim::RunTask(world, master_node, OpenStore().Commit(std::move(batch))).value());
+  ASSERT_TRUE(sim::RunTask(world, master_node, TestDuty::Of(OpenStore()).Commit(std::move(batch))).value());
   world.AllowRowsPerStep(2000);
   RestartMaster();
   world.RunFor(10s);
@@ -89,7 +90,9 @@ class RequestsInShortSteps : public MetadataTest {
     EXPECT_FALSE(world.failed()) << world.violation()->detail;
     MetadataTest::TearDown();
   }
-  void Store(Batch batch) { ASSERT_TRUE(sim::RunTask(world, node, half().store.Commit(std::move(batch))).value()); }
+  void Store(Batch batch) {
+    ASSERT_TRUE(sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))).value());
+  }
   InodeId CreateAsWriter(const std::string& path) {
     proto::CreateRequest request = CreateRequestFor(path, /*overwrite=*/true);
     request.set_writer_id("w");
@@ -178,7 +181,7 @@ TEST_F(RequestsInShortSteps, TheAnswersOfAGatewaysClientAreReadInPages) {
 
 TEST_F(RequestsInShortSteps, OneSweepRemovesAllAnswersOfAnIdleClient) {
   StoreOldAnswers(3000);
-  ASSERT_TRUE(sim::RunTask(world, node, half().answers.Sweep()).value());
+  ASSERT_TRUE(sim::RunTask(world, node, half().answers.Sweep(TestDuty::Of(half().store))).value());
   EXPECT_EQ(CountAnswers(), 0U);
 }
 

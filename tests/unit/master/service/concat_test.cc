@@ -1,6 +1,7 @@
 // CONCAT: chunks change their file, nothing else.
 #include "master/writing/service/concat.h"
 
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -80,7 +81,7 @@ TEST_F(ConcatTest, EmptyFilesAndHolesKeepTheirPlaces) {
     entry.inode.set_chunk_count(3);
     entry.inode.set_length(2 * kSize + 5);
     m.names.PutInode(&batch, &entry);
-    ASSERT_TRUE(*sim::RunTask(world, node, m.store.Commit(std::move(batch))));
+    ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(m.store).Commit(std::move(batch))));
   }
   Make("/b", {7});
   ASSERT_TRUE(Join("/all", {"/empty", "/a"}));
@@ -183,7 +184,7 @@ TEST_F(ConcatTest, OneBatchIsBounded) {
     entry.inode.set_chunk_count(Concat::kMaxChunks + 1);
     entry.inode.set_length((Concat::kMaxChunks + 1) * kSize);
     m.names.PutInode(&batch, &entry);
-    ASSERT_TRUE(*sim::RunTask(world, node, m.store.Commit(std::move(batch))));
+    ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(m.store).Commit(std::move(batch))));
   }
   auto joined = Join("/all", {"/a"});
   ASSERT_EQ(CodeOf(joined), Code::kInvalidArgument);

@@ -1,4 +1,5 @@
 // Locks: sessions under which nobody need write, and the lock-delay after one that was not released.
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -79,7 +80,7 @@ TEST_F(LockTest, ASharedHolderThatVanishedDelaysTheNextExclusiveOne) {
   EXPECT_EQ(second->sequencer().mode(), proto::SHARED_LOCK);
   Batch batch;
   ASSERT_TRUE(half().sessions.Leave(&batch, InodeId(first->status().inode()), ClientId(kClient), true));
-  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))));
   EXPECT_TRUE(Open(Lock(kOther + 1, proto::SHARED_LOCK))) << "joining is no conflict with it";
   ASSERT_TRUE(Release(*second, kOther));
   ASSERT_TRUE(Release(*second, kOther + 1));

@@ -3,6 +3,7 @@
 
 #include "master/chunks/state/chunk_reading.h"
 #include "master/metadata/store/keys.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -15,7 +16,9 @@ class LongChanges : public MetadataTest {
     world.AllowRowsPerStep(UINT64_MAX);
     MetadataTest::TearDown();
   }
-  void Commit(Batch batch) { ASSERT_TRUE(sim::RunTask(world, node, half().store.Commit(std::move(batch))).value()); }
+  void Commit(Batch batch) {
+    ASSERT_TRUE(sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))).value());
+  }
   // A closed file with so many full chunks.
   InodeId PutChunks(const std::string& path, uint64_t count) {
     const auto created = Create(path).value();

@@ -5,6 +5,7 @@
 #include "master/chunks/state/chunk_reading.h"
 #include "master/operations/security/delegation_table.h"
 #include "master/writing/files/sharing_files.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -27,7 +28,7 @@ class LongSteps : public MetadataTest {
   void CommitRemovalOf(std::string key) {
     Batch batch;
     batch.Remove(std::move(key));
-    ASSERT_TRUE(OnMaster(half().store.Commit(std::move(batch))));
+    ASSERT_TRUE(OnMaster(TestDuty::Of(half().store).Commit(std::move(batch))));
   }
   // A closed file with so many full chunks.
   InodeId PutChunks(const std::string& path, uint64_t count) {
@@ -47,7 +48,7 @@ class LongSteps : public MetadataTest {
       Entry file = half().names.NewInode(&batch, kFileInode, {"ann", "staff", 0644});
       half().names.Link(&batch, directory.id, std::to_string(i), &file);
     }
-    EXPECT_TRUE(OnMaster(half().store.Commit(std::move(batch))));
+    EXPECT_TRUE(OnMaster(TestDuty::Of(half().store).Commit(std::move(batch))));
     return directory;
   }
   void LimitRoot() {
@@ -153,7 +154,7 @@ TEST_F(LongSteps, ManySharersAreNotReadAgainAndOneThatLetsGoNoLongerCounts) {
 
   Batch batch;
   batch.Put(keys::FileChunk(InodeId(1007), 0), keys::EncodeU64(chunk.id.value));
-  ASSERT_TRUE(OnMaster(half().store.Commit(std::move(batch))));
+  ASSERT_TRUE(OnMaster(TestDuty::Of(half().store).Commit(std::move(batch))));
   CommitRemovalOf(keys::FileChunk(InodeId(1007), 0));
   EXPECT_EQ(agree(0, present + 1), present) << "one reference is unknown now";
   EXPECT_EQ(agree(kFiles, present + 1), present + 1);
@@ -222,7 +223,7 @@ TEST_F(LongSteps, ALargeTreeThatAnEarlierReleaseReleasedStaysInTheTrashUntilItIs
   old.inode.set_released(true);
   Batch batch;
   half().names.PutUnchanged(&batch, old);
-  ASSERT_TRUE(OnMaster(half().store.Commit(std::move(batch))));
+  ASSERT_TRUE(OnMaster(TestDuty::Of(half().store).Commit(std::move(batch))));
   EXPECT_EQ(CodeOf(Delete(trashed, true)), Code::kWaitingFor);
   EXPECT_EQ(CodeOf(Rename(trashed, "/back")), Code::kWaitingFor);
 

@@ -9,6 +9,7 @@
 #include "master/metadata/store/keys.h"
 #include "master/operations/admin/backup_service.h"
 #include "master/tools/restore.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket::test {
@@ -106,7 +107,7 @@ TEST_F(BackupTest, HoldsWhatWasThereWhenItBeganAndNothingLater) {
     static Task<> Run(Env* env, MetaStore* store) {
       for (int i = 0;; ++i) {
         co_await env->Sleep(1ms);
-        (void)co_await store->Commit(One("k" + std::to_string(i % 30), "later"));
+        (void)co_await TestDuty::Of(*store).Commit(One("k" + std::to_string(i % 30), "later"));
       }
     }
   };

@@ -7,6 +7,7 @@
 
 #include "master/metadata/store/keys.h"
 #include "master/metadata/store/meta_log.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket {
@@ -25,7 +26,7 @@ std::vector<std::string> Keys(const Result<std::vector<MetaRow>>& rows) {
 TEST(MetaStoreTest, StagedRowsAreSeenAtOnceAndDurableLater) {
   StoreWorld w;
   w.MustOpen();
-  auto revision = w.store().Stage(One("x1", "a"));
+  auto revision = TestDuty::Of(w.store()).Stage(One("x1", "a"));
   ASSERT_TRUE(revision);
   EXPECT_EQ(**w.store().Get("x1"), "a");
   EXPECT_LT(w.store().durable_revision(), *revision);
@@ -95,7 +96,7 @@ TEST(MetaStoreTest, ScanMergesStagedAndDurableRows) {
   staged.Remove("xe");
   staged.Put("xz", std::string("new"));
   staged.Put("w0", std::string("new"));
-  ASSERT_TRUE(w.store().Stage(std::move(staged)));
+  ASSERT_TRUE(TestDuty::Of(w.store()).Stage(std::move(staged)));
 
   auto all = w.store().Scan("x", "", 100);
   EXPECT_EQ(Keys(all), (std::vector<std::string>{"xa", "xb", "xc", "xg", "xz"}));
@@ -116,7 +117,7 @@ TEST(MetaStoreTest, ManyWaitingBatchesShareASync) {
   w.MustOpen();
   const Nanos began = w.world.now();
   uint64_t last = 0;
-  for (int i = 0; i < 200; ++i) last = *w.store().Stage(One("k" + std::to_string(i), "v"));
+  for (int i = 0; i < 200; ++i) last = *TestDuty::Of(w.store()).Stage(One("k" + std::to_string(i), "v"));
   ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
   EXPECT_LT(w.world.now() - began, 30ms);
 }
@@ -135,7 +136,7 @@ TEST(MetaStoreTest, RevisionsBecomeDurableInOrder) {
   std::vector<uint64_t> order;
   uint64_t last = 0;
   for (int i = 0; i < 50; ++i) {
-    last = *w.store().Stage(One("k" + std::to_string(i), "v"));
+    last = *TestDuty::Of(w.store()).Stage(One("k" + std::to_string(i), "v"));
     w.node.Spawn(Waiter::Run(&w.store(), last, &order));
   }
   ASSERT_TRUE(w.world.RunUntil([&] { return order.size() == 50; }));
@@ -148,7 +149,7 @@ TEST(MetaStoreTest, AFailedWriteDropsWhatIsStagedAndStopsChanges) {
   ASSERT_TRUE(*w.Commit(One("x", "good")));
   const uint64_t good = w.store().revision();
   w.node.disk().faults.fail_syncs = true;
-  auto first = w.store().Stage(One("x", "bad"));
+  auto first = TestDuty::Of(w.store()).Stage(One("x", "bad"));
   ASSERT_TRUE(first);
   auto failed = w.Commit(One("y", "bad"));
   ASSERT_TRUE(failed.has_value());
@@ -161,7 +162,7 @@ TEST(MetaStoreTest, AFailedWriteDropsWhatIsStagedAndStopsChanges) {
   EXPECT_FALSE(*sim::RunTask(w.world, w.node, w.store().Durable(*first)));
   EXPECT_TRUE(*sim::RunTask(w.world, w.node, w.store().ReadBarrier()));
   w.node.disk().faults.fail_syncs = false;
-  auto refused = w.store().Stage(One("z", "later"));
+  auto refused = TestDuty::Of(w.store()).Stage(One("z", "later"));
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, Code::kReadOnly);
   w.node.Crash(Node::Death::kPower);
@@ -224,7 +225,7 @@ TEST(MetaStoreTest, KilledAtRandomTimesAndStartedAgain) {
       for (;;) {
         co_await env->Sleep(10us);
         const int i = (*next)++;
-        auto committed = co_await store->Commit(One("k" + std::to_string(i), std::string(300, 'x')));
+        auto committed = co_await TestDuty::Of(*store).Commit(One("k" + std::to_string(i), std::string(300, 'x')));
         if (!committed) co_return;
         acknowledged->insert(i);
       }
@@ -255,7 +256,7 @@ TEST(MetaStoreTest, ReadsSeeTheNewestOfSeveralGroupsThatWait) {
     batch.Remove(removed);
     expected.erase(removed);
     if (rng.Chance(0.1)) batch.Put("z", std::string(512 << 10, 'x'));  // fills its group
-    const uint64_t revision = *w.store().Stage(std::move(batch));
+    const uint64_t revision = *TestDuty::Of(w.store()).Stage(std::move(batch));
     if (i % 100 == 50) ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(revision - 20)));
 
     ASSERT_EQ(*w.store().Get(after), expected.contains(after) ? std::optional(expected[after]) : std::nullopt);
@@ -284,7 +285,7 @@ TEST(MetaStoreTest, TheLogHasAnEntryForEachWriteWithOneOfTheNewestRevisions) {
   w.MustOpen();
   uint64_t last = 0;
   for (int write = 0; write < 6; ++write) {
-    for (uint64_t i = 0; i < kBatches; ++i) last = *w.store().Stage(One("k", std::to_string(i)));
+    for (uint64_t i = 0; i < kBatches; ++i) last = *TestDuty::Of(w.store()).Stage(One("k", std::to_string(i)));
     ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
   }
   EXPECT_EQ(Keys(w.store().Scan(keys::kLog, keys::Log(0), 100)),
@@ -295,7 +296,7 @@ TEST(MetaStoreTest, TheLogHasAnEntryForEachWriteWithOneOfTheNewestRevisions) {
   EXPECT_EQ(w.store().revision(), last + 1);
 
   // What an earlier process wrote falls out too.
-  for (uint64_t i = 0; i < MetaLog::kRevisionsKept; ++i) last = *w.store().Stage(One("k", ""));
+  for (uint64_t i = 0; i < MetaLog::kRevisionsKept; ++i) last = *TestDuty::Of(w.store()).Stage(One("k", ""));
   ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
   EXPECT_EQ(Keys(w.store().Scan(keys::kLog, keys::Log(0), 100)), std::vector{keys::Log(last)});
 }
@@ -306,7 +307,7 @@ TEST(MetaStoreTest, AScanOfTheTableBeforeTheLogDoesNotPassItsRemovedEntries) {
   w.MustOpen();
   for (uint64_t i = 0; i < kEntries; ++i) ASSERT_TRUE(*w.Commit(One("x", "")));
   uint64_t last = 0;
-  for (uint64_t i = 0; i < MetaLog::kRevisionsKept; ++i) last = *w.store().Stage(One("x", ""));
+  for (uint64_t i = 0; i < MetaLog::kRevisionsKept; ++i) last = *TestDuty::Of(w.store()).Stage(One("x", ""));
   ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
   const uint64_t before = MetaDatabase::Comparisons();
   EXPECT_TRUE(w.store().Scan(keys::kTokenKeys, "", 1)->empty());
@@ -332,7 +333,7 @@ TEST(MetaStoreTest, ManyScansPassTheSameRemovedRowsOnceAndSeeNewOnes) {
   EXPECT_EQ(names_in(1), 1U);
   EXPECT_EQ(names_in(kDirectories), 1U);
 
-  const uint64_t revision = *w.store().Stage(One(entry(500, "new"), ""));
+  const uint64_t revision = *TestDuty::Of(w.store()).Stage(One(entry(500, "new"), ""));
   EXPECT_EQ(names_in(500), 1U);
   ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(revision)));
   EXPECT_EQ(names_in(500), 1U);
@@ -384,9 +385,9 @@ TEST(MetaStoreTest, ARowThatTheLogHasAndTheTableLacksIsFound) {
   StoreWorld w;
   w.MustOpen();
   uint64_t last = 0;
-  while (last < MetaLog::kRevisionsKept) last = *w.store().Stage(One("k", "v"));
+  while (last < MetaLog::kRevisionsKept) last = *TestDuty::Of(w.store()).Stage(One("k", "v"));
   // A row that the same write's pruning takes out again: the log says that it is there.
-  last = *w.store().Stage(One(keys::Log(last + 1 - MetaLog::kRevisionsKept), "v"));
+  last = *TestDuty::Of(w.store()).Stage(One(keys::Log(last + 1 - MetaLog::kRevisionsKept), "v"));
   ASSERT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
   w.node.Crash(Node::Death::kProcess);
   auto opened = w.Open();

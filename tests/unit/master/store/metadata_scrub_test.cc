@@ -6,6 +6,7 @@
 #include "common/base/crc32c.h"
 #include "master/metadata/database/meta_database.h"
 #include "master/metadata/database/table_sums.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket::test {
@@ -32,7 +33,7 @@ class MetadataScrubTest : public ::testing::Test {
     }
     // More than the start compares with the log, which would see much of it.
     uint64_t last = 0;
-    for (int i = 0; i < 1100; ++i) last = *w.store().Stage(One("x", std::to_string(i)));
+    for (int i = 0; i < 1100; ++i) last = *TestDuty::Of(w.store()).Stage(One("x", std::to_string(i)));
     EXPECT_TRUE(*sim::RunTask(w.world, w.node, w.store().Durable(last)));
     w.Restart();  // LevelDB moves its log into a table
   }
@@ -65,7 +66,7 @@ class MetadataScrubTest : public ::testing::Test {
     EXPECT_FALSE(w.store().Get("k1"));
     EXPECT_FALSE(w.store().Scan("k", "", 10));
     EXPECT_FALSE(w.store().CheckWritable());
-    EXPECT_FALSE(w.store().Stage(One("k1", "x")));
+    EXPECT_FALSE(TestDuty::Of(w.store()).Stage(One("k1", "x")));
   }
 
   StoreWorldOf<ScrubProcess> w;

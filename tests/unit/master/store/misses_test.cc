@@ -1,4 +1,5 @@
 // Reads for which another thread waits for the disk.
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket::test {
@@ -39,7 +40,7 @@ TEST(RowMisses, AChangeWhileARowIsLoadedCounts) {
     *into = co_await FollowRows(store, count);
   }(&w.store(), &runs, &value));
   ASSERT_TRUE(w.world.RunUntil([&] { return runs == 2; }, 1s));
-  ASSERT_TRUE(w.store().Stage(One("xb", "new")));
+  ASSERT_TRUE(TestDuty::Of(w.store()).Stage(One("xb", "new")));
   w.world.RunFor(1s);
   EXPECT_EQ(value, "new");
 }

@@ -4,6 +4,7 @@
 #include <numeric>
 
 #include "master/metadata/store/keys.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket {
@@ -47,7 +48,7 @@ class NumberedRowsTest : public testing::Test {
 
 TEST_F(NumberedRowsTest, AreThoseOfTheNewestBatch) {
   for (int round = 0; round < 200 && !HasFailure(); ++round) {
-    ASSERT_TRUE(rng.Chance(0.2) ? *w.Commit(Changes(50)) : w.store().Stage(Changes(50)));
+    ASSERT_TRUE(rng.Chance(0.2) ? *w.Commit(Changes(50)) : TestDuty::Of(w.store()).Stage(Changes(50)));
     const uint64_t first = rng.Below(kRows);
     const uint64_t spread = 1 + rng.Below(2000);
     std::vector<uint64_t> numbers(rng.Below(300));
@@ -59,7 +60,7 @@ TEST_F(NumberedRowsTest, AreThoseOfTheNewestBatch) {
 TEST_F(NumberedRowsTest, ThatCannotBeReadAreNotTakenForMissing) {
   std::vector<uint64_t> run(kRows);
   std::iota(run.begin(), run.end(), 0);
-  for (uint64_t i = 0; i < 2000; ++i) ASSERT_TRUE(w.store().Stage(test::One("z", "")));
+  for (uint64_t i = 0; i < 2000; ++i) ASSERT_TRUE(TestDuty::Of(w.store()).Stage(test::One("z", "")));
   ASSERT_TRUE(*w.Commit(test::One("z", "")));
   w.Restart();  // which reads the rows of the newest revisions only
   w.node.disk().faults.fail_reads = true;

@@ -1,5 +1,6 @@
 #include "master/metadata/txn/answer_table.h"
 
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -27,7 +28,7 @@ class AnswerTableTest : public MetadataTest {
     ASSERT_FALSE(admitted->answer);
     Batch batch;
     answers().Remember(&batch, id, proto::MKDIR, std::move(answer));
-    ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+    ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))));
   }
   size_t Rows(uint64_t client) { return half().store.Scan(keys::Answers(client), "", 100000)->size(); }
 };
@@ -49,7 +50,7 @@ TEST_F(AnswerTableTest, ARetryIsNotRefusedIfItsChangeMayHaveBeenMade) {
     answers().SetGate([](proto::Method /*method*/) -> Status { return Fail(Code::kSafeMode, "closed"); });
     EXPECT_EQ(Admit(Id(1, 1)).value().answer, "first");
     node.disk().faults.fail_syncs = true;
-    ASSERT_FALSE(sim::RunTask(world, node, half().store.Commit(std::move(batch))).value());
+    ASSERT_FALSE(sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))).value());
   }
   EXPECT_EQ(Admit(Id(1, 1)).value().answer, "first");
   EXPECT_EQ(CodeOf(Admit(Id(1, 2))), Code::kUnavailable);
@@ -96,7 +97,7 @@ TEST_F(AnswerTableTest, ADuplicateWaitsForTheOneInProgress) {
   EXPECT_FALSE(Admit(Id(1, 2))->answer) << "other sequences do not wait";
   Batch batch;
   answers().Remember(&batch, Id(1, 1), proto::MKDIR, "first");
-  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))));
   first->guard = {};
   EXPECT_TRUE(world.RunUntil([&] { return done; }, 10s));
 }
@@ -110,7 +111,7 @@ TEST_F(AnswerTableTest, WhatWasInProgressIsKnownHoweverManyOthersCameMeanwhile) 
   Do(Id(1, 5), "five");
   Batch batch;
   answers().Remember(&batch, Id(1, 9), proto::MKDIR, "nine");
-  ASSERT_TRUE(*sim::RunTask(world, node, half().store.Commit(std::move(batch))));
+  ASSERT_TRUE(*sim::RunTask(world, node, TestDuty::Of(half().store).Commit(std::move(batch))));
   slow->guard = {};
   EXPECT_EQ(Admit(Id(1, 9))->answer, "nine");
 }
@@ -170,7 +171,7 @@ TEST_F(AnswerTableTest, TheSweepForgetsIdleClients) {
   node.JumpWall(Nanos(AnswerTable::kKeepNanos));
   Do(Id(3, 2), "b");
   world.RunFor(1s);
-  ASSERT_TRUE(*sim::RunTask(world, node, answers().Sweep()));
+  ASSERT_TRUE(*sim::RunTask(world, node, answers().Sweep(TestDuty::Of(half().store))));
   for (uint64_t c = 1; c <= 20; ++c) EXPECT_EQ(Rows(c), c == 3 ? 2u : 0u) << c;
 }
 

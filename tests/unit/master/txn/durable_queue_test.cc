@@ -2,6 +2,7 @@
 
 #include <vector>
 
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket::test {
@@ -22,7 +23,7 @@ class DurableQueueTest : public testing::Test {
       told.emplace_back(revision, durable.has_value());
     });
   }
-  uint64_t Stage(const char* key) { return *w.store().Stage(One(key, "v")); }
+  uint64_t Stage(const char* key) { return *TestDuty::Of(w.store()).Stage(One(key, "v")); }
 
   QueueWorld w;
   std::vector<std::pair<uint64_t, bool>> told;

@@ -2,6 +2,8 @@
 #include "master/metadata/txn/metadata_room.h"
 
 #include "common/env/one_shot.h"
+#include "master/metadata/metadata.h"
+#include "tests/support/test_duty.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket::test {
@@ -11,10 +13,13 @@ constexpr uint64_t kReserve = 16 << 20;
 
 struct RoomProcess {
   explicit RoomProcess(Env& env)
-      : store(env, MetaStore::Options{"meta", 1 << 20}), room(env, store, serving, MetadataRoom::Options{"meta", kReserve}) {}
+      : store(env, MetaStore::Options{"meta", 1 << 20}),
+        metadata(env, {.disk_reserve = kReserve}, store, secret, "meta") {}
   MetaStore store;
-  Serving serving;
-  MetadataRoom room;
+  ClusterSecret secret;
+  Metadata metadata;
+  Serving& serving = metadata.serving;
+  MetadataRoom& room = metadata.room;
 };
 
 class MetadataRoomTest : public ::testing::Test {
@@ -26,7 +31,8 @@ class MetadataRoomTest : public ::testing::Test {
   }
   MetadataRoomTest() {
     w.MustOpen();
-    w.node.Spawn(w.process().room.Run());
+    w.process().metadata.AddTasks();
+    w.process().metadata.tasks.Start();
     w.world.RunFor(1s);
   }
   // Somebody else's file, which leaves that much room.
@@ -97,7 +103,7 @@ TEST_F(MetadataRoomTest, WhatWasAcknowledgedOutlivesAnyNumberOfFullDisks) {
       for (;;) {
         co_await env->Sleep(1ms);
         const int i = (*next)++;
-        auto committed = co_await store->Commit(One("k" + std::to_string(i), std::string(3000, 'x')));
+        auto committed = co_await TestDuty::Of(*store).Commit(One("k" + std::to_string(i), std::string(3000, 'x')));
         if (committed) acknowledged->push_back(i);
       }
     }

@@ -1,4 +1,4 @@
-#include "master/upkeep/coding/coding_totals.h"
+#include "master/writing/files/coding_totals.h"
 
 #include <cstdint>
 

@@ -1,11 +1,43 @@
-// The command line of `picket-master restore-cluster`. Only for main.cc.
+// The command lines of `picket-master restore` and `restore-cluster`.
 #pragma once
+
+#include <string>
 
 #include "common/daemon/daemon.h"
 #include "common/obs/config.h"
+#include "master/program/etcd_settings.h"
+#include "master/tools/group_tools.h"
+#include "master/tools/restore.h"
 #include "master/tools/restore_cluster.h"
 
 namespace picket {
+
+struct RestoreTool {
+  RestoreTool() {
+    config.Text("from", &options.from, "The backup directory, created by `picket admin backup`.");
+    config.Required();
+    config.Text("dir", &options.dir, "The directory to create; its parent must exist.");
+    config.Required();
+    config.Text("secret", &options.secret,
+                "The cluster secret: cluster.secret from the old master's directory, or cluster-secret.toml from any "
+                "chunkserver's.");
+    config.Required();
+    config.AddressText("etcd", &etcd.addresses,
+                       "If the cluster had a group of masters: its etcd, in which that group is closed.");
+    etcd.BindTls(&config);
+  }
+
+  void AddTo(DaemonSpec* spec) {
+    spec->tools.push_back({"restore", "Create a master directory from a metadata backup, and exit", &config,
+                           [this](Env& env) { return RestoreAndCloseGroups(&env, options, etcd.ForTool()); },
+                           [this] { return etcd.Load(options.dir); },
+                           "--from ./backup --dir /var/lib/picket/master --secret cluster.secret"});
+  }
+
+  RestoreOptions options;
+  EtcdSettings etcd;
+  Config config;
+};
 
 struct ClusterRestoreTool {
   ClusterRestoreTool() {

@@ -1,4 +1,4 @@
-#include "master/upkeep/coding/policy.h"
+#include "master/writing/files/coding_policy.h"
 
 #include <fmt/format.h>
 

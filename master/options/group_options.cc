@@ -1,4 +1,4 @@
-#include "master/operations/group/group_options.h"
+#include "master/options/group_options.h"
 
 #include <fmt/format.h>
 

@@ -1,0 +1,36 @@
+#include "master/metadata/metadata.h"
+
+#include <utility>
+
+namespace picket {
+
+Metadata::Metadata(Env& env, const MasterOptions& o, MetaStore& meta_store, const ClusterSecret& cluster_secret,
+                   std::string dir)
+    : store(meta_store),
+      secret(cluster_secret),
+      tasks(env, store, serving, o.before_task_step),
+      room(env, store, serving, MetadataRoom::Options{std::move(dir), o.disk_reserve}),
+      answers(env, store),
+      changes(store, answers, serving),
+      names(env, store, Namespace::Superusers{o.superuser, o.supergroup}),
+      fencing_log(env) {}
+
+void Metadata::Connect(const MetadataUpcalls* upcalls) {
+  answers.SetGate([upcalls](proto::Method method) { return upcalls->MayChange(method); });
+}
+
+void Metadata::AddTasks() {
+  tasks.Add({.name = "retry cache expiry",
+             .effect = TaskEffect::kKeepsRecords,
+             .duty = MasterDuty::kRetryCache,
+             .interval = 1h,
+             .retry = 1min,
+             .step = [this](const TaskContext& task) { return IdleAfter(answers.Sweep(task.duty())); }});
+  tasks.Add({.name = "the monitoring of the master's disk",
+             .effect = TaskEffect::kObserves,
+             .interval = MetadataRoom::kInterval,
+             .starts_at_once = true,
+             .step = [this](const TaskContext&) { return IdleAfter(room.Look()); }});
+}
+
+}  // namespace picket

@@ -1,0 +1,202 @@
+#include "master/writing/writing.h"
+
+#include <utility>
+
+#include "master/metadata/txn/load_rows.h"
+#include "master/writing/files/file_limits.h"
+
+namespace picket {
+namespace {
+
+uint32_t Millis(Nanos duration) { return static_cast<uint32_t>(duration / 1ms); }
+
+MakeWritableFn CopyOnWrite(ChunkCopier* copier) { return std::bind_front(&ChunkCopier::MakeWritable, copier); }
+
+AddChunk::Options AddChunkOptions(const MasterOptions& o, PurgeQueue* purge, ChunkSuspender* suspender) {
+  AddChunk::Options out;
+  out.suspender = suspender;
+  out.on_full = [purge] { purge->EndGrace(); };
+  out.min_write_replicas = o.min_write_replicas;
+  return out;
+}
+
+std::function<uint32_t()> LiveServers(Env* env, ServerTable* servers) {
+  return [env, servers] {
+    // No false alarm soon after the start: what each new chunk gets tells.
+    const bool complete = env->Now() >= servers->complete_by();
+    return complete ? static_cast<uint32_t>(servers->live_count()) : kMaxReplication;
+  };
+}
+
+FileService::Options FileOptions(const MasterOptions& o, Env* env, Chunks* c, ReservedChunks* reserved) {
+  FileService::Options out;
+  out.chunks = &c->chunks;
+  out.default_replication = o.default_replication;
+  out.default_chunk_size = o.default_chunk_size;
+  out.min_write_replicas = o.min_write_replicas;
+  out.live_servers = LiveServers(env, &c->servers);
+  out.reserved = reserved;
+  out.servers = &c->servers;
+  return out;
+}
+
+// For a master that has just started: a reader waits for the reports, instead of finding no replica.
+Status AwaitReports(const ServerTable* servers, const ChunkRow& chunk, proto::ChunkLocation* location) {
+  const auto reporting = [servers](const auto& entry) { return servers->IsReporting(entry.second); };
+  if (!location->replicas().empty() || std::ranges::none_of(servers->all(), reporting)) return {};
+  Error error(Code::kWaitingFor, "chunkservers are still reporting their replicas, and chunk " + ToString(chunk.id) +
+                                     " has not been reported yet");
+  error.retry_after_ms = 100;
+  return Fail(std::move(error));
+}
+
+}  // namespace
+
+Writing::Writing(Env& env, const MasterOptions& o, Metadata& m, Chunks& c)
+    : Writing(env, o, m, c, [this](Recoverer::Ask ask) { return recoverer.Recover(std::move(ask)); }) {}
+
+Writing::Writing(Env& env, const MasterOptions& o, Metadata& m, Chunks& c, const Recover& recover)
+    : env_(env),
+      sessions(env, m.store, SessionTable::Options{Millis(o.soft_limit), Millis(o.hard_limit), Millis(o.lock_delay)},
+               &m.fencing_log),
+      attachments(env, m.store, m.answers, sessions, m.fencing_log),
+      held_locks(m.names, m.answers, sessions, m.secret.cluster, [&c](const auto& lock) { return c.keys.Check(lock); }),
+      overtaken(env, m.store, m.names, m.answers),
+      range_locks(env, m.store),
+      flocks(m.names, sessions, attachments, range_locks),
+      purge(env, m.names, sessions, o.read_grace),
+      shared_chunks(env, m.store, c.chunks),
+      files(env, m.names, sessions, purge, c.chunks),
+      trash(env, m.store, m.names, purge, Trash::Options{static_cast<uint64_t>(o.trash_retention / 1ms)}),
+      fenced_orders(env, m.store, m.answers, c.servers, c.orders),
+      attempts(env, m.store, c.chunks, sessions, c.orders, m.serving),
+      copier(env, m.store, c.chunks, c.servers, c.locations, c.view, c.orders, m.names, m.serving, o.min_write_replicas,
+             [this](ChunkId chunk) { return upcalls_->CheckNotLost(chunk); }),
+      giver(env, sessions, c.servers, c.leases, c.orders, attempts, c.keys),
+      reserved(env, sessions, c.chunks, c.servers, giver, o.min_write_replicas),
+      granter(env, m.store, c.chunks, c.servers, c.locations, c.leases, c.orders, attempts, giver, GrantOptions(o)),
+      standing(env, c.chunks, c.leases, giver, attempts),
+      commit_seal(env, m.changes, m.names, sessions, files, c.chunks, attempts, reserved, c.servers, c.locations,
+                  c.leases),
+      suspender(env, m.store, sessions, c.chunks, c.leases, standing, granter, commit_seal),
+      add_chunk(env, m.store, m.changes, m.names, sessions, c.chunks, c.servers, c.locations, c.orders, giver, granter,
+                standing, m.serving, c.known, AddChunkOptions(o, &purge, &suspender)),
+      recoverer(env, m.store, m.names, sessions, files, c.chunks, c.servers, c.locations, c.leases, c.orders, attempts,
+                c.view, m.serving, RecoveryOptions(o)),
+      goals(env, m.store, m.names, sessions, c.chunks, c.locations.attention(), CopyOnWrite(&copier)),
+      file_service(env, m.store, m.serving, m.answers, m.names, sessions, files, purge, trash, goals,
+                   FileOptions(o, &env, &c, &reserved)),
+      whole_files(m.store, m.serving, m.changes, m.names, files, file_service, reserved, commit_seal, sessions,
+                  c.chunks, shared_chunks, c.view),
+      objects(env, m.store, m.changes, m.names, sessions, files, o.max_uploads_per_user),
+      upload_expiry(env, m.store, sessions, files.uploads(), o.upload_idle_limit),
+      open_service(env, m.store, m.changes, m.names, sessions, files, c.chunks, OpenOptions(o, &c, recover)),
+      truncate(env, m.store, m.changes, m.names, sessions, files, recover,
+               [this, &c](InodeId file, uint64_t index) { return CheckNotLost(c.chunks, file, index); }),
+      concat(env, m.changes, m.names, sessions, files, purge, c.chunks, CopyOnWrite(&copier)),
+      guard_service(env, m.changes, m.answers, m.names, sessions, held_locks, recoverer),
+      quotas(env, m.store, m.changes, m.names, o.default_replication),
+      acls(m.store, m.changes, m.names, files),
+      xattrs(m.store, m.changes, m.names, files),
+      snapshots(env, m.store, m.changes, m.names, sessions, recover, &suspender),
+      snapshot_scheduler(env, m.store, m.changes, m.names, snapshots),
+      chunk_service(env, m.store, m.changes, m.names, sessions, c.chunks, c.view, add_chunk, granter, standing,
+                    commit_seal, &copier, &c.keys),
+      tokens(m.store, m.names, sessions, c.chunks, giver, c.keys),
+      lease_service(env, m.store, m.changes, m.names, sessions, files, recoverer),
+      streams(env, m.store, m.changes, m.names, sessions, files, c.chunks, c.view, reserved, recoverer,
+              StreamService::Options{LiveServers(&env, &c.servers), o.min_write_replicas}),
+      attachment_service(env, m.store, m.changes, m.names, sessions, attachments, range_locks,
+                         KeptFiles(m.store, m.names, purge)),
+      range_lock_service(env, m.store, m.changes, m.names, files, attachments, range_locks, flocks),
+      open_file_reports(env, m.store, m.serving, m.names, sessions, purge),
+      attachment_reaper(env, m.names, sessions, recoverer, attachments, range_locks, KeptFiles(m.store, m.names, purge),
+                        [this](const record::Attachment& row) { return upcalls_->ReasonToDetach(row); }) {
+  chunk_service.set_read_grace(purge.configured_grace());
+  chunk_service.SetLocationHook(std::bind_front(AwaitReports, &c.servers));  // a member of a group replaces it
+}
+
+Granter::Options Writing::GrantOptions(const MasterOptions& o) const {
+  Granter::Options out;
+  out.check_not_lost = [this](ChunkId chunk) { return upcalls_->CheckNotLost(chunk); };
+  out.min_write_replicas = o.min_write_replicas;
+  return out;
+}
+
+Recoverer::Options Writing::RecoveryOptions(const MasterOptions& o) {
+  Recoverer::Options out;
+  out.barred = [this](const SessionTable::Session& session) { return upcalls_->ReasonToEnd(session); };
+  out.make_writable = CopyOnWrite(&copier);
+  out.copy_progresses = [this](InodeId file) { return copier.IsProgressing(file); };
+  out.rounds.min_write_replicas = o.min_write_replicas;
+  out.rounds.refusal_patience = o.dead_after;
+  return out;
+}
+
+OpenService::Options Writing::OpenOptions(const MasterOptions& o, Chunks* c, Recover recover) {
+  OpenService::Options out;
+  out.make_writable = CopyOnWrite(&copier);
+  out.recovery_runs = [this](InodeId inode) { return recoverer.Runs(inode); };
+  out.recover = std::move(recover);
+  out.describe = [c](const ChunkRow& chunk) { return c->view.Describe(chunk, false); };
+  out.sequencer = [c](const std::string& path, const SessionTable::Session& session, ClientId holder) {
+    return c->keys.SignSequencer(path, session.inode, session.mode, session.generation, holder);
+  };
+  out.live_servers = LiveServers(&env_, &c->servers);
+  out.min_write_replicas = o.min_write_replicas;
+  out.default_replication = o.default_replication;
+  out.default_chunk_size = o.default_chunk_size;
+  out.flock_against = std::bind_front(&FlockExclusion::FlockAgainst, &flocks);
+  return out;
+}
+
+Status Writing::CheckNotLost(const ChunkTable& chunks, InodeId file, uint64_t index) const {
+  const auto chunk = chunks.At(file, index);
+  return chunk && *chunk ? upcalls_->CheckNotLost((*chunk)->id) : Status();
+}
+
+void Writing::Connect(const WritingUpcalls* upcalls) {
+  upcalls_ = upcalls;
+  files.SetWholeMibCheck([upcalls] { return upcalls->CheckServersTakeWholeMib(); });
+}
+
+Task<Status> Writing::Load() {
+  PICKET_CO_TRY(co_await LoadInSteps(&env_, &sessions));
+  PICKET_CO_TRY(co_await LoadInSteps(&env_, &attachments));
+  if (!attachments.all().empty()) purge.NoteMount();
+  PICKET_CO_TRY(co_await LoadInSteps(&env_, &range_locks));
+  co_return fenced_orders.Load();
+}
+
+void Writing::Register(RpcServer* server) {
+  file_service.Register(server);
+  whole_files.Register(server);
+  objects.Register(server);
+  open_service.Register(server);
+  truncate.Register(server);
+  concat.Register(server);
+  guard_service.Register(server);
+  quotas.Register(server);
+  acls.Register(server);
+  xattrs.Register(server);
+  snapshots.Register(server);
+  chunk_service.Register(server);
+  tokens.Register(server);
+  lease_service.Register(server);
+  streams.Register(server);
+  attachment_service.Register(server);
+  range_lock_service.Register(server);
+  open_file_reports.Register(server);
+}
+
+void Writing::AddTasks(TaskRunner* tasks) {
+  trash.AddTasks(tasks);
+  upload_expiry.AddTasks(tasks);
+  goals.AddTasks(tasks);
+  guard_service.AddTasks(tasks);
+  recoverer.AddTasks(tasks);
+  attachment_reaper.AddTasks(tasks);
+  snapshot_scheduler.AddTasks(tasks);
+}
+
+}  // namespace picket
