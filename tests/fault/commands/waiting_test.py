@@ -57,6 +57,14 @@ class Waiting(ClusterTest):
         finally:
             os.kill(server["pid"], signal.SIGCONT)
 
+    def test_a_signal_ends_the_wait_for_a_lock(self):
+        holder = self.start("lock", "/lock", "--", "sh", "-c", "echo held; read line", stdin=subprocess.PIPE)
+        holder.stdout.readline()
+        waiter = self.start("lock", "--wait=1h", "/lock", "--", "true")
+        eventually(lambda: "earlier waiters: 1" in self.cluster.run("lock", "/lock", "--", "true").err, "it is queued")
+        waiter.terminate()
+        self.assertEqual(waiter.wait(60), 128 + signal.SIGTERM)
+
     def test_locks_replicas_and_safe_mode(self):
         idle = self.open_writer("/idle")
         self.cluster.ok("put", "-", "/f", stdin=b"x")
