@@ -54,6 +54,8 @@ class Node final : public Env {
   bool alive() const { return alive_; }
   bool powered() const { return powered_; }
   bool paused() const { return paused_; }
+  // The tasks and timers that have begun to run on it.
+  uint64_t turns() const { return turns_; }
   size_t timer_count() const { return timers_.size(); }  // armed and not yet fired or cancelled
   SimDisk& disk() { return disk_; }
   SimNet& sim_net() { return *net_; }
@@ -151,6 +153,7 @@ class Node final : public Env {
   std::vector<Fn> held_;     // ready while paused
   std::list<Fn> graveyard_;  // posted by unwinding frames of a dead incarnation
   uint32_t machine_boots_ = 0;
+  uint64_t turns_ = 0;
 };
 
 namespace internal {

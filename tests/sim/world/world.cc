@@ -130,6 +130,7 @@ void World::RunReady() {
   Mix(node.index());
   Mix(task.sequence);
   node.running_ = true;
+  ++node.turns_;
   const uint64_t rows_before = rows_touched;
   task.fn();
   task.fn = nullptr;
