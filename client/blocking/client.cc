@@ -102,7 +102,9 @@ class BlockingClient final : public AdminCalls {
                              .wait = std::chrono::milliseconds(options.wait_ms),
                              .writer_id = options.writer_id,
                              .lock_delay_ms = options.lock_delay_ms,
-                             .renew_period = std::chrono::milliseconds(options.renew_ms)};
+                             .renew_period = std::chrono::milliseconds(options.renew_ms),
+                             .token = options.token,
+                             .keep_waiting = options.keep_waiting};
     lock.limits.set_soft_ms(options.ttl_ms);
     auto taken = Run<std::shared_ptr<LockSession>>(
         path, [path = std::string(path), lock](FileSystem& files) { return files.Lock(path, lock); });

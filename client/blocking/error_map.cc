@@ -1,6 +1,22 @@
 #include "client/blocking/error_map.h"
 
 namespace picket::client {
+namespace {
+
+constexpr std::string_view kLibraryAdvice = "; in C++, also set Options::inherit_locks, or use Client::UnderLock";
+
+// These refusals travel as PERMISSION_DENIED, which the clients of every release know.
+ErrorKind KindOfRefusal(const picket::Error& error) {
+  switch (error.detail) {
+    case ErrorDetail::kGuarded:
+    case ErrorDetail::kPinnedByGuard:
+    case ErrorDetail::kTokenRequired: return ErrorKind::kFenced;
+    case ErrorDetail::kUnboundWriter: return ErrorKind::kLeaseHeld;
+    default: return KindOf(error.code);
+  }
+}
+
+}  // namespace
 
 ErrorKind KindOf(Code code) {
   switch (code) {
@@ -58,7 +74,7 @@ ErrorKind KindOf(Code code) {
 
 Error Public(const picket::Error& error) {
   Error out;
-  out.kind = KindOf(error.code);
+  out.kind = KindOfRefusal(error);
   out.code = CodeName(error.code);
   out.message = error.message;
   out.next_step = error.next_step;
@@ -66,7 +82,15 @@ Error Public(const picket::Error& error) {
   out.mark = error.mark;
   out.holder = error.holder;
   out.cluster_full = error.detail == ErrorDetail::kClusterFull;
+  out.guarded = error.detail == ErrorDetail::kGuarded;
+  if (out.guarded) out.next_step += kLibraryAdvice;
   return out;
+}
+
+Error WithGuardAdvice(Error error, std::string_view advice) {
+  const size_t at = error.guarded ? error.next_step.rfind(kLibraryAdvice) : std::string::npos;
+  if (at != std::string::npos) error.next_step.replace(at, kLibraryAdvice.size(), "; " + std::string(advice));
+  return error;
 }
 
 }  // namespace picket::client

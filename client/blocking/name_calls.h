@@ -53,6 +53,12 @@ class NameCalls : public Client {
   Result<DirectoryPolicy> GetPolicy(std::string_view path) final;
   Result<CodingInfo> SetPolicy(std::string_view path, const DirectoryDefaults& defaults,
                                const std::optional<CodingPolicy>& coding) final;
+  Result<Guard> SetGuard(std::string_view directory, std::string_view lock, bool force) final;
+  Result<Guard> ClearGuard(std::string_view directory) final;
+  Result<std::optional<Guard>> GetGuard(std::string_view path) final;
+  Result<GuardPage> ListGuards(std::string_view path, uint64_t cursor) final;
+  Result<LockMarkPage> ListLockMarks(std::string_view path, std::string_view cursor) final;
+  Result<std::optional<LockMark>> ResetLockMark(std::string_view lock, std::optional<uint64_t> token) final;
 
  protected:
   template <class T, class Make>
@@ -76,6 +82,8 @@ class NameCalls : public Client {
 
  private:
   Result<std::vector<Quota>> CallQuota(std::string_view path, std::optional<QuotaChange> change);
+  Result<proto::GuardResponse> CallGuard(proto::GuardRequest::Action action, std::string_view path,
+                                         proto::GuardRequest request = {});
   Result<std::vector<Xattr>> CallXattr(std::string_view path, proto::XattrRequest request);
 };
 

@@ -90,23 +90,26 @@ Result<RestoreReport> GetRestoreReport(const Options& options) {
     return PublicFailure(
         picket::Error(Code::kNotFound, "this cluster has not been restored with 'picket cluster restore'"));
   }
-  return RestoreReport{.finished = report->phase() == proto::RestoreReport::FINISHED,
-                       .waiting_for = report->waiting_for(),
-                       .source = report->source(),
-                       .revision = report->revision(),
-                       .revision_ns = report->revision_ns(),
-                       .lost_changes = report->seen_revision() - std::min(report->seen_revision(), report->revision()),
-                       .ended_sessions = report->ended_sessions(),
-                       .adopted_chunks = report->adopted_chunks(),
-                       .unquarantined_chunks = report->unquarantined_chunks(),
-                       .found_files = report->found_files(),
-                       .missing_chunks = report->missing_chunks(),
-                       .unadopted_replicas = report->unadopted_replicas(),
-                       .damaged_files = {report->damaged_files().begin(), report->damaged_files().end()},
-                       .reverted_files = {report->reverted_files().begin(), report->reverted_files().end()},
-                       .absent_servers = {report->absent_servers().begin(), report->absent_servers().end()},
-                       .warnings = {report->warnings().begin(), report->warnings().end()},
-                       .text = DescribeRestore(*report)};
+  return RestoreReport{
+      .finished = report->phase() == proto::RestoreReport::FINISHED,
+      .waiting_for = report->waiting_for(),
+      .source = report->source(),
+      .revision = report->revision(),
+      .revision_ns = report->revision_ns(),
+      .lost_changes = report->seen_revision() - std::min(report->seen_revision(), report->revision()),
+      .ended_sessions = report->ended_sessions(),
+      .adopted_chunks = report->adopted_chunks(),
+      .unquarantined_chunks = report->unquarantined_chunks(),
+      .found_files = report->found_files(),
+      .missing_chunks = report->missing_chunks(),
+      .unadopted_replicas = report->unadopted_replicas(),
+      .damaged_files = {report->damaged_files().begin(), report->damaged_files().end()},
+      .reverted_files = {report->reverted_files().begin(), report->reverted_files().end()},
+      .absent_servers = {report->absent_servers().begin(), report->absent_servers().end()},
+      .warnings = {report->warnings().begin(), report->warnings().end()},
+      .text = DescribeRestore(*report),
+      .guards = report->guards(),
+      .guarded_directories = {report->guarded_directories().begin(), report->guarded_directories().end()}};
 }
 
 }  // namespace picket::client

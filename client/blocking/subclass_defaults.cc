@@ -95,4 +95,20 @@ Result<CodingInfo> Client::SetPolicy(std::string_view, const DirectoryDefaults&,
   return NotOverridden("has no directory policies");
 }
 
+Result<Guard> Client::SetGuard(std::string_view, std::string_view, bool) { return NotOverridden("has no guards"); }
+
+Result<Guard> Client::ClearGuard(std::string_view) { return NotOverridden("has no guards"); }
+
+Result<std::optional<Guard>> Client::GetGuard(std::string_view) { return NotOverridden("has no guards"); }
+
+Result<GuardPage> Client::ListGuards(std::string_view, uint64_t) { return NotOverridden("has no guards"); }
+
+Result<LockMarkPage> Client::ListLockMarks(std::string_view, std::string_view) {
+  return NotOverridden("has no guards");
+}
+
+Result<std::optional<LockMark>> Client::ResetLockMark(std::string_view, std::optional<uint64_t>) {
+  return NotOverridden("has no guards");
+}
+
 }  // namespace picket::client

@@ -94,7 +94,7 @@ void WaitMonitor::Check() {
 const WaitMonitor::Call* WaitMonitor::SlowestCall() const {
   const Call* slowest = nullptr;
   for (const auto& [key, call] : calls_) {
-    if (IsOtherMaster(call.peer)) continue;
+    if (IsOtherMaster(call.peer) || call.method == proto::WAIT_LOCK) continue;  // slow by design
     if (slowest == nullptr || call.began < slowest->began) slowest = &call;
   }
   return slowest != nullptr && env_->Now() - slowest->began >= kSlowCall ? slowest : nullptr;

@@ -19,6 +19,7 @@ constexpr std::string_view kFooter =
     "  --config FILE       Client configuration (default: PICKET_CONFIG, ~/.config/picket/client.toml)\n"
     "  --json              Print the result as one JSON document\n"
     "  --no-glob           Take paths literally, not as patterns: * ? [a-z] {a,b}\n"
+    "  --fence TEXT        Fence changes by these locks: the value of PICKET_FENCE, across ssh or sudo\n"
     "  --no-fence          Inside `picket lock`: make changes even if the lock has been lost\n"
     "  -v, --verbose       Print more detail (after du, count, checksum and setfattr, -v is as in hdfs)\n"
     "\n"

@@ -28,6 +28,11 @@ bool TakeGlobalOptions(std::vector<std::string>& args, GlobalOptions& options) {
       options.no_glob = true;
     } else if (arg == "--no-fence") {
       options.no_fence = true;
+    } else if (arg == "--fence") {
+      if (++at == args.size()) return false;
+      options.AddFence(args[at]);
+    } else if (arg.starts_with("--fence=")) {
+      options.AddFence(arg.substr(arg.find('=') + 1));
     } else if (arg == "-v" || arg == "--verbose") {
       options.verbose = true;
     } else if (arg == "--master" || arg == "--config") {
@@ -51,7 +56,7 @@ int Run(std::vector<std::string> args) {
   for (size_t before = SIZE_MAX; args.size() < before;) {
     before = args.size();
     if (!TakeGlobalOptions(args, options)) {
-      Diagnostics().Line("picket: --master and --config need a value; see: picket help");
+      Diagnostics().Line("picket: --fence, --master and --config need a value; see: picket help");
       return kExitUsage;
     }
     if (const std::string mistake = hdfs.Take(args); !mistake.empty()) {

@@ -21,7 +21,9 @@ Task<Result<proto::DelegationResponse>> CallDelegation(FileSystem* fs, proto::De
 Task<Result<HadoopToken>> IssueDelegationToken(FileSystem* fs, std::string renewer) {
   PICKET_CO_TRY(CheckRenewerName(renewer));
   proto::DelegationRequest request;
-  request.set_action(proto::DelegationRequest::ISSUE);
+  // Hadoop goes on with the token alone, so it must carry the caller's locks.
+  const bool fenced = !fs->call().sequencers.empty();
+  request.set_action(fenced ? proto::DelegationRequest::ISSUE_FENCED : proto::DelegationRequest::ISSUE);
   request.set_renewer(std::move(renewer));
   const auto response = co_await CallDelegation(fs, std::move(request));
   if (!response) co_return Fail(response.error());

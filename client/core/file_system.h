@@ -28,6 +28,7 @@
 #include "common/base/ids.h"
 #include "common/env/env.h"
 #include "proto/client_master.pb.h"
+#include "proto/guards.pb.h"
 #include "proto/quota.pb.h"
 #include "proto/snapshot.pb.h"
 #include "proto/xattr.pb.h"
@@ -273,6 +274,8 @@ class FileSystem {
   // The same user under one more lock, with a client ID of its own. kUnsupported if the master would ignore the lock;
   // kWrongCluster; kTokenForged for what is no sequencer.
   Task<Result<std::unique_ptr<FileSystem>>> UnderLock(std::string sequencer);
+  // SET creates a missing lock file. kUnsupported with a master of release 0.4.0 or older.
+  Task<Result<proto::GuardResponse>> Guard(proto::GuardRequest request);
   // Of the master, or, if `server` names one, of a chunkserver.
   Task<Result<proto::CheckSequencerResponse>> CheckSequencer(std::string text, Endpoint server = {});
 

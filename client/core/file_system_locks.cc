@@ -16,8 +16,8 @@ Task<Result<std::shared_ptr<LockSession>>> FileSystem::Lock(std::string path, Lo
   request.set_umasked_bits(0666 & ~request.permissions());
   request.set_lock(true);
   request.set_lock_delay_ms(options.lock_delay_ms);
-  return LockSession::Acquire(&env_, master_, std::move(request), options.wait, options.renew_period,
-                              options_.operation_timeout);
+  if (options.token) request.set_outside_token(*options.token);
+  return LockSession::Acquire(&env_, master_, std::move(request), std::move(options), options_.operation_timeout);
 }
 
 Task<Result<std::unique_ptr<FileSystem>>> FileSystem::UnderLock(std::string sequencer) {

@@ -109,6 +109,14 @@ enum class ErrorDetail : uint8_t {
   kNameReserved = 51,     // kAlreadyExists: a pending file that was created without overwrite will get the name
   kNameMoved = 40,        // kConflict: the cached names of a mount no longer lead to that inode
   kOverwritten = 41,      // kOvertaken: this overwrite may count as made just before a concurrent one (I604)
+  kGuarded = 44,        // kPermissionDenied: the path is in a guarded tree, and the request lacks its lock (I670)
+  kUnboundWriter = 45,  // kPermissionDenied: a file that would become guarded is open without the guard's lock (I671)
+  kCrossesGuard = 46,   // kPermissionDenied: a file would have names on both sides of a guard's border (I672; EXDEV)
+  kPinnedByGuard = 47,  // kPermissionDenied: a guard needs the path to stay, whoever holds the lock (I673)
+  kQueued = 52,           // kLeaseConflict, kLockDelayed: the caller has a place in the lock's queue
+  kTokenTooLow = 53,      // kStaleLock: an outside token is below the lock's mark, or another holder has used it
+  kTokenRequired = 56,    // kPermissionDenied: the lock has a mark, and the claim has no outside token
+  kMarkSuspended = 57,    // kStaleLock: the lock's mark predates a restore
   kInvalidToken = 70,  // kPermissionDenied: a delegation token is malformed, unknown, expired or cancelled
   kProxyDenied = 71,   // kPermissionDenied: a user may not act for another one
 };

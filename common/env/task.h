@@ -9,6 +9,7 @@
 #include <coroutine>
 #include <exception>
 #include <functional>
+#include <new>
 #include <optional>
 #include <utility>
 
@@ -64,14 +65,23 @@ struct CurrentRequester : std::suspend_always {
   Requester* requester = nullptr;
 };
 
+// A union, because instantiating std::optional for every result type is a large part of the compile time.
 template <class T>
 struct TaskValue : TaskFrame {
+  TaskValue() noexcept {}
+  ~TaskValue() {
+    if (has_value) value.~T();
+  }
   template <class U = T>
   void return_value(U&& returned) {
-    value.emplace(std::forward<U>(returned));
+    ::new (static_cast<void*>(&value)) T(std::forward<U>(returned));
+    has_value = true;
   }
-  T Take() { return std::move(*value); }
-  std::optional<T> value;
+  T Take() { return std::move(value); }
+  union {
+    T value;
+  };
+  bool has_value = false;
 };
 template <>
 struct TaskValue<void> : TaskFrame {

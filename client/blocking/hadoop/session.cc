@@ -6,11 +6,15 @@
 #include "client/blocking/hadoop/connection.h"
 #include "client/blocking/security/connect.h"
 #include "client/blocking/settings.h"
+#include "client/core/lock_advice.h"
 #include "client/core/users.h"
 #include "common/env/posix/process/os_user.h"
+#include "common/identity/fenced_credential.h"
 
 namespace picket::client::hadoop {
 namespace {
+
+constexpr std::string_view kHowToPassLock = "set fs.picket.sequencer=$PICKET_SEQUENCER for JVMs that do not inherit it";
 
 // Advice that mentions the first text is for the command line. Hadoop's users get the second instead.
 constexpr auto kAdvice = std::to_array<std::pair<std::string_view, std::string_view>>({
@@ -26,8 +30,9 @@ constexpr auto kAdvice = std::to_array<std::pair<std::string_view, std::string_v
 });
 
 Exception ExceptionFor(picket::Error error, const RequestInfo& request = {}) {
+  if (error.detail == ErrorDetail::kGuarded) error = WithLockAdvice(std::move(error), kHowToPassLock);
   for (const auto& [mention, instead] : kAdvice) {
-    if (!error.next_step.contains(mention)) continue;
+    if (error.detail == ErrorDetail::kGuarded || !error.next_step.contains(mention)) continue;
     error.next_step = instead;
     break;
   }
@@ -47,8 +52,9 @@ using View = picket::Result<std::unique_ptr<FileSystem>>;
 // The user gets the groups that a gateway would give.
 Task<View> MakeView(FileSystem own, bool secure, std::vector<std::string> sequencers) {
   Users users(own.env(), secure, [](const std::string& user) { return OsGroupsOf(user, kMaxSentGroups); });
-  const auto call = co_await users.Get(own.call().user);
+  auto call = co_await users.Get(own.call().user);
   if (!call) co_return Fail(call.error());
+  call->sequencers = own.call().sequencers;  // the inherited ones
   auto files = std::make_unique<FileSystem>(own.As(*call));
   for (const std::string& sequencer : sequencers) {
     auto fenced = co_await files->UnderLock(sequencer);
@@ -61,7 +67,8 @@ Task<View> MakeView(FileSystem own, bool secure, std::vector<std::string> sequen
   co_return files;
 }
 
-picket::Result<std::shared_ptr<ClientLoop>> StartSession(const SessionSettings& settings) {
+picket::Result<std::shared_ptr<ClientLoop>> StartSession(SessionSettings settings) {
+  for (std::string& named : TakeSequencers(&settings.client.user)) settings.sequencers.push_back(std::move(named));
   auto resolved = ResolveSettings(settings.client);
   if (!resolved) return Fail(resolved.error());
   resolved->local_host = settings.local_host;
@@ -91,7 +98,7 @@ Exception Session::ExceptionOf(const Error& error, std::string_view path) const 
   auto cause = picket::Error(CodeNamed(error.code), error.message)
                    .WithTokens(error.token, error.mark)
                    .WithHolder(error.holder)
-                   .WithNextStep(error.next_step);
+                   .WithNextStep(WithGuardAdvice(error, kHowToPassLock).next_step);
   return connection_->Explain(std::move(cause), "", path);
 }
 

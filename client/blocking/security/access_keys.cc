@@ -16,18 +16,20 @@ AccessKeyInfo PublicAccessKey(const proto::DelegationToken& key) {
           .owner = key.owner(),
           .comment = key.comment(),
           .created_ns = to_ns(key.issued_ms()),
-          .expires_ns = to_ns(key.expires_ms())};
+          .expires_ns = to_ns(key.expires_ms()),
+          .locks = {key.lock_paths().begin(), key.lock_paths().end()}};
 }
 
 }  // namespace
 
 Result<IssuedAccessKey> CreateAccessKey(const Options& options, const AccessKeyOptions& key) {
   proto::DelegationRequest request;
-  request.set_action(proto::DelegationRequest::ISSUE_ACCESS_KEY);
+  request.set_action(key.sequencers.empty() ? proto::DelegationRequest::ISSUE_ACCESS_KEY
+                                            : proto::DelegationRequest::ISSUE_FENCED_ACCESS_KEY);
   request.set_user(key.user);
   request.set_comment(key.comment);
   request.set_lifetime_ms(key.lifetime_ms);
-  const auto response = SendDelegation(options, request);
+  const auto response = SendDelegation(options, request, key.sequencers);
   if (!response) return PublicFailure(response.error());
   return IssuedAccessKey{PublicAccessKey(response->token()), response->password()};
 }

@@ -9,18 +9,35 @@ namespace {
 
 using DelegationResult = picket::Result<proto::DelegationResponse>;
 
-DelegationResult RunDelegation(LoopThread* loop, const proto::DelegationRequest& request) {
+Task<DelegationResult> CallUnderLocks(FileSystem own, proto::DelegationRequest request,
+                                      std::vector<std::string> sequencers) {
+  auto files = std::make_unique<FileSystem>(own);
+  for (const std::string& sequencer : sequencers) {
+    auto fenced = co_await files->UnderLock(sequencer);
+    if (!fenced) co_return Fail(fenced.error());
+    files = std::move(*fenced);
+  }
+  auto response = co_await CallDelegation(files.get(), std::move(request));
+  if (!response && !sequencers.empty() && response.error().code == Code::kUnsupported) {
+    response.error().message.insert(0, "cannot create a fenced credential: ");
+  }
+  co_return response;
+}
+
+DelegationResult RunDelegation(LoopThread* loop, const proto::DelegationRequest& request,
+                               const std::vector<std::string>& sequencers = {}) {
   PICKET_TRY(CheckText("user", request.user(), kMaxPrincipalBytes));
   PICKET_TRY(CheckText("comment", request.comment(), kMaxPrincipalBytes));
-  return loop->Run<DelegationResult>([&request](FileSystem& files) { return CallDelegation(&files, request); });
+  return loop->Run<DelegationResult>([&](FileSystem& files) { return CallUnderLocks(files, request, sequencers); });
 }
 
 }  // namespace
 
-DelegationResult SendDelegation(const Options& options, const proto::DelegationRequest& request) {
+DelegationResult SendDelegation(const Options& options, const proto::DelegationRequest& request,
+                                const std::vector<std::string>& sequencers) {
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return Fail(loop.error());
-  return RunDelegation(loop->get(), request);
+  return RunDelegation(loop->get(), request, sequencers);
 }
 
 picket::Result<std::vector<proto::DelegationToken>> ListDelegations(const Options& options,

@@ -14,24 +14,35 @@ TokenInfo PublicTokenInfo(const proto::DelegationToken& token) {
   return {.number = token.number(),
           .owner = token.owner(),
           .renewer = token.renewer(),
-          .real_user = token.real_user(),
+          .real_user = token.lock_paths().empty() ? token.real_user() : "",  // see FencedTokenMark
           .issued_ns = token.issued_ms() * kNanosPerMilli,
           .expires_ns = token.expires_ms() * kNanosPerMilli,
-          .max_expires_ns = token.max_expires_ms() * kNanosPerMilli};
+          .max_expires_ns = token.max_expires_ms() * kNanosPerMilli,
+          .locks = {token.lock_paths().begin(), token.lock_paths().end()}};
+}
+
+Result<IssuedToken> RequestToken(const Options& options, proto::DelegationRequest::Action action,
+                                 const std::vector<std::string>& sequencers, uint64_t lifetime_ms) {
+  proto::DelegationRequest request;
+  request.set_action(action);
+  request.set_no_renewal(true);
+  request.set_lifetime_ms(lifetime_ms);
+  const auto response = SendDelegation(options, request, sequencers);
+  if (!response) return PublicFailure(response.error());
+  const HadoopToken token{EncodeTokenIdentifier(response->token()), response->password(),
+                          std::string(kWebHdfsTokenKind)};
+  return IssuedToken{PublicTokenInfo(response->token()), EncodeTokenUrl(token)};
 }
 
 }  // namespace
 
 Result<IssuedToken> CreateToken(const Options& options, uint64_t lifetime_ms) {
-  proto::DelegationRequest request;
-  request.set_action(proto::DelegationRequest::ISSUE);
-  request.set_no_renewal(true);
-  request.set_lifetime_ms(lifetime_ms);
-  const auto response = SendDelegation(options, request);
-  if (!response) return PublicFailure(response.error());
-  const HadoopToken token{EncodeTokenIdentifier(response->token()), response->password(),
-                          std::string(kWebHdfsTokenKind)};
-  return IssuedToken{PublicTokenInfo(response->token()), EncodeTokenUrl(token)};
+  return RequestToken(options, proto::DelegationRequest::ISSUE, {}, lifetime_ms);
+}
+
+Result<IssuedToken> CreateFencedToken(const Options& options, const std::vector<std::string>& sequencers,
+                                      uint64_t lifetime_ms) {
+  return RequestToken(options, proto::DelegationRequest::ISSUE_FENCED, sequencers, lifetime_ms);
 }
 
 Result<std::string> TokenFile(std::string_view url_string, const TokenFileOptions& options) {

@@ -71,7 +71,8 @@ std::expected<FindExpression, std::string> FindExpression::Take(std::vector<std:
     }
     if (IsOptionOfFind(*word)) {
       rest.push_back(*word);
-      if ((*word == "--master" || *word == "--config") && next != args.end()) rest.push_back(*++word);
+      const bool has_value = *word == "--master" || *word == "--config" || *word == "--fence";
+      if (has_value && next != args.end()) rest.push_back(*++word);
     } else if (*word == "-print" || *word == "-print0") {
       primaries.push_back({.prints = *word == "-print" ? '\n' : '\0', .patterns = {}});
     } else if (*word == "-name" || *word == "-iname") {

@@ -17,6 +17,8 @@ void PrintRestoreReport(Context& context, const client::RestoreReport& report) {
                          {"damaged_files", report.damaged_files},
                          {"reverted_files", report.reverted_files},
                          {"absent_servers", report.absent_servers},
+                         {"guards", report.guards},
+                         {"guarded_directories", report.guarded_directories},
                          {"warnings", report.warnings}});
 }
 

@@ -9,11 +9,11 @@
 
 #include "client/blocking/settings.h"
 #include "client/cli/locks/supervisor.h"
+#include "client/cli/mount/job_mount.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
-#include "client/cli/shell/wait_notice.h"
 #include "common/identity/sequencer_text.h"
 
 namespace picket::cli {
@@ -23,32 +23,24 @@ using client::Client;
 using client::Lock;
 using client::LockOptions;
 using std::chrono::milliseconds;
-using std::chrono::steady_clock;
 
 constexpr uint32_t kRenewMs = 500;     // a lock that the master has ended is noticed that soon
-constexpr milliseconds kAttempt{500};  // a signal is noticed that soon while others hold the lock
 constexpr int kExitNotExecutable = 126;
 constexpr int kExitNoCommand = 127;
 
 // Null: not taken, which has been reported, or *signal has come first.
 std::unique_ptr<Lock> Take(Context& context, Client& client, const std::string& path, const LockOptions& wanted,
                            HeldSignals& signals, int* signal) {
-  const auto end = steady_clock::now() + milliseconds(wanted.wait_ms);
-  WaitNotice notice(context, "");
-  while (true) {
-    LockOptions attempt = wanted;
-    const auto left = std::chrono::ceil<milliseconds>(end - steady_clock::now());
-    attempt.wait_ms = static_cast<uint32_t>(std::clamp(left, milliseconds(0), kAttempt).count());
-    auto lock = client.TakeLock(path, attempt);
-    if (lock) return std::move(*lock);
+  LockOptions options = wanted;
+  options.keep_waiting = [&signals, signal] {
     bool from_terminal = false;
-    *signal = signals.Take(&from_terminal);
-    if (*signal != 0) return nullptr;
-    notice.Set(fmt::format("the lock of {}: {}", path, lock.error().message));
-    if (lock.error().kind == client::ErrorKind::kLeaseHeld && steady_clock::now() < end) continue;
-    context.Fail(path, lock.error());
-    return nullptr;
-  }
+    if (*signal == 0) *signal = signals.Take(&from_terminal);
+    return *signal == 0;
+  };
+  auto lock = client.TakeLock(path, options);
+  if (lock) return std::move(*lock);
+  if (options.keep_waiting()) context.Fail(path, lock.error());
+  return nullptr;
 }
 
 // The sequencers that the command's changes carry, separated by spaces.
@@ -108,9 +100,14 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   const std::vector<std::string> command(dashes == args.end() ? dashes : dashes + 1, args.end());
   LockOptions options{.renew_ms = kRenewMs};
   std::vector<std::string> paths;
+  std::string mount_point;
   Arguments arguments(context);
   arguments.Flag("--shared", options.shared, "Take a shared lock instead of an exclusive one")
       .Duration("--wait", options.wait_ms, "Wait this long for the lock (default: fail at once if it is held)")
+      .Number("--token", options.token,
+              "The token of a leader elected elsewhere; a higher one takes the lock at once, and a lower one is refused")
+      .Text("--mount", mount_point, "DIRECTORY",
+            "Mount the store on this empty directory while the command runs; its changes there carry the lock")
       .Text("--writer-id", options.writer_id, "ID",
             "A stable name for this holder; after a restart it takes over its own lock at once")
       .Duration("--ttl", options.ttl_ms, "The lock expires if it is not renewed for this long (default: the cluster's soft limit)")
@@ -124,6 +121,7 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   });
   if (auto code = arguments.Parse(own)) return *code;
   if (paths.size() > 1) return context.UsageError("put -- before the command: picket lock PATH -- COMMAND...");
+  if (options.shared && options.token) return context.UsageError("--token needs an exclusive lock; leave out --shared");
   if (command.empty()) return context.UsageError("a command is required: picket lock PATH -- COMMAND...");
   if (!context.options.no_fence && std::ssize(client::InheritedSequencers()) >= kMaxSequencers) {
     return context.UsageError(fmt::format("at most {} locks can be nested", kMaxSequencers));
@@ -145,7 +143,14 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   if (!lock) return context.Finish();
   context.Note(fmt::format("{} is locked under generation {}", path, TokenText(lock->generation())));
 
-  Supervisor::Ending ending = (*supervisor)->Run(*lock, milliseconds(options.lock_delay_ms), FenceOf(context, *client, *lock));
+  const std::string fence = FenceOf(context, *client, *lock);
+  JobMount mount(context, mount_point, fence.empty() ? lock->sequencer() : fence);
+  if (const int code = mount.Start(); code != 0) {
+    std::ignore = lock->Release();
+    return code;
+  }
+  Supervisor::Ending ending = (*supervisor)->Run(*lock, milliseconds(options.lock_delay_ms), fence);
+  if (const int code = mount.Stop(); ending.code == 0) ending.code = code;
   if (ending.start_error != 0) {
     context.Fail(command[0], kExitFailure, std::strerror(ending.start_error));
     ending.code = ending.start_error == ENOENT ? kExitNoCommand : kExitNotExecutable;

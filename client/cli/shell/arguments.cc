@@ -10,6 +10,7 @@
 
 #include "client/cli/output/text.h"
 #include "client/cli/shell/commands.h"
+#include "client/cli/shell/given_fence.h"
 #include "client/cli/shell/help_text.h"
 #include "client/cli/shell/subcommands.h"
 #include "client/cli/shell/uri.h"
@@ -74,6 +75,10 @@ Arguments::Arguments(Context& context) : context_(context), impl_(std::make_uniq
   app.add_flag("--json", context.options.json, "Print the result as one JSON document")->group("Global");
   app.add_flag("--no-glob", context.options.no_glob, "Take paths literally, not as patterns")->group("Global");
   app.add_flag("--no-fence", context.options.no_fence, "Do not fence changes by the locks of picket lock")->group("Global");
+  const auto add_fence = [&context](const std::string& text) { context.options.AddFence(text); };
+  app.add_option_function<std::string>("--fence", add_fence, "Fence changes by these locks, as PICKET_FENCE does")
+      ->type_name("TEXT")
+      ->group("Global");
   AddVerbose("-v,--verbose");
   impl_->texts = {&context.options.master, &context.options.config};
 }
@@ -319,6 +324,7 @@ std::optional<int> Arguments::Parse(std::vector<std::string> args) {
     context_.help_topic = subcommand->FullName();
   std::string mistake = WordMistake();
   if (mistake.empty()) mistake = TakePaths();
+  if (mistake.empty()) mistake = InheritGivenFence(context_.options);
   if (!mistake.empty()) return context_.UsageError(mistake);
   return std::nullopt;
 }

@@ -18,7 +18,7 @@ std::optional<ClusterSide> ConnectSide(Context& context, const std::string& path
                                        bool for_writing) {
   const std::string master = MasterNamedIn(path);
   if (master.empty() && credentials.empty()) {
-    client::Client* client = for_writing ? context.ConnectForWriting() : context.Connect();
+    client::Client* client = for_writing ? context.ConnectForWriting() : context.Connect(/*only_source=*/!path.empty());
     if (client == nullptr) return std::nullopt;
     return ClusterSide{client, context.ClientOptions()};
   }
@@ -54,7 +54,7 @@ std::optional<ClusterPair> ConnectPair(Context& context, const PairCredentials& 
   auto source = ConnectSide(context, paths.front(), credentials.source, /*for_writing=*/false);
   if (!source) return std::nullopt;
   auto target = ConnectSide(context, paths.back(), credentials.target, for_writing);
-  if (!target) return std::nullopt;
+  if (!target || !context.HonoursFence(*target->client)) return std::nullopt;
   const auto same = AreSameCluster(*source->client, *target->client);
   if (!same) {
     context.Fail("", same.error());

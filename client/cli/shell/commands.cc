@@ -118,6 +118,8 @@ constexpr Command kCommands[] = {
      "lease ls", RunLease},
     {kLeasesGroup, "lock", "[OPTIONS] PATH -- COMMAND...", "Run a command while holding the lock on a path",
      "lock --wait 1m /locks/nightly -- ./nightly.sh", RunLock},
+    {kLeasesGroup, "guard", "SUBCOMMAND [ARGUMENTS]", "Let only the holder of a lock change a directory",
+     "guard set --lock /locks/etl /data/out", RunGuard},
     {kLeasesGroup, "sequencer", "SUBCOMMAND [ARGUMENTS]",
      "Verify or decode a sequencer, the signed proof of holding a lock", "sequencer check \"$PICKET_SEQUENCER\"",
      RunSequencer},

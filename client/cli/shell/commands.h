@@ -63,6 +63,7 @@ int RunHead(Context& context, const std::vector<std::string>& args);
 int RunHelp(Context& context, const std::vector<std::string>& args);
 int RunLease(Context& context, const std::vector<std::string>& args);
 int RunLn(Context& context, const std::vector<std::string>& args);
+int RunGuard(Context& context, const std::vector<std::string>& args);
 int RunLock(Context& context, const std::vector<std::string>& args);
 int RunLogin(Context& context, const std::vector<std::string>& args);
 int RunLogout(Context& context, const std::vector<std::string>& args);

@@ -9,6 +9,7 @@
 
 #include "client/cli/output/text.h"
 #include "client/cli/shell/commands.h"
+#include "client/cli/shell/given_fence.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/layout.h"
 #include "client/cli/shell/remote_path.h"
@@ -58,7 +59,7 @@ client::Options Context::ClientOptions() {
   return connect;
 }
 
-client::Client* Context::Connect() {
+client::Client* Context::Connect(bool only_source) {
   if (client_) return client_.get();
   if (!options.config.empty() && options.master.empty() && IsSet("PICKET_MASTER")) {
     Warn(options.config, "not used: PICKET_MASTER takes precedence");
@@ -69,9 +70,16 @@ client::Client* Context::Connect() {
     return nullptr;
   }
   if (!UrisName(**client)) return nullptr;
+  if (!only_source && !HonoursFence(**client)) return nullptr;
   client_ = std::move(*client);
   Note(fmt::format("master {}, user {}", client_->master(), client_->user()));
   return client_.get();
+}
+
+bool Context::HonoursFence(client::Client& client) {
+  const auto honoured = CheckGivenFence(options, client);
+  if (!honoured) Fail("--fence", honoured.error());
+  return honoured.has_value();
 }
 
 bool Context::UrisName(client::Client& client) {
@@ -122,7 +130,7 @@ void Context::Skip(std::string_view object, std::string_view reason) {
 }
 
 void Context::Fail(std::string_view object, const client::Error& error) {
-  client::Error shown = error;
+  client::Error shown = client::WithGuardAdvice(error, "across sudo or ssh, pass $PICKET_FENCE to --fence");
   // The object is named once, by the command.
   if (!object.empty() && shown.message.starts_with(fmt::format("{}: ", object))) {
     shown.message.erase(0, object.size() + 2);

@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,11 +27,14 @@ struct GlobalOptions {
   bool verbose = false;
   bool no_glob = false;
   bool no_fence = false;
+  std::optional<std::string> fence = {};  // the value of --fence
   bool hadoop_shell = false;  // the command line began with "dfs" or "fs"
   // From Hadoop's generic options.
   std::vector<std::string> file_systems = {};  // URIs that must name the cluster in use
   uint32_t replication = 0;                    // of new files; 0: the command's default
   uint64_t chunk_size = 0;                     // the same
+
+  void AddFence(const std::string& text) { fence = fence.value_or("") + ' ' + text; }
 };
 
 class Context {
@@ -48,7 +52,10 @@ class Context {
 
   // The cluster, connected at the first call. nullptr: it could not be, or a URI among remote_paths or
   // options.file_systems names another one, which has been reported.
-  client::Client* Connect();
+  // The source of a copy to another cluster need not know the locks of --fence.
+  client::Client* Connect(bool only_source = false);
+  // False: the master would ignore a lock of --fence, which has been reported.
+  bool HonoursFence(client::Client& client);
   // The same for a command that creates names. If one of remote_paths is relative, a missing /user/<user> is created.
   client::Client* ConnectForWriting();
   // For one more connection to the cluster.

@@ -40,6 +40,8 @@ class QueryBuilder {
     if (name == "masters") return Run(fs_->admin().GroupStatus());
     if (name == "status") return Run(fs_->admin().ClusterStatus(url_->Boolean("gateways", false)));
     if (name == "quotas") return Run(fs_->ListQuotas(Text("path")));
+    if (name == "guards") return Guards(proto::GuardRequest::LIST);
+    if (name == "guard") return Guards(proto::GuardRequest::GET);
     if (name == "snapshots") return Run(snapshots::List(*fs_, Text("path")));
     if (name == "size") {
       const int64_t entries = url_->Number("entries", kMaxSizedEntries, 1, kMaxSizedEntries);
@@ -62,6 +64,14 @@ class QueryBuilder {
     proto::StatRequest request;
     request.set_path(std::move(path));
     co_return co_await fs_->Ask<proto::StatResponse>(proto::STAT, request);
+  }
+  Task<Result<std::string>> Guards(proto::GuardRequest::Action action) {
+    proto::GuardRequest request;
+    request.set_action(action);
+    request.set_path(Text("path"));
+    request.set_start_after(Id("after"));
+    request.set_limit(Limit());
+    return Run(fs_->Guard(std::move(request)));
   }
   static Task<Result<std::string>> Unknown(std::string name) {
     co_return Fail(Code::kNotFound, fmt::format("the console has no query '{}'", Printable(Abbreviated(name))));

@@ -16,14 +16,18 @@ struct AccessKeyInfo {
   uint32_t number = 0;  // `token` in the audit log
   std::string owner;
   std::string comment;
-  int64_t created_ns = 0;  // since the Unix epoch
-  int64_t expires_ns = 0;  // 0: never
+  int64_t created_ns = 0;               // since the Unix epoch
+  int64_t expires_ns = 0;               // 0: never
+  std::vector<std::string> locks = {};  // the paths of the locks that fence it
 };
 
 struct AccessKeyOptions {
   std::string user = {};     // empty: the caller. Only a superuser may name another.
   std::string comment = {};  // printable, at most 255 bytes
   uint64_t lifetime_ms = 0;  // 0: unlimited
+  // Of held locks. The key then makes every change under them and any inherited ones, and ends with each of them.
+  // kUnsupported with a master of release 0.4.0.
+  std::vector<std::string> sequencers = {};
 };
 
 struct IssuedAccessKey {

@@ -18,7 +18,8 @@ class Cancellation {
   void Enter() const;
   static void Exit();
   // Any thread. The calls do not end sooner, but their further changes by name fail with the code OVERTAKEN. A change
-  // that is on its way may still be made, unless another change of that name comes first.
+  // that is on its way may still be made, unless another change of that name comes first. Only a wait for a lock
+  // ends early, as if its time were over.
   void Cancel() const;
 
  private:

@@ -20,6 +20,7 @@
 
 #include "picket/acl.h"
 #include "picket/admin.h"
+#include "picket/guards.h"
 #include "picket/inspect.h"
 #include "picket/attributes.h"
 #include "picket/coding.h"
@@ -540,6 +541,20 @@ class Client {
   virtual Result<bool> CanPublishAtClose() { return false; }
   // Whether a lock fences this client's changes, through UnderLock or an inherited one.
   virtual bool IsUnderLock() { return false; }
+
+  // From now on only the exclusive holder of `lock` can change the directory and all below it; others get kFenced. A
+  // missing lock file is created. kLeaseHeld if files there are being written without the lock; `force` recovers them.
+  virtual Result<Guard> SetGuard(std::string_view directory, std::string_view lock, bool force = false);
+  // Returns the former guard. Like SetGuard, it is for the owner and superusers.
+  virtual Result<Guard> ClearGuard(std::string_view directory);
+  // The guard that covers a path, which need not exist.
+  virtual Result<std::optional<Guard>> GetGuard(std::string_view path);
+  // That guard, and those whose directory or lock file is at or below the path.
+  virtual Result<GuardPage> ListGuards(std::string_view path, uint64_t cursor = 0);
+  // The marks of the locks at or below a path.
+  virtual Result<LockMarkPage> ListLockMarks(std::string_view path, std::string_view cursor = "");
+  // Sets a lock's mark to `token`, also a lower one, or removes it. Returns the former mark.
+  virtual Result<std::optional<LockMark>> ResetLockMark(std::string_view lock, std::optional<uint64_t> token);
 };
 
 // The library's version, such as "0.2.0".

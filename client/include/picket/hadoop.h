@@ -25,9 +25,9 @@ template <class T = void>
 using Outcome = std::expected<T, Exception>;
 
 struct SessionSettings {
-  Options client = {};          // the groups are those of its user, and neither the umask nor inherit_locks applies
-  std::string local_host = {};  // replicas on this host are preferred
-  bool trash = true;            // Delete moves into Picket's trash
+  Options client = {};                       // the groups are those of its user, and the umask does not apply
+  std::string local_host = {};               // replicas on this host are preferred
+  bool trash = true;                         // Delete moves into Picket's trash
   std::vector<std::string> sequencers = {};  // see Client::UnderLock
   // Asked every 100 ms in a thread that waits in a call of the session, or of one of its readers and writers. False
   // ends the call with a timeout, but the call may still take effect. A reader can then be used further. A writer

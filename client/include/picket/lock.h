@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,11 +13,16 @@ namespace picket::client {
 
 struct LockOptions {
   bool shared = false;             // several may hold it at once; else one
-  uint32_t wait_ms = 0;            // for its present holders to leave
+  uint32_t wait_ms = 0;            // for its present holders and earlier waiters; a Cancellation ends the wait
   std::string writer_id = {};  // the logical holder: restarted as the same user, it takes its lock over at once
   uint32_t ttl_ms = 0;         // not renewed for so long, others may claim it; 0: the cluster's soft limit
   uint32_t lock_delay_ms = 0;  // after an end that was no release others are kept out so long; 0: the cluster's
   uint32_t renew_ms = 0;       // renew, and so learn of a loss, at least this often; 0: at a third of the TTL
+  // The fencing token of a leader that etcd, ZooKeeper or Kubernetes has elected. The cluster keeps the highest for
+  // each path. A higher one takes the lock at once. kFenced: a lower one, none, or the same from another writer_id.
+  std::optional<uint64_t> token = {};
+  // Called ten times a second during the wait, on any thread; false ends the wait. It must not block or use the client.
+  std::function<bool()> keep_waiting = {};
 };
 
 // What a sequencer says of itself.

@@ -50,7 +50,9 @@ struct RestoreReport {
   std::vector<std::string> reverted_files;  // some of those whose chunks came back from quarantine
   std::vector<std::string> absent_servers;  // some of them
   std::vector<std::string> warnings;
-  std::string text;  // all of it, for people
+  std::string text;                              // all of it, for people
+  uint64_t guards = 0;                           // those that were set after `revision` are lost
+  std::vector<std::string> guarded_directories;  // some of them
 };
 // Of the newest `picket cluster restore`, for a superuser. kNotFound: there was none.
 Result<RestoreReport> GetRestoreReport(const Options& options);

@@ -38,6 +38,7 @@ struct Error {
   uint64_t mark = 0;      //          what it was refused for
   std::string holder;     //          who holds it now, if known
   bool cluster_full = false;  // with kUnavailable: enough chunkservers are live, but too few have free space
+  bool guarded = false;       // with kFenced: a guard has refused a change that was made without its lock
   // "CODE: message (token 1.2, current token 1.3, holder …); next step"
   std::string ToString() const;
 };
@@ -46,5 +47,9 @@ template <class T = void>
 using Result = std::expected<T, Error>;
 
 std::string_view ErrorKindName(ErrorKind kind);
+
+// The next step of a `guarded` error ends with the way to pass a lock in C++. A program that is built on the library
+// can replace that with its own advice. Other errors are returned unchanged.
+Error WithGuardAdvice(Error error, std::string_view advice);
 
 }  // namespace picket::client

@@ -19,7 +19,8 @@ struct TokenInfo {
   std::string real_user;  // the proxy user who obtained it, if any
   int64_t issued_ns = 0;  // since the Unix epoch
   int64_t expires_ns = 0;
-  int64_t max_expires_ns = 0;  // with renewals
+  int64_t max_expires_ns = 0;           // with renewals
+  std::vector<std::string> locks = {};  // the paths of the locks that fence it
 };
 
 struct IssuedToken {
@@ -29,6 +30,10 @@ struct IssuedToken {
 // A token of the user who has logged in. It needs no renewal. A lifetime of 0 means seven days, or the master's
 // token_max_lifetime if that is less. kInvalidArgument for a lifetime above that setting.
 Result<IssuedToken> CreateToken(const Options& options = {}, uint64_t lifetime_ms = 0);
+// The same, but the token makes every change under these held locks and any inherited ones, and ends with each of them.
+// kUnsupported with a master of release 0.4.0.
+Result<IssuedToken> CreateFencedToken(const Options& options, const std::vector<std::string>& sequencers,
+                                      uint64_t lifetime_ms = 0);
 
 // Hadoop selects a token by the name or address in the file system's URI.
 struct TokenFileOptions {

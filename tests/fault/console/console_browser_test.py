@@ -11,7 +11,8 @@ from harness import MIB, PICKET, ClusterTest, eventually, freeze, main
 from security.secure_case import SecureTest
 
 MARKUP = "<img src=x onerror=alert(1)>\"'&amp;$(exit 1) #?%41*"
-PAGES = ("", "servers", "files", "writers", "repair", "fencing", "gateways", "quotas", "snapshots", "checks")
+PAGES = ("", "servers", "files", "writers", "repair", "fencing", "guards", "gateways", "quotas", "snapshots",
+         "checks")
 
 
 class BrowserTest(ClusterTest):
@@ -154,6 +155,14 @@ class Pages(BrowserTest):
         self.assertNotIn("hidden", self.browser.wait_for(".card", "/sized/open", "monday"))
         self.browser.click("td a", "monday")
         self.browser.wait_for("tr", "file", "1 KiB")
+
+    def test_guards(self) -> None:
+        self.cluster.ok("mkdir", "-p", "/guarded/<b>out/table")
+        self.cluster.ok("guard", "set", "--lock", "/guarded/lock", "/guarded/<b>out")
+        self.visit("guards")
+        self.browser.wait_for("tr", "/guarded/<b>out", "/guarded/lock", "nobody")
+        self.visit("files", path="/guarded/<b>out/table")
+        self.browser.wait_for(".card", "/guarded/lock", "nobody")
 
     def test_keyboard(self) -> None:
         self.cluster.ok("mkdir", "-p", "/keys/found")

@@ -2,6 +2,7 @@ import { QueryError, query, tryQuery } from "./api.js";
 import { chunkMap } from "./chunk_map.js";
 import { h } from "./dom.js";
 import { bytes, count, counted, dateTime, pathCommand, permissions, specialKind, token } from "./format.js";
+import { guardCard } from "./guards.js";
 import { measureDirectories, sizeCells } from "./sizes.js";
 import {
   badge, card, command, empty, facts, heading, link, mono, name, pager, problem, refusalCard, route, searchForm, table,
@@ -125,8 +126,9 @@ export const files = {
   title: "Files",
   async render(parameters, { status }) {
     const path = parameters.get("path") || "/";
+    const guard = guardCard(path);
     // A master without the checks cannot limit the cost of a size either.
     const content = await contentOf(path, parameters, !(status instanceof QueryError)).catch((error) => [refusalCard(error)]);
-    return [heading(breadcrumbs(path), searchForm("files", {}, "path", "Go to a path", "")), ...content];
+    return [heading(breadcrumbs(path), searchForm("files", {}, "path", "Go to a path", "")), await guard, ...content];
   },
 };

@@ -6,6 +6,7 @@ import { fencing } from "./fencing.js";
 import { files } from "./files.js";
 import { clock } from "./format.js";
 import { gateways } from "./gateways.js";
+import { guards } from "./guards.js";
 import { overview } from "./overview.js";
 import { quotas } from "./quotas.js";
 import { repair } from "./repair.js";
@@ -27,7 +28,7 @@ import { writers } from "./writers.js";
 const REFRESH_MS = 2000;
 const THEME = "picket-theme";
 const PAGES = new Map(Object.entries(
-  { "": overview, servers, files, writers, repair, fencing, gateways, quotas, snapshots, checks }));
+  { "": overview, servers, files, writers, repair, fencing, guards, gateways, quotas, snapshots, checks }));
 
 const element = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 const main = element("main");
