@@ -3,6 +3,7 @@ add_subdirectory(failpoints)
 add_subdirectory(os_shim)
 if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   add_subdirectory(torture)
+  picket_executable(library-job COLD SOURCES hdfs/library_job.cc LINK picket_client)
 
   # Servers whose mutation points can be switched off, for runs that must notice.
   foreach(folder master chunkserver client/gateway)

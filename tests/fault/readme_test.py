@@ -67,7 +67,7 @@ class Readme(unittest.TestCase):
             script = script.replace(command, replacement)
         output = self.shell(script + "picket-torture --list\n")
         for expected in ("\nhello\n", "PICKET(1)", "is HEALTHY", "decommissioned", "holding picket1.",
-                         "Workloads:\n  sequential"):
+                         "Workloads:\n  sequential", "\nrefused: only"):
             self.assertIn(expected, output)
 
     def test_the_gateway_commands_that_the_quickstart_prints_succeed(self) -> None:

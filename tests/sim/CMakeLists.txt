@@ -62,6 +62,17 @@ picket_test(sim_coding SOURCES ${coding_tests} cluster/scene.cc security/scene.c
 sim_sources(s3 s3)
 picket_test(sim_s3 SOURCES ${s3_tests} cluster/scene.cc coding/scene.cc LINK picket_sim_cluster)
 
+# The rules that bind all of the master's handlers and tasks.
+sim_sources(rules rules)
+picket_test(sim_rules SOURCES ${rules_sources} ${rules_tests} cluster/scene.cc security/scene.cc LINK picket_sim_cluster)
+
+sim_sources(guards guards)
+picket_test(sim_guards SOURCES ${guards_sources} ${guards_tests} cluster/scene.cc security/scene.cc LINK picket_sim_cluster)
+
+# The queue of a lock, and outside tokens.
+sim_sources(locks locks)
+picket_test(sim_locks SOURCES ${locks_sources} ${locks_tests} cluster/scene.cc LINK picket_sim_cluster)
+
 sim_sources(disaster disaster)
 picket_test(sim_disaster SOURCES ${disaster_tests} LINK picket_sim_cluster)
 
