@@ -1,5 +1,5 @@
 picket_library(picket_sequencer
-  SOURCES sequencer_text.cc
+  SOURCES fenced_credential.cc sequencer_text.cc
   LINK picket_base picket_proto)
 
 picket_library(picket_identity

@@ -7,8 +7,10 @@
 #include "common/base/coding.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/identity/fenced_credential.h"
 #include "common/rpc/methods.h"
 #include "master/operations/gate/claims.h"
+#include "master/operations/security/delegation_table.h"
 #include "master/operations/security/impersonation.h"
 #include "proto/attachments.pb.h"
 #include "proto/gateways.pb.h"
@@ -54,9 +56,10 @@ Status CheckReporter(const RpcRequest& request) {
       "its credentials belong to another directory: run 'picket-chunkserver join' with a new invitation");
 }
 
-CallerGate::CallerGate(Env& env, SecurityView& security, Principals& principals, const ClusterSecret& secret,
-                       RpcServer& server)
+CallerGate::CallerGate(Env& env, MetaStore& store, SecurityView& security, Principals& principals,
+                       const ClusterSecret& secret, RpcServer& server)
     : env_(env),
+      store_(store),
       security_(security),
       principals_(principals),
       client_key_(HmacSha256(secret.key, "picket mutation ids of users")) {
@@ -83,6 +86,7 @@ Status CallerGate::Admit(RpcRequest& request) {
   if (PICKET_MUTANT(caller_replaced)) return {};
   caller->set_attachment(claims.caller->attachment());
   *caller->mutable_sequencers() = claims.caller->sequencers();
+  if (role == Role::kHost) PICKET_TRY(AddLocksOfCredential(request.method, &*caller));
   SetCaller(request, *caller);
   if (claims.mutation == nullptr || claims.mutation->client() == 0) return {};
   if (role == Role::kUser && !PICKET_MUTANT(mutation_id_of_user)) {
@@ -147,6 +151,31 @@ Result<proto::Caller> CallerGate::ActFor(const proto::Principal& host, const pro
   caller.set_authentication(client.authentication());
   caller.set_token_number(client.token_number());
   return caller;
+}
+
+// Whether the locks are still held is judged later, in the step that makes the change.
+Status CallerGate::AddLocksOfCredential(proto::Method method, proto::Caller* caller) const {
+  const uint32_t number = FencedNumberOf(*caller);
+  if (number == 0 || PICKET_MUTANT(credential_carries_locks)) return {};
+  caller->clear_real_user();
+  caller->set_token_number(number);
+  // A gateway renews all sessions of a user under the credential of any one of them. Each has its own locks.
+  if (method == proto::RENEW && !PICKET_MUTANT(credential_spares_renewal)) return {};
+  using Kind = DelegationTable::Kind;
+  const bool is_key = caller->authentication() == proto::Caller::ACCESS_KEY;
+  const auto row = DelegationTable::ReadLocks(store_, is_key ? Kind::kAccessKeys : Kind::kTokens, number);
+  if (!row) return Fail(row.error());
+  if (*row && (*row)->owner() == caller->user()) {
+    for (const std::string& text : (*row)->sequencers()) {
+      if (std::ranges::count(caller->sequencers(), text) == 0) caller->add_sequencers(text);
+    }
+    return {};
+  }
+  // The gateway must still be able to give up the uploads that the credential has begun.
+  if (method == proto::ABANDON || method == proto::RELEASE || PICKET_MUTANT(credential_fails_closed)) return {};
+  return Fail(Error(Code::kStaleLock, fmt::format("{} {} has ended with its lock, or was cancelled",
+                                                  is_key ? "access key" : "delegation token", number))
+                  .WithNextStep("take the lock again, and start over with a new fenced credential"));
 }
 
 uint64_t CallerGate::ClientIdOf(const std::string& user, uint64_t client) {

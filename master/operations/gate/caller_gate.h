@@ -6,6 +6,7 @@
 // 3. The client in a user's mutation id is replaced by a keyed hash of user and client, so no other user can name it.
 //    Hosts keep theirs, because a call that is retried through another gateway must have the same id. Those of a
 //    host that may only mount are hashed too (I343).
+// 4. A request that a host makes under a fenced token or access key gets that credential's sequencers (I700).
 // Runs on the master's executor.
 #pragma once
 
@@ -17,6 +18,7 @@
 #include "common/env/env.h"
 #include "common/identity/cluster_secret.h"
 #include "common/rpc/server.h"
+#include "master/metadata/store/meta_store.h"
 #include "master/operations/security/principals.h"
 #include "proto/client_master.pb.h"
 
@@ -28,10 +30,12 @@ Status CheckReporter(const RpcRequest& request);
 class CallerGate {
  public:
   // REQUIRES: `security` does not change after this gate is destroyed.
-  CallerGate(Env& env, SecurityView& security, Principals& principals, const ClusterSecret& secret, RpcServer& server);
+  CallerGate(Env& env, MetaStore& store, SecurityView& security, Principals& principals, const ClusterSecret& secret,
+             RpcServer& server);
   CallerGate(const CallerGate&) = delete;
 
-  // kPermissionDenied. REQUIRES: PeerGate has admitted the request, and does not exempt it.
+  // kPermissionDenied, or kStaleLock for a fenced credential that is gone.
+  // REQUIRES: PeerGate has admitted the request, and does not exempt it.
   Status Admit(RpcRequest& request);
 
   static constexpr size_t kMaxClientIds = 16384;
@@ -42,9 +46,11 @@ class CallerGate {
   Result<const proto::Principal*> RowOf(const PeerIdentity& peer) const;
   Result<proto::Caller> ActFor(const proto::Principal& host, const proto::Caller& client,
                                const RpcRequest& request) const;
+  Status AddLocksOfCredential(proto::Method method, proto::Caller* caller) const;
   uint64_t ClientIdOf(const std::string& user, uint64_t client);
 
   Env& env_;
+  MetaStore& store_;
   const SecurityView& security_;
   Principals& principals_;
   const std::string client_key_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <concepts>
 
+#include "common/identity/fenced_credential.h"
 #include "proto/acl.pb.h"
 #include "proto/archive.pb.h"
 #include "proto/attachments.pb.h"
@@ -17,6 +18,7 @@
 #include "proto/fsck.pb.h"
 #include "proto/gateways.pb.h"
 #include "proto/group.pb.h"
+#include "proto/guards.pb.h"
 #include "proto/links.pb.h"
 #include "proto/machines.pb.h"
 #include "proto/many_names.pb.h"
@@ -89,6 +91,18 @@ struct CallerSetter {
   }
 };
 
+// Gateways up to release 0.4.0 take "ann+SEQUENCER" for a user, who is the only member of a group of that name.
+void MoveSequencersOutOfName(const RpcRequest& request, const proto::Caller& claimed) {
+  std::string user = claimed.user();
+  const std::vector<std::string> sequencers = TakeSequencers(&user);
+  if (sequencers.empty()) return;
+  proto::Caller caller = claimed;
+  caller.set_user(user);
+  std::ranges::replace(*caller.mutable_groups(), claimed.user(), user);
+  caller.mutable_sequencers()->Add(sequencers.begin(), sequencers.end());
+  SetCaller(request, caller);
+}
+
 }  // namespace
 
 Claims ClaimsOf(const RpcRequest& request) {
@@ -116,9 +130,10 @@ void SetCaller(const RpcRequest& request, const proto::Caller& verified) {
 
 uint64_t SetCallerHost(const RpcRequest& request) {
   uint64_t attachment = 0;
-  VisitMasterRequest(request, [&peer = request.peer, &attachment](auto& message) {
+  VisitMasterRequest(request, [&request, &peer = request.peer, &attachment](auto& message) {
     if constexpr (requires { message.caller(); }) {
       if (!message.has_caller()) return;
+      if (message.caller().user().contains('.')) MoveSequencersOutOfName(request, message.caller());
       attachment = message.caller().attachment();
       std::string host = peer.substr(0, peer.rfind(':'));
       // The client's address may be only a claim, so the peer stays visible.

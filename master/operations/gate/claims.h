@@ -20,7 +20,7 @@ Claims ClaimsOf(const RpcRequest& request);
 // Sets the caller of the request and of each request inside it. An owner or group that only repeats the claimed caller
 // follows it, and no group means the primary one.
 void SetCaller(const RpcRequest& request, const proto::Caller& verified);
-// Records in the request's caller, if it has one, from which host it came.
+// Records in the request's caller, if it has one, from which host it came, and the sequencers in its user's name.
 // Returns the attachment that the caller names, or 0.
 uint64_t SetCallerHost(const RpcRequest& request);
 

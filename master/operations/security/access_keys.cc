@@ -4,12 +4,13 @@
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/identity/fenced_credential.h"
 #include "common/security/access_key.h"
 
 namespace picket {
 
 Result<proto::DelegationToken> AccessKeys::Issue(const std::string& owner, const proto::DelegationRequest& request,
-                                                 Batch* batch) {
+                                                 std::span<const std::string> sequencers, Batch* batch) {
   if (request.comment().size() > kMaxCommentBytes || !IsPrintable(request.comment())) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("an access key's comment must be printable text of at most {} bytes", kMaxCommentBytes));
@@ -27,7 +28,7 @@ Result<proto::DelegationToken> AccessKeys::Issue(const std::string& owner, const
   key.set_comment(request.comment());
   key.set_issued_ms(table_.NowMs());
   if (request.lifetime_ms() != 0) key.set_expires_ms(key.issued_ms() + static_cast<int64_t>(request.lifetime_ms()));
-  PICKET_TRY(table_.Allocate(batch, &key, max_per_user_));
+  PICKET_TRY(table_.Allocate(batch, &key, max_per_user_, sequencers));
   key.set_access_key_id(EncodeAccessKeyId(key.number(), env_.Random()));
   table_.Put(batch, key);
   return key;
@@ -55,6 +56,11 @@ Result<proto::DelegationToken> AccessKeys::Find(std::string_view id) {
   auto key = table_.FindByNumber(*number);
   if (!key && key.error().detail != ErrorDetail::kInvalidToken) return key;
   if (key && (key->access_key_id() == id || PICKET_MUTANT(access_key_id))) return key;
+  if (*number >= kFirstFencedNumber) {
+    return Fail(
+        InvalidAccessKey(fmt::format("access key {} has ended with its lock, was removed or has expired", id))
+            .WithNextStep("take the lock again, and start over with a key from 'picket s3 key create --fenced'"));
+  }
   return Fail(InvalidAccessKey(
       fmt::format("access key {} is unknown: it was removed or revoked, has expired or is of another cluster", id)));
 }

@@ -1,6 +1,7 @@
 // Issues, finds and removes S3 access keys (I280, I281, I283). Runs on the master's executor.
 #pragma once
 
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -15,15 +16,16 @@ class AccessKeys {
   static constexpr uint64_t kMaxLifetimeDays = 36'500;
 
   AccessKeys(Env& env, MetaStore& store, const ClusterSecret& secret, const Principals& principals,
-             int64_t max_per_user)
+             const LockFence& locks, int64_t max_per_user)
       : env_(env),
         secret_(secret),
         principals_(principals),
         max_per_user_(max_per_user),
-        table_(env, store, principals, DelegationTable::Kind::kAccessKeys) {}
+        table_(env, store, principals, &locks, DelegationTable::Kind::kAccessKeys) {}
 
   // REQUIRES: `owner` is a user, and the caller may manage that user's keys.
-  Result<proto::DelegationToken> Issue(const std::string& owner, const proto::DelegationRequest& request, Batch* batch);
+  Result<proto::DelegationToken> Issue(const std::string& owner, const proto::DelegationRequest& request,
+                                       std::span<const std::string> sequencers, Batch* batch);
   // For the owner and superusers. kNotFound unless the key is in force.
   Result<proto::DelegationToken> Cancel(const proto::DelegationRequest& request, Batch* batch);
 

@@ -7,7 +7,8 @@
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
-#include "common/obs/log.h"
+#include "common/identity/fenced_credential.h"
+#include "common/identity/sequencer_text.h"
 #include "common/obs/units.h"
 #include "common/security/hadoop_token.h"
 #include "master/operations/security/impersonation.h"
@@ -38,15 +39,15 @@ Status CheckMayManageTokens(const proto::Caller& caller) {
 }  // namespace
 
 DelegationService::DelegationService(Env& env, MetaStore& store, Changes changes, const ClusterSecret& secret,
-                                     const Principals& principals, Options options)
+                                     const Principals& principals, const LockFence& locks, Options options)
     : env_(env),
       store_(store),
       changes_(changes),
       secret_(secret),
       principals_(principals),
       options_(options),
-      table_(env, store, principals),
-      access_keys_(env, store, secret, principals, options.max_per_user) {}
+      table_(env, store, principals, &locks),
+      access_keys_(env, store, secret, principals, locks, options.max_per_user) {}
 
 void DelegationService::Register(RpcServer* server) {
   server->HandleWhole<proto::DELEGATION>([this](RpcRequest request) { return Serve(std::move(request)); });
@@ -57,7 +58,8 @@ Task<Result<RpcReply>> DelegationService::Serve(RpcRequest raw) {
   if (raw.identity == nullptr) co_return Fail(TokensNeedTls());
   const auto& request = raw.As<Request>();
   PICKET_CO_TRY(CheckMayManageTokens(request.caller()));
-  const bool issues_key = request.action() == Request::ISSUE_ACCESS_KEY;
+  const bool issues_key =
+      request.action() == Request::ISSUE_ACCESS_KEY || request.action() == Request::ISSUE_FENCED_ACCESS_KEY;
   // A key that a host obtained for a proxy user or through a superuser would outlast the grant.
   if (issues_key && raw.identity->role != Role::kUser && !PICKET_MUTANT(access_key_issuer)) {
     co_return Fail(Error(Code::kPermissionDenied, "a host cannot create access keys")
@@ -72,7 +74,9 @@ Task<Result<RpcReply>> DelegationService::Serve(RpcRequest raw) {
                                                         std::bind_front(&DelegationService::Change, this));
   }
   if (!response) co_return Fail(response.error());
-  if (request.action() == Request::ISSUE) PICKET_CO_TRY(AddPassword(request.caller(), &*response));
+  if (request.action() == Request::ISSUE || request.action() == Request::ISSUE_FENCED) {
+    PICKET_CO_TRY(AddPassword(request.caller(), &*response));
+  }
   if (issues_key) PICKET_CO_TRY(AddSecretAccessKey(request, &*response));
   co_return RpcReply(response->SerializeAsString(), Payload());
 }
@@ -80,7 +84,8 @@ Task<Result<RpcReply>> DelegationService::Serve(RpcRequest raw) {
 // I283. The response may be a remembered one, and a host can name another host's mutation ID.
 Status DelegationService::AddPassword(const proto::Caller& caller, Response* response) {
   const proto::DelegationToken& token = response->token();
-  const bool own = token.owner() == caller.user() && token.real_user() == caller.real_user();
+  const std::string proxy = token.lock_paths().empty() ? token.real_user() : "";
+  const bool own = token.owner() == caller.user() && proxy == caller.real_user();
   if (!own && !PICKET_MUTANT(delegation_password_owner)) {
     return Fail(Code::kConflict, "this mutation ID was used for another request");
   }
@@ -115,6 +120,24 @@ Result<std::string> DelegationService::NamedUser(const Request& request) const {
                   .WithNextStep("see 'picket user ls'"));
 }
 
+// The mutation has verified the caller's locks in this turn.
+Result<std::vector<std::string>> DelegationService::FenceOf(const Request& request) const {
+  std::vector<std::string> fence;
+  if (request.action() != Request::ISSUE_FENCED && request.action() != Request::ISSUE_FENCED_ACCESS_KEY) return fence;
+  if (!request.caller().real_user().empty()) {
+    return Fail(Error(Code::kPermissionDenied, "a proxy user cannot create fenced credentials")
+                    .WithNextStep("log in as their owner with 'picket login'"));
+  }
+  for (const std::string& text : request.caller().sequencers()) {
+    const auto lock = ParseSequencer(text);
+    if (lock && lock->cluster() == secret_.cluster && std::ranges::count(fence, text) == 0) fence.push_back(text);
+  }
+  if (!fence.empty()) return fence;
+  return Fail(
+      Error(Code::kInvalidArgument, "a fenced credential needs a lock of this cluster, and the request has none")
+          .WithNextStep("create it inside 'picket lock LOCK -- COMMAND'"));
+}
+
 Result<proto::DelegationToken> DelegationService::NamedToken(const Request& request) {
   if (request.number() == 0) return table_.FindByIdentifier(request.identifier());
   auto token = table_.FindByNumber(request.number());
@@ -138,6 +161,7 @@ Result<proto::DelegationResponse> DelegationService::Change(const Request& reque
   Result<proto::DelegationToken> token;
   switch (request.action()) {
     case Request::ISSUE:
+    case Request::ISSUE_FENCED:
       token = Issue(request, batch);
       break;
     case Request::RENEW:
@@ -152,10 +176,13 @@ Result<proto::DelegationResponse> DelegationService::Change(const Request& reque
       DelegationTable::RemoveSalt(batch, DelegationTable::Kind::kTokens, *user);
       return Response();
     }
-    case Request::ISSUE_ACCESS_KEY: {
+    case Request::ISSUE_ACCESS_KEY:
+    case Request::ISSUE_FENCED_ACCESS_KEY: {
       const auto user = NamedUser(request);
       if (!user) return Fail(user.error());
-      token = access_keys_.Issue(*user, request, batch);
+      const auto fence = FenceOf(request);
+      if (!fence) return Fail(fence.error());
+      token = access_keys_.Issue(*user, request, *fence, batch);
       break;
     }
     case Request::CANCEL_ACCESS_KEY:
@@ -189,7 +216,10 @@ Result<proto::DelegationToken> DelegationService::Issue(const Request& request, 
   token.set_issued_ms(table_.NowMs());
   token.set_max_expires_ms(token.issued_ms() + lifetime / 1ms);
   token.set_expires_ms(token.issued_ms() + valid / 1ms);
-  PICKET_TRY(table_.Allocate(batch, &token, options_.max_per_user));
+  const auto fence = FenceOf(request);
+  if (!fence) return Fail(fence.error());
+  PICKET_TRY(table_.Allocate(batch, &token, options_.max_per_user, *fence));
+  if (!fence->empty()) token.set_real_user(FencedTokenMark(token.number()));
   table_.Put(batch, token);
   return token;
 }
@@ -252,6 +282,7 @@ Result<proto::CheckCredentialResponse> DelegationService::Check(const PeerIdenti
     client.set_real_user(request.real_user());
     client.set_client_address(request.client_address());
     client.set_authentication(request.authentication());
+    if (const uint32_t fenced = FencedNumberOf(client); fenced != 0) PICKET_TRY(table_.FindByNumber(fenced));
   }
   if (!PICKET_MUTANT(delegation_key_of_host)) PICKET_TRY(EffectiveUser(principals_, *host, client));
   const auto salt = table_.EnsureSalt(client.user());
@@ -278,27 +309,30 @@ Result<proto::CheckCredentialResponse> DelegationService::CheckAccessKey(const p
   return response;
 }
 
-Task<> DelegationService::PurgeLoop(BackgroundTasks::Reporter reporter) {
-  for (;;) {
-    co_await env_.Sleep(kTokenPurgePeriod);
-    if (principals_.state().mode() == proto::SecurityState::OFF || !store_.CheckWritable()) continue;
-    const Status purged = co_await reporter.Step(PurgeAll());
-    if (!purged) PICKET_LOG(env_, kWarning, "purging delegation tokens: {}", purged.error().ToString());
-  }
+void DelegationService::AddTasks(TaskRunner* tasks) {
+  tasks->Add({.name = "delegation token expiry",
+              .effect = TaskEffect::kKeepsRecords,
+              .duty = MasterDuty::kSecurity,
+              .interval = kTokenPurgePeriod,
+              .step = std::bind_front(&DelegationService::PurgeAll, this)});
 }
 
-Task<Status> DelegationService::PurgeAll() {
-  PICKET_CO_TRY(co_await Purge(&table_));
-  co_return co_await Purge(&access_keys_.table());
+StepResult DelegationService::PurgeAll(const TaskContext& task) {
+  if (principals_.state().mode() == proto::SecurityState::OFF) co_return NextStep::Idle();
+  PICKET_CO_TRY(co_await Purge(task, &table_));
+  PICKET_CO_TRY(co_await Purge(task, &access_keys_.table()));
+  co_return NextStep::Idle();
 }
 
-Task<Status> DelegationService::Purge(DelegationTable* table) {
+Task<Status> DelegationService::Purge(const TaskContext& task, DelegationTable* table) {
   for (std::string cursor;; co_await env_.Sleep(kTokenPurgePause)) {
+    PICKET_CO_TRY(task.MayGoOn());
+    task.NoteProgress();
     const auto page = table->ReadPage("", cursor);
     if (!page) co_return Fail(page.error());
     Batch batch;
     PICKET_CO_TRY(table->Remove(&batch, page->ended));
-    if (!batch.empty()) PICKET_CO_TRY(co_await store_.Commit(std::move(batch)));
+    if (!batch.empty()) PICKET_CO_TRY(co_await task.duty().Commit(std::move(batch)));
     cursor = page->cursor;
     if (cursor.empty()) co_return Status();
   }

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "common/identity/cluster_secret.h"
-#include "common/obs/background_tasks.h"
 #include "common/rpc/server.h"
+#include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/change.h"
 #include "master/operations/security/access_keys.h"
 #include "master/operations/security/delegation_table.h"
@@ -20,10 +20,10 @@ class DelegationService {
     int64_t max_per_user;
   };
   DelegationService(Env& env, MetaStore& store, Changes changes, const ClusterSecret& secret,
-                    const Principals& principals, Options options);
+                    const Principals& principals, const LockFence& locks, Options options);
 
   void Register(RpcServer* server);
-  Task<> PurgeLoop(BackgroundTasks::Reporter reporter = {});
+  void AddTasks(TaskRunner* tasks);
 
  private:
   using Request = proto::DelegationRequest;
@@ -37,6 +37,8 @@ class DelegationService {
   Result<proto::DelegationToken> Cancel(const Request& request, Batch* batch);
   Result<proto::DelegationToken> NamedToken(const Request& request);
   Result<std::string> NamedUser(const Request& request) const;
+  // The sequencers that a new credential is to carry.
+  Result<std::vector<std::string>> FenceOf(const Request& request) const;
   Status AddPassword(const proto::Caller& caller, Response* response);
   Status AddSecretAccessKey(const Request& request, Response* response);
 
@@ -44,8 +46,8 @@ class DelegationService {
   Result<proto::CheckCredentialResponse> Check(const PeerIdentity& peer, const proto::CheckCredentialRequest& request);
   Result<proto::CheckCredentialResponse> CheckAccessKey(const proto::Principal& host, std::string_view id);
 
-  Task<Status> PurgeAll();
-  Task<Status> Purge(DelegationTable* table);
+  StepResult PurgeAll(const TaskContext& task);
+  Task<Status> Purge(const TaskContext& task, DelegationTable* table);
 
   Env& env_;
   MetaStore& store_;

@@ -2,13 +2,17 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/identity/fenced_credential.h"
+#include "common/identity/sequencer_text.h"
 #include "common/security/hadoop_token.h"
 #include "master/metadata/store/keys.h"
+#include "master/metadata/txn/duty_handle.h"
 
 namespace picket {
 namespace {
@@ -19,14 +23,15 @@ struct TokenKindTraits {
   char salt_rows;
   char token_rows;
   char owner_rows;
+  char lock_rows;
   std::string_view counter;  // of the last number
   std::string_view plural;
   std::string_view remove_command;
 };
 
 TokenKindTraits TraitsOfKind(DelegationTable::Kind kind) {
-  if (kind == DelegationTable::Kind::kAccessKeys) return {'K', 'T', 'N', "access_key", "access keys", "s3 key rm"};
-  return {'k', 't', 'n', "delegation_token", "delegation tokens", "token cancel"};
+  if (kind == DelegationTable::Kind::kAccessKeys) return {'K', 'T', 'N', 'L', "access_key", "access keys", "s3 key rm"};
+  return {'k', 't', 'n', 'l', "delegation_token", "delegation tokens", "token cancel"};
 }
 
 std::string SaltRowKey(DelegationTable::Kind kind, const std::string& user) {
@@ -49,7 +54,18 @@ std::string TokenOwnerKey(DelegationTable::Kind kind, uint32_t number) {
   return key;
 }
 
+std::string TokenLocksKey(DelegationTable::Kind kind, uint32_t number) {
+  std::string key = std::string(keys::kSecurity) + TraitsOfKind(kind).lock_rows;
+  PutBigEndian64(&key, number);
+  return key;
+}
+
 Error UnknownToken(uint32_t number) {
+  if (number >= kFirstFencedNumber) {
+    return InvalidToken(
+               fmt::format("delegation token {} has ended with its lock, was cancelled or has expired", number))
+        .WithNextStep("take the lock again, and start over with a token from 'picket token create --fenced'");
+  }
   return InvalidToken(
       fmt::format("delegation token {} is unknown: it was cancelled, has expired or is of another cluster", number));
 }
@@ -81,7 +97,7 @@ Result<proto::UserSalt> DelegationTable::EnsureSalt(const std::string& user) {
   salt->set_key_id(static_cast<uint32_t>(env_.Random() % INT32_MAX + 1));
   Batch batch;
   batch.Put(SaltRowKey(kind_, user), *salt);
-  PICKET_TRY(store_.Stage(std::move(batch)));
+  PICKET_TRY(DutyHandle(store_, MasterDuty::kSecurity).Stage(std::move(batch)));
   return salt;
 }
 
@@ -99,7 +115,7 @@ Task<Status> DelegationTable::RemoveSalts(std::function<bool(const std::string& 
       for (const MetaRow& row : *rows) {
         if (selected(row.key.substr(prefix.size()))) batch.Remove(row.key);
       }
-      if (!batch.empty()) PICKET_CO_TRY(store_.Stage(std::move(batch)));
+      if (!batch.empty()) PICKET_CO_TRY(DutyHandle(store_, MasterDuty::kSecurity).Stage(std::move(batch)));
       if (rows->size() < kPageRows) break;
       after = rows->back().key;
       PICKET_CO_TRY(co_await store_.ReadBarrier());  // a failed commit would bring the salts back
@@ -118,6 +134,23 @@ Status DelegationTable::CheckInForce(const proto::DelegationToken& token) {
   const bool expires = kind_ == Kind::kTokens || token.expires_ms() != 0;
   if (expires && NowMs() >= token.expires_ms() && !PICKET_MUTANT(delegation_expiry)) {
     return Fail(InvalidToken(fmt::format("delegation token {} has expired", token.number())));
+  }
+  return token.lock_paths().empty() || PICKET_MUTANT(credential_ends_with_lock) ? Status() : CheckLocksHeld(token);
+}
+
+Result<std::optional<proto::CredentialLocks>> DelegationTable::ReadLocks(MetaStore& store, Kind kind, uint32_t number) {
+  return store.GetAs<proto::CredentialLocks>(TokenLocksKey(kind, number));
+}
+
+Status DelegationTable::CheckLocksHeld(const proto::DelegationToken& token) {
+  const auto row = ReadLocks(store_, kind_, token.number());
+  if (!row) return Fail(row.error());
+  if (!*row) return Fail(UnknownToken(token.number()));
+  for (const std::string& text : (*row)->sequencers()) {
+    const auto lock = ParseSequencer(text);
+    if (!lock) return Fail(Code::kCorrupt, "the locks of a token in the metadata do not parse");
+    const Status held = locks_->CheckHeld(*lock);
+    if (!held) return Fail(held.error().code == Code::kStaleLock ? UnknownToken(token.number()) : held.error());
   }
   return {};
 }
@@ -147,31 +180,56 @@ Result<proto::DelegationToken> DelegationTable::FindByNumber(uint32_t number) {
   return Find(**owner, number);
 }
 
-Status DelegationTable::Allocate(Batch* batch, proto::DelegationToken* token, int64_t limit) {
-  auto salt = EnsureSalt(token->owner());
-  if (!salt) return Fail(salt.error());
-  if (salt->tokens() >= limit) {
-    return Fail(Error(Code::kQuotaExceeded,
-                      fmt::format("user '{}' has {} {}, and the master's max_tokens_per_user is {}",
-                                  Printable(token->owner()), salt->tokens(), TraitsOfKind(kind_).plural, limit))
-                    .WithNextStep(fmt::format("cancel some with 'picket {}', or wait until they have expired",
-                                              TraitsOfKind(kind_).remove_command)));
-  }
+Status DelegationTable::MakeRoom(Batch* batch, const std::string& owner, int64_t limit, proto::UserSalt* salt) {
+  if (salt->tokens() < limit) return {};
+  std::string before_fenced;
+  PutBigEndian64(&before_fenced, kFirstFencedNumber - 1);
+  const auto page = ReadPage(owner, before_fenced);
+  if (!page) return Fail(page.error());
+  const auto ended = std::ranges::count(page->ended, salt->key_id(), &proto::DelegationToken::key_id);
+  if (!PICKET_MUTANT(credential_makes_room)) salt->set_tokens(salt->tokens() - static_cast<uint32_t>(ended));
+  if (salt->tokens() < limit) return Remove(batch, page->ended);
+  return Fail(
+      Error(Code::kQuotaExceeded, fmt::format("user '{}' has {} {}, and the master's max_tokens_per_user is {}",
+                                              Printable(owner), salt->tokens(), TraitsOfKind(kind_).plural, limit))
+          .WithNextStep(fmt::format("cancel some with 'picket {}', or wait until they have expired",
+                                    TraitsOfKind(kind_).remove_command)));
+}
+
+Result<uint32_t> DelegationTable::UnusedNumber(bool fenced) {
   const auto last = store_.Get(keys::Counter(TraitsOfKind(kind_).counter));
   if (!last) return Fail(last.error());
-  auto number = static_cast<uint32_t>(keys::DecodeU64(last->value_or("")));
-  for (bool taken = true; taken;) {  // Hadoop's numbers have 31 bits, so they can wrap around
-    number = number % INT32_MAX + 1;
+  for (auto number = static_cast<uint32_t>(keys::DecodeU64(last->value_or("")));;) {
+    // A restore sets the counter back, which would give a stale job's number to its successor.
+    number = fenced ? kFirstFencedNumber + static_cast<uint32_t>(env_.Random() % kFirstFencedNumber)
+                    : number % (kFirstFencedNumber - 1) + 1;
     const auto owner = store_.Get(TokenOwnerKey(kind_, number));
     if (!owner) return Fail(owner.error());
-    taken = owner->has_value();
+    if (!*owner) return number;
   }
-  token->set_number(number);
+}
+
+Status DelegationTable::Allocate(Batch* batch, proto::DelegationToken* token, int64_t limit,
+                                 std::span<const std::string> sequencers) {
+  auto salt = EnsureSalt(token->owner());
+  if (!salt) return Fail(salt.error());
+  PICKET_TRY(MakeRoom(batch, token->owner(), limit, &*salt));
+  const auto number = UnusedNumber(!sequencers.empty());
+  if (!number) return Fail(number.error());
+  token->set_number(*number);
   token->set_key_id(salt->key_id());
   salt->set_tokens(salt->tokens() + 1);
-  batch->Put(keys::Counter(TraitsOfKind(kind_).counter), keys::EncodeU64(number));
+  if (sequencers.empty()) {
+    batch->Put(keys::Counter(TraitsOfKind(kind_).counter), keys::EncodeU64(*number));
+  } else {
+    proto::CredentialLocks locks;
+    locks.set_owner(token->owner());
+    locks.mutable_sequencers()->Assign(sequencers.begin(), sequencers.end());
+    batch->Put(TokenLocksKey(kind_, *number), locks);
+    for (const std::string& text : sequencers) token->add_lock_paths(ParseSequencer(text).value().path());
+  }
   batch->Put(SaltRowKey(kind_, token->owner()), *salt);
-  batch->Put(TokenOwnerKey(kind_, number), token->owner());
+  batch->Put(TokenOwnerKey(kind_, *number), token->owner());
   return {};
 }
 
@@ -184,6 +242,7 @@ Status DelegationTable::Remove(Batch* batch, std::span<const proto::DelegationTo
   for (const proto::DelegationToken& token : tokens) {
     batch->Remove(TokenRowKey(kind_, token.owner(), token.number()));
     batch->Remove(TokenOwnerKey(kind_, token.number()));
+    if (!token.lock_paths().empty()) batch->Remove(TokenLocksKey(kind_, token.number()));
     const auto salt = CurrentSalt(token.owner());
     if (!salt) return Fail(salt.error());
     if (salt->key_id() != token.key_id()) continue;
@@ -198,6 +257,8 @@ Result<DelegationTable::Page> DelegationTable::ReadPage(const std::string& owner
   const std::string prefix = TokenRowPrefix(kind_, owner);
   const auto rows = store_.Scan(prefix, prefix + cursor, kPageRows);
   if (!rows) return Fail(rows.error());
+  constexpr size_t kMaxPageBytes = 512 << 10;  // the paths of locks can be long
+  size_t bytes = 0;
   Page page;
   for (const MetaRow& row : *rows) {
     proto::DelegationToken token;
@@ -205,6 +266,10 @@ Result<DelegationTable::Page> DelegationTable::ReadPage(const std::string& owner
     const Status in_force = CheckInForce(token);
     if (!in_force && in_force.error().detail != ErrorDetail::kInvalidToken) return Fail(in_force.error());
     (in_force ? page.in_force : page.ended).push_back(std::move(token));
+    bytes += row.value.size();
+    if (bytes < kMaxPageBytes) continue;
+    page.cursor = row.key.substr(prefix.size());
+    return page;
   }
   if (rows->size() == kPageRows) page.cursor = rows->back().key.substr(prefix.size());
   return page;

@@ -2,16 +2,20 @@
 // Nothing is kept in memory, and reads see what is staged.
 //
 // A token is in force while it has a row, has not expired, and names its owner's current salt (I281). So removing a
-// salt ends all of a user's tokens at once, and their rows are purged later. Runs on the master's executor.
+// salt ends all of a user's tokens at once, and their rows are purged later. A fenced token also ends with each of its
+// locks (I701). Their sequencers have a row of their own, so that no response can show them.
+// Runs on the master's executor.
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "common/identity/cluster_secret.h"
 #include "master/metadata/store/meta_store.h"
+#include "master/metadata/txn/lock_fence.h"
 #include "master/operations/security/principals.h"
 #include "proto/delegation.pb.h"
 
@@ -25,8 +29,10 @@ class DelegationTable {
   enum class Kind { kTokens, kAccessKeys };
   static constexpr Kind kAllKinds[] = {Kind::kAccessKeys, Kind::kTokens};
 
-  DelegationTable(Env& env, MetaStore& store, const Principals& principals, Kind kind = Kind::kTokens)
-      : env_(env), store_(store), principals_(principals), kind_(kind) {}
+  // Without `locks`, only the functions for salts may be used.
+  DelegationTable(Env& env, MetaStore& store, const Principals& principals, const LockFence* locks = nullptr,
+                  Kind kind = Kind::kTokens)
+      : env_(env), store_(store), principals_(principals), locks_(locks), kind_(kind) {}
 
   int64_t NowMs() const { return env_.WallNanos() / 1'000'000; }
 
@@ -41,8 +47,12 @@ class DelegationTable {
   Result<proto::DelegationToken> FindByIdentifier(std::string_view identifier);
   Result<proto::DelegationToken> FindByNumber(uint32_t number);
 
-  // Sets the token's number and key ID; Put must follow. kQuotaExceeded if its owner has `limit` tokens.
-  Status Allocate(Batch* batch, proto::DelegationToken* token, int64_t limit);
+  // The locks of a fenced token, held or not, until it is cancelled or purged.
+  static Result<std::optional<proto::CredentialLocks>> ReadLocks(MetaStore& store, Kind kind, uint32_t number);
+
+  // Sets the token's number, key ID and lock paths; Put must follow. kQuotaExceeded if its owner has `limit` tokens.
+  // With `sequencers` it is fenced. REQUIRES: they are of held locks.
+  Status Allocate(Batch* batch, proto::DelegationToken* token, int64_t limit, std::span<const std::string> sequencers);
   void Put(Batch* batch, const proto::DelegationToken& token) const;
   Status Remove(Batch* batch, std::span<const proto::DelegationToken> tokens);
 
@@ -59,10 +69,15 @@ class DelegationTable {
   Result<proto::UserSalt> CurrentSalt(const std::string& user);
   Result<proto::DelegationToken> Find(const std::string& owner, uint32_t number);
   Status CheckInForce(const proto::DelegationToken& token);
+  Status CheckLocksHeld(const proto::DelegationToken& token);
+  // Removes ended fenced tokens if the owner is at the limit, and counts them off `salt`.
+  Status MakeRoom(Batch* batch, const std::string& owner, int64_t limit, proto::UserSalt* salt);
+  Result<uint32_t> UnusedNumber(bool fenced);
 
   Env& env_;
   MetaStore& store_;
   const Principals& principals_;
+  const LockFence* const locks_;
   const Kind kind_;
 };
 

@@ -6,6 +6,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/identity/fenced_credential.h"
 #include "common/security/network.h"
 
 namespace picket {
@@ -83,6 +84,7 @@ Result<const proto::Principal*> EffectiveUser(const Principals& principals, cons
                                               const proto::Caller& client) {
   auto user = UserOfHost(principals, host, client.user());
   if (!user || client.real_user().empty() || client.real_user() == client.user()) return user;
+  if (client.authentication() != proto::Caller::ACCESS_KEY && FencedNumberOf(client) != 0) return user;  // no proxy
   const auto proxy = UserOfHost(principals, host, client.real_user());
   if (!proxy) return Fail(proxy.error());
   PICKET_TRY(CheckProxyGrant(**proxy, **user, client));
