@@ -8,6 +8,7 @@
 #include <ranges>
 
 #include "common/base/printable.h"
+#include "common/identity/fenced_credential.h"
 
 namespace picket::hadoop_rules {
 namespace {
@@ -173,7 +174,7 @@ JavaException ToJava(const Error& error, const RequestInfo& request) {
                     fmt::arg("parent", parent), fmt::arg("host", request.host));
     exception.message = fmt::format("{} ({})", words, exception.message);
   }
-  exception.message = Printable(AbbreviatedMessage(exception.message, kMaxExceptionBytes));
+  exception.message = Printable(AbbreviatedMessage(HideSequencers(exception.message), kMaxExceptionBytes));
   return exception;
 }
 

@@ -2,16 +2,29 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "common/base/inode_path.h"
+#include "common/identity/fenced_credential.h"
+#include "common/identity/sequencer_text.h"
 
 namespace picket::hadoop_rules {
 namespace {
 
 constexpr std::string_view kRawDirectory = "/.reserved/raw";
 constexpr std::string_view kInodesPrefix = "/.reserved/.inodes/";
+constexpr std::string_view kHomesPrefix = "/user/";
 constexpr uint64_t kRootId = 1;
 
 std::string OrRoot(std::string_view path) { return std::string(path.empty() ? "/" : path); }
+
+// Hadoop derives the home directory from the user's name, and a stored name must not show a sequencer.
+std::string WithPlainHome(std::string_view path) {
+  std::string home(path.substr(0, path.find('/', kHomesPrefix.size())));
+  const std::string_view below = path.substr(home.size());
+  const auto is_sequencer = [](const std::string& text) { return ParseSequencer(text).has_value(); };
+  return std::ranges::all_of(TakeSequencers(&home), is_sequencer) ? home.append(below) : std::string(path);
+}
 
 }  // namespace
 
@@ -23,6 +36,7 @@ bool IsBelow(std::string_view path, std::string_view ancestor) {
 bool IsRawPath(std::string_view path) { return IsBelow(path, kRawDirectory); }
 
 std::string MasterPath(std::string_view path) {
+  if (path.starts_with(kHomesPrefix) && path.contains('+')) return WithPlainHome(path);
   if (IsRawPath(path)) {
     const std::string_view below = path.substr(kRawDirectory.size());
     if (!IsBelow(below, kReservedDirectory)) return OrRoot(below);

@@ -9,6 +9,7 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/identity/cluster_secret.h"
+#include "common/identity/fenced_credential.h"
 #include "common/obs/log.h"
 #include "common/security/access_key.h"
 
@@ -225,7 +226,7 @@ void Authenticator::ReportFailure(std::string_view protocol, const std::string& 
     });
     return;
   }
-  const std::string user = Abbreviated(claimed_user);
+  const std::string user = Abbreviated(HideSequencers(claimed_user));
   ++context_.counters.failed_authentications[protocol];
   context_.audit.AuthenticationFailed(
       {.protocol = protocol, .method = method, .user = user, .address = address, .reason = error.message});

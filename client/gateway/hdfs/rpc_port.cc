@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "client/gateway/base/client_locks.h"
 #include "client/gateway/base/waiting_client.h"
 #include "client/gateway/hadoop/rules.h"
 #include "client/gateway/hdfs/calls.h"
@@ -65,6 +66,7 @@ struct RpcConnection {
   RpcTransport transport{context.env, *stream};
   RpcLogin login{context, transport, stream->peer_host()};
   std::optional<std::string> user;  // from the connection context
+  ClientLocks locks;                // that the context's names carry
   size_t request_bytes = 0;         // of the calls in progress
   Signal call_ended;
 };
@@ -87,6 +89,9 @@ Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame
     caller = co_await UnauthenticatedCaller(connection, frame);
   }
   if (!caller) co_return Fail(std::move(caller).error());
+  if (!connection.locks.sequencers().empty()) {
+    PICKET_CO_TRY(co_await connection.locks.Apply(connection.context.client, &*caller));
+  }
   if (call.mutates && !frame.header.client_id().empty())
     caller->mutation = MutationOf(frame.header, caller->user, frame.body);
   caller->client_address = connection.stream->peer_host();
@@ -122,7 +127,8 @@ Task<> RunCall(std::shared_ptr<RpcConnection> connection, Calls::const_iterator 
   if (!done) {
     info.host = connection->stream->peer_host();
     context.refusals.Add("rpc", info, done.error());
-    co_await connection->Throw(frame.header, kApplication, ToJava(done.error(), info));
+    const Error advised = WithHadoopLockAdvice(done.error(), connection->login.authenticated());
+    co_await connection->Throw(frame.header, kApplication, ToJava(advised, info));
   }
   context.counters.Count("rpc", call->first, done.has_value());
   connection->request_bytes -= bytes.size();
@@ -177,6 +183,8 @@ Task<Status> HandleFrame(std::shared_ptr<RpcConnection> connection, RpcFrame* fr
   if (id == kContextCallId) {
     hadoop::ConnectionContext context;
     PICKET_CO_TRY(ParseMessage("the connection context", frame->body, &context));
+    connection->locks.TakeFromName(context.mutable_user()->mutable_real());
+    connection->locks.TakeFromName(context.mutable_user()->mutable_effective());
     connection->user = context.user().effective();
     co_return Status();
   }

@@ -72,6 +72,15 @@ bool Url::IsEmpty(std::string_view name) const {
   return !Has(name) && std::ranges::count(parameters_, name, &std::pair<std::string, std::string>::first) > 0;
 }
 
+std::vector<std::string> Url::Take(std::string_view name) {
+  std::vector<std::string> values;
+  for (auto& [key, value] : parameters_) {
+    if (key == name) values.push_back(std::move(value));
+  }
+  std::erase_if(parameters_, [name](const auto& parameter) { return parameter.first == name; });
+  return values;
+}
+
 void Url::Refuse(std::string_view name, std::string_view expected) {
   if (!problem_) return;
   problem_ = Fail(Code::kInvalidArgument, fmt::format("Invalid value for webhdfs parameter \"{}\": '{}' is not {}",

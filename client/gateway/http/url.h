@@ -23,6 +23,9 @@ class Url {
   bool Has(std::string_view name) const { return !Text(name).empty(); }
   // It was given, with an empty value.
   bool IsEmpty(std::string_view name) const;
+  // Removes a parameter, and returns all its values, including empty ones.
+  std::vector<std::string> Take(std::string_view name);
+  void Add(std::string name, std::string value) { parameters_.emplace_back(std::move(name), std::move(value)); }
   // These keep the first bad value for problem(), and return the fallback.
   bool Boolean(std::string_view name, bool fallback);
   int64_t Number(std::string_view name, int64_t fallback, int64_t least, int64_t most = INT64_MAX, int base = 10);

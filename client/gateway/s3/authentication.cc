@@ -1,9 +1,11 @@
 #include "client/gateway/s3/authentication.h"
 
+#include "client/core/delegation.h"
 #include "client/gateway/auth/authenticator.h"
 #include "client/gateway/http/cross_site.h"
 #include "client/gateway/http/url.h"
 #include "client/gateway/s3/wire/text.h"
+#include "common/identity/fenced_credential.h"
 #include "common/identity/sequencer_text.h"
 
 namespace picket::gateway::s3 {
@@ -35,7 +37,8 @@ Task<S3Result<SignedClient>> VerifyAccessKey(Context& context, Exchange& http, c
   *user = key.caller.user;
   S3_CO_ASSIGN(chain, signature.Verify(request, key.secret));
   http.CheckEachPiece(KeyRecheck{&context, signature.key_id, http.client_ip(), context.env.Now()});
-  co_return SignedClient{std::move(key.caller), std::move(chain)};
+  const bool fenced = key.caller.token_number >= kFirstFencedNumber;
+  co_return SignedClient{std::move(key.caller), std::move(chain), fenced ? signature.key_id : ""};
 }
 
 }  // namespace
@@ -49,26 +52,38 @@ Task<S3Result<SignedClient>> Authenticate(Context& context, Exchange& http, cons
   }
   S3_CO_TRY(CheckNotFromWebPage(http.request(), context.options));
   S3_CO_ASSIGN(signature, Signature::Parse(request, http.request(), SecondsOf(context.env.WallNanos())));
+  ClientLocks locks;
+  locks.TakeFromName(&signature.key_id);
   auto caller = co_await context.users.Get(signature.key_id);
   if (!caller) co_return Refuse(kInvalidAccessKeyId, "without security, the access key's ID must be a user's name");
   caller->client_address = http.client_ip();
   caller->from_hadoop = false;
-  co_return SignedClient{std::move(*caller)};
+  co_return SignedClient{.caller = std::move(*caller), .locks = std::move(locks)};
 }
 
-Task<S3Status> AddSequencers(Context& context, const Request& request, CallContext* caller) {
+Task<S3Status> AddSequencers(Context& context, const Request& request, SignedClient* client) {
   std::string_view token = request.Header("x-amz-security-token");
   for (int count = 1; !(token = Trim(token)).empty(); ++count) {
-    std::string sequencer(TakeUntil(' ', &token));
+    const std::string sequencer(TakeUntil(' ', &token));
     if (count > kMaxSequencers || !ParseSequencer(sequencer))
       co_return Refuse(
           kInvalidToken,
           "the session token is not the sequencer of a lock; unset AWS_SESSION_TOKEN, or set it to $PICKET_SEQUENCER");
-    FileSystem fs = context.client.As(*caller);
-    S3_CO_ASSIGN(fenced, co_await fs.UnderLock(std::move(sequencer)));
-    *caller = fenced->call();
+    client->locks.Add(sequencer);
   }
+  if (!client->locks.sequencers().empty()) S3_CO_TRY(co_await client->locks.Apply(context.client, &client->caller));
   co_return S3Status();
+}
+
+Task<S3Error> ExplainByFencedKey(Context& context, std::string key_id, S3Error error) {
+  const Code code = error.cause.code;
+  const bool lost_file = IsFenced(code) || code == Code::kNotLeaseHolder || code == Code::kNotFound;
+  if (!lost_file || code == Code::kStaleLock) co_return error;
+  FileSystem fs = context.client.As({});
+  const auto key =
+      co_await CheckAccessKey(&fs, std::move(key_id), context.env.Now() + context.options.operation_timeout);
+  if (key || key.error().detail != ErrorDetail::kInvalidToken) co_return error;
+  co_return S3Error(Error(Code::kStaleLock, key.error().message));
 }
 
 }  // namespace picket::gateway::s3

@@ -38,10 +38,12 @@ Task<S3Status> Handle(Context& context, Reply& reply, HttpPeerLimits& limits, Re
   S3_CO_ASSIGN(operation, Route(request));
   info->operation = operation->name;
   S3_CO_TRY(CheckNames(request, *operation));
-  if (request.method != "GET" && request.method != "HEAD")
-    S3_CO_TRY(co_await AddSequencers(context, request, &client.caller));
+  const bool changes = request.method != "GET" && request.method != "HEAD";
+  if (changes) S3_CO_TRY(co_await AddSequencers(context, request, &client));
   Call call{context, reply, request, std::move(client.chain), context.client.As(std::move(client.caller))};
-  co_return co_await RunOperation(call, *operation);
+  S3Status done = co_await RunOperation(call, *operation);
+  if (done || !changes || client.fenced_key.empty()) co_return done;
+  co_return std::unexpected(co_await ExplainByFencedKey(context, client.fenced_key, std::move(done).error()));
 }
 
 // Keeps the connection usable after a refusal, if the client is sending a small body anyway.

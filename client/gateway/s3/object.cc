@@ -139,7 +139,7 @@ Task<S3Status> ExplainFailedWrite(Call& call, S3Error error) {
       S3_CO_ASSIGN(checked, co_await call.fs.CheckSequencer(sequencer));
       if (checked.verdict() != proto::CheckSequencerResponse::VALID)
         co_return Refuse(kStaleSequencer,
-                         "the lock of the session token has ended, and nothing was written; take the lock again");
+                         "the lock of the request has ended, and nothing was written; take the lock again");
     }
   }
   co_return std::unexpected(std::move(error));

@@ -81,6 +81,8 @@ Task<S3Status> DeleteObjects(Call& call) {
   const auto step = [&](size_t i) { return DeleteInLane(call, objects[i], &results[i], &whole); };
   co_await InLanes(&call.context.env, kMasterRequestsInFlight, objects.size(), step);
   if (!whole) co_return whole;
+  const auto guarded = [](const S3Status& one) { return !one && one.error().cause.detail == ErrorDetail::kGuarded; };
+  if (std::ranges::all_of(results, guarded)) co_return results.front();
   XmlWriter xml("DeleteResult");
   for (size_t i = 0; i < objects.size(); ++i) {
     if (results[i] && quiet) continue;

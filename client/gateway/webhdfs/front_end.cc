@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "client/gateway/base/client_locks.h"
 #include "client/gateway/webhdfs/json.h"
 #include "client/gateway/webhdfs/web_call.h"
 #include "client/gateway/webhdfs/web_credential.h"
@@ -108,6 +109,18 @@ void RespondWithRefusal(Exchange& http, const Error& error) {
   RespondWithJson(http, 403, ExceptionJson({"java.lang.SecurityException", message}));
 }
 
+ClientLocks TakeLocks(Url* url) {
+  ClientLocks locks;
+  for (const std::string& text : url->Take("sequencer")) locks.Add(text);
+  for (const char* const name : {"user.name", "doas"}) {
+    for (std::string& user : url->Take(name)) {
+      locks.TakeFromName(&user);
+      url->Add(name, std::move(user));
+    }
+  }
+  return locks;
+}
+
 }  // namespace
 
 Task<Result<CallContext>> NamedWebCaller(Context& context, const Exchange& http, const Url& url) {
@@ -121,13 +134,15 @@ Task<Result<CallContext>> NamedWebCaller(Context& context, const Exchange& http,
 }
 
 Task<bool> ServeWebHdfs(RoutedRequest request) {
-  const auto& [context, site, http, url, limits] = request;
+  const auto& [context, site, http, target, limits] = request;
+  Url url = target;
+  ClientLocks locks = TakeLocks(&url);
   if (url.path() != kWebHdfsPrefix && url.path()[kWebHdfsPrefix.size()] != '/') co_return false;
   auto caller =
       co_await (context.options.secure() ? SecureWebCaller(context, http, url) : NamedWebCaller(context, http, url));
   if (caller) {
     limits.Lift(http);
-    co_await RunWebCall(context, http, url, std::move(*caller));
+    co_await RunWebCall(context, http, std::move(url), std::move(*caller), std::move(locks));
   } else if (!http.begun()) {
     context.counters.Count("webhdfs", "refused", false);
     if (!context.options.secure()) {

@@ -45,6 +45,9 @@ Task<Status> Redirect(WebCall& call, const proto::GatewayInfo* other = nullptr) 
     add(kTicketParameter, *ticket);
     call.http.AddHeader("Cache-Control", "no-store");
   }
+  if (TicketModeOf(call.url) == AccessMode::kWrite) {
+    for (const std::string& sequencer : call.actor.fs.call().sequencers) add("sequencer", sequencer);
+  }
   add("ifmatch", call.conditions.if_match);
   add("ifnonematch", call.conditions.if_none_match);
   add("resourceVersion", call.conditions.resource_version);
@@ -250,7 +253,7 @@ Task<Status> ChoosePublishing(WebCall& call, CreateFileOptions* options) {
   if (!*supported) co_return keeps ? co_await KeepPrivate(call, options) : Status();
   if (keeps) options->keep = proto::KEEP_IF_PRIVATE;
   // A body without a length may be Hadoop's output stream, whose file others can see while it is open.
-  options->publish_at_close = call.http.request().length || !call.actor.fs.call().sequencers.empty();
+  options->publish_at_close = call.http.request().length || IsUnderLock(call.actor.fs.call());
   co_return Status();
 }
 

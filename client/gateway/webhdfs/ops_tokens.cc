@@ -34,7 +34,7 @@ Task<Status> GetTokenOp(WebCall& call) {
   auto token = co_await IssueWebToken(call);
   // Jobs ask for a token whether or not they need one. Given none, they go on with their certificate.
   const bool by_certificate = call.actor.fs.call().authentication == proto::Caller::CERTIFICATE;
-  if (!token && by_certificate && !IsRetryable(token.error().code)) {
+  if (!token && by_certificate && !IsUnderLock(call.actor.fs.call()) && !IsRetryable(token.error().code)) {
     PICKET_LOG(context.env, kInfo, "user '{}' gets no delegation token: {}", call.actor.user(),
                token.error().ToString());
     co_return call.Answer(no_token);

@@ -61,7 +61,8 @@ Task<Status> RunWithConditions(WebCall& call, const WebOperation& operation) {
   co_return done;
 }
 
-Task<Status> Dispatch(Context& context, Exchange& http, Url url, CallContext caller, RequestInfo* info) {
+Task<Status> Dispatch(Context& context, Exchange& http, Url url, CallContext caller, ClientLocks* locks,
+                      RequestInfo* info) {
   // Hadoop's client tries its credentials with this method before an operation on tokens.
   if (http.request().method == "OPTIONS" && context.options.secure()) {
     info->operation = "options";
@@ -86,6 +87,7 @@ Task<Status> Dispatch(Context& context, Exchange& http, Url url, CallContext cal
   auto conditions = WebConditions::Of(http.request(), url);
   if (!conditions) co_return Fail(conditions.error());
   PICKET_CO_TRY(context.roster.CheckMasterAround());
+  if (!locks->sequencers().empty()) PICKET_CO_TRY(co_await locks->Apply(context.client, &caller));
   WebCall call{GatewayActor(context, std::move(caller)), http, std::move(url), std::move(*conditions)};
   info->user = call.actor.user();
   info->host = call.actor.client_address();
@@ -142,14 +144,14 @@ void RespondWithError(Exchange& http, const Error& error, const RequestInfo& req
   RespondWithJson(http, status, ExceptionJson(exception));
 }
 
-Task<> RunWebCall(Context& context, Exchange& http, Url url, CallContext caller) {
+Task<> RunWebCall(Context& context, Exchange& http, Url url, CallContext caller, ClientLocks locks) {
   RequestInfo info{.operation = "unsupported", .path = WebPathOf(url)};
-  const Status done = co_await Dispatch(context, http, std::move(url), std::move(caller), &info);
+  const Status done = co_await Dispatch(context, http, std::move(url), std::move(caller), &locks, &info);
   context.counters.Count("webhdfs", info.operation, done.has_value());
   if (done) co_return;
   info.host = http.client_ip();
   if (!http.begun() || done.error().code != Code::kConnectionLost) context.refusals.Add("webhdfs", info, done.error());
-  RespondWithError(http, done.error(), info);
+  RespondWithError(http, WithWebLockAdvice(done.error(), context.options.secure()), info);
 }
 
 }  // namespace picket::gateway

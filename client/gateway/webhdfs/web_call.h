@@ -6,6 +6,7 @@
 #include <string_view>
 #include <tuple>
 
+#include "client/gateway/base/client_locks.h"
 #include "client/gateway/hadoop/gateway_actor.h"
 #include "client/gateway/http/conditions.h"
 #include "client/gateway/http/json.h"
@@ -84,7 +85,7 @@ void AddWatchOperations(WebOperations* operations);      // ops_watch.cc
 
 // The path in the file system. REQUIRES, also for RunWebCall: the URL's path begins with kWebHdfsPrefix.
 std::string WebPathOf(const Url& url);
-Task<> RunWebCall(Context& context, Exchange& http, Url url, CallContext caller);
+Task<> RunWebCall(Context& context, Exchange& http, Url url, CallContext caller, ClientLocks locks);
 // With the status and the exception that WebHDFS has for it. Does nothing if the response has begun.
 void RespondWithError(Exchange& http, const Error& error, const RequestInfo& request = {});
 

@@ -1,6 +1,8 @@
 #include "client/gateway/s3/wire/errors.h"
 
+#include "client/core/lock_advice.h"
 #include "common/base/printable.h"
+#include "common/identity/fenced_credential.h"
 
 namespace picket::gateway::s3 {
 namespace {
@@ -78,7 +80,8 @@ S3Error::S3Error(Error error) : kind(KindOf(error)), cause(std::move(error)) {}
 S3Error::S3Error(ErrorKind of, std::string message) : kind(of), cause(CodeOf(of), std::move(message)) {}
 
 std::string S3Error::Message() const {
-  return Printable(cause.next_step.empty() ? cause.message : cause.message + "; " + cause.next_step);
+  const Error error = WithLockAdvice(cause, "use a key from 'picket s3 key create --fenced'");
+  return Printable(HideSequencers(error.next_step.empty() ? error.message : error.message + "; " + error.next_step));
 }
 
 std::unexpected<S3Error> Refuse(ErrorKind kind, std::string message) {
