@@ -7,6 +7,7 @@
 #include <span>
 #include <thread>
 
+#include "client/cli/admin/fenced_option.h"
 #include "client/cli/admin/s3_settings.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
@@ -32,6 +33,7 @@ constexpr SettingsFormat kSettingsFormats[] = {
 
 struct KeyCreation {
   client::AccessKeyOptions key;
+  bool fenced = false;
   std::string endpoint;
   const SettingsFormat* format = nullptr;  // null: all of them
 };
@@ -43,7 +45,8 @@ Json AccessKeyAsJson(const client::AccessKeyInfo& key) {
           {"owner", key.owner},
           {"comment", key.comment},
           {"created", time(key.created_ns)},
-          {"expires", time(key.expires_ns)}};
+          {"expires", time(key.expires_ns)},
+          {"locks", key.locks}};
 }
 
 // Reports a failure and returns "" if there is none: settings without an endpoint would send the user's data to AWS.
@@ -88,6 +91,7 @@ void PrintNewKey(Context& context, const client::AccessKeyInfo& key, const S3Set
                       context.out.Name(key.owner),
                       key.expires_ns == 0 ? "" : ", valid until " + ExpiryText(key.expires_ns));
   }
+  if (!key.locks.empty()) context.out.Print("# It ends with the lock of {}.\n", LockPathsText(context, key.locks));
   for (const SettingsFormat& format : kSettingsFormats) {
     context.out.Print("\n# {}\n{}", format.heading, format.render(settings));
   }
@@ -103,7 +107,11 @@ void WarnIfNoGatewayServesSuperusers(Context& context) {
                "user add NAME, and run picket s3 key create --user NAME");
 }
 
-void CreateAndPrintKey(Context& context, const KeyCreation& how) {
+void CreateAndPrintKey(Context& context, KeyCreation how) {
+  if (how.fenced) {
+    how.key.sequencers = SequencersForCredential(context);
+    if (how.key.sequencers.empty()) return;
+  }
   const auto identity = client::WhoAmI(context.ClientOptions());
   if (!identity) return context.Fail("", identity.error());
   const std::string endpoint = how.endpoint.empty() ? FindS3Endpoint(context) : how.endpoint;
@@ -111,6 +119,10 @@ void CreateAndPrintKey(Context& context, const KeyCreation& how) {
   if (identity->mode == "off" && how.key.lifetime_ms == 0) {
     client::AccessKeyInfo name;
     name.id = name.owner = how.key.user.empty() ? identity->principal.name : how.key.user;
+    for (const std::string& sequencer : how.key.sequencers) {
+      name.id += "+" + sequencer;
+      name.locks.push_back(client::ReadSequencer(sequencer).value().path);
+    }
     return PrintNewKey(context, name, {name.id, "not-checked", endpoint, ""}, how.format);
   }
   const auto key = client::CreateAccessKey(context.ClientOptions(), how.key);
@@ -132,8 +144,10 @@ void PrintAccessKeys(Context& context, const std::string& user) {
   }
   Table table({{"ACCESS KEY ID"}, {"NUMBER"}, {"OWNER"}, {"CREATED"}, {"EXPIRES"}, {"COMMENT"}});
   for (const client::AccessKeyInfo& key : *keys) {
-    table.Add({key.id, std::to_string(key.number), context.out.Name(key.owner), ExpiryText(key.created_ns),
-               key.expires_ns == 0 ? "never" : ExpiryText(key.expires_ns),
+    std::string expiry = key.expires_ns == 0 ? "never" : ExpiryText(key.expires_ns);
+    if (!key.locks.empty())
+      expiry = (key.expires_ns == 0 ? "" : expiry + " or ") + "with " + LockPathsText(context, key.locks);
+    table.Add({key.id, std::to_string(key.number), context.out.Name(key.owner), ExpiryText(key.created_ns), expiry,
                key.comment.empty() ? "-" : context.out.Name(key.comment)});
   }
   context.out.Write(table.Render());
@@ -189,6 +203,7 @@ int RunS3(Context& context, const std::vector<std::string>& args) {
   Arguments arguments(context);
   arguments.Text("--format", format, "FORMAT", "Print only the settings for env, aws or rclone")
       .Texts("--lifetime", lifetimes, "TIME", "How long the key is valid (default: until it is removed)")
+      .Flag("--fenced", creation.fenced, "Inside picket lock: the key carries the lock, and ends with it")
       .Text("--comment", creation.key.comment, "TEXT", "What the key is for")
       .Text("--endpoint", creation.endpoint, "URL", "The URL in the settings (default: the first gateway's)")
       .Text("--user", user, "NAME", "For another user (superusers only)")

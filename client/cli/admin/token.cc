@@ -5,6 +5,7 @@
 #include <charconv>
 #include <filesystem>
 
+#include "client/cli/admin/fenced_option.h"
 #include "client/cli/admin/hadoop_config.h"
 #include "client/cli/engine/copy/local_file.h"
 #include "client/cli/output/table.h"
@@ -23,6 +24,7 @@ struct TokenCreation {
   std::string out;
   bool url = false;
   bool force = false;
+  bool fenced = false;
   uint64_t lifetime_ms = 0;
   client::TokenFileOptions file;
 };
@@ -52,7 +54,8 @@ Json TokenAsJson(const client::TokenInfo& token) {
           {"real_user", optional(token.real_user)},
           {"issued", UtcTime(token.issued_ns)},
           {"expires", UtcTime(token.expires_ns)},
-          {"max_expires", UtcTime(token.max_expires_ns)}};
+          {"max_expires", UtcTime(token.max_expires_ns)},
+          {"locks", token.locks}};
 }
 
 client::Result<> SaveTokenFile(const client::IssuedToken& token, const TokenCreation& how) {
@@ -67,13 +70,34 @@ client::Result<> SaveTokenFile(const client::IssuedToken& token, const TokenCrea
   return saved ? SyncLocalDirectory(directory) : saved;
 }
 
+std::string TokenExpiryText(Context& context, const client::TokenInfo& token) {
+  const std::string time = ExpiryText(token.expires_ns);
+  return token.locks.empty() ? time : time + " or the end of the lock " + LockPathsText(context, token.locks);
+}
+
+client::Result<client::IssuedToken> ObtainToken(Context& context, const std::vector<std::string>& sequencers,
+                                                uint64_t lifetime_ms) {
+  if (sequencers.empty()) return client::CreateToken(context.ClientOptions(), lifetime_ms);
+  auto token = client::CreateFencedToken(context.ClientOptions(), sequencers, lifetime_ms);
+  if (token || token.error().kind != client::ErrorKind::kUnsupported) return token;
+  if (const auto identity = client::WhoAmI(context.ClientOptions()); identity && identity->mode == "off") {
+    token.error().next_step = "set HADOOP_USER_NAME=$USER+$PICKET_SEQUENCER instead";
+  }
+  return token;
+}
+
 void CreateAndPrintToken(Context& context, TokenCreation how) {
+  const auto sequencers = how.fenced ? SequencersForCredential(context) : std::vector<std::string>();
+  if (how.fenced && sequencers.empty()) return;
   if (!how.out.empty()) {
     if (const auto existing = StatLocal(how.out, /*follow_symlink=*/false)) {
       if (existing->type != LocalStatus::Type::kFile) {
         return context.Fail(how.out, kExitConflict, "is not a regular file; choose another --out");
       }
       if (!how.force) return context.Fail(how.out, kExitConflict, "exists; use -f to replace it");
+      if (how.fenced && existing->length > 0) {
+        context.Warn(how.out, "an earlier job that reads this file will get the lock too; give each run its own file");
+      }
     }
     client::Client* const client = context.Connect();
     if (client == nullptr) return;
@@ -81,7 +105,7 @@ void CreateAndPrintToken(Context& context, TokenCreation how) {
     if (!gateways) return context.Fail("", gateways.error());
     how.file.gateways = std::move(*gateways);
   }
-  const auto token = client::CreateToken(context.ClientOptions(), how.lifetime_ms);
+  const auto token = ObtainToken(context, sequencers, how.lifetime_ms);
   if (!token) return context.Fail("", token.error());
   if (!how.out.empty()) {
     if (const auto saved = SaveTokenFile(*token, how); !saved) {
@@ -102,7 +126,7 @@ void CreateAndPrintToken(Context& context, TokenCreation how) {
     return context.out.PrintJson(facts);
   }
   const std::string summary = fmt::format("Created token {} of user {}, valid until {}", token->info.number,
-                                          context.out.Name(token->info.owner), ExpiryText(token->info.expires_ns));
+                                          context.out.Name(token->info.owner), TokenExpiryText(context, token->info));
   if (!how.url) {
     std::error_code ignored;
     return context.out.Print("{}. Use it with:\n  export HADOOP_TOKEN_FILE_LOCATION={}\n", summary,
@@ -126,7 +150,7 @@ void PrintTokens(Context& context, const std::string& user) {
   const auto cell = [&context](const std::string& name) { return name.empty() ? "-" : context.out.Name(name); };
   for (const client::TokenInfo& token : *tokens) {
     table.Add({std::to_string(token.number), cell(token.owner), cell(token.renewer), cell(token.real_user),
-               ExpiryText(token.issued_ns), ExpiryText(token.expires_ns)});
+               ExpiryText(token.issued_ns), TokenExpiryText(context, token)});
   }
   context.out.Write(table.Render());
 }
@@ -168,6 +192,7 @@ int RunToken(Context& context, const std::vector<std::string>& args) {
   arguments.Text("--out", creation.out, "FILE", "Write a token file for HADOOP_TOKEN_FILE_LOCATION")
       .Flag("--url", creation.url, "Print the token as text, for WebHDFS's parameter delegation")
       .Flag("-f,--force", creation.force, "Replace the file if it exists")
+      .Flag("--fenced", creation.fenced, "Inside picket lock: the token carries the lock, and ends with it")
       .Texts("--lifetime", lifetimes, "TIME", "How long the token is valid (default: 7d, or the master's limit)")
       .Text("--nameservice", creation.file.nameservice, "NAME", "As for picket gateway config (default: picket)")
       .Texts("--address", addresses, "URI", "The file also serves hdfs://IP:PORT or swebhdfs://IP:PORT")

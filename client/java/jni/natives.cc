@@ -70,6 +70,7 @@ jlong Connect(JNIEnv* /*env*/, const JvmCall& call, jbyteArray bytes) {
   settings.client.operation_timeout_ms = given.Take<uint32_t>();
   settings.local_host = given.Take<std::string>();
   settings.trash = given.Take<bool>();
+  settings.client.inherit_locks = given.Take<bool>();
   settings.sequencers = given.Take<std::vector<std::string>>();
   auto session = hadoop::Session::Connect(settings);
   if (session) return AddressOf(std::make_shared<hadoop::Session>(std::move(*session)));

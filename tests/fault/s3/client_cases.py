@@ -53,6 +53,11 @@ class ClientCases(S3Case):
         self.python("-c", recipe("boto3"))
         self.assertEqual(self.owner.ok("cat", "/data/state").out, "2")
 
+    def test_the_example_loses_no_entry_of_its_index(self) -> None:
+        self.python("-c", recipe("Example: publish results from many workers"))
+        self.assertEqual(self.owner.ok("cat", "/data/run/index.json").json, [f"run/part-{n}" for n in range(4)])
+        self.assertEqual(self.owner.ok("cat", "/data/run/part-*").out, "0\n1\n4\n9\n")
+
     def test_pyarrow_and_duckdb(self) -> None:
         check = "print(pq.read_table('data/total.parquet', filesystem=s3).to_pylist())"
         script = OFFLINE_DUCKDB + recipe("pyarrow") + recipe("DuckDB") + check

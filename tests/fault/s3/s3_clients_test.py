@@ -8,10 +8,11 @@ import pathlib
 import api_cases
 import client_cases
 import fencing_cases
+import guard_cases
 from harness import EXIT_USAGE, main
 
 
-class Plain(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.FencingCases):
+class Plain(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.FencingCases, guard_cases.GuardCases):
     def test_the_id_of_a_key_is_the_user(self) -> None:
         nobody = self.connect(self.cluster.ok("s3", "key", "create", "--user=nobody", "--json").json)
         with self.refused("AccessDenied"):

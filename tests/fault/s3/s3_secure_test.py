@@ -10,6 +10,7 @@ from typing import Any
 import api_cases
 import client_cases
 import fencing_cases
+import guard_cases
 from group.group_case import require_etcd
 from harness import EXIT_NOT_FOUND, MIB, eventually, main
 from security.secure_case import EXIT_PERMISSION, Person, SecureCluster, tls_context, web
@@ -21,7 +22,7 @@ class SecureGroup(SecureCluster):
         self.settings += ["--masters=2", f"--set=master.audit_log={directory}/audit.log"]
 
 
-class Secure(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.FencingCases):
+class Secure(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.FencingCases, guard_cases.GuardCases):
     cluster_class = SecureGroup
 
     @classmethod

@@ -30,16 +30,24 @@ abstract class ConnectedFileSystem extends FileSystem {
     UserGroupInformation user = UserGroupInformation.getCurrentUser();
     automaticClose = new AutomaticClose(this, user);
     streams = new OpenStreams(automaticClose);
-    sessions = new Sessions(uri, configuration, user.getShortUserName());
+    String locks = locksInName(user);
+    String plainName = user.getShortUserName().replace(locks, "");
+    sessions = new Sessions(uri, configuration, plainName + locks + locksInName(user.getRealUser()));
     Session session = sessions.first;
     CacheBypass.install(configuration);
     // A service would otherwise lend its own rights to whoever it acts for.
-    if (user.getRealUser() != null && !session.user().equals(user.getShortUserName())) {
+    if (user.getRealUser() != null && !session.user().equals(plainName)) {
       sessions.close();
       throw new AccessControlException(uri + ": the certificate of user " + session.user() + " cannot act for "
-          + user.getShortUserName() + "; set fs.picket.credentials to those of a host that may");
+          + plainName + "; set fs.picket.credentials to those of a host that may");
     }
     workingDirectory = getHomeDirectory();
+  }
+
+  /** The end of a name such as ann+SEQUENCER, which fences hdfs:// and must not leave picket:// unfenced. */
+  private static String locksInName(UserGroupInformation user) {
+    int at = user == null ? -1 : user.getShortUserName().indexOf("+picket1.");
+    return at < 0 ? "" : user.getShortUserName().substring(at);
   }
 
   /** Closes the open streams first, as HDFS does. Other calls that wait in other threads fail. */

@@ -38,7 +38,7 @@ final class Settings {
   Object forSession(String user) {
     String host = configuration.getTrimmed(key("local.host"));
     return new Object[] {master(), user, configuration.getTrimmed(key("credentials"), ""), timeoutMs(),
-        host != null ? host : OwnAddress.VALUE, flag("trash", true)};
+        host != null ? host : OwnAddress.VALUE, flag("trash", true), flag("inherit.locks", true)};
   }
 
   boolean syncOnClose() {
