@@ -36,7 +36,9 @@ struct ToPython {
   }
   static py::object From(const client::Error& error) {
     const client::ErrorKind kind = error.cluster_full ? client::ErrorKind::kNoSpace : error.kind;
-    return py::handle(failure_type)(Tuple(std::string(ErrorKindName(kind)), error.code, error.ToString()));
+    const client::Error advised = client::WithGuardAdvice(
+        error, "in Python, make it through `with client.lock(LOCK) as held`, and give tools held.storage_options");
+    return py::handle(failure_type)(Tuple(std::string(ErrorKindName(kind)), error.code, advised.ToString()));
   }
   static py::object From(const client::FileStatus& s) {
     return Tuple(s.path, s.type == client::FileType::kDirectory, s.length, s.mode, s.owner, s.group, s.mtime_ns,
@@ -52,6 +54,12 @@ struct ToPython {
     return Tuple(std::string(WatchKindName(e.kind)), e.path, e.to, e.is_directory, e.length, e.time_ns, e.cursor);
   }
   static py::object From(const client::WatchPage& page) { return Tuple(page.events, page.cursor, page.more); }
+  static py::object From(const client::Guard& g) {
+    return Tuple(g.path, g.lock, g.arming, g.set_by, g.set_at_ns, g.held, g.holder);
+  }
+  static py::object From(const client::GuardPage& page) { return Tuple(page.guards, page.next); }
+  static py::object From(const client::LockMark& mark) { return Tuple(mark.lock, mark.token, mark.suspended); }
+  static py::object From(const client::LockMarkPage& page) { return Tuple(page.marks, page.next); }
   static py::object From(const client::SequencerState& state) { return From(state.verdict == client::Verdict::kValid); }
 
   template <class T>
@@ -126,7 +134,8 @@ PICKET_FROM_TUPLE(CreateOptions, value.overwrite, value.parents, value.replicati
                   value.publish_at_close);
 PICKET_FROM_TUPLE(AppendOptions, value.create, value.made, value.sync_on_close, value.conditions.if_version);
 PICKET_FROM_TUPLE(RemoveOptions, value.recursive, value.skip_trash, value.conditions.if_version);
-PICKET_FROM_TUPLE(LockOptions, value.shared, value.wait_ms, value.writer_id, value.ttl_ms, value.lock_delay_ms);
+PICKET_FROM_TUPLE(LockOptions, value.shared, value.wait_ms, value.writer_id, value.ttl_ms, value.lock_delay_ms,
+                  value.token);
 PICKET_FROM_TUPLE(WatchOptions, value.recursive, value.cursor, value.wait_ms);
 PICKET_FROM_TUPLE(NewFile, value.path, value.bytes, value.options);
 PICKET_FROM_TUPLE(Reflink, value.source, value.target, value.options);

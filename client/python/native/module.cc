@@ -152,6 +152,12 @@ void DefineClient(py::module_& module) {
       .def("take_snapshot", Blocking(&Client::TakeSnapshot))
       .def("remove_snapshot", Blocking(&Client::RemoveSnapshot))
       .def("watch", Blocking(&Client::Watch))
+      .def("set_guard", Blocking(&Client::SetGuard))
+      .def("clear_guard", Blocking(&Client::ClearGuard))
+      .def("get_guard", Blocking(&Client::GetGuard))
+      .def("list_guards", Blocking(&Client::ListGuards))
+      .def("list_lock_marks", Blocking(&Client::ListLockMarks))
+      .def("reset_lock_mark", Blocking(&Client::ResetLockMark))
       .def("take_lock", Blocking(&Client::TakeLock))
       .def("under_lock", Blocking(&Client::UnderLock))
       .def("check_sequencer", Blocking(&Client::CheckSequencer));

@@ -13,15 +13,15 @@ from .errors import (ConflictError, CorruptError, CursorExpiredError, FencedErro
                      PicketWarning, UnavailableError)
 from .reader import Reader
 from .records import RecordAppender
-from .values import Event, FileStatus, Record, Snapshot
+from .values import Event, FileStatus, Guard, LockMark, Record, Snapshot
 from .watch import Watch
 from .writer import TextWriter, Writer
 
 __version__ = _native.version
 __all__ = [
-    "Client", "ConflictError", "CorruptError", "CursorExpiredError", "Event", "FencedError", "FileStatus", "HeldLock",
-    "LeaseHeldError", "PicketError", "PicketWarning", "Reader", "Record", "RecordAppender", "Snapshot", "TextWriter",
-    "UnavailableError", "Watch", "Writer",
+    "Client", "ConflictError", "CorruptError", "CursorExpiredError", "Event", "FencedError", "FileStatus", "Guard",
+    "HeldLock", "LeaseHeldError", "LockMark", "PicketError", "PicketWarning", "Reader", "Record", "RecordAppender",
+    "Snapshot", "TextWriter", "UnavailableError", "Watch", "Writer",
 ]
 
 _polars.install()

@@ -60,8 +60,8 @@ class Deadline:
     def has_passed(self) -> bool:
         return time.monotonic() >= self._end
 
-    def step_ms(self) -> int:
-        return math.ceil(1000 * max(0, min(self._end - time.monotonic(), _WAIT_STEP_SECONDS)))
+    def step_ms(self, longest: float = _WAIT_STEP_SECONDS) -> int:
+        return math.ceil(1000 * max(0, min(self._end - time.monotonic(), longest)))
 
 
 class CreateOptions(NamedTuple):

@@ -32,6 +32,11 @@ def dev_config_file() -> str:
     return file if os.path.exists(file) else ""
 
 
+def inherited_sequencers() -> list[str]:
+    """Those of a surrounding `picket lock`, as in client/blocking/settings.cc."""
+    return os.getenv("PICKET_FENCE", os.getenv("PICKET_SEQUENCER", "")).split()
+
+
 class Connection:
     """A native client, or with `outer` its view under one more lock, which is made on first use in each process."""
 

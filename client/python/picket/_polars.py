@@ -1,7 +1,8 @@
 """Makes polars refuse the picket:// URLs that it does not pass to fsspec.
 
 Its engine takes an unknown scheme for a relative path, and has no way to register one. A call that creates directories
-would write below a local directory "picket:", and succeed.
+would write below a local directory "picket:", and succeed. It also drops the `storage_options` of a write through
+pyarrow, and the locks in them.
 """
 
 import functools
@@ -33,7 +34,32 @@ def _guard(owner: object, name: str, position: int, keyword: str) -> None:
     setattr(owner, name, guarded)
 
 
+def _pass_storage_options(frame_class: Any) -> None:
+    write = frame_class.write_parquet
+
+    @functools.wraps(write)
+    def with_options(frame: object, file: Any, **options: Any) -> Any:
+        storage = options.get("storage_options")
+        url = file.removeprefix("fsspec+") if isinstance(file, str) else ""
+        for_pyarrow = options.get("pyarrow_options") or {}
+        if storage and options.get("use_pyarrow") and url.startswith("picket://"):
+            from fsspec.core import url_to_fs  # fsspec is optional
+
+            given = for_pyarrow.get("filesystem")
+            if given is None:
+                filesystem, file = url_to_fs(url, **storage)
+                options["pyarrow_options"] = for_pyarrow | {"filesystem": filesystem}
+            elif set(storage.get("sequencers", ())) - set(getattr(given, "storage_options", {}).get("sequencers", ())):
+                raise make_error("invalid argument", "INVALID_ARGUMENT", f"{url}: polars would drop the locks in "
+                                 "storage_options; leave the file system out of pyarrow_options")
+        return write(frame, file, **options)
+
+    frame_class.write_parquet = with_options
+
+
 def _guard_all(polars: ModuleType) -> None:
+    if hasattr(getattr(polars, "DataFrame", None), "write_parquet"):
+        _pass_storage_options(polars.DataFrame)
     for form in ("csv", "ipc", "ndjson", "parquet"):  # their write_ methods call these
         _guard(getattr(polars, "LazyFrame", None), f"sink_{form}", 1, "path")
     for form in ("avro", "ipc_stream", "json"):

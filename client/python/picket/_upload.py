@@ -15,7 +15,7 @@ from collections.abc import Callable
 from . import _native
 from ._arguments import CreateOptions
 from ._connection import Connection
-from .errors import make_error, translate
+from .errors import FencedError, make_error, translate
 from .values import FileStatus
 
 
@@ -29,8 +29,16 @@ def is_temporary(name: str) -> bool:
 
 
 def remove_temporary(connection: Connection, path: str) -> None:
-    """No other client uses this name, so it needs no fence."""
-    connection.unfenced().get().remove(path, (False, True, None))
+    """No other client uses this name, so it may be removed after the lock has ended, unless a guard forbids that."""
+    try:
+        connection.get().remove(path, (False, True, None))
+    except _native.Failure as failure:
+        if translate(failure).code != "STALE_LOCK":
+            raise
+        try:
+            connection.unfenced().get().remove(path, (False, True, None))
+        except _native.Failure as second:
+            raise failure if isinstance(translate(second), FencedError) else second from None
 
 
 def _status_if_exists(client: _native.Client, path: str) -> FileStatus | None:

@@ -4,24 +4,30 @@ import os
 from typing import Any, TypeVar
 
 from . import _native
-from ._arguments import Deadline, Path, as_path, milliseconds
+from ._arguments import Deadline, Path, as_path, milliseconds, unsigned
 from ._calls import call, clean_up
-from ._connection import Connection, Handle, Options, dev_config_file
+from ._connection import Connection, Handle, Options, dev_config_file, inherited_sequencers
 from ._content import ContentCalls
+from ._guards import GuardCalls
 from ._unclosed import finalize_at_exit
-from .errors import LeaseHeldError, NotFoundError, make_error, warn
+from .errors import LeaseHeldError, NotFoundError, PicketError, make_error, warn
 
 AnyClient = TypeVar("AnyClient", bound="Client")
 
+_LOCK_WAIT_SECONDS = 30 * 86400  # of one native call, which keeps its place in the queue and ends if it is interrupted
 
-class Client(ContentCalls):
+_lock_waits: dict[_native.Cancellation, "Client"] = {}  # which close() ends
+os.register_at_fork(after_in_child=_lock_waits.clear)
+
+
+class Client(ContentCalls, GuardCalls):
     """A connection to a cluster. Threads may share it, and it reconnects after fork() and after pickling.
 
     It finds the cluster and the credentials as the `picket` command does, unless `master` ("host:port", or a group's
     addresses with commas), `config_file` or the directory `credentials` is given. `user` counts only without a user's
     credentials. Times are in seconds; `timeout` limits one operation with its retries. `encrypt` encrypts file content
     even if a secure cluster does not demand it. With `inherit_locks`, a surrounding `picket lock` fences all changes,
-    in every process that inherits its environment.
+    in every process that inherits its environment or gets a copy of this client.
     """
 
     def __init__(self, master: str | None = None, *, config_file: Path | None = None, credentials: Path | None = None,
@@ -34,6 +40,17 @@ class Client(ContentCalls):
             master or "", _absolute(config_file), _absolute(credentials), user or "",
             milliseconds("connect_timeout", connect_timeout), milliseconds("timeout", timeout), encrypt, inherit_locks))
         call(self._connection.get)
+        for sequencer in inherited_sequencers() if inherit_locks else ():
+            self._keep_in_copies(sequencer)
+
+    def _keep_in_copies(self, sequencer: str) -> None:
+        """A worker's environment has no lock, or that of another job."""
+        try:
+            self._open_connection = self.under_lock(sequencer)._connection
+        except PicketError as error:
+            # The library has inherited it anyway, and a malformed one makes each change fail.
+            if error.code not in ("WRONG_CLUSTER", "UNSUPPORTED", "TOKEN_FORGED"):
+                raise
 
     @property
     def master(self) -> str:
@@ -46,27 +63,38 @@ class Client(ContentCalls):
         options = self._connection.options._asdict()
         for name in ("connect_timeout", "timeout"):
             options[name] = options.pop(f"{name}_ms") / 1000
-        return options | {"sequencers": self._connection.sequencers}
+        options["sequencers"] = self._connection.sequencers
+        # In a chain such as simplecache::picket://, fsspec passes on only what is under the protocol's name.
+        return options | {"picket": options}
 
     def lock(self, path: Path, *, timeout: float | None = None, shared: bool = False, ttl: float | None = None,
-             lock_delay: float | None = None, writer_id: str = "") -> "HeldLock":
+             lock_delay: float | None = None, writer_id: str = "", token: int | None = None) -> "HeldLock":
         """Takes the lock of a path, and renews it in the background. Use the result in a `with` statement.
 
         Waits for other holders, and raises LeaseHeldError after `timeout` seconds. A lock that is not renewed for `ttl`
         seconds can be taken by others `lock_delay` seconds later; both default to the cluster's settings. A restarted
         process with the same `writer_id` takes its lock over at once. The lock is lost if the file at `path` is
         replaced, moved or removed, even by the holder, so keep data in other files.
+
+        Waiters get the lock in their order of arrival. `token` is that of a leader elected in etcd, ZooKeeper or
+        Kubernetes: a higher one than the lock has seen takes it at once, and a lower one or none raises FencedError.
         """
         name, deadline = as_path(path), Deadline(timeout)
         limits = milliseconds("ttl", ttl), milliseconds("lock_delay", lock_delay)
+        token = None if token is None else unsigned("token", token, 64)
         while True:
-            options = shared, deadline.step_ms(), writer_id, *limits
+            options = shared, deadline.step_ms(_LOCK_WAIT_SECONDS), writer_id, *limits, token
+            wait = _native.Cancellation()
+            _lock_waits[wait] = self
             try:
-                lock = self._call(lambda native: native.take_lock(name, options), undo=_native.Lock.release)
+                lock = call(lambda: self._connection.get().take_lock(name, options), _native.Lock.release, wait)
                 break
-            except LeaseHeldError:
-                if deadline.has_passed():
+            except PicketError as error:
+                # If the client has been closed, the next attempt says so.
+                if self._open_connection and (not isinstance(error, LeaseHeldError) or deadline.has_passed()):
                     raise
+            finally:
+                _lock_waits.pop(wait, None)
         try:
             return HeldLock(self.under_lock(lock.sequencer()), lock, name)
         except BaseException:
@@ -86,6 +114,9 @@ class Client(ContentCalls):
     def close(self) -> None:
         """Disconnects as soon as the client's files, locks and views are gone too."""
         self._open_connection = None
+        for wait, client in _lock_waits.copy().items():
+            if client is self:
+                wait.cancel()
 
     def __enter__(self: AnyClient) -> AnyClient:
         return self

@@ -22,7 +22,7 @@ class PicketError(OSError):
 
 
 class FencedError(PicketError):
-    """The lock or the write lease has ended. Every later change through this object fails too."""
+    """The lock or the write lease has ended, or a guard forbids the change. Repeating it does not help."""
 
 
 class ConflictError(PicketError):

@@ -6,6 +6,7 @@ import datetime
 import fnmatch
 import functools
 import glob
+import hashlib
 import io
 import os
 import sys
@@ -20,6 +21,7 @@ from fsspec.core import get_compression
 
 from . import _moves
 from ._arguments import Bytes
+from ._connection import inherited_sequencers
 from ._fsspec_files import CachedReader, CompressedWriter, StagedFile
 from ._upload import is_temporary, temporary_name
 from .client import Client
@@ -78,6 +80,14 @@ def _this_thread() -> tuple[int, int]:
     return os.getpid(), threading.get_ident()
 
 
+class _InheritedLocks:
+    """A digest for the keys of fsspec's caches, so that the jobs of one process do not share a file system."""
+
+    def __get__(self, *_: object) -> str:
+        sequencers = inherited_sequencers()
+        return hashlib.sha256(os.fsencode(" ".join(sequencers))).hexdigest() if sequencers else ""
+
+
 class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
     """Takes the options of picket.Client, and the `sequencers` of the locks that fence its changes.
 
@@ -87,11 +97,16 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     protocol = "picket"
     root_marker = "/"
+    _inherited_locks = _InheritedLocks()
+    _extra_tokenize_attributes = ("_inherited_locks",)
 
     def __init__(self, master: str | None = None, *, sequencers: Iterable[str] = (), url_master: str = "",
-                 **options: Any) -> None:
+                 picket: dict[str, Any] | None = None, cache_key: str = "", **options: Any) -> None:
         super().__init__()
-        self._master = master or url_master
+        options = (picket or {}) | options  # see Client.storage_options
+        nested_master = options.pop("master", "")
+        sequencers = dict.fromkeys([*sequencers, *options.pop("sequencers", ())])
+        self._master = master or nested_master or url_master
         self._thread = _this_thread()
         environment = frozenset(item for item in os.environ.items() if item[0].startswith("PICKET_"))
         self.client = _shared_client(environment, master=self._master,
@@ -128,7 +143,15 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     @staticmethod
     def _get_kwargs_from_urls(path: str) -> dict[str, str]:
-        return {"url_master": master} if (master := _split(path)[0]) else {}
+        # The key also separates the file systems that wrap this one, such as simplecache.
+        options = {"url_master": _split(path)[0], "cache_key": PicketFileSystem._inherited_locks}
+        return {name: value for name, value in options.items() if value}
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        make, (cls, arguments, options) = super().__reduce__()
+        if inherited := set(self.client.storage_options["sequencers"]) - set(options.get("sequencers", ())):
+            options = options | {"sequencers": (*options.get("sequencers", ()), *sorted(inherited))}
+        return make, (cls, arguments, options)
 
     def unstrip_protocol(self, name: str) -> str:
         return f"{_SCHEME}{self._master}{self._path(name)}"

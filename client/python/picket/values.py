@@ -56,3 +56,25 @@ class Event:
     size: int
     time_ns: int
     cursor: str  # resumes a watch after this event
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Guard:
+    """Only the exclusive holder of `lock` can change the directory `path`."""
+
+    path: str
+    lock: str
+    arming: bool  # it refuses new changes, but writers from before may remain
+    set_by: str
+    time_ns: int
+    held: bool
+    holder: str  # for people to read
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class LockMark:
+    """The highest `token` with which `lock` has been taken."""
+
+    lock: str
+    token: int
+    suspended: bool  # it predates a restore, so nobody gets the lock until it is reset

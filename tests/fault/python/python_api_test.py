@@ -244,6 +244,34 @@ class Api(ProcessCases, PythonTest):
             self.assertEqual(view.read_bytes(self.path), b"kept")
         self.holds_only("file", "lock")
 
+    def test_guards(self):
+        lock = f"{self.dir}.lock"
+        self.assertIsNone(self.client.get_guard(self.path))
+        guard = self.client.set_guard(self.dir, lock=lock)
+        self.assertEqual((guard.path, guard.lock, guard.arming, guard.held), (self.dir, lock, False, False))
+        self.assertEqual(self.client.guards(self.dir), [guard])
+        with self.client.lock(lock, token=7) as held:
+            with held.open(self.path, "w") as file:
+                file.write("kept")
+            self.assertTrue(self.client.get_guard(self.path).held)
+            for change, *arguments in ((self.client.write_bytes, b"x"), (self.client.open, "a"), (self.client.remove,)):
+                self.assertRaisesRegex(picket.FencedError, f"{lock}.*in Python", change, self.path, *arguments)
+        mark = picket.LockMark(lock, 7, suspended=False)
+        self.assertEqual(self.client.lock_marks(lock), [mark])
+        self.assertEqual(self.client.reset_lock_mark(lock), mark)
+        self.assertEqual(self.client.clear_guard(self.dir).lock, lock)
+        self.client.remove(self.path)
+
+    def test_close_ends_the_wait_for_a_lock(self):
+        with self.client.lock(self.path):
+            self.finish(self.start_python("""
+import concurrent.futures, picket, sys, time
+client = picket.Client(connect_timeout=60)
+waiting = concurrent.futures.ThreadPoolExecutor().submit(client.lock, sys.argv[1])
+time.sleep(1)
+client.close()
+assert isinstance(waiting.exception(), ValueError)"""))
+
     def test_a_lock_whose_file_is_replaced_is_lost(self):
         held = self.client.lock(self.path)
         held.write_bytes(self.path, b"")

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import functools
 import io
 import itertools
 import os
@@ -46,6 +47,11 @@ class Fsspec(PythonTest):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         self.assertNotIn("skipped", done.stdout)
         print(done.stdout.splitlines()[-1])
+
+    def test_the_manuals_report_prints_what_the_manual_says(self):
+        blocks = (HERE.parents[2] / "docs/python.md").read_text().partition("## Example: from")[2].split("```")
+        printed, _ = self.finish(self.start_python(blocks[1].removeprefix("python")))
+        self.assertEqual(printed, blocks[3].lstrip())
 
     def test_pandas(self):
         for url in self.urls:
@@ -129,6 +135,38 @@ class Fsspec(PythonTest):
         self.assertRaises(picket.FencedError, FRAME[:1].to_parquet, self.url, storage_options=held.storage_options)
         self.assertRaises(picket.FencedError, pickle.loads(copy).rm, self.url)
         self.same_rows(pandas.read_parquet(self.url))
+
+    def test_locks_pass_through_caches_and_polars(self):
+        writes = [functools.partial(FRAME[:1].to_csv, f"{cache}::{self.url}") for cache in ("simplecache", "filecache")]
+        frame = polars.DataFrame(COLUMNS)
+        writes.append(functools.partial(frame.write_parquet, f"fsspec+{self.url}", use_pyarrow=True))
+        self.client.set_guard(self.dir, lock=f"{self.dir}.lock")
+        with self.client.lock(f"{self.dir}.lock") as held:
+            for write in writes:
+                write(storage_options=held.storage_options)
+            fenced = fsspec.filesystem("picket", **held.storage_options)
+            with contextlib.suppress(KeyError), fenced.transaction:
+                fenced.pipe_file(f"{self.url}.discarded", b"")
+                raise KeyError
+            self.assertEqual([entry.name for entry in held.scandir(self.dir)], ["file"])
+        self.client.clear_guard(self.dir)
+        self.client.write_bytes(self.path, b"successor")
+        for write in writes:
+            self.assertRaises(picket.FencedError, write, storage_options=held.storage_options)
+        self.assertRaisesRegex(ValueError, "drop the locks", writes[-1], storage_options=held.storage_options,
+                               pyarrow_options={"filesystem": self.fs})
+        self.assertEqual(self.client.read_bytes(self.path), b"successor")
+
+    def test_locks_from_the_environment_stay_with_their_job(self):
+        self.client.set_guard(self.dir, lock=f"{self.dir}.lock")
+        copies = []
+        for _ in range(2):
+            with self.client.lock(f"{self.dir}.lock") as held, mock.patch.dict(os.environ, PICKET_FENCE=held.sequencer):
+                fsspec.filesystem("picket").pipe_file(self.url, b"")
+                FRAME[:1].to_csv(f"simplecache::{self.url}")
+                for copy in copies:
+                    self.assertRaisesRegex(picket.FencedError, "STALE_LOCK", pickle.loads(copy).mkdir, f"{self.dir}/d")
+                copies = [pickle.dumps(fsspec.filesystem("picket")), pickle.dumps(picket.Client(connect_timeout=60))]
 
     def test_exceptions_and_transactions(self):
         with self.fs.transaction:
