@@ -8,8 +8,8 @@
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/snapshots/departed_entries.h"
 #include "master/metadata/namespace/upload_directories.h"
-#include "master/upkeep/coding/coding_totals.h"
-#include "master/upkeep/coding/policy.h"
+#include "master/writing/files/coding_policy.h"
+#include "master/writing/files/coding_totals.h"
 #include "master/writing/service/file_service.h"
 
 namespace picket {

@@ -7,7 +7,7 @@
 #include "common/base/chunk_size.h"
 #include "common/base/mutation.h"
 #include "common/base/object_names.h"
-#include "master/upkeep/coding/policy.h"
+#include "master/writing/files/coding_policy.h"
 #include "master/writing/service/object_attributes.h"
 #include "master/writing/write/shared_chunks.h"
 

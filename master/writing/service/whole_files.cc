@@ -9,7 +9,7 @@
 #include "master/metadata/namespace/content_tag.h"
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/store/keys.h"
-#include "master/upkeep/coding/policy.h"
+#include "master/writing/files/coding_policy.h"
 
 namespace picket {
 namespace {

@@ -247,6 +247,8 @@ TEST_P(LinkModelTest, NamesQuotasAndSnapshotsStayExact) {
   for (int step = 1; step <= kSteps && !HasFailure(); ++step) {
     SCOPED_TRACE(step);
     Step();
+    // In a cluster with mounts, a deleted file waits for its readers first.
+    ASSERT_TRUE(world.RunUntil([this] { return AllRows(half().store, keys::kGrace).empty(); }, 60s));
     WaitForReclaim();
     if (step % 4 == 0) Check();
     if (step % 20 == 0) CheckRecount();
