@@ -15,7 +15,8 @@
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/metadata/namespace/upload_directories.h"
-#include "master/upkeep/coding/policy.h"
+#include "master/metadata/namespace/upload_prefixes.h"
+#include "master/writing/files/coding_policy.h"
 #include "master/writing/files/directory_defaults.h"
 #include "master/writing/files/file_limits.h"
 #include "master/writing/files/trashed_parents.h"
@@ -328,6 +329,9 @@ Result<proto::DeleteResponse> FileService::DeleteEntry(const proto::DeleteReques
   std::optional<Entry>& entry = at->target;
   if (entry->is_directory() && !request.recursive()) {
     auto empty = names_.IsEmpty(entry->id);
+    if (empty && !*empty && request.ignore_upload_prefixes()) {
+      empty = HasOnlyUploadPrefixes(names_, request.caller(), *entry);
+    }
     if (!empty) return Fail(empty.error());
     if (!*empty) {
       return Fail(Error(Code::kNotEmpty, fmt::format("the directory {} is not empty", at->path.Quoted()))
@@ -469,6 +473,11 @@ Result<std::string> FileService::List(const proto::ListRequest& request) {
   }
   const size_t limit = PageSizeOf(request);
   if (entry->as_of == kNow && !entry->snapshots) {
+    if (request.ignore_upload_prefixes()) {
+      const auto empty = HasOnlyUploadPrefixes(names_, request.caller(), *entry);
+      if (!empty) return Fail(empty.error());
+      if (*empty) return Serialized(std::move(response));
+    }
     std::string entries;
     auto more = statuses_.AppendEntries(entry->id, request.start_after(), limit,
                                         proto::ListResponse::kEntriesFieldNumber, &entries);
