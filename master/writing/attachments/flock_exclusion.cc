@@ -1,0 +1,63 @@
+#include "master/writing/attachments/flock_exclusion.h"
+
+#include <fmt/format.h>
+
+#include "common/base/inode_path.h"
+#include "common/base/mutation.h"
+#include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/guard_table.h"
+
+namespace picket {
+namespace {
+
+constexpr uint32_t kFlockRetryMs = 100;
+
+LockedRange FlockOfMode(proto::SessionMode mode) {
+  proto::RangeLock lock;
+  lock.set_flock(true);
+  lock.set_type(mode == proto::SHARED_LOCK ? proto::RangeLock::SHARED : proto::RangeLock::EXCLUSIVE);
+  return FromProto(lock, /*attachment=*/0);
+}
+
+}  // namespace
+
+// A mount's lock session stands for a flock, also after the guard has been cleared.
+bool FlockExclusion::AppliesTo(InodeId file, uint64_t session_attachment) const {
+  return (session_attachment != 0 || names_.guards().IsLock(file)) && !PICKET_MUTANT(flock_excludes_lock);
+}
+
+Result<std::string> FlockExclusion::GuardLockFor(const proto::LockRangeRequest& request) const {
+  const InodeId file(request.inode());
+  const bool exclusive = request.lock().flock() && request.lock().type() == proto::RangeLock::EXCLUSIVE;
+  if (!exclusive || !request.knows_guards() || !names_.guards().IsLock(file)) return "";
+  const auto path = names_.PathOf(file);
+  if (!path) return Fail(path.error());
+  return *path && IsVisible(names_, request.caller(), **path) ? (*path)->ToString() : PathAt(file.value);
+}
+
+std::optional<proto::RangeLock> FlockExclusion::SessionAgainst(InodeId file, const LockedRange& wanted) const {
+  if (!wanted.owner.flock) return std::nullopt;
+  const auto session = sessions_.Find(file);
+  const bool locked = session && session->lock;
+  if (!AppliesTo(file, locked ? session->attachment : 0)) return std::nullopt;
+  // The next holder must find the last one's files in their final state (I391).
+  if (!locked && sessions_.OpenedUnder(file, "").empty()) return std::nullopt;
+  const LockedRange held = FlockOfMode(locked ? session->mode : proto::EXCLUSIVE);
+  if (!Conflicts(held, wanted)) return std::nullopt;
+  return ToProto(held);
+}
+
+std::optional<Error> FlockExclusion::FlockAgainst(Batch* batch, const Path& path, InodeId file,
+                                                  const SessionTable::Spec& spec) const {
+  if (!spec.lock || !AppliesTo(file, spec.attachment)) return std::nullopt;
+  const std::vector<LockedRange> held = locks_.Conflicting(file, FlockOfMode(spec.mode));
+  if (held.empty()) return std::nullopt;
+  for (const LockedRange& lock : held) attachments_.EndIfSilent(batch, lock.owner.attachment, file);
+  const std::string attachment = Generation(held.front().owner.attachment).ToString();
+  Error error(Code::kLeaseConflict,
+              fmt::format("{} is locked with flock on the mount with attachment {}", path.Quoted(), attachment));
+  error.retry_after_ms = kFlockRetryMs;
+  return std::move(error).WithNextStep("wait, or end all locks of that mount: picket lease detach " + attachment);
+}
+
+}  // namespace picket
