@@ -83,9 +83,9 @@ Status InodeLog::Read(uint64_t revision, proto::WatchResponse* response) {
                     .WithTokens(revision, complete_after)
                     .WithNextStep(std::string(kStartWatchAgain)));
   }
-  std::map<uint64_t, proto::WatchEvent*> events;
+  std::map<uint64_t, std::pair<proto::WatchEvent*, uint64_t>> events;  // with the revision that was counted last
   for (auto change = changes_.rbegin(); change != changes_.rend() && change->revision > revision; ++change) {
-    proto::WatchEvent*& event = events[change->inode];
+    auto& [event, counted] = events[change->inode];
     if (event == nullptr) {
       event = response->add_events();
       event->set_kind(proto::WatchEvent::ATTRIBUTES);
@@ -93,6 +93,9 @@ Status InodeLog::Read(uint64_t revision, proto::WatchResponse* response) {
       event->set_revision(change->revision);
     }
     if (change->deleted) event->set_kind(proto::WatchEvent::DELETE);
+    if (std::exchange(counted, change->revision) != change->revision) {
+      event->set_revision_count(event->revision_count() + 1);
+    }
   }
   return {};
 }
