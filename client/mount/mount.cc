@@ -51,6 +51,7 @@ struct Mount::Parts {
     PICKET_CO_TRY(co_await walks.ArriveAt(std::move(caller), node));
     co_return co_await std::move(call);
   }
+  Caller WithLocks(const Caller& caller) const { return holders.WithLocks(caller); }
   Task<Status> FindRoot(FileSystem* client);
   Task<Result<Entry>> RunForEntry(const Caller& caller, Task<Result<Entry>> call) {
     return Run(caller, std::move(call), [this](const Result<Entry>& entry) { nodes.Forget(entry->node, 1); });
@@ -92,8 +93,10 @@ struct Mount::Parts {
   Writes writes{env, options, counters, nodes, fence, revalidation, sessions, close_groups};
   Reads reads{env, options, counters, attachment, handles, fence, revalidation, writes};
   OpenFileReports reports{env, attachment, nodes, handles, revalidation};
-  Locks locks{env, counters, attachment, nodes, fence, revalidation, writes, reports};
-  Names names{env, options, attachment, nodes, fence, cache, revalidation};
+  LockHolders holders{options};
+  GuardFlocks guards{env, attachment, nodes, handles, holders, fence, revalidation, writes};
+  Locks locks{env, counters, attachment, nodes, fence, revalidation, writes, reports, guards};
+  Names names{env, options, attachment, nodes, fence, cache, revalidation, holders};
   Files files{env, options, attachment, nodes, handles, fence, revalidation, sessions, writes, locks, names};
   Directories directories{env, options, cache, nodes, handles};
   PathWalks walks{env, options, attachment, nodes, cache, names, files, directories};
@@ -178,6 +181,14 @@ Task<Result<Entry>> Mount::Lookup(const Caller& caller, NodeId parent, std::stri
   return parts_->RunForEntry(caller, parts_->Lookup(caller, parent, std::move(name)));
 }
 
+std::optional<Entry> Mount::LookupAtOnce(uint32_t pid, NodeId parent, const std::string& name) {
+  auto entry = parts_->walks.LookupAtOnce(pid, parent, name);
+  if (!entry) return entry;
+  parts_->close_groups.LookupBegan(parent, pid);
+  parts_->files.LookupEnded(pid, parts_->env.Now(), /*found=*/true);
+  return entry;
+}
+
 void Mount::Forget(NodeId node, uint64_t lookups) { parts_->nodes.Forget(node, lookups); }
 
 Task<Result<Attributes>> Mount::GetAttributes(const Caller& caller, NodeId node) {
@@ -185,7 +196,7 @@ Task<Result<Attributes>> Mount::GetAttributes(const Caller& caller, NodeId node)
 }
 
 Task<Result<Attributes>> Mount::SetAttributes(const Caller& caller, NodeId node, AttributeChange change) {
-  return parts_->RunAt(caller, node, parts_->metadata.Set(caller, node, std::move(change)));
+  return parts_->RunAt(caller, node, parts_->metadata.Set(parts_->WithLocks(caller), node, std::move(change)));
 }
 
 Task<Status> Mount::Access(const Caller& caller, NodeId node, uint32_t rights) {
@@ -197,34 +208,36 @@ Task<Result<std::string>> Mount::ReadLink(const Caller& caller, NodeId node) {
 }
 
 Task<Result<Entry>> Mount::Mknod(const Caller& caller, NodeId parent, std::string name, NewNode made) {
-  return parts_->RunForEntry(caller, parts_->names.Mknod(caller, parent, std::move(name), made, ""));
+  return parts_->RunForEntry(caller, parts_->names.Mknod(parts_->WithLocks(caller), parent, std::move(name), made, ""));
 }
 
 Task<Result<Entry>> Mount::Mkdir(const Caller& caller, NodeId parent, std::string name, NewNode made) {
-  return parts_->RunForEntry(caller, parts_->names.Mkdir(caller, parent, std::move(name), made));
+  return parts_->RunForEntry(caller, parts_->names.Mkdir(parts_->WithLocks(caller), parent, std::move(name), made));
 }
 
 Task<Result<Entry>> Mount::Symlink(const Caller& caller, NodeId parent, std::string name, std::string target) {
   const NewNode made{.kind = Kind::kSymlink, .mode = 0777};
-  return parts_->RunForEntry(caller, parts_->names.Mknod(caller, parent, std::move(name), made, std::move(target)));
+  return parts_->RunForEntry(
+      caller, parts_->names.Mknod(parts_->WithLocks(caller), parent, std::move(name), made, std::move(target)));
 }
 
 Task<Result<Entry>> Mount::Link(const Caller& caller, NodeId node, NodeId parent, std::string name) {
-  return parts_->RunForEntry(caller, parts_->names.Link(caller, node, parent, std::move(name)));
+  return parts_->RunForEntry(caller, parts_->names.Link(parts_->WithLocks(caller), node, parent, std::move(name)));
 }
 
 Task<Status> Mount::Unlink(const Caller& caller, NodeId parent, std::string name) {
-  return parts_->Run(caller, parts_->names.Remove(caller, parent, std::move(name), proto::REGULAR));
+  return parts_->Run(caller, parts_->walks.Unlink(parts_->WithLocks(caller), parent, std::move(name)));
 }
 
 Task<Status> Mount::Rmdir(const Caller& caller, NodeId parent, std::string name) {
-  return parts_->Run(caller, parts_->names.Remove(caller, parent, std::move(name), proto::DIRECTORY));
+  return parts_->Run(caller,
+                     parts_->names.Remove(parts_->WithLocks(caller), parent, std::move(name), proto::DIRECTORY));
 }
 
 Task<Status> Mount::Rename(const Caller& caller, NodeId parent, std::string name, NodeId new_parent,
                            std::string new_name, bool no_replace) {
-  return parts_->Run(
-      caller, parts_->names.Rename(caller, parent, std::move(name), new_parent, std::move(new_name), no_replace));
+  return parts_->Run(caller, parts_->names.Rename(parts_->WithLocks(caller), parent, std::move(name), new_parent,
+                                                  std::move(new_name), no_replace));
 }
 
 Task<Result<Space>> Mount::StatFileSystem(const Caller& caller) {
@@ -242,7 +255,7 @@ Task<Result<Created>> Mount::Parts::Create(Caller caller, NodeId parent, std::st
 
 Task<Result<Created>> Mount::Create(const Caller& caller, NodeId parent, std::string name, NewNode made,
                                     OpenFlags flags) {
-  return parts_->Run(caller, parts_->Create(caller, parent, std::move(name), made, flags),
+  return parts_->Run(caller, parts_->Create(parts_->WithLocks(caller), parent, std::move(name), made, flags),
                      [this](const Result<Created>& created) {
                        parts_->env.Spawn(Release(created->opened.handle));
                        Forget(created->entry.node, 1);
@@ -250,7 +263,8 @@ Task<Result<Created>> Mount::Create(const Caller& caller, NodeId parent, std::st
 }
 
 Task<Result<Opened>> Mount::Open(const Caller& caller, NodeId node, OpenFlags flags) {
-  return parts_->Run(caller, parts_->walks.Open(caller, node, flags),
+  const Caller opener = flags.write || flags.truncate ? parts_->WithLocks(caller) : caller;
+  return parts_->Run(caller, parts_->walks.Open(opener, node, flags),
                      [this](const Result<Opened>& opened) { parts_->env.Spawn(Release(opened->handle)); });
 }
 
@@ -274,7 +288,7 @@ Task<Status> Mount::Write(Caller caller, HandleId handle, uint64_t offset, Buffe
 
 Task<Status> Mount::Parts::Allocate(Caller caller, HandleRef handle, uint64_t end) {
   if (!handle->flags.write) co_return Refuse(std::errc::bad_file_descriptor, "the file is not open for writing");
-  caller.user = handle->user;
+  handle->Authorize(&caller);
   PICKET_CO_TRY(co_await writes.Truncate(std::move(caller), handle->node.ref(), end, /*only_grow=*/true));
   handle->node->kernel_length = std::max(handle->node->kernel_length, end);
   co_return Status();
@@ -330,22 +344,28 @@ Task<Result<std::vector<std::string>>> Mount::ListXattrs(const Caller& caller, N
 }
 
 Task<Status> Mount::SetXattr(const Caller& caller, NodeId node, std::string name, std::string value, XattrMode mode) {
-  return parts_->RunAt(caller, node,
-                       parts_->metadata.ChangeXattr(caller, node, std::move(name), std::move(value), mode));
+  return parts_->RunAt(
+      caller, node,
+      parts_->metadata.ChangeXattr(parts_->WithLocks(caller), node, std::move(name), std::move(value), mode));
 }
 
 Task<Status> Mount::RemoveXattr(const Caller& caller, NodeId node, std::string name) {
-  return parts_->RunAt(
-      caller, node,
-      parts_->metadata.ChangeXattr(caller, node, std::move(name), std::nullopt, XattrMode::kCreateOrReplace));
+  return parts_->RunAt(caller, node,
+                       parts_->metadata.ChangeXattr(parts_->WithLocks(caller), node, std::move(name), std::nullopt,
+                                                    XattrMode::kCreateOrReplace));
 }
 
 Task<Result<proto::Acl>> Mount::GetAcl(const Caller& caller, NodeId node) {
   return parts_->Run(caller, parts_->metadata.GetAcl(caller, node));
 }
 
+bool Mount::LacksAcl(NodeId node) const {
+  const auto known = parts_->nodes.Get(node);
+  return known && !(*known)->status.extended_acl();
+}
+
 Task<Status> Mount::SetAcl(const Caller& caller, NodeId node, bool defaults, const proto::Acl& entries) {
-  return parts_->RunAt(caller, node, parts_->metadata.SetAcl(caller, node, defaults, entries));
+  return parts_->RunAt(caller, node, parts_->metadata.SetAcl(parts_->WithLocks(caller), node, defaults, entries));
 }
 
 // ---- locks -----------------------------------------------------------------------------------------

@@ -40,6 +40,8 @@ class Mount {
 
   // ---- names and attributes
   Task<Result<Entry>> Lookup(const Caller& caller, NodeId parent, std::string name);
+  // The same for a thread that only examines a recently seen name. Nothing: call Lookup.
+  std::optional<Entry> LookupAtOnce(uint32_t pid, NodeId parent, const std::string& name);
   void Forget(NodeId node, uint64_t lookups);
   Task<Result<Attributes>> GetAttributes(const Caller& caller, NodeId node);
   Task<Result<Attributes>> SetAttributes(const Caller& caller, NodeId node, AttributeChange change);
@@ -91,6 +93,8 @@ class Mount {
   Task<Status> RemoveXattr(const Caller& caller, NodeId node, std::string name);
   // The entries as the master's ACL call gives them. None, without a call, if the node has no extended ACL.
   Task<Result<proto::Acl>> GetAcl(const Caller& caller, NodeId node);
+  // True if GetAcl would return no entries.
+  bool LacksAcl(NodeId node) const;
   // Replaces the access ACL or the default ACL. No entries remove it.
   Task<Status> SetAcl(const Caller& caller, NodeId node, bool defaults, const proto::Acl& entries);
 

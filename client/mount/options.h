@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "common/env/task.h"
 
@@ -26,6 +27,7 @@ struct SystemCall {
   Intent intent;
   uint64_t id;                       // equal for the lookups of one call; 0: they cannot be told from those of the next
   bool relies_on_directory = false;  // chdir(2) or mkdir(2)
+  bool unlinks_entry = false;        // unlinkat(2) of a file, relative to a descriptor
 };
 
 struct Options {
@@ -59,6 +61,10 @@ struct Options {
   std::function<std::string(uint32_t pid)> working_directory_of = {};
   // Null: kOther. It is called for each lookup, while that is unanswered.
   std::function<SystemCall(uint32_t pid)> intent_of = {};
+  // Returns a test of whether the process still exists, and not another with its ID. Null: no ID is used twice.
+  std::function<std::function<bool()>(uint32_t process)> watch_process = {};
+  std::vector<std::string> sequencers = {};  // every change is made under these locks
+  uint32_t job_process = 0;                  // if set, only its descendants get them, and nobody else changes anything
 };
 
 }  // namespace picket::mount

@@ -58,10 +58,19 @@ struct User {
 // Stands for every thread or process that the mount cannot see, such as one outside its PID namespace.
 inline constexpr uint32_t kHiddenProcess = UINT32_MAX;
 
+// A lock of the cluster under which changes are made.
+struct CarriedLock {
+  std::string sequencer;
+  uint64_t inode = 0;     // of its file, if it was taken with flock(2)
+  bool released = false;  // by its holder, whose handles go on without it
+};
+using CarriedLocks = std::vector<std::shared_ptr<const CarriedLock>>;
+
 struct Caller {
   std::shared_ptr<const User> user = {};      // null: the user of the mount's FileSystem
   uint32_t pid = 0;                           // of the thread, or kHiddenProcess; 0: the mount itself
   std::shared_ptr<Interrupt> interrupt = {};  // null: the call cannot be interrupted
+  CarriedLocks locks = {};                    // set by the mount
 };
 
 enum class Kind : uint8_t { kFile, kDirectory, kSymlink, kFifo, kSocket, kCharacterDevice, kBlockDevice };

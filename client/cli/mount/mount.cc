@@ -97,6 +97,7 @@ int RunMount(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> words{client.master + ":" + root};
   if (!client.config_file.empty()) words.insert(words.end(), {"--config", client.config_file});
   if (read_only) options.emplace_back("ro");
+  if (context.options.fence) options.emplace_back("inherit_locks");
   for (const std::string& option : options) words.insert(words.end(), {"-o", option});
   if (foreground) words.emplace_back("--foreground");
   return RunMountProgram(context, std::move(words), directory.front(), foreground);

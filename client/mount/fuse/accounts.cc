@@ -91,6 +91,13 @@ Task<Result<std::optional<uint32_t>>> AccountMap::IdOf(std::string name) {
   co_return co_await Find(&ids_, std::move(name), AskForId);
 }
 
+std::optional<uint32_t> AccountMap::CachedIdOf(const std::string& name, uint32_t unknown) const {
+  if (pinned_ && pinned_->second == name) return pinned_->first;
+  const auto known = ids_.find(name);
+  if (known == ids_.end() || env_.Now() >= known->second.expires) return std::nullopt;
+  return known->second.value.value_or(unknown);
+}
+
 Task<Result<uint32_t>> AccountMap::IdInAcl(std::string name) {
   const auto known = co_await IdOf(name);
   if (!known) co_return Fail(known.error());

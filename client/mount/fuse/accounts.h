@@ -29,6 +29,8 @@ class AccountMap {
   Task<Result<std::string>> NameOf(uint32_t id);
   // nullopt: this machine does not know the name.
   Task<Result<std::optional<uint32_t>>> IdOf(std::string name);
+  // The same from the cache alone, with `unknown` for such a name. Nothing: call IdOf.
+  std::optional<uint32_t> CachedIdOf(const std::string& name, uint32_t unknown) const;
 
   // The same for the entries of an ACL. There, a name that this machine does not know gets a substitute ID from
   // kFirstSubstitute on, so that a program that copies the ACL keeps the entry. kUnsupported if none is free.

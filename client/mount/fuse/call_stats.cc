@@ -14,7 +14,15 @@ std::string ErrnoName(int error_number) {
   return name != nullptr ? name : std::to_string(error_number);
 }
 
-bool NeedsExplanation(std::string_view operation, int error_number) {
+bool IsAboutGuard(const Error& error) {
+  using enum ErrorDetail;
+  return error.detail == kGuarded || error.detail == kUnboundWriter || error.detail == kCrossesGuard ||
+         error.detail == kPinnedByGuard || error.detail == kTokenRequired || error.code == Code::kStaleLock;
+}
+
+bool NeedsExplanation(std::string_view operation, int error_number, const Error& error) {
+  if (IsAboutGuard(error)) return true;
+  if (error.detail == ErrorDetail::kNameMoved) return false;
   // The kernel repeats the walk of a path that got ESTALE, and the program sees nothing of it.
   if (error_number == ESTALE) return operation != "open" && operation != "opendir" && operation != "lookup";
   return error_number == EIO || error_number == EBUSY || error_number == ENOSPC || error_number == EDQUOT;
@@ -27,16 +35,24 @@ void CallStats::Ended(std::string_view operation, Nanos took) {
   durations_[operation].Add(took);
 }
 
+void CallStats::AnsweredAtOnce(std::string_view operation, Mono began, int error_number) {
+  durations_[operation].Add(env_.Now() - began);
+  if (error_number != 0) ++failures_[error_number];
+}
+
 void CallStats::Failed(std::string_view operation, int error_number, const Error& error) {
   ++failures_[error_number];
   if (env_.Now() >= minute_ends_) {
     minute_ends_ = env_.Now() + 1min;
     warnings_ = 0;
   }
-  const bool warn = NeedsExplanation(operation, error_number) && ++warnings_ <= kMaxWarningsPerMinute;
+  const bool warn = NeedsExplanation(operation, error_number, error) && ++warnings_ <= kMaxWarningsPerMinute;
   const LogLevel level = warn ? LogLevel::kWarning : LogLevel::kDebug;
   if (!env_.LogEnabled(level)) return;
-  const std::string cause = mount::RefusalOf(error) != 0 ? error.message : error.ToString();
+  std::string cause = mount::RefusalOf(error) != 0 ? error.message : error.ToString();
+  if (error.detail == ErrorDetail::kGuarded) {
+    cause += "; on a mount, use 'picket lock --mount DIRECTORY', or flock the lock file before opening files";
+  }
   env_.Log(level, fmt::format("{} failed with {}: {}", operation, ErrnoName(error_number), cause));
 }
 

@@ -20,6 +20,8 @@ class CallStats {
   void Began() { ++in_flight_; }
   void Ended(std::string_view operation, Nanos took);
   void Failed(std::string_view operation, int error_number, const Error& error);
+  // Instead of the three above, for a request that was answered without a task.
+  void AnsweredAtOnce(std::string_view operation, Mono began, int error_number = 0);
   void Measure(MetricsPage* page) const;
 
  private:

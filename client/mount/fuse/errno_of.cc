@@ -30,6 +30,8 @@ int ErrnoOfDetail(ErrorDetail detail) {
       return ENOLCK;
     case ErrorDetail::kDeadlock:
       return EDEADLK;
+    case ErrorDetail::kCrossesGuard:
+      return EXDEV;
     default:
       return 0;
   }

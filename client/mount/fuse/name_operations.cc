@@ -24,6 +24,21 @@ mount::Kind KindOfMode(mode_t mode) {
   }
 }
 
+// The kernel asks for each name of each path, so the usual case needs no task. False: it has not replied.
+bool LookupAtOnce(fuse_req_t req, fuse_ino_t parent, const char* name) {
+  const Services& services = ServicesOf(req);
+  const Mono began = services.env.Now();
+  const auto thread = static_cast<uint32_t>(fuse_req_ctx(req)->pid);
+  const auto entry = thread != 0 ? services.mount.LookupAtOnce(thread, parent, name) : std::nullopt;
+  if (!entry) return false;
+  const auto param = CachedParamOf(services, *entry);
+  if (!param || fuse_reply_entry(req, &*param) != 0) services.mount.Forget(entry->node, 1);
+  if (!param) return false;
+  services.stats.AnsweredAtOnce("lookup", began);
+  services.device.ExpectRequest();
+  return true;
+}
+
 Task<Status> Lookup(Request* r, fuse_ino_t parent, std::string name) {
   co_return co_await r->ReplyEntry(co_await r->mount().Lookup(r->caller(), parent, std::move(name)));
 }
@@ -83,7 +98,7 @@ Task<Status> Rename(Request* r, fuse_ino_t parent, std::string name, fuse_ino_t 
 
 void AddNameOperations(fuse_lowlevel_ops* table) {
   table->lookup = [](fuse_req_t req, fuse_ino_t parent, const char* name) {
-    StartOperation(req, "lookup", Needs::kUser, Lookup, parent, name);
+    if (!LookupAtOnce(req, parent, name)) StartOperation(req, "lookup", Needs::kUser, Lookup, parent, name);
   };
   table->forget = [](fuse_req_t req, fuse_ino_t node, uint64_t lookups) {
     ServicesOf(req).mount.Forget(node, lookups);

@@ -72,6 +72,12 @@ mount::SystemCall RelyingOnDirectory(mount::SystemCall call) {
   return call;
 }
 
+mount::SystemCall CallOfUnlinkAt(uint64_t directory, uint64_t flags, uint64_t id) {
+  mount::SystemCall call(mount::Intent::kOther, id);
+  call.unlinks_entry = static_cast<int>(directory) != AT_FDCWD && (flags & AT_REMOVEDIR) == 0;
+  return call;
+}
+
 // The line has the call's number, and in hexadecimal six arguments, the stack pointer and the program counter.
 mount::SystemCall ParseSystemCall(std::string_view line) {
   std::array<uint64_t, 7> words{};
@@ -96,6 +102,8 @@ mount::SystemCall ParseSystemCall(std::string_view line) {
       return {mount::Intent::kReadLink, id};
     case SYS_openat:
       return CallOfOpen(words[2], id);
+    case SYS_unlinkat:
+      return CallOfUnlinkAt(words[0], words[2], id);
     case SYS_chdir:  // the next one may have the same arguments, and begin where this one ends
       return RelyingOnDirectory({});
 #ifdef SYS_mkdir
@@ -150,6 +158,12 @@ bool HasInodeOpen(uint32_t process, uint64_t inode) {
   return false;
 }
 
+std::function<bool()> WatchProcess(uint32_t process) {
+  const std::string path = "/proc/" + std::to_string(process);
+  const auto directory = std::make_shared<posix::UniqueFd>(::open(path.c_str(), O_PATH | O_CLOEXEC));
+  return [directory] { return ::faccessat(directory->get(), "status", F_OK, 0) == 0; };
+}
+
 std::string ReadWorkingDirectoryName(uint32_t thread) {
   constexpr std::string_view kDeleted = " (deleted)";
   std::error_code ignored;
@@ -165,14 +179,26 @@ bool MayReadIntents() {
   return ProcIsOwn() && version >= std::pair<uint64_t, uint64_t>(5, 7) && yama <= (::geteuid() == 0 ? 2U : 0U);
 }
 
-mount::SystemCall ReadIntent(uint32_t thread) {
-  const std::string path = "/proc/" + std::to_string(thread) + "/syscall";
-  std::string line = ReadProcFile(path);
-  if (line.starts_with("running")) {
-    ::sched_yield();  // its request has usually made this thread take its processor
-    line = ReadProcFile(path);
+std::string_view IntentReader::ReadLine(uint32_t thread) {
+  OpenFile& file = files_[thread % files_.size()];
+  // The file of a thread that has ended cannot be read, even if its ID is in use again.
+  ssize_t got = file.thread == thread ? ::pread(file.fd.get(), line_.data(), line_.size(), 0) : -1;
+  if (got < 0) {
+    const std::string path = "/proc/" + std::to_string(thread) + "/syscall";
+    file = {thread, posix::UniqueFd(::open(path.c_str(), O_RDONLY | O_CLOEXEC))};
+    got = ::pread(file.fd.get(), line_.data(), line_.size(), 0);
   }
-  return line.starts_with("running") ? mount::Intent::kNotYetKnown : ParseSystemCall(line);
+  return {line_.data(), static_cast<size_t>(std::max<ssize_t>(got, 0))};
+}
+
+mount::SystemCall IntentReader::Read(uint32_t thread) {
+  constexpr int kAttempts = 4;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    // On another processor it is about to sleep. Otherwise its request has made this thread take its processor.
+    if (attempt >= kAttempts / 2) ::sched_yield();
+    if (const std::string_view line = ReadLine(thread); !line.starts_with("running")) return ParseSystemCall(line);
+  }
+  return mount::Intent::kNotYetKnown;
 }
 
 }  // namespace picket::fuse

@@ -40,7 +40,38 @@ timespec TimespecOf(int64_t ns) {
 
 double SecondsOf(Nanos duration) { return std::chrono::duration<double>(duration).count(); }
 
+struct stat StatWithIds(const mount::Attributes& attributes, uint32_t owner, uint32_t group) {
+  struct stat status = {};
+  status.st_ino = attributes.inode;
+  status.st_mode = TypeBitsOf(attributes.kind) | attributes.mode;
+  status.st_nlink = attributes.links;
+  status.st_uid = owner;
+  status.st_gid = group;
+  status.st_rdev = makedev(attributes.device_major, attributes.device_minor);
+  status.st_size = static_cast<off_t>(attributes.size);
+  status.st_blocks = static_cast<blkcnt_t>(attributes.blocks);
+  status.st_blksize = attributes.kind == mount::Kind::kFile ? Device::kMaxWriteBytes : 0;
+  status.st_atim = TimespecOf(attributes.atime_ns);
+  status.st_mtim = TimespecOf(attributes.mtime_ns);
+  status.st_ctim = TimespecOf(attributes.ctime_ns);
+  return status;
+}
+
+fuse_entry_param ParamWithStat(const mount::Entry& entry, const struct stat& status) {
+  return {.ino = entry.node,
+          .attr = status,
+          .attr_timeout = SecondsOf(entry.attributes.valid_for),
+          .entry_timeout = SecondsOf(entry.valid_for)};
+}
+
 }  // namespace
+
+std::optional<fuse_entry_param> CachedParamOf(const Services& services, const mount::Entry& entry) {
+  const auto owner = services.users.CachedIdOf(entry.attributes.owner, kNobody);
+  const auto group = services.groups.CachedIdOf(entry.attributes.group, kNobody);
+  if (!owner || !group) return std::nullopt;
+  return ParamWithStat(entry, StatWithIds(entry.attributes, *owner, *group));
+}
 
 Request::Request(fuse_req_t request, std::string_view operation)
     : request_(request), services_(ServicesOf(request)), operation_(operation), began_(services_.env.Now()) {
@@ -101,29 +132,14 @@ Task<Result<struct stat>> Request::StatOf(const mount::Attributes& attributes) {
   if (!owner) co_return Fail(owner.error());
   const auto group = co_await services_.groups.IdOf(attributes.group);
   if (!group) co_return Fail(group.error());
-  struct stat status = {};
-  status.st_ino = attributes.inode;
-  status.st_mode = TypeBitsOf(attributes.kind) | attributes.mode;
-  status.st_nlink = attributes.links;
-  status.st_uid = owner->value_or(kNobody);
-  status.st_gid = group->value_or(kNobody);
-  status.st_rdev = makedev(attributes.device_major, attributes.device_minor);
-  status.st_size = static_cast<off_t>(attributes.size);
-  status.st_blocks = static_cast<blkcnt_t>(attributes.blocks);
-  status.st_blksize = attributes.kind == mount::Kind::kFile ? Device::kMaxWriteBytes : 0;
-  status.st_atim = TimespecOf(attributes.atime_ns);
-  status.st_mtim = TimespecOf(attributes.mtime_ns);
-  status.st_ctim = TimespecOf(attributes.ctime_ns);
-  co_return status;
+  co_return StatWithIds(attributes, owner->value_or(kNobody), group->value_or(kNobody));
 }
 
 Task<Result<fuse_entry_param>> Request::ParamOf(const mount::Entry& entry) {
+  if (const auto param = CachedParamOf(services_, entry)) co_return *param;
   const auto status = co_await StatOf(entry.attributes);
   if (!status) co_return Fail(status.error());
-  co_return fuse_entry_param{.ino = entry.node,
-                             .attr = *status,
-                             .attr_timeout = SecondsOf(entry.attributes.valid_for),
-                             .entry_timeout = SecondsOf(entry.valid_for)};
+  co_return ParamWithStat(entry, *status);
 }
 
 Status Request::Reply(Status outcome) {

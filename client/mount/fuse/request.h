@@ -36,6 +36,9 @@ struct Services {
   std::map<std::vector<std::string>, std::shared_ptr<const mount::User>> recent_users = {};
 };
 
+// Nothing if the owner or the group must be looked up first.
+std::optional<fuse_entry_param> CachedParamOf(const Services& services, const mount::Entry& entry);
+
 class Request {
  public:
   static constexpr size_t kMaxRecentUsers = 1024;

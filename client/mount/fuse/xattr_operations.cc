@@ -28,6 +28,17 @@ Task<Status> GetXattr(Request* r, fuse_ino_t node, std::string name, size_t room
   co_return ReplySized(r, co_await r->mount().GetXattr(r->caller(), node, std::move(name)), room);
 }
 
+// ls -l asks for the ACL of each file. False: it has not replied.
+bool DenyAclAtOnce(fuse_req_t req, fuse_ino_t node) {
+  const Services& services = ServicesOf(req);
+  const Mono began = services.env.Now();
+  if (!services.mount.LacksAcl(node)) return false;
+  fuse_reply_err(req, ENODATA);
+  services.stats.AnsweredAtOnce("getacl", began, ENODATA);
+  services.device.ExpectRequest();
+  return true;
+}
+
 Task<Status> GetAcl(Request* r, fuse_ino_t node, bool defaults, size_t room) {
   auto acl = co_await r->mount().GetAcl(r->caller(), node);
   if (!acl) co_return Fail(std::move(acl).error());
@@ -79,6 +90,7 @@ void AddXattrOperations(fuse_lowlevel_ops* table) {
   table->getxattr = [](fuse_req_t req, fuse_ino_t node, const char* name, size_t room) {
     if (IsStoredXattr(name)) return StartOperation(req, "getxattr", Needs::kUser, GetXattr, node, name, room);
     if (IsAclXattr(name)) {
+      if (DenyAclAtOnce(req, node)) return;
       return StartOperation(req, "getacl", Needs::kUser, GetAcl, node, name == kDefaultAclName, room);
     }
     // The kernel asks for security.capability on each cached write. After EOPNOTSUPP, ls(1) stops asking for labels.

@@ -66,7 +66,7 @@ Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::strin
   auto answer =
       co_await fence_.Change<proto::CreateResponse>(caller, nullptr, proto::CREATE, std::move(request), &client);
   if (!answer) co_return Fail(std::move(answer).error());
-  const NodeTable::Use node(nodes_, names_.Added(parent, name, answer->status()));
+  const NodeTable::Use node(nodes_, names_.Added(parent, name, answer->status(), answer->revision()));
   if (attachment_.Holds(client) && node->session() == nullptr) {
     if (Status begun = sessions_.Begin(node.ref(), client, OpenedSession::Of(std::move(*answer))); !begun) {
       nodes_.Forget(node->id, 1);
@@ -123,6 +123,7 @@ Task<Result<Opened>> Files::Open(Caller caller, NodeId id, OpenFlags flags, std:
 Task<Result<Opened>> Files::OpenNode(Caller caller, NodeRef node, OpenFlags flags, bool looked_up,
                                      std::optional<FileAnswer> answer) {
   if (flags.write) PICKET_CO_TRY(fence_.CheckWritable(*node));
+  if (flags.write) PICKET_CO_TRY(fence_.CheckJob(caller));
   if (flags.truncate) PICKET_CO_TRY(fence_.MayChange(caller, *node));
   const NodeTable::Use use(nodes_, node);
   co_await names_.AwaitRemovals(node);
@@ -152,6 +153,7 @@ Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags
     }
   }
   if (!revision) co_return Fail(revision.error());
+  if (flags.read && flags.write) PICKET_CO_TRY(co_await writes_.CheckMayMap(caller, node));
   const bool keep_cache = node->PagesAreCurrent() || PICKET_MUTANT(mount_open_revalidates);
   if (flags.truncate) PICKET_CO_TRY(co_await writes_.Empty(caller, node));
   if (flags.truncate) node->kernel_length = 0;

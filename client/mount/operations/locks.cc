@@ -12,6 +12,7 @@ namespace {
 proto::LockRangeRequest LockRequest(const Node& node, const FileLock& lock, bool flock) {
   proto::LockRangeRequest request;
   request.set_inode(node.key.first);
+  request.set_knows_guards(true);
   proto::RangeLock& range = *request.mutable_lock();
   range.set_type(lock.type == FileLock::Type::kShared      ? proto::RangeLock::SHARED
                  : lock.type == FileLock::Type::kExclusive ? proto::RangeLock::EXCLUSIVE
@@ -59,13 +60,27 @@ Task<Status> Locks::Set(Caller caller, HandleRef handle, FileLock lock, bool flo
     co_return fence_.HasLostLock(handle->id) ? fence_.Check(node) : Status();
   }
   caller.user = handle->user;
+  if (HoldsAnyOf(*node, lock, flock) && node->active->locks.at({lock.owner, flock}).guard) {
+    if (lock.type == FileLock::Type::kExclusive) co_return co_await fence_.Confirm(node);
+    PICKET_CO_TRY(co_await Unlock(node, lock, flock));
+  }
   // It may replace an exclusive lock.
   if (lock.type == FileLock::Type::kShared && HoldsAnyOf(*node, lock, flock)) {
     PICKET_CO_TRY(co_await writes_.Commit(node, /*close=*/true));
   }
+  co_return co_await Take(std::move(caller), handle, lock, flock, wait);
+}
+
+Task<Status> Locks::Take(Caller caller, HandleRef handle, FileLock lock, bool flock, bool wait) {
+  const NodeRef& node = handle->node.ref();
   for (Nanos delay = kFirstPoll;; delay = std::min(2 * delay, kLongestPoll)) {
     auto answer = co_await Try(caller, handle, lock, flock, wait);
     if (!answer) co_return FailOfNode(std::move(answer).error());
+    if (!answer->guard_lock().empty()) {
+      const auto taken = co_await TakeGuard(caller, handle, lock, answer->guard_lock(), wait);
+      if (!taken) co_return FailOfNode(taken.error());
+      if (!*taken) continue;
+    }
     if (!answer->has_conflict()) co_return fence_.Check(node);
     // As in Linux, a conversion gives the old lock up first. Otherwise two that convert would wait for each other.
     if (flock) PICKET_CO_TRY(co_await Unlock(node, lock, flock));
@@ -75,11 +90,50 @@ Task<Status> Locks::Set(Caller caller, HandleRef handle, FileLock lock, bool flo
   }
 }
 
+Task<Result<bool>> Locks::TakeGuard(Caller caller, HandleRef handle, FileLock lock, std::string path, bool wait) {
+  const NodeRef& node = handle->node.ref();
+  PICKET_CO_TRY(co_await Unlock(node, lock, /*flock=*/true));
+  PICKET_CO_TRY(co_await writes_.Commit(node, /*close=*/true));
+  const auto guard = co_await guards_.Acquire(caller, handle, std::move(path), wait);
+  if (!guard) co_return Fail(guard.error());
+  const auto turn = co_await node->active->lock_turn.Lock();
+  if (!*guard || !attachment_.Holds((*guard)->client)) co_return false;
+  NoteHeld(caller, *handle, lock, /*flock=*/true).guard = *guard;
+  nodes_.cache_period().NoteOwnChange();
+  // The last holder may have used any interface.
+  if (!PICKET_MUTANT(mount_guard_catches_up)) co_await CatchUp(caller, env_.Now());
+  if (!CheckWanted(caller) || handle->released) {
+    std::ignore = co_await UnlockInTurn(node, lock, /*flock=*/true);
+    co_return Interrupted();
+  }
+  if (attachment_.Holds((*guard)->client)) guards_.Grant(caller, *handle, *guard);
+  co_return true;
+}
+
+HeldLocks& Locks::NoteHeld(const Caller& caller, const Handle& handle, const FileLock& lock, bool flock) {
+  const NodeRef& node = handle.node.ref();
+  if (node->active->locks.empty()) ++counters_.locked_files;
+  HeldLocks& held = node->active->locks[{lock.owner, flock}];
+  held.ranges.Add(lock.first, lock.last + 1);
+  held.unwanted.Remove(lock.first, lock.last + 1);
+  if (std::exchange(held.handle, handle.id) != handle.id) {
+    held.processes = {fence_.ProcessOf(caller.pid)};
+    if (handle.pid != caller.pid) held.processes.push_back(fence_.ProcessOf(handle.pid));
+  }
+  held.user = handle.user;
+  held.releasing = handle.released;
+  return held;
+}
+
 Task<> Locks::Revalidate(Caller caller, NodeRef node, proto::LockRangeResponse granted, Mono asked) {
   const Mono released = env_.Now() - std::chrono::milliseconds(granted.released_elsewhere_ms());
   nodes_.Update(*node, std::move(*granted.mutable_status()), asked);
   co_await revalidation_.Revalidate(caller.user, node, granted.revision());
   if (!granted.has_released_elsewhere_ms() || PICKET_MUTANT(mount_lock_catches_up)) co_return;
+  co_await CatchUp(std::move(caller), released);
+}
+
+Task<> Locks::CatchUp(Caller caller, Mono released) {
   co_await nodes_.cache_period().Outlast(released);
   while (true) {
     const Status current = co_await reports_.CatchUp(released);
@@ -99,19 +153,10 @@ Task<Result<proto::LockRangeResponse>> Locks::Try(Caller caller, HandleRef handl
     Client client;
     const Mono asked = env_.Now();
     auto answer = co_await fence_.Change<proto::LockRangeResponse>(caller, node, proto::LOCK_RANGE, request, &client);
-    if (!answer || answer->has_conflict()) co_return answer;
+    if (!answer || answer->has_conflict() || !answer->guard_lock().empty()) co_return answer;
     if (!attachment_.Holds(client)) continue;
     const bool held_before = HoldsAnyOf(*node, lock, flock);
-    if (node->active->locks.empty()) ++counters_.locked_files;
-    HeldLocks& held = node->active->locks[{lock.owner, flock}];
-    held.ranges.Add(lock.first, lock.last + 1);
-    held.unwanted.Remove(lock.first, lock.last + 1);
-    if (std::exchange(held.handle, handle->id) != handle->id) {
-      held.processes = {fence_.ProcessOf(caller.pid)};
-      if (handle->pid != caller.pid) held.processes.push_back(fence_.ProcessOf(handle->pid));
-    }
-    held.user = handle->user;
-    held.releasing = handle->released;
+    NoteHeld(caller, *handle, lock, flock).guard.reset();
     if (!PICKET_MUTANT(mount_lock_revalidates)) co_await Revalidate(caller, node, *answer, asked);
     if (CheckWanted(caller)) co_return answer;
     if (!held_before) (void)co_await UnlockInTurn(node, lock, flock);
@@ -129,17 +174,25 @@ Task<Status> Locks::Unlock(NodeRef node, FileLock lock, bool flock) {
   co_return committed ? unlocked : committed;
 }
 
+Task<Status> Locks::SendUnlock(NodeRef node, FileLock lock, bool flock) {
+  const HeldLocks& held = node->active->locks.at({lock.owner, flock});
+  if (held.guard) co_return co_await guards_.Release(held.handle, held.guard);
+  lock.type = FileLock::Type::kUnlock;
+  PICKET_CO_TRY(co_await fence_.Change<proto::LockRangeResponse>({.user = held.user}, nullptr, proto::LOCK_RANGE,
+                                                                 LockRequest(*node, lock, flock)));
+  co_return Status();
+}
+
 Task<Status> Locks::UnlockInTurn(NodeRef node, FileLock lock, bool flock) {
   auto& locks = node->active->locks;
   auto held = locks.find({lock.owner, flock});
   if (held == locks.end()) co_return fence_.Check(node);
-  lock.type = FileLock::Type::kUnlock;
-  const auto unlocked = co_await fence_.Change<proto::LockRangeResponse>(
-      {.user = held->second.user}, nullptr, proto::LOCK_RANGE, LockRequest(*node, lock, flock));
+  const Status unlocked = co_await SendUnlock(node, lock, flock);
   held = locks.find({lock.owner, flock});
   if (held == locks.end()) co_return fence_.Check(node);
+  const bool lost = !unlocked && held->second.guard && IsFenced(unlocked.error().code);
   // The locks of a deleted file have gone with it.
-  const bool done = unlocked || unlocked.error().code == Code::kNotFound;
+  const bool done = unlocked || lost || unlocked.error().code == Code::kNotFound;
   if (!done && (!MayPass(unlocked.error()) || PICKET_MUTANT(mount_cleanup_retried))) co_return Fail(unlocked.error());
   held->second.ranges.Remove(lock.first, lock.last + 1);
   if (!done) {
@@ -152,7 +205,7 @@ Task<Status> Locks::UnlockInTurn(NodeRef node, FileLock lock, bool flock) {
   if (held->second.ranges.empty() && held->second.unwanted.empty()) locks.erase(held);
   if (locks.empty()) --counters_.locked_files;
   released_.NotifyAll();
-  co_return Status();
+  co_return lost ? unlocked : Status();
 }
 
 Task<> Locks::RetryUnlocks(NodeTable::Use node) {
@@ -177,6 +230,7 @@ Task<Status> Locks::ReleaseOwner(NodeRef node, uint64_t owner) {
 
 Task<> Locks::ReleaseHandle(HandleRef handle) {
   const NodeRef& node = handle->node.ref();
+  guards_.HandleReleased(handle->id);
   // A request for a lock may be in flight.
   if (node->active->lock_turn.waiting() > 0) co_await node->active->lock_turn.Lock();
   std::vector<LockOwner> owners;

@@ -4,6 +4,7 @@
 // commits the file first (I357). Files in snapshots never change, so every lock on them is granted.
 #pragma once
 
+#include "client/mount/operations/guard_flocks.h"
 #include "client/mount/operations/open_file_reports.h"
 #include "client/mount/operations/writes.h"
 #include "proto/attachments.pb.h"
@@ -13,7 +14,7 @@ namespace picket::mount {
 class Locks {
  public:
   Locks(Env& env, Counters& counters, Attachment& attachment, NodeTable& nodes, Fence& fence,
-        Revalidation& revalidation, Writes& writes, OpenFileReports& reports)
+        Revalidation& revalidation, Writes& writes, OpenFileReports& reports, GuardFlocks& guards)
       : env_(env),
         counters_(counters),
         attachment_(attachment),
@@ -21,7 +22,8 @@ class Locks {
         fence_(fence),
         revalidation_(revalidation),
         writes_(writes),
-        reports_(reports) {}
+        reports_(reports),
+        guards_(guards) {}
 
   Task<Result<FileLock>> Test(HandleRef handle, FileLock lock);
   Task<Status> Set(Caller caller, HandleRef handle, FileLock lock, bool flock, bool wait);
@@ -35,12 +37,18 @@ class Locks {
   static constexpr Nanos kLongestPoll = 100ms;
   static constexpr Nanos kUnlockRetryDelay = 1s;
 
-  // One request. Its answer has a conflict, or the lock is held.
+  Task<Status> Take(Caller caller, HandleRef handle, FileLock lock, bool flock, bool wait);
+  // One request. Its answer has a conflict or names a guard's lock, or the lock is held.
   Task<Result<proto::LockRangeResponse>> Try(Caller caller, HandleRef handle, FileLock lock, bool flock, bool wait);
+  // False: ask the master again what kind of lock the file has.
+  Task<Result<bool>> TakeGuard(Caller caller, HandleRef handle, FileLock lock, std::string path, bool wait);
+  HeldLocks& NoteHeld(const Caller& caller, const Handle& handle, const FileLock& lock, bool flock);
   // Returns when no cache of this mount hides what the lock's earlier holders have changed.
   Task<> Revalidate(Caller caller, NodeRef node, proto::LockRangeResponse granted, Mono asked);
+  Task<> CatchUp(Caller caller, Mono released);
   Task<Status> Unlock(NodeRef node, FileLock lock, bool flock);
   Task<Status> UnlockInTurn(NodeRef node, FileLock lock, bool flock);
+  Task<Status> SendUnlock(NodeRef node, FileLock lock, bool flock);
   // Runs until the master has released all HeldLocks::unwanted of the node, or the attachment has ended.
   Task<> RetryUnlocks(NodeTable::Use node);
 
@@ -52,6 +60,7 @@ class Locks {
   Revalidation& revalidation_;
   Writes& writes_;
   OpenFileReports& reports_;
+  GuardFlocks& guards_;
   Signal released_{env_};  // by any owner on this mount
 };
 

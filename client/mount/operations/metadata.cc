@@ -97,7 +97,7 @@ Task<Status> Metadata::CheckMaySetTimes(UserRef user, NodeRef node) {
 Task<Status> Metadata::SetSize(Caller caller, NodeRef node, AttributeChange* change) {
   if (node->is_directory()) co_return Refuse(std::errc::is_a_directory, "a directory has no size to set");
   if (const auto handle = handles_.Get(change->handle); handle && (*handle)->flags.write) {
-    caller.user = (*handle)->user;
+    (*handle)->Authorize(&caller);
   } else {
     // By inode, the master lets an owner truncate whatever the mode says.
     PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, node));
@@ -115,7 +115,8 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   const int64_t now = env_.WallNanos();
   if (change.atime_now) change.atime_ns = now;
   if (change.mtime_now) change.mtime_ns = now;
-  if (JoinsClose(*node, attachment_.NameOf(caller.user), change, env_.Now())) {
+  if (JoinsClose(*node, attachment_.NameOf(caller.user), change, env_.Now()) &&
+      Carries(node->session()->client, caller.locks)) {
     if (change.mtime_ns) node->session()->SetTime(*change.mtime_ns);
     co_return Status();
   }

@@ -113,8 +113,9 @@ void Names::Changed(Node& parent) {
   nodes_.Expire(parent);
 }
 
-NodeRef Names::Added(const NodeRef& parent, const std::string& name, proto::FileStatus status) {
+NodeRef Names::Added(const NodeRef& parent, const std::string& name, proto::FileStatus status, uint64_t revision) {
   Changed(*parent);
+  cache_.NoteAdded(*parent, name, revision);
   return nodes_.Enter(parent, name, std::move(status), env_.Now());
 }
 
@@ -134,16 +135,18 @@ Task<Result<Entry>> Names::Mknod(Caller caller, NodeId parent_id, std::string na
   }
   auto answer = co_await fence_.Change<proto::NewNameResponse>(caller, nullptr, proto::MAKE_NODE, std::move(request));
   if (!answer) co_return Fail(std::move(answer).error());
-  co_return nodes_.EntryOf(**parent, *Added(*parent, name, std::move(*answer->mutable_status())));
+  co_return nodes_.EntryOf(**parent, *Added(*parent, name, std::move(*answer->mutable_status()), answer->revision()));
 }
 
 Task<Result<Entry>> Names::Mkdir(Caller caller, NodeId parent_id, std::string name, NewNode made) {
   const auto parent = ParentToChange(caller, parent_id, name);
   if (!parent) co_return Fail(parent.error());
+  const uint64_t position = cache_.position();
   auto answer = co_await fence_.Change<proto::MkdirResponse>(
       caller, nullptr, proto::MKDIR, NewRequest<proto::MkdirRequest>(caller, **parent, name, made));
   if (!answer) co_return Fail(std::move(answer).error());
-  co_return nodes_.EntryOf(**parent, *Added(*parent, name, std::move(*answer->mutable_status())));
+  cache_.NoteMade(caller.user, *answer, position);
+  co_return nodes_.EntryOf(**parent, *Added(*parent, name, std::move(*answer->mutable_status()), answer->revision()));
 }
 
 Task<> Names::KeepFromPruning(Caller caller, NodeRef parent, std::string name) {
@@ -152,6 +155,7 @@ Task<> Names::KeepFromPruning(Caller caller, NodeRef parent, std::string name) {
   auto request = NewRequest<proto::MkdirRequest>(caller, *parent, name, {});
   request.set_parents(true);
   request.mutable_conditions()->set_if_revision(node->status.create_revision());
+  caller = holders_.WithLocks(std::move(caller));
   // A master that takes no changes must not keep anybody out of a directory.
   const auto kept = co_await fence_.Change<proto::MkdirResponse>(caller, nullptr, proto::MKDIR, std::move(request));
   node->kept_from_pruning = kept.has_value();
@@ -168,21 +172,30 @@ Task<Result<Entry>> Names::Link(Caller caller, NodeId node_id, NodeId parent_id,
   request.set_path((*parent)->PathOf(name));
   auto answer = co_await fence_.Change<proto::NewNameResponse>(caller, *node, proto::LINK, std::move(request));
   if (!answer) co_return Fail(std::move(answer).error());
-  co_return nodes_.EntryOf(**parent, *Added(*parent, name, std::move(*answer->mutable_status())));
+  co_return nodes_.EntryOf(**parent, *Added(*parent, name, std::move(*answer->mutable_status()), answer->revision()));
 }
 
-Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, proto::FileType type) {
+Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, proto::FileType type,
+                           uint64_t only_inode) {
   const auto parent = ParentToChange(caller, parent_id, name);
   if (!parent) co_return Fail(parent.error());
   const Removal removal(*this, nodes_.Child(**parent, name));
   proto::DeleteRequest request;
   request.set_path((*parent)->PathOf(name));
   request.set_only_type(type);
+  if (!PICKET_MUTANT(mount_unlink_checks)) request.set_only_inode(only_inode);
+  request.set_ignore_upload_prefixes(type == proto::DIRECTORY);
   request.set_skip_trash(!options_.trash || type == proto::DIRECTORY);
   request.set_user(attachment_.NameOf(caller.user));
   request.set_keep(removal.keeps());
   Client client;
   const auto answer = co_await fence_.Change<proto::DeleteResponse>(caller, nullptr, proto::DELETE, request, &client);
+  if (!answer && only_inode != 0 && RefusalOf(answer.error()) == 0) {
+    const Code code = answer.error().code;
+    if (code == Code::kConflict || code == Code::kNotFound)
+      co_return Fail(Error(Code::kStaleGeneration, "the name no longer leads to the listed file")
+                         .WithDetail(ErrorDetail::kNameMoved));
+  }
   if (!answer) co_return Fail(answer.error());
   Changed(**parent);
   nodes_.DropName(**parent, name);
@@ -252,6 +265,10 @@ Task<> Names::ReleaseIfUnused(NodeRef node) {
 }
 
 Task<> Names::ReleaseKept(Client client, uint64_t inode) {
+  // The locks under which it was deleted may have ended.
+  CallContext call = client->call();
+  call.sequencers.clear();
+  client = std::make_shared<FileSystem>(client->As(std::move(call)));
   proto::ReleaseKeptRequest request;
   request.add_inodes(inode);
   auto released = co_await client->Change<proto::ReleaseResponse>(proto::RELEASE_KEPT, request);

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "client/mount/state/lock_holders.h"
 #include "client/mount/state/revalidation.h"
 #include "proto/links.pb.h"
 
@@ -14,14 +15,15 @@ Status CheckEntryName(const std::string& name);
 class Names {
  public:
   Names(Env& env, const Options& options, Attachment& attachment, NodeTable& nodes, Fence& fence, MetadataCache& cache,
-        Revalidation& revalidation)
+        Revalidation& revalidation, const LockHolders& holders)
       : env_(env),
         options_(options),
         attachment_(attachment),
         nodes_(nodes),
         fence_(fence),
         cache_(cache),
-        revalidation_(revalidation) {}
+        revalidation_(revalidation),
+        holders_(holders) {}
 
   // Asks the master, which also confirms the route to the parent.
   Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name, proto::Route route = {});
@@ -32,7 +34,8 @@ class Names {
   // If that name is a directory which S3 would remove with its last object, asks the master to keep it.
   Task<> KeepFromPruning(Caller caller, NodeRef parent, std::string name);
   Task<Result<Entry>> Link(Caller caller, NodeId node, NodeId parent, std::string name);
-  Task<Status> Remove(Caller caller, NodeId parent, std::string name, proto::FileType type);
+  // With `only_inode`, ESTALE if the name leads to another one.
+  Task<Status> Remove(Caller caller, NodeId parent, std::string name, proto::FileType type, uint64_t only_inode = 0);
   Task<Status> Rename(Caller caller, NodeId parent, std::string name, NodeId new_parent, std::string new_name,
                       bool no_replace);
 
@@ -51,7 +54,7 @@ class Names {
     return request;
   }
   // Enters what the master has just created.
-  NodeRef Added(const NodeRef& parent, const std::string& name, proto::FileStatus status);
+  NodeRef Added(const NodeRef& parent, const std::string& name, proto::FileStatus status, uint64_t revision);
 
   // Returns when no call is removing a name of the node. One that began before an open does not keep the file.
   Task<> AwaitRemovals(NodeRef node);
@@ -72,6 +75,7 @@ class Names {
   Fence& fence_;
   MetadataCache& cache_;
   Revalidation& revalidation_;
+  const LockHolders& holders_;
   Signal removal_ended_{env_};
 };
 

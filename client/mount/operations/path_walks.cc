@@ -70,6 +70,17 @@ void PathWalks::NoteStale(uint32_t pid) {
 
 // ---- lookups ---------------------------------------------------------------------------------------
 
+std::optional<Entry> PathWalks::LookupAtOnce(uint32_t pid, NodeId parent_id, const std::string& name) {
+  const NodeRef parent = nodes_.Get(parent_id).value_or(nullptr);
+  const NodeRef node = parent ? nodes_.RecentChild(*parent, name) : nullptr;
+  if (!node || !options_.intent_of || options_.intent_of(pid).intent != Intent::kProbe) return std::nullopt;
+  if (const auto walk = walks_.find(pid); walk != walks_.end()) {
+    if (walk->second.refused || env_.Now() < walk->second.uncached_until) return std::nullopt;
+    walks_.erase(walk);
+  }
+  return nodes_.Revisit(*node);
+}
+
 Task<Result<Entry>> PathWalks::Lookup(Caller caller, NodeId parent_id, std::string name) {
   const auto parent = nodes_.Get(parent_id);
   if (!parent) co_return Fail(parent.error());
@@ -79,6 +90,7 @@ Task<Result<Entry>> PathWalks::Lookup(Caller caller, NodeId parent_id, std::stri
   if (call.intent != Intent::kNotYetKnown && walk.call.intent != Intent::kNotYetKnown && call != walk.call) walk = {};
   if (std::exchange(walk.call, call) != call) walk.began = env_.Now();
   walk.file.reset();
+  walk.listed_inode = 0;
 
   // After any error for a name that it knows, the kernel asks once more in the same directory.
   Node::Name step{parent_id, name};
@@ -111,6 +123,7 @@ Task<Result<Entry>> PathWalks::Step(Caller caller, NodeRef parent, std::string n
   if (cached && OnlyExamines(intent)) {
     if (auto entry = co_await Probe(caller, parent, name, intent)) co_return std::move(*entry);
   } else if (cached && walk->route.path().size() < kMaxRouteBytes) {
+    if (auto entry = AnswerChange(caller, *parent, name, walk)) co_return std::move(*entry);
     if (auto entry = co_await LocateFile(caller, parent, name, walk)) co_return std::move(*entry);
     if (auto entry = co_await PassDirectory(caller, parent, name, walk)) co_return std::move(*entry);
   }
@@ -170,11 +183,37 @@ Task<std::optional<Entry>> PathWalks::LocateFile(Caller caller, NodeRef parent, 
   co_return std::move(*entry);
 }
 
+// Saves the request that rm -r, tar and cp -r would otherwise need before each change.
+std::optional<Result<Entry>> PathWalks::AnswerChange(const Caller& caller, const Node& parent, const std::string& name,
+                                                     Walk* walk) {
+  if (walk->call.intent != Intent::kOther) return std::nullopt;
+  const NodeRef node = nodes_.Child(parent, name);
+  if (!node) {
+    const bool polled = !walk->route.path().empty();
+    if (!polled || !CheckEntryName(name) || !cache_.ProvesMissing(caller.user, parent, name, walk->began))
+      return std::nullopt;
+    walk->route.Clear();
+    return Result<Entry>(Fail(Code::kNotFound, "the name does not exist"));
+  }
+  const bool traverses =
+      walk->end != parent.id && parent.listed_by == caller.pid && env_.Now() - parent.listed < kTraversedWithin;
+  // Under a sticky bit the kernel judges by the file's owner.
+  const bool plain = !node->is_directory() && !node->status.has_special() && (parent.status.mode() & 01000) == 0;
+  if (!walk->call.unlinks_entry || !traverses || !plain) return std::nullopt;
+  walk->listed_inode = node->key.first;
+  return nodes_.Revisit(*node);
+}
+
 // ---- the ends of walks -----------------------------------------------------------------------------
 
 Task<Result<Opened>> PathWalks::Open(Caller caller, NodeId node, OpenFlags flags) {
   const Walk walk = Take(caller.pid);
   return files_.Open(std::move(caller), node, flags, walk.end == node ? walk.file : std::nullopt);
+}
+
+Task<Status> PathWalks::Unlink(Caller caller, NodeId parent, std::string name) {
+  const uint64_t listed = Take(caller.pid).listed_inode;
+  return names_.Remove(std::move(caller), parent, std::move(name), proto::REGULAR, listed);
 }
 
 Task<Status> PathWalks::ArriveAt(Caller caller, NodeId node) {

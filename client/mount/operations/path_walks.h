@@ -28,10 +28,13 @@ class PathWalks {
         files_(files),
         directories_(directories) {}
 
+  // Nothing unless the call only examines the path and the name is recent.
+  std::optional<Entry> LookupAtOnce(uint32_t pid, NodeId parent, const std::string& name);
   // These fail with ESTALE if the route no longer holds, which makes the kernel walk the path again.
   Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name);
   Task<Result<Opened>> Open(Caller caller, NodeId node, OpenFlags flags);
   Task<Result<HandleId>> OpenDirectory(Caller caller, NodeId node);
+  Task<Status> Unlink(Caller caller, NodeId parent, std::string name);
   // Ends the walk before a change of the node's own attributes.
   Task<Status> ArriveAt(Caller caller, NodeId node);
 
@@ -55,6 +58,7 @@ class PathWalks {
     std::optional<FileAnswer> file;     // about `end`
     std::optional<Node::Name> refused;  // the lookup that found the route broken
     Mono uncached_until;
+    uint64_t listed_inode = 0;  // of `end`, if only a listing has shown it
   };
   // A directory that a traversal has opened by cached names.
   struct Unconfirmed {
@@ -73,6 +77,8 @@ class PathWalks {
   Task<std::optional<Result<Entry>>> Probe(Caller caller, NodeRef parent, std::string name, Intent intent);
   Task<std::optional<Entry>> PassDirectory(Caller caller, NodeRef parent, std::string name, Walk* walk);
   Task<std::optional<Entry>> LocateFile(Caller caller, NodeRef parent, std::string name, Walk* walk);
+  std::optional<Result<Entry>> AnswerChange(const Caller& caller, const Node& parent, const std::string& name,
+                                            Walk* walk);
 
   bool ContinuesTraversal(const Caller& caller, const Node& directory) const;
   bool IsWorkingDirectory(const Unconfirmed& opened) const;

@@ -4,6 +4,7 @@
 
 #include "client/mount/state/interruptible.h"
 #include "common/base/mutation.h"
+#include "proto/attachments.pb.h"
 
 namespace picket::mount {
 
@@ -80,6 +81,18 @@ Status Sessions::Begin(const NodeRef& node, Client client, OpenedSession opened)
   node->active->session = std::move(session);
   ++counters_.write_sessions;
   return {};
+}
+
+Task<bool> Sessions::IsEmptyGuardLock(Caller caller, NodeRef node) {
+  if (node->length() > 0 || node->session() != nullptr) co_return false;
+  proto::LockRangeRequest request;
+  request.set_inode(node->key.first);
+  request.set_knows_guards(true);
+  request.mutable_lock()->set_flock(true);
+  request.mutable_lock()->set_type(proto::RangeLock::EXCLUSIVE);
+  const auto tested = co_await fence_.Change<proto::LockRangeResponse>(caller, node, proto::TEST_LOCK, request);
+  if (!tested) co_return false;
+  co_return !tested->guard_lock().empty() && tested->status().length() == 0;
 }
 
 Task<Status> Sessions::Truncate(Caller caller, NodeRef node, uint64_t length) {

@@ -23,6 +23,8 @@ class Sessions {
   // `for_pages`: for the write-back of a mapping; see CheckPages.
   Task<Status> Open(Caller caller, NodeRef node, bool for_pages);
   Task<Status> Truncate(Caller caller, NodeRef node, uint64_t length);
+  // A shell truncates such a file before it calls flock(2), which must neither wait for the lock nor disturb it.
+  Task<bool> IsEmptyGuardLock(Caller caller, NodeRef node);
   // Adopts the session that the master has opened. The node must be in use.
   Status Begin(const NodeRef& node, Client client, OpenedSession opened);
   // A dirty page is written whole. If it was read before another client wrote the file, the node is fenced (I356).

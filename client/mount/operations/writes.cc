@@ -13,6 +13,14 @@ Status CheckFileEnd(uint64_t offset, uint64_t size) {
   return Refuse(std::errc::file_too_large, "a file cannot be longer than 2^60 bytes");
 }
 
+// The kernel writes a dirty page back through any handle that has a mapping, whoever has dirtied it (I712).
+void KeepCommonLocks(const Node& node, CarriedLocks* locks) {
+  if (locks->empty() || PICKET_MUTANT(mount_page_locks)) return;
+  for (const auto& handle : node.active->mappable) {
+    std::erase_if(*locks, [&handle](const auto& lock) { return std::ranges::count(handle.second, lock) == 0; });
+  }
+}
+
 // REQUIRES: all that the writer was given is synced.
 Task<> PublishSynced(std::shared_ptr<Session> session, bool urgent) {
   const RandomWriter& writer = *session->writer;
@@ -27,15 +35,34 @@ Task<> PublishSynced(std::shared_ptr<Session> session, bool urgent) {
 
 // ---- into the buffer -------------------------------------------------------------------------------
 
+Task<Status> Writes::OpenInTurn(Caller caller, NodeRef node, bool for_pages) {
+  if (const Session* session = node->session()) {
+    if (Carries(session->client, caller.locks)) co_return Status();
+    PICKET_CO_TRY(co_await CommitInTurn(node, /*close=*/true));
+  }
+  co_return co_await sessions_.Open(std::move(caller), node, for_pages);
+}
+
+Task<Status> Writes::CheckMayMap(Caller caller, NodeRef node) {
+  const auto lacks = [&caller](const auto& lock) {
+    return !lock->released && std::ranges::count(caller.locks, lock) == 0;
+  };
+  const auto has_more = [&lacks](const auto& handle) { return std::ranges::any_of(handle.second, lacks); };
+  if (node->written_elsewhere() || std::ranges::none_of(node->active->mappable, has_more)) co_return Status();
+  PICKET_CO_TRY(co_await Admit(caller, node, /*for_pages=*/false));
+  CloseIfIdle(node);
+  co_return Status();
+}
+
 Task<Status> Writes::Admit(Caller caller, NodeRef node, bool for_pages) {
   while (true) {
     PICKET_CO_TRY(co_await fence_.Confirm(node));
     PICKET_CO_TRY(fence_.CheckProcess(caller));
     PICKET_CO_TRY(CheckWanted(caller));
     const Session* session = node->session();
-    if (session == nullptr || session->committing) {
+    if (session == nullptr || session->committing || !Carries(session->client, caller.locks)) {
       const auto turn = co_await node->active->session_turn.Lock();
-      if (node->session() == nullptr) PICKET_CO_TRY(co_await sessions_.Open(caller, node, for_pages));
+      PICKET_CO_TRY(co_await OpenInTurn(caller, node, for_pages));
       continue;
     }
     if (counters_.buffered_bytes >= options_.max_buffered_bytes && !PICKET_MUTANT(mount_buffer_bound)) {
@@ -57,7 +84,8 @@ Task<Status> Writes::Write(Caller caller, HandleRef handle, uint64_t offset, Buf
   const uint64_t size = bytes.size();
   PICKET_CO_TRY(CheckFileEnd(offset, size));
   if (size == 0) co_return fence_.Check(node);
-  caller.user = handle->user;
+  handle->Authorize(&caller);
+  if (flags.from_cache) KeepCommonLocks(*node, &caller.locks);
   if (flags.from_cache) caller.pid = handle->pid;
   if (flags.from_cache) node->may_have_pages = true;
   const uint64_t losses = flags.from_cache ? node->losses : handle->told_by_write;
@@ -377,10 +405,11 @@ Task<Status> Writes::Truncate(Caller caller, NodeRef node, uint64_t length, bool
   PICKET_CO_TRY(fence_.Check(node));
   if (only_grow) {
     // The session keeps other clients from making the file longer in the meantime.
-    if (node->session() == nullptr) PICKET_CO_TRY(co_await sessions_.Open(caller, node, false));
+    PICKET_CO_TRY(co_await OpenInTurn(caller, node, false));
     CloseIfIdle(node);
     if (node->length() >= length) co_return Status();
   }
+  if (length == 0 && co_await sessions_.IsEmptyGuardLock(caller, node)) co_return Status();
   if (node->session() != nullptr && node->length() == length) co_return Status();
   co_return co_await TruncateInTurn(std::move(caller), node, length);
 }
@@ -389,7 +418,8 @@ Task<Status> Writes::Empty(Caller caller, NodeRef node) {
   PICKET_CO_TRY(co_await fence_.Confirm(node));
   const auto turn = co_await node->active->session_turn.Lock();
   PICKET_CO_TRY(fence_.Check(node));
-  if (node->length() == 0 && node->session() == nullptr) PICKET_CO_TRY(co_await sessions_.Open(caller, node, false));
+  if (co_await sessions_.IsEmptyGuardLock(caller, node)) co_return Status();
+  if (node->length() == 0) PICKET_CO_TRY(co_await OpenInTurn(caller, node, false));
   if (node->length() > 0) co_return co_await TruncateInTurn(std::move(caller), node, 0);
   node->session()->SetTime(env_.WallNanos());
   CloseIfIdle(node);

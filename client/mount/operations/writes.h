@@ -36,6 +36,9 @@ class Writes {
   Task<Status> PunchHole(Caller caller, HandleRef handle, uint64_t begin, uint64_t end);
   // O_TRUNC: also sets the modification time of a file that is empty already.
   Task<Status> Empty(Caller caller, NodeRef node);
+  // Before an open for reading and writing. A handle without the locks of the others would make the write-back of
+  // their mappings fail in a guarded tree, so the master is asked at once whether the caller may write.
+  Task<Status> CheckMayMap(Caller caller, NodeRef node);
   // Closes the node's new session soon, unless it is written to.
   void CloseIfIdle(const NodeRef& node);
   // Makes what the writer has been given readable. REQUIRES: the node's session_turn.
@@ -61,6 +64,8 @@ class Writes {
   Task<> CloseIdle(NodeTable::Use node);
 
   // These require the node's session_turn.
+  // Gives the node a session under exactly the caller's locks (I712).
+  Task<Status> OpenInTurn(Caller caller, NodeRef node, bool for_pages);
   Task<Status> HandOver(NodeRef node, std::shared_ptr<Session> session);
   Task<Status> TendInTurn(NodeRef node, std::shared_ptr<Session> session);
   Task<> FollowOthersTime(NodeRef node, std::shared_ptr<Session> session);

@@ -10,7 +10,7 @@ Task<Status> Writes::PunchHole(Caller caller, HandleRef handle, uint64_t begin, 
   constexpr uint64_t kChunksPerPage = 256;
   if (!handle->flags.write) co_return Refuse(std::errc::bad_file_descriptor, "the file is not open for writing");
   const NodeRef node = handle->node.ref();
-  caller.user = handle->user;
+  handle->Authorize(&caller);
   // The master knows no chunks for buffered writes.
   PICKET_CO_TRY(co_await Commit(node, /*close=*/false));
   PICKET_CO_TRY(co_await Admit(caller, node, /*for_pages=*/false));

@@ -1,11 +1,26 @@
 #include "client/mount/state/attachment.h"
 
 #include <algorithm>
+#include <ranges>
 
+#include "common/base/mutation.h"
+#include "common/base/printable.h"
 #include "common/obs/log.h"
 #include "proto/attachments.pb.h"
 
 namespace picket::mount {
+namespace {
+
+auto SequencersOf(const CarriedLocks& locks) {
+  return locks | std::views::filter([](const auto& lock) { return !lock->released; }) |
+         std::views::transform(&CarriedLock::sequencer);
+}
+
+}  // namespace
+
+bool Carries(const Client& client, const CarriedLocks& locks) {
+  return std::ranges::equal(client->call().sequencers, SequencersOf(locks)) || PICKET_MUTANT(mount_session_locks);
+}
 
 Attachment::Attachment(const FileSystem& fs, const Options& options, std::function<void(const Error&)> on_loss)
     : fs_(fs), options_(options), on_loss_(std::move(on_loss)) {}
@@ -21,7 +36,22 @@ Task<Status> Attachment::Connect() {
                          fmt::format("the master at {} does not support mounts", fs_.master().endpoint().ToString()))
                        .WithNextStep("upgrade the master to release 0.3.0 or later"));
   }
+  for (const std::string& sequencer : options_.sequencers) PICKET_CO_TRY(co_await CheckHeld(sequencer));
   co_return Status();
+}
+
+Task<Status> Attachment::CheckHeld(std::string sequencer) {
+  PICKET_CO_TRY(co_await fs_.UnderLock(sequencer));
+  const auto state = co_await fs_.CheckSequencer(sequencer);
+  if (!state) co_return Fail(state.error());
+  if (state->verdict() == proto::CheckSequencerResponse::FORGED) {
+    co_return Fail(Error(Code::kTokenForged, "this cluster has not issued the sequencer")
+                       .WithNextStep("give the value that PICKET_SEQUENCER has inside picket lock"));
+  }
+  if (state->verdict() != proto::CheckSequencerResponse::STALE) co_return Status();
+  co_return Fail(Error(Code::kStaleLock, fmt::format("the lock of {} is no longer held: {}",
+                                                     Abbreviated(state->sequencer().path()), state->detail()))
+                     .WithNextStep("take the lock again"));
 }
 
 Task<Status> Attachment::Ensure() {
@@ -110,6 +140,14 @@ Client Attachment::As(const UserRef& user) {
   call.deadline = env_.Now() + kForever;
   if (clients_.size() >= kMaxClients) clients_.clear();
   return clients_[user] = std::make_shared<FileSystem>(fs_.As(std::move(call)));
+}
+
+Client Attachment::For(const Caller& caller) {
+  Client client = As(caller.user);
+  if (caller.locks.empty()) return client;
+  CallContext call = client->call();
+  for (const std::string& sequencer : SequencersOf(caller.locks)) call.sequencers.push_back(sequencer);
+  return std::make_shared<FileSystem>(fs_.As(std::move(call)));
 }
 
 }  // namespace picket::mount

@@ -20,11 +20,14 @@ inline constexpr Nanos kForever = std::chrono::years(20);
 using UserRef = std::shared_ptr<const User>;  // null: the mount's own user
 using Client = std::shared_ptr<FileSystem>;
 
+// Whether the client sends exactly those of the locks that are not released.
+bool Carries(const Client& client, const CarriedLocks& locks);
+
 class Attachment {
  public:
   Attachment(const FileSystem& fs, const Options& options, std::function<void(const Error&)> on_loss);
 
-  // Checks that a master answers, and that it has the features that a mount needs.
+  // Checks that a master answers, that it has the features that a mount needs, and that the given locks are held.
   Task<Status> Connect();
   // Attaches unless it is attached.
   Task<Status> Ensure();
@@ -39,6 +42,8 @@ class Attachment {
 
   // For calls as that user, under the present attachment if there is one, without a deadline.
   Client As(const UserRef& user);
+  // The same for the caller's changes, which carry its locks.
+  Client For(const Caller& caller);
   // Whether the client's attachment is still the present one.
   bool Holds(const Client& client) const { return id_ != 0 && client->call().attachment == id_; }
 
@@ -50,6 +55,7 @@ class Attachment {
   static constexpr size_t kMaxClients = 1024;  // one for each recent user
   static constexpr Nanos kRetryDelay = 500ms;
 
+  Task<Status> CheckHeld(std::string sequencer);
   void Set(uint64_t id);
   void Renewed(Mono asked, Nanos soft_limit);
   Task<> Renew(uint64_t id, Nanos soft_limit);

@@ -65,6 +65,7 @@ void ChangeStream::Apply(const proto::WatchEvent& event) {
   if (event.inode() == 0) return answers_.RightsChanged();
   const bool deleted = event.kind() == proto::WatchEvent::DELETE;
   answers_.InodeChanged(event.inode(), deleted);
+  new_directories_.Changed(event.inode(), event.revision(), event.revision_count());
   // Names are left to expire (I398). So are a deleted file's attributes, or a stat that has found its name would fail.
   const NodeRef node = nodes_.OfInode(event.inode());
   if (!node || deleted || node->session() != nullptr || node->status.mod_revision() >= event.revision()) return;
@@ -74,6 +75,7 @@ void ChangeStream::Apply(const proto::WatchEvent& event) {
 void ChangeStream::Lose(const Error& cause) {
   cursor_.clear();
   proven_ = Mono();
+  new_directories_.Clear();
   if (!PICKET_MUTANT(mount_lost_stream)) answers_.Clear();
   // After any other error a new cursor would be refused too, as by a master that lacks this watch.
   const bool expired = cause.code == Code::kCompacted || cause.code == Code::kHistoryLost;

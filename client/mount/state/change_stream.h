@@ -9,6 +9,7 @@
 #include <unordered_map>
 
 #include "client/mount/state/known_answers.h"
+#include "client/mount/state/new_directories.h"
 #include "client/mount/state/node_table.h"
 
 namespace picket::proto {
@@ -38,6 +39,7 @@ class ChangeStream {
   uint64_t position() const { return position_; }
   // Whether a later poll will report every change after that answer. It begins a lost stream anew.
   bool Covers(const UserRef& user, uint64_t position);
+  NewDirectories& new_directories() { return new_directories_; }
 
  private:
   static constexpr Nanos kLongestDelay = 1s;
@@ -55,6 +57,7 @@ class ChangeStream {
   Attachment& attachment_;
   NodeTable& nodes_;
   KnownAnswers& answers_;
+  NewDirectories new_directories_;
   std::string cursor_;     // empty: the stream has not begun, or is lost
   uint64_t position_ = 0;  // counts the polls that began the stream or reported a change
   Mono proven_;

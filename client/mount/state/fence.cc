@@ -189,8 +189,17 @@ Status Fence::CheckWritable(const Node& node) const {
   return {};
 }
 
+Status Fence::CheckJob(const Caller& caller) const {
+  if (options_.job_process == 0 || !caller.locks.empty()) return {};
+  return Fail(Error(Code::kPermissionDenied,
+                    "this mount is private to the command of picket lock, and the calling "
+                    "process is not known to descend from that")
+                  .WithDetail(ErrorDetail::kGuarded));
+}
+
 Status Fence::MayChange(const Caller& caller, const Node& node) const {
   PICKET_TRY(CheckWritable(node));
+  PICKET_TRY(CheckJob(caller));
   return CheckProcess(caller);
 }
 
@@ -216,6 +225,7 @@ Task<> Fence::EndSession(Client client, uint64_t inode, uint64_t generation) {
   while (!ended && co_await ShouldInsist(client, ended.error())) {
     ended = co_await RecoverIfOpen(client, inode, generation);
   }
+  if (!ended && ended.error().code == Code::kStaleLock) co_return;  // the master ends the session itself
   if (!ended) PICKET_LOG(env_, kWarning, "inode {} stays open: {}", inode, ended.error().ToString());
 }
 

@@ -63,6 +63,8 @@ class Fence {
   Status MayChange(const Caller& caller, const Node& node) const;
   Status CheckWritable(const Node& node) const;
   Status CheckProcess(const Caller& caller) const;
+  // EACCES on the private mount of a job that the caller is no part of.
+  Status CheckJob(const Caller& caller) const;
   // kHiddenProcess if it is not known.
   uint32_t ProcessOf(uint32_t pid) const;
   bool HasLostLock(HandleId handle) const { return lost_locks_.contains(handle); }
@@ -78,7 +80,7 @@ class Fence {
       if (attachment_.id() == 0) PICKET_CO_TRY(co_await attachment_.Ensure());
       if (subject) PICKET_CO_TRY(Check(subject));
       PICKET_CO_TRY(CheckProcess(caller));
-      const Client client = attachment_.As(caller.user);
+      const Client client = attachment_.For(caller);
       if (!attachment_.Holds(client)) continue;
       if constexpr (requires { request.holder(); }) request.set_holder(client->id().value);
       auto answer = co_await client->Change<Response>(method, request).OnBehalfOf(process.get());

@@ -31,6 +31,13 @@ struct Handle {
   // Up to which of Node::losses it has been told by a write, and by fsync or close.
   uint64_t told_by_write = 0;
   uint64_t told_by_sync = 0;
+  CarriedLocks locks = {};  // of who opened it
+
+  // A change through a handle is made as its opener, whoever calls.
+  void Authorize(Caller* caller) const {
+    caller->user = user;
+    caller->locks = locks;
+  }
 };
 
 using HandleRef = std::shared_ptr<Handle>;
@@ -43,6 +50,10 @@ class Handles {
     auto handle =
         std::make_shared<Handle>(NewId(), NodeTable::Use(nodes_, std::move(node)), caller.user, caller.pid, flags);
     handle->told_by_write = handle->told_by_sync = handle->node->losses;
+    handle->locks = caller.locks;
+    // A further descriptor of the lock file is for taking the lock again, and must outlast its loss.
+    std::erase_if(handle->locks, [&handle](const auto& lock) { return lock->inode == handle->node->key.first; });
+    if (flags.read && flags.write) handle->node->active->mappable[handle->id] = handle->locks;
     Count(*handle, 1);
     return open_[handle->id] = handle;
   }
@@ -53,6 +64,7 @@ class Handles {
   }
   void Remove(Handle& handle) {
     handle.released = true;
+    handle.node->active->mappable.erase(handle.id);
     Count(handle, -1);
     open_.erase(handle.id);
   }

@@ -62,6 +62,17 @@ Task<bool> MetadataCache::ProvesDirectory(UserRef user, NodeRef parent, std::str
   co_return current&& known();
 }
 
+bool MetadataCache::ProvesMissing(const UserRef& user, const Node& parent, const std::string& name, Mono needed) {
+  return IsLiveName(parent, name) && stream_.proven() >= needed &&
+         stream_.new_directories().Lacks(user, parent.key.first, name);
+}
+
+void MetadataCache::NoteMade(const UserRef& user, const proto::MkdirResponse& made, uint64_t position) {
+  const bool may_enter = (made.status().mode() & 0100) != 0;
+  if (may_enter && stream_.Covers(user, position))
+    stream_.new_directories().Made(user, made.status().inode(), made.revision());
+}
+
 Task<Status> MetadataCache::Confirm(UserRef user, proto::Route route) {
   PICKET_CO_TRY(co_await StatAlong(attachment_.As(user), route.path(), route));
   co_return Status();
@@ -119,10 +130,15 @@ Task<Answer<proto::ListResponse>> MetadataCache::List(Caller caller, NodeRef dir
     request.set_path(directory->Path());
     request.set_start_after(after);
     request.set_limit(limit);
+    const bool foreign_prefix =
+        directory->status.implicit() && directory->status.owner() != attachment_.NameOf(caller.user);
+    request.set_ignore_upload_prefixes(foreign_prefix);
     proto::Route sent;
     if (route != nullptr) sent.Swap(route);
     auto page = co_await AskAlong<proto::ListResponse>(client, proto::LIST, std::move(request), std::move(sent));
-    const bool keeps = page && !directory->in_snapshot() && stream_.Covers(caller.user, position);
+    // Whether it counts as empty depends on what lies further down, which no poll reports for this directory.
+    const bool may_hide = page && foreign_prefix && std::ranges::all_of(page->entries(), &proto::FileStatus::implicit);
+    const bool keeps = page && !may_hide && !directory->in_snapshot() && stream_.Covers(caller.user, position);
     if (keeps) answers_.KeepPage(caller.user, inode, after, *page);
     answer.emplace(std::move(page), asked);
   }

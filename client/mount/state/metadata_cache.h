@@ -29,6 +29,8 @@ class MetadataCache {
   Task<std::optional<Answer<proto::FileStatus>>> FindName(Caller caller, NodeRef parent, std::string name);
   // Whether a poll from `needed` or later proves that the name leads to that directory.
   Task<bool> ProvesDirectory(UserRef user, NodeRef parent, std::string name, uint64_t inode, Mono needed);
+  // Whether such a poll has proven that a directory which this mount has made lacks the name. It sends none.
+  bool ProvesMissing(const UserRef& user, const Node& parent, const std::string& name, Mono needed);
   // These always ask. A route may be empty. If it no longer holds, the error is ESTALE with kNameMoved.
   Task<Answer<proto::FileStatus>> AskName(UserRef user, NodeRef parent, std::string name, proto::Route route);
   Task<Status> Confirm(UserRef user, proto::Route route);
@@ -41,6 +43,13 @@ class MetadataCache {
   Task<Answer<proto::ListResponse>> List(Caller caller, NodeRef directory, std::string after, uint32_t limit,
                                          proto::Route* route, bool may_defer);
   Task<Status> Access(Caller caller, NodeRef node, uint32_t rights);
+
+  // This mount has made a directory, by a request that it sent at that position.
+  void NoteMade(const UserRef& user, const proto::MkdirResponse& made, uint64_t position);
+  uint64_t position() const { return stream_.position(); }
+  void NoteAdded(const Node& parent, const std::string& name, uint64_t revision) {
+    stream_.new_directories().Added(parent.key.first, name, revision);
+  }
 
   // The thread's next use of a known answer needs a new poll.
   void ExpectNews(uint32_t pid) { stream_.Restart(pid); }

@@ -65,13 +65,20 @@ struct LockOwner {
   auto operator<=>(const LockOwner&) const = default;
 };
 
+// The lock of a guard, which an exclusive flock(2) of its lock file has taken.
+struct GuardFlock : CarriedLock {
+  Client client;
+  uint64_t generation = 0;
+};
+
 struct HeldLocks {
   RangeSet ranges;
   RangeSet unwanted;                // given up by the owner, but the master could not take the change yet
   HandleId handle = 0;              // through which the last one was taken
   std::vector<uint32_t> processes;  // the one that took it, and the one that opened the handle
   UserRef user;
-  bool releasing = false;  // its handle has been released
+  bool releasing = false;             // its handle has been released
+  std::shared_ptr<GuardFlock> guard;  // if set, the master has this instead of a range
 };
 
 // The state of a node that is open, or that holds something at the master.
@@ -82,8 +89,9 @@ struct Activity {
   int opening = 0;  // calls that may add a handle
   int readers = 0;
   int writers = 0;
-  FifoLock write_turn;    // keeps writes in the order of their arrival
-  FifoLock session_turn;  // held to open or close the session, and to call its writer
+  std::map<HandleId, CarriedLocks> mappable;  // the handles that can have a shared, writable mapping
+  FifoLock write_turn;                        // keeps writes in the order of their arrival
+  FifoLock session_turn;                      // held to open or close the session, and to call its writer
   std::shared_ptr<Session> session;
   FifoLock lock_turn;
   std::map<LockOwner, HeldLocks> locks;

@@ -163,6 +163,9 @@ class Commands(MountTest):
         program("os.chdir('/')")
         self.command(picket, "umount", mount.path, **user)
         self.assertIsNone(device_of(mount.path))
+        self.command(picket, "lock", "--mount", mount.path, f"{self.root}/lock", "--",
+                     "rmdir", f"{mount.path}{self.root}/mine", **user)
+        self.assertIsNone(device_of(mount.path))
 
     def test_fstab(self):
         fstab, mount = self.install() / "fstab", self.mount_point()

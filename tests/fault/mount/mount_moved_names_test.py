@@ -147,6 +147,19 @@ class MovedNames(MountTest):
             shutil.rmtree(mount / "a", ignore_errors=True)
         self.assertEqual(os.listxattr(mount / "published/b/f"), [])
 
+    def test_an_unlink_after_a_listing_acts_on_what_has_the_name_now(self) -> None:
+        here, there = self.mount(), self.mount()
+        for name in "replaced", "gone", "directory":
+            make_file(there / name, "old")
+        program = self.program(here.path)
+        program("os.listdir(d := os.open('.', os.O_DIRECTORY))")
+        for name, successor, error in (("replaced", "replaced", None), ("gone", "", "ENOENT"),
+                                       ("directory", "directory/f", "EISDIR")):
+            move(name, successor)(there.path)
+            self.assertEqual(program.errno(f"os.unlink('{name}', dir_fd=d)"), error)
+            self.assertIn("old", (there / "moved").read_text())
+        self.assertEqual(sorted(os.listdir(there.path)), ["directory", "moved"])
+
     def test_a_working_directory_and_descriptors_follow_the_rename(self) -> None:
         here, there = self.mount(), self.mount()
         plain(here.path)

@@ -170,6 +170,47 @@ TEST_F(MountMovedNames, ADescriptorThatATraversalKeepsOutlastsARename) {
   Must(b_, b_.mount().Lookup(Call(Intent::kOther), kept, "f"));
 }
 
+TEST_F(MountMovedNames, OnlyAProbeIsAnsweredAtOnce) {
+  Read();
+  for (const Intent intent : {Intent::kProbe, Intent::kReadLink, Intent::kRead, Intent::kList, Intent::kOther}) {
+    EXPECT_EQ(b_.mount().LookupAtOnce(Call(intent).pid, mount::kRootNode, "a").has_value(), intent == Intent::kProbe);
+  }
+  world_.RunFor(1s);
+  EXPECT_FALSE(b_.mount().LookupAtOnce(Call(Intent::kProbe).pid, mount::kRootNode, "a"));
+}
+
+TEST_F(MountMovedNames, TheUnlinkOfAListedFileChecksItsNameItself) {
+  Read();
+  const NodeId directory = Walk(Intent::kOther, "a/b/c");
+  List({"a/b/c"});
+  Replace("a/b/c/f");
+  Requests();
+  Call(Intent::kOther);
+  call_.unlinks_entry = true;
+  for (const bool repeated : {false, true}) {
+    Must(b_, b_.mount().Lookup(thread_, directory, "f"));
+    ASSERT_EQ(Try(b_, b_.mount().Unlink(thread_, directory, "f")), repeated ? "ok" : "ESTALE");
+    EXPECT_EQ(Requests(), repeated ? 1U : 0U);
+  }
+  EXPECT_EQ(Stored("moved1"), "old");
+}
+
+TEST_F(MountMovedNames, APollProvesANameMissingInANewDirectoryUntilAnotherClientChangesThat) {
+  const NodeId made = Must(b_, b_.mount().Mkdir(thread_, mount::kRootNode, "new", {.mode = 0777})).node;
+  const auto look = [&](const std::string& name) { return Try(b_, b_->Resolve(Call(Intent::kOther), "new/" + name)); };
+  for (int i = 0; i < 2; ++i) Walk(Intent::kOther, "new");  // the first poll reports its creation
+  for (const char* name : {"first", "second"}) {
+    Requests();
+    EXPECT_EQ(look(name), "NOT_FOUND");
+    EXPECT_EQ(Requests(), 1U);
+    b_.mount().Forget(Must(b_, b_.mount().Mknod(thread_, made, name, {.mode = 0644})).node, 1);
+    EXPECT_EQ(look(name), "ok");
+  }
+  ASSERT_TRUE(Do(fs_->Mkdir("/m/new/foreign", false, 0777)));
+  Must(b_, b_.mount().Mknod(thread_, made, "third", {.mode = 0644}));
+  EXPECT_EQ(look("foreign"), "ok");
+}
+
 TEST_F(MountMovedNames, S3DoesNotPruneADirectoryThatSomebodyReliesOn) {
   Bucket bucket(fs_.get(), "/m");
   const std::vector<std::string> names{"entered", "made", "listed"};

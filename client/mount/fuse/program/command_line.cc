@@ -10,6 +10,7 @@
 
 #include "common/base/printable.h"
 #include "common/base/utf8.h"
+#include "common/identity/sequencer_text.h"
 #include "common/obs/nearest.h"
 #include "common/obs/units.h"
 
@@ -26,7 +27,7 @@ Options of -o:
   config=FILE, credentials=DIRECTORY, replication=N, soft_limit=DURATION,
   hard_limit=DURATION, stop_timeout=DURATION, cache_timeout=DURATION,
   write_buffer=SIZE, read_buffer=SIZE, max_nodes=N, metrics=ADDRESS,
-  log=FILE, log_level=LEVEL
+  log=FILE, log_level=LEVEL, sequencer=TEXT, inherit_locks
 
 See picket-mount(8).
 )";
@@ -79,6 +80,12 @@ Status ParseLogLevel(std::string_view text, LogLevel* into) {
   return {};
 }
 
+Status AddSequencer(std::string_view text, std::vector<std::string>* into) {
+  PICKET_TRY(ParseSequencer(text));
+  into->emplace_back(text);
+  return {};
+}
+
 using OptionParser = std::function<Status(std::string_view)>;
 
 std::map<std::string, OptionParser> OptionsWithValues(Settings* s) {
@@ -93,6 +100,7 @@ std::map<std::string, OptionParser> OptionsWithValues(Settings* s) {
       {"config", text(&s->config)},
       {"credentials", text(&s->credentials)},
       {"log", text(&s->log_file)},
+      {"sequencer", [m](std::string_view value) { return AddSequencer(value, &m->sequencers); }},
       {"log_level", [s](std::string_view value) { return ParseLogLevel(value, &s->log_level); }},
       {"soft_limit", [m](std::string_view value) { return ParseLimit(value, &m->soft_limit_ms); }},
       {"hard_limit", [m](std::string_view value) { return ParseLimit(value, &m->hard_limit_ms); }},
@@ -132,9 +140,13 @@ Status ApplyOption(std::string_view option, bool sloppy, Settings* s) {
     const Status parsed = parser->second(option.substr(name.size() + 1));
     return parsed ? parsed : refuse(parsed.error().message);
   }
-  const std::map<std::string, bool*> switches = {
-      {"trash", &s->mount.trash}, {"cache_names", &s->mount.cache_names},   {"nonempty", &s->nonempty},
-      {"encrypt", &s->encrypt},   {"allow_other", &s->mount.several_users}, {"ro", &s->mount.read_only}};
+  const std::map<std::string, bool*> switches = {{"trash", &s->mount.trash},
+                                                 {"cache_names", &s->mount.cache_names},
+                                                 {"nonempty", &s->nonempty},
+                                                 {"encrypt", &s->encrypt},
+                                                 {"allow_other", &s->mount.several_users},
+                                                 {"ro", &s->mount.read_only},
+                                                 {"inherit_locks", &s->inherit_locks}};
   const bool for_kernel = std::ranges::count(kKernelOptions, name) > 0;
   // The kernel checks permissions exactly if the mount serves several users.
   if (for_kernel || switches.contains(name) || name == "default_permissions") {
@@ -189,6 +201,8 @@ Result<Settings> ParseCommandLine(const std::vector<std::string>& args) {
       s.action = arg == "-f" ? kCheck : kUnmount;
     } else if (arg == "--foreground") {
       s.foreground = true;
+    } else if (arg == "--job") {
+      s.job = s.foreground = s.inherit_locks = true;
     } else if (arg == "-s") {
       sloppy = true;
     } else if (!arg.starts_with('-')) {

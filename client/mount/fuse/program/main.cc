@@ -13,9 +13,11 @@
 #include "client/blocking/settings.h"
 #include "client/core/credentials/credential_keeper.h"
 #include "client/mount/fuse/program/background.h"
+#include "client/mount/fuse/program/job_tag.h"
 #include "client/mount/fuse/program/mount_point.h"
 #include "client/mount/fuse/program/mount_process.h"
 #include "common/base/printable.h"
+#include "common/identity/sequencer_text.h"
 
 namespace picket::fuse {
 namespace {
@@ -29,6 +31,8 @@ int ExitCodeOfError(const Error& error) {
       return 3;
     case client::ErrorKind::kPermissionDenied:
       return 4;
+    case client::ErrorKind::kFenced:
+      return 5;
     case client::ErrorKind::kUnavailable:
     case client::ErrorKind::kTimeout:
       return error.code == Code::kIoError ? 1 : 6;
@@ -109,7 +113,7 @@ Status MountAndServe(Settings settings) {
   if (!settings.config.empty() && settings.masters.empty() && !client::Variable("PICKET_MASTER").empty()) {
     Say("warning: " + settings.config, "not used: PICKET_MASTER takes precedence");
   }
-  PICKET_TRY(PrepareMountPoint(settings.mount.mount_point, settings.nonempty));
+  PICKET_TRY(PrepareMountPoint(settings.mount.mount_point, settings.nonempty, settings.job_tag));
   std::optional<Background> background;
   if (!settings.foreground) {
     auto entered = Background::Enter();
@@ -134,6 +138,23 @@ Status MountAndServe(Settings settings) {
   ServeUntilExit(client->get(), *identity, settings, log_file, background ? &*background : nullptr);
 }
 
+Status AdoptLocks(Settings* settings) {
+  std::vector<std::string>& sequencers = settings->mount.sequencers;
+  if (settings->inherit_locks) {
+    const std::vector<std::string> inherited = client::InheritedSequencers();
+    if (inherited.empty())
+      return Fail(Code::kInvalidArgument, "inherit_locks: PICKET_FENCE is empty; mount inside picket lock");
+    sequencers.insert(sequencers.end(), inherited.begin(), inherited.end());
+  }
+  if (std::ssize(sequencers) > kMaxSequencers)
+    return Fail(Code::kInvalidArgument, fmt::format("a mount takes at most {} sequencers", kMaxSequencers));
+  if (!settings->job) return {};
+  ::closefrom(STDERR_FILENO + 1);
+  Silence(STDOUT_FILENO);
+  settings->mount.job_process = static_cast<uint32_t>(::getppid());
+  return TagJob(settings);
+}
+
 int Main(const std::vector<std::string>& args) {
   auto settings = ParseCommandLine(args);
   if (!settings) return Report("", Fail(settings.error()));
@@ -145,7 +166,9 @@ int Main(const std::vector<std::string>& args) {
   const auto path = CanonicalMountPoint(given);
   if (!path) return Report(given, Fail(path.error()));
   settings->mount.mount_point = *path;
+  if (const Status adopted = AdoptLocks(&*settings); !adopted) return Report(given, adopted);
   if (settings->action == kMount) return Report(given, MountAndServe(std::move(*settings)));
+  if (settings->job) return Report(given, DetachJobMount(*path, settings->job_tag));
   const auto warning = Unmount(*path);
   if (!warning) return Report(given, Fail(warning.error()));
   if (!warning->empty()) Say("warning: " + given, *warning);

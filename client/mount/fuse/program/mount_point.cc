@@ -16,6 +16,7 @@
 #include <sstream>
 
 #include "client/mount/fuse/program/control.h"
+#include "client/mount/fuse/program/job_tag.h"
 #include "common/base/shell_word.h"
 
 namespace picket::fuse {
@@ -112,7 +113,7 @@ std::optional<MountEntry> FindMount(const std::string& path) {
     if (where != wanted) continue;
     while (fields >> skipped && skipped != "-") continue;
     std::string options;
-    fields >> entry.type >> skipped >> options;
+    fields >> entry.type >> entry.source >> options;
     constexpr std::string_view kOwner = ",user_id=";
     if (const size_t at = options.find(kOwner); at != std::string::npos) {
       entry.owner = static_cast<uid_t>(std::strtoul(options.c_str() + at + kOwner.size(), nullptr, 10));
@@ -155,13 +156,14 @@ Status CheckFuse() {
                  "install the package fuse3, or mount as root");
 }
 
-Status PrepareMountPoint(const std::string& path, bool nonempty) {
+Status PrepareMountPoint(const std::string& path, bool nonempty, const std::string& job_tag) {
   if (const auto entry = FindMount(path); entry && entry->type == kMountType) {
     ControlClient control(entry->device, entry->owner);
-    if (!HasDied(path, &control)) {
+    if (!IsOfEarlierJob(entry->source, job_tag) && !HasDied(path, &control)) {
       return Refusal(Code::kAlreadyExists, "is already mounted", "unmount it with: picket umount " + ShellWord(path));
     }
-    PICKET_TRY(Detach(path, *entry, /*lazily=*/true));
+    // Its own process may be unmounting it just now.
+    if (Status detached = Detach(path, *entry, /*lazily=*/true); !detached && FindMount(path)) return detached;
   }
   std::error_code error;
   const std::filesystem::directory_iterator first(path, error);
@@ -173,6 +175,17 @@ Status PrepareMountPoint(const std::string& path, bool nonempty) {
   if (nonempty || first == std::filesystem::directory_iterator()) return {};
   return Refusal(Code::kNotEmpty, "is not empty, and a mount would hide its files",
                  "choose an empty directory, or add -o nonempty");
+}
+
+std::optional<MountEntry> FindJobMount(const std::string& path, const std::string& job_tag) {
+  auto entry = FindMount(path);
+  if (entry && (entry->type != kMountType || !entry->source.ends_with(job_tag))) entry.reset();
+  return entry;
+}
+
+Status DetachJobMount(const std::string& path, const std::string& job_tag) {
+  const auto entry = FindJobMount(path, job_tag);
+  return entry ? Detach(path, *entry, /*lazily=*/true) : Status();
 }
 
 Result<std::string> Unmount(const std::string& path) {

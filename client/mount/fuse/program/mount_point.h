@@ -13,6 +13,7 @@ namespace picket::fuse {
 struct MountEntry {
   std::string device;  // "MAJOR:MINOR"
   std::string type;
+  std::string source;
   uid_t owner = 0;  // of a FUSE mount
 };
 
@@ -24,7 +25,11 @@ Result<std::string> CanonicalMountPoint(const std::string& path);
 // Whether this user can mount through FUSE at all.
 Status CheckFuse();
 // Detaches a mount whose process has died, and checks that `path` is a directory that is empty unless `nonempty`.
-Status PrepareMountPoint(const std::string& path, bool nonempty);
+// With a job's tag it also detaches the mount of an earlier holder of that lock.
+Status PrepareMountPoint(const std::string& path, bool nonempty, const std::string& job_tag);
+// The mount on `path`, if it is still that job's.
+std::optional<MountEntry> FindJobMount(const std::string& path, const std::string& job_tag);
+Status DetachJobMount(const std::string& path, const std::string& job_tag);
 // Returns when the mount's process has committed everything. kConflict if it is busy, kIoError if writes were lost.
 // The value is a warning, or empty.
 Result<std::string> Unmount(const std::string& path);

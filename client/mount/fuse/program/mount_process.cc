@@ -48,7 +48,8 @@ mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim) 
   options.parent_of = [](uint32_t process) { return ReadProcessStatus(process).parent; };
   options.has_open = HasInodeOpen;
   options.working_directory_of = ReadWorkingDirectoryName;
-  if (MayReadIntents()) options.intent_of = ReadIntent;
+  options.watch_process = WatchProcess;
+  if (MayReadIntents()) options.intent_of = std::bind_front(&IntentReader::Read, std::make_shared<IntentReader>());
   return options;
 }
 
@@ -104,6 +105,7 @@ Task<Status> MountProcess::Run(Fn on_ready) {
   if (co_await ready_.Wait()) {
     co_await AcceptControl();
     on_ready();
+    if (settings_.job) FollowJob();
     PICKET_LOG(env_, kInfo, "picket-mount {} has mounted {}", PICKET_VERSION, settings_.source);
   }
   co_await ended_.Wait();
@@ -134,15 +136,22 @@ Task<> MountProcess::AcceptControl() {
   PICKET_LOG(env_, kWarning, "another process has the control socket, so picket umount cannot wait for this mount");
 }
 
+void MountProcess::FollowJob() {
+  job_socket_.assign(STDIN_FILENO);
+  job_socket_.async_wait(asio::posix::descriptor_base::wait_read, [this](const auto&) { ended_.Set(); });
+  std::ignore = ::write(STDIN_FILENO, "", 1);
+}
+
 Task<Status> MountProcess::Stop() {
   control_.StopListening();
   co_await invalidator_.Stop(settings_.stop_timeout_ms * 1ms);
-  device_.Close();
+  device_.Close(/*detach=*/!settings_.job || FindJobMount(settings_.mount.mount_point, settings_.job_tag));
   const std::vector<std::string> losses = co_await mount_.Stop(settings_.stop_timeout_ms * 1ms);
   for (const std::string& loss : losses) PICKET_LOG(env_, kError, "writes were lost: {}", loss);
   PICKET_LOG(env_, kInfo, "unmounted");
   mount_id_claim_ = {};
   control_.Finish(losses);
+  if (losses.empty() && job_socket_.is_open()) std::ignore = ::write(STDIN_FILENO, "", 1);
   if (losses.empty()) co_return Status();
   co_return Fail(Code::kIoError, fmt::format("writes to {} files were lost", losses.size()));
 }

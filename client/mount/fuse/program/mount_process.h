@@ -27,6 +27,8 @@ class MountProcess {
  private:
   Task<Status> Start();
   Task<> AcceptControl();
+  // Tells picket lock that the mount is ready, and ends the mount when that closes the socket or dies.
+  void FollowJob();
   Task<Status> Stop();
   Task<HttpAnswer> AnswerHttp(std::string path);
 
@@ -42,6 +44,7 @@ class MountProcess {
   Services services_;
   ControlServer control_;
   HttpServer http_;
+  asio::posix::stream_descriptor job_socket_{env_.io()};
   OneShot<bool> ready_{env_};
   OneShot<> ended_{env_};
 };

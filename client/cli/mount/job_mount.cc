@@ -1,0 +1,111 @@
+#include "client/cli/mount/job_mount.h"
+
+#include <fmt/format.h>
+#include <spawn.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include <array>
+#include <csignal>
+#include <cstring>
+
+#include "client/cli/launch/process.h"
+
+namespace picket::cli {
+namespace {
+
+std::vector<char*> NullTerminated(std::vector<std::string>& words) {
+  std::vector<char*> pointers;
+  pointers.reserve(words.size() + 1);
+  for (std::string& word : words) pointers.push_back(word.data());
+  pointers.push_back(nullptr);
+  return pointers;
+}
+
+// Unlike an argument, the environment is hidden from other users.
+std::vector<std::string> EnvironmentWithFence(const std::string& fence) {
+  const std::string prefix = "PICKET_FENCE=";
+  std::vector<std::string> variables{prefix + fence};
+  for (char* const* entry = environ; *entry != nullptr; ++entry) {
+    if (!std::string_view(*entry).starts_with(prefix)) variables.emplace_back(*entry);
+  }
+  return variables;
+}
+
+// Returns an errno.
+int SpawnInOwnSession(const std::string& program, std::vector<std::string> args, std::vector<std::string> variables,
+                      int input, pid_t* child) {
+  posix_spawn_file_actions_t actions;
+  posix_spawn_file_actions_init(&actions);
+  posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  sigset_t none;
+  sigemptyset(&none);
+  posix_spawnattr_setsigmask(&attributes, &none);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
+  const int error = posix_spawn(child, program.c_str(), &actions, &attributes, NullTerminated(args).data(),
+                                NullTerminated(variables).data());
+  posix_spawnattr_destroy(&attributes);
+  posix_spawn_file_actions_destroy(&actions);
+  return error;
+}
+
+int AwaitExitStatus(pid_t child) {
+  int status = -1;
+  posix::RetryOnEintr([&] { return waitpid(child, &status, 0); });
+  return status;
+}
+
+}  // namespace
+
+pid_t JobMount::Spawn(std::vector<std::string> args) {
+  const auto program = dev::FindServerProgram("mount");
+  if (!program) {
+    context_.Fail(directory_, kExitFailure,
+                  "the program picket-mount is not installed beside picket; install the package picket-mount");
+    return 0;
+  }
+  args.insert(args.begin(), {"picket lock", "--job"});
+  args.push_back(directory_.starts_with('-') ? "./" + directory_ : directory_);
+  std::array ends{-1, -1};
+  int error = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) == 0 ? 0 : errno;
+  socket_ = posix::UniqueFd(ends[0]);
+  const posix::UniqueFd input(ends[1]);
+  pid_t child = 0;
+  if (error == 0)
+    error = SpawnInOwnSession(*program, std::move(args), EnvironmentWithFence(fence_), input.get(), &child);
+  if (error == 0) return child;
+  context_.Fail(*program, kExitFailure, fmt::format("could not be started: {}", std::strerror(error)));
+  return 0;
+}
+
+bool JobMount::AwaitByte() const {
+  char byte = 0;
+  return posix::RetryOnEintr([&] { return read(socket_.get(), &byte, 1); }) == 1;
+}
+
+int JobMount::Start() {
+  if (directory_.empty()) return 0;
+  const client::Options client = context_.ClientOptions();
+  std::vector<std::string> args{client.master + ":/", "-o", "log_level=warning"};
+  if (!client.config_file.empty()) args.insert(args.end(), {"--config", client.config_file});
+  const pid_t child = Spawn(std::move(args));
+  if (child == 0) return kExitFailure;
+  if (AwaitByte()) return 0;
+  const int status = AwaitExitStatus(child);
+  return WIFEXITED(status) && WEXITSTATUS(status) != 0 ? WEXITSTATUS(status) : Stop();
+}
+
+int JobMount::Stop() {
+  if (!socket_) return 0;
+  shutdown(socket_.get(), SHUT_WR);
+  if (AwaitByte()) return 0;
+  // A process that was killed has left its mount behind.
+  if (const pid_t child = Spawn({"--unmount"})) AwaitExitStatus(child);
+  context_.Fail(directory_, kExitFailure,
+                "the mount has failed, so writes that were neither closed nor synced may be lost; run the job again");
+  return kExitFailure;
+}
+
+}  // namespace picket::cli

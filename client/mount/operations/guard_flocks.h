@@ -1,0 +1,51 @@
+// Takes and releases the lock of a guard for an exclusive flock(2) of its lock file (docs/protocol/mount.md, "Guards").
+// The lock is a session under the mount's attachment, and is renewed and lost with that.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "client/mount/operations/writes.h"
+#include "client/mount/state/lock_holders.h"
+
+namespace picket::mount {
+
+class GuardFlocks {
+ public:
+  GuardFlocks(Env& env, Attachment& attachment, NodeTable& nodes, const Handles& handles, LockHolders& holders,
+              Fence& fence, Revalidation& revalidation, Writes& writes)
+      : env_(env),
+        attachment_(attachment),
+        nodes_(nodes),
+        handles_(handles),
+        holders_(holders),
+        fence_(fence),
+        revalidation_(revalidation),
+        writes_(writes) {}
+
+  // `path` is LockRangeResponse.guard_lock. Null: ask for that again. Without `wait` a conflict is EAGAIN.
+  Task<Result<std::shared_ptr<GuardFlock>>> Acquire(Caller caller, HandleRef handle, std::string path, bool wait);
+  // Gives the sequencer to the lock's holders, and fences the files that are open under earlier locks of that file.
+  void Grant(const Caller& caller, const Handle& handle, const std::shared_ptr<GuardFlock>& lock);
+  // Commits what was written under the lock, and releases it. ESTALE if it was lost. It may be repeated.
+  Task<Status> Release(HandleId handle, std::shared_ptr<GuardFlock> lock);
+  void HandleReleased(HandleId handle) { holders_.Remove(handle); }
+
+ private:
+  static constexpr Nanos kLongestWait = 24h;
+  static constexpr Nanos kRepeatDelay = 20ms;
+
+  Task<Result<proto::Sequencer>> Ask(Client client, Caller caller, HandleRef handle, std::string path, bool wait);
+  Task<> CommitUnder(std::shared_ptr<GuardFlock> lock);
+
+  Env& env_;
+  Attachment& attachment_;
+  NodeTable& nodes_;
+  const Handles& handles_;
+  LockHolders& holders_;
+  Fence& fence_;
+  Revalidation& revalidation_;
+  Writes& writes_;
+};
+
+}  // namespace picket::mount
