@@ -52,7 +52,13 @@ Result<proto::CommitFileResponse> WholeFiles::PublishParts(proto::CreateRequest 
 
   // Nothing can fail from here on.
   PICKET_CHECK(batch->empty());
-  *batch = parts->TakeRows();
+  for (auto& [key, value] : parts->TakeRows().TakeRows()) {  // assigning the batch would lose its author
+    if (value) {
+      batch->Put(std::move(key), std::move(*value));
+    } else {
+      batch->Remove(std::move(key));
+    }
+  }
   return LinkShared(batch, *plan, &*at, parts->file(), parts->content());
 }
 
