@@ -190,6 +190,10 @@ void Cluster::BootMaster(Node* node) {
   options.listen = Endpoint(node->host(), kMasterPort);
   options.cache_bytes = std::min<size_t>(options.cache_bytes, 1 << 20);
   options.supergroup = kUser;  // and who asks without a name
+  options.on_store = [this](MetaStore& store) {
+    guard_checker_.Watch(&store);
+    if (shape_.master.on_store) shape_.master.on_store(store);
+  };
   if (group_ && node->disk().Exists(fmt::format("{}/{}", kDir, kGroupFile))) {
     options.group = group_->Options(options.group);
     options.restart = [this, node] {

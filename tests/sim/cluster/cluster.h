@@ -15,6 +15,7 @@
 #include "client/gateway/base/options.h"
 #include "common/identity/cluster_secret.h"
 #include "master/master.h"
+#include "tests/sim/checkers/guard_checker.h"
 #include "tests/sim/checkers/protocol_checker.h"
 #include "tests/sim/cluster/disk_replicas.h"
 #include "tests/sim/cluster/fault_script.h"
@@ -92,6 +93,7 @@ class Cluster {
   size_t RackOf(size_t i) const { return i % shape_.racks; }
   const ClusterSecret& secret() const { return secret_; }
   ProtocolChecker& checker() { return checker_; }
+  const GuardChecker& guard_checker() const { return guard_checker_; }
 
   const MasterOptions& master_options() const { return shape_.master; }
   // The operator has asked to take the server out of service, and does not know it to be back.
@@ -155,6 +157,7 @@ class Cluster {
   std::vector<bool> done_;
   Workload* workload_ = nullptr;
   ProtocolChecker checker_;
+  GuardChecker guard_checker_{&world_};
   Harm harm_;
   std::unique_ptr<LateRequests> late_;
   uint64_t late_faults_ = 0;

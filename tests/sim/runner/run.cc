@@ -184,6 +184,9 @@ RunResult Run(const Plan& plan, const RunOptions& options) {
   result.summary = fmt::format("servers={} clients={} faults={} events={} {}", shape.chunkservers, shape.clients,
                                plan.faults.size(), cluster.checker().events(), workload->Summary());
   if (verdict) result.summary += fmt::format(" verdicts={}", verdict->looks());
+  if (const uint64_t batches = cluster.guard_checker().guarded_batches()) {
+    result.summary += fmt::format(" guarded-batches={}", batches);
+  }
   if (scattered.damaged() > 0) result.summary += fmt::format(" scattered={}", scattered.damaged());
   if (coding.conversions() > 0) result.summary += fmt::format(" conversions={}", coding.conversions());
   if (const MasterGroup* group = cluster.group()) result.summary += fmt::format(" terms={}", group->checker().terms());

@@ -99,6 +99,7 @@ std::vector<std::string> DrawWork(const Scenario& scenario, uint64_t seed, Rng r
   std::vector<std::string> all = WorkloadNames();
   std::erase(all, kMountWorkload);
   std::erase(all, kJobWorkload);
+  std::erase(all, kGuardWorkload);
   std::erase(all, kInterfaceWorkload);
   std::erase(all, kCodingWorkload);
   if (!scenario.work.empty()) {

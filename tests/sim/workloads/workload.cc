@@ -9,7 +9,7 @@ namespace picket::sim {
 namespace {
 
 using Maker = std::unique_ptr<Workload> (*)(const Surroundings&);
-constexpr std::array<std::pair<std::string_view, Maker>, 12> kAll = {{
+constexpr std::array<std::pair<std::string_view, Maker>, 13> kAll = {{
     {"write_read", MakeWriteRead},
     {"namespace_mix", MakeNamespaceMix},
     {"contest", MakeContest},
@@ -22,6 +22,7 @@ constexpr std::array<std::pair<std::string_view, Maker>, 12> kAll = {{
     {kCodingWorkload, MakeCoding},
     {kJobWorkload, MakeFencedJobs},
     {kInterfaceWorkload, MakeInterfaces},
+    {kGuardWorkload, MakeGuardedJobs},
 }};
 
 }  // namespace

@@ -70,6 +70,7 @@ std::unique_ptr<Workload> MakeSnapshotWriters(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeGatewayStreams(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeMounts(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeFencedJobs(const Surroundings& surroundings);
+std::unique_ptr<Workload> MakeGuardedJobs(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeInterfaces(const Surroundings& surroundings);
 // The steps of MakeSnapshots, on files that are large enough for erasure coding, under changing policies.
 std::unique_ptr<Workload> MakeCoding(const Surroundings& surroundings);
@@ -80,6 +81,8 @@ std::unique_ptr<Workload> MakeTogether(std::vector<std::unique_ptr<Workload>> pa
 inline constexpr std::string_view kMountWorkload = "mounts";
 // Its short locks are made for faults of clients and masters, and it runs only where it is named.
 inline constexpr std::string_view kJobWorkload = "fenced_jobs";
+// The same holds for this one.
+inline constexpr std::string_view kGuardWorkload = "guarded_jobs";
 // Every eighth seed that names no workload runs it beside its own.
 inline constexpr std::string_view kCodingWorkload = "coding";
 // It needs a cluster with gateways, and runs only where it is named.
