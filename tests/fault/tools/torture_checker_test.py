@@ -337,6 +337,29 @@ class Records(CheckerTest):
         self.clean()
 
 
+class Guards(CheckerTest):
+    def change(self, under, **more):
+        for worker in (1, 2):
+            self.made.add(worker, "lock", "/torture/guarded/lock", result={"generation": worker})
+        self.made.add(1, "guarded_change", "/torture/guarded/out", under=under, **more)
+
+    def test_a_change_that_began_before_the_successor(self):
+        self.change(1, t0=102.2, t1=110)
+        self.clean()
+
+    def test_a_change_that_began_after_it(self):
+        self.change(1)
+        self.wrong("guard-stale-change")
+
+    def test_a_change_without_the_lock(self):
+        self.change(0)
+        self.wrong("guard-bypassed")
+
+    def test_the_holder_is_refused(self):
+        self.change(2, outcome="failed", code="PERMISSION_DENIED", result={"held": True})
+        self.wrong("guard-refused-holder")
+
+
 class Counters(CheckerTest):
     def update(self, worker, count, *names, **more):
         return self.made.add(worker, "update", COUNTER, result={"count": count, "updates": list(names)}, **more)

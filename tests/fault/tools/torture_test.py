@@ -315,7 +315,7 @@ class Sizes(unittest.TestCase):
 
     def test_by_default_every_workload_runs_and_writers_have_rivals(self):
         names = list(cli.user_workloads(os.environ["PICKET_TORTURE_WORKER"]))
-        self.assertCountEqual(cluster.turns(names)[:cli.CLIENTS], [*names, "contest", "records"])
+        self.assertCountEqual(cluster.turns(names)[:cli.CLIENTS], [*names, "contest", "records", "guarded"])
 
 
 class Filters(unittest.TestCase):

@@ -15,7 +15,7 @@ from harness import eventually
 from torture.checks import checker
 
 WORKER = os.environ["PICKET_TORTURE_WORKER"]
-WORKLOADS = ("sequential", "records", "overwrite", "contest", "namespace", "readers", "snapshots")
+WORKLOADS = ("sequential", "records", "overwrite", "contest", "namespace", "readers", "snapshots", "guarded")
 SECONDS = 3
 
 
@@ -125,6 +125,19 @@ class EachWorkload(Workload):
     def test_snapshots(self):
         self.run_and_kill("snapshots")
         self.assertIn(("read_snapshot", "ok"), [(line["op"], line.get("outcome")) for line in self.lines("w1")])
+
+    def test_guarded(self):
+        workers = [self.worker("guarded", number) for number in (1, 2)]
+        eventually(lambda: checker.check(self.run_dir).get("guarded_calls_by_stale_jobs", 0) > 2,
+                   "a stale job has tried its changes", seconds=120)
+        self.stop(*workers)
+        self.read_back()
+        self.assertGreater(self.clean()["guarded_calls_without_lock"], 0)
+
+        def undo_all_updates(op, path, result):
+            if op == "read_counter":
+                result.update(count=0, updates=[])
+        self.assertEqual(self.tampered(undo_all_updates), {"lost-update"})
 
     def test_overwrite(self):
         self.run_and_kill("overwrite")

@@ -21,7 +21,7 @@ from .run import Run, repro_command
 EXIT_PASSED, EXIT_VIOLATION, EXIT_USAGE, EXIT_CANNOT, EXIT_INTERRUPTED = 0, 1, 2, 3, 130
 EXIT_OF = {"passed": EXIT_PASSED, "failed": EXIT_VIOLATION, "interrupted": EXIT_INTERRUPTED}
 MINUTES_MAX = 7 * 24 * 60  # the whole plan is made before the first fault
-CLIENTS = 9
+CLIENTS = 11
 GATEWAYS, GATEWAYS_MAX = 3, 10
 MOUNTS, MOUNTS_MAX = 2, 10
 MASTERS_MAX = 9

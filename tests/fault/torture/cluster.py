@@ -34,7 +34,7 @@ class SetupFailed(Exception):
 
 def turns(workloads):
     """The order in which clients take them: each once, then again those that show nothing without a rival."""
-    return [*workloads, *(name for name in ("contest", "records") if name in workloads)]
+    return [*workloads, *(name for name in ("contest", "records", "guarded") if name in workloads)]
 
 
 def superuser():

@@ -1,8 +1,8 @@
 """The judge of a run: from the histories alone, was every promise kept? See README.md, "The checker"."""
 
-from . import (checker_appends, checker_coding, checker_counters, checker_figures, checker_files, checker_hdfs,
-               checker_history, checker_interfaces, checker_mounts, checker_names, checker_records, checker_registers,
-               checker_s3, checker_snapshots, checker_tokens)
+from . import (checker_appends, checker_coding, checker_counters, checker_figures, checker_files, checker_guards,
+               checker_hdfs, checker_history, checker_interfaces, checker_mounts, checker_names, checker_records,
+               checker_registers, checker_s3, checker_snapshots, checker_tokens)
 
 FATAL = {"INTEGRITY": "integrity", "HISTORY_LOST": "history-lost"}
 
@@ -18,6 +18,7 @@ def check(run_dir):
     checker_counters.check(history, violations)
     checker_counters.check_final(history, violations)
     checker_snapshots.check(history, violations)
+    guarded = checker_guards.check(history, violations)
     checker_tokens.check(history, violations)
     judged, undecided = checker_names.check(history, violations)
     through_gateways = checker_hdfs.check(run_dir, violations)
@@ -33,6 +34,7 @@ def check(run_dir):
             **({"mount_operations_checked": through_mounts} if through_mounts else {}),
             **({"coded_reads_checked": coded_reads} if coded_reads else {}),
             **through_interfaces,
+            **guarded,
             "trees_judged": judged,
             "trees_undecided": undecided,
             "refusals": checker_figures.refusals_by_code(history),

@@ -16,7 +16,7 @@ OLD_TRUTH = {"older-metadata"}
 # A restore ends every write session and lock.
 RESTORES = {"destroy-masters"}
 MOST_TOLD = 400  # characters of a result, in a violation
-WORKLOADS = ("sequential", "records", "overwrite", "contest", "namespace", "readers")
+WORKLOADS = ("sequential", "records", "overwrite", "contest", "namespace", "readers", "guarded")
 
 
 @dataclasses.dataclass(slots=True)

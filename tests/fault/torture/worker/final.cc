@@ -50,6 +50,7 @@ void Final::Run() {
   Files(in_.root + "/contest", Content::kBlocks);
   Files(in_.root + "/records", Content::kRecords);
   Counters(in_.root + "/namespace/counters");
+  Counters(in_.root + "/guarded/out/ledgers");
   for (const auto& tree : Entries(in_.root + "/namespace/trees")) Tree(tree.path);
   if (in_.pace.stopping()) return;
   in_.history.Succeeded(in_.history.Begin("complete", in_.root));

@@ -35,6 +35,7 @@ void RunContest(const Surroundings& in);
 void RunNamespace(const Surroundings& in);
 void RunReaders(const Surroundings& in);
 void RunSnapshots(const Surroundings& in);
+void RunGuarded(const Surroundings& in);
 void RunFinal(const Surroundings& in);
 
 std::span<const Workload> Workloads();
