@@ -17,7 +17,7 @@ SECONDS_MAX = 90  # a slow machine; 15 s on an idle one
 
 # Of each scene: who refuses with which code, in this order.
 REFUSALS = [
-    ["STALE_LOCK", "STALE_LOCK"],
+    ["STALE_LOCK", "STALE_LOCK", "PERMISSION_DENIED"],
     ["LEASE_CONFLICT", "STALE_GENERATION", "STALE_VERSION"],
     ["OUT_OF_ORDER"],
     ["STALE_VERSION", "NOT_PRIMARY"],
@@ -80,6 +80,7 @@ class Demo(unittest.TestCase):
         for codes in REFUSALS:
             for refused in codes:
                 self.assertIn(refused, table)
+        self.assertRegex(out, r"\| .*PERMISSION_DENIED: .*/demo/out.*picket lock /demo/job\.lock")
         # The literal line of the paused writer: object, both tokens, holder, next step.
         line = next(line for line in out.splitlines() if "| " in line and "STALE_GENERATION" in line)
         self.assertRegex(line, r"/demo/ledger: .*\(token 1\.\d+, current token 1\.\d+, holder [0-9a-f]{16}\); .")
