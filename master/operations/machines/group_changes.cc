@@ -366,8 +366,9 @@ Task<Status> GroupChanges::Reconcile() {
 }
 
 void GroupChanges::AddTasks(TaskRunner* tasks) {
+  // It gives etcd the recorded membership, and etcd's quorum may need that while the store is read-only.
   tasks->Add({.name = "the change of the group's members",
-              .effect = TaskEffect::kKeepsRecords,
+              .effect = TaskEffect::kPublishes,
               .duty = MasterDuty::kSecurity,
               .interval = EtcdMonitor::kPeriod / 2,
               .starts_at_once = true,

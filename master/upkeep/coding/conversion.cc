@@ -9,6 +9,7 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "master/metadata/tasks/task_rule.h"
 #include "master/metadata/txn/history.h"
 #include "master/writing/leases/attempt.h"
 
@@ -61,7 +62,8 @@ Result<record::Chunk> Conversion::CheckCurrent(const ChunkRow& planned) const {
   PICKET_TRY(serving_.Check());
   PICKET_TRY(store_.CheckWritable());
   const auto outdated = [&planned](std::string_view why) { return Fail(CodingOutdated(planned.id, why)); };
-  if (serving_.quiet()) return outdated("the master is in safe mode");
+  const TaskVerdict verdict = JudgeTask(store_, serving_, TaskEffect::kConvertsChunks);
+  if (!verdict.runs()) return outdated(verdict.reason);
   const InodeId inode(planned.record.inode());
   auto place = chunks_.At(inode, planned.record.index());
   if (!place) return Fail(place.error());

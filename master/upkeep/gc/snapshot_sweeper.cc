@@ -42,7 +42,8 @@ Task<Result<bool>> SnapshotSweeper::Sweep(const TaskContext& task) {
   pass_began_ = env_.Now();
   std::string after;
   for (bool more = true; more;) {
-    PICKET_CO_TRY(task.MayGoOn());
+    // A pause keeps the cursor, or a large sweep might never end.
+    for (; !task.MayGoOn(); task.NoteProgress()) co_await env_.Sleep(TaskRunner::kRecheckInterval);
     auto stepped = co_await Step(task, &after);
     if (!stepped) co_return Fail(stepped.error());
     more = *stepped;

@@ -52,6 +52,7 @@ void Departures::AddTasks(TaskRunner* tasks) {
               .duty = MasterDuty::kServerRecords,
               .interval = options_.tick,
               .signal = &wake_,
+              .retry = 10s,  // each attempt walks all chunks of the servers that leave
               .step = std::bind_front(&Departures::Step, this)});
 }
 
