@@ -14,7 +14,7 @@ def check(history: Any, violations: Any) -> dict[str, int]:
     """Returns the figures for the report."""
     checker_counters.check(history, violations, WORKLOAD)
     checker_counters.check_final(history, violations, WORKLOAD)
-    grants = sorted((o for o in history.of("lock", workload=WORKLOAD) if o.ok), key=lambda o: o.answered)
+    grants = sorted((o for o in history.of("lock", workload=WORKLOAD) if o.ok), key=lambda o: float(o.answered))
     times = [grant.answered for grant in grants]
     newest = list(itertools.accumulate((grant.result["generation"] for grant in grants), max, initial=0))
     counts = {"by_holders": 0, "by_stale_jobs": 0, "without_lock": 0}
