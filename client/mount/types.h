@@ -61,8 +61,9 @@ inline constexpr uint32_t kHiddenProcess = UINT32_MAX;
 // A lock of the cluster under which changes are made.
 struct CarriedLock {
   std::string sequencer;
-  uint64_t inode = 0;     // of its file, if it was taken with flock(2)
-  bool released = false;  // by its holder, whose handles go on without it
+  uint64_t inode = 0;                      // of its file, if it was taken with flock(2)
+  bool released = false;                   // by its holder, whose handles go on without it
+  mutable std::optional<Error> loss = {};  // of a write under it; every later change under it fails with this (I716)
 };
 using CarriedLocks = std::vector<std::shared_ptr<const CarriedLock>>;
 

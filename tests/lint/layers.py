@@ -111,7 +111,7 @@ FOLDERS = {
     "chunkserver/": "disk fence replica store coding data control archive maintenance".split(),
     "client/core/": "session read write records credentials".split(),
     "client/gateway/": "base auth http hadoop hdfs webhdfs s3 console".split(),
-    "client/cli/": "output shell engine transfer fs locks security admin hdfs launch dev mirror mount cluster demo".split(),
+    "client/cli/": "output shell engine transfer fs security admin hdfs launch locks dev mirror mount cluster demo".split(),
     "client/cli/engine/": "copy tree sync".split(),
     "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding s3 disaster rules locks guards ageing".split(),
 }

@@ -8,8 +8,8 @@
 #include <optional>
 
 #include "client/blocking/settings.h"
+#include "client/cli/locks/job_mount.h"
 #include "client/cli/locks/supervisor.h"
-#include "client/cli/mount/job_mount.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
@@ -41,6 +41,15 @@ std::unique_ptr<Lock> Take(Context& context, Client& client, const std::string& 
   if (lock) return std::move(*lock);
   if (options.keep_waiting()) context.Fail(path, lock.error());
   return nullptr;
+}
+
+void WarnIfNested(Context& context, Client& client, const std::string& path) {
+  for (const std::string& text : client::InheritedSequencers()) {
+    if (const auto outer = ParseSequencer(text); !outer || outer->path() != path) continue;
+    if (const auto state = client.CheckSequencer(text); state && state->verdict == client::Verdict::kValid) {
+      context.Warn(path, "a surrounding picket lock holds this lock already; leave out the inner one");
+    }
+  }
 }
 
 // The sequencers that the command's changes carry, separated by spaces.
@@ -112,7 +121,8 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
             "A stable name for this holder; after a restart it takes over its own lock at once")
       .Duration("--ttl", options.ttl_ms, "The lock expires if it is not renewed for this long (default: the cluster's soft limit)")
       .Duration("--lock-delay", options.lock_delay_ms,
-                "If the lock expires, block others for this long (default: the cluster's setting)")
+                "If the lock expires, block others for this long (default: the cluster's setting)",
+                /*accepts_zero=*/true)
       .Positionals("path", paths, 1, dashes == args.end() ? Arguments::kAnyNumber : 1,
                    "The file to lock (created if it is missing), then -- and the command");
   // Without "--", an option after the command is the command's. As a plain word, it leads to the advice below.
@@ -129,7 +139,8 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
 
   // Before any thread is started, so that all of them leave the signals alone.
   HeldSignals signals;
-  const auto supervisor = Supervisor::Start(command, signals);
+  JobMount mount(context, mount_point);
+  const auto supervisor = Supervisor::Start(command, signals, mount.other_end());
   if (!supervisor) {
     context.Fail(command[0], kExitFailure, std::strerror(supervisor.error()));
     return kExitNotExecutable;
@@ -137,6 +148,7 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   const std::string path = ResolvePath(paths[0], client->user());
+  if (!options.shared && !options.token && options.writer_id.empty()) WarnIfNested(context, *client, path);
   int signal = 0;
   const std::unique_ptr<Lock> lock = Take(context, *client, path, options, signals, &signal);
   if (signal != 0) return 128 + signal;
@@ -144,12 +156,14 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   context.Note(fmt::format("{} is locked under generation {}", path, TokenText(lock->generation())));
 
   const std::string fence = FenceOf(context, *client, *lock);
-  JobMount mount(context, mount_point, fence.empty() ? lock->sequencer() : fence);
-  if (const int code = mount.Start(); code != 0) {
+  if (const int code = mount.Start(fence.empty() ? lock->sequencer() : fence); code != 0) {
     std::ignore = lock->Release();
     return code;
   }
   Supervisor::Ending ending = (*supervisor)->Run(*lock, milliseconds(options.lock_delay_ms), fence);
+  if (ending.stopped_leftovers) {
+    context.Warn(command[0], "its background processes were stopped, because the mount ends; let it wait for them");
+  }
   if (const int code = mount.Stop(); ending.code == 0) ending.code = code;
   if (ending.start_error != 0) {
     context.Fail(command[0], kExitFailure, std::strerror(ending.start_error));

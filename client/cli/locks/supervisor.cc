@@ -11,8 +11,10 @@
 #include <atomic>
 #include <cerrno>
 #include <new>
+#include <thread>
 #include <utility>
 
+#include "client/cli/locks/descendants.h"
 #include "client/cli/output/text.h"
 #include "common/env/posix/boot_clock.h"
 
@@ -56,6 +58,15 @@ bool AwaitEnd(const Child& child, HeldSignals& signals) {
   return waited == Child::Wait::kEnded;
 }
 
+// Returns whether all descendants have ended in time.
+bool AwaitLeftovers(milliseconds patience) {
+  for (const auto end = BootClock::now() + patience; !Descendants({}).empty();
+       std::this_thread::sleep_for(kExpiryPoll)) {
+    if (BootClock::now() >= end) return false;
+  }
+  return true;
+}
+
 bool EndedBySignal(int code) { return code > 128 && code <= 128 + SIGRTMAX; }
 
 }  // namespace
@@ -68,6 +79,7 @@ struct Supervisor::Shared {
   // Read after the supervisor has exited.
   bool lost = false;
   int start_error = 0;
+  bool stopped_leftovers = false;
 
   milliseconds left() const { return std::chrono::floor<milliseconds>(expiry.load() - BootClock::now()); }
   milliseconds GraceNow() const {
@@ -77,7 +89,7 @@ struct Supervisor::Shared {
 };
 
 std::expected<std::unique_ptr<Supervisor>, int> Supervisor::Start(const std::vector<std::string>& command,
-                                                                  HeldSignals& signals) {
+                                                                  HeldSignals& signals, int mount_socket) {
   static_assert(std::atomic<BootClock::time_point>::is_always_lock_free);
   std::unique_ptr<Supervisor> self(new Supervisor(signals));
   void* const memory = mmap(nullptr, sizeof(Shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -86,7 +98,10 @@ std::expected<std::unique_ptr<Supervisor>, int> Supervisor::Start(const std::vec
   std::array<int, 2> ends{};
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) return std::unexpected(errno);
   self->socket_ = ends[0];
-  auto process = Child::Fork([&, parent = getpid()] { return self->Supervise(command, ends[1], parent); });
+  auto process = Child::Fork([&, parent = getpid()] {
+    if (mount_socket >= 0) close(mount_socket);
+    return self->Supervise(command, ends[1], parent, mount_socket >= 0);
+  });
   close(ends[1]);
   if (!process) return std::unexpected(process.error());
   self->process_.emplace(std::move(*process));
@@ -101,7 +116,7 @@ Supervisor::~Supervisor() {
   if (shared_ != nullptr) munmap(shared_, sizeof(Shared));
 }
 
-int Supervisor::Supervise(const std::vector<std::string>& command, int socket, pid_t parent) {
+int Supervisor::Supervise(const std::vector<std::string>& command, int socket, pid_t parent, bool has_mount) {
   // What is sent to the process group, or to all processes named picket, must not end this one too.
   sigset_t all;
   sigfillset(&all);
@@ -126,7 +141,9 @@ int Supervisor::Supervise(const std::vector<std::string>& command, int socket, p
   shared_->lost = shared_->left() <= milliseconds(0);
   const int code = child->Reap();
   // A shell that a signal has ended leaves the step running that it was waiting for.
-  if (shared_->lost || EndedBySignal(code)) child->StopAll(shared_->GraceNow());
+  const bool cut_off = shared_->lost || EndedBySignal(code);
+  shared_->stopped_leftovers = has_mount && !cut_off && !AwaitLeftovers(shared_->GraceNow());
+  if (cut_off || shared_->stopped_leftovers) child->StopAll(shared_->GraceNow());
   return code;
 }
 
@@ -149,7 +166,7 @@ Supervisor::Ending Supervisor::Run(client::Lock& lock, milliseconds lock_delay, 
   }
   const int code = process_->Reap();
   if (EndedBySignal(code)) StopLeftovers();  // or killed it
-  return {code, shared_->lost, shared_->start_error};
+  return {code, shared_->lost, shared_->start_error, shared_->stopped_leftovers};
 }
 
 void Supervisor::StopLeftovers() { process_->StopAll(shared_->grace_after_loss); }

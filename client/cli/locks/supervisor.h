@@ -17,8 +17,9 @@ namespace picket::cli {
 class Supervisor {
  public:
   // Forks the process, which waits for Run. The error is an errno. REQUIRES: no other thread runs.
+  // `mount_socket` is JobMount::other_end. With a mount, no process of the command outlives it.
   static std::expected<std::unique_ptr<Supervisor>, int> Start(const std::vector<std::string>& command,
-                                                               HeldSignals& signals);
+                                                               HeldSignals& signals, int mount_socket);
   ~Supervisor();
   Supervisor(const Supervisor&) = delete;
   Supervisor& operator=(const Supervisor&) = delete;
@@ -27,6 +28,7 @@ class Supervisor {
     int code = 0;         // the command's exit status, or 128 + signal
     bool lost = false;    // the lock was not certain to be held until the end
     int start_error = 0;  // the errno if the command could not be started
+    bool stopped_leftovers = false;
   };
   // Runs the command to its end. `lock_delay` is the lock's own, or 0. Call it once.
   // `fence` is the value of PICKET_FENCE.
@@ -38,7 +40,7 @@ class Supervisor {
   struct Shared;
   explicit Supervisor(HeldSignals& signals) : signals_(signals) {}
   // In the forked process.
-  int Supervise(const std::vector<std::string>& command, int socket, pid_t parent);
+  int Supervise(const std::vector<std::string>& command, int socket, pid_t parent, bool has_mount);
   void PublishExpiry(client::Lock& lock);
 
   HeldSignals& signals_;

@@ -168,10 +168,10 @@ Arguments& Arguments::Bytes(const std::string& names, std::optional<uint64_t>& i
   return *this;
 }
 
-Arguments& Arguments::Duration(const std::string& names, uint32_t& into_ms, const std::string& help) {
-  auto parse = [&into_ms](const std::string& text) {
+Arguments& Arguments::Duration(const std::string& names, uint32_t& into_ms, const std::string& help, bool accepts_zero) {
+  auto parse = [&into_ms, accepts_zero](const std::string& text) {
     const auto duration = ParseDuration(text);
-    const int64_t ms = duration ? *duration / std::chrono::milliseconds(1) : 0;
+    const int64_t ms = duration ? std::max<int64_t>(*duration / std::chrono::milliseconds(1), accepts_zero ? 1 : 0) : 0;
     if (ms < 1 || ms > UINT32_MAX) {
       throw CLI::ValidationError(fmt::format("\"{}\" is not a time such as 60s or 1h30m, from 1ms to 49d", text));
     }

@@ -32,8 +32,8 @@ class Arguments {
   Arguments& Number(const std::string& names, std::optional<uint64_t>& into, const std::string& help);
   Arguments& Bytes(const std::string& names, uint64_t& into, const std::string& help);
   Arguments& Bytes(const std::string& names, std::optional<uint64_t>& into, const std::string& help);
-  // "60s", "500ms"; at least a millisecond.
-  Arguments& Duration(const std::string& names, uint32_t& into_ms, const std::string& help);
+  // "60s", "500ms"; at least a millisecond. With `accepts_zero`, less counts as one.
+  Arguments& Duration(const std::string& names, uint32_t& into_ms, const std::string& help, bool accepts_zero = false);
   // The arguments that are not options; `-` alone is one.
   Arguments& Positionals(const std::string& name, std::vector<std::string>& into, int at_least, int at_most,
                          const std::string& help);

@@ -135,6 +135,7 @@ void Context::Fail(std::string_view object, const client::Error& error) {
   if (!object.empty() && shown.message.starts_with(fmt::format("{}: ", object))) {
     shown.message.erase(0, object.size() + 2);
   }
+  if (error.guarded) guarded_ = true;
   // Once the lock is lost, every further item fails for the same reason.
   if (!IsLostLock(error) || !lost_lock_.exchange(true)) Report(object, shown.ToString());
   std::lock_guard lock(mutex_);
@@ -180,7 +181,7 @@ int Context::Finish() {
   }
   out.Flush();
   if (Interrupted()) return InterruptedExitCode();
-  return lost_lock_ ? kExitFenced : outcome_.exit_code();
+  return lost_lock_ || guarded_ ? kExitFenced : outcome_.exit_code();
 }
 
 void Context::Report(std::string_view object, std::string_view text) {

@@ -88,6 +88,7 @@ class Context {
   std::mutex mutex_;
   Outcome outcome_;
   std::atomic<bool> lost_lock_ = false;
+  std::atomic<bool> guarded_ = false;
   std::map<std::string, uint64_t> repeated_warnings_;
   std::unique_ptr<client::Client> client_;
 };

@@ -545,7 +545,7 @@ class Client {
   // From now on only the exclusive holder of `lock` can change the directory and all below it; others get kFenced. A
   // missing lock file is created. kLeaseHeld if files there are being written without the lock; `force` recovers them.
   virtual Result<Guard> SetGuard(std::string_view directory, std::string_view lock, bool force = false);
-  // Returns the former guard. Like SetGuard, it is for the owner and superusers.
+  // Returns the former guard. For superusers, and the owners of the directory, its lock or an ancestor.
   virtual Result<Guard> ClearGuard(std::string_view directory);
   // The guard that covers a path, which need not exist.
   virtual Result<std::optional<Guard>> GetGuard(std::string_view path);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "client/core/session/lock_session.h"
 #include "common/base/mutation.h"
@@ -71,13 +72,17 @@ Task<> GuardFlocks::CommitUnder(std::shared_ptr<GuardFlock> lock) {
     co_await revalidation_.Invalidate(node->id, 0, 0);  // the kernel writes dirty pages back first
   }
   lock->released = true;
+  std::set<NodeId> writable;
+  for (const auto& [id, handle] : handles_.all()) {
+    if (handle->flags.write && std::ranges::count(handle->locks, lock) > 0) writable.insert(handle->node->id);
+  }
   std::vector<Task<Status>> commits;
   for (const NodeRef& node : nodes_.Active()) {
     const Session* session = node->session();
     const bool bound =
         session != nullptr && std::ranges::count(session->client->call().sequencers, lock->sequencer) > 0;
-    const bool opening =
-        session == nullptr && node->active->session_turn.waiting() > 0 && node->key.first != lock->inode;
+    const bool opening = session == nullptr && writable.contains(node->id) &&
+                         node->active->session_turn.waiting() > 0 && node->key.first != lock->inode;
     if ((bound || opening) && !PICKET_MUTANT(mount_guard_commits))
       commits.push_back(writes_.Commit(node, /*close=*/true));
   }

@@ -53,6 +53,17 @@ uint64_t Fence::Discard(Node& node) {
   return bytes;
 }
 
+void Fence::FailLocksOfWriters(const Node& node, const Error& cause) {
+  if (cause.code == Code::kNotFound || PICKET_MUTANT(mount_loss_fails_job)) return;
+  Error loss = cause;
+  loss.message = fmt::format("an earlier write to {} was not stored: {}", node.Describe(), cause.message);
+  for (const auto& [id, handle] : handles_.all()) {
+    if (!handle->flags.write || handle->node->id != node.id) continue;
+    for (const auto& lock : handle->locks) lock->loss = lock->loss.value_or(loss);
+  }
+  if (options_.job_process != 0 && unreported_.empty()) unreported_.push_back(loss.ToString());
+}
+
 void Fence::WriterFailed(const NodeRef& node, Error cause) {
   // A process that has found the file's name may be about to open it, which a dead node would refuse.
   const bool deleted_unwritten = cause.code == Code::kNotFound && node->session() && node->session()->written_ns == 0;
@@ -62,6 +73,7 @@ void Fence::WriterFailed(const NodeRef& node, Error cause) {
   const NodeTable::Use use(nodes_, node);
   const uint64_t bytes = Discard(*node);
   PICKET_LOG(env_, kWarning, "{}: up to {} bytes were not committed: {}", node->Describe(), bytes, cause.ToString());
+  if (bytes > 0) FailLocksOfWriters(*node, cause);
   if (bytes > 0) ++node->losses;
   node->last_loss = std::move(cause);
   ++node->refused_writes;
@@ -80,6 +92,7 @@ void Fence::Kill(const NodeRef& node, Error cause) {
     ++counters_.nodes_fenced;
     if (!IsFenced(cause.code)) cause.code = Code::kStaleGeneration;
   }
+  if (bytes > 0) FailLocksOfWriters(*node, cause);
   if (PICKET_MUTANT(mount_node_dies)) return;
   node->failure = std::move(cause);
   nodes_.Retire(*node);
@@ -190,6 +203,9 @@ Status Fence::CheckWritable(const Node& node) const {
 }
 
 Status Fence::CheckJob(const Caller& caller) const {
+  for (const auto& lock : caller.locks) {
+    if (const auto& loss = lock->loss; loss && !lock->released) return Fail(*loss);
+  }
   if (options_.job_process == 0 || !caller.locks.empty()) return {};
   return Fail(Error(Code::kPermissionDenied,
                     "this mount is private to the command of picket lock, and the calling "

@@ -118,6 +118,8 @@ class Fence {
 
   // Drops the node's session, and has the master end it. Returns the bytes that may have been lost.
   uint64_t Discard(Node& node);
+  // Shells ignore the errors of close(2), and would go on to publish the damaged file.
+  void FailLocksOfWriters(const Node& node, const Error& cause);
 
   Task<bool> ShouldRepeat(Client client, Error error);
   // The attachment would renew for ever the session of a writer that has failed.

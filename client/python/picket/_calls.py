@@ -101,11 +101,23 @@ def is_interruptible() -> bool:
     return threading.get_ident() == threading.main_thread().ident
 
 
-def call(function: Callable[[], T], undo: Callable[[T], object] | None = None) -> T:
-    """Runs a function that calls the binding. `undo` gets its result if the caller has stopped waiting."""
-    if not is_interruptible():
+def _cancellable(function: Callable[[], T], cancellation: _native.Cancellation) -> T:
+    cancellation.enter()
+    try:
         return _direct(function)
+    finally:
+        cancellation.exit()
+
+
+def call(function: Callable[[], T], undo: Callable[[T], object] | None = None,
+         cancellation: _native.Cancellation | None = None) -> T:
+    """Runs a function that calls the binding. `undo` gets its result if the caller has stopped waiting.
+
+    Another thread may cancel it through `cancellation`."""
+    if not is_interruptible():
+        return _cancellable(function, cancellation) if cancellation else _direct(function)
     pending, started = _Call(function), False
+    pending.cancellation = cancellation or pending.cancellation
     try:
         started = pending.start()
         return pending.result() if started else _direct(function)

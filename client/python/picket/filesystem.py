@@ -34,7 +34,8 @@ _DEFAULT_PORT = 7400
 _WRITE_OPTIONS = {"replication", "sync", "if_version"}
 _CACHE_OPTIONS = {"block_size", "cache_type", "cache_options"}
 # fsspec's general options, which have no meaning without a cache of listings.
-_UNUSED_OPTIONS = {"use_listings_cache", "listings_expiry_time", "max_paths", "asynchronous"}
+# pandas adds "anon" when it tries again after a PermissionError.
+_UNUSED_OPTIONS = {"use_listings_cache", "listings_expiry_time", "max_paths", "asynchronous", "anon"}
 _PYARROW_GRACE_SECONDS = 0.2
 
 # The file systems that are in a transaction, by id() and oldest first, each with the thread that began it.

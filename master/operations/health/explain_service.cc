@@ -13,6 +13,7 @@
 #include "master/operations/health/explanation.h"
 #include "master/operations/health/snapshot_finder.h"
 #include "master/writing/files/describe_holder.h"
+#include "master/writing/files/lock_marks.h"
 #include "master/writing/guards/guard_listing.h"
 #include "proto/repair.pb.h"
 
@@ -48,6 +49,25 @@ Status ExplainGuard(const Namespace& names, const SessionTable& sessions, const 
   return {};
 }
 
+Status ExplainMark(const Namespace& names, const Path& path, proto::ExplainResponse* page) {
+  const auto mark = LockMarks(names).Find(path);
+  if (!mark) return Fail(mark.error());
+  if (!*mark) return {};
+  page->add_reasons("its lock follows an outside leader, so flock and locks without a token are refused");
+  AddStep(page, fmt::format("picket lock --token N {} -- COMMAND", ShellWord(path.ToString())), "takes the lock");
+  return {};
+}
+
+// Whoever could not create a path wants to know why.
+void ExplainMissingUnderGuard(const Namespace& names, const proto::ExplainRequest& request, Error* error) {
+  if (error->code != Code::kNotFound || !request.subject().starts_with('/')) return;
+  const auto at = names.Resolve(&request.caller(), request.subject(), Purpose::kExempt);
+  if (!at || !at->guard) return;
+  const GuardPaths paths = PathsOfGuard(names, request.caller(), at->guard, at->path);
+  error->next_step = fmt::format("{}, so only its holder can create this: picket lock {} -- COMMAND", paths.Describe(),
+                                 ShellWord(paths.lock));
+}
+
 }  // namespace
 
 void ExplainService::Register(RpcServer* server) {
@@ -60,8 +80,10 @@ Task<Result<proto::ExplainResponse>> ExplainService::Serve(proto::ExplainRequest
   PICKET_CO_TRY(co_await health_.unadopted().Refresh());
   auto page = co_await (request.subject().starts_with('/') ? ExplainPath(*at, request.caller(), deadline)
                                                            : Explain(request.subject(), request.caller(), deadline));
+  if (!page) ExplainMissingUnderGuard(names_, request, &page.error());
   if (page) {
     PICKET_CO_TRY(ExplainGuard(names_, sessions_, request, &*page));
+    if (request.subject().starts_with('/')) PICKET_CO_TRY(ExplainMark(names_, at->path, &*page));
     page->set_revision(store_.revision());
     if (safe_mode_.mode() != proto::SafeModeResponse::OFF) {
       page->add_reasons(safe_mode_.Describe() + "; no replicas are copied or deleted");

@@ -29,6 +29,10 @@ class Guard(ClusterTest):
         self.cluster.run("lock", "--shared", self.lock, "--", PICKET, "touch", f"{self.out}/f", code=EXIT_FENCED)
         self.cluster.run("mv", self.top, "/elsewhere", code=EXIT_FENCED)
         self.assertIn(self.lock, self.cluster.ok("explain", self.out).out)
+        self.assertIn(self.lock, self.cluster.run("explain", f"{self.out}/f", code=EXIT_NOT_FOUND).err)
+        self.cluster.run("touch", f"{self.top}/unguarded", f"{self.out}/f", code=EXIT_FENCED)
+        nested = self.cluster.run("lock", "--lock-delay=0s", self.lock, "--", PICKET, "lock", self.lock, "--", "true")
+        self.assertIn("holds this lock already", nested.err)
         self.cluster.ok("guard", "clear", self.out)
         self.assertEqual(self.guards(), [])
         self.cluster.ok("touch", f"{self.out}/f")
@@ -72,7 +76,9 @@ class Guard(ClusterTest):
         self.cluster.run("lock", "--token", "7", self.lock, "--", "true", code=EXIT_FENCED)
         marks = [{"lock": self.lock, "token": highest, "suspended": False}]
         self.assertEqual(self.cluster.ok("guard", "marks", "--json", self.top).json["marks"], marks)
-        self.assertEqual(self.cluster.ok("guard", "reset", "--json", "--token=6", self.lock).json["former_marks"], marks)
+        self.assertIn("--token", self.cluster.ok("explain", self.lock).out)
+        reset = self.cluster.ok("guard", "reset", "--json", "--token=6", self.lock)
+        self.assertEqual(reset.json["former_marks"], marks)
         self.cluster.ok("lock", "--token", "7", self.lock, "--", "true")
 
 

@@ -102,6 +102,30 @@ class Guards(MountTest):
         self.assertEqual(self.cluster.run("lock", "--mount", str(mount / "missing"), self.lock, "--", "true").code, 3)
         self.cluster.ok("lock", self.lock, "--", "true")
 
+    def test_a_job_whose_write_is_lost_publishes_nothing_and_fails(self) -> None:
+        private, shared = self.mount_point(), self.mount()
+        self.shell(f"echo yesterday | picket lock {self.lock} -- picket put - {self.out}/report")
+        self.cluster.ok("quota", "set", "--bytes", "12", self.out)
+        publish = "echo today-today >new && mv new report"
+        job = self.job(private, then=f"cd {private.path}{self.out} && {publish}; true")
+        job.communicate()
+        self.assertEqual(job.returncode, 1)
+        self.shell(f"! flock ../lock sh -c '{publish}' || exit 1; flock ../lock rm new", shared / "out")
+        self.assertEqual(self.shell(f"picket cat {self.out}/report"), "yesterday\n")
+
+    def test_no_process_of_a_job_writes_to_the_local_directory(self) -> None:
+        mount = self.mount_point()
+        late = f"mkdir -p {mount.path}{self.out}/late"
+        self.job(mount, then=f"(sleep 12; {late}) &").communicate()  # waits for the child too
+        job = self.job(mount, then=f"trap 'sleep 1; {late}' TERM; echo trapped; sleep 60 & wait")
+        assert job.stdout
+        print(file=job.stdin, flush=True)
+        self.assertEqual(job.stdout.readline(), "trapped\n")
+        job.kill()
+        job.communicate()
+        eventually(lambda: not device_of(mount.path), "it is unmounted")
+        self.assertEqual(os.listdir(mount.path), [])
+
     def test_a_private_mount_ends_after_a_kill(self) -> None:
         mount = self.mount_point()
         for kill, number in (os.kill, signal.SIGKILL), (os.killpg, signal.SIGKILL), (os.kill, signal.SIGTERM):

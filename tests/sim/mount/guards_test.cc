@@ -73,6 +73,16 @@ TEST_F(MountGuards, FlockAndTheNativeLockExcludeEachOther) {
   EXPECT_EQ(Outcome(LockNatively(3 * kSoftLimit)), "ok");
 }
 
+TEST_F(MountGuards, AJobThatHasLostAWritePublishesNothing) {
+  ASSERT_TRUE(Do(fs_->SetQuota("/m/out", {}, {.max = 30'000})));
+  const File held = Hold(a_);
+  EXPECT_EQ(Try(a_, a_->WriteFile({.pid = kPid}, "out/new", Pattern(1, 20'000))), "QUOTA_EXCEEDED");
+  EXPECT_EQ(Change(a_, kPid), "QUOTA_EXCEEDED");
+  Must(a_, a_->Close(held));
+  Hold(a_);
+  EXPECT_EQ(Change(a_, kPid), "ok");
+}
+
 TEST_F(MountGuards, AFlockOutlastsItsGuardAndARestart) {
   const File held = Hold(a_);
   Reboot(master());

@@ -174,7 +174,8 @@ Status PrepareMountPoint(const std::string& path, bool nonempty, const std::stri
   if (error) return Fail(Code::kPermissionDenied, "cannot read the directory: " + error.message());
   if (nonempty || first == std::filesystem::directory_iterator()) return {};
   return Refusal(Code::kNotEmpty, "is not empty, and a mount would hide its files",
-                 "choose an empty directory, or add -o nonempty");
+                 job_tag.empty() ? "choose an empty directory, or add -o nonempty"
+                                 : "give each run an empty directory of its own");
 }
 
 std::optional<MountEntry> FindJobMount(const std::string& path, const std::string& job_tag) {

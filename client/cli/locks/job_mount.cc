@@ -1,4 +1,4 @@
-#include "client/cli/mount/job_mount.h"
+#include "client/cli/locks/job_mount.h"
 
 #include <fmt/format.h>
 #include <spawn.h>
@@ -59,6 +59,18 @@ int AwaitExitStatus(pid_t child) {
 
 }  // namespace
 
+JobMount::JobMount(Context& context, std::string directory) : context_(context), directory_(std::move(directory)) {
+  if (!directory_.empty()) OpenSocket();  // Spawn tries again, and reports a failure
+}
+
+int JobMount::OpenSocket() {
+  std::array ends{-1, -1};
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) != 0) return errno;
+  socket_ = posix::UniqueFd(ends[0]);
+  other_end_ = posix::UniqueFd(ends[1]);
+  return 0;
+}
+
 pid_t JobMount::Spawn(std::vector<std::string> args) {
   const auto program = dev::FindServerProgram("mount");
   if (!program) {
@@ -68,10 +80,8 @@ pid_t JobMount::Spawn(std::vector<std::string> args) {
   }
   args.insert(args.begin(), {"picket lock", "--job"});
   args.push_back(directory_.starts_with('-') ? "./" + directory_ : directory_);
-  std::array ends{-1, -1};
-  int error = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends.data()) == 0 ? 0 : errno;
-  socket_ = posix::UniqueFd(ends[0]);
-  const posix::UniqueFd input(ends[1]);
+  int error = other_end_ ? 0 : OpenSocket();
+  const posix::UniqueFd input = std::exchange(other_end_, {});
   pid_t child = 0;
   if (error == 0)
     error = SpawnInOwnSession(*program, std::move(args), EnvironmentWithFence(fence_), input.get(), &child);
@@ -85,8 +95,9 @@ bool JobMount::AwaitByte() const {
   return posix::RetryOnEintr([&] { return read(socket_.get(), &byte, 1); }) == 1;
 }
 
-int JobMount::Start() {
+int JobMount::Start(std::string fence) {
   if (directory_.empty()) return 0;
+  fence_ = std::move(fence);
   const client::Options client = context_.ClientOptions();
   std::vector<std::string> args{client.master + ":/", "-o", "log_level=warning"};
   if (!client.config_file.empty()) args.insert(args.end(), {"--config", client.config_file});
@@ -104,7 +115,7 @@ int JobMount::Stop() {
   // A process that was killed has left its mount behind.
   if (const pid_t child = Spawn({"--unmount"})) AwaitExitStatus(child);
   context_.Fail(directory_, kExitFailure,
-                "the mount has failed, so writes that were neither closed nor synced may be lost; run the job again");
+                "the mount has failed, or could not store all that the job wrote; run the job again");
   return kExitFailure;
 }
 

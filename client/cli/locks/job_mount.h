@@ -16,24 +16,30 @@ namespace picket::cli {
 
 class JobMount {
  public:
-  // With an empty `directory` it does nothing. `fence` is a value of PICKET_FENCE that ends with the job's own lock.
-  JobMount(Context& context, std::string directory, std::string fence)
-      : context_(context), directory_(std::move(directory)), fence_(std::move(fence)) {}
+  // With an empty `directory` it does nothing. Construct it before the supervisor, which then keeps the socket open
+  // until the job has been stopped. Without the mount, the job would write to the local directory.
+  JobMount(Context& context, std::string directory);
+  // The descriptor that the supervisor must close, or -1.
+  int other_end() const { return other_end_.get(); }
 
   // Both return 0, or an exit code after they have reported the failure.
-  int Start();
+  // `fence` is a value of PICKET_FENCE that ends with the job's own lock.
+  int Start(std::string fence);
   // Unmounts, also if it is busy, and waits until what was written is stored. Call it before the lock is released.
   int Stop();
 
  private:
-  // Starts picket-mount with a new `socket_`. 0 after a failure, which it has reported.
+  // Returns an errno.
+  int OpenSocket();
+  // Starts picket-mount, and gives it `other_end_`. 0 after a failure, which it has reported.
   pid_t Spawn(std::vector<std::string> args);
   bool AwaitByte() const;
 
   Context& context_;
   const std::string directory_;
-  const std::string fence_;
+  std::string fence_;
   posix::UniqueFd socket_;
+  posix::UniqueFd other_end_;
 };
 
 }  // namespace picket::cli
