@@ -2,8 +2,8 @@
 //
 // 1. An order leaves in the turn in which its Mutation has checked the fences (I650).
 // 2. Under a lock it has a durable row before it leaves. The lock is not granted again while that row exists (I651).
-// 3. The row goes when the chunkserver has obeyed the order or answered a later barrier, or is forgotten. A timeout
-//    is not enough, because a paused chunkserver obeys when it wakes.
+// 3. The row goes when the chunkserver has obeyed or refused the order, has answered a later barrier, or is forgotten.
+//    A timeout is not enough, because a paused chunkserver obeys when it wakes.
 // Runs on the master's executor.
 #pragma once
 
@@ -37,7 +37,7 @@ class FencedOrders final : public SentOrders {
     if (!attempt) co_return Fail(attempt.error());
     auto response =
         co_await orders_.Transmit<Response>(method, server, incarnation, *attempt, std::move(order), timeout);
-    if (response) Forget(*attempt);
+    if (response || IsRefusal(response.error().code)) Forget(*attempt);
     co_return response;
   }
 
@@ -45,6 +45,10 @@ class FencedOrders final : public SentOrders {
   Task<Status> Settle(InodeId lock, std::string path, Mono deadline) override;
 
  private:
+  // Only a chunkserver that has finished with the order gives these codes.
+  static bool IsRefusal(Code code) {
+    return code == Code::kStaleVersion || code == Code::kConflict || code == Code::kNotFound;
+  }
   // Returns in the turn of its last check.
   Task<Result<AttemptId>> Prepare(Actor actor, ServerId server);
   // The chunkserver of one such order; none if there is no order.
