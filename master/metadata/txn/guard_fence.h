@@ -1,4 +1,4 @@
-// What a mutation needs in order to judge a file that its handler found before a wait (docs/protocol/guards.md).
+// What a mutation needs in order to judge a file that its handler found before a wait (docs/protocol/fencing.md).
 // A path needs no such call, because resolving it for a change judges its guard.
 // Each answer holds until the next suspension. Runs on the master's executor.
 #pragma once

@@ -1,5 +1,5 @@
-// What mutations and write sessions need to know about the locks under which they are made (master/writing/files/held_locks.h).
-// Each answer holds until the next suspension. Runs on the master's executor.
+// What mutations and write sessions need to know about the locks under which they are made
+// (master/writing/files/held_locks.h). Each answer holds until the next suspension. Runs on the master's executor.
 #pragma once
 
 #include <vector>

@@ -1,5 +1,6 @@
-// What mutations need in order to refuse a change that a later one has overtaken (master/writing/files/overtaken_changes.h).
-// Each answer holds until the next suspension. Runs on the master's executor.
+// What mutations need in order to refuse a change that a later one has overtaken
+// (master/writing/files/overtaken_changes.h). Each answer holds until the next suspension. Runs on the master's
+// executor.
 #pragma once
 
 #include <cstdint>

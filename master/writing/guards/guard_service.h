@@ -1,4 +1,4 @@
-// The RPC GUARD, and the objects that guards need besides their table (docs/protocol/guards.md).
+// The RPC GUARD, and the objects that guards need besides their table (docs/protocol/fencing.md).
 // Runs on the master's executor.
 #pragma once
 

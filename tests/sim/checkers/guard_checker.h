@@ -1,5 +1,5 @@
-// Checks each batch of a master against the invariants of guards (docs/protocol/guards.md). It sees the rows before and
-// after the batch and for whom it is staged, and uses none of the master's own checks or tables in memory.
+// Checks each batch of a master against the invariants of guards (docs/protocol/fencing.md). It sees the rows before
+// and after the batch and for whom it is staged, and uses none of the master's own checks or tables in memory.
 //
 //   guard-no-lock      a guarded row changes without the held, exclusive lock, and no exemption covers it
 //   guard-unbound      a write session in a guarded tree is not bound to the lock

@@ -1,6 +1,6 @@
-// What a guard refuses, and how it says so (docs/protocol/guards.md). Every refusal is kPermissionDenied, with a detail
-// for each invariant. Namespace::Resolve calls the first two checks unless its caller opts out, so a handler that knows
-// nothing of guards obeys them. Each answer holds until the next suspension. Runs on the master's executor.
+// What a guard refuses, and how it says so (docs/protocol/fencing.md). Every refusal is kPermissionDenied, with a
+// detail for each invariant. Namespace::Resolve calls the first two checks unless its caller opts out, so a handler
+// that knows nothing of guards obeys them. Each answer holds until the next suspension. Runs on the master's executor.
 #pragma once
 
 #include <string>
