@@ -110,7 +110,7 @@ class Guards(MountTest):
         job = self.job(private, then=f"cd {private.path}{self.out} && {publish}; true")
         job.communicate()
         self.assertEqual(job.returncode, 1)
-        self.shell(f"! flock ../lock sh -c '{publish}' || exit 1; flock ../lock rm new", shared / "out")
+        self.shell(f"flock ../lock rm new; ! flock ../lock sh -c '{publish}'", shared / "out")
         self.assertEqual(self.shell(f"picket cat {self.out}/report"), "yesterday\n")
 
     def test_no_process_of_a_job_writes_to_the_local_directory(self) -> None:
