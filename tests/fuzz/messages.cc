@@ -223,6 +223,7 @@ const std::vector<const FileDescriptor*>& Files() {
       proto::FileStatus::descriptor()->file(),
       proto::CodingRequest::descriptor()->file(),
       proto::BuildFragmentRequest::descriptor()->file(),
+      proto::GuardRequest::descriptor()->file(),
       record::Attachment::descriptor()->file(),
   };
   return all;

@@ -145,8 +145,10 @@ void PrintAccessKeys(Context& context, const std::string& user) {
   Table table({{"ACCESS KEY ID"}, {"NUMBER"}, {"OWNER"}, {"CREATED"}, {"EXPIRES"}, {"COMMENT"}});
   for (const client::AccessKeyInfo& key : *keys) {
     std::string expiry = key.expires_ns == 0 ? "never" : ExpiryText(key.expires_ns);
-    if (!key.locks.empty())
-      expiry = (key.expires_ns == 0 ? "" : expiry + " or ") + "with " + LockPathsText(context, key.locks);
+    if (!key.locks.empty()) {
+      const std::string locks = LockPathsText(context, key.locks);
+      expiry = key.expires_ns == 0 ? fmt::format("with {}", locks) : fmt::format("{} or with {}", expiry, locks);
+    }
     table.Add({key.id, std::to_string(key.number), context.out.Name(key.owner), ExpiryText(key.created_ns), expiry,
                key.comment.empty() ? "-" : context.out.Name(key.comment)});
   }

@@ -74,9 +74,9 @@ TEST_F(MountGuards, FlockAndTheNativeLockExcludeEachOther) {
 }
 
 TEST_F(MountGuards, AJobThatHasLostAWritePublishesNothing) {
-  ASSERT_TRUE(Do(fs_->SetQuota("/m/out", {}, {.max = 30'000})));
+  ASSERT_TRUE(Do(fs_->SetQuota("/m", {}, {.max = 30'000})));
   const File held = Hold(a_);
-  EXPECT_EQ(Try(a_, a_->WriteFile({.pid = kPid}, "out/new", Pattern(1, 20'000))), "QUOTA_EXCEEDED");
+  EXPECT_EQ(Try(a_, a_->WriteFile({.pid = kPid}, "new", Pattern(1, 20'000))), "QUOTA_EXCEEDED");
   EXPECT_EQ(Change(a_, kPid), "QUOTA_EXCEEDED");
   Must(a_, a_->Close(held));
   Hold(a_);
