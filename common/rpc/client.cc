@@ -329,7 +329,10 @@ Task<> Channel::State::Dial(std::shared_ptr<State> self, std::shared_ptr<Attempt
   Net& net = self->env.net();
   const Mono begun = self->env.Now();
   auto frames = co_await (self->peer == Peer::kMaster ? net.ConnectToMaster(self->to, timeout) : net.Connect(self->to, timeout));
-  if (observer != nullptr) observer->Ended(mine.get(), frames ? nullptr : &frames.error());
+  // An observer that has been removed during the wait may be gone.
+  if (observer != nullptr && observer == self->env.call_observer()) {
+    observer->Ended(mine.get(), frames ? nullptr : &frames.error());
+  }
   // Disconnect, or the channel's end, has given this attempt up: `frames` closes.
   if (self->attempt != mine) co_return;
   self->attempt.reset();
