@@ -233,6 +233,9 @@ TEST_F(GatewayScene, ACallThatIsRepeatedAtAnotherGatewayTakesEffectOnce) {
 }
 
 TEST_F(GatewayScene, ARefusedCallIsNotExecutedByAGatewayThatWakesLater) {
+  // As a gateway of release 0.4.0, whose late call the master cannot refuse as overtaken.
+  AlterRequests<proto::DeleteRequest>(
+      proto::DELETE, [](auto& request, Message&) { request.mutable_mutation()->clear_known_revision(); });
   hadoop::PathAndNumbers remove;
   remove.set_path("/f");
   hadoop::Number removed;

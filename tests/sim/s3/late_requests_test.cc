@@ -122,6 +122,24 @@ TEST_F(LateRequests, RacingWritersAllFinishOnSlowServers) {
   for (const Connection& racer : racers) EXPECT_EQ(Answer(racer), 200);
 }
 
+TEST_F(LateRequests, AWriterIsNotOvertakenByOneThatArrivedBeforeIt) {
+  const auto cut_off = [this](size_t gateway) {
+    for (size_t i = 0; i < 3; ++i) world_.Cut(*gateways_[gateway], server(i));
+  };
+  cut_off(0);
+  cut_off(1);
+  const Connection first = S3(0, "PUT", 20);
+  world_.RunFor(1s);
+  const Connection second = S3(1, "PUT", 30);
+  world_.RunFor(1s);
+  world_.HealAll();
+  cut_off(1);
+  ASSERT_EQ(Answer(first), 200);
+  world_.HealAll();
+  EXPECT_EQ(Answer(second), 200);
+  EXPECT_EQ(Length(), 30U);
+}
+
 TEST_F(LateRequests, ASlowOverwriteCountsAsMadeBeforeAConcurrentOne) {
   for (const size_t size : {size_t{30}, kStreamed}) {
     world_.Cut(*gateways_[0], server(0));
