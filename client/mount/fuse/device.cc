@@ -18,8 +18,6 @@ namespace {
 
 constexpr size_t kWriteHeaderBytes = sizeof(fuse_in_header) + sizeof(fuse_write_in);
 constexpr size_t kRequestsPerTurn = 16;  // so that the sockets get their turn
-constexpr Nanos kPollFor = 50us;
-constexpr int kMaxPollBackoff = 255;
 
 // Holds back what is written to a descriptor.
 class CapturedOutput {
@@ -117,20 +115,9 @@ bool Device::Connected() {
 
 void Device::AwaitRequests() {
   readable_.async_wait(asio::posix::descriptor_base::wait_read, [this](const boost::system::error_code&) {
-    for (size_t left = kRequestsPerTurn; left > 0 && on_end_ && DispatchNext();) --left;
+    for (size_t left = kRequestsPerTurn; left > 0 && on_end_ && DispatchOne();) --left;
     if (on_end_) AwaitRequests();
   });
-}
-
-bool Device::DispatchNext() {
-  const bool expected = std::exchange(expects_request_, false);
-  if (DispatchOne()) return true;
-  if (!expected || polls_to_skip_-- > 0) return false;
-  bool arrived = false;
-  for (const Mono end = env_.Now() + kPollFor; !arrived && on_end_ && env_.Now() < end;) arrived = DispatchOne();
-  polls_to_skip_ = arrived ? 0 : poll_backoff_;
-  poll_backoff_ = arrived ? 0 : std::min(2 * poll_backoff_ + 1, kMaxPollBackoff);
-  return arrived;
 }
 
 bool Device::DispatchOne() {

@@ -25,8 +25,6 @@ class Device {
   // False once the last reference to the mount is gone, even if `on_end` has not run yet.
   bool Connected();
 
-  // The request that libfuse is dispatching has been answered, and its thread will probably send another at once.
-  void ExpectRequest() { expects_request_ = true; }
   // The payload of the WRITE that libfuse is dispatching. A large one is the buffer that the kernel filled.
   Buffer TakePayload(size_t size);
   fuse_session* session() const { return session_; }
@@ -35,8 +33,6 @@ class Device {
   void AwaitRequests();
   // False: there is none now.
   bool DispatchOne();
-  // The same, but it polls briefly for an expected request, because a sleep and a wake-up cost more than a lookup.
-  bool DispatchNext();
 
   PosixEnv& env_;
   asio::posix::stream_descriptor readable_;  // libfuse owns the descriptor
@@ -44,10 +40,6 @@ class Device {
   Fn on_end_;
   Buffer request_;
   Buffer payload_;
-  bool expects_request_ = false;
-  // Polling is in vain while the thread waits for this processor, so each failure doubles a pause.
-  int polls_to_skip_ = 0;
-  int poll_backoff_ = 0;
 };
 
 }  // namespace picket::fuse

@@ -35,7 +35,6 @@ bool LookupAtOnce(fuse_req_t req, fuse_ino_t parent, const char* name) {
   if (!param || fuse_reply_entry(req, &*param) != 0) services.mount.Forget(entry->node, 1);
   if (!param) return false;
   services.stats.AnsweredAtOnce("lookup", began);
-  services.device.ExpectRequest();
   return true;
 }
 

@@ -35,7 +35,6 @@ bool DenyAclAtOnce(fuse_req_t req, fuse_ino_t node) {
   if (!services.mount.LacksAcl(node)) return false;
   fuse_reply_err(req, ENODATA);
   services.stats.AnsweredAtOnce("getacl", began, ENODATA);
-  services.device.ExpectRequest();
   return true;
 }
 
