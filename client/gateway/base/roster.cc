@@ -83,6 +83,8 @@ Task<> Roster::AnnounceLoop() {
     const Mono sent = env_.Now();
     const auto response = co_await AnnounceGateway(master_, self_, version_, clock_offset_ms_, /*leaving=*/false,
                                                    env_.Now() + 2 * kAnnounceEvery);
+    // This process was paused past the deadline, which says nothing about the master.
+    if (!response && !state_ && env_.Now() - sent > 2 * kAnnounceEvery + 100ms) continue;
     if (response) clock_offset_ms_ = ClockOffsetMs(env_.WallNanos(), env_.Now() - sent, response->wall_ns());
     const bool list_changed = response && response->version() != version_;
     if (list_changed) Update(*response);
