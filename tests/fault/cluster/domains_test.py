@@ -1,11 +1,17 @@
 """Hosts as failure domains, unique identities, and what commands say about locks, repair and decommissioning."""
 
+import contextlib
 import shutil
 import subprocess
 
 from harness import CHUNKSERVER_PROGRAM, EXIT_PARTIAL, EXIT_UNAVAILABLE, ClusterTest, background, eventually, main
 
 EXIT_FENCED = 5
+
+
+def copy_if_present(source: str, target: str) -> None:
+    with contextlib.suppress(FileNotFoundError):  # a running server renames its temporary files
+        shutil.copy2(source, target)
 
 
 class TwoHosts(ClusterTest):
@@ -55,7 +61,7 @@ class TwoHosts(ClusterTest):
         directory = self.init("original")
         original = self.serve(directory, "127.0.0.2")
         eventually(lambda: "127.0.0.2" in self.hosts(), "the original registers")
-        shutil.copytree(directory, f"{directory}-copy")
+        shutil.copytree(directory, f"{directory}-copy", copy_function=copy_if_present)
         copy = self.serve(f"{directory}-copy", "127.0.0.3")
 
         def refused() -> bool:

@@ -145,10 +145,20 @@ class Master(RemedyTest):
         self.healthy()
         archive = pathlib.Path(self.cluster.data_dir("chunkserver-1"), "archive")
         eventually(lambda: list(archive.glob("*.base")), "the server has the archive")
-        shutil.rmtree(archive)
-        archive.write_text("not a directory")
+
+        def replace_with_file() -> bool:
+            """The server may add files or make the directory again, until a file has taken its name."""
+            shutil.rmtree(archive, ignore_errors=True)
+            try:
+                archive.touch(exist_ok=False)
+            except FileExistsError:
+                return False
+            return True
+        eventually(replace_with_file, "a file has replaced the archive's directory")
         self.cluster.ok("mkdir", "/d")
-        self.assertIn("2 of 3 copies", self.failing(archive="free space")["archive"]["findings"][0])
+        # A slow server's copy may be behind for a while too.
+        self.awaiting(lambda: "2 of 3 copies" in self.failing(archive="free space")["archive"]["findings"][0],
+                      "exactly one copy is out of date")
         archive.unlink()
         self.healthy()
 

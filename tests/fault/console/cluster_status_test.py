@@ -36,7 +36,8 @@ class Status(SecureTest):
             failed = {name for name, count in failures(done.json).items() if count}
             return (done.code, failed) == (code, set(failing)) and done.json
         try:
-            return eventually(matching, f"exactly {failing} fail")
+            # Longer than dead_after: until then, the archive on a killed chunkserver may fail its check too.
+            return eventually(matching, f"exactly {failing} fail", 120)
         except AssertionError as error:
             raise AssertionError(f"{error}\n{self.cluster.run('cluster', 'status').out}") from None
 

@@ -14,6 +14,14 @@ from harness import EXIT_USAGE, MASTER_PROGRAM, background, eventually, main
 from security.secure_case import Person, tls_context, web
 
 
+def read_all(root: pathlib.Path, pattern: str) -> Optional[dict[pathlib.Path, bytes]]:
+    """None if a server has removed one of the files meanwhile, because its content may be in a new one."""
+    try:
+        return {path: path.read_bytes() for path in root.glob(pattern)}
+    except FileNotFoundError:
+        return None
+
+
 class Machine:
     def __init__(self, test: unittest.TestCase, root: pathlib.Path, host: str) -> None:
         self.test, self.root, self.host = test, root / host, host
@@ -144,10 +152,7 @@ class ManagedEtcdTest(unittest.TestCase):
         secret = (machine.dir / "cluster.secret").read_bytes().split(b'"')[-2]
         needles = [b"PRIVATE KEY", secret, bytes.fromhex(secret.decode())]
         for pattern in "*/*.log", "*/etcd/*/member/wal/*.wal", "*/master/meta/*", "backup/*":
-            paths = list(self.root.glob(pattern))
-            self.assertTrue(paths, pattern)
-            for path in paths:
-                content = path.read_bytes()
+            for path, content in eventually(lambda: read_all(self.root, pattern), f"{pattern} is read").items():
                 self.assertFalse(any(needle in content for needle in needles), path)
 
     def test_an_etcd_in_the_configuration_is_left_alone(self) -> None:

@@ -59,7 +59,12 @@ class VanishedDirectory(MountTest):
         program("open('file', 'wb').write(bytes(8192)), (f := os.open('file', os.O_RDWR))")
         program("os.write(f, b'1'), os.fsync(f)")
         first = self.cluster.chunks(f"{self.root}/file")[0]["replicas"][0]["server"]
-        shutil.rmtree(self.cluster.data_dir(self.cluster.server_name(first)))
+        directory = self.cluster.data_dir(self.cluster.server_name(first))
+
+        def remove():
+            shutil.rmtree(directory, ignore_errors=True)  # the server adds and renames files meanwhile
+            return not os.path.exists(directory)
+        eventually(remove, "the primary's directory is gone")
         program("os.write(f, b'2'), os.fsync(f), os.close(f)")
         self.assertEqual((self.mount() / "file").read_bytes(), b"12" + bytes(8190))
 

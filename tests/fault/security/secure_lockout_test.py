@@ -148,8 +148,14 @@ class OwnCa(LockoutTest):
         ann.ok("put", "-", "file", stdin=b"x")
         files = [*pathlib.Path(self.cluster.directory).rglob("*.pem"), *pathlib.Path(ann.credentials).glob("*.pem")]
         self.assertGreaterEqual(len(files), 10)
-        eventually(lambda: all(renewed.certificate in file.read_text() and first.certificate not in file.read_text()
-                               for file in files if file.exists()), "every file has the renewed certificate")
+
+        def is_outdated(file: pathlib.Path) -> bool:
+            try:
+                text = file.read_text()
+            except FileNotFoundError:  # a master removes next-authority.pem
+                return False
+            return renewed.certificate not in text or first.certificate in text
+        eventually(lambda: not any(map(is_outdated, files)), "every file has the renewed certificate")
         self.assertEqual(self.https(tls_context(ann.credentials)), 200)
 
 
@@ -370,8 +376,8 @@ class Standby(LockoutTest):
         restart_with(separate)
         self.assertEqual(self.rotate(below.pem, self.cluster.active()).code, 0)
         restart_with(separate + root.chain)
-        logs = pathlib.Path(self.cluster.directory).rglob("*.log")
-        self.assertTrue(any(b"access to etcd" in log.read_bytes() for log in logs))
+        logs = pathlib.Path(self.cluster.directory, "logs")
+        eventually(lambda: any(b"access to etcd" in log.read_bytes() for log in logs.glob("*.log")), "a master warns")
 
 
 if __name__ == "__main__":

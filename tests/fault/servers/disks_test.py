@@ -4,6 +4,7 @@ A disk that fails is a directory for which the fail points (failpoints/) answer 
 one answers ENOSPC; for one that hangs every call takes an hour.
 """
 
+import contextlib
 import glob
 import os
 import signal
@@ -18,7 +19,10 @@ QUICK = {"master_heartbeat": "200ms", "master_suspect_after": "1s", "master_dead
 
 
 def open_below(pid, directory):
-    names = [os.path.realpath(link) for link in glob.glob(f"/proc/{pid}/fd/*")]
+    names = []
+    for link in glob.glob(f"/proc/{pid}/fd/*"):
+        with contextlib.suppress(FileNotFoundError):  # closed meanwhile
+            names.append(os.readlink(link))
     return [name for name in names if name.startswith(f"{directory}/")]
 
 

@@ -1,5 +1,6 @@
 """What the operating system does to sockets, names, users, clocks and logs is taken for what its manual says."""
 
+import contextlib
 import errno
 import json
 import os
@@ -129,11 +130,17 @@ class Suspend(LoneServerTest):
     def test_timers_count_on_the_boot_clock(self) -> None:
         server = self.master()
         server.logged(" serves ")
-        timers = ""
-        for name in pathlib.Path(f"/proc/{server.process.pid}/fd").iterdir():
-            if name.exists() and "timerfd" in os.path.realpath(name):
-                timers += (name.parent.parent / "fdinfo" / name.name).read_text()
-        self.assertRegex(timers, rf"clockid: {time.CLOCK_BOOTTIME}\n.*\n.*\nit_value: \((?!0, 0\))")
+
+        def timers() -> str:
+            text = ""
+            for name in pathlib.Path(f"/proc/{server.process.pid}/fd").iterdir():
+                with contextlib.suppress(FileNotFoundError):  # closed meanwhile
+                    if "timerfd" in os.readlink(name):
+                        text += (name.parent.parent / "fdinfo" / name.name).read_text()
+            return text
+        # A timer that has expired shows no time until the server has set it again.
+        eventually(lambda: re.search(rf"clockid: {time.CLOCK_BOOTTIME}\n.*\n.*\nit_value: \((?!0, 0\))", timers()),
+                   "a timer is set on the boot clock")
 
     def test_a_lock_is_lost_after_a_suspend(self) -> None:
         master = self.master()
