@@ -112,7 +112,8 @@ class TwoClusters(ClusterTest):
         for name in ("a", "b", "c"):
             self.put(name, os.urandom(3 * MIB // 2))
         with background(self.cluster.start("mirror", *self.there, "--bwlimit=200", "-t1")) as paused:
-            eventually(lambda: f"{self.top}/a" in self.remote.ok("lease", "ls").out, "the round is under way")
+            eventually(lambda: re.search(rf"{self.top}/[abc]\b", self.remote.ok("lease", "ls").out),
+                       "the round is under way")
             self.one_line(self.mirror(code=EXIT_CONFLICT), "another mirror")
             freeze(paused.pid)
             self.assertEqual(self.remote.ok("ls", "-C", f"{self.top}/.snapshot").out.split(), [first])

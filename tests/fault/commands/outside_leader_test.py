@@ -125,7 +125,7 @@ class OutsideLeader(ClusterTest):
         port, = free_ports(1)
         config = self.local / "zoo.cfg"
         config.write_text(f"tickTime=1000\ndataDir={self.local}/zookeeper\nclientPortAddress=127.0.0.1\n"
-                          f"clientPort={port}\nadmin.enableServer=false\n")
+                          f"clientPort={port}\nadmin.enableServer=false\nminSessionTimeout=20000\n")
         self.serve("java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-Djdk.net.hosts.file=/etc/hosts", "-cp",
                    ZOOKEEPER_JAR, "org.apache.zookeeper.server.ZooKeeperServerMain", str(config))
         address = self.variables["ZOOKEEPER"] = f"127.0.0.1:{port}"
@@ -142,7 +142,7 @@ class OutsideLeader(ClusterTest):
         self.lock(EXIT_OK, "--token=7")
         audit = self.local / "audit.log"
         eventually(lambda: f'"former_mark":{(1 << 64) - 1}' in audit.read_text(), "the reset is audited")
-        self.assertIn('"outside_token":7', audit.read_text())
+        eventually(lambda: '"outside_token":7' in audit.read_text(), "the token is audited")
 
     def test_a_restore_suspends_the_mark(self) -> None:
         self.lock(EXIT_OK, "--token=5")

@@ -14,11 +14,12 @@ from lone_gateway import TIMEOUT_S, LoneGateway, target
 from security.secure_case import SecureTest, tls_context
 
 DATA = random.Random(1).randbytes(24 * MIB)  # more than sockets hold
+NEXT_BLOCK_WAIT_S = 2  # of a stopping gateway
 SMALL_CHUNKS = {"master_default_chunk_size": MIB, "master_default_replication": 1}
 
 
 class SlowReaders(SecureTest):
-    settings = {**SecureTest.settings, **SMALL_CHUNKS, "gateways": 1, "master_read_grace": "6s",
+    settings = {**SecureTest.settings, **SMALL_CHUNKS, "gateways": 1, "master_read_grace": "20s",
                 "gateway_hadoop_networks": "127.0.0.0/8", "gateway_hadoop_users": "ann"}
 
     def test_replaced_files_stay_for_them(self) -> None:
@@ -85,12 +86,19 @@ class Stopping(InputTest):
         reader, writer = files.open(self.put("old", data)), files.create(f"{self.dir}/new")
         writer.write(reader.readNBytes(1))
         writer.hflush()
+        # Without this upload, the gateway would exit if the JVM stalled between two blocks.
+        line = "PUT " + target("CREATE", f"{self.dir}/upload", datanode="true")
+        upload = self.connect(gateway.http, request(line, f"Content-Length: {len(data)}", body=data[:-1]))
+        eventually(lambda: f"{self.dir}/upload" in self.cluster.ok("lease", "ls").out, "the upload has begun")
         self.stop(gateway)
         writer.write(data[1:])
         writer.close()
+        before_last_block = time.monotonic()
         self.assertTrue(reader.readAllBytes() == data[1:])
-        self.assertTrue(self.read(f"{self.dir}/new") == data)
+        upload.send(data[-1:])
         self.assertEqual(gateway.process.wait(TIMEOUT_S), 0)
+        self.assertGreater(time.monotonic() - before_last_block, NEXT_BLOCK_WAIT_S)
+        self.assertTrue(self.read(f"{self.dir}/new") == data)
 
     def test_a_watch_and_idle_connections_are_not_waited_for(self) -> None:
         gateway = self.another_gateway()

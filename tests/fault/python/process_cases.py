@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import re
 import signal
 import threading
@@ -59,6 +60,26 @@ def paused(*pids):
             os.kill(pid, signal.SIGCONT)
 
 
+def other_threads_sleep():
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # of a thread that has just ended
+        return all((thread / "stat").read_text().rpartition(")")[2].split()[0] == "S"
+                   for thread in pathlib.Path("/proc/self/task").iterdir()
+                   if int(thread.name) != threading.get_native_id())
+    return False
+
+
+def interrupt_when_blocked(returned):
+    """A signal after a fixed time could cancel a call that has not yet sent its request."""
+    asleep = 0
+    for _ in range(1000):
+        asleep += other_threads_sleep()
+        if returned.wait(0.03):
+            return
+        if asleep == 10:
+            break
+    os.kill(os.getpid(), signal.SIGINT)
+
+
 class ProcessCases:
     def servers_paused(self):
         return paused(*(process["pid"] for process in self.cluster.processes().values()))
@@ -68,13 +89,13 @@ class ProcessCases:
 
     def interrupt(self, function, *arguments):
         """The signal comes from a Python thread, which runs only if the call has released the GIL."""
-        timer = threading.Timer(0.3, os.kill, (os.getpid(), signal.SIGINT))
+        returned = threading.Event()
         with self.assertRaises(KeyboardInterrupt):
             try:
-                timer.start()
+                threading.Thread(target=interrupt_when_blocked, args=(returned,)).start()
                 function(*arguments)
             finally:
-                timer.cancel()
+                returned.set()
 
     def test_the_manuals_job_is_refused_after_a_pause(self):
         example = re.search(r"```python\n(.*?)```", (HERE.parents[2] / "docs/python.md").read_text(), re.S)[1]

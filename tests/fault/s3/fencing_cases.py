@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import random
 import signal
 import subprocess
@@ -20,6 +21,14 @@ from s3_case import S3Case, recipe
 def kill_group(pid: int) -> None:
     with contextlib.suppress(ProcessLookupError):
         os.killpg(pid, signal.SIGKILL)
+
+
+def unread_connections(endpoint: str) -> int:
+    """How many established connections have bytes that the server has not read."""
+    port = f":{int(endpoint.rpartition(':')[2]):04X}"
+    rows = (line.split()[1:5] for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()[1:])
+    return len({peer for local, peer, state, queues in rows
+                if local.endswith(port) and state == "01" and not queues.endswith(":00000000")})
 
 
 class FencingCases(S3Case):
@@ -51,22 +60,24 @@ class FencingCases(S3Case):
 
     def test_a_paused_gateway_does_not_deliver_overtaken_requests(self) -> None:
         """Their connections stay open, as behind a proxy. Some are new, and some were in use before the pause."""
+        self.addCleanup(self.cluster.up)
+        self.cluster.kill("gateway-2", signal.SIGTERM)
+        self.cluster.ok("dev", "up", "--set=gateway.client_patience=500ms")
+        self.addCleanup(self.cluster.kill, "gateway-2", signal.SIGTERM)
         name, pid = {"Bucket": self.bucket, "Key": "k"}, self.cluster.pid("gateway-2")
         endpoint = self.cluster.processes()["gateway-2"]["s3"]
         clients = [self.connect(endpoint=endpoint) for _ in range(4)]
         for client in clients[:2]:
             client.put_object(**name, Body=bytes(2 * MIB))
-        sent = threading.Semaphore(0)
-        for client in clients:
-            client.meta.events.register("before-send", lambda **_: sent.release())
         with ThreadPoolExecutor(len(clients)) as pool:
             freeze(pid)
             try:
                 late = [pool.submit(client.delete_object, **name) for client in clients[::2]]
                 late += [pool.submit(client.put_object, **name, Body=b"older") for client in clients[1::2]]
-                self.assertTrue(all(sent.acquire(timeout=COMMAND_SECONDS_MAX) for _ in clients))
-                time.sleep(3)  # boto3 sends a body after a second without "100 Continue"
+                eventually(lambda: unread_connections(endpoint) >= len(clients), "the requests have arrived")
+                time.sleep(2)  # boto3 sends a body after a second without "100 Continue"
                 self.owner.ok("put", "-f", "-", f"/{self.bucket}/k", stdin=b"newest")
+                time.sleep(1)  # longer than client_patience
             finally:
                 os.kill(pid, signal.SIGCONT)
         for request in late:

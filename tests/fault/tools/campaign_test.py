@@ -149,7 +149,8 @@ class Campaigns(unittest.TestCase):
 
     def test_steps_overlap_as_far_as_they_fit_and_are_interrupted_together(self) -> None:
         (self.root / "build/steps").write_text("""[
-            Step(name, f"nice > build/{name}.nice; echo {name} >> build/calls; test -e build/go || sleep 600", **more)
+            Step(name, f"nice > build/{name}.nice; echo {name} >> build/calls; test -e build/go || exec sleep 600",
+                 **more)
             for name, more in dict(a=dict(share=HALF, exclusive="x"), b=dict(share=HALF, exclusive="x"), c={},
                                    d=dict(share=HALF, after=("a",)), e=dict(share=HALF), f=dict(share=HALF),
                                    g=dict(share=SPARE), h=dict(share=SPARE)).items()]""")

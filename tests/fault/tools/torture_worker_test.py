@@ -130,6 +130,9 @@ class EachWorkload(Workload):
         workers = [self.worker("guarded", number) for number in (1, 2)]
         eventually(lambda: checker.check(self.run_dir).get("guarded_calls_by_stale_jobs", 0) > 2,
                    "a stale job has tried its changes", seconds=120)
+        eventually(lambda: self.successes("w1") and self.successes("w2"), "both workers are under way")
+        eventually(lambda: any((line["op"], line.get("outcome")) == ("update", "ok")
+                               for line in self.lines("w1") + self.lines("w2")), "the ledger has an entry")
         self.stop(*workers)
         self.read_back()
         self.assertGreater(self.clean()["guarded_calls_without_lock"], 0)

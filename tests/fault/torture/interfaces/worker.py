@@ -101,7 +101,10 @@ class Worker:
             for group in plan["groups"]:
                 if calm or not self.stopping.is_set():
                     list(pool.map(self._take, [Step(directory, calm=calm, **step) for step in group]))
-        return [Step(directory, **step) for step in plan["read_back"]]
+        steps = [Step(directory, **step) for step in plan["read_back"]]
+        if calm:  # a random plan may leave an interface out
+            steps += [Step(directory, interface, "read", steps[0].source) for interface in self._settings["interfaces"]]
+        return steps
 
     def _read_back(self, steps: list[Step], calm: bool) -> bool:
         """Takes the steps that were answered off the list."""
