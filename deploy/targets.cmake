@@ -90,11 +90,12 @@ function(picket_unity target)
 endfunction()
 
 # Clang accepts a precompiled header only at the optimisation level it was made for, so there are two.
+set(PICKET_COLD_PCH picket_cold_pch)
 function(picket_compile target cold)
   picket_unity(${target})
   if(cold)
     target_compile_options(${target} PRIVATE ${PICKET_COLD_OPTIONS})
-    target_precompile_headers(${target} REUSE_FROM picket_cold_pch)
+    target_precompile_headers(${target} REUSE_FROM ${PICKET_COLD_PCH})
   else()
     target_precompile_headers(${target} REUSE_FROM picket_pch)
     # The simulator spends most of its time in the libraries that are left out here.
@@ -114,7 +115,8 @@ endfunction()
 # COLD_FOLDERS names the cold part of a library that is not cold as a whole; "." is the library's own folder.
 function(picket_library name)
   cmake_parse_arguments(ARG "COLD" "" "SOURCES;COLD_FOLDERS;LINK" ${ARGN})
-  if(ARG_COLD_FOLDERS AND NOT PICKET_PROFILE)
+  # The profile does not cover the gateway, which bench/train needs only to link the CLI.
+  if(ARG_COLD_FOLDERS AND (NOT PICKET_PROFILE OR (PICKET_PROFILE STREQUAL generate AND name STREQUAL picket_gateway)))
     list(APPEND ARG_COLD_FOLDERS ${PICKET_COLD_WITHOUT_PROFILE})
   endif()
   set(cold_sources)

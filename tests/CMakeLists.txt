@@ -47,6 +47,11 @@ function(picket_background_test name label)
     LABELS ${label} RESOURCE_LOCK background COST 10000 TIMEOUT ${batch_seconds} ENVIRONMENT ${test_heap})
 endfunction()
 
+# The programs that the quick tier runs.
+add_custom_target(picket_quick)
+add_dependencies(picket_quick picket picket-master picket-chunkserver picket-gateway picket-mount picket-failpoints
+  picket-os-shim picket-sim daemon_example)
+
 # picket_test(NAME SOURCES... LINK...): a GoogleTest binary, each of its tests known to ctest. Their label is the first
 # word of NAME.
 function(picket_test name)
@@ -58,14 +63,38 @@ function(picket_test name)
   target_compile_options(${name} PRIVATE -fPIC -O0)
   target_precompile_headers(${name} REUSE_FROM picket_test_pch)
   picket_unity(${name})
+  add_dependencies(picket_quick ${name})
+  if(PICKET_SANITIZE MATCHES undefined)
+    # Each case is a process, which would begin by relocating the source location of every check.
+    target_link_options(${name} PRIVATE -no-pie)
+  endif()
   string(REGEX MATCH "^[a-z]+" label ${name})
   # A build at the lowest priority may get no processor for minutes.
   gtest_discover_tests(${name} DISCOVERY_TIMEOUT 3600
     PROPERTIES TIMEOUT ${test_seconds} ENVIRONMENT ${test_heap} LABELS ${label})
 endfunction()
 
+if(PICKET_PROFILE)
+  add_library(picket_unshipped_pch OBJECT ../common/pch/pch.cc)
+  target_link_libraries(picket_unshipped_pch PUBLIC picket_options fmt::fmt protobuf::libprotobuf)
+  target_compile_options(picket_unshipped_pch PRIVATE -O0)
+  target_precompile_headers(picket_unshipped_pch PRIVATE ../common/pch/pch.h)
+  add_dependencies(picket_unshipped_pch picket_proto_sources)
+endif()
+
+# In the preset "dist", test code gets no line tables, and its cold part is not optimised. The folder `fault` is an
+# exception, because picket-torture is shipped.
+function(picket_test_folder dir)
+  if(PICKET_PROFILE AND NOT dir STREQUAL fault)
+    string(APPEND CMAKE_CXX_FLAGS_RELEASE " -g0")
+    set(PICKET_COLD_OPTIONS -O0)
+    set(PICKET_COLD_PCH picket_unshipped_pch)
+  endif()
+  add_subdirectory(${dir})
+endfunction()
+
 foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/fragments unit/chunkserver unit/cli unit/client unit/gateway contract fault compat lint)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
-    add_subdirectory(${dir})
+    picket_test_folder(${dir})
   endif()
 endforeach()
