@@ -5,8 +5,9 @@ import pathlib
 import runpy
 import shutil
 
-from .manual import tests_of_the_manual
+from .manual import MAN_PAGE, suites_with, tests_of_the_manual
 from .schedule import HALF, SPARE, Step
+from .suites import Suites, any_of
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
@@ -16,7 +17,11 @@ PRODUCT = ("CMake*", "deploy/*.cmake", "deploy/unity.py", "chunkserver/*", "clie
            "proto/*", *NO_PROSE)
 COMPILED = (*PRODUCT, "*/CMakeLists.txt", "*.cc", "*.h", "*.def", "*.inc")
 SHIPPED = (*PRODUCT, "*/CMakeLists.txt", "deploy/systemd/*", "tests/fault/torture/worker/*", "tests/fault/failpoints/*",
-           *NO_PROSE)
+           "tests/sim/checkers/interface_*", *NO_PROSE)
+PROFILED = (*PRODUCT, *(f"!client/{folder}/*" for folder in ("cli", "gateway", "java", "mount", "python")))
+# Of the default suite, only the tests in the step `suite` read these.
+NO_GATE = ("!tests/campaign/*", "!tests/mutants*", "!tests/packages/*", "!tests/sanitize*", "!tests/*.supp",
+           "!bench/instructions*", "!deploy/debian/*")
 HARNESS = ("tests/fault/*", "!*_test.py", *NO_PROSE)
 SANITIZED = ("tests/*", "!tests/mutants*", "!tests/packages/*", "!tests/campaign/*", *NO_PROSE)
 PACKAGE_TESTS = ("tests/packages/*", *NO_PROSE)
@@ -28,7 +33,12 @@ ON_DIST = 'PICKET_BUILD_DIR="$PWD/build/dist"'
 PACKAGING_TOOLS = ("debhelper dh-python dpkg-dev lintian debootstrap systemd-container "
                    "podman podman-compose runc netavark aardvark-dns iptables")
 WITH_THREADS = ("picket picket-master picket-chunkserver picket-gateway picket-mount picket-failpoints picket-os-shim "
-                "contract_posix contract_threads contract_prefetcher contract_gateway_loops unit_client_blocking")
+                "contract_posix contract_threads contract_prefetcher contract_gateway_loops unit_client_blocking "
+                "daemon_example")
+SUITES_WITH_THREADS = {"fault_gateway_loops", "fault_mount_parallel", "fault_transfer"}
+# The folders of tests/fault that each part of the default suite runs.
+PARTS = {"suite-clients": "console hdfs mount python s3", "suite-servers": "group installed security servers",
+         "suite-tools": "cluster commands tools"}
 
 NEEDS_ROOT = "" if os.geteuid() == 0 else "needs root"
 NEEDS_CONDA = "" if shutil.which("micromamba") else "needs micromamba"
@@ -48,33 +58,62 @@ def seeds(*ranges: str) -> str:
             "--commit $SOURCES --ledger build/release-checks/seeds-$SOURCES.ledger --seeds")
 
 
+def default_suite(suites: Suites) -> list[Step]:
+    """Its parts. The step `suite` reads all code, and runs every test that no other step does."""
+    def part(name: str, selection: str, *inputs: str) -> Step:
+        # The build compiles nothing, but finds new suites.
+        return Step(name, f"{build('dist')} && tests/run --preset dist --no-build {selection}", inputs,
+                    ("test-programs",))
+
+    manual = set(tests_of_the_manual(ROOT))
+    with_prose = manual.union(suites_with(ROOT, MAN_PAGE))
+    parts = {name: suites.in_folders(folders.split()) - with_prose for name, folders in PARTS.items()}
+    # These two read both the manual and all code.
+    elsewhere = manual.union(["instructions"], *parts.values()) - {"docs_check", "fault_campaign"}
+    labels = any_of(("unit", "contract", "sim", "seeds", "model", "compat"))
+    return [
+        part("suite-core", f"-j 4 -L {labels}", *CODE, *NO_GATE, *suites.without_others(set())),
+        *(part(name, f"-j 4 -R {any_of(tests)}", *CODE, *NO_GATE, *suites.without_others(tests))
+          for name, tests in parts.items()),
+        part("manual", f"-j 4 -R {any_of(manual)}", "*", *NO_GATE, "*.md", *suites.without_others(manual)),
+        part("suite", f"-j 4 -LE {labels} -E {any_of(elsewhere)}", "*", *NO_PROSE),
+    ]
+
+
 def gate() -> list[Step]:
-    manual = f"'^({'|'.join(tests_of_the_manual(ROOT))})$'"
+    suites = Suites(ROOT)
     last = runpy.run_path(str(ROOT / "tests/compat/releases.py"))["RELEASES"][-1]
+    other_linters = sorted(set(runpy.run_path(str(ROOT / "tests/lint/new-code"))["TOOLS"]) - {"clang-tidy"})
     tools, programs, tests = ("tools",), ("programs",), ("test-programs",)
     return [
         Step("tools", f"tests/run --install && deploy/install-deps {PACKAGING_TOOLS}",
              ("deploy/install-deps", "tests/fault/hdfs/conda_env.py")),
-        Step("profile", "bench/train", (*PRODUCT, "bench/train", "bench/*.py", "bench/load/*"), tools,
+        Step("profile", "bench/train", (*PROFILED, "bench/train", "bench/*.py", "bench/load/*"), tools,
              ("build/dist/picket.proftext",)),
         Step("programs", f"cmake --preset dist -DPICKET_PYTHON=/usr/bin/python3 && {build('dist')} -t picket_shipped",
              SHIPPED, ("profile",), programs_in("build/dist")),
+        # Early, because a failure means a new build. The test exists only where the stored counts apply.
+        Step("instructions", f"{build('dist')} -t picket-micro && "
+             "ctest --preset dist --verbose --no-tests=ignore -R '^instructions$'",
+             ("bench/instructions*", "bench/micro/*", "tests/support/*", *NO_PROSE), programs),
         Step("test-programs", build("dist"), COMPILED, programs, ("build/dist/tests/sim/picket-sim",)),
 
         # These use the processor time that the other steps leave.
         Step("last-release", f"tests/upgrade --release {last} --build-only", ("tests/upgrade",), tools,
              programs_in(f"build/{last}/build/release"), SPARE),
-        Step("asan-build", f"cmake --preset asan && {build('asan')}", COMPILED, tools, programs_in("build/asan"),
-             SPARE),
+        Step("asan-build", f"cmake --preset asan && {build('asan')} -t picket_quick", COMPILED, tools,
+             programs_in("build/asan"), SPARE),
         # Cleaned first, because the step `tsan` runs all the unit and contract tests that it finds built.
         Step("tsan-build", f"cmake --preset tsan && {build('tsan')} --clean-first -t {WITH_THREADS}", COMPILED, tools,
              programs_in("build/tsan"), SPARE),
-        Step("lint", "cmake --preset release -B build/lint && cmake --build build/lint -t picket_generated && "
-             "tests/lint/new-code --build build/lint", CODE, tools, share=SPARE),
+        Step("clang-tidy", "cmake --preset release -B build/lint && cmake --build build/lint -t picket_generated && "
+             "tests/lint/new-code --build build/lint --only clang-tidy",
+             (*COMPILED, "*.clang-tidy", "tests/lint/*", *NO_PROSE), tools, share=SPARE),
+        Step("lint", "tests/lint/new-code --build build/lint " + " ".join(f"--only {name}" for name in other_linters),
+             CODE, tools, share=SPARE),
         Step("seeds", seeds("1..250", "251..500"), ("tests/sim/*", *NO_PROSE), tests, share=SPARE),
 
-        Step("suite", f"tests/run --preset dist -E {manual}", ("*", *NO_PROSE), tests),
-        Step("manual", f"tests/run --preset dist -R {manual}", after=tests),
+        *default_suite(suites),
 
         # These have one thread, or mostly wait.
         Step("mutants", f"{ON_DIST} tests/mutants", ("tests/*", "!*.py", "!tests/packages/*", *NO_PROSE), tests,
@@ -97,11 +136,13 @@ def gate() -> list[Step]:
         Step("upgrade", f"tests/upgrade --old-build build/{last}/build/release --new-build build/dist",
              ("tests/compat/*", *HARNESS), ("last-release", *tests), share=HALF),
 
-        Step("asan", "tests/sanitize asan --no-build -j 3 -C quick -L '^(unit|contract|sim|quick)$' -LE lint",
-             SANITIZED, ("asan-build",)),
+        # Recording fewer callers of each allocation shortens the reports, and finds the same errors.
+        Step("asan", "ASAN_OPTIONS=malloc_context_size=8 "
+             "tests/sanitize asan --no-build -j 3 -C quick -L '^(unit|contract|sim|quick)$' -LE lint",
+             (*SANITIZED, "!tests/tsan.*", *suites.without_others(suites.quick)), ("asan-build",)),
         Step("tsan", "tests/sanitize tsan --no-build -j 3 -L '^(unit|contract|quick)$' -LE lint && "
-             "tests/sanitize tsan --no-build -j 3 -R '^fault_(gateway_loops|mount_parallel|transfer)$'",
-             SANITIZED, ("tsan-build",)),
+             f"tests/sanitize tsan --no-build -j 3 -R {any_of(SUITES_WITH_THREADS)}",
+             (*SANITIZED, *suites.without_others(suites.quick | SUITES_WITH_THREADS)), ("tsan-build",)),
     ]
 
 
