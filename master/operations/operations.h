@@ -9,7 +9,7 @@
 #include "common/identity/data_dir.h"
 #include "common/rpc/server.h"
 #include "common/security/peer_gate.h"
-#include "master/metadata/store/metadata_scrubber.h"
+#include "master/metadata/tasks/metadata_scrubber.h"
 #include "master/operations/admin/backup_schedule.h"
 #include "master/operations/admin/backup_service.h"
 #include "master/operations/admin/disk_service.h"

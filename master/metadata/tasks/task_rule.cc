@@ -12,12 +12,17 @@ MasterState ObstaclesOf(TaskEffect effect) {
   switch (effect) {
     case TaskEffect::kObserves:
       return {};
+    case TaskEffect::kVerifiesMetadata:
+      return {.unreadable = true};
     case TaskEffect::kPublishes:
       return {.history_lost = true, .unreadable = true};
     case TaskEffect::kKeepsRecords:
       return {.store_failed = true, .read_only = true};
     case TaskEffect::kChangesMetadata:
       return {.store_failed = true, .history_lost = true, .read_only = true, .quiet = true, .adopting = true};
+    // A client may be waiting, so it gets an error if the master cannot change anything.
+    case TaskEffect::kRecoversFiles:
+      return {.adopting = true};
     // Locations are only in memory, so copies and deletions go on while the master's disk is full.
     case TaskEffect::kCopiesReplicas:
       return {.store_failed = true, .history_lost = true, .safe_mode = true};

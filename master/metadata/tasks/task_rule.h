@@ -10,10 +10,12 @@ class MetaStore;
 class Serving;
 
 enum class TaskEffect : uint8_t {
-  kObserves,         // reads, or changes only the master's memory and local files
-  kPublishes,        // tells chunkservers that this master's metadata are the cluster's
-  kKeepsRecords,     // changes rows that the cluster needs in safe mode too: keys, known servers, the retry cache
-  kChangesMetadata,  // changes files, sessions, snapshots or the duties of servers
+  kObserves,          // reads, or changes only the master's memory and local files
+  kVerifiesMetadata,  // reads the files of the store
+  kPublishes,         // tells chunkservers that this master's metadata are the cluster's
+  kKeepsRecords,      // changes rows that the cluster needs in safe mode too: keys, known servers, the retry cache
+  kChangesMetadata,   // changes files, sessions, snapshots or the duties of servers
+  kRecoversFiles,     // carries out a lease recovery that a client or another task has asked for
   kCopiesReplicas,
   kDeletesReplicas,
   kConvertsChunks,  // copies replicas and changes metadata

@@ -7,7 +7,7 @@
 #include "master/chunks/servers/lease_table.h"
 #include "master/chunks/state/safe_mode.h"
 #include "master/metadata/namespace/namespace.h"
-#include "master/metadata/store/metadata_scrubber.h"
+#include "master/metadata/tasks/metadata_scrubber.h"
 #include "master/metadata/txn/metadata_room.h"
 #include "master/metadata/txn/serving.h"
 #include "master/operations/health/chunk_census.h"

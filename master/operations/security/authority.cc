@@ -296,6 +296,7 @@ Task<> CertificateAuthority::SendKeys(Responder responder) {
 }
 
 Task<> CertificateAuthority::Run(const MetaStore* store, std::function<std::vector<std::string>()> peers) {
+  const BackgroundTasks::Reporter reporter = health_.ReporterOf("the upkeep of the master's certificate and CA files");
   for (std::string complaint;; co_await env_.Sleep(complaint.empty() ? kAuthorityLook : kAuthorityRetry)) {
     if (const auto database = peers ? store->database() : nullptr) {
       proto::SecurityState state;
@@ -304,9 +305,11 @@ Task<> CertificateAuthority::Run(const MetaStore* store, std::function<std::vect
         view_.Set(std::move(state));
     }
     if (view_.state().authorities().empty()) continue;
+    reporter.Begin();
     Status status = UpdateOwnCertificate();
     if (status && peers && complete_state() != view_.state().number()) status = co_await FetchKeys(peers());
     if (status && saved_.number() != view_.state().number()) status = co_await SaveState();
+    reporter.End(status ? nullptr : &status.error());
     const std::string text = status ? "" : status.error().ToString();
     if (std::exchange(complaint, text) != text && !status) env_.Log(LogLevel::kError, text);
   }

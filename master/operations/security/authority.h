@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "common/obs/background_tasks.h"
 #include "common/obs/metrics.h"
 #include "common/rpc/server.h"
 #include "common/security/credentials.h"
@@ -42,7 +43,7 @@ class CertificateAuthority {
     std::string etcd_ca = {};  // PEM; empty unless this master reaches etcd over TLS
   };
   CertificateAuthority(Env& env, SecurityView& view, Options options)
-      : env_(env), view_(view), options_(std::move(options)), saving_(env) {}
+      : env_(env), view_(view), options_(std::move(options)), saving_(env), health_(env) {}
 
   // Reads the files; changes none.
   Task<Status> Open();
@@ -58,6 +59,8 @@ class CertificateAuthority {
   // Keeps the certificate and the files current. A member of a group also follows the state in `store`, and fetches
   // keys that it lacks from `peers`.
   Task<> Run(const MetaStore* store, std::function<std::vector<std::string>()> peers);
+  // Whether Run works (I661).
+  const BackgroundTasks& health() const { return health_; }
   // AUTHORITY_KEYS. Before server->Start.
   void Register(RpcServer* server);
   void Measure(MetricsPage* page) const;
@@ -105,6 +108,7 @@ class CertificateAuthority {
   SecurityView& view_;
   const Options options_;
   FifoLock saving_;
+  BackgroundTasks health_;
   std::vector<pki::Authority> keys_;
   proto::SecurityState saved_;
   std::optional<Credentials> own_;

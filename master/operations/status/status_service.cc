@@ -221,6 +221,7 @@ void StatusService::AddBackgroundWork(ClusterFacts* facts) const {
   facts->repair_starts_in = in_.repairer.StartsIn();
   facts->waiting_recoveries = in_.recoverer.waiting_count();
   facts->task_troubles = in_.tasks.Troubles();
+  for (auto& trouble : in_.authority_tasks.Troubles()) facts->task_troubles.push_back(std::move(trouble));
   const Nanos period = in_.settings.metadata_scrub_period;
   const int64_t began_ns = in_.scrubber.progress().pass_began_ns();
   if (period == 0ns) {

@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "common/obs/metrics.h"
-#include "master/metadata/store/metadata_scrubber.h"
+#include "master/metadata/tasks/metadata_scrubber.h"
 #include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/metadata_room.h"
 #include "master/operations/admin/disk_service.h"
@@ -51,6 +51,7 @@ class StatusService {
     const ClusterReport& report;
     const ActivityService& activity;
     const BackgroundTasks& tasks;
+    const BackgroundTasks& authority_tasks;
     ChunkCensus& census;
     ScrubService& scrub;
     const Status& audit_log;

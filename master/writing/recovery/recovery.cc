@@ -8,6 +8,7 @@
 #include "common/base/shell_word.h"
 #include "common/obs/log.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/tasks/task_rule.h"
 
 namespace picket {
 namespace {
@@ -149,7 +150,7 @@ Error Recoverer::Waiting(const Job& job) const {
 
 Task<> Recoverer::RunJob(Recoverer* self, std::shared_ptr<Job> job) {
   Nanos pause = self->options_.retry;
-  while (self->serving_.adopting()) co_await self->env_.Sleep(100ms);
+  while (!JudgeTask(self->store_, self->serving_, TaskEffect::kRecoversFiles).runs()) co_await self->env_.Sleep(100ms);
   for (;;) {
     auto outcome = co_await self->Attend(job);
     if (outcome || job->refused || IsFinal(outcome.error().code)) {

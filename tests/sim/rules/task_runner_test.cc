@@ -10,6 +10,7 @@
 
 #include "master/metadata/txn/serving.h"
 #include "tests/sim/disaster/disaster_scene.h"
+#include "tests/sim/security/certificates_scene.h"
 #include "tests/unit/master/store_world.h"
 
 namespace picket::sim {
@@ -25,7 +26,8 @@ TEST(TaskRule, EveryStateAndEffectHasTheVerdictOfTheTable) {
       {TaskEffect::kObserves, "......."},       {TaskEffect::kPublishes, ".sw...."},
       {TaskEffect::kKeepsRecords, "s..w..."},   {TaskEffect::kChangesMetadata, "ss.ww.w"},
       {TaskEffect::kCopiesReplicas, "ss...w."}, {TaskEffect::kDeletesReplicas, "ss...ww"},
-      {TaskEffect::kConvertsChunks, "ss.wwww"},
+      {TaskEffect::kConvertsChunks, "ss.wwww"}, {TaskEffect::kVerifiesMetadata, "..w...."},
+      {TaskEffect::kRecoversFiles, "......w"},
   };
   for (const auto& [effect, cells] : rows) {
     for (unsigned states = 0; states < 1U << kColumns.size(); ++states) {
@@ -158,6 +160,30 @@ TEST_F(FailingTasks, EachOneShowsInTheClusterStatus) {
   EXPECT_EQ(reported_, stepped_);
   EXPECT_GE(reported_.size(), 45U);
   EXPECT_THAT(Findings(), testing::Not(testing::HasSubstr("background_tasks")));
+}
+
+class CertificateUpkeep : public Certificates {
+ protected:
+  std::string TaskFindings() {
+    const auto status =
+        Call<proto::ClusterStatusResponse>(*admin_, proto::CLUSTER_STATUS, proto::ClusterStatusRequest()).value();
+    const auto check = std::ranges::find(status.checks(), "background_tasks", &proto::CheckResult::name);
+    return check->findings().empty() ? "" : check->findings(0);
+  }
+};
+
+TEST_F(CertificateUpkeep, AFailureShowsInTheClusterStatusUntilItEnds) {
+  SimDisk& disk = cluster_.master().disk();
+  const std::string obstacle = "/picket/security/ca.pem";
+  ASSERT_TRUE(disk.MakeDir("/picket/security"));
+  ASSERT_TRUE(disk.MakeDir(obstacle));
+  Secure();
+  EXPECT_EQ(TaskFindings(), "");
+  world_.RunFor(1min);
+  EXPECT_THAT(TaskFindings(), testing::ContainsRegex("master's certificate.*has been failing.*ca.pem"));
+  ASSERT_TRUE(disk.RemoveDir(obstacle));
+  world_.RunFor(5s);
+  EXPECT_EQ(TaskFindings(), "");
 }
 
 }  // namespace

@@ -1,6 +1,6 @@
 // Damage to the files of the metadata, of the kinds that LevelDB's checksums of single blocks show and those that they
 // do not: found, told, and never served as truth.
-#include "master/metadata/store/metadata_scrubber.h"
+#include "master/metadata/tasks/metadata_scrubber.h"
 
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"

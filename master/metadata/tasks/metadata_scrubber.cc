@@ -1,4 +1,4 @@
-#include "master/metadata/store/metadata_scrubber.h"
+#include "master/metadata/tasks/metadata_scrubber.h"
 
 #include <fmt/format.h>
 
@@ -8,6 +8,7 @@
 #include "common/base/crc32c.h"
 #include "common/obs/log.h"
 #include "master/metadata/database/meta_database.h"
+#include "master/metadata/tasks/task_rule.h"
 
 namespace picket {
 namespace {
@@ -118,7 +119,8 @@ Task<> MetadataScrubber::Run() {
   while (options_.period > 0ns) {
     const Status readable = store_.CheckReadable();
     if (!readable && readable.error().code == Code::kCorrupt) co_return;
-    if (!readable) {
+    // A standby scrubs too, and has no state but that of its store.
+    if (!JudgeTask({.unreadable = !readable}, TaskEffect::kVerifiesMetadata).runs()) {
       co_await env_.Sleep(kLook);
     } else if (record_.pass_began_ns() != 0) {
       co_await Step();
