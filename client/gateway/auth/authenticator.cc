@@ -96,7 +96,8 @@ Task<Result<std::shared_ptr<Authenticator::MasterCheck>>> Authenticator::CachedC
   const auto found = checks_.find(key);
   std::shared_ptr<MasterCheck> check = found == checks_.end() ? nullptr : found->second;
   if (!check || (check->valid_until <= env.Now() && !PICKET_MUTANT(gateway_check_expires))) {
-    if (Status around = context_.roster.CheckMasterAround(); !around) co_return Fail(FailedCheck(around.error()));
+    const Status around = co_await context_.roster.CheckMasterAround();
+    if (!around) co_return Fail(FailedCheck(around.error()));
     MakeRoom();
     check = checks_[key] = std::make_shared<MasterCheck>(env);
     FileSystem fs = context_.client.As({});

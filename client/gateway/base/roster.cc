@@ -13,6 +13,7 @@ namespace picket::gateway {
 namespace {
 
 constexpr Nanos kStartPatience = 4s;
+constexpr Nanos kProbeTimeout = 1s;
 
 bool HasAliasIn(const proto::GatewayInfo* gateway, const std::set<std::string>& uuids) {
   std::string prefix = DataNode{gateway}.Uuid();
@@ -83,8 +84,6 @@ Task<> Roster::AnnounceLoop() {
     const Mono sent = env_.Now();
     const auto response = co_await AnnounceGateway(master_, self_, version_, clock_offset_ms_, /*leaving=*/false,
                                                    env_.Now() + 2 * kAnnounceEvery);
-    // This process was paused past the deadline, which says nothing about the master.
-    if (!response && !state_ && env_.Now() - sent > 2 * kAnnounceEvery + 100ms) continue;
     if (response) clock_offset_ms_ = ClockOffsetMs(env_.WallNanos(), env_.Now() - sent, response->wall_ns());
     const bool list_changed = response && response->version() != version_;
     if (list_changed) Update(*response);
@@ -100,7 +99,16 @@ Task<> Roster::AnnounceLoop() {
   }
 }
 
-Status Roster::CheckMasterAround() const { return env_.Now() < expected_until_ ? Status() : state_; }
+Task<Status> Roster::CheckMasterAround() {
+  if (state_ || env_.Now() < expected_until_) co_return Status();
+  // The master may have returned since the last announcement, or that failed only because this process was paused.
+  proto::GatewaysRequest request;
+  request.set_defaults_only(true);
+  const auto response =
+      co_await master_.Read<proto::GatewaysResponse>(proto::GATEWAYS, request, env_.Now() + kProbeTimeout);
+  if (response || !IsRetryable(response.error().code)) co_return Status();
+  co_return state_;
+}
 
 Task<> Roster::Leave() {
   leaving_ = true;

@@ -32,7 +32,8 @@ class Roster {
   // Whether the master answered the last announcement.
   const Status& state() const { return state_; }
   // Fails if the master has never answered, or not within operation_timeout: a request need not wait for it again.
-  Status CheckMasterAround() const;
+  // Before it fails, it tries to reach the master for up to a second. Otherwise it does not suspend.
+  Task<Status> CheckMasterAround();
 
   const proto::GatewayInfo& self() const { return self_; }
   size_t size() const { return all_.size(); }

@@ -80,8 +80,8 @@ Task<Result<CallContext>> UnauthenticatedCaller(const RpcConnection& connection,
 Task<Status> Execute(RpcConnection& connection, const Call& call, const RpcFrame& frame, RequestInfo* info) {
   const std::unique_ptr<Message> request(call.request->New());
   PICKET_CO_TRY(ParseMessage("the request", frame.body, request.get()));
-  PICKET_CO_TRY(connection.context.roster.CheckMasterAround());
   auto verified = connection.login.client();
+  PICKET_CO_TRY(co_await connection.context.roster.CheckMasterAround());
   Result<CallContext> caller;
   if (verified) {
     caller = verified->caller;

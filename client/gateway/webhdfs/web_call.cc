@@ -86,7 +86,7 @@ Task<Status> Dispatch(Context& context, Exchange& http, Url url, CallContext cal
   }
   auto conditions = WebConditions::Of(http.request(), url);
   if (!conditions) co_return Fail(conditions.error());
-  PICKET_CO_TRY(context.roster.CheckMasterAround());
+  PICKET_CO_TRY(co_await context.roster.CheckMasterAround());
   if (!locks->sequencers().empty()) PICKET_CO_TRY(co_await locks->Apply(context.client, &caller));
   WebCall call{GatewayActor(context, std::move(caller)), http, std::move(url), std::move(*conditions)};
   info->user = call.actor.user();
