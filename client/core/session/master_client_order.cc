@@ -12,6 +12,15 @@ namespace {
 // A name that others change all the time would otherwise starve a request whose round trip is longer than theirs.
 constexpr int kRefusalsBeforeGrace = 3;
 
+// Adds to `order` what was learned after it was sent, but while the requester was still waiting. False if nothing was.
+bool RefreshOrder(Requester* requester, proto::MutationId* order) {
+  if (requester == nullptr || PICKET_MUTANT(overtaken_refreshed)) return false;
+  const uint64_t stated = order->known_revision();
+  order->clear_grace_ms();
+  requester->Describe(order);
+  return order->known_revision() > stated;
+}
+
 }  // namespace
 
 const std::string& MasterClient::Queued::Body() {
@@ -38,8 +47,12 @@ Task<Result<std::string>> MasterClient::SendChange(proto::Method method, Queued 
     connection_->revision = std::exchange(reply.error().mark, 0);  // lower than before after a restore
     if (progressed_ > sent) change.deadline = std::max(change.deadline, progressed_ + 2 * kAttemptTimeout);
     Nanos patience = change.deadline - env_.Now();
-    if (change.requester != nullptr) patience = std::min(patience, change.requester->Patience());
     if (patience <= 0ns || PICKET_MUTANT(overtaken_repeated)) co_return reply;
+    if (change.requester != nullptr) patience = std::min(patience, change.requester->Patience());
+    if (patience <= 0ns) {
+      if (reply.error().detail == ErrorDetail::kOverwritten || !RefreshOrder(change.requester, &order)) co_return reply;
+      continue;
+    }
     order.set_known_revision(connection_->revision);
     order.set_known_ticket(ticket);
     if (refusals < kRefusalsBeforeGrace || PICKET_MUTANT(overtaken_grace)) continue;

@@ -104,6 +104,35 @@ TEST_F(LateRequests, ASequentialClientSeesNoError) {
   }
 }
 
+TEST_F(LateRequests, ALateRefusalIsRepeatedWithWhatWasKnownInTime) {
+  ASSERT_EQ(Answer(S3(1, "PUT", 20)), 200);
+  Must(fs_->SetTime(path_, 1));
+  LoseAnswers(proto::DELETE, master().name());
+  EXPECT_EQ(Answer(S3(0, "DELETE")), 204);
+  EXPECT_FALSE(HasPath("k"));
+}
+
+TEST_F(LateRequests, ALateRefusalIsNotRepeatedWithWhatWasLearnedLater) {
+  Must(fs_->SetTime(path_, 1));
+  LoseAnswers(proto::DELETE, master().name());
+  const Connection removal = S3(0, "DELETE");
+  world_.RunFor(1s);
+  ASSERT_EQ(Answer(S3(1, "PUT", 20)), 200);
+  EXPECT_EQ(Answer(removal), 503);
+  EXPECT_EQ(Length(), 20U);
+}
+
+TEST_F(LateRequests, AFailedAnnouncementRefusesNothingOnceTheMasterAnswers) {
+  const std::string line = "GET /webhdfs/v1" + path_ + "?op=GETFILESTATUS&user.name=ann";
+  LoseAnswers(proto::GATEWAYS, master().name(), SIZE_MAX);
+  world_.RunFor(gateway::Options().operation_timeout + 5s);
+  const Nanos asked = world_.now();
+  EXPECT_EQ(Answer(Http(0, gateway::kHttpPort, line)), 403);
+  EXPECT_LT(world_.now() - asked, 1500ms);
+  NothingIsLostAnyMore();
+  EXPECT_EQ(Answer(Http(0, gateway::kHttpPort, line)), 200);
+}
+
 TEST_F(LateRequests, AClientThatIsStillSendingIsNotOvertaken) {
   const Connection slow = S3(0, "PUT", kStreamed, 1);
   world_.RunFor(5s);
