@@ -162,7 +162,10 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   }
   Supervisor::Ending ending = (*supervisor)->Run(*lock, milliseconds(options.lock_delay_ms), fence);
   if (ending.stopped_leftovers) {
-    context.Warn(command[0], "its background processes were stopped, because the mount ends; let it wait for them");
+    context.Fail(command[0], kExitFailure,
+                 "it left background processes running, which were stopped, so their files may be incomplete; "
+                 "make the command wait for them, and run the job again");
+    if (ending.code == 0) ending.code = kExitFailure;
   }
   if (const int code = mount.Stop(); ending.code == 0) ending.code = code;
   if (ending.start_error != 0) {

@@ -1,9 +1,11 @@
 """Guarded trees on real mounts: flock in a shell, a given sequencer, and picket lock --mount."""
 
+import errno
 import os
 import pathlib
 import re
 import signal
+import socket
 import subprocess
 
 from harness import background, eventually, freeze
@@ -113,10 +115,19 @@ class Guards(MountTest):
         self.shell(f"flock ../lock rm new; ! flock ../lock sh -c '{publish}'", shared / "out")
         self.assertEqual(self.shell(f"picket cat {self.out}/report"), "yesterday\n")
 
+    def test_a_job_whose_background_writer_is_stopped_fails(self) -> None:
+        mount = self.mount_point()
+        writer = f"(echo one; sleep 600; echo two) >{mount.path}{self.out}/f &"
+        for own_code, code in (0, 1), (42, 42):
+            # It returns only when the writer has closed its standard error too.
+            job = self.cluster.run("lock", "--mount", str(mount.path), self.lock, "--",
+                                   "sh", "-c", f"{writer} exit {own_code}")
+            self.assertEqual((job.code, os.listdir(mount.path)), (code, []))
+            self.assertIn("their files may be incomplete", job.err)
+
     def test_no_process_of_a_job_writes_to_the_local_directory(self) -> None:
         mount = self.mount_point()
         late = f"mkdir -p {mount.path}{self.out}/late"
-        self.job(mount, then=f"(sleep 12; {late}) &").communicate()  # waits for the child too
         job = self.job(mount, then=f"trap 'sleep 1; {late}' TERM; echo trapped; sleep 60 & wait")
         assert job.stdout
         print(file=job.stdin, flush=True)
@@ -136,21 +147,37 @@ class Guards(MountTest):
         job.communicate()
         self.assertEqual((job.returncode, os.listdir(mount.path)), (1, []))
 
-    def test_a_successor_takes_the_directory_of_a_paused_job(self) -> None:
+    def fill_control_backlog(self, mount: Mount) -> None:
+        """Does to a suspended mount what many refused runs do."""
+        for _ in range(1000):
+            with socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK) as control:
+                if control.connect_ex(f"\0picket-mount/{device_of(mount.path)}") == errno.EAGAIN:
+                    return
+        self.fail("the backlog never filled")
+
+    def test_a_paused_job_keeps_its_directory_and_writes_nowhere(self) -> None:
         mount = self.mount_point()
-        old = self.job(mount, then=f"touch {mount.path}{self.out}/old; echo tried")
-        self.program(mount.path)
-        freeze(old.pid)
+        out = f"{mount.path}{self.out}"
+        successor = ("lock", "--mount", str(mount.path), "--writer-id", "job", self.lock, "--", "mkdir", f"{out}/new")
+        old = self.job(mount, then=f"echo $PPID; read go; mkdir -p {out}/old; echo $?")
+        assert old.stdout
+        print(file=old.stdin, flush=True)
+        supervisor = int(old.stdout.readline())
         try:
-            new = self.job(mount, then=f"touch {mount.path}{self.out}/new")
-            assert old.stdout
+            freeze(old.pid)
+            freeze(supervisor)
+            with mount.stopped():
+                self.fill_control_backlog(mount)
+                refused = self.cluster.run(*successor)
             print(file=old.stdin, flush=True)
-            self.assertEqual(old.stdout.readline(), "tried\n")
+            self.assertEqual(old.stdout.readline(), "1\n")
         finally:
-            old.send_signal(signal.SIGCONT)
+            os.killpg(old.pid, signal.SIGCONT)
+        self.assertEqual(refused.code, EXIT_CONFLICT)
+        self.assertIn("use another directory", refused.err)
         self.assertEqual(old.wait(), EXIT_FENCED)
-        new.communicate()
-        self.assertEqual((new.returncode, os.listdir(self.mount() / "out")), (0, ["new"]))
+        self.cluster.ok(*successor)
+        self.assertEqual((os.listdir(mount.path), os.listdir(self.mount() / "out")), ([], ["new"]))
 
 
 if __name__ == "__main__":

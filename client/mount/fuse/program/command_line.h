@@ -20,7 +20,7 @@ struct Settings {
   bool nonempty = false;
   bool encrypt = false;
   bool inherit_locks = false;
-  bool job = false;  // for picket lock --mount; see client/cli/mount/job_mount.h
+  bool job = false;  // for picket lock --mount; see client/cli/locks/job_mount.h
   std::string job_tag;
   uint32_t stop_timeout_ms = 90'000;  // how long a stop waits while no data moves
   std::string config;

@@ -93,7 +93,8 @@ void ControlServer::Finish(const std::vector<std::string>& losses) {
   for (auto& client : clients_) SendText(client.native_handle(), report);
 }
 
-ControlClient::ControlClient(const std::string& device, uid_t owner) : socket_(AbstractSocket(device, ::connect)) {
+ControlClient::ControlClient(const std::string& device, uid_t owner)
+    : socket_(AbstractSocket(device, ::connect)), backlog_full_(!socket_ && errno == EAGAIN) {
   if (socket_ && !PeerIsRootOr(owner, socket_.get())) socket_ = {};
 }
 

@@ -50,6 +50,8 @@ class ControlClient {
   // Connects, if a process of `owner` listens for that device.
   ControlClient(const std::string& device, uid_t owner);
   bool connected() const { return static_cast<bool>(socket_); }
+  // Not connected, because the process has not accepted the earlier connections.
+  bool backlog_full() const { return backlog_full_; }
   // Blocks until the mount answers, but for at most `timeout`.
   State Ask(Nanos timeout);
   // Asks for as long as the answer is kStopping.
@@ -61,6 +63,7 @@ class ControlClient {
   bool AwaitInput(Nanos timeout) const;
 
   posix::UniqueFd socket_;
+  bool backlog_full_;
   int unanswered_ = 0;  // a late answer to an earlier question is out of date
   bool finished_ = false;
   std::string received_;

@@ -20,6 +20,8 @@ Status TagJob(Settings* settings) {
   return {};
 }
 
+bool IsOfJob(std::string_view source) { return source.contains(":/@job-"); }
+
 bool IsOfEarlierJob(std::string_view source, std::string_view tag) {
   if (source.size() < tag.size()) return false;
   const std::string_view other = source.substr(source.size() - tag.size());

@@ -1,5 +1,5 @@
 // The private mount of `picket lock --mount` has a tag at the end of its source in the kernel's table. It names the
-// lock and its generation, so that a job can replace its predecessor's mount, and never removes its successor's. Pure.
+// lock and its generation, so that a job can wait for its predecessor's mount, and removes only its own. Pure.
 #pragma once
 
 #include <string_view>
@@ -10,6 +10,8 @@ namespace picket::fuse {
 
 // Sets `job_tag` by the last sequencer, appends it to the source, and drops the outer locks of other clusters.
 Status TagJob(Settings* settings);
+// Whether that source has the tag of any job.
+bool IsOfJob(std::string_view source);
 // Whether that source has the tag of an earlier holder of the same lock. False for an empty `tag`.
 bool IsOfEarlierJob(std::string_view source, std::string_view tag);
 

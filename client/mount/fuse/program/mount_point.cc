@@ -14,6 +14,7 @@
 #include <fstream>
 #include <ranges>
 #include <sstream>
+#include <thread>
 
 #include "client/mount/fuse/program/control.h"
 #include "client/mount/fuse/program/job_tag.h"
@@ -25,6 +26,8 @@ namespace {
 constexpr std::string_view kMountType = "fuse.picket";
 constexpr Nanos kProbeTimeout = 3s;      // a process that needs longer counts as alive
 constexpr Nanos kSilenceTimeout = 5min;  // a process that is stopping answers at once, however slow the cluster is
+constexpr Nanos kJobEndTimeout = 10s;    // twice the time that picket lock gives a job between SIGTERM and SIGKILL
+constexpr Nanos kJobEndPoll = 50ms;
 constexpr int kMaxLinks = 40;
 
 std::unexpected<Error> Refusal(Code code, std::string cause, std::string next_step) {
@@ -94,8 +97,33 @@ Status Detach(const std::string& path, const MountEntry& entry, bool lazily) {
 // A process that has just been killed may still have its socket. One in another network namespace has none here.
 bool HasDied(const std::string& path, ControlClient* control) {
   if (control->connected()) return control->Ask(kProbeTimeout) == ControlClient::State::kDied;
+  if (control->backlog_full()) return false;  // it is suspended, and statfs would wait for it
   struct statfs status = {};
   return ::statfs(path.c_str(), &status) != 0 && (errno == ENOTCONN || errno == ECONNABORTED);
+}
+
+// Returns whether that mount has gone in time, and no other has taken its place.
+bool AwaitUnmount(const std::string& path, const MountEntry& entry) {
+  for (Nanos waited{}; waited < kJobEndTimeout; waited += kJobEndPoll) {
+    if (const auto now = FindMount(path); !now || now->source != entry.source) return !now || now->type != kMountType;
+    std::this_thread::sleep_for(kJobEndPoll);
+  }
+  return false;
+}
+
+Status VacateMountPoint(const std::string& path, const MountEntry& entry, const std::string& job_tag) {
+  if (ControlClient control(entry.device, entry.owner); HasDied(path, &control)) {
+    // Its own process may be unmounting it just now.
+    if (Status detached = Detach(path, entry, /*lazily=*/true); !detached && FindMount(path)) return detached;
+    return {};
+  }
+  if (!IsOfJob(entry.source)) {
+    return Refusal(Code::kAlreadyExists, "is already mounted", "unmount it with: picket umount " + ShellWord(path));
+  }
+  // A job keeps its mount even after it has lost its lock. Without it, the job would write to the local directory.
+  if (IsOfEarlierJob(entry.source, job_tag) && AwaitUnmount(path, entry)) return {};
+  return Refusal(Code::kAlreadyExists, "is in use by another job of picket lock --mount, which is running or paused",
+                 "use another directory, or try again when that job has ended");
 }
 
 }  // namespace
@@ -158,12 +186,7 @@ Status CheckFuse() {
 
 Status PrepareMountPoint(const std::string& path, bool nonempty, const std::string& job_tag) {
   if (const auto entry = FindMount(path); entry && entry->type == kMountType) {
-    ControlClient control(entry->device, entry->owner);
-    if (!IsOfEarlierJob(entry->source, job_tag) && !HasDied(path, &control)) {
-      return Refusal(Code::kAlreadyExists, "is already mounted", "unmount it with: picket umount " + ShellWord(path));
-    }
-    // Its own process may be unmounting it just now.
-    if (Status detached = Detach(path, *entry, /*lazily=*/true); !detached && FindMount(path)) return detached;
+    PICKET_TRY(VacateMountPoint(path, *entry, job_tag));
   }
   std::error_code error;
   const std::filesystem::directory_iterator first(path, error);

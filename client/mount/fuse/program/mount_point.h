@@ -25,7 +25,7 @@ Result<std::string> CanonicalMountPoint(const std::string& path);
 // Whether this user can mount through FUSE at all.
 Status CheckFuse();
 // Detaches a mount whose process has died, and checks that `path` is a directory that is empty unless `nonempty`.
-// With a job's tag it also detaches the mount of an earlier holder of that lock.
+// With a job's tag it gives an earlier holder of that lock some seconds to unmount.
 Status PrepareMountPoint(const std::string& path, bool nonempty, const std::string& job_tag);
 // The mount on `path`, if it is still that job's.
 std::optional<MountEntry> FindJobMount(const std::string& path, const std::string& job_tag);
