@@ -64,6 +64,16 @@ def freeze(pid):
     eventually(stands_still, f"process {pid} stands still")
 
 
+def _is_ending(pid):
+    """A process shows as a zombie when its first thread has ended. The others may still change files and hold locks."""
+    try:
+        state, *fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    except (FileNotFoundError, ProcessLookupError):
+        return False
+    threads = int(fields[16])
+    return state == "Z" and threads > 1
+
+
 class Result:
     def __init__(self, process, out, err):
         self.code = process.returncode
@@ -141,6 +151,7 @@ class Cluster:
         pid = self.pid(name)
         os.kill(pid, sig)
         eventually(lambda: self.processes()[name]["state"] != "running", f"{name} ends")
+        eventually(lambda: not _is_ending(pid), f"every thread of {name} ends")
 
     def report(self):
         return self.ok("admin", "report", "--json").json

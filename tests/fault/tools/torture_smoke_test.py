@@ -31,7 +31,7 @@ def processes_of(directory):
     return found
 
 
-class Smoke(unittest.TestCase):
+class TortureCase(unittest.TestCase):
     def setUp(self):
         self.scratch = tempfile.mkdtemp(prefix="picket-torture-test-")
         self.addCleanup(shutil.rmtree, self.scratch, ignore_errors=True)
@@ -71,6 +71,8 @@ class Smoke(unittest.TestCase):
                 text += file.read()
         return text
 
+
+class Smoke(TortureCase):
     def test_passes(self):
         done = subprocess.run(self.command("--minutes", "0.3", "--faults", FAULTS, "--json"), capture_output=True,
                               text=True, timeout=240)
@@ -125,15 +127,6 @@ class Smoke(unittest.TestCase):
         self.assertGreater(report["mounts"]["operations"]["update"]["ok"], 2)
         self.assertGreater(report["mounts"]["operations"]["read_counter"]["ok"], 0)
         self.assertTrue(report["faults"])
-        self.nothing_left()
-
-    def test_all_interfaces_agree(self):
-        done = subprocess.run(self.command("--minutes", "0.25", "--scenario", "interfaces", "--interfaces", "all", "--clients", "1",
-                                           "--chunkservers", "3", "--json"), capture_output=True, text=True, timeout=240)
-        self.assertEqual(done.returncode, 0, done.stdout[:3000] + done.stderr[-3000:])
-        checked = json.loads(done.stdout)["checked"]
-        self.assertGreater(checked["interface_rounds_judged"], 1)
-        self.assertLessEqual({"library", "cli", "s3", "webhdfs", "hdfs"}, set(checked["interfaces"].split(",")))
         self.nothing_left()
 
     def test_interrupted(self):
