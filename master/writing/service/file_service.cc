@@ -15,7 +15,6 @@
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/metadata/namespace/upload_directories.h"
-#include "master/metadata/namespace/upload_prefixes.h"
 #include "master/writing/files/coding_policy.h"
 #include "master/writing/files/directory_defaults.h"
 #include "master/writing/files/file_limits.h"
@@ -122,6 +121,9 @@ void FileService::HandleChange(RpcServer* server, Change<Request, Response> chan
       if (request.recursive() && !IsSuperuser(names_.superusers(), request.caller())) {
         return env_.Spawn(DeleteTree(std::move(request), std::move(responder)));
       }
+      if (request.ignore_upload_prefixes() && IsForeignPrefix(names_, request.caller(), CheckAccess(names_, request))) {
+        return env_.Spawn(DeletePrefix(std::move(request), std::move(responder)));
+      }
     }
     if (answers_.InProgress(request.mutation()) || env_.Buggify("request_waits")) {
       return env_.Spawn(AnswerLater<Request, Response>(std::move(request), std::move(responder), method, change));
@@ -182,6 +184,32 @@ Task<> FileService::DeleteTree(proto::DeleteRequest request, Responder responder
   AnswerChange(request, std::move(responder), proto::DELETE, &FileService::Delete, allowed);
 }
 
+template <class Request>
+Task<bool> FileService::HoldsOnlyUploads(Request request) {
+  RemovalCheck check(removals_, names_, request.caller(), RemovalCheck::Contents::kOnlyUploads);
+  for (const Mono end = env_.Now() + kLongestTreeCheck; env_.Now() < end;) {
+    const auto at = CheckAccess(names_, request);
+    if (!IsForeignPrefix(names_, request.caller(), at)) break;
+    const auto done = check.Step(*at);
+    if (!done || *done) co_return done.has_value();
+    co_await env_.Sleep(Nanos(0));
+  }
+  co_return false;
+}
+
+Task<> FileService::DeletePrefix(proto::DeleteRequest request, Responder responder) {
+  co_await answers_.WhileInProgress(request.mutation());
+  if (const auto admission = answers_.AdmitNow(request.mutation(), proto::DELETE); admission && !admission->answer) {
+    if (co_await HoldsOnlyUploads(request)) request.set_recursive(true);
+  }
+  AnswerChange(request, std::move(responder), proto::DELETE, &FileService::Delete);
+}
+
+Task<> FileService::ListPrefix(proto::ListRequest request, Responder responder) {
+  const bool looks_empty = co_await HoldsOnlyUploads(request);
+  AnswerRead(looks_empty ? Serialized(proto::ListResponse()) : List(request), std::move(responder));
+}
+
 template <proto::Method method, class Request>
 void FileService::HandleRead(RpcServer* server, Result<std::string> (FileService::*read)(const Request&)) {
   server->HandleOrdered<method>([this, read](RpcRequest rpc, Responder responder) {
@@ -192,6 +220,9 @@ void FileService::HandleRead(RpcServer* server, Result<std::string> (FileService
     if constexpr (method == proto::LIST) {
       if (request.path().contains(kSnapshotsName)) {
         return env_.Spawn(ListInSteps(std::move(request), std::move(rpc.deadline), std::move(responder)));
+      }
+      if (request.ignore_upload_prefixes() && request.start_after().empty()) {
+        return env_.Spawn(ListPrefix(std::move(request), std::move(responder)));
       }
     }
     if constexpr (method == proto::RENEW) {
@@ -329,9 +360,6 @@ Result<proto::DeleteResponse> FileService::DeleteEntry(const proto::DeleteReques
   std::optional<Entry>& entry = at->target;
   if (entry->is_directory() && !request.recursive()) {
     auto empty = names_.IsEmpty(entry->id);
-    if (empty && !*empty && request.ignore_upload_prefixes()) {
-      empty = HasOnlyUploadPrefixes(names_, request.caller(), *entry);
-    }
     if (!empty) return Fail(empty.error());
     if (!*empty) {
       return Fail(Error(Code::kNotEmpty, fmt::format("the directory {} is not empty", at->path.Quoted()))
@@ -473,11 +501,6 @@ Result<std::string> FileService::List(const proto::ListRequest& request) {
   }
   const size_t limit = PageSizeOf(request);
   if (entry->as_of == kNow && !entry->snapshots) {
-    if (request.ignore_upload_prefixes()) {
-      const auto empty = HasOnlyUploadPrefixes(names_, request.caller(), *entry);
-      if (!empty) return Fail(empty.error());
-      if (*empty) return Serialized(std::move(response));
-    }
     std::string entries;
     auto more = statuses_.AppendEntries(entry->id, request.start_after(), limit,
                                         proto::ListResponse::kEntriesFieldNumber, &entries);

@@ -75,6 +75,11 @@ class FileService {
   void AnswerRead(Result<std::string> answer, Responder responder);
   // A recursive delete by a user who is no superuser: after a check of the whole tree.
   Task<> DeleteTree(proto::DeleteRequest request, Responder responder);
+  // For requests with ignore_upload_prefixes. The result is true of the tree in the turn in which it is returned.
+  template <class Request>
+  Task<bool> HoldsOnlyUploads(Request request);
+  Task<> DeletePrefix(proto::DeleteRequest request, Responder responder);
+  Task<> ListPrefix(proto::ListRequest request, Responder responder);
   // Makes the change unless `allowed` refuses it, and answers when it is durable.
   template <class Request, class Response>
   void AnswerChange(const Request& request, Responder responder, proto::Method method, Change<Request, Response> change,

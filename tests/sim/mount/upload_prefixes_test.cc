@@ -25,6 +25,15 @@ TEST_F(MountUploadPrefixes, TheOutermostLooksEmptyAndCanBeRemoved) {
   EXPECT_TRUE(Do(bucket_.ListUploads({}))->entries.empty());
 }
 
+TEST_F(MountUploadPrefixes, MoreThanOneStepCanCheckAreRemovedToo) {
+  for (int i = 20; i < 220; ++i) ASSERT_TRUE(Do(bucket_.BeginUpload("x/y/" + std::to_string(i) + "/a/b/big", {})));
+  ASSERT_TRUE(Do(bucket_.Put({"x/y/0/object"}, Buffer::Copy("x"), {})));
+  EXPECT_EQ(Remove(), "NOT_EMPTY");
+  ASSERT_TRUE(Do(bucket_.Delete("x/y/0/object", true)));
+  EXPECT_EQ(Entries(), 0U);
+  EXPECT_EQ(Remove(), "ok");
+}
+
 TEST_F(MountUploadPrefixes, AnObjectOrASettingIsNeitherHiddenNorRemoved) {
   for (int i = 0; i < 2; ++i) EXPECT_EQ(Entries(), 0U);
   ASSERT_TRUE(Do(bucket_.Put({"x/y/9/object"}, Buffer::Copy("x"), {})));

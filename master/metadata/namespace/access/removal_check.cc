@@ -17,21 +17,18 @@ namespace {
 
 bool HasSamePlaceAndPermissions(const record::Inode& a, const record::Inode& b) {
   return Namespace::IsLinkedAs(a, Namespace::ParentId(b), b.name()) && a.mode() == b.mode() && a.owner() == b.owner() &&
-         a.group() == b.group() && HasSameAcl(a, b) && Namespace::HasSameOtherNames(a, b);
-}
-
-// Deleting a tree needs no right to the multipart uploads in it, or to the prefixes that S3 would remove with them.
-Status CheckRemovalOf(const Namespace& names, const proto::Caller& caller, const Entry& directory, const Entry& entry) {
-  Status allowed = CheckEmptying(names, caller, directory);
-  if (allowed) allowed = CheckSticky(names, caller, directory, entry);
-  if (allowed || IsUploadDirectory(entry)) return {};
-  if (!entry.inode.implicit() || !CheckListing(names, caller, directory)) return allowed;
-  const auto has_settings = HasOwnSettings(names, entry, directory);
-  if (!has_settings) return Fail(has_settings.error());
-  return *has_settings ? allowed : Status();
+         a.group() == b.group() && HasSameAcl(a, b) && Namespace::HasSameOtherNames(a, b) &&
+         a.implicit() == b.implicit() && a.relied_on() == b.relied_on();
 }
 
 }  // namespace
+
+bool IsForeignPrefix(const Namespace& names, const proto::Caller& caller, const Result<Resolved>& at) {
+  const Entry* const entry = at ? at->target_or_null() : nullptr;
+  if (entry == nullptr || !entry->inode.implicit() || entry->as_of != kNow || entry->snapshots) return false;
+  return CheckListing(names, caller, *entry) && !CheckEmptying(names, caller, *entry) &&
+         !PICKET_MUTANT(s3_upload_prefixes);
+}
 
 RemovalWatch::RemovalWatch(MetaStore& store) : store_(store) {
   store_.AddHook(BatchHook::kObserver, [this](Batch* batch) { Observe(*batch); });
@@ -53,8 +50,8 @@ void RemovalWatch::Observe(const Batch& batch) {
   }
 }
 
-RemovalCheck::RemovalCheck(RemovalWatch& watch, const Namespace& names, proto::Caller caller)
-    : watch_(watch), names_(names), caller_(std::move(caller)) {
+RemovalCheck::RemovalCheck(RemovalWatch& watch, const Namespace& names, proto::Caller caller, Contents contents)
+    : watch_(watch), names_(names), caller_(std::move(caller)), contents_(contents) {
   watch_.checks_.push_back(this);
 }
 
@@ -92,6 +89,20 @@ Result<bool> RemovalCheck::Step(const Resolved& top) {
   return pending_.empty();
 }
 
+// Deleting a tree needs no right to the multipart uploads in it, or to the prefixes that S3 would remove with them.
+Status RemovalCheck::CheckEntry(const Entry& directory, const Entry& entry) const {
+  const bool only_uploads = contents_ == Contents::kOnlyUploads;
+  Status allowed = only_uploads ? Fail(Code::kPermissionDenied, "the directory holds more than uploads")
+                                : CheckEmptying(names_, caller_, directory);
+  if (allowed) allowed = CheckSticky(names_, caller_, directory, entry);
+  if (allowed || IsUploadDirectory(entry)) return {};
+  if (!entry.inode.implicit() || !CheckListing(names_, caller_, directory)) return allowed;
+  if (only_uploads && entry.inode.relied_on()) return allowed;
+  const auto has_settings = HasOwnSettings(names_, entry, directory);
+  if (!has_settings) return Fail(has_settings.error());
+  return *has_settings ? allowed : Status();
+}
+
 Status RemovalCheck::CheckChanged(InodeId id, Subtree* tree) {
   if (id == top_) {
     pending_.push_back(Pending{id, ""});
@@ -108,7 +119,7 @@ Status RemovalCheck::CheckChanged(InodeId id, Subtree* tree) {
     const auto directory = names_.ParentOf(*entry);
     if (!directory) return Fail(directory.error());
     if (directory->id != top_ && IsUploadDirectory(*directory)) continue;
-    PICKET_TRY(CheckRemovalOf(names_, caller_, *directory, *entry));
+    PICKET_TRY(CheckEntry(*directory, *entry));
   }
   return {};
 }
@@ -138,8 +149,8 @@ Status RemovalCheck::CheckPage(const Pending& page, size_t* work) {
   const auto directory = names_.Get(page.directory);
   if (!directory) return Fail(directory.error());
   if (directory->id != top_ && IsUploadDirectory(*directory)) return {};
-  const bool may_remove_all =
-      !IsStickyFor(directory->inode, caller_.user()) && CheckEmptying(names_, caller_, *directory);
+  const bool may_remove_all = contents_ == Contents::kAny && !IsStickyFor(directory->inode, caller_.user()) &&
+                              CheckEmptying(names_, caller_, *directory);
   if (!last.empty()) pending_.push_back(Pending{page.directory, std::move(last)});
   std::vector<InodeId> directories;
   for (const Child& child : children) {
@@ -148,7 +159,7 @@ Status RemovalCheck::CheckPage(const Pending& page, size_t* work) {
     *work += kScanCost;
     const auto entry = names_.Get(child.id);
     if (!entry) return Fail(entry.error());
-    PICKET_TRY(CheckRemovalOf(names_, caller_, *directory, *entry));
+    PICKET_TRY(CheckEntry(*directory, *entry));
   }
   return AddNonEmpty(std::move(directories), work);
 }

@@ -20,6 +20,10 @@ namespace picket {
 
 class RemovalCheck;
 
+// An implicit directory that the caller may list but not change. If it holds only multipart uploads and their prefixes,
+// a client that deletes a tree entry by entry can ask that it count as empty (I632).
+bool IsForeignPrefix(const Namespace& names, const proto::Caller& caller, const Result<Resolved>& at);
+
 // Tells the checks that are under way what changes in the namespace.
 class RemovalWatch {
  public:
@@ -36,7 +40,9 @@ class RemovalWatch {
 
 class RemovalCheck {
  public:
-  RemovalCheck(RemovalWatch& watch, const Namespace& names, proto::Caller caller);
+  enum class Contents : uint8_t { kAny, kOnlyUploads };  // the latter: see IsForeignPrefix
+
+  RemovalCheck(RemovalWatch& watch, const Namespace& names, proto::Caller caller, Contents contents = Contents::kAny);
   ~RemovalCheck();
   RemovalCheck(const RemovalCheck&) = delete;
 
@@ -56,6 +62,7 @@ class RemovalCheck {
   };
 
   void Restart();
+  Status CheckEntry(const Entry& directory, const Entry& entry) const;
   Status CheckChanged(InodeId id, Subtree* tree);
   Status CheckPage(const Pending& page, size_t* work);
   Status AddNonEmpty(std::vector<InodeId> directories, size_t* work);
@@ -63,6 +70,7 @@ class RemovalCheck {
   RemovalWatch& watch_;
   const Namespace& names_;
   const proto::Caller caller_;
+  const Contents contents_;
   InodeId top_;                   // none: the next step begins anew
   std::vector<Pending> pending_;  // at most a page of directories for each level
   std::set<InodeId> changed_;     // since the last step
