@@ -6,6 +6,7 @@
 #include "common/base/mutation.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/guards/guard_table.h"
+#include "master/writing/files/lock_marks.h"
 
 namespace picket {
 namespace {
@@ -28,11 +29,21 @@ bool FlockExclusion::AppliesTo(InodeId file, uint64_t session_attachment) const 
 
 Result<std::string> FlockExclusion::GuardLockFor(const proto::LockRangeRequest& request) const {
   const InodeId file(request.inode());
-  const bool exclusive = request.lock().flock() && request.lock().type() == proto::RangeLock::EXCLUSIVE;
-  if (!exclusive || !request.knows_guards() || !names_.guards().IsLock(file)) return "";
-  const auto path = names_.PathOf(file);
-  if (!path) return Fail(path.error());
-  return *path && IsVisible(names_, request.caller(), **path) ? (*path)->ToString() : PathAt(file.value);
+  if (!request.lock().flock() || !names_.guards().IsLock(file)) return "";
+  const auto found = names_.PathOf(file);
+  if (!found) return Fail(found.error());
+  const auto& path = *found;
+  if (!path) return "";  // a guard's lock file is pinned, so it has one
+  const bool visible = IsVisible(names_, request.caller(), *path);
+  if (request.lock().type() == proto::RangeLock::EXCLUSIVE && request.knows_guards()) {
+    return visible ? path->ToString() : PathAt(file.value);
+  }
+  // A range lock cannot be taken away, so it would hold back the next leader.
+  const Status allowed = LockMarks(names_).CheckNoTokenIsNeeded(*path);
+  if (allowed) return "";
+  if (visible || allowed.error().detail != ErrorDetail::kTokenRequired) return Fail(allowed.error());
+  return Fail(Error(Code::kPermissionDenied, fmt::format("the lock of file {} needs a leader's token", ToString(file)))
+                  .WithDetail(ErrorDetail::kTokenRequired));
 }
 
 std::optional<proto::RangeLock> FlockExclusion::SessionAgainst(InodeId file, const LockedRange& wanted) const {

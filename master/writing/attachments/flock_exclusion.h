@@ -19,7 +19,7 @@ class FlockExclusion {
                  const RangeLockTable& locks)
       : names_(names), sessions_(sessions), attachments_(attachments), locks_(locks) {}
 
-  // See LockRangeResponse.guard_lock. Empty for an ordinary range lock.
+  // See LockRangeResponse.guard_lock. Empty for a range lock, which is refused if the lock needs a token (I691).
   Result<std::string> GuardLockFor(const proto::LockRangeRequest& request) const;
   // The lock session that keeps `wanted` from being granted, as a range.
   std::optional<proto::RangeLock> SessionAgainst(InodeId file, const LockedRange& wanted) const;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -20,6 +21,9 @@ std::string MarkKey(std::string_view path) { return std::string(keys::kLockMarks
 std::string CreatorKey(std::string_view creator, std::string_view path) {
   return fmt::format("{}{}:{}{}", keys::kLockMarks, creator.size(), creator, path);
 }
+
+// Of a row with the timeline in which a reset has left a restored file without a mark.
+std::string UnmarkedKey(InodeId file) { return fmt::format("{}!{}", keys::kLockMarks, keys::EncodeU64(file.value)); }
 
 Error TokenRequired(const Path& path) {
   return Error(Code::kPermissionDenied,
@@ -83,6 +87,28 @@ bool LockMarks::IsSuspended(const record::LockMark& mark) const {
   return mark.timeline() != store_.activations().back().timeline() && !PICKET_MUTANT(mark_suspended);
 }
 
+bool LockMarks::IsRestored(const Entry& file) const {
+  const std::vector<record::Activation>& history = store_.activations();
+  const uint64_t timeline = history.back().timeline();
+  const auto first = std::ranges::find(history, timeline, &record::Activation::timeline);
+  return timeline != 0 && file.inode.create_revision() < first->first_revision();
+}
+
+// The file may have got its first token in the part of the history that was lost.
+Status LockMarks::CheckNoMarkWasLost(const Path& path, const Entry& file) const {
+  if (!IsRestored(file) || PICKET_MUTANT(mark_maybe_lost)) return {};
+  const auto row = store_.GetAs<record::LockMark>(UnmarkedKey(file.id));
+  if (!row) return Fail(row.error());
+  const Row& reset = *row;
+  return reset && !IsSuspended(*reset) ? Status() : Fail(MarkSuspended(path));
+}
+
+Status LockMarks::CheckNoTokenIsNeeded(const Path& path) const {
+  const auto row = Read(path);
+  if (!row) return Fail(row.error());
+  return row->has_value() && !PICKET_MUTANT(mark_required) ? Fail(TokenRequired(path)) : Status();
+}
+
 // All names of a file are one lock, so a hard link would be a way round the mark.
 Status LockMarks::CheckOtherNames(const Path& path, const Entry& file) const {
   if (!Namespace::HasOtherNames(file.inode) || PICKET_MUTANT(mark_other_names)) return {};
@@ -103,13 +129,14 @@ Status LockMarks::CheckOtherNames(const Path& path, const Entry& file) const {
 Result<bool> LockMarks::Judge(Batch* batch, const proto::OpenRequest& request, const Path& path,
                               const Entry* file) const {
   if (file != nullptr) PICKET_TRY(CheckOtherNames(path, *file));
+  if (!request.has_outside_token()) {
+    PICKET_TRY(CheckNoTokenIsNeeded(path));
+    return false;
+  }
   const auto row = Read(path);
   if (!row) return Fail(row.error());
   const Row& mark = *row;
-  if (!request.has_outside_token()) {
-    if (mark && !PICKET_MUTANT(mark_required)) return Fail(TokenRequired(path));
-    return false;
-  }
+  if (!mark && file != nullptr) PICKET_TRY(CheckNoMarkWasLost(path, *file));
   record::LockMark claim;
   claim.set_token(request.outside_token());
   claim.set_user(request.caller().user());
@@ -192,6 +219,11 @@ Result<std::optional<LockMarks::Info>> LockMarks::Reset(Batch* batch, const prot
     PICKET_TRY(Count(batch, old->creator(), /*added=*/false, kMaxMarks));
     batch->Remove(MarkKey(at->path.Absolute()));
     batch->Remove(CreatorKey(old->creator(), at->path.Absolute()));
+  }
+  if (const Entry* const file = at->target_or_null(); !token && file != nullptr && IsRestored(*file)) {
+    record::LockMark unmarked;
+    unmarked.set_timeline(store_.activations().back().timeline());
+    batch->Put(UnmarkedKey(file->id), unmarked);
   }
   return Find(at->path);  // the batch is not staged yet
 }

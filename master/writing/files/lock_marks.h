@@ -36,6 +36,8 @@ class LockMarks {
   // waiters and a lock-delay, and `batch` has the new mark unless that is stored already. False: the usual rules apply.
   // Refuses with the details kTokenTooLow, kTokenRequired and kMarkSuspended, or with kNoSpace.
   Result<bool> Judge(Batch* batch, const proto::OpenRequest& request, const Path& path, const Entry* file) const;
+  // Refuses with the detail kTokenRequired if the path has a mark.
+  Status CheckNoTokenIsNeeded(const Path& path) const;
   // Sets the mark to `token`, which the next claim may repeat, or removes it. Returns the previous one. The present
   // holder keeps the lock. For superusers and the file's owner; without a file, for the mark's creator and the owner of
   // the nearest directory.
@@ -51,6 +53,9 @@ class LockMarks {
 
   Result<Row> Read(const Path& path) const;
   bool IsSuspended(const record::LockMark& mark) const;
+  // Whether it was created in an earlier timeline.
+  bool IsRestored(const Entry& file) const;
+  Status CheckNoMarkWasLost(const Path& path, const Entry& file) const;
   Status CheckOtherNames(const Path& path, const Entry& file) const;
   Status Put(Batch* batch, const proto::Caller& caller, const Path& path, const Row& old, record::LockMark mark) const;
   // Counts one mark more or less.

@@ -12,7 +12,7 @@ const char* ViolationOfGrant(const TokenState& s, size_t client) {
 }  // namespace
 
 bool TokenModel::Accepts(const State& s, size_t client) const {
-  if (s.mark == 0) return true;
+  if (s.mark == 0) return client == 0 || !s.restored || rules_.mark_maybe_lost == 0;
   if (client == 0) return rules_.mark_required == 0;
   if (s.restored && rules_.mark_suspended != 0) return false;
   if (State::kTokens[client] == State::kTokens[s.mark]) return client == s.mark || rules_.mark_one_writer == 0;
@@ -20,6 +20,7 @@ bool TokenModel::Accepts(const State& s, size_t client) const {
 }
 
 void TokenModel::ClientSteps(const State& s, size_t client, std::vector<Step>* out) const {
+  if (client == 0 && s.restored && s.mark == 0) return;  // no rule could tell it from the user of an ordinary lock
   if (!Accepts(s, client) && (!s.waiting[client] || rules_.mark_rechecked != 0)) return;
   State next = s;
   if (client != 0) next.mark = static_cast<uint8_t>(client);
@@ -43,12 +44,10 @@ void TokenModel::Successors(const State& s, std::vector<Step>* out) const {
   step("the master", "fails over").waiting = {};
   step("a user", "deletes the lock's file").mark = rules_.mark_by_path != 0 ? s.mark : 0;
   step("the operator", "takes a backup").backup = s.mark;
-  if (s.backup != 0) {
-    State& next = step("the operator", "restores the backup");
-    next.mark = s.backup;
-    next.restored = true;
-    next.waiting = {};
-  }
+  State& restored = step("the operator", "restores the backup");
+  restored.mark = s.backup;
+  restored.restored = true;
+  restored.waiting = {};
   if (s.restored) {
     State& next = step("the operator", "resets the mark to the last leader's token");
     next.mark = s.last_granted;

@@ -36,6 +36,16 @@ class OutsideTokens : public LockScene {
       request.set_after_path(page.next_path());
     }
   }
+  void LoseHistory() {
+    proto::CancelCloneRequest order;
+    *order.mutable_header() = HeaderFor(0);
+    order.mutable_header()->mutable_epoch()->set_number(9);
+    ASSERT_EQ(Ask(0, proto::CANCEL_CLONE, order), Code::kOk);
+    server(0).Restart();
+    world_.RunFor(1s);
+    ASSERT_TRUE(Do(fs_->admin().Adopt({})).value().history_lost());
+    Reboot(master());
+  }
   // Token 7 arrives while token 6 waits for the recovery of the open file.
   void ExpectTheHighestToWinAfterASlowRecovery() {
     LoseRequests(proto::BEGIN_RECOVERY, "", 100'000);
@@ -148,19 +158,24 @@ TEST_F(OutsideTokens, OnlyTheOwnerResetsAMark) {
 
 TEST_F(OutsideTokens, ALostHistorySuspendsTheMarkUntilItIsReset) {
   Release(Take({.token = 5}));
-  proto::CancelCloneRequest order;
-  *order.mutable_header() = HeaderFor(0);
-  order.mutable_header()->mutable_epoch()->set_number(9);
-  ASSERT_EQ(Ask(0, proto::CANCEL_CLONE, order), Code::kOk);
-  server(0).Restart();
-  world_.RunFor(1s);
-  ASSERT_TRUE(Do(fs_->admin().Adopt({})).value().history_lost());
-  Reboot(master());
+  ASSERT_NO_FATAL_FAILURE(LoseHistory());
   EXPECT_EQ(RefusalOf({.token = 6}), ErrorDetail::kMarkSuspended);
   EXPECT_EQ(RefusalOf({}), ErrorDetail::kTokenRequired);
   EXPECT_EQ(Reset(NewClient(), 8), "OK");
   EXPECT_EQ(RefusalOf({.token = 7}), ErrorDetail::kTokenTooLow);
   EXPECT_EQ(Take({.token = 8}).state(), "OK");
+}
+
+TEST_F(OutsideTokens, ALostHistoryMayHaveHeldTheFirstToken) {
+  Release(Take());
+  ASSERT_NO_FATAL_FAILURE(LoseHistory());
+  Release(Take());
+  EXPECT_EQ(RefusalOf({.token = 6}), ErrorDetail::kMarkSuspended);
+  EXPECT_EQ(Reset(NewClient(), {}), "OK");
+  EXPECT_EQ(CountMarks(NewClient(), "/"), 0);
+  EXPECT_EQ(Take({.token = 6}).state(), "OK");
+  Release(Take({}, "/locks/new"));
+  EXPECT_EQ(Take({.token = 1}, "/locks/new").state(), "OK");
 }
 
 TEST_F(OutsideTokens, UsersListTheirOwnMarks) {

@@ -83,6 +83,15 @@ TEST_F(MountGuards, AJobThatHasLostAWritePublishesNothing) {
   EXPECT_EQ(Change(a_, kPid), "ok");
 }
 
+TEST_F(MountGuards, NoFlockHoldsBackTheNextOutsideLeader) {
+  ASSERT_TRUE(Do(LockSession::Release(Do(fs_->Lock("/m/lock", {.token = 5})).value(), 10s)));
+  const File file = Open(a_, "lock", kRead);
+  for (const LockType type : {LockType::kShared, LockType::kExclusive}) {
+    EXPECT_EQ(Try(a_, Flock(a_, file, type)), kDenied);
+  }
+  EXPECT_EQ(Outcome(Do(fs_->Lock("/m/lock", {.token = 6}))), "ok");
+}
+
 TEST_F(MountGuards, AFlockOutlastsItsGuardAndARestart) {
   const File held = Hold(a_);
   Reboot(master());
