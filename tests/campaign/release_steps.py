@@ -101,14 +101,11 @@ def gate() -> list[Step]:
         # These use the processor time that the other steps leave.
         Step("last-release", f"tests/upgrade --release {last} --build-only", ("tests/upgrade",), tools,
              programs_in(f"build/{last}/build/release"), SPARE),
-        Step("asan-build", f"cmake --preset asan && {build('asan')} -t picket_quick", COMPILED, tools,
-             programs_in("build/asan"), SPARE),
+        Step("asan-build", f"cmake --preset address && {build('address')} -t picket_quick", COMPILED, tools,
+             programs_in("build/address"), SPARE),
         # Cleaned first, because the step `tsan` runs all the unit and contract tests that it finds built.
         Step("tsan-build", f"cmake --preset tsan && {build('tsan')} --clean-first -t {WITH_THREADS}", COMPILED, tools,
              programs_in("build/tsan"), SPARE),
-        Step("clang-tidy", "cmake --preset release -B build/lint && cmake --build build/lint -t picket_generated && "
-             "tests/lint/new-code --build build/lint --only clang-tidy",
-             (*COMPILED, "*.clang-tidy", "tests/lint/*", *NO_PROSE), tools, share=SPARE),
         Step("lint", "tests/lint/new-code --build build/lint " + " ".join(f"--only {name}" for name in other_linters),
              CODE, tools, share=SPARE),
         Step("seeds", seeds("1..250", "251..500"), ("tests/sim/*", *NO_PROSE), tests, share=SPARE),
@@ -138,7 +135,7 @@ def gate() -> list[Step]:
 
         # Recording fewer callers of each allocation shortens the reports, and finds the same errors.
         Step("asan", "ASAN_OPTIONS=malloc_context_size=8 "
-             "tests/sanitize asan --no-build -j 3 -C quick -L '^(unit|contract|sim|quick)$' -LE lint",
+             "tests/sanitize address --no-build -j 3 -C quick -L '^(unit|contract|sim|quick)$' -LE lint",
              (*SANITIZED, "!tests/tsan.*", *suites.without_others(suites.quick)), ("asan-build",)),
         Step("tsan", "tests/sanitize tsan --no-build -j 3 -L '^(unit|contract|quick)$' -LE lint && "
              f"tests/sanitize tsan --no-build -j 3 -R {any_of(SUITES_WITH_THREADS)}",
@@ -159,10 +156,13 @@ def long_campaigns() -> list[Step]:
         Step("debian-12", "tests/packages/fresh-debian --suite bookworm --quick", CODE, tools, obstacle=NEEDS_ROOT),
         Step("debian-13", "tests/packages/fresh-debian --suite trixie --quick", CODE, tools, obstacle=NEEDS_ROOT),
         Step("newer-tools", "tests/newer-tools", CODE, tools, obstacle=NEEDS_CONDA),
+        Step("clang-tidy", "cmake --preset release -B build/lint && cmake --build build/lint -t picket_generated && "
+             "tests/lint/new-code --build build/lint --only clang-tidy",
+             (*COMPILED, "*.clang-tidy", "tests/lint/*", *NO_PROSE), tools, share=SPARE),
         Step("each-file", "tests/lint/each-file", (*COMPILED, "tests/lint/each-file"), tools, share=SPARE),
         Step("more-seeds", seeds("1..1000", "1001..2000"), ("tests/sim/*", *NO_PROSE), tests, share=SPARE),
         Step("ageing", f"{build('dist')} -t sim_ageing && build/dist/tests/sim/sim_ageing", COMPILED, tests),
         Step("ageing-hour", f"{ON_DIST} bench/ageing", CODE, tests),
-        Step("asan-suite", "tests/sanitize asan", CODE, ("asan-build",)),
+        Step("asan-suite", "tests/sanitize asan", CODE, tools),
         Step("tsan-suite", "tests/sanitize tsan", CODE, ("tsan-build",)),
     ]
