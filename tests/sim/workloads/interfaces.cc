@@ -7,7 +7,6 @@
 
 #include <deque>
 #include <map>
-#include <utility>
 
 #include "common/env/sync.h"
 #include "tests/sim/checkers/interface_history.h"
@@ -81,13 +80,7 @@ Task<> AllInterfaces::Work(Env* env, FileSystem* fs, size_t client) {
   while (!stopping() && rounds_.size() < kMaxRounds) co_await Play(&machine, /*calm=*/false);
   // The last round needs every client's gateway, and a client that has ended its work is not restarted.
   while (!stopping() || machines_.size() < in_.clients) co_await env->Sleep(1s);
-  if (client == 0) {
-    // Buggify goes on delaying and losing responses after the faults. A gateway that gets no new answer from the master
-    // within client_patience cannot tell an earlier change from a later one, and must refuse (I603).
-    const double buggify_site = std::exchange(in_.world->mutable_config().buggify_site, 0.0);
-    co_await Play(&machine, /*calm=*/true);
-    in_.world->mutable_config().buggify_site = buggify_site;
-  }
+  if (client == 0) co_await Play(&machine, /*calm=*/true);
   for (MountCalls& calls : machine.mounts) co_await calls.mount().Stop(10min);
 }
 
