@@ -254,7 +254,7 @@ Task<> Files::Release(HandleId id) {
   for (auto& [owner, held] : node->active->locks) held.releasing = held.releasing || held.handle == id;
   const bool may_have_session = node->session() != nullptr || node->active->session_turn.waiting() > 0;
   if (may_have_session && node->active->writers == 0 && !node->kept())
-    (void)co_await writes_.Commit(node, /*close=*/true);
+    co_await fence_.CommitReleased(handle, writes_.Commit(node, /*close=*/true));
   co_await locks_.ReleaseHandle(handle);
   co_await names_.ReleaseIfUnused(node);
   if (node->active->handles == 0) fence_.NoteUnreported(*node);

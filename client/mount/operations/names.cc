@@ -205,6 +205,7 @@ Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, pr
 
 Task<Status> Names::Rename(Caller caller, NodeId parent_id, std::string name, NodeId new_parent_id,
                            std::string new_name, bool no_replace) {
+  if (!caller.locks.empty()) co_await fence_.AwaitReleased(caller.locks);
   const auto from = ParentToChange(caller, parent_id, name);
   if (!from) co_return Fail(from.error());
   const auto to = ParentToChange(caller, new_parent_id, new_name);

@@ -58,6 +58,7 @@ Task<Status> Writes::Admit(Caller caller, NodeRef node, bool for_pages) {
   while (true) {
     PICKET_CO_TRY(co_await fence_.Confirm(node));
     PICKET_CO_TRY(fence_.CheckProcess(caller));
+    if (!caller.locks.empty()) PICKET_CO_TRY(fence_.CheckJob(caller));
     PICKET_CO_TRY(CheckWanted(caller));
     const Session* session = node->session();
     if (session == nullptr || session->committing || !Carries(session->client, caller.locks)) {
@@ -404,6 +405,7 @@ Task<Status> Writes::Truncate(Caller caller, NodeRef node, uint64_t length, bool
   const auto turn = co_await node->active->session_turn.Lock();
   PICKET_CO_TRY(fence_.Check(node));
   if (only_grow) {
+    if (!caller.locks.empty()) PICKET_CO_TRY(fence_.CheckJob(caller));
     // The session keeps other clients from making the file longer in the meantime.
     PICKET_CO_TRY(co_await OpenInTurn(caller, node, false));
     CloseIfIdle(node);

@@ -57,10 +57,12 @@ void Fence::FailLocksOfWriters(const Node& node, const Error& cause) {
   if (cause.code == Code::kNotFound || PICKET_MUTANT(mount_loss_fails_job)) return;
   Error loss = cause;
   loss.message = fmt::format("an earlier write to {} was not stored: {}", node.Describe(), cause.message);
-  for (const auto& [id, handle] : handles_.all()) {
-    if (!handle->flags.write || handle->node->id != node.id) continue;
-    for (const auto& lock : handle->locks) lock->loss = lock->loss.value_or(loss);
-  }
+  const auto fail = [&](const Handle& handle) {
+    if (!handle.flags.write || handle.node->id != node.id) return;
+    for (const auto& lock : handle.locks) lock->loss = lock->loss.value_or(loss);
+  };
+  for (const auto& [id, handle] : handles_.all()) fail(*handle);
+  for (const auto& [id, handle] : closing_) fail(*handle);
   if (options_.job_process != 0 && unreported_.empty()) unreported_.push_back(loss.ToString());
 }
 
@@ -102,6 +104,7 @@ void Fence::Kill(const NodeRef& node, Error cause) {
 
 void Fence::LosePages(const NodeRef& node, uint64_t bytes, Error cause) {
   if (!node->failure && std::exchange(node->failure_reported, false)) node->lost_bytes = 0;
+  FailLocksOfWriters(*node, cause);
   Kill(node, std::move(cause));
   node->lost_bytes += bytes;
   counters_.bytes_discarded += bytes;
@@ -211,6 +214,23 @@ Status Fence::CheckJob(const Caller& caller) const {
                     "this mount is private to the command of picket lock, and the calling "
                     "process is not known to descend from that")
                   .WithDetail(ErrorDetail::kGuarded));
+}
+
+Task<> Fence::CommitReleased(HandleRef handle, Task<Status> commit) {
+  const Session* session = handle->node->session();
+  if (session != nullptr && session->uncommitted_bytes > 0) closing_.emplace(handle->id, handle.get());
+  std::ignore = co_await std::move(commit);
+  if (closing_.erase(handle->id) > 0) closed_.NotifyAll();
+}
+
+Task<> Fence::AwaitReleased(CarriedLocks locks) {
+  std::vector<HandleId> earlier;
+  for (const auto& [id, handle] : closing_) {
+    if (std::ranges::find_first_of(locks, handle->locks) != locks.end()) earlier.push_back(id);
+  }
+  for (const HandleId id : earlier) {
+    while (closing_.contains(id)) co_await closed_.Wait();
+  }
 }
 
 Status Fence::MayChange(const Caller& caller, const Node& node) const {

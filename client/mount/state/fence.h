@@ -65,6 +65,11 @@ class Fence {
   Status CheckProcess(const Caller& caller) const;
   // EACCES on the private mount of a job that the caller is no part of.
   Status CheckJob(const Caller& caller) const;
+  // Mapped pages can arrive after the last close(2), and no process waits for their commit. If it fails, so do the
+  // handle's locks.
+  Task<> CommitReleased(HandleRef handle, Task<Status> commit);
+  // Waits for such commits that have begun under one of those locks.
+  Task<> AwaitReleased(CarriedLocks locks);
   // kHiddenProcess if it is not known.
   uint32_t ProcessOf(uint32_t pid) const;
   bool HasLostLock(HandleId handle) const { return lost_locks_.contains(handle); }
@@ -138,6 +143,8 @@ class Fence {
   mutable Mono unrelated_until_;
   std::vector<std::string> unreported_;
   Signal memory_freed_{env_};
+  std::map<HandleId, const Handle*> closing_;  // in CommitReleased
+  Signal closed_{env_};
 };
 
 }  // namespace picket::mount

@@ -44,6 +44,9 @@ class MountGuards : public MountScene {
     options.wait = wait;
     return Do(fs_->Lock("/m/lock", options));
   }
+  std::string WritePages(const File& file) {
+    return Try(a_, a_.mount().Write({}, file.opened.handle, 0, Buffer::Copy(Pattern(1, 20'000)), {.from_cache = true}));
+  }
   void ExpectOneLock(LockType type) {
     const auto native = LockNatively().value();
     const File file = Open(a_, "lock", {.write = true, .truncate = true});
@@ -76,11 +79,38 @@ TEST_F(MountGuards, FlockAndTheNativeLockExcludeEachOther) {
 TEST_F(MountGuards, AJobThatHasLostAWritePublishesNothing) {
   ASSERT_TRUE(Do(fs_->SetQuota("/m", {}, {.max = 30'000})));
   const File held = Hold(a_);
+  const File manifest = Open(a_, "out/f", kWrite);
   EXPECT_EQ(Try(a_, a_->WriteFile({.pid = kPid}, "new", Pattern(1, 20'000))), "QUOTA_EXCEEDED");
+  ASSERT_TRUE(Do(fs_->SetQuota("/m", {}, {.max = 1'000'000'000})));
+  EXPECT_EQ(Try(a_, a_->Write(manifest, 0, "new")), "QUOTA_EXCEEDED");
   EXPECT_EQ(Change(a_, kPid), "QUOTA_EXCEEDED");
   Must(a_, a_->Close(held));
   Hold(a_);
   EXPECT_EQ(Change(a_, kPid), "ok");
+}
+
+TEST_F(MountGuards, PagesThatAreLostAfterTheLastCloseFailTheJob) {
+  Put(a_, "new", "");
+  Hold(a_);
+  const File mapped = Open(a_, "new", {.read = true, .write = true});
+  ASSERT_EQ(WritePages(mapped), "ok");
+  ASSERT_TRUE(Do(fs_->SetQuota("/m", {}, {.max = 1})));
+  const auto release_and_rename = [](Env* env, mount::Mount* mounted, mount::HandleId handle) -> Task<Status> {
+    env->Spawn(mounted->Release(handle));
+    co_await env->Sleep(1us);
+    co_return co_await mounted->Rename({.pid = kPid}, mount::kRootNode, "new", mount::kRootNode, "final", false);
+  };
+  EXPECT_EQ(Try(a_, release_and_rename(&a_.node, &a_.mount(), mapped.opened.handle)), "QUOTA_EXCEEDED");
+}
+
+TEST_F(MountGuards, PagesThatGetNoSessionFailTheJob) {
+  Put(a_, "new", "old");
+  Hold(a_);
+  const File mapped = Open(a_, "new", {.read = true, .write = true});
+  world_.RunFor(1min);
+  Must(b_, b_->Write(Open(b_, "new", kWrite), 0, "other"));
+  ASSERT_NE(WritePages(mapped), "ok");
+  EXPECT_NE(Change(a_, kPid), "ok");
 }
 
 TEST_F(MountGuards, NoFlockHoldsBackTheNextOutsideLeader) {
