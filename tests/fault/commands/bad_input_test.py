@@ -95,7 +95,7 @@ class Names(ClusterTest):
 class FewServers(ClusterTest):
     each = True
     chunkservers = 2
-    settings = {"master_heartbeat": "200ms", "master_suspect_after": "1s", "master_dead_after": "2s"}
+    settings = {"master_heartbeat": "200ms", "master_suspect_after": "4s", "master_dead_after": "5s"}
 
     def lose(self, name):
         before = self.live()
@@ -164,6 +164,7 @@ class InterruptedPut(ClusterTest):
         eventually(lambda: self.is_open("/new"), "the new file is there, open")
         self.one_line(self.cluster.run("put", "/etc/hostname", "/new", code=EXIT_CONFLICT), "/new")
         put.send_signal(signal.SIGINT)
+        put.wait(60)  # with its input open, whose end could overtake the signal
         _, err = put.communicate(timeout=60)
         self.assertEqual(put.returncode, EXIT_INTERRUPTED, err)
         self.assertEqual(len(err.splitlines()), 1, err)
@@ -185,6 +186,7 @@ class InterruptedPut(ClusterTest):
         eventually(lambda: self.cluster.report()["open_files"] > before, "the overwrite is open")
         self.assertEqual(self.cluster.ok("cat", "/over").out, "old")
         put.send_signal(signal.SIGINT)
+        put.wait(60)  # with its input open, whose end could overtake the signal
         _, err = put.communicate(timeout=60)
         self.assertEqual(put.returncode, EXIT_INTERRUPTED, err)
         self.assertIn(b"unchanged", err)

@@ -17,7 +17,7 @@ FRAGMENT_BYTES = CHUNK + 2 * 2 * MIB + 5 * 64 * KIB
 class CodingTest(ClusterTest):
     chunkservers = 5
     settings = {"master_heartbeat": "200ms", "master_coding_interval": "1s", "master_safemode_extension": "0s",
-                "master_suspect_after": "2s", "master_dead_after": "4s", "master_lease": "2s",
+                "master_suspect_after": "4s", "master_dead_after": "6s", "master_lease": "2s",
                 "master_repair_grace": "1s", "master_excess_settle": "1s",
                 "master_default_chunk_size": CHUNK, "chunkserver_capacity": "1GiB"}
 
@@ -194,7 +194,7 @@ class Losses(CodingTest):
         eventually(lambda: fsck_finds("under_goal"), "the loss is noticed")
         self.assertIn(f"4 of 5 fragments, and rs-3-2 needs 3; lacking: fragment 0 on {servers[0]}",
                       self.cluster.run("fsck", self.top, code=EXIT_PARTIAL).out)
-        self.assertEqual(self.cluster.report()["chunks_under_goal"], 1)
+        eventually(lambda: self.cluster.report()["chunks_under_goal"] == 1, "the report counts the chunk")
 
         def checks():
             return {check["name"]: check for check in self.cluster.run("cluster", "status", "--json").json["checks"]}

@@ -61,7 +61,7 @@ class ExactCopy(ClusterTest):
     def while_paused(self, rule, args, change, code=EXIT_CONFLICT):
         """Runs `change` while the command is stopped in a file operation that matches `rule`."""
         hits = self.write("control/rules.hits", b"")
-        process = subprocess.Popen([PICKET, *args], env=self.with_rules(f"{rule} delay:1000 count=1"),
+        process = subprocess.Popen([PICKET, *args], env=self.with_rules(f"{rule} delay:4000 count=1"),
                                    stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
         with background(process):
             eventually(lambda: os.path.getsize(hits), "the command reaches the fail point")

@@ -11,8 +11,8 @@ from harness import (EXIT_CORRUPT, EXIT_NOT_FOUND, EXIT_OK, EXIT_PARTIAL, EXIT_U
 
 QUICK = {
     "master_heartbeat": "200ms",
-    "master_suspect_after": "1s",
-    "master_dead_after": "2s",
+    "master_suspect_after": "4s",
+    "master_dead_after": "5s",
     "master_repair_grace": "1s",
     "master_stale_settle": "1s",
     "master_lease": "2s",

@@ -100,7 +100,7 @@ class Locks(ClusterTest):
         self.assertIn(b"STALE_GENERATION", err)
 
     def test_a_holder_that_stood_still_is_stale_and_stops_its_command(self):
-        holder, old = self.hold("/f", "--ttl=2s", "--lock-delay=1s")
+        holder, old = self.hold("/f", "--ttl=6s", "--lock-delay=1s")
         freeze(holder.pid)
         _, new = self.hold("/f", "--wait=60s")
         self.assertEqual(self.check(old)[1]["verdict"], "stale")

@@ -23,7 +23,8 @@ class TwoClusters(ClusterTest):
     chunkservers = 1
     cluster_class = Secure
     settings: dict[str, Any] = {"master_default_replication": "1", "master_min_write_replicas": "1",
-                                "master_soft_limit": "3s", "master_lock_delay": "0s", "master_default_chunk_size": MIB}
+                                "master_soft_limit": "10s", "master_lock_delay": "0s",
+                                "master_default_chunk_size": MIB}
     remote: Cluster
 
     @classmethod

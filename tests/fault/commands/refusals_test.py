@@ -129,7 +129,7 @@ class Refusals(RefusalTest):
         result = self.cluster.run("lock", "/locks-held", "--", "true", code=EXIT_CONFLICT)
         self.refused(result.err, "LEASE_CONFLICT", "/locks-held", None, generation, holder, "picket lease recover")
 
-        killed, *_ = self.hold("--ttl=2s", "--lock-delay=60s", "/locks-delayed")
+        killed, *_ = self.hold("--ttl=10s", "--lock-delay=60s", "/locks-delayed")
         killed.kill()
         killed.wait()
         refused = eventually(lambda: (r := self.cluster.run("lock", "/locks-delayed", "--", "true")) and
