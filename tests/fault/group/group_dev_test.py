@@ -60,10 +60,16 @@ class Dev(unittest.TestCase):
         self.assertFalse(os.path.exists(self.cluster.directory))
 
     def test_up_continues_after_it_was_killed(self) -> None:
-        for moment in (b"etcd-1 starts", b"master: making", b"creating the", b"master starts", b"master-2: making"):
+        moments = (b"etcd-1 starts", b"master: making", b"creating the", b"master starts", b"master-2: making")
+        printed = b""
+        for number, moment in enumerate(moments):
             with background(self.cluster.start("dev", "up", "--chunkservers=1", *self.cluster.settings)) as up:
-                self.assertTrue(any(moment in line for line in up.stdout), moment)
-                up.send_signal(signal.SIGKILL)
+                for line in up.stdout:
+                    printed += line
+                    # If the previous kill came late, this step is already done and is not repeated.
+                    if any(step in line for step in moments[number:]):
+                        up.send_signal(signal.SIGKILL)
+            self.assertIn(moment, printed)
         self.cluster.up()
         self.cluster.ok("put", "-", "/f", stdin=b"x")
         self.assertEqual(processes_in(self.cluster.directory), len(self.cluster.processes()))

@@ -103,9 +103,9 @@ class Endpoints(unittest.TestCase):
 
     def reports(self, text: str) -> None:
         eventually(lambda: text in self.client.run("--master", self.address, "admin", "masters").out, text)
-        log = (self.scratch / "master.log").read_text()
-        self.assertIn(text, log)
-        self.assertNotIn("--anew", log)
+        log = self.scratch / "master.log"
+        eventually(lambda: text in log.read_text(), f"the master logs: {text}")
+        self.assertNotIn("--anew", log.read_text())
 
     def test_a_member_that_runs_on_its_own_is_ignored_and_named(self) -> None:
         self.start_etcd(3)

@@ -22,6 +22,9 @@ class Plain(GroupTest):
     def person(self, name: str, master: str) -> Person:
         return Person(self.scratch, master)
 
+    def active_address(self) -> str:
+        return str(eventually(lambda: self.cluster.masters()["active"], "a master is active"))
+
     def run_servers(self, master: str) -> None:
         """Runs the chunkserver and the gateway with that one address until the active master has accepted them."""
         for role, program, accepted in (("chunkserver", CHUNKSERVER_PROGRAM, "registered with master"),
@@ -39,7 +42,7 @@ class Plain(GroupTest):
 
     def test_a_command_that_waits_for_an_active_master_stores_the_list(self) -> None:
         self.cluster.await_standbys()
-        carol = self.person("carol", self.cluster.masters()["active"])
+        carol = self.person("carol", self.active_address())
         rules = pathlib.Path(self.scratch, "rules")
         rules.write_text("fsync *masters* delay:300")  # longer than the rest of the command
         carol.variables.update(LD_PRELOAD=os.environ["PICKET_FAILPOINTS_LIBRARY"], PICKET_FAILPOINTS=str(rules))
@@ -58,7 +61,7 @@ class Plain(GroupTest):
         active = self.cluster.active()
         (name, first), = [(name, facts["address"]) for name, facts in self.cluster.with_role("master").items()
                           if name != active]
-        eventually(lambda: len(self.cluster.ok("--master", self.cluster.masters()["active"], "admin", "masters",
+        eventually(lambda: len(self.cluster.ok("--master", self.active_address(), "admin", "masters",
                                                "--json").json["masters"]) == 2, "the active master lists both")
         ann, bob = self.person("ann", first), self.person("bob", first)
         ann.ok("ls", "/")

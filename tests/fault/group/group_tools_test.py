@@ -1,22 +1,22 @@
 """picket-master group create, join and dissolve, by hand as docs/operations/failover.md says."""
 
+import contextlib
 import os
 import pathlib
 import signal
-import socket
 import subprocess
 import tempfile
 import time
 import unittest
 from typing import Any
 
-from group.group_case import ETCD, require_etcd
+from group.group_case import ETCD, etcd_call, require_etcd
 from harness import EXIT_OK, EXIT_USAGE, MASTER_PROGRAM, Cluster, background, eventually, freeze, main
+from torture.links.loopback import free_port
 
 
 def free_address() -> str:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return f"127.0.0.1:{probe.getsockname()[1]}"
+    return f"127.0.0.1:{free_port()}"
 
 
 class Tools(unittest.TestCase):
@@ -37,6 +37,12 @@ class Tools(unittest.TestCase):
         self.assertIn("in use", self.refused(*self.create()))
         single.terminate()
         single.wait()
+        eventually(self.etcd_responds, "etcd responds")
+
+    def etcd_responds(self) -> bool:
+        with contextlib.suppress(OSError):
+            return bool(etcd_call(self.etcd, "kv/range", key="AA=="))
+        return False
 
     def spawn(self, log: str, *command: str) -> "subprocess.Popen[bytes]":
         environment = {key: value for key, value in os.environ.items() if not key.startswith("ETCD_")}

@@ -193,7 +193,8 @@ class Isolation(SecureTest):
 
     def test_the_command_does_not_outlive_the_lock_of_a_suspended_holder(self) -> None:
         script = "trap 'echo stopped; exit' TERM; echo $PPID; sleep 50; echo late"
-        holder, _ = self.hold(self.cluster, "/suspended", "--ttl=6s", script=script)
+        # The trap has a quarter of the TTL before SIGKILL follows.
+        holder, _ = self.hold(self.cluster, "/suspended", "--ttl=20s", script=script)
         freeze(holder.pid)
         line = holder.stdout.readline()
         holder.send_signal(signal.SIGCONT)

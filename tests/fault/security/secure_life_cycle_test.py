@@ -15,6 +15,8 @@ from group.group_case import ETCD, GroupCluster
 from harness import EXIT_CONFLICT, Cluster, eventually, main
 from security.secure_case import Load, Person, SecureTest, tls_context, web
 
+LIFETIME_S = 30  # a user who runs no command for half of it can miss the renewal
+
 
 def certificate(who: Cluster) -> Any:
     return who.ok("whoami", "--json").json["certificate"]
@@ -25,7 +27,7 @@ def expiry(listed: Any) -> float:
 
 
 class ShortCertificates(SecureTest):
-    settings: dict[str, Any] = {**SecureTest.settings, "gateways": 1, "master_certificate_lifetime": "12s"}
+    settings: dict[str, Any] = {**SecureTest.settings, "gateways": 1, "master_certificate_lifetime": f"{LIFETIME_S}s"}
 
     def test_renewal_under_load_then_a_pause_beyond_every_certificate(self) -> None:
         ann = self.user("ann")
@@ -50,7 +52,7 @@ class ShortCertificates(SecureTest):
         self.assertEqual([one["renewed"] for one in held].count(False), 1, held)
 
         self.cluster.ok("dev", "down")
-        time.sleep(13)
+        time.sleep(LIFETIME_S + 1)
         self.cluster.up()
         self.assertTrue(self.cluster.ok("cat", "/user/ann/file").raw)
         self.assertEqual(web(at, listing, tls_context(self.cluster.status()["credentials"]))[0], 200)

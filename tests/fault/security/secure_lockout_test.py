@@ -252,7 +252,9 @@ class Retirement(LockoutTest):
         ann.ok("ls", "/")
 
     def test_it_waits_for_every_machine_of_a_user(self) -> None:
-        first, *others = (self.user("ann") for _ in range(66))
+        first, others = self.user("ann"), [Person(self.scratch) for _ in range(65)]
+        for machine in others:
+            machine.ok("login", stdin=self.cluster.ok("user", "add", "ann").raw)
         self.security("rotate-ca")
         for machine in others:
             machine.ok("ls", "/")
