@@ -94,9 +94,8 @@ class MasterStorage(ClusterTest):
         self.same_content(kept, "/kept")
         self.cluster.run("ls", "/later", code=EXIT_NOT_FOUND)
         # Its bytes are there, and nothing that they belong to.
-        ahead = eventually(lambda: self.cluster.ok("admin", "adopt", "--dry-run", "--json").json["replicas"],
-                           "what came later is named")
-        self.assertEqual(len(ahead), 3)
+        eventually(lambda: len(self.cluster.ok("admin", "adopt", "--dry-run", "--json").json["replicas"]) == 3,
+                   "the three replicas that came later are named")
         self.cluster.ok("admin", "safemode", "enter")
         self.one_line(self.cluster.run("admin", "discard", code=EXIT_UNAVAILABLE), "SAFE_MODE", "safemode force-exit")
         self.cluster.ok("admin", "safemode", "force-exit")

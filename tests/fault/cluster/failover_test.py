@@ -110,6 +110,8 @@ class KillsBetweenPuts(ClusterTest):
         self.cluster.ok("put", local, "/during")
         self.same_content(local, "/during")
         self.cluster.up()
+        eventually(lambda: sum(r["counted"] for r in self.cluster.chunks("/before")[0]["replicas"]) == 3,
+                   "it has reported its replicas")
         self.cluster.ok("put", local, "/after")
         for path in ("/before", "/after"):
             self.assertEqual(len([r for r in self.cluster.chunks(path)[0]["replicas"] if r["counted"]]), 3)

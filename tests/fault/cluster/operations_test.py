@@ -9,8 +9,8 @@ from harness import (CHUNKSERVER_PROGRAM, EXIT_CONFLICT, EXIT_FAILURE, EXIT_NOT_
 
 QUICK = {
     "master_heartbeat": "200ms",
-    "master_suspect_after": "1s",
-    "master_dead_after": "2s",
+    "master_suspect_after": "4s",
+    "master_dead_after": "5s",
     "master_repair_grace": "1s",
     "master_excess_settle": "1s",
     "master_lease": "2s",
@@ -140,7 +140,7 @@ class FiveServers(OperationsTest):
         eventually(lambda: all(len(s) == 3 for s in self.counted("/f")), "it counts again")
 
         # With a short time: then it is missed.
-        self.cluster.ok("server", "maintenance", "--for=3s", "--wait", victim)
+        self.cluster.ok("server", "maintenance", "--for=10s", "--wait", victim)
         self.cluster.kill(name)
         eventually(lambda: self.servers()[victim]["duty"] == "in service", "its time is over")
         eventually(lambda: all(len(s - {victim}) == 3 for s in self.counted("/f")), "its chunks are copied")

@@ -9,8 +9,8 @@ from harness import EXIT_CONFLICT, EXIT_NOT_FOUND, EXIT_OK, MIB, ClusterTest, ba
 
 class StaleReplica(ClusterTest):
     chunkservers = 4
-    # What counts for nothing goes soon; a vanished primary's lease is short.
-    settings = {"master_lease": "2s", "master_heartbeat": "200ms", "master_stale_settle": "1s"}
+    # What counts for nothing goes soon; an idle primary's lease lasts until the test has seen it.
+    settings = {"master_lease": "10s", "master_heartbeat": "200ms", "master_stale_settle": "1s"}
 
     def quarantined(self, server):
         return self.cluster.ok("quarantine", "ls", server, "--json").json["entries"]

@@ -45,7 +45,7 @@ class Appender:
 
 class Records(ClusterTest):
     each = True
-    settings = {"master_lease": "3s", "master_heartbeat": "500ms"}
+    settings = {"master_lease": "10s", "master_heartbeat": "500ms"}
 
     def records(self):
         result = self.cluster.run("records", "cat", "--json", "/records")

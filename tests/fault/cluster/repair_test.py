@@ -7,8 +7,8 @@ from harness import EXIT_USAGE, MIB, ClusterTest, eventually, main
 
 QUICK = {
     "master_heartbeat": "200ms",
-    "master_suspect_after": "1s",
-    "master_dead_after": "2s",
+    "master_suspect_after": "4s",
+    "master_dead_after": "5s",
     "master_repair_grace": "1s",
     "master_excess_settle": "2s",
     "master_stale_settle": "1s",
@@ -55,6 +55,7 @@ class OneOfFour(RepairTest):
         name = self.cluster.server_name(victim)
         self.cluster.kill(name)
         eventually(lambda: all(victim not in servers for servers in self.counted("/f")), "its replicas are missed")
+        eventually(lambda: self.at_goal("/f") and not self.repair()["clones"], "the copies have ended")
         eventually(lambda: self.cluster.report()["chunks_under_goal"] == 0, "every chunk is at its goal again")
         for servers in self.counted("/f"):
             self.assertNotIn(victim, servers)

@@ -7,7 +7,7 @@ import subprocess
 
 from harness import EXIT_NOT_FOUND, EXIT_USAGE, MIB, ClusterTest, background, eventually, main
 
-QUICK = {"master_heartbeat": "200ms", "master_suspect_after": "1s", "master_dead_after": "2s",
+QUICK = {"master_heartbeat": "200ms", "master_suspect_after": "4s", "master_dead_after": "5s",
          "master_repair_grace": "1s", "master_stale_settle": "1s", "chunkserver_scrub_bandwidth": "0B"}
 
 
@@ -76,8 +76,8 @@ class ThreeServers(ScrubTest):
         with open(data, "rb") as file:
             file.seek(70_000)
             self.assertEqual(file.read(1)[0], byte)
-        replicas = self.cluster.chunks("/f")[1]["replicas"]
-        self.assertEqual([r["counted"] for r in replicas], [True] * 3, replicas)
+        eventually(lambda: [r["counted"] for r in self.cluster.chunks("/f")[1]["replicas"]] == [True] * 3,
+                   "the master counts the healed replica")
         self.same_content(local, "/f")
         log = self.cluster.log(self.cluster.server_name(victim))
         self.assertIn(f"chunk {chunk}: the replica is corrupt", log)

@@ -81,7 +81,7 @@ class Backpressure(ClusterTest):
         writer.stdin.write(bytes(4 * MIB))
         writer.stdin.flush()
         chunk = eventually(lambda: self.cluster.run("chunk", "show", "/slow", "--json").code == 0 and
-                           self.cluster.chunks("/slow"), "/slow has a chunk")[0]
+                           [c for c in self.cluster.chunks("/slow") if c["primary"]], "/slow has a primary")[0]
         last = next(r["server"] for r in reversed(chunk["replicas"]) if r["server"] != chunk["primary"])
         before = {name: self.rss(name) for name in self.processes}
         self.pause(self.cluster.server_name(last))

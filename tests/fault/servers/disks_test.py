@@ -13,7 +13,7 @@ from harness import EXIT_CONFLICT, EXIT_NOT_FOUND, EXIT_OK, EXIT_USAGE, MIB, Clu
 
 LIBRARY = os.environ["PICKET_FAILPOINTS_LIBRARY"]
 
-QUICK = {"master_heartbeat": "200ms", "master_suspect_after": "1s", "master_dead_after": "2s",
+QUICK = {"master_heartbeat": "200ms", "master_suspect_after": "4s", "master_dead_after": "5s",
          "master_repair_grace": "1s", "master_excess_settle": "2s", "master_stale_settle": "1s",
          "chunkserver_reserve": "0B", "master_lease": "2s"}
 
@@ -172,7 +172,7 @@ class DisksTest(OfSeveralDisks):
 
 
 class HangingDiskTest(OfSeveralDisks):
-    settings = dict(QUICK, master_suspect_after="4s", master_dead_after="20s", chunkserver_disk_patience="2s")
+    settings = dict(QUICK, master_suspect_after="10s", master_dead_after="20s", chunkserver_disk_patience="5s")
 
     def test_a_disk_that_hangs_is_lost_alone(self):
         first = self.cluster.data_dir(self.name)

@@ -108,7 +108,8 @@ class Encrypted(ThreadsTest):
         with background(self.cluster.start("put", "-", "/f", stdin=subprocess.PIPE)) as writer:
             writer.stdin.write(content[:4 * MIB])
             writer.stdin.flush()
-            [chunk] = eventually(lambda: self.cluster.chunks("/f"), "the file has a chunk")
+            eventually(lambda: self.cluster.run("chunk", "show", "/f").code == 0, "the file exists")
+            [chunk] = eventually(lambda: [c for c in self.cluster.chunks("/f") if c["primary"]], "it has a primary")
             victim = self.cluster.server_name(chunk["replicas"][-1]["server"])
             pid = self.cluster.pid(victim)
             with contextlib.ExitStack() as stack:

@@ -20,6 +20,14 @@ def connect(address: str) -> socket.socket:
     return socket.create_connection((host, int(port)), timeout=60)
 
 
+def listens(address: str) -> bool:
+    try:
+        connect(address).close()
+    except ConnectionError:
+        return False
+    return True
+
+
 def http(address: str, text: str) -> bytes:
     """Everything that the server sends up to the end of the connection."""
     with connect(address) as connection:
@@ -165,6 +173,7 @@ class Logs(LoneServerTest):
                 with socket.create_server(("127.0.0.1", 0)) as free:
                     address = f"127.0.0.1:{free.getsockname()[1]}"
                 server = self.master(listen=address, **options)
+                eventually(lambda: listens(address), "the master listens")
                 self.picket(address, "ls", "/")
                 if "preexec_fn" in options:
                     self.assertEqual(os.readlink(f"/proc/{server.process.pid}/fd/2"), "/dev/null")
