@@ -134,8 +134,8 @@ class Faults(MountTest):
 class Stop(MountTest):
     chunkservers = 1
     settings = {**QUICK, "master_default_replication": 1}
-    SIZE = 700 * KIB  # takes twice the timeout on the slow link
-    TIMEOUT = "stop_timeout=3s"
+    SIZE = 700 * KIB  # takes six seconds on the slow link, which is longer than the timeout
+    TIMEOUT = "stop_timeout=5s"
 
     def slow_down_the_link(self):
         if os.readlink("/proc/thread-self/ns/net") == os.readlink(f"/proc/{os.getppid()}/ns/net"):

@@ -182,6 +182,7 @@ class ProcessCases:
         self.assertEqual(self.client.listdir(self.dir), [])
         lease, = self.leases()
         self.cluster.ok("lease", "recover", lease)  # as the master does when the lease expires
+        eventually(lambda: not self.leases(), "the recovery ends")
         self.assertEqual((self.client.listdir(self.dir), self.leases()), ([], []))
 
     def test_an_interrupted_close_publishes_no_new_file(self):
