@@ -24,9 +24,10 @@ ODD_NAME = "a b+c%41&d=é漢#"
 ENVIRONMENT = {"PATH": os.environ["PATH"], "LC_ALL": "C.UTF-8", "HOME": "/nonexistent"}
 
 
-def run(*command: str, code: int = 0, stdin: bytes = b"", **variables: str) -> subprocess.CompletedProcess:
+def run(*command: str, code: int = 0, stdin: bytes = b"", seconds: int = COMMAND_SECONDS_MAX,
+        **variables: str) -> subprocess.CompletedProcess:
     environment = {**ENVIRONMENT, **variables}
-    done = subprocess.run(command, input=stdin, capture_output=True, env=environment, timeout=COMMAND_SECONDS_MAX)
+    done = subprocess.run(command, input=stdin, capture_output=True, env=environment, timeout=seconds)
     if done.returncode != code:
         raise AssertionError(f"{' '.join(command)[:500]}: exit code {done.returncode}\n{done.stderr.decode()[-3000:]}")
     return done

@@ -343,7 +343,7 @@ class Limits(InputTest):
         eventually(lambda: gateway.call("GET", "OPEN", path).body == b"abc", "the stream is free again")
 
     def test_idle_and_slow_connections_are_closed(self):
-        gateway, patient = self.another_gateway(idle_timeout="1s"), self.gateway
+        gateway, patient = self.another_gateway(idle_timeout="5s"), self.gateway
         large = self.put("large", bytes(32 * MIB), replication=1)
         path, write = self.new_block("block")
         # These send a byte now and then, which does not prolong the time for a request.

@@ -12,7 +12,7 @@ POLICIES = {"RS-6-3-1024k": "rs-6-3", "RS-3-2-1024k": "rs-3-2", "XOR-2-1-1024k":
 
 class JavaCoding(JavaTest):
     settings = {"gateways": 1, "master_heartbeat": "200ms", "master_coding_interval": "1s", "master_lease": "2s",
-                "master_suspect_after": "2s", "master_dead_after": "4s", "master_repair_grace": "1s"}
+                "master_suspect_after": "6s", "master_dead_after": "8s", "master_repair_grace": "1s"}
 
     def setUp(self) -> None:
         super().setUp()

@@ -10,7 +10,7 @@ import signal
 import conda_env
 from gateway_cluster import JavaTest
 from hadoop import JavaObject, Jvm
-from harness import MIB, eventually, freeze, main
+from harness import MIB, _is_ending, eventually, freeze, main
 
 BLOCK = 4 * MIB
 DATA = random.Random(0).randbytes(BLOCK + MIB)
@@ -190,6 +190,7 @@ class JavaFencing(JavaTest):
             for pid in pids:
                 os.kill(pid, sent)
         eventually(lambda: self.cluster.status()["state"] == "stopped", "every server has ended")
+        eventually(lambda: not any(map(_is_ending, pids)), "their last threads have released the locks and ports")
         self.cluster.up()
         self.cluster.ok("admin", "safemode", "wait")
         for path, size in flushed.items():

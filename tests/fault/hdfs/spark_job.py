@@ -1,12 +1,16 @@
-"""Runs in the conda environment: spark_job.py ROWS TABLE OTHER_URL_OF_TABLE. Prints its results as one line of JSON."""
+"""Runs in the conda environment: spark_job.py ROWS TABLE OTHER_URL_OF_TABLE RESULT_FILE.
+
+It writes its results to that local file, as JSON. spark-submit would mix printed results with Spark's log.
+"""
 
 import json
+import pathlib
 import sys
 
 from pyspark.sql import SparkSession
 
 
-def main(rows: int, table: str, other_url: str) -> None:
+def main(rows: int, table: str, other_url: str, result_file: str) -> None:
     spark = SparkSession.builder.getOrCreate()
 
     def write(first: int, end: int, mode: str) -> None:
@@ -19,8 +23,9 @@ def main(rows: int, table: str, other_url: str) -> None:
     write(-10, 0, "error")
     write(0, rows - 100, "overwrite")
     write(rows - 100, rows, "append")
-    print(json.dumps({"all": summary(spark.read.parquet(table)),
-                      "part 1": summary(spark.read.parquet(other_url).where("part = 1"))}))
+    result = {"all": summary(spark.read.parquet(table)),
+              "part 1": summary(spark.read.parquet(other_url).where("part = 1"))}
+    pathlib.Path(result_file).write_text(json.dumps(result))
     spark.stop()
 
 

@@ -17,8 +17,8 @@ from group.group_case import require_etcd
 from harness import PICKET, eventually, freeze, main
 from recipes import PAGE, recipe
 from security.secure_case import Person, SecureTest
-from spark_secure_test import JOB_SECONDS_MAX, ROWS, SecureGroup
-from spark_test import spark_environment, spark_settings, summary
+from spark_secure_test import ROWS, SecureGroup
+from spark_test import JOB_SECONDS_MAX, spark_environment, spark_settings, summary
 
 TABLE = "/user/ann/salaries"
 
@@ -30,7 +30,7 @@ class NativeSpark(SecureTest):
     def start_job(self, person: Person, work: pathlib.Path) -> "subprocess.Popen[bytes]":
         shutil.copy(pathlib.Path(__file__).with_name("spark_job.py"), work)
         url = f"picket://prod{TABLE}"
-        (work / "job.py").write_text(f"import spark_job\nspark_job.main({ROWS}, {url!r}, {url!r})\n")
+        (work / "job.py").write_text(f"import spark_job\nspark_job.main({ROWS}, {url!r}, {url!r}, 'result.json')\n")
         settings = spark_settings(work) | {"master": "local-cluster[1,1,1024]", "task.maxFailures": 1}
         (work / "spark-defaults.conf").write_text("".join(f"spark.{key} {value}\n" for key, value in settings.items()))
         masters = ",".join(master["address"] for master in self.cluster.with_role("master").values())
@@ -67,11 +67,11 @@ class NativeSpark(SecureTest):
         eventually(is_writing, "the executor writes", JOB_SECONDS_MAX)
         active = self.cluster.active()
         freeze(self.cluster.pid(active))
-        self.assertNotIn('{"all"', (work / "log").read_text(), "the job had ended before the kill")
+        self.assertFalse((work / "result.json").exists(), "the job had ended before the kill")
         self.cluster.kill(active)
 
         self.assertEqual(job.wait(JOB_SECONDS_MAX), 0, (work / "log").read_text()[-6000:])
-        result, = (json.loads(line) for line in (work / "log").read_text().splitlines() if line.startswith('{"all"'))
+        result = json.loads((work / "result.json").read_text())
         self.assertEqual(result, {"all": summary(range(ROWS)), "part 1": summary(range(1, ROWS, 3))})
         self.assertEqual(ann.ok("stat", "%u", f"{TABLE}/part=1").out, "ann\n")
         self.assertNotEqual(self.cluster.active(), active)

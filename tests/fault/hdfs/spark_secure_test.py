@@ -20,17 +20,16 @@ from group.group_case import GroupCluster, require_etcd
 from harness import MIB, PICKET, Cluster, eventually, freeze, main
 from recipes import recipe
 from relayed_case import GATEWAYS, RelayedTest
-from spark_test import digest, spark_environment, spark_settings, summary
+from spark_test import JOB_SECONDS_MAX, digest, spark_environment, spark_settings, summary
 
 ROWS = 300_000
-JOB_SECONDS_MAX = 900
 JOB = """
 import spark_job
 from pyspark.sql import SparkSession
 
 context = SparkSession.builder.getOrCreate().sparkContext
 assert context.textFile("hdfs://picket{home}/words").collect() == ["one", "two"]
-spark_job.main({rows}, "hdfs://picket{home}/salaries", "hdfs://picket{home}/salaries")
+spark_job.main({rows}, "hdfs://picket{home}/salaries", "hdfs://picket{home}/salaries", "result.json")
 """
 
 
@@ -92,7 +91,7 @@ class SecureSpark(RelayedTest):
         self.kill_gateway(victim)
         self.assertEqual(job.wait(JOB_SECONDS_MAX), 0, log.read_text()[-6000:])
         self.assertEqual(log.with_name("spark.token").stat().st_mode & 0o777, 0o600)
-        result, = (json.loads(line) for line in log.read_text().splitlines() if line.startswith('{"all"'))
+        result = json.loads(log.with_name("result.json").read_text())
         self.assertEqual(result, {"all": summary(range(ROWS)), "part 1": summary(range(1, ROWS, 3))})
         self.assertEqual(person.ok("stat", "%u", "salaries/part=1").out, f"{name}\n")
 

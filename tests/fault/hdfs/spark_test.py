@@ -15,6 +15,7 @@ from gateway_cluster import CHUNK, GatewayTest
 from harness import main
 
 ROWS = 60_000  # each partition's file is longer than a chunk
+JOB_SECONDS_MAX = 900
 READ_WITH_ARROW = """
 import json, sys, pyarrow.parquet
 table = pyarrow.parquet.read_table(sys.argv[1]).sort_by("id")
@@ -53,10 +54,12 @@ class Spark(GatewayTest):
         python = conda_env.program("python")
         self.cluster.ok("gateway", "config", "--dir", f"{scratch}/hadoop")
         options = [f"--conf=spark.{key}={value}" for key, value in spark_settings(scratch).items()]
-        done = run(python, "-B", str(pathlib.Path(__file__).with_name("spark_job.py")), str(ROWS),
-                   "hdfs://picket/table", "webhdfs://picket/table", **spark_environment(scratch),
-                   PYSPARK_SUBMIT_ARGS=shlex.join([*options, "pyspark-shell"]), HADOOP_CONF_DIR=f"{scratch}/hadoop")
-        self.assertEqual(json.loads(done.stdout.splitlines()[-1]),
+        result = scratch / "result.json"
+        run(python, "-B", str(pathlib.Path(__file__).with_name("spark_job.py")), str(ROWS),
+            "hdfs://picket/table", "webhdfs://picket/table", str(result),
+            seconds=JOB_SECONDS_MAX, **spark_environment(scratch),
+            PYSPARK_SUBMIT_ARGS=shlex.join([*options, "pyspark-shell"]), HADOOP_CONF_DIR=f"{scratch}/hadoop")
+        self.assertEqual(json.loads(result.read_text()),
                          {"all": summary(range(ROWS)), "part 1": summary(range(1, ROWS, 3))})
 
         # Without the gateway and without Spark.
