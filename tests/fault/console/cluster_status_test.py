@@ -54,7 +54,7 @@ class Status(SecureTest):
         etcd = self.cluster.processes()["etcd-3"]["address"]
         self.cluster.kill("gateway-1", signal.SIGTERM)
         self.cluster.kill("etcd-3", signal.SIGTERM)
-        expected = failures(self.await_status(DEGRADED, "etcd", "gateways"))
+        self.await_status(DEGRADED, "etcd", "gateways")
         parts = ("is degraded", etcd, "was stopped", "picket gateway forget", "the next certificate expires in 90 days")
         eventually(lambda: all(map(ann.run("cluster", "status").out.__contains__, parts)), f"a user sees {parts}")
 
@@ -68,7 +68,10 @@ class Status(SecureTest):
         def in_the_metrics() -> Any:
             page = web(self.cluster.processes()[self.cluster.active()]["http"], "/metrics", monitor)[1].decode()
             return {name: int(n) for name, n in re.findall(r'picket_check_failures{check="(\w+)"} (\d+)', page)}
-        eventually(lambda: in_the_console() == in_the_metrics() == expected, "all three agree")
+
+        def in_the_command() -> Any:
+            return failures(self.await_status(DEGRADED, "etcd", "gateways"))
+        eventually(lambda: in_the_command() == in_the_console() == in_the_metrics(), "all three agree")
 
         self.assertEqual(ann.run("gateway", "forget", "127.0.0.1").code, PERMISSION)
         self.assertEqual(self.cluster.run("gateway", "forget", "127.0.0.1:1").code, NOT_FOUND)

@@ -3,7 +3,7 @@
 import os
 
 import console_browser_test
-from harness import MIB, main
+from harness import MIB, eventually, main
 
 
 class Coding(console_browser_test.BrowserTest):
@@ -20,9 +20,12 @@ class Coding(console_browser_test.BrowserTest):
 
         self.visit("files", path="/cold/file")
         self.browser.wait_for("th", "rs-2-1")
-        self.assertEqual(sorted("".join(text.split()) for text in self.browser.texts(".replica.ok")),
-                         ["f0data", "f1data", "f2parity"])
-        self.assertEqual(self.browser.texts(".lacking"), [])
+
+        def complete() -> bool:
+            """A chunkserver that has stalled is shown as suspect for a moment."""
+            fragments = sorted("".join(text.split()) for text in self.browser.texts(".replica.ok"))
+            return fragments == ["f0data", "f1data", "f2parity"] and not self.browser.texts(".lacking")
+        eventually(complete, "the page shows three good fragments, and that none is lacking")
         self.visit("repair")
         self.browser.wait_for(".tile", "Space saved", "5.8")
         self.browser.wait_for(".tile", "Left to convert", "1 chunk", "to encode")

@@ -74,7 +74,7 @@ class TortureCase(unittest.TestCase):
 
 class Smoke(TortureCase):
     def test_passes(self):
-        done = subprocess.run(self.command("--minutes", "0.3", "--faults", FAULTS, "--json"), capture_output=True,
+        done = subprocess.run(self.command("--minutes", "0.4", "--faults", FAULTS, "--json"), capture_output=True,
                               text=True, timeout=240)
         self.assertEqual(done.returncode, 0, done.stdout[-3000:] + done.stderr[-3000:])
         report = json.loads(done.stdout)

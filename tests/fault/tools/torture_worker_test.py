@@ -19,6 +19,10 @@ WORKLOADS = ("sequential", "records", "overwrite", "contest", "namespace", "read
 SECONDS = 3
 
 
+def successful_paths(lines, op):
+    return [line["path"] for line in lines if (line["op"], line.get("outcome")) == (op, "ok")]
+
+
 class Workload(harness.ClusterTest):
     settings = {"master_lease": "3s"}
 
@@ -67,8 +71,11 @@ class Workload(harness.ClusterTest):
         self.assertEqual(found["trees_undecided"], 0)
         return found
 
-    def run_and_kill(self, *workloads):
-        """All for a while; the first one is killed, and goes on as the next incarnation."""
+    def run_and_kill(self, *workloads, enough=lambda lines: True):
+        """All for a while; the first one is killed, and goes on as the next incarnation.
+
+        They are stopped only when `enough` accepts the lines of their histories.
+        """
         workers = [self.worker(name, number) for number, name in enumerate(workloads, 1)]
         eventually(lambda: self.successes("w1") > 5, "the first worker is under way")
         workers[0].kill()
@@ -77,6 +84,12 @@ class Workload(harness.ClusterTest):
         workers[0] = self.worker(workloads[0], 1)
         until = time.monotonic() + SECONDS
         eventually(lambda: time.monotonic() > until and self.successes("w1") > before + 5, "it goes on")
+        names = [f"w{number}" for number in range(1, len(workers) + 1)]
+        # A worker handles SIGTERM by the time it creates its history.
+        eventually(lambda: all(os.path.exists(f"{self.run_dir}/history/{name}.jsonl") for name in names),
+                   "every worker has begun")
+        eventually(lambda: enough([line for name in names for line in self.lines(name)]),
+                   "the histories have what the test examines", seconds=120)
         self.stop(*workers)
         self.assertEqual(self.lines("w1")[-1]["op"], "end")
         self.assertEqual({line["incarnation"] for line in self.lines("w1")}, {1, 2})
@@ -123,7 +136,7 @@ class EachWorkload(Workload):
         self.assertEqual(self.tampered(lose_the_first), {"record-lost"})
 
     def test_snapshots(self):
-        self.run_and_kill("snapshots")
+        self.run_and_kill("snapshots", enough=lambda lines: successful_paths(lines, "read_snapshot"))
         self.assertIn(("read_snapshot", "ok"), [(line["op"], line.get("outcome")) for line in self.lines("w1")])
 
     def test_guarded(self):
@@ -151,7 +164,8 @@ class EachWorkload(Workload):
         self.assertEqual(self.tampered(turn_into_holes), {"overwrite-lost"})
 
     def test_contest(self):
-        found = self.run_and_kill("contest", "contest", "contest")
+        found = self.run_and_kill("contest", "contest", "contest",
+                                  enough=lambda lines: any(line.get("code") == "STALE_GENERATION" for line in lines))
         self.assertIn("STALE_GENERATION", found["refusals"])
 
         def add_bytes_of_nobody(op, path, result):
@@ -160,7 +174,10 @@ class EachWorkload(Workload):
         self.assertEqual(self.tampered(add_bytes_of_nobody), {"foreign-bytes"})
 
     def test_namespace(self):
-        found = self.run_and_kill("namespace", "namespace")
+        def counted_and_filled_trees(lines):
+            trees = {path.partition("/trees/")[2].partition("/")[0] for path in successful_paths(lines, "create")}
+            return len(trees) > 2 and successful_paths(lines, "update")
+        found = self.run_and_kill("namespace", "namespace", enough=counted_and_filled_trees)
         self.assertGreater(found["trees_judged"], 1)
 
         def rename_an_entry(op, path, result):
