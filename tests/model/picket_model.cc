@@ -29,6 +29,7 @@
 #include "tests/model/features/publish_model.h"
 #include "tests/model/features/put_model.h"
 #include "tests/model/features/queue_model.h"
+#include "tests/model/features/read_model.h"
 #include "tests/model/features/record_model.h"
 #include "tests/model/features/refusal_model.h"
 #include "tests/model/features/restore_model.h"
@@ -64,6 +65,7 @@ std::optional<SearchResult> Run(const std::string& model, const std::vector<std:
   if (model == "group") return RunSmall<GroupModel, GroupConfiguration>(kGroupRules, assignments, kGroupBounds);
   if (model == "refusals")
     return RunSmall<RefusalModel, RefusalConfiguration>(kRefusalRules, assignments, kRefusalBounds);
+  if (model == "reads") return RunSmall<ReadModel, ReadRules>(kReadRules, assignments);
   if (model == "watch") return RunSmall<WatchModel, WatchRules>(kWatchRules, assignments);
   if (model == "restore") return RunSmall<RestoreModel, RestoreRules>(kRestoreRules, assignments, kRestoreBounds);
   if (model == "archive") return RunSmall<ArchiveModel, ArchiveRules>(kArchiveRules, assignments);
@@ -136,6 +138,7 @@ std::vector<std::string> NeverTakenOut(const std::vector<Line>& lines) {
   add("streams", std::span(kStreamRules));
   add("group", std::span(kGroupRules));
   add("refusals", std::span(kRefusalRules));
+  add("reads", std::span(kReadRules));
   add("watch", std::span(kWatchRules));
   add("restore", std::span(kRestoreRules));
   add("archive", std::span(kArchiveRules));
@@ -225,7 +228,7 @@ int main(int argc, char** argv) {
   run->add_option("MODEL", model,
                   "chunk, puts, packing, sharing, suspension, records, sessions, streams, "
                   "attachments, locks, guards, tokens, queue, order, objects, publish, "
-                  "coding, group, restore, archive, refusals or watch")
+                  "coding, group, restore, archive, refusals, reads or watch")
       ->required();
   run->add_option("FIELDS", assignments, "key=value");
   CLI::App* suite = app.add_subcommand("suite", "every configuration of a file: each must end as it says");
