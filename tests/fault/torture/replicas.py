@@ -22,6 +22,15 @@ def meta_file(cluster, node, chunk):
     return os.path.join(cluster.data(node), "replicas", f"{chunk}.meta")
 
 
+def stored_at(directory, chunk):
+    """(path, offset, size) of the bytes of a server's replica, in the log or in a file of its own."""
+    for found, _, path, begin, data in records(directory):
+        if found == int(chunk, 16) and data:
+            return path, begin, len(data)
+    path = pathlib.Path(directory, "replicas", f"{chunk}.data")
+    return path, 0, path.stat().st_size
+
+
 def digest(path, length):
     """Of the first `length` bytes, or None where there are not as many."""
     hashed, left = hashlib.sha256(), length
@@ -46,7 +55,7 @@ def records(directory):
             for at in range(0, len(log) - PUT.size + 1, PUT_ALIGN):
                 magic, offset, slot_size, size, chunk, version = PUT.unpack_from(log, at)
                 if magic == b"PCKTPUT1" and offset == at and not slot_size & RELEASED:
-                    begin = at + PUT_HEAD + (slot_size & 0xffff)
+                    begin = at + PUT_HEAD + (slot_size & 0xffff) + 4 * (max(size - 1, 0) >> 16)  # after the checksums
                     yield chunk, version, path, begin, log[begin:begin + size]
 
 

@@ -1,6 +1,6 @@
 """Every fault, by name."""
 
-from . import clock, disaster, disk, group, metadata, network, operations, process, rot, scatter
+from . import clock, disaster, disk, group, load, metadata, network, operations, process, rot, scatter
 
-MODULES = (process, network, disk, rot, scatter, metadata, clock, operations, group, disaster)
+MODULES = (process, network, disk, load, rot, scatter, metadata, clock, operations, group, disaster)
 ALL = {fault.name: fault for module in MODULES for fault in module.FAULTS}

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import hashlib
-import os
 import random
 from typing import Any
 
 from ..coding import worker as coding
-from ..replicas import data_file
+from ..replicas import stored_at
 from ..world import World
 from .base import Cost, Fault
 from .rot import BLOCK, flip
@@ -71,9 +70,9 @@ class RotScattered(Fault):
 
     def inject(self, world: World, targets: list[Any], rng: random.Random) -> dict[str, Any]:
         for (id, node), block in zip(self._copies, rng.sample(range(BLOCKS), len(self._copies))):
-            path = data_file(world.cluster, node, id)
             try:
-                flip(path, os.path.getsize(path) - (block + 1) * BLOCK + rng.randrange(BLOCK // 2), rng)
+                path, begin, size = stored_at(world.cluster.data(node), id)
+                flip(path, begin + size - (block + 1) * BLOCK + rng.randrange(BLOCK // 2), rng)
             except FileNotFoundError:  # it has moved meanwhile
                 continue
             world.rotten.setdefault(id, set()).add(node.name)

@@ -1,11 +1,12 @@
 // picket-torture-worker: one client of a cluster under torture. It runs a workload until SIGTERM and writes what it
 // did, and what came of it, into its history.
 //
-// Exit codes: 0 told to stop, or done; 1 the history cannot be written; 2 usage.
+// Exit codes: 0 told to stop, or done; 1 the history cannot be written; 2 usage; 3 a greedy user read wrong bytes.
 #include <CLI/CLI.hpp>
 
 #include <cstdio>
 
+#include "tests/fault/torture/worker/greedy.h"
 #include "tests/fault/torture/worker/interfaces.h"
 #include "tests/fault/torture/worker/workload.h"
 
@@ -18,6 +19,7 @@ struct Arguments {
   std::string workload;
   std::string history;
   std::string root;
+  std::string greedy_as;
   uint32_t id = 0;
   uint32_t workers = 1;
   uint64_t seed = 1;
@@ -47,7 +49,8 @@ std::unique_ptr<client::Client> Connect(const Arguments& arguments, Pace& pace) 
   const client::Options options = {.master = arguments.masters,
                                    .config_file = arguments.config,
                                    .connect_timeout_ms = std::min(arguments.timeout_ms, 4000u),
-                                   .operation_timeout_ms = arguments.timeout_ms};
+                                   .operation_timeout_ms = arguments.timeout_ms,
+                                   .user = arguments.greedy_as};
   std::string told;
   do {
     auto cluster = client::Client::Connect(options);
@@ -97,12 +100,18 @@ int main(int argc, char** argv) {
   app.add_option("--root", arguments.root, "directory in the cluster, last part the workload's name");
   app.add_option("--max-mib", arguments.max_mib, "of finished files that it leaves behind");
   app.add_option("--timeout-ms", arguments.timeout_ms, "of one operation");
+  app.add_option("--greedy-as", arguments.greedy_as, "flood the cluster as this user, in --root, without a history");
   app.add_flag("--serve-model", arguments.serve_model, "plan and judge rounds through all interfaces, from standard input");
   app.add_flag("--serve-steps", arguments.serve_steps, "carry out steps of such rounds, from standard input");
   CLI11_PARSE(app, argc, argv);
   if (arguments.serve_model) return ServeModel();
   if (arguments.serve_steps) return ServeSteps();
   if (arguments.list) return List();
+  if (!arguments.greedy_as.empty()) {
+    Pace pace;
+    const auto cluster = Connect(arguments, pace);
+    return !cluster || RunGreedy(*cluster, pace, arguments.root) ? 0 : 3;
+  }
   const Workload* workload = Find(arguments.workload);
   if (workload == nullptr || arguments.history.empty() || arguments.root.empty()) {
     std::fprintf(stderr, "picket-torture-worker: give --workload (see --list), --history and --root\n");
