@@ -17,7 +17,45 @@ Task<> Guarded(Env* env, Task<> task) {
 
 }  // namespace
 
-void Env::Spawn(Task<> task) { Post(Guarded(this, std::move(task)).AsStack()); }
+Suspended Env::AsSpawned(Task<> task) { return Guarded(this, std::move(task)).AsStack(); }
+
+void Env::Spawn(Task<> task) { Resume(AsSpawned(std::move(task)), vital_, CurrentOwner()); }
+
+void Env::ResumeFor(std::weak_ptr<WorkOwner>&& owner, Suspended&& task) {
+  Post([owner = std::move(owner), task = std::move(task)]() mutable {
+    const auto alive = owner.lock();
+    alive ? alive->Resume(std::move(task)) : task();
+  });
+}
+
+Task<> Env::AwaitTurn() {
+  if (work_owner_ != nullptr && !vital_ && !parked()) co_await work_owner_->AwaitTurn();
+}
+
+void Env::SpawnVital(Task<> task) { ResumeVital(Guarded(this, std::move(task)).AsStack()); }
+
+void Env::ResumeVital(Suspended task) {
+  PostVital([this, task = std::move(task)]() mutable {
+    vital_ = true;
+    task();
+    vital_ = false;
+  });
+}
+
+Task<> Env::EndVital() {
+  vital_ = false;
+  if (!parked()) co_return;
+  OneShot<> resumed(*this);
+  resumed.Set();
+  co_await resumed.Wait();
+}
+
+void Env::CallOrdinary(Fn fn) {
+  if (parked()) return Post(std::move(fn));
+  const bool was_vital = std::exchange(vital_, false);
+  fn();
+  vital_ = was_vital;
+}
 
 Task<> Env::Compute(Fn fn) {
   fn();
@@ -28,6 +66,7 @@ Task<> Env::Sleep(Nanos duration) {
   OneShot<> fired(*this);
   const ScopedTimer timer(*this, duration, [&fired] { fired.Set(); });
   co_await fired.Wait();
+  if (duration == 0ns && work_owner_ != nullptr) co_await AwaitTurn();
 }
 
 void Env::AbandonAll() {

@@ -32,7 +32,7 @@ class OneShot final : WaiterHook {
     target_->emplace(std::move(value));
     if (waiter_) {
       env_.Unlink(this);
-      env_.Post(std::move(waiter_));
+      env_.Resume(std::move(waiter_), vital_, std::move(owner_));
     }
     return true;
   }
@@ -53,12 +53,15 @@ class OneShot final : WaiterHook {
   };
 
   void Suspend(Suspended waiter, std::optional<T>* target) {
+    vital_ = env_.vital_;
+    if (vital_) env_.vital_ = false;
     if (early_) {
       target->emplace(std::move(*early_));
       early_.reset();
-      return env_.Post(std::move(waiter));
+      return env_.Resume(std::move(waiter), vital_, env_.CurrentOwner());
     }
     target_ = target;
+    if (env_.work_owner_ != nullptr) owner_ = env_.CurrentOwner();
     waiter_ = std::move(waiter);
     env_.Link(this);
   }
@@ -70,9 +73,11 @@ class OneShot final : WaiterHook {
 
   Env& env_;
   bool done_ = false;
+  bool vital_ = false;      // the waiter is
   std::optional<T> early_;  // set before anybody waited
   std::optional<T>* target_ = &early_;
   Suspended waiter_;
+  std::weak_ptr<WorkOwner> owner_;  // of the waiter
 };
 
 }  // namespace picket

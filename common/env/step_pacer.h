@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/rows_touched.h"
+#include "common/env/cache_misses.h"
 #include "common/env/env.h"
 
 namespace picket {
@@ -27,7 +28,8 @@ class StepPacer {
     Count(amount);
   }
   void Count(uint64_t amount) { spent_ += amount; }
-  bool full() const { return spent_ >= per_step_ || (spent_ > 0 && rows_.spent()); }
+  // A step that was parked for the disk has taken long enough.
+  bool full() const { return spent_ >= per_step_ || (spent_ > 0 && (rows_.spent() || parked_ != cache_misses.parked)); }
   // Counts, and returns whether the caller must Yield. Unlike Pace, it allocates no coroutine frame.
   bool Spend(uint64_t amount = 1) {
     Count(amount);
@@ -42,6 +44,7 @@ class StepPacer {
   void Reset() {
     spent_ = 0;
     rows_ = {};
+    parked_ = cache_misses.parked;
   }
 
  private:
@@ -50,6 +53,7 @@ class StepPacer {
   const std::function<void()> resumed_;
   uint64_t spent_ = 0;
   RowBudget rows_;
+  uint64_t parked_ = cache_misses.parked;
 };
 
 }  // namespace picket

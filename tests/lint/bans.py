@@ -52,6 +52,7 @@ _EXEMPT = {
     ("client/gateway/auth/kerberos/name_rules.cc", "exception"),
     ("common/base/check.cc", "exit"),
     ("common/base/mutation.cc", "environment"),
+    ("common/env/cache_misses.h", "thread"),
     ("common/env/env.cc", "exception"),
     ("common/env/task.cc", "thread"),
     ("common/obs/toml.cc", "exception"),

@@ -9,6 +9,7 @@
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/env/cache_misses.h"
 #include "master/metadata/database/leveldb_support.h"
 
 namespace picket {
@@ -188,6 +189,10 @@ leveldb::Status TableSums::Compute(uint64_t number, TableSum* sum) {
 }
 
 leveldb::Status TableSums::NewRandomAccessFile(const std::string& path, leveldb::RandomAccessFile** out) {
+  if (cache_misses.refuse) {
+    ++cache_misses.count;
+    return leveldb::Status::IOError(path, "the table is not open yet");
+  }
   uint64_t size = 0;
   if (auto s = target()->GetFileSize(path, &size); !s.ok()) return MissingTableIsCorruption(s, path);
   leveldb::RandomAccessFile* file = nullptr;

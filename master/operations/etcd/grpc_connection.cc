@@ -125,7 +125,7 @@ struct GrpcConnection::Callbacks {
 std::shared_ptr<GrpcConnection> GrpcConnection::Open(Env& env, const Endpoint& peer,
                                                      std::shared_ptr<const TlsCredentials> tls, Nanos connect_timeout) {
   auto connection = std::make_shared<GrpcConnection>(env, peer, std::move(tls));
-  env.Spawn(Run(connection, connect_timeout));
+  env.SpawnVital(Run(connection, connect_timeout));
   return connection;
 }
 

@@ -114,7 +114,7 @@ void EtcdEndpoints::StartProbes() {
     Link& link = links_[index];
     if (link.probing || (link.probed_after == changes_ && env_.Now() < link.probe_at)) continue;
     link.probing = true;
-    env_.Spawn(Probe(shared_from_this(), index));
+    env_.SpawnVital(Probe(shared_from_this(), index));
   }
 }
 

@@ -8,6 +8,7 @@
 #include "common/obs/log.h"
 #include "common/obs/units.h"
 #include "common/rpc/methods.h"
+#include "master/operations/group/recent_failures.h"
 
 namespace picket {
 namespace {
@@ -49,6 +50,7 @@ Task<bool> Term::TakeOver(JournalView view, std::string address, MetaStore::Cand
   *seat.mutable_epoch() = head_.epoch();
   seat.set_lease_ms(static_cast<uint32_t>((options_.lease_duration + 999us) / 1ms));
   seat.set_format(kMasterFormat);
+  *seat.mutable_failures_ns() = RecentFailures(view.seat, view.head, env_.WallNanos());
 
   KvTxn txn;
   // The value is compared too, because a restored etcd gives out the same revisions again.
@@ -107,11 +109,19 @@ Task<Status> Term::Write(proto::GroupHead next, std::optional<KvTxn::Put> piece)
   head_ = std::move(next);
   head_value_ = std::move(value);
   Extend(sent);
-  for (Fn& release : confirmed) release();
+  for (Fn& release : confirmed) env_.CallOrdinary(std::move(release));
   co_return Status();
 }
 
 Task<Status> Term::Append(const JournalEntry* entry) {
+  env_.BeginVital();  // renewals wait behind it
+  Status written = co_await WriteEntry(entry);
+  co_await env_.EndVital();
+  if (written && on_appended_) on_appended_(*entry);
+  co_return written;
+}
+
+Task<Status> Term::WriteEntry(const JournalEntry* entry) {
   const Mono begun = env_.Now();
   const FifoLock::Ticket turn = co_await turn_.Lock();
   const uint64_t first_revision = head_.revision() + 1;
@@ -129,11 +139,11 @@ Task<Status> Term::Append(const JournalEntry* entry) {
   appends_.Add(env_.Now() - begun);
   // After an outage the entry's waiters would go on without tenure, and be refused.
   if (!ended_ && !HasTenure()) (void)co_await Write(head_, std::nullopt);
-  if (on_appended_) on_appended_(*entry);
   co_return Status();
 }
 
 Task<> Term::Run() {
+  if (!PICKET_MUTANT(renewal_is_vital)) env_.BeginVital();
   while (!ended_) {
     const Nanos idle = last_sent_ + options_.retry_period - env_.Now();
     if (idle > 0ns && held_.empty()) {
@@ -144,6 +154,7 @@ Task<> Term::Run() {
     const bool due = !held_.empty() || env_.Now() >= last_sent_ + options_.retry_period;
     if (!ended_ && due) (void)co_await Write(head_, std::nullopt);
   }
+  co_await env_.EndVital();
 }
 
 void Term::End(Error reason) {
@@ -191,7 +202,9 @@ void Term::Extend(Mono sent) {
   if (lapsed_ && now < tenure_end_) {
     lapsed_ = false;
     PICKET_LOG(env_, kInfo, "the journal has confirmed epoch {} again: this master serves", head_.epoch().number());
-    if (on_tenure_) on_tenure_(true);
+    env_.CallOrdinary([this] {
+      if (on_tenure_ && !lapsed_ && !ended_) on_tenure_(true);
+    });
     changed_.NotifyAll();
   }
   if (!watching_) WatchLapse();
@@ -205,7 +218,9 @@ void Term::WatchLapse() {
     ++lapses_;
     PICKET_LOG(env_, kWarning, "{} has not confirmed epoch {} in time: this master does not serve", journal_.name(),
                head_.epoch().number());
-    if (on_tenure_) on_tenure_(false);
+    env_.CallOrdinary([this] {
+      if (on_tenure_ && lapsed_) on_tenure_(false);
+    });
   }
 }
 

@@ -5,6 +5,7 @@
 // 2. Every error is an unknown outcome. The same bytes are sent again until a comparison tells what happened.
 // 3. A write that was first sent at t and landed gives tenure until t + renew_deadline. No response leaves without
 //    tenure (I154).
+// 4. The writes are vital tasks (env.h), so a step that is parked for the disk does not cost the term (I720).
 #pragma once
 
 #include <functional>
@@ -71,6 +72,7 @@ class Term final : public Journal, public ReplyGuard {
 
  private:
   bool HasTenure() const { return !ended_ && env_.Now() < tenure_end_; }
+  Task<Status> WriteEntry(const JournalEntry* entry);
   Task<Status> Write(proto::GroupHead next, std::optional<KvTxn::Put> piece);
   Task<Result<KvTxnResult>> Send(KvTxn txn, Mono* sent);
   Error Refusal(const KvTxnResult& result) const;

@@ -345,6 +345,25 @@ Nanos SimDisk::QueueAccess(size_t bytes) {
   return device_free_at_ - now + AccessTime(0);
 }
 
+void SimDisk::DropCache(Nanos read_time) {
+  cold_read_time_ = read_time;
+  read_since_drop_.clear();
+  for (const auto& [path, inode] : current_) read_since_drop_[inode];
+}
+
+bool SimDisk::IsCold(const InodePtr& inode, uint64_t offset) const {
+  const auto file = read_since_drop_.find(inode);
+  return file != read_since_drop_.end() && !file->second.contains(offset);
+}
+
+Nanos SimDisk::ReadCold(const InodePtr& inode, uint64_t offset, Nanos already) {
+  read_since_drop_.at(inode).insert(offset);
+  ++cold_reads_;
+  const Nanos begun = node_.world().now() + already;
+  device_free_at_ = std::max(device_free_at_, begun) + cold_read_time_;
+  return device_free_at_ - begun;
+}
+
 Nanos SimDisk::QueueSync() {
   if (!device) return SyncTime();
   const Nanos now = node_.world().now();

@@ -90,6 +90,15 @@ class SimDisk {
   Nanos QueueAccess(size_t bytes);
   Nanos QueueSync();
 
+  // Empties the page cache, as far as LevelDB's present tables go. Their pages then take `read_time`, one at a time.
+  void DropCache(Nanos read_time);
+  bool cache_dropped() const { return cold_read_time_ > 0ns; }
+  // Whether a read that begins there needs the disk.
+  bool IsCold(const InodePtr& inode, uint64_t offset) const;
+  // Caches it. Returns how long the caller waits, who has waited `already` for earlier reads at this same moment.
+  Nanos ReadCold(const InodePtr& inode, uint64_t offset, Nanos already);
+  uint64_t cold_reads() const { return cold_reads_; }
+
   // For checkers and faults; no time, no errors.
   InodePtr Find(const std::string& path) const;
   std::optional<std::string> Contents(const std::string& path) const;
@@ -136,6 +145,9 @@ class SimDisk {
   std::vector<NameOp> journal_;
   std::vector<std::pair<InodePtr, uint64_t>> bad_sectors_;
   uint64_t operations_ = 0;
+  std::map<InodePtr, std::set<uint64_t>> read_since_drop_;  // offsets; never iterated
+  Nanos cold_read_time_{};
+  uint64_t cold_reads_ = 0;
   Nanos device_free_at_{};
   std::optional<Nanos> last_sync_start_;  // if a sync is last in the queue
 };

@@ -1,5 +1,6 @@
 #include "tests/sim/world/leveldb_env.h"
 
+#include "common/env/cache_misses.h"
 #include "tests/sim/world/node.h"
 
 namespace picket::sim {
@@ -40,6 +41,7 @@ class SimLevelDbEnv::RandomAccess final : public leveldb::RandomAccessFile {
  public:
   RandomAccess(SimLevelDbEnv& env, InodePtr inode) : env_(env), inode_(std::move(inode)) {}
   leveldb::Status Read(uint64_t offset, size_t n, leveldb::Slice* result, char* scratch) const override {
+    if (!env_.AwaitPage(inode_, offset)) return leveldb::Status::IOError("not in the page cache");
     env_.Spend(env_.node_.disk().AccessTime(n));
     auto got = env_.node_.disk().Read(*inode_, offset, std::as_writable_bytes(std::span(scratch, n)));
     if (!got) return ToLevelDb(got.error());
@@ -106,6 +108,23 @@ class SimLevelDbEnv::NoLogger final : public leveldb::Logger {
  public:
   void Logv(const char*, std::va_list) override {}
 };
+
+bool SimLevelDbEnv::AwaitPage(const InodePtr& inode, uint64_t offset) {
+  constexpr Nanos kEvictedPageTime = 8ms;
+  if (draining_ || !node_.running()) return true;  // a compaction, or the test itself
+  SimDisk& disk = node_.disk();
+  const bool cold = disk.IsCold(inode, offset);
+  if (!cold && (offloaded_ || !node_.Buggify("page_evicted"))) return true;
+  ++cache_misses.count;
+  if (cache_misses.refuse) return false;
+  if (offloaded_) {
+    Spend(disk.ReadCold(inode, offset, spent_));
+  } else {
+    ++cache_misses.parked;
+    node_.Park(cold ? disk.ReadCold(inode, offset, node_.parked_time()) : kEvictedPageTime);
+  }
+  return true;
+}
 
 Nanos SimLevelDbEnv::RunOffloaded(Fn fn) {
   spent_ = Nanos(0);

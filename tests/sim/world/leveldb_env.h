@@ -58,6 +58,8 @@ class SimLevelDbEnv final : public leveldb::Env {
   class NoLogger;
 
   leveldb::Status NewWritable(const std::string& path, bool append, leveldb::WritableFile** out);
+  // Before a read of a table (cache_misses.h). False if it is refused.
+  bool AwaitPage(const InodePtr& inode, uint64_t offset);
   static constexpr Nanos kLongestOffload = 10s;
   void Spend(Nanos time) { spent_ += time; }
 

@@ -57,7 +57,7 @@ void Node::Die(Death death) {
   world_.Mix(uint64_t{index_} ^ (death == Death::kPower ? 0xdead'0000ull : 0xdead'1111ull));
   net_->OnCrash(death == Death::kPower);
   fs_->OnCrash();
-  alive_ = paused_ = false;
+  alive_ = paused_ = parked_ = false;
   condemned_.reset();
   ++incarnation_;
 
@@ -105,7 +105,29 @@ void Node::Resume() {
   world_.Note(this, LogLevel::kInfo, "resumes");
   world_.Mix(uint64_t{index_} ^ 0xbb00ull);
   paused_ = false;
-  for (auto& fn : std::exchange(held_, {})) world_.MakeReady(this, std::move(fn));
+  ReleaseHeld();
+}
+
+void Node::ReleaseHeld() {
+  for (auto& [fn, vital] : std::exchange(held_, {})) world_.MakeReady(this, std::move(fn), vital);
+}
+
+void Node::Park(Nanos time) {
+  parked_time_ += time;
+  ++parked_reads_;
+}
+
+void Node::EndStep() {
+  const uint64_t reads = std::exchange(parked_reads_, 0);
+  if (reads == 0) return;
+  if (disk_.cache_dropped() && reads > world_.max_parked_reads_) {
+    world_.Fail("I720", fmt::format("one step of {} has waited for {} reads from the disk", name_, reads));
+  }
+  parked_ = true;
+  AtVital(Now() + std::exchange(parked_time_, {}), [this] {
+    parked_ = false;
+    ReleaseHeld();
+  });
 }
 
 void Node::SetDrift(int64_t ppb) {
@@ -152,6 +174,17 @@ TimerId Node::At(Mono when, Fn fn) {
   return id;
 }
 
+void Node::PostVital(Fn fn) {
+  if (!alive_ || tearing_down_) return Post(std::move(fn));
+  world_.MakeReady(this, std::move(fn), /*vital=*/true);
+}
+
+TimerId Node::AtVital(Mono when, Fn fn) {
+  const TimerId id = At(when, std::move(fn));
+  if (id != 0) timers_.at(id).vital = true;
+  return id;
+}
+
 void Node::Arm(TimerId id, Mono when) {
   const Nanos local = std::max(when.time_since_epoch(), ToLocal(world_.now()));
   world_.Push({.when = std::max(world_.now(), ToWorld(local)),
@@ -172,8 +205,9 @@ void Node::Fire(TimerId id) {
   auto it = timers_.find(id);
   if (it->second.when > Now()) return;  // armed anew when the rate of the clock changed
   Fn fn = std::move(it->second.fn);
+  const bool vital = it->second.vital;
   timers_.erase(it);
-  world_.MakeReady(this, std::move(fn));
+  world_.MakeReady(this, std::move(fn), vital);
 }
 
 Task<> Node::Offload(Fn fn) {

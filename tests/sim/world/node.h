@@ -81,6 +81,11 @@ class Node final : public Env {
   // SIGSTOP and SIGCONT: tasks and timers wait; the kernel goes on taking bytes.
   void Pause();
   void Resume();
+  // One of its tasks is on the stack.
+  bool running() const { return running_; }
+  // Parks the running step for a read (env.h). The step ends at once, and the time passes afterwards.
+  void Park(Nanos time);
+  Nanos parked_time() const { return parked_time_; }
   // The rate of this node's clock, in parts per billion fast.
   void SetDrift(int64_t ppb);
   void JumpWall(Nanos by) { wall_offset_ += by; }
@@ -89,6 +94,7 @@ class Node final : public Env {
 
   // Env.
   void Post(Fn fn) override;
+  bool parked() const override { return parked_; }
   Mono Now() override { return Mono(ToLocal(world_.now())); }
   int64_t WallNanos() override;
   uint64_t Random() override { return rng_.Next(); }
@@ -114,8 +120,13 @@ class Node final : public Env {
   struct Timer {
     Mono when;
     Fn fn;
+    bool vital = false;
   };
 
+  void PostVital(Fn fn) override;
+  TimerId AtVital(Mono when, Fn fn) override;
+  void EndStep();
+  void ReleaseHeld();
   void Arm(TimerId id, Mono when);
   void Fire(TimerId id);
   void Die(Death death);
@@ -150,7 +161,10 @@ class Node final : public Env {
 
   std::map<TimerId, Timer> timers_;
   TimerId next_timer_ = 1;
-  std::vector<Fn> held_;     // ready while paused
+  std::vector<std::pair<Fn, bool>> held_;  // ready while paused or parked, and whether it is vital
+  bool parked_ = false;
+  Nanos parked_time_{};  // of the running step
+  uint64_t parked_reads_ = 0;
   std::list<Fn> graveyard_;  // posted by unwinding frames of a dead incarnation
   uint32_t machine_boots_ = 0;
   uint64_t turns_ = 0;

@@ -79,8 +79,8 @@ void World::Push(Event event) {
   std::push_heap(heap_.begin(), heap_.end(), Later{});
 }
 
-void World::MakeReady(Node* node, Fn fn) {
-  ready_.push_back({.node = node, .sequence = sequence_++, .fn = std::move(fn)});
+void World::MakeReady(Node* node, Fn fn, bool vital) {
+  ready_.push_back({.node = node, .sequence = sequence_++, .fn = std::move(fn), .vital = vital});
 }
 
 void World::DropReady(const Node* node) {
@@ -121,8 +121,8 @@ void World::RunReady() {
     ready_head_ = 0;
   }
   Node& node = *task.node;
-  if (node.paused_) {
-    node.held_.push_back(std::move(task.fn));
+  if (node.paused_ || (node.parked_ && !task.vital)) {
+    node.held_.emplace_back(std::move(task.fn), task.vital);
     return;
   }
   ++steps_;
@@ -137,6 +137,10 @@ void World::RunReady() {
   if (const uint64_t rows = rows_touched - rows_before; rows > max_rows_per_step_) {
     Fail("I462", "one step of " + node.name() + " has read " + std::to_string(rows) + " metadata rows");
   }
+  if (node.parked_ && rows_touched != rows_before) {
+    Fail("I721", "a vital task of " + node.name() + " has touched the metadata while a step was parked");
+  }
+  node.EndStep();
   node.running_ = false;
   if (node.condemned_) node.Die(*node.condemned_);
 }

@@ -87,6 +87,8 @@ class World {
   void Fail(std::string invariant, std::string detail);
   // For a test of an operation that is a known exception to I462.
   void AllowRowsPerStep(uint64_t rows) { max_rows_per_step_ = rows; }
+  // I720: how many reads from the disk may park one step, in a world whose caches a test drops.
+  void AllowParkedReadsPerStep(uint64_t reads) { max_parked_reads_ = reads; }
   bool failed() const { return violation_.has_value(); }
   const std::optional<Violation>& violation() const { return violation_; }
 
@@ -146,10 +148,11 @@ class World {
     Node* node = nullptr;
     uint64_t sequence = 0;
     Fn fn;
+    bool vital = false;
   };
 
   void Push(Event event);
-  void MakeReady(Node* node, Fn fn);
+  void MakeReady(Node* node, Fn fn, bool vital = false);
   void DropReady(const Node* node);
   void RunReady();
   void RunEvent();
@@ -180,6 +183,7 @@ class World {
   std::map<std::string, uint64_t> marks_;
   std::deque<std::string> log_;
   std::optional<Violation> violation_;
+  uint64_t max_parked_reads_ = 0;
   uint64_t max_rows_per_step_ = 25'000;  // about 50 ms on a real machine, in which a master renews no lease
 };
 

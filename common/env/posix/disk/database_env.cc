@@ -4,7 +4,9 @@
 #include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
+#include <sys/uio.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <string>
@@ -12,7 +14,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/env/cache_misses.h"
 #include "common/env/posix/fd.h"
+#include "common/env/posix/loop.h"
 
 namespace picket::posix {
 namespace {
@@ -52,6 +56,34 @@ leveldb::Status ReadDatabaseFile(int fd, const std::string& path, uint64_t offse
   return leveldb::Status::OK();
 }
 
+leveldb::Status NotCached() { return leveldb::Status::IOError("not in the page cache"); }
+
+// Makes a call that may wait for the disk. On a loop, that parks the step.
+leveldb::Status OffTheLoop(const std::function<leveldb::Status()>& call) {
+  constexpr Nanos kHungAfter = 2s;
+  Loop* const loop = Loop::Current();
+  if (loop == nullptr) return call();
+  leveldb::Status status;
+  loop->Park([&] { status = call(); }, kHungAfter);
+  return status;
+}
+
+// Guesses from the time of recent reads whether the next one needs the disk, for file systems without RWF_NOWAIT.
+class ReadTimes {
+ public:
+  bool slow() const { return average_.load() > kSlow; }
+  void Add(Nanos took) {
+    const Nanos before = average_;
+    average_ = before + (std::min(took, kLongestCounted) - before) / kAveraged;
+  }
+
+ private:
+  static constexpr Nanos kSlow = 60us;
+  static constexpr Nanos kLongestCounted = 500us;  // one read that was preempted must not decide
+  static constexpr int kAveraged = 32;
+  std::atomic<Nanos> average_{};
+};
+
 class SequentialDatabaseFile final : public leveldb::SequentialFile {
  public:
   SequentialDatabaseFile(UniqueFd fd, std::string path) : fd_(std::move(fd)), path_(std::move(path)) {}
@@ -73,7 +105,8 @@ class SequentialDatabaseFile final : public leveldb::SequentialFile {
 // Tables may keep a fifth of the process's file descriptors. One beyond that is opened for each read.
 class TableFile final : public leveldb::RandomAccessFile {
  public:
-  TableFile(UniqueFd fd, std::string path, std::atomic<rlim_t>* kept) : path_(std::move(path)), kept_(kept) {
+  TableFile(UniqueFd fd, std::string path, std::atomic<rlim_t>* kept, ReadTimes* times)
+      : path_(std::move(path)), kept_(kept), times_(times) {
     rlimit limit{};
     if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || *kept_ >= limit.rlim_cur / 5) return;
     ++*kept_;
@@ -83,15 +116,38 @@ class TableFile final : public leveldb::RandomAccessFile {
     if (fd_) --*kept_;
   }
   leveldb::Status Read(uint64_t offset, size_t size, leveldb::Slice* result, char* scratch) const override {
-    if (fd_) return ReadDatabaseFile(fd_.get(), path_, offset, size, result, scratch);
+    if (fd_) return ReadFrom(fd_.get(), offset, size, result, scratch);
     UniqueFd fd;
     const leveldb::Status opened = OpenDatabaseFile(path_, O_RDONLY, &fd);
-    return opened.ok() ? ReadDatabaseFile(fd.get(), path_, offset, size, result, scratch) : opened;
+    return opened.ok() ? ReadFrom(fd.get(), offset, size, result, scratch) : opened;
   }
 
  private:
+  leveldb::Status ReadFrom(int fd, uint64_t offset, size_t size, leveldb::Slice* result, char* scratch) const {
+    const iovec piece{scratch, size};
+    const ssize_t cached = ::preadv2(fd, &piece, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+    const int error = cached < 0 ? errno : EAGAIN;  // only a read that waits can tell that the file is short
+    if (std::cmp_equal(cached, size)) {
+      *result = leveldb::Slice(scratch, size);
+      return leveldb::Status::OK();
+    }
+    const auto read = [&] {
+      const Mono begun = Loop::Now();
+      leveldb::Status status = ReadDatabaseFile(fd, path_, offset, size, result, scratch);
+      times_->Add(Loop::Now() - begun);
+      return status;
+    };
+    if (error == EIO) return DatabaseError(error, "read", path_);
+    if (error != EAGAIN && !times_->slow()) return read();
+    ++cache_misses.count;
+    if (cache_misses.refuse) return NotCached();
+    if (Loop::Current() != nullptr) ++cache_misses.parked;
+    return OffTheLoop(read);
+  }
+
   const std::string path_;
   std::atomic<rlim_t>* const kept_;
+  ReadTimes* const times_;
   UniqueFd fd_;
 };
 
@@ -180,9 +236,13 @@ class PosixDatabaseEnv final : public leveldb::EnvWrapper {
 
   leveldb::Status NewRandomAccessFile(const std::string& path, leveldb::RandomAccessFile** file) override {
     UniqueFd fd;
-    leveldb::Status opened = OpenDatabaseFile(path, O_RDONLY, &fd);
-    *file = opened.ok() ? new TableFile(std::move(fd), path, &table_descriptors_) : nullptr;
+    leveldb::Status opened = OffTheLoop([&] { return OpenDatabaseFile(path, O_RDONLY, &fd); });
+    *file = opened.ok() ? new TableFile(std::move(fd), path, &table_descriptors_, &read_times_) : nullptr;
     return opened;
+  }
+
+  leveldb::Status GetFileSize(const std::string& path, uint64_t* size) override {
+    return OffTheLoop([&] { return target()->GetFileSize(path, size); });
   }
 
   leveldb::Status NewWritableFile(const std::string& path, leveldb::WritableFile** file) override {
@@ -223,6 +283,7 @@ class PosixDatabaseEnv final : public leveldb::EnvWrapper {
   }
 
   std::atomic<rlim_t> table_descriptors_ = 0;
+  ReadTimes read_times_;
 };
 
 }  // namespace
