@@ -12,6 +12,8 @@ Task<Status> File::PunchHole(uint64_t offset, uint64_t size) {
   co_return Status();
 }
 
+Task<> File::Prefetch(uint64_t, size_t) { co_return; }
+
 Task<Status> File::AllocateRange(uint64_t /*offset*/, uint64_t /*size*/) { co_return Status(); }
 
 std::string EnclosingDirectory(const std::string& path) {

@@ -32,7 +32,8 @@ class File {
   // Sets the size; growing makes a hole that reads as zeros. Space reserved beyond is given back,
   // also when the size stays.
   virtual Task<Status> Truncate(uint64_t size) = 0;
-  // Reserves space without changing the size (FALLOC_FL_KEEP_SIZE). A hint where unsupported.
+  // Reserves space without changing the size (FALLOC_FL_KEEP_SIZE). Does nothing where that is unsupported, or where
+  // Truncate could not give the space back.
   virtual Task<Status> Reserve(uint64_t size) = 0;
   virtual Task<Result<uint64_t>> Size() = 0;
   // Like WriteAt of so many zeros, but frees their space where the file system has holes.
@@ -42,6 +43,10 @@ class File {
   virtual Task<Status> AllocateRange(uint64_t offset, uint64_t size);
   // A hint: begin writing these bytes back. Never blocks, never fails.
   virtual void StartWriteback(uint64_t offset, uint64_t size) = 0;
+  // Whether these bytes, at least one, can be read without the disk. False if that cannot be told. Does not block.
+  virtual bool IsCached(uint64_t /*offset*/, size_t /*size*/) { return false; }
+  // Brings these bytes, at least one, into the cache. An error is left for their reader to meet.
+  virtual Task<> Prefetch(uint64_t offset, size_t size);
 };
 
 enum class OpenMode {

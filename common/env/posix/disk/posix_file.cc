@@ -1,7 +1,9 @@
 #include "common/env/posix/disk/posix_file.h"
 
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/uio.h>
 
 #include <algorithm>
@@ -67,8 +69,10 @@ Task<Result<size_t>> PosixFile::ReadAt(uint64_t offset, Buffer into) {
 }
 
 Task<Status> PosixFile::WriteAt(uint64_t offset, Buffer data) {
-  // The page cache takes it at once, unless the disk hangs.
-  if (data.size() <= kInlineMax && !disks_.several() && !disks_.env().WorthAThread(data.size())) {
+  // The page cache takes it at once, unless the disk hangs or lags so far that the kernel throttles writers.
+  constexpr Nanos kLagging = 500ms;
+  if (data.size() <= kInlineMax && !disks_.several() && !disks_.env().WorthAThread(data.size()) &&
+      workers_.OldestCall() < kLagging) {
     co_return WriteFully(*handle_, offset, data);
   }
   auto work = [handle = handle_, offset, data] { return WriteFully(*handle, offset, data); };
@@ -99,14 +103,26 @@ Task<Status> PosixFile::Truncate(uint64_t size) {
   });
 }
 
-Task<Status> PosixFile::Reserve(uint64_t size) { return AllocateRange(0, size); }
+Task<> PosixFile::Prefetch(uint64_t offset, size_t size) { co_await prefetcher_.Load(offset, size); }
+
+Task<Status> PosixFile::Reserve(uint64_t size) {
+  return OnWorker([handle = handle_, size] {
+    // Btrfs frees no part of an extent while any of it is in use, so a truncation would give nothing back.
+    struct statfs volume {};
+    const bool btrfs = ::fstatfs(handle->fd.get(), &volume) == 0 && volume.f_type == BTRFS_SUPER_MAGIC;
+    return btrfs ? Status() : Allocate(*handle, 0, size);
+  });
+}
 
 Task<Status> PosixFile::AllocateRange(uint64_t offset, uint64_t size) {
-  return OnWorker([handle = handle_, from = static_cast<off_t>(offset), size]() -> Status {
-    if (size == 0 || ::fallocate(handle->fd.get(), FALLOC_FL_KEEP_SIZE, from, static_cast<off_t>(size)) == 0) return {};
-    if (errno == EOPNOTSUPP || errno == ENOSYS || errno == EINTR) return {};
-    return Fail(handle->Failed(errno, "reserve space for"));
-  });
+  return OnWorker([handle = handle_, offset, size] { return Allocate(*handle, offset, size); });
+}
+
+Status PosixFile::Allocate(const Handle& handle, uint64_t offset, uint64_t size) {
+  const auto from = static_cast<off_t>(offset);
+  if (size == 0 || ::fallocate(handle.fd.get(), FALLOC_FL_KEEP_SIZE, from, static_cast<off_t>(size)) == 0) return {};
+  if (errno == EOPNOTSUPP || errno == ENOSYS || errno == EINTR) return {};
+  return Fail(handle.Failed(errno, "reserve space for"));
 }
 
 Task<Status> PosixFile::PunchHole(uint64_t offset, uint64_t size) {

@@ -28,6 +28,8 @@ class PosixFile final : public File {
   Task<Status> PunchHole(uint64_t offset, uint64_t size) override;
   Task<Status> AllocateRange(uint64_t offset, uint64_t size) override;
   void StartWriteback(uint64_t offset, uint64_t size) override;
+  bool IsCached(uint64_t offset, size_t size) override { return prefetcher_.IsReady(offset, size); }
+  Task<> Prefetch(uint64_t offset, size_t size) override;
 
   int fd() const { return handle_->fd.get(); }
   Prefetcher& prefetcher() { return prefetcher_; }
@@ -42,6 +44,7 @@ class PosixFile final : public File {
 
   static Result<size_t> ReadFully(const Handle& handle, uint64_t offset, const Buffer& into, size_t done);
   static Status WriteFully(const Handle& handle, uint64_t offset, const Buffer& data);
+  static Status Allocate(const Handle& handle, uint64_t offset, uint64_t size);
   static Task<Status> Timed(Durations* syncs, Task<Status> sync);
   Task<Status> OnWorker(std::move_only_function<Status()> work) {
     return workers_.Run<Status>(std::move(work));
