@@ -118,6 +118,7 @@ Result<std::vector<ChunkRow>> ChunkTable::OfFile(InodeId inode, uint64_t first_i
   for (const MetaRow& place : *places) {
     const ChunkId id(keys::DecodeU64(place.value));
     auto record = Get(id);
+    if (!record && store_.has_missed()) continue;
     if (!record) return Fail(record.error());
     if (!*record) return Fail(Dangling(inode.value, keys::LastNumber(place.key)));
     (*record)->set_inode(inode.value);
@@ -141,6 +142,17 @@ Result<std::vector<ChunkRow>> ChunkTable::Scan(ChunkId after, size_t limit) cons
   return chunks;
 }
 
+Task<> ChunkTable::Preload(std::vector<ChunkId> ids) const {
+  if (!store_.ReadsAreSlow()) co_return;
+  std::vector<std::string> rows(ids.size());
+  std::ranges::transform(ids, rows.begin(), keys::Chunk);
+  co_await store_.LoadRows(std::move(rows));
+}
+
+Task<> ChunkTable::PreloadScan(ChunkId after, size_t limit) const {
+  return store_.Preload([=, this] { std::ignore = store_.Scan(keys::kChunks, keys::Chunk(after), limit, [](auto, auto) {}); });
+}
+
 Result<std::vector<ChunkRow>> ChunkTable::Garbage(ChunkId after, size_t limit) const {
   auto rows = store_.Scan(keys::kGarbage, keys::Garbage(after), limit);
   if (!rows) return Fail(rows.error());
@@ -149,6 +161,7 @@ Result<std::vector<ChunkRow>> ChunkTable::Garbage(ChunkId after, size_t limit) c
   for (const MetaRow& row : *rows) {
     const ChunkId id(keys::LastNumber(row.key));
     auto record = Get(id);
+    if (!record && store_.has_missed()) continue;
     if (!record) return Fail(record.error());
     if (!*record) return Fail(Code::kCorrupt, "the garbage chunk " + ToString(id) + " has no record");
     chunks.push_back(ChunkRow{id, std::move(**record)});

@@ -82,6 +82,9 @@ class ChunkTable {
   Result<std::vector<ChunkRow>> Scan(ChunkId after, size_t limit) const;
   // The garbage with an id above `after`, at most `limit`.
   Result<std::vector<ChunkRow>> Garbage(ChunkId after, size_t limit) const;
+  // MetaStore::Preload for Get and for Scan.
+  Task<> Preload(std::vector<ChunkId> ids) const;
+  Task<> PreloadScan(ChunkId after, size_t limit) const;
 
   // The factor that a chunk from At or OfFile is to have in a file of that factor (snapshot_replication.h).
   Result<uint32_t> WantedReplication(const ChunkRow& chunk, uint32_t file_factor) const;
@@ -93,7 +96,7 @@ class ChunkTable {
   // chunk that was not examined; 0 if all were.
   Result<std::vector<ChunkRow>> SharedOf(InodeId file, uint64_t first_index, uint64_t* rest) const;
   static constexpr size_t kChunksSearchedAtOnce = 1024;
-  // COPY_FILE declines a source with more chunks, so only a coded chunk of one file can have a higher index.
+  // COPY_FILE declines a source with more chunks.
   static constexpr size_t kMaxSharedChunks = 10'000;
 
   // To be asked in one go with what makes a sealed chunk changeable, or moves it to another file (snapshots.h).

@@ -146,6 +146,7 @@ Task<Result<SafeModeCount>> SafeMode::Count() {
   };
   reports_.Update();
   for (size_t finished = reports_.finished();;) {
+    co_await chunks_.PreloadScan(after, kStep);
     const Mono begun = env_.Now();
     if (begun - known_since >= kInterval) {
       known.clear();

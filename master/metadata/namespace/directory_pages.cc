@@ -75,6 +75,22 @@ Result<ScannedEntries> ScanDirectory(MetaStore& store, InodeId directory, std::s
   return found;
 }
 
+Task<size_t> LoadEntries(Env* env, MetaStore* store, InodeId directory, std::string start_after, size_t limit,
+                         Deadline* caller) {
+  constexpr size_t kLoadedAtOnce = 64;
+  const Mono end = env->Now() + 2s;
+  Result<ScannedEntries> entries;
+  co_await store->ReadWithoutWaiting([&] { entries = ScanDirectory(*store, directory, start_after, limit + 1); }, caller);
+  const size_t count = entries ? std::min(entries->ids.size(), limit) : 0;
+  for (size_t done = 0; done < count;) {
+    if (done > 0 && env->Now() >= end) co_return done;
+    std::vector<std::string> rows;
+    while (done < count && rows.size() < kLoadedAtOnce) rows.push_back(keys::Inode(entries->ids[done++]));
+    co_await store->LoadRows(std::move(rows), caller);
+  }
+  co_return limit;
+}
+
 DirectoryPages::DirectoryPages(MetaStore& store) : store_(store) {
   store_.AddHook(BatchHook::kObserver, [this](Batch* batch) {
     for (const Batch::Row& row : batch->rows()) {
@@ -88,7 +104,10 @@ DirectoryPages::DirectoryPages(MetaStore& store) : store_(store) {
 Result<std::vector<InodeId>> DirectoryPages::Get(InodeId directory, std::string_view start_after, size_t limit) {
   PICKET_TRY(store_.CheckReadable());
   const std::string key = PageKey(directory, start_after, limit);
-  if (const auto page = pages_.Find(key)) return Unpack(**page);
+  if (const auto page = pages_.Find(key)) {
+    store_.NoteRangeRead(keys::Dentry(directory, ""));
+    return Unpack(**page);
+  }
   auto entries = ScanDirectory(store_, directory, start_after, limit);
   if (!entries) return Fail(entries.error());
   if (!entries->met_upload) pages_.Put(key, Pack(entries->ids));

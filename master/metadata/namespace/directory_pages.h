@@ -18,6 +18,10 @@ struct ScannedEntries {
 // Up to `limit` entries as they are now, with names > start_after, in byte order. Multipart uploads are left out.
 Result<ScannedEntries> ScanDirectory(MetaStore& store, InodeId directory, std::string_view start_after, size_t limit);
 
+// Has the rows loaded that a listing of up to `limit` entries needs. Returns a smaller limit if that takes seconds.
+Task<size_t> LoadEntries(Env* env, MetaStore* store, InodeId directory, std::string start_after, size_t limit,
+                         Deadline* caller);
+
 class DirectoryPages {
  public:
   explicit DirectoryPages(MetaStore& store);

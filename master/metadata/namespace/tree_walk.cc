@@ -1,5 +1,6 @@
 #include "master/metadata/namespace/tree_walk.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace picket {
@@ -57,6 +58,18 @@ Task<Result<std::optional<TreeWalk::Item>>> TreeWalk::NextInSteps(Deadline* call
     level.SetPage(std::move(*page));
   }
   co_return Next();
+}
+
+Task<bool> TreeWalk::Preload(std::function<void(const Entry&)> touch, Deadline* caller) const {
+  const auto has_more = [](const Level& level) { return level.next < level.page.size() || !level.end; };
+  const auto level = std::find_if(levels_.rbegin(), levels_.rend(), has_more);
+  if (level == levels_.rend() || level->next < level->page.size() || !names_.store().ReadsAreSlow()) co_return false;
+  const auto read = [&] {
+    const auto page = names_.ListPage(level->directory, level->last, kPage);
+    if (page && touch) std::ranges::for_each(page->entries, touch);
+  };
+  co_await names_.store().ReadWithoutWaiting(read, caller);
+  co_return true;
 }
 
 Result<std::optional<TreeWalk::Item>> TreeWalk::Next() {

@@ -33,6 +33,9 @@ class TreeWalk {
   Result<std::optional<Item>> Next();
   // The same for a walk that may be in a snapshot. It yields while it passes over names that are newer.
   Task<Result<std::optional<Item>>> NextInSteps(Deadline* caller = nullptr);
+  // Before Next: has its next page loaded, if it needs one, with the rows that `touch` reads for each entry
+  // (MetaStore::Preload). Returns whether it may have waited.
+  Task<bool> Preload(std::function<void(const Entry&)> touch, Deadline* caller = nullptr) const;
   // Leaves out what is in the directory that Next has just given out.
   void Skip() { levels_.pop_back(); }
 

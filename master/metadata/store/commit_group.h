@@ -32,6 +32,7 @@ struct CommitGroup {
   Rows rows;
   size_t bytes = 0;     // of the batches' keys and values
   bool closed = false;  // it is being written: later batches begin another one
+  bool concerns_all_reads = false;  // it changes a table that reads consult in memory (I723)
 };
 
 }  // namespace picket

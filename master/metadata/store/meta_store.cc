@@ -10,6 +10,7 @@
 #include "common/base/check.h"
 #include "common/base/mutation.h"
 #include "common/base/rows_touched.h"
+#include "common/env/cache_misses.h"
 #include "common/env/one_shot.h"
 #include "common/obs/log.h"
 #include "master/metadata/store/keys.h"
@@ -71,6 +72,7 @@ bool IsReadSeldom(std::string_view key) {
 }
 
 Task<> InNextTurn(Env* env, Task<> task) {
+  env->ExchangeWorkOwner(nullptr);  // everybody waits for a commit, so it must not wait for one user's turn
   co_await env->Sleep(Nanos(0));
   co_await std::move(task);
 }
@@ -208,6 +210,7 @@ Result<record::Activation> MetaStore::Impl::NextActivation(Batch* batch) {
   activation.set_timeline(*timeline);
   activation.set_nonce(LoadFixed<uint64_t>(env.RandomBytes(sizeof(uint64_t)).data()));
   activation.set_first_revision(staged + 1);
+  activation.set_has_lock_marks(true);
   activation.set_wall_ns(env.WallNanos());
   batch->Put(keys::Activation(activation.epoch()), activation);
   if (*adopted) batch->Remove(keys::Counter(keys::kAdoptedEpoch));
@@ -305,6 +308,7 @@ Result<std::optional<std::string_view>> MetaStore::View(std::string_view key) {
   Impl& m = *impl_;
   PICKET_TRY(CheckReadable());
   ++rows_touched;
+  if (m.TracksReads()) m.NoteRead(key);
   if (const auto known = m.InMemory(key)) return *known;
   const auto row = m.ReadRow(key);
   if (!row) return Fail(row.error());
@@ -327,13 +331,14 @@ Status MetaStore::GetEach(std::string_view table, std::span<const uint64_t> numb
   std::vector<RowCache::Value> values(numbers.size());
   std::vector<WantedRow> wanted;
   for (size_t i = 0; i < numbers.size(); ++i) {
+    if (m.TracksReads()) m.NoteRead(key.Of(numbers[i]));
     if (const auto known = m.InMemory(key.Of(numbers[i]))) {
       values[i] = *known;
     } else {
       wanted.push_back({numbers[i], &values[i]});
     }
   }
-  PICKET_TRY(ReadNumberedRows(*m.database, table, wanted, &m.read_together));
+  PICKET_TRY(m.ReadRows(table, wanted));
   for (size_t i = 0; i < numbers.size(); ++i) PICKET_TRY(visit(numbers[i], values[i]));
   for (size_t i = 0; i < wanted.size() && (i < kAdmittedTogether || !m.rows.full()); ++i) {
     m.rows.Put(key.Of(wanted[i].number), *wanted[i].value);
@@ -351,15 +356,24 @@ Result<std::vector<MetaRow>> MetaStore::Scan(std::string_view prefix, std::strin
 Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, size_t limit, const Visitor& visit) {
   PICKET_TRY(CheckReadable());
   const std::string from = start_after < prefix ? std::string(prefix) : std::string(start_after) + '\0';
+  std::optional<Impl::Lookup> unloaded;
+  if (impl_->probe != nullptr) {
+    unloaded = Impl::Lookup{from, limit, prefix.size()};
+    if (impl_->probe->loaded.contains(*unloaded)) unloaded.reset();
+    if (unloaded && impl_->AvoidsCursors()) return Fail(impl_->Miss(std::move(*unloaded)));
+  }
+  const uint64_t misses = cache_misses.count;
   const uint64_t compared = MetaDatabase::Comparisons();
   uint64_t steps = 0;
   MetaDatabase::Cursor disk = impl_->empty.Seek(*impl_->database, from);
   for (StagedCursor staged(impl_->pending, from); limit > 0; ++steps) {
+    if (unloaded && cache_misses.count != misses) break;
     const auto on_disk = disk.valid() ? std::optional(disk.key()) : std::nullopt;
     const auto* const row = staged.row();
     if (row != nullptr && row->first.starts_with(prefix) && (!on_disk || row->first <= *on_disk)) {
       if (row->first == on_disk) disk.Next();
       staged.Next();
+      if (impl_->TracksReads() && (row->second || !PICKET_MUTANT(read_awaits_removals))) impl_->NoteRead(row->first);
       if (!row->second) continue;
       visit(row->first, *row->second);
       --limit;
@@ -371,6 +385,8 @@ Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, si
     }
   }
   rows_touched += steps + 1;
+  impl_->NoteMisses(misses);
+  if (unloaded && cache_misses.count != misses) return Fail(impl_->Miss(std::move(*unloaded)));
   if (MetaDatabase::Comparisons() - compared > kSlowScanComparisons + steps * kComparisonsPerRow && CheckWritable()) {
     impl_->database->CompactSoon(from, std::string(PositionOf(disk)));
   }
@@ -438,6 +454,7 @@ void MetaStore::Impl::Note(std::string_view key, const std::optional<std::string
 
 Result<uint64_t> MetaStore::Stage(Batch&& batch) {
   Impl& m = *impl_;
+  PICKET_CHECK(m.probe == nullptr);
   if (m.out_of_room) {  // the caller may have changed its table in memory already
     for (const Batch::Row& row : batch.rows()) m.NoteUndone(row.key);
   }
@@ -453,6 +470,7 @@ Result<uint64_t> MetaStore::Stage(Batch&& batch) {
   if (!batch.events().empty()) batch.events().AppendTo(&group, m.env.WallNanos());
   for (auto& [key, value] : std::move(batch).TakeRows()) {
     if (!IsReadSeldom(key)) m.Note(key, value);
+    if (Impl::ConcernsAllReads(key)) group.concerns_all_reads = true;
     group.bytes += key.size() + (value ? value->size() : 0);
     group.rows.insert_or_assign(std::move(key), std::move(value));
   }

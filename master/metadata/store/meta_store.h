@@ -27,6 +27,7 @@
 #include "common/base/error.h"
 #include "common/base/ids.h"
 #include "common/env/env.h"
+#include "common/rpc/deadline.h"
 #include "master/metadata/store/event_rows.h"
 #include "master/metadata/store/journal.h"
 #include "master/metadata/store/master_duty.h"
@@ -193,11 +194,41 @@ class MetaStore {
   // The same without copies. `visit` must not stage anything.
   using Visitor = std::function<void(std::string_view key, std::string_view value)>;
   Status Scan(std::string_view prefix, std::string_view start_after, size_t limit, const Visitor& visit);
+
+  // ---- A read that needs the disk parks its step (env.h). That is always correct, but other requests wait meanwhile, so
+  // work on many rows first has them loaded by other threads (meta_store_misses.cc).
   // Whether rows that are not in memory have lately had to come from the disk itself.
   bool ReadsAreSlow() const;
-  // Calls `read` until it has run without a wait for the disk. A View or Get that would wait fails instead; another
-  // thread loads that row, and `read` is called again. So `read` must change nothing, and only its last run counts.
-  Task<> ReadWithoutWaiting(std::function<void()> read);
+  // Calls `read` once. Whatever it asks of the store fails if that may need the disk, and then this returns false: the
+  // caller must discard all that `read` has found (I722). REQUIRES: `read` stages nothing, and caches no failure.
+  bool TryWithoutWaiting(const std::function<void()>& read);
+  // Repeats that until it succeeds, and loads the missing rows in between. Only the last run counts, and this returns in
+  // its step. `caller`, if any, is told of the progress.
+  Task<> ReadWithoutWaiting(std::function<void()> read, Deadline* caller = nullptr);
+  // The same as a hint, for a `read` that only touches what the next step will need. Does nothing unless ReadsAreSlow.
+  Task<> Preload(std::function<void()> read, Deadline* caller = nullptr);
+  // Brings these rows into the caches.
+  Task<> LoadRows(std::vector<std::string> keys, Deadline* caller = nullptr);
+  // Whether the running `read` has missed a row. A loop should then go on, so that its other rows are loaded with it.
+  bool has_missed() const;
+
+  // ---- Finds the staged changes that a read has met, so that its answer need not wait for others (I723). The read may
+  // consult rows, the sessions of their inodes, and tables in memory that seldom change (meta_store_reads.cc).
+  class ReadScope {
+   public:
+    explicit ReadScope(MetaStore& store);
+    ~ReadScope();
+    ReadScope(const ReadScope&) = delete;
+    // Returns read_revision(). REQUIRES: no suspension since the constructor.
+    uint64_t End();
+
+   private:
+    MetaStore* store_;  // null after End
+  };
+  // What the answer to a read reports, and waits for. Outside a ReadScope it is revision().
+  uint64_t read_revision() const;
+  // For a cache of scans: the read depends on all rows with that prefix.
+  void NoteRangeRead(std::string_view prefix);
 
   // kCorrupt when damaged, kUnavailable while it is opened again.
   Status CheckReadable() const;

@@ -10,6 +10,7 @@
 #include "master/metadata/store/empty_ranges.h"
 #include "master/metadata/store/meta_log.h"
 #include "master/metadata/store/meta_store.h"
+#include "master/metadata/store/numbered_rows.h"
 #include "master/metadata/store/row_cache.h"
 #include "master/metadata/store/young_keys.h"
 
@@ -34,10 +35,18 @@ struct MetaStore::Impl {
     uint64_t bytes = 0;
   };
 
+  // A row, or with a `limit` a scan from `key` on.
+  struct Lookup {
+    std::string key;
+    size_t limit = 0;
+    size_t prefix_size = 0;
+    auto operator<=>(const Lookup&) const = default;
+  };
   // Of one ReadWithoutWaiting.
   struct Probe {
-    std::set<std::string, std::less<>> loaded;
-    std::optional<std::string> missed;
+    std::set<Lookup> loaded;   // these never fail again, so that it ends although caches evict
+    std::set<Lookup> missed;   // in this run
+    std::optional<bool> slow;  // ReadsAreSlow, once it has mattered
   };
 
   Impl(Env& e, Options o) : env(e), options(std::move(o)), rows(options.cache_bytes / kRowsShare) {}
@@ -50,7 +59,20 @@ struct MetaStore::Impl {
   std::optional<RowCache::Value> InMemory(std::string_view key) const;
   // Reads a row from the database (meta_store_misses.cc).
   Result<std::optional<std::string>> ReadRow(std::string_view key);
-  void NoteReadTime(Nanos took);
+  Status ReadRows(std::string_view table, std::span<WantedRow> wanted);
+  bool ReadsAreSlow() const;
+  // After reads that began when this thread's count of cache misses was `before`.
+  void NoteMisses(uint64_t before);
+  bool Try(Probe* with, const std::function<void()>& read);
+  // Whether the probe must not use a cursor, whose reads cannot be refused.
+  bool AvoidsCursors();
+  Error Miss(Lookup lookup);
+  Task<> Load(std::vector<Lookup> lookups, Deadline* caller);
+  Task<> LoadSome(std::span<const Lookup> lookups, bool bulk, Deadline* caller);
+  // For a ReadScope (meta_store_reads.cc).
+  bool TracksReads() const { return met < staged; }
+  void NoteRead(std::string_view key);
+  static bool ConcernsAllReads(std::string_view key);
   // What is in memory follows a row that is staged.
   void Note(std::string_view key, const std::optional<std::string>& value);
   Result<record::Activation> NextActivation(Batch* batch);
@@ -90,7 +112,10 @@ struct MetaStore::Impl {
   RowCache rows;                                          // as the newest staged batch leaves them
   RowCache passing{options.cache_bytes / kPassingShare};  // until they change
   size_t misses = 0;
-  Nanos read_time{};                       // a moving average, of rows that were not in memory
+  std::optional<Mono> last_disk_read;
+  std::deque<FifoLock> bulk_lanes;
+  uint64_t loads = 0;                      // that have ended
+  uint64_t met = UINT64_MAX;               // in a ReadScope: the revision that it must wait for
   Probe* probe = nullptr;                  // while its `read` runs
   std::optional<std::string> read_seldom;  // the last such row
   std::string read_together;               // its memory serves every GetEach

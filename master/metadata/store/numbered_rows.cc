@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <vector>
 
+#include "common/env/cache_misses.h"
+
 namespace picket {
 namespace {
 
@@ -18,13 +20,14 @@ std::span<WantedRow> TakeRun(std::span<WantedRow>* wanted) {
 
 class Reader {
  public:
-  Reader(const MetaDatabase& database, std::string_view table, std::string* memory)
-      : database_(database), key_(table), memory_(*memory) {
+  Reader(const MetaDatabase& database, std::string_view table, std::string* memory, bool stop_at_miss)
+      : database_(database), key_(table), memory_(*memory), max_misses_(stop_at_miss ? cache_misses.count : UINT64_MAX) {
     memory_.clear();
   }
 
   Status LookUp(std::span<WantedRow> run) {
     for (const WantedRow& row : run) {
+      if (cache_misses.count > max_misses_) return Fail(Code::kUnavailable, "further rows may need the disk");
       const auto value = database_.Get(key_.Of(row.number));
       if (!value) return Fail(value.error());
       if (*value) Found(row, **value);
@@ -36,6 +39,7 @@ class Reader {
     if (!cursor_) cursor_.emplace(database_.Read());
     cursor_->Seek(key_.Of(run.front().number));
     for (const WantedRow& row : run) {
+      if (cache_misses.count > max_misses_) return Fail(Code::kUnavailable, "further rows may need the disk");
       const std::string_view key = key_.Of(row.number);
       std::strong_ordering order = std::strong_ordering::less;
       while (cursor_->valid() && (order = cursor_->key() <=> key) < 0) cursor_->Next();
@@ -61,15 +65,16 @@ class Reader {
   NumberedKey key_;
   std::optional<MetaDatabase::Cursor> cursor_;
   std::string& memory_;
+  const uint64_t max_misses_;
   std::vector<std::pair<const WantedRow*, size_t>> found_;  // with the size of its value
 };
 
 }  // namespace
 
 Status ReadNumberedRows(const MetaDatabase& database, std::string_view table, std::span<WantedRow> wanted,
-                        std::string* memory) {
+                        std::string* memory, bool stop_at_miss) {
   std::ranges::sort(wanted, {}, &WantedRow::number);
-  Reader reader(database, table, memory);
+  Reader reader(database, table, memory, stop_at_miss);
   while (!wanted.empty()) {
     const std::span<WantedRow> run = TakeRun(&wanted);
     PICKET_TRY(run.size() < kShortestRun ? reader.LookUp(run) : reader.Walk(run));

@@ -33,7 +33,8 @@ struct WantedRow {
 };
 
 // Sorts `wanted`. The values lie in `memory`; after an error none is set.
+// With `stop_at_miss`, it fails as soon as a row has had to come from the disk.
 Status ReadNumberedRows(const MetaDatabase& database, std::string_view table, std::span<WantedRow> wanted,
-                        std::string* memory);
+                        std::string* memory, bool stop_at_miss);
 
 }  // namespace picket

@@ -74,6 +74,14 @@ Result<std::optional<record::Answer>> AnswerTable::Remembered(const proto::Mutat
   return store_.GetAs<record::Answer>(keys::Answer(mutation.client(), mutation.sequence()));
 }
 
+void AnswerTable::TouchRows(const proto::MutationId& mutation) {
+  if (mutation.sequence() == 0) return;
+  std::ignore = Mark(mutation.client());
+  Client copy;
+  if (const auto known = clients_.find(mutation.client()); known != clients_.end()) copy.newest = known->second.newest;
+  std::ignore = Remembered(mutation, &copy);
+}
+
 Task<> AnswerTable::WhileInProgress(proto::MutationId mutation) {
   while (InProgress(mutation)) co_await done_.Wait();
 }

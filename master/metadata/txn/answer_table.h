@@ -52,6 +52,8 @@ class AnswerTable {
     std::optional<std::string> answer;  // done before: the serialised response
     InFlight guard;                     // else: go on, holding this
   };
+  // Reads the rows that admitting this mutation will read, and changes nothing (MetaStore::Preload).
+  void TouchRows(const proto::MutationId& mutation);
   // Asked of each mutation that was not done before. Its refusal is not kept: the same may be sent again.
   void SetGate(std::function<Status(proto::Method)> gate) { gate_ = std::move(gate); }
   void SetAttachments(const AttachmentFence* attachments) { attachments_ = attachments; }

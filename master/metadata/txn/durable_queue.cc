@@ -1,15 +1,17 @@
 #include "master/metadata/txn/durable_queue.h"
 
+#include <algorithm>
 #include <utility>
-
-#include "common/base/check.h"
 
 namespace picket {
 
 void DurableQueue::Add(uint64_t revision, Then then) {
   if (revision <= store_.durable_revision()) return then(Status());
-  PICKET_CHECK(waiting_.empty() || waiting_.back().revision <= revision);
-  waiting_.push_back({revision, std::move(then)});
+  if (waiting_.empty() || waiting_.back().revision <= revision) {
+    waiting_.push_back({revision, std::move(then)});
+  } else {
+    waiting_.insert(std::ranges::upper_bound(waiting_, revision, {}, &Waiting::revision), {revision, std::move(then)});
+  }
   if (running_) return;
   running_ = true;
   env_.Spawn(Run());

@@ -19,7 +19,6 @@ class DurableQueue {
   // Calls `then` with what MetaStore::Durable says of that revision: at once when it is durable. It may be destroyed
   // uncalled together with the queue.
   using Then = std::move_only_function<void(const Status& durable)>;
-  // REQUIRES: no revision below one that still waits, but for durable ones.
   void Add(uint64_t revision, Then then);
 
  private:

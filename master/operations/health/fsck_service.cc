@@ -369,7 +369,12 @@ Task<Result<bool>> FsckService::LookAtTree(Page* page, Resolved top, proto::Fsck
       if (!whole || !*whole) co_return whole;
     }
   }
+  const auto touch = [this](const Entry& entry) {
+    constexpr size_t kChunksPreloaded = 32;
+    if (entry.is_file()) std::ignore = chunks_.OfFile(entry.id, 0, kChunksPreloaded, entry.as_of);
+  };
   for (size_t looked = 1;; ++looked) {
+    if (co_await walk.Preload(touch, &page->caller)) co_await page->pacer.Yield();
     auto item = co_await walk.NextInSteps(&page->caller);
     if (!item) co_return Fail(item.error());
     if (!*item) break;
@@ -477,7 +482,8 @@ Task<Result<proto::FsckResponse>> FsckService::Find(proto::FsckRequest request, 
 
 Result<bool> FsckService::BelongsTo(ChunkId id, const record::Chunk& record, InodeId file) const {
   if (record.inode() == file.value) return true;
-  // Otherwise it can only be shared with a copy, which puts it among the first chunks.
+  // Otherwise it can only be shared with a copy, which puts it among the first chunks. A larger file that was
+  // restored from a snapshot has to be deleted by hand.
   bool found = false;
   const auto compare = [&](std::string_view, std::string_view place) { found = found || keys::DecodeU64(place) == id.value; };
   PICKET_TRY(store_.Scan(keys::FileChunks(file), "", ChunkTable::kMaxSharedChunks, compare));

@@ -170,6 +170,7 @@ Task<Status> PolicyWalker::WalkTree(InodeId directory, Tally* tally) {
   TreeWalk walk(names_);
   PICKET_CO_TRY(walk.Begin(*top));
   for (;;) {
+    co_await walk.Preload({});
     co_await Pace(tally, 1);
     const auto next = walk.Next();
     if (!next) co_return Fail(next.error());

@@ -73,8 +73,9 @@ StepResult GarbageCollector::Pass(const TaskContext& task) {
   bool acted = false;
   resumed_ = task.resumed();
   for (;;) {
+    Result<std::vector<ChunkRow>> rows;
+    co_await chunks_.store().ReadWithoutWaiting([&] { rows = chunks_.Garbage(after, kStep); });
     PICKET_CO_TRY(task.MayGoOn());
-    auto rows = chunks_.Garbage(after, kStep);
     if (!rows) co_return Fail(rows.error());
     std::vector<Victim> due;
     std::vector<ChunkId> gone;

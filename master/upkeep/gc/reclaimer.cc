@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/base/rows_touched.h"
 #include "common/obs/log.h"
 #include "master/metadata/store/keys.h"
 
@@ -56,6 +57,10 @@ StepResult Reclaimer::Advance(const TaskContext& task) {
     PICKET_CO_TRY(task.MayGoOn());
   }
   if (std::exchange(idle_, false)) co_return NextStep::Pause(kGatherFor);
+  if (store_.ReadsAreSlow()) {
+    co_await store_.ReadWithoutWaiting([this] { TouchRows(); });
+    PICKET_CO_TRY(task.MayGoOn());
+  }
   const auto next_expiry = QueueExpired(task);
   if (!next_expiry) co_return Fail(next_expiry.error());
   const auto stepped = co_await Step(task.duty());
@@ -140,6 +145,21 @@ Task<Result<bool>> Reclaimer::Step(DutyHandle duty) {
   if (!committed) co_return Fail(committed.error());
   ++steps_;
   co_return true;
+}
+
+void Reclaimer::TouchRows() const {
+  auto queued = store_.Scan(keys::kPurge, queue_after_, kMaxPartsPerStep);
+  if (queued && queued->size() < kMaxPartsPerStep) queued = store_.Scan(keys::kPurge, "", kMaxPartsPerStep);
+  if (!queued) return;
+  size_t left = kMaxPartsPerStep;
+  const RowBudget budget;
+  for (auto row = queued->begin(); row != queued->end() && left > 0 && !budget.spent(); ++row) {
+    const auto entry = names_.Get(InodeId(keys::LastNumber(row->key)));
+    if (!entry) continue;
+    const auto part = Read(*entry, left);
+    if (!part && entry->is_directory()) return;  // it may fill the step
+    left -= std::min<size_t>(left, 1 + (part && !store_.has_missed() ? part->cost : entry->inode.chunk_count()));
+  }
 }
 
 void Reclaimer::MoveHints(const Part& part) {

@@ -41,6 +41,8 @@ class Reclaimer {
   // Queues files whose grace is over. Returns the time until the next one is, if any waits.
   Result<std::optional<Nanos>> QueueExpired(const TaskContext& task);
   Result<Part> Read(Entry entry, size_t limit) const;
+  // Reads what the next step will (MetaStore::Preload).
+  void TouchRows() const;
   void MoveHints(const Part& part);
   void Take(Batch* batch, Part part);
   StepResult Advance(const TaskContext& task);

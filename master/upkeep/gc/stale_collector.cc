@@ -45,6 +45,7 @@ Task<Status> StaleCollector::Walk(const TaskContext& task, std::function<std::ve
     PICKET_CO_TRY(task.MayGoOn());
     const Mono begun = env_.Now();
     const std::vector<ChunkId> chunks = next(*after);
+    co_await chunks_.Preload(chunks);
     const bool last = chunks.size() < kStep;
     const size_t known = suspects_.size();
     std::vector<Victim> due;

@@ -161,6 +161,11 @@ Task<Result<bool>> Balancer::BeginMoves() {
     ChunkId after = looked_at_[from.server];
     more = more || after;
     for (bool last = false; !last;) {
+      if (view_.table().store().ReadsAreSlow()) {
+        co_await view_.table().Preload(locations_.NextOf(from.server, after, left));
+        if (!Obstacle().empty()) co_return true;
+        look = LookNow();
+      }
       const std::vector<ChunkId> chunks = locations_.NextOf(from.server, after, left);
       for (ChunkId chunk : chunks) {
         if (!MayBegin(look)) co_return true;

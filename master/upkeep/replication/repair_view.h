@@ -21,6 +21,7 @@ class RepairView {
   Result<std::optional<record::Chunk>> Record(ChunkId chunk) const { return chunks_.Get(chunk); }
   // The records above `after`, at most `limit`.
   Result<std::vector<ChunkRow>> Records(ChunkId after, size_t limit) const { return chunks_.Scan(after, limit); }
+  const ChunkTable& table() const { return chunks_; }
   const Namespace& names() const { return names_; }
   // Every server that is registered or not in service, without what it copies.
   RepairServers Servers() const;

@@ -171,11 +171,13 @@ Task<Status> Repairer::LookAtHints() {
 
 Task<Status> Repairer::WalkOn() {
   for (size_t looked = 0; looked < kMaxWalkPerTick && !walks_.empty(); looked += kStep) {
+    co_await view_.table().Preload(locations_.NextOf(walks_.front().server, walks_.front().after, kStep));
+    if (walks_.empty()) break;
     Walk& walk = walks_.front();
     const std::vector<ChunkId> chunks = locations_.NextOf(walk.server, walk.after, kStep);
     const RepairServers servers = view_.Servers();
     size_t done = 0;
-    for (const RowBudget budget; done < chunks.size() && !budget.spent(); ++done) {
+    for (StepPacer step(env_, kStep); done < chunks.size() && !step.full(); ++done, step.Count(1)) {
       walk.after = chunks[done];
       PICKET_CO_TRY(Look(walk.after, servers));
     }
@@ -197,11 +199,12 @@ Task<Status> Repairer::PassOn() {
   const bool idle = queue_.size() == queue_.blocked_count();
   const size_t limit = fast_pass_ ? kMaxWalkPerTick : idle ? kIdlePassPerTick : kMaxPassPerTick;
   for (size_t looked = 0; looked < limit; looked += kStep) {
+    co_await view_.table().PreloadScan(pass_after_, kStep);
     auto rows = view_.Records(pass_after_, kStep);
     if (!rows) co_return Fail(rows.error());
     const RepairServers servers = view_.Servers();
     size_t done = 0;
-    for (const RowBudget budget; done < rows->size() && !budget.spent(); ++done) {
+    for (StepPacer step(env_, kStep); done < rows->size() && !step.full(); ++done, step.Count(1)) {
       const ChunkRow& row = (*rows)[done];
       if (!IsFragment(row.record)) LookAt(row.id, row.record, servers);
       pass_after_ = row.id;

@@ -6,6 +6,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/rows_touched.h"
+#include "common/env/cache_misses.h"
 #include "common/obs/log.h"
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/store/keys.h"
@@ -141,8 +142,10 @@ Status Trash::CollectExpired(std::string_view index, int64_t until_ns, std::vect
   std::string& after = expired_until_[index.front()];
   auto rows = store_.Scan(index, after, names_.snapshots().StepSize(kMaxExpiredAtOnce - *count));
   if (!rows) return Fail(rows.error());
+  const uint64_t parked = cache_misses.parked;
   for (const RowBudget budget; const MetaRow& row : *rows) {
     if (static_cast<int64_t>(keys::NumberBeforeLast(row.key)) > until_ns || budget.spent()) break;
+    if (cache_misses.parked != parked) break;  // others have waited for the disk
     auto entry = names_.Get(InodeId(keys::LastNumber(row.key)));
     if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
     const auto ready = entry ? names_.quotas().CanLeaveTrash(*entry) : Result<bool>(true);

@@ -28,8 +28,9 @@ Result<bool> KeyListing::Step() {
     if (!at) return Fail(at.error());
     if (!at->target || !at->target->is_directory()) return true;
   }
+  if (store_.ReadsAreSlow()) step_size_ = kNamesPerSlowStep;
   cost_ = 0;
-  cost_limit_ = kNamesPerStep;
+  cost_limit_ = step_size_;
   step_began_ = cursor_.position();
   auto done = Visit(*at->target, top);
   if (!done) return done;
@@ -50,7 +51,7 @@ Result<bool> KeyListing::Visit(const Entry& directory, const std::string& key) {
 }
 
 Result<bool> KeyListing::VisitEntries(const Entry& directory, const std::string& key) {
-  constexpr size_t kPageSize = 128;
+  const size_t page_size = step_size_ / 4;
   const auto position = [this, &key] {
     return cursor_.position().starts_with(key) ? std::string_view(cursor_.position()).substr(key.size()) : "";
   };
@@ -59,11 +60,11 @@ Result<bool> KeyListing::VisitEntries(const Entry& directory, const std::string&
   PICKET_TRY(order.Resume(position()));
   for (size_t taken = 0; !cursor_.HasPassedAllOf(key); ++taken) {
     const bool advanced = cursor_.position() != step_began_;
-    if (!advanced) cost_limit_ = cost_ + kNamesPerStep;  // else a deep directory would yield one key in each step
+    if (!advanced) cost_limit_ = cost_ + step_size_;  // else a deep directory would yield one key in each step
     if (cursor_.room() == 0 || cost_ >= cost_limit_) return false;
     // On the way back to a position further down, most of a page would be read for nothing.
-    const bool few = folded || (!advanced && cost_ >= kNamesPerStep) || position().contains('/');
-    const auto next = order.Next(position(), std::min(kPageSize, taken + (few ? 1 : cursor_.room())));
+    const bool few = folded || (!advanced && cost_ >= step_size_) || position().contains('/');
+    const auto next = order.Next(position(), std::min(page_size, taken + (few ? 1 : cursor_.room())));
     if (!next) return Fail(next.error());
     if (!*next) break;
     const Entry& entry = **next;

@@ -14,6 +14,7 @@ namespace picket {
 class KeyListing {
  public:
   static constexpr size_t kNamesPerStep = 512;
+  static constexpr size_t kNamesPerSlowStep = 128;  // it is repeated for each directory that has to be loaded
 
   KeyListing(MetaStore& store, const Namespace& names, const SessionTable& sessions,
              const proto::ListKeysRequest& request)
@@ -22,6 +23,7 @@ class KeyListing {
   // Returns whether the response is complete.
   Result<bool> Step();
   proto::ListKeysResponse& response() { return response_; }
+  ListingCursor& cursor() { return cursor_; }
 
  private:
   // `key` is the directory's, with its slash. These two return whether the directory is done.
@@ -36,6 +38,7 @@ class KeyListing {
   const proto::ListKeysRequest& request_;
   ListingCursor cursor_;
   proto::ListKeysResponse response_;
+  size_t step_size_ = kNamesPerStep;
   size_t cost_limit_ = 0;
   size_t cost_ = 0;         // of this step
   std::string step_began_;  // its position then

@@ -39,10 +39,20 @@ void ObjectService::Register(RpcServer* server) {
 template <class Response, class Listing>
 Task<Result<Response>> ObjectService::RunListing(Listing* listing, Deadline deadline) {
   for (;;) {
-    const Result<bool> complete = listing->Step();
-    listing->response().set_revision(store_.revision());
+    Result<bool> complete;
+    Response& response = listing->response();
+    const auto step = [&, cursor = listing->cursor(), count = response.entries_size(), more = response.more()] {
+      // Undoes a run that has missed a row.
+      if (!PICKET_MUTANT(listing_step_undone)) listing->cursor() = cursor;
+      response.mutable_entries()->DeleteSubrange(count, response.entries_size() - count);
+      response.set_more(more);
+      MetaStore::ReadScope scope(store_);
+      complete = listing->Step();
+      response.set_revision(scope.End());
+    };
+    co_await store_.ReadWithoutWaiting(step, &deadline);
     // After each step, because a failed commit undoes what was staged.
-    PICKET_CO_TRY(co_await store_.ReadBarrier());
+    PICKET_CO_TRY(co_await store_.Durable(response.revision()));
     if (!complete) co_return Fail(complete.error());
     if (*complete) co_return std::move(listing->response());
     co_await env_.Sleep(0ns);

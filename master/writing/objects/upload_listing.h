@@ -19,6 +19,7 @@ class UploadListing {
   // Returns whether the response is complete.
   Result<bool> Step();
   proto::ListUploadsResponse& response() { return response_; }
+  ListingCursor& cursor() { return cursor_; }
 
  private:
   Status Add(const Path& target, std::string_view key, std::string_view id);

@@ -24,14 +24,15 @@ void AclService::Register(RpcServer* server) {
 }
 
 Task<Result<proto::AclResponse>> AclService::Get(proto::AclRequest request) {
+  MetaStore::ReadScope scope(store_);
   const auto entry = TargetOf(files_.OrInGrace(CheckAccess(names_, request), request.caller(), request.path()));
   proto::AclResponse response;
-  response.set_revision(store_.revision());
   if (entry) {
     *response.mutable_status() = files_.StatusOf(*entry);
     *response.mutable_acl() = FullAcl::Of(entry->inode).ToProto();
   }
-  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  response.set_revision(scope.End());
+  PICKET_CO_TRY(co_await store_.Durable(response.revision()));
   if (!entry) co_return Fail(entry.error());
   co_return response;
 }

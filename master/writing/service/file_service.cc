@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/base/rows_touched.h"
 #include "common/rpc/error_proto.h"
 #include "common/rpc/message_bytes.h"
 #include "master/metadata/namespace/access/access.h"
@@ -107,7 +108,11 @@ void FileService::Register(RpcServer* server) {
   HandleRead<proto::STAT_MANY>(server, &FileService::StatMany);
   HandleRead<proto::ACCESS>(server, &FileService::Access);
   HandleRead<proto::LIST>(server, &FileService::List);
-  HandleRead<proto::RENEW>(server, &FileService::Renew);
+  server->HandleOrdered<proto::RENEW>([this](const RpcRequest& rpc, Responder responder) {
+    auto& request = rpc.As<proto::RenewRequest>();
+    if (request.sessions_size() > kRenewalStep) return env_.Spawn(RenewInSteps(std::move(request), std::move(responder)));
+    AnswerRead(Renew(request), std::move(responder));
+  });
   server->Handle<proto::SUMMARY>([this](proto::SummaryRequest request, Deadline deadline) {
     return Summary(std::move(request), std::move(deadline));
   });
@@ -178,6 +183,7 @@ Task<> FileService::DeleteTree(proto::DeleteRequest request, Responder responder
       if (!done || *done) break;
       env_.Reached("tree_check_yields");
       co_await env_.Sleep(Nanos(0));
+      co_await check.Preload();
     }
   }
   // In the turn of the last step: the tree that is deleted is the tree that was checked.
@@ -205,6 +211,24 @@ Task<> FileService::DeletePrefix(proto::DeleteRequest request, Responder respond
   AnswerChange(request, std::move(responder), proto::DELETE, &FileService::Delete);
 }
 
+bool FileService::MayLookEmpty(const proto::ListRequest& request) const {
+  return request.ignore_upload_prefixes() && request.start_after().empty() &&
+         IsForeignPrefix(names_, request.caller(), CheckAccess(names_, request));
+}
+
+Task<> FileService::ListFromDisk(proto::ListRequest request, Deadline deadline, Responder responder) {
+  Result<Entry> entry;
+  co_await store_.ReadWithoutWaiting([&] { entry = TargetOf(CheckAccess(names_, request)); }, &deadline);
+  if (entry && entry->is_directory()) {
+    const size_t limit = co_await LoadEntries(&env_, &store_, entry->id, request.start_after(), PageSizeOf(request), &deadline);
+    request.set_limit(static_cast<uint32_t>(limit));
+  }
+  MetaStore::ReadScope scope(store_);
+  if (MayLookEmpty(request)) co_return env_.Spawn(ListPrefix(std::move(request), std::move(responder)));
+  auto answer = List(request);
+  AnswerRead(std::move(answer), std::move(responder), scope.End());
+}
+
 Task<> FileService::ListPrefix(proto::ListRequest request, Responder responder) {
   const bool looks_empty = co_await HoldsOnlyUploads(request);
   AnswerRead(looks_empty ? Serialized(proto::ListResponse()) : List(request), std::move(responder));
@@ -214,36 +238,46 @@ template <proto::Method method, class Request>
 void FileService::HandleRead(RpcServer* server, Result<std::string> (FileService::*read)(const Request&)) {
   server->HandleOrdered<method>([this, read](RpcRequest rpc, Responder responder) {
     Request& request = rpc.As<typename proto::Messages<method>::Request>();
-    if constexpr (method == proto::STAT || method == proto::ACCESS) {
-      if (store_.ReadsAreSlow()) return env_.Spawn(ReadLater(std::move(request), std::move(responder), read));
-    }
     if constexpr (method == proto::LIST) {
       if (request.path().contains(kSnapshotsName)) {
         return env_.Spawn(ListInSteps(std::move(request), std::move(rpc.deadline), std::move(responder)));
       }
-      if (request.ignore_upload_prefixes() && request.start_after().empty()) {
-        return env_.Spawn(ListPrefix(std::move(request), std::move(responder)));
-      }
     }
-    if constexpr (method == proto::RENEW) {
-      if (request.sessions_size() > kRenewalStep)
-        return env_.Spawn(RenewInSteps(std::move(request), std::move(responder)));
+    Result<std::string> answer;
+    bool may_look_empty = false;
+    const auto attempt = [&] {
+      if constexpr (method == proto::LIST) may_look_empty = MayLookEmpty(request);
+      answer = (this->*read)(request);
+    };
+    MetaStore::ReadScope scope(store_);
+    const bool cached = store_.TryWithoutWaiting(std::ref(attempt));
+    if (cached && !may_look_empty) return AnswerRead(std::move(answer), std::move(responder), scope.End());
+    if constexpr (method == proto::LIST) {
+      env_.Spawn(cached ? ListPrefix(std::move(request), std::move(responder))
+                        : ListFromDisk(std::move(request), std::move(rpc.deadline), std::move(responder)));
+    } else {
+      env_.Spawn(ReadLater(std::move(request), std::move(rpc.deadline), std::move(responder), read));
     }
-    AnswerRead((this->*read)(request), std::move(responder));
   });
 }
 
 template <class Request>
-Task<> FileService::ReadLater(Request request, Responder responder,
+Task<> FileService::ReadLater(Request request, Deadline deadline, Responder responder,
                               Result<std::string> (FileService::*read)(const Request&)) {
   Result<std::string> answer;
-  co_await store_.ReadWithoutWaiting([&] { answer = (this->*read)(request); });
-  AnswerRead(std::move(answer), std::move(responder));
+  uint64_t revision = 0;
+  const auto attempt = [&] {
+    MetaStore::ReadScope scope(store_);
+    answer = (this->*read)(request);
+    revision = scope.End();
+  };
+  co_await store_.ReadWithoutWaiting(attempt, &deadline);
+  AnswerRead(std::move(answer), std::move(responder), revision);
 }
 
-void FileService::AnswerRead(Result<std::string> answer, Responder responder) {
-  unanswered_.Add(store_.revision(), [answer = std::move(answer),
-                                      responder = std::move(responder)](const Status& durable) mutable {
+void FileService::AnswerRead(Result<std::string> answer, Responder responder, std::optional<uint64_t> revision) {
+  const uint64_t awaited = revision ? *revision : store_.revision();
+  unanswered_.Add(awaited, [answer = std::move(answer), responder = std::move(responder)](const Status& durable) mutable {
     responder.Reply(ToReply(durable ? std::move(answer) : Fail(durable.error())));
   });
 }
@@ -437,7 +471,7 @@ Status FileService::SetGoal(const proto::SetAttributesRequest& request, Entry* f
 
 template <class Response>
 std::string FileService::Serialized(Response response, std::string fields) const {
-  response.set_revision(store_.revision());
+  response.set_revision(store_.read_revision());
   response.AppendToString(&fields);
   return fields;
 }
@@ -464,11 +498,16 @@ Result<std::string> FileService::StatMany(const proto::StatManyRequest& request)
   const proto::StatRequest plain;
   std::string outcomes, outcome;
   std::pair<Resolved, std::string_view> last;
-  for (const std::string& path : request.paths()) {
+  for (const RowBudget rows; const std::string& path : request.paths()) {
+    if (!outcomes.empty() && rows.spent()) {  // the client asks for it alone
+      AppendField(proto::ManyNamesResponse::kOutcomesFieldNumber, "", &outcomes);
+      continue;
+    }
     auto at = CheckStat(names_, request.caller(), path, last.first, last.second);
     outcome.clear();
     Status found = AppendStatus(plain, at, proto::NameOutcome::kStatusFieldNumber, &outcome);
     if (at && at->is_shortcut()) last = {std::move(*at), path};
+    if (store_.has_missed()) continue;
     if (!found && IsRetryable(found.error().code)) return Fail(std::move(found).error());
     if (!found) {
       proto::NameOutcome failed;
@@ -512,7 +551,11 @@ Result<std::string> FileService::List(const proto::ListRequest& request) {
 }
 
 Task<> FileService::ListInSteps(proto::ListRequest request, Deadline deadline, Responder responder) {
-  const auto entry = TargetOf(CheckAccess(names_, request));
+  Result<Entry> entry;
+  co_await store_.ReadWithoutWaiting([&] { entry = TargetOf(CheckAccess(names_, request)); }, &deadline);
+  if (entry && entry->as_of == kNow && !entry->snapshots) {  // a name only contains ".snapshot"
+    co_return co_await ListFromDisk(std::move(request), std::move(deadline), std::move(responder));
+  }
   if (!entry || entry->is_file() || entry->as_of == kNow) {
     AnswerRead(List(request), std::move(responder));
     co_return;

@@ -70,9 +70,12 @@ class FileService {
   template <proto::Method method, class Request>
   void HandleRead(RpcServer* server, Result<std::string> (FileService::*read)(const Request&));
   template <class Request>
-  Task<> ReadLater(Request request, Responder responder, Result<std::string> (FileService::*read)(const Request&));
+  Task<> ReadLater(Request request, Deadline deadline, Responder responder,
+                   Result<std::string> (FileService::*read)(const Request&));
+  Task<> ListFromDisk(proto::ListRequest request, Deadline deadline, Responder responder);
   Task<> RenewInSteps(proto::RenewRequest request, Responder responder);
-  void AnswerRead(Result<std::string> answer, Responder responder);
+  // When that revision is durable; without one, all that is staged.
+  void AnswerRead(Result<std::string> answer, Responder responder, std::optional<uint64_t> revision = {});
   // A recursive delete by a user who is no superuser: after a check of the whole tree.
   Task<> DeleteTree(proto::DeleteRequest request, Responder responder);
   // For requests with ignore_upload_prefixes. The result is true of the tree in the turn in which it is returned.
@@ -115,6 +118,7 @@ class FileService {
   Status AppendStatus(const proto::StatRequest& request, const Result<Resolved>& at, int number, std::string* message);
   Result<std::string> Access(const proto::AccessRequest& request);
   Result<std::string> List(const proto::ListRequest& request);
+  bool MayLookEmpty(const proto::ListRequest& request) const;
   // For a path that may be in a snapshot, where any number of newer names has to be passed over.
   Task<> ListInSteps(proto::ListRequest request, Deadline deadline, Responder responder);
   // `entries`: one more than `limit`, if there are so many.

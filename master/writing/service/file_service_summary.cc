@@ -114,8 +114,12 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       }
       PICKET_CO_TRY(allowed);
     }
-    auto page = level.former ? departed.Page(level.directory.id, level.last, kSummaryStep)
-                             : names_.ListPage(level.directory, level.last, kSummaryStep);
+    Result<Namespace::Page> page;
+    const auto read = [&] {
+      page = level.former ? departed.Page(level.directory.id, level.last, kSummaryStep)
+                          : names_.ListPage(level.directory, level.last, kSummaryStep);
+    };
+    co_await store_.ReadWithoutWaiting(read, &deadline);
     if (!page && with_snapshots && page.error().code == Code::kNotFound) {
       levels.pop_back();  // the snapshot has been removed meanwhile
       continue;

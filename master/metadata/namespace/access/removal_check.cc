@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/cache_misses.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/acl.h"
 #include "master/metadata/namespace/directory_settings.h"
@@ -77,7 +78,8 @@ Result<bool> RemovalCheck::Step(const Resolved& top) {
     break;
   }
 
-  for (size_t work = 0; work < kWorkPerStep && !pending_.empty();) {
+  const uint64_t parked = cache_misses.parked;
+  for (size_t work = 0; work < kWorkPerStep && !pending_.empty() && cache_misses.parked == parked;) {
     const Pending page = std::move(pending_.back());
     pending_.pop_back();
     const Status allowed = CheckPage(page, &work);
@@ -87,6 +89,17 @@ Result<bool> RemovalCheck::Step(const Resolved& top) {
     if (*inside) return Fail(allowed.error());
   }
   return pending_.empty();
+}
+
+Task<> RemovalCheck::Preload() {
+  return watch_.store_.Preload([this] {
+    RemovalCheck trial(watch_, names_, caller_, contents_);
+    trial.top_ = top_;
+    size_t work = 0;
+    for (auto page = pending_.rbegin(); page != pending_.rend() && work < kWorkPerStep; ++page) {
+      std::ignore = trial.CheckPage(*page, &work);
+    }
+  });
 }
 
 // Deleting a tree needs no right to the multipart uploads in it, or to the prefixes that S3 would remove with them.
@@ -158,6 +171,7 @@ Status RemovalCheck::CheckPage(const Pending& page, size_t* work) {
     if (may_remove_all) continue;
     *work += kScanCost;
     const auto entry = names_.Get(child.id);
+    if (watch_.store_.has_missed()) continue;
     if (!entry) return Fail(entry.error());
     PICKET_TRY(CheckEntry(*directory, *entry));
   }

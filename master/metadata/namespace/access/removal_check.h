@@ -49,6 +49,8 @@ class RemovalCheck {
   // One step. True: what is at `top` now, if anything, may be deleted in this turn. False: yield and call again.
   // kPermissionDenied names the directory or entry that forbids it.
   Result<bool> Step(const Resolved& top);
+  // Between two steps: has the next page loaded (MetaStore::Preload).
+  Task<> Preload();
 
   static constexpr size_t kPage = 1024;         // entries of one scan
   static constexpr size_t kScanCost = 16;       // of starting a scan, counted in entries
