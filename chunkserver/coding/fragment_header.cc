@@ -6,7 +6,6 @@
 #include <cstring>
 #include <string>
 
-#include "chunkserver/replica/put_record.h"
 #include "common/base/block.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
@@ -42,7 +41,6 @@ constexpr uint8_t kIgnoreRacksFlag = 2;
 static_assert(std::ranges::all_of(kErasureCodes, [](ErasureCode code) {
   return HeaderField::Id(code.fragments()) <= HeaderField::kChecksum;
 }));
-static_assert(kMaxPutData <= kBlockSize, "the header keeps every fragment out of the put log");
 
 std::string FixedPartOf(const CodedChunk& of, uint32_t index) {
   std::string bytes(kFragmentMagic);

@@ -103,16 +103,26 @@ Task<Status> ReplicaIndex::WriteAdded() {
 }
 
 Task<Status> ReplicaIndex::Remove(uint32_t position) {
+  if (!closed_ && !failed_) removals_.push_back(position);
+  const uint64_t own = ++removals_asked_;
   auto ticket = co_await lock_.Lock();
   if (closed_) co_return Fail(Code::kIoError, dir_ + " is not served any more");
   if (failed_) co_return co_await Drop(Error(Code::kIoError, "an earlier error"));
-  if (added_.erase(position) == 0) {
-    const Buffer zeros = Buffer::Zeros(kIndexEntrySize);
-    Status removed = co_await file_->WriteAt(uint64_t{position} * kIndexEntrySize, zeros);
-    if (removed && !PICKET_MUTANT(index_removed)) removed = co_await file_->Sync();
-    if (!removed) co_return co_await Drop(removed.error());
+  if (own <= removals_done_) co_return Status();
+  const std::vector<uint32_t> group = std::exchange(removals_, {});
+  const uint64_t covered = removals_asked_;
+  const Buffer zeros = Buffer::Zeros(kIndexEntrySize);
+  Status removed;
+  bool written = false;
+  for (const uint32_t entry : group) {
+    if (!removed || added_.erase(entry) > 0) continue;
+    removed = co_await file_->WriteAt(uint64_t{entry} * kIndexEntrySize, zeros);
+    written = true;
   }
-  free_.push_back(position);
+  if (removed && written && !PICKET_MUTANT(index_removed)) removed = co_await file_->Sync();
+  if (!removed) co_return co_await Drop(removed.error());
+  free_.insert(free_.end(), group.begin(), group.end());
+  removals_done_ = covered;
   co_return Status();
 }
 

@@ -29,7 +29,7 @@ class ReplicaIndex : public std::enable_shared_from_this<ReplicaIndex> {
 
   // Returns the entry's position. The entry is written within kWriteAfter, and never synced.
   uint32_t Add(const Slot& slot);
-  // Durable on return, and needs no free space.
+  // Durable on return, and needs no free space. Concurrent removals share a sync.
   Task<Status> Remove(uint32_t position);
 
   // The directory is no longer served. The file is closed soon, so that its disk can be unmounted.
@@ -52,9 +52,12 @@ class ReplicaIndex : public std::enable_shared_from_this<ReplicaIndex> {
   FifoLock lock_;
   std::shared_ptr<File> file_;
   std::map<uint32_t, std::string> added_;  // not written yet
-  std::vector<uint32_t> free_;             // durably empty
-  uint32_t size_ = 0;                      // in entries
-  bool writing_ = false;                   // WriteLater runs
+  std::vector<uint32_t> removals_;         // wait for the lock
+  uint64_t removals_asked_ = 0;
+  uint64_t removals_done_ = 0;
+  std::vector<uint32_t> free_;  // durably empty
+  uint32_t size_ = 0;           // in entries
+  bool writing_ = false;        // WriteLater runs
   bool failed_ = false;
   bool dropped_ = false;  // the file is durably gone
   bool closed_ = false;

@@ -14,11 +14,12 @@ namespace picket::cs {
 
 // ---- new records -----------------------------------------------------------------------------------
 
-Task<Result<PackedPtr>> PutLog::Add(Slot slot, Buffer data, uint32_t crc, bool sync) {
+Task<Result<PackedPtr>> PutLog::Add(Slot slot, Buffer data, std::vector<uint32_t> crcs, bool sync) {
   auto entry = std::make_shared<Entry>();
   entry->record.slot = std::move(slot);
   entry->record.size = static_cast<uint32_t>(data.size());
-  entry->record.crc = crc;
+  entry->record.crc = crcs.back();
+  entry->table = EncodePutTable(crcs);
   entry->data = std::move(data);
   entry->packed = NewPacked();
   entry->sync = sync;
@@ -56,6 +57,11 @@ Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
   Status done;
   uint64_t end = segment->end;
   for (auto next = group.begin(); next != group.end() && done;) {
+    if ((*next)->data.size() >= kLargeWrite) {
+      done = co_await WriteLarge(segment, *next, end);
+      end += PutExtent(kPutHeadSize, (*next++)->data.size());
+      continue;
+    }
     const auto first = next;
     size_t size = 0;
     for (; next != group.end() && size + PutExtent(kPutHeadSize, (*next)->data.size()) <= kMaxTransfer; ++next) {
@@ -66,8 +72,8 @@ Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
     for (auto it = first; it != next; ++it) {
       Entry& entry = **it;
       entry.record.durable = segment->durable;
-      const std::string head = EncodePut(entry.record, segment->number, end);
-      const size_t extent = PutExtent(head.size(), entry.data.size());
+      const std::string head = EncodePut(entry.record, segment->number, end) + entry.table;
+      const size_t extent = PutExtent(kPutHeadSize, entry.data.size());
       std::memcpy(to, head.data(), head.size());
       std::ranges::copy(entry.data.span(), to + head.size());
       std::fill(to + head.size() + entry.data.size(), to + extent, std::byte{0});
@@ -94,12 +100,20 @@ Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
     packed.at = static_cast<uint32_t>(segment->end);
     packed.head = kPutHeadSize;
     if (DataPlace* const place = packed.place)
-      *place = {segment->writing, segment->end + packed.head, segment->readers};
+      *place = {segment->writing, packed.data_at(), segment->readers};
     segment->records.push_back(entry->packed);
     segment->end += PutExtent(kPutHeadSize, entry->data.size());
   }
   if (sync) segment->durable = segment->end;
   co_return Status();
+}
+
+// Its padding is zeros already.
+Task<Status> PutLog::WriteLarge(SegmentPtr segment, EntryPtr entry, uint64_t at) {
+  entry->record.durable = segment->durable;
+  const Buffer head = Buffer::Copy(EncodePut(entry->record, segment->number, at) + entry->table);
+  PICKET_CO_TRY(co_await segment->writing->WriteAt(at, head));
+  co_return co_await segment->writing->WriteAt(at + head.size(), entry->data);
 }
 
 // A copy-on-write file system, such as Btrfs, can report ENOSPC for any write or sync, even of allocated bytes.
@@ -124,6 +138,12 @@ Task<Status> PutLog::MakeRoom(uint64_t size) {
 Task<Status> PutLog::Fill(uint64_t size) {
   const SegmentPtr segment = current_;
   const uint64_t wanted = segment->end + size + kPutAlign;  // the end mark needs room too
+  if (size >= kLargeWrite && segment->filled < wanted) {
+    const Buffer last = Buffer::Zeros(kPutAlign);
+    PICKET_CO_TRY(co_await segment->writing->WriteAt(wanted - kPutAlign, last));
+    PICKET_CO_TRY(co_await segment->writing->AllocateRange(segment->filled, wanted - segment->filled));
+    segment->filled = wanted;
+  }
   uint64_t ahead = std::min(kFillAhead, limits_.segment_bytes);
   while (segment->filled < wanted) {
     const Buffer zeros = Buffer::Zeros(std::clamp<uint64_t>(wanted - segment->filled, ahead, kFillAhead));
@@ -254,7 +274,7 @@ Task<Result<std::shared_ptr<DataPlace>>> PutLog::Open(PackedPtr packed) {
     if (packed->segment != segment.get()) continue;  // compaction has moved it meanwhile
     if (!file) co_return Fail(file.error());
     if (packed->place != nullptr) co_return packed->place->shared_from_this();
-    co_return std::make_shared<OpenPlace>(packed, DataPlace{*file, uint64_t{packed->at} + packed->head, segment->readers});
+    co_return std::make_shared<OpenPlace>(packed, DataPlace{*file, packed->data_at(), segment->readers});
   }
   co_return Fail(Code::kNotFound, "chunk " + ToString(packed->record().slot.chunk) + " is no longer in " + dir_);
 }
@@ -271,6 +291,22 @@ Task<Result<Buffer>> PutLog::Read(PackedPtr packed) {
     co_return Fail(Code::kCorrupt, "chunk " + ToString(packed->record().slot.chunk) + ": its segment is cut short");
   }
   co_return data;
+}
+
+Task<Result<std::vector<uint32_t>>> PutLog::ReadCrcs(PackedPtr packed) {
+  const PutRecord record = packed->record();
+  if (record.size <= kBlockSize) co_return std::vector{record.crc};
+  auto place = co_await Open(packed);
+  if (!place) co_return Fail(place.error());
+  const DataPlace from = **place;
+  const auto reading = from.readers.lock();
+  const Buffer table = Buffer::Allocate(PutTableSize(record.size));
+  auto n = co_await from.file->ReadAt(from.at - table.size(), table);
+  if (!n) co_return Fail(n.error());
+  if (*n < table.size()) {
+    co_return Fail(Code::kCorrupt, "chunk " + ToString(record.slot.chunk) + ": its segment is cut short");
+  }
+  co_return DecodePutTable(table.view(), record.crc);
 }
 
 Task<Status> PutLog::Confirm(PackedPtr packed) {

@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "chunkserver/disk/disk_queue.h"
 #include "chunkserver/replica/put_segment.h"
 #include "chunkserver/replica/quarantine_index.h"
 #include "common/env/sync.h"
@@ -33,8 +34,15 @@ struct PutLogLimits {
 
 class PutLog : public std::enable_shared_from_this<PutLog> {
  public:
-  PutLog(Env& env, std::string dir, std::string cluster, PutLogLimits limits)
-      : env_(env), dir_(std::move(dir)), cluster_(std::move(cluster)), limits_(limits), turns_(env), changers_(env) {}
+  // Compaction waits in `queue`, if there is one.
+  PutLog(Env& env, std::string dir, std::string cluster, PutLogLimits limits, std::shared_ptr<DiskQueue> queue = nullptr)
+      : env_(env),
+        dir_(std::move(dir)),
+        cluster_(std::move(cluster)),
+        limits_(limits),
+        queue_(std::move(queue)),
+        turns_(env),
+        changers_(env) {}
   PutLog(const PutLog&) = delete;
 
   // Reads what earlier processes left, and returns the records that are needed, all durable. A chunk may have several.
@@ -46,8 +54,8 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   Task<> Idle();
 
   bool Takes(uint64_t size) const { return !paused() && !closed_ && size > 0 && size <= kMaxPutData; }
-  // A new record with these bytes: `crc` is theirs. kNoSpace: nothing has changed.
-  Task<Result<PackedPtr>> Add(Slot slot, Buffer data, uint32_t crc, bool sync);
+  // A new record with these bytes: `crcs` are those of their blocks. kNoSpace: nothing has changed.
+  Task<Result<PackedPtr>> Add(Slot slot, Buffer data, std::vector<uint32_t> crcs, bool sync);
 
   Slot SlotOf(const Packed& packed) const;
   // The same, but what the index said if the record has turned out to differ.
@@ -57,6 +65,10 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   Task<Result<std::shared_ptr<DataPlace>>> Open(PackedPtr packed);
   // Not verified. kCorrupt if the segment ends before the data does.
   Task<Result<Buffer>> Read(PackedPtr packed);
+  // The checksum of each block, likewise.
+  Task<Result<std::vector<uint32_t>>> ReadCrcs(PackedPtr packed);
+  // Repairs a record's table or data in place, durably. `offset` counts from the start of its table.
+  Task<Status> Patch(PackedPtr packed, uint64_t offset, Buffer bytes);
 
   // Adds these flags to the record, and replaces its slot if there is one. Durable on return, with the record's data,
   // and needs no free space. After a failure a start may find the old head or the new one. Concurrent changes in one
@@ -93,6 +105,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   static constexpr size_t kMaxChanges = 256;       // that share their syncs
   static constexpr size_t kMaxTransfer = 1 << 20;  // in one read or write
   static constexpr uint64_t kFillAhead = 1 << 20;  // zeros: a sync of bytes within the file has no new length to write
+  static constexpr size_t kLargeWrite = 512 << 10;  // so many bytes are neither copied nor preceded by zeros
   static constexpr Nanos kTidyEvery = 1s;
   static constexpr Nanos kQuietFor = 10s;  // before a compaction, because deletions come in runs
   static constexpr Nanos kRetryAfter = 30s;
@@ -104,6 +117,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   using SegmentPtr = std::shared_ptr<Segment>;
   struct Entry {
     PutRecord record;
+    std::string table;
     Buffer data;
     PackedPtr packed;  // gets the record's new place
     bool sync = false;
@@ -124,6 +138,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   // put_log.cc. Those that write REQUIRE a turn.
   Task<> WriteGroup();
   Task<Status> Write(const std::vector<EntryPtr>& group);
+  Task<Status> WriteLarge(SegmentPtr segment, EntryPtr entry, uint64_t at);
   Task<Status> MakeRoom(uint64_t size);
   Task<Status> Fill(uint64_t size);
   Task<Status> Begin(bool from_spare);
@@ -149,6 +164,8 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   ChangeGroup TakeChanges();
   // Returns the result of those changes that it has not given a result of their own. REQUIRES: a turn.
   Task<Status> Rewrite(ChangeGroup group);
+  // A change in place has failed.
+  void Drain(const SegmentPtr& segment);
 
   // put_log_start.cc
   Task<Status> TakeOver(uint64_t number, bool has_index);
@@ -180,6 +197,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   const std::string dir_;
   const std::string cluster_;
   const PutLogLimits limits_;
+  const std::shared_ptr<DiskQueue> queue_;
   FifoLock turns_;
   FifoLock changers_;  // only one waits for a turn, so new records wait for at most one group of changes
   std::deque<EntryPtr> waiting_;

@@ -1,4 +1,4 @@
-// PutLog: overwriting the heads of records, with group commit.
+// PutLog: overwriting the heads of records, with group commit, and their damaged data.
 #include <set>
 #include <utility>
 
@@ -79,14 +79,32 @@ Task<Status> PutLog::Rewrite(ChangeGroup group) {
       packed.SetRecord(damaged);
     }
   }
-  if (changed.size() < group.size()) {
-    // The sector may be bad for good. Compaction writes the record elsewhere, where the next attempt finds it.
-    segment->draining = segment->sync_failed = true;
-    if (segment->writing) Cut(segment);
-    Wake();
-  }
+  if (changed.size() < group.size()) Drain(segment);
   if (!changed.empty()) (void)co_await WriteEntries(segment, std::move(changed), false);
   co_return synced;
+}
+
+Task<Status> PutLog::Patch(PackedPtr packed, uint64_t offset, Buffer bytes) {
+  auto turn = co_await turns_.Lock();
+  PICKET_CO_TRY(co_await FinishCuts());
+  const uint32_t size = packed->record().size;
+  if (packed->segment == nullptr || offset + bytes.size() > PutTableSize(size) + size) {
+    co_return Fail(Code::kNotFound, "chunk " + ToString(packed->record().slot.chunk) + " is no longer in " + dir_);
+  }
+  const SegmentPtr segment = packed->segment->shared_from_this();
+  auto file = co_await OpenFile(segment);
+  if (!file) co_return Fail(file.error());
+  Status done = co_await (*file)->WriteAt(offset + packed->at + packed->head, bytes);
+  if (done) done = co_await (*file)->Sync();
+  if (!done) Drain(segment);
+  co_return done;
+}
+
+// The sector may be bad for good. Compaction writes the record elsewhere, where the next attempt finds it.
+void PutLog::Drain(const SegmentPtr& segment) {
+  segment->draining = segment->sync_failed = true;
+  if (segment->writing) Cut(segment);
+  Wake();
 }
 
 }  // namespace picket::cs

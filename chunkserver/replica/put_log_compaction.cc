@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "chunkserver/disk/read_around.h"
 #include "chunkserver/replica/put_log.h"
 #include "common/base/mutation.h"
 #include "common/env/volume.h"
@@ -97,13 +98,15 @@ Task<> PutLog::MakeSpare() {
   if (closed_) co_return;
   auto file = co_await env_.fs().Open(SparePath(), OpenMode::kCreate);
   if (!file) co_return;
-  const Status reserved = co_await (*file)->Reserve(2 * (limits_.step_bytes + kMaxPutData));
+  const Status reserved = co_await (*file)->AllocateRange(0, 2 * (limits_.step_bytes + kBlockSize) + kMaxPutData);
   has_spare_ = reserved.has_value();
 }
 
 Task<Status> PutLog::Compact(SegmentPtr segment) {
   segment->draining = true;
   while (segments_.contains(segment->number)) {
+    DiskQueue::Turn at_disk;
+    if (queue_) at_disk = co_await queue_->Enter({kDeletionAccount});
     auto turn = co_await turns_.Lock();
     PICKET_CO_TRY(co_await CompactStep(segment));
   }
@@ -159,7 +162,9 @@ Task<Status> PutLog::CompactStep(SegmentPtr segment) {
 // The data keeps its checksum, so that damage stays detectable. An error that may pass costs no sealed replica: the
 // step fails until the record can be read, or the scrubber has given it up.
 Task<Result<PutLog::EntryPtr>> PutLog::CopyOf(PackedPtr packed, File* file, bool* readable) {
-  const Buffer bytes = Buffer::Zeros(size_t{packed->head} + packed->record().size);
+  const size_t size = packed->record().size;
+  const size_t table = PutTableSize(size);
+  const Buffer bytes = Buffer::Zeros(packed->head + table + size);
   auto n = co_await file->ReadAt(packed->at, bytes);
   *readable = n.has_value();
   if (!n) {
@@ -167,13 +172,21 @@ Task<Result<PutLog::EntryPtr>> PutLog::CopyOf(PackedPtr packed, File* file, bool
     const bool given_up = !record.has_data() || record.slot.state == ReplicaState::kCorrupt ||
                           (record.flags & PutRecord::kWasCorrupt) != 0;
     if (IsResourceShortage(n.error()) || !packed->confirmed || !given_up) co_return Fail(n.error());
+    if (table > 0 && record.has_data()) {  // a salvage may need its other blocks
+      bool failed = false;
+      PICKET_CO_TRY(
+          co_await ReadAroundErrors(file, packed->at + packed->head, bytes.Slice(packed->head, table), table, &failed));
+      PICKET_CO_TRY(co_await ReadAroundErrors(file, packed->data_at(), bytes.Slice(packed->head + table, size),
+                                              kBlockSize, &failed));
+    }
   }
   if (!packed->confirmed) Believe(packed.get(), bytes.view());
   auto copy = std::make_shared<Entry>();
   copy->record = packed->record();
   copy->record.slot = SlotOf(*packed);
   if (copy->record.has_data()) {
-    copy->data = bytes.Slice(packed->head, bytes.size() - packed->head);
+    copy->table = bytes.view().substr(packed->head, table);
+    copy->data = bytes.Slice(packed->head + table, size);
     copy->record.SetDurable();
   } else {
     copy->record.flags |= PutRecord::kPurged;

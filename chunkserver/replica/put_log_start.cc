@@ -135,7 +135,7 @@ Task<Status> PutLog::Scan(SegmentPtr segment, File* file, uint64_t size) {
     const auto packed = segment->records.emplace_back(NewPacked());
     packed->segment = segment.get();
     packed->at = static_cast<uint32_t>(found.at);
-    packed->head = static_cast<uint16_t>(found.data_at - found.at);
+    packed->head = static_cast<uint16_t>(found.data_at - found.at - PutTableSize(found.record.size));
     packed->whole = found.whole;
     if (packed->head != kPutHeadSize) segment->draining = true;
     found.record.SetDurable();

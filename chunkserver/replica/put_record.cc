@@ -9,6 +9,7 @@
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/base/piece_crcs.h"
 
 namespace picket::cs {
 namespace {
@@ -56,6 +57,14 @@ std::optional<Head> DecodeHead(std::string_view bytes, uint64_t log, uint64_t at
   return head;
 }
 
+// `body`: what follows the head.
+bool IsWholeRecord(const PutRecord& record, std::string_view body) {
+  const size_t table = PutTableSize(record.size);
+  if (body.size() < table + record.size) return false;
+  if (!record.has_data()) return true;
+  return PieceCrcs(0, body.substr(table, record.size)) == DecodePutTable(body.substr(0, table), record.crc);
+}
+
 }  // namespace
 
 std::string EncodePut(const PutRecord& record, uint64_t log, uint64_t at) {
@@ -80,6 +89,18 @@ std::optional<PutRecord> DecodePut(std::string_view bytes, uint64_t log, uint64_
   auto head = DecodeHead(bytes, log, at);
   if (!head) return std::nullopt;
   return std::move(head->record);
+}
+
+std::string EncodePutTable(std::span<const uint32_t> crcs) {
+  std::string table;
+  for (const uint32_t crc : crcs.first(crcs.size() - 1)) PutFixed(&table, crc);
+  return table;
+}
+
+std::vector<uint32_t> DecodePutTable(std::string_view table, uint32_t last_crc) {
+  std::vector<uint32_t> crcs(table.size() / sizeof(uint32_t) + 1, last_crc);
+  for (size_t i = 0; i + 1 < crcs.size(); ++i) crcs[i] = LoadFixed<uint32_t>(&table[i * sizeof(uint32_t)]);
+  return crcs;
 }
 
 std::string EncodeEndMark(uint64_t log, uint64_t at, uint64_t durable) {
@@ -107,11 +128,10 @@ bool PutScanner::Advance(uint64_t size) {
       at_ += kPutAlign;
       continue;
     }
-    const std::string_view data = bytes_.substr(std::min(at_ + head->size, bytes_.size()), head->record.size);
-    const bool whole =
-        data.size() == head->record.size && (!head->record.has_data() || Crc32c(data) == head->record.crc);
+    const bool whole = IsWholeRecord(head->record, bytes_.substr(at_ + head->size));
+    const uint64_t data_at = at_ + head->size + PutTableSize(head->record.size);
     scan_.durable = std::max(scan_.durable, head->record.durable);
-    scan_.found.push_back({std::move(head->record), at_, at_ + head->size, whole || PICKET_MUTANT(put_torn)});
+    scan_.found.push_back({std::move(head->record), at_, data_at, whole || PICKET_MUTANT(put_torn)});
     scan_.end = at_ += PutExtent(head->size, scan_.found.back().record.size);
   }
   return at_ < bytes_.size();

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,7 +20,7 @@
 namespace picket::cs {
 
 inline constexpr size_t kPutAlign = 512;
-inline constexpr uint64_t kMaxPutData = kBlockSize;  // one checksum
+inline constexpr uint64_t kMaxPutData = 1 << 20;
 
 inline constexpr size_t kPutHeadSize = 48 + kSlotFieldBytes;  // within one sector: a power cut leaves it old or new
 
@@ -36,7 +37,7 @@ struct PutRecord {
 
   Slot slot;
   uint32_t size = 0;     // of the data: the slot's length, or 0 if it was purged and compacted
-  uint32_t crc = 0;      // of the data
+  uint32_t crc = 0;      // of the data's last block
   uint64_t durable = 0;  // of the log, when this was written
   uint16_t flags = 0;
 
@@ -58,14 +59,21 @@ struct PutRecord {
   bool operator==(const PutRecord&) const = default;
 };
 
-// The record up to its data, for offset `at` of log `log`: kPutHeadSize bytes.
+// The record's head, for offset `at` of log `log`: kPutHeadSize bytes.
 std::string EncodePut(const PutRecord& record, uint64_t log, uint64_t at);
 // Nothing if the bytes do not begin with a head for that place.
 std::optional<PutRecord> DecodePut(std::string_view bytes, uint64_t log, uint64_t at);
 // Ends the log at `at`, whatever follows. It is shorter than a head, so it overwrites no data.
 std::string EncodeEndMark(uint64_t log, uint64_t at, uint64_t durable);
+// Between a record's head and its data lies its table: the checksums of all blocks but the last.
+constexpr size_t PutTableSize(size_t data) { return data == 0 ? 0 : (BlocksIn(data) - 1) * sizeof(uint32_t); }
+// `crcs`: of every block, and at least one.
+std::string EncodePutTable(std::span<const uint32_t> crcs);
+std::vector<uint32_t> DecodePutTable(std::string_view table, uint32_t last_crc);
 // From the beginning of a record to that of the next one.
-constexpr size_t PutExtent(size_t head, size_t data) { return (head + data + kPutAlign - 1) / kPutAlign * kPutAlign; }
+constexpr size_t PutExtent(size_t head, size_t data) {
+  return (head + PutTableSize(data) + data + kPutAlign - 1) / kPutAlign * kPutAlign;
+}
 
 struct PutScan {
   struct Found {

@@ -35,6 +35,7 @@ class Packed : public boost::intrusive_ref_counter<Packed, boost::thread_unsafe_
   void SetRecord(const PutRecord& record);
   // The bytes that a copy of it would take.
   uint64_t needed() const;
+  uint64_t data_at() const { return uint64_t{at} + head + PutTableSize(record().size); }
 
   uint32_t at = 0;
   PutSegment* segment = nullptr;  // null once compaction has dropped it

@@ -240,6 +240,8 @@ class ReplicaFile {
   FileSlice Slice(uint64_t offset, size_t size);
   // Returns when no slice of this replica is being sent any more; false at the deadline.
   Task<bool> SlicesSent(Mono deadline);
+  // Whether the blocks of that range can be read without the disk. Needs neither the lock nor Load.
+  bool IsCached(uint64_t offset, uint64_t size) const;
 
   static std::string DataName(ChunkId chunk) { return ToString(chunk) + ".data"; }
   static std::string MetaName(ChunkId chunk) { return ToString(chunk) + ".meta"; }
@@ -340,11 +342,12 @@ class ReplicaFile {
   // bytes bear out.
   Task<Result<Progress>> FindEnd(Progress promised, Progress applied);
   Status Usable() const;
-  // The CRC of each block, computed from its bytes. REQUIRES slot_lock_, as do the next two.
+  // The CRC of each block, computed from its bytes. REQUIRES slot_lock_, as do the next three.
   Task<Result<std::vector<uint32_t>>> ComputeCrcs();
   // Fails unless both slots on the disk are intact, and have the marks that are in memory.
   Task<Status> CheckSlots(File* meta);
   Task<Status> SealAgain(std::vector<uint32_t> crcs);
+  Task<Status> PatchRecord(uint64_t offset, Buffer bytes);
 
   Env& env_;
   const std::shared_ptr<DirSync> names_;

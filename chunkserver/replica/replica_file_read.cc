@@ -248,6 +248,15 @@ Task<Result<Payload>> ReplicaFile::ReadToSend(uint64_t offset, size_t size) {
   co_return Payload(Slice(offset, size));
 }
 
+bool ReplicaFile::IsCached(uint64_t offset, uint64_t size) const {
+  if (!open_ || pending()) return false;
+  if (offset >= length_ || size == 0) return true;
+  const uint64_t begin = offset / kBlockSize * kBlockSize;
+  const uint64_t end = std::min(BlocksIn(offset + size) * kBlockSize, length_);
+  const DataPlace data = Data();
+  return data.file && data.file->IsCached(data.at + begin, end - begin);
+}
+
 FileSlice ReplicaFile::Slice(uint64_t offset, size_t size) {
   if (!slices_) slices_ = std::make_shared<Slices>(env_);
   ++slices_->count;

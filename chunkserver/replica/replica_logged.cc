@@ -8,7 +8,7 @@
 namespace picket::cs {
 
 void ReplicaFile::SetLogged(std::shared_ptr<PutLog> log, PackedPtr packed, bool durable) {
-  PICKET_CHECK(MayBeLogged(slot_.state) && slot_.length <= kBlockSize && !open_);
+  PICKET_CHECK(MayBeLogged(slot_.state) && slot_.length <= kMaxPutData && !open_);
   unconfirmed_ = !packed->confirmed;
   log_ = std::move(log);
   packed_ = std::move(packed);
@@ -19,9 +19,16 @@ Task<Status> ReplicaFile::OpenLogged() {
   auto place = co_await log_->Open(packed_);
   if (!place) co_return Fail(place.error());
   if (open_ || !packed_) co_return Status();
+  auto crcs = co_await log_->ReadCrcs(packed_);
+  if (!crcs) co_return Fail(crcs.error());
+  if (open_ || !packed_) co_return Status();
+  const bool checked = crcs->size() > 1 && !PICKET_MUTANT(put_table_digest);  // the head's checksum covers a single one
+  if (checked && Crc32c(crcs->data(), crcs->size() * sizeof(uint32_t)) != slot_.digest) {
+    co_return Fail(Code::kCorrupt, "the CRC table of its record does not match the sealed digest");
+  }
   open_ = std::make_shared<Handles>();
   open_->packed = std::move(*place);
-  open_->table = {packed_->record().crc};  // before it grows it gets files, and their handles
+  open_->table = std::move(*crcs);  // before it grows it gets files, and their handles
   co_return Status();
 }
 
@@ -57,15 +64,15 @@ Task<Status> ReplicaFile::Pack(std::shared_ptr<PutLog> log, Generation generatio
   if (redo_) co_return Fail(Code::kConflict, "chunk " + ToString(slot_.chunk) + ": its copy was overwritten meanwhile");
   auto data = co_await ReadLocked(0, length_);
   if (!data) co_return Fail(data.error());
-  const uint32_t crc = open_->table.front();
+  std::vector<uint32_t> crcs = BlockCrcs();
   // With the same sequence number the record wins over the files, until they change: after a failure they will.
   Slot next = slot_;
   next.state = ReplicaState::kSealed;
   next.length = next.durable_length = length_;
   next.tail_crc = TailCrc();
-  next.digest = Crc32c(&crc, sizeof crc);
+  next.digest = Crc32c(crcs.data(), crcs.size() * sizeof(uint32_t));
   next.sealed_generation = generation;
-  auto packed = co_await log->Add(next, std::move(*data), crc, true);
+  auto packed = co_await log->Add(next, std::move(*data), std::move(crcs), true);
   if (!packed) co_return Fail(packed.error());
   slot_ = std::move(next);
   open_.reset();
@@ -86,9 +93,11 @@ Task<Status> ReplicaFile::OwnLocked() {
   if (!packed_) co_return Status();
   PICKET_CO_TRY(co_await RemoveStrays());
   auto own = std::make_shared<Handles>();
-  own->table.resize(BlocksIn(slot_.chunk_size));
-  own->table.front() = packed_->record().crc;
   if (slot_.state != ReplicaState::kTombstone) {
+    Result<std::vector<uint32_t>> crcs = open_ ? open_->table : std::vector<uint32_t>();
+    if (!open_) crcs = co_await log_->ReadCrcs(packed_);
+    if (!crcs) co_return Fail(crcs.error());
+    own->table = std::move(*crcs);
     auto data = co_await log_->Read(packed_);
     if (!data) co_return Fail(data.error());
     strays_ = true;
@@ -106,7 +115,8 @@ Task<Status> ReplicaFile::OwnLocked() {
   const Buffer bytes = Buffer::Zeros(kTableOffset + TableBytes(slot_.chunk_size));
   const std::string encoded = EncodeSlot(slot_);
   std::memcpy(bytes.data() + slot_.sequence % 2 * kSlotSize, encoded.data(), encoded.size());
-  std::memcpy(bytes.data() + kTableOffset, own->table.data(), sizeof(uint32_t));
+  own->table.resize(BlocksIn(slot_.chunk_size));
+  std::memcpy(bytes.data() + kTableOffset, own->table.data(), own->table.size() * sizeof(uint32_t));
   PICKET_CO_TRY(co_await own->meta->WriteAt(0, bytes));
   if (!PICKET_MUTANT(put_own)) {
     std::vector<Task<Status>> syncs;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "chunkserver/disk/holes.h"
+#include "chunkserver/disk/read_around.h"
 #include "chunkserver/disk/step_budget.h"
 #include "chunkserver/disk/write_again.h"
 #include "chunkserver/replica/put_log.h"
@@ -20,7 +21,6 @@
 namespace picket::cs {
 namespace {
 
-// Fills `into` as far as it can. After a read error it tries each `unit` by itself, and leaves zeros where that fails.
 Task<Status> ReadWhatIsReadable(Fs* fs, std::string path, uint64_t offset, Buffer into, size_t unit, bool* failed) {
   auto file = co_await fs->Open(std::move(path), OpenMode::kReadOnly);
   if (!file && IsResourceShortage(file.error())) co_return Fail(std::move(file).error());
@@ -28,16 +28,7 @@ Task<Status> ReadWhatIsReadable(Fs* fs, std::string path, uint64_t offset, Buffe
     *failed = file.error().code != Code::kNotFound;
     co_return Status();
   }
-  const auto whole = co_await (*file)->ReadAt(offset, into);
-  for (size_t at = 0; !whole && at < into.size(); at += unit) {
-    const Buffer part = into.Slice(at, std::min(unit, into.size() - at));
-    const auto read = co_await (*file)->ReadAt(offset + at, part);
-    if (read) continue;
-    if (IsResourceShortage(read.error())) co_return Fail(read.error());
-    std::memset(part.data(), 0, part.size());
-    *failed = true;
-  }
-  co_return Status();
+  co_return co_await ReadAroundErrors(file->get(), offset, std::move(into), unit, failed);
 }
 
 std::unexpected<Error> StaysCorrupt(ChunkId chunk, const std::string& why) {
@@ -53,10 +44,15 @@ Task<Result<Buffer>> ReplicaFile::ReadUnverified(uint64_t offset, size_t size, b
     PICKET_CO_TRY(co_await ReadWhatIsReadable(&env_.fs(), DataPath(), offset, bytes, kBlockSize, failed));
     co_return bytes;
   }
-  const auto data = co_await log_->Read(packed_);
-  if (!data && IsResourceShortage(data.error())) co_return Fail(data.error());
-  *failed = !data && data.error().code == Code::kIoError;
-  if (data && offset == 0) std::copy_n(data->data(), std::min(size, data->size()), bytes.data());
+  const auto place = co_await log_->Open(packed_);
+  if (!place && IsResourceShortage(place.error())) co_return Fail(place.error());
+  *failed = !place && place.error().code == Code::kIoError;
+  const uint64_t stored = packed_->record().size;
+  if (!place || offset >= stored) co_return bytes;
+  const DataPlace data = **place;
+  const auto reading = data.readers.lock();
+  const Buffer own = bytes.Slice(0, std::min<uint64_t>(size, stored - offset));
+  PICKET_CO_TRY(co_await ReadAroundErrors(data.file.get(), data.at + offset, own, kBlockSize, failed));
   co_return bytes;
 }
 
@@ -65,7 +61,10 @@ Task<Result<std::vector<uint32_t>>> ReplicaFile::StoredCrcs(bool* failed) {
   std::vector<uint32_t> crcs(BlocksIn(slot_.length));
   if (crcs.empty()) co_return crcs;
   if (packed_) {
-    crcs.front() = packed_->record().crc;
+    auto stored = co_await log_->ReadCrcs(packed_);
+    if (stored || IsResourceShortage(stored.error())) co_return stored;
+    *failed = stored.error().code == Code::kIoError;
+    crcs.back() = packed_->record().crc;
     co_return crcs;
   }
   const Buffer bytes = Buffer::Zeros(crcs.size() * sizeof(uint32_t));
@@ -88,7 +87,11 @@ Task<Status> ReplicaFile::Patch(uint64_t offset, Buffer bytes) {
   const auto own = co_await ReadUnverified(offset, bytes.size(), &failed);
   if (!own) co_return Fail(own.error());
   const auto ticket = co_await slot_lock_.Lock();
-  if (packed_) co_return Status();  // the data of a record is never rewritten
+  if (packed_) {
+    // A damaged record of one block has nothing worth keeping, and is replaced.
+    if (slot_.length <= kBlockSize || (!failed && bytes.view() == own->view())) co_return Status();
+    co_return co_await PatchRecord(PutTableSize(slot_.length) + offset, std::move(bytes));
+  }
   auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite);
   if (!data) co_return Fail(data.error());
   for (size_t at = 0; at < bytes.size(); at += kBlockSize) {
@@ -99,6 +102,12 @@ Task<Status> ReplicaFile::Patch(uint64_t offset, Buffer bytes) {
     PICKET_CO_TRY(co_await WriteWithHoles(data->get(), offset + at, block));
   }
   co_return Status();
+}
+
+Task<Status> ReplicaFile::PatchRecord(uint64_t offset, Buffer bytes) {
+  const Status patched = co_await log_->Patch(packed_, offset, std::move(bytes));
+  if (patched || IsResourceShortage(patched.error())) co_return patched;
+  co_return GiveUp("repairing its record", patched.error());
 }
 
 Task<Result<std::vector<uint32_t>>> ReplicaFile::ComputeCrcs() {
@@ -142,6 +151,7 @@ Task<Status> ReplicaFile::SealAgain(std::vector<uint32_t> crcs) {
   next.state = ReplicaState::kSealed;
   next.durable_length = next.length;
   next.tail_crc = next.length % kBlockSize == 0 ? 0 : crcs.back();
+  if (packed_ && crcs.size() > 1) PICKET_CO_TRY(co_await PatchRecord(0, Buffer::Copy(EncodePutTable(crcs))));
   if (packed_) co_return co_await WriteRecord(std::move(next));
   const auto meta = co_await OpenMeta();
   if (!meta) co_return Fail(meta.error());

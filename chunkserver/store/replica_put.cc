@@ -4,15 +4,21 @@
 // orphan, which is collected as any other.
 #include <utility>
 
+#include "chunkserver/disk/holes.h"
 #include "chunkserver/store/replica_store.h"
 #include "common/base/crc32c.h"
 
 namespace picket::cs {
 
-Task<Status> ReplicaStore::Put(ReplicaPtr replica, WholeReplica whole) {
-  auto disk = co_await RoomFor(whole.data.size());
+Task<Status> ReplicaStore::Put(ReplicaPtr replica, WholeReplica whole, DiskPtr chosen) {
+  Result<DiskPtr> disk = std::move(chosen);
+  if (!*disk) disk = co_await RoomFor(whole.data.size());
   if (!disk) co_return Fail(disk.error());
-  if ((*disk)->puts->Takes(whole.data.size())) co_return co_await PutInLog(std::move(replica), std::move(whole), *disk);
+  // A record has no holes.
+  const bool sparse = whole.crcs.size() > 1 && MayHaveHoles(whole.crcs);
+  if (!sparse && (*disk)->puts->Takes(whole.data.size())) {
+    co_return co_await PutInLog(std::move(replica), std::move(whole), *disk);
+  }
   const Generation generation = whole.slot.generation;
   // A copy, which has an attempt, counts for nothing until it is sealed.
   whole.slot.state = whole.slot.attempt ? ReplicaState::kCreating : ReplicaState::kOpen;
@@ -34,7 +40,7 @@ Task<Status> ReplicaStore::Put(ReplicaPtr replica, WholeReplica whole) {
 
 Task<Status> ReplicaStore::PutInLog(ReplicaPtr replica, WholeReplica whole, DiskPtr disk) {
   const uint64_t size = whole.data.size();
-  const uint32_t crc = whole.crcs.front();
+  const uint32_t crc = whole.crcs.back();
   Slot& slot = whole.slot;
   slot.cluster = options_.cluster;
   slot.chunk = replica->chunk;
@@ -42,12 +48,12 @@ Task<Status> ReplicaStore::PutInLog(ReplicaPtr replica, WholeReplica whole, Disk
   slot.sealed_generation = slot.generation;
   slot.lineage = 1;
   slot.length = size;
-  slot.digest = Crc32c(&crc, sizeof crc);
+  slot.digest = Crc32c(whole.crcs.data(), whole.crcs.size() * sizeof(uint32_t));
   if (whole.sync) {
     slot.durable_length = size;
     slot.tail_crc = size % kBlockSize == 0 ? 0 : crc;
   }
-  auto packed = co_await disk->puts->Add(std::move(slot), std::move(whole.data), crc, whole.sync);
+  auto packed = co_await disk->puts->Add(std::move(slot), std::move(whole.data), std::move(whole.crcs), whole.sync);
   if (!packed) {
     NoteWriteFailure(&env_, disk.get(), packed.error());
     co_return Fail(packed.error());
@@ -59,7 +65,9 @@ Task<Status> ReplicaStore::PutInLog(ReplicaPtr replica, WholeReplica whole, Disk
 
 Task<Status> ReplicaStore::SealCopy(ReplicaPtr replica, Generation generation, bool sync) {
   const std::shared_ptr<PutLog> log = replica->disk->puts;
-  if (!sync || !log->Takes(replica->file->length())) co_return co_await replica->file->Seal(generation, sync);
+  // A longer one, such as any fragment, has paid for its files and is not worth writing twice.
+  const uint64_t length = replica->file->length();
+  if (!sync || length > kBlockSize || !log->Takes(length)) co_return co_await replica->file->Seal(generation, sync);
   co_return co_await replica->file->Pack(log, generation);
 }
 

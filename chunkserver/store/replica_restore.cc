@@ -1,6 +1,7 @@
 // ReplicaStore: what comes back from quarantine, and what goes for good.
 #include "chunkserver/store/replica_store.h"
 #include "common/base/crc32c.h"
+#include "common/base/piece_crcs.h"
 #include "common/obs/log.h"
 
 namespace picket::cs {
@@ -77,8 +78,8 @@ Task<Status> ReplicaStore::Restore(ReplicaPtr replica, std::string name, Quarant
 Task<Status> ReplicaStore::RestorePacked(ReplicaPtr replica, DiskPtr disk, Quarantine::Meta meta, InstanceId instance) {
   auto data = co_await disk->puts->Read(meta.packed);
   if (!data) co_return Fail(data.error());
-  const uint32_t crc = meta.packed->record().crc;
-  if (Crc32c(data->view()) != crc) {
+  std::vector<uint32_t> crcs = PieceCrcs(0, data->view());
+  if (crcs.empty() || Crc32c(crcs.data(), crcs.size() * sizeof(uint32_t)) != meta.slot.digest) {
     co_return Fail(Error(Code::kCorrupt,
                          "chunk " + ToString(replica->chunk) + ": its bytes in quarantine do not match their checksum")
                        .WithNextStep("restore it on another server"));
@@ -89,7 +90,7 @@ Task<Status> ReplicaStore::RestorePacked(ReplicaPtr replica, DiskPtr disk, Quara
   slot.deleted_ns = 0;
   slot.retired_key = 0;
   slot.retired = Retired::kUnknown;
-  auto packed = co_await disk->puts->Add(std::move(slot), std::move(*data), crc, true);
+  auto packed = co_await disk->puts->Add(std::move(slot), std::move(*data), std::move(crcs), true);
   if (!packed) co_return Fail(packed.error());
   if (disk->gone) co_return Fail(Code::kIoError, disk->dir + " was taken out of service meanwhile");
   const std::shared_ptr<ReplicaFile> before = replica->file;

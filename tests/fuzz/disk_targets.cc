@@ -11,6 +11,7 @@
 #include "common/base/check.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
+#include "common/base/piece_crcs.h"
 #include "tests/fuzz/target.h"
 #include "tests/sim/world/node.h"
 #include "tests/sim/world/world.h"
@@ -125,6 +126,7 @@ std::string OnePut(cs::PutRecord record, std::string_view data) {
   record.durable = 0;
   std::string log = cs::EncodePut(record, kPutLogNumber, 0);
   const size_t extent = cs::PutExtent(log.size(), data.size());
+  if (!data.empty()) log += cs::EncodePutTable(PieceCrcs(0, data));
   log += data;
   log.resize(extent);
   return log;

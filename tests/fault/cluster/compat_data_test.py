@@ -99,7 +99,7 @@ class ReleasedData(unittest.TestCase):
             self.cluster.start(name, self.programs)
         self.cluster.wait_until_serving()
         for name in self.manifest["chunkservers"]:
-            self.assertIn("format = 6\n", (self.directory / name / "picket.toml").read_text())
+            self.assertIn("format = 7\n", (self.directory / name / "picket.toml").read_text())
 
     def exits(self, code: int, *words: str) -> None:
         done = self.cluster.attempt(*words)

@@ -26,14 +26,19 @@ using Fates = std::map<ChunkId, Fate>;
 
 inline ChunkId Chunk(uint64_t n) { return ChunkId(0x300000000 + n); }
 
+// A replica of this size, or up to 1,000 bytes more, begins with a block of zeros, and so gets files of its own.
+inline constexpr size_t kSparseSize = kBlockSize + 4321;
+
 inline Task<Status> Put(Rig* rig, Fates* fates, uint64_t n, size_t size, bool sync = true) {
   Fate& fate = (*fates)[Chunk(n)];
   fate.begun = Stage::kPut;
   fate.synced = sync;
   fate.content = RandomBytes(n, size);
+  if (size >= kSparseSize && size < kSparseSize + 1000) fate.content.replace(0, kBlockSize, kBlockSize, '\0');
   WholeReplica whole;
   whole.slot = rig->NewSlot();
   whole.slot.instance = InstanceId(n);
+  if (size > whole.slot.chunk_size) whole.slot.chunk_size *= 2;
   whole.data = Buffer::Copy(fate.content);
   whole.crcs = BlocksOf(fate.content);
   whole.sync = sync;

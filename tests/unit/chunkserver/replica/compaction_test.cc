@@ -421,7 +421,7 @@ TEST_F(Compaction, ALogOfFormat3IsKeptAndItsOutdatedRecordsAreNot) {
 
 // ---- the index of replicas with their own files ----------------------------------------------------
 
-constexpr size_t kLarge = kMaxPutData + 1;
+constexpr size_t kLarge = kSparseSize;
 
 Task<Status> ChurnFiles(Rig* rig, Fates* fates) {
   for (uint64_t n = 1; n < 5; ++n) PICKET_CO_TRY(co_await Put(rig, fates, n, kLarge));

@@ -88,7 +88,7 @@ TEST(PutLogBounds, PagesOfTheQuarantineHaveEveryEntryOnce) {
   Fates fates;
   std::vector<ChunkId> all;
   for (uint64_t n = 1; n <= 9; ++n) {
-    ASSERT_TRUE(rig.Run(Put(&rig, &fates, n, n % 3 == 0 ? kMaxPutData + 1 : 10)).value());
+    ASSERT_TRUE(rig.Run(Put(&rig, &fates, n, n % 3 == 0 ? kSparseSize : 10)).value());
     ASSERT_TRUE(rig.Run(Delete(&rig, &fates, n)).value());
     all.push_back(Chunk(n));
   }

@@ -25,11 +25,11 @@ std::string LogOf(const std::vector<std::string>& contents) {
     record.slot.state = ReplicaState::kSealed;
     record.slot.chunk_size = 1 << 20;
     record.slot.length = record.size = static_cast<uint32_t>(content.size());
-    record.crc = Crc32c(content);
+    record.crc = BlocksOf(content).back();
     record.durable = log.size();
     const std::string head = EncodePut(record, kLog, log.size());
     const size_t end = log.size() + PutExtent(head.size(), content.size());
-    log += head + content;
+    log += head + EncodePutTable(BlocksOf(content)) + content;
     log.resize(end);
   }
   return log;

@@ -37,7 +37,7 @@ TEST(CompactRecord, KeepsEveryFieldWhateverItsValue) {
 
 class Resting : public testing::Test {
  protected:
-  static constexpr size_t kOwnFiles = kMaxPutData + 1;  // too large for the put log
+  static constexpr size_t kOwnFiles = put_test::kSparseSize;
 
   Resting() {
     rig_.options.max_loaded = 2;

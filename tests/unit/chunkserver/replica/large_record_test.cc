@@ -1,0 +1,96 @@
+// Records of the put log that have several blocks: their table of checksums, crashes, compaction and salvage.
+#include "tests/unit/chunkserver/put_rig.h"
+
+namespace picket::cs::put_test {
+namespace {
+
+constexpr size_t kThreeBlocks = 2 * kBlockSize + 100;
+
+Task<Status> LifeOfLargeRecords(Rig* rig, Fates* fates) {
+  PICKET_CO_TRY(co_await PutMany(rig, fates, 1, 4, kBlockSize));
+  PICKET_CO_TRY(co_await Raise(rig, fates, 1, Stage::kReopened));
+  PICKET_CO_TRY(co_await Delete(rig, fates, 2));
+  PICKET_CO_TRY(co_await Restore(rig, fates, 2));
+  PICKET_CO_TRY(co_await Raise(rig, fates, 3));
+  co_return co_await Put(rig, fates, 4, kMaxPutData);
+}
+
+TEST(LargeRecordCrash, PowerIsLostAtEveryChange) {
+  for (uint64_t at = 1;; ++at) {
+    SCOPED_TRACE("power lost at change " + std::to_string(at));
+    Rig rig(at);
+    Fates fates;
+    rig.node.disk().faults.lose_power_at = at;
+    const auto ended = rig.Run(LifeOfLargeRecords(&rig, &fates));
+    rig.Down(sim::Node::Death::kPower);
+    rig.Boot();
+    Check(&rig, fates, true);
+    if ((ended && *ended) || HasFailure()) break;
+    ASSERT_LT(at, 200U);
+  }
+}
+
+class LargeRecord : public testing::Test {
+ protected:
+  LargeRecord() { EXPECT_TRUE(*rig_.Run(PutMany(&rig_, &fates_, 1, 4, kThreeBlocks))); }
+  ReplicaPtr replica() { return rig_.store->Find(Chunk(2)); }
+  const Packed& record() { return *replica()->file->packed(); }
+  void Restart() {
+    rig_.Down(sim::Node::Death::kPower);
+    rig_.Boot();
+  }
+  Task<bool> MarkCorrupt() {
+    co_await replica()->file->MarkCorrupt("a test has damaged it");
+    co_return true;
+  }
+
+  Rig rig_{5};
+  Fates fates_;
+};
+
+TEST_F(LargeRecord, SurvivesCompactionAndAStartFromTheIndex) {
+  ASSERT_TRUE(*rig_.Run(Put(&rig_, &fates_, 4, kMaxPutData)));
+  ASSERT_TRUE(*rig_.Run(Put(&rig_, &fates_, 5, kMaxPutData)));
+  ASSERT_TRUE(*rig_.Run(Erase(&rig_, &fates_, 4, 5)));
+  rig_.world.RunFor(1min);
+  EXPECT_GT(rig_.store->disks().front()->puts->totals().compacted, kMaxPutData);
+  for (int starts = 0; starts < 3; ++starts) {
+    Check(&rig_, fates_, true);
+    rig_.world.RunFor(1min);
+    Restart();
+  }
+  EXPECT_TRUE(FilesIn(&rig_, "replicas").empty());
+}
+
+TEST_F(LargeRecord, ADamagedTableIsNotServedAndIsRebuilt) {
+  ASSERT_TRUE(rig_.node.disk().FlipBit(record().segment->path, record().data_at() - 1, 0));
+  const Status used = *rig_.Run(rig_.store->Use(replica()));
+  ASSERT_FALSE(used);
+  EXPECT_EQ(used.error().code, Code::kCorrupt);
+  ASSERT_TRUE(*rig_.Run(rig_.store->ClearCorrupt(replica())));
+  Restart();
+  Check(&rig_, fates_, true);
+}
+
+TEST_F(LargeRecord, ABadSectorCostsOneBlockWhichIsRepairedInPlace) {
+  const std::string content = fates_[Chunk(2)].content;
+  rig_.node.disk().SpoilSector(record().segment->path, record().data_at() + kBlockSize + 5000);
+  ASSERT_TRUE(rig_.Run(MarkCorrupt()));
+  const std::string before = record().segment->path;
+  rig_.store->disks().front()->puts->GiveUp(replica()->file->packed().get());
+  const ReplicaPtr damaged = replica();
+  for (const bool compacted : {false, true}) {
+    if (compacted) rig_.world.RunFor(1min);
+    ASSERT_EQ(record().segment->path != before, compacted);
+    bool failed = false;
+    const auto left = *rig_.Run(damaged->file->ReadUnverified(0, content.size(), &failed));
+    EXPECT_TRUE(left.value().view() == std::string(content).replace(kBlockSize, kBlockSize, kBlockSize, '\0'));
+  }
+  EXPECT_FALSE(*rig_.Run(rig_.store->ClearCorrupt(damaged)));
+  ASSERT_TRUE(*rig_.Run(damaged->file->Patch(0, Buffer::Copy(content))));
+  ASSERT_TRUE(*rig_.Run(rig_.store->ClearCorrupt(damaged)));
+  Check(&rig_, fates_, false);
+}
+
+}  // namespace
+}  // namespace picket::cs::put_test
