@@ -11,12 +11,14 @@
 #include "chunkserver/data/put_service.h"
 #include "chunkserver/data/read_service.h"
 #include "chunkserver/data/record_append.h"
+#include "chunkserver/data/request_user.h"
 #include "chunkserver/data/seal.h"
 #include "chunkserver/data/sequencer_check.h"
 #include "chunkserver/fence/access_gate.h"
 #include "chunkserver/fence/order_barrier.h"
 #include "chunkserver/fence/token_verifier.h"
 #include "chunkserver/maintenance/disk_keeper.h"
+#include "chunkserver/maintenance/probe_service.h"
 #include "chunkserver/maintenance/quarantine_service.h"
 #include "chunkserver/maintenance/scrub_service.h"
 #include "chunkserver/maintenance/security_keeper.h"
@@ -99,6 +101,7 @@ struct Chunkserver::Parts {
         state(e),
         store(e, StoreOptions(e, o, dirs)),
         channels(e),
+        recovery_channels(e),
         source(e, store, changes),
         reader(e, self, source, channels, coding_counters),
         leases(e, o.lease_margin_percent),
@@ -112,7 +115,7 @@ struct Chunkserver::Parts {
         gate(e, self, state, changes.refusals()),
         retirer(e, gate, store, leases, changes, verifier),
         prefetcher(e, gate, channels),
-        orders(e, gate, state, store, leases, channels, changes, announcer, retirer, prefetcher),
+        orders(e, gate, state, store, leases, recovery_channels, changes, announcer, retirer, prefetcher),
         clones(e, gate, state, store, reader, changes, retirer, traffic, o.clone_bytes_per_second),
         describer(gate, store, source),
         archive(e, gate, state, store, {o.reserve_bytes, o.quarantined_for}),
@@ -121,7 +124,7 @@ struct Chunkserver::Parts {
         scrubber(e, store, changes, ScrubOptions(o)),
         scrubs(gate, scrubber, reads, tasks),
         disks(e, gate, state, store, leases, changes, verifier, secret, {o.reserve_bytes, o.disk_patience, o.restart}),
-        recoveries(e, gate, store, leases, channels, changes),
+        recoveries(e, gate, store, leases, recovery_channels, changes),
         master(e, o.master),
         coded(e, self, secret, store, source, master, coding_counters),
         salvage(e, self, secret, master, reader),
@@ -148,6 +151,7 @@ struct Chunkserver::Parts {
     self.powered_since = state.powered_since();
   }
   void Register();
+  Task<Result<proto::DeleteReplicaResponse>> DeleteInTurn(proto::DeleteReplicaRequest request, Deadline deadline);
   proto::HelloResponse Hello() const;
   // Known only once the port is.
   void JoinCluster(const ChunkserverOptions& o, Endpoint advertise);
@@ -164,6 +168,7 @@ struct Chunkserver::Parts {
   cs::WritePace pace;
   cs::TrafficMeter traffic;
   ChannelPool channels;
+  ChannelPool recovery_channels;  // never full of requests that wait for a disk
   cs::CodingCounters coding_counters;
   cs::ReplicaSource source;
   cs::ReplicaReader reader;
@@ -182,6 +187,7 @@ struct Chunkserver::Parts {
   cs::CloneService clones;
   cs::FragmentDescriber describer;
   cs::ArchiveService archive;
+  cs::ProbeService probes{env, self, secret, store};
   cs::QuarantineService quarantine;
   cs::OrderBarrier barrier;
   cs::Scrubber scrubber;
@@ -217,6 +223,14 @@ proto::HelloResponse Chunkserver::Parts::Hello() const {
   return r;
 }
 
+// The wait comes first, so that a barrier overtakes a queued deletion instead of waiting for it.
+Task<Result<proto::DeleteReplicaResponse>> Chunkserver::Parts::DeleteInTurn(proto::DeleteReplicaRequest request,
+                                                                            Deadline deadline) {
+  const cs::DiskQueue::Turn turn = co_await store.TurnToRemove(ChunkId(request.chunk()), deadline.progress);
+  const auto obey = barrier.Around(&cs::OrderService::Delete, &orders);
+  co_return co_await obey(std::move(request), deadline.answer_by());
+}
+
 void Chunkserver::Parts::Register() {
   traffic.Watch(&server.stats());
   using std::bind_front;
@@ -236,12 +250,15 @@ void Chunkserver::Parts::Register() {
   server.Handle<proto::FINISH_RECOVERY>(bind_front(&cs::RecoveryService::Finish, &recoveries));
   server.Handle<proto::GRANT_LEASE>(bind_front(&cs::OrderService::Grant, &orders));
   server.Handle<proto::REVOKE_LEASE>(bind_front(&cs::OrderService::Revoke, &orders));
-  server.Handle<proto::DELETE_REPLICA>(barrier.Around(&cs::OrderService::Delete, &orders));
+  server.Handle<proto::DELETE_REPLICA>(bind_front(&Parts::DeleteInTurn, this));
   server.Handle<proto::CLONE_REPLICA>(bind_front(&cs::CloneService::Clone, &clones));
   server.Handle<proto::BUILD_FRAGMENT>(bind_front(&cs::CloneService::Build, &clones));
   server.Handle<proto::DESCRIBE_FRAGMENTS>(bind_front(&cs::FragmentDescriber::Describe, &describer));
   server.Handle<proto::WRITE_ARCHIVE>(bind_front(&cs::ArchiveService::Write, &archive));
   server.Handle<proto::READ_ARCHIVE>(bind_front(&cs::ArchiveService::Read, &archive));
+  server.Handle<proto::READ_SEALED_KEYS>(
+      [this](const auto&, Mono) { return archive.ReadSealedKeys(&secret, &security); });
+  server.Handle<proto::PROBE_WRITE>(bind_front(&cs::ProbeService::Probe, &probes));
   server.Handle<proto::CANCEL_CLONE>(bind_front(&cs::CloneService::Cancel, &clones));
   server.Handle<proto::LIST_QUARANTINE>(bind_front(&cs::QuarantineService::List, &quarantine));
   server.Handle<proto::RESTORE_REPLICA>(barrier.Around(&cs::QuarantineService::Restore, &quarantine));
@@ -330,6 +347,10 @@ Task<Status> Chunkserver::Start() {
   PICKET_CO_TRY(p.credentials.Begin(std::move(*security)));
   p.Register();
   const auto admit_peer = [&p](const RpcRequest& r) -> Status {
+    // A restore needs these keys to get a certificate.
+    if (r.method == proto::READ_SEALED_KEYS && VerifyServerProof(p.secret, r.method, r.body, r.payload.buffer().view())) {
+      return Status();
+    }
     PICKET_TRY(p.peers.Admit(r));
     if (!MethodRule::Of(r.method).NeedsSecret(ServerKind::kChunkserver)) return Status();
     return VerifyServerProof(p.secret, r.method, r.body, r.payload.buffer().view());
@@ -337,6 +358,7 @@ Task<Status> Chunkserver::Start() {
   p.server.SetGate(admit_peer, [&p](const RpcRequest& r) {
     return r.identity != nullptr ? cs::CheckTokenAccess(r, p.verifier, p.env.Now()) : Status();
   });
+  p.server.ShareMemory(options_.memory_budget, cs::UserOfRequest);
   PICKET_CO_TRY(p.server.Start(options_.listen));
 
   if (advertise.port == 0) advertise.port = p.server.port();

@@ -24,6 +24,7 @@ struct ChunkserverOptions {
   MasterList master{"127.0.0.1", 7400};
   std::string rack = "default";
   uint64_t reserve_bytes = 1 << 30;   // of the disk, not offered to the master
+  uint64_t memory_budget = 1 << 30;   // for requests and unsent responses
   uint64_t capacity_bytes = 0;        // of replicas, offered to the master; 0: as the disk has room
   uint32_t lease_margin_percent = 2;  // of a lease that is not used: clocks drift
   Nanos quarantined_for = 24h;        // deleted replicas wait that long, and for the master's consent

@@ -17,7 +17,9 @@
 #include "common/base/utf8.h"
 #include "common/daemon/daemon.h"
 #include "common/daemon/first_line.h"
+#include "common/daemon/memory_budget.h"
 #include "common/env/posix/process/config_file.h"
+#include "common/env/posix/process/resource_limits.h"
 #include "common/obs/log.h"
 #include "common/security/monitor_gate.h"
 
@@ -169,6 +171,9 @@ void Bind(Config* config, Settings* s) {
   config->Text("rack_script", &s->rack_script,
                "A command that prints the rack as its first line. It runs once at each start.\n"
                "Empty: use `rack`.");
+  config->Size("memory_budget", &o->memory_budget, kMinMemoryBudget, uint64_t{1} << 40,
+               "Memory for requests in progress and unsent responses. When it runs out, the user who holds the most "
+               "waits first.\nThe default is at most an eighth of the cgroup's memory limit.");
   config->Size("reserve", &o->reserve_bytes, 0, uint64_t{1} << 50, "The space to keep free on each disk.");
   config->Size("capacity", &o->capacity_bytes, 0, uint64_t{1} << 50,
                "The maximum space for replicas on this server, for disks shared with other software.\n"
@@ -248,7 +253,12 @@ int main(int argc, char** argv) {
   spec.io_threads = &settings.io_threads;
   spec.check = [&](std::vector<std::string>* warnings) { return CheckSettings(config, settings, warnings); };
   ProcessState process;
-  spec.make = [&](Env& env) { return std::make_unique<ChunkserverDaemon>(env, settings, process); };
+  spec.make = [&](Env& env) {
+    if (const auto limit = posix::ReadCgroupLimits().memory_bytes; limit && !config.IsSet("memory_budget")) {
+      settings.options.memory_budget = MemoryBudgetWithin(*limit, settings.options.memory_budget);
+    }
+    return std::make_unique<ChunkserverDaemon>(env, settings, process);
+  };
   spec.tools.push_back({"init", kInitSummary, &init_config, [&init](Env& env) { return Init(&env, init); }});
   spec.tools.back().example = "--dir /var/lib/picket/chunkserver --secret cluster.secret";
   spec.tools.back().check = [&init]() -> Status {

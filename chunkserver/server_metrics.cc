@@ -18,6 +18,8 @@ Task<> ServerMetrics::Measure(MetricsPage* page) {
               heartbeat_ != nullptr && heartbeat_->registered() ? 1 : 0);
   page->Gauge("picket_healthy", "1 when /healthz says so.", Health() ? 1 : 0);
   MeasureRpc(server_.stats(), page);
+  MeasureRequestMemory(server_.MemoryBytes(), page);
+  MeasureUsers(store_.Usage(), page);
   if (registrar_ != nullptr) {
     const proto::Space space = co_await registrar_->Space();
     page->Gauge("picket_replicas", "Replicas, without those in quarantine.", Number(space.replica_count()));

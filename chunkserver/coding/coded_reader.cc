@@ -54,8 +54,10 @@ bool CodedReader::Has(ChunkId fragment) const {
   return replica && replica->marks().state == ReplicaState::kSealed;
 }
 
-Task<Result<std::optional<RpcReply>>> CodedReader::ReadOwn(const proto::ReadRequest* request, ChunkId fragment) {
-  const auto open = co_await fragments_.Open(fragment, ChunkId(request->chunk()), Version(request->version()));
+Task<Result<std::optional<RpcReply>>> CodedReader::ReadOwn(const proto::ReadRequest* request, ChunkId fragment,
+                                                           ProgressReport progress) {
+  auto open = co_await fragments_.Open(fragment, ChunkId(request->chunk()), Version(request->version()),
+                                       {AccountOf(request->token()), std::move(progress)});
   if (!open) co_return Fail(open.error());
   const uint64_t length = open->header->of.length;
   const ServedRange range = RangeToServe(request->offset(), request->length(), length);
@@ -63,12 +65,14 @@ Task<Result<std::optional<RpcReply>>> CodedReader::ReadOwn(const proto::ReadRequ
   if (!open->Stores(range.begin)) co_return std::nullopt;
   auto payload = co_await fragments_.Slice(&*open, range.begin, range.end);
   if (!payload) co_return Fail(std::move(payload).error());
+  co_await open->locked.UnlockAndLoad(&*payload);
   const auto crcs = std::span(open->header->crcs).subspan(range.begin / kBlockSize, BlocksIn(range.end - range.begin));
   co_return CodedReadReply(length, range.begin, crcs, std::move(*payload));
 }
 
-Task<Result<std::optional<RpcReply>>> CodedReader::ReadNamed(const proto::ReadRequest* request) {
-  return ReadOwn(request, ChunkId(request->fragment()));
+Task<Result<std::optional<RpcReply>>> CodedReader::ReadNamed(const proto::ReadRequest* request,
+                                                             ProgressReport progress) {
+  return ReadOwn(request, ChunkId(request->fragment()), std::move(progress));
 }
 
 Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* request, Deadline deadline, Error refusal) {
@@ -87,11 +91,12 @@ Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* reque
   const ServedRange range = RangeToServe(request->offset(), request->length(), of.length);
   if (range.empty()) co_return CodedReadReply(of.length, range.begin, {}, Payload());
   if (const ChunkId fragment = of.fragments[of.layout().FragmentAt(range.begin)].id; Has(fragment)) {
-    auto own = co_await ReadOwn(request, fragment);
+    auto own = co_await ReadOwn(request, fragment, deadline.progress);
     if (own && *own) co_return std::move(**own);
   }
   PieceFetcher::Request piece;
   piece.offset = range.begin;
+  piece.account = AccountOf(request->token());
   piece.size = range.end - range.begin;
   const auto& failed = request->failed_servers();
   piece.failed_servers.assign(failed.begin(), failed.begin() + std::min(failed.size(), kMaxFailedServers));

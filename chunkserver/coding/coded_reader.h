@@ -35,7 +35,7 @@ class CodedReader {
   // In all of these, the request outlives the task.
   //
   // The response from the fragment that the request names. Nothing if that is in order, but lacks the piece.
-  Task<Result<std::optional<RpcReply>>> ReadNamed(const proto::ReadRequest* request);
+  Task<Result<std::optional<RpcReply>>> ReadNamed(const proto::ReadRequest* request, ProgressReport progress);
   // The response from wherever the piece is. `refusal` is why no whole replica here serves the request, and is
   // returned if the request names no fragment and the chunk is not known to be coded.
   Task<Result<RpcReply>> ReadAnywhere(const proto::ReadRequest* request, Deadline deadline, Error refusal);
@@ -50,7 +50,8 @@ class CodedReader {
 
  private:
   // Nothing if the fragment lacks the piece.
-  Task<Result<std::optional<RpcReply>>> ReadOwn(const proto::ReadRequest* request, ChunkId fragment);
+  Task<Result<std::optional<RpcReply>>> ReadOwn(const proto::ReadRequest* request, ChunkId fragment,
+                                                ProgressReport progress);
   bool Has(ChunkId fragment) const;
 
   ReplicaStore& store_;

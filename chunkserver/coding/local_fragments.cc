@@ -42,9 +42,9 @@ Task<Result<FragmentHeader>> LocalFragments::ReadHeader(ReplicaPtr replica) {
   co_return Fail(co_await source_.FoundCorrupt(replica, header.error().message));
 }
 
-Task<Result<OpenFragment>> LocalFragments::Open(ChunkId fragment, ChunkId chunk, Version version) {
+Task<Result<OpenFragment>> LocalFragments::Open(ChunkId fragment, ChunkId chunk, Version version, DiskUser user) {
   const ReplicaPtr known = store_.Find(fragment);
-  auto locked = co_await source_.Open(fragment, known ? known->marks().version : Version());
+  auto locked = co_await source_.Open(fragment, known ? known->marks().version : Version(), std::move(user));
   if (!locked) co_return Fail(std::move(locked).error());
   OpenFragment open{.locked = std::move(*locked), .header = nullptr};
   const Marks marks = open.locked.marks;

@@ -31,7 +31,7 @@ class LocalFragments {
 
   // Takes the fragment's lock. kCorrupt with kWrongFragment: the replica is not a fragment of that chunk at that
   // version. A fragment whose header is damaged is marked corrupt.
-  Task<Result<OpenFragment>> Open(ChunkId fragment, ChunkId chunk, Version version);
+  Task<Result<OpenFragment>> Open(ChunkId fragment, ChunkId chunk, Version version, DiskUser user = {});
   // The chunk's bytes from `begin` to `end`, for sendfile. They are whole blocks that the fragment stores. The
   // replica is marked corrupt if it is too short, or if its own checksums are not the chunk's.
   Task<Result<Payload>> Slice(const OpenFragment* fragment, uint64_t begin, uint64_t end);

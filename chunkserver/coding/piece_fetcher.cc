@@ -82,6 +82,7 @@ Task<> PieceFetcher::Run(RacePtr race, Way way) {
     InputOptions options;
     options.progress = {.sink = race, .id = static_cast<uint64_t>(way)};
     options.for_client = true;
+    options.account = race->request.account;
     options.hedge_after = kSilentAfter;
     options.avoid = race->request.failed_servers;
     Result<Blocks> blocks;
@@ -109,6 +110,7 @@ Task<> PieceFetcher::CompareWithOthers(RacePtr race) {
   const FragmentLayout layout = race->locations->of().layout();
   InputOptions options;
   options.for_client = true;
+  options.account = race->request.account;
   options.avoid = race->request.failed_servers;
   co_await race->locations->decoder.AwaitOtherServer(layout.FragmentAt(race->request.offset), std::move(options));
   race->comparing = false;

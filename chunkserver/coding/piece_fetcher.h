@@ -28,6 +28,7 @@ class PieceFetcher {
     uint64_t size = 0;
     std::vector<uint64_t> failed_servers;  // as the client has seen them
     ProgressReport progress;
+    std::string account = kUnknownAccount;
     std::function<bool()> abandoned = [] { return false; };  // then no further read begins for it
   };
 

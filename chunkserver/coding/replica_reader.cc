@@ -45,13 +45,13 @@ bool ReplicaReader::WasSlow(const proto::Hop& server) const {
 
 Task<Result<Blocks>> ReplicaReader::Read(ReplicaAddress from, uint64_t offset, uint64_t size, InputOptions options) {
   if (!IsLocal(from.server)) co_return co_await ReadRemote(std::move(from), offset, size, std::move(options));
-  auto blocks = co_await ReadLocal(from, offset, size);
+  auto blocks = co_await ReadLocal(from, offset, size, {options.account, options.progress});
   if (!blocks) co_return Fail(BlameSource(std::move(blocks).error(), from.server));
   co_return blocks;
 }
 
-Task<Result<Blocks>> ReplicaReader::ReadLocal(ReplicaAddress from, uint64_t offset, uint64_t size) {
-  const auto locked = co_await local_.Open(from.chunk, from.version);
+Task<Result<Blocks>> ReplicaReader::ReadLocal(ReplicaAddress from, uint64_t offset, uint64_t size, DiskUser user) {
+  const auto locked = co_await local_.Open(from.chunk, from.version, std::move(user));
   if (!locked) co_return Fail(locked.error());
   if (locked->marks.length < offset + size) co_return EndsBefore(offset + size);
   co_return co_await local_.Read(locked->replica, offset, size);
@@ -162,6 +162,7 @@ Task<Result<Unverified>> ReplicaReader::ReadUnverified(ReplicaAddress from, uint
 
 Task<Result<RpcReply>> ReplicaReader::Call(proto::Hop server, proto::ReadReplicaRequest request, InputOptions options) {
   request.set_for_client(options.for_client);
+  request.set_account(std::move(options.account));
   const auto channel = channels_.Get(Endpoint(server.host(), static_cast<uint16_t>(server.port())), request.chunk());
   co_return co_await channel->Call(proto::READ_REPLICA, request.SerializeAsString(), Payload(), options.timeout,
                                    std::move(options.progress));

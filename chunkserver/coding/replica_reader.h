@@ -26,6 +26,7 @@ struct InputOptions {
   Nanos timeout = 10s;  // of each READ_REPLICA, from its last progress
   ProgressReport progress;
   bool for_client = false;
+  std::string account = kRepairAccount;  // in the queue of each source's disk
   // Decoding: if an input makes no progress for so long, one more is asked for. 0: never, however slow one is.
   Nanos hedge_after = 0ns;
   // Servers that are asked only if the others do not suffice.
@@ -58,7 +59,7 @@ class ReplicaReader {
   CodingCounters& counters() const { return counters_; }
 
  private:
-  Task<Result<Blocks>> ReadLocal(ReplicaAddress from, uint64_t offset, uint64_t size);
+  Task<Result<Blocks>> ReadLocal(ReplicaAddress from, uint64_t offset, uint64_t size, DiskUser user);
   Task<Result<RpcReply>> Call(proto::Hop server, proto::ReadReplicaRequest request, InputOptions options);
   Task<Result<Blocks>> ReadOnce(proto::Hop server, proto::ReadReplicaRequest request, InputOptions options);
 

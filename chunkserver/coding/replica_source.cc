@@ -10,8 +10,8 @@
 
 namespace picket::cs {
 
-Task<Result<LockedReplica>> ReplicaSource::Open(ChunkId chunk, Version version) {
-  LockedReplica locked = co_await store_.Locked(chunk);
+Task<Result<LockedReplica>> ReplicaSource::Open(ChunkId chunk, Version version, DiskUser user) {
+  LockedReplica locked = co_await store_.LockedInTurn(chunk, std::move(user));
   PICKET_CO_TRY(FenceSource(locked.marks, version));
   Status ready = co_await store_.Use(locked.replica);
   if (ready) co_return std::move(locked);

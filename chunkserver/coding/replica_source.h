@@ -16,8 +16,8 @@ class ReplicaSource {
  public:
   ReplicaSource(Env& env, ReplicaStore& store, ChangeLog& changes) : env_(env), store_(store), changes_(changes) {}
 
-  // Takes the chunk's lock and opens the replica.
-  Task<Result<LockedReplica>> Open(ChunkId chunk, Version version);
+  // Takes the user's turn and the chunk's lock, and opens the replica.
+  Task<Result<LockedReplica>> Open(ChunkId chunk, Version version, DiskUser user = {});
   // Reads and verifies up to `size` bytes from `offset`, a block boundary within the replica. REQUIRES: Open.
   Task<Result<Blocks>> Read(ReplicaPtr replica, uint64_t offset, uint64_t size);
   // Marks the replica, and returns the error for its reader. REQUIRES: Open.

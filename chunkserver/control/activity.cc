@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "common/base/printable.h"
 #include "common/identity/server_proof.h"
 #include "common/rpc/methods.h"
+#include "common/rpc/user_load.h"
 #include "proto/events.pb.h"
 
 namespace picket::cs {
@@ -23,6 +25,14 @@ std::string DescribeActivity(const RpcStats& stats, ReplicaStore& store, Refusal
   const auto in_use = std::ranges::count_if(store.disks(), [](const DiskPtr& disk) { return !disk->gone; });
   activity.set_disks(static_cast<uint32_t>(in_use));
   activity.set_clock_offset_ms(clock_offset_ms);
+  activity.set_load(EncodeLoad(store.Usage()));
+  for (const DiskPtr& disk : store.disks()) {
+    const auto slowness = disk->queue->Slowness();
+    if (!slowness) continue;
+    auto* const slow = activity.add_slow_disks();
+    slow->set_path(Printable(disk->dir));
+    slow->set_request_ms(static_cast<uint32_t>(*slowness / 1ms));
+  }
   refusals->Offer(now, &activity);
   return activity.SerializeAsString();
 }

@@ -150,7 +150,7 @@ Task<bool> CloneService::Ended(CopyPtr copy, Mono deadline) {
 
 Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
   if (Status prepared = PrepareSalvage(copy.get()); !prepared) co_return Refusal(std::move(prepared).error());
-  if (IsOneBlock(copy->order) && !store_.Find(copy->chunk())) {
+  if ((IsOneBlock(copy->order) || copy->FitsRecord()) && !store_.Find(copy->chunk())) {
     const auto stored = co_await CopyWhole(copy);
     if (!stored) co_return Refusal(stored.error());
     if (*stored) co_return copy->response;
@@ -168,6 +168,10 @@ Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
   }
   if (status) status = co_await Fill(copy);
   if (status && copy->stores()) status = co_await Finish(copy);
+  if (status && copy->build && copy->build->only_digest()) {
+    status = CheckDigest(*copy, copy->crcs);
+    copy->response.mutable_replica()->set_digest(DigestOfCrcs(copy->crcs));
+  }
   if (status && copy->build) {
     copy->build->CountSuccess();
     PICKET_LOG(env_, kInfo, "chunk {}: {}", ToString(copy->chunk()), copy->build->Describe());
@@ -278,17 +282,21 @@ Task<Result<bool>> CloneService::CopyWhole(CopyPtr copy) {
   auto frame = co_await Receive(copy);
   if (!frame) co_return Fail(std::move(frame).error());
   PICKET_CO_TRY(CheckDigest(*copy, frame->crcs));
+  const uint64_t size = frame->bytes.size();
+  DiskQueue::Turn turn;
+  const auto disk = co_await store_.RoomInTurn(size, {kRepairAccount, {copy}}, DiskQueue::WidthOfPut(size), &turn);
+  if (!disk) co_return Fail(disk.error());
   const ReplicaPtr replica = store_.FindOrAdd(copy->chunk());
   FifoLock::Ticket ticket = replica->lock().Enqueue();
   co_await ticket.Wait();
   if (replica->marks().state != ReplicaState::kNone) co_return false;
-  const Status stored = co_await StoreWhole(copy, replica, std::move(*frame));
+  const Status stored = co_await StoreWhole(copy, replica, std::move(*frame), *disk);
   store_.ForgetEmpty(replica);
   PICKET_CO_TRY(stored);
   co_return true;
 }
 
-Task<Status> CloneService::StoreWhole(CopyPtr copy, ReplicaPtr replica, Frame frame) {
+Task<Status> CloneService::StoreWhole(CopyPtr copy, ReplicaPtr replica, Frame frame, DiskPtr disk) {
   auto instance = co_await state_.NextInstance();
   if (!instance) co_return Fail(instance.error());
   PICKET_CO_TRY(Wanted(*copy));
@@ -298,7 +306,7 @@ Task<Status> CloneService::StoreWhole(CopyPtr copy, ReplicaPtr replica, Frame fr
   whole.data = std::move(frame.bytes);
   whole.crcs = std::move(frame.crcs);
   whole.sync = !PICKET_MUTANT(sync_clone);
-  PICKET_CO_TRY(co_await store_.Put(replica, std::move(whole)));
+  PICKET_CO_TRY(co_await store_.Put(replica, std::move(whole), std::move(disk)));
   TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kReplicaCreated, *replica, 0);
   copy->response.set_incarnation(gate_.self().incarnation.value);
   Sealed(copy.get(), replica.get());
@@ -331,10 +339,11 @@ Task<Status> CloneService::Fill(CopyPtr copy) {
 Task<Status> CloneService::Put(CopyPtr copy, Frame frame) {
   if (!copy->stores()) {
     copy->length += copy->FrameSize(copy->length);
+    copy->crcs.insert(copy->crcs.end(), frame.crcs.begin(), frame.crcs.end());
     PICKET_CO_TRY(Wanted(*copy));
     co_return gate_.Judge(copy->order.header());
   }
-  LockedReplica locked = co_await store_.Locked(copy->chunk());
+  LockedReplica locked = co_await store_.LockedInTurn(copy->chunk(), {kRepairAccount, {copy}});
   PICKET_CO_TRY(Judge(*copy, locked.marks));
   PICKET_CO_TRY(co_await store_.Use(locked.replica));
   const uint64_t size = frame.bytes.size();
@@ -344,7 +353,7 @@ Task<Status> CloneService::Put(CopyPtr copy, Frame frame) {
 }
 
 Task<Status> CloneService::Finish(CopyPtr copy) {
-  LockedReplica locked = co_await store_.Locked(copy->chunk());
+  LockedReplica locked = co_await store_.LockedInTurn(copy->chunk(), {kRepairAccount, {copy}});
   const ReplicaPtr replica = locked.replica;
   PICKET_CO_TRY(Judge(*copy, locked.marks));
   PICKET_CO_TRY(co_await store_.Use(replica));

@@ -85,7 +85,7 @@ class CloneService {
   CloneTokens TokensOf(const Copy& copy, const Marks& marks) const;
   // False: the chunk has appeared here meanwhile, and nothing was stored.
   Task<Result<bool>> CopyWhole(CopyPtr copy);
-  Task<Status> StoreWhole(CopyPtr copy, ReplicaPtr replica, Frame frame);
+  Task<Status> StoreWhole(CopyPtr copy, ReplicaPtr replica, Frame frame, DiskPtr disk);
   Slot SlotOf(const Copy& copy, InstanceId instance) const;
   Status CheckDigest(const Copy& copy, const std::vector<uint32_t>& crcs) const;
   void Sealed(Copy* copy, Replica* replica);

@@ -40,6 +40,11 @@ struct CloneService::Copy final : ProgressSink {
   AttemptId attempt() const { return AttemptId(order.header().attempt()); }
   CopyKind kind() const { return KindOfCopy(order, build.get()); }
   bool stores() const { return !build || build->stores(); }
+  // The repair of a small file, which the put log takes in one piece.
+  bool FitsRecord() const {
+    const bool plain = !build && !salvager && order.of_chunk() == 0 && order.inode() != kFragmentInode.value;
+    return plain && order.length() > 0 && order.length() <= kMaxPutData && order.length() < order.chunk_size();
+  }
   uint64_t FrameSize(uint64_t at) const {
     if (salvager) return salvager->StepSize(chunk(), at);
     return build ? build->StepSize(at) : std::min<uint64_t>(kMaxFramePayload, order.length() - at);
@@ -53,6 +58,7 @@ struct CloneService::Copy final : ProgressSink {
   RateLimiter limit;                   // the order's own
   InstanceId instance;                 // none: no replica was made for it
   uint64_t length = 0;                 // put so far
+  std::vector<uint32_t> crcs;          // of those bytes, if they are not stored
   proto::CloneReplicaResponse response;
 
   std::optional<Error> stopped;

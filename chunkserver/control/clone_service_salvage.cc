@@ -65,7 +65,7 @@ Task<Status> CloneService::ReadThrough(CopyPtr copy, InstanceId instance, Status
 }
 
 Task<Result<LockedReplica>> CloneService::LockDamaged(CopyPtr copy, InstanceId instance) {
-  LockedReplica locked = co_await store_.Locked(copy->chunk());
+  LockedReplica locked = co_await store_.LockedInTurn(copy->chunk(), {kRepairAccount, {copy}});
   const Marks marks = locked.marks;
   PICKET_CO_TRY(Wanted(*copy));
   PICKET_CO_TRY(gate_.Judge(copy->order.header()));

@@ -6,6 +6,7 @@
 #include "common/rpc/congestion.h"
 #include "common/rpc/known_masters.h"
 #include "common/rpc/retry.h"
+#include "common/rpc/user_load.h"
 
 namespace picket::cs {
 namespace {
@@ -154,7 +155,13 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
   housekeeper_.Offer(&beat);
   for (ServerId server : pace_.TakeSlow()) beat.add_slow_servers(server.value);
   beat.set_activity(DescribeActivity(served_, store_, &changes_.refusals(), env_.Now(), clock_offset_ms_));
-  beat.set_congestion_ms(static_cast<uint32_t>(Congestion::Of(env_).Confirmed(master_.endpoint(), env_.Now()) / 1ms));
+  Nanos congestion = Congestion::Of(env_).Confirmed(master_.endpoint(), env_.Now());
+  // The master then keeps the reservations of the files that wait here.
+  if (std::ranges::any_of(store_.disks(), [](const DiskPtr& disk) { return disk->queue->backlogged(); })) {
+    congestion = std::max({congestion, Congestion::kMinAllowance, session->heartbeat});
+  }
+  beat.set_congestion_ms(static_cast<uint32_t>(congestion / 1ms));
+  beat.set_limits_digest(limits_digest_);
   beat.set_beat(++beats_);
   const Mono sent = env_.Now();
   const Nanos timeout = std::clamp<Nanos>(session->heartbeat, 1s, Registrar::kCallTimeout);
@@ -167,6 +174,10 @@ Task<Result<proto::HeartbeatResponse>> Heartbeat::BeatOnce(const MasterSession* 
   told_disks_failed_ = beat.space().disks() == proto::Space::DISKS_FAILED;
   changes_.refusals().Delivered();
   registrar_.options().learn_security(answer->security());
+  if (answer->has_user_limits()) {
+    limits_digest_ = DigestOfLimits(answer->user_limits());
+    store_.SetLimits(DecodeLimits(answer->user_limits(), FairResource::kDisk, BackgroundLimits()));
+  }
   verifier_.LearnClock(answer->wall_ns(), sent);
   clock_offset_ms_ = ClockOffsetMs(env_.WallNanos(), env_.Now() - sent, answer->wall_ns());
   for (const auto& e : answer->extended()) {

@@ -97,6 +97,7 @@ class Heartbeat {
   size_t change_limit_ = kFewChanges;
   uint64_t beats_ = 0;  // rises over sessions too
   int64_t clock_offset_ms_ = 0;  // from the master, at the last heartbeat
+  uint64_t limits_digest_ = 0;
   Signal stopping_;
   bool stopped_ = false;
   bool registered_ = false;

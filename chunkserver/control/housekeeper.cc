@@ -92,11 +92,18 @@ void Housekeeper::Accept(const proto::HeartbeatRequest& beat, const proto::Heart
 
 Task<> Housekeeper::Purge(std::vector<std::string> names, Epoch epoch, Mono until) {
   std::ranges::sort(names);  // neighbouring chunks tend to share a segment of the put log
-  const auto purge = [&](size_t i) { return PurgeOne(names[i]); };
   const auto agreed = [&] {
     return !stopped_ && ((env_.Now() < until && epoch == state_.mark().epoch) || PICKET_MUTANT(purge_consent_expires));
   };
-  const Removals purged = co_await RemoveInBatches(&env_, names.size(), purge, agreed);
+  size_t skipped = 0;
+  const auto still_agreed = [&] {
+    const bool stands = agreed();
+    if (!stands) ++skipped;
+    return stands;
+  };
+  const auto purge = [&](size_t i) { return PurgeOne(names[i], still_agreed); };
+  Removals purged = co_await RemoveInBatches(&env_, names.size(), purge, agreed);
+  purged.done -= skipped;
   ++purges_ended_;
   replicas_purged_ += purged.done;
   tasks_.ReporterOf(kPurgeTask).End(purged.status ? nullptr : &purged.status.error());
@@ -109,7 +116,9 @@ Task<> Housekeeper::Purge(std::vector<std::string> names, Epoch epoch, Mono unti
   if (purged.done >= kBacklog) beat_soon_();
 }
 
-Task<Status> Housekeeper::PurgeOne(std::string name) {
+Task<Status> Housekeeper::PurgeOne(std::string name, std::function<bool()> agreed) {
+  const DiskQueue::Turn turn = co_await store_.TurnToPurge(name);
+  if (!agreed()) co_return Status();
   const auto removed = co_await store_.Purge(name);
   if (!removed && removed.error().code != Code::kNotFound) co_return Fail(removed.error());
   PICKET_LOG(env_, kDebug, "{} left the quarantine", name);

@@ -50,7 +50,7 @@ class Housekeeper {
   // The master has agreed to the purge of so many replicas.
   void NotePurgesDue(size_t count);
   Task<> Purge(std::vector<std::string> names, Epoch epoch, Mono until);
-  Task<Status> PurgeOne(std::string name);
+  Task<Status> PurgeOne(std::string name, std::function<bool()> agreed);
   Task<> ForgetTombstones();
 
   Env& env_;

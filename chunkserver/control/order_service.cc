@@ -11,16 +11,22 @@ std::unexpected<Error> OrderService::Refusal(Error e) const { return Fail(BlameS
 
 // ---- create ----------------------------------------------------------------------------------------
 
-Task<Result<proto::CreateReplicaResponse>> OrderService::Create(proto::CreateReplicaRequest request, Mono) {
+Task<Result<proto::CreateReplicaResponse>> OrderService::Create(proto::CreateReplicaRequest request, Deadline deadline) {
   if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
   if (request.chunk() == 0 || request.version() == 0 || !ValidChunkSize(request.chunk_size())) {
     co_return Refusal(Error(Code::kInvalidArgument, "a replica of " + std::to_string(request.chunk_size()) +
                                                         " bytes at version 0 or without a chunk id cannot be created"));
   }
+  DiskQueue::Turn turn;
+  Result<DiskPtr> disk = nullptr;
+  if (!request.account().empty()) {
+    disk = co_await store_.RoomInTurn(request.chunk_size(), {request.account(), deadline.progress}, DiskQueue::kPlace, &turn);
+    if (turn.waited() && deadline.Abandoned(env_.Now())) co_return Refusal(CallerLeftQueue());
+  }
   ReplicaPtr replica = store_.FindOrAdd(ChunkId(request.chunk()));
   FifoLock::Ticket ticket = replica->lock().Enqueue();
   co_await ticket.Wait();
-  auto created = co_await CreateLocked(replica, std::move(request));
+  auto created = co_await CreateLocked(replica, std::move(request), std::move(disk));
   store_.ForgetEmpty(replica);
   if (!created) co_return Refusal(std::move(created).error());
   if (!replica->answered_at) replica->answered_at = env_.Now();
@@ -28,7 +34,7 @@ Task<Result<proto::CreateReplicaResponse>> OrderService::Create(proto::CreateRep
 }
 
 Task<Result<proto::CreateReplicaResponse>> OrderService::CreateLocked(ReplicaPtr replica,
-                                                                      proto::CreateReplicaRequest r) {
+                                                                      proto::CreateReplicaRequest r, Result<DiskPtr> disk) {
   PICKET_CO_TRY(gate_.Judge(r.header()));
   const Version version(r.version());
   const Generation generation(r.generation());
@@ -43,7 +49,7 @@ Task<Result<proto::CreateReplicaResponse>> OrderService::CreateLocked(ReplicaPtr
     response.set_instance(replica->marks().instance.value);
     co_return response;
   }
-  auto disk = co_await store_.RoomFor(r.chunk_size());
+  if (disk && !*disk) disk = co_await store_.RoomFor(r.chunk_size());
   if (!disk) co_return Fail(disk.error());
   if (replica->file && replica->marks().state != ReplicaState::kTombstone) {
     // A stale replica of a lower version: its bytes go to quarantine, a joiner begins anew.

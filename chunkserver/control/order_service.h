@@ -37,7 +37,7 @@ class OrderService {
         retirer_(retirer),
         prefetcher_(prefetcher) {}
 
-  Task<Result<proto::CreateReplicaResponse>> Create(proto::CreateReplicaRequest request, Mono deadline);
+  Task<Result<proto::CreateReplicaResponse>> Create(proto::CreateReplicaRequest request, Deadline deadline);
   Task<Result<proto::AdvanceVersionResponse>> Advance(proto::AdvanceVersionRequest request, Deadline deadline);
   Task<Result<proto::GrantLeaseResponse>> Grant(proto::GrantLeaseRequest request, Mono deadline);
   Task<Result<proto::RevokeLeaseResponse>> Revoke(proto::RevokeLeaseRequest request, Mono deadline);
@@ -45,7 +45,8 @@ class OrderService {
   Task<Result<proto::DescribeReplicaResponse>> Describe(proto::DescribeReplicaRequest request, Mono deadline);
 
  private:
-  Task<Result<proto::CreateReplicaResponse>> CreateLocked(ReplicaPtr replica, proto::CreateReplicaRequest request);
+  Task<Result<proto::CreateReplicaResponse>> CreateLocked(ReplicaPtr replica, proto::CreateReplicaRequest request,
+                                                          Result<DiskPtr> disk);
   Task<Status> Raise(ReplicaPtr replica, proto::AdvanceVersionRequest request, Deadline deadline);
   void Trace(ProtocolEvent::Kind kind, const Replica& replica, uint64_t length, uint64_t value = 0);
   std::unexpected<Error> Refusal(Error e) const;

@@ -1,6 +1,7 @@
 #include "chunkserver/control/prefetcher.h"
 
 #include "chunkserver/data/mutation.h"
+#include "chunkserver/disk/disk_queue.h"
 #include "common/identity/cluster_secret.h"
 #include "proto/data.pb.h"
 
@@ -30,6 +31,7 @@ Task<Status> Prefetcher::CatchUp(proto::PrefetchReplicaRequest request, uint64_t
   read.set_chunk(request.chunk());
   read.set_version(request.version());
   read.set_length(kPieceBytes);
+  read.set_account(kRepairAccount);
   for (Cached* cached = Owned(chunk, number); cached != nullptr && pieces_ < kMaxPieces;) {
     read.set_offset(cached->pieces.size() * kPieceBytes);
     auto reply = co_await source->Call(proto::READ_REPLICA, read.SerializeAsString(), Payload(), timeout, progress);

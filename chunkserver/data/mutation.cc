@@ -239,12 +239,15 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   }
   Mono done = env_.Now();
   if (route && forward_last) PICKET_CO_TRY(co_await PassOn(replica.get(), &packet, acked, *route, &onward));
+  const DiskPtr disk = replica->disk;
   ticket.Release();
   Appended last;
   if (r.sync() && !r.overwrite() && packet.bytes.size() < ReplicaFile::kTailSyncMax) last = {r.offset(), packet.bytes};
   packet.bytes = Buffer();  // serves the next packet while the answers are awaited
 
   if (r.sync() && !PICKET_MUTANT(sync_packet)) {
+    // The page cache has taken the bytes. It is their sync, or the seal, that needs the disk.
+    const DiskQueue::Turn turn = co_await disk->queue->Enter({AccountOf(r.token()), packet.progress});
     Status synced = co_await file->SyncUpTo(length, lineage, ReplicaFile::Where::kAnywhere, std::move(last));
     if (!synced) {
       changes_.Changed(packet.chunk());

@@ -37,7 +37,7 @@ Task<Result<RpcReply>> PutService::Put(RpcRequest rpc) {
   others.Swap(request.mutable_others());
   std::vector<Task<Answers>> puts;
   // Its failure first: it cannot be somebody else's fault.
-  puts.push_back(PutAllOwn(&request, &*contents, Incarnation(request.target_incarnation())));
+  puts.push_back(PutAllOwn(&request, &*contents, Incarnation(request.target_incarnation()), &rpc.deadline));
   for (const proto::Hop& hop : others) puts.push_back(PutOther(&request, bytes, &hop, &rpc));
   const Mono begun = env_.Now();
   const auto done = others.empty() ? nullptr : std::make_shared<std::vector<WritePace::Done>>(puts.size());
@@ -124,9 +124,12 @@ Status PutService::Verify(const proto::PutChunkRequest& request, const Buffer& b
 }
 
 Task<PutService::Answers> PutService::PutAllOwn(const proto::PutChunksRequest* request,
-                                                const std::vector<Buffer>* contents, Incarnation target) {
+                                                const std::vector<Buffer>* contents, Incarnation target,
+                                                const Deadline* deadline) {
   std::vector<Task<Answer>> puts;
-  for (int i = 0; i < request->chunks_size(); ++i) puts.push_back(PutOwn(&request->chunks(i), (*contents)[i], target));
+  for (int i = 0; i < request->chunks_size(); ++i) {
+    puts.push_back(PutOwn(&request->chunks(i), (*contents)[i], target, deadline));
+  }
   std::vector<Answer> answers;
   if (puts.size() == 1) {
     answers.push_back(co_await std::move(puts[0]));
@@ -141,17 +144,22 @@ Task<PutService::Answers> PutService::PutAllOwn(const proto::PutChunksRequest* r
   co_return response;
 }
 
-Task<PutService::Answer> PutService::PutOwn(const proto::PutChunkRequest* request, Buffer bytes, Incarnation target) {
+Task<PutService::Answer> PutService::PutOwn(const proto::PutChunkRequest* request, Buffer bytes, Incarnation target,
+                                            const Deadline* deadline) {
+  DiskQueue::Turn turn;
+  auto disk = co_await store_.RoomInTurn(bytes.size(), {AccountOf(request->token()), deadline->progress},
+                                         DiskQueue::WidthOfPut(bytes.size()), &turn);
+  if (turn.waited() && deadline->Abandoned(env_.Now())) co_return Fail(CallerLeftQueue());
   ReplicaPtr replica = store_.FindOrAdd(ChunkId(request->token().chunk()));
   FifoLock::Ticket ticket = replica->lock().Enqueue();
   co_await ticket.Wait();
-  auto put = co_await PutLocked(replica, request, std::move(bytes), target);
+  auto put = co_await PutLocked(replica, request, std::move(bytes), target, std::move(disk));
   store_.ForgetEmpty(replica);
   co_return put;
 }
 
 Task<PutService::Answer> PutService::PutLocked(ReplicaPtr replica, const proto::PutChunkRequest* request, Buffer bytes,
-                                               Incarnation target) {
+                                               Incarnation target, Result<DiskPtr> disk) {
   const proto::WriteToken& token = request->token();
   PICKET_CO_TRY(verifier_.Verify(token));
   MutationTokens tokens;
@@ -159,6 +167,7 @@ Task<PutService::Answer> PutService::PutLocked(ReplicaPtr replica, const proto::
   tokens.generation = Generation(token.generation());
   tokens.target = target;
   PICKET_CO_TRY(FencePut(replica->marks(), self_, tokens));
+  if (!disk) co_return Fail(std::move(disk).error());
   auto instance = co_await state_.NextInstance();
   if (!instance) co_return Fail(std::move(instance).error());
   const uint64_t length = bytes.size();
@@ -173,7 +182,7 @@ Task<PutService::Answer> PutService::PutLocked(ReplicaPtr replica, const proto::
   whole.data = std::move(bytes);
   whole.crcs.assign(request->block_crcs().begin(), request->block_crcs().end());
   whole.sync = request->sync() && !PICKET_MUTANT(sync_put);
-  PICKET_CO_TRY(co_await store_.Put(replica, std::move(whole)));
+  PICKET_CO_TRY(co_await store_.Put(replica, std::move(whole), std::move(*disk)));
   const uint32_t digest = replica->marks().digest;
   using Kind = ProtocolEvent::Kind;
   TraceReplica(&env_, self_.server, Kind::kReplicaCreated, *replica, 0);
@@ -188,7 +197,8 @@ Task<PutService::Answer> PutService::PutLocked(ReplicaPtr replica, const proto::
 
 Task<PutService::Answers> PutService::PutOther(proto::PutChunksRequest* request, Buffer bytes, const proto::Hop* hop,
                                                const RpcRequest* rpc) {
-  auto channel = channels_.Get(Endpoint(hop->host(), static_cast<uint16_t>(hop->port())));
+  const auto channel = channels_.Get(Endpoint(hop->host(), static_cast<uint16_t>(hop->port())),
+                                     AccountOf(request->chunks(0).token()), bytes.size());
   request->set_target_incarnation(hop->incarnation());  // CallPut has serialised it before the next hop sets its own
   auto answers = co_await CallPut(channel.get(), *request, std::move(bytes),
                                   NextHopTime(rpc->deadline.Left(env_.Now())), rpc->deadline.progress);

@@ -14,6 +14,7 @@
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
 #include "common/rpc/client.h"
+#include "common/rpc/overflow_channels.h"
 #include "common/rpc/server.h"
 #include "proto/data.pb.h"
 #include "proto/put.pb.h"
@@ -28,7 +29,7 @@ class PutService {
         self_(self),
         state_(state),
         store_(store),
-        channels_(channels),
+        channels_(env, channels),
         changes_(changes),
         verifier_(verifier),
         pace_(pace) {}
@@ -46,16 +47,18 @@ class PutService {
   static Answers Agreed(const proto::PutChunksRequest& request, std::vector<Answers>* answers);
   // The pointers are into the frame of Put, which waits for all of these.
   Task<Answers> Timed(Task<Answers> put, Mono* ended);
-  Task<Answers> PutAllOwn(const proto::PutChunksRequest* request, const std::vector<Buffer>* contents, Incarnation target);
-  Task<Answer> PutOwn(const proto::PutChunkRequest* request, Buffer bytes, Incarnation target);
-  Task<Answer> PutLocked(ReplicaPtr replica, const proto::PutChunkRequest* request, Buffer bytes, Incarnation target);
+  Task<Answers> PutAllOwn(const proto::PutChunksRequest* request, const std::vector<Buffer>* contents, Incarnation target,
+                          const Deadline* deadline);
+  Task<Answer> PutOwn(const proto::PutChunkRequest* request, Buffer bytes, Incarnation target, const Deadline* deadline);
+  Task<Answer> PutLocked(ReplicaPtr replica, const proto::PutChunkRequest* request, Buffer bytes, Incarnation target,
+                         Result<DiskPtr> disk);
   Task<Answers> PutOther(proto::PutChunksRequest* request, Buffer bytes, const proto::Hop* hop, const RpcRequest* rpc);
 
   Env& env_;
   const Self& self_;
   ServerState& state_;
   ReplicaStore& store_;
-  ChannelPool& channels_;
+  OverflowChannels channels_;
   ChangeLog& changes_;
   TokenVerifier& verifier_;
   WritePace& pace_;

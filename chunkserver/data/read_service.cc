@@ -18,6 +18,8 @@ std::optional<Version> ReadableFrom(const LockedReplica& l) {
   return l.replica ? l.replica->readable_from : std::nullopt;
 }
 
+ByteRange RangeOfRead(const auto& r) { return {r.offset(), std::min<uint64_t>(r.length(), ReadService::kMaxRead)}; }
+
 // Whether fragments may serve a request that the chunk's own replica has refused.
 bool MayBeCoded(Expected expected, const Error& refusal) {
   return expected == Expected::kFragment || (expected == Expected::kUnknown && refusal.code == Code::kNotFound);
@@ -51,14 +53,17 @@ Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
   if (r.salvage()) co_return co_await salvage_.Read(&r, request.deadline);
   const Expected expected = ExpectedBy(r);
   if (expected == Expected::kFragment) {
-    auto own = co_await coded_.ReadNamed(&r);
+    auto own = co_await coded_.ReadNamed(&r, request.deadline.progress);
     if (!own) co_return Fail(Blame(std::move(own).error()));
     if (*own) co_return std::move(**own);
   }
-  LockedReplica l = co_await store_.Locked(ChunkId(r.chunk()));
+  LockedReplica l = co_await store_.LockedInTurn(ChunkId(r.chunk()), {AccountOf(r.token()), request.deadline.progress},
+                                                 RangeOfRead(r));
+  if (l.turn.waited() && request.deadline.Abandoned(env_.Now())) co_return Fail(Blame(CallerLeftQueue()));
   if (Status judged = FenceRead(l.marks, self_, ReadableFrom(l), Version(r.version())); !judged) {
     if (!MayBeCoded(expected, judged.error())) co_return Fail(Blame(std::move(judged).error()));
     l.ticket.Release();
+    l.turn.Release();
     co_return co_await ReadCoded(&request, std::move(judged).error());
   }
   if (Status ready = co_await Use(l.replica); !ready) co_return Fail(Blame(std::move(ready).error()));
@@ -93,6 +98,7 @@ Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
       co_return Fail(co_await FoundCorrupt(l.replica, held.error().message));
     }
     payload = std::move(*held);
+    co_await l.UnlockAndLoad(&payload);
   } else {
     uint32_t tail_crc = response.block_crcs(response.block_crcs_size() - 1);
     auto bytes = co_await ReadCopy(l.replica, begin, end, &tail_crc);
@@ -149,7 +155,7 @@ Task<Result<RpcReply>> ReadService::ReadReplica(RpcRequest request) {
     response.mutable_block_crcs()->Add(table->begin(), table->end());
     co_return RpcReply(response.SerializeAsString(), Payload());
   }
-  LockedReplica l = co_await store_.Locked(ChunkId(r.chunk()));
+  LockedReplica l = co_await store_.LockedInTurn(ChunkId(r.chunk()), {r.account(), request.deadline.progress}, RangeOfRead(r));
   if (Status judged = FenceSource(l.marks, Version(r.version())); !judged) {
     co_return Fail(Blame(std::move(judged).error()));
   }
@@ -177,6 +183,7 @@ Task<Result<RpcReply>> ReadService::ReadReplica(RpcRequest request) {
     for (uint64_t block = r.offset() / kBlockSize; block < BlocksIn(end); ++block) {
       response.add_block_crcs(file->BlockCrc(block));
     }
+    co_await l.UnlockAndLoad(&*held);
     co_return RpcReply(response.SerializeAsString(), std::move(*held));
   }
   const auto blocks = co_await coded_.source().Read(l.replica, r.offset(), size);
@@ -214,7 +221,7 @@ Task<Result<proto::VerifyReplicaResponse>> ReadService::VerifyStored(proto::Veri
   for (uint64_t block = first;; block += step) {
     if (pacer.Spend(kMaxRead)) co_await pacer.Yield();
     if (env_.Now() >= deadline) co_return Fail(Blame(Error(Code::kDeadlineExceeded, "verification was not finished")));
-    LockedReplica l = co_await store_.Locked(ChunkId(r.chunk()));
+    LockedReplica l = co_await store_.LockedInTurn(ChunkId(r.chunk()), {kRepairAccount});
     Status judged = FenceRead(l.marks, self_, ReadableFrom(l), Version(r.version()));
     if (!judged && judged.error().code == Code::kCorrupt) break;
     if (!judged) co_return Fail(Blame(std::move(judged).error()));

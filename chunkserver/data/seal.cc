@@ -14,7 +14,8 @@ Task<SealService::Answer> SealService::Seal(proto::SealRequest request, Deadline
   tokens.generation = Generation(request.token().generation());
   tokens.target = Incarnation(request.target_incarnation());
 
-  LockedReplica locked = co_await store_.Locked(chunk);
+  LockedReplica locked = co_await store_.LockedInTurn(chunk, {AccountOf(request.token()), deadline.progress});
+  if (locked.turn.waited()) deadline.Restart(env_.Now(), 1s);
   ReplicaPtr replica = locked.replica;
   Status genuine = request.from_primary()
                        ? verifier_.VerifyForwarded(request.token(), tokens.target, request.forward_proof())
@@ -47,7 +48,7 @@ Task<SealService::Answer> SealService::Seal(proto::SealRequest request, Deadline
 
   std::vector<Task<Answer>> seals;
   for (const proto::Hop& hop : others) seals.push_back(SealOther(request, hop, deadline));
-  seals.push_back(SealOwn(std::move(replica), std::move(locked.ticket), request, *step));
+  seals.push_back(SealOwn(std::move(locked), request, *step));
   auto answers = co_await WhenAll(&env_, std::move(seals));
 
   // The own failure first: it cannot be somebody else's fault.
@@ -55,8 +56,8 @@ Task<SealService::Answer> SealService::Seal(proto::SealRequest request, Deadline
   co_return AgreedSeal(chunk, answers);
 }
 
-Task<SealService::Answer> SealService::SealOwn(ReplicaPtr replica, FifoLock::Ticket ticket, proto::SealRequest request,
-                                               SealStep step) {
+Task<SealService::Answer> SealService::SealOwn(LockedReplica locked, proto::SealRequest request, SealStep step) {
+  const ReplicaPtr replica = locked.replica;
   auto file = replica->file;
   if (step == SealStep::kSeal || (request.sync() && file->dirty())) {
     // A seal that a power cut tears makes the whole replica corrupt: bytes that are promised already must

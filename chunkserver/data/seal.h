@@ -32,7 +32,7 @@ class SealService {
  private:
   using Answer = Result<proto::SealResponse>;
   // Seals the own replica with the lock held by `ticket`.
-  Task<Answer> SealOwn(ReplicaPtr replica, FifoLock::Ticket ticket, proto::SealRequest request, SealStep step);
+  Task<Answer> SealOwn(LockedReplica locked, proto::SealRequest request, SealStep step);
   Task<Answer> SealOther(proto::SealRequest request, proto::Hop hop, Deadline deadline);
 
   Env& env_;

@@ -145,7 +145,7 @@ Task<> Scrubber::Step() {
       locked.replica = store_.Find(chunk);
       if (locked.replica) locked.marks = locked.replica->marks();
     } else {
-      locked = co_await store_.Locked(chunk);
+      locked = co_await store_.LockedInTurn(chunk, {kScrubAccount});
     }
     if (pass == now.pass_began_ns()) good = co_await ReadOn(locked, &why);
   }

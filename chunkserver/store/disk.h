@@ -15,13 +15,15 @@ struct Disk {
       : dir(path),
         replicas(path + "/replicas"),
         names(std::make_shared<DirSync>(env, replicas)),
-        puts(std::make_shared<PutLog>(env, path + "/puts", cluster, limits)),
+        queue(std::make_shared<DiskQueue>(env)),
+        puts(std::make_shared<PutLog>(env, path + "/puts", cluster, limits, queue)),
         index(std::make_shared<ReplicaIndex>(env, path, cluster)),
         quarantine(env, replicas, names, puts, path + "/quarantine", quarantined_for) {}
 
   const std::string dir;
   const std::string replicas;
   const std::shared_ptr<DirSync> names;  // of replicas
+  const std::shared_ptr<DiskQueue> queue;
   const std::shared_ptr<PutLog> puts;
   const std::shared_ptr<ReplicaIndex> index;
   Quarantine quarantine;

@@ -96,13 +96,14 @@ class Quarantine {
 
   // False for anything else than a name of an entry: no path is ever made of it.
   static bool ParseName(std::string_view name, ChunkId* chunk);
+  // Null unless the entry is a record of the put log.
+  PackedPtr PackedOf(std::string_view name) const;
 
  private:
   static std::string NameOf(QuarantineId id) { return ToString(id.chunk) + "." + ToHex(id.instance.value); }
   static std::string NameOf(const Slot& slot) { return NameOf(QuarantineId{slot.chunk, slot.instance}); }
   // Zeros if it is no name of an entry.
   static QuarantineId IdOf(std::string_view name);
-  PackedPtr PackedOf(std::string_view name) const;
   std::string Stem(const Slot& slot) const { return dir_ + "/" + NameOf(slot); }
   // An unsealed replica may have the whole chunk reserved; what was never written is freed. Only space is at stake.
   Task<> GiveBackReserved(std::string path);

@@ -93,7 +93,7 @@ Task<> ReplicaStore::CheckIndexes(const bool* stopped) {
       for (const ListedReplica& listed : Scan(&after, kConfirmedAtOnce)) {
         if (!listed.unconfirmed || *stopped) continue;
         {
-          const LockedReplica locked = co_await Locked(listed.slot.chunk);
+          const LockedReplica locked = co_await LockedInTurn(listed.slot.chunk, {kScrubAccount});
           if (!locked.replica) continue;
           const Status confirmed = co_await Confirm(locked.replica);
           if (!confirmed && attempt >= kConfirmAttempts && !IsResourceShortage(confirmed.error())) {

@@ -40,6 +40,7 @@ Task<Status> ReplicaStore::ReadNames(ReadingPtr reading) {
   for (std::string& listed : *names) {
     if (pacer.Spend()) co_await pacer.Yield();
     const std::string name = std::move(listed);  // so that they are not all freed in one step
+    if (name == "probe") continue;  // ProbeService removes it
     ChunkId chunk;
     const bool meta = name.ends_with(".meta");
     const bool data = name.ends_with(".data");
@@ -327,12 +328,14 @@ Task<Result<std::vector<ChunkId>>> ReplicaStore::AddDisk(std::string dir, Server
   reading->state = state;
   reading->serving = serving;
   PICKET_CO_TRY(co_await ReadDisk(reading));
+  reading->disk->queue->SetLimits(limits_);
   disks_.push_back(reading->disk);
   co_return std::move(reading->came);
 }
 
 void ReplicaStore::Leave(const DiskPtr& disk) {
   disk->gone = true;
+  disk->queue->Close();
   disk->puts->Close();
   disk->index->Close();
   closed_logs_[disk->dir] = disk->puts;

@@ -41,6 +41,15 @@ struct LockedReplica {
   ReplicaPtr replica;  // null: nothing is known of the chunk, not even a tombstone
   FifoLock::Ticket ticket;
   Marks marks;  // as they were when the lock was got; those of "none here"
+  DiskQueue::Turn turn;
+
+  // Releases the lock, and ends the turn once the page cache holds what the response will send from a file.
+  Task<> UnlockAndLoad(const Payload* payload);
+};
+
+struct ByteRange {
+  uint64_t offset = 0;
+  uint64_t size = 0;
 };
 
 class ReplicaStore {
@@ -96,13 +105,25 @@ class ReplicaStore {
   ReplicaPtr FindOrAdd(ChunkId chunk) { return replicas_.FindOrAdd(chunk); }
   void ForgetEmpty(const ReplicaPtr& replica);
 
+  // These wait in a disk's queue (replica_turns.cc). REQUIRES: as DiskQueue::Enter.
+  // Locked. A request that will only `read` cached bytes passes a full queue.
+  Task<LockedReplica> LockedInTurn(ChunkId chunk, DiskUser user, std::optional<ByteRange> read = std::nullopt);
+  // RoomFor, with a turn at that disk.
+  Task<Result<DiskPtr>> RoomInTurn(uint64_t bytes, DiskUser user, uint32_t width, DiskQueue::Turn* turn);
+  // For Delete or ForgetTombstone, and for Purge.
+  Task<DiskQueue::Turn> TurnToRemove(ChunkId chunk, ProgressReport progress = {});
+  Task<DiskQueue::Turn> TurnToPurge(std::string name);
+  // Of all queues.
+  void SetLimits(FairLimits limits);
+  std::vector<UserUsage> Usage() const;
+
   // Opens the replica's files for use under its lock. NOT_FOUND without a replica.
   Task<Status> Use(ReplicaPtr replica);
   // Durable on return, on that disk; without one on the first. REQUIRES: the lock, and no replica or a tombstone.
   Task<Status> Create(ReplicaPtr replica, Slot slot, DiskPtr disk = nullptr);
   // A whole replica, sealed at once: durable on return if `sync`. One that fails, for space too, leaves nothing.
   // REQUIRES: the lock, and that nothing is known of the chunk, not even a tombstone.
-  Task<Status> Put(ReplicaPtr replica, WholeReplica whole);
+  Task<Status> Put(ReplicaPtr replica, WholeReplica whole, DiskPtr chosen = nullptr);
   // Seals a finished copy, durably if `sync`; a small one moves into the put log. REQUIRES: the lock, and Use.
   Task<Status> SealCopy(ReplicaPtr replica, Generation generation, bool sync);
   // ReplicaFile::ClearCorrupt, after which the replica serves again. REQUIRES: the lock, and a replica.
@@ -203,6 +224,8 @@ class ReplicaStore {
   void Touch(Replica* replica);
   void Count(Replica* replica) const;
 
+  static constexpr uint32_t kHeadChangeWidth = DiskQueue::kPlace / PutLog::kMaxChanges;
+  static constexpr uint32_t kUnlinkWidth = DiskQueue::kPlace / 16;
   static constexpr size_t kScanWorkers = 16;
   static constexpr size_t kMaxPassedOver = 8;  // replicas that cannot be closed, in one search for those that can
   static constexpr Nanos kSpaceKnownFor = 100ms;
@@ -219,6 +242,7 @@ class ReplicaStore {
   mutable ReplicaDirectory replicas_;
   mutable std::list<Replica*> loaded_;  // least recently used or counted first
   mutable Inventory inventory_;
+  FairLimits limits_ = BackgroundLimits();
   ServerState* state_ = nullptr;  // from Open on
   std::function<void(const Replica&)> on_corrected_;
   std::map<std::string, std::weak_ptr<PutLog>> closed_logs_;  // of directories that have left; they may still be writing

@@ -72,6 +72,7 @@ Task<Removals> Tombstones::ForgetDue() {
 }
 
 Task<Status> Tombstones::Forget(ChunkId chunk) {
+  const DiskQueue::Turn turn = co_await store_.TurnToRemove(chunk);
   LockedReplica locked = co_await store_.Locked(chunk);
   if (!locked.replica || !locked.replica->file) co_return Status();
   if (!MayBeOffered(locked.replica->file->slot(), Gate())) co_return Status();

@@ -23,6 +23,7 @@ std::string_view FlawOf(const BuildRequest& request, const CodedChunk& of) {
   const InodeId inode(request.inode());
   switch (request.output()) {
     case BuildRequest::FRAGMENT:
+    case BuildRequest::DIGEST:
       if (request.index() >= of.fragments.size()) return "the code has no such index";
       if (output != of.fragments[request.index()].id || request.version() != of.fragment_version.value ||
           inode != kFragmentInode) {
@@ -57,7 +58,7 @@ Result<std::shared_ptr<FragmentBuild>> FragmentBuild::For(ReplicaReader& reader,
 FragmentBuild::FragmentBuild(ReplicaReader& reader, const BuildRequest& request, CodedChunk of)
     : counters_(reader.counters()), of_(std::move(of)), output_(request.output()), index_(request.index()) {
   std::vector sources(request.fragments().begin(), request.fragments().end());
-  if (!stores()) {
+  if (proves()) {
     proof_.emplace(reader, of_, std::move(sources));
     return;
   }
@@ -69,17 +70,18 @@ FragmentBuild::FragmentBuild(ReplicaReader& reader, const BuildRequest& request,
 
 uint64_t FragmentBuild::length() const {
   if (output_ == BuildRequest::CHUNK) return of_.length;
-  return of_.layout().FragmentLength(stores() ? index_ : of_.code.data);
+  return of_.layout().FragmentLength(proves() ? of_.code.data : index_);
 }
 
 std::optional<uint32_t> FragmentBuild::digest() const {
-  if (output_ == BuildRequest::FRAGMENT) return of_.fragments[index_].digest;
+  if (output_ == BuildRequest::FRAGMENT || only_digest()) return of_.fragments[index_].digest;
   return of_.digest;
 }
 
 std::string FragmentBuild::Describe() const {
   const std::string chunk = fmt::format("chunk {} ({})", ToString(of_.chunk), of_.code.Name());
-  if (!stores()) return "verified the fragments of " + chunk;
+  if (only_digest()) return fmt::format("computed fragment {} of {}", index_, chunk);
+  if (proves()) return "verified the fragments of " + chunk;
   const std::string output = output_ == BuildRequest::CHUNK ? "a copy" : fmt::format("fragment {}", index_);
   return fmt::format("built {} of {} from {}", output, chunk, replicas_ ? "a whole replica" : "fragments");
 }
@@ -161,7 +163,8 @@ Status FragmentBuild::CheckDigest(const std::vector<uint32_t>& crcs) const {
 }
 
 void FragmentBuild::CountSuccess() {
-  if (!stores()) {
+  if (only_digest()) return;
+  if (proves()) {
     ++counters_.codings_proved;
   } else if (output_ == BuildRequest::CHUNK) {
     ++counters_.chunks_decoded;

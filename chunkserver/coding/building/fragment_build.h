@@ -27,7 +27,9 @@ class FragmentBuild {
   uint64_t length() const;
   // Of the output, if it is known in advance.
   std::optional<uint32_t> digest() const;
-  bool stores() const { return output_ != proto::BuildFragmentRequest::NOTHING; }
+  bool proves() const { return output_ == proto::BuildFragmentRequest::NOTHING; }
+  bool only_digest() const { return output_ == proto::BuildFragmentRequest::DIGEST; }
+  bool stores() const { return !proves() && !only_digest(); }
   // A step of a first coding, which is less urgent than a repair.
   bool converts() const { return !stores() || !digest(); }
   // For the log.

@@ -14,6 +14,7 @@
 #include "common/identity/server_proof.h"
 #include "common/rpc/client.h"
 #include "common/rpc/methods.h"
+#include "common/rpc/overflow_channels.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/metadata/store/meta_store.h"
 #include "proto/chunkserver_master.pb.h"
@@ -30,7 +31,7 @@ concept DestructiveOrder =
 class Orders {
  public:
   Orders(Env& env, MetaStore& store, ServerTable& servers, ClusterSecret secret)
-      : store_(store), servers_(servers), channels_(env), secret_(std::move(secret)) {}
+      : store_(store), servers_(servers), channels_(env), queued_(env, channels_), secret_(std::move(secret)) {}
 
   // A number no order has borne before: epoch << 32 | counter.
   AttemptId NewAttempt();
@@ -74,6 +75,9 @@ class Orders {
                                   Request request, Nanos timeout, ProgressReport progress = {}) {
     auto channel = Prepare(server, incarnation, attempt, request.mutable_header());
     if (!channel) co_return Fail(channel.error());
+    bool queues = std::same_as<Request, proto::DeleteReplicaRequest>;
+    if constexpr (requires { request.account(); }) queues = !request.account().empty();
+    if (queues) *channel = queued_.Get((*channel)->endpoint(), std::to_string(method), 0);
     std::string message = request.SerializeAsString();
     Payload proof(Buffer::Copy(ServerProof(secret_, method, message)));
     auto reply = co_await (*channel)->Call(method, std::move(message), std::move(proof), timeout, std::move(progress));
@@ -94,6 +98,7 @@ class Orders {
   MetaStore& store_;
   ServerTable& servers_;
   ChannelPool channels_;
+  OverflowChannels queued_;  // for orders that wait in a disk's queue, and must not block a fence
   const ClusterSecret secret_;
   uint32_t last_attempt_ = 0;
 };

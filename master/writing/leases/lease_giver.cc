@@ -2,6 +2,12 @@
 
 namespace picket {
 
+std::string LeaseGiver::AccountOf(const ChunkWriter& writer) const {
+  if (!writer.user.empty()) return writer.user;
+  const SessionTable::Holder* const holder = sessions_.FindHolder(writer.inode, writer.holder);
+  return holder != nullptr && holder->user ? holder->user->name() : std::string();
+}
+
 proto::WriteToken LeaseGiver::ToToken(const ChunkWriter& writer, const record::Chunk& record) const {
   proto::WriteToken token;
   token.set_inode(writer.inode.value);
@@ -9,7 +15,11 @@ proto::WriteToken LeaseGiver::ToToken(const ChunkWriter& writer, const record::C
   token.set_version(record.current());
   token.set_generation(writer.generation.value);
   token.set_holder(writer.holder.value);
-  if (!writer.user.empty()) token.set_user(writer.user);
+  if (!writer.user.empty()) {
+    token.set_user(writer.user);
+  } else {
+    token.set_account(AccountOf(writer));
+  }
   const auto session = sessions_.Find(writer.inode);
   token.set_mode(session ? session->mode : proto::EXCLUSIVE);
   keys_.Sign(&token);

@@ -32,6 +32,8 @@ class LeaseGiver {
   // What a writer gets for the committed `record` of its chunk: the token, and the members as a chain, the
   // first being the primary; it goes on from `length`.
   proto::WriteGrant ToGrant(const ChunkWriter& writer, const record::Chunk& record, uint64_t length) const;
+  // Whose share of the disks the writer uses; empty if it has no session.
+  std::string AccountOf(const ChunkWriter& writer) const;
 
   // Orders the first of the chain to be primary of the attempt's version, which is committed; sent again
   // for the same version when lost (D3). `answered`: when its answer for that version was received (F19).

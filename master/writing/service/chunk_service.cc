@@ -31,10 +31,14 @@ Result<std::vector<ChunkRow>> ChunksOf(const ChunkTable& table, const Entry& fil
   return chunks;
 }
 
-// Brings the rows of a file's path into the cache, and those of its chunk if it has only one.
-void LoadRowsOf(const Namespace& names, const ChunkTable& table, const proto::GetFileRequest& request) {
-  const auto file = TargetOf(CheckAccess(names, request));
-  if (file && file->inode.chunk_count() == 1 && file->as_of == kNow) std::ignore = table.At(file->id, 0);
+// Reads the rows that GetFile will need.
+void TouchRowsOf(const Namespace& names, const ChunkTable& table, const proto::GetFileRequest& request, size_t limit) {
+  const bool by_inode = request.path().empty();
+  const auto file = by_inode ? names.Get(InodeId(request.inode()), request.as_of()) : TargetOf(CheckAccess(names, request));
+  if (!file) return;
+  if (by_inode) std::ignore = names.PathOf(file->id);
+  if (request.has_from_s3()) std::ignore = XattrsOf(names.store(), *file);
+  std::ignore = ChunksOf(table, *file, request.first_index(), limit);
 }
 
 template <class Response>
@@ -166,10 +170,9 @@ Task<Result<proto::WriteGrant>> ChunkService::Grant(proto::GrantRequest request,
 }
 
 Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest request) {
-  if (!request.path().empty() && store_.ReadsAreSlow()) {
-    const std::function<void()> load = [this, &request] { LoadRowsOf(names_, chunks_, request); };
-    co_await store_.ReadWithoutWaiting(load);
-  }
+  const uint32_t limit = request.limit() == 0 ? kChunksPage : std::min(request.limit(), kChunksPage);
+  if (store_.ReadsAreSlow()) co_await store_.ReadWithoutWaiting([&] { TouchRowsOf(names_, chunks_, request, limit + 1); });
+  MetaStore::ReadScope scope(store_);
   Result<Entry> file = Fail(Code::kInvalidArgument, "a path or an inode is needed");
   if (!request.path().empty()) {
     file = TargetOf(CheckAccess(names_, request));
@@ -199,7 +202,6 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
   }
   proto::GetFileResponse response;
   if (file) {
-    const uint32_t limit = request.limit() == 0 ? kChunksPage : std::min(request.limit(), kChunksPage);
     auto chunks = ChunksOf(chunks_, *file, request.first_index(), limit + 1);
     if (!chunks) co_return Fail(chunks.error());
     response.set_more(chunks->size() > limit);
@@ -214,6 +216,7 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
       }
       if (location_hook_) PICKET_CO_TRY(location_hook_(chunk, location));
       if (with_tokens) *location->mutable_token() = keys_->IssueReadToken(chunk.id, caller.user());
+      if (!caller.verified()) location->mutable_token()->set_user(caller.user());  // for the disks' queues
     }
     const auto session = file->as_of == kNow ? sessions_.Find(file->id) : std::nullopt;
     *response.mutable_status() = StatusWithSession(*file, session);
@@ -228,10 +231,11 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
     if (request.ended_generation() != 0) {
       response.set_end_reason(sessions_.ends().OfSession(file->id, Generation(request.ended_generation())));
     }
-    response.set_revision(store_.revision());
     response.set_read_grace_ms(static_cast<uint32_t>(read_grace_ / 1ms));
   }
-  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  response.set_revision(scope.End());
+  if (request.all_replicas()) response.set_revision(store_.revision());  // snapshots remember ancestors in memory
+  PICKET_CO_TRY(co_await store_.Durable(response.revision()));
   if (!file) co_return Fail(file.error());
   co_return response;
 }

@@ -176,7 +176,7 @@ Task<Result<proto::WriteGrant>> AddChunk::Run(proto::AddChunkRequest request, De
     if (!spot) co_return Fail(spot.error());
     if (!spot->present) {
       PICKET_CO_TRY(QuotaLimits(names_).CheckNewChunk(spot->file, request.index()));
-      auto made = co_await Make(&admission->mutation, request, std::move(spot->file), deadline.answer_by());
+      auto made = co_await Make(&admission->mutation, request, std::move(spot->file), deadline);
       co_return made;
     }
     present = spot->present;
@@ -217,8 +217,8 @@ Task<Result<proto::WriteGrant>> AddChunk::GrantAgain(Mutation* mutation, proto::
 }
 
 Task<Result<proto::WriteGrant>> AddChunk::Make(Mutation* mutation, proto::AddChunkRequest request, Entry file,
-                                               Mono deadline) {
-  co_await AwaitServers(request, file, deadline);
+                                               Deadline deadline) {
+  co_await AwaitServers(request, file, deadline.answer_by());
   PICKET_CO_TRY(CheckNotFull(file));
 
   Attempt attempt;
@@ -237,7 +237,8 @@ Task<Result<proto::WriteGrant>> AddChunk::Make(Mutation* mutation, proto::AddChu
 
   std::vector<ServerId> exclude;
   for (uint64_t id : request.exclude_servers()) exclude.push_back(ServerId(id));
-  Replicas replicas = co_await CreateReplicas(attempt, file, std::move(exclude), request.preferred_host());
+  Replicas replicas = co_await CreateReplicas(attempt, file, std::move(exclude), request.preferred_host(), deadline.progress);
+  if (deadline.Expired(env_.Now())) deadline.Restart(env_.Now());  // the caller has waited for the disks' queues
   NoteReplicas(attempt, replicas.created);
   if (replicas.created.size() < std::min(options_.min_write_replicas, file.inode.replication())) {
     const Error error = NotEnough(file, replicas);
@@ -263,12 +264,12 @@ Task<Result<proto::WriteGrant>> AddChunk::Make(Mutation* mutation, proto::AddChu
   PICKET_LOG(env_, kWarning, "chunk {}: the first primary did not take its lease: {}", ToString(attempt.writer.chunk),
              given.error().ToString());
   auto granted = co_await GrantAgain(mutation, request, attempt.writer.chunk,
-                                     "the first primary did not take its lease", deadline);
+                                     "the first primary did not take its lease", deadline.answer_by());
   co_return granted;
 }
 
 Task<AddChunk::Replicas> AddChunk::CreateReplicas(Attempt attempt, Entry file, std::vector<ServerId> exclude,
-                                                  std::string preferred_host) {
+                                                  std::string preferred_host, ProgressReport progress) {
   Replicas out;
   out.tried = std::move(exclude);
   // Once more for the targets that failed.
@@ -281,7 +282,7 @@ Task<AddChunk::Replicas> AddChunk::CreateReplicas(Attempt attempt, Entry file, s
     for (ServerId target : targets) {
       servers_.NoteCreation(target);
       servers_.writes().Began(attempt.writer.chunk, target, env_.Now());
-      tasks.push_back(CreateOne(attempt, file, target));
+      tasks.push_back(CreateOne(attempt, file, target, progress));
     }
     const Mono begun = env_.Now();
     auto results = co_await WhenAll(&env_, std::move(tasks));
@@ -322,7 +323,7 @@ void AddChunk::NoteSlow(const std::vector<ServerId>& targets, const std::vector<
   }
 }
 
-Task<Result<AddChunk::Created>> AddChunk::CreateOne(Attempt attempt, Entry file, ServerId id) {
+Task<Result<AddChunk::Created>> AddChunk::CreateOne(Attempt attempt, Entry file, ServerId id, ProgressReport progress) {
   const Server* server = servers_.Find(id);
   Created created;
   created.server = id;
@@ -333,8 +334,10 @@ Task<Result<AddChunk::Created>> AddChunk::CreateOne(Attempt attempt, Entry file,
   request.set_version(attempt.to.value);
   request.set_generation(attempt.writer.generation.value);
   request.set_chunk_size(file.inode.chunk_size());
+  request.set_account(giver_.AccountOf(attempt.writer));
   auto response = co_await orders_.Send<proto::CreateReplicaResponse>(
-      proto::CREATE_REPLICA, id, created.incarnation, attempt.id, std::move(request), options_.order_timeout);
+      proto::CREATE_REPLICA, id, created.incarnation, attempt.id, std::move(request), options_.order_timeout,
+      std::move(progress));
   if (!response) co_return Fail(response.error());
   if (response->incarnation() != created.incarnation.value) {
     co_return Fail(Code::kUnavailable, "it restarted during the request");

@@ -86,7 +86,7 @@ class AddChunk {
   // A record appender that has seen a chunk sealed never returns to it, and one that has reopened it since may never
   // seal it. So the master does. REQUIRES: the file's turn.
   Task<> SealReopened(proto::AddChunkRequest request, Mono deadline);
-  Task<Result<proto::WriteGrant>> Make(Mutation* mutation, proto::AddChunkRequest request, Entry file, Mono deadline);
+  Task<Result<proto::WriteGrant>> Make(Mutation* mutation, proto::AddChunkRequest request, Entry file, Deadline deadline);
   // Of a chunk that exists; remembered as the answer.
   Task<Result<proto::WriteGrant>> GrantAgain(Mutation* mutation, proto::AddChunkRequest request, ChunkId chunk,
                                              std::string reason, Mono deadline);
@@ -94,8 +94,9 @@ class AddChunk {
                                const std::vector<Created>& present, const std::string& preferred_host) const;
   // Soon after the start: for those still to register, before fewer replicas are made than asked.
   Task<> AwaitServers(proto::AddChunkRequest request, Entry file, Mono deadline);
-  Task<Replicas> CreateReplicas(Attempt attempt, Entry file, std::vector<ServerId> exclude, std::string preferred_host);
-  Task<Result<Created>> CreateOne(Attempt attempt, Entry file, ServerId server);
+  Task<Replicas> CreateReplicas(Attempt attempt, Entry file, std::vector<ServerId> exclude, std::string preferred_host,
+                                ProgressReport progress);
+  Task<Result<Created>> CreateOne(Attempt attempt, Entry file, ServerId server, ProgressReport progress);
   // Of servers that were asked at `begun`, whoever took much longer than most.
   void NoteSlow(const std::vector<ServerId>& targets, const std::vector<Result<Created>>& results, Mono begun);
   Result<proto::WriteGrant> AddToFile(const proto::AddChunkRequest& request, const Attempt& attempt,

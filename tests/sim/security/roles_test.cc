@@ -34,6 +34,7 @@ std::string_view ExpectedAtMaster(proto::Method method) {
       {proto::MANAGE_DISKS, "uh"},    {proto::PREFETCH_REPLICA, ""}};
   if (method == proto::CHECK_CREDENTIAL) return "h";
   if (method == proto::ANNOUNCE_MASTER || method == proto::WRITE_ARCHIVE || method == proto::READ_ARCHIVE) return "";
+  if (method == proto::READ_SEALED_KEYS || method == proto::PROBE_WRITE) return "";
   if (method == proto::LOCATE_FRAGMENTS) return "c";
   if (method == proto::BUILD_FRAGMENT || method == proto::DESCRIBE_FRAGMENTS) return "";
   if (special.contains(method)) return special.at(method);
@@ -47,6 +48,8 @@ std::string_view ExpectedAtChunkserver(proto::Method method) {
   if (method == proto::PREFETCH_REPLICA || method == proto::ANNOUNCE_MASTER) return "m";
   if (method == proto::BUILD_FRAGMENT || method == proto::DESCRIBE_FRAGMENTS) return "m";
   if (method == proto::WRITE_ARCHIVE || method == proto::READ_ARCHIVE) return "m";
+  if (method == proto::READ_SEALED_KEYS) return "m";
+  if (method == proto::PROBE_WRITE) return "cm";
   if (method == proto::READ_REPLICA) return "c";
   if (method == proto::PUT_CHUNKS) return "uhc";
   if (method == proto::SEAL) return "uhcm";
@@ -259,7 +262,7 @@ TEST_F(Offered, PlaintextWorksAsReleasedBesideTls) {
   Client& plain = Connect({}, "carl");
   Put(plain, "/all/f", 0644);
   Put(ann_, "/all/g", 0644);
-  EXPECT_FALSE(ChunkOf(plain, "/all/g").has_token());
+  EXPECT_EQ(ChunkOf(plain, "/all/g").token().signature(), "");
   EXPECT_EQ(Do(plain, plain.fs->ReadFile("/all/g", 100)).value().view(), kContent);
   EXPECT_EQ(Do(ann_, ann_.fs->ReadFile("/all/f", 100)).value().view(), kContent);
   for (const proto::Method method : {proto::ENROL, proto::RENEW_CERTIFICATE, proto::AUTHORITY_KEYS}) {
