@@ -6,6 +6,7 @@
 #include "client/blocking/snapshot_change.h"
 #include "client/blocking/text_checks.h"
 #include "client/core/snapshot_calls.h"
+#include "client/core/snapshot_restore.h"
 
 namespace picket::client {
 namespace {
@@ -55,6 +56,20 @@ Result<> NameCalls::RemoveSnapshot(std::string_view path, std::string_view name)
 
 Result<> NameCalls::RenameSnapshot(std::string_view path, std::string_view name, std::string_view new_name) {
   return WithoutResponse(RunSnapshotCall(*loop_, snapshots::Rename, path, name, new_name));
+}
+
+Result<SnapshotRestore> NameCalls::RestoreSnapshot(std::string_view source, std::string_view target, bool overwrite) {
+  for (const picket::Status& good : {CheckText("path", source), CheckText("path", target)}) {
+    if (!good) return PublicFailure(good.error());
+  }
+  const auto done = loop_->Run<picket::Result<snapshots::RestoreSummary>>(
+      [from = std::string(source), to = std::string(target), overwrite](FileSystem& files) {
+        return snapshots::Restore(&files, from, to, overwrite);
+      });
+  if (!done) return PublicFailure(done.error());
+  SnapshotRestore summary{done->restored, done->trashed, done->reassigned, done->failed, {}};
+  for (const auto& [path, error] : done->failures) summary.failures.push_back({path, Public(error)});
+  return summary;
 }
 
 Result<> NameCalls::MarkSnapshottable(std::string_view path, bool marked) {

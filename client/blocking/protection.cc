@@ -1,6 +1,8 @@
 // Implements picket/protection.h.
 #include "picket/protection.h"
 
+#include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "client/blocking/error_map.h"
@@ -23,18 +25,34 @@ Result<proto::SnapshotResponse> CallScheduler(const Options& options, proto::Sna
   if (const auto valid = CheckText("path", request.path()); !valid) return PublicFailure(valid.error());
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
-  auto response = (*loop)->Run<SnapshotAnswer>([&request](FileSystem& files) { return files.Snapshot(request); });
+  auto response = (*loop)->Run<SnapshotAnswer>([&request](FileSystem& files) {
+    return request.limit() != 0 ? snapshots::AllPages(files, request) : files.Snapshot(request);
+  });
   if (response) return std::move(*response);
-  return PublicFailure(response.error().code == Code::kUnsupported ? MasterTooOldFor("snapshot schedules")
-                                                                   : response.error());
+  if (response.error().code != Code::kUnsupported) return PublicFailure(response.error());
+  return PublicFailure(MasterTooOldFor(request.name().empty() ? "snapshot schedules" : "schedules with names"));
+}
+
+SnapshotSchedule PublicSchedule(const proto::SnapshotSchedule& one) {
+  return {one.every_ms(), one.keep(), one.path(), one.snapshots(), one.newest_ns(), one.failure(), one.name()};
 }
 
 }  // namespace
 
 Result<> SetSnapshotSchedule(const Options& options, std::string_view directory,
                              const std::optional<SnapshotSchedule>& schedule) {
+  const auto changed = ChangeSnapshotSchedule(options, directory, "", schedule);
+  if (!changed) return std::unexpected(changed.error());
+  return {};
+}
+
+Result<ScheduleChange> ChangeSnapshotSchedule(const Options& options, std::string_view directory, std::string_view name,
+                                              const std::optional<SnapshotSchedule>& schedule, bool prune) {
+  if (const auto valid = CheckText("schedule name", name); !valid) return PublicFailure(valid.error());
   proto::SnapshotRequest request;
-  request.set_action(proto::SnapshotRequest::SCHEDULE);
+  request.set_action(name.empty() ? proto::SnapshotRequest::SCHEDULE : proto::SnapshotRequest::NAMED_SCHEDULE);
+  request.set_name(std::string(name));
+  request.set_prune(prune);
   request.set_path(std::string(directory));
   if (schedule) {
     request.mutable_schedule()->set_every_ms(schedule->every_ms);
@@ -42,19 +60,21 @@ Result<> SetSnapshotSchedule(const Options& options, std::string_view directory,
   }
   const auto response = CallScheduler(options, std::move(request));
   if (!response) return std::unexpected(response.error());
-  return {};
+  ScheduleChange change{std::nullopt, response->released()};
+  if (!response->schedules().empty()) change.former = PublicSchedule(response->schedules(0));
+  return change;
 }
 
 Result<std::vector<SnapshotSchedule>> ListSnapshotSchedules(const Options& options, std::string_view path) {
   proto::SnapshotRequest request;
   request.set_action(proto::SnapshotRequest::LIST_SCHEDULES);
+  request.set_limit(snapshots::kListPage);
   request.set_path(std::string(path));
   const auto response = CallScheduler(options, std::move(request));
   if (!response) return std::unexpected(response.error());
   std::vector<SnapshotSchedule> schedules;
-  for (const proto::SnapshotSchedule& one : response->schedules()) {
-    schedules.push_back({one.every_ms(), one.keep(), one.path(), one.snapshots(), one.newest_ns(), one.failure()});
-  }
+  for (const proto::SnapshotSchedule& one : response->schedules()) schedules.push_back(PublicSchedule(one));
+  std::ranges::sort(schedules, {}, [](const SnapshotSchedule& one) { return std::tie(one.path, one.name); });
   return schedules;
 }
 

@@ -1,5 +1,6 @@
 #include "client/core/snapshot_calls.h"
 
+#include <map>
 #include <utility>
 
 namespace picket::snapshots {
@@ -17,6 +18,8 @@ SnapshotRequest RequestOf(SnapshotRequest::Action action, std::string path, std:
   return request;
 }
 
+}  // namespace
+
 Answer AllPages(FileSystem& files, SnapshotRequest request) {
   proto::SnapshotResponse all;
   do {
@@ -27,8 +30,6 @@ Answer AllPages(FileSystem& files, SnapshotRequest request) {
   } while (!request.cursor().empty());
   co_return all;
 }
-
-}  // namespace
 
 Answer Take(FileSystem& files, std::string path, std::string name) {
   auto taken = co_await files.Snapshot(RequestOf(SnapshotRequest::CREATE, std::move(path), std::move(name)));
@@ -66,7 +67,15 @@ Answer ExactDiff(FileSystem& files, std::string path, std::string from, std::str
 }
 
 Answer List(FileSystem& files, std::string path) {
-  return AllPages(files, RequestOf(SnapshotRequest::LIST, std::move(path)));
+  SnapshotRequest request = RequestOf(SnapshotRequest::LIST, std::move(path));
+  request.set_limit(kListPage);
+  auto all = co_await AllPages(files, std::move(request));
+  if (!all) co_return all;
+  std::multimap<std::string, proto::SnapshotInfo> by_path;
+  for (const proto::SnapshotInfo& one : all->snapshots()) by_path.emplace(one.path(), one);
+  all->clear_snapshots();
+  for (auto& [subject, one] : by_path) *all->add_snapshots() = std::move(one);
+  co_return all;
 }
 
 Answer ListOwn(FileSystem& files, std::string directory) {

@@ -24,4 +24,8 @@ Answer List(FileSystem& files, std::string path);
 Answer ListOwn(FileSystem& files, std::string directory);
 Answer ListDirectories(FileSystem& files);
 
+inline constexpr uint32_t kListPage = 1000;
+// Follows the cursor of a list, and merges the pages.
+Answer AllPages(FileSystem& files, proto::SnapshotRequest request);
+
 }  // namespace picket::snapshots

@@ -1,6 +1,7 @@
 // Takes, lists, compares, renames and removes snapshots. They are read by their paths below ".snapshot".
 #include <array>
 
+#include "client/cli/fs/snapshot_restore.h"
 #include "client/cli/fs/snapshot_schedule.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/table.h"
@@ -100,6 +101,8 @@ int RunSnapshot(Context& context, const std::vector<std::string>& args) {
   Arguments arguments(context);
   ScheduleOptions schedule;
   schedule.AddTo(arguments);
+  SnapshotRestoreOptions restore;
+  restore.AddTo(arguments);
   arguments.Words(words, 4);
   arguments.Kinds([](size_t index, const auto&) { return index == 1 ? WordKind::kRemotePath : WordKind::kText; });
   if (auto code = arguments.Parse(args)) return *code;
@@ -113,12 +116,14 @@ int RunSnapshot(Context& context, const std::vector<std::string>& args) {
     return context.UsageError(verb + ": the name of the snapshot is missing");
   }
   if (verb == "rename" && words.size() < 4) return context.UsageError("rename: the new name is missing");
+  if (!restore.to().empty()) context.remote_paths.push_back(restore.to());
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   const std::string path = ResolvePath(words.size() > 1 ? words[1] : "/", client->user());
   const std::string name = words.size() > 2 ? words[2] : "";
   if (verb == "ls") return List(context, *client, path);
   if (verb == "schedule") return schedule.Run(context, path);
+  if (verb == "restore") return restore.Run(context, *client, path, name);
   if (verb == "create") return Create(context, *client, path, name);
   if (verb == "diff") return Diff(context, *client, path, name, words.size() > 3 ? words[3] : "");
   return Changed(context, path,

@@ -20,10 +20,19 @@ struct SnapshotSchedule {
   uint32_t snapshots = 0;    // that it has made, and that still exist
   int64_t newest_ns = 0;     // 0: there is none
   std::string failure = {};  // of the last attempt
+  std::string name = {};
 };
 // For the directory's owner. Without a schedule it ends the present one, whose snapshots stay.
 Result<> SetSnapshotSchedule(const Options& options, std::string_view directory,
                              const std::optional<SnapshotSchedule>& schedule);
+struct ScheduleChange {
+  std::optional<SnapshotSchedule> former;  // unless there was none, or it was the same
+  uint32_t released = 0;                   // snapshots that now stay until somebody removes them
+};
+// The same for one of a directory's several schedules; SetSnapshotSchedule means the one whose name is empty. A change
+// removes no earlier snapshot, unless `prune` is given or the master is of release 0.4.0.
+Result<ScheduleChange> ChangeSnapshotSchedule(const Options& options, std::string_view directory, std::string_view name,
+                                              const std::optional<SnapshotSchedule>& schedule, bool prune = false);
 // Those at and below the path.
 Result<std::vector<SnapshotSchedule>> ListSnapshotSchedules(const Options& options, std::string_view path);
 

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "picket/status.h"
+
 namespace picket::client {
 
 struct Snapshot {
@@ -26,6 +28,19 @@ struct SnapshotChange {
 struct SnapshotDiffPage {
   std::vector<SnapshotChange> changes;
   std::string cursor;  // not empty: another page follows, even if this one is empty
+};
+
+// The counts are of names.
+struct SnapshotRestore {
+  struct Failure {
+    std::string path;
+    Error error;
+  };
+  uint64_t restored = 0;
+  uint64_t trashed = 0;
+  uint64_t reassigned = 0;  // only a superuser could have given them their former owner or group
+  uint64_t failed = 0;
+  std::vector<Failure> failures;  // the first 100
 };
 
 }  // namespace picket::client

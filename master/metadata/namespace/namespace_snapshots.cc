@@ -6,7 +6,6 @@
 
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
-#include "master/metadata/namespace/ancestors.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/metadata/store/keys.h"
 
@@ -65,11 +64,10 @@ Result<std::vector<std::string>> Namespace::NamesIn(const Entry& directory, std:
   PICKET_TRY(CheckKept(directory.as_of));
   std::vector<std::string> names;
   if (directory.snapshots) {
-    for (const auto& [as_of, snapshot] : snapshots_.all()) {
-      if (snapshot.directory() == directory.id.value && snapshot.name() > start_after) names.push_back(snapshot.name());
+    const auto& by_name = snapshots_.index().Of(directory.id).by_name;
+    for (auto it = by_name.upper_bound(start_after); it != by_name.end() && names.size() < limit; ++it) {
+      names.push_back(it->first);
     }
-    std::ranges::sort(names);
-    if (names.size() > limit) names.resize(limit);
     if (names.size() == limit) page->last = names.back();
   } else if (const record::Snapshot& snapshot = snapshots_.all().at(directory.as_of);
              directory.id.value == snapshot.directory() && !snapshot.only().empty()) {
@@ -100,6 +98,7 @@ Result<Namespace::Page> Namespace::ListPage(const Entry& directory, std::string_
   if (!names) return Fail(names.error());
   for (const std::string& name : *names) {
     auto entry = Lookup(directory, name);
+    if (!entry && store_.has_missed() && &name != &names->back()) continue;
     if (!entry) return Fail(entry.error());
     if (*entry) page.entries.push_back(std::move(**entry));
   }
@@ -133,7 +132,9 @@ Task<Result<std::vector<Entry>>> Namespace::ListInSteps(Entry directory, std::st
         co_return Fail(Code::kDeadlineExceeded, "listing the snapshot takes longer than the caller waits");
       }
     }
-    auto page = ListPage(directory, start_after, std::min(size, kNamesPerStep));
+    Result<Page> page;
+    const auto read = [&] { page = ListPage(directory, start_after, std::min(size, kNamesPerStep)); };
+    co_await store_.ReadWithoutWaiting(read, caller);
     if (!page) co_return Fail(page.error());
     std::ranges::move(page->entries, std::back_inserter(entries));
     if (entries.size() > limit) entries.resize(limit);
@@ -147,24 +148,25 @@ Task<Result<std::vector<Entry>>> Namespace::ListInSteps(Entry directory, std::st
 
 Status Namespace::CheckNoSnapshots(const Path& path, const Entry& entry) const {
   if (!entry.is_directory() || PICKET_MUTANT(delete_snapshots)) return {};
-  DirectoryPaths paths(*this);
-  for (const auto& [as_of, snapshot] : snapshots_.all()) {
-    auto directory = paths.Of(InodeId(snapshot.directory()));
-    if (!directory) return Fail(directory.error());
-    if (!*directory || !(*directory)->IsWithin(path)) continue;
-    Path subject = snapshot.only().empty() ? **directory : (*directory)->Child(snapshot.only());
-    subject.set_anchor(path.anchor());
-    const std::string user = SnapshotOwner(*this, as_of, snapshot);
-    const std::string owner = user.empty() ? "a superuser" : "user " + Quoted(user);
-    return Fail(Error(Code::kConflict, fmt::format("{} cannot be deleted: {} has the snapshot {}, which belongs to {}",
-                                                   path.Quoted(), subject.Quoted(), Quoted(snapshot.name()), owner))
-                    .WithNextStep(fmt::format("{}{} can remove it (picket snapshot rm {} {}), or move the directory "
-                                              "aside to free its name (picket mv {} {})",
-                                              owner, user.empty() ? "" : " or a superuser", ShellWord(subject.ToString()),
-                                              ShellWord(snapshot.name()), ShellWord(path.ToString()),
-                                              ShellWord(path.ToString() + ".old"))));
-  }
-  return {};
+  const auto found = snapshots_.FindWithin(entry.id);
+  if (!found) return Fail(found.error());
+  if (!*found) return {};
+  const auto directory = PathOf(*found);
+  if (!directory) return Fail(directory.error());
+  if (!*directory) return Fail(Code::kCorrupt, "a snapshot is of a directory that has no path");
+  const uint64_t as_of = *snapshots_.index().Of(*found).all.begin();
+  const record::Snapshot& snapshot = snapshots_.all().at(as_of);
+  Path subject = snapshot.only().empty() ? **directory : (*directory)->Child(snapshot.only());
+  subject.set_anchor(path.anchor());
+  const std::string user = SnapshotOwner(*this, as_of, snapshot);
+  const std::string owner = user.empty() ? "a superuser" : "user " + Quoted(user);
+  return Fail(Error(Code::kConflict, fmt::format("{} cannot be deleted: {} has the snapshot {}, which belongs to {}",
+                                                 path.Quoted(), subject.Quoted(), Quoted(snapshot.name()), owner))
+                  .WithNextStep(fmt::format("{}{} can remove it (picket snapshot rm {} {}), or move the directory "
+                                            "aside to free its name (picket mv {} {})",
+                                            owner, user.empty() ? "" : " or a superuser", ShellWord(subject.ToString()),
+                                            ShellWord(snapshot.name()), ShellWord(path.ToString()),
+                                            ShellWord(path.ToString() + ".old"))));
 }
 
 }  // namespace picket

@@ -33,16 +33,16 @@ std::optional<Path> PathIn(const Namespace& names, const Entry& file, uint64_t a
 }  // namespace
 
 Task<Result<SnapshotFinder::Scope>> SnapshotFinder::ScopeOf(Path top, StepPacer* pacer) const {
-  std::map<InodeId, std::vector<uint64_t>> by_directory;
-  for (const auto& [as_of, snapshot] : names_.snapshots().all()) {
-    by_directory[InodeId(snapshot.directory())].push_back(as_of);
-  }
   Scope scope{std::move(top), {}, pacer};
-  for (const auto& [id, snapshots] : by_directory) {
+  const SnapshotIndex& index = names_.snapshots().index();
+  for (auto next = index.directories().begin(); next != index.directories().end();) {
+    const InodeId id = next->first;
     co_await pacer->Pace();
     auto directory = names_.PathOf(id);
     if (!directory) co_return Fail(directory.error());
-    if (*directory && (*directory)->IsWithin(scope.top)) scope.snapshots.insert(snapshots.begin(), snapshots.end());
+    const SnapshotIndex::Revisions& own = index.Of(id).all;
+    if (*directory && (*directory)->IsWithin(scope.top)) scope.snapshots.insert(own.begin(), own.end());
+    next = index.directories().upper_bound(id);
   }
   co_return scope;
 }
@@ -67,7 +67,17 @@ Task<Result<std::optional<SnapshotFinder::Place>>> SnapshotFinder::PlaceIn(Inode
 }
 
 Task<Result<std::optional<SnapshotFinder::Place>>> SnapshotFinder::PlaceOf(Kept kept, const Scope* scope) const {
+  const Snapshots& all = names_.snapshots();
+  const auto shows = [&](uint64_t from, uint64_t until) { return all.Shows(keys::Inode(kept.file), from, until); };
   for (auto it = scope->snapshots.lower_bound(kept.from); it != scope->snapshots.end() && *it < kept.until; ++it) {
+    // Skips the snapshots of other directories, up to the next one that shows the file.
+    const auto last_unrelated = all.Newest(kept.until, [&](uint64_t last, uint64_t) -> Result<bool> {
+      const auto shown = shows(*it, last + 1);
+      return shown ? Result<bool>(!*shown) : shown;
+    });
+    if (!last_unrelated) co_return Fail(last_unrelated.error());
+    if (*last_unrelated >= *it) it = scope->snapshots.upper_bound(*last_unrelated);
+    if (it == scope->snapshots.end() || *it >= kept.until) break;
     auto place = co_await PlaceIn(kept.file, *it, scope);
     if (!place || *place) co_return place;
   }

@@ -104,25 +104,21 @@ Task<Result<bool>> SnapshotSweeper::Step(const TaskContext& task, std::string* a
   auto images = store_.Scan(keys::kImages, *after, step);
   if (!images) co_return Fail(images.error());
   bool more = images->size() == step;
-  if (more) {
-    const std::string last(keys::ImageOf(images->back().key));
-    const auto rest = store_.Scan(keys::Images(last), images->back().key, SIZE_MAX);
-    if (!rest) co_return Fail(rest.error());
-    images->insert(images->end(), rest->begin(), rest->end());
-  }
   Batch batch;
-  std::string_view previous;
+  std::string previous = *after;
   for (const RowBudget budget; const MetaRow& row : *images) {
-    const std::string_view key = keys::ImageOf(row.key);
-    if (budget.spent() && keys::ImageOf(previous) != key) {
+    if (budget.spent()) {
       more = true;
       break;
     }
-    // It is what snapshots from the image before it on show.
-    const uint64_t from = !previous.empty() && keys::ImageOf(previous) == key ? keys::LastNumber(previous) : 0;
-    previous = row.key;
+    const std::string_view key = keys::ImageOf(row.key);
     record::Row image;
     if (!image.ParseFromString(row.value)) co_return Fail(Code::kCorrupt, "the image of a metadata row does not parse");
+    // It is what snapshots from the image before it on show. But the image of an absent row may have taken the place of
+    // that one since the last step (Snapshots::DropAbsenceImage).
+    const bool follows = !previous.empty() && keys::ImageOf(previous) == key && !(image.remove() && previous == *after);
+    const uint64_t from = follows ? keys::LastNumber(previous) : 0;
+    previous = row.key;
     const auto shown = snapshots_.Shows(key, from, keys::LastNumber(row.key));
     if (!shown) co_return Fail(shown.error());
     if (key.starts_with(keys::kInodes)) PICKET_CO_TRY(ReviewFile(&batch, InodeId(keys::LastNumber(key)), image));
@@ -147,7 +143,7 @@ Task<Result<bool>> SnapshotSweeper::Step(const TaskContext& task, std::string* a
     if (*chunk && (*chunk)->inode() == kKeptInode.value) chunks_.TurnToGarbage(&batch, id, std::move(**chunk));
   }
   if (more) {
-    *after = keys::Image(keys::ImageOf(previous), kNoEnd);
+    *after = previous;
     retained_.RecountedThrough(keys::ImageOf(previous));
   } else {
     retained_.FinishRecount(&batch);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cctype>
 #include <functional>
 #include <utility>
 
@@ -11,10 +12,41 @@
 #include "common/obs/log.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/snapshots/snapshot_diff.h"
+#include "master/metadata/namespace/snapshots/snapshot_limits.h"
 #include "master/metadata/store/keys.h"
 #include "master/writing/files/file_limits.h"
 
 namespace picket {
+namespace {
+
+Status CheckScheduleRule(const std::string& name, const proto::SnapshotSchedule& wanted) {
+  using Limits = SnapshotScheduler;
+  constexpr size_t kLongestName = 64;
+  const auto plain = [](unsigned char c) { return c < 128 && (std::isalnum(c) != 0 || c == '-' || c == '_'); };
+  if (name.size() > kLongestName || !std::ranges::all_of(name, plain)) {
+    return Fail(Code::kInvalidArgument, "the name of a schedule has up to 64 letters, digits, hyphens and underscores");
+  }
+  if (std::cmp_less(wanted.every_ms(), Limits::kShortestInterval / 1ms) ||
+      std::cmp_greater(wanted.every_ms(), Limits::kLongestInterval / 1ms) || wanted.keep() < 1 ||
+      wanted.keep() > Limits::kMaxKept) {
+    return Fail(
+        Code::kInvalidArgument,
+        fmt::format("a schedule needs an interval from 1s to 3650d, and keeps 1 to {} snapshots", Limits::kMaxKept));
+  }
+  return {};
+}
+
+// How many of the oldest of the `made` snapshots leave the schedule, so that its new rule cannot remove them.
+size_t CountReleased(const proto::SnapshotRequest& request, const record::SnapshotSchedule* former, size_t made) {
+  if (!request.has_schedule()) return made;
+  if (request.prune() || PICKET_MUTANT(schedule_change_keeps)) return 0;
+  const proto::SnapshotSchedule& wanted = request.schedule();
+  if (former == nullptr || former->every_ms() != wanted.every_ms()) return made;
+  return wanted.keep() < former->keep() ? made - std::min<size_t>(made, wanted.keep()) : 0;
+}
+
+}  // namespace
 
 SnapshotScheduler::SnapshotScheduler(Env& env, MetaStore& store, Changes changes, Namespace& names,
                                      SnapshotService& snapshots)
@@ -22,29 +54,29 @@ SnapshotScheduler::SnapshotScheduler(Env& env, MetaStore& store, Changes changes
   snapshots_.ServeSchedulesWith(std::bind_front(&SnapshotScheduler::Serve, this));
 }
 
-Result<SnapshotScheduler::Schedules> SnapshotScheduler::Load() const {
-  const auto rows = store_.Scan(keys::kSchedules, "", kMaxSchedules);
-  if (!rows) return Fail(rows.error());
-  Schedules schedules;
-  for (const MetaRow& row : *rows) {
-    if (!schedules[InodeId(keys::LastNumber(row.key))].ParseFromString(row.value)) {
-      return Fail(Code::kCorrupt, "a snapshot schedule does not parse");
-    }
-  }
-  return schedules;
+const SnapshotIndex::Revisions& SnapshotScheduler::SnapshotsOf(const Key& key) const {
+  const SnapshotIndex& index = names_.snapshots().index();
+  return PICKET_MUTANT(schedule_removes_own) ? index.Of(key.first).all : index.OfSchedule(key.first, key.second);
 }
 
-std::vector<uint64_t> SnapshotScheduler::SnapshotsOf(InodeId directory) const {
-  std::vector<uint64_t> made;
-  for (const auto& [as_of, snapshot] : names_.snapshots().all()) {
-    const bool own = snapshot.scheduled() || PICKET_MUTANT(schedule_removes_own);
-    if (own && snapshot.directory() == directory.value) made.push_back(as_of);
+proto::SnapshotSchedule SnapshotScheduler::Describe(const Key& key, const record::SnapshotSchedule& schedule,
+                                                    const Path& path) const {
+  proto::SnapshotSchedule out;
+  out.set_path(path.ToString());
+  out.set_name(key.second);
+  out.set_every_ms(schedule.every_ms());
+  out.set_keep(schedule.keep());
+  const SnapshotIndex::Revisions& made = SnapshotsOf(key);
+  out.set_snapshots(static_cast<uint32_t>(made.size()));
+  if (!made.empty()) out.set_newest_ns(names_.snapshots().all().at(*made.rbegin()).made_at_ns());
+  if (const auto failed = failures_.find(key); failed != failures_.end()) {
+    out.set_failure(failed->second.error.ToString());
   }
-  return made;
+  return out;
 }
 
 Task<Result<proto::SnapshotResponse>> SnapshotScheduler::Serve(proto::SnapshotRequest request) {
-  if (request.action() == proto::SnapshotRequest::SCHEDULE) {
+  if (request.action() != proto::SnapshotRequest::LIST_SCHEDULES) {
     auto response = co_await changes_.Run<proto::SnapshotRequest, proto::SnapshotResponse>(
         std::move(request), proto::SNAPSHOT, std::bind_front(&SnapshotScheduler::Set, this));
     changed_.NotifyAll();
@@ -56,19 +88,23 @@ Task<Result<proto::SnapshotResponse>> SnapshotScheduler::Serve(proto::SnapshotRe
   co_return response;
 }
 
-Status SnapshotScheduler::CheckRoom(const Entry& directory, const proto::Caller& caller) const {
-  const auto schedules = Load();
-  if (!schedules) return Fail(schedules.error());
-  if (schedules->contains(directory.id)) return {};
-  const size_t owned = std::ranges::count_if(*schedules, [&](const auto& schedule) {
-    const auto other = names_.Get(schedule.first);
-    return other && other->inode.owner() == directory.inode.owner();
-  });
-  const bool all = schedules->size() >= kMaxSchedules;
-  if (!all && (owned < kMaxSchedulesOfOwner || IsSuperuser(names_.superusers(), caller))) return {};
+Status SnapshotScheduler::CheckRoom(const Key& key, const record::SnapshotSchedule& wanted, size_t released,
+                                    const proto::Caller& caller) const {
+  const bool superuser = IsSuperuser(names_.superusers(), caller);
+  const record::SnapshotSchedule* const former = table().Find(key);
+  const size_t counted = std::max<size_t>(SnapshotsOf(key).size(), former != nullptr ? former->keep() : 0);
+  if (const size_t needed = released + wanted.keep(); needed > counted) {
+    PICKET_TRY(CheckSnapshotRoom(names_, snapshots_.limit(), superuser ? "" : wanted.user(), needed - counted));
+  }
+  if (former != nullptr) return {};
+  const auto& schedules = table().all();
+  const size_t owned =
+      std::ranges::count_if(schedules, [&](const auto& other) { return other.second.user() == wanted.user(); });
+  const bool all = schedules.size() >= ScheduleTable::kMaxSchedules;
+  if (!all && (owned < kMaxSchedulesOfOwner || superuser)) return {};
   return Fail(Error(Code::kQuotaExceeded,
                     fmt::format("{} {} snapshot schedules already, which is the limit",
-                                all ? "there are" : "the directory's owner has", all ? schedules->size() : owned))
+                                all ? "there are" : "the directory's owner has", all ? schedules.size() : owned))
                   .WithNextStep("end one with 'picket snapshot schedule DIR --off'"));
 }
 
@@ -79,50 +115,58 @@ Result<proto::SnapshotResponse> SnapshotScheduler::Set(const proto::SnapshotRequ
   if (!directory->is_directory()) {
     return Fail(Code::kNotDirectory, at->path.Quoted() + " is not a directory, and only those can have a schedule");
   }
-  if (!request.has_schedule()) {
-    batch->Remove(keys::Schedule(directory->id));
-    return proto::SnapshotResponse();
+  const Key key(directory->id, request.action() == proto::SnapshotRequest::NAMED_SCHEDULE ? request.name() : "");
+  const record::SnapshotSchedule* const former = table().Find(key);
+  const size_t released = CountReleased(request, former, SnapshotsOf(key).size());
+  record::SnapshotSchedule wanted;
+  wanted.set_every_ms(request.schedule().every_ms());
+  wanted.set_keep(request.schedule().keep());
+  if (directory->inode.owner() != names_.superusers().user) wanted.set_user(directory->inode.owner());
+  if (request.has_schedule()) {
+    PICKET_TRY(CheckOutsideTrash(at->path));
+    PICKET_TRY(CheckScheduleRule(key.second, request.schedule()));
+    PICKET_TRY(CheckRoom(key, wanted, released, request.caller()));
+  } else if (former == nullptr && table().HasAny(directory->id)) {
+    return Fail(Error(Code::kNotFound, at->path.Quoted() + " has only schedules with other names")
+                    .WithNextStep("list them with 'picket snapshot schedule', and choose one with --name"));
   }
-  PICKET_TRY(CheckOutsideTrash(at->path));
-  const proto::SnapshotSchedule& wanted = request.schedule();
-  if (std::cmp_less(wanted.every_ms(), kShortestInterval / 1ms) ||
-      std::cmp_greater(wanted.every_ms(), kLongestInterval / 1ms) || wanted.keep() < 1 || wanted.keep() > kMaxKept) {
-    return Fail(Code::kInvalidArgument,
-                fmt::format("a schedule needs an interval from 1s to 3650d, and keeps 1 to {} snapshots", kMaxKept));
+
+  proto::SnapshotResponse response;
+  if (former != nullptr && (former->every_ms() != wanted.every_ms() || former->keep() != wanted.keep())) {
+    *response.add_schedules() = Describe(key, *former, at->path);
   }
-  PICKET_TRY(CheckRoom(*directory, request.caller()));
-  record::SnapshotSchedule schedule;
-  schedule.set_every_ms(wanted.every_ms());
-  schedule.set_keep(wanted.keep());
-  batch->Put(keys::Schedule(directory->id), schedule);
-  failures_.erase(directory->id);
-  return proto::SnapshotResponse();
+  response.set_released(static_cast<uint32_t>(released));
+  for (size_t i = 0; i < released; ++i) {
+    const uint64_t oldest = *SnapshotsOf(key).begin();
+    names_.snapshots().Rename(batch, oldest, names_.snapshots().all().at(oldest).name());
+  }
+  request.has_schedule() ? table().Put(batch, key, wanted) : table().Remove(batch, key);
+  failures_.erase(key);
+  return response;
 }
 
 Task<Result<proto::SnapshotResponse>> SnapshotScheduler::List(proto::SnapshotRequest request) const {
   const auto at = CheckAccess(names_, request);
   if (!at) co_return Fail(at.error());
   PICKET_CO_TRY(at->CheckExists());
-  const auto schedules = Load();
-  if (!schedules) co_return Fail(schedules.error());
-  std::map<std::string, proto::SnapshotSchedule> by_path;
-  for (StepPacer pacer(env_); const auto& [id, schedule] : *schedules) {
-    co_await pacer.Pace();
-    const std::optional<Path> path = names_.PathOf(id).value_or(std::nullopt);
-    if (!path || !path->IsWithin(at->path) || !IsVisible(names_, request.caller(), *path, at->path)) continue;
-    const auto directory = names_.Get(id);
-    if (!directory || !CheckListing(names_, request.caller(), *directory)) continue;
-    proto::SnapshotSchedule& out = by_path[path->ToString()];
-    out.set_path(path->ToString());
-    out.set_every_ms(schedule.every_ms());
-    out.set_keep(schedule.keep());
-    const std::vector<uint64_t> made = SnapshotsOf(id);
-    out.set_snapshots(static_cast<uint32_t>(made.size()));
-    if (!made.empty()) out.set_newest_ns(names_.snapshots().all().at(made.back()).made_at_ns());
-    if (const auto failed = failures_.find(id); failed != failures_.end())
-      out.set_failure(failed->second.error.ToString());
-  }
   proto::SnapshotResponse response;
+  std::multimap<std::string, proto::SnapshotSchedule> by_path;
+  size_t bytes = 0;
+  StepPacer pacer(env_);
+  for (Key key = ScheduleTable::KeyOfRow(request.cursor()); response.cursor().empty();) {
+    co_await pacer.Pace();
+    const auto next = table().all().upper_bound(key);
+    if (next == table().all().end()) break;
+    key = next->first;
+    const std::optional<Path> path = names_.PathOf(key.first).value_or(std::nullopt);
+    if (!path || !path->IsWithin(at->path) || !IsVisible(names_, request.caller(), *path, at->path)) continue;
+    const auto directory = names_.Get(key.first);
+    if (!directory || !CheckListing(names_, request.caller(), *directory)) continue;
+    bytes += by_path.emplace(path->ToString(), Describe(key, next->second, *path))->second.ByteSizeLong();
+    if (request.limit() != 0 && (by_path.size() >= request.limit() || bytes >= kSnapshotPageBytes)) {
+      response.set_cursor(keys::Schedule(key.first, key.second));
+    }
+  }
   for (auto& [path, schedule] : by_path) *response.add_schedules() = std::move(schedule);
   co_return response;
 }
@@ -139,56 +183,62 @@ void SnapshotScheduler::AddTasks(TaskRunner* tasks) {
 
 StepResult SnapshotScheduler::Step(const TaskContext& task) {
   PICKET_CO_TRY(co_await Pass(task));
-  const auto schedules = Load();
-  co_return schedules && schedules->empty() ? NextStep::Idle(1h) : NextStep::Idle();
+  co_return table().all().empty() ? NextStep::Idle(1h) : NextStep::Idle();
 }
 
-// Fails for as long as one schedule does. A user who is at the limit is no fault of the cluster.
+bool SnapshotScheduler::IsDue(const Key& key, const record::SnapshotSchedule& schedule) const {
+  const SnapshotIndex::Revisions& made = SnapshotsOf(key);
+  if (made.empty()) return true;
+  // After the clock was set back, the newest seems to be in the future.
+  const Nanos age(env_.WallNanos() - names_.snapshots().all().at(*made.rbegin()).made_at_ns());
+  return std::chrono::abs(age) >= schedule.every_ms() * 1ms;
+}
+
+// Fails for as long as one schedule does.
 Task<Status> SnapshotScheduler::Pass(const TaskContext& task) {
-  const auto schedules = Load();
-  if (!schedules) co_return Fail(schedules.error());
-  std::erase_if(failures_, [&](const auto& failure) { return !schedules->contains(failure.first); });
-  for (const auto& [id, schedule] : *schedules) {
-    if (const auto failed = failures_.find(id); failed != failures_.end() && env_.Now() < failed->second.retry_at)
-      continue;
+  StepPacer pacer(env_);
+  for (Key key;;) {
+    if (pacer.Spend()) co_await pacer.Yield();
+    const auto next = table().all().upper_bound(key);
+    if (next == table().all().end()) break;
+    key = next->first;
+    const auto failed = failures_.find(key);
+    if (failed != failures_.end() && env_.Now() < failed->second.retry_at) continue;
+    const bool due = IsDue(key, next->second);
+    if (!due && failed == failures_.end() && SnapshotsOf(key).size() <= next->second.keep()) continue;
+    const Nanos pause = std::min<Nanos>(kRetryAfter, next->second.every_ms() * 1ms);
     PICKET_CO_TRY(task.MayGoOn());
-    const Status followed = co_await Follow(task, id, schedule);
-    failures_.erase(id);
-    if (followed) continue;
-    PICKET_LOG(env_, kWarning, "the scheduled snapshot of directory {}: {}", ToString(id), followed.error().ToString());
-    failures_.emplace(id,
-                      Failure{followed.error(), env_.Now() + std::min<Nanos>(kRetryAfter, schedule.every_ms() * 1ms)});
+    const Status followed = co_await Follow(task, key, due);
+    task.NoteProgress();
+    failures_.erase(key);
+    if (followed || table().Find(key) == nullptr) continue;
+    PICKET_LOG(env_, kWarning, "the scheduled snapshot of directory {}: {}", ToString(key.first),
+               followed.error().ToString());
+    failures_.emplace(key, Failure{followed.error(), env_.Now() + pause});
   }
-  for (const auto& [id, failure] : failures_) {
-    if (failure.error.code == Code::kQuotaExceeded) continue;
-    co_return Fail(failure.error.code, "a snapshot is overdue; see 'picket snapshot schedule'");
-  }
-  co_return Status();
+  std::erase_if(failures_, [this](const auto& failure) { return table().Find(failure.first) == nullptr; });
+  if (failures_.empty()) co_return Status();
+  co_return Fail(failures_.begin()->second.error.code, "a snapshot is overdue; see 'picket snapshot schedule'");
 }
 
-Task<Status> SnapshotScheduler::Follow(const TaskContext& task, InodeId directory, record::SnapshotSchedule schedule) {
-  const auto found = names_.PathOf(directory);
+Task<Status> SnapshotScheduler::Follow(const TaskContext& task, Key key, bool due) {
+  const auto found = names_.PathOf(key.first);
   if (!found && found.error().code != Code::kNotFound) co_return Fail(found.error());
   const std::optional<Path> path = found.value_or(std::nullopt);
   if (!path || !CheckOutsideTrash(*path)) {
+    PICKET_CO_TRY(store_.CheckWritable());
     Batch batch;
-    batch.Remove(keys::Schedule(directory));
+    table().Remove(&batch, key);
     PICKET_CO_TRY(co_await task.duty().Commit(std::move(batch)));
     co_return Status();
   }
-  std::vector<uint64_t> made = SnapshotsOf(directory);
-  // After the clock was set back, the newest seems to be in the future.
-  const Nanos age(made.empty() ? INT64_MAX : env_.WallNanos() - names_.snapshots().all().at(made.back()).made_at_ns());
   Status taken;
-  if (std::chrono::abs(age) >= schedule.every_ms() * 1ms)
-    taken = co_await snapshots_.TakeScheduled(task.duty(), directory);
-  const auto current = store_.GetAs<record::SnapshotSchedule>(keys::Schedule(directory));
-  if (!current) co_return Fail(current.error());
-  const std::optional<record::SnapshotSchedule>& now = *current;
-  made = SnapshotsOf(directory);
-  if (!now || made.size() <= now->keep()) co_return taken;
-  made.resize(made.size() - now->keep());
-  PICKET_CO_TRY(co_await snapshots_.RemoveScheduled(task.duty(), std::move(made)));
+  if (due) taken = co_await snapshots_.TakeScheduled(task.duty(), key);
+  const record::SnapshotSchedule* const schedule = table().Find(key);
+  const SnapshotIndex::Revisions& made = SnapshotsOf(key);
+  if (schedule == nullptr || made.size() <= schedule->keep()) co_return taken;
+  std::vector<uint64_t> surplus(made.begin(), std::prev(made.end(), schedule->keep()));
+  PICKET_CO_TRY(co_await snapshots_.RemoveScheduled(task.duty(), std::move(surplus)));
   co_return taken;
 }
 

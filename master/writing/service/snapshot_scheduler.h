@@ -2,7 +2,8 @@
 //
 // 1. A snapshot is due when the newest one of the schedule is older than the interval, so there is no other state.
 // 2. An old one is removed only after a new one exists, and only if the schedule has made it.
-// 3. They count towards the limit of the directory's owner.
+// 3. They count towards the limit of the directory's owner (snapshot_limits.h).
+// 4. Changing a schedule removes no snapshot unless that is asked for: they leave the schedule instead (I803).
 // Runs on the master's executor.
 #pragma once
 
@@ -21,11 +22,10 @@ class SnapshotScheduler {
   static constexpr Nanos kShortestInterval = 1s;
   static constexpr Nanos kLongestInterval = 24h * 3650;
   static constexpr uint32_t kMaxKept = 400;
-  static constexpr size_t kMaxSchedules = 256;
-  static constexpr size_t kMaxSchedulesOfOwner = 32;  // unless a superuser sets them
+  static constexpr size_t kMaxSchedulesOfOwner = 256;  // unless a superuser sets them
   static constexpr Nanos kRetryAfter = 1min;
 
-  // It serves the actions SCHEDULE and LIST_SCHEDULES of `snapshots`.
+  // It serves the actions SCHEDULE, NAMED_SCHEDULE and LIST_SCHEDULES of `snapshots`.
   SnapshotScheduler(Env& env, MetaStore& store, Changes changes, Namespace& names, SnapshotService& snapshots);
 
   void AddTasks(TaskRunner* tasks);
@@ -33,20 +33,24 @@ class SnapshotScheduler {
   size_t failing() const { return failures_.size(); }
 
  private:
-  using Schedules = std::map<InodeId, record::SnapshotSchedule>;
+  using Key = ScheduleTable::Key;
   struct Failure {
     Error error;
     Mono retry_at;
   };
-  Result<Schedules> Load() const;
-  // The revisions of the snapshots that the directory's schedule has made, the oldest first.
-  std::vector<uint64_t> SnapshotsOf(InodeId directory) const;
+  ScheduleTable& table() const { return names_.snapshots().schedules(); }
+  // The revisions of the snapshots that the schedule has made.
+  const SnapshotIndex::Revisions& SnapshotsOf(const Key& key) const;
+  proto::SnapshotSchedule Describe(const Key& key, const record::SnapshotSchedule& schedule, const Path& path) const;
+  bool IsDue(const Key& key, const record::SnapshotSchedule& schedule) const;
   Task<Result<proto::SnapshotResponse>> Serve(proto::SnapshotRequest request);
   Result<proto::SnapshotResponse> Set(const proto::SnapshotRequest& request, Batch* batch);
-  Status CheckRoom(const Entry& directory, const proto::Caller& caller) const;
+  // `released` of its snapshots leave the schedule.
+  Status CheckRoom(const Key& key, const record::SnapshotSchedule& wanted, size_t released,
+                   const proto::Caller& caller) const;
   Task<Result<proto::SnapshotResponse>> List(proto::SnapshotRequest request) const;
   Task<Status> Pass(const TaskContext& task);
-  Task<Status> Follow(const TaskContext& task, InodeId directory, record::SnapshotSchedule schedule);
+  Task<Status> Follow(const TaskContext& task, Key key, bool due);
   StepResult Step(const TaskContext& task);
 
   Env& env_;
@@ -54,7 +58,7 @@ class SnapshotScheduler {
   const Changes changes_;
   Namespace& names_;
   SnapshotService& snapshots_;
-  std::map<InodeId, Failure> failures_;
+  std::map<Key, Failure> failures_;
   Signal changed_;
 };
 

@@ -14,6 +14,7 @@
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/snapshots/snapshot_diff.h"
+#include "master/metadata/namespace/snapshots/snapshot_limits.h"
 #include "master/metadata/namespace/snapshots/snapshottable.h"
 #include "master/writing/files/file_limits.h"
 #include "master/writing/service/open_service.h"
@@ -22,6 +23,7 @@ namespace picket {
 namespace {
 
 constexpr size_t kSubjectsPerStep = 128;  // of a list
+constexpr uint64_t kRowsPerListed = 4;    // as much work as describing one snapshot
 
 // "s20260131-235959.123", in UTC.
 std::string NameFrom(int64_t wall_ns) {
@@ -68,32 +70,6 @@ Status NoteSnapshotEvent(const Namespace& names, Batch* batch, EventKind kind, c
   return {};
 }
 
-// Snapshots of earlier releases have no creator, and count for the owner that they show.
-std::string CreatorOf(const Namespace& names, uint64_t as_of) {
-  const record::Snapshot& snapshot = names.snapshots().all().at(as_of);
-  if (snapshot.has_creator()) return snapshot.creator();
-  const auto directory = names.Get(InodeId(snapshot.directory()), as_of);
-  if (!directory) return "";
-  if (snapshot.only().empty()) return directory->inode.owner();
-  const auto file = names.Lookup(*directory, snapshot.only());
-  return file && *file ? (*file)->inode.owner() : "";
-}
-
-// A user gets at most half of the snapshots that the others have left (I227).
-Status CheckUserShare(const Namespace& names, const std::string& user) {
-  const auto& all = names.snapshots().all();
-  constexpr size_t kForUsers = Snapshots::kMaxSnapshots - Snapshots::kReservedForSuperusers;
-  const size_t free = kForUsers - std::min(kForUsers, all.size());
-  size_t own = 0;
-  for (const auto& [as_of, snapshot] : all) own += CreatorOf(names, as_of) == user ? 1 : 0;
-  if (own < free || PICKET_MUTANT(snapshot_share)) return {};
-  return Fail(
-      Error(Code::kQuotaExceeded, fmt::format("user {} has {} snapshots, and may not have more than remain free "
-                                              "for other users, which is {}",
-                                              Quoted(user), own, free))
-          .WithNextStep("remove some (picket snapshot ls, picket snapshot rm), or ask a superuser to take it"));
-}
-
 Status CheckNameIsFree(const Snapshots& snapshots, const record::Snapshot& wanted, std::string_view path) {
   PICKET_TRY(CheckName(wanted.name()));
   if (snapshots.Find(InodeId(wanted.directory()), wanted.name()) == kNow) return {};
@@ -105,13 +81,14 @@ Status CheckNameIsFree(const Snapshots& snapshots, const record::Snapshot& wante
 }  // namespace
 
 SnapshotService::SnapshotService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
-                                 Recover recover, ChunkSuspender* suspender)
+                                 Recover recover, size_t limit, ChunkSuspender* suspender)
     : env_(env),
       store_(store),
       changes_(changes),
       names_(names),
       sessions_(sessions),
       recover_(std::move(recover)),
+      limit_(limit),
       suspender_(suspender),
       changed_names_(env, store, names) {
   store_.AddHook(BatchHook::kObserver, [this](Batch* batch) {
@@ -139,7 +116,8 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::Run(proto::SnapshotReques
              action == Request::DISALLOW) {
     response = co_await changes_.Run<Request, proto::SnapshotResponse>(
         std::move(request), proto::SNAPSHOT, [this](const auto& r, Batch* batch) { return Change(r, batch); });
-  } else if (schedules_ && (action == Request::SCHEDULE || action == Request::LIST_SCHEDULES)) {
+  } else if (schedules_ && (action == Request::SCHEDULE || action == Request::NAMED_SCHEDULE ||
+                            action == Request::LIST_SCHEDULES)) {
     response = co_await schedules_(std::move(request));
   } else {
     if (action == Request::DIFF) {
@@ -169,11 +147,16 @@ Result<record::Snapshot> SnapshotService::Wanted(const proto::SnapshotRequest& r
   wanted.set_directory(subject->directory.id.value);
   wanted.set_only(subject->only);
   wanted.set_creator(IsSuperuser(names_.superusers(), request.caller()) ? "" : request.caller().user());
-  PICKET_TRY(CheckRoom(wanted, request.path()));
+  PICKET_TRY(CheckNameIsFree(names_.snapshots(), wanted, request.path()));
+  PICKET_TRY(CheckSnapshotRoom(names_, limit_, wanted.creator(), 1));
   return wanted;
 }
 
-Result<record::Snapshot> SnapshotService::WantedBySchedule(InodeId directory) const {
+Result<record::Snapshot> SnapshotService::WantedBySchedule(const ScheduleTable::Key& key) const {
+  const auto& [directory, name] = key;
+  const Snapshots& snapshots = names_.snapshots();
+  const record::SnapshotSchedule* const schedule = snapshots.schedules().Find(key);
+  if (schedule == nullptr) return Fail(Code::kNotFound, "the schedule has ended");
   const auto entry = names_.Get(directory);
   if (!entry) return Fail(entry.error());
   const auto path = names_.PathOf(directory);
@@ -182,23 +165,17 @@ Result<record::Snapshot> SnapshotService::WantedBySchedule(InodeId directory) co
   PICKET_TRY(CheckOutsideTrash(**path));
   record::Snapshot wanted;
   wanted.set_made_at_ns(env_.WallNanos());
-  wanted.set_name("auto-" + NameFrom(wanted.made_at_ns()).substr(1));
+  wanted.set_name("auto-" + name + (name.empty() ? "" : "-") + NameFrom(wanted.made_at_ns()).substr(1));
   wanted.set_directory(directory.value);
   wanted.set_creator(entry->inode.owner() == names_.superusers().user ? "" : entry->inode.owner());
   wanted.set_scheduled(true);
-  PICKET_TRY(CheckRoom(wanted, (*path)->ToString()));
-  return wanted;
-}
-
-Status SnapshotService::CheckRoom(const record::Snapshot& wanted, std::string_view path) const {
-  const Snapshots& snapshots = names_.snapshots();
-  PICKET_TRY(CheckNameIsFree(snapshots, wanted, path));
-  if (snapshots.all().size() >= Snapshots::kMaxSnapshots) {
-    return Fail(Error(Code::kInvalidArgument,
-                      fmt::format("there are {} snapshots already, the limit", Snapshots::kMaxSnapshots))
-                    .WithNextStep("remove some (picket snapshot ls, picket snapshot rm)"));
+  wanted.set_schedule(name);
+  PICKET_TRY(CheckNameIsFree(snapshots, wanted, (*path)->ToString()));
+  // Its room is reserved, unless release 0.4.0 has accepted more schedules than fit.
+  if (snapshots.all().size() >= limit_ && snapshots.index().OfSchedule(directory, name).size() < schedule->keep()) {
+    PICKET_TRY(CheckSnapshotRoom(names_, limit_, "", 1));
   }
-  return wanted.creator().empty() ? Status() : CheckUserShare(names_, wanted.creator());
+  return wanted;
 }
 
 bool SnapshotService::MustRecover(const SessionTable::Session& session) const {
@@ -365,13 +342,13 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::Create(proto::SnapshotReq
   }
 }
 
-Task<Status> SnapshotService::TakeScheduled(DutyHandle duty, InodeId directory) {
+Task<Status> SnapshotService::TakeScheduled(DutyHandle duty, ScheduleTable::Key schedule) {
   constexpr Nanos kPatience = 30s;
   proto::Caller anybody;  // whoever may list the schedule sees its failure
   anybody.set_user("/");
   for (Taking taking{anybody, env_.Now(), env_.Now() + kPatience};;) {
     PICKET_CO_TRY(store_.CheckWritable());
-    auto wanted = WantedBySchedule(directory);
+    auto wanted = WantedBySchedule(schedule);
     const Result<Writers> writers = wanted ? WritersIn(*wanted, &taking) : Fail(wanted.error());
     if (!writers) co_return Fail(writers.error());
     if (MayTakeNow(*writers, taking)) {
@@ -419,7 +396,7 @@ Result<uint64_t> SnapshotService::FindOwned(const proto::SnapshotRequest& reques
   }
   // Whoever owns what has the path now need not be who owned that file: its directory's owner decides, or its creator.
   const std::string& user = request.caller().user();
-  if (!path->IsInSnapshot() && (there || user.empty() || CreatorOf(names_, as_of) != user)) {
+  if (!path->IsInSnapshot() && (there || user.empty() || SnapshotCreator(names_, as_of) != user)) {
     if (!reached) return Fail(reached.error());
     const std::optional<Entry>& judged = there || PICKET_MUTANT(access_snapshot) ? at->target : at->directory;
     if (judged) PICKET_TRY(CheckSnapshotOwner(names_, request.caller(), *judged));
@@ -440,6 +417,7 @@ Result<proto::SnapshotResponse> SnapshotService::Change(const proto::SnapshotReq
   if (renames) {
     snapshot.set_name(request.to());
     PICKET_TRY(CheckNameIsFree(snapshots, snapshot, request.path()));
+    if (snapshot.scheduled()) PICKET_TRY(CheckSnapshotRoom(names_, limit_, snapshot.creator(), 1));  // for its successor
     PICKET_TRY(NoteSnapshotEvent(names_, batch, EventKind::kCreate, snapshot));
     snapshots.Rename(batch, *as_of, request.to());
   } else {
@@ -477,11 +455,15 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::List(proto::SnapshotReque
   if (!at) co_return Fail(at.error());
   const auto& all = names_.snapshots().all();
   std::multimap<std::string, proto::SnapshotInfo> found;
-  for (uint64_t after = 0;; co_await env_.Sleep(Nanos(0))) {
+  proto::SnapshotResponse response;
+  size_t bytes = 0;
+  const auto full = [&] { return request.limit() != 0 && (found.size() >= request.limit() || bytes >= kSnapshotPageBytes); };
+  for (uint64_t after = keys::DecodeU64(request.cursor()); response.cursor().empty(); co_await env_.Sleep(Nanos(0))) {
     std::map<std::pair<uint64_t, std::string>, Result<std::optional<Path>>> subjects;
     auto it = all.upper_bound(after);
     const RowBudget budget;
-    for (; it != all.end() && subjects.size() < kSubjectsPerStep && !budget.spent(); after = (it++)->first) {
+    for (; it != all.end() && subjects.size() < kSubjectsPerStep && !budget.spent() && !full(); after = (it++)->first) {
+      rows_touched += kRowsPerListed;
       const record::Snapshot& snapshot = it->second;
       const auto [subject, added] = subjects.try_emplace({snapshot.directory(), snapshot.only()});
       Result<std::optional<Path>>& directory = subject->second;
@@ -490,11 +472,12 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::List(proto::SnapshotReque
       if (!*directory) continue;
       const proto::SnapshotInfo info = DescribeSnapshot(**directory, snapshot);
       found.emplace(info.path(), info);
+      bytes += info.ByteSizeLong();
     }
     if (it == all.end()) break;
+    if (full()) response.set_cursor(keys::EncodeU64(after));
   }
-  if (found.empty()) PICKET_CO_TRY(at->CheckExists());
-  proto::SnapshotResponse response;
+  if (found.empty() && request.cursor().empty()) PICKET_CO_TRY(at->CheckExists());
   for (auto& [subject, info] : found) *response.add_snapshots() = std::move(info);
   co_return response;
 }

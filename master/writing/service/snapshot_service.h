@@ -32,7 +32,7 @@ class SnapshotService {
   using Recover = std::function<Task<Result<Entry>>(Recoverer::Ask)>;
   // Without a suspender, every file with an open chunk is recovered.
   SnapshotService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
-                  Recover recover, ChunkSuspender* suspender = nullptr);
+                  Recover recover, size_t limit, ChunkSuspender* suspender = nullptr);
 
   // Before server->Start.
   void Register(RpcServer* server);
@@ -41,10 +41,13 @@ class SnapshotService {
   // kNotEnoughReplicas: an open chunk was not sealed within kHeldAtMost.
   Task<Result<proto::SnapshotResponse>> Run(proto::SnapshotRequest request, Mono deadline);
 
+  // Of the snapshots in the cluster.
+  size_t limit() const { return limit_; }
+
   // For snapshot_scheduler.h.
   using ScheduleHandler = std::function<Task<Result<proto::SnapshotResponse>>(proto::SnapshotRequest)>;
   void ServeSchedulesWith(ScheduleHandler handler) { schedules_ = std::move(handler); }
-  Task<Status> TakeScheduled(DutyHandle duty, InodeId directory);
+  Task<Status> TakeScheduled(DutyHandle duty, ScheduleTable::Key schedule);
   Task<Status> RemoveScheduled(DutyHandle duty, std::vector<uint64_t> revisions);
 
   static constexpr size_t kSettledAtOnce = 64;  // files
@@ -74,8 +77,7 @@ class SnapshotService {
   // Lets the search go on or a writer resume, or recovers or suspends the files.
   Task<Status> SettleWriters(record::Snapshot wanted, Writers writers, Taking* taking);
   bool YieldsToWriter(const Writers& writers, const Taking& taking) const;
-  Status CheckRoom(const record::Snapshot& wanted, std::string_view path) const;
-  Result<record::Snapshot> WantedBySchedule(InodeId directory) const;
+  Result<record::Snapshot> WantedBySchedule(const ScheduleTable::Key& key) const;
   // What is to be taken, checked.
   Result<record::Snapshot> Wanted(const proto::SnapshotRequest& request) const;
   bool MustRecover(const SessionTable::Session& session) const;
@@ -102,6 +104,7 @@ class SnapshotService {
   Namespace& names_;
   SessionTable& sessions_;
   const Recover recover_;
+  const size_t limit_;
   ChunkSuspender* const suspender_;
   ChangeFinder changed_names_;
   ScheduleHandler schedules_;

@@ -13,6 +13,31 @@ class Snapshots(ClusterTest):
     def cat(self, path):
         return self.cluster.ok("cat", path).raw
 
+    def test_a_tree_is_restored_exactly(self):
+        ok = self.cluster.ok
+        ok("mkdir", "-p", "/r/t")
+        ok("put", "-", "/r/t/f", stdin=b"old")
+        ok("ln", "/r/t/f", "/r/t/g")
+        ok("ln", "-s", "f", "/r/t/link")
+        ok("setfacl", "-m", "user:bob:rw-", "/r/t/f")
+        ok("setfacl", "-m", "default:group:staff:rwx", "/r/t")
+        ok("setfattr", "-n", "user.a", "-v", "b", "/r/t/f")
+        views = (["ls", "-R"], ["getfacl", "-R"], ["getfattr", "-R", "-d"])
+        before = [ok(*view, "/r/t").out for view in views]
+        ok("snapshot", "create", "/r", "s")
+        self.addCleanup(ok, "snapshot", "rm", "/r", "s")
+        ok("rm", "-r", "-skipTrash", "/r/t")
+        self.assertIn("4 restored", ok("snapshot", "restore", "/r/t", "s").out)
+        self.assertEqual([ok(*view, "/r/t").out for view in views], before)
+        ok("appendToFile", "-", "/r/t/g", stdin=b" and new")
+        self.assertEqual(self.cat("/r/t/f"), b"old and new")
+        self.assertIn("--overwrite", self.cluster.run("snapshot", "restore", "/r/t", "s").err)
+        self.assertEqual(self.cluster.run("snapshot", "restore", "/r/t", "other").code, EXIT_NOT_FOUND)
+        ok("snapshot", "restore", "--overwrite", "/r/.snapshot/s/t")
+        self.assertEqual([ok(*view, "/r/t").out for view in views], before)
+        ok("snapshot", "restore", "--to", "/r/one", "/r/t/f", "s")
+        self.assertEqual(self.cat("/r/one"), b"old")
+
     def test_a_tree_is_read_as_it_was(self):
         cluster = self.cluster
         content = bytes(range(256)) * (5 * KIB)  # a chunk and a quarter

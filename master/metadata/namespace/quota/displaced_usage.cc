@@ -72,11 +72,11 @@ Result<bool> DisplacedUsage::MayCount(InodeId id) const {
 
 Result<bool> DisplacedUsage::IsIncomplete(InodeId top) const {
   if (backlog_.trees.empty()) return false;
-  std::set<InodeId> places;
-  for (const auto& [as_of, snapshot] : names_.snapshots().all()) places.emplace(snapshot.directory());
-  for (const auto& [quota, use] : backlog_.held) places.insert(quota);
+  const auto with_snapshots = names_.snapshots().FindWithin(top);
+  if (!with_snapshots) return Fail(with_snapshots.error());
+  if (*with_snapshots) return true;
   Subtree tree = names_.quotas().SubtreeOf(top);
-  for (const InodeId place : places) {
+  for (const auto& [place, use] : backlog_.held) {
     if (auto within = tree.Contains(place); !within || *within) return within;
   }
   return false;

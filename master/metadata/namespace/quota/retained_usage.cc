@@ -112,22 +112,9 @@ Result<bool> RetainedUsage::Covers(InodeId quota, Result<std::set<InodeId>> plac
   return charged->contains(quota);
 }
 
-// A binary search that tries the newest snapshot first, since that usually shows the file.
 Result<uint64_t> RetainedUsage::NewestShowing(InodeId file, InodeId quota) const {
-  std::vector<uint64_t> revisions{0};
-  for (const auto& [as_of, snapshot] : snapshots_.all()) revisions.push_back(as_of);
-  size_t low = 0;
-  size_t high = revisions.size() - 1;
-  for (size_t middle = high; low < high; middle = (low + high + 1) / 2) {
-    const auto shown = Covers(quota, PlacesOf(keys::Inode(file), revisions[middle], revisions[high] + 1));
-    if (!shown) return Fail(shown.error());
-    if (*shown) {
-      low = middle;
-    } else {
-      high = middle - 1;
-    }
-  }
-  return revisions[low];
+  return snapshots_.Newest(
+      kNoEnd, [&](uint64_t from, uint64_t until) { return Covers(quota, PlacesOf(keys::Inode(file), from, until)); });
 }
 
 Result<std::vector<MetaRow>> RetainedUsage::UnshownPlaces(InodeId file, std::string_view after, InodeId quota) const {
@@ -240,7 +227,7 @@ Status RetainedUsage::AccountRow(const std::string& key, Table* added) {
   if (places->empty()) return {};
   const Charge charge{std::move(*places)};
   (*added)[charge] += use;
-  if (recount_ && key <= recount_->through) recount_->table[charge] += use;
+  if (recount_ && (key < recount_->through || key == recount_->last_inode)) recount_->table[charge] += use;
   return {};
 }
 
@@ -259,8 +246,7 @@ void RetainedUsage::BeginRecount() {
   requested_ = false;
   recount_ = Progress();
   // A snapshot of the root shows the trash, which counts to no quota otherwise. No image points to it.
-  const auto of_root = [](const auto& snapshot) { return snapshot.second.directory() == kRootInode.value; };
-  if (!quotas_.all().contains(kRootInode) || std::ranges::none_of(snapshots_.all(), of_root)) return;
+  if (!quotas_.all().contains(kRootInode) || !snapshots_.HasAny(kRootInode)) return;
   const auto trash = store_.GetAs<record::Dentry>(keys::Dentry(kRootInode, kTrashName));
   if (trash && *trash) quotas_.displaced().NoteChanged(InodeId((*trash)->inode()));
 }

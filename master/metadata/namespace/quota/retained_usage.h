@@ -55,7 +55,7 @@ class RetainedUsage {
   void BeginRecount();
   // For each image that is still needed, in key order. It is the row of the revisions from `from` to below `until`.
   Status Recount(std::string_view key, const record::Row& image, uint64_t from, uint64_t until);
-  // All images of the rows up to `key` have been passed to Recount, or were not needed.
+  // All images of the rows before `key`, and perhaps some of its own, have been passed to Recount, or were not needed.
   void RecountedThrough(std::string_view key);
   // REQUIRES: nothing was staged since the last image was read.
   void FinishRecount(Batch* batch);
@@ -63,7 +63,7 @@ class RetainedUsage {
  private:
   struct Progress {
     Table table;
-    std::string through;     // later changes of the rows up to this one go into `table` too
+    std::string through;     // later changes of the rows before this one go into `table` too
     std::string last_inode;  // an inode counts once, however many images it has
   };
 

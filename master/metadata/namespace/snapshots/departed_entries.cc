@@ -21,20 +21,17 @@ Result<Namespace::Page> DepartedEntries::Page(InodeId directory, std::string_vie
   Namespace::Page page;
   page.looked = images->size();
   if (page.looked == limit) page.last = images->back().key;
-  const auto& snapshots = names_.snapshots().all();
+  const Snapshots& snapshots = names_.snapshots();
   for (const MetaRow& image : *images) {
     const std::string_view key = keys::ImageOf(image.key);
     // The newest snapshot before the change that shows the entry.
-    for (auto it = snapshots.lower_bound(keys::LastNumber(image.key)); it != snapshots.begin();) {
-      const uint64_t as_of = (--it)->first;
-      const auto shown = names_.snapshots().Shows(key, as_of, as_of + 1);
-      if (!shown) return Fail(shown.error());
-      if (!*shown) continue;
-      auto entry = names_.Lookup(Entry{directory, {}, as_of}, keys::DentryName(key));
-      if (!entry) return Fail(entry.error());
-      if (*entry) page.entries.push_back(std::move(**entry));
-      break;
-    }
+    const auto as_of = snapshots.Newest(
+        keys::LastNumber(image.key), [&](uint64_t from, uint64_t until) { return snapshots.Shows(key, from, until); });
+    if (!as_of) return Fail(as_of.error());
+    if (*as_of == 0) continue;
+    auto entry = names_.Lookup(Entry{directory, {}, *as_of}, keys::DentryName(key));
+    if (!entry) return Fail(entry.error());
+    if (*entry) page.entries.push_back(std::move(**entry));
   }
   return page;
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <span>
 
@@ -17,9 +18,10 @@
 namespace picket {
 namespace {
 
-constexpr size_t kImagesPage = 256;
+constexpr size_t kImagesPage = 64;
 constexpr size_t kPlacesKeptSingly = 8;  // of one file in a batch; then one look at the rest pays
 constexpr size_t kMaxLinks = 16'384;
+constexpr size_t kRowsOfLargeBatch = 32;
 
 bool IsOfTree(std::string_view key) {
   return key.starts_with(keys::kDentries) || key.starts_with(keys::kInodes) || key.starts_with(keys::kFileChunks) ||
@@ -39,71 +41,104 @@ record::Row AbsenceImage() {
 
 Snapshots::Snapshots(Env& env, MetaStore& store) : env_(env), store_(store), sweep_due_(env) {
   store_.AddHook(BatchHook::kSnapshots, [this](Batch* batch) { Keep(batch); });
+  store_.OnUndone(std::string(keys::kSnapshots), "snapshots", [this](std::string_view key) -> Status {
+    const auto row = store_.Get(key);
+    return row ? ReadRow(key, *row) : Fail(row.error());
+  });
   store_.OnFailure([this] {
-    if (auto loaded = Load(); !loaded) PICKET_LOG(env_, kError, "snapshots: {}", loaded.error().ToString());
+    jumps_revision_ = 0;
+    links_.clear();
+    unseen_ = {};
+    ancestry_.Clear();
+    for (const auto& [directory, own] : index_.directories()) ancestry_.Add(directory);
+    if (auto loaded = LoadMarksAndSchedules(); !loaded) PICKET_LOG(env_, kError, "snapshots: {}", loaded.error().ToString());
   });
 }
 
-Status Snapshots::Load() {
-  links_.clear();
-  unseen_ = {};
-  std::map<uint64_t, record::Snapshot> snapshots;
-  auto rows = store_.Scan(keys::kSnapshots, "", 2 * kMaxSnapshots);
-  if (!rows) return Fail(rows.error());
-  for (const MetaRow& row : *rows) {
-    if (!snapshots[keys::LastNumber(row.key)].ParseFromString(row.value)) {
-      return Fail(Code::kCorrupt, "the record of a snapshot does not parse");
-    }
+Task<Status> Snapshots::Load() {
+  constexpr size_t kLoadedAtOnce = 1024;
+  PICKET_CO_TRY(LoadMarksAndSchedules());
+  for (std::string after;; co_await env_.Sleep(Nanos(0))) {
+    const auto rows = store_.Scan(keys::kSnapshots, after, kLoadedAtOnce);
+    if (!rows) co_return Fail(rows.error());
+    for (const MetaRow& row : *rows) PICKET_CO_TRY(ReadRow(row.key, row.value));
+    const auto more = ancestry_.ReadParents(kLoadedAtOnce);
+    if (!more) co_return Fail(more.error());
+    if (rows->size() < kLoadedAtOnce && !*more) co_return Status();
+    if (!rows->empty()) after = rows->back().key;
   }
+}
+
+Status Snapshots::LoadMarksAndSchedules() {
   const auto marks = store_.GetAs<record::SnapshottableMarks>(keys::Counter(keys::kSnapshottable));
   if (!marks) return Fail(marks.error());
-  marked_.clear();
+  std::set<InodeId> marked;
   if (*marks) {
-    for (const uint64_t directory : (*marks)->directories()) marked_.emplace(directory);
+    for (const uint64_t directory : (*marks)->directories()) marked.emplace(directory);
   }
-  snapshots_ = std::move(snapshots);
-  FindSnapshottable();
+  ReplaceMarked(std::move(marked));
+  return schedules_.Load(store_);
+}
+
+Status Snapshots::ReadRow(std::string_view key, const std::optional<std::string>& value) {
+  record::Snapshot snapshot;
+  if (value && !snapshot.ParseFromString(*value)) return Fail(Code::kCorrupt, "the record of a snapshot does not parse");
+  Erase(keys::LastNumber(key));
+  if (value) Insert(keys::LastNumber(key), std::move(snapshot));
   return {};
 }
 
-void Snapshots::FindSnapshottable() {
-  snapshottable_ = marked_;
-  directories_.clear();
-  for (const auto& [as_of, snapshot] : snapshots_) {
-    directories_.emplace(snapshot.directory());
-    if (snapshot.only().empty()) snapshottable_.emplace(snapshot.directory());
+void Snapshots::Insert(uint64_t as_of, record::Snapshot snapshot) {
+  index_.Add(as_of, snapshot);
+  ancestry_.Add(InodeId(snapshot.directory()));
+  if (snapshot.only().empty()) snapshottable_.emplace(snapshot.directory());
+  snapshots_[as_of] = std::move(snapshot);
+}
+
+void Snapshots::Erase(uint64_t as_of) {
+  const auto gone = snapshots_.extract(as_of);
+  if (!gone) return;
+  const InodeId directory(gone.mapped().directory());
+  index_.Erase(as_of, gone.mapped());
+  ancestry_.Prune(directory);
+  if (index_.OfWhole(directory).empty() && !marked_.contains(directory)) snapshottable_.erase(directory);
+}
+
+void Snapshots::ReplaceMarked(std::set<InodeId> directories) {
+  for (const InodeId directory : marked_) {
+    if (index_.OfWhole(directory).empty()) snapshottable_.erase(directory);
   }
+  marked_ = std::move(directories);
+  snapshottable_.insert(marked_.begin(), marked_.end());
 }
 
 void Snapshots::SetMarked(Batch* batch, std::set<InodeId> directories) {
   record::SnapshottableMarks marks;
   for (const InodeId directory : directories) marks.add_directories(directory.value);
   batch->Put(keys::Counter(keys::kSnapshottable), marks);
-  marked_ = std::move(directories);
-  FindSnapshottable();
+  ReplaceMarked(std::move(directories));
 }
 
 uint64_t Snapshots::Find(InodeId directory, std::string_view name) const {
-  const auto it = std::ranges::find_if(snapshots_, [&](const auto& entry) {
-    return entry.second.directory() == directory.value && entry.second.name() == name;
-  });
-  return it == snapshots_.end() ? kNow : it->first;
+  const auto& by_name = index_.Of(directory).by_name;
+  const auto found = by_name.find(name);
+  return found == by_name.end() ? kNow : found->second;
 }
 
 size_t Snapshots::StepSize(size_t rows) const {
   constexpr size_t kSmallestStep = 8;
   constexpr size_t kSnapshotsPerRow = 32;  // so many cost as much as the row itself
   constexpr size_t kLevelsPerRow = 16;
-  const size_t cost = 1 + (snapshots_.size() / kSnapshotsPerRow) + (deepest_ / kLevelsPerRow);
+  const size_t cost = 1 + (index_.most_in_one_directory() / kSnapshotsPerRow) + (deepest_ / kLevelsPerRow);
   return std::max(std::min(rows, kSmallestStep), rows / cost);
 }
 
 void Snapshots::Add(Batch* batch, record::Snapshot snapshot) {
   const uint64_t as_of = store_.next_revision();
   batch->Put(keys::Snapshot(as_of), snapshot);
-  snapshots_[as_of] = std::move(snapshot);
+  Insert(as_of, std::move(snapshot));
   if (!PICKET_MUTANT(snapshot_sees_anew)) unseen_ = {};
-  FindSnapshottable();
+  std::ignore = ancestry_.ReadParents(RowBudget::kRows);  // FindWithin reads what is left
 }
 
 // The image says that the chunk was added just after the snapshot.
@@ -114,17 +149,19 @@ void Snapshots::HideChunk(Batch* batch, InodeId file, uint64_t index) const {
 
 void Snapshots::Rename(Batch* batch, uint64_t as_of, std::string name) {
   record::Snapshot& snapshot = snapshots_.at(as_of);
+  index_.Erase(as_of, snapshot);
   snapshot.set_name(std::move(name));
   snapshot.clear_scheduled();  // so a user can keep it
+  snapshot.clear_schedule();
+  index_.Add(as_of, snapshot);
   batch->Put(keys::Snapshot(as_of), snapshot);
 }
 
 void Snapshots::Remove(Batch* batch, std::span<const uint64_t> revisions) {
   for (const uint64_t as_of : revisions) {
-    snapshots_.erase(as_of);
+    Erase(as_of);
     batch->Remove(keys::Snapshot(as_of));
   }
-  FindSnapshottable();
   if (snapshots_.empty()) unseen_ = {};
   // A deep tree that has gone must not shorten the steps for ever.
   deepest_ = snapshots_.empty() ? 0 : deepest_ * 3 / 4;
@@ -138,13 +175,13 @@ bool Snapshots::Way::Meets(const record::Snapshot& snapshot) const {
   return std::ranges::any_of(branches, [&](const Steps& steps) { return Snapshots::Meets(steps, snapshot); });
 }
 
-void Snapshots::Way::AddPlaces(const record::Snapshot& snapshot, const std::function<bool(InodeId)>& wanted,
-                               std::set<InodeId>* places) const {
-  const InodeId top(snapshot.directory());
+void Snapshots::Way::AddPlaces(InodeId top, const std::function<bool(const Steps::value_type&)>& is_shown,
+                               const std::function<bool(InodeId)>& wanted, std::set<InodeId>* places) const {
+  const auto enters = [&](const Steps::value_type& step) { return step.first == top && is_shown(step); };
   places->insert(top);
   std::set<InodeId> shown;  // on the earlier branches
   for (const Steps& steps : branches) {
-    if (!Snapshots::Meets(steps, snapshot) && !shown.contains(steps.back().first)) continue;
+    if (std::ranges::none_of(steps, enters) && !shown.contains(steps.back().first)) continue;
     for (auto step = steps.begin(); step != steps.end() && step->first != top; ++step) {
       if (wanted(step->first)) places->insert(step->first);
       if (&steps != &branches.back()) shown.insert(step->first);
@@ -162,7 +199,6 @@ bool Snapshots::Meets(const Steps& steps, const record::Snapshot& snapshot) {
 
 Result<Snapshots::Link> Snapshots::LinkAt(InodeId id, uint64_t at) const {
   ++rows_touched;  // a remembered link costs as much as a cached row
-  if (std::exchange(links_revision_, store_.revision()) != store_.revision() || links_.size() >= kMaxLinks) links_.clear();
   const auto known = at == kNow ? links_.end() : links_.upper_bound({id, at});
   if (known != links_.end() && known->first.first == id && known->second.from <= at) return known->second;
   auto row = GetAt(store_, keys::Inode(id), at);
@@ -191,10 +227,17 @@ Result<Snapshots::Link> Snapshots::LinkAt(InodeId id, uint64_t at) const {
 // A directory has an image for each snapshot after which an entry changed, although it stays where it is. If those
 // periods are joined, the next row in it needs one way up for all of them.
 void Snapshots::Remember(InodeId id, Link link) const {
+  if (links_.size() >= kMaxLinks) {
+    std::erase_if(links_, [](const auto& known) { return !known.second.joined; });
+    if (links_.size() >= kMaxLinks / 2) links_.clear();
+  }
+  link.until = std::min(link.until, std::max(store_.next_revision(), link.from + 1));
+  links_.erase(links_.upper_bound({id, link.from}), links_.upper_bound({id, link.until}));
   if (auto earlier = links_.upper_bound({id, link.from}); earlier != links_.begin() && (--earlier)->first.first == id) {
     const auto next = snapshots_.lower_bound(earlier->second.until);
     if (next != snapshots_.end() && next->first == link.from && earlier->second.names == link.names) {
       link.from = earlier->second.from;
+      link.joined = true;
       links_.erase(earlier);
     }
   }
@@ -202,7 +245,30 @@ void Snapshots::Remember(InodeId id, Link link) const {
   links_[key] = std::move(link);
 }
 
-Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const {
+Result<Snapshots::Jump> Snapshots::JumpFrom(InodeId id, uint64_t at, const std::function<bool(InodeId)>& wanted) const {
+  const auto ordinary = [&](InodeId one) { return one != kRootInode && !HasAny(one) && !(wanted && wanted(one)); };
+  Jump jump{id};
+  if (jumps_revision_ != store_.next_revision() || !ordinary(id)) return jump;
+  if (jumps_.size() >= 4 * kMaxLinks) jumps_.clear();
+  std::vector<std::pair<Jump*, uint64_t>> below;  // each with Link::until
+  while (true) {
+    const auto [known, added] = jumps_.try_emplace({jump.to, at, wanted != nullptr}, jump);
+    jump = known->second;
+    if (!added) break;
+    const auto link = LinkAt(jump.to, at);
+    if (!link) return Fail(link.error());
+    if (link->names.empty() || !ordinary(link->names.front().first)) break;
+    below.emplace_back(&known->second, link->until);
+    jump.to = link->names.front().first;
+  }
+  for (auto step = below.rbegin(); step != below.rend(); ++step) {
+    *step->first = jump = {jump.to, std::min(jump.until, step->second), jump.levels + 1};
+  }
+  return jump;
+}
+
+Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at,
+                                        const std::function<bool(InodeId)>& wanted) const {
   Way way;
   const InodeId own = InodeOfRow(key);
   way.branches.emplace_back().emplace_back(own, key.starts_with(keys::kDentries) ? keys::DentryName(key) : std::string_view());
@@ -211,6 +277,7 @@ Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const
   std::set<InodeId> passed;
   for (size_t branch = 0; branch < way.branches.size(); ++branch) {
     for (InodeId id = way.branches[branch].back().first; id != kRootInode && passed.insert(id).second;) {
+      if (branch > 0 && at != kNow && unseen_.Contains(id)) break;  // see LinkPaths
       auto link = LinkAt(id, at);
       if (!link) return Fail(link.error());
       way.until = std::min(way.until, link->until);
@@ -218,6 +285,11 @@ Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at) const
       for (auto& name : std::span(link->names).subspan(1)) way.branches.push_back({{own, ""}, std::move(name)});
       id = link->names.front().first;
       way.branches[branch].push_back(std::move(link->names.front()));
+      const auto jump = JumpFrom(id, at, wanted);
+      if (!jump) return Fail(jump.error());
+      if (std::exchange(id, jump->to) != jump->to) way.branches[branch].emplace_back(id, "");
+      way.until = std::min(way.until, jump->until);
+      deepest_ = std::max(deepest_, jump->levels);
     }
   }
   deepest_ = std::max(deepest_, passed.size());
@@ -228,9 +300,10 @@ Result<bool> Snapshots::Shows(std::string_view key, uint64_t from, uint64_t unti
   for (auto it = snapshots_.lower_bound(from); it != snapshots_.end() && it->first < until;) {
     auto way = WayUp(key, it->first);
     if (!way) return Fail(way.error());
-    for (; it != snapshots_.end() && it->first < std::min(until, way->until); ++it) {
-      if (way->Meets(it->second)) return true;
+    for (const auto& [directory, entry] : std::views::join(way->branches)) {
+      if (index_.AnyShows(directory, entry, it->first, std::min(until, way->until))) return true;
     }
+    it = snapshots_.lower_bound(way->until);
   }
   return false;
 }
@@ -239,28 +312,57 @@ Result<std::set<InodeId>> Snapshots::ShownIn(std::string_view key, uint64_t from
                                              const std::function<bool(InodeId)>& wanted) const {
   std::set<InodeId> places;
   for (auto it = snapshots_.lower_bound(from); it != snapshots_.end() && it->first < until;) {
-    auto way = WayUp(key, it->first);
+    auto way = WayUp(key, it->first, wanted);
     if (!way) return Fail(way.error());
-    std::set<uint64_t> met;  // directories whose further snapshots show it in the same places
-    for (; it != snapshots_.end() && it->first < std::min(until, way->until); ++it) {
-      if (met.contains(it->second.directory()) || !way->Meets(it->second)) continue;
-      if (it->second.only().empty()) met.insert(it->second.directory());
-      way->AddPlaces(it->second, wanted, &places);
+    const auto is_shown = [&](const Steps::value_type& step) {
+      return index_.AnyShows(step.first, step.second, it->first, std::min(until, way->until));
+    };
+    std::set<InodeId> met;
+    for (const auto& step : std::views::join(way->branches)) {
+      if (!is_shown(step) || !met.insert(step.first).second) continue;
+      way->AddPlaces(step.first, is_shown, wanted, &places);
       if (PICKET_MUTANT(quota_every_snapshot)) return places;
     }
+    it = snapshots_.lower_bound(way->until);
   }
   return places;
 }
 
+// A binary search that tries the newest snapshot first, since that usually is the one.
+Result<uint64_t> Snapshots::Newest(uint64_t until, const std::function<Result<bool>(uint64_t, uint64_t)>& any) const {
+  const auto below = [this](uint64_t revision) {
+    const auto next = snapshots_.lower_bound(revision);
+    return next == snapshots_.begin() ? 0 : std::prev(next)->first;
+  };
+  uint64_t low = 0;
+  uint64_t high = below(until);
+  for (uint64_t middle = high; low < high; middle = snapshots_.lower_bound((low + high + 1) / 2)->first) {
+    const auto found = any(middle, high + 1);
+    if (!found) return Fail(found.error());
+    if (*found) {
+      low = middle;
+    } else {
+      high = below(middle);
+    }
+  }
+  return low;
+}
+
+// A row can have an image for each snapshot. Beyond the first few, this is a binary search.
 Result<uint64_t> Snapshots::NewestImage(std::string_view key) const {
   uint64_t newest = 0;
-  for (std::string after;;) {
-    auto images = store_.Scan(keys::Images(key), after, kImagesPage);
+  uint64_t highest = store_.next_revision();  // see HideChunk
+  for (uint64_t after = 0; newest < highest; after = (newest + highest) / 2) {
+    const auto images = store_.Scan(keys::Images(key), after == 0 ? "" : keys::Image(key, after), kImagesPage);
     if (!images) return Fail(images.error());
-    if (!images->empty()) newest = keys::LastNumber(images->back().key);
-    if (images->size() < kImagesPage) return newest;
-    after = images->back().key;
+    if (images->empty()) {
+      highest = after;
+      continue;
+    }
+    newest = keys::LastNumber(images->back().key);
+    if (images->size() < kImagesPage) break;
   }
+  return newest;
 }
 
 Result<bool> Snapshots::ShowsNow(std::string_view key) const {
@@ -287,10 +389,13 @@ void Snapshots::PrepareChange(InodeId id) const {
 
 void Snapshots::Keep(Batch* batch) const {
   if (snapshots_.empty() || PICKET_MUTANT(snapshot_keeps)) return;
+  ancestry_.Observe(*batch);
   CommitGroup::Rows changed;  // as the batch leaves them
   for (const Batch::Row& row : batch->rows()) {
     if (IsOfTree(row.key) && !unseen_.Contains(InodeOfRow(row.key))) changed[row.key] = row.value;
   }
+  jumps_.clear();
+  jumps_revision_ = changed.size() >= kRowsOfLargeBatch ? store_.next_revision() : 0;
   InodeId file;
   size_t places = 0;  // of that file so far
   bool beyond_end = false;

@@ -29,6 +29,8 @@
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "master/metadata/namespace/snapshots/past.h"
+#include "master/metadata/namespace/snapshots/schedule_table.h"
+#include "master/metadata/namespace/snapshots/snapshot_ancestry.h"
 #include "master/metadata/namespace/snapshots/unseen_inodes.h"
 #include "master/metadata/store/meta_store.h"
 #include "proto/records.pb.h"
@@ -41,17 +43,22 @@ class Snapshots {
  public:
   Snapshots(Env& env, MetaStore& store);
   // After MetaStore::Open.
-  Status Load();
+  Task<Status> Load();
 
   // By the revision that each shows.
   const std::map<uint64_t, record::Snapshot>& all() const { return snapshots_; }
   // The revision; kNow: there is none of that name.
   uint64_t Find(InodeId directory, std::string_view name) const;
   // Whether there is one of the directory, or of a file in it.
-  bool HasAny(InodeId directory) const { return directories_.contains(directory); }
-  // How many rows a step may take that would take `rows` without snapshots. Each costs a look at every snapshot,
-  // and at every directory above it. It is an estimate for sizing a batch: a RowBudget cannot end that work, which
-  // is done only when the batch is staged.
+  bool HasAny(InodeId directory) const { return index_.directories().contains(directory); }
+  // Such a directory at or below `top`; 0 if there is none.
+  Result<InodeId> FindWithin(InodeId top) const { return ancestry_.FindWithin(top); }
+  const SnapshotIndex& index() const { return index_; }
+  const ScheduleTable& schedules() const { return schedules_; }
+  ScheduleTable& schedules() { return schedules_; }
+  // How many rows a step may take that would take `rows` without snapshots. Each costs a look at every directory
+  // above it, as each snapshot shows that. It is an estimate for sizing a batch: a RowBudget cannot end that work,
+  // which is done only when the batch is staged.
   size_t StepSize(size_t rows) const;
 
   // Of everything as it is. REQUIRES: nothing in the batch changes the tree, and each open chunk in it is hidden.
@@ -60,6 +67,7 @@ class Snapshots {
   void HideChunk(Batch* batch, InodeId file, uint64_t index) const;
   // What only it shows is given back later (snapshot_sweeper.h).
   void Remove(Batch* batch, std::span<const uint64_t> revisions);
+  // It leaves its schedule, also if the name stays.
   void Rename(Batch* batch, uint64_t as_of, std::string name);
   // Hadoop's tools ask which directories are snapshottable: those with snapshots, and those that are marked.
   const std::set<InodeId>& snapshottable() const { return snapshottable_; }
@@ -73,6 +81,9 @@ class Snapshots {
   // Where those show it: each one's directory, and the inodes from the row's own up to there that are `wanted`.
   Result<std::set<InodeId>> ShownIn(std::string_view key, uint64_t from, uint64_t until,
                                     const std::function<bool(InodeId)>& wanted) const;
+  // The newest snapshot below `until` of those that `any` asks for; 0 if there is none. `any` is given ranges as Shows
+  // is.
+  Result<uint64_t> Newest(uint64_t until, const std::function<Result<bool>(uint64_t, uint64_t)>& any) const;
   // The revision of the row's newest image; 0 if it has none.
   Result<uint64_t> NewestImage(std::string_view key) const;
   // Whether one shows the row as it is now.
@@ -91,10 +102,6 @@ class Snapshots {
   // kWaitingFor: the file is held.
   Status CheckMayOpen(InodeId file) const;
 
-  // In all of the cluster: a change of a row that none shows costs a look at each at worst.
-  static constexpr size_t kMaxSnapshots = 1000;
-  static constexpr size_t kReservedForSuperusers = 100;
-
  private:
   // From a row up to the root, as it was at a revision: directories, and what is in each of them on the way.
   using Steps = std::vector<std::pair<InodeId, std::string>>;
@@ -104,21 +111,35 @@ class Snapshots {
     std::vector<Steps> branches;
     uint64_t until = kNoEnd;
     bool Meets(const record::Snapshot& snapshot) const;
-    // See ShownIn. REQUIRES: Meets.
-    void AddPlaces(const record::Snapshot& snapshot, const std::function<bool(InodeId)>& wanted,
-                   std::set<InodeId>* places) const;
+    // See ShownIn. `top` is a directory on it.
+    void AddPlaces(InodeId top, const std::function<bool(const Steps::value_type&)>& is_shown,
+                   const std::function<bool(InodeId)>& wanted, std::set<InodeId>* places) const;
   };
   // An inode's directories and names at the revisions from `from` to below `until`.
   struct Link {
     Steps names;
     uint64_t from = 0;
     uint64_t until = kNoEnd;
+    bool joined = false;  // from several images, so it is costly to find again
   };
   Result<Link> LinkAt(InodeId id, uint64_t at) const;
   void Remember(InodeId id, Link link) const;
-  Result<Way> WayUp(std::string_view key, uint64_t at) const;
+  // It may leave out directories that have no snapshot and are not `wanted`.
+  Result<Way> WayUp(std::string_view key, uint64_t at, const std::function<bool(InodeId)>& wanted = {}) const;
+  // To the last of a run of such directories.
+  struct Jump {
+    InodeId to;
+    uint64_t until = kNoEnd;
+    size_t levels = 0;
+  };
+  Result<Jump> JumpFrom(InodeId id, uint64_t at, const std::function<bool(InodeId)>& wanted) const;
 
-  void FindSnapshottable();
+  Status LoadMarksAndSchedules();
+  // These change only memory. An empty `value` is no snapshot.
+  Status ReadRow(std::string_view key, const std::optional<std::string>& value);
+  void Insert(uint64_t as_of, record::Snapshot snapshot);
+  void Erase(uint64_t as_of);
+  void ReplaceMarked(std::set<InodeId> directories);
   void Keep(Batch* batch) const;
   // Whether snapshots show the file, and it has neither a place nor the image of one from `first` on.
   bool ShowsEndBefore(const std::string& first) const;
@@ -132,11 +153,15 @@ class Snapshots {
   std::vector<std::pair<record::Snapshot, std::weak_ptr<void>>> held_;
   std::set<InodeId> marked_;
   std::set<InodeId> snapshottable_;
-  std::set<InodeId> directories_;  // of all snapshots
+  SnapshotIndex index_;
+  mutable SnapshotAncestry ancestry_{store_, index_};
+  ScheduleTable schedules_;
   mutable Signal sweep_due_;
-  // Rows of one directory share their way up. By inode and Link::until, and valid at one revision of the store.
+  // Rows of one directory share their way up. By inode and Link::until. They end in the past, which does not change.
   mutable std::map<std::pair<InodeId, uint64_t>, Link> links_;
-  mutable uint64_t links_revision_ = 0;
+  // By the arguments of JumpFrom, while the hooks see the large batch of that revision.
+  mutable std::map<std::tuple<InodeId, uint64_t, bool>, Jump> jumps_;
+  mutable uint64_t jumps_revision_ = 0;
   mutable UnseenInodes unseen_;
   mutable size_t deepest_ = 0;  // the most levels that WayUp has passed
 };

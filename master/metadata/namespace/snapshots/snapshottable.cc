@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/rows_touched.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/snapshots/snapshot_diff.h"
@@ -16,13 +17,8 @@ namespace {
 constexpr size_t kMaxMarked = 2000;
 constexpr size_t kMaxMarkedOfUser = 100;
 
-bool IsOfWhole(const record::Snapshot& snapshot, InodeId directory) {
-  return snapshot.directory() == directory.value && snapshot.only().empty();
-}
-
 uint32_t CountSnapshots(const Namespace& names, InodeId directory) {
-  return static_cast<uint32_t>(std::ranges::count_if(
-      names.snapshots().all(), [&](const auto& entry) { return IsOfWhole(entry.second, directory); }));
+  return static_cast<uint32_t>(names.snapshots().index().OfWhole(directory).size());
 }
 
 Status CheckIsDirectory(const Result<Resolved>& at) {
@@ -84,7 +80,12 @@ Result<proto::SnapshotResponse> ListSnapshottable(const Namespace& names, const 
   const std::set<InodeId>& all = names.snapshots().snapshottable();
   proto::SnapshotResponse page;
   size_t bytes = 0;
+  const RowBudget budget;
   for (auto it = all.upper_bound(InodeId(keys::DecodeU64(request.cursor()))); it != all.end(); ++it) {
+    if (budget.spent()) {
+      page.set_cursor(keys::EncodeU64(it->value - 1));
+      break;
+    }
     const auto directory = names.Get(*it);
     if (!directory && directory.error().code != Code::kNotFound) return Fail(directory.error());
     if (!directory || (directory->inode.owner() != caller.user() && !IsSuperuser(names.superusers(), caller))) continue;
@@ -108,21 +109,20 @@ Result<proto::SnapshotResponse> ListOwnSnapshots(const Namespace& names, const p
   const auto at = names.Resolve(&request.caller(), request.path(), Purpose::kExempt);
   PICKET_TRY(CheckIsDirectory(at));
   PICKET_TRY(CheckListing(names, request.caller(), *at->target));
-  const auto& all = names.snapshots().all();
+  const auto& all = names.snapshots().index().OfWhole(at->id);
   proto::SnapshotResponse page;
   size_t bytes = 0;
   for (auto it = all.upper_bound(keys::DecodeU64(request.cursor())); it != all.end(); ++it) {
-    if (!IsOfWhole(it->second, at->id)) continue;
-    const auto shown = names.Get(at->id, it->first);
+    const auto shown = names.Get(at->id, *it);
     if (!shown) return Fail(shown.error());
     proto::SnapshotInfo* entry = page.add_snapshots();
-    *entry = DescribeSnapshot(at->path, it->second);
+    *entry = DescribeSnapshot(at->path, names.snapshots().all().at(*it));
     *entry->mutable_status() = ToFileStatus(*shown, false);
     entry->mutable_status()->set_name(entry->name());
     entry->mutable_status()->set_mtime_ns(entry->made_at_ns());
     bytes += entry->ByteSizeLong();
     if (!IsPageFull(request, page.snapshots_size(), bytes)) continue;
-    page.set_cursor(keys::EncodeU64(it->first));
+    page.set_cursor(keys::EncodeU64(*it));
     break;
   }
   return page;
