@@ -150,7 +150,7 @@ Task<bool> CloneService::Ended(CopyPtr copy, Mono deadline) {
 
 Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
   if (Status prepared = PrepareSalvage(copy.get()); !prepared) co_return Refusal(std::move(prepared).error());
-  if ((IsOneBlock(copy->order) || copy->FitsRecord()) && !store_.Find(copy->chunk())) {
+  if (copy->stores() && (IsOneBlock(copy->order) || copy->FitsRecord()) && !store_.Find(copy->chunk())) {
     const auto stored = co_await CopyWhole(copy);
     if (!stored) co_return Refusal(stored.error());
     if (*stored) co_return copy->response;

@@ -90,6 +90,12 @@ Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
     Cut(segment);
     co_return done;
   }
+  // Otherwise a start would take one rotten block of these records for a torn write, and drop their other blocks too.
+  // The mark need not be durable, and the next record replaces it.
+  if (sync && std::ranges::any_of(group, [](const EntryPtr& e) { return !e->table.empty(); })) {
+    const Buffer mark = Buffer::Copy(EncodeEndMark(segment->number, end, end));
+    (void)co_await segment->writing->WriteAt(end, mark);
+  }
   for (const EntryPtr& entry : group) {
     Packed& packed = *entry->packed;
     if (packed.segment != nullptr) packed.segment->needed -= packed.needed();

@@ -103,7 +103,7 @@ class Maker:
         self.put("/trashed/file", 2000)
         self.do("rm /trashed/file")
         self.trashed["/trashed/file"] = self.files.pop("/trashed/file")
-        self.put("/deleted", 100 * KIB)
+        self.put("/deleted", MIB + KIB, "--chunk-size 2M")
         self.remove("/deleted")
         eventually(lambda: stored("*/quarantine/*.data", b"/deleted") == 3, "the deleted replicas are quarantined")
 

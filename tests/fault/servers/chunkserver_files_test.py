@@ -101,6 +101,8 @@ class Sweep(ClusterTest):
 
     def put(self, path: str, size: int) -> bytes:
         content = random.Random(path).randbytes(size)
+        if size > 128 << 10:  # a hole keeps the replica out of the put log
+            content = content[:64 << 10] + bytes(64 << 10) + content[128 << 10:]
         self.cluster.ok("put", "--replication=1", "--chunk-size=1M", "-", path, stdin=content)
         return content
 
@@ -132,7 +134,7 @@ class Sweep(ClusterTest):
         eventually(lambda: self.cluster.run("cat", "/indexed1").code == 0, "the server is back")
         [server] = self.cluster.report()["servers"]
         self.cluster.ok("rm", "-skipTrash", "/small-deleted")
-        self.put("/deleted", 100_000)
+        self.put("/deleted", 140_000)
         self.deleted = self.remember("/deleted", None)
         self.cluster.ok("rm", "-skipTrash", "/deleted")
         self.remember("/sealed", self.put("/sealed", 200_000))

@@ -121,8 +121,8 @@ class DisksTest(OfSeveralDisks):
         local = self.put("/f", 12)
         # Alone on this disk sooner or later.
         for i in range(60):
-            self.put(f"/one{i}", 1, "--replication=1")
-            [chunk] = self.cluster.chunks(f"/one{i}")
+            self.put(f"/one{i}", 2, "--replication=1")
+            chunk = self.cluster.chunks(f"/one{i}")[0]
             if chunk["id"] in self.replicas(self.second):
                 break
         else:

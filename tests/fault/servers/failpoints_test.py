@@ -218,7 +218,7 @@ class Chunkserver(FailingClusterTest):
 
     def test_eio_everywhere_is_an_error_that_names_it(self):
         local = self.make_file("content", MIB)
-        self.cluster.fail("write */replicas/*.data eio")
+        self.cluster.fail("write */replicas/*.data eio", "write */puts/* eio")
         result = self.cluster.run("put", local, "/f")
         self.assertNotEqual(result.code, EXIT_OK)
         self.one_line(result, "picket put: /f", "IO_ERROR", "Input/output error")

@@ -72,6 +72,16 @@ TEST_F(LargeRecord, ADamagedTableIsNotServedAndIsRebuilt) {
   Check(&rig_, fates_, true);
 }
 
+TEST_F(LargeRecord, RotInTheNewestOneIsNotTakenForATornWrite) {
+  ASSERT_TRUE(*rig_.Run(Put(&rig_, &fates_, 4, kThreeBlocks)));
+  const PackedPtr newest = rig_.store->Find(Chunk(4))->file->packed();
+  ASSERT_TRUE(rig_.node.disk().FlipBit(newest->segment->path, newest->data_at(), 0));
+  rig_.Down(sim::Node::Death::kProcess);
+  rig_.Boot();
+  ASSERT_TRUE(rig_.store->Find(Chunk(4)));
+  EXPECT_TRUE(rig_.store->Find(Chunk(4))->file->MayBecomeWhole());
+}
+
 TEST_F(LargeRecord, ABadSectorCostsOneBlockWhichIsRepairedInPlace) {
   const std::string content = fates_[Chunk(2)].content;
   rig_.node.disk().SpoilSector(record().segment->path, record().data_at() + kBlockSize + 5000);
