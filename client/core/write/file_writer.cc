@@ -8,6 +8,9 @@ FileWriter::FileWriter(std::shared_ptr<WriteSession> session) : session_(std::mo
 FileWriter::~FileWriter() { session_->Detach(); }
 
 Task<Status> FileWriter::Write(Buffer data) { return WriteSession::Write(session_, std::move(data)); }
+Task<Status> FileWriter::Overwrite(std::vector<Rewrite> rewrites) {
+  return WriteSession::Overwrite(session_, std::move(rewrites));
+}
 Task<Status> FileWriter::Flush() { return WriteSession::Flush(session_); }
 Task<Status> FileWriter::Sync() { return WriteSession::Sync(session_); }
 Task<Result<proto::FileStatus>> FileWriter::Close() { return WriteSession::Close(session_); }

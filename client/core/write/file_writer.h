@@ -19,6 +19,12 @@ namespace picket {
 
 class WriteSession;
 
+// New bytes for a range that a writer has written before.
+struct Rewrite {
+  uint64_t offset = 0;
+  Buffer bytes;
+};
+
 class FileWriter {
  public:
   explicit FileWriter(std::shared_ptr<WriteSession> session);
@@ -28,6 +34,9 @@ class FileWriter {
   // Takes all of `data`, which must not change afterwards, or fails. Returns when it is in the bounded
   // send queue, not when it is acknowledged.
   Task<Status> Write(Buffer data);
+  // Applies the rewrites in their order, after all earlier writes, and returns when they are durable. Write goes on at
+  // the end. kInvalidArgument, which leaves the writer usable: it appends, or a range is beyond what it has written.
+  Task<Status> Overwrite(std::vector<Rewrite> rewrites);
   // Every byte written so far is applied on every member, so a crash of any process loses none.
   Task<Status> Flush();
   // Flush, and durable on every member.

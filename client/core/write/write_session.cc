@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "client/core/write/random_write_chunk.h"
 #include "common/base/check.h"
 #include "common/env/compute.h"
 
@@ -34,6 +35,7 @@ void WriteSession::Start() {
 
 void WriteSession::Stop() {
   if (stream_) stream_->Stop();
+  if (const auto chunk = rewriting_.lock()) chunk->Stop();
   news_->NotifyAll();
 }
 

@@ -17,18 +17,22 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "client/core/session/packet.h"
+#include "client/core/write/file_writer.h"
 #include "client/core/write/writable_chunk.h"
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "proto/client_master.pb.h"
 
 namespace picket {
+
+class RandomWriteChunk;
 
 class WriteSession : public std::enable_shared_from_this<WriteSession> {
  public:
@@ -44,6 +48,7 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   void set_content_tag(proto::ContentTag tag) { file_.content_tag = std::move(tag); }
 
   static Task<Status> Write(std::shared_ptr<WriteSession> self, Buffer data);
+  static Task<Status> Overwrite(std::shared_ptr<WriteSession> self, std::vector<Rewrite> rewrites);
   static Task<Status> Flush(std::shared_ptr<WriteSession> self);
   static Task<Status> Sync(std::shared_ptr<WriteSession> self);
   static Task<Result<proto::FileStatus>> Close(std::shared_ptr<WriteSession> self);
@@ -69,7 +74,7 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   const std::vector<std::string>& warnings() const { return file_.warnings; }
 
  private:
-  enum class Step { kWait, kPut, kBegin, kSend, kSync, kTell, kSyncSealed, kRecover, kSeal, kFinish };
+  enum class Step { kWait, kPut, kBegin, kSend, kSync, kTell, kSyncSealed, kRecover, kSeal, kOverwrite, kFinish };
   struct Queued {
     uint64_t index = 0;  // of its chunk
     Packet packet;
@@ -110,6 +115,10 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   Task<Status> SealAgain(proto::ChunkLocation chunk);
   bool HasUnsynced() const { return unsynced_from_ < unsynced_to_; }
 
+  // ---- bytes that are written again (write_session_overwrite.cc)
+  Task<Status> OverwriteChunk();
+  Task<Result<proto::ChunkLocation>> LocateWritten(uint64_t index) const;
+
   // ---- endings (write_session.cc)
   void Stop();
   uint64_t ChunkStart() const { return index_ * chunk_size_; }
@@ -148,6 +157,9 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   uint64_t unsynced_to_ = 0;
   bool may_put_ = false;        // its reserved chunk was not tried yet
   bool closing_ = false;
+
+  std::map<uint64_t, std::vector<Rewrite>> rewrites_;  // not applied yet, by chunk and with offsets in it
+  std::weak_ptr<RandomWriteChunk> rewriting_;
 };
 
 }  // namespace picket

@@ -38,6 +38,7 @@ WriteSession::Step WriteSession::NextStep() const {
     // A chunk that is about to be reopened is synced with its new bytes.
     if (SyncWanted() && HasUnsynced() && (queue_.empty() || unsynced_from_ < index_)) return Step::kSyncSealed;
     if (!queue_.empty()) return MayPut() ? Step::kPut : Step::kBegin;
+    if (!rewrites_.empty()) return Step::kOverwrite;
     return closing_ ? Step::kFinish : Step::kWait;
   }
   if (stream_->expired() && stream_->in_flight() > 0) return Step::kWait;
@@ -45,7 +46,7 @@ WriteSession::Step WriteSession::NextStep() const {
   const bool all_sent = sent_ == queue_.size() || queue_[sent_].index != index_;
   if (!all_sent) return stream_->room() ? Step::kSend : Step::kWait;
   const bool drained = stream_->in_flight() == 0;
-  if (drained && (ChunkFull() || (closing_ && queue_.empty()))) return Step::kSeal;
+  if (drained && (ChunkFull() || ((closing_ || !rewrites_.empty()) && queue_.empty()))) return Step::kSeal;
   if (SyncWanted()) {
     // Earlier chunks can be reopened only while no new chunk is open.
     if (HasUnsynced()) return drained ? Step::kSeal : Step::kWait;
@@ -66,6 +67,7 @@ Task<Status> WriteSession::Act(Step step) {
     case Step::kRecover: co_return co_await chunk_.Recover();
     case Step::kSeal: co_return co_await Seal();
     case Step::kSyncSealed: co_return co_await SyncSealed();
+    case Step::kOverwrite: co_return co_await OverwriteChunk();
     case Step::kFinish: co_return co_await Finish();
   }
   co_return Status();
@@ -135,7 +137,7 @@ Task<Status> WriteSession::Seal() {
   const std::shared_ptr<ChunkStream> stream = stream_;
   // The replicas sync the seal of a partly durable chunk anyway.
   const bool sync = file_.options.sync || SyncWanted() || synced_ > ChunkStart();
-  PICKET_CO_TRY(co_await chunk_.Seal(sync, /*close=*/closing_ && queue_.empty() && !adopted()));
+  PICKET_CO_TRY(co_await chunk_.Seal(sync, /*close=*/closing_ && queue_.empty() && rewrites_.empty() && !adopted()));
   if (!stream_) Sealed(stream->grant(), stream->end(), sync);
   co_return Status();
 }
