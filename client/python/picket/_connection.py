@@ -1,9 +1,6 @@
-"""The library's objects belong to one process. This module replaces or refuses them after fork() and pickling."""
+"""The library's objects belong to one process. Clients are made again after pickling, and handles refuse a child."""
 
-import atexit
 import os
-import threading
-import weakref
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from . import _native
@@ -38,31 +35,26 @@ def inherited_sequencers() -> list[str]:
 
 
 class Connection:
-    """A native client, or with `outer` its view under one more lock, which is made on first use in each process."""
+    """A native client, or with `outer` its view under one more lock, which is made on first use."""
 
     def __init__(self, options: Options, outer: "Connection | None" = None, sequencer: str = "") -> None:
         self.options = options
         self._outer = outer
         self.sequencers: tuple[str, ...] = (*outer.sequencers, sequencer) if outer else ()
-        self.reset()
-        _connections.add(weakref.ref(self, _connections.discard))
-
-    def reset(self) -> None:
-        self._lock = threading.Lock()
         self._native: _native.Client | None = None
 
     def get(self) -> _native.Client:
-        """May block."""
-        with self._lock:
-            native = self._native
-            if native is None and self._outer:
-                native = self._outer.get().under_lock(self.sequencers[-1])
-            elif native is None:
-                native = _native.connect(self.options)
-                # Copies must find the same cluster, whatever their environment says.
-                self.options = self.options._replace(master=native.master())
-            self._native = native
-            return native
+        """May block. Threads that meet here each connect, and one connection is kept."""
+        if self._native is not None:
+            return self._native
+        if self._outer:
+            native = self._outer.get().under_lock(self.sequencers[-1])
+        else:
+            native = _native.connect(self.options)
+            # Copies must find the same cluster, whatever their environment says.
+            self.options = self.options._replace(master=native.master())
+        self._native = self._native or native
+        return self._native
 
     def unfenced(self) -> "Connection":
         return self._outer.unfenced() if self._outer else self
@@ -96,17 +88,3 @@ class Handle(Generic[T]):
         """Closes the handle. Returns the object if it is this caller's job to finish it."""
         native, self._native = self._native, None
         return None if self.is_inherited() else native
-
-
-# Not a WeakSet, which cannot be copied while other threads add to it.
-_connections: set[weakref.ref[Connection]] = set()
-
-
-def _reset_all() -> None:
-    for reference in _connections.copy():
-        if connection := reference():
-            connection.reset()
-
-
-os.register_at_fork(after_in_child=_reset_all)
-atexit.register(_reset_all)  # ends the threads of idle clients

@@ -1,52 +1,24 @@
-"""The files behind fsspec's transactions, compression and caches."""
+"""The files behind fsspec's compression and caches."""
 
 import contextlib
 import io
+import os
 from collections.abc import Callable
 from typing import Any
 
 from fsspec.spec import AbstractBufferedFile
 
-from ._calls import call
-from ._upload import remove_temporary
-from .client import Client
+from ._calls import clean_up
+from ._draft import Draft
 from .reader import Reader
-from .writer import BaseWriter, Writer
-
-
-class StagedFile:
-    """A file of a transaction, which has a temporary name until the commit."""
-
-    def __init__(self, client: Client, writer: BaseWriter, path: str, overwrite: bool) -> None:
-        self._client, self.writer, self._path, self._overwrite = client, writer, path, overwrite
-        self._discard_writer = self.writer.discard
-        self._discarded = False
-        vars(self.writer).update(commit=self.commit, discard=self.discard)
-
-    def commit(self) -> None:
-        if self._discarded:  # by an exception that the transaction has survived
-            return
-        self.writer.close()
-        try:
-            self._client.rename(self.writer.name, self._path)
-        except FileExistsError:
-            if not self._overwrite:
-                raise
-            self._client.copy(self.writer.name, self._path)  # unlike a rename, it keeps the owner and permissions
-            self.discard()
-
-    def discard(self) -> None:
-        self._discarded = True
-        self._discard_writer()
-        with contextlib.suppress(FileNotFoundError):
-            call(lambda: remove_temporary(self._client._connection, self.writer.name))
 
 
 class _Sink(io.BufferedIOBase):
-    """A compressor's output. Closing it publishes nothing, and it drops the trailer of a discarded file."""
+    """A compressor's output. Closing it publishes nothing, and without a draft it drops what it gets."""
 
-    def __init__(self, writer: Writer) -> None:
-        self._writer, self._position = writer, writer.tell()
+    def __init__(self, draft: Draft) -> None:
+        self.draft: Draft | None = draft
+        self._position, self._process = draft.position, os.getpid()
 
     def writable(self) -> bool:
         return True
@@ -55,52 +27,56 @@ class _Sink(io.BufferedIOBase):
         return self._position
 
     def write(self, data: Any) -> int:
-        count = memoryview(data).nbytes if self._writer.closed else self._writer.write(data)
-        self._position += count
-        return count
+        view = memoryview(data)
+        if self.draft and view.nbytes and self._process == os.getpid():
+            self.draft.write(view.cast("B"))
+        self._position += view.nbytes
+        return view.nbytes
 
 
-class CompressedWriter(BaseWriter):
-    """Closes the Writer together with its compressor, which most compressors leave to the garbage collector."""
+class CompressedDraft(Draft):
+    """Ends a draft together with its compressor, which most compressors leave to the garbage collector."""
 
-    def __init__(self, writer: Writer, compress: Callable[..., Any]) -> None:
-        self.name, self.mode, self._writer = writer.name, writer.mode, writer
-        self._start = self._position = 0
-        self._compressor = compress(_Sink(writer), mode="w")
+    def __init__(self, draft: Draft, compress: Callable[..., Any]) -> None:
+        super().__init__(draft.upload)
+        self.position = self.size = 0
+        self._draft, self._sink = draft, _Sink(draft)
+        self._compressor = compress(self._sink, mode="w")
 
-    @property
-    def closed(self) -> bool:
-        return self._writer.closed
+    def seekable(self) -> bool:
+        """io.TextIOWrapper writes a byte order mark only to a file that is seekable at first."""
+        return self.position == 0
 
-    def tell(self) -> int:
-        self._writer.tell()  # refuses a closed or inherited file
-        return self._position
+    def seek(self, offset: int, whence: int) -> int:
+        raise self._unsupported("a compressed file cannot seek")
 
-    def write(self, data: Any) -> int:
-        start, count = self.tell(), memoryview(data).nbytes
-        self._compressor.write(data)
-        self._position = start + count
-        return count
+    def check_truncate(self, size: int) -> None:
+        raise self._unsupported("a compressed file cannot be truncated")
+
+    def _store(self, data: memoryview) -> None:
+        self._compressor.write(bytes(data))
 
     def flush(self) -> None:
-        if self.mode == "ab":
+        if self.upload.appends:
             self._compressor.flush()
-        self._writer.flush()
+        self._draft.flush()
 
-    def close(self) -> None:
-        if not self.closed:
-            with self._writer:
-                self._compressor.close()
+    def sync(self) -> None:
+        self.flush()
+        self._draft.sync()
+
+    def publish(self) -> None:
+        self._compressor.close()
+        self._sink.draft = None
+        self._draft.publish()
 
     def discard(self) -> None:
-        if self.mode != "ab":  # what was appended stays, and needs its trailer
-            self._writer.discard()
+        if not self.upload.appends:  # what was appended stays, and needs its trailer
+            self._sink.draft = None
         with contextlib.suppress(OSError, ValueError):
-            self._compressor.close()
-        self._writer.discard()
-
-    def __del__(self) -> None:
-        """Leaves an unclosed file to Writer.__del__."""
+            clean_up(self._compressor.close)
+        self._sink.draft = None
+        self._draft.discard()
 
 
 class CachedReader(AbstractBufferedFile):  # type: ignore[misc]

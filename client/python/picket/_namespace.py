@@ -30,9 +30,9 @@ class NamespaceCalls:
             raise ValueError("this Picket client is closed")
         return self._open_connection
 
-    def _call(self, function: Callable[[_native.Client], T], undo: Callable[[T], object] | None = None) -> T:
+    def _call(self, function: Callable[[_native.Client], T]) -> T:
         connection = self._connection
-        return call(lambda: function(connection.get()), undo)
+        return call(lambda: function(connection.get()))
 
     def stat(self, path: Path) -> FileStatus:
         """The status of a path. No call follows a symbolic link."""

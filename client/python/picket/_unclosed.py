@@ -1,22 +1,57 @@
-"""Ends the writers, appenders and locks that a program has left open, as Python does with its own files."""
+"""Ends the files, transactions and locks that a program has left open.
+
+That happens after all exit handlers, which may still use them, and before the interpreter takes its modules apart.
+There, objects are finalized in no useful order, and those that a daemon thread can reach never are.
+"""
 
 import atexit
+import traceback
 import weakref
-from typing import Any
+from collections.abc import Callable
+from typing import Any, Protocol
 
-from ._calls import clean_up
+from . import _holders, _native
 from ._connection import Handle
 
+
+class UnclosedFile(Protocol):
+    def prepare_exit(self) -> object | None:
+        """Discards the file, or returns the object that its wrappers hold."""
+
+    def close_if_open(self) -> None:
+        ...
+
+
+files: dict[UnclosedFile, None] = {}  # oldest first
 _objects: dict[weakref.ref[Any], Handle[Any]] = {}
 
 
 def finalize_at_exit(owner: Any, handle: Handle[Any]) -> None:
-    """Calls the owner's __del__ early: workers no longer run when the interpreter destroys the remaining objects."""
+    """Calls the owner's __del__ after the files have been closed, if the handle is still open."""
     _objects[weakref.ref(owner, _objects.pop)] = handle
 
 
+def _reporting(step: Callable[[], object]) -> object:
+    try:
+        return step()
+    except Exception:
+        traceback.print_exc()
+        return None
+
+
+def _end_all(_: object) -> None:
+    kept = [writer for file in files.copy() if (writer := _reporting(file.prepare_exit))]
+    for wrapper in _holders.with_finalizers(kept):
+        _native.finalize(wrapper)
+    for file in files.copy():
+        _reporting(file.close_if_open)
+    # Newest first, so that a lock outlasts what was opened under it.
+    for reference, handle in reversed(_objects.copy().items()):
+        if handle.is_open() and (owner := reference()):
+            _native.finalize(owner)
+
+
 @atexit.register
-def _finalize() -> None:
-    # Newest first, so that a lock outlasts the files that were opened under it.
-    if owners := [reference() for reference, handle in reversed(_objects.copy().items()) if handle.is_open()]:
-        clean_up(lambda: [owner.__del__() for owner in owners if owner])
+def _end_all_after_other_handlers() -> None:
+    # A handler that is registered this late is not called, but freed with its arguments after all others have run.
+    atexit.register(id, _native.on_release(_end_all))

@@ -9,14 +9,16 @@ import contextlib
 import os
 import posixpath
 import re
-import threading
-from collections.abc import Callable
 
 from . import _native
 from ._arguments import CreateOptions
+from ._calls import clean_up
 from ._connection import Connection
-from .errors import FencedError, make_error, translate
+from .errors import FencedError, PicketError, make_error, translate
 from .values import FileStatus
+
+SMALL_FILE_BYTES = 1 << 20  # up to this size, a file is sent in one request
+_NO_SPACE = memoryview(b"")
 
 
 def temporary_name(path: str) -> str:
@@ -51,28 +53,41 @@ def _status_if_exists(client: _native.Client, path: str) -> FileStatus | None:
 
 
 class Upload:
-    """Its lock makes `discard` wait for a step that was interrupted."""
+    """A file that the master would accept is created only when it outgrows one request, which saves a sync."""
 
     def __init__(self, connection: Connection, path: str, options: CreateOptions, append: bool) -> None:
         self.path, self.appends, self.start = path, append, 0
-        self._connection, self._overwrite = connection, options.overwrite
+        self.warnings: list[str] = []
+        self._connection, self._options = connection, options
         self._temporary = ""
-        self._discarded = False
-        self._lock = threading.Lock()
+        self._native: _native.Writer | None = None
+        self._space, self._unsent = _NO_SPACE, 0  # the library's next packet, and how much of it is filled
         client = connection.get()
         if append:
-            self.native = client.append(path, (True, options, options.sync, options.if_version))
+            self._native = client.append(path, (True, options, options.sync, options.if_version))
             self.start = FileStatus(*client.stat(path)).size
         elif client.can_publish_at_close():
-            self.native = client.create(path, options.publishing())
+            # Only creating a file reserves its name.
+            if options.overwrite and client.can_write_file(path, options.publishing()):
+                self._options = options._replace(parents=False)  # a directory that is moved away must not come back
+            else:
+                self._writer()
         elif (old := _status_if_exists(client, path)) or options.if_version is not None:
-            self.native = client.create(path, options.replacing(old.mode) if old else options)
+            self._native = client.create(path, options.replacing(old.mode) if old else options)
         else:
             self._temporary = temporary_name(path)
             try:
                 self._create_unnamed(client, options)
             except _native.Failure as failure:
-                raise self._with_final_name(failure) from None
+                raise self.translate(failure) from None
+
+    def again(self) -> "Upload":
+        return Upload(self._connection, self.path, self._options, self.appends)
+
+    def _writer(self) -> _native.Writer:
+        if self._native is None:
+            self._native = self._connection.get().create(self.path, self._options.publishing())
+        return self._native
 
     def _create_unnamed(self, client: _native.Client, options: CreateOptions) -> None:
         # Replacing needs write permission, whatever the umask.
@@ -81,7 +96,7 @@ class Upload:
             raise made
         try:
             self._directory = self._directory_inode()
-            self.native = client.create(self._temporary, options._replace(overwrite=True))
+            self._native = client.create(self._temporary, options._replace(overwrite=True))
         finally:
             with contextlib.suppress(_native.Failure):  # closing replaces it anyway
                 remove_temporary(self._connection, self._temporary)
@@ -90,35 +105,54 @@ class Upload:
         status = _status_if_exists(self._connection.get(), posixpath.dirname(self._temporary))
         return status.inode if status else None
 
-    def _with_final_name(self, failure: _native.Failure) -> _native.Failure:
+    def translate(self, failure: _native.Failure) -> PicketError:
         kind, code, text = failure.args[0]
-        return _native.Failure((kind, code, text.replace(self._temporary or self.path, self.path)))
+        return make_error(kind, code, text.replace(self._temporary or self.path, self.path))
 
-    def send(self, size: int, then: Callable[[_native.Writer], object] | None) -> None:
-        with self._lock:
-            try:
-                self.native.advance(size)
-                if then:
-                    then(self.native)
-            except _native.Failure as failure:
-                raise self._with_final_name(failure) from None
+    def write(self, data: memoryview) -> None:
+        while data:
+            self._space = self._space or self._writer().space()
+            count = min(len(data), len(self._space) - self._unsent)
+            self._space[self._unsent:self._unsent + count] = data[:count]
+            self._unsent += count
+            data = data[count:]
+            if self._unsent == len(self._space):
+                self.drained()
 
-    def publish(self, native: _native.Writer) -> None:
+    def drained(self) -> _native.Writer:
+        """The library's writer, once it has taken all that was written."""
+        size, self._space, self._unsent = self._unsent, _NO_SPACE, 0
+        writer = self._writer()
+        if size:
+            writer.advance(size)
+        return writer
+
+    def publish(self, last: bytes = b"") -> None:
+        client = self._connection.get()
+        if self._native is None:
+            (status, self.warnings), = client.write_files([(self.path, last, self._options.publishing())])
+            if isinstance(status, _native.Failure):
+                raise _native.Failure(*status.args)
+            return
+        self.write(memoryview(last))
         # Closed in a directory that has moved, the file would stay there under its temporary name.
         if self._temporary and self._directory_inode() != self._directory:
             raise make_error("not found", "NOT_FOUND", f"{self.path} is discarded, because its directory "
                              "was moved or removed while it was open; write it again")
-        native.close()
-        if self._temporary and not self._discarded:
-            self._connection.get().rename(self._temporary, self.path, self._overwrite, (None,))
+        self.drained().close()
+        if self._temporary:
+            client.rename(self._temporary, self.path, self._options.overwrite, (None,))
+        self.warnings = self._native.warnings()
+        self._native = None
 
-    def discard(self, unsent: int = 0) -> None:
-        if self.appends:
-            return self.send(unsent, self.publish)
-        self._discarded = True
-        with self._lock:
-            try:
-                self.native.abandon()
-            except _native.Failure:
-                if self._temporary:
-                    remove_temporary(self._connection, self._temporary)
+    def discard(self) -> None:
+        if self._native is not None:
+            clean_up(lambda: self.publish() if self.appends else self._abandon())
+        self._space, self._native = _NO_SPACE, None
+
+    def _abandon(self) -> None:
+        try:
+            self._writer().abandon()
+        except _native.Failure:
+            if self._temporary:
+                remove_temporary(self._connection, self._temporary)

@@ -9,6 +9,7 @@ from ._calls import call, clean_up
 from ._connection import Connection, Handle, Options, dev_config_file, inherited_sequencers
 from ._content import ContentCalls
 from ._guards import GuardCalls
+from ._s3 import S3Calls
 from ._unclosed import finalize_at_exit
 from .errors import LeaseHeldError, NotFoundError, PicketError, make_error, warn
 
@@ -20,7 +21,7 @@ _lock_waits: dict[_native.Cancellation, "Client"] = {}  # which close() ends
 os.register_at_fork(after_in_child=_lock_waits.clear)
 
 
-class Client(ContentCalls, GuardCalls):
+class Client(ContentCalls, GuardCalls, S3Calls):
     """A connection to a cluster. Threads may share it, and it reconnects after fork() and after pickling.
 
     It finds the cluster and the credentials as the `picket` command does, unless `master` ("host:port", or a group's
@@ -87,7 +88,7 @@ class Client(ContentCalls, GuardCalls):
             wait = _native.Cancellation()
             _lock_waits[wait] = self
             try:
-                lock = call(lambda: self._connection.get().take_lock(name, options), _native.Lock.release, wait)
+                lock = call(lambda: self._connection.get().take_lock(name, options), wait)
                 break
             except PicketError as error:
                 # If the client has been closed, the next attempt says so.

@@ -3,27 +3,29 @@
 import atexit
 import contextlib
 import datetime
+import difflib
 import fnmatch
 import functools
-import glob
 import hashlib
 import io
 import os
 import sys
-import threading
 import time
+import weakref
 from collections.abc import Iterable, Iterator
 from typing import Any
 
 from fsspec import AbstractFileSystem
+from fsspec.callbacks import Callback
 from fsspec.compression import compr
 from fsspec.core import get_compression
 
-from . import _moves
+from . import _moves, _patterns, _transactions, _transfers
 from ._arguments import Bytes
 from ._connection import inherited_sequencers
-from ._fsspec_files import CachedReader, CompressedWriter, StagedFile
-from ._upload import is_temporary, temporary_name
+from ._fsspec_files import CachedReader, CompressedDraft
+from ._transactions import StagedFile, Transaction
+from ._upload import SMALL_FILE_BYTES, is_temporary, temporary_name
 from .client import Client
 from .errors import make_error
 from .values import FileStatus
@@ -31,15 +33,12 @@ from .writer import TextWriter, check_text_options
 
 _SCHEME = "picket://"
 _DEFAULT_PORT = 7400
+_DEFAULT_MASTER = "_"  # picket://_/PATH is picket:///PATH, for tools that merge slashes
 _WRITE_OPTIONS = {"replication", "sync", "if_version"}
 _CACHE_OPTIONS = {"block_size", "cache_type", "cache_options"}
-# fsspec's general options, which have no meaning without a cache of listings.
-# pandas adds "anon" when it tries again after a PermissionError.
-_UNUSED_OPTIONS = {"use_listings_cache", "listings_expiry_time", "max_paths", "asynchronous", "anon"}
+_CLIENT_OPTIONS = {"config_file", "credentials", "user", "connect_timeout", "timeout", "encrypt", "inherit_locks"}
+_OWN_OPTIONS = {"master", "sequencers", "publish_unclosed"}
 _PYARROW_GRACE_SECONDS = 0.2
-
-# The file systems that are in a transaction, by id() and oldest first, each with the thread that began it.
-_in_transaction: dict[int, tuple["PicketFileSystem", tuple[int, int]]] = {}
 
 
 @atexit.register
@@ -57,7 +56,7 @@ def _split(url: Any) -> tuple[str, str]:
     master, path = "", os.fspath(url)
     if path.startswith(_SCHEME):
         master, _, path = path.removeprefix(_SCHEME).partition("/")
-    return master, "/" + "/".join(filter(None, path.split("/")))
+    return "" if master == _DEFAULT_MASTER else master, "/" + "/".join(filter(None, path.split("/")))
 
 
 @functools.lru_cache(maxsize=16)
@@ -70,15 +69,35 @@ def _as_list(paths: Any) -> list[Any]:
     return [paths] if isinstance(paths, (str, os.PathLike)) else list(paths)
 
 
-def _pattern_of_names(pattern: str, directory: str) -> str:
-    """What a name in `directory` must match, if it or something below it is to match the glob `pattern`."""
-    depth = directory.rstrip("/").count("/") + 1
-    parts = pattern.split("/")[:depth + 1]
-    return "*" if len(parts) <= depth or any("**" in part for part in parts) else parts[depth]
+def _client_options(options: dict[str, Any]) -> dict[str, Any]:
+    """Tools add the options of other file systems. But to ignore a misspelt one of ours could drop a lock."""
+    for name in options.keys() - _CLIENT_OPTIONS:
+        for meant in difflib.get_close_matches(name, _CLIENT_OPTIONS | _OWN_OPTIONS, n=1, cutoff=0.8):
+            raise TypeError(f"picket:// has no option {name!r}; did you mean {meant!r}?")
+    return {name: options[name] for name in sorted(options.keys() & _CLIENT_OPTIONS)}
 
 
-def _this_thread() -> tuple[int, int]:
-    return os.getpid(), threading.get_ident()
+class _Match(str):
+    """A path that keeps its master when the scheme is put in front of it.
+
+    Hugging Face datasets makes its URLs that way, and later merges their slashes. With a plain string it would lose
+    the master, and take the first directory for one.
+    """
+
+    master = _DEFAULT_MASTER
+
+    def __radd__(self, prefix: str) -> str:
+        return prefix + (self.master if prefix == _SCHEME else "") + str(self)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return str, (str(self),)
+
+
+class _OutsideTransactions:
+    """Keeps a file system that is made in a transaction out of fsspec's cache, and so from unrelated threads."""
+
+    def __get__(self, *_: object) -> bool:
+        return not _transactions.running()
 
 
 class _InheritedLocks:
@@ -93,11 +112,13 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
     """Takes the options of picket.Client, and the `sequencers` of the locks that fence its changes.
 
     Writing creates missing directories, and removing moves to the trash. Nothing is cached. Listings leave out
-    the temporary names of unpublished files.
+    the temporary names of unpublished files. A file that is never closed is published when its last reference goes or
+    the program exits; with publish_unclosed=False it is discarded, as one of Client.open is.
     """
 
     protocol = "picket"
     root_marker = "/"
+    cachable = _OutsideTransactions()
     _inherited_locks = _InheritedLocks()
     _extra_tokenize_attributes = ("_inherited_locks",)
 
@@ -108,10 +129,10 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
         nested_master = options.pop("master", "")
         sequencers = dict.fromkeys([*sequencers, *options.pop("sequencers", ())])
         self._master = master or nested_master or url_master
-        self._thread = _this_thread()
+        self._publish_unclosed = options.pop("publish_unclosed", True)
+        self._made_in = [weakref.ref(each) for each in _transactions.running()]
         environment = frozenset(item for item in os.environ.items() if item[0].startswith("PICKET_"))
-        self.client = _shared_client(environment, master=self._master,
-                                     **{name: options[name] for name in sorted(options.keys() - _UNUSED_OPTIONS)})
+        self.client = _shared_client(environment, master=self._master, **_client_options(options))
         for sequencer in sequencers:
             self.client = self.client.under_lock(sequencer)
         # fsspec also calls this method on the class, which cannot check the master.
@@ -120,23 +141,41 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     @property
     def _intrans(self) -> bool:
-        return id(self) in _in_transaction
+        return self._current_transaction() is not None
 
     @_intrans.setter
-    def _intrans(self, begins: bool) -> None:
-        if begins:
-            _in_transaction[id(self)] = self, _this_thread()
-        else:
-            _in_transaction.pop(id(self), None)
+    def _intrans(self, _: bool) -> None:
+        """fsspec's constructor assigns it."""
 
-    def _current_transaction(self) -> Any:
-        """Tools make a file system for each URL's master and options, so it joins the transaction of its thread."""
-        if self._intrans:
-            return self.transaction
-        for filesystem, thread in reversed(_in_transaction.copy().values()):
-            if thread in (self._thread, _this_thread()):
-                return filesystem.transaction
-        return None
+    def _current_transaction(self) -> Transaction | None:
+        """That of this thread. A tool's workers, such as dask's, get it through the file system that the tool made."""
+        candidates = [*sorted(_transactions.running(), key=lambda each: each.fs is not self),
+                      *(reference() for reference in self._made_in)]
+        return next((each for each in candidates if each and each.is_running()), None)
+
+    @property
+    def transaction(self) -> Transaction:
+        """Holds back the files that this thread writes in the `with` block, through any Picket file system."""
+        for each in _transactions.running():
+            if each.fs._fs_token == self._fs_token:
+                each.awaits_block = False
+                return each
+        return Transaction(self)
+
+    def start_transaction(self) -> Transaction:
+        transaction = self.transaction
+        if not transaction.is_running():
+            transaction.start()
+            transaction.awaits_block = True
+        return transaction
+
+    def end_transaction(self) -> None:
+        if not self.transaction.is_running():
+            raise ValueError("this thread has no transaction; end one in the thread that started it")
+        self.transaction.complete()
+
+    def invalidate_cache(self, path: str | None = None) -> None:
+        """Nothing is cached."""
 
     @classmethod
     def _strip_protocol(cls, path: Any) -> Any:
@@ -181,9 +220,17 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def info(self, path: str, **_: Any) -> dict[str, Any]:
         return self._describe(self.client.stat(self._path(path)))
 
-    def ls(self, path: str, detail: bool = True, *, _glob: str = "**", **_: Any) -> list[Any]:
-        path = self._path(path)
-        names = _pattern_of_names(_glob, path)
+    def ls(self, path: str, detail: bool = True, *, _glob: str = "**", _errors: list[OSError] | None = None,
+           **_: Any) -> list[Any]:
+        try:
+            return self._list(self._path(path), detail, _glob)
+        except OSError as error:
+            if _errors is not None:
+                _errors.append(error)
+            raise
+
+    def _list(self, path: str, detail: bool, pattern: str) -> list[Any]:
+        names = _patterns.of_names(pattern, path)
         try:
             entries = [entry for entry in self.client.scandir(path)
                        if (names == "*" or fnmatch.fnmatchcase(entry.name, names)) and not is_temporary(entry.name)]
@@ -191,9 +238,25 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
             entries = [self.client.stat(path)]
         return [self._describe(entry) if detail else entry.path for entry in entries]
 
-    def glob(self, path: str, *arguments: Any, **options: Any) -> Any:
-        # fsspec collects all listings before it matches them. It passes the options on to ls, which can filter sooner.
-        return super().glob(path, *arguments, _glob=self._path(path), **options)
+    def glob(self, path: str, maxdepth: int | None = None, detail: bool = False, **options: Any) -> Any:
+        """A name with brackets that exists stands for itself."""
+        pattern = self._path(path).rstrip("/") + ("/" if os.fspath(path).endswith("/") else "")
+        top, rest = _patterns.split_existing(pattern, lambda start: not {"*", "?"} & set(start) and self.exists(start))
+        found = _patterns.glob_below(self, top, rest, maxdepth, **options)
+        return {self._match(name): info for name, info in found.items()} if detail else list(found)
+
+    def _match(self, path: str) -> _Match:
+        match = _Match(path)
+        if master := self.storage_options.get("url_master"):
+            match.master = master
+        return match
+
+    def expand_path(self, path: Any, recursive: bool = False, maxdepth: int | None = None,
+                    assume_literal: bool = False, **_: Any) -> list[str]:
+        paths = self._path(_as_list(path))
+        if assume_literal:
+            return _patterns.expand(self, paths, recursive, maxdepth, lambda _: False)
+        return _patterns.expand(self, paths, recursive, maxdepth)
 
     # fsspec's own versions of the next four take every error for a missing path, so an outage would shorten a dataset.
 
@@ -208,11 +271,14 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def walk(self, path: str, maxdepth: int | None = None, topdown: bool = True, on_error: Any = None,
              **options: Any) -> Iterator[Any]:
-        def raise_outages(error: OSError) -> None:
-            if not isinstance(error, (FileNotFoundError, NotADirectoryError, PermissionError)):
+        errors: list[OSError] = []  # older versions of fsspec have no on_error
+        yield from super().walk(path, maxdepth, topdown=topdown, **options | {"_errors": errors})
+        for error in errors:
+            is_outage = not isinstance(error, (FileNotFoundError, NotADirectoryError, PermissionError))
+            if callable(on_error):
+                on_error(error)
+            elif on_error == "raise" or on_error is None and is_outage:
                 raise error
-
-        yield from super().walk(path, maxdepth, topdown=topdown, on_error=on_error or raise_outages, **options)
 
     def _type(self, path: str) -> str:
         try:
@@ -247,7 +313,7 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
         self.client.remove(self._path(path))
 
     def _is_pattern(self, path: str) -> bool:
-        return glob.has_magic(path) and not self.exists(path)
+        return _patterns.is_evident(_patterns.split_existing(path, self.exists)[1])
 
     def _matches(self, path: str, directories: bool, maxdepth: int | None) -> list[str]:
         if not self._is_pattern(path):
@@ -255,7 +321,7 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
         return [each for each in self.expand_path(path, maxdepth=maxdepth) if directories or not self.isdir(each)]
 
     def rm(self, path: str | list[str], recursive: bool = False, maxdepth: int | None = None) -> None:
-        """A path that exists is never taken for a pattern."""
+        """A name that exists is never taken for a pattern, nor is one like `layer[1]`."""
         found: set[str] = set()
         for each in self._path(_as_list(path)):
             if self._is_pattern(each):
@@ -270,7 +336,7 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **_: Any) -> None:
         """Renames each source atomically, a directory with all its content. Two lists are paired in their order.
 
-        A path that exists is never taken for a pattern. `recursive` lets a pattern match directories too.
+        Patterns are those of `rm`. `recursive` lets a pattern match directories too.
         """
         source, target = self._path(path1), self._path(path2)
         if source == target:
@@ -302,11 +368,68 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
         else:
             self.client.copy(source, target, parents=True)
 
+    def copy(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None,
+             on_error: str | None = None, **options: Any) -> None:
+        for source, target in _transfers.plan(self, "copy", path1, path2, recursive, maxdepth):
+            try:
+                self.cp_file(source, target, **options)
+            except FileNotFoundError:
+                if on_error == "raise" or on_error is None and not recursive:
+                    raise
+
+    def put(self, lpath: Any, rpath: Any, recursive: bool = False, callback: Any = None, maxdepth: int | None = None,
+            **options: Any) -> None:
+        pairs = _transfers.plan(self, "put", lpath, rpath, recursive, maxdepth)
+        _transfers.put(self, pairs, Callback.as_callback(callback), options)
+
+    def get(self, rpath: Any, lpath: Any, recursive: bool = False, callback: Any = None, maxdepth: int | None = None,
+            **options: Any) -> None:
+        pairs = _transfers.plan(self, "get", rpath, lpath, recursive, maxdepth)
+        _transfers.get(self, pairs, Callback.as_callback(callback), options)
+
+    def cat(self, path: Any, recursive: bool = False, on_error: str = "raise", start: int | None = None,
+            end: int | None = None, maxdepth: int | None = None, **_: Any) -> Any:
+        """Patterns are those of `rm`."""
+        given = self._path(_as_list(path))
+        paths = _patterns.expand(self, given, recursive, maxdepth, _patterns.is_evident)
+        if paths == given and isinstance(path, (str, os.PathLike)):
+            return self.cat_file(paths[0], start, end)
+        results = self.cat_ranges(paths, start, end, on_error="raise" if on_error == "raise" else "return")
+        return {each: result for each, result in zip(paths, results)
+                if on_error == "return" or isinstance(result, bytes)}
+
+    def cat_ranges(self, paths: list[str], starts: Any, ends: Any, max_gap: int | None = None,
+                   on_error: str = "return", **_: Any) -> list[Any]:
+        if not isinstance(paths, list):
+            raise TypeError(f"cat_ranges takes a list of paths, not {type(paths).__name__}")
+        bounds = (each if isinstance(each, Iterable) else [each] * len(paths) for each in (starts, ends))
+        ranges: list[Any] = list(zip(self._path(paths), *bounds, strict=True))
+        results: list[Any] = []
+        for batch in _transfers.batches(ranges):
+            for result in _transfers.read(self.client, batch):
+                if isinstance(result, OSError) and on_error != "return":
+                    raise result
+                results.append(result)
+        return results
+
     def cat_file(self, path: str, start: int | None = None, end: int | None = None, **_: Any) -> bytes:
         if start is None and end is None:
             return self.client.read_bytes(self._path(path))
         with self.client.open(self._path(path), "rb") as file:
             return file.read_range(start, end)
+
+    def pipe(self, path: Any, value: Bytes | None = None, **options: Any) -> None:
+        if not isinstance(path, dict) or options or self._intrans:
+            super().pipe(path, value, **options)
+            return
+        directories: set[str] = set()
+        files = {self._path(name): data for name, data in path.items()}
+        for batch in _transfers.batches(list(files)):
+            small = {name: files[name] for name in batch if memoryview(files[name]).nbytes <= SMALL_FILE_BYTES}
+            _transfers.write_small(self.client, small, directories)
+            for name in batch:
+                if name not in small:
+                    self.pipe_file(name, files[name])
 
     def pipe_file(self, path: str, value: Bytes, mode: str = "overwrite", **options: Any) -> None:
         if self._current_transaction() or options:
@@ -317,7 +440,7 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def open(self, path: str, mode: str = "rb", block_size: int | None = None, cache_options: Any = None,
              compression: str | None = None, **options: Any) -> Any:
-        if "r" in mode:
+        if "r" in mode and "+" not in mode:
             return super().open(path, mode, block_size, cache_options, compression, **options)
         text = options.get("encoding"), options.get("errors"), options.get("newline")
         check_text_options(*text)
@@ -325,24 +448,30 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
         transaction = self._current_transaction()
         autocommit = options.pop("autocommit", not transaction)
         file = self._open(path, mode if "b" in mode else mode.replace("t", "") + "b", autocommit,
-                          compression=compression, **options)
-        if transaction and not autocommit:
-            transaction.files.append(file)
+                          compression=compression, transaction=transaction, **options)
         return file if "b" in mode else TextWriter(file, mode, *text)
 
     def _open(self, path: str, mode: str = "rb", autocommit: bool = True, **options: Any) -> Any:
         path, known = self._path(path), {name: options[name] for name in options.keys() & _WRITE_OPTIONS}
-        if "r" in mode:
+        if "r" in mode and "+" not in mode:
             reader = self.client.open(path, mode, **known)
             cache = {name: options[name] for name in options.keys() & _CACHE_OPTIONS}
             return CachedReader(self, reader, **cache) if cache.get("cache_type") else reader
 
-        def create(name: str, how: str) -> Any:
-            writer = self.client.open(name, how, parents=True, **known)
-            return CompressedWriter(writer, compr[options["compression"]]) if options.get("compression") else writer
-
-        if autocommit:
-            return create(path, mode)
-        if mode not in ("wb", "xb") or "if_version" in options:
+        compression = options.get("compression")
+        if compression and "+" in mode:
+            raise io.UnsupportedOperation(f"{path}: a compressed file cannot be opened in a mode with +")
+        if not autocommit and (mode[0] not in "wx" or "if_version" in options):
             raise io.UnsupportedOperation(f"{path}: a transaction takes only the modes w and x, without if_version")
-        return StagedFile(self.client, create(temporary_name(path), "xb"), path, overwrite=mode == "wb").writer
+        name, how = (path, mode) if autocommit else (temporary_name(path), "x" + mode[1:])
+        writer = self.client.open(name, how, parents=True, **known)
+        if compression:
+            writer._file.draft = writer._file.run(CompressedDraft, writer._file.draft, compr[compression])
+        transaction = None if autocommit else options.get("transaction")
+        if not autocommit:
+            staged = StagedFile(self.client, writer._file, path, overwrite=mode[0] == "w")
+            vars(writer).update(commit=staged.commit, discard=staged.discard)
+            if transaction:
+                transaction.add(staged)
+        writer._file.publishes_unclosed = self._publish_unclosed if autocommit else bool(transaction)
+        return writer

@@ -7,18 +7,19 @@ from typing import Any
 
 from . import _native
 from ._arguments import unsigned
-from ._calls import POLL_MS, call, is_interruptible
+from ._calls import call
 from ._connection import Connection, Handle
-from .errors import PicketError, translate
+from .errors import PicketError
 from .values import FileStatus
 
-_BUFFER_BYTES = 64 << 10
-_MAX_RANGE_BYTES = 8 << 20
-# After a seek, so many reads fetch only their own range before read-ahead resumes. BufferedReader makes two of one.
-_READS_WITHOUT_READ_AHEAD = 2
+_BLOCK_BYTES = 64 << 10  # a checksum covers so many, so no read fetches less
+_MAX_BUFFER_BYTES = 1 << 20
+_STREAM_WINDOW_BYTES = 8 << 20  # how far the library's stream soon is ahead of its reader
 
 
 class _RawReader(io.RawIOBase):
+    """Is never further ahead than it has read since the last jump, so it fetches at most twice what is used."""
+
     mode = "rb"
 
     def __init__(self, connection: Connection, path: str, native: _native.Reader) -> None:
@@ -26,11 +27,12 @@ class _RawReader(io.RawIOBase):
         self.status = FileStatus(*native.status())
         self._connection: Connection | None = connection
         self._position = 0
-        self._reads_since_seek = 0
+        self._run = range(0)  # what has been read without a jump
+        self._fetched, self._fetched_at = memoryview(b""), 0
         self._use(native)
 
     def _use(self, native: _native.Reader) -> None:
-        self._lock = threading.Lock()  # of the native reader's sequential position
+        self._lock = threading.RLock()  # of the native reader's sequential position
         self._stream_position: int | None = 0  # None: unknown, after an interruption
         self._handle = Handle(native, self.name)
 
@@ -67,46 +69,50 @@ class _RawReader(io.RawIOBase):
         offset += self.size() if whence == io.SEEK_END else self._position if whence == io.SEEK_CUR else 0
         if offset < 0:  # zipfile and others expect an OSError
             raise OSError(errno.EINVAL, "cannot seek before the start of the file", self.name)
-        if offset != self._position:
-            self._position, self._reads_since_seek = unsigned("the offset", offset), 0
+        self._position = unsigned("the offset", offset)
         return offset
 
     def readinto(self, buffer: Any) -> int:
         native, into = self._reader(), memoryview(buffer).cast("B")
         with self._lock:
-            if self._position == self._stream_position or self._reads_since_seek >= _READS_WITHOUT_READ_AHEAD:
-                count = self._read_stream(native, into)
-            else:
-                count = self._read_range(native, into[:_MAX_RANGE_BYTES])
+            if self._position != self._run.stop:
+                self._run = range(self._position, self._position)
+            read = self._read_stream if len(self._run) >= _STREAM_WINDOW_BYTES else self._read_blocks
+            count = self._copy_fetched(into) or call(lambda: read(native, into))
             self._position += count
-            self._reads_since_seek += 1
+            self._run = range(self._run.start, self._position)
         return count
 
-    def _read_range(self, native: _native.Reader, into: memoryview) -> int:
-        # An interrupted call must not write to the caller's memory later.
-        target = memoryview(bytearray(len(into))) if is_interruptible() else into
-        count = call(lambda: native.read_at(self._position, target))
-        if target is not into:
-            into[:count] = target[:count]
-        return count
+    def _copy_fetched(self, into: memoryview) -> int:
+        start = self._position - self._fetched_at
+        if not 0 <= start < len(self._fetched):
+            self._fetched = memoryview(b"")
+            return 0
+        piece = self._fetched[start:start + len(into)]
+        into[:len(piece)] = piece
+        return len(piece)
+
+    def _read_blocks(self, native: _native.Reader, into: memoryview) -> int:
+        """Stops at the end of a block, which the next read would otherwise fetch again."""
+        ahead = min(len(self._run), _MAX_BUFFER_BYTES)
+        size = min(max(len(into), ahead, _BLOCK_BYTES), _STREAM_WINDOW_BYTES)
+        size -= (self._position + size) % _BLOCK_BYTES
+        if size <= len(into):
+            return native.read_at(self._position, into[:size])
+        fetched = memoryview(bytearray(size))
+        self._fetched, self._fetched_at = fetched[:native.read_at(self._position, fetched)], self._position
+        return self._copy_fetched(into)
 
     def _read_stream(self, native: _native.Reader, into: memoryview) -> int:
-        """Polls in the caller's thread, which spares each piece a switch of threads."""
         position, self._stream_position = self._stream_position, None
-        try:
-            while position is None and native.read(into[:0], POLL_MS) is None:
-                pass  # or seek() would wait for the interrupted read
-            if position != self._position:
-                native.seek(self._position)
-            while (count := native.read(into, POLL_MS)) is None:
-                pass
-        except _native.Failure as failure:
-            raise translate(failure) from None
+        if position != self._position:
+            native.seek(self._position)
+        count = native.read(into)
         self._stream_position = self._position + count
         return count
 
     def close(self) -> None:
-        self._connection = None
+        self._connection, self._fetched = None, memoryview(b"")
         self._handle.take()
         super().close()
 
@@ -117,7 +123,7 @@ class Reader(io.BufferedReader):
     raw: _RawReader
 
     def __init__(self, connection: Connection, path: str) -> None:
-        super().__init__(_RawReader(connection, path, call(lambda: connection.get().open(path))), _BUFFER_BYTES)
+        super().__init__(_RawReader(connection, path, call(lambda: connection.get().open(path))), _BLOCK_BYTES)
 
     @property
     def status(self) -> FileStatus:

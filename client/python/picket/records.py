@@ -6,6 +6,7 @@ from . import _native
 from ._arguments import Bytes, as_bytes
 from ._calls import call, clean_up
 from ._connection import Handle
+from ._endings import is_failure
 from ._unclosed import finalize_at_exit
 from .errors import PicketError, checked, translate, warn
 from .values import Record
@@ -43,8 +44,8 @@ class RecordAppender:
     def __enter__(self) -> "RecordAppender":
         return self
 
-    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
-        if error_type and (native := self._handle.take()):
+    def __exit__(self, error_type: type[BaseException] | None, error: BaseException | None = None, *_: object) -> None:
+        if is_failure(error) and (native := self._handle.take()):
             clean_up(native.close)
         self.close()
 

@@ -2,18 +2,15 @@
 
 import errno
 import io
-import threading
-from collections.abc import Callable
+import operator
 from typing import Any
 
 from . import _native
-from ._calls import call, clean_up
-from ._connection import Handle
-from ._unclosed import finalize_at_exit
-from ._upload import Upload
-from .errors import PicketError, warn
+from ._draft import Draft
+from ._endings import is_failure
+from ._open_file import OpenFile
 
-_NO_SPACE = memoryview(b"")
+_PEEK_BYTES = 4096
 
 
 def check_text_options(encoding: str | None, errors: str | None, newline: str | None) -> None:
@@ -21,154 +18,116 @@ def check_text_options(encoding: str | None, errors: str | None, newline: str | 
     io.TextIOWrapper(io.BytesIO(), encoding or "utf-8", errors, newline)
 
 
-class BaseWriter(io.BufferedIOBase):
-    """What plain and compressed writers have in common."""
+class Writer(io.BufferedIOBase):
+    """A seekable binary file that is published by `close`. In the modes with + it can also be read.
 
-    name: str
-    mode: str
-    _start: int
+    It is discarded if an exception leaves its `with` block, or if a write fails or is interrupted. One that is never
+    closed is discarded too, unless it comes from fsspec. In mode "a", what was written stays.
+    """
+
+    def __init__(self, draft: Draft, mode: str) -> None:
+        self.name, self.mode = draft.upload.path, mode
+        self._file = OpenFile(draft, self)
+        self._on_release = _native.on_release(self._file.release)
+
+    @property
+    def closed(self) -> bool:
+        return self._file.closed
 
     def writable(self) -> bool:
         return True
 
+    def readable(self) -> bool:
+        return "+" in self.mode
+
     def seekable(self) -> bool:
-        """True before the first write, although `seek` always fails.
-
-        io.TextIOWrapper asks only a seekable file for its position, and otherwise omits or repeats a byte order mark.
-        """
-        return self.tell() == self._start
-
-    def discard(self) -> None:
-        raise NotImplementedError
-
-    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
-        if error_type:
-            self.discard()
-        self.close()
-
-
-class Writer(BaseWriter):
-    """A binary file that is written from start to end, and published by `close`.
-
-    It is discarded if an exception leaves its `with` block, if a write fails or is interrupted, or if it is never
-    closed. In mode "a", what was written stays.
-    """
-
-    def __init__(self, upload: Upload) -> None:
-        self.name, self.mode = upload.path, "ab" if upload.appends else "wb"
-        self._handle = Handle(upload, upload.path)
-        self._lock = threading.RLock()
-        self._start = self._position = upload.start
-        self._space, self._unsent = _NO_SPACE, 0  # the library's next packet, and how much of it is filled
-        self._failure: PicketError | None = None
-        self._closed = False
-        finalize_at_exit(self, self._handle)
-
-    @property
-    def closed(self) -> bool:
-        return self._closed
+        return self._file.draft.seekable()
 
     def tell(self) -> int:
-        self._handle.get()
-        return self._position
+        return self._file.run(lambda: self._file.draft.position, changes=False)
 
-    def _upload(self) -> Upload:
-        upload = self._handle.get()
-        if self._failure:
-            raise self._failure
-        return upload
-
-    def _fail(self, cause: BaseException) -> None:
-        self._failure = cause if isinstance(cause, PicketError) else PicketError(
-            errno.ECANCELED, f"{self.name}: an earlier write was interrupted; open the file again")
-
-    def _send(self, then: Callable[[_native.Writer], object] | None = None) -> None:
-        self._handle.get()  # a child may have inherited the lock while it was held
-        with self._lock:
-            upload = self._upload()
-            try:
-                size, self._space, self._unsent = self._unsent, _NO_SPACE, 0
-                call(lambda: upload.send(size, then))
-            except BaseException as error:
-                self._fail(error)
-                raise
+    def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
+        if whence not in (io.SEEK_SET, io.SEEK_CUR, io.SEEK_END):
+            raise ValueError(f"{self.name}: whence is {whence}; it must be 0, 1 or 2")
+        return self._file.run(self._file.draft.seek, operator.index(offset), whence, changes=False)
 
     def write(self, data: Any) -> int:
         """Takes all of a bytes-like object. It is sent in the background, so a later call may report its failure."""
         view = memoryview(data)
-        rest = view.cast("B") if view.nbytes else _NO_SPACE
-        self._handle.get()
-        with self._lock:
-            upload = self._upload()
-            try:
-                while rest:
-                    self._space = self._space or upload.native.space()
-                    count = min(len(rest), len(self._space) - self._unsent)
-                    self._space[self._unsent:self._unsent + count] = rest[:count]
-                    self._unsent += count
-                    rest = rest[count:]
-                    if self._unsent == len(self._space):
-                        self._send()
-                self._position += view.nbytes
-            except BaseException as error:
-                self._fail(error)
-                raise
+        if view.nbytes:
+            self._file.run(self._file.draft.write, view.cast("B"))
+        else:
+            self.tell()  # refuses a closed file
         return view.nbytes
+
+    def truncate(self, size: int | None = None) -> int:
+        """Without + in the mode, a file of over 1 MiB can only be extended or emptied."""
+        size = self.tell() if size is None else operator.index(size)
+        if size < 0:
+            raise OSError(errno.EINVAL, f"cannot truncate to {size} bytes", self.name)
+        self._file.run(self._file.draft.check_truncate, size, changes=False)
+        self._file.run(self._file.draft.truncate, size)
+        return size
+
+    def _read(self, size: int | None, advance: bool) -> bytes:
+        if not self.readable():
+            raise io.UnsupportedOperation(f"{self.name} is not open for reading; add + to the mode")
+        draft = self._file.draft
+        left = max(0, draft.size - draft.position)
+        data = draft.peek(left if size is None or size < 0 else min(size, left))
+        if advance:
+            draft.position += len(data)
+        return data
+
+    def read(self, size: int | None = -1) -> bytes:
+        return self._file.run(self._read, size, True, changes=False)
+
+    def read1(self, size: int | None = -1) -> bytes:
+        return self.read(size)
+
+    def peek(self, size: int = 0) -> bytes:
+        return self._file.run(self._read, max(size, _PEEK_BYTES), False, changes=False)
 
     def flush(self) -> None:
         """In mode "a", waits until readers see everything written so far. Other files appear only at `close`."""
-        if self._upload().appends:
-            self._send(_native.Writer.flush)
+        self._file.run(self._file.draft.flush)
 
     def sync(self) -> None:
-        """Waits until everything written so far is on the disks of all replicas."""
-        self._send(_native.Writer.sync)
+        """Waits until everything written so far is on the disks of all replicas. In r+, w+ and x+ only `close` does."""
+        self._file.run(self._file.draft.sync)
 
     def close(self) -> None:
-        """Publishes the file. It is durable on return, unless it was opened with sync=False."""
-        if self._handle.is_inherited():
-            return self.discard()
-        with self._lock:
-            if self._closed:
-                return
-            try:
-                upload = self._upload()
-                self._send(upload.publish)
-            except BaseException:
-                self.discard()
-                raise
-            self._closed = True
-            self._handle.take()
-        for warning in upload.native.warnings():
-            warn(warning)  # without the path, so that Python shows it once and not for each file
+        """Publishes the file, or raises an error. It is durable on return, unless it was opened with sync=False."""
+        self._file.close()
 
     def discard(self) -> None:
         """Closes the file without publishing it. A file that it was to replace stays as it is."""
-        self._closed = True
-        if upload := self._handle.take():
-            self._discard(upload)
+        self._file.withdraw()
 
-    def _discard(self, upload: Upload) -> None:
-        with self._lock:
-            unsent, self._space, self._unsent = self._unsent, _NO_SPACE, 0
-        clean_up(lambda: upload.discard(unsent))
+    def __exit__(self, error_type: type[BaseException] | None, error: BaseException | None = None, *_: object) -> None:
+        if error_type and (error is None or is_failure(error)):
+            self.discard()
+        elif not self._file.withdrawn:
+            self.close()
 
     def __del__(self) -> None:
-        if not self._closed and not self._handle.is_inherited():
-            self.discard()
-            outcome = "its last bytes may be missing" if self.mode == "ab" else "it is discarded"
-            warn(f"{self.name} was never closed, so {outcome}; use `with` or close()")
+        """Leaves the file to OpenFile.release. In a cycle, a wrapper's finalizer may still write after this one."""
 
 
 class TextWriter(io.TextIOWrapper):
     """A Writer for text, which is published and discarded in the same way."""
 
-    def __init__(self, writer: BaseWriter, mode: str, encoding: str | None, errors: str | None,
+    def __init__(self, writer: Writer, mode: str, encoding: str | None, errors: str | None,
                  newline: str | None) -> None:
         buffer: Any = writer  # older type stubs accept only a BinaryIO
         super().__init__(buffer, encoding or "utf-8", errors, newline, write_through=True)
         self._writer = writer
         vars(self)["mode"] = mode
+
+    def reconfigure(self, **options: Any) -> None:
+        """Keeps `write_through`, because text that waited here would be missing from the published file."""
+        options["write_through"] = True
+        super().reconfigure(**options)
 
     def discard(self) -> None:
         self._writer.discard()
@@ -176,8 +135,8 @@ class TextWriter(io.TextIOWrapper):
     def close(self) -> None:
         self._writer.close()
 
-    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
-        self._writer.__exit__(error_type)
+    def __exit__(self, error_type: type[BaseException] | None, error: BaseException | None = None, *_: object) -> None:
+        self._writer.__exit__(error_type, error)
 
     def __del__(self) -> None:
-        """Leaves an unclosed file to Writer.__del__."""
+        """Leaves an unclosed file to its Writer."""

@@ -33,6 +33,19 @@ with client.lock(path + ".lock") as held, held.open(path + ".out", "w") as write
     assert reader.read() == client.read_bytes(path + ".child") == data[10:]
 """
 
+FORK_WHILE_CONNECTING = PRELUDE + """
+import signal
+def connect():
+    for _ in range(100_000):
+        picket.Client(connect_timeout=60).stat("/")
+threading.Thread(target=connect, daemon=True).start()
+for _ in range(20):
+    if not (child := os.fork()):
+        signal.alarm(100)
+        os._exit(not client.exists("/"))
+    assert os.waitpid(child, 0)[1] == 0
+"""
+
 EXIT = PRELUDE + """
 client.write_bytes(path, bytes(2 << 20))
 unclosed = client.open(path + ".unclosed", "w")
@@ -128,10 +141,9 @@ class ProcessCases:
 
     def test_an_interrupted_write_is_cancelled(self):
         self.client.write_bytes(self.path, b"old")
-        with mock.patch("picket._calls._idle_workers", []) as idle:
-            with self.servers_paused():
-                self.interrupt(self.client.write_bytes, self.path, b"late")
-            eventually(lambda: idle, "the interrupted call ends")
+        with self.servers_paused():
+            self.interrupt(self.client.write_bytes, self.path, b"late")
+        self.client.write_bytes(self.path + ".later", b"takes the same steps")
         self.assertEqual(self.client.read_bytes(self.path), b"old")
 
     def test_an_interrupted_wait_does_not_keep_the_lock(self):
@@ -156,14 +168,17 @@ class ProcessCases:
         self.assertRegex(out, "belongs to the parent.*\n.*was replaced")
         self.assertEqual(self.client.read_bytes(self.path + ".out"), b"parent")
 
+    def test_forks_while_another_thread_connects(self):
+        self.finish(self.start_python(FORK_WHILE_CONNECTING))
+
     def test_exit_with_busy_threads_and_an_open_file(self):
         for _ in range(3):
             self.finish(self.start_python(EXIT), code=7)
         self.assertFalse(self.client.exists(self.path + ".unclosed"))
 
-    def test_earlier_exit_handlers_run_only_if_no_client_is_busy(self):
+    def test_earlier_exit_handlers_run_although_clients_are_busy(self):
         handler = "import ctypes; libc = ctypes.CDLL(None); libc['__cxa_atexit'](libc['_exit'], 9, None)\n"
-        self.finish(self.start_python(handler + EXIT), code=7)
+        self.finish(self.start_python(handler + EXIT), code=9)
         self.finish(self.start_python(handler + PRELUDE + "client.write_bytes(path, b'')"), code=9)
 
     def test_exit_ends_locks_and_appenders(self):

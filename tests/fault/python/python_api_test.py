@@ -151,7 +151,7 @@ class Api(ProcessCases, PythonTest):
                 self.assertIsInstance(error, picket.PicketError)
                 self.assertEqual((error.errno, bool(error.code)), (number, True))
                 self.assertIn(self.dir, str(error))
-        self.assertRaisesRegex(ValueError, "use r, w, x or a", client.open, self.path, "w+")
+        self.assertRaisesRegex(ValueError, "use r, w, x or a", client.open, self.path, "rw")
         self.assertRaisesRegex(ValueError, "NUL byte", client.remove, f"{self.path}\0")
         self.assertRaises(LookupError, client.open, self.path, "w", encoding="none")
         self.assertRaises(TypeError, client.write_bytes, self.path, 5)
@@ -185,7 +185,8 @@ class Api(ProcessCases, PythonTest):
         with self.client.append_records(self.path) as log:
             log.append(b"record")
         for items in (self.client.scandir(self.dir), self.client.read_records(self.path)):
-            with mock.patch("picket._calls._Call.start", side_effect=KeyboardInterrupt):
+            with (mock.patch("picket._namespace.call", side_effect=KeyboardInterrupt),
+                  mock.patch("picket.records.call", side_effect=KeyboardInterrupt)):
                 self.assertRaises(KeyboardInterrupt, next, items)
             self.assertRaisesRegex(ValueError, f"{self.dir}.* stopped by KeyboardInterrupt", list, items)
 
@@ -287,10 +288,66 @@ assert isinstance(waiting.exception(), ValueError)"""))
         self.assertRaisesRegex(picket.PicketError, "was replaced", pickle.loads, copy)
 
     def test_a_new_file_whose_directory_moves_is_discarded(self):
-        with self.assertRaisesRegex(FileNotFoundError, "was moved"), self.client.open(self.path, "w") as file:
-            file.write("text")
-            self.client.rename(self.dir, self.dir + ".moved")
-        eventually(lambda: not self.client.listdir(self.dir + ".moved"), "the temporary file goes")
+        for data in (b"small", LARGE):
+            moved = f"{self.dir}.{len(data)}"
+            with self.assertRaises(FileNotFoundError), self.client.open(self.path, "wb", parents=True) as file:
+                file.write(data)
+                self.client.rename(self.dir, moved)
+            self.assertEqual((self.client.listdir(moved), self.client.exists(self.dir)), ([], False))
+
+    def test_close_never_succeeds_on_a_discarded_file(self):
+        for mode in ("w", "wb", "w+b"):
+            with self.client.open(self.path, mode) as file:
+                file.discard()
+            self.assertRaisesRegex(picket.PicketError, "was discarded", file.close)
+        with self.client.lock(f"{self.dir}.lock") as held:
+            file = held.open(self.path, "wb")
+        for _ in range(2):
+            self.assertRaises(picket.FencedError, file.close)
+        self.holds_only()
+
+    def test_a_large_file_goes_back_to_its_header(self):
+        with self.client.open(self.path, "wb") as file:
+            file.write(LARGE)
+            self.assertRaisesRegex(io.UnsupportedOperation, r"use the mode w\+", file.truncate, 5)
+            file.seek(0)
+            file.write(b"header")
+            file.sync()
+            self.assertFalse(self.client.exists(self.path))
+        self.assertTrue(self.client.read_bytes(self.path) == b"header" + LARGE[6:])
+
+    def test_an_edit_does_not_undo_that_of_another_client(self):
+        self.client.write_bytes(self.path, b"old")
+        with self.client.open(self.path, "r+b") as unchanged, self.assertRaises(picket.ConflictError):
+            with self.client.open(self.path, "r+b") as file:
+                file.write(unchanged.read(1))
+                self.client.write_bytes(self.path, b"other")
+        self.assertEqual(self.client.read_bytes(self.path), b"other")
+
+    def test_ranges(self):
+        self.client.write_bytes(self.path, LARGE)
+        bounds = (None, 100), (2 * MIB - 5, 2 * MIB + 5), (-7, None), (9, 5), (-1 << 70, 3), (5 * MIB, 1 << 70), (1, -1)
+        *found, missing = self.client.read_ranges([*((self.path, *each) for each in bounds), (self.dir + "/no", 0, 1)])
+        self.assertTrue(found == [LARGE[start:end] for start, end in bounds])
+        self.assertIsInstance(missing, FileNotFoundError)
+
+    def test_samples_fetch_at_most_twice_their_blocks(self):
+        def blocks(offset, size):
+            return (offset + size - 1 >> 16) - (offset >> 16) + 1
+        self.client.write_bytes(self.path, data := LARGE * 2)
+        choice = random.Random(1)
+        with self.client.open(self.path, "rb") as file:
+            native = file.raw._handle._native = mock.Mock(wraps=file.raw._handle.get())
+            for sizes in ([100], [30, 200_000], [512] * 600, [70_000] * 9, [3 * MIB, 1]) * 4:
+                native.reset_mock()
+                start = file.seek(choice.choice((0, choice.randrange(len(LARGE)))))
+                self.assertTrue(b"".join(map(file.read, sizes)) == data[start:start + sum(sizes)])
+                fetched = sum(blocks(call.args[0], len(call.args[1])) for call in native.read_at.call_args_list)
+                self.assertLessEqual(fetched, 2 * blocks(start, sum(sizes)), (start, sizes[:2]))
+                native.read.assert_not_called()
+            file.seek(3)
+            self.assertTrue(file.read() == data[3:])
+            native.read.assert_called()
 
 
 class Degraded(PythonTest):

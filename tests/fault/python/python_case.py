@@ -32,6 +32,7 @@ class PythonTest(ClusterTest):
     def setUp(self):
         super().setUp()
         self.enterContext(mock.patch.dict(os.environ, self.cluster.environment, clear=True))
+        os.environ.update(AWS_EC2_METADATA_DISABLED="true", no_proxy="*")
         self.client = self.enterContext(picket.Client(connect_timeout=60))
         self.dir = "/" + self.id().rpartition(".")[2]
         self.path = f"{self.dir}/file"

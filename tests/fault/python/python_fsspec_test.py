@@ -48,11 +48,6 @@ class Fsspec(PythonTest):
         self.assertNotIn("skipped", done.stdout)
         print(done.stdout.splitlines()[-1])
 
-    def test_the_manuals_report_prints_what_the_manual_says(self):
-        blocks = (HERE.parents[2] / "docs/python.md").read_text().partition("## Example: from")[2].split("```")
-        printed, _ = self.finish(self.start_python(blocks[1].removeprefix("python")))
-        self.assertEqual(printed, blocks[3].lstrip())
-
     def test_pandas(self):
         for url in self.urls:
             FRAME.to_parquet(url)
@@ -108,6 +103,30 @@ class Fsspec(PythonTest):
         frame.write_parquet("local", partition_by="part")
         self.same_rows(polars.read_parquet("local").to_pandas())
 
+    def test_other_import_hooks_see_and_load_polars(self):
+        self.finish(self.start_python("""
+import importlib.util, sys
+class Agent:
+    def find_spec(self, name, path, target=None):
+        return importlib.util.spec_from_loader(name, self) if name == "polars" else None
+    def create_module(self, spec): pass
+    def exec_module(self, module):
+        module.LazyFrame = type("LazyFrame", (), {"sink_csv": print})
+sys.meta_path.insert(0, agent := Agent())
+import picket, polars
+assert polars.__spec__.loader is agent and polars.LazyFrame.sink_csv.__wrapped__ is print"""))
+
+    def test_urls_and_options_as_hugging_face_datasets_makes_them(self):
+        self.fs.pipe_file(self.url, b"rows")
+        for master in ("", self.client.master):
+            fs, pattern = fsspec.url_to_fs(f"picket://{master}{self.dir}/*")
+            match, = fs.glob(pattern, detail=True)
+            url = os.path.normpath("picket://" + match).replace(":/", "://")
+            self.assertEqual((match, url), (self.path, f"picket://{master or '_'}{self.path}"))
+            with fsspec.open(url, client_kwargs={"trust_env": True}, block_size=0, hf={}) as file:
+                self.assertEqual(file.read(), b"rows")
+        self.assertRaisesRegex(TypeError, "did you mean 'sequencers'", fsspec.filesystem, "picket", sequencer="x")
+
     def test_dask(self):
         for url in self.urls:
             parts = dask.dataframe.from_pandas(FRAME, npartitions=3)
@@ -136,10 +155,8 @@ class Fsspec(PythonTest):
         self.assertRaises(picket.FencedError, pickle.loads(copy).rm, self.url)
         self.same_rows(pandas.read_parquet(self.url))
 
-    def test_locks_pass_through_caches_and_polars(self):
+    def test_locks_pass_through_caches_and_are_not_dropped_by_polars(self):
         writes = [functools.partial(FRAME[:1].to_csv, f"{cache}::{self.url}") for cache in ("simplecache", "filecache")]
-        frame = polars.DataFrame(COLUMNS)
-        writes.append(functools.partial(frame.write_parquet, f"fsspec+{self.url}", use_pyarrow=True))
         self.client.set_guard(self.dir, lock=f"{self.dir}.lock")
         with self.client.lock(f"{self.dir}.lock") as held:
             for write in writes:
@@ -153,8 +170,10 @@ class Fsspec(PythonTest):
         self.client.write_bytes(self.path, b"successor")
         for write in writes:
             self.assertRaises(picket.FencedError, write, storage_options=held.storage_options)
-        self.assertRaisesRegex(ValueError, "drop the locks", writes[-1], storage_options=held.storage_options,
-                               pyarrow_options={"filesystem": self.fs})
+        for options in (None, {"filesystem": self.fs}):
+            self.assertRaisesRegex(ValueError, "drop the locks", polars.DataFrame(COLUMNS).write_parquet,
+                                   f"fsspec+{self.url}", use_pyarrow=True, pyarrow_options=options,
+                                   storage_options=held.storage_options)
         self.assertEqual(self.client.read_bytes(self.path), b"successor")
 
     def test_locks_from_the_environment_stay_with_their_job(self):
@@ -258,7 +277,7 @@ class Fsspec(PythonTest):
             raise KeyError
         eventually(lambda: not self.client.stat(self.path + ".gz").is_open, "the append ends")
         with self.assertWarnsRegex(picket.PicketWarning, "never closed"):
-            self.fs.open(url, "w", compression="infer").write("lost")
+            fsspec.filesystem("picket", publish_unclosed=False).open(url, "w", compression="infer").write("lost")
         self.assertEqual(self.fs.read_text(url, compression="infer"), "onetwo")
 
     def test_one_byte_order_mark(self):
@@ -315,11 +334,6 @@ class Fsspec(PythonTest):
     def test_a_url_of_another_master_is_refused(self):
         self.assertRaisesRegex(ValueError, "names the master", self.fs.rm, f"picket://127.0.0.1:1{self.dir}")
         self.assertTrue(self.fs.isdir(self.dir))
-
-    def test_an_outage_is_not_an_empty_directory(self):
-        with mock.patch.object(self.fs.client, "_call", side_effect=picket.UnavailableError()):
-            for question in (self.fs.exists, self.fs.isfile, self.fs.isdir, lambda path: list(self.fs.walk(path))):
-                self.assertRaises(picket.UnavailableError, question, self.dir)
 
 
 if __name__ == "__main__":

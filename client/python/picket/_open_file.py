@@ -1,0 +1,136 @@
+"""The life of a file that is open for writing: it ends as published or as discarded, and a failed change is final."""
+
+import copy
+import errno
+import os
+import sys
+import threading
+import weakref
+from collections.abc import Callable
+from typing import Any, TypeVar
+
+from . import _calls, _endings, _native, _unclosed
+from ._draft import Draft
+from .errors import PicketError, warn
+
+T = TypeVar("T")
+
+
+class OpenFile:
+    """The state of a Writer. It outlives the Writer, so that it can still be published when nothing refers to that."""
+
+    def __init__(self, draft: Draft, writer: object) -> None:
+        self.draft, self.path = draft, draft.upload.path
+        self.closed = False
+        self.publishes_unclosed = False
+        self.withdrawn = False  # discarded by the program or its exception, and not for an error of the cluster
+        self._writer = weakref.ref(writer)
+        self._failure: PicketError | None = None
+        self._lock, self._busy = threading.RLock(), False
+        self._process, self._thread = os.getpid(), threading.current_thread()
+        self._earlier_error = id(sys.exception())  # a file that is written while it is handled is not its victim
+        _unclosed.files[self] = None
+
+    def is_inherited(self) -> bool:
+        return self._process != os.getpid()
+
+    def run(self, step: Callable[..., T], *arguments: Any, changes: bool = True) -> T:
+        """Runs one step of the draft at a time. If it `changes` the content and fails, so does every later one."""
+        if self.is_inherited():  # the lock may have been inherited while it was held
+            raise ValueError(f"{self.path} was opened before fork() and belongs to the parent; open it in the child")
+        with self._lock:
+            if self.closed:
+                raise ValueError(f"{self.path}: I/O operation on closed file")
+            self._check_usable()
+            try:
+                self._busy = True
+                return step(*arguments)
+            except _native.Failure as failure:
+                self._failure = self.draft.upload.translate(failure)
+                raise self.draft.upload.translate(failure) from None
+            except BaseException as error:
+                if changes:
+                    self._failure = PicketError(errno.ECANCELED, f"{self.path}: an earlier write was interrupted by "
+                                                f"{error!r}; open the file again")
+                raise
+            finally:
+                self._busy = False
+
+    def _check_usable(self) -> None:
+        if self._busy:
+            raise RuntimeError(f"{self.path}: reentrant call, as from a signal handler")
+        if self._failure:
+            raise copy.copy(self._failure)  # its traceback would keep the Writer alive
+
+    def close(self) -> None:
+        if self.is_inherited():
+            return self._end()
+        with self._lock:
+            if self.closed or self._busy:
+                return self._check_usable()
+            try:
+                self.run(self.draft.publish)
+            except BaseException:
+                self.discard()
+                raise
+            self._end()
+        for warning in self.draft.upload.warnings:
+            warn(warning)  # without the path, so that Python shows it once and not for each file
+
+    def close_if_open(self) -> None:
+        if not self.closed:
+            self.close()
+
+    def _end(self) -> None:
+        self.closed = True
+        _unclosed.files.pop(self, None)
+
+    def discard(self) -> None:
+        if self.closed or self.is_inherited():
+            return self._end()
+        locked = self._lock.acquire(timeout=_calls.CLEAN_UP_SECONDS)
+        try:
+            if self.closed:
+                return
+            self._end()
+            self._failure = self._failure or PicketError(errno.ECANCELED, f"{self.path} was discarded; write it again")
+            if locked and not self._busy:  # otherwise its lease expires
+                self.draft.discard()
+        finally:
+            if locked:
+                self._lock.release()
+
+    def withdraw(self) -> None:
+        self.withdrawn = self.withdrawn or not self.closed
+        self.discard()
+
+    def _discard_unclosed(self, reason: str) -> None:
+        self.withdraw()
+        if not self.is_inherited():
+            outcome = "its last bytes may be missing" if self.draft.upload.appends else "it is discarded"
+            warn(f"{self.path} was never closed{reason}, so {outcome}; use `with` or close()")
+
+    def release(self, raised: BaseException | None) -> None:
+        """The Writer has been freed, perhaps because `raised` is unwinding the stack."""
+        if self.closed:
+            return
+        handled = sys.exception()
+        if not self.publishes_unclosed:
+            self._discard_unclosed("")
+        elif (_endings.is_failure(raised) and not isinstance(raised, (StopIteration, StopAsyncIteration))
+              or id(handled) != self._earlier_error and _endings.is_leaving_with_block(handled)
+              or _endings.is_dropping_failure(sys._getframe().f_back)):
+            self._discard_unclosed(" because of an exception")
+        else:
+            self.close()
+
+    def prepare_exit(self) -> object | None:
+        if not self.publishes_unclosed or self.is_inherited():
+            self._discard_unclosed("")
+        elif self.draft.upload.appends:
+            pass  # what was appended stays in any case, and needs the trailers of its wrappers
+        elif _endings.program_has_failed():
+            self._discard_unclosed(" because of an exception")
+        elif self._thread is not threading.current_thread() and self._thread.is_alive():
+            self._discard_unclosed(" by its thread, which is still running")
+        return None if self.closed else self._writer()
