@@ -1,4 +1,4 @@
-"""One run of a row of python_rows.py, in the package's interpreter. Prints its figures as picket-load does."""
+"""One run of a row of python_rows.py or python_files.py. Prints its figures as picket-load does."""
 
 import argparse
 import contextlib
@@ -72,14 +72,41 @@ def read_parquet(client: Any, options: argparse.Namespace) -> None:
         run["bytes"] = pyarrow.parquet.read_table(options.path, filesystem=files).nbytes
 
 
+def _store(client: Any, options: argparse.Namespace) -> Any:
+    import fsspec
+    files = (fsspec.filesystem("s3", endpoint_url=options.s3) if options.s3
+             else fsspec.filesystem("picket", **client.storage_options))
+    files.makedirs("bench", exist_ok=True)  # also connects
+    return files
+
+
+def put(client: Any, options: argparse.Namespace) -> None:
+    files = _store(client, options)
+    with measured(options) as run:
+        files.put(options.directory, options.path, recursive=True)
+        run["bytes"] = options.bytes
+
+
+def get(client: Any, options: argparse.Namespace) -> None:
+    files = _store(client, options)
+    with measured(options) as run:
+        files.get(options.path, options.directory, recursive=True)
+        run["bytes"] = options.bytes
+    if options.s3:
+        files.rm(options.path, recursive=True)
+    else:
+        client.remove(f"/{options.path}", recursive=True, skip_trash=True)
+
+
 def main() -> None:
-    workloads = {function.__name__: function for function in (write, read, write_parquet, read_parquet)}
+    workloads = {function.__name__: function for function in (write, read, write_parquet, read_parquet, put, get)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("workload", choices=workloads)
     for name in ("--master", "--user", "--directory", "--path"):
         parser.add_argument(name, required=True)
     parser.add_argument("--bytes", type=int, default=0)
     parser.add_argument("--webhdfs", default="")
+    parser.add_argument("--s3", default="")
     parser.add_argument("--server-pids", type=int, nargs="+", required=True)
     options = parser.parse_args()
     workloads[options.workload](picket.Client(options.master, user=options.user), options)

@@ -28,9 +28,11 @@ def missing() -> str:
     return "" if conda_env.DATA_TOOLS.is_installed() else f"pyarrow is missing; run `{conda_env.INSTALL_COMMAND}`"
 
 
-def _python(cluster: Cluster, *arguments: object) -> gateway.Run:
-    command = [(PACKAGE / "interpreter").read_text(), ROOT / "bench/python_load.py", *arguments, "--master",
-               cluster.master, "--user", cluster.user, "--directory", cluster.directory, "--server-pids", *cluster.pids]
+def run_load(cluster: Cluster, *arguments: object, interpreter: pathlib.Path | None = None) -> gateway.Run:
+    """The arguments override the options that describe the cluster."""
+    command = [interpreter or (PACKAGE / "interpreter").read_text(), ROOT / "bench/python_load.py", "--server-pids",
+               *cluster.pids, "--master", cluster.master, "--user", cluster.user, "--directory", cluster.directory,
+               *arguments]
     variables = {"PYTHONPATH": str(PACKAGE / "site"), "PYTHONPYCACHEPREFIX": str(PACKAGE / "pycache"),
                  "PYTHONDONTWRITEBYTECODE": "", "no_proxy": "*", "AWS_EC2_METADATA_DISABLED": "true"}
     done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=RUN_SECONDS_MAX,
@@ -43,13 +45,13 @@ def _python(cluster: Cluster, *arguments: object) -> gateway.Run:
 def _run(cluster: Cluster, row: rows.Bulk, baseline: bool) -> gateway.Run:
     if row is PARQUET:
         cluster.fetch_pages("/bench/table")
-        return _python(cluster, row.workload, "--path", "/bench/table",
-                       "--webhdfs", cluster.webhdfs if baseline else "")
+        return run_load(cluster, row.workload, "--path", "/bench/table",
+                        "--webhdfs", cluster.webhdfs if baseline else "")
     with gateway.prepared_path(cluster, row, "") as path:
         arguments = "--path", path, "--bytes", row.bytes
         if baseline:
             return dict(load(cluster, "read-copied" if row is READ else "write", "--no-sync", *arguments))
-        return _python(cluster, row.workload, *arguments)
+        return run_load(cluster, row.workload, *arguments)
 
 
 def measure(parent: pathlib.Path, rounds: int, selected: set[str]) -> list[Result]:
@@ -60,7 +62,7 @@ def measure(parent: pathlib.Path, rounds: int, selected: set[str]) -> list[Resul
         if READ in wanted:
             load(cluster, "write", "--path", "/bench/read", "--bytes", READ.bytes, "--no-sync")
         if PARQUET in wanted:
-            _python(cluster, "write_parquet", "--path", "/bench/table", "--bytes", PARQUET.bytes)
+            run_load(cluster, "write_parquet", "--path", "/bench/table", "--bytes", PARQUET.bytes)
         for number in range(rounds + 1):
             say(f"==> python: round {number} of {rounds}" if number else "==> python: warming up")
             for row in wanted:
