@@ -18,17 +18,13 @@ constexpr uint64_t kTrimmedBytesAtOnce = uint64_t{4} << 20;
 
 }  // namespace
 
-EventLog::EventLog(Env& env, MetaStore& store, Options options)
-    : env_(env), store_(store), options_(options), staged_(env) {
+EventLog::EventLog(Env& env, MetaStore& store, Options options) : env_(env), store_(store), options_(options) {
   store_.AddHook(BatchHook::kEventLog, [this](Batch* batch) {
     if (batch->events().empty()) return;
     bytes_ += batch->events().record_bytes();
     batch->Put(keys::Counter(kEventBytesCounter), keys::EncodeU64(bytes_));
-    newest_event_ = store_.next_revision();
-    staged_.NotifyAll();
   });
   store_.OnFailure([this] {
-    newest_event_ = std::min(newest_event_, store_.revision());
     bool found = false;
     if (const Status read = ReadCounters(&found); !read)
       PICKET_LOG(env_, kError, "events: {}", read.error().ToString());

@@ -7,7 +7,6 @@
 #include <cstdint>
 
 #include "common/env/env.h"
-#include "common/env/sync.h"
 #include "master/metadata/store/meta_store.h"
 #include "master/metadata/tasks/task_runner.h"
 
@@ -27,10 +26,6 @@ class EventLog {
   void AddTasks(TaskRunner* tasks);
 
   uint64_t compacted_revision() const { return compacted_; }
-  // Of the newest batch with events that this process has staged.
-  uint64_t newest_event() const { return newest_event_; }
-  // Notified when such a batch is staged.
-  Signal& staged() { return staged_; }
 
   static constexpr size_t kRowsPerScan = 16;  // a row can have as many bytes as a commit group
   static Error DamagedRow(std::string_view key);
@@ -44,10 +39,8 @@ class EventLog {
   Env& env_;
   MetaStore& store_;
   const Options options_;
-  Signal staged_;
   uint64_t compacted_ = 0;
   uint64_t bytes_ = 0;
-  uint64_t newest_event_ = 0;
   int64_t oldest_ns_ = 0;  // the time of the oldest row when it was last read
 };
 

@@ -20,7 +20,7 @@ namespace {
 constexpr int kEventsPerResponse = 1000;
 constexpr size_t kTextPerResponse = size_t{1} << 20;
 constexpr size_t kEventsPerStep = 4000;  // other requests do not run between them
-// A request that found nothing pauses this long for each waiting one, which bounds the scans per second of all.
+// A request that found nothing pauses this long for each pausing one, which bounds the scans per second of all.
 constexpr Nanos kPausePerWaiter = 1ms;
 
 // Reads events from rows into a response, until that is full or the step has done its share of work.
@@ -100,7 +100,7 @@ Task<Result<proto::WatchResponse>> WatchService::WatchInodes(std::string cursor)
 }
 
 Status WatchService::Step(const proto::WatchRequest& request, std::optional<WatchPosition>* position,
-                          proto::WatchResponse* response) {
+                          proto::WatchResponse* response, std::optional<ParkedWatches::Watch>* parked) {
   proto::ListRequest listing;
   listing.set_path(request.path());
   *listing.mutable_caller() = request.caller();
@@ -141,6 +141,9 @@ Status WatchService::Step(const proto::WatchRequest& request, std::optional<Watc
   response->set_revision(at->revision);
   response->set_partial(at->events > 0);
   response->set_newest_revision(store_.revision());
+  if (response->events().empty() && at->revision == store_.revision()) {
+    parked->emplace(parked_, watched->path, request.recursive());
+  }
   return {};
 }
 
@@ -150,17 +153,18 @@ Task<Result<proto::WatchResponse>> WatchService::Watch(proto::WatchRequest reque
   std::optional<WatchPosition> position;
   proto::WatchResponse response;
   for (;;) {
-    const Status read = Step(request, &position, &response);
+    const uint64_t failures = failures_;
+    std::optional<ParkedWatches::Watch> parked;
+    const Status read = Step(request, &position, &response, &parked);
     if (!PICKET_MUTANT(watch_durable)) PICKET_CO_TRY(co_await store_.ReadBarrier());
     PICKET_CO_TRY(read);
     if (!response.events().empty() || env_.Now() >= until) co_return response;
-    const bool behind = response.revision() < response.newest_revision();
-    ++waiting_;
-    co_await env_.Sleep(behind ? Nanos(0) : std::min(kPausePerWaiter * waiting_, until - env_.Now()));
-    if (!behind && log_.newest_event() <= response.revision() && env_.Now() < until) {
-      co_await log_.staged().WaitFor(until - env_.Now());
-    }
-    --waiting_;
+    ++pausing_;
+    co_await env_.Sleep(parked ? std::min(kPausePerWaiter * pausing_, until - env_.Now()) : Nanos(0));
+    --pausing_;
+    if (!parked) continue;
+    if (!parked->quiet_until && env_.Now() < until) co_await parked->woken.WaitFor(until - env_.Now());
+    if (failures == failures_) position = WatchPosition{.revision = parked->quiet_until.value_or(store_.revision())};
   }
 }
 

@@ -8,6 +8,7 @@
 #include "master/metadata/namespace/namespace.h"
 #include "master/operations/watch/event_log.h"
 #include "master/operations/watch/inode_log.h"
+#include "master/operations/watch/parked_watches.h"
 
 namespace picket {
 namespace proto {
@@ -20,7 +21,9 @@ struct WatchPosition;
 class WatchService {
  public:
   WatchService(Env& env, MetaStore& store, const Namespace& names, EventLog& log)
-      : env_(env), store_(store), names_(names), log_(log), inodes_(store) {}
+      : env_(env), store_(store), names_(names), log_(log), inodes_(store), parked_(env, store) {
+    store_.OnFailure([this] { ++failures_; });
+  }
 
   void Register(RpcServer* server);
 
@@ -30,9 +33,9 @@ class WatchService {
  private:
   Task<Result<proto::WatchResponse>> Watch(proto::WatchRequest request, Mono deadline);
   // Adds a bounded number of events after `position`, and advances it. An empty position begins at the request's
-  // cursor.
+  // cursor. If there are no events yet, it parks the watch.
   Status Step(const proto::WatchRequest& request, std::optional<WatchPosition>* position,
-              proto::WatchResponse* response);
+              proto::WatchResponse* response, std::optional<ParkedWatches::Watch>* parked);
   // For the path kEveryInode. It does not wait for a change.
   Task<Result<proto::WatchResponse>> WatchInodes(std::string cursor);
 
@@ -41,7 +44,9 @@ class WatchService {
   const Namespace& names_;
   EventLog& log_;
   InodeLog inodes_;
-  int64_t waiting_ = 0;  // requests
+  ParkedWatches parked_;
+  uint64_t failures_ = 0;  // of the store, which then uses its undone revisions again
+  int64_t pausing_ = 0;    // requests
 };
 
 }  // namespace picket
