@@ -1,5 +1,7 @@
 #include "master/metadata/namespace/events.h"
 
+#include <array>
+
 #include "common/base/mutation.h"
 #include "master/metadata/namespace/ancestors.h"
 
@@ -10,6 +12,10 @@ Status NoteEventForNames(const Namespace& names, Batch* batch, NamespaceEvent ev
   DirectoryPaths directories(names);
   const auto note = [&](uint64_t parent, std::string_view name) -> Status {
     event.parent = InodeId(parent);
+    if (const std::string* prepared = names.link_paths().Find(event.parent)) {
+      if (!prepared->empty()) batch->events().Add(event, std::array{prepared->substr(1)}, name);
+      return {};
+    }
     const auto directory = Namespace::HasOtherNames(inode) ? directories.Of(event.parent) : names.PathOf(event.parent);
     if (!directory) return Fail(directory.error());
     if (const std::optional<Path>& path = *directory) batch->events().Add(event, path->names(), name);
@@ -53,8 +59,8 @@ void NoteEventIn(Batch* batch, EventKind kind, const Entry& entry, std::span<con
   batch->events().Add(EventOf(kind, entry, flags), directory, entry.inode.name());
 }
 
-Status NoteEventOf(const Namespace& names, Batch* batch, EventKind kind, const Entry& entry) {
-  return NoteEventForNames(names, batch, EventOf(kind, entry), entry.inode);
+Status NoteEventOf(const Namespace& names, Batch* batch, EventKind kind, const Entry& entry, uint32_t flags) {
+  return NoteEventForNames(names, batch, EventOf(kind, entry, flags), entry.inode);
 }
 
 void NoteEventAtEachName(const Namespace& names, Batch* batch, const NamespaceEvent& event, const Entry& entry,

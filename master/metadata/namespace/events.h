@@ -21,6 +21,6 @@ void NoteEventIn(Batch* batch, EventKind kind, const Entry& entry, std::span<con
                  uint32_t flags = 0);
 // For an entry whose path must be looked up: one event for each name that a path leads to. Its directories must not
 // have been made or moved in this batch.
-Status NoteEventOf(const Namespace& names, Batch* batch, EventKind kind, const Entry& entry);
+Status NoteEventOf(const Namespace& names, Batch* batch, EventKind kind, const Entry& entry, uint32_t flags = 0);
 
 }  // namespace picket

@@ -94,7 +94,7 @@ Status Namespace::LoadCount() {
 Task<Status> Namespace::Open() {
   PICKET_CO_TRY(LoadCount());
   PICKET_CO_TRY(co_await quotas_.Load());
-  PICKET_CO_TRY(snapshots_.Load());
+  PICKET_CO_TRY(co_await snapshots_.Load());
   PICKET_CO_TRY(co_await retained_.Load());
   PICKET_CO_TRY(co_await LoadInSteps(&env_, &guards_));
   auto root = Get(kRootInode);
@@ -145,6 +145,7 @@ Result<std::vector<Entry>> Namespace::List(InodeId directory, std::string_view s
       return Fail(Code::kCorrupt, fmt::format("an entry of directory {} does not parse", ToString(directory)));
     }
     auto entry = Get(InodeId(dentry.inode()));
+    if (store_.has_missed() && !entry && &row != &rows->back()) continue;
     if (!entry) return Fail(entry.error());
     if (HasOtherNames(entry->inode)) SelectName(&*entry, directory, keys::DentryName(row.key));
     entries.push_back(std::move(*entry));
@@ -168,11 +169,9 @@ Result<std::optional<Path>> Namespace::PathOf(InodeId id) const {
     }
     if (entry->inode.parent() == 0) return std::optional<Path>();
     if (HasOtherNames(entry->inode)) {
-      auto paths = PathsOf(id);
-      if (!paths) return Fail(paths.error());
-      if (paths->empty()) return std::optional<Path>();
-      const auto live = std::ranges::find_if(*paths, [](const Path& path) { return path.names()[0] != kTrashName; });
-      return std::optional<Path>(std::move(live != paths->end() ? *live : paths->front()));
+      std::optional<Path> first;
+      PICKET_TRY(VisitPathsOf(id, [&first](const Path& path, bool) { return (first = path).has_value(); }));
+      return first;
     }
     names.push_back(entry->inode.name());
     id = InodeId(entry->inode.parent());

@@ -21,6 +21,7 @@
 #include "common/base/ids.h"
 #include "common/rpc/deadline.h"
 #include "master/metadata/namespace/guards/guard_table.h"
+#include "master/metadata/namespace/link_paths.h"
 #include "master/metadata/namespace/path.h"
 #include "master/metadata/namespace/quota/quotas.h"
 #include "master/metadata/namespace/quota/retained_usage.h"
@@ -78,6 +79,7 @@ struct Resolved {
   std::optional<Entry> target;
   InodeId guard;                   // the guarded directory on the path, if any; not set for kRead and kId
   size_t guard_depth = 0;          // how many names lead to it
+  std::vector<InodeId> trail = {};  // only in ResolveAll: what the first 0, 1, 2, ... names lead to
 
   const Entry* target_or_null() const { return target ? &*target : nullptr; }
   // Whether ResolveAfter can be faster from here than Resolve is from the root.
@@ -169,8 +171,11 @@ class Namespace {
   static void SelectName(Entry* entry, int index);
   // The same by name. False, and no change, if the inode does not have it.
   static bool SelectName(Entry* entry, InodeId directory, std::string_view name);
-  // The present path of each name that has one, in the order of their indexes.
+  // The present path of each name that has one, in the order of their indexes, but those in the trash last.
   Result<std::vector<Path>> PathsOf(InodeId id) const;
+  // The same, until `visit` returns true. Later paths are not read.
+  Status VisitPathsOf(InodeId id, const std::function<bool(const Path&, bool in_trash)>& visit) const;
+  LinkPaths& link_paths() const { return link_paths_; }
   // Gives a linked file a further name, selects it, and writes both rows. Does not touch the directory.
   // REQUIRES: it has fewer than kMaxNamesOfFile.
   void AddName(Batch* batch, InodeId parent, std::string_view name, Entry* file) const;
@@ -273,6 +278,7 @@ class Namespace {
   Snapshots snapshots_;
   RetainedUsage retained_;
   GuardTable guards_;
+  mutable LinkPaths link_paths_{env_, store_, *this};
   uint32_t last_inode_ = 0;  // of this epoch
   uint64_t inode_count_ = 0;
   bool group_from_directory_ = false;

@@ -48,33 +48,36 @@ Result<Resolved> Namespace::ResolveAt(const proto::Caller* caller, InodeId start
   if (!relative) return Fail(relative.error());
   const bool alone = relative->is_root();
   const bool conceals = reveals == Reveals::kNothing || (reveals == Reveals::kLastName && !alone);
-  const auto paths = PathsOf(start);
-  if (!paths) return Fail(paths.error());
-  if (paths->empty() && alone && conceals) return ResolveKeptFile(*this, caller, start);
-
-  Result<Resolved> at = Fail(NoSuchInode(start));
-  // Any name that the caller can reach will do, but one outside the trash is better.
-  for (const bool in_trash : {false, true}) {
-    for (const Path& above : *paths) {
-      if (in_trash != (!above.is_root() && above.names().front() == kTrashName)) continue;
-      auto path = Anchored(start, above, *relative);
-      if (!path) return Fail(path.error());
-      auto tried = Resolve(PICKET_MUTANT(at_enters) ? nullptr : caller, kRootInode, std::move(*path), purpose);
-      if (tried && conceals) {
-        if (alone && purpose == Purpose::kId) tried = Resolve(caller, kRootInode, tried->path, Purpose::kRead);
-        if (tried && alone && tried->target) tried->target->anonymous = true;
-        return tried;
-      }
-      if (tried && (caller == nullptr || IsVisible(*this, *caller, above) || PICKET_MUTANT(at_lists))) {
-        tried->path.set_anchor({});
-        return tried;
-      }
-      if (tried) tried = Fail(NotListable(*caller, start));
-      if (tried.error().code != Code::kPermissionDenied) return tried;
-      if (!in_trash) at = std::move(tried);  // what is in another user's trash is gone
+  const auto follow = [&](const Path& above) -> Result<Resolved> {
+    auto path = Anchored(start, above, *relative);
+    if (!path) return Fail(path.error());
+    auto tried = Resolve(PICKET_MUTANT(at_enters) ? nullptr : caller, kRootInode, std::move(*path), purpose);
+    if (!tried) return tried;
+    if (conceals) {
+      if (alone && purpose == Purpose::kId) tried = Resolve(caller, kRootInode, tried->path, Purpose::kRead);
+      if (tried && alone && tried->target) tried->target->anonymous = true;
+      return tried;
     }
-  }
-  return at;
+    if (caller != nullptr && !IsVisible(*this, *caller, above) && !PICKET_MUTANT(at_lists)) {
+      return Fail(NotListable(*caller, start));
+    }
+    tried->path.set_anchor({});
+    return tried;
+  };
+
+  // Any name that the caller can reach will do.
+  std::optional<Result<Resolved>> at;
+  bool named = false;
+  PICKET_TRY(VisitPathsOf(start, [&](const Path& above, bool in_trash) {
+    named = true;
+    auto tried = follow(above);
+    const bool denied = !tried && tried.error().code == Code::kPermissionDenied;
+    if (!denied || !in_trash) at.emplace(std::move(tried));  // what is in another user's trash is gone
+    return !denied;
+  }));
+  if (at) return std::move(*at);
+  if (!named && alone && conceals) return ResolveKeptFile(*this, caller, start);
+  return Fail(NoSuchInode(start));
 }
 
 }  // namespace picket

@@ -47,19 +47,40 @@ bool Namespace::SelectName(Entry* entry, InodeId directory, std::string_view nam
 }
 
 Result<std::vector<Path>> Namespace::PathsOf(InodeId id) const {
-  if (id == kRootInode) return std::vector<Path>(1);
   std::vector<Path> paths;
+  PICKET_TRY(VisitPathsOf(id, [&paths](const Path& path, bool) {
+    paths.push_back(path);
+    return false;
+  }));
+  return paths;
+}
+
+Status Namespace::VisitPathsOf(InodeId id, const std::function<bool(const Path&, bool in_trash)>& visit) const {
+  if (id == kRootInode) {
+    visit(Path(), false);
+    return {};
+  }
   auto entry = Get(id);
   if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
-  if (!entry || !IsLinked(entry->inode)) return paths;
+  if (!entry || !IsLinked(entry->inode)) return {};
   DirectoryPaths directories(*this);
+  std::vector<Path> trashed;
   for (int index = 0; index <= entry->inode.other_names_size(); ++index) {
     SelectName(&*entry, index);
     const auto above = directories.Of(ParentId(entry->inode));
     if (!above) return Fail(above.error());
-    if (const std::optional<Path>& path = *above) paths.push_back(path->Child(entry->inode.name()));
+    if (!*above) continue;
+    Path path = (*above)->Child(entry->inode.name());
+    if (path.names().front() == kTrashName) {
+      trashed.push_back(std::move(path));
+    } else if (visit(path, false)) {
+      return {};
+    }
   }
-  return paths;
+  for (const Path& path : trashed) {
+    if (visit(path, true)) break;
+  }
+  return {};
 }
 
 void Namespace::AddName(Batch* batch, InodeId parent, std::string_view name, Entry* file) const {

@@ -73,8 +73,12 @@ std::optional<Resolved> BranchOff(const Namespace& names, const Resolved& known,
   const size_t common = known.path.names().size() - up->names().size();
   if (common + down->names().size() > kMaxPathDepth) return std::nullopt;
   size_t depth = known.id || known.blocked ? known.depth - 1 : known.depth;  // of its directory
-  if (depth > 2 * common) return std::nullopt;                               // the root is nearer
   Result<Entry> directory = *known.directory;
+  if (depth > common && !known.trail.empty()) {
+    depth = common;
+    directory = names.Get(known.trail[depth]);
+  }
+  if (depth > 2 * common) return std::nullopt;  // the root is nearer
   for (; directory && depth > common && names.FollowsParent(*directory); --depth)
     directory = names.ParentOf(*directory);
   if (!directory || depth > common) return std::nullopt;
@@ -86,6 +90,8 @@ std::optional<Resolved> BranchOff(const Namespace& names, const Resolved& known,
   at->path = Path::Join(std::move(whole));
   at->depth = depth;
   at->id = directory->id;
+  if (!known.trail.empty())
+    at->trail.assign(known.trail.begin(), known.trail.begin() + static_cast<ptrdiff_t>(depth + 1));
   if (known.guard_depth <= depth) {
     at->guard = known.guard;
     at->guard_depth = known.guard_depth;
@@ -141,7 +147,12 @@ Result<Resolved> Namespace::ResolveAfter(const Resolved& known, std::string_view
                                          const proto::Caller* caller, std::string_view path, Purpose purpose,
                                          Reveals reveals) const {
   std::optional<Resolved> at = BranchOff(*this, known, known_path, path);
-  if (!at) return Resolve(caller, path, purpose, reveals);
+  if (!at) {
+    if (known.trail.empty() || !path.starts_with('/')) return Resolve(caller, path, purpose, reveals);
+    auto parsed = Path::Parse(path);
+    if (!parsed) return Fail(parsed.error());
+    at = Resolved{.path = std::move(*parsed), .id = kRootInode, .trail = {kRootInode}};
+  }
   PICKET_TRY(Walk(caller, purpose, &*at));
   return std::move(*at);
 }
@@ -151,7 +162,7 @@ Result<std::vector<Resolved>> Namespace::ResolveAll(const proto::Caller* caller,
                                                     const std::function<Status(const Resolved&)>& check) const {
   std::vector<Resolved> all;
   all.reserve(paths.size());  // `earlier` points into it
-  const Resolved none;
+  const Resolved none{.trail = {kRootInode}};
   std::map<std::string_view, const Resolved*> earlier{{"", &none}};
   for (const std::string_view path : paths) {
     // The path that has the most in common with this one is its neighbour in sorted order.
@@ -163,7 +174,8 @@ Result<std::vector<Resolved>> Namespace::ResolveAll(const proto::Caller* caller,
     auto at = ResolveAfter(*nearest->second, nearest->first, caller, path, Purpose::kLive, reveals);
     if (!at) return Fail(at.error());
     PICKET_TRY(check(*at));
-    earlier.emplace_hint(after, path, &all.emplace_back(std::move(*at)));
+    all.push_back(std::move(*at));
+    if (path.starts_with('/')) earlier.emplace_hint(after, path, &all.back());
   }
   return all;
 }
@@ -229,6 +241,7 @@ Status Namespace::FollowNames(const proto::Caller* caller, Purpose purpose, Reso
     const uint32_t type = in_snapshot ? at->target->inode.type() : dentry.type();
     at->blocked = ++at->depth < names.size() && type != kDirectoryInode;
     if (!at->blocked) at->id = in_snapshot ? at->target->id : InodeId(dentry.inode());
+    if (!at->trail.empty()) at->trail.push_back(at->id);
     if (finds_guard && guards_.HasGuard(at->id)) {
       at->guard = at->id;
       at->guard_depth = at->depth;
@@ -238,8 +251,9 @@ Status Namespace::FollowNames(const proto::Caller* caller, Purpose purpose, Reso
   if (IsLive(purpose)) PICKET_TRY(LoadEntry(store_, directory, &at->directory));
   if (!at->id || purpose == Purpose::kId) return {};
   PICKET_TRY(LoadEntry(store_, at->id, &at->target));
-  if (HasOtherNames(at->target->inode)) SelectName(&*at->target, directory, at->path.name());
-  return {};
+  if (!HasOtherNames(at->target->inode)) return {};
+  SelectName(&*at->target, directory, at->path.name());
+  return caller != nullptr && purpose == Purpose::kInPlace ? link_paths_.Prepare(at->target->inode) : Status();
 }
 
 }  // namespace picket

@@ -12,6 +12,7 @@
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/set_id.h"
 #include "master/metadata/namespace/content_tag.h"
+#include "master/metadata/namespace/directory_count.h"
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/writing/files/describe_holder.h"
@@ -47,6 +48,25 @@ Result<bool> MayMoveChunk(const Namespace& names, const ChunkTable& chunks, cons
   return Fail(own.error());
 }
 
+Status CheckSize(const Namespace& names, const proto::ConcatRequest& request) {
+  if (static_cast<size_t>(request.sources_size()) > Concat::kMaxSources) {
+    return Fail(Code::kInvalidArgument,
+                fmt::format("{} sources at once; the limit is {}", request.sources_size(), Concat::kMaxSources));
+  }
+  DirectoryCount directories(names);
+  PICKET_TRY(directories.Add(request.target()));
+  for (int counted = 0; const std::string& source : request.sources()) {
+    PICKET_TRY(directories.Add(source));
+    ++counted;
+    if (!directories.exceeded() || PICKET_MUTANT(concat_directories)) continue;
+    return Fail(Error(Code::kInvalidArgument,
+                      fmt::format("the paths of {} and its first {} sources pass through more than {} directories",
+                                  Quoted(request.target()), counted, DirectoryCount::kLimit))
+                    .WithNextStep("concatenate fewer sources at a time"));
+  }
+  return {};
+}
+
 }  // namespace
 
 void Concat::Register(RpcServer* server) {
@@ -54,6 +74,15 @@ void Concat::Register(RpcServer* server) {
 }
 
 Task<Result<proto::ConcatResponse>> Concat::Run(proto::ConcatRequest request, Mono deadline) {
+  // Not left to the change, before which the order of changes is checked at every path.
+  Status fits;
+  co_await names_.store().ReadWithoutWaiting([&] { fits = CheckSize(names_, request); });
+  if (!fits) {
+    auto admitted = co_await changes_.Admit<proto::ConcatResponse>(request, proto::CONCAT);
+    if (!admitted) co_return Fail(admitted.error());
+    if (admitted->answer) co_return std::move(*admitted->answer);
+    co_return Fail(co_await admitted->mutation.Refuse(fits.error()));
+  }
   const auto reading = watch_.Begin([this](const ChunkRow& chunk) { return MayMoveChunk(names_, chunks_, chunk); });
   co_await ReadSources(request, reading.get());
   Sharing sharing;
@@ -73,7 +102,6 @@ Task<Result<proto::ConcatResponse>> Concat::Run(proto::ConcatRequest request, Mo
 }
 
 Task<> Concat::ReadSources(const proto::ConcatRequest& request, ChunkReading* reading) const {
-  if (static_cast<size_t>(request.sources_size()) > kMaxSources) co_return;
   constexpr int kMaxPasses = 4;  // then the commit reads what is missing
   Resolved known;
   std::string_view known_path;
@@ -130,10 +158,7 @@ Status Concat::CheckSource(const Path& path, const Entry& source, const Path& ta
 }
 
 Result<Concat::Plan> Concat::Check(const proto::ConcatRequest& request, ChunkReading* reading) const {
-  if (static_cast<size_t>(request.sources_size()) > kMaxSources) {
-    return Fail(Code::kInvalidArgument,
-                fmt::format("{} sources at once; the limit is {}", request.sources_size(), kMaxSources));
-  }
+  PICKET_TRY(CheckSize(names_, request));  // a rename may have made a path that begins at an inode longer
   auto places = CheckAccess(names_, request);
   if (!places) return Fail(places.error());
   Resolved& into = places->front();

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include "client/core/links.h"
+#include "common/base/inode_path.h"
 #include "master/metadata/namespace/path.h"
+#include "proto/watch.pb.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace picket::sim {
@@ -63,6 +65,10 @@ class DeepTree : public Scene {
       request.set_cursor(page.cursor());
     }
   }
+  static std::string Chain(std::string top, size_t levels) {
+    for (size_t i = 1; i < levels; ++i) top += "/d";
+    return top;
+  }
   static Task<uint64_t> SumLengths(FileSystem* fs, std::vector<std::string> paths) {
     uint64_t sum = 0;
     co_await fs->StatMany(paths, [&sum](size_t, const auto& status) { sum += status.value().length(); });
@@ -107,6 +113,58 @@ TEST_F(DeepTree, AConcatFromManyDirectoriesBesideASnapshotDoesSoToo) {
   ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE, "/top/all"));
   ASSERT_TRUE(Do(fs_->Concat("/top/all", sources, {})));
   EXPECT_EQ(ChargedNames(), kLevels + kFiles + 1);
+}
+
+TEST_F(DeepTree, AConcatOfFilesInASnapshotDoesSoToo) {
+  std::vector<std::string> sources;
+  for (size_t i = 0; i < kFiles; ++i) {
+    // Each forks from the common path at another level.
+    sources.push_back(Chain("/top", kLevels - kFiles + i) + "/f");
+    ASSERT_TRUE(Do(fs_->WriteFile(sources.back(), Buffer(), {})));
+  }
+  std::swap(sources.front(), sources.back());
+  ASSERT_TRUE(Do(fs_->WriteFile("/top/all", Buffer(), {})));
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE));
+  ASSERT_TRUE(Do(fs_->Concat("/top/all", sources, {})));
+  EXPECT_EQ(ChargedNames(), kLevels + kFiles + 1);
+  EXPECT_FALSE(Do(fs_->Stat(sources[5])));
+  EXPECT_TRUE(Do(fs_->Stat(sources[5].replace(0, 4, "/top/.snapshot/s"))));
+}
+
+TEST_F(DeepTree, AConcatThroughTooManyDirectoriesIsRefused) {
+  ASSERT_TRUE(Do(fs_->WriteFile("/all", Buffer(), {})));
+  std::vector<std::string> sources(999);
+  for (size_t i = 0; i < sources.size(); ++i) sources[i] = Chain(NameOf(i), 16) + "/f";
+  static_assert(kLevels + size_t{999} * 16 == 16'384);
+  EXPECT_EQ(CodeOf(Do(fs_->Concat("/all", sources, {}))), Code::kNotFound);
+  sources.emplace_back("/one-more/f");
+  const Error refusal = Do(fs_->Concat("/all", sources, {})).error();
+  ASSERT_EQ(refusal.code, Code::kInvalidArgument);
+  EXPECT_TRUE(refusal.message.contains("more than 16384 directories") && refusal.next_step.contains("fewer sources"));
+  sources.assign(1000, PathAt(Do(fs_->Stat(bottom_)).value().inode(), "f"));
+  EXPECT_EQ(CodeOf(Do(fs_->Concat("/all", sources, {}))), Code::kInvalidArgument);
+}
+
+TEST_F(DeepTree, AFileWithNamesInManyDeepTreesIsChangedAndExamined) {
+  constexpr size_t kNames = 30;
+  const uint64_t inode = Do(fs_->WriteFile("/f", PatternBuffer(1, 0, 10), {})).value().inode();
+  std::vector<std::string> names;
+  for (size_t i = 0; i < kNames; ++i) {
+    const std::string directory = Chain(fmt::format("/links/{}", i), 500);
+    ASSERT_TRUE(Do(fs_->Mkdir(directory, true, 0755)));
+    ASSERT_TRUE(Do(links::Link(fs_.get(), "/f", names.emplace_back(directory + "/f"), false)));
+  }
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE));
+  world_.AllowRowsPerStep(13'000);
+  EXPECT_EQ(Do(SumLengths(fs_.get(), names)), 10 * kNames);
+  ASSERT_TRUE(Do(fs_->SetMode(PathAt(inode), 0640)));
+  ASSERT_TRUE(Do(fs_->Rename("/links", "/moved", {})));
+  const std::string cursor = Do(fs_->Watch({.path = "/moved"})).value().cursor();
+  ASSERT_TRUE(Do(fs_->SetMode("/f", 0600)));
+  const auto seen = Do(fs_->Watch({.path = "/moved", .recursive = true, .cursor = cursor})).value();
+  ASSERT_EQ(seen.events().size(), static_cast<int>(kNames));
+  for (size_t i = 0; const auto& event : seen.events()) EXPECT_EQ(event.path(), names[i++].replace(0, 6, "/moved"));
+  world_.AllowRowsPerStep(25'000);
 }
 
 TEST_F(DeepTree, ItsOpenFilesAreListedInSteps) {
