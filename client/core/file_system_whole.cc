@@ -127,6 +127,21 @@ Task<Result<proto::FileStatus>> FileSystem::WriteFile(std::string path, Buffer b
   return WriteRequested(CreateRequestOf(std::move(path), options), std::move(bytes), options.sync, warnings);
 }
 
+Task<Result<bool>> FileSystem::CanWriteFile(std::string path, CreateFileOptions options) {
+  proto::CreateRequest create = CreateRequestOf(std::move(path), options);
+  create.clear_expected_bytes();
+  create.set_accepts_fewer_replicas(true);
+  SpareReservation& spare = master_->spare();
+  const auto place = SpareReservation::PlaceOf(create);
+  const auto writing = spare.Enter();
+  create.set_check_only(spare.IsHeld(env_.Now()) || !spare.HasOneWriter());
+  auto answer = co_await master_->Read<proto::ReserveFileResponse>(proto::RESERVE_FILE, create, Deadline());
+  if (!answer && answer.error().code == Code::kUnsupported) co_return false;
+  if (!answer) co_return Fail(std::move(answer).error());
+  if (answer->has_reserved() && answer->missing_replicas() == 0) spare.Keep(place, answer->reserved(), env_.Now());
+  co_return answer->acceptable();
+}
+
 Task<Result<proto::FileStatus>> FileSystem::WriteRequested(proto::CreateRequest request, Buffer bytes, bool sync,
                                                            std::vector<std::string>* warnings) {
   // A master of release 0.4.0 also hides an object until it is closed, and its mode alone makes it private.
@@ -134,6 +149,7 @@ Task<Result<proto::FileStatus>> FileSystem::WriteRequested(proto::CreateRequest 
   request.set_expected_bytes(bytes.size());
   std::optional<ServerId> failed;
   if (!bytes.empty() && bytes.size() <= kMaxPacketSize && request.writer_id().empty()) {
+    const auto writing = master_->spare().Enter();
     auto put = co_await PutWhole(request, bytes, sync, &failed, warnings);
     if (!put) co_return Fail(std::move(put).error());
     if (*put) co_return std::move(**put);
@@ -154,7 +170,17 @@ Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::Creat
                                                                     std::vector<std::string>* warnings) {
   create.set_accepts_fewer_replicas(true);
   puts_->NameUnreachable(&create);
-  auto answer = co_await master_->Read<proto::ReserveFileResponse>(proto::RESERVE_FILE, create, Deadline());
+  SpareReservation& spare = master_->spare();
+  auto place = SpareReservation::PlaceOf(create);
+  const bool in_a_row = spare.Continues(place, env_.Now()) && create.unreachable().empty();
+  auto kept = spare.Take(place, env_.Now());
+  const bool uses_spare = in_a_row && kept;
+  Result<proto::ReserveFileResponse> answer;
+  if (uses_spare) {
+    *answer->mutable_reserved() = std::move(*kept);
+  } else {
+    answer = co_await master_->Read<proto::ReserveFileResponse>(proto::RESERVE_FILE, create, Deadline());
+  }
   if (!answer && answer.error().code != Code::kUnsupported) co_return Fail(std::move(answer).error());
   if (!answer || answer->reserved().chain_size() == 0) co_return std::nullopt;
   const proto::WriteGrant& reserved = answer->reserved();
@@ -164,23 +190,27 @@ Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::Creat
   auto sealed = co_await puts_->Put({&reserved, MakePacket(0, bytes), sync, id()});
   if (!sealed) {
     const bool again = puts_->NoteFailure(reserved, sealed.error()) && !*failed;
-    *failed = FailedMember(sealed.error());
-    if (again) co_return co_await PutWhole(std::move(create), std::move(bytes), sync, failed, warnings);
+    // A spare may be of an earlier master or incarnation, for which no server is to blame.
+    if (again || !uses_spare) *failed = FailedMember(sealed.error());
+    if (again || uses_spare) co_return co_await PutWhole(std::move(create), std::move(bytes), sync, failed, warnings);
     env_.Reached("whole_not_put");
     PICKET_LOG(env_, kInfo, "writing {}: it was not put whole, and is created and written: {}", create.path(),
                sealed.error().ToString());
     co_return std::nullopt;
   }
   proto::CommitFileRequest request;
-  *request.mutable_create() = std::move(create);
+  request.set_reserve_next(in_a_row && spare.HasOneWriter() && answer->missing_replicas() == 0);
+  *request.mutable_create() = create;
   *request.mutable_sealed() = SealedRequest(reserved, length, *sealed, sync);
   auto committed = co_await master_->Mutate<proto::CommitFileResponse>(proto::COMMIT_FILE, std::move(request), Deadline());
   if (!committed) {
     if (committed.error().code != Code::kSuperseded) co_return Fail(std::move(committed).error());
+    if (uses_spare) co_return co_await PutWhole(std::move(create), std::move(bytes), sync, failed, warnings);
     env_.Reached("whole_not_committed");
     co_return std::nullopt;
   }
   TraceAcknowledged(&env_, reserved, length);
+  spare.Keep(std::move(place), std::move(*committed->mutable_reserved()), env_.Now());
   if (answer->missing_replicas() > 0 && warnings != nullptr) {
     *warnings = ReplicationWarnings(reserved.chain_size(), reserved.chain_size() + answer->missing_replicas());
   }

@@ -14,6 +14,7 @@
 #include "client/core/session/mutation_ids.h"
 #include "client/core/session/peer_table.h"
 #include "client/core/session/requester.h"
+#include "client/core/session/spare_reservation.h"
 #include "common/base/error.h"
 #include "common/env/env.h"
 #include "common/env/sync.h"
@@ -52,6 +53,7 @@ class MasterClient {
   MasterChannel& channel() { return channel_; }
   PeerTable& peers() { return connection_->peers; }
   ClientId client() const { return client_; }
+  SpareReservation& spare() { return sequence_->spare; }
   // When the master last said that work for which a request waits is progressing.
   Mono progressed() const { return progressed_; }
 
@@ -181,6 +183,7 @@ class MasterClient {
     Sequence(Env& env, ClientId client) : ids(client), done(env) {}
     MutationIds ids;
     Signal done;
+    SpareReservation spare;
   };
   const std::shared_ptr<Sequence> sequence_ = std::make_shared<Sequence>(env_, client_);
   MutationIds& ids_ = sequence_->ids;

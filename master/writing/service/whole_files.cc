@@ -64,6 +64,8 @@ proto::ReserveFileResponse WholeFiles::Reserve(const proto::CreateRequest& reque
   auto at = CheckAccess(names_, request);
   const auto plan = at ? Judge(request, &*at) : Fail(at.error());
   if (!plan) return response;
+  response.set_acceptable(request.expected_bytes() == 0 && changes_.AdmitRepeatable(request, proto::RESERVE_FILE));
+  if (request.check_only()) return response;
   auto grant = reserved_.ReserveWhole(&names_, request, plan->layout, VerifiedUser(request.caller()), last);
   if (!grant) return response;
   response.set_missing_replicas(plan->layout.replication - static_cast<uint32_t>(grant->chain_size()));
@@ -250,8 +252,25 @@ Result<std::string> WholeFiles::EndCommit(const proto::CommitFileRequest& reques
     reserved_.TakeWhole(ChunkId(request.sealed().chunk()), ClientId(request.create().holder()),
                         VerifiedUser(request.create().caller()));
   }
-  if (answer && commit.taken) seals_.Committed(request.sealed(), std::move(*commit.taken), /*put=*/true);
+  if (!answer || !commit.taken) return answer;
+  const FileLayout layout{commit.taken->replication(), commit.taken->chunk_size()};
+  seals_.Committed(request.sealed(), std::move(*commit.taken), /*put=*/true);
+  if (request.reserve_next()) ReserveNext(request.create(), layout, &*answer);
   return answer;
+}
+
+void WholeFiles::ReserveNext(const proto::CreateRequest& committed, FileLayout layout, std::string* response) {
+  if (!serving_.Check() || serving_.quiet() || !store_.CheckWritable()) return;
+  proto::CreateRequest next;
+  next.set_holder(committed.holder());
+  next.mutable_caller()->set_user(committed.caller().user());
+  next.set_accepts_fewer_replicas(true);  // which places it by the servers' backlogs
+  ReservedChunks::Placed none;
+  auto grant = reserved_.ReserveWhole(&names_, next, layout, VerifiedUser(committed.caller()), &none);
+  if (!grant || std::cmp_less(grant->chain_size(), layout.replication)) return;
+  proto::CommitFileResponse more;
+  *more.mutable_reserved() = std::move(*grant);
+  more.AppendToString(response);  // Protobuf merges consecutive messages
 }
 
 Task<Result<proto::CommitFileResponse>> WholeFiles::Commit(proto::CommitFileRequest request) {

@@ -71,6 +71,8 @@ class WholeFiles {
   };
   Committing BeginCommit(proto::CommitFileRequest* request);
   Result<std::string> EndCommit(const proto::CommitFileRequest& request, Committing commit, const Status& durable);
+  // Adds a spare reservation to the serialised response of a commit, if enough servers are available.
+  void ReserveNext(const proto::CreateRequest& committed, FileLayout layout, std::string* response);
 
   struct Plan {
     OpenFiles::CreateSpec spec;

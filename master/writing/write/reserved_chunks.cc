@@ -32,7 +32,7 @@ bool ReservedChunks::Stands(ChunkId chunk) const {
 }
 
 auto ReservedChunks::Forget(std::map<ChunkId, Reserved>::iterator it) -> decltype(it) {
-  if (const auto& whole = it->second.whole) {
+  if (const auto& whole = it->second.whole; whole && whole->bytes > 0) {
     for (const record::Member& member : it->second.record.members()) backlog_.Remove(ServerId(member.server()), *whole);
   }
   return reserved_.erase(it);
@@ -67,10 +67,13 @@ std::optional<proto::WriteGrant> ReservedChunks::ReserveWhole(Namespace* names, 
   }
   last->bytes += request.expected_bytes();
   const std::vector<ServerId>& members = last->members;
-  if (members.empty() || reserved_.size() >= kMostForWhole) return std::nullopt;
+  const size_t room = request.expected_bytes() > 0 ? kMostForWhole : kMostForWhole / 2;
+  if (members.empty() || reserved_.size() >= room) return std::nullopt;
   const InodeId inode = names->NewId();
-  return Keep({ChunkId(), inode, sessions_.NewGeneration(inode), ClientId(request.holder()), user}, layout, members,
-              PutBacklog::Put{request.expected_bytes(), env_.Now()});
+  auto grant = Keep({ChunkId(), inode, sessions_.NewGeneration(inode), ClientId(request.holder()), user}, layout, members,
+                    PutBacklog::Put{request.expected_bytes(), env_.Now()});
+  if (user.empty()) grant.mutable_token()->set_account(request.caller().user());
+  return grant;
 }
 
 std::vector<ServerId> ReservedChunks::Members(FileLayout layout, const std::string& preferred_host) const {
@@ -119,7 +122,7 @@ proto::WriteGrant ReservedChunks::Keep(ChunkWriter writer, FileLayout layout, co
     member->set_server(id.value);
     member->set_incarnation(servers_.Find(id)->incarnation.value);
     servers_.NoteCreation(id);
-    if (whole) backlog_.Add(id, *whole);
+    if (whole && whole->bytes > 0) backlog_.Add(id, *whole);
   }
   TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, writer.chunk, record);
   proto::WriteGrant grant = giver_.ToGrant(writer, record, 0);

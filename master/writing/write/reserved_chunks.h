@@ -55,6 +55,7 @@ class ReservedChunks {
   // The same two for a file that does not exist yet, and gets its id here. What is taken, or asked for too late, is
   // reserved no more. Only the same holder and `user` (see ChunkWriter) can take it. If the request accepts it, the
   // file gets as few as min_write_replicas members when no more servers are available.
+  // One without expected_bytes is a spare, which may never be used. It is no backlog, and has only half of the room.
   std::optional<proto::WriteGrant> ReserveWhole(Namespace* names, const proto::CreateRequest& request, FileLayout layout,
                                                 const std::string& user, Placed* last);
   std::optional<record::Chunk> TakeWhole(ChunkId chunk, ClientId holder, const std::string& user = {});

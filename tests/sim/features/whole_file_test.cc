@@ -55,6 +55,34 @@ TEST_F(WholeFile, IsOneCommitAndNeverOpen) {
   for (const auto& replica : chunk.replicas()) EXPECT_TRUE(replica.counted() && replica.generation() == status->generation());
 }
 
+TEST_F(WholeFile, FilesInARowCostOneRequestEach) {
+  Capture(proto::RESERVE_FILE);
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(Do(Writes("/" + std::to_string(i))));
+  EXPECT_EQ(TakeCaptured(proto::RESERVE_FILE).size(), 2u);
+  EXPECT_EQ(TakeCaptured(proto::COMMIT_FILE).size(), 10u);
+  EXPECT_EQ(CodeOf(Do(Writes("/9", {}, 1))), Code::kAlreadyExists);
+  for (int i = 0; i < 10; ++i) ExpectFile(kSize, "/" + std::to_string(i));
+}
+
+TEST_F(WholeFile, ASpareReservationThatNoLongerFitsIsReplaced) {
+  for (const char* path : {"/a", "/b"}) ASSERT_TRUE(Do(Writes(path)));
+  SetGoal(4, "/");
+  EXPECT_EQ(Do(Writes()).value().replication(), 4u);
+  EXPECT_EQ(TakeCaptured(proto::COMMIT_FILE).size(), 4u);
+  EXPECT_TRUE(TakeCaptured(proto::CREATE).empty());
+  ExpectFile(kSize);
+}
+
+TEST_F(WholeFile, AskingFirstCostsNoFurtherRequest) {
+  Capture(proto::RESERVE_FILE);
+  for (const char* path : {"/a", "/b", "/c"}) {
+    EXPECT_TRUE(Do(fs_->CanWriteFile(path, {})).value());
+    ASSERT_TRUE(Do(Writes(path)));
+  }
+  EXPECT_EQ(TakeCaptured(proto::RESERVE_FILE).size(), 3u);
+  for (const char* path : {"/a", "/missing/f", "/"}) EXPECT_FALSE(Do(fs_->CanWriteFile(path, {})).value());
+}
+
 TEST_F(WholeFile, OutlivesAPowerCutOfAllAndCanBeWrittenOn) {
   ASSERT_TRUE(Do(Writes()));
   for (Node* node : cluster_.servers()) node->Crash(Node::Death::kPower);
