@@ -14,6 +14,7 @@ import group
 import group_cluster
 import hadoop_times
 import packing
+import python_files
 import python_rows
 import repair
 import report
@@ -95,6 +96,9 @@ FAMILIES = (
     Family("python", "the Python package next to the library, and Parquet next to WebHDFS",
            lambda o: python_rows.measure(o.dir, o.rounds, o.selected), missing=python_rows.missing,
            targets=("picket-gateway", "picket-python"), row_names=tuple(row.name for row in python_rows.ROWS)),
+    Family("python_files", "fsspec's put and get of 10,000 files, next to s3fs on MinIO",
+           lambda o: python_files.measure(o.dir, o.rounds), missing=python_rows.missing, targets=("picket-python",),
+           by_default=False),
     Family("tls", "clusters with TLS", lambda o: tls.measure(o.dir, o.rounds, o.previous)),
     Family("threads", "the event loops' CPU with I/O threads and without", lambda o: threads.measure(o.dir, o.rounds),
            targets=("picket-gateway",)),

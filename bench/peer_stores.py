@@ -110,6 +110,7 @@ class MooseFs(Store):
     name = "MooseFS"
     packages = ("moosefs-master", "moosefs-chunkserver", "moosefs-client")
     programs = ("mfsmaster", "mfschunkserver", "mfsmount", "mfssetgoal")
+    master_host = listen_host = ADDRESS
 
     def start(self):
         common = "WORKING_USER = root\nWORKING_GROUP = root\nNICE_LEVEL = 0\n"
@@ -125,7 +126,8 @@ class MooseFs(Store):
             data = self.make(f"chunkserver{i}")
             self.make(f"chunkserver{i}/hdd", f"{self.make(f'disk{i}')}\n")
             config = self.make(f"chunkserver{i}.cfg", common + f"DATA_PATH = {data}\nHDD_CONF_FILENAME = {data}/hdd\n"
-                               f"MASTER_HOST = {ADDRESS}\nCSSERV_LISTEN_HOST = {ADDRESS}\nCSSERV_LISTEN_PORT = {9500 + i}\n")
+                               f"MASTER_HOST = {self.master_host}\nCSSERV_LISTEN_HOST = {self.listen_host}\n"
+                               f"CSSERV_LISTEN_PORT = {9500 + i}\n")
             self.spawn(f"chunkserver{i}", "mfschunkserver", "-f", "-c", config, "start")
         self.mount()
         for replication in (1, 3):
@@ -141,7 +143,7 @@ class MooseFs(Store):
         return all(any(self.directory.glob(f"disk{i}/*/chunk_*")) for i in range(3))
 
     def mount(self):
-        self.client = self.spawn("mount", "mfsmount", "-f", self.mount_point, "-H", ADDRESS)
+        self.client = self.spawn("mount", "mfsmount", "-f", self.mount_point, "-H", self.master_host)
         self.eventually("the mount is there", lambda: self.is_mounted(self.mount_point))
 
     def unmount(self):

@@ -1,0 +1,1 @@
+"""Emulated disks and links, and the rows that bench/disks measures on them."""
