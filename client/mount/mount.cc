@@ -51,7 +51,16 @@ struct Mount::Parts {
     PICKET_CO_TRY(co_await walks.ArriveAt(std::move(caller), node));
     co_return co_await std::move(call);
   }
-  Caller WithLocks(const Caller& caller) const { return holders.WithLocks(caller); }
+  // The only way for a call to get its caller's locks. It begins when it is known whether the files that were closed
+  // under them are stored (I716). Writes does the same for the locks of a handle.
+  template <class Part, class T, class... Parameters>
+  Task<T> UnderLocks(Task<T> (Part::*change)(Caller, Parameters...), Part* part, Caller caller,
+                     std::type_identity_t<Parameters>... arguments) {
+    caller = holders.WithLocks(std::move(caller));
+    if (!caller.locks.empty()) co_await fence.AwaitReleased(caller.locks);
+    PICKET_CO_TRY(CheckWanted(caller));
+    co_return co_await (part->*change)(std::move(caller), std::move(arguments)...);
+  }
   Task<Status> FindRoot(FileSystem* client);
   Task<Result<Entry>> RunForEntry(const Caller& caller, Task<Result<Entry>> call) {
     return Run(caller, std::move(call), [this](const Result<Entry>& entry) { nodes.Forget(entry->node, 1); });
@@ -196,7 +205,8 @@ Task<Result<Attributes>> Mount::GetAttributes(const Caller& caller, NodeId node)
 }
 
 Task<Result<Attributes>> Mount::SetAttributes(const Caller& caller, NodeId node, AttributeChange change) {
-  return parts_->RunAt(caller, node, parts_->metadata.Set(parts_->WithLocks(caller), node, std::move(change)));
+  return parts_->RunAt(caller, node,
+                       parts_->UnderLocks(&Metadata::Set, &parts_->metadata, caller, node, std::move(change)));
 }
 
 Task<Status> Mount::Access(const Caller& caller, NodeId node, uint32_t rights) {
@@ -208,36 +218,39 @@ Task<Result<std::string>> Mount::ReadLink(const Caller& caller, NodeId node) {
 }
 
 Task<Result<Entry>> Mount::Mknod(const Caller& caller, NodeId parent, std::string name, NewNode made) {
-  return parts_->RunForEntry(caller, parts_->names.Mknod(parts_->WithLocks(caller), parent, std::move(name), made, ""));
+  return parts_->RunForEntry(
+      caller, parts_->UnderLocks(&Names::Mknod, &parts_->names, caller, parent, std::move(name), made, ""));
 }
 
 Task<Result<Entry>> Mount::Mkdir(const Caller& caller, NodeId parent, std::string name, NewNode made) {
-  return parts_->RunForEntry(caller, parts_->names.Mkdir(parts_->WithLocks(caller), parent, std::move(name), made));
+  return parts_->RunForEntry(caller,
+                             parts_->UnderLocks(&Names::Mkdir, &parts_->names, caller, parent, std::move(name), made));
 }
 
 Task<Result<Entry>> Mount::Symlink(const Caller& caller, NodeId parent, std::string name, std::string target) {
   const NewNode made{.kind = Kind::kSymlink, .mode = 0777};
-  return parts_->RunForEntry(
-      caller, parts_->names.Mknod(parts_->WithLocks(caller), parent, std::move(name), made, std::move(target)));
+  return parts_->RunForEntry(caller, parts_->UnderLocks(&Names::Mknod, &parts_->names, caller, parent, std::move(name),
+                                                        made, std::move(target)));
 }
 
 Task<Result<Entry>> Mount::Link(const Caller& caller, NodeId node, NodeId parent, std::string name) {
-  return parts_->RunForEntry(caller, parts_->names.Link(parts_->WithLocks(caller), node, parent, std::move(name)));
+  return parts_->RunForEntry(caller,
+                             parts_->UnderLocks(&Names::Link, &parts_->names, caller, node, parent, std::move(name)));
 }
 
 Task<Status> Mount::Unlink(const Caller& caller, NodeId parent, std::string name) {
-  return parts_->Run(caller, parts_->walks.Unlink(parts_->WithLocks(caller), parent, std::move(name)));
+  return parts_->Run(caller, parts_->UnderLocks(&PathWalks::Unlink, &parts_->walks, caller, parent, std::move(name)));
 }
 
 Task<Status> Mount::Rmdir(const Caller& caller, NodeId parent, std::string name) {
-  return parts_->Run(caller,
-                     parts_->names.Remove(parts_->WithLocks(caller), parent, std::move(name), proto::DIRECTORY));
+  return parts_->Run(caller, parts_->UnderLocks(&Names::Remove, &parts_->names, caller, parent, std::move(name),
+                                                proto::DIRECTORY, /*only_inode=*/0));
 }
 
 Task<Status> Mount::Rename(const Caller& caller, NodeId parent, std::string name, NodeId new_parent,
                            std::string new_name, bool no_replace) {
-  return parts_->Run(caller, parts_->names.Rename(parts_->WithLocks(caller), parent, std::move(name), new_parent,
-                                                  std::move(new_name), no_replace));
+  return parts_->Run(caller, parts_->UnderLocks(&Names::Rename, &parts_->names, caller, parent, std::move(name),
+                                                new_parent, std::move(new_name), no_replace));
 }
 
 Task<Result<Space>> Mount::StatFileSystem(const Caller& caller) {
@@ -248,14 +261,15 @@ Task<Result<Space>> Mount::StatFileSystem(const Caller& caller) {
 
 Task<Result<Created>> Mount::Parts::Create(Caller caller, NodeId parent, std::string name, NewNode made,
                                            OpenFlags flags) {
-  auto created = co_await files.Create(caller, parent, std::move(name), made, flags);
+  auto created = co_await walks.Create(caller, parent, std::move(name), made, flags);
   close_groups.Created(parent, caller.pid);
   co_return created;
 }
 
 Task<Result<Created>> Mount::Create(const Caller& caller, NodeId parent, std::string name, NewNode made,
                                     OpenFlags flags) {
-  return parts_->Run(caller, parts_->Create(parts_->WithLocks(caller), parent, std::move(name), made, flags),
+  return parts_->Run(caller,
+                     parts_->UnderLocks(&Parts::Create, parts_.get(), caller, parent, std::move(name), made, flags),
                      [this](const Result<Created>& created) {
                        parts_->env.Spawn(Release(created->opened.handle));
                        Forget(created->entry.node, 1);
@@ -263,8 +277,9 @@ Task<Result<Created>> Mount::Create(const Caller& caller, NodeId parent, std::st
 }
 
 Task<Result<Opened>> Mount::Open(const Caller& caller, NodeId node, OpenFlags flags) {
-  const Caller opener = flags.write || flags.truncate ? parts_->WithLocks(caller) : caller;
-  return parts_->Run(caller, parts_->walks.Open(opener, node, flags),
+  auto open = flags.write || flags.truncate ? parts_->UnderLocks(&PathWalks::Open, &parts_->walks, caller, node, flags)
+                                            : parts_->walks.Open(caller, node, flags);
+  return parts_->Run(caller, std::move(open),
                      [this](const Result<Opened>& opened) { parts_->env.Spawn(Release(opened->handle)); });
 }
 
@@ -344,15 +359,15 @@ Task<Result<std::vector<std::string>>> Mount::ListXattrs(const Caller& caller, N
 }
 
 Task<Status> Mount::SetXattr(const Caller& caller, NodeId node, std::string name, std::string value, XattrMode mode) {
-  return parts_->RunAt(
-      caller, node,
-      parts_->metadata.ChangeXattr(parts_->WithLocks(caller), node, std::move(name), std::move(value), mode));
+  return parts_->RunAt(caller, node,
+                       parts_->UnderLocks(&Metadata::ChangeXattr, &parts_->metadata, caller, node, std::move(name),
+                                          std::move(value), mode));
 }
 
 Task<Status> Mount::RemoveXattr(const Caller& caller, NodeId node, std::string name) {
   return parts_->RunAt(caller, node,
-                       parts_->metadata.ChangeXattr(parts_->WithLocks(caller), node, std::move(name), std::nullopt,
-                                                    XattrMode::kCreateOrReplace));
+                       parts_->UnderLocks(&Metadata::ChangeXattr, &parts_->metadata, caller, node, std::move(name),
+                                          std::nullopt, XattrMode::kCreateOrReplace));
 }
 
 Task<Result<proto::Acl>> Mount::GetAcl(const Caller& caller, NodeId node) {
@@ -365,7 +380,8 @@ bool Mount::LacksAcl(NodeId node) const {
 }
 
 Task<Status> Mount::SetAcl(const Caller& caller, NodeId node, bool defaults, const proto::Acl& entries) {
-  return parts_->RunAt(caller, node, parts_->metadata.SetAcl(parts_->WithLocks(caller), node, defaults, entries));
+  return parts_->RunAt(caller, node,
+                       parts_->UnderLocks(&Metadata::SetAcl, &parts_->metadata, caller, node, defaults, entries));
 }
 
 // ---- locks -----------------------------------------------------------------------------------------

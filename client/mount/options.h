@@ -28,6 +28,10 @@ struct SystemCall {
   uint64_t id;                       // equal for the lookups of one call; 0: they cannot be told from those of the next
   bool relies_on_directory = false;  // chdir(2) or mkdir(2)
   bool unlinks_entry = false;        // unlinkat(2) of a file, relative to a descriptor
+  // Of an open for writing with O_CREAT: where its path is in the thread's memory, and the descriptor that it begins
+  // at.
+  uint64_t created_path = 0;
+  int directory = 0;
 };
 
 struct Options {
@@ -61,6 +65,9 @@ struct Options {
   std::function<std::string(uint32_t pid)> working_directory_of = {};
   // Null: kOther. It is called for each lookup, while that is unanswered.
   std::function<SystemCall(uint32_t pid)> intent_of = {};
+  // For a call with `created_path`: the names that the kernel looks up in this mount, unless one of them is a symbolic
+  // link. Null or empty: unknown.
+  std::function<Task<std::vector<std::string>>(uint32_t pid, SystemCall call)> names_of = {};
   // Returns a test of whether the process still exists, and not another with its ID. Null: no ID is used twice.
   std::function<std::function<bool()>(uint32_t process)> watch_process = {};
   std::vector<std::string> sequencers = {};  // every change is made under these locks

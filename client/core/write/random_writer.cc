@@ -18,6 +18,9 @@ Task<Status> RandomWriter::WriteWhole(Buffer content, bool close) {
 }
 void RandomWriter::Abandon() { session_->file().Detach(); }
 void RandomWriter::set_mtime_ns(int64_t mtime_ns) { session_->file().mtime_ns = mtime_ns; }
+void RandomWriter::set_attributes(const proto::ClosingAttributes& attributes) {
+  session_->file().attributes = attributes;
+}
 
 const std::optional<Error>& RandomWriter::failure() const { return session_->file().error; }
 uint64_t RandomWriter::revision() const { return session_->file().revision; }

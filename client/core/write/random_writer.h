@@ -46,6 +46,8 @@ class RandomWriter {
   void Abandon();
   // The modification time that closing sets. 0: the master's clock.
   void set_mtime_ns(int64_t mtime_ns);
+  // What else it sets. Needs the master's feature ROUTES.
+  void set_attributes(const proto::ClosingAttributes& attributes);
 
   // Why the writer has failed, if it has. It may fail between calls.
   const std::optional<Error>& failure() const;

@@ -85,6 +85,7 @@ Task<Status> SessionFile::CommitSeal(proto::CommitSealRequest request, bool clos
   Sign(&request);
   request.set_close(close);
   if (close) request.set_mtime_ns(mtime_ns);
+  if (close && attributes) *request.mutable_closing() = *attributes;
   if (close && content_tag) *request.mutable_content_tag() = *content_tag;
   finishing = close;
   const Mono deadline = env.Now() + options.patience;
@@ -126,6 +127,7 @@ Task<Result<proto::FileStatus>> SessionFile::SendClose(int64_t mtime, Nanos time
   proto::CloseRequest request;
   Sign(&request);
   request.set_mtime_ns(mtime);
+  if (attributes) *request.mutable_closing() = *attributes;
   if (content_tag) *request.mutable_content_tag() = *content_tag;
   finishing = true;
   auto response = co_await master->Mutate<proto::CloseResponse>(proto::CLOSE, std::move(request), env.Now() + timeout)

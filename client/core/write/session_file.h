@@ -66,6 +66,8 @@ struct SessionFile {
   std::optional<proto::ContentTag> content_tag = {};  // goes with the close
   std::shared_ptr<Requester> closer = {};             // who waits for the close
 
+  std::optional<proto::ClosingAttributes> attributes = {};
+
   InodeId inode() const { return InodeId(opened.status.inode()); }
   Generation generation() const { return Generation(opened.generation); }
   uint64_t chunk_size() const { return opened.status.chunk_size(); }

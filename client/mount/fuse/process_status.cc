@@ -60,8 +60,14 @@ constexpr std::array kProbingCalls = {
 #endif
     SYS_statx,      SYS_faccessat, SYS_getxattr, SYS_lgetxattr, SYS_listxattr, SYS_llistxattr, SYS_statfs};
 
-mount::SystemCall CallOfOpen(uint64_t flags, uint64_t id) {
+mount::SystemCall CallOfOpen(int directory, uint64_t path, uint64_t flags, uint64_t id) {
   if ((flags & O_PATH) != 0) return {};  // as for chdir
+  if ((flags & (O_CREAT | O_DIRECTORY)) == O_CREAT && (flags & O_ACCMODE) != O_RDONLY) {
+    mount::SystemCall call(mount::Intent::kOther, id);
+    call.created_path = path;
+    call.directory = directory;
+    return call;
+  }
   if ((flags & (O_ACCMODE | O_CREAT | O_TRUNC)) != O_RDONLY) return {mount::Intent::kOther, id};
   if ((flags & O_DIRECTORY) == 0) return {mount::Intent::kRead, id};
   return {(flags & O_NONBLOCK) != 0 ? mount::Intent::kList : mount::Intent::kOther, id};
@@ -95,13 +101,13 @@ mount::SystemCall ParseSystemCall(std::string_view line) {
   switch (number) {
 #ifdef SYS_open
     case SYS_open:
-      return CallOfOpen(words[1], id);
+      return CallOfOpen(AT_FDCWD, words[0], words[1], id);
     case SYS_readlink:
 #endif
     case SYS_readlinkat:
       return {mount::Intent::kReadLink, id};
     case SYS_openat:
-      return CallOfOpen(words[2], id);
+      return CallOfOpen(static_cast<int>(words[0]), words[1], words[2], id);
     case SYS_unlinkat:
       return CallOfUnlinkAt(words[0], words[2], id);
     case SYS_chdir:  // the next one may have the same arguments, and begin where this one ends

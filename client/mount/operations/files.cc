@@ -56,16 +56,32 @@ Task<Result<Created>> Files::Create(Caller caller, NodeId parent_id, std::string
   }
 }
 
-Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::string name, NewNode made, OpenFlags flags) {
+Task<Result<Created>> Files::CreateUnconfirmed(Caller caller, NodeId parent_id, std::string name, NewNode made,
+                                               OpenFlags flags, proto::Route route) {
+  told_stale_.erase(caller.pid);
+  if (const auto parent = names_.ParentToChange(caller, parent_id, name)) {
+    auto created = co_await CreateNew(caller, *parent, std::move(name), made, flags, std::move(route));
+    if (created) co_return created;
+  }
+  if (const auto parent = nodes_.Get(parent_id)) (*parent)->being_filled = false;
+  NoteStale(caller.pid);
+  co_return Fail(Error(Code::kStaleGeneration, "the path must be looked up before the file is created")
+                     .WithDetail(ErrorDetail::kNameMoved));
+}
+
+Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::string name, NewNode made, OpenFlags flags,
+                                       proto::Route route) {
   auto request = names_.NewRequest<proto::CreateRequest>(caller, *parent, name, made);
   request.set_replication(options_.replication);
   request.set_reserve(flags.write);
+  if (!route.path().empty() && !PICKET_MUTANT(mount_create_route)) *request.mutable_route() = std::move(route);
   if (flags.exclusive) request.mutable_conditions()->set_if_absent(true);  // a hidden file may have reserved the name
   *request.mutable_limits() = sessions_.limits();
   Client client;
   auto answer =
       co_await fence_.Change<proto::CreateResponse>(caller, nullptr, proto::CREATE, std::move(request), &client);
   if (!answer) co_return Fail(std::move(answer).error());
+  parent->being_filled = true;
   const NodeTable::Use node(nodes_, names_.Added(parent, name, answer->status(), answer->revision()));
   if (attachment_.Holds(client) && node->session() == nullptr) {
     if (Status begun = sessions_.Begin(node.ref(), client, OpenedSession::Of(std::move(*answer))); !begun) {
@@ -73,6 +89,7 @@ Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::strin
       co_return Fail(std::move(begun).error());
     }
     node->cached = node->content();
+    if (attachment_.confirms_routes() && caller.pid != kHiddenProcess) node->session()->creator = caller.pid;
     writes_.CloseIfIdle(node.ref());
   }
   co_return Created{nodes_.EntryOf(*parent, *node), AddHandle(caller, node.ref(), flags)};
@@ -138,6 +155,7 @@ Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags
                                     std::optional<FileAnswer> answer) {
   // Whatever ended a dead node, ESTALE makes the kernel look up a new one.
   if (!co_await fence_.Confirm(node)) co_return Stale("the node is dead");
+  (void)co_await writes_.StoreAttributes(node);
   const bool by_name = !looked_up && node->names.size() == 1 && node->name_count() == 1;
   Result<uint64_t> revision;
   if (answer && env_.Now() - answer->received < kOpenedWithin && RightsToOpen(flags) == kReadRight && !node->removed) {

@@ -31,6 +31,10 @@ class Files {
         names_(names) {}
 
   Task<Result<Created>> Create(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags);
+  // The same if the master has confirmed neither the route nor that the name is free (I751). Whatever it refuses, the
+  // error is ESTALE, so that the kernel looks the path up properly.
+  Task<Result<Created>> CreateUnconfirmed(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags,
+                                          proto::Route route);
   Task<Result<Opened>> Open(Caller caller, NodeId node, OpenFlags flags, std::optional<FileAnswer> answer);
   Task<Status> Flush(HandleRef handle, uint64_t lock_owner);
   Task<Status> Fsync(HandleRef handle, bool data_only);
@@ -52,7 +56,8 @@ class Files {
     bool name_missing = false;  // at the latest lookup, which ended at `when`
   };
 
-  Task<Result<Created>> CreateNew(Caller caller, NodeRef parent, std::string name, NewNode made, OpenFlags flags);
+  Task<Result<Created>> CreateNew(Caller caller, NodeRef parent, std::string name, NewNode made, OpenFlags flags,
+                                  proto::Route route = {});
   Task<Result<Created>> OpenExisting(Caller caller, NodeId parent, std::string name, OpenFlags flags);
   // `looked_up`: the kernel has just looked the name up, and will not do so again.
   Task<Result<Opened>> OpenNode(Caller caller, NodeRef node, OpenFlags flags, bool looked_up,

@@ -28,17 +28,32 @@ proto::Acl AclOfMode(uint32_t mode) {
   return acl;
 }
 
-// tar and cp -p set the time, owner and mode of a file that they have just written. Its close sets both the
-// modification and the change time, so a change of nothing else needs no request of its own.
-bool JoinsClose(const Node& node, const std::string& user, const AttributeChange& change, Mono now) {
+// tar and cp -p set the times, owner and mode of a file that they have just written. Its close can store those, so they
+// need no request of their own. A change that takes a right away is never delayed (I750).
+bool JoinsClose(const Node& node, const std::string& user, bool by_creator, const AttributeChange& change, Mono now) {
   const Session* session = node.session();
   const proto::FileStatus& status = node.status;
   if (session == nullptr || session->uncommitted_bytes == 0 || session->committing || node.kept()) return false;
   // A change of owner clears set-ID bits, even if the owner stays.
   if (now >= node.valid_until || status.owner() != user || (status.mode() & 06000) != 0) return false;
-  return !change.atime_ns && change.owner.value_or(status.owner()) == status.owner() &&
-         change.group.value_or(status.group()) == status.group() &&
-         (change.mode.value_or(status.mode()) & 07777) == status.mode();
+  if (change.owner.value_or(user) != user || change.group.value_or(status.group()) != status.group()) return false;
+  if (change.mode && session->attributes && session->attributes->has_mode()) return false;
+  const uint32_t mode = change.mode.value_or(status.mode()) & 07777;
+  if (!change.atime_ns && mode == status.mode()) return true;
+  const bool only_grants = (mode & status.mode()) == status.mode() || PICKET_MUTANT(mount_revokes_at_once);
+  return by_creator && only_grants && mode <= 0777 && !status.extended_acl() &&
+         node.active->session_turn.waiting() == 0;
+}
+
+void JoinClose(const AttributeChange& change, uint32_t stored_mode, Session* session) {
+  if (change.mtime_ns) session->SetTime(*change.mtime_ns);
+  proto::ClosingAttributes attributes = session->attributes.value_or(proto::ClosingAttributes());
+  if (change.atime_ns) attributes.set_atime_ns(*change.atime_ns);
+  if (change.mode && (*change.mode & 07777) != stored_mode) {
+    attributes.set_mode(*change.mode & 07777);
+    attributes.set_previous_mode(stored_mode);
+  }
+  if (attributes.ByteSizeLong() > 0) session->attributes = std::move(attributes);
 }
 
 // utimensat(2): whoever may write a file may set both times to the present, and all else is left to its owner. The
@@ -96,6 +111,7 @@ Task<Status> Metadata::CheckMaySetTimes(UserRef user, NodeRef node) {
 
 Task<Status> Metadata::SetSize(Caller caller, NodeRef node, AttributeChange* change) {
   if (node->is_directory()) co_return Refuse(std::errc::is_a_directory, "a directory has no size to set");
+  PICKET_CO_TRY(co_await writes_.StoreAttributes(node));
   if (const auto handle = handles_.Get(change->handle); handle && (*handle)->flags.write) {
     (*handle)->Authorize(&caller);
   } else {
@@ -115,11 +131,15 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   const int64_t now = env_.WallNanos();
   if (change.atime_now) change.atime_ns = now;
   if (change.mtime_now) change.mtime_ns = now;
-  if (JoinsClose(*node, attachment_.NameOf(caller.user), change, env_.Now()) &&
-      Carries(node->session()->client, caller.locks)) {
-    if (change.mtime_ns) node->session()->SetTime(*change.mtime_ns);
+  Session* const session = node->session();
+  const bool by_creator = session != nullptr && session->creator != 0 && session->creator == caller.pid &&
+                          session->client->call().user == attachment_.NameOf(caller.user);
+  if (session != nullptr && JoinsClose(*node, attachment_.NameOf(caller.user), by_creator, change, env_.Now()) &&
+      Carries(session->client, caller.locks)) {
+    JoinClose(change, node->status.mode(), session);
     co_return Status();
   }
+  PICKET_CO_TRY(co_await writes_.StoreAttributes(node));
   proto::SetAttributesRequest request;
   if (change.mode) request.set_mode(*change.mode & 07777);
   if (change.owner) request.set_owner(*change.owner);
@@ -152,6 +172,7 @@ Task<Status> Metadata::Access(Caller caller, NodeId id, uint32_t rights) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   if ((rights & kWriteRight) != 0) PICKET_CO_TRY(fence_.CheckWritable(**node));
+  (void)co_await writes_.StoreAttributes(*node);
   Status allowed = co_await cache_.Access(caller, *node, rights);
   // The file has been replaced. The kernel would look the name up again only once, and that file may be gone too.
   if (!allowed && allowed.error().code == Code::kNotFound && !(*node)->names.empty()) {
@@ -230,6 +251,7 @@ Task<Status> Metadata::ChangeXattr(Caller caller, NodeId id, std::string name, s
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   PICKET_CO_TRY(fence_.MayChange(caller, **node));
+  PICKET_CO_TRY(co_await writes_.StoreAttributes(*node));
   if (!IsStoredXattr(name)) {
     co_return Refuse(std::errc::operation_not_supported, "only user.* and trusted.* attributes are stored");
   }
@@ -259,6 +281,7 @@ Task<Status> Metadata::SetAcl(Caller caller, NodeId id, bool defaults, proto::Ac
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   PICKET_CO_TRY(fence_.MayChange(caller, **node));
+  PICKET_CO_TRY(co_await writes_.StoreAttributes(*node));
   if (entries.entries().empty() && !defaults) {
     // As on Linux, the mode stays.
     PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, *node));

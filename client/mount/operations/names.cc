@@ -146,7 +146,9 @@ Task<Result<Entry>> Names::Mkdir(Caller caller, NodeId parent_id, std::string na
       caller, nullptr, proto::MKDIR, NewRequest<proto::MkdirRequest>(caller, **parent, name, made));
   if (!answer) co_return Fail(std::move(answer).error());
   cache_.NoteMade(caller.user, *answer, position);
-  co_return nodes_.EntryOf(**parent, *Added(*parent, name, std::move(*answer->mutable_status()), answer->revision()));
+  const NodeRef directory = Added(*parent, name, std::move(*answer->mutable_status()), answer->revision());
+  directory->being_filled = true;
+  co_return nodes_.EntryOf(**parent, *directory);
 }
 
 Task<> Names::KeepFromPruning(Caller caller, NodeRef parent, std::string name) {
@@ -205,7 +207,6 @@ Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, pr
 
 Task<Status> Names::Rename(Caller caller, NodeId parent_id, std::string name, NodeId new_parent_id,
                            std::string new_name, bool no_replace) {
-  if (!caller.locks.empty()) co_await fence_.AwaitReleased(caller.locks);
   const auto from = ParentToChange(caller, parent_id, name);
   if (!from) co_return Fail(from.error());
   const auto to = ParentToChange(caller, new_parent_id, new_name);

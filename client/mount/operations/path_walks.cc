@@ -16,10 +16,12 @@ bool GoesOnAfterDirectory(Intent intent) { return intent == Intent::kRead || int
 
 bool IsSymlink(const proto::FileStatus& status) { return status.special().kind() == proto::SpecialFile::SYMLINK; }
 
-// Whether a kernel that checks permissions is sure to let that user enter and list it.
-bool IsOpenTo(const proto::FileStatus& directory, const std::string& user) {
-  if (directory.owner() == user) return (directory.mode() & 0500) == 0500;
-  return !directory.extended_acl() && (directory.mode() & 0555) == 0555;
+// Whether a kernel that checks permissions is sure to give that user those rights.
+bool IsOpenTo(const proto::FileStatus& directory, const std::string& user,
+              uint32_t rights = kReadRight | kExecuteRight) {
+  const bool owns = directory.owner() == user;
+  const uint32_t bits = rights * (owns ? 0100 : 0111);
+  return (owns || !directory.extended_acl()) && (directory.mode() & bits) == bits;
 }
 
 std::string PathAlong(const proto::Route& route, const Node& parent, const std::string& name) {
@@ -54,7 +56,8 @@ void PathWalks::Keep(const Caller& caller, Walk walk) {
   if (!CheckWanted(caller)) return;  // the thread may be in its next call
   if (walks_.size() >= kMaxWalks) {
     std::erase_if(walks_, [this](const auto& other) {
-      const bool pending = !other.second.route.path().empty() || other.second.refused;
+      const bool pending = !other.second.route.path().empty() || other.second.refused || other.second.assumed_free ||
+                           other.second.met_symlink;
       return !pending || (options_.process_of && options_.process_of(other.first) == 0);
     });
   }
@@ -91,6 +94,7 @@ Task<Result<Entry>> PathWalks::Lookup(Caller caller, NodeId parent_id, std::stri
   if (std::exchange(walk.call, call) != call) walk.began = env_.Now();
   walk.file.reset();
   walk.listed_inode = 0;
+  walk.assumed_free = false;
 
   // After any error for a name that it knows, the kernel asks once more in the same directory.
   Node::Name step{parent_id, name};
@@ -101,6 +105,7 @@ Task<Result<Entry>> PathWalks::Lookup(Caller caller, NodeId parent_id, std::stri
   auto entry = co_await Step(caller, *parent, std::move(name), &walk);
   if (entry && call.relies_on_directory) co_await names_.KeepFromPruning(caller, *parent, step.name);
   walk.end = entry && !OnlyExamines(call.intent) ? entry->node : 0;
+  if (entry && entry->attributes.kind == Kind::kSymlink && !OnlyExamines(call.intent)) walk.met_symlink = true;
   if (!entry && entry.error().detail == ErrorDetail::kNameMoved) walk.refused = std::move(step);
   Keep(caller, std::move(walk));
   co_return entry;
@@ -112,14 +117,22 @@ Task<Result<Entry>> PathWalks::Step(Caller caller, NodeRef parent, std::string n
   if (walk->end != parent->id && !OnlyExamines(intent)) {
     walk->began = env_.Now();
     // A poll has proven that route. Any other was left by "..", and has yet to be confirmed.
-    if (intent == Intent::kOther) walk->route.Clear();
+    if (intent == Intent::kOther && !walk->unproven) walk->route.Clear();
     cached = cached && walk->route.path().empty();
     if (!cached || !GoesOnAfterDirectory(intent)) {
       PICKET_CO_TRY(co_await ConfirmOpened(caller, parent->id));
     } else if (const auto handles = UnconfirmedOf(caller, parent->id); !handles.empty()) {
       walk->route = unconfirmed_.at(handles.front()).route;
     }
+    walk->ahead.clear();
+    const bool creates = walk->call.created_path != 0 && options_.names_of && attachment_.confirms_routes();
+    if (cached && creates && !options_.cache_names && (!walk->met_symlink || PICKET_MUTANT(mount_create_symlink))) {
+      walk->ahead = co_await options_.names_of(caller.pid, walk->call);
+    }
   }
+  if (!cached) walk->ahead.clear();
+  if (auto entry = AnswerCreation(caller, *parent, name, walk)) co_return std::move(*entry);
+  if (std::exchange(walk->unproven, false)) cached = false;
   if (cached && OnlyExamines(intent)) {
     if (auto entry = co_await Probe(caller, parent, name, intent)) co_return std::move(*entry);
   } else if (cached && walk->route.path().size() < kMaxRouteBytes) {
@@ -204,11 +217,46 @@ std::optional<Result<Entry>> PathWalks::AnswerChange(const Caller& caller, const
   return nodes_.Revisit(*node);
 }
 
+// Leaves it to CREATE to confirm the route and to find the name free (I751). The kernel does not say which name is the
+// last, and would end the call without another request if an earlier one were reported missing.
+std::optional<Result<Entry>> PathWalks::AnswerCreation(const Caller& caller, const Node& parent,
+                                                       const std::string& name, Walk* walk) {
+  if (walk->ahead.empty() || walk->ahead.front() != name || name == kSnapshotDirectory || parent.in_snapshot() ||
+      walk->route.path().size() >= kMaxRouteBytes) {
+    walk->ahead.clear();
+    return std::nullopt;
+  }
+  walk->ahead.erase(walk->ahead.begin());
+  const auto kernel_allows = [&](const Node& directory, uint32_t rights) {
+    return !options_.several_users || IsOpenTo(directory.status, attachment_.NameOf(caller.user), rights);
+  };
+  const NodeRef node = nodes_.Child(parent, name);
+  if (walk->ahead.empty()) {
+    if (node || !parent.being_filled || !CheckEntryName(name) || !kernel_allows(parent, kWriteRight))
+      return std::nullopt;
+    walk->unproven = walk->assumed_free = true;
+    return Result<Entry>(Fail(Code::kNotFound, "the name is assumed to be free"));
+  }
+  if (!node || !node->is_directory() || !kernel_allows(*node, kExecuteRight)) return std::nullopt;
+  // Such a kernel would renew expired attributes, and could then refuse by those of a directory that has lost the name.
+  if (options_.several_users && env_.Now() >= node->valid_until) return std::nullopt;
+  walk->unproven = true;
+  walk->route.set_path(PathAlong(walk->route, parent, name));
+  walk->route.set_inode(node->key.first);
+  return nodes_.Revisit(*node);
+}
+
 // ---- the ends of walks -----------------------------------------------------------------------------
 
 Task<Result<Opened>> PathWalks::Open(Caller caller, NodeId node, OpenFlags flags) {
   const Walk walk = Take(caller.pid);
   return files_.Open(std::move(caller), node, flags, walk.end == node ? walk.file : std::nullopt);
+}
+
+Task<Result<Created>> PathWalks::Create(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags) {
+  Walk walk = Take(caller.pid);
+  if (!walk.assumed_free) return files_.Create(std::move(caller), parent, std::move(name), made, flags);
+  return files_.CreateUnconfirmed(std::move(caller), parent, std::move(name), made, flags, std::move(walk.route));
 }
 
 Task<Status> PathWalks::Unlink(Caller caller, NodeId parent, std::string name) {

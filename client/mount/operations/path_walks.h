@@ -33,6 +33,7 @@ class PathWalks {
   // These fail with ESTALE if the route no longer holds, which makes the kernel walk the path again.
   Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name);
   Task<Result<Opened>> Open(Caller caller, NodeId node, OpenFlags flags);
+  Task<Result<Created>> Create(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags);
   Task<Result<HandleId>> OpenDirectory(Caller caller, NodeId node);
   Task<Status> Unlink(Caller caller, NodeId parent, std::string name);
   // Ends the walk before a change of the node's own attributes.
@@ -59,6 +60,11 @@ class PathWalks {
     std::optional<Node::Name> refused;  // the lookup that found the route broken
     Mono uncached_until;
     uint64_t listed_inode = 0;  // of `end`, if only a listing has shown it
+    // Of a call that creates a file.
+    std::vector<std::string> ahead;  // the names still to come, the next one first
+    bool met_symlink = false;        // so its names are not known
+    bool unproven = false;           // no poll has proven `route`
+    bool assumed_free = false;       // the last lookup has reported its name missing without knowing
   };
   // A directory that a traversal has opened by cached names.
   struct Unconfirmed {
@@ -79,6 +85,8 @@ class PathWalks {
   Task<std::optional<Entry>> LocateFile(Caller caller, NodeRef parent, std::string name, Walk* walk);
   std::optional<Result<Entry>> AnswerChange(const Caller& caller, const Node& parent, const std::string& name,
                                             Walk* walk);
+  std::optional<Result<Entry>> AnswerCreation(const Caller& caller, const Node& parent, const std::string& name,
+                                              Walk* walk);
 
   bool ContinuesTraversal(const Caller& caller, const Node& directory) const;
   bool IsWorkingDirectory(const Unconfirmed& opened) const;

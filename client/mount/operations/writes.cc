@@ -55,6 +55,7 @@ Task<Status> Writes::CheckMayMap(Caller caller, NodeRef node) {
 }
 
 Task<Status> Writes::Admit(Caller caller, NodeRef node, bool for_pages) {
+  if (!caller.locks.empty()) co_await fence_.AwaitReleased(caller.locks);
   while (true) {
     PICKET_CO_TRY(co_await fence_.Confirm(node));
     PICKET_CO_TRY(fence_.CheckProcess(caller));
@@ -226,8 +227,9 @@ Task<> Writes::Tend(std::weak_ptr<Node> weak_node, std::weak_ptr<Session> weak_s
     const NodeTable::Use use(nodes_, node);
     (void)co_await fence_.Confirm(node);
     const auto turn = co_await node->active->session_turn.Lock();
+    (void)co_await StoreAttributesInTurn(node);
     if (node->session() != session.get() || !co_await TendInTurn(node, session)) co_return;
-    session->tended = session->dirty_since || session->time_due;
+    session->tended = session->dirty_since || session->time_due || session->attributes;
     if (!session->tended) co_return;
   }
 }
@@ -295,6 +297,38 @@ Task<Status> Writes::StoreTime(NodeRef node, std::shared_ptr<Session> session, i
   co_return Status();
 }
 
+Task<Status> Writes::StoreAttributes(NodeRef node) {
+  if (node->session() == nullptr || !node->session()->attributes) co_return Status();
+  const NodeTable::Use use(nodes_, node);
+  const auto turn = co_await node->active->session_turn.Lock();
+  co_return co_await StoreAttributesInTurn(node);
+}
+
+// As at a close, they yield to another client's later change of the owner, mode or ACL.
+Task<Status> Writes::StoreAttributesInTurn(NodeRef node) {
+  const std::shared_ptr<Session> session = node->active->session;
+  while (session && session.get() == node->session() && session->attributes) {
+    const proto::ClosingAttributes wanted = *session->attributes;
+    const Mono asked = env_.Now();
+    auto status = co_await session->client->Stat(node->Path());
+    if (status && status->owner() == session->client->call().user) {
+      proto::SetAttributesRequest request;
+      request.set_path(node->Path());
+      request.mutable_conditions()->set_if_version(status->mod_revision());
+      const bool outdated = status->extended_acl() || status->mode() != wanted.previous_mode();
+      if (wanted.has_mode() && !outdated) request.set_mode(wanted.mode());
+      if (wanted.has_atime_ns()) request.set_atime_ns(wanted.atime_ns());
+      status = co_await session->client->SetAttributes(std::move(request));
+      nodes_.cache_period().NoteOwnChange();
+      if (!status && status.error().code == Code::kConflict) continue;
+    }
+    if (!status) co_return FailOfNode(std::move(status).error());
+    session->attributes.reset();
+    nodes_.Update(*node, std::move(*status), asked);
+  }
+  co_return Status();
+}
+
 // ---- commits ---------------------------------------------------------------------------------------
 
 Task<Status> Writes::Commit(NodeRef node, bool close) {
@@ -309,6 +343,7 @@ Task<Status> Writes::Sync(NodeRef node, bool data_only) {
   PICKET_CO_TRY(co_await fence_.Confirm(node));
   const auto turn = co_await node->active->session_turn.Lock();
   PICKET_CO_TRY(co_await CommitInTurn(node, /*close=*/false));
+  if (!data_only) PICKET_CO_TRY(co_await StoreAttributesInTurn(node));
   const std::shared_ptr<Session> session = node->active->session;
   if (!session) co_return Status();
   co_await PublishSynced(session, /*urgent=*/!data_only);
@@ -350,6 +385,7 @@ Task<Status> Writes::CommitInTurn(NodeRef node, bool close) {
     PICKET_CO_TRY(Judge(node, *session, Status()));
   }
   session->writer->set_mtime_ns(session->mtime_ns);
+  if (close && session->attributes) session->writer->set_attributes(*session->attributes);
   const Mono asked = env_.Now();
   PICKET_CO_TRY(co_await Store(node, session, close));
   if (!close) {
@@ -400,12 +436,13 @@ Task<Status> Writes::TruncateInTurn(Caller caller, NodeRef node, uint64_t length
 
 Task<Status> Writes::Truncate(Caller caller, NodeRef node, uint64_t length, bool only_grow) {
   PICKET_CO_TRY(CheckFileEnd(length, 0));
+  co_await fence_.AwaitReleased(caller.locks);
   const NodeTable::Use use(nodes_, node);
   PICKET_CO_TRY(co_await fence_.Confirm(node));
   const auto turn = co_await node->active->session_turn.Lock();
   PICKET_CO_TRY(fence_.Check(node));
+  if (!caller.locks.empty()) PICKET_CO_TRY(fence_.CheckJob(caller));
   if (only_grow) {
-    if (!caller.locks.empty()) PICKET_CO_TRY(fence_.CheckJob(caller));
     // The session keeps other clients from making the file longer in the meantime.
     PICKET_CO_TRY(co_await OpenInTurn(caller, node, false));
     CloseIfIdle(node);

@@ -39,6 +39,8 @@ class Writes {
   // Before an open for reading and writing. A handle without the locks of the others would make the write-back of
   // their mappings fail in a guarded tree, so the master is asked at once whether the caller may write.
   Task<Status> CheckMayMap(Caller caller, NodeRef node);
+  // Stores a mode or access time that waits for the close, before a request that the master judges by the mode.
+  Task<Status> StoreAttributes(NodeRef node);
   // Closes the node's new session soon, unless it is written to.
   void CloseIfIdle(const NodeRef& node);
   // Makes what the writer has been given readable. REQUIRES: the node's session_turn.
@@ -70,6 +72,7 @@ class Writes {
   Task<Status> TendInTurn(NodeRef node, std::shared_ptr<Session> session);
   Task<> FollowOthersTime(NodeRef node, std::shared_ptr<Session> session);
   Task<Status> StoreTime(NodeRef node, std::shared_ptr<Session> session, int64_t mtime_ns);
+  Task<Status> StoreAttributesInTurn(NodeRef node);
   Task<Status> CommitInTurn(NodeRef node, bool close);
   Task<Status> Store(NodeRef node, std::shared_ptr<Session> session, bool close);
   Task<Status> TruncateInTurn(Caller caller, NodeRef node, uint64_t length);

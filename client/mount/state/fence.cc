@@ -224,6 +224,7 @@ Task<> Fence::CommitReleased(HandleRef handle, Task<Status> commit) {
 }
 
 Task<> Fence::AwaitReleased(CarriedLocks locks) {
+  if (PICKET_MUTANT(mount_awaits_released)) co_return;
   std::vector<HandleId> earlier;
   for (const auto& [id, handle] : closing_) {
     if (std::ranges::find_first_of(locks, handle->locks) != locks.end()) earlier.push_back(id);

@@ -68,7 +68,7 @@ class Fence {
   // Mapped pages can arrive after the last close(2), and no process waits for their commit. If it fails, so do the
   // handle's locks.
   Task<> CommitReleased(HandleRef handle, Task<Status> commit);
-  // Waits for such commits that have begun under one of those locks.
+  // Waits for such commits that have begun under one of those locks. They need their nodes' session_turn.
   Task<> AwaitReleased(CarriedLocks locks);
   // kHiddenProcess if it is not known.
   uint32_t ProcessOf(uint32_t pid) const;

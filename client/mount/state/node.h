@@ -47,6 +47,8 @@ struct Session {
   bool tended = false;              // a task flushes and syncs it
   // The master's time as seen after `mtime_ns` was last set. If it changes, another client has set a later one.
   std::optional<int64_t> seen_mtime_ns;
+  uint32_t creator = 0;                                // the thread that has created the file with this session
+  std::optional<proto::ClosingAttributes> attributes;  // set by that thread, and not yet stored
 
   void SetTime(int64_t time_ns) {
     mtime_ns = time_ns;
@@ -127,7 +129,8 @@ struct Node {
   Mono listed;                 // when a page of it was last read
   uint32_t listed_by = 0;      // by which thread
   bool kept_from_pruning = false;
-  Mono name_valid_until;  // for calls that only examine it
+  bool being_filled = false;  // this mount has made it or a file in it, and no creation has failed since
+  Mono name_valid_until;      // for calls that only examine it
   std::list<NodeId>::iterator use;
 
   proto::FileStatus status;

@@ -194,8 +194,9 @@ class AuditRecord final : public RequestRecord {
     if (method_ == proto::METADATA_BACKUP) routine_ = request.As<proto::MetadataBackupRequest>().offset() > 0;
     // An object exists only once it is closed. Its inode connects that line with the one that has its path.
     if (method_ == proto::CREATE) begins_object_ = request.As<proto::CreateRequest>().has_from_s3();
-    if (method_ == proto::CLOSE) routine_ = !request.As<proto::CloseRequest>().has_content_tag();
-    if (method_ == proto::COMMIT_SEAL) routine_ = !request.As<proto::CommitSealRequest>().has_content_tag();
+    const auto is_plain = [](const auto& close) { return !close.has_content_tag() && !close.has_closing(); };
+    if (method_ == proto::CLOSE) routine_ = is_plain(request.As<proto::CloseRequest>());
+    if (method_ == proto::COMMIT_SEAL) routine_ = is_plain(request.As<proto::CommitSealRequest>());
     if (method_ == proto::FILE_BATCH) {
       const auto& batch = request.As<proto::FileBatchRequest>();
       for (const auto& inner : batch.reservations()) AddInner(proto::RESERVE_FILE, inner);
@@ -342,6 +343,7 @@ bool IsRoutine(proto::Method method) {
     case proto::CLUSTER_STATUS:
     case proto::REPAIR_STATUS:
     case proto::ACTIVITY:
+    case proto::TOP_USERS:
       return true;
     default:
       return false;

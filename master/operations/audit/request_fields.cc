@@ -24,13 +24,13 @@ constexpr auto kLoggedFields = std::to_array<std::string_view>({
     "recursive", "skip_trash", "overwrite", "lock", "create", "force", "dry_run", "discard", "now", "give_up", "as_of",
     // New values.
     "mode", "owner", "group", "acl", "xattr", "length", "replication", "max_names", "max_bytes", "clear_names",
-    "clear_bytes", "trash_retention_ms", "from_directory", "policy", "defaults", "schedule",
+    "clear_bytes", "trash_retention_ms", "from_directory", "policy", "defaults", "schedule", "prune",
     // Security.
     "principal", "change", "serial", "renewer", "lifetime_ms", "all_users", "clear_payloads", "host", "roles", "count",
     "keep_tokens", "preview_import", "access_key_id", "comment",
     // Links and mounts.
     "special", "may_grow", "keep", "keep_replaced", "inodes", "attachment", "mount_point", "root", "mount_id",
-    "mount_only",
+    "mount_only", "closing",
     // Locks.
     "outside_token", "mark",
 });
@@ -63,6 +63,7 @@ std::string_view ItemKeyOf(const FieldDescriptor& field) {
 
 // Empty if the field is not logged.
 std::string_view AuditKeyOf(const FieldDescriptor& field) {
+  if (field.name() == "limit" && field.message_type() != nullptr) return "user_limit";  // elsewhere a page's size
   if (field.type() == FieldDescriptor::TYPE_BYTES && PICKET_MUTANT(audit_listed_fields)) return field.name();
   return std::ranges::count(kLoggedFields, field.name()) > 0 ? field.name() : KeyIn(kRenamedFields, field);
 }
@@ -158,7 +159,8 @@ RequestFields::RequestFields(const google::protobuf::Descriptor& type)
     const std::string_view key = AuditKeyOf(field);
     if (key.empty()) continue;
     fields_.push_back({&field, key});
-    if (field.message_type() != nullptr && (key == "create" || key == "xattr" || key == "name" || key == "defaults")) {
+    if (field.message_type() != nullptr &&
+        (key == "create" || key == "xattr" || key == "name" || key == "defaults" || key == "closing")) {
       fields_.back().inner = RequestFields(*field.message_type()).fields_;
     }
   }

@@ -4,6 +4,7 @@
 
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/writing/files/closing_attributes.h"
 #include "master/writing/files/directory_defaults.h"
 #include "master/writing/files/file_limits.h"
 #include "master/writing/files/session_access.h"
@@ -109,6 +110,8 @@ Result<proto::CloseResponse> FileService::Close(const proto::CloseRequest& reque
   PICKET_TRY(files_.CheckAlone(id));
   PICKET_TRY(files_.CheckAllSealed(*entry));
   PICKET_TRY(files_.CheckQuotaAtClose(*entry));
+  PICKET_TRY(names_.link_paths().Prepare(entry->inode));
+  PICKET_TRY(ApplyClosingAttributes(names_, request.caller(), request.closing(), batch, &*entry));
   const auto tagged = OpenFiles::TakeContentTag(request.content_tag(), &*entry);
   if (!tagged) return Fail(tagged.error());
   auto closed = files_.Close(batch, std::move(*entry), request.mtime_ns(), EventKind::kClose, &request.caller());

@@ -7,6 +7,7 @@
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/metadata/store/keys.h"
+#include "master/writing/files/closing_attributes.h"
 #include "master/writing/files/session_access.h"
 #include "master/writing/leases/grant_plan.h"
 
@@ -141,6 +142,8 @@ Result<proto::CommitSealResponse> CommitSeal::Change(const proto::CommitSealRequ
   if (request.close()) {
     PICKET_TRY(files_.CheckAllSealed(*file, /*but=*/changes ? chunk : ChunkId()));
     PICKET_TRY(files_.CheckQuotaAtClose(*file));
+    PICKET_TRY(names_.link_paths().Prepare(file->inode));
+    PICKET_TRY(ApplyClosingAttributes(names_, request.caller(), request.closing(), batch, &*file));
     // Ends the session, its open chunk with it; what fails here has changed nothing in memory.
     auto closed = files_.Close(batch, std::move(*file), request.mtime_ns(), EventKind::kClose, &request.caller());
     if (!closed) return Fail(closed.error());

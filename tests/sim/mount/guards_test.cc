@@ -103,6 +103,35 @@ TEST_F(MountGuards, PagesThatAreLostAfterTheLastCloseFailTheJob) {
   EXPECT_EQ(Try(a_, release_and_rename(&a_.node, &a_.mount(), mapped.opened.handle)), "QUOTA_EXCEEDED");
 }
 
+TEST_F(MountGuards, NoChangeOvertakesTheLossOfPages) {
+  using mount::kRootNode;
+  const mount::Caller job{.pid = kPid};
+  for (const char* name : {"data", "marker"}) Put(a_, name, "");
+  ASSERT_TRUE(Do(fs_->SetQuota("/m", {}, {.max = 100})));
+  const auto expect_refused = [&](const auto& change) {
+    const File held = Hold(a_);
+    const File marker = Open(a_, "marker", kWrite);
+    const File mapped = Open(a_, "data", kBoth);
+    const mount::NodeId node = Must(a_, a_->Resolve({}, "marker"));
+    ASSERT_EQ(WritePages(mapped), "ok");
+    const uint64_t handles = a_.mount().counters().handles;
+    a_.node.Spawn(a_.mount().Release(mapped.opened.handle));
+    ASSERT_TRUE(world_.RunUntil([&] { return a_.mount().counters().handles < handles; }, 1s));
+    EXPECT_EQ(Try(a_, change(a_.mount(), node, marker.opened.handle)), "QUOTA_EXCEEDED");
+    for (const File& file : {marker, held}) Try(a_, a_->Close(file));
+    world_.RunFor(10s);
+  };
+  expect_refused([&](auto& m, auto, auto) { return m.Create(job, kRootNode, "_SUCCESS", {.mode = 0644}, kWrite); });
+  expect_refused([&](auto& m, auto, auto) { return m.Mkdir(job, kRootNode, "done", {.mode = 0755}); });
+  expect_refused([&](auto& m, auto, auto) { return m.Symlink(job, kRootNode, "latest", "data"); });
+  expect_refused([&](auto& m, auto node, auto) { return m.Link(job, node, kRootNode, "linked"); });
+  expect_refused([&](auto& m, auto node, auto) { return m.SetAttributes(job, node, {.mode = 0600}); });
+  expect_refused([&](auto& m, auto node, auto) { return m.SetXattr(job, node, "user.done", "1", {}); });
+  expect_refused([&](auto& m, auto, auto handle) { return m.Write(job, handle, 0, Buffer::Copy("ok"), {}); });
+  expect_refused([&](auto& m, auto, auto handle) { return m.Allocate(job, handle, 0, 1); });
+  expect_refused([&](auto& m, auto, auto) { return m.Unlink(job, kRootNode, "marker"); });
+}
+
 TEST_F(MountGuards, PagesThatGetNoSessionFailTheJob) {
   Put(a_, "new", "old");
   Hold(a_);

@@ -4,6 +4,7 @@
 
 #include <fstream>
 
+#include "client/mount/fuse/created_path.h"
 #include "client/mount/fuse/operations.h"
 #include "client/mount/fuse/process_status.h"
 #include "client/mount/fuse/program/mount_point.h"
@@ -37,7 +38,7 @@ std::string StableMountId(const std::string& mount_point) {
   return fmt::format("{}-{:x}-{:x}-{}-{:08x}", boot, mounts.st_ino, network.st_ino, ::getuid(), Crc32c(mount_point));
 }
 
-mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim) {
+mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim, posix::WorkerPool* path_readers) {
   mount::Options options = settings.mount;
   // A predecessor that was unmounted lazily still has the claim, and must be allowed to finish.
   const std::string id = StableMountId(options.mount_point);
@@ -50,6 +51,9 @@ mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim) 
   options.working_directory_of = ReadWorkingDirectoryName;
   options.watch_process = WatchProcess;
   if (MayReadIntents()) options.intent_of = std::bind_front(&IntentReader::Read, std::make_shared<IntentReader>());
+  options.names_of = [path_readers, point = settings.mount.mount_point](uint32_t thread, mount::SystemCall call) {
+    return path_readers->Run<std::vector<std::string>>([=] { return ReadCreatedPath(thread, call, point); });
+  };
   return options;
 }
 
@@ -91,7 +95,7 @@ void MeasureMount(const mount::Counters& now, MetricsPage* page) {
 MountProcess::MountProcess(FileSystem& files, Identity identity, Settings settings)
     : env_(static_cast<PosixEnv&>(files.env())),
       settings_(std::move(settings)),
-      mount_(files, invalidator_, MountOptionsOf(settings_, &mount_id_claim_)),
+      mount_(files, invalidator_, MountOptionsOf(settings_, &mount_id_claim_, &path_readers_)),
       services_{env_, mount_, device_, users_, groups_, stats_, identity, [this] { ready_.Set(true); }},
       control_(env_, [this] { return device_.Connected(); }),
       http_(env_, [this](std::string path, const auto&) { return AnswerHttp(std::move(path)); }) {

@@ -1,0 +1,26 @@
+#include "master/writing/files/closing_attributes.h"
+
+#include <fmt/format.h>
+
+#include "common/base/mutation.h"
+#include "master/metadata/namespace/events.h"
+
+namespace picket {
+
+Status ApplyClosingAttributes(const Namespace& names, const proto::Caller& caller,
+                              const proto::ClosingAttributes& attributes, Batch* batch, Entry* file) {
+  if (attributes.mode() > 0777) {
+    return Fail(Error(Code::kInvalidArgument, fmt::format("the close of file {} cannot set the mode {:04o}",
+                                                          ToString(file->id), attributes.mode()))
+                    .WithNextStep("set it with a request of its own"));
+  }
+  record::Inode& inode = file->inode;
+  if (caller.user() != inode.owner() && !PICKET_MUTANT(closing_owner)) return {};
+  if (attributes.has_atime_ns()) inode.set_atime_ns(attributes.atime_ns());
+  const bool outdated = inode.has_acl() || inode.mode() != attributes.previous_mode();
+  if (!attributes.has_mode() || (outdated && !PICKET_MUTANT(closing_mode_outdated))) return {};
+  inode.set_mode(attributes.mode());
+  return NoteEventOf(names, batch, EventKind::kAttributes, *file, kEventMode);
+}
+
+}  // namespace picket
