@@ -18,11 +18,14 @@ class ResolverTest : public testing::Test {
     std::promise<void> release;
     std::shared_future<void> released = release.get_future().share();
     std::atomic<int> slow_queries = 0;
+    std::atomic<bool> all_slow = false;
+    std::atomic<bool> failing = false;
   };
 
   ResolverTest() {
     resolver_.emplace(fixture_.posix(), fixture_.posix().loop(), [service = service_](const std::string& host) {
-      if (host.starts_with("slow")) {
+      if (service->failing) return Result<posix::IpAddresses>(Fail(Code::kUnavailable, "no name server"));
+      if (host.starts_with("slow") || service->all_slow) {
         ++service->slow_queries;
         service->released.wait_for(60s);
       }
@@ -49,6 +52,17 @@ TEST_F(ResolverTest, ASlowNameDelaysNoOtherAndTakesOneThread) {
   EXPECT_EQ(Resolve("fast", 30s), Code::kOk);
   EXPECT_LE(service_->slow_queries, 1);
   resolver_.reset();  // does not wait for the look-up
+  service_->release.set_value();
+}
+
+TEST_F(ResolverTest, ANameKeepsItsAddressWhileTheServiceFailsOrIsSilent) {
+  EXPECT_EQ(Resolve("known", 30s), Code::kOk);
+  service_->failing = true;
+  EXPECT_EQ(Resolve("known", 30s), Code::kOk);
+  EXPECT_EQ(Resolve("new", 30s), Code::kUnavailable);
+  service_->all_slow = true;
+  service_->failing = false;
+  EXPECT_EQ(Resolve("known", 30s), Code::kOk);
   service_->release.set_value();
 }
 

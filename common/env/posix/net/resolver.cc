@@ -1,6 +1,7 @@
 #include "common/env/posix/net/resolver.h"
 
 #include <netdb.h>
+#include <resolv.h>
 
 #include <algorithm>
 #include <boost/asio/ip/tcp.hpp>
@@ -8,6 +9,7 @@
 #include <mutex>
 #include <optional>
 #include <system_error>
+#include <utility>
 
 #include "common/env/posix/thread.h"
 #include "common/env/sync.h"
@@ -50,8 +52,19 @@ Result<IpAddresses> LookUpHost(const std::string& host) {
   return addresses;
 }
 
+Result<IpAddresses> LookUpHostQuickly(const std::string& host) {
+  if (res_init() != 0 || _res.nscount < 2) return LookUpHost(host);
+  const int timeout_seconds = std::exchange(_res.retrans, 1);
+  const int attempts = std::exchange(_res.retry, 1);
+  auto found = LookUpHost(host);
+  _res.retrans = timeout_seconds;
+  _res.retry = attempts;
+  return found ? found : LookUpHost(host);
+}
+
 struct Resolver::Query {
-  explicit Query(Env& env) : finished(env) {}
+  explicit Query(Env& env) : begun(env.Now()), finished(env) {}
+  const Mono begun;
   Signal finished;
   std::optional<Result<IpAddresses>> result;
 };
@@ -80,7 +93,10 @@ Task<Result<IpAddresses>> Resolver::Resolve(std::string host, Mono deadline) {
     queued_.push_back(host);
     StartQueued();
   }
-  if (!query->result) co_await query->finished.WaitFor(deadline - env_.Now());
+  Nanos wait = deadline - env_.Now();
+  if (last_good_.contains(host)) wait = std::min<Nanos>(wait / 2, query->begun + kWaitForFresh - env_.Now());
+  if (!query->result && wait > 0ns) co_await query->finished.WaitFor(wait);
+  if (const auto known = last_good_.find(host); known != last_good_.end()) co_return known->second;
   if (query->result) co_return *query->result;
   co_return Fail(Code::kDeadlineExceeded, "looking up \"" + host + "\" took too long; check the name service");
 }
@@ -111,6 +127,10 @@ void Resolver::StartQueued() {
 
 void Resolver::Finish(const std::string& host, Result<IpAddresses> result) {
   const std::shared_ptr<Query> query = std::move(queries_.extract(host).mapped());
+  if (result) {
+    if (last_good_.size() >= kMaxRemembered && !last_good_.contains(host)) last_good_.erase(last_good_.begin());
+    last_good_[host] = *result;
+  }
   query->result = std::move(result);
   query->finished.NotifyAll();
 }
