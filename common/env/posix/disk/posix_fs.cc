@@ -16,6 +16,7 @@
 
 #include "common/env/posix/disk/database_env.h"
 #include "common/env/posix/disk/posix_file.h"
+#include "common/env/posix/disk/private_file.h"
 
 namespace picket::posix {
 namespace {
@@ -163,10 +164,7 @@ Task<Result<std::vector<std::string>>> PosixFs::List(std::string dir) {
   return disks_.For(dir).Run<Result<std::vector<std::string>>>([dir = std::move(dir)] { return ListDirectory(dir); });
 }
 
-bool PosixFs::IsOpenToOthers(const std::string& path) {
-  struct stat st;
-  return ::stat(path.c_str(), &st) == 0 && (st.st_mode & (S_IRGRP | S_IWGRP | S_IROTH | S_IWOTH)) != 0;
-}
+bool PosixFs::IsOpenToOthers(const std::string& path) { return IsExposedFile(path); }
 
 Task<bool> PosixFs::Exists(std::string path) {
   return disks_.For(path).Run<bool>([path = std::move(path)] {

@@ -1,10 +1,10 @@
 #include "common/env/posix/tls/tls_files.h"
 
 #include <fmt/format.h>
-#include <sys/stat.h>
 
 #include "common/base/printable.h"
 #include "common/base/text_input.h"
+#include "common/env/posix/disk/private_file.h"
 #include "common/env/posix/process/config_file.h"
 #include "common/env/posix/tls/tls_context.h"
 
@@ -29,8 +29,7 @@ Result<TlsCredentials> LoadTlsFiles(const std::string& ca_file, const std::strin
   PICKET_TRY(AddTlsFile(ca_file, credentials.trusted, credentials));
   if (identity_file.empty()) return credentials;
   PICKET_TRY(AddTlsFile(identity_file, credentials.identity, credentials));
-  struct stat status{};
-  if (::stat(identity_file.c_str(), &status) == 0 && (status.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
+  if (IsExposedFile(identity_file)) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("{0} holds a private key, and other users have access to it; run: chmod 600 {0}",
                             Printable(identity_file)));
