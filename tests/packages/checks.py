@@ -190,6 +190,10 @@ def a_gateway_serves_with_its_credentials(site: Site) -> None:
         "cd .config/picket/credentials/*; curl -fsSL --cert identity.pem --cacert ca.pem "
         f"'https://{machine.address}:9870/webhdfs/v1/user/ann/big.bin?op=OPEN' | cmp - ~/big.bin") == "",
         "the gateway serves the file")
+    for target in ("/var/lib/picket/master", f"/proc/{site.master.show(MASTER, 'MainPID')}/root/var/lib/picket/master"):
+        site.master.sh("sudo systemd-run --wait --uid=picket "
+                       '--property="$(systemctl cat picket-gateway | grep ^InaccessiblePaths)" '
+                       f"test ! -r {target}/security/authority.pem")
 
 
 def the_servers_return_after_a_reboot(site: Site) -> None:

@@ -123,8 +123,17 @@ std::string DiskDropIn(const Host& host, const std::vector<std::string>& disks) 
   std::vector<std::string> command = {"systemd-escape", "--path", "--suffix=mount"};
   command.insert(command.end(), disks.begin(), disks.end());
   const std::string units = RunAs(host.self, command).value_or("");
-  return fmt::format("[Unit]\nWants={0}\nAfter={0}\n[Service]\nReadWritePaths=-{1}\n", TrimSpace(units),
-                     fmt::join(disks, " -"));
+  // So would a failed disk in ReadWritePaths, whose "-" excuses only a missing path. Only disks below the directories
+  // that stay read-only are named.
+  std::string text = fmt::format("[Unit]\nWants={0}\nAfter={0}\n[Service]\nProtectSystem=full\n", TrimSpace(units));
+  for (const std::string& disk : disks) {
+    std::error_code error;
+    const std::string real = std::filesystem::weakly_canonical(disk, error);
+    for (const char* read_only : {"/usr", "/etc", "/boot", "/efi"}) {
+      if (IsAtOrBelow(real, read_only)) text += fmt::format("ReadWritePaths=-{}\n", disk);
+    }
+  }
+  return text;
 }
 
 }  // namespace picket::cli::setup

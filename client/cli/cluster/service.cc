@@ -6,6 +6,7 @@
 #include <sstream>
 #include <thread>
 
+#include "client/cli/launch/etcd_program.h"
 #include "client/cli/launch/process.h"
 #include "common/base/text_input.h"
 #include "common/obs/units.h"
@@ -55,6 +56,10 @@ bool Service::IsRunning() const {
 }
 
 DevResult<> Service::Start() const {
+  if (const std::string present = FileText(environment_file); present.contains("ETCD_") && !IsRunning()) {
+    const std::string fitting = dev::SettingsForEtcdVersion(present, dev::VersionOfEtcdProgram(command.front()));
+    if (fitting != present) PICKET_SETUP_TRY(ReplaceFile(environment_file, fitting));
+  }
   if (host->has_systemd()) {
     // This also reloads the drop-in files.
     PICKET_SETUP_TRY(RunAs(host->self, {"systemctl", "enable", unit}));

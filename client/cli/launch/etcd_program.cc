@@ -47,6 +47,18 @@ std::string VersionOfEtcdProgram(const std::string& program) {
   return label == std::string::npos ? "" : said.substr(label + kLabel.size());
 }
 
+// etcd 3.6 has renamed its experimental flags, and 3.7 knows only the new names.
+std::string SettingsForEtcdVersion(std::string settings, const std::string& version) {
+  const auto release = EtcdRelease::Parse(version);
+  if (!release) return settings;
+  std::string_view wrong = "\nETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION=";
+  std::string_view right = "\nETCD_PEER_SKIP_CLIENT_SAN_VERIFICATION=";
+  if (release->numbers < EtcdRelease::Numbers{3, 6, 0}) wrong.swap(right);
+  const size_t at = settings.find(wrong);
+  if (at != std::string::npos && !settings.contains(right)) settings.replace(at, wrong.size(), right);
+  return settings;
+}
+
 std::optional<EtcdShortcoming> ShortcomingOfEtcdProgram(const std::string& program) {
   auto old = ShortcomingOfEtcd(VersionOfEtcdProgram(program));
   if (old) old->text = fmt::format("has {}; install {}", old->text, kEtcdVersionsNeeded);

@@ -13,6 +13,8 @@ namespace picket::cli::dev {
 DevResult<std::string> FindEtcdProgram();
 // What the program says its version is, possibly followed by further lines. Empty if it does not say.
 std::string VersionOfEtcdProgram(const std::string& program);
+// The text of an environment file, with the names that this version of etcd has for its settings. Pure.
+std::string SettingsForEtcdVersion(std::string settings, const std::string& version);
 // Asks the program for its version. The text is a whole message, with the next step. Nothing if it does not say.
 std::optional<EtcdShortcoming> ShortcomingOfEtcdProgram(const std::string& program);
 
