@@ -41,8 +41,19 @@ const serverOf = (event) =>
   (event.server === NO_ID ? "master" : link("servers", { id: event.server }, name(event.address || event.server)));
 
 /** @param {Message} event */
+const isOfMount = (event) => event.subject === "GENERATION" && [event.inode, event.holder, event.server].every((id) => id === NO_ID);
+
+/** @param {Message} event */
+function whatOf(event) {
+  if (event.inode !== NO_ID) return pathLink(event.path);
+  return isOfMount(event) ? "The lease of a mount" : "The active master";
+}
+
+/** @param {Message} event */
 function whoOf(event) {
-  if (event.holder === NO_ID) return event.kind === "REFUSAL" ? "a previous master" : "master";
+  if (isOfMount(event)) return ["a mount", event.user && [" of ", name(event.user)]];
+  if (event.subject === "EPOCH" && event.kind === "REFUSAL") return "a previous master";
+  if (event.holder === NO_ID) return event.user ? name(event.user) : "master";
   return [event.user && name(event.user), event.writer_id && [" as ", name(event.writer_id)], detail(mono(event.holder))];
 }
 
@@ -56,7 +67,7 @@ export function eventTable(events, limit) {
   return table(columns, newest, (event) => [
     h("time", { title: dateTime(event.time_ns / 1e6) }, clock(event.time_ns / 1e6)),
     [badge(TONES[event.kind], event.kind.toLowerCase()), h("div.detail.narrow", {}, clock(event.time_ns / 1e6))],
-    [event.inode === NO_ID ? "The active master" : pathLink(event.path),
+    [whatOf(event),
       detail([name(event.detail), event.count > 1 && `, ${count(event.count)} times`,
         event.chunk !== NO_ID && h("span.wide", {}, ", chunk ", mono(event.chunk))]),
       h("div.detail.narrow", {}, event.user && [name(event.user), " at "], serverOf(event))],
