@@ -14,7 +14,8 @@ Guard PublicGuard(const proto::GuardInfo& guard) {
           .set_by = guard.set_by(),
           .set_at_ns = guard.set_at_ns(),
           .held = guard.held(),
-          .holder = guard.holder()};
+          .holder = guard.holder(),
+          .times_locked = guard.times_locked()};
 }
 
 LockMark PublicMark(const proto::LockMarkInfo& mark) { return {mark.path(), mark.token(), mark.suspended()}; }
@@ -74,6 +75,15 @@ Result<LockMarkPage> NameCalls::ListLockMarks(std::string_view path, std::string
   LockMarkPage page{.marks = {}, .next = response->next_path()};
   for (const proto::LockMarkInfo& mark : response->marks()) page.marks.push_back(PublicMark(mark));
   return page;
+}
+
+Result<> NameCalls::ResumeLocks() {
+  proto::GuardRequest request;
+  request.set_action(proto::GuardRequest::RESUME);
+  const auto response =
+      loop_->Run<picket::Result<proto::GuardResponse>>([request](FileSystem& files) { return files.Guard(request); });
+  if (!response) return PublicFailure(response.error());
+  return {};
 }
 
 Result<std::optional<LockMark>> NameCalls::ResetLockMark(std::string_view lock, std::optional<uint64_t> token) {

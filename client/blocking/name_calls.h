@@ -25,6 +25,7 @@ class NameCalls : public Client {
   std::vector<Result<FileStatus>> MkdirMany(const std::vector<std::string>& paths, bool parents,
                                             std::optional<uint32_t> mode) final;
   std::vector<WrittenFile> WriteFiles(const std::vector<NewFile>& files) final;
+  std::vector<Result<std::string>> ReadRanges(const std::vector<FileRange>& ranges) final;
   std::vector<Result<FileContent>> ReadFiles(const std::vector<std::string>& paths, uint64_t max_bytes_each) final;
   std::vector<Result<std::optional<FileStatus>>> ReflinkFiles(const std::vector<Reflink>& copies) final;
   Result<FileStatus> SetReplication(std::string_view path, uint32_t replication, const Conditions& conditions) final;
@@ -59,6 +60,12 @@ class NameCalls : public Client {
   Result<GuardPage> ListGuards(std::string_view path, uint64_t cursor) final;
   Result<LockMarkPage> ListLockMarks(std::string_view path, std::string_view cursor) final;
   Result<std::optional<LockMark>> ResetLockMark(std::string_view lock, std::optional<uint64_t> token) final;
+  Result<> ResumeLocks() final;
+  Result<SnapshotRestore> RestoreSnapshot(std::string_view source, std::string_view target, bool overwrite) final;
+  Result<std::vector<MirrorEnd>> ListMirrors(std::string_view path) final;
+  Result<> ReportMirror(MirrorEvent event, const MirrorEnd& end, uint32_t round_ms) final;
+  Result<std::string> GetObjectState(std::string_view path) final;
+  Result<> SetObjectState(std::string_view path, const std::string& state) final;
 
  protected:
   template <class T, class Make>

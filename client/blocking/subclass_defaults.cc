@@ -18,6 +18,10 @@ Result<> Writer::SyncAndPublishLength() {
   return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Writer does not publish its length"));
 }
 
+Result<> Writer::Overwrite(const std::vector<FilePatch>&) {
+  return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Writer does not overwrite"));
+}
+
 Result<size_t> Reader::ReadPiecesAt(uint64_t offset, size_t size, const std::function<void(std::string_view)>& take) {
   std::string piece(std::min<size_t>(size, PieceStream::kPieceSize), '\0');
   size_t done = 0;
@@ -55,6 +59,11 @@ std::vector<Result<FileContent>> Client::ReadFiles(const std::vector<std::string
 
 std::vector<Result<std::optional<FileStatus>>> Client::ReflinkFiles(const std::vector<Reflink>& copies) {
   return std::vector<Result<std::optional<FileStatus>>>(copies.size());
+}
+
+std::vector<Result<std::string>> Client::ReadRanges(const std::vector<FileRange>& ranges) {
+  std::vector<Result<std::string>> results(ranges.size(), NotOverridden("does not read ranges"));
+  return results;
 }
 
 Result<> Client::Access(std::string_view, uint32_t) { return NotOverridden("does not check access"); }
@@ -95,6 +104,14 @@ Result<CodingInfo> Client::SetPolicy(std::string_view, const DirectoryDefaults&,
   return NotOverridden("has no directory policies");
 }
 
+Result<std::vector<MirrorEnd>> Client::ListMirrors(std::string_view) { return NotOverridden("has no mirrors"); }
+
+Result<> Client::ReportMirror(MirrorEvent, const MirrorEnd&, uint32_t) { return NotOverridden("has no mirrors"); }
+
+Result<std::string> Client::GetObjectState(std::string_view) { return NotOverridden("has no objects"); }
+
+Result<> Client::SetObjectState(std::string_view, const std::string&) { return NotOverridden("has no objects"); }
+
 Result<Guard> Client::SetGuard(std::string_view, std::string_view, bool) { return NotOverridden("has no guards"); }
 
 Result<Guard> Client::ClearGuard(std::string_view) { return NotOverridden("has no guards"); }
@@ -106,6 +123,12 @@ Result<GuardPage> Client::ListGuards(std::string_view, uint64_t) { return NotOve
 Result<LockMarkPage> Client::ListLockMarks(std::string_view, std::string_view) {
   return NotOverridden("has no guards");
 }
+
+Result<SnapshotRestore> Client::RestoreSnapshot(std::string_view, std::string_view, bool) {
+  return NotOverridden("does not restore from snapshots");
+}
+
+Result<> Client::ResumeLocks() { return NotOverridden("has no guards"); }
 
 Result<std::optional<LockMark>> Client::ResetLockMark(std::string_view, std::optional<uint64_t>) {
   return NotOverridden("has no guards");

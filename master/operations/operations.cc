@@ -6,8 +6,11 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "common/rpc/methods.h"
+#include "common/rpc/stats_metrics.h"
+#include "master/metadata/namespace/request_preloader.h"
 #include "master/operations/admin/chunk_size_support.h"
 #include "master/operations/audit/request_audit.h"
+#include "master/operations/disaster/metadata_replay.h"
 #include "master/operations/gate/claims.h"
 #include "master/operations/group/group_service.h"
 
@@ -48,7 +51,7 @@ StatusService::Settings StatusSettings(const MasterOptions& o) {
           .servers_for_a_write = AdminOptions(o).min_in_service,
           .default_replication = o.default_replication,
           .default_chunk_size = o.default_chunk_size,
-          .metadata_scrub_period = o.metadata_scrub_period,
+          .write_probe_interval = o.write_probe_interval,
           .repair_is_off = o.repair_max_clones == 0};
 }
 
@@ -97,7 +100,9 @@ Operations::Operations(Env& env, const MasterOptions& o, const Process& process,
       backups(env, m.store, m.names, m.secret),
       backup_schedule(env, backups, m.serving, m.secret, o.backup, o.disk_reserve),
       archiver({env, m.store, c.servers, c.orders, backups, c.registration.history(), m.secret,
-                [this] { return CurrentArchiveKey(); }, o.archive_log_size},
+                [this] { return CurrentArchiveKey(); }, o.archive_log_size,
+                std::bind_front(&VerifyArchiveCopy, &env, &m.secret, o.metadata_scrub_bandwidth),
+                o.metadata_scrub_period, [this] { return MasterHosts(); }},
                m.serving, static_cast<size_t>(o.archive_copies)),
       scrub(env, m.names, c.chunks, c.servers, c.orders, [this](ServerId id) { archiver.Renew(id); }),
       chunk_adopter(env, {m.store, m.names, w.sessions, c.chunks, c.locations, c.leases, c.view}),
@@ -113,12 +118,15 @@ Operations::Operations(Env& env, const MasterOptions& o, const Process& process,
       adopt(w.fenced_orders, env, m.changes, m.store, m.names, c.chunks, c.locations, u.deletes, w.recoverer,
             c.registration, m.serving, fragment_adopter, copy_adopter, chunk_adopter, leftovers),
       restore(env, {m.store, m.serving, m.secret, advertised_, m.names, w.sessions, w.attachments, c.servers, c.known,
-                    adopt, census}),
+                    adopt, census, process.authority}),
+      scheduler(env),
+      user_limits(m.store, m.changes, m.serving, m.names, scheduler),
       server(env),
       peers(env, process.security, server, ServerKind::kMaster),
       callers(env, m.store, process.security, principals, m.secret, server),
       activity(env, {m.store, m.names, w.sessions, c.servers, c.known, u.repairer, server, census, report},
                m.fencing_log, o.heartbeat),
+      top_users(env, {m.store, m.serving, m.names, activity, gateways, scheduler}),
       backlogs(env, {c.servers, w.sessions, u.repairer, u.departures, u.conversions, census}),
       status(env, {m.store,
                    m.serving,
@@ -139,11 +147,14 @@ Operations::Operations(Env& env, const MasterOptions& o, const Process& process,
                    census,
                    scrub,
                    process.audit.problem(),
+                   m.secret,
                    StatusSettings(o),
                    [this] { return GroupStatus(); },
                    [this] { return process_.member ? process_.member->ReadMembership() : proto::GroupMembership(); },
                    [this] { return BackupFacts(backup_schedule.status(), backups); },
                    [this] { return archiver.Describe(); },
+                   [&w](bool of_superusers) { return w.mirrors.CountBehind(of_superusers); },
+                   [&w] { return w.open_service.DescribeSuspendedLocks(); },
                    [&w] { return w.snapshot_scheduler.failing(); }}),
       metrics(env, m.store, m.room, process.metadata_scrubber, m.names, w.sessions, c.leases, c.servers, c.safe_mode,
               m.serving, u.repairer, u.clones, u.excess, census, server, u.conversions) {
@@ -159,6 +170,7 @@ Operations::Operations(Env& env, const MasterOptions& o, const Process& process,
 Task<Status> Operations::Load() {
   PICKET_CO_TRY(co_await restore.Load());
   PICKET_CO_TRY(gateways.Load());
+  PICKET_CO_TRY(user_limits.Load());
   PICKET_CO_TRY(co_await security_admin.Load());
   co_await backups.LoadLastBackup(process_.dir.Path(kLastBackupFile));
   co_return Status();
@@ -183,6 +195,8 @@ void Operations::Register() {
   report.Register(&server);
   status.Register(&server);
   activity.Register(&server);
+  top_users.Register(&server);
+  user_limits.Register(&server);
   repair_service.Register(&server);
   server_admin.Register(&server);
   quarantine.Register(&server);
@@ -207,6 +221,9 @@ Status Operations::Serve(const MasterOptions& o) {
   server.SetGate([this](const RpcRequest& request) { return AdmitPeer(request); },
                  [this](RpcRequest& request) { return AdmitCaller(request); });
   if (process_.audit.enabled()) server.SetRecorder(AuditRequests(&process_.audit, &metadata_.names));
+  server.SetPreloader(PreloadRequests(&metadata_.names, &metadata_.answers));
+  server.ShareMemory(o.memory_budget, UserOfRequest);
+  server.ShareLoop(&scheduler);
   PICKET_TRY(server.Start(o.listen));
   advertised_ = Advertised(o, server.port());
   report.SetAddress(advertised_);
@@ -244,11 +261,20 @@ Status Operations::AdmitCaller(RpcRequest& request) {
   // Without tenure the rows may be out of date, and a refusal would be final.
   if (MethodRule::Of(request.method).Has(MethodRule::kOnStandby) && !metadata_.store.CheckTenure()) return {};
   if (!peers.Exempts(request)) PICKET_TRY(callers.Admit(request));
+  status.NoteRequest(request);
+  if (process_.member != nullptr) {
+    const MethodRule rule = MethodRule::Of(request.method);
+    if (rule.at_master == MethodRule::kClients && !rule.Has(MethodRule::kBackground)) {
+      process_.member->NoteClientRequest();
+    }
+  }
   const uint64_t attachment = SetCallerHost(request);
   return attachment == 0 ? Status() : writing_.attachment_service.Admit(request, attachment);
 }
 
 Task<> Operations::Measure(MetricsPage* page) {
+  MeasureUsers(scheduler.Usage(), page);
+  MeasureRequestMemory(server.MemoryBytes(), page);
   backup_schedule.Measure(page);
   archiver.Measure(page);
   writing_.attachment_service.Measure(page);
@@ -269,6 +295,14 @@ Status Operations::CheckServersTakeWholeMib() const {
 
 proto::GroupStatusResponse Operations::GroupStatus() const {
   return process_.member != nullptr ? process_.member->GroupStatus() : proto::GroupStatusResponse();
+}
+
+std::set<std::string> Operations::MasterHosts() const {
+  std::set<std::string> hosts = {advertised_.host};
+  for (const std::string& standby : metadata_.serving.standbys()) {
+    if (const auto at = ParseEndpoint(standby)) hosts.insert(at->host);
+  }
+  return hosts;
 }
 
 Result<ArchiveKey> Operations::CurrentArchiveKey() {

@@ -95,11 +95,13 @@ Writing::Writing(Env& env, const MasterOptions& o, Metadata& m, Chunks& c, const
                [this, &c](InodeId file, uint64_t index) { return CheckNotLost(c.chunks, file, index); }),
       concat(env, m.changes, m.names, sessions, files, purge, c.chunks, CopyOnWrite(&copier)),
       guard_service(env, m.changes, m.answers, m.names, sessions, held_locks, recoverer),
+      mirrors(env, m.changes, m.names),
       quotas(env, m.store, m.changes, m.names, o.default_replication),
       acls(m.store, m.changes, m.names, files),
       xattrs(m.store, m.changes, m.names, files),
-      snapshots(env, m.store, m.changes, m.names, sessions, recover, &suspender),
+      snapshots(env, m.store, m.changes, m.names, sessions, recover, o.max_snapshots, &suspender),
       snapshot_scheduler(env, m.store, m.changes, m.names, snapshots),
+      entry_restorer(m.changes, m.names, sessions, c.chunks, goals, CopyOnWrite(&copier)),
       chunk_service(env, m.store, m.changes, m.names, sessions, c.chunks, c.view, add_chunk, granter, standing,
                     commit_seal, &copier, &c.keys),
       tokens(m.store, m.names, sessions, c.chunks, giver, c.keys),
@@ -176,10 +178,12 @@ void Writing::Register(RpcServer* server) {
   truncate.Register(server);
   concat.Register(server);
   guard_service.Register(server);
+  mirrors.Register(server);
   quotas.Register(server);
   acls.Register(server);
   xattrs.Register(server);
   snapshots.Register(server);
+  entry_restorer.Register(server);
   chunk_service.Register(server);
   tokens.Register(server);
   lease_service.Register(server);

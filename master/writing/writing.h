@@ -20,6 +20,7 @@
 #include "master/writing/files/session_table.h"
 #include "master/writing/files/trash.h"
 #include "master/writing/guards/guard_service.h"
+#include "master/writing/guards/mirror_service.h"
 #include "master/writing/leases/attempt.h"
 #include "master/writing/leases/fenced_orders.h"
 #include "master/writing/leases/grant.h"
@@ -32,6 +33,7 @@
 #include "master/writing/service/acl_service.h"
 #include "master/writing/service/chunk_service.h"
 #include "master/writing/service/concat.h"
+#include "master/writing/service/entry_restorer.h"
 #include "master/writing/service/file_service.h"
 #include "master/writing/service/open_service.h"
 #include "master/writing/service/quota_service.h"
@@ -121,11 +123,13 @@ class Writing {
   TruncateService truncate;
   Concat concat;
   GuardService guard_service;
+  MirrorService mirrors;
   QuotaService quotas;
   AclService acls;
   XattrService xattrs;
   SnapshotService snapshots;
   SnapshotScheduler snapshot_scheduler;
+  EntryRestorer entry_restorer;
   ChunkService chunk_service;
   TokenService tokens;
   LeaseService lease_service;

@@ -23,10 +23,12 @@
 #include "proto/group.pb.h"
 #include "proto/guards.pb.h"
 #include "proto/links.pb.h"
+#include "proto/load.pb.h"
 #include "proto/machines.pb.h"
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
 #include "proto/metadata_scrub_record.pb.h"
+#include "proto/mirrors.pb.h"
 #include "proto/objects.pb.h"
 #include "proto/operations.pb.h"
 #include "proto/put.pb.h"
@@ -224,6 +226,8 @@ const std::vector<const FileDescriptor*>& Files() {
       proto::CodingRequest::descriptor()->file(),
       proto::BuildFragmentRequest::descriptor()->file(),
       proto::GuardRequest::descriptor()->file(),
+      proto::UserLimitRequest::descriptor()->file(),
+      proto::MirrorRequest::descriptor()->file(),
       record::Attachment::descriptor()->file(),
   };
   return all;

@@ -11,9 +11,13 @@
 #include <vector>
 
 #include "client/cli/engine/sync/tree_sync.h"
+#include "client/cli/mirror/destination.h"
 #include "client/cli/mirror/local_claim.h"
+#include "client/cli/mirror/object_steps.h"
+#include "client/cli/mirror/patcher.h"
 #include "client/cli/mirror/renames.h"
 #include "client/cli/output/file_kind.h"
+#include "client/cli/output/text.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
 #include "common/base/hex.h"
@@ -22,10 +26,6 @@
 
 namespace picket::cli {
 namespace {
-
-// Of the lock: the base of a round that has not ended, and the identity of the snapshots of the last one that ended.
-constexpr char kRoundAttribute[] = "user.picket.mirror";
-constexpr char kBaseAttribute[] = "user.picket.mirror.base";
 
 std::string BaseMark(const std::string& name, int64_t source_ns, int64_t target_ns) {
   return fmt::format("{} {} {}", name, source_ns, target_ns);
@@ -67,6 +67,7 @@ class MirrorRound {
                     fmt::format("is {}; name a directory, or a path that does not exist", NamesOf(*target).phrase));
       return std::nullopt;
     }
+    if (target && !Check(There(options_.target), CheckNotPromoted())) return std::nullopt;
     const bool lock_is_new = IsAbsent(target_.client->Stat(options_.lock));
     // The lock of a killed mirror on this machine is taken over at once, but not that of a live one.
     const LocalFd claim = ClaimOnThisMachine("picket-mirror-" + BytesToHex(Sha256(options_.lock)));
@@ -76,7 +77,9 @@ class MirrorRound {
     std::optional<MirroredState> state;
     if (Check(options_.lock, fenced)) {
       const ClusterSide unfenced = std::exchange(target_, {fenced->get(), target_.options});
-      state = RunLocked(*source);
+      MirrorDestination destination(context_, **fenced, options_.target, options_.lock, There(""));
+      state = RunLocked(*source, destination);
+      if (!Check(There(options_.target), destination.ClearRoundGuard())) state.reset();
       if (!state && !has_written_) RemoveWhatIsNew(IsAbsent(target), lock_is_new);
       target_ = unfenced;
     }
@@ -98,16 +101,14 @@ class MirrorRound {
   // After a refusal. The directory stays if somebody has put something into it.
   void RemoveWhatIsNew(bool directory, bool lock) const {
     if (directory) std::ignore = target_.client->Remove(options_.target, {.skip_trash = true});
-    if (lock && MarkOn(target_, options_.lock, kRoundAttribute).empty() &&
-        MarkOn(target_, options_.lock, kBaseAttribute).empty()) {
+    if (lock && MarkOn(target_, options_.lock, kRoundNote).empty() &&
+        MarkOn(target_, options_.lock, kBaseNote).empty()) {
       std::ignore = target_.client->Remove(options_.lock, {.skip_trash = true});
     }
   }
 
   // For messages, since both clusters may have that path.
-  std::string There(const std::string& path) const {
-    return apart_ ? fmt::format("picket://{}{}", target_.client->master(), path) : path;
-  }
+  std::string There(const std::string& path) const { return apart_ ? UriIn(*target_.client, path) : path; }
 
   client::Result<std::unique_ptr<client::Lock>> TakeLock(std::string writer_id) const {
     const auto parent = target_.client->Mkdir(ParentPath(options_.lock), /*parents=*/true);
@@ -117,69 +118,164 @@ class MirrorRound {
     client::Error& error = lock.error();
     error.message = "the mirror cannot take this lock: " + error.message;
     if (error.kind == client::ErrorKind::kPermissionDenied) error.next_step = "choose another file with --lock";
-    if (error.code == "LEASE_CONFLICT") error.next_step = "another mirror to this destination runs; wait until it ends";
+    if (error.code == "LEASE_CONFLICT") error.next_step = kAnotherMirrorRuns;
     return lock;
   }
 
-  // Empty if the lock, or that attribute of it, is not there.
+  // For a lock that the user may be unable to read.
   static std::string MarkOn(const ClusterSide& side, const std::string& lock, std::string_view name) {
-    const auto marks = side.client->Xattrs(lock).value_or(std::vector<client::Xattr>());
-    const auto mark = std::ranges::find(marks, name, &client::Xattr::name);
-    return mark == marks.end() ? "" : mark->value;
+    return ReadMirrorNote(*side.client, lock, name).value_or("");
+  }
+
+  // The mark of the lock is what fences a mirror. This explains it, and also stops one that uses another lock.
+  client::Result<> CheckNotPromoted() const {
+    const auto record = FindDestinationRecord(*target_.client, options_.target);
+    if (!record) return std::unexpected(record.error());
+    if (!*record || !(*record)->promoted) return {};
+    return std::unexpected(
+        client::Error{.kind = client::ErrorKind::kFenced,
+                      .code = "STALE_LOCK",
+                      .message = "it has been promoted, so people work there and no mirror may change it",
+                      .next_step = fmt::format("stop this mirror, and mirror their work back; 'picket mirror demote "
+                                               "{}' in that cluster makes it a destination again",
+                                               ShellQuoted(options_.target))});
   }
 
   // After a fail-back, the source may have files that an interrupted round has copied in part.
   client::Result<> CheckSourceIsComplete() const {
-    for (const std::string& lock : {DefaultMirrorLock(options_.source), options_.lock}) {
-      if ((!apart_ && lock == options_.lock) || MarkOn(source_, lock, kRoundAttribute) != RoundMark()) continue;
+    const auto record = FindDestinationRecord(*source_.client, options_.source);
+    if (!record) return std::unexpected(record.error());
+    std::set<std::string> locks{*record ? (*record)->lock : DefaultMirrorLock(options_.source)};
+    if (apart_) locks.insert(options_.lock);
+    for (const std::string& lock : locks) {
+      if ((!apart_ && lock == options_.lock) || MarkOn(source_, lock, kRoundNote) != RoundMark()) continue;
       return std::unexpected(MirrorConflict(
           "a round of the mirror to this directory was not finished, so files in it may be incomplete",
-          fmt::format("compare it with its newest snapshot and repair what that round has left; then run 'picket rm "
-                      "{}' in that cluster",
-                      lock)));
+          fmt::format("go back to its last complete round with 'picket mirror promote --lock {} {}' in that cluster",
+                      ShellQuoted(lock), ShellQuoted(options_.source))));
     }
     return {};
   }
 
-  // What --overwrite replaces stays in a snapshot that no round removes.
-  bool KeepWhatIsOverwritten(int64_t now_ns) {
-    const auto kept = target_.client->TakeSnapshot(options_.target, fmt::format("overwritten-{}", now_ns / 1'000'000));
-    if (kept)
-      context_.Warn(There(kept->content), "has what --overwrite replaces; remove it when you no longer need it");
-    return Check(There(options_.target), kept);
+  bool wants_lasting_guard() const { return options_.guard.value_or(apart_ && base_.empty()); }
+
+  // Where no guard can be set, the mirror goes on without one, unless --guard was given.
+  client::Result<> Guard(MirrorDestination& destination) {
+    auto guarded = destination.Guard(/*force=*/options_.overwrite);
+    if (guarded) return guarded;
+    client::Error& error = guarded.error();
+    const bool in_use = error.kind == client::ErrorKind::kLeaseHeld;
+    if (in_use) error.next_step = "stop those writers, or fence them with --overwrite";
+    if (in_use || IsHopeless(error) || options_.guard.value_or(false)) return guarded;
+    context_.Warn(There(options_.target),
+                  "it has no guard, so what others change there during a round can be lost: " + error.ToString());
+    return {};
   }
 
-  std::optional<MirroredState> RunLocked(const client::FileStatus& source) {
+  // The files of the destination that cannot be read, as changes.
+  client::Result<std::vector<client::SnapshotChange>> DamagedFiles() const {
+    std::vector<client::SnapshotChange> damaged;
+    const auto cluster = target_.client->Report();
+    if (!cluster) return std::unexpected(cluster.error());
+    if (cluster->chunks_missing == 0 && !options_.overwrite) return damaged;
+    const std::string top = JoinPath(options_.target, "");
+    std::string cursor;
+    do {
+      const auto page = target_.client->Fsck(options_.target, {}, cursor);
+      if (!page) return std::unexpected(page.error());
+      for (const client::FileCheck& file : page->files) {
+        if (file.health < client::Health::kMissing || !file.path.starts_with(top) || file.path.contains("/.snapshot/"))
+          continue;
+        damaged.emplace_back().path = file.path.substr(top.size());
+      }
+      cursor = page->cursor;
+    } while (!cursor.empty() && !Interrupted());
+    if (!damaged.empty()) {
+      context_.Warn(There(top + damaged.front().path),
+                    fmt::format("cannot be read, and is copied again ({} in all)", damaged.size()));
+    }
+    return damaged;
+  }
+
+  std::optional<MirroredState> RunLocked(const client::FileStatus& source, MirrorDestination& destination) {
+    const std::string there = There(options_.target);
+    if (!Check(There(options_.lock), destination.Load())) return std::nullopt;
     if (!FindBase(source) || !Check(options_.source, CheckSourceIsComplete())) return std::nullopt;
-    const bool resumed = MarkOn(target_, options_.lock, kRoundAttribute) == RoundMark();
-    const auto unexpected = UnexpectedChanges(resumed || options_.overwrite);
-    if (!Check(There(options_.target), unexpected)) return std::nullopt;
+    const bool resumed = destination.unfinished_round() == RoundMark();
+    auto unexpected = UnexpectedChanges(resumed || options_.overwrite);
+    if (!Check(there, unexpected)) return std::nullopt;
+    const auto damaged = DamagedFiles();
+    if (!Check(there, damaged)) return std::nullopt;
     const int64_t begun = MirrorClock();
-    if (!base_.empty() && unexpected->empty()) {
+    bool idle = !base_.empty() && unexpected->empty() && damaged->empty() && !options_.full;
+    if (idle) {
       const auto any = client::ExactSnapshotDiff(source_.options, options_.source, base_, "", /*only_first=*/true);
       if (!Check(options_.source, any)) return std::nullopt;
-      if (any->empty()) return Finish({base_, false, begun});
+      idle = any->empty();
+    }
+    if (idle) {
+      if (wants_lasting_guard() && !(Check(there, Guard(destination)) && Check(there, destination.KeepGuard())))
+        return std::nullopt;
+      return Finish({base_, false, begun}, destination);
     }
     // The names of one pair sort by age, whatever the clock does.
     const int64_t number = base_.empty() ? 1 : std::strtoll(base_.c_str() + prefix_.size(), nullptr, 10) + 1;
     const std::string name = fmt::format("{}{:08}-{:x}", prefix_, number, begun / 1'000'000);
     if (!Prune(source_, options_.source, 1)) return std::nullopt;  // those of interrupted rounds
     const auto snapshot = source_.client->TakeSnapshot(options_.source, name);
-    if (!Check(options_.source, snapshot)) return std::nullopt;
-    if (!resumed && !unexpected->empty() && !KeepWhatIsOverwritten(begun)) return std::nullopt;
+    if (!Check(options_.source, snapshot) || !Check(there, Begin(destination, resumed, &*unexpected)))
+      return std::nullopt;
+    unexpected->insert(unexpected->end(), damaged->begin(), damaged->end());
     if (!Copy(*snapshot, *unexpected)) return std::nullopt;
     const auto copy = target_.client->TakeSnapshot(options_.target, name);
-    if (!Check(There(options_.target), copy)) return std::nullopt;
-    const client::Xattr identity{kBaseAttribute, BaseMark(name, snapshot->made_at_ns, copy->made_at_ns)};
+    if (!Check(there, copy)) return std::nullopt;
+    const client::Xattr identity{kBaseNote, BaseMark(name, snapshot->made_at_ns, copy->made_at_ns)};
     if (!Check(There(options_.lock), target_.client->SetXattr(options_.lock, identity))) return std::nullopt;
-    if (!Check(There(options_.lock), target_.client->RemoveXattr(options_.lock, kRoundAttribute))) return std::nullopt;
     base_ = name;
-    return Finish({name, true, begun});
+    return Finish({name, true, begun}, destination);
   }
 
-  std::optional<MirroredState> Finish(MirroredState state) {
+  // Shuts others out, and keeps what they have changed until then.
+  client::Result<> Begin(MirrorDestination& destination, bool resumed,
+                         std::vector<client::SnapshotChange>* unexpected) {
+    if (!destination.guarded()) {
+      if (auto guarded = Guard(destination); !guarded) return guarded;
+      auto until_now = UnexpectedChanges(resumed || options_.overwrite);
+      if (!until_now) return std::unexpected(until_now.error());
+      *unexpected = std::move(*until_now);
+    }
+    client::Result<> done;
+    if (!unexpected->empty())
+      done = resumed ? destination.KeepInterrupted(/*limited=*/true) : destination.KeepOverwritten();
+    if (!done) return done;
+    has_written_ = true;
+    if (wants_lasting_guard()) done = destination.KeepGuard();
+    if (done) done = destination.BeginRound(RoundMark());
+    if (done) Report(client::MirrorEvent::kBegun);
+    return done;
+  }
+
+  std::optional<MirroredState> Finish(MirroredState state, MirrorDestination& destination) {
+    if (!Check(There(options_.lock), destination.EndRound())) return std::nullopt;
     if (!Prune(source_, options_.source, 1) || !Prune(target_, options_.target, options_.keep)) return std::nullopt;
+    const int64_t round_ms = std::clamp<int64_t>((MirrorClock() - state.as_of_ns) / 1'000'000, 0, UINT32_MAX);
+    Report(client::MirrorEvent::kSucceeded, static_cast<uint32_t>(round_ms));
     return state;
+  }
+
+  // The copy matters more than its record, so a failure is only a warning.
+  void Report(client::MirrorEvent event, uint32_t round_ms = 0) {
+    const auto tell = [&](client::Client& client, client::MirrorEnd end) {
+      end.pair = prefix_;
+      end.max_lag_ms = options_.max_lag_ms;
+      const auto told = client.ReportMirror(event, end, round_ms);
+      if (told || told.error().kind == client::ErrorKind::kUnsupported || event == client::MirrorEvent::kBegun) return;
+      context_.Warn(UriIn(client, end.path),
+                    "the cluster's status will not show this round: " + told.error().ToString());
+    };
+    tell(*target_.client,
+         {.path = options_.target, .peer = UriIn(*source_.client, options_.source), .lock = options_.lock});
+    tell(*source_.client, {.path = options_.source, .is_source = true, .peer = options_.typed_target});
   }
 
   // The directory's snapshots that this pair has made, the oldest first, with their times.
@@ -203,12 +299,16 @@ class MirrorRound {
       if (!Check(side->client->master(), cluster)) return false;
       ends.insert(fmt::format("{}/{}", cluster->cluster_id, inode));
     }
-    prefix_ = fmt::format("mirror-{}-", BytesToHex(Sha256(*ends.begin() + " " + *ends.rbegin())).substr(0, 8));
+    prefix_ = fmt::format("{}{}-", kMirrorSnapshotPrefix,
+                          BytesToHex(Sha256(*ends.begin() + " " + *ends.rbegin())).substr(0, 8));
     const auto here = OwnSnapshots(source_, options_.source);
     const auto there = OwnSnapshots(target_, options_.target);
     if (!Check(options_.source, here) || !Check(options_.target, there)) return false;
     // A snapshot that somebody has made again under the same name has other content.
-    const std::string known = MarkOn(target_, options_.lock, kBaseAttribute);
+    const auto note = ReadMirrorNote(*target_.client, options_.lock, kBaseNote);
+    if (!Check(There(options_.lock), note)) return false;
+    const std::string& known = *note;
+    last_received_ = known.substr(0, known.find(' '));
     for (const auto& [name, made_at_ns] : *there) {
       if (!here->contains(name)) continue;
       if (!known.starts_with(name + " ") || known == BaseMark(name, here->at(name), made_at_ns)) base_ = name;
@@ -218,8 +318,27 @@ class MirrorRound {
 
   std::string RoundMark() const { return base_.empty() ? prefix_ : base_; }
 
+  static std::string ContentOf(const std::string& directory, const std::string& snapshot) {
+    return JoinPath(JoinPath(directory, ".snapshot"), snapshot);
+  }
+
+  // A source that lacks the destination's last round has been restored or rebuilt, and must not simply win.
+  client::Result<> CheckNotAhead() const {
+    const bool later = base_.empty() || (last_received_.starts_with(prefix_) && last_received_ > base_);
+    if (last_received_.empty() || !later || IsAbsent(target_.client->Stat(ContentOf(options_.target, last_received_))))
+      return {};
+    return std::unexpected(MirrorConflict(
+        fmt::format("it has the round {}, {}; if the source was restored or rebuilt, this copy is the better one",
+                    last_received_,
+                    base_.empty() ? "but no snapshot in common with the source" : "which the source lacks"),
+        fmt::format("compare the two; to keep this one, run 'picket mirror promote {}' there and mirror it back",
+                    ShellQuoted(options_.target))));
+  }
+
   // What has changed at the destination since the base. Without a base, one change stands for all its content.
   client::Result<std::vector<client::SnapshotChange>> UnexpectedChanges(bool accepted) const {
+    if (const auto behind = accepted ? client::Result<>() : CheckNotAhead(); !behind)
+      return std::unexpected(behind.error());
     if (base_.empty()) {
       const auto page = target_.client->List(options_.target, {}, 1);
       if (!page) return std::unexpected(page.error());
@@ -229,21 +348,19 @@ class MirrorRound {
     }
     auto changes = client::ExactSnapshotDiff(target_.options, options_.target, base_, "", /*only_first=*/!accepted);
     if (!changes || changes->empty() || accepted) return changes;
-    return std::unexpected(MirrorConflict(
-        fmt::format("it has been changed since the last round, for example ./{}", changes->back().path),
-        fmt::format(
-            "see 'picket snapshot diff {} {}' there, which omits new times and links; --overwrite undoes those changes",
-            options_.target, base_)));
+    return std::unexpected(
+        MirrorConflict(fmt::format("it has been changed since the last round, for example ./{}", changes->back().path),
+                       fmt::format("see 'picket snapshot diff {} {}' there, which omits new times and links; mirror "
+                                   "those changes back, or move them into a snapshot with --overwrite",
+                                   ShellQuoted(options_.target), base_)));
   }
 
   bool Copy(const client::Snapshot& snapshot, const std::vector<client::SnapshotChange>& unexpected) {
     client::Result<std::vector<client::SnapshotChange>> changes;
     if (!base_.empty()) changes = client::ExactSnapshotDiff(source_.options, options_.source, base_, snapshot.name);
     if (!Check(options_.source, changes)) return false;
-    has_written_ = true;
-    if (!Check(options_.lock, target_.client->SetXattr(options_.lock, {kRoundAttribute, RoundMark()}))) return false;
     PathSet paths;
-    if (base_.empty()) {
+    if (base_.empty() || options_.full) {
       paths.Add("", /*whole=*/true);
     } else if (unexpected.empty()) {
       paths = RepeatRenames(*target_.client, options_.target, *changes);
@@ -256,6 +373,14 @@ class MirrorRound {
     sync.threads = options_.threads;
     sync.bytes_per_second = options_.bytes_per_second;
     sync.only = &paths;
+    Patcher patcher(
+        context_, *source_.client, *target_.client,
+        {options_.source, snapshot.content, ContentOf(options_.source, base_), ContentOf(options_.target, base_)},
+        *changes);
+    sync.extend_steps = [&](PlanSteps* steps) {
+      if (!base_.empty()) patcher.Extend(steps);
+      AddObjectSteps(*source_.client, *target_.client, snapshot.content, options_.target, steps);
+    };
     const SyncOutcome outcome = SyncTrees(context_, {source_, target_}, sync, snapshot.content, options_.target);
     // Only the whole tree shows the other names of a file.
     if (outcome.names_unseen && !base_.empty() && !context_.HasFailed() && !Interrupted()) {
@@ -283,11 +408,16 @@ class MirrorRound {
   const bool apart_;
   const MirrorOptions& options_;
   bool has_written_ = false;
-  std::string prefix_;  // of the names of this pair's snapshots
-  std::string base_;    // empty: there is none
+  std::string prefix_;         // of the names of this pair's snapshots
+  std::string base_;           // empty: there is none
+  std::string last_received_;  // the snapshot of the last round to this destination, from any source
 };
 
 }  // namespace
+
+std::string UriIn(const client::Client& client, const std::string& path) {
+  return fmt::format("picket://{}{}", client.master(), path);
+}
 
 std::string DefaultMirrorLock(const std::string& directory) {
   return JoinPath(ParentPath(directory), fmt::format(".{}.mirror", BaseName(directory)));

@@ -14,6 +14,16 @@ std::string MasterNamedIn(const std::string& path) {
   return uri && uri->is_picket() ? std::string(uri->authority) : "";
 }
 
+}  // namespace
+
+client::Options OptionsOfSide(Context& context, const std::string& path, const std::string& credentials) {
+  client::Options options = context.ClientOptions();
+  const std::string master = MasterNamedIn(path);
+  if (!master.empty()) options.master = master;
+  if (!master.empty() || !credentials.empty()) options.credentials = credentials;
+  return options;
+}
+
 std::optional<ClusterSide> ConnectSide(Context& context, const std::string& path, const std::string& credentials,
                                        bool for_writing) {
   const std::string master = MasterNamedIn(path);
@@ -22,9 +32,7 @@ std::optional<ClusterSide> ConnectSide(Context& context, const std::string& path
     if (client == nullptr) return std::nullopt;
     return ClusterSide{client, context.ClientOptions()};
   }
-  client::Options options = context.ClientOptions();
-  if (!master.empty()) options.master = master;
-  options.credentials = credentials;
+  client::Options options = OptionsOfSide(context, path, credentials);
   auto client = client::Client::Connect(options);
   if (!client) {
     context.Fail(path, client.error());
@@ -33,8 +41,6 @@ std::optional<ClusterSide> ConnectSide(Context& context, const std::string& path
   std::shared_ptr<client::Client> owned = std::move(*client);
   return ClusterSide{owned.get(), std::move(options), owned};
 }
-
-}  // namespace
 
 void PairCredentials::AddTo(Arguments& arguments) {
   arguments.Text("--source-credentials", source, "DIR", "For the source's cluster (default: those of picket login)")

@@ -32,6 +32,11 @@ struct PairCredentials {
   std::string target;
 };
 
+// Both are for the cluster of one path, as it was typed. The second reports a failure.
+client::Options OptionsOfSide(Context& context, const std::string& path, const std::string& credentials);
+std::optional<ClusterSide> ConnectSide(Context& context, const std::string& path, const std::string& credentials,
+                                       bool for_writing);
+
 // For the paths in context.remote_paths, of which the last is the destination. Reports a failure.
 std::optional<ClusterPair> ConnectPair(Context& context, const PairCredentials& credentials, bool for_writing);
 

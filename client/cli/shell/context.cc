@@ -139,13 +139,21 @@ void Context::Fail(std::string_view object, const client::Error& error) {
   // Once the lock is lost, every further item fails for the same reason.
   if (!IsLostLock(error) || !lost_lock_.exchange(true)) Report(object, shown.ToString());
   std::lock_guard lock(mutex_);
+  if (first_failure_.empty())
+    first_failure_ = fmt::format("{}{}{}", object, object.empty() ? "" : ": ", shown.ToString());
   outcome_.Failed(ExitCodeOf(error.kind));
 }
 
 void Context::Fail(std::string_view object, ExitCode code, std::string_view cause) {
   Report(object, cause);
   std::lock_guard lock(mutex_);
+  if (first_failure_.empty()) first_failure_ = fmt::format("{}{}{}", object, object.empty() ? "" : ": ", cause);
   outcome_.Failed(code);
+}
+
+std::string Context::FirstFailure() {
+  std::lock_guard lock(mutex_);
+  return first_failure_;
 }
 
 void Context::Warn(std::string_view object, std::string_view text) { Report(object, fmt::format("warning: {}", text)); }

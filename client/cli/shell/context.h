@@ -78,6 +78,8 @@ class Context {
 
   // Whether Fail has been called.
   bool HasFailed();
+  // The object and cause that it was first called with.
+  std::string FirstFailure();
   // The exit code of all that was reported. An interruption wins, and then a lost lock.
   int Finish();
 
@@ -87,6 +89,7 @@ class Context {
 
   std::mutex mutex_;
   Outcome outcome_;
+  std::string first_failure_;
   std::atomic<bool> lost_lock_ = false;
   std::atomic<bool> guarded_ = false;
   std::map<std::string, uint64_t> repeated_warnings_;

@@ -10,6 +10,7 @@
 #include "client/gateway/s3/wire/text.h"
 #include "common/base/hex.h"
 #include "common/base/mutation.h"
+#include "common/identity/derived_etag.h"
 
 namespace picket::gateway::s3 {
 namespace {
@@ -75,8 +76,7 @@ ObjectSummary Summarize(Env& env, const proto::FileStatus& status) {
   if (!etag.empty() && std::ranges::all_of(etag, plain)) return {etag, status.length(), modified};
   const uint64_t size = std::max(status.length(), status.published_length());
   const uint64_t revision = status.open() ? env.Random() : status.mod_revision();
-  const std::string version = fmt::format("{} {} {}", status.inode(), revision, size);
-  return {BytesToHex(DigestOf(Algorithm::kMd5, version)) + "-1", size, modified};
+  return {DerivedETag(status.inode(), revision, size), size, modified};
 }
 
 std::vector<PartDigest> Object::parts() const {

@@ -20,6 +20,7 @@
 
 #include "picket/acl.h"
 #include "picket/admin.h"
+#include "picket/cancellation.h"
 #include "picket/guards.h"
 #include "picket/inspect.h"
 #include "picket/attributes.h"
@@ -27,6 +28,7 @@
 #include "picket/gateways.h"
 #include "picket/links.h"
 #include "picket/lock.h"
+#include "picket/mirrors.h"
 #include "picket/records.h"
 #include "picket/snapshots.h"
 #include "picket/status.h"
@@ -169,6 +171,19 @@ struct Reflink {
   CreateOptions options = {};  // replication and chunk_size 0: those of the source
 };
 
+// One of the ranges of Client::ReadRanges. A negative bound counts from the end, and both are clamped to the file.
+struct FileRange {
+  std::string path;
+  int64_t begin = 0;
+  int64_t end = INT64_MAX;
+};
+
+// New bytes for Writer::Overwrite.
+struct FilePatch {
+  uint64_t offset = 0;
+  std::string bytes;
+};
+
 // A file as Client::Update or Client::ReadFiles read it.
 struct FileContent {
   bool exists = false;
@@ -212,6 +227,9 @@ class Writer {
   virtual const std::vector<std::string>& warnings() const = 0;
   // hsync(UPDATE_LENGTH): Sync, and Hadoop's statuses, listings and block locations show the new length.
   virtual Result<> SyncAndPublishLength();
+  // Replaces bytes that this writer has written, in the order given; Write goes on at the end. Each call reopens and
+  // syncs the chunks that it touches, so collect the patches. An append, or a patch beyond the end, is kInvalidArgument.
+  virtual Result<> Overwrite(const std::vector<FilePatch>& patches);
 };
 
 // A file being written at any offset by this client, which holds its write lease until Close. A write beyond the
@@ -555,6 +573,33 @@ class Client {
   virtual Result<LockMarkPage> ListLockMarks(std::string_view path, std::string_view cursor = "");
   // Sets a lock's mark to `token`, also a lower one, or removes it. Returns the former mark.
   virtual Result<std::optional<LockMark>> ResetLockMark(std::string_view lock, std::optional<uint64_t> token);
+
+  // Like ReadFiles, for parts of files. It opens each file once, and fetches only the checksum blocks of the ranges.
+  virtual std::vector<Result<std::string>> ReadRanges(const std::vector<FileRange>& ranges);
+  // For a superuser, after a restore of the metadata: ends the suspension of the locks that have no mark.
+  virtual Result<> ResumeLocks();
+
+  // Brings back `source`, a file or a tree in a snapshot, at `target`, with its attributes, links and ETags. The files
+  // share their chunks with the snapshot. The target must not exist, unless `overwrite` is given: then whatever differs
+  // from the snapshot goes to the trash. It is not atomic, and can be repeated with `overwrite`.
+  virtual Result<SnapshotRestore> RestoreSnapshot(std::string_view source, std::string_view target,
+                                                  bool overwrite = false);
+
+  // These four need a master after release 0.4.0. The ends of mirrors at or below a path:
+  virtual Result<std::vector<MirrorEnd>> ListMirrors(std::string_view path);
+  // For the directory's owner. `round_ms`: with kSucceeded, the age of the state that was copied.
+  virtual Result<> ReportMirror(MirrorEvent event, const MirrorEnd& end, uint32_t round_ms = 0);
+  // What S3 shows besides content and attributes, as opaque bytes: a file's ETag and checksum, or that a directory is
+  // only a prefix. Empty for an ordinary directory. The owner of an exact, closed copy can give it that state.
+  virtual Result<std::string> GetObjectState(std::string_view path);
+  virtual Result<> SetObjectState(std::string_view path, const std::string& state);
+
+  // Whether WriteFile could make a small file there now. It changes nothing. False gives no reason, which Create does.
+  virtual Result<bool> CanWriteFile(std::string_view /*path*/, const CreateOptions& = {}) { return false; }
+
+  // Ends the threads of this client, which its views and handles share, without waiting for the cluster. Their running
+  // and later calls fail with kUnavailable. Open files and locks are left to expire. Not for use inside on_wait.
+  virtual void Stop() {}
 };
 
 // The library's version, such as "0.2.0".

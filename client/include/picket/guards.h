@@ -15,6 +15,8 @@ struct Guard {
   int64_t set_at_ns = 0;  // since the Unix epoch
   bool held = false;      // somebody holds the lock exclusively
   std::string holder;     // for people to read
+  // Rises by one with each exclusive grant of the lock, so a holder can tell whether another has come between.
+  uint64_t times_locked = 0;
 };
 
 struct GuardPage {

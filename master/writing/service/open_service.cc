@@ -105,6 +105,8 @@ SessionTable::Session OpenService::OpenIn(Batch* batch, SessionTable::Spec spec,
   spec.chunk_count = entry->inode.chunk_count();
   SessionTable::Session session = sessions_.Open(batch, spec);
   entry->inode.set_generation(session.generation.value);
+  if (spec.lock && spec.mode != proto::SHARED_LOCK && names_.guards().IsLock(entry->id))
+    entry->inode.set_times_locked(entry->inode.times_locked() + 1);
   // The holder of an exclusive lock may write too.
   if (spec.mode != proto::SHARED_LOCK && ClearSetIdOnWrite(spec.user, &entry->inode))
     names_.PutInode(batch, entry);
@@ -155,9 +157,12 @@ Result<Claim> OpenService::ClaimOf(const SessionTable::Spec& spec, const Resolve
   return claim;
 }
 
+std::string OpenService::DescribeSuspendedLocks() const { return LockMarks(names_).DescribeSuspension(met_suspension_); }
+
 Result<OpenService::Step> OpenService::LookAtLock(Batch* batch, Call* call, Resolved* at) {
   const proto::OpenRequest& request = call->request;
   const auto outranks = LockMarks(names_).Judge(batch, request, at->path, at->target_or_null());
+  if (!outranks && outranks.error().detail == ErrorDetail::kMarkSuspended) met_suspension_ = true;
   if (!outranks) return Fail(outranks.error());
   const auto claim = ClaimOf(call->spec, *at, *outranks);
   if (*outranks) {

@@ -7,7 +7,9 @@
 
 #include "common/base/mutation.h"
 #include "common/base/utf8.h"
+#include "common/identity/derived_etag.h"
 #include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/content_tag.h"
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/store/keys.h"
 #include "master/writing/service/object_attributes.h"
@@ -30,6 +32,17 @@ Status CheckXattrUser(const Namespace& names, const proto::Caller& caller, const
   return Fail(Error(Code::kPermissionDenied, fmt::format("{}: user {} may not read or change the attribute {}",
                                                          path.Quoted(), Quoted(caller.user()), Quoted(name)))
                   .WithNextStep("ask a superuser, or begin its name with 'user.'"));
+}
+
+proto::ObjectState ObjectStateOf(const Entry& entry) {
+  proto::ObjectState state;
+  state.set_implicit(entry.inode.implicit());
+  if (entry.inode.has_content_tag()) {
+    *state.mutable_content_tag() = entry.inode.content_tag();
+  } else if (entry.is_file()) {
+    state.mutable_content_tag()->set_etag(DerivedETag(entry.id.value, entry.inode.mod_revision(), entry.inode.length()));
+  }
+  return state;
 }
 
 }  // namespace
@@ -70,9 +83,11 @@ Task<Result<proto::XattrResponse>> XattrService::Run(proto::XattrRequest request
         std::move(request), proto::XATTR, [this](const auto& r, Batch* batch) { return Change(r, batch); });
     co_return changed;
   }
+  MetaStore::ReadScope scope(store_);
   auto got = Get(request);
-  if (got) got->set_revision(store_.revision());
-  PICKET_CO_TRY(co_await store_.ReadBarrier());
+  const uint64_t revision = scope.End();
+  if (got) got->set_revision(revision);
+  PICKET_CO_TRY(co_await store_.Durable(revision));
   co_return got;
 }
 
@@ -86,6 +101,7 @@ Result<proto::XattrResponse> XattrService::Get(const proto::XattrRequest& reques
   PICKET_TRY(CheckXattrUser(names_, request.caller(), at->path, name));
   proto::XattrResponse response;
   response.set_knows_must_exist(true);
+  if (request.has_object()) *response.mutable_object() = ObjectStateOf(*at->target);
   for (auto& xattr : *present->mutable_xattrs()) {
     if (!name.empty() && xattr.name() != name) continue;
     if (!CheckXattrUser(names_, request.caller(), at->path, xattr.name())) continue;
@@ -97,7 +113,36 @@ Result<proto::XattrResponse> XattrService::Get(const proto::XattrRequest& reques
   return response;
 }
 
+Result<proto::XattrResponse> XattrService::SetObject(const proto::XattrRequest& request, Batch* batch) {
+  auto at = CheckAccess(names_, request);
+  if (!at) return Fail(at.error());
+  PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
+  Entry& entry = *at->target;
+  if (entry.is_directory()) {
+    // S3 removes an implicit directory with its last key, which a guard does not allow.
+    const bool implicit = request.object().implicit() && entry.id != kRootInode && !names_.guards().IsPinned(entry.id);
+    if (implicit == entry.inode.implicit()) return proto::XattrResponse();
+    entry.by_s3 = true;
+    entry.inode.set_implicit(implicit);
+    entry.inode.clear_ownership_changed();
+    entry.inode.clear_relied_on();
+  } else {
+    PICKET_TRY(CheckContentTag(request.object().content_tag()));
+    // Its writer could change the content without removing the tag (I571).
+    if (files_.StatusOf(entry).open()) {
+      return Fail(Error(Code::kLeaseConflict, at->path.Quoted() + " is open for writing, and cannot get an ETag")
+                      .WithNextStep("close it first"));
+    }
+    *entry.inode.mutable_content_tag() = request.object().content_tag();
+    entry.inode.mutable_content_tag()->clear_upload_id();
+  }
+  names_.PutInode(batch, &entry);
+  NoteEventAtEachName(names_, batch, EventOf(EventKind::kAttributes, entry, kEventMtime), entry, at->path);
+  return proto::XattrResponse();
+}
+
 Result<proto::XattrResponse> XattrService::Change(const proto::XattrRequest& request, Batch* batch) {
+  if (request.action() == proto::XattrRequest::SET_OBJECT) return SetObject(request, batch);
   const std::string& name = request.xattr().name();
   PICKET_TRY(CheckXattrName(name));
   auto resolved = CheckAccess(names_, request);

@@ -34,6 +34,7 @@ class XattrService {
   Task<Result<proto::XattrResponse>> Run(proto::XattrRequest request);
   Result<proto::XattrResponse> Get(const proto::XattrRequest& request) const;
   Result<proto::XattrResponse> Change(const proto::XattrRequest& request, Batch* batch);
+  Result<proto::XattrResponse> SetObject(const proto::XattrRequest& request, Batch* batch);
 
   MetaStore& store_;
   const Changes changes_;

@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 from typing import Any
@@ -11,7 +12,7 @@ from harness import (EXIT_CONFLICT, EXIT_USAGE, MIB, Cluster, ClusterTest, Resul
                      main)
 from tree_state import hard_links, stored_nodes, write_sparse
 
-EXIT_PERMISSION = 4
+EXIT_PERMISSION, EXIT_FENCED = 4, 5
 
 
 class Secure(Cluster):
@@ -97,7 +98,7 @@ class TwoClusters(ClusterTest):
         self.assertNotIn(first, snapshots[1])
 
     def test_a_changed_destination_is_refused_or_failed_back(self) -> None:
-        self.assert_mirrored()
+        self.assert_mirrored("--no-guard")
         self.remote.ok("put", "-", f"{self.top}/theirs", stdin=b"theirs")
         self.one_line(self.mirror(code=EXIT_CONFLICT), "--overwrite")
         self.cluster.ok("mirror", *self.back)
@@ -106,6 +107,49 @@ class TwoClusters(ClusterTest):
         self.assert_mirrored("--overwrite")
         self.assertEqual(self.remote.ok("ls", "-C", f"{self.top}/.snapshot/overwritten-*/d").out.count("\n"), 1)
         self.cluster.run("mirror", self.top, f"{self.top}/d", code=EXIT_USAGE)
+        self.mirror("--guard")
+        self.one_line(self.remote.run("rm", f"{self.top}/d/f", code=EXIT_FENCED), "picket mirror promote")
+        self.remote.ok("mirror", "forget", self.top)
+        self.remote.ok("rm", f"{self.top}/d/f")
+
+    def test_a_path_that_only_looks_remote_or_local_is_refused(self) -> None:
+        for target in ("127.0.0.1:/data", "localhost:/data", "localhost:data", "[::1]:7400:/data", "./disk"):
+            self.cluster.run("mirror", self.top, target, code=EXIT_USAGE)
+        self.assertIn("own cluster", self.cluster.ok("mirror", self.top, "picket:/127.0.0.1/data").err)
+
+    def test_only_changed_chunks_travel(self) -> None:
+        def chunks(name: str) -> set[str]:
+            return {chunk["id"] for chunk in self.remote.chunks(f"{self.top}/{name}")}
+
+        self.put("m", os.urandom(4 * MIB + 5))
+        self.mirror()
+        known = chunks("m")
+        for changes, name, sent in ((["appendToFile - @/m"], "m", 1), (["cp @/m @/c"], "c", 0),
+                                    (["mv @/c @/d/c", "write --offset 1M - @/d/c"], "d/c", 1),
+                                    (["ln @/m @/a"], "a", 0), ([f"truncate {3 * MIB - 1} @/m"], "m", 1)):
+            for change in changes:
+                self.cluster.ok(*change.replace("@", self.top).split(), stdin=b"more")
+            self.mirror()
+            self.assertEqual(len(chunks(name) - known), sent, changes)
+            known |= chunks(name)
+        self.assert_mirrored()
+
+    def test_a_source_that_went_back_is_not_advised_to_overwrite(self) -> None:
+        self.mirror()
+        self.cluster.ok("mv", self.top, f"{self.top}.lost")
+        self.cluster.ok("mkdir", self.top)
+        refusal = self.mirror(code=EXIT_CONFLICT)
+        self.one_line(refusal, "picket mirror promote")
+        self.assertNotIn("--overwrite", refusal.err)
+
+    def test_credentials_on_a_volume_with_an_fs_group_are_made_private(self) -> None:
+        volume = pathlib.Path(shutil.copytree(self.credentials, f"{self.scratch}/volume"))
+        (volume / "identity.pem").chmod(0o660)
+        command = ["mirror", *self.there[:2], f"--target-credentials={volume}"]
+        self.assertIn("chmod 600", self.cluster.run(*command).err)
+        volume.chmod(0o2770)
+        self.cluster.ok(*command)
+        self.assertEqual((volume / "identity.pem").stat().st_mode & 0o777, 0o600)
 
     def test_a_paused_round_leaves_the_snapshot_and_its_successor_alone(self) -> None:
         first = self.assert_mirrored()
@@ -127,7 +171,7 @@ class TwoClusters(ClusterTest):
 
     def kill_a_round(self) -> None:
         self.put("big", os.urandom(2 * MIB))
-        with background(self.cluster.start("mirror", *self.there, "--bwlimit=100")):
+        with background(self.cluster.start("mirror", *self.there, "--bwlimit=10")):
             eventually(lambda: f"{self.top}/big" in self.remote.ok("lease", "ls").out, "the round is under way")
 
     def test_after_a_killed_round_hard_links_are_kept_and_a_fail_back_is_refused(self) -> None:
@@ -141,6 +185,18 @@ class TwoClusters(ClusterTest):
         for change in ("mv @/once @/twice", "rm @/retyped", "mkdir @/retyped", "setfattr -n user.a -v 1 @/retyped"):
             self.cluster.ok(*change.replace("@", top).split())
         self.assert_mirrored()
+
+    def test_what_others_change_after_a_killed_round_is_kept(self) -> None:
+        self.mirror("--no-guard")
+        self.kill_a_round()
+        work = ["put", "-f", "-", f"{self.top}/d/f"]
+        self.remote.run(*work, code=EXIT_FENCED)
+        self.assertNotIn("interrupted", self.mirror().err)
+        self.kill_a_round()
+        self.remote.ok("guard", "clear", self.top)
+        self.remote.ok(*work, stdin=b"work")
+        self.assertIn("/.snapshot/interrupted-", self.mirror().err)
+        self.assertEqual(self.remote.ok("cat", f"{self.top}/.snapshot/interrupted-*/d/f").out, "work")
 
     def test_a_refused_first_round_leaves_nothing_behind(self) -> None:
         self.remote.ok("ln", "-s", "elsewhere", self.top)

@@ -38,6 +38,7 @@ const std::vector<FencedSample>& FencedSamples() {
       {CONCAT, &S::TwoFiles, "target: '/empty' sources: '/f'"},
       {QUOTA, &S::LargeDirectory, "action: SET path: '/d' max_names: 9999"},
       {GUARD, &S::LargeDirectory, "action: SET path: '/d' lock: '/lock'"},
+      {MIRROR, &S::Directory, "action: BEGIN path: '/d'"},
       {ACL, &S::Directory, "action: MODIFY path: '/d' acl { entries { type: USER name: 'ann' rights: 4 } }"},
       {XATTR, &S::Directory, "action: SET path: '/d' xattr { name: 'user.a' }"},
       {CODING, &S::Directory, "action: SET path: '/d' policy { code { data: 2 parity: 1 } }"},
@@ -47,6 +48,7 @@ const std::vector<FencedSample>& FencedSamples() {
       {FILE_BATCH, &S::TwoFiles, "copies { $id source: '/f' create { path: '/copy' holder: 7 } }"},
       {RECOVER_LEASE, &S::OpenChunk, "path: '/f' wait: true"},
       {FSCK, &S::LostChunk, "path: '/f' gone: $server give_up { inode: $inode chunk: $chunk }"},
+      {RESTORE_ENTRY, &S::FileInSnapshot, "source: '/.snapshot/s/f' path: '/restored'"},
       {MAKE_NODE, &S::Nothing, "path: '/f'"},
       {LINK, &S::TwoFiles, "existing: '/f' path: '/link'"},
       {UPLOAD, &S::Directory, "action: BEGIN path: '/d/key' from_s3 { bucket_depth: 1 }"},
@@ -71,6 +73,7 @@ const std::vector<FencedSample>& FencedSamples() {
       {SAFE_MODE, &S::Nothing, "action: ENTER"},
       {SERVER_ADMIN, &S::Nothing, "action: MAINTAIN server: '$hex_server' maintenance_ms: 60000"},
       {FORGET_GATEWAY, &S::StoppedGateway, "address: 'gateway:1'"},
+      {USER_LIMIT, &S::Nothing, "limit { user: 'eve' weight: 2 }"},
       {DELEGATION, &S::Nothing, "action: ISSUE"},
   };
   return kSamples;

@@ -319,6 +319,7 @@ class TreeSync {
       statistics_.literal_bytes += bytes;
       rate_limit_.Wait(bytes);
     };
+    if (options_.extend_steps) options_.extend_steps(&steps);
     return steps;
   }
 

@@ -2,9 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 
+#include "client/cli/engine/copy/plan.h"
 #include "client/cli/engine/sync/filter.h"
 #include "client/cli/engine/sync/path_set.h"
 #include "client/cli/shell/cluster_pair.h"
@@ -28,6 +30,7 @@ struct SyncOptions {
   // For a mirror, within the store.
   bool exact = false;  // also ACLs and extended attributes, of every entry that is visited
   const PathSet* only = nullptr;
+  std::function<void(PlanSteps*)> extend_steps = {};
 };
 
 struct SyncOutcome {

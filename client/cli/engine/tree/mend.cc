@@ -16,16 +16,6 @@
 namespace picket::cli {
 namespace {
 
-// Spares the master a question about each chunk of a large file.
-bool LooksReadable(const client::ChunkInfo& chunk) {
-  std::set<uint32_t> fragments;
-  for (const client::ReplicaInfo& replica : chunk.replicas) {
-    if (replica.readable && replica.fragment == 0) return true;
-    if (replica.readable) fragments.insert(replica.fragment_index);
-  }
-  return chunk.coding && fragments.size() >= chunk.coding->data;
-}
-
 client::Result<> WriteRange(LocalSource& source, uint64_t offset, uint64_t length, client::Writer& writer) {
   if (auto moved = source.Seek(offset); !moved) return moved;
   while (length > 0) {
@@ -82,6 +72,15 @@ client::Result<> MendOneChunk(Context& context, client::Client& client, LocalSou
 }
 
 }  // namespace
+
+bool LooksReadable(const client::ChunkInfo& chunk) {
+  std::set<uint32_t> fragments;
+  for (const client::ReplicaInfo& replica : chunk.replicas) {
+    if (replica.readable && replica.fragment == 0) return true;
+    if (replica.readable) fragments.insert(replica.fragment_index);
+  }
+  return chunk.coding && fragments.size() >= chunk.coding->data;
+}
 
 client::Result<std::optional<client::FileStatus>> CloseIfDamaged(Context& context, client::Client& client,
                                                                  const client::FileStatus& file) {

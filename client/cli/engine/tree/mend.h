@@ -16,6 +16,9 @@ struct MendOutcome {
   client::Result<> result;
 };
 
+// Judges by the replicas that it lists, which spares the master a question about each chunk of a large file.
+bool LooksReadable(const client::ChunkInfo& chunk);
+
 // Closes the file if one of its open chunks has only damaged replicas, and returns its status then.
 client::Result<std::optional<client::FileStatus>> CloseIfDamaged(Context& context, client::Client& client,
                                                                  const client::FileStatus& file);

@@ -10,26 +10,6 @@ namespace {
 
 constexpr uint32_t kOwnerWrite = 0200;
 
-// The rename replaces one name atomically, and needs no right to the old file.
-client::Result<client::FileStatus> WriteAndRename(client::Client& client, const std::string& path,
-                                                  const WriteTo& write) {
-  const Deferral deferral;
-  const std::string temporary = TemporaryNameFor(path);
-  const auto discarded = client.Remove(temporary, {.skip_trash = true});
-  if (!discarded && discarded.error().kind != client::ErrorKind::kNotFound) return std::unexpected(discarded.error());
-  auto written = write(temporary);
-  if (written) {
-    const auto renamed = client.Rename(temporary, path, /*overwrite=*/true, {.if_revision = written->create_revision});
-    if (renamed) return written;
-    written = std::unexpected(renamed.error());
-  }
-  // If it stays, the next run removes it.
-  if (ExitCodeOf(written.error().kind) != kExitUnavailable) {
-    std::ignore = client.Remove(temporary, {.skip_trash = true});
-  }
-  return written;
-}
-
 client::Result<client::FileStatus> ReplaceReadOnly(Context& context, client::Client& client, const CopyRules& rules,
                                                    const std::string& path, const WriteTo& write) {
   const Deferral deferral;
@@ -80,6 +60,25 @@ client::Result<> WriteRanges(Progress& progress, const SparseSource& source, cli
 
 }  // namespace
 
+client::Result<client::FileStatus> WriteAndRename(client::Client& client, const std::string& path,
+                                                  const WriteTo& write) {
+  const Deferral deferral;
+  const std::string temporary = TemporaryNameFor(path);
+  const auto discarded = client.Remove(temporary, {.skip_trash = true});
+  if (!discarded && discarded.error().kind != client::ErrorKind::kNotFound) return std::unexpected(discarded.error());
+  auto written = write(temporary);
+  if (written) {
+    const auto renamed = client.Rename(temporary, path, /*overwrite=*/true, {.if_revision = written->create_revision});
+    if (renamed) return written;
+    written = std::unexpected(renamed.error());
+  }
+  // If it stays, the next run removes it.
+  if (ExitCodeOf(written.error().kind) != kExitUnavailable) {
+    std::ignore = client.Remove(temporary, {.skip_trash = true});
+  }
+  return written;
+}
+
 bool ReplacesOwnReadOnlyFile(const client::Client& client, const PlannedItem& file) {
   return file.existing && (file.existing->mode & kOwnerWrite) == 0 && file.existing->owner == client.user();
 }
@@ -126,12 +125,16 @@ client::Result<client::FileStatus> WriteSparse(Context& context, client::Client&
   create.overwrite = true;
   if (source.may_shrink_chunks && create.chunk_size != file->chunk_size) file = client.WriteFile(path, "", create);
   if (!file) return file;
+  return WriteInto(context, client, progress, source, path, {.if_revision = file->create_revision});
+}
 
-  const client::Conditions same{.if_revision = file->create_revision};
+client::Result<client::FileStatus> WriteInto(Context& context, client::Client& client, Progress& progress,
+                                             const SparseSource& source, const std::string& path,
+                                             const client::Conditions& same) {
   const auto writer = client.OpenForWrite(path, {.conditions = same});
   if (!writer) return std::unexpected(writer.error());
   if (auto written = WriteRanges(progress, source, **writer); !written) return std::unexpected(written.error());
-  file = (*writer)->Close();
+  auto file = (*writer)->Close();
   for (const std::string& warning : (*writer)->warnings()) context.WarnOnce(path, warning);
   if (!file || file->length == source.length) return file;
   return client.Truncate(path, source.length, {.conditions = same, .may_grow = true});

@@ -22,6 +22,10 @@ using WriteTo = std::function<client::Result<client::FileStatus>(const std::stri
 client::Result<uint64_t> WriteStored(Context& context, client::Client& client, const CopyRules& rules,
                                      const PlannedItem& file, const WriteTo& write);
 
+// Writes under a hidden name. The rename replaces one name atomically, and needs no right to the old file.
+client::Result<client::FileStatus> WriteAndRename(client::Client& client, const std::string& path,
+                                                  const WriteTo& write);
+
 // `create` for a file that is streamed: a later run of the command takes over the session of a killed one.
 client::CreateOptions WithWriterId(client::CreateOptions create, const CopyRules& rules, const Progress& progress);
 
@@ -38,6 +42,11 @@ struct SparseSource {
 client::Result<client::FileStatus> WriteSparse(Context& context, client::Client& client, Progress& progress,
                                                const SparseSource& source, const std::string& path,
                                                client::CreateOptions create);
+
+// Writes the data of `source` into an existing file, and gives that its length.
+client::Result<client::FileStatus> WriteInto(Context& context, client::Client& client, Progress& progress,
+                                             const SparseSource& source, const std::string& path,
+                                             const client::Conditions& same);
 
 // The store keeps a chunk from its start to its last byte of data. Returns the greatest chunk size up to `usual` that
 // stores at most an eighth more than the smallest would.

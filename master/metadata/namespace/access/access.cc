@@ -291,6 +291,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirManyReque
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::CreateRequest& request) {
+  if (request.has_route()) PICKET_TRY(CheckRoute(names, request.caller(), request.route()));
   return CheckCreation(names, request, Purpose::kInPlace);
 }
 
@@ -457,6 +458,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::SummaryRequest
 Result<Resolved> CheckAccess(const Namespace& names, const proto::XattrRequest& request) {
   const bool reads = request.action() == proto::XattrRequest::GET;
   const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
+    if (request.action() == proto::XattrRequest::SET_OBJECT) return judge.Owns(entry, "set its ETag");
     return reads ? judge.MayRead(entry) : judge.MayChangeXattrs(entry);
   };
   return Judge(names, request.caller(), Reveals::kNothing).AtTarget(request.path(), reads ? Purpose::kRead : Purpose::kInPlace, rule);

@@ -10,6 +10,8 @@
 #include "common/base/shell_word.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/store/keys.h"
+#include "proto/mirrors.pb.h"
 
 namespace picket {
 namespace {
@@ -76,6 +78,11 @@ Status CheckNamesLock(const Namespace& names, const proto::Caller& caller, Inode
   if (writers != nullptr && writers->NamesLock(caller, names.guards().all().at(guard).lock)) return {};
   if (PICKET_MUTANT(guard_checked)) return {};
   const GuardPaths paths = PathsOfGuard(names, caller, guard, given);
+  const auto mirror = names.store().GetAs<proto::MirrorEnd>(keys::Mirror(guard)).value_or(std::nullopt);
+  if (mirror && !mirror->promoted() && mirror->lock() == paths.lock) {
+    return GuardRefusal(ErrorDetail::kGuarded, paths.Describe() + ", because it is the destination of a mirror",
+                        "change the source, or fail over with: picket mirror promote " + ShellWord(paths.directory));
+  }
   return GuardRefusal(ErrorDetail::kGuarded,
                       fmt::format("{}, and this change was made {}", paths.Describe(),
                                   caller.sequencers().empty() ? "without it" : "under another lock or a shared one"),

@@ -1,0 +1,96 @@
+// The library's calls for mirrors.
+#include <utility>
+
+#include "client/blocking/error_map.h"
+#include "client/blocking/name_calls.h"
+#include "proto/mirrors.pb.h"
+
+namespace picket::client {
+namespace {
+
+static_assert(static_cast<int>(MirrorEvent::kBegun) == proto::MirrorRequest::BEGIN &&
+              static_cast<int>(MirrorEvent::kForgotten) == proto::MirrorRequest::FORGET);
+
+picket::Error TooOldForMirrors(const std::string& what) {
+  return picket::Error(Code::kUnsupported, "this master does not " + what)
+      .WithNextStep("upgrade the master to a release after 0.4.0");
+}
+
+Task<picket::Result<proto::MirrorResponse>> CallMirror(FileSystem* files, proto::MirrorRequest request) {
+  const bool changes = request.action() != proto::MirrorRequest::LIST;
+  auto response = co_await files->ChangeIf<proto::MirrorResponse>(changes, proto::MIRROR, request);
+  if (response || response.error().code != Code::kUnsupported) co_return response;
+  co_return Fail(TooOldForMirrors("keep records of mirrors"));
+}
+
+}  // namespace
+
+Result<std::vector<MirrorEnd>> NameCalls::ListMirrors(std::string_view path) {
+  proto::MirrorRequest request;
+  request.set_path(std::string(path));
+  const auto response =
+      Run<proto::MirrorResponse>(path, [&](FileSystem& files) { return CallMirror(&files, request); });
+  if (!response) return PublicFailure(response.error());
+  if (response->truncated()) {
+    return PublicFailure(picket::Error(Code::kInvalidArgument, "the list of mirrors there is too long")
+                             .WithNextStep("list a directory further down"));
+  }
+  std::vector<MirrorEnd> ends;
+  for (const proto::MirrorEnd& end : response->ends()) {
+    ends.push_back({.path = end.path(),
+                    .is_source = end.is_source(),
+                    .peer = end.peer(),
+                    .pair = end.pair(),
+                    .lock = end.lock(),
+                    .max_lag_ms = end.max_lag_ms(),
+                    .failure = end.failure(),
+                    .as_of_ns = end.as_of_ns(),
+                    .promoted = end.promoted(),
+                    .late = end.late()});
+  }
+  return ends;
+}
+
+Result<> NameCalls::ReportMirror(MirrorEvent event, const MirrorEnd& end, uint32_t round_ms) {
+  for (const picket::Status& valid : {CheckText("peer", end.peer), CheckText("pair", end.pair),
+                                      CheckText("lock", end.lock), CheckText("failure", end.failure)}) {
+    if (!valid) return PublicFailure(valid.error());
+  }
+  proto::MirrorRequest request;
+  request.set_action(static_cast<proto::MirrorRequest::Action>(event));
+  request.set_path(end.path);
+  request.set_round_ms(round_ms);
+  proto::MirrorEnd& given = *request.mutable_end();
+  given.set_is_source(end.is_source);
+  given.set_peer(end.peer);
+  given.set_pair(end.pair);
+  given.set_lock(end.lock);
+  given.set_max_lag_ms(end.max_lag_ms);
+  given.set_failure(end.failure);
+  const auto response =
+      Run<proto::MirrorResponse>(end.path, [&](FileSystem& files) { return CallMirror(&files, request); });
+  if (!response) return PublicFailure(response.error());
+  return {};
+}
+
+Result<std::string> NameCalls::GetObjectState(std::string_view path) {
+  proto::XattrRequest request;
+  request.set_path(std::string(path));
+  request.mutable_object();
+  const auto response = Run<proto::XattrResponse>(path, [&](FileSystem& files) { return files.Xattr(request); });
+  if (!response) return PublicFailure(response.error());
+  if (!response->has_object()) return PublicFailure(TooOldForMirrors("let ETags be copied"));
+  return response->object().SerializeAsString();
+}
+
+Result<> NameCalls::SetObjectState(std::string_view path, const std::string& state) {
+  proto::XattrRequest request;
+  request.set_action(proto::XattrRequest::SET_OBJECT);
+  if (!request.mutable_object()->ParseFromString(state)) {
+    return PublicFailure(picket::Error(Code::kInvalidArgument, "this is not a result of GetObjectState"));
+  }
+  if (auto set = CallXattr(path, std::move(request)); !set) return std::unexpected(set.error());
+  return {};
+}
+
+}  // namespace picket::client

@@ -1,0 +1,201 @@
+#include "master/writing/guards/mirror_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <set>
+#include <utility>
+
+#include "common/env/step_pacer.h"
+#include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/store/keys.h"
+#include "master/writing/files/trash.h"
+
+namespace picket {
+namespace {
+
+using proto::MirrorRequest;
+
+// A refused attempt neither leaves a record behind, nor counts against the mirror from another source.
+bool IsRecorded(const MirrorRequest& request, const proto::MirrorEnd* present) {
+  if (request.action() == MirrorRequest::PROMOTE || request.action() == MirrorRequest::DEMOTE) return true;
+  if (present != nullptr && present->promoted()) return false;
+  if (request.action() != MirrorRequest::FAIL) return true;
+  const proto::MirrorEnd& given = request.end();
+  if (present == nullptr) return given.is_source() && given.max_lag_ms() != 0;
+  return given.peer().empty() || given.peer() == present->peer();
+}
+
+void UpdateMirrorEnd(const MirrorRequest& request, int64_t now_ns, proto::MirrorEnd* end) {
+  const proto::MirrorEnd& given = request.end();
+  end->set_is_source(given.is_source());
+  if (!given.peer().empty()) end->set_peer(given.peer());
+  if (!given.pair().empty()) end->set_pair(given.pair());
+  if (!given.lock().empty()) end->set_lock(given.lock());
+  if (given.max_lag_ms() != 0) end->set_max_lag_ms(given.max_lag_ms());
+  if (request.action() != MirrorRequest::BEGIN) end->set_failure(given.failure());
+  if (request.action() == MirrorRequest::SUCCEED) end->set_as_of_ns(now_ns - Nanos(request.round_ms() * 1ms).count());
+  if (request.action() == MirrorRequest::DEMOTE) end->set_since_ns(now_ns);
+  end->set_promoted(request.action() == MirrorRequest::PROMOTE);
+}
+
+}  // namespace
+
+void MirrorService::Register(RpcServer* server) {
+  server->Handle<proto::MIRROR>([this](auto request, Mono) { return Serve(std::move(request)); });
+}
+
+Result<std::vector<MirrorService::Row>> MirrorService::Load(std::string_view prefix) const {
+  const auto stored = names_.store().Scan(prefix, "", kMaxEnds);
+  if (!stored) return Fail(stored.error());
+  const size_t directory_end = keys::Mirror(kRootInode).size();
+  std::vector<Row> rows;
+  for (const MetaRow& one : *stored) {
+    Row& row =
+        rows.emplace_back(one.key, InodeId(keys::LastNumber(one.key.substr(0, directory_end))), proto::MirrorEnd());
+    if (!row.end.ParseFromString(one.value)) return Fail(Code::kCorrupt, "the record of a mirror does not parse");
+  }
+  return rows;
+}
+
+Result<std::optional<Path>> MirrorService::PathOf(const Row& row) const {
+  auto path = names_.PathOf(row.directory);
+  if (path ? *path && Trash::Contains(**path) : path.error().code == Code::kNotFound) return std::nullopt;
+  return path;
+}
+
+bool MirrorService::IsLate(const proto::MirrorEnd& end) const {
+  const Nanos lag(env_.WallNanos() - std::max(end.as_of_ns(), end.since_ns()));
+  return !end.promoted() && end.max_lag_ms() != 0 && lag > end.max_lag_ms() * 1ms;
+}
+
+size_t MirrorService::CountBehind(bool of_superusers) const {
+  std::set<std::string> behind;  // both ends of a mirror can be in this cluster
+  // Another check reports a store that cannot be read.
+  for (const Row& row : Load(keys::kMirrors).value_or(std::vector<Row>())) {
+    if (row.end.of_superuser() != of_superusers || (row.end.failure().empty() && !IsLate(row.end))) continue;
+    if (PathOf(row).value_or(std::nullopt)) behind.insert(row.end.pair().empty() ? row.key : row.end.pair());
+  }
+  return behind.size();
+}
+
+Task<Result<proto::MirrorResponse>> MirrorService::Serve(MirrorRequest request) {
+  if (!MirrorRequest::Action_IsValid(request.action())) {
+    co_return Fail(Code::kUnsupported, "this master does not know that action on a mirror");
+  }
+  if (request.action() != MirrorRequest::LIST) {
+    co_return co_await changes_.Run<MirrorRequest, proto::MirrorResponse>(
+        std::move(request), proto::MIRROR, std::bind_front(&MirrorService::Change, this));
+  }
+  auto response = co_await List(std::move(request));
+  if (response) response->set_revision(names_.store().revision());
+  PICKET_CO_TRY(co_await names_.store().ReadBarrier());
+  co_return response;
+}
+
+Task<Result<proto::MirrorResponse>> MirrorService::List(MirrorRequest request) const {
+  const auto at = names_.Resolve(&request.caller(), request.path(), Purpose::kRead);
+  if (!at) co_return Fail(at.error());
+  PICKET_CO_TRY(at->CheckExists());
+  auto rows = Load(keys::kMirrors);
+  if (!rows) co_return Fail(rows.error());
+  const bool superuser = IsSuperuser(names_.superusers(), request.caller());
+  proto::MirrorResponse response;
+  size_t bytes = 0;
+  for (StepPacer pacer(env_); Row & row : *rows) {
+    co_await pacer.Pace();
+    const auto found = PathOf(row);
+    if (!found) co_return Fail(found.error());
+    const std::optional<Path>& path = *found;
+    if (!path || !path->IsWithin(at->path) || !IsVisible(names_, request.caller(), *path, at->path)) continue;
+    row.end.set_path(path->Absolute());
+    row.end.set_late(IsLate(row.end));
+    // A failure can name any file of the tree.
+    if (!row.end.failure().empty() && !superuser &&
+        (row.end.of_superuser() || row.end.user() != request.caller().user())) {
+      row.end.set_failure(std::string(kHiddenPath));
+    }
+    bytes += row.end.ByteSizeLong();
+    if (bytes > kMaxListedBytes) break;
+    *response.add_ends() = std::move(row.end);
+  }
+  response.set_truncated(bytes > kMaxListedBytes);
+  co_return response;
+}
+
+Result<proto::MirrorResponse> MirrorService::Change(const MirrorRequest& request, Batch* batch) {
+  const proto::Caller& caller = request.caller();
+  const auto at = names_.Resolve(&caller, request.path(), Purpose::kExempt);
+  if (!at) return Fail(at.error());
+  PICKET_TRY(at->CheckExists());
+  const Entry& directory = *at->target_or_null();
+  if (!directory.is_directory()) return Fail(Code::kNotDirectory, at->path.Quoted() + " is not a directory");
+  if (!IsSuperuser(names_.superusers(), caller) && directory.inode.owner() != caller.user()) {
+    return Fail(Error(Code::kPermissionDenied, fmt::format("user {} does not own {}, and may not manage its mirrors",
+                                                           Quoted(caller.user()), at->path.Quoted()))
+                    .WithDetail(ErrorDetail::kNotOwner)
+                    .WithNextStep("ask its owner or a superuser"));
+  }
+  const auto rows = Load(keys::Mirror(directory.id));
+  if (!rows) return Fail(rows.error());
+  if (request.action() == MirrorRequest::FORGET) {
+    for (const Row& row : *rows) batch->Remove(row.key);
+  } else {
+    PICKET_TRY(Record(request, directory.id, *rows, batch));
+  }
+  return proto::MirrorResponse();
+}
+
+Status MirrorService::Record(const MirrorRequest& request, InodeId directory, const std::vector<Row>& rows,
+                             Batch* batch) {
+  const proto::MirrorEnd& given = request.end();
+  const std::string key = keys::Mirror(directory) + (given.is_source() ? ">" + given.peer() : "");
+  const auto present = std::ranges::find(rows, key, &Row::key);
+  const bool is_new = present == rows.end();
+  if (!IsRecorded(request, is_new ? nullptr : &present->end)) return {};
+  proto::MirrorEnd end = is_new ? proto::MirrorEnd() : present->end;
+  UpdateMirrorEnd(request, env_.WallNanos(), &end);
+  if (end.ByteSizeLong() > kMaxEndBytes) {
+    return Fail(Code::kInvalidArgument, fmt::format("the record of a mirror is limited to {} bytes", kMaxEndBytes));
+  }
+  if (is_new) {
+    PICKET_TRY(MakeRoom(request.caller(), batch));
+    end.set_since_ns(env_.WallNanos());
+    end.set_user(request.caller().user());
+  }
+  if (IsSuperuser(names_.superusers(), request.caller())) end.set_of_superuser(true);
+  // These are of the same mirror under another address, or from before its direction was reversed.
+  for (const Row& row : rows) {
+    if (row.key == key || !row.end.is_source() || given.pair().empty() || row.end.pair() != given.pair()) continue;
+    if (end.is_source() && end.max_lag_ms() == 0) end.set_max_lag_ms(row.end.max_lag_ms());
+    batch->Remove(row.key);
+  }
+  batch->Put(key, end);
+  return {};
+}
+
+Status MirrorService::MakeRoom(const proto::Caller& caller, Batch* batch) const {
+  const auto rows = Load(keys::kMirrors);
+  if (!rows) return Fail(rows.error());
+  std::vector<std::string> gone;
+  size_t own = 0;
+  for (const Row& row : *rows) {
+    const auto path = PathOf(row);
+    if (!path) return Fail(path.error());
+    if (!*path) gone.push_back(row.key);
+    if (*path && row.end.user() == caller.user()) ++own;
+  }
+  const size_t all = rows->size() - gone.size();
+  if (IsSuperuser(names_.superusers(), caller) ? all >= kMaxEnds : all >= kMaxEndsOfAllUsers || own >= kMaxEndsOfUser) {
+    return Fail(Error(Code::kQuotaExceeded,
+                      fmt::format("the cluster watches {} mirrors, {} of them for user {}, which is the limit", all,
+                                  own, Quoted(caller.user())))
+                    .WithNextStep("remove those that have ended with 'picket mirror forget DIR'"));
+  }
+  for (const std::string& key : gone) batch->Remove(key);
+  return {};
+}
+
+}  // namespace picket

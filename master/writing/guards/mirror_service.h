@@ -1,0 +1,54 @@
+// The RPC MIRROR: a record for each end of a mirror in this cluster. The master judges the lag by its own clock, so it
+// also notices a mirror that has stopped. The records protect nothing; guards and the marks of locks do.
+// Runs on the master's executor.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/rpc/server.h"
+#include "master/metadata/namespace/namespace.h"
+#include "master/metadata/txn/change.h"
+#include "proto/mirrors.pb.h"
+
+namespace picket {
+
+class MirrorService {
+ public:
+  static constexpr size_t kMaxEnds = 1024;
+  static constexpr size_t kMaxEndsOfUser = 64;  // superusers are exempt from these two
+  static constexpr size_t kMaxEndsOfAllUsers = 768;
+  static constexpr size_t kMaxEndBytes = 10 << 10;
+  static constexpr size_t kMaxListedBytes = 400 << 10;
+
+  MirrorService(Env& env, Changes changes, Namespace& names) : env_(env), changes_(changes), names_(names) {}
+  void Register(RpcServer* server);
+
+  // The mirrors that are late, or whose last round has failed.
+  size_t CountBehind(bool of_superusers) const;
+
+ private:
+  struct Row {
+    std::string key;
+    InodeId directory;
+    proto::MirrorEnd end;
+  };
+
+  Result<std::vector<Row>> Load(std::string_view prefix) const;
+  // Nothing if the directory has been deleted.
+  Result<std::optional<Path>> PathOf(const Row& row) const;
+  bool IsLate(const proto::MirrorEnd& end) const;
+  Task<Result<proto::MirrorResponse>> Serve(proto::MirrorRequest request);
+  Task<Result<proto::MirrorResponse>> List(proto::MirrorRequest request) const;
+  Result<proto::MirrorResponse> Change(const proto::MirrorRequest& request, Batch* batch);
+  Status Record(const proto::MirrorRequest& request, InodeId directory, const std::vector<Row>& rows, Batch* batch);
+  // Removes the records of deleted directories. kQuotaExceeded.
+  Status MakeRoom(const proto::Caller& caller, Batch* batch) const;
+
+  Env& env_;
+  const Changes changes_;
+  Namespace& names_;
+};
+
+}  // namespace picket
