@@ -307,25 +307,23 @@ Task<Status> Writes::StoreAttributes(NodeRef node) {
 // As at a close, they yield to another client's later change of the owner, mode or ACL.
 Task<Status> Writes::StoreAttributesInTurn(NodeRef node) {
   const std::shared_ptr<Session> session = node->active->session;
-  while (session && session.get() == node->session() && session->attributes) {
-    const proto::ClosingAttributes wanted = *session->attributes;
-    const Mono asked = env_.Now();
-    auto status = co_await session->client->Stat(node->Path());
-    if (status && status->owner() == session->client->call().user) {
-      proto::SetAttributesRequest request;
-      request.set_path(node->Path());
-      request.mutable_conditions()->set_if_version(status->mod_revision());
-      const bool outdated = status->extended_acl() || status->mode() != wanted.previous_mode();
-      if (wanted.has_mode() && !outdated) request.set_mode(wanted.mode());
-      if (wanted.has_atime_ns()) request.set_atime_ns(wanted.atime_ns());
-      status = co_await session->client->SetAttributes(std::move(request));
-      nodes_.cache_period().NoteOwnChange();
-      if (!status && status.error().code == Code::kConflict) continue;
-    }
-    if (!status) co_return FailOfNode(std::move(status).error());
-    session->attributes.reset();
-    nodes_.Update(*node, std::move(*status), asked);
+  if (!session || !session->attributes) co_return Status();
+  const proto::ClosingAttributes wanted = *session->attributes;
+  const Mono asked = env_.Now();
+  // A condition cannot replace this look: the master fails every if_version of a file that is being written.
+  auto status = co_await session->client->Stat(node->Path());
+  if (status && status->owner() == session->client->call().user) {
+    proto::SetAttributesRequest request;
+    request.set_path(node->Path());
+    const bool outdated = status->extended_acl() || status->mode() != wanted.previous_mode();
+    if (wanted.has_mode() && !outdated) request.set_mode(wanted.mode());
+    if (wanted.has_atime_ns()) request.set_atime_ns(wanted.atime_ns());
+    status = co_await session->client->SetAttributes(std::move(request));
+    nodes_.cache_period().NoteOwnChange();
   }
+  if (!status) co_return FailOfNode(std::move(status).error());
+  session->attributes.reset();
+  nodes_.Update(*node, std::move(*status), asked);
   co_return Status();
 }
 

@@ -44,6 +44,7 @@ Task<> LinkPaths::ReadInSteps(std::set<InodeId> directories) {
   for (const InodeId directory : directories) {
     co_await env_.Sleep(0ns);
     co_await names_.store().ReadWithoutWaiting([this, directory] { Read(directory); });
+    names_.snapshots().PrepareChange(directory);
   }
   reading_ = false;
 }
@@ -51,7 +52,6 @@ Task<> LinkPaths::ReadInSteps(std::set<InodeId> directories) {
 // An error is left to Prepare, which meets it too.
 void LinkPaths::Read(InodeId directory) {
   last_use_ = env_.Now();
-  names_.snapshots().PrepareChange(directory);
   if (paths_.contains(directory)) return;
   if (const auto path = names_.PathOf(directory)) paths_[directory] = path->transform(&Path::Absolute).value_or("");
 }

@@ -74,6 +74,7 @@ TEST_F(MountNewFiles, ARightIsTakenAwayAtOnce) {
 
 TEST_F(MountNewFiles, AModeDoesNotWaitForALateClose) {
   Unpack("synced");
+  Must(a_, a_.mount().Write(thread_, file_.opened.handle, kMiB, Buffer::Copy("in an open chunk"), {}));
   Must(a_, a_.mount().Fsync(thread_, file_.opened.handle, false));
   EXPECT_EQ(StoredMode("synced"), 0644U);
   Unpack("program", 0755);
