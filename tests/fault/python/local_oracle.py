@@ -1,6 +1,6 @@
 """Compares picket:// with local files. python_oracle_test.py provides the cluster and the version of fsspec.
 
-PICKET_SEEDS=N runs more seeds.
+ORACLE_SEEDS=N runs more seeds.
 """
 
 import bz2
@@ -29,7 +29,7 @@ import fsspec
 import picket
 
 MIB = 1 << 20
-SEEDS = range(int(os.getenv("PICKET_SEEDS", "6")))
+SEEDS = range(int(os.getenv("ORACLE_SEEDS", "6")))
 NOISE = random.Random(0).randbytes(3 * MIB)
 NAMES = ("a1", "a[1]", "a[0-9]", "a*", "a?", "a[", "a b", "ä%20#")
 
@@ -210,12 +210,12 @@ sys.exit(0)""", code=0)
         self.assertEqual(self.tree(), {})
 
     def test_a_wrapper_in_a_cycle_writes_its_trailer(self):
-        cycle = [gzip.GzipFile(fileobj=self.fs.open(self.path, "wb"), mode="wb")]
+        cycle = [bz2.open(self.fs.open(self.path, "wb"), "wb")]
         cycle[0].write(b"new")
         cycle.append(cycle)
         del cycle
         gc.collect()
-        self.assertEqual(gzip.decompress(self.fs.cat(self.path)), b"new")
+        self.assertEqual(bz2.decompress(self.fs.cat(self.path)), b"new")
 
     def test_a_file_that_an_exception_leaves_is_discarded(self):
         def wrapped():
