@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/core/read/file_reader.h"
+#include "client/core/session/requester.h"
 #include "common/env/sync.h"
 
 namespace picket {
@@ -25,6 +26,8 @@ Task<> ReadRangesOfFile(FileSystem* files, const RangesByPath::value_type* file,
   const auto fail_all = [&](const Error& error) {
     for (const WantedRange& range : ranges) (*take)(range.index, Fail(error));
   };
+  Requester* const caller = co_await CurrentRequester();
+  if (caller != nullptr && caller->HasLeft()) *reachable = Fail(Code::kDeadlineExceeded, "the caller has left");
   if (!*reachable) co_return fail_all(reachable->error());
   const auto reader = co_await files->Open(file->first);
   if (!reader) {

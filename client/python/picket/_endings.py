@@ -37,4 +37,5 @@ def is_dropping_failure(frame: FrameType | None) -> bool:
 def program_has_failed() -> bool:
     """Whether an exception has ended the main thread. Prompts and test runners also record those that they survive."""
     traceback = getattr(sys, "last_traceback", None)
-    return traceback is not None and traceback.tb_frame.f_back is None and not hasattr(sys, "ps1")
+    uncaught = traceback is not None and traceback.tb_frame.f_back is None and not hasattr(sys, "ps1")
+    return uncaught or is_failure(sys.exception())

@@ -29,7 +29,7 @@ class OpenFile:
         self._lock, self._busy = threading.RLock(), False
         self._process, self._thread = os.getpid(), threading.current_thread()
         self._earlier_error = id(sys.exception())  # a file that is written while it is handled is not its victim
-        _unclosed.files[self] = None
+        _unclosed.add(self)
 
     def is_inherited(self) -> bool:
         return self._process != os.getpid()

@@ -5,6 +5,10 @@ There, objects are finalized in no useful order, and those that a daemon thread 
 """
 
 import atexit
+import functools
+import os
+import sys
+import threading
 import traceback
 import weakref
 from collections.abc import Callable
@@ -55,3 +59,22 @@ def _end_all(_: object) -> None:
 def _end_all_after_other_handlers() -> None:
     # A handler that is registered this late is not called, but freed with its arguments after all others have run.
     atexit.register(id, _native.on_release(_end_all))
+
+
+def _end_worker() -> None:
+    # Some versions of Python wait for the other threads only afterwards.
+    if all(thread.daemon or thread is threading.current_thread() for thread in threading.enumerate()):
+        _end_all(None)
+
+
+@functools.cache
+def _watch_worker(_process: int) -> None:
+    """A forked worker of multiprocessing does not run the exit handlers that it has inherited."""
+    util = sys.modules.get("multiprocessing.util")
+    if util and util.process.parent_process() and sys.modules["multiprocessing"].get_start_method(True) != "spawn":
+        util.Finalize(None, _end_worker, exitpriority=-sys.maxsize)
+
+
+def add(file: UnclosedFile) -> None:
+    files[file] = None
+    _watch_worker(os.getpid())

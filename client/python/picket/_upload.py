@@ -62,8 +62,14 @@ class Upload:
         self._temporary = ""
         self._native: _native.Writer | None = None
         self._space, self._unsent = _NO_SPACE, 0  # the library's next packet, and how much of it is filled
-        client = connection.get()
-        if append:
+        try:
+            self._begin(connection.get(), path, options)
+        except BaseException:
+            self.discard()
+            raise
+
+    def _begin(self, client: _native.Client, path: str, options: CreateOptions) -> None:
+        if self.appends:
             self._native = client.append(path, (True, options, options.sync, options.if_version))
             self.start = FileStatus(*client.stat(path)).size
         elif client.can_publish_at_close():

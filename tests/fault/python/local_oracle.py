@@ -205,6 +205,16 @@ sys.exit(0)""", code=0)
         self.assertIn("half was never closed by its thread", said)
         self.assertNotIn("Traceback", said)
 
+    def test_a_forked_worker_publishes_only_its_own_files(self):
+        self.run_program("""
+import multiprocessing
+files = [start("parent")]
+worker = multiprocessing.get_context("fork").Process(target=lambda: files.append(start("child")))
+worker.start()
+worker.join()
+files[0].discard()""", code=0)
+        self.assertEqual(self.tree(), {"child": b""})
+
     def test_a_failed_program_publishes_nothing(self):
         self.run_program("\nfile, text = start('a'), io.TextIOWrapper(start('b'))\ntext.write('half')\n1 / 0", code=1)
         self.assertEqual(self.tree(), {})
