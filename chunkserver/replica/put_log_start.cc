@@ -52,7 +52,7 @@ Task<Result<std::vector<PackedPtr>>> PutLog::Load() {
       if (std::ranges::binary_search(*names, stem)) continue;
       PICKET_LOG(env_, kError, "{}/{} is missing: the replicas that were in it count as lost", dir_, stem);
       (void)co_await env_.fs().Unlink(dir_ + "/" + name);
-    } else if (dir_ + "/" + name != SparePath()) {
+    } else if (dir_ + "/" + name != SparePath() && name != "probe") {
       PICKET_LOG(env_, kWarning, "{}/{} is no log of this server, and is left alone", dir_, name);
     }
   }

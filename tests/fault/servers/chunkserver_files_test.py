@@ -92,7 +92,7 @@ def damages(name: str, content: bytes) -> Iterator[tuple[str, Optional[bytes]]]:
 class Sweep(ClusterTest):
     each = True
     chunkservers = 1
-    settings = {"master_heartbeat": "200ms", "chunkserver_reserve": "0B"}
+    settings = {"master_heartbeat": "200ms", "chunkserver_reserve": "0B", "master_write_probe_interval": "0s"}
 
     def remember(self, path: str, content: Optional[bytes]) -> str:
         [chunk] = self.cluster.chunks(path)

@@ -182,7 +182,8 @@ class FailingCluster(Cluster):
 class FailingClusterTest(ClusterTest):
     each = True
     cluster_class = FailingCluster
-    settings = {"master_lease": "1s", "master_heartbeat": "200ms"}
+    settings = {"master_lease": "1s", "master_heartbeat": "200ms",
+                "master_write_probe_interval": "0s"}  # a probe would use up counted fail points
 
     def restart(self, name):
         self.cluster.kill(name)
