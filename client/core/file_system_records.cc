@@ -7,8 +7,15 @@ namespace picket {
 
 Task<Result<std::unique_ptr<RecordAppender>>> FileSystem::AppendRecords(std::string path, AppendFileOptions options) {
   options.create = true;
-  auto opened = co_await Change<proto::OpenResponse>(proto::OPEN_FILE, OpenRequestOf(path, proto::RECORD_APPEND, options));
-  if (!opened) co_return Fail(std::move(opened).error());
+  Result<proto::OpenResponse> opened;
+  while (true) {
+    const auto released = records_->WatchReleases();
+    opened = co_await Change<proto::OpenResponse>(proto::OPEN_FILE, OpenRequestOf(path, proto::RECORD_APPEND, options));
+    if (!opened) co_return Fail(std::move(opened).error());
+    const InodeId file(opened->status().inode());
+    if (!released->contains(file)) break;
+    co_await records_->AwaitReleases(file);
+  }
   WriteSessionOptions session{.path = std::move(path),
                               .sync = options.made.sync,
                               .patience = options_.operation_timeout,

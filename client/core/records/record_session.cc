@@ -27,6 +27,29 @@ bool RecordSessions::Current(const SessionFile& file) const {
   return known == open_.end() || known->second.expired() || &known->second.lock()->file() == &file;
 }
 
+std::shared_ptr<const std::set<InodeId>> RecordSessions::WatchReleases() {
+  std::erase_if(watches_, [](const auto& watch) { return watch.expired(); });
+  auto files = std::make_shared<std::set<InodeId>>(releasing_.begin(), releasing_.end());
+  watches_.push_back(files);
+  return files;
+}
+
+Task<> RecordSessions::AwaitReleases(InodeId file) {
+  while (releasing_.contains(file)) co_await released_.Wait();
+}
+
+void RecordSessions::BeginRelease(InodeId file) {
+  releasing_.insert(file);
+  for (const auto& watch : watches_) {
+    if (const auto files = watch.lock()) files->insert(file);
+  }
+}
+
+void RecordSessions::EndRelease(InodeId file) {
+  releasing_.erase(releasing_.find(file));
+  released_.NotifyAll();
+}
+
 RecordSession::RecordSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
                              std::shared_ptr<RecordSessions> all, proto::OpenResponse opened,
                              WriteSessionOptions options)
@@ -244,8 +267,10 @@ Task<Status> RecordSession::Close(std::shared_ptr<RecordSession> self) {
   self->file_.finishing = true;
   proto::ReleaseRequest request;
   self->file_.Sign(&request);
+  self->all_->BeginRelease(self->file_.inode());
   auto released =
       co_await self->file_.master->Mutate<proto::ReleaseResponse>(proto::RELEASE, std::move(request), self->Patience());
+  self->all_->EndRelease(self->file_.inode());
   if (!released) self->file_.GiveUp(co_await self->file_.Explained(std::move(released).error()));
   co_return self->Usable();
 }

@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -43,12 +44,22 @@ class RecordSessions : public std::enable_shared_from_this<RecordSessions> {
   bool Current(const SessionFile& file) const;
   uint64_t NextSequence() { return ++last_sequence_; }
 
+  // The master knows one holder for all appenders of a client, so a RELEASE also ends an OPEN_FILE that overlaps it.
+  // The set collects the files that are being released at any time while it lives.
+  std::shared_ptr<const std::set<InodeId>> WatchReleases();
+  Task<> AwaitReleases(InodeId file);
+  void BeginRelease(InodeId file);
+  void EndRelease(InodeId file);
+
  private:
   Env& env_;
   const std::shared_ptr<MasterClient> master_;
   const std::shared_ptr<SessionKeeper> keeper_;
   uint64_t last_sequence_ = 0;
   std::map<InodeId, std::weak_ptr<RecordSession>> open_;
+  std::multiset<InodeId> releasing_;
+  std::vector<std::weak_ptr<std::set<InodeId>>> watches_;
+  Signal released_{env_};
 };
 
 class RecordSession {

@@ -60,6 +60,24 @@ TEST_F(RecordScene, ALostAnswerCostsNoSecondRecord) {
   EXPECT_EQ(Find("two"), Offsets{two});
 }
 
+TEST_F(RecordScene, AClientsCloseDoesNotEndTheAppenderThatItIsOpening) {
+  auto appender = Open(fs_.get());
+  for (int round = 0; round < 10 && !HasFailure(); ++round) {
+    master().Pause();
+    world_.At(world_.now() + 100ms, [this] { master().Resume(); });
+    me().Spawn([](Env* env, Nanos delay, std::unique_ptr<RecordAppender> last) -> Task<> {
+      co_await env->Sleep(delay);
+      EXPECT_TRUE(co_await last->Close());
+    }(&me(), round % 2 * 10ms, std::move(appender)));
+    appender = Open(fs_.get());
+    ASSERT_TRUE(appender);
+    world_.RunFor(1s);
+    Append(*appender, "one");
+  }
+  ASSERT_TRUE(Do(appender->Close()));
+  EXPECT_EQ(Find("one").size(), 10u);
+}
+
 // Both requests wait for a paused master, which takes them in any order, and with any steps of its own between them.
 TEST_F(RecordScene, WhoOpensAsTheLastAppenderClosesIsNotFencedByThat) {
   const auto other = AnotherClient();
