@@ -5,6 +5,7 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "common/security/sealed_keys.h"
 
 namespace picket::cs {
 
@@ -93,6 +94,14 @@ Task<Result<proto::ReadArchiveResponse>> ArchiveService::Read(proto::ReadArchive
   auto data = co_await files_.Read(*name, request.offset(), request.size());
   if (!data) co_return Fail(data.error());
   response.set_data(std::move(*data));
+  co_return response;
+}
+
+Task<Result<proto::ReadSealedKeysResponse>> ArchiveService::ReadSealedKeys(const ClusterSecret* secret,
+                                                                           const SecurityView* security) {
+  proto::ReadSealedKeysResponse response;
+  response.set_state(EncryptAuthorities(env_, *secret, security->state()));
+  *response.mutable_directory() = co_await files_.LoadDirectory();
   co_return response;
 }
 

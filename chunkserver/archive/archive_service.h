@@ -11,6 +11,8 @@
 #include "chunkserver/archive/archive_files.h"
 #include "chunkserver/fence/order_gate.h"
 #include "common/env/sync.h"
+#include "common/identity/cluster_secret.h"
+#include "common/security/security_view.h"
 
 namespace picket::cs {
 
@@ -30,6 +32,7 @@ class ArchiveService {
 
   Task<Result<proto::WriteArchiveResponse>> Write(proto::WriteArchiveRequest request, Mono deadline);
   Task<Result<proto::ReadArchiveResponse>> Read(proto::ReadArchiveRequest request, Mono deadline);
+  Task<Result<proto::ReadSealedKeysResponse>> ReadSealedKeys(const ClusterSecret* secret, const SecurityView* security);
 
  private:
   Task<Status> Append(const proto::WriteArchiveRequest* request);

@@ -41,6 +41,8 @@ struct TlsCredentials {
   std::string identity;  // the private key, its certificate, then intermediates; empty: only the peer is verified
   std::string trusted;   // CA certificates; each is a trust anchor, also if it is not self-signed
   std::string cluster;   // a peer's URI must name it; empty: not Picket's PKI, so the peer's host name is verified
+  // For a restore: chunkservers cannot renew their certificates before they have been called to the new master.
+  bool accepts_expired_chunkservers = false;
 };
 
 struct TlsPolicy {

@@ -19,6 +19,7 @@
 #include "master/operations/security/principals.h"
 #include "master/options/master_options.h"
 #include "master/tools/restore.h"
+#include "master/tools/restore_keys.h"
 
 namespace picket {
 namespace {
@@ -29,11 +30,24 @@ std::pair<uint64_t, uint64_t> AgeOf(const ReplayedMetadata& metadata) {
   return {metadata.outline.LastActivation().timeline(), metadata.outline.position().revision};
 }
 
-// A rotation of the CA would wait for the lost masters.
-proto::SecurityState SecurityWithoutMasters(const MetadataOutline& outline) {
-  proto::SecurityState state = outline.Security();
-  state.clear_masters();
-  return state;
+std::vector<Endpoint> ChunkserversIn(const MetadataOutline& outline) {
+  std::vector<Endpoint> servers;
+  for (const proto::Hop& hop : outline.Chunkservers()) servers.push_back(EndpointOf(hop));
+  return servers;
+}
+
+Task<Result<RestoreKeys>> LoadRestoreKeys(Env* env, ClusterRestoreOptions options, ClusterSecret secret) {
+  if (options.ca.empty()) co_return RestoreKeys();
+  auto saved = co_await LoadAuthorities(env, options.ca);
+  if (!saved) co_return Fail(saved.error());
+  if (!options.from.empty()) {
+    const ChunkserverSurvey nobody(*env, secret);
+    MetadataReplay replay(*env, secret, {}, nobody, /*with_log=*/false);
+    const auto backup = co_await replay.Run({options.from}, nullptr);
+    if (!backup) co_return Fail(backup.error());
+    std::ranges::copy(ChunkserversIn(backup->outline), std::back_inserter(options.chunkservers));
+  }
+  co_return co_await RecoverKeys(env, std::move(secret), std::move(*saved), std::move(options.chunkservers));
 }
 
 std::string SourceOf(const ReplayedMetadata& metadata) {
@@ -44,11 +58,11 @@ std::string SourceOf(const ReplayedMetadata& metadata) {
 
 class ClusterRestore {
  public:
-  ClusterRestore(Env& env, ClusterRestoreOptions options, ClusterSecret secret, std::vector<pki::Authority> authorities)
+  ClusterRestore(Env& env, ClusterRestoreOptions options, ClusterSecret secret, RestoreKeys keys)
       : env_(env),
         options_(std::move(options)),
         secret_(std::move(secret)),
-        authorities_(std::move(authorities)),
+        keys_(std::move(keys)),
         survey_(env, secret_),
         replay_(env, secret_, Keys(), survey_, !options_.backup_only) {}
 
@@ -58,7 +72,7 @@ class ClusterRestore {
     PICKET_CO_TRY(co_await survey_.CheckNoMaster({}));
     auto metadata = co_await FindNewest();
     if (!metadata) co_return Fail(metadata.error());
-    PICKET_CO_TRY(CheckAuthority(metadata->outline.Security()));
+    PICKET_CO_TRY(CheckAuthority(RestoredSecurity(metadata->outline)));
     // The metadata name further servers, which may have more.
     const size_t files = CountArchiveFiles();
     co_await survey_.Ask(ChunkserversIn(metadata->outline));
@@ -66,7 +80,7 @@ class ClusterRestore {
     if (survey_.answered().empty()) co_return Fail(NoChunkserver());
     if (CountArchiveFiles() != files && !options_.backup_only) metadata = co_await FindNewest();
     if (!metadata) co_return Fail(metadata.error());
-    PICKET_CO_TRY(CheckAuthority(metadata->outline.Security()));
+    PICKET_CO_TRY(CheckAuthority(RestoredSecurity(metadata->outline)));
     const auto report = Plan(*metadata);
     if (!report) co_return Fail(report.error());
     if (!options_.dry_run) PICKET_CO_TRY(co_await WriteDirectory(*metadata, *report));
@@ -79,7 +93,10 @@ class ClusterRestore {
  private:
   std::vector<ArchiveKey> Keys() const {
     std::vector<ArchiveKey> keys = {ArchiveKey::Derive(secret_, nullptr)};
-    for (const pki::Authority& authority : authorities_) keys.push_back(ArchiveKey::Derive(secret_, &authority));
+    for (const auto& [id, key] : keys_.all) {
+      const pki::Authority authority{key, "", id};
+      keys.push_back(ArchiveKey::Derive(secret_, &authority));
+    }
     return keys;
   }
 
@@ -89,10 +106,25 @@ class ClusterRestore {
     return files;
   }
 
-  static std::vector<Endpoint> ChunkserversIn(const MetadataOutline& outline) {
-    std::vector<Endpoint> servers;
-    for (const proto::Hop& hop : outline.Chunkservers()) servers.push_back(EndpointOf(hop));
-    return servers;
+  proto::SecurityState RestoredSecurity(const MetadataOutline& outline) const {
+    proto::SecurityState state = outline.Security();
+    // Metadata from before a rotation get the CAs that the servers have now.
+    const bool has_all_keys = std::cmp_equal(keys_.authorities.size(), keys_.present.authorities_size());
+    if (keys_.all.contains(state.signing()) && has_all_keys && keys_.present.number() > state.number()) {
+      CopyAuthorities(keys_.present, &state);
+    }
+    state.clear_masters();  // a rotation would wait for them
+    if (keys_.all.contains(state.unsaved_authority())) state.clear_unsaved_authority();
+    return state;
+  }
+
+  // Then the newest metadata are not lost, but locked.
+  bool LacksKeyOfArchive() const {
+    std::optional<ArchiveName> newest;
+    for (const auto& [at, server] : survey_.answered()) {
+      if (!server.files.empty()) newest = std::max(newest.value_or(ArchiveName()), server.files.rbegin()->first);
+    }
+    return keys_.lacks_signing_key() || (newest && std::ranges::count(Keys(), newest->key, &ArchiveKey::id) == 0);
   }
 
   static std::set<Endpoint> MastersIn(const MetadataOutline& outline) {
@@ -108,12 +140,12 @@ class ClusterRestore {
     error.message = fmt::format("chunkserver {}: {}", at.ToString(), error.message);
     if (error.code == Code::kPermissionDenied) {
       error.next_step =
-          authorities_.empty()
+          keys_.authorities.empty()
               ? "if its cluster has TLS, give --ca with the copy of authority.pem; otherwise check --secret"
               : "check that --secret and --ca are of its cluster, and that the CA is the present one";
     } else if (error.code != Code::kWrongCluster && error.code != Code::kConflict) {
       error.next_step = "start it, or give the address of another chunkserver";
-      if (!authorities_.empty())
+      if (!keys_.authorities.empty())
         error.next_step +=
             "; if it runs, check that --secret and --ca are of its cluster, and that the CA is the present one";
     }
@@ -170,14 +202,14 @@ class ClusterRestore {
   }
 
   Status CheckAuthority(const proto::SecurityState& state) const {
-    if (state.authorities().empty() && !authorities_.empty()) {
+    if (state.authorities().empty() && !keys_.authorities.empty()) {
       return Fail(Error(Code::kInvalidArgument, "these metadata are of a cluster without TLS")
                       .WithNextStep("leave out --ca; if they are older than the CA, use 'picket-master restore' and "
                                     "'picket-master new-ca'"));
     }
     // The chunkservers are asked with a certificate of the newest CA in the file.
     const auto given = [this](const auto& entry) {
-      return !authorities_.empty() && authorities_.back().id == entry.id();
+      return !keys_.authorities.empty() && keys_.authorities.back().id == entry.id();
     };
     if (state.authorities().empty() || std::ranges::any_of(state.authorities(), given)) return {};
     return Fail(Error(Code::kPermissionDenied, "these metadata are of a cluster with TLS, and need the key of CA " +
@@ -234,6 +266,9 @@ class ClusterRestore {
     for (const std::string& warning : Warnings(metadata)) {
       if (report.warnings_size() < kMaxRestoreWarnings) report.add_warnings(warning);
     }
+    if (!options_.backup_only && !options_.accept_loss && LacksKeyOfArchive()) {
+      return Fail(NeedsAnotherKey("the newest metadata archive"));
+    }
     const std::string loss = options_.backup_only ? "" : EvidenceOfLoss(metadata);
     if (!loss.empty() && !options_.accept_loss && !PICKET_MUTANT(restore_newest)) {
       return Fail(
@@ -281,8 +316,8 @@ class ClusterRestore {
     CommitGroup::Rows rows;
     rows[keys::Counter(keys::kAdoptedEpoch)] = keys::EncodeU64(NextEpoch(verified.outline));
     rows[keys::Counter(keys::kAdoptedTimeline)] = keys::EncodeU64(report.timeline());
-    if (!authorities_.empty()) {
-      rows[Principals::StateKey()] = SecurityWithoutMasters(verified.outline).SerializeAsString();
+    if (!keys_.authorities.empty()) {
+      rows[Principals::StateKey()] = RestoredSecurity(verified.outline).SerializeAsString();
     }
     rows[keys::Counter(keys::kRestore)] = report.SerializeAsString();
     PICKET_CO_TRY(co_await filler->Commit(std::move(rows), verified.outline.LastActivation().epoch()));
@@ -293,7 +328,7 @@ class ClusterRestore {
     DatabaseFiller filler(env_, options_.dir + "/" + std::string(kMetadataDir));
     const Status filled = co_await Fill(&filler, verified, std::move(report));
     co_await filler.Close();
-    if (!filled || authorities_.empty()) co_return filled;
+    if (!filled || keys_.authorities.empty()) co_return filled;
     co_return co_await SaveSecurity(&verified.outline);
   }
 
@@ -301,12 +336,12 @@ class ClusterRestore {
   Task<Status> SaveSecurity(const MetadataOutline* outline) {
     const std::string dir = fmt::format("{}/{}", options_.dir, kSecurityDir);
     SecurityView security;
-    security.Set(SecurityWithoutMasters(*outline));
+    security.Set(RestoredSecurity(*outline));
     PICKET_CO_TRY(co_await SaveSecurityState(&env_.fs(), dir, security.state()));
     const std::vector<std::pair<std::string_view, std::string>> files = {
         {kTrustedPem, security.Trusted()},
         {kRestoredSuperusersFile, fmt::format("{}", fmt::join(outline->Superusers(), "\n"))},
-        {kAuthorityPem, FormatAuthorities(authorities_)}};
+        {kAuthorityPem, FormatAuthorities(keys_.authorities)}};
     for (const auto& [name, text] : files) {
       PICKET_CO_TRY(co_await WriteFileAtomic(&env_.fs(), fmt::format("{}/{}", dir, name), text));
     }
@@ -324,7 +359,7 @@ class ClusterRestore {
   Env& env_;
   const ClusterRestoreOptions options_;
   const ClusterSecret secret_;
-  const std::vector<pki::Authority> authorities_;
+  const RestoreKeys keys_;
   ChunkserverSurvey survey_;
   MetadataReplay replay_;
   std::vector<std::string> unreadable_bases_;
@@ -339,13 +374,9 @@ Task<Result<std::string>> RestoreCluster(Env* env, ClusterRestoreOptions options
     co_return Fail(Error(Code::kAlreadyExists, options.dir + " is already a server's directory")
                        .WithNextStep("if it was restored, start the master on it; if it is damaged, move it away"));
   }
-  Result<std::vector<pki::Authority>> authorities;
-  if (!options.ca.empty()) {
-    authorities = co_await LoadAuthorities(env, options.ca);
-    if (!authorities) co_return Fail(authorities.error());
-    PICKET_CO_TRY(ActAsMaster(env, secret->cluster, *authorities));
-  }
-  ClusterRestore restore(*env, std::move(options), std::move(*secret), std::move(*authorities));
+  auto keys = co_await LoadRestoreKeys(env, options, *secret);
+  if (!keys) co_return Fail(keys.error());
+  ClusterRestore restore(*env, std::move(options), std::move(*secret), std::move(*keys));
   co_return co_await restore.Run();
 }
 

@@ -73,7 +73,10 @@ int RunSecurity(Context& context, const SecurityArguments& arguments) {
   if (verb == "protection" && level != "encrypt" && level != "authenticate") {
     return context.UsageError("security protection: give encrypt or authenticate");
   }
-  if (verb != "protection" && words.size() > 1) {
+  if (verb == "confirm-key" && words.size() < 2) {
+    return context.UsageError("security confirm-key: give your copy of authority.pem");
+  }
+  if (verb != "protection" && verb != "confirm-key" && words.size() > 1) {
     return context.UsageError(fmt::format("security {}: takes no argument \"{}\"", verb, level));
   }
   if (verb == "enable" && arguments.secret_file.empty()) {
@@ -88,6 +91,7 @@ int RunSecurity(Context& context, const SecurityArguments& arguments) {
   bool already_rotating = false;
   const auto status = [&] {
     if (verb == "status") return client::GetSecurityStatus(options);
+    if (verb == "confirm-key") return client::ConfirmSavedKey(options, words[1]);
     if (verb == "rotate-ca" && !context.options.json) {
       auto before = client::GetSecurityStatus(options);
       if (!before) return before;
@@ -96,16 +100,25 @@ int RunSecurity(Context& context, const SecurityArguments& arguments) {
     const WaitNotice notice(context, "every server to have the change");
     if (verb == "require") return client::RequireSecurity(options, arguments.force);
     if (verb == "protection") return client::SetProtection(options, level);
+    if (verb == "rotate-ca" && arguments.leaked) return client::ReplaceLeakedCa(options);
     return verb == "rotate-ca" ? client::RotateCa(options) : client::RetireCa(options, arguments.force);
   }();
   if (!status) {
     context.Fail("", status.error());
   } else if (context.options.json) {
     context.out.PrintJson(SecurityAsJson(*status));
+  } else if (verb == "confirm-key") {
+    context.out.Print("{} can restore this cluster\n", context.out.Name(words[1]));
   } else {
     PrintSecurity(context.out, *status);
     if (already_rotating)
       context.out.Write("No CA was added: a rotation is in progress until 'picket admin security retire-ca'\n");
+    if (verb == "rotate-ca") {
+      context.out.Write(arguments.leaked ? "Save the active master's security/authority.pem again, and run: picket "
+                                           "admin security confirm-key COPY\n"
+                                         : "The old key still restores the cluster. If it has leaked, run retire-ca "
+                                           "and then rotate-ca --leaked\n");
+    }
   }
   return context.Finish();
 }

@@ -14,6 +14,7 @@ struct SecurityArguments {
   std::string superuser;
   std::string out;
   bool force = false;
+  bool leaked = false;
   uint32_t timeout_ms = 0;
 };
 

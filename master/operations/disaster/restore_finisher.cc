@@ -199,6 +199,7 @@ void RestoreFinisher::AddTasks(TaskRunner* tasks) {
 StepResult RestoreFinisher::AnnounceToAbsent() {
   constexpr size_t kLanes = 64;
   const std::map<ServerId, Endpoint> by_id = Absent();
+  in_.authority.AcceptExpiredChunkservers(!by_id.empty());
   const std::vector<std::pair<ServerId, Endpoint>> absent(by_id.begin(), by_id.end());
   co_await InLanes(&env_, kLanes, absent.size(), [&](size_t i) { return Announce(absent[i].first, absent[i].second); });
   co_return NextStep::Idle();

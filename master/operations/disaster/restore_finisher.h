@@ -16,6 +16,7 @@
 #include "master/metadata/tasks/task_runner.h"
 #include "master/operations/disaster/adopt_service.h"
 #include "master/operations/health/chunk_census.h"
+#include "master/operations/security/authority.h"
 #include "master/writing/attachments/attachment_table.h"
 #include "proto/archive.pb.h"
 
@@ -40,6 +41,7 @@ class RestoreFinisher {
     const KnownServers& known;
     AdoptService& adopt;
     ChunkCensus& census;
+    CertificateAuthority& authority;
   };
   RestoreFinisher(Env& env, Parts parts) : env_(env), in_(parts) {}
 

@@ -77,7 +77,9 @@ Status ActAsMaster(Env* env, const std::string& cluster, const std::vector<pki::
                                                            .now_ns = now,
                                                            .lifetime = 24h});
   if (!certificate) return Fail(certificate.error());
-  return env->net().SetCredentials({key + *certificate, Concatenated(authorities, /*with_keys=*/false), cluster}, {});
+  return env->net().SetCredentials({key + *certificate, Concatenated(authorities, /*with_keys=*/false), cluster,
+                                    /*accepts_expired_chunkservers=*/true},
+                                   {});
 }
 
 Task<Status> CertificateAuthority::Open() {
@@ -213,6 +215,7 @@ Status CertificateAuthority::UpdateOwnCertificate() {
   Status renewed = due ? RenewOwnCertificate(*issuer) : Status();
   if (!own_) return renewed;
   own_->tls.trusted = view_.Trusted();
+  own_->tls.accepts_expired_chunkservers = accepts_expired_;
   PICKET_TRY(applied_.Apply(env_.net(), own_->tls, view_.Policy()));
   return renewed;
 }

@@ -59,6 +59,8 @@ class CertificateAuthority {
   // Keeps the certificate and the files current. A member of a group also follows the state in `store`, and fetches
   // keys that it lacks from `peers`.
   Task<> Run(const MetaStore* store, std::function<std::vector<std::string>()> peers);
+  // See TlsCredentials. It takes effect at the next step of Run.
+  void AcceptExpiredChunkservers(bool accept) { accepts_expired_ = accept; }
   // Whether Run works (I661).
   const BackgroundTasks& health() const { return health_; }
   // AUTHORITY_KEYS. Before server->Start.
@@ -115,9 +117,11 @@ class CertificateAuthority {
   std::string own_issuer_;
   AppliedCredentials applied_;
   uint64_t last_serial_ = 0;
+  bool accepts_expired_ = false;
 };
 
-// Lets `env` connect as a master, for commands that run without one.
+// Lets `env` connect as a master, for commands that run without one. Chunkservers could not renew their
+// certificates meanwhile, so expired ones are accepted.
 Status ActAsMaster(Env* env, const std::string& cluster, const std::vector<pki::Authority>& authorities);
 
 }  // namespace picket

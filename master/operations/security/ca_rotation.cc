@@ -9,6 +9,7 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
+#include "common/security/sealed_keys.h"
 #include "master/operations/security/ca_trial.h"
 
 namespace picket {
@@ -101,11 +102,16 @@ Task<Result<pki::Authority>> CaRotation::NextAuthority(std::vector<proto::Princi
   co_return next;
 }
 
-Task<Status> CaRotation::Rotate(uint64_t request_id) {
+Task<Status> CaRotation::Rotate(uint64_t request_id, bool leaked) {
   proto::SecurityState state = principals_.state();
   if (request_id != 0 && request_id == state.rotation_request()) co_return Status();
   state.set_rotation_request(request_id);
   const bool under_way = state.authorities_size() > 1;
+  if (leaked && under_way) {
+    if (state.sealed_keys().empty() && !state.unsaved_authority().empty()) co_return Status();
+    co_return Fail(Error(Code::kConflict, "a leaked key cannot be replaced before the last rotation has ended")
+                       .WithNextStep("run 'picket admin security retire-ca', and then this command again"));
+  }
   if (!co_await authority_.HasNextAuthority()) {
     PICKET_CO_TRY(co_await CheckStandbysHaveNoNextAuthority());
     if (under_way) co_return Status();
@@ -120,6 +126,7 @@ Task<Status> CaRotation::Rotate(uint64_t request_id) {
   }
   for (int i = 0; i < state.authorities_size(); ++i) {
     if (state.authorities(i).id() != next->id) continue;
+    if (leaked) co_return Fail(UnusableAuthority(path, "it has the key that has leaked"));
     if (!HasSameCertificates(state.authorities(i), *next)) co_return co_await RenewAuthority(state, i, *next);
     if (i > 0) co_return Status();
     co_return Fail(Error(Code::kConflict, path + " holds the CA that is already in use")
@@ -134,7 +141,31 @@ Task<Status> CaRotation::Rotate(uint64_t request_id) {
   proto::SecurityState::Authority* const added = state.add_authorities();
   SetCertificates(*next, added);
   added->set_cross_certificate(CrossCertificate(authority_, *old, *next, env_.WallNanos()));
+  if ((leaked && !PICKET_MUTANT(leaked_key_opens_nothing)) || state.sealed_keys_size() >= kMaxSealedKeys) {
+    state.clear_sealed_keys();
+    state.set_unsaved_authority(next->id);
+  } else {
+    *state.add_sealed_keys() = SealNextKey(env_, *options_.secret, *old, *next);
+  }
   PICKET_CO_TRY(co_await authority_.SaveKey(*next));
+  co_return co_await options_.commit(std::move(state));
+}
+
+Task<Status> CaRotation::ConfirmSaved(std::set<std::string> saved) {
+  proto::SecurityState state = principals_.state();
+  if (state.authorities().empty()) co_return Fail(Code::kUnsupported, "this cluster has no CA");
+  for (const auto& sealed : state.sealed_keys()) {
+    if (saved.contains(sealed.previous())) saved.insert(sealed.id());
+  }
+  if (const std::string& newest = state.authorities().rbegin()->id(); !saved.contains(newest)) {
+    co_return Fail(
+        Error(Code::kConflict,
+              "that copy cannot restore the cluster: it neither has nor opens the key of CA " + newest.substr(0, 16))
+            .WithNextStep(fmt::format("copy {} from the master at {}", authority_.Path(kAuthorityPem),
+                                      authority_.Self().name())));
+  }
+  if (state.unsaved_authority().empty()) co_return Status();
+  state.clear_unsaved_authority();
   co_return co_await options_.commit(std::move(state));
 }
 

@@ -6,9 +6,11 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "common/identity/cluster_secret.h"
 #include "master/operations/security/authority.h"
 #include "master/operations/security/principals.h"
 
@@ -32,6 +34,7 @@ class CaRotation {
     std::function<Task<Status>(proto::SecurityState)> commit;
     std::function<std::vector<std::string>()> waiting_for;  // live servers that do not have the current state
     std::function<std::vector<MasterStatus>()> members;     // null for a single master
+    const ClusterSecret* secret;
   };
   CaRotation(Env& env, CertificateAuthority& authority, const Principals& principals, Options options)
       : env_(env), authority_(authority), principals_(principals), options_(std::move(options)) {}
@@ -39,8 +42,11 @@ class CaRotation {
   // The operator's next CA, or else a new one. kInvalidArgument unless it can certify the masters, all principals and
   // `others`. Changes nothing.
   Task<Result<pki::Authority>> NextAuthority(std::vector<proto::Principal> others = {});
-  // `request_id`, unless 0, identifies a repeated request.
-  Task<Status> Rotate(uint64_t request_id);
+  // `request_id`, unless 0, identifies a repeated request. Earlier keys open the new one (sealed_keys.h), unless one
+  // has `leaked` (I760).
+  Task<Status> Rotate(uint64_t request_id, bool leaked);
+  // The operator has a copy of the keys of these CAs. kConflict unless they lead to that of the newest one.
+  Task<Status> ConfirmSaved(std::set<std::string> saved);
   // kConflict, naming them, if that would lock out somebody.
   Task<Status> Retire(bool force);
   // Records new masters, and takes the next automatic step of a rotation.

@@ -43,6 +43,7 @@ class CertificateService {
   Result<proto::Invitation> BlankInvitation() const;
   // Puts the invitation's row into `batch`, and removes the expired ones.
   Status RecordInvitation(const proto::Invitation& invitation, int64_t expires_ns, bool self_made, Batch* batch) const;
+  const ClusterSecret& secret() const { return secret_; }
 
  private:
   Task<Result<RpcReply>> Serve(RpcRequest raw);

@@ -40,7 +40,8 @@ SecurityAdmin::SecurityAdmin(Env& env, MetaStore& store, const SecurityView& vie
       rotation_(env, authority, principals,
                 {.commit = [this](proto::SecurityState state) { return Commit(Batch(), {}, std::move(state)); },
                  .waiting_for = [this] { return WaitingFor(); },
-                 .members = options_.members}) {
+                 .members = options_.members,
+                 .secret = &certificates.secret()}) {
   principals_.RereadAfterFailures();
 }
 
@@ -216,7 +217,11 @@ Task<Status> SecurityAdmin::Act(Request request, const PeerIdentity* caller, Res
     case Request::REQUIRE:
       co_return co_await Require(request.force());
     case Request::ROTATE_CA:
-      co_return co_await rotation_.Rotate(request.request_id());
+    case Request::REPLACE_LEAKED_CA:
+      co_return co_await rotation_.Rotate(request.request_id(), request.action() == Request::REPLACE_LEAKED_CA);
+    case Request::CONFIRM_KEY:
+      co_return co_await rotation_.ConfirmSaved(
+          {request.saved_authorities().begin(), request.saved_authorities().end()});
     case Request::RETIRE_CA:
       co_return co_await rotation_.Retire(request.force());
     case Request::SET_PROTECTION:

@@ -137,6 +137,39 @@ class SecureGroup(SetupCase):
         await_healthy(picket)
 
 
+class SavedKeys(SetupCase):
+    def rotate(self, machine: Machine, *options: str) -> None:
+        machine.picket.ok("admin", "security", "rotate-ca", *options)
+        machine.picket.ok("whoami")
+        machine.picket.ok("admin", "security", "retire-ca", "--force")
+
+    def test_the_first_key_restores_until_it_has_leaked(self) -> None:
+        server, new = self.machine(11), self.machine(2)
+        self.first.run("create")
+        server.run("join", server.disk(), stdin=self.invite("chunkserver"))
+        self.first.picket.ok("put", "--replication=1", "-", "/f", stdin=b"data")
+        secret, key = "var/lib/picket/master/cluster.secret", "var/lib/picket/master/security/authority.pem"
+        saved = shutil.copy(self.first.root / key, self.scratch)
+        restore = ["restore", f"--chunkserver={server.address}", f"--secret={self.first.root / secret}",
+                   f"--ca={saved}"]
+        self.rotate(self.first)
+        self.admin("admin", "security", "confirm-key", saved)
+        eventually(lambda: "archive is on" in self.first.picket.run("cluster", "status").out, "the archive is current")
+        self.first.power_off()
+        new.run(*restore)
+        self.assertEqual(new.picket.ok("cat", "/f").out, "data")
+
+        new.picket.ok("admin", "security", "rotate-ca", "--leaked")
+        new.picket.run("admin", "security", "confirm-key", saved, code=EXIT_CONFLICT)
+        self.assertIn("confirm-key", new.picket.run("cluster", "status").out)
+        new.picket.ok("admin", "security", "confirm-key", str(new.root / key))
+        self.assertNotIn("confirm-key", new.picket.run("cluster", "status").out)
+        new.power_off()
+        refusal = self.machine(3).run(*restore, code=EXIT_FAILURE).err
+        self.assertIn("authority.pem", refusal)
+        self.assertNotIn("--accept-loss", refusal)
+
+
 class Local(ClusterTest):
     each = True
     settings = {"chunkserver_capacity": CAPACITY}

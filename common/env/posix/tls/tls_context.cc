@@ -128,7 +128,8 @@ Status TlsContext::LoadIdentity() {
 
 bool TlsContext::IsOf(const TlsCredentials& credentials) const {
   return credentials.identity == credentials_.identity && credentials.trusted == credentials_.trusted &&
-         credentials.cluster == credentials_.cluster;
+         credentials.cluster == credentials_.cluster &&
+         credentials.accepts_expired_chunkservers == credentials_.accepts_expired_chunkservers;
 }
 
 OpenSslPtr<SSL> TlsContext::NewConnection(bool foreign) const {

@@ -35,6 +35,7 @@ class TlsContext {
   // Of its own certificate.
   Role role() const { return role_; }
   const std::string& cluster() const { return credentials_.cluster; }
+  bool accepts_expired_chunkservers() const { return credentials_.accepts_expired_chunkservers; }
   X509_STORE* trusted() const { return trusted_.get(); }
 
   // A connection with X25519 and TLS_AES_128_GCM_SHA256 only. `foreign`: the peer is another program, and may choose

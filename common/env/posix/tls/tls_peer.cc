@@ -148,7 +148,7 @@ Result<PeerIdentity> JudgeServer(const TlsContext& context, X509_STORE_CTX* pres
     return refused(peer.problem, member ? "check the address, and that the credentials are that cluster's current ones"
                                         : "check the address, the CA file and the server's certificate");
   }
-  if (peer.expired) {
+  if (peer.expired && !(peer.role == Role::kChunkserver && context.accepts_expired_chunkservers())) {
     return refused("its certificate has expired", "check both clocks, and have the server's certificate renewed");
   }
   const bool serves = peer.role == Role::kMaster || (peer.role == Role::kChunkserver && !master_only);

@@ -1,0 +1,56 @@
+#include "common/security/sealed_keys.h"
+
+#include "common/identity/aead.h"
+
+namespace picket {
+namespace {
+
+std::string KeyForSuccessor(const ClusterSecret& secret, const std::string& previous_key) {
+  return HmacSha256(secret.key, "picket next authority\n" + previous_key);
+}
+
+std::string KeyForAuthorityList(const ClusterSecret& secret) { return HmacSha256(secret.key, "picket authorities"); }
+
+}  // namespace
+
+proto::SecurityState::SealedKey SealNextKey(Env& env, const ClusterSecret& secret, const pki::Authority& previous,
+                                            const pki::Authority& next) {
+  proto::SecurityState::SealedKey sealed;
+  sealed.set_id(next.id);
+  sealed.set_previous(previous.id);
+  sealed.set_key(AeadSeal(env, KeyForSuccessor(secret, previous.key), next.id, next.key));
+  return sealed;
+}
+
+void OpenSealedKeys(const ClusterSecret& secret, const proto::SecurityState& state, AuthorityKeys* keys) {
+  for (const proto::SecurityState::SealedKey& sealed : state.sealed_keys()) {
+    const auto previous = keys->find(sealed.previous());
+    if (previous == keys->end()) continue;
+    if (auto key = AeadOpen(KeyForSuccessor(secret, previous->second), sealed.id(), sealed.key())) {
+      keys->emplace(sealed.id(), std::move(*key));
+    }
+  }
+}
+
+void CopyAuthorities(const proto::SecurityState& from, proto::SecurityState* to) {
+  *to->mutable_authorities() = from.authorities();
+  *to->mutable_sealed_keys() = from.sealed_keys();
+  to->set_signing(from.signing());
+  to->set_signing_for_clients(from.signing_for_clients());
+}
+
+std::string EncryptAuthorities(Env& env, const ClusterSecret& secret, const proto::SecurityState& state) {
+  proto::SecurityState part;
+  part.set_number(state.number());
+  CopyAuthorities(state, &part);
+  return AeadSeal(env, KeyForAuthorityList(secret), secret.cluster, part.SerializeAsString());
+}
+
+std::optional<proto::SecurityState> DecryptAuthorities(const ClusterSecret& secret, std::string_view bytes) {
+  const auto plain = AeadOpen(KeyForAuthorityList(secret), secret.cluster, bytes);
+  proto::SecurityState state;
+  if (!plain || !state.ParseFromString(*plain)) return std::nullopt;
+  return state;
+}
+
+}  // namespace picket
