@@ -76,10 +76,10 @@ class JavaClient:
 
 @contextlib.contextmanager
 def java_client(cluster: Cluster, config: str = "", flags: tuple[str, ...] = (),
-                variables: dict[str, str] | None = None) -> Iterator[JavaClient]:
+                variables: dict[str, str] | None = None, build: pathlib.Path = BUILD) -> Iterator[JavaClient]:
     """`config` names a folder of the cluster's directory with Hadoop's settings."""
     command = [*hadoop.java_command(ROOT / "bench/HdfsLoad.java", cluster.directory / config, flags,
-                                    more=(BUILD / "client/java/picket-hadoop.jar",)), cluster.hdfs]
+                                    more=(build / "client/java/picket-hadoop.jar",)), cluster.hdfs]
     log = cluster.directory / config / "java.log"
     with log.open("w") as errors, subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True,

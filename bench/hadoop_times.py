@@ -32,15 +32,18 @@ class Row:
     directory: str = ""    # of small operations
     needs: str = ""        # the row that fills that directory
     cold: bool = False
+    native_ratio_max: float = KEPT  # of picket://, next to release 0.4.0
 
 
 ROWS = (
-    Row("hadoop_hflush_1k", "hflush", "3,000 records of 1 KB, each followed by hflush", 0.4, 3, 3_000, "log"),
     Row("hadoop_mkdir_8", "mkdir", "4,000 mkdirs, 8 threads", 0.75, 2.3, 4_000, "names"),
     Row("hadoop_stat_8", "stat", "getFileStatus of each, 8 threads", 0.75, 2.3, 4_000, "names", "hadoop_mkdir_8"),
     Row("hadoop_write", "write", "write 512 MiB", 0.8, 1.7),
     Row("hadoop_read_cold", "read", "read 512 MiB from the disk", 0.7, 1.3, cold=True),
     Row("hadoop_read_cached", "read", "read 512 MiB from the page cache", KEPT, 1.3),
+    # Right after the large files, as in a JVM that keeps a log beside its data.
+    Row("hadoop_hflush_1k", "hflush", "3,000 records of 1 KB, each followed by hflush", 0.4, 3, 3_000, "log",
+        native_ratio_max=0.5),
     Row("hadoop_pread_16k_8", "read-positional", "8,000 cached reads of 16 KiB, 8 threads", 0.8, 1.5, 8_000),
     Row("hadoop_file_write_4k_8", "write-whole", "write 1,000 files of 4 KiB, 8 threads", KEPT, 1.5, 1_000,
         "files"),
@@ -73,7 +76,8 @@ def _run(java: JavaClient, cluster: Cluster, native: bool, row: Row, number: int
     return java.run(work, READ_FILE)
 
 
-def summarize(row: Row, runs: list[Run], native: list[Run], previous: list[Run]) -> Result:
+def summarize(row: Row, runs: list[Run], native: list[Run], previous: list[Run],
+              previous_native: list[Run] | None = None) -> Result:
     """Without runs of an earlier build, only picket:// has a target."""
     def figures(of: list[Run], prefix: str) -> Run:
         seconds = [run["seconds"] for run in of]
@@ -88,14 +92,20 @@ def summarize(row: Row, runs: list[Run], native: list[Run], previous: list[Run])
         return Result("hadoop", row.name, row.what, result, at_least=at_least)
     result |= figures(previous, "previous_")
     result["time_ratio"] = result["seconds"] / result["previous_seconds"]
-    return Result("hadoop", row.name, row.what, result, at_most={"time_ratio": row.time_ratio_max}, at_least=at_least)
+    at_most = {"time_ratio": row.time_ratio_max}
+    if previous_native:
+        result |= figures(previous_native, "previous_native_")
+        result["native_time_ratio"] = result["native_seconds"] / result["previous_native_seconds"]
+        at_most = {"time_ratio": KEPT, "native_time_ratio": row.native_ratio_max}
+    return Result("hadoop", row.name, row.what, result, at_most=at_most, at_least=at_least)
 
 
 def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None, names: Collection[str]) -> list[Result]:
-    """One JVM does all the work, and the sides take turns at going first. `names` are those of --only."""
+    """One JVM does all the work, except that of an earlier build's jar. The sides take turns at going first. `names`
+    are those of --only."""
     wanted = _selected(names)
     builds = [BUILD, previous] if previous else [BUILD]
-    runs: dict[str, tuple[list[Run], list[Run], list[Run]]] = {row.name: ([], [], []) for row in wanted}
+    runs: dict[str, list[list[Run]]] = {row.name: [[], [], [], []] for row in wanted}
     with contextlib.ExitStack() as stack:
         clusters = [stack.enter_context(Cluster(str(build / "client/cli/picket"), parent, chunkservers=3, gateways=3,
                                                 build=build, chunkserver_quarantine="0s")) for build in builds]
@@ -103,12 +113,14 @@ def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None, na
         for cluster in clusters if any(map(_reads_large_file, wanted)) else ():
             java.use(cluster)
             java.run(rows.Gateway("", "write", "", 0), READ_FILE)
-        sides = [(clusters[0], False), (clusters[0], True), *((earlier, False) for earlier in clusters[1:])]
+        sides = [(java, clusters[0], False), (java, clusters[0], True), *((java, old, False) for old in clusters[1:])]
+        if previous and (previous / "client/java/picket-hadoop.jar").exists():
+            sides.append((stack.enter_context(gateway.java_client(clusters[1], build=previous)), clusters[1], True))
         for number in range(1 - WARM_UP_ROUNDS, rounds + 1):
             say(f"==> hadoop: round {number} of {rounds}" if number > 0 else "==> hadoop: warming up")
             for row in (row for row in wanted if row.operations or number >= 0):
-                for side, (cluster, native) in list(enumerate(sides))[::1 if number % 2 else -1]:
-                    run = _run(java, cluster, native, row, number)
+                for side, (jvm, cluster, native) in list(enumerate(sides))[::1 if number % 2 else -1]:
+                    run = _run(jvm, cluster, native, row, number)
                     if number > 0:
                         runs[row.name][side].append(run)
     return [summarize(row, *runs[row.name]) for row in wanted]

@@ -152,7 +152,7 @@ def _gateway_table(results):
 def _hadoop_table(results):
     roles = ("jvm", "gateway", "chunkserver", "master")
     lines = [["HADOOP'S CLIENT", "TIME", "RANGE", "EARLIER BUILD", "RATIO", "TARGET", "", "picket://", "SPEEDUP",
-              "TARGET", "", "CPU: " + "/".join(roles), ""]]
+              "TARGET", "", "TO EARLIER picket://", "TARGET", "", "CPU: " + "/".join(roles), ""]]
     for result in results:
         compared = "time_ratio" in result
         lines.append([result["name"], f"{result['seconds']:.3f} s", "{:.3f}..{:.3f}".format(*result["seconds_range"]),
@@ -160,6 +160,8 @@ def _hadoop_table(results):
                       f"{result['time_ratio']:.2f} x" if compared else "", *_verdict(result, "time_ratio"),
                       f"{result['native_seconds']:.3f} s", f"{result['native_speedup']:.2f} x",
                       *_verdict(result, "native_speedup"),
+                      f"{result['native_time_ratio']:.2f} x" if "native_time_ratio" in result else "",
+                      *_verdict(result, "native_time_ratio"),
                       " / ".join(f"{result['cpu_share'][role]:.0%}" for role in roles), result["guarantee"]])
     return aligned(lines)
 
@@ -314,7 +316,7 @@ def table(baselines, results, machine):
 _LABELS = {"cpu_ratio": "CPU", "speed_ratio": "speed", "rate_ratio": "rate", "lease_ratio": "time",
            "time_ratio": "time", "unwanted_failovers": "fail-overs", "start_ratio": "time", "bytes_ratio": "space",
            "inodes": "inodes", "scan_ratio": "time", "loop_ratio": "loop", "busiest_share": "thread",
-           "lag_s": "lag", "native_speedup": "picket://"}
+           "lag_s": "lag", "native_speedup": "picket://", "native_time_ratio": "picket:// time"}
 _LEFT, _WIDTH, _BAR, _STEP = 210, 420, 16, 26
 
 

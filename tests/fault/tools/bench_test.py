@@ -158,7 +158,10 @@ class Verdicts(unittest.TestCase):
         def runs(seconds):
             roles = dict.fromkeys(("jvm", "gateway", "chunkserver", "master"), 1)
             return [{"seconds": seconds, "cpu_s": 4, "cpu_s_by_role": roles}]
-        results = [hadoop_times.summarize(hadoop_times.ROWS[0], runs(6), runs(native), runs(20)) for native in (1, 3)]
+        row = hadoop_times.ROWS[hadoop_times.ROW_NAMES.index("hadoop_hflush_1k")]
+        self.assertEqual([hadoop_times.summarize(row, runs(6), runs(1), runs(6), runs(earlier))["missed"]
+                          for earlier in (3, 1)], [False, True])
+        results = [hadoop_times.summarize(row, runs(6), runs(native), runs(20)) for native in (1, 3)]
         self.assertEqual([result["missed"] for result in results], [False, True])
         self.assertRegex(report.table([], results, {"cpus": 2, "busy": 0, "stolen": 0, "load": 0}),
                          r"0.30 x +≤ 0.4 +met +3.000 s +2.00 x +≥ 3 +MISSED")
