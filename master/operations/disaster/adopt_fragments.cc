@@ -141,7 +141,7 @@ Result<std::map<uint32_t, ServerId>> FragmentAdopter::FindFragments(ChunkRow* ch
   const std::vector<PlacementCandidate> candidates = t_.servers.Candidates();
   for (auto& [index, server] : missing) {
     const auto site = SiteForMissing(rules, layout.FragmentLength(index), sites, candidates);
-    if (!site) return Fail(Code::kNoSpace, "no chunkserver has room to rebuild a missing fragment");
+    if (!site) continue;
     server = site->server;
     sites.push_back(*site);
   }
@@ -156,16 +156,24 @@ Task<Result<std::string>> FragmentAdopter::Adopt(proto::CodedChunk of, const Act
   std::string action =
       fmt::format("adopt as a fragment of chunk {} ({})", ToString(chunk->id), CodeOf(chunk->record).Name());
   if (!missing->empty()) action += fmt::format(", and rebuild {} more", missing->size());
-  if (actor == nullptr) co_return action;
+  bool has_room = std::ranges::none_of(*missing, [](const auto& target) { return !target.second; });
+  const auto describe = [&] { return has_room ? action : action + " when there is room"; };
+  if (actor == nullptr) co_return describe();
   PICKET_CO_TRY(actor->Check());
   if (!adopting_.insert(chunk->id).second) co_return Fail(Code::kWaitingFor, "it is being adopted already");
   const FragmentBuilder::StillWanted wanted = [this] { return t_.serving.Check(); };
-  Status status = co_await builder_.Build(&*chunk, *missing, wanted);
-  if (status && !PICKET_MUTANT(adopt_verified)) status = co_await builder_.Verify(*chunk, wanted);
+  Status status;
+  if (has_room) status = co_await builder_.Build(&*chunk, *missing, wanted);
+  if (!status && status.error().code == Code::kNoSpace) has_room = false;
+  if (!has_room) {
+    status = co_await builder_.ComputeDigests(&*chunk, wanted);
+  } else if (status && !PICKET_MUTANT(adopt_verified)) {
+    status = co_await builder_.Verify(*chunk, wanted);
+  }
   if (status) status = co_await Commit(actor, std::move(of), chunk->record);
   adopting_.erase(chunk->id);
   PICKET_CO_TRY(status);
-  co_return action;
+  co_return describe();
 }
 
 Task<Status> FragmentAdopter::Commit(const Actor* actor, proto::CodedChunk of, record::Chunk verified) {
@@ -179,7 +187,10 @@ Task<Status> FragmentAdopter::Commit(const Actor* actor, proto::CodedChunk of, r
   if (!chunk) co_return Fail(chunk.error());
   *chunk->record.mutable_coding() = verified.coding();
   chunk->record.set_generation(verified.generation());
-  PICKET_CO_TRY(builder_.CheckAvailable(*chunk));
+  const Redundancy redundancy = t_.view.RedundancyOf(chunk->id, chunk->record);
+  if (redundancy.Indexes(&Redundancy::confirmed) < redundancy.code.data) {
+    co_return Fail(Code::kUnavailable, "too few fragments are still available; start the chunkservers that are down");
+  }
   const auto stored = t_.chunks.Get(chunk->id);
   if (!stored) co_return Fail(stored.error());
   const record::Chunk before = stored->value_or(record::Chunk());

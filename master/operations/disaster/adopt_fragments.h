@@ -3,7 +3,8 @@
 //
 // 1. The fragments' headers say which chunk they belong to. Its coding is restored only if the headers agree with the
 //    chunk's record, and after the fragments have been verified as in a conversion (I381).
-// 2. Missing fragments are rebuilt first, because a committed coding has the digest of each.
+// 2. Missing fragments are rebuilt first, because a committed coding has the digest of each. Without room, only their
+//    digests are computed, and repair rebuilds them later.
 // 3. A fragment is not discarded while its chunk has no other copy (I380).
 // Runs on the master's executor.
 #pragma once
@@ -60,7 +61,8 @@ class FragmentAdopter {
   Task<> Describe(ServerId server, std::vector<ChunkId> ids, Headers* headers);
   // The chunk as it would be committed, without the digests of its fragments.
   Result<ChunkRow> Plan(const proto::CodedChunk& of) const;
-  // Takes the digests from the fragments' replicas, and returns a server for each fragment that has none.
+  // Takes the digests from the fragments' replicas, and returns a server for each fragment that has none: ID 0
+  // if no server has room.
   Result<std::map<uint32_t, ServerId>> FindFragments(ChunkRow* chunk) const;
   Task<Status> Commit(const Actor* actor, proto::CodedChunk of, record::Chunk verified);
 

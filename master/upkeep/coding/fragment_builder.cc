@@ -89,6 +89,25 @@ Task<Status> FragmentBuilder::Verify(ChunkRow chunk, StillWanted wanted) {
   co_return co_await Run(std::move(round), std::move(wanted));
 }
 
+Task<Status> FragmentBuilder::ComputeDigests(ChunkRow* chunk, StillWanted wanted) {
+  const record::Chunk found = chunk->record;
+  const auto stored = std::ranges::count_if(found.coding().fragments(), &proto::Coding::Fragment::has_digest);
+  for (proto::Coding::Fragment& fragment : *chunk->record.mutable_coding()->mutable_fragments()) {
+    if (fragment.has_digest() && std::cmp_equal(stored, CodeOf(found).data)) continue;
+    proto::BuildFragmentRequest request = BuildRequestFor(view_, servers_, chunk->id, found, {});
+    SetFragmentOutput(&request, found, fragment.index());
+    request.set_output(proto::BuildFragmentRequest::DIGEST);
+    request.clear_replicas();
+    if (request.fragments().empty()) co_return Fail(Code::kUnavailable, "the servers of its fragments are down");
+    const ServerId server(request.fragments(0).server().server());
+    const auto round = std::make_shared<Round>(env_);
+    round->commands.push_back({.server = server, .request = std::move(request)});
+    PICKET_CO_TRY(co_await Run(round, wanted));
+    fragment.set_digest(round->commands.front().response->replica().digest());
+  }
+  co_return Status();
+}
+
 Task<Status> FragmentBuilder::Run(std::shared_ptr<Round> round, StillWanted wanted) {
   for (size_t i = 0; i < round->commands.size(); ++i) {
     Command& command = round->commands[i];

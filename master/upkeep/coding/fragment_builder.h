@@ -42,6 +42,10 @@ class FragmentBuilder {
   Task<Status> Build(ChunkRow* chunk, std::map<uint32_t, ServerId> targets, StillWanted wanted);
   // Has one server decode from all of the stored parity and compare the result with the chunk's checksums (I378).
   Task<Status> Verify(ChunkRow chunk, StillWanted wanted);
+  // In place of both, where there is no room to build: puts the digests of the missing fragments into the coding, and
+  // stores nothing. Each stored fragment is computed from the others, or if none is spare, is an input of a checked
+  // decoding.
+  Task<Status> ComputeDigests(ChunkRow* chunk, StillWanted wanted);
   // kUnavailable unless every fragment is on a live server.
   Result<Redundancy> CheckAvailable(const ChunkRow& chunk) const;
   // Tells the checkers and metrics that the coding is committed.

@@ -212,6 +212,19 @@ TEST_F(RestoredCoding, AMissingFragmentIsRebuilt) {
   EXPECT_TRUE(AwaitHealthy());
 }
 
+TEST_F(RestoredCoding, OnFullDisksAMissingFragmentIsRebuiltLater) {
+  PutFile(kSize);
+  BackUp();
+  Convert();
+  Destroy(data_holder_);
+  for (Node* node : cluster_.servers()) node->disk().foreign_bytes = node->disk().Space().free_bytes - (16 * kMiB);
+  RestoreAndAdoptHistory();
+  EXPECT_THAT(Adopt(), HasSubstr("rebuild 1 more when there is room"));
+  ExpectFile(kSize, kFile);
+  Revive(data_holder_);  // its fragment counts only if the computed digest is right
+  EXPECT_TRUE(AwaitHealthy());
+}
+
 TEST_F(RestoredCoding, FragmentsThatFailTheVerificationAreNotAdopted) {
   PutFile(kSize);
   BackUp();
