@@ -20,6 +20,7 @@ constexpr Nanos kLongestAwaitActiveMargin = 8s;
 constexpr Nanos kLongestRedial = 400ms;
 constexpr Nanos kPauseAfterIgnored = 1s;
 constexpr Nanos kLeastPause = 2ms;
+constexpr Nanos kStrandedAfter = 3s;
 
 }  // namespace
 
@@ -212,7 +213,12 @@ bool MasterChannel::State::Consider(size_t peer, const proto::HelloResponse& hel
 Task<> MasterChannel::State::Ask(std::shared_ptr<State> self, size_t peer) {
   proto::AwaitActiveRequest request;
   Nanos margin = kAwaitActiveMargin;
+  Mono had_master = self->env.Now();
   for (int failures = 0; self->Asks(peer);) {
+    const bool lacks_master = self->failed || (self->silent && !self->channel->connected());
+    if (!lacks_master || self->peers[peer].probed != Probed::kAnswers) had_master = self->env.Now();
+    request.set_stranded(self->always ? proto::AwaitActiveRequest::CHUNKSERVER : proto::AwaitActiveRequest::CLIENT);
+    if (self->env.Now() - had_master < kStrandedAfter) request.clear_stranded();
     const Nanos timeout = std::chrono::milliseconds(request.wait_ms()) + margin;
     auto hello = co_await self->peers[peer].probe->Call<proto::HelloResponse>(proto::AWAIT_ACTIVE, request, timeout);
     if (self->closed) co_return;

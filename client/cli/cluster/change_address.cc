@@ -57,13 +57,19 @@ class ServerMove {
     if (!settings.empty() || stale) machine_->plan.Add("Stop " + service.unit, [service] { return service.Stop(); });
     if (!settings.empty()) machine_->plan.Add("Update " + path, [path, text] { return ReplaceFile(path, *text); });
     machine_->plan.Add("Start " + service.unit, [service] { return service.Start(); });
-    machine_->plan.AddWait(fmt::format("Wait until the {} is healthy", role_),
-                           [*this] { return ServerSetup(*machine_, role_).AwaitHealthy(); });
+    machine_->plan.AddWait(fmt::format("Wait until the {} is healthy", role_), [*this] { return AwaitServer(); });
     if (role_ == "gateway" && from_ != to_) PlanGatewayRecord();
     return {};
   }
 
  private:
+  // A master may stay in safe mode until the operator has redirected the chunkservers that it could not tell.
+  DevResult<> AwaitServer() const {
+    const ServerSetup moved(*machine_, role_);
+    if (!*some_untold_) return moved.AwaitHealthy();
+    return moved.service().Await(*machine_, [this] { return CheckReachable(to_); });
+  }
+
   void CheckFree(const std::string& former_host, uint16_t port) const {
     if (OwnIpOf(former_host).value_or("") == machine_->ip) return;  // the server itself may listen there
     const Endpoint at(machine_->ip, port);
@@ -148,8 +154,8 @@ class ServerMove {
     if (2 * (up + 1) > others.size() + 1) return;
     machine_->plan.Refuse(kExitUnavailable, "etcd",
                           fmt::format("only {} of its {} other members can be reached; start them, and move one master "
-                                      "at a time. If most have lost their addresses, see \"etcd has lost its quorum "
-                                      "for good\" in docs/operations/failover.md",
+                                      "at a time. If most have lost their addresses, see \"Most masters have new "
+                                      "addresses\" in docs/operations/failover.md",
                                       up, others.size()));
   }
 
@@ -182,7 +188,10 @@ class ServerMove {
     const auto said = RunMoveTool({});
     if (!said) return std::unexpected(said.error());
     std::istringstream lines(said->substr(said->find('\n') + 1));
-    for (std::string line; std::getline(lines, line);) machine_->plan.Warn("", line);
+    for (std::string line; std::getline(lines, line);) {
+      machine_->plan.Warn("", line);
+      if (line.contains("not told")) *some_untold_ = true;
+    }
     return {};
   }
 
@@ -207,6 +216,7 @@ class ServerMove {
   Endpoint to_;
   Service etcd_;
   bool managed_ = false;
+  std::shared_ptr<bool> some_untold_ = std::make_shared<bool>(false);
 };
 
 DevResult<> PlanAddressChange(Context& context, Machine& machine) {

@@ -38,6 +38,10 @@ Status HotLocations::Take(const proto::StandbyReportRequest& report) {
   return {};
 }
 
+size_t HotLocations::CountReportersSince(Mono since) const {
+  return std::ranges::count_if(reporters_, [since](const auto& entry) { return entry.second.heard >= since; });
+}
+
 void HotLocations::DropSilent() {
   if (term_ != nullptr) return;
   const auto silent = std::ranges::find_if(

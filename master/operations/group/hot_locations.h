@@ -26,6 +26,7 @@ class HotLocations {
   // On a standby, each call frees a part of what a server has reported that has been left out for kKeptFor.
   void DropSilent();
   static constexpr Nanos kKeptFor = 1h;
+  size_t CountReportersSince(Mono since) const;
   size_t replica_count() const { return term_ != nullptr ? term_->hint_count() : standby_.replica_count(); }
 
   // What the term itself has learned.

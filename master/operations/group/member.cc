@@ -14,6 +14,7 @@
 #include "master/metadata/store/keys.h"
 #include "master/metadata/txn/metadata_room.h"
 #include "master/operations/gate/caller_gate.h"
+#include "master/operations/group/recent_failures.h"
 
 namespace picket {
 namespace {
@@ -248,6 +249,8 @@ Task<bool> Member::Stand(JournalView view) {
   elected_ = co_await term_->TakeOver(view, options_.address, *candidacy);
   if (!elected_) co_return false;
   takeover_ = DescribeTakeover(view, env_.Now());
+  *takeover_.mutable_failures_ns() = RecentFailures(view.seat, view.head, env_.WallNanos());
+  reachability_.BeginTerm(takeover_.cause());
   const bool resigned = view.head.state() == proto::GroupHead::RESIGNED;
   PICKET_LOG(env_, kInfo, "this master takes over in epoch {}{}", candidacy->epoch.number,
              view.seat.address().empty()
@@ -317,6 +320,7 @@ Task<> Member::Publish() {
     row.set_security(options_.authority->complete_state());
     row.set_applied(store_.applied().revision);
     *row.mutable_epoch() = caught_up_with_;
+    *row.mutable_callers() = reachability_.Callers(hot_.CountReportersSince(env_.Now() - Reachability::kMemory));
     if (const auto problem = opened_ ? Problem() : opened_.error()) ToProto(*problem, row.mutable_problem());
     const bool first = !roster_.known();
     (void)co_await roster_.Exchange(std::move(row), CheckActive().has_value());
@@ -390,6 +394,18 @@ Error Member::ResignForRemoval() {
   return reason;
 }
 
+void Member::ResignIfUnreachable() {
+  const ServerTable& servers = active_->tables.servers;
+  const size_t live = std::ranges::count_if(
+      servers.all(), [&](const auto& entry) { return servers.LivenessOf(entry.second) == Liveness::kLive; });
+  const auto resignation = reachability_.Judge(roster_, live, term_->CheckTenure().has_value());
+  if (!resignation) return;
+  PICKET_LOG(env_, kError, "this master resigns: {}; check the routes and firewalls to {}", resignation->reason,
+             options_.address);
+  successor_ = resignation->successor;
+  term_->End(Error(Code::kNotActive, resignation->reason).WithHolder(resignation->successor));
+}
+
 // The active master's look at itself and at the other members.
 void Member::Supervise() {
   // Renewals need no disk, so without this a master whose disk hangs would keep the seat and never serve.
@@ -403,6 +419,7 @@ void Member::Supervise() {
   if (!active_) return;
   active_->serving.SetStandbys(roster_.OtherAddresses());
   hot_.DropIfObsolete(active_->tables);
+  ResignIfUnreachable();
   const Status readable = store_.CheckReadable();
   if (const auto problem = readable ? DiskProblem() : readable.error(); problem && roster_.BestStandby())
     term_->End(*problem);

@@ -15,12 +15,14 @@
 #include "common/rpc/server.h"
 #include "common/security/peer_gate.h"
 #include "master/chunks/fragments/fragment_locator.h"
+#include "master/metadata/tasks/metadata_scrubber.h"
 #include "master/metadata/txn/serving.h"
 #include "master/operations/admin/backup_service.h"
 #include "master/operations/group/catch_up_log.h"
 #include "master/operations/group/election.h"
 #include "master/operations/group/etcd_monitor.h"
 #include "master/operations/group/hot_locations.h"
+#include "master/operations/group/reachability.h"
 #include "master/operations/group/trimmer.h"
 #include "master/operations/security/authority.h"
 #include "master/writing/files/session_table.h"
@@ -48,6 +50,7 @@ class Member {
     // Returns some of the entries that the active master has kept since a copy (CatchUpLog).
     std::function<Task<Result<std::vector<std::string>>>(MasterList, proto::MemberCopyRequest)> fetch_log = {};
     CertificateAuthority* authority = nullptr;
+    const MetadataScrubber* scrubber = nullptr;
   };
   // What the member needs of its term.
   struct Active {
@@ -83,6 +86,7 @@ class Member {
   Error ResignForRemoval();
 
   Status CheckActive() const;
+  void NoteClientRequest() { reachability_.NoteClientRequest(); }
   EtcdMonitor& etcd() { return etcd_; }
   const MemberRoster& roster() const { return roster_; }
   Task<Status> DeleteMove(std::string from) { return roster_.DeleteMove(std::move(from)); }
@@ -101,6 +105,7 @@ class Member {
   Task<> Lead();
   Task<> Publish();
   void Supervise();
+  void ResignIfUnreachable();
   void NoteDirectory(const DirectoryProbe::Finding& finding);
   Task<> LeaveAddressToTwin();
   std::string WayOn(Code code) const;
@@ -127,6 +132,7 @@ class Member {
   Election election_;
   HotLocations hot_;
   CatchUpLog catch_up_;
+  Reachability reachability_{env_};
   std::unique_ptr<Term> term_;  // from the attempt to take over on
   std::unique_ptr<JournalTrimmer> trimmer_;
   bool elected_ = false;

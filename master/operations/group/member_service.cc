@@ -24,6 +24,7 @@ void Member::Register(RpcServer* server) {
   server->HandleOrdered<proto::AWAIT_ACTIVE>([this](const RpcRequest& raw, Responder responder) {
     const auto& request = raw.As<proto::AwaitActiveRequest>();
     const Nanos wait = std::min<Nanos>(std::chrono::milliseconds(request.wait_ms()), kLongestAwaitActive);
+    reachability_.NoteAwaitActive(raw);
     env_.Spawn(AwaitActive(wait, std::move(responder)));
   });
   server->HandleAtOnce<proto::GROUP_STATUS>([this](const auto& request) {
@@ -96,6 +97,9 @@ proto::GroupStatusResponse Member::GroupStatus() const {
   if (!takeover_.from().empty()) *status.mutable_takeover() = takeover_;
   if (trimmer_ != nullptr) status.set_etcd_used_bytes(trimmer_->used_bytes());
   etcd_.Describe(&status);
+  status.set_scrub_failure(Printable(options_.scrubber->Describe()));
+  status.set_scrub_delay(options_.scrubber->DescribeDelay());
+  for (const auto& trouble : options_.authority->health().Troubles()) status.add_task_troubles(Printable(trouble.text));
   for (const std::string& warning : journal_.endpoints().warnings()) status.add_warnings(warning);
   if (elected_ && term_->slowness())
     status.add_warnings(term_->slowness()->message + "; " + term_->slowness()->next_step);

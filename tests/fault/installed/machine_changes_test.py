@@ -1,11 +1,16 @@
 """picket cluster replace-disk and change-address, on the machines of cluster_setup_test.py."""
 
+import json
+import os
+import pathlib
+import re
+import shlex
 import shutil
 import socket
 import subprocess
 
 from cluster_setup_test import EXIT_PERMISSION, NETWORK, Machine, SetupCase
-from group.group_case import require_etcd
+from group.group_case import ETCD, require_etcd
 from harness import EXIT_CONFLICT, EXIT_NOT_FOUND, EXIT_UNAVAILABLE, EXIT_USAGE, MASTER_PROGRAM, eventually, main
 
 QUICK = ["--set=master.heartbeat=500ms", "--set=master.suspect_after=2s", "--set=master.dead_after=3s",
@@ -106,6 +111,64 @@ class ThreeMasters(ChangeCase):
         second.power_off()
         self.move(second, 9)
         self.refused(second, EXIT_UNAVAILABLE, "one master at a time", "change-address")
+
+
+class AllMasters(ChangeCase):
+    def start_etcd(self, machine: Machine) -> None:
+        """As its unit would, and so that `picket cluster` finds it."""
+        settings = (machine.root / "var/lib/picket/master/etcd/etcd.env").read_text()
+        etcd = subprocess.Popen([ETCD], env=dict(re.findall(r"^(\w+)=(.*)$", settings, re.M)),
+                                stderr=subprocess.DEVNULL)
+        self.addCleanup(etcd.wait)
+        self.addCleanup(etcd.kill)
+        file = machine.root / "run/picket/picket-etcd.pid"
+        started = int(pathlib.Path(f"/proc/{etcd.pid}/stat").read_text().rpartition(")")[2].split()[19])
+        file.write_text(json.dumps({**json.loads(file.read_text()), "pid": etcd.pid, "start_ticks": started}))
+
+    def follow(self, machine: Machine, script: str, stdin: bytes = b"") -> bytes:
+        """Runs the manual's commands on that machine. Returns the output of the last one."""
+        script = re.sub(r"sudo |runuser -u picket -- |\\\n", "", script).replace("10.0.0.", f"{NETWORK}.")
+        out = b""
+        for line in re.sub(r" /(var|etc)/", rf" {machine.root}/\1/", script).splitlines():
+            match shlex.split(line):
+                case ["systemctl", "stop", *units]:
+                    machine.kill(*units)
+                case ["systemctl", "start", "picket-etcd"]:
+                    self.start_etcd(machine)
+                case ["picket", "cluster", *args]:
+                    machine.run(*args, stdin=stdin)
+                case ["picket", *args]:
+                    out = machine.picket.ok(*args).raw
+                case [program, *args]:
+                    subprocess.run([MASTER_PROGRAM if program == "picket-master" else program, *args], check=True,
+                                   stdout=subprocess.DEVNULL, timeout=120)
+        return out
+
+    def test_the_recipe_for_new_addresses(self) -> None:
+        page = pathlib.Path(os.environ["PICKET_SOURCE_DIR"], "docs/operations/failover.md").read_text()
+        section = page.partition("# Most masters have new addresses\n")[2].partition("\n#")[0]
+        stop, begin, set_aside, redirect, join = re.findall(r"^ *```sh\n(.*?)^ *```$", section, re.M | re.S)
+        first, others = self.first, [self.machine(2), self.machine(3)]
+        first.run("create", first.disk(), "--set=master.safemode_extension=0s")
+        text = self.invite("master", "chunkserver", "--count=2")
+        for machine in others:
+            machine.run("join", machine.disk(), stdin=text)
+        first.picket.ok("put", "-", "/f", stdin=b"data")
+        for number in range(3):  # the new master stays in safe mode until the other machines have moved too
+            first.picket.ok("put", "--replication=1", "-", f"/{number}", stdin=b"data")
+        self.admin("admin", "failover", f"--to={first.address}:7400")
+        eventually(lambda: not any(m["lag"] for m in self.admin("admin", "masters", "--json").json["masters"]),
+                   "every master has applied the journal")
+        for number, machine in reversed(list(enumerate([first, *others], 21))):
+            self.follow(machine, stop)
+            machine.power_off()  # the old loopback addresses would still work
+            self.move(machine, number)
+        text = self.follow(first, begin)
+        for script in (set_aside, redirect, join):
+            for machine in others:
+                self.follow(machine, script, text)
+        self.await_passing("standbys", "etcd", "failover", "chunkservers", "history", "replication")
+        self.assertEqual(self.admin("cat", "/f").out, "data")
 
 
 if __name__ == "__main__":
