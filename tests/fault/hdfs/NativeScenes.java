@@ -3,12 +3,14 @@
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.lang.reflect.Field;
 import java.lang.reflect.InvocationTargetException;
 import java.net.URI;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.security.PrivilegedExceptionAction;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.EnumSet;
@@ -27,6 +29,7 @@ import org.apache.hadoop.fs.FileRange;
 import org.apache.hadoop.fs.FileSystem;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.permission.AclEntry;
+import org.apache.hadoop.security.UserGroupInformation;
 
 public final class NativeScenes {
   private static final int SECONDS_MAX = 60;
@@ -194,8 +197,20 @@ public final class NativeScenes {
     }
   }
 
-  /** Initialises the file system of a second copy of the jar. */
-  public static void loadAgain(String jar, URI uri) throws Throwable {
+  public static String classOfHadoopsCache() throws ReflectiveOperationException {
+    Field cache = FileSystem.class.getDeclaredField("CACHE");
+    cache.setAccessible(true);
+    Field map = cache.getType().getDeclaredField("map");
+    map.setAccessible(true);
+    return map.get(cache.get(null)).getClass().getName();
+  }
+
+  public static FileSystem getAs(UserGroupInformation user, Configuration configuration) throws Exception {
+    return user.doAs((PrivilegedExceptionAction<FileSystem>) () -> FileSystem.get(configuration));
+  }
+
+  /** Opens a file with a second copy of the jar. */
+  public static void openWithOwnLoader(String jar, Configuration configuration, Path path) throws Throwable {
     ClassLoader withoutPicket = new ClassLoader(NativeScenes.class.getClassLoader()) {
       @Override
       protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
@@ -207,7 +222,11 @@ public final class NativeScenes {
     };
     try (URLClassLoader loader = new URLClassLoader(new URL[] {URI.create("file:" + jar).toURL()}, withoutPicket)) {
       Object files = loader.loadClass("picket.hadoop.PicketFileSystem").getConstructor().newInstance();
-      ((FileSystem) files).initialize(uri, new Configuration());
+      try (FileSystem own = (FileSystem) files) {
+        own.initialize(FileSystem.getDefaultUri(configuration), configuration);
+        own.append(path).close();
+        own.open(path).read(ByteBuffer.allocateDirect(1));
+      }
     } catch (InvocationTargetException e) {
       throw e.getCause();
     }

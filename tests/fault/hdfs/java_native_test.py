@@ -34,8 +34,9 @@ class Native(SecureTest):
     def setUpClass(cls) -> None:
         super().setUpClass()
         scenes = hadoop.compiled(pathlib.Path(__file__).with_name("NativeScenes.java"))
+        cls.class_path = native_jar.JAR, scenes
         # A finding of -Xcheck:jni goes to standard output, where it fails the call.
-        cls.jvm = cls.enterClassContext(hadoop.Jvm(flags=("-Xcheck:jni", "-Xmx256m"), more=(native_jar.JAR, scenes)))
+        cls.jvm = cls.enterClassContext(hadoop.Jvm(flags=("-Xcheck:jni", "-Xmx256m"), more=cls.class_path))
         cls.scenes = cls.jvm.java_class("NativeScenes")
         status = cls.cluster.status()
         cls.uri = f"picket://{status['master']}"
@@ -341,21 +342,27 @@ class Native(SecureTest):
             stdin=subprocess.PIPE)))
         return holder, holder.stdout.readline().decode()
 
-    def configuration(self, jvm: hadoop.Jvm, sequencer: str = "") -> JavaObject:
-        """Without Hadoop's defaults, as Spark's executors have it."""
-        configuration: JavaObject = jvm.call("org.apache.hadoop.conf.Configuration", "new", False)
+    def configuration(self, jvm: hadoop.Jvm, sequencer: str = "", defaults: bool = False) -> JavaObject:
+        configuration: JavaObject = jvm.call("org.apache.hadoop.conf.Configuration", "new", defaults)
         configuration.set("fs.defaultFS", self.uri)
         configuration.set("fs.picket.credentials", self.ann.credentials)
-        configuration.set("fs.AbstractFileSystem.picket.impl", "picket.hadoop.PicketFs")
+        if not defaults:
+            configuration.set("fs.AbstractFileSystem.picket.impl", "picket.hadoop.PicketFs")
         if sequencer:
             configuration.set("fs.picket.sequencer", sequencer)
         return configuration
 
     def test_each_job_of_a_jvm_is_fenced_by_its_own_configuration(self) -> None:
+        self.check_separate_fences(defaults=True)
+
+    def test_jobs_without_hadoops_defaults_are_fenced_separately_too(self) -> None:
+        self.check_separate_fences(defaults=False)
+
+    def check_separate_fences(self, defaults: bool) -> None:
         (holder, ending), (_, lasting) = self.lock("one"), self.lock("two")
         get = self.jvm.java_class(FILE_SYSTEM).get
         before, fenced, other, after, changed, reused = (
-            get(self.configuration(self.jvm, sequencer)) for sequencer in ("", ending, lasting, "", "", ending))
+            get(self.configuration(self.jvm, lock, defaults)) for lock in ("", ending, lasting, "", "", ending))
         context = self.jvm.java_class("org.apache.hadoop.fs.FileContext").getFileContext(self.uri, changed.getConf())
         changed.getConf().set("fs.picket.sequencer", ending)
         reused.getConf().set("fs.picket.sequencer", lasting)
@@ -436,8 +443,52 @@ class Native(SecureTest):
         for name, value in (("sequencer", " "), ("sequencer", "nonsense"), ("trash", "ture"), ("timeout", "soon")):
             with self.subTest(name=name), self.assertRaisesRegex(hadoop.JavaError, f"fs.picket.{name}"):
                 self.connect(**{name: value})
-        self.assertIn("already loaded", self.raises("IOException", self.scenes.loadAgain, str(native_jar.JAR),
-                                                    self.uri).message)
+
+    def test_several_class_loaders_can_have_the_jar(self) -> None:
+        self.put("f", b"abc")
+        own = str(native_jar.JAR), self.configuration(self.jvm)
+        self.scenes.openWithOwnLoader(*own, f"{self.home}/f")
+        self.raises("FileNotFoundException", self.scenes.openWithOwnLoader, *own, f"{self.home}/none")
+        self.raises("FileNotFoundException", self.files.open, "none")
+
+    def test_an_ordinary_job_needs_no_setting_and_leaves_hadoop_alone(self) -> None:
+        jvm = self.enterContext(hadoop.Jvm(more=self.class_path))
+        configuration = self.configuration(jvm, defaults=True)
+        context = jvm.java_class("org.apache.hadoop.fs.FileContext").getFileContext(self.uri, configuration)
+        context.mkdir(f"{self.home}/d", "755", True)
+        self.assertTrue(jvm.java_class(FILE_SYSTEM).get(configuration).exists(f"{self.home}/d"))
+        self.assertEqual(jvm.java_class("NativeScenes").classOfHadoopsCache(), "java.util.HashMap")
+
+    def test_a_job_keeps_its_working_directory_until_it_closes(self) -> None:
+        def directory(files: JavaObject) -> str:
+            return str(files.getWorkingDirectory().toUri().getPath())
+        system, (_, one), (_, two) = self.jvm.java_class(FILE_SYSTEM), self.lock("one"), self.lock("two")
+        for defaults in (True, False):
+            own, equal, other_job, uncached = (self.configuration(self.jvm, sequencer, defaults)
+                                               for sequencer in ("", "", one, ""))
+            uncached.set("fs.picket.impl.disable.cache", "true")
+            earlier = system.get(own)
+            system.get(own).setWorkingDirectory(self.home)
+            for files in (system.get(other_job), system.get(uncached), system.newInstance(own)):
+                self.assertEqual(directory(files), "/user/ann")
+                files.close()
+            own.set("fs.picket.sequencer", two)
+            for files in (earlier, system.get(equal), system.get(own)):
+                self.assertEqual(directory(files), self.home)
+            earlier.close()
+            self.assertEqual(directory(system.get(equal)), "/user/ann")
+
+    def test_close_all_for_a_user_closes_each_of_its_file_systems(self) -> None:
+        users = self.jvm.java_class("org.apache.hadoop.security.UserGroupInformation")
+        for defaults in (True, False):
+            leaves, stays = users.createRemoteUser("ann"), users.createRemoteUser("ann")
+            *closed, kept = (self.scenes.getAs(user, self.configuration(self.jvm, defaults=defaults))
+                             for user in (leaves, leaves, stays))
+            self.assertTrue(all(files.exists("/") for files in closed))
+            self.jvm.java_class(FILE_SYSTEM).closeAllForUGI(leaves)
+            for files in closed:
+                self.assertIn("Filesystem closed", self.raises("IOException", files.exists, "/").message)
+            self.assertTrue(kept.exists("/"))
 
     def test_an_interrupt_throws_and_stays_set(self) -> None:
         self.put("f", DATA)

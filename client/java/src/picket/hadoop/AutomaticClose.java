@@ -4,8 +4,11 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.URI;
 import java.security.PrivilegedAction;
+import java.util.Collections;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.CommonConfigurationKeysPublic;
@@ -15,15 +18,18 @@ import org.apache.hadoop.security.UserGroupInformation;
 
 /**
  * Has Hadoop close a file system at exit, in {@code closeAll} and in {@code closeAllForUGI}, although it is not cached.
- * That matters only while it has an open output stream or a path to delete on exit; without one it may be collected.
+ * It is kept from being collected while it has an open output stream or a path to delete on exit.
  */
 final class AutomaticClose {
-  private static final String SCHEME = "picket-close";
+  // Each class loader needs proxies of its own class.
+  private static final String SCHEME = "picket-close-" + System.identityHashCode(Proxy.class);
   private static final String AT_EXIT = CommonConfigurationKeysPublic.FS_AUTOMATIC_CLOSE_KEY;
 
   /** Stands in Hadoop's cache for all of one user's file systems. Only its close is ever called. */
   private static final class Proxy extends RawLocalFileSystem {
     final Map<Object, ConnectedFileSystem> owners = new ConcurrentHashMap<>();
+    final Set<ConnectedFileSystem> shared = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+    final WorkingDirectories directories = new WorkingDirectories();
     volatile boolean closed;
 
     @Override
@@ -33,7 +39,9 @@ final class AutomaticClose {
     public void close() throws IOException {
       closed = true;
       super.close();
-      OpenStreams.closeEach(Set.copyOf(owners.values()));
+      Set<ConnectedFileSystem> all = new HashSet<>(owners.values());
+      shared.forEach(all::add);
+      OpenStreams.closeEach(all);
     }
   }
 
@@ -44,6 +52,14 @@ final class AutomaticClose {
   AutomaticClose(ConnectedFileSystem files, UserGroupInformation user) {
     this.files = files;
     this.user = user;
+  }
+
+  /** For a result of FileSystem.get. Returns what it shares with the user's others. */
+  WorkingDirectories share() {
+    Proxy own = proxy();
+    own.shared.add(files);
+    own.owners.put(files.getUri(), files);  // the newest keeps the connection open for the next
+    return own.directories;
   }
 
   /** {@code reason} is an output stream or a qualified path. Returns the file system that had it before, or null. */
@@ -64,6 +80,7 @@ final class AutomaticClose {
   void removeAllOwn() {
     if (proxy != null) {
       proxy.owners.values().removeIf(owner -> owner == files);
+      proxy.shared.remove(files);
     }
   }
 

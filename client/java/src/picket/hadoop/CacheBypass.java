@@ -4,27 +4,28 @@ import java.io.IOException;
 import java.lang.reflect.Field;
 import java.util.HashMap;
 import java.util.Map;
-import org.apache.hadoop.conf.Configuration;
 import org.apache.hadoop.fs.FileSystem;
 
 /**
- * Makes each {@code FileSystem.get} of {@code picket://} return a new file system. Hadoop's cache ignores the
- * configuration, so a job would otherwise get another job's sequencer and credentials, or none.
+ * Keeps Hadoop's cache from handing one job's file system, with its sequencer and credentials, to another job.
  *
- * <p>A default for {@code fs.picket.impl.disable.cache} is not enough: Hadoop reads that before it has loaded this jar,
- * and a configuration need not load defaults. So the cache's private map is replaced.
+ * <p>Only {@link Origin#CACHED} needs this, as after {@code new Configuration(false)}. Hadoop answers the next such
+ * {@code get} without reading the configuration or calling this jar, so the cache's private map is replaced.
  */
 final class CacheBypass {
-  private static final String SETTING = "fs.picket.impl.disable.cache";
-
-  /** It still holds the newest file system of each user and URI, which keeps their connection open for the next. */
   private static final class HidingMap extends HashMap<Object, Object> {
     private static final long serialVersionUID = 1;
 
     @Override
     public Object get(Object key) {
       Object cached = super.get(key);
-      return cached instanceof ConnectedFileSystem ? null : cached;
+      // By name, because other class loaders may have the jar too.
+      for (Class<?> type = cached == null ? null : cached.getClass(); type != null; type = type.getSuperclass()) {
+        if (type.getName().equals(ConnectedFileSystem.class.getName())) {
+          return null;
+        }
+      }
+      return cached;
     }
   }
 
@@ -33,8 +34,8 @@ final class CacheBypass {
   private CacheBypass() {}
 
   /** Must precede the end of {@code initialize}, after which Hadoop caches the file system. */
-  static void install(Configuration configuration) throws IOException {
-    if (installed || configuration.getBoolean(SETTING, false)) {
+  static void install() throws IOException {
+    if (installed) {
       return;
     }
     try {
@@ -48,7 +49,7 @@ final class CacheBypass {
       installed = true;
     } catch (ReflectiveOperationException | RuntimeException e) {
       throw new IOException("picket:// cannot bypass the cache of this Hadoop, so jobs would share their settings; set "
-          + SETTING + " to true", e);
+          + Origin.SETTING + " to true", e);
     }
   }
 

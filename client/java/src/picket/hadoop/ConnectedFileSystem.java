@@ -20,7 +20,9 @@ abstract class ConnectedFileSystem extends FileSystem {
   private AutomaticClose automaticClose;
   private URI uri;
   private Sessions sessions;
-  private volatile Path workingDirectory;
+  private Path home;
+  private volatile boolean shares;
+  private volatile WorkingDirectories.Entry workingDirectory;
 
   @Override
   public void initialize(URI name, Configuration configuration) throws IOException {
@@ -32,16 +34,32 @@ abstract class ConnectedFileSystem extends FileSystem {
     streams = new OpenStreams(automaticClose);
     String locks = locksInName(user);
     String plainName = user.getShortUserName().replace(locks, "");
+    Origin origin = Origin.of(configuration);
+    if (origin == Origin.CACHED) {
+      CacheBypass.install();
+    }
     sessions = new Sessions(uri, configuration, plainName + locks + locksInName(user.getRealUser()));
     Session session = sessions.first;
-    CacheBypass.install(configuration);
     // A service would otherwise lend its own rights to whoever it acts for.
     if (user.getRealUser() != null && !session.user().equals(plainName)) {
       sessions.close();
       throw new AccessControlException(uri + ": the certificate of user " + session.user() + " cannot act for "
           + plainName + "; set fs.picket.credentials to those of a host that may");
     }
-    workingDirectory = getHomeDirectory();
+    home = getHomeDirectory();
+    shares = origin != Origin.PRIVATE;
+    // Sharing enters Hadoop's cache, which deadlocks if too many threads do that from inside it.
+    if (origin != Origin.CACHED) {
+      workingDirectory();
+    }
+  }
+
+  private WorkingDirectories.Entry workingDirectory() {
+    if (workingDirectory == null) {
+      WorkingDirectories all = shares ? automaticClose.share() : new WorkingDirectories();
+      workingDirectory = all.find(uri, sessions.firstSequencers, getConf());
+    }
+    return workingDirectory;
   }
 
   /** The end of a name such as ann+SEQUENCER, which fences hdfs:// and must not leave picket:// unfenced. */
@@ -56,6 +74,8 @@ abstract class ConnectedFileSystem extends FileSystem {
     if (sessions == null) {
       return;
     }
+    shares = false;
+    workingDirectory().forget();
     automaticClose.removeAllOwn();
     Sessions connections = sessions;
     Closeable deleteOnExit = super::close;
@@ -109,6 +129,9 @@ abstract class ConnectedFileSystem extends FileSystem {
   private Sessions sessions() {
     if (sessions == null) {
       throw new IllegalStateException("this file system is not initialised; get one from FileSystem.get");
+    }
+    if (shares) {
+      workingDirectory();
     }
     return sessions;
   }
@@ -169,12 +192,14 @@ abstract class ConnectedFileSystem extends FileSystem {
 
   @Override
   public Path getWorkingDirectory() {
-    return workingDirectory;
+    Path changed = home == null ? null : workingDirectory().get();
+    return changed != null ? changed : home;
   }
 
   @Override
   public void setWorkingDirectory(Path directory) {
-    workingDirectory = resolve(directory);
+    Path resolved = resolve(directory);
+    workingDirectory().set(resolved, getConf());
   }
 
   @Deprecated

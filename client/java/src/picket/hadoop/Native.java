@@ -17,6 +17,9 @@ import org.apache.hadoop.ipc.RemoteException;
 final class Native {
   private Native() {}
 
+  /** Gives another class loader's copy of this class its functions. */
+  static native void bind(Handle handle, Class<?> natives);
+
   /** Returns a session, which must be freed. */
   static native long connect(Handle handle, byte[] settings) throws IOException;
 

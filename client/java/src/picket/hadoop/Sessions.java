@@ -16,6 +16,7 @@ import org.apache.hadoop.conf.Configuration;
  */
 final class Sessions implements Closeable {
   final Session first;
+  final Set<String> firstSequencers;
   private final URI uri;
   private final Object settings;
   private final List<Session> all = new CopyOnWriteArrayList<>();  // bounded by the library's limit on locks
@@ -25,7 +26,8 @@ final class Sessions implements Closeable {
     Settings given = new Settings(uri, configuration);
     this.uri = uri;
     this.settings = given.forSession(user);
-    this.first = open(new TreeSet<>(given.sequencers()));
+    this.firstSequencers = new TreeSet<>(given.sequencers());
+    this.first = open(firstSequencers);
   }
 
   /** The session for a change: it is under every lock that the configuration names, or has named. */
