@@ -19,6 +19,14 @@ std::optional<ArchiveName> NewestFile(const ArchiveListing& files, uint64_t time
 Task<Result<proto::ReadArchiveResponse>> ReadArchive(Channel* server, const ClusterSecret* secret,
                                                      proto::ReadArchiveRequest request);
 
+// What one server should have: a base, and the log up to at least `revision`.
+struct ArchiveCopy {
+  Endpoint server;
+  ArchiveKey key;
+  ArchiveName base;
+  uint64_t revision = 0;
+};
+
 // The frames of one file. The channel and the secret must outlive it.
 class FrameReader {
  public:

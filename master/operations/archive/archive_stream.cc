@@ -17,6 +17,46 @@ Task<Result<proto::WriteArchiveResponse>> ArchiveSource::Write(ServerId server,
                                                   orders.NewAttempt(), std::move(request), kTimeout);
 }
 
+void ArchiveStream::Start() {
+  in_.env.Spawn(Run(shared_from_this()));
+  if (in_.verify_period > 0ns && !PICKET_MUTANT(archive_verified)) in_.env.Spawn(KeepVerifying(shared_from_this()));
+}
+
+Task<> ArchiveStream::KeepVerifying(std::shared_ptr<ArchiveStream> self) {
+  constexpr Nanos kLook = 5s;
+  Env& env = self->in_.env;
+  for (Mono due = env.Now() + self->VerificationPause(); !self->stopped_; co_await env.Sleep(kLook)) {
+    if (env.Now() < due || !self->archived_ || !self->base_) continue;
+    const Mono begun = env.Now();
+    const bool told = co_await self->Verify();
+    due = env.Now() + (told ? self->VerificationPause() : env.Now() - begun);
+  }
+}
+
+Nanos ArchiveStream::VerificationPause() const {
+  constexpr uint64_t kAverageBytesPerSecond = 16 << 10;
+  if (!damage_.empty() && !keeps_damaging()) return 0ns;
+  const std::chrono::seconds by_size((base_bytes_ + log_bytes_) / kAverageBytesPerSecond);
+  return std::min(std::max<Nanos>(5min, by_size), in_.verify_period);
+}
+
+Task<bool> ArchiveStream::Verify() {
+  const ArchiveCopy copy{in_.servers.Find(server_)->endpoint, key_, *base_, *archived_};
+  const Status read = co_await in_.verify(copy);
+  // A new base deletes the files that were being read.
+  if (stopped_ || (!read && (read.error().code != Code::kCorrupt || new_base_ || base_ != copy.base))) co_return false;
+  damage_ = read ? "" : read.error().message;
+  damaged_in_a_row_ = read ? 0 : damaged_in_a_row_ + 1;
+  if (!read) {
+    PICKET_LOG(in_.env, kWarning, "the metadata archive on chunkserver {} is damaged, and is written again: {}",
+               ToString(server_), damage_);
+    damaged_ = true;
+    archived_.reset();
+  }
+  progressed_.NotifyAll();
+  co_return true;
+}
+
 Task<> ArchiveStream::Run(std::shared_ptr<ArchiveStream> self) {
   while (!self->stopped_) {
     const Status streamed = co_await self->Stream();

@@ -2,9 +2,10 @@
 //
 // 1. It continues the log that the server has, in a new segment, if this master still has the entries that follow.
 //    Otherwise it writes a new base.
-// 2. It also writes one when the log has outgrown the base, when the key has changed, and once a week against rot.
+// 2. It also writes one when the log has outgrown the base, when the key has changed, and once a week.
 //    The log goes on meanwhile.
 // 3. A log that has more than this master's metadata is never replaced: the master stops instead (I450).
+// 4. It regularly reads the copy back. A damaged one does not count until its replacement has been read back (I762).
 // Runs on the master's executor.
 #pragma once
 
@@ -35,7 +36,10 @@ struct ArchiveSource {
   HistoryGuard& history;
   const ClusterSecret& secret;
   std::function<Result<ArchiveKey>()> key;
-  uint64_t min_log_bytes = 0;  // no base is written for a shorter log
+  uint64_t min_log_bytes = 0;                       // no base is written for a shorter log
+  std::function<Task<Status>(ArchiveCopy)> verify;  // kCorrupt if the copy is damaged
+  Nanos verify_period;                              // at most; 0: never
+  std::function<std::set<std::string>()> master_hosts;
 };
 
 class ArchiveStream : public std::enable_shared_from_this<ArchiveStream> {
@@ -49,7 +53,7 @@ class ArchiveStream : public std::enable_shared_from_this<ArchiveStream> {
   ArchiveStream(const ArchiveSource& source, RecentEntries& recent, Signal& progressed, ServerId server)
       : in_(source), recent_(recent), progressed_(progressed), server_(server), hurry_(source.env) {}
 
-  void Start() { in_.env.Spawn(Run(shared_from_this())); }
+  void Start();
   void Stop() { stopped_ = true; }
   // Writes a new base.
   void Renew() { renew_ = true; }
@@ -68,6 +72,9 @@ class ArchiveStream : public std::enable_shared_from_this<ArchiveStream> {
   // The log cannot be written. A new base may fail while the log goes on.
   bool interrupted() const { return interrupted_; }
   Mono failing_since() const { return failing_since_; }
+  // What the last verification has found; empty if it has passed.
+  const std::string& damage() const { return damage_; }
+  bool keeps_damaging() const { return damaged_in_a_row_ >= 3; }
   uint64_t base_bytes() const { return base_bytes_; }
   uint64_t log_bytes() const { return log_bytes_; }
 
@@ -87,6 +94,10 @@ class ArchiveStream : public std::enable_shared_from_this<ArchiveStream> {
 
   static Task<> Run(std::shared_ptr<ArchiveStream> self);
   Task<> PauseAfter(Error error);
+  static Task<> KeepVerifying(std::shared_ptr<ArchiveStream> self);
+  // False if it could not tell.
+  Task<bool> Verify();
+  Nanos VerificationPause() const;
   Task<Status> Stream();
   Task<Status> Resume();
   Status CheckHistory(const proto::ArchiveFrame& last) const;
@@ -119,6 +130,8 @@ class ArchiveStream : public std::enable_shared_from_this<ArchiveStream> {
   Mono expected_since_;
   bool damaged_ = false;
   bool renew_ = false;
+  std::string damage_;
+  int damaged_in_a_row_ = 0;
 
   std::optional<uint64_t> archived_;
   Mono archived_at_;

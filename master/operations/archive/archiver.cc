@@ -39,6 +39,7 @@ void Archiver::AddTasks(TaskRunner* tasks) {
 }
 
 StepResult Archiver::Step() {
+  master_hosts_ = in_.master_hosts();
   Choose();
   Survey();
   co_return NextStep::Idle();
@@ -127,25 +128,27 @@ bool Archiver::MayKeep(ServerId id) const {
 
 Archiver::Crowding Archiver::CrowdingOf(ServerId id, ServerId instead_of) const {
   const Server& server = *in_.servers.Find(id);
-  Crowding crowding;
+  Crowding crowding{.beside_master = master_hosts_.contains(server.endpoint.host)};
   for (const auto& [holder, stream] : streams_) {
     if (holder == instead_of) continue;
     const Server& other = *in_.servers.Find(holder);
-    if (other.endpoint.host == server.endpoint.host) ++crowding.first;
-    if (other.rack == server.rack) ++crowding.second;
+    if (other.endpoint.host == server.endpoint.host) ++crowding.on_host;
+    if (other.rack == server.rack) ++crowding.in_rack;
   }
   return crowding;
 }
 
 std::optional<ServerId> Archiver::BestOther(ServerId instead_of) const {
+  const auto avoided = [this](ServerId id) { return in_.env.Now() < surveyed_.at(id).avoided_until; };
   const auto rank = [&](ServerId id) {
     // Only a vacant place prefers a server that has the archive already.
     const bool preferred = !instead_of && surveyed_.at(id).has_base;
-    return std::tuple(!preferred, CrowdingOf(id, instead_of), UINT64_MAX - in_.servers.Find(id)->space.free_bytes());
+    return std::tuple(avoided(id), !preferred, CrowdingOf(id, instead_of),
+                      UINT64_MAX - in_.servers.Find(id)->space.free_bytes());
   };
   std::optional<ServerId> best;
   for (const auto& [id, known] : surveyed_) {
-    if (streams_.contains(id) || !MayKeep(id) || in_.env.Now() < known.avoided_until) continue;
+    if (streams_.contains(id) || !MayKeep(id) || (instead_of && avoided(id))) continue;
     if (in_.servers.LivenessOf(id) != Liveness::kLive || in_.servers.DutyOf(id) != Duty::kInService) continue;
     if (!best || rank(id) < rank(*best)) best = id;
   }
@@ -170,7 +173,7 @@ void Archiver::Choose() {
     }
     const auto other = BestOther(id);
     if (!other) continue;
-    if (stream->failure() && now - stream->failing_since() >= kFailingFor) {
+    if ((stream->failure() && now - stream->failing_since() >= kFailingFor) || stream->keeps_damaging()) {
       surveyed_[id].avoided_until = now + kAvoidedFor;
       Drop(id, "it keeps failing");
       Add(*other);
@@ -208,7 +211,7 @@ void Archiver::Renew(ServerId server) {
 }
 
 bool Archiver::IsCurrent(const ArchiveStream& stream) const {
-  return stream.archived() && !stream.failure() && stream.Lag() < kMaxLag;
+  return stream.archived() && !stream.failure() && stream.damage().empty() && stream.Lag() < kMaxLag;
 }
 
 size_t Archiver::CurrentCopies() const {
@@ -257,23 +260,28 @@ Task<bool> Archiver::AwaitArchived(Nanos patience) {
 ArchiveStatus Archiver::Describe() const {
   if (copies_ == 0) return {"there is no metadata archive, because archive_copies is 0", ""};
   if (!IsPossible()) return {"the chunkservers need an upgrade to keep a metadata archive", ""};
+  ArchiveStatus status;
+  bool damaged = false;
   std::vector<std::string> current;
   std::vector<std::string> troubles;
   for (const auto& [id, stream] : streams_) {
     const std::string at = in_.servers.Find(id)->endpoint.ToString();
+    damaged = damaged || !stream->damage().empty();
     if (IsCurrent(*stream)) {
       current.push_back(at);
+      if (MayKeep(id)) status.servers.push_back(id);
     } else if (const std::optional<Error>& failure = stream->failure()) {
       troubles.push_back(fmt::format("{}: {}", at, failure->message));
+    } else if (!stream->damage().empty()) {
+      troubles.push_back(fmt::format("{} is getting a new copy for a damaged one: {}", at, stream->damage()));
     } else if (stream->archived()) {
       troubles.push_back(fmt::format("{} is {} s behind", at, stream->Lag() / 1s));
     } else {
       troubles.push_back(at + " is getting a new base");
     }
   }
-  ArchiveStatus status;
   if (!current.empty()) status.summary = fmt::format("the metadata archive is on {}", fmt::join(current, ", "));
-  if (current.size() < WantedCopies() && in_.env.Now() - complete_at_ >= kMaxLag) {
+  if (current.size() < WantedCopies() && (damaged || in_.env.Now() - complete_at_ >= kMaxLag)) {
     if (troubles.empty()) troubles.emplace_back("the other chunkservers are full, or their disks fail");
     status.problem = fmt::format("{} of {} copies of the metadata archive are up to date; {}", current.size(),
                                  WantedCopies(), fmt::join(troubles, "; "));

@@ -3,7 +3,7 @@
 //
 // 1. Servers that have the archive already come first. A master that has just started gives them time to register.
 // 2. An archive server is replaced if it is dead, is leaving, keeps failing, or shares a host or rack with another one
-//    while a better server exists.
+//    or a host with a master, while a better server exists.
 // 3. Commits never wait for the archive. Only the purge of the quarantine and a clean stop do (I452).
 // Runs on the master's executor.
 #pragma once
@@ -55,7 +55,12 @@ class Archiver {
     bool has_base = false;
     Mono avoided_until;
   };
-  using Crowding = std::pair<size_t, size_t>;  // other archive servers on its host, and in its rack
+  struct Crowding {
+    size_t on_host = 0;  // other archive servers
+    size_t in_rack = 0;
+    bool beside_master = false;
+    auto operator<=>(const Crowding&) const = default;
+  };
 
   void Survey();
   // `routine`: it has been asked before, in this session and about this directory.
@@ -85,6 +90,7 @@ class Archiver {
   std::map<ServerId, Surveyed> surveyed_;
   size_t asking_ = 0;
   std::set<ServerId> former_;  // the archive servers of earlier masters
+  std::set<std::string> master_hosts_;
   uint64_t directory_version_ = 0;
   bool complete_ = false;  // as the servers are told
   Mono complete_at_;       // when all wanted copies were last current

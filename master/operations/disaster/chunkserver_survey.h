@@ -28,6 +28,7 @@ class ChunkserverSurvey {
 
   // Asks those that it has not asked yet, and the archive servers that they name.
   Task<> Ask(std::vector<Endpoint> servers);
+  Task<> AskOne(Endpoint at);
   // kConflict if one of `masters` runs, or a master with which a chunkserver is registered. It waits a while for
   // chunkservers to notice that theirs is gone.
   Task<Status> CheckNoMaster(std::set<Endpoint> masters);
@@ -38,7 +39,6 @@ class ChunkserverSurvey {
   proto::ArchiveDirectory Directory() const;
 
  private:
-  Task<> AskOne(Endpoint at);
   Task<Status> Describe(SurveyedServer* server);
   Task<Status> CheckStopped(Endpoint master);
 

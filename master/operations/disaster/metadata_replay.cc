@@ -40,10 +40,8 @@ class ArchivedBase final : public BackupSource {
   std::string manifest_;
 };
 
-Task<Status> TakeBaseRows(MetadataOutline* outline, DatabaseFiller* filler, std::string rows) {
-  PICKET_CO_TRY(outline->AddRows(rows));
-  if (filler != nullptr) PICKET_CO_TRY(co_await filler->AddRows(std::move(rows)));
-  co_return Status();
+bool IsFaultOfFile(const Error& error) {
+  return error.code == Code::kCorrupt || error.code == Code::kIoError || error.code == Code::kNotFound;
 }
 
 void NoteDamage(ReplayedMetadata* replayed, std::string text) {
@@ -67,7 +65,7 @@ Result<ArchiveKey> MetadataReplay::KeyOf(const ArchiveName& file) const {
   const auto key = std::ranges::find(keys_, file.key, &ArchiveKey::id);
   if (key != keys_.end()) return *key;
   return Fail(Error(Code::kPermissionDenied, "the metadata archive is encrypted with the key of another CA")
-                  .WithNextStep("give --ca with a copy of authority.pem from after the last rotation of the CA"));
+                  .WithNextStep("give --ca with the newest copy of authority.pem"));
 }
 
 Task<Result<std::unique_ptr<BackupSource>>> MetadataReplay::Open(RestoreBase base) {
@@ -92,7 +90,8 @@ Task<Result<ReplayedMetadata>> MetadataReplay::Run(RestoreBase base, DatabaseFil
   const auto source = co_await Open(base);
   if (!source) co_return Fail(source.error());
   ReplayedMetadata replayed{std::move(base)};
-  const auto manifest = co_await ReadBackup(source->get(), std::bind_front(&TakeBaseRows, &replayed.outline, filler));
+  const auto manifest = co_await ReadBackup(
+      source->get(), std::bind_front(&MetadataReplay::TakeBaseRows, this, &replayed.outline, filler));
   if (!manifest) co_return Fail(manifest.error());
   replayed.base_revision = manifest->revision;
   replayed.revision_ns = manifest->made_ns;
@@ -133,9 +132,11 @@ Task<Status> MetadataReplay::FollowSegment(FrameReader* segment, std::string nam
   for (bool gap = false; !gap;) {
     auto next = co_await segment->Next();
     if (!next) NoteDamage(replayed, name + ": " + next.error().message);
+    if (!next && !IsFaultOfFile(next.error())) replayed->interrupted = true;
     if (!next) break;
     std::optional<proto::ArchiveFrame>& frame = *next;
     if (!frame) break;
+    co_await Pace(frame->ByteSizeLong());
     replayed->log_end = std::max(replayed->log_end, frame->revision());
     std::vector<std::string> entries;
     for (std::string& entry : *frame->mutable_entries()) {
@@ -148,6 +149,36 @@ Task<Status> MetadataReplay::FollowSegment(FrameReader* segment, std::string nam
     if (filler != nullptr) PICKET_CO_TRY(co_await filler->Follow(std::move(entries)));
   }
   co_return Status();
+}
+
+Task<> MetadataReplay::Pace(size_t bytes) {
+  if (bytes_per_second_ > 0) co_await env_.Sleep(std::chrono::microseconds(bytes * 1'000'000 / bytes_per_second_));
+}
+
+Task<Status> MetadataReplay::TakeBaseRows(MetadataOutline* outline, DatabaseFiller* filler, std::string rows) {
+  co_await Pace(rows.size());
+  PICKET_CO_TRY(outline->AddRows(rows));
+  if (filler != nullptr) PICKET_CO_TRY(co_await filler->AddRows(std::move(rows)));
+  co_return Status();
+}
+
+Task<Status> VerifyArchiveCopy(Env* env, const ClusterSecret* secret, uint64_t bytes_per_second, ArchiveCopy copy) {
+  ChunkserverSurvey survey(*env, *secret);
+  co_await survey.AskOne(copy.server);
+  if (survey.answered().empty()) co_return Fail(Code::kUnavailable, survey.failed().at(copy.server).message);
+  if (!survey.answered().at(copy.server).files.contains(copy.base)) {
+    co_return Fail(Code::kCorrupt, NameInArchive(copy.server, copy.base) + " is gone");
+  }
+  MetadataReplay replay(*env, *secret, {copy.key}, survey, /*with_log=*/true);
+  replay.LimitRate(bytes_per_second);
+  const auto read = co_await replay.Run({"", copy.server, copy.base}, nullptr);
+  if (!read) co_return Fail(IsFaultOfFile(read.error()) ? Code::kCorrupt : Code::kUnavailable, read.error().message);
+  const uint64_t reached = read->outline.position().revision;
+  if (reached >= copy.revision && (read->ends_cleanly || read->damage.empty())) co_return Status();
+  if (read->damage.empty()) {
+    co_return Fail(Code::kCorrupt, fmt::format("its log ends at revision {}, not at {}", reached, copy.revision));
+  }
+  co_return Fail(read->interrupted ? Code::kUnavailable : Code::kCorrupt, read->damage.front());
 }
 
 }  // namespace picket

@@ -27,6 +27,7 @@ struct ReplayedMetadata {
   uint64_t log_end = 0;       // the highest revision that the archive mentions
   bool ends_cleanly = false;  // a log segment ends undamaged at the last revision
   std::vector<std::string> damage = {};
+  bool interrupted = false;  // some of `damage` is only a server that did not answer
 };
 
 class MetadataReplay {
@@ -36,12 +37,16 @@ class MetadataReplay {
                  bool with_log)
       : env_(env), secret_(secret), keys_(std::move(keys)), survey_(survey), with_log_(with_log) {}
 
+  // 0: no limit.
+  void LimitRate(uint64_t bytes_per_second) { bytes_per_second_ = bytes_per_second; }
   // The complete bases on the servers, the newest first.
   std::vector<RestoreBase> ArchivedBases() const;
   // Verifies everything. With a `filler`, which must be open, it also writes it.
   Task<Result<ReplayedMetadata>> Run(RestoreBase base, DatabaseFiller* filler);
 
  private:
+  Task<> Pace(size_t bytes);
+  Task<Status> TakeBaseRows(MetadataOutline* outline, DatabaseFiller* filler, std::string rows);
   Result<ArchiveKey> KeyOf(const ArchiveName& file) const;
   Task<Result<std::unique_ptr<BackupSource>>> Open(RestoreBase base);
   // Fails only if the filler does.
@@ -54,6 +59,11 @@ class MetadataReplay {
   const std::vector<ArchiveKey> keys_;
   const ChunkserverSurvey& survey_;
   const bool with_log_;
+  uint64_t bytes_per_second_ = 0;
 };
+
+// Reads the copy as a restore would if it had only that server. kCorrupt if that restore would fail or end early; any
+// other error says nothing about the copy.
+Task<Status> VerifyArchiveCopy(Env* env, const ClusterSecret* secret, uint64_t bytes_per_second, ArchiveCopy copy);
 
 }  // namespace picket

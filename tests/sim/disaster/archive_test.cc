@@ -126,6 +126,23 @@ TEST_F(Archive, ABaseThatVanishesIsWrittenAgain) {
   EXPECT_TRUE(Eventually([&] { return !ArchiveFiles(server, ".base").empty(); }));
 }
 
+TEST_F(Archive, DamagedCopiesAreReportedAndWrittenAgain) {
+  options_.metadata_scrub_period = 20s;
+  StartCluster();
+  for (const std::string kind : {".base", ".log"}) {
+    MakeDirectory("/in" + kind);
+    world_.RunFor(1s);
+    for (const size_t server : ArchiveServers()) {
+      const std::string path = ArchiveFiles(server, kind).back();
+      ASSERT_TRUE(s(server).disk().FlipBit(path, s(server).disk().Find(path)->size() - 30, 1));
+    }
+    ASSERT_TRUE(Eventually([&] { return Findings().contains("damaged"); }, 1min)) << kind;
+    ExpectHealthy();
+  }
+  Restore(FromArchive());
+  EXPECT_THAT(Names("/"), testing::IsSupersetOf({"in.base", "in.log"}));
+}
+
 TEST_F(Archive, NothingLeavesQuarantineBeforeItsDeletionIsArchived) {
   quarantined_for_ = 2s;
   StartCluster();
