@@ -1,21 +1,37 @@
 #include "picket/cancellation.h"
 
-#include "client/blocking/loop_thread.h"
-#include "client/core/session/requester.h"
+#include "client/blocking/interruptible.h"
 
 namespace picket::client {
 namespace {
 
-thread_local Requester* requester_of_thread = nullptr;
+thread_local Cancellation::Scope* innermost_scope = nullptr;
+
+int64_t ScopeClockNanos() { return posix::Loop::Now().time_since_epoch().count(); }
 
 }  // namespace
 
-Cancellation::Cancellation() : requester_(std::make_shared<InterruptibleRequester>()) {}
+Cancellation::Scope::Scope(const Cancellation& cancellation)
+    : cancellation_(cancellation), outer_(std::exchange(innermost_scope, this)), asked_ns_(ScopeClockNanos()) {}
 
-void Cancellation::Enter() const { requester_of_thread = requester_.get(); }
-void Cancellation::Exit() { requester_of_thread = nullptr; }
-void Cancellation::Cancel() const { requester_->Leave(); }
+Cancellation::Scope::~Scope() { innermost_scope = outer_; }
 
-Requester* RequesterOfThisThread() { return requester_of_thread; }
+bool ThreadScopes::Any() { return innermost_scope != nullptr; }
+
+bool ThreadScopes::KeepWaiting() {
+  constexpr Nanos kPeriod = std::chrono::milliseconds(kKeepWaitingPeriodMs);
+  Cancellation::Scope* const innermost = std::exchange(innermost_scope, nullptr);
+  bool waiting = true;
+  for (Cancellation::Scope* scope = innermost; scope != nullptr && waiting; scope = scope->outer_) {
+    const Cancellation& cancellation = scope->cancellation_;
+    waiting = !cancellation.cancelled_;
+    if (waiting && cancellation.keep_waiting_ && ScopeClockNanos() - scope->asked_ns_ >= kPeriod.count()) {
+      waiting = cancellation.keep_waiting_();
+      if (waiting) scope->asked_ns_ = ScopeClockNanos();
+    }
+  }
+  innermost_scope = innermost;
+  return waiting;
+}
 
 }  // namespace picket::client

@@ -21,7 +21,21 @@ namespace {
 
 Result<> WithoutValue(const Status& done) { return done ? Result<>() : PublicFailure(done.error()); }
 
-Task<bool> HasSequencers(const FileSystem* files) { co_return !files->call().sequencers.empty(); }
+Task<> AbandonAgain(picket::Result<std::unique_ptr<FileWriter>> created) {
+  if (created) (void)co_await (*created)->Abandon();
+}
+
+Task<> ReleaseAgain(picket::Result<std::shared_ptr<LockSession>> taken) {
+  if (taken) (void)co_await LockSession::Release(*taken, FileSystemOptions().operation_timeout);
+}
+
+using StatusAndWarnings = std::pair<picket::Result<proto::FileStatus>, std::vector<std::string>>;
+
+Task<picket::Result<StatusAndWarnings>> WriteWithWarnings(FileSystem* files, WholeFile file,
+                                                          std::vector<std::string> warnings) {
+  auto status = co_await files->WriteFile(std::move(file.path), std::move(file.bytes), std::move(file.options), &warnings);
+  co_return StatusAndWarnings(std::move(status), std::move(warnings));
+}
 
 class BlockingClient final : public AdminCalls {
  public:
@@ -30,25 +44,38 @@ class BlockingClient final : public AdminCalls {
 
   Result<std::unique_ptr<Writer>> Create(std::string_view path, const CreateOptions& options) override {
     if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
-    auto file = Run<std::unique_ptr<FileWriter>>(
+    auto file = Acquire<std::unique_ptr<FileWriter>, AbandonAgain>(
         path, [path = std::string(path), create = ToCore(options)](FileSystem& files) { return files.Create(path, create); });
     if (!file) return PublicFailure(file.error());
-    return std::make_unique<BlockingWriter>(loop_, std::move(*file), std::string(path));
+    return std::make_unique<BlockingWriter>(handles_loop(), std::move(*file), std::string(path));
   }
 
   Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options,
                                std::vector<std::string>* warnings) override {
     if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
-    return StatusFrom(path, [&, copy = loop_->thread()->Copy(bytes), create = ToCore(options)](FileSystem& files) {
-      return files.WriteFile(std::string(path), copy, create, warnings);
+    WholeFile file{std::string(path), thread()->Copy(bytes), ToCore(options)};
+    auto written = Run<StatusAndWarnings>(path, [&](FileSystem& files) {
+      return WriteWithWarnings(&files, std::move(file), warnings != nullptr ? *warnings : std::vector<std::string>());
     });
+    if (!written) return PublicFailure(written.error());
+    if (warnings != nullptr) *warnings = std::move(written->second);
+    if (!written->first) return PublicFailure(written->first.error());
+    return Public(*written->first, std::string(path));
+  }
+
+  Result<bool> CanWriteFile(std::string_view path, const CreateOptions& options) override {
+    if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
+    const auto can =
+        Run<bool>(path, [&](FileSystem& files) { return files.CanWriteFile(std::string(path), ToCore(options)); });
+    if (!can) return PublicFailure(can.error());
+    return *can;
   }
 
   Result<std::unique_ptr<Reader>> Open(std::string_view path) override {
     auto file =
         Run<std::unique_ptr<FileReader>>(path, [path = std::string(path)](FileSystem& files) { return files.Open(path); });
     if (!file) return PublicFailure(file.error());
-    return std::make_unique<BlockingReader>(loop_, std::move(*file), std::string(path));
+    return std::make_unique<BlockingReader>(handles_loop(), std::move(*file), std::string(path));
   }
 
   Result<std::string> ReadFile(std::string_view path, uint64_t max_bytes) override {
@@ -59,41 +86,42 @@ class BlockingClient final : public AdminCalls {
 
   Result<std::unique_ptr<Writer>> Append(std::string_view path, const AppendOptions& options) override {
     if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
-    auto file = Run<std::unique_ptr<FileWriter>>(
+    auto file = Acquire<std::unique_ptr<FileWriter>, CloseAgain<FileWriter>>(
         path, [path = std::string(path), append = ToCore(options)](FileSystem& files) {
           return files.OpenForAppend(path, append);
         });
     if (!file) return PublicFailure(file.error());
-    return std::make_unique<BlockingWriter>(loop_, std::move(*file), std::string(path));
+    return std::make_unique<BlockingWriter>(handles_loop(), std::move(*file), std::string(path),
+                                            BlockingWriter::Closing::kAppend);
   }
 
   Result<std::unique_ptr<client::RandomWriter>> OpenForWrite(std::string_view path,
                                                              const AppendOptions& options) override {
     if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
-    auto file = Run<std::unique_ptr<picket::RandomWriter>>(
+    auto file = Acquire<std::unique_ptr<picket::RandomWriter>, CloseAgain<picket::RandomWriter>>(
         path, [path = std::string(path), append = ToCore(options)](FileSystem& files) {
           return files.OpenForWrite(path, append);
         });
     if (!file) return PublicFailure(file.error());
-    return std::make_unique<BlockingRandomWriter>(loop_->thread(), std::move(*file), std::string(path));
+    return std::make_unique<BlockingRandomWriter>(thread(), std::move(*file), std::string(path));
   }
 
   Result<std::unique_ptr<client::RecordAppender>> AppendRecords(std::string_view path,
                                                                 const AppendOptions& options) override {
     if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
-    auto appender = Run<std::unique_ptr<picket::RecordAppender>>(
+    auto appender = Acquire<std::unique_ptr<picket::RecordAppender>, CloseAgain<picket::RecordAppender>>(
         path, [path = std::string(path), append = ToCore(options)](FileSystem& files) {
           return files.AppendRecords(path, append);
         });
     if (!appender) return PublicFailure(appender.error());
-    return std::make_unique<BlockingRecordAppender>(loop_->thread(), std::move(*appender));
+    return std::make_unique<BlockingRecordAppender>(thread(), std::move(*appender));
   }
 
   Result<std::unique_ptr<client::RecordReader>> ReadRecords(std::string_view path) override {
     auto reader = Run<std::unique_ptr<picket::RecordReader>>(
         path, [path = std::string(path)](FileSystem& files) { return files.ReadRecords(path); });
     if (!reader) return PublicFailure(reader.error());
-    return std::make_unique<BlockingRecordReader>(loop_->thread(), std::move(*reader));
+    return std::make_unique<BlockingRecordReader>(thread(), std::move(*reader));
   }
 
   Result<std::unique_ptr<Lock>> TakeLock(std::string_view path, const client::LockOptions& options) override {
@@ -106,19 +134,21 @@ class BlockingClient final : public AdminCalls {
                              .token = options.token,
                              .keep_waiting = options.keep_waiting};
     lock.limits.set_soft_ms(options.ttl_ms);
-    auto taken = Run<std::shared_ptr<LockSession>>(
+    auto taken = Acquire<std::shared_ptr<LockSession>, ReleaseAgain>(
         path, [path = std::string(path), lock](FileSystem& files) { return files.Lock(path, lock); });
     if (!taken) return PublicFailure(taken.error());
-    return std::make_unique<BlockingLock>(loop_->thread(), std::move(*taken), std::string(path));
+    return std::make_unique<BlockingLock>(thread(), std::move(*taken), std::string(path));
   }
 
   Result<std::unique_ptr<Client>> UnderLock(std::string_view sequencer) override {
     auto view = Run<std::unique_ptr<FileSystem>>([&](FileSystem& files) { return files.UnderLock(std::string(sequencer)); });
     if (!view) return PublicFailure(view.error());
-    return std::make_unique<BlockingClient>(std::make_shared<ClientLoop>(loop_->thread(), std::move(*view)));
+    return std::make_unique<BlockingClient>(std::make_shared<ClientLoop>(thread(), std::move(*view)));
   }
 
-  bool IsUnderLock() override { return loop_->Run<bool>([](FileSystem& files) { return HasSequencers(&files); }); }
+  bool IsUnderLock() override { return loop_->IsUnderLock(); }
+
+  void Stop() override { loop_->thread()->Stop(); }
 
   Result<bool> CanPublishAtClose() override {
     const auto can = Run<bool>([](FileSystem& files) { return files.CanPublishAtClose(); });
@@ -169,16 +199,18 @@ class BlockingClient final : public AdminCalls {
     while (true) {
       auto read = Run<picket::FileContent>(path, [&, path = std::string(path)](FileSystem& files) {
         if (!updater) updater = std::make_shared<Updater>(&files, path, std::move(core));
-        return updater->Read();
+        return KeepingAlive(updater, updater->Read());
       });
       if (!read) return PublicFailure(read.error());
       client::FileContent content{read->exists, std::move(read->bytes), Public(read->status, std::string(path))};
+      const LoopThread& reading = *thread();
       auto bytes = change(content);
+      if (reading.forked()) return PublicFailure(reading.Refusal());
       if (!bytes) return std::unexpected(bytes.error());
       if (!*bytes) return content.status;
       read->bytes.clear();
       auto replaced = Run<std::optional<proto::FileStatus>>(path, [&](FileSystem&) {
-        return updater->Replace(std::move(*read), std::move(**bytes));
+        return KeepingAlive(updater, updater->Replace(std::move(*read), std::move(**bytes)));
       });
       if (!replaced) return PublicFailure(replaced.error());
       if (*replaced) return Public(**replaced, std::string(path));
@@ -271,6 +303,15 @@ class BlockingClient final : public AdminCalls {
   const std::string& user() const override { return user_; }
 
  private:
+  // Run for a call whose result holds a lease. `kUndo` ends that if the caller has stopped waiting.
+  template <class T, auto kUndo, class Make>
+  picket::Result<T> Acquire(std::string_view path, Make make) {
+    PICKET_TRY(CheckText("path", path));
+    return loop_->Run<picket::Result<T>>(std::move(make), kUndo);
+  }
+  std::shared_ptr<ClientLoop> handles_loop() const { return loop_->latest().shared_from_this(); }
+  const std::shared_ptr<LoopThread>& thread() const { return loop_->latest().thread(); }
+
   std::unexpected<client::Error> DoesNotParse() const {
     return PublicFailure(picket::Error(Code::kCorrupt, "the answer of the master at " + master() + " does not parse"));
   }

@@ -2,10 +2,7 @@
 
 #include <pthread.h>
 
-#include <atomic>
-
 #include "client/core/credentials/credential_keeper.h"
-#include "common/base/check.h"
 #include "common/env/posix/thread.h"
 #include "common/rpc/known_masters.h"
 
@@ -20,10 +17,6 @@ PosixOptions EnvironmentOptions(size_t io_threads) {
   return options;
 }
 
-// How many processes there are from the first one with a client to this one. To ask the system at each call would take
-// as long as to send it.
-std::atomic<uint32_t> forks = 0;
-
 // The last call may have learned the list, for example while it waited for a fail-over.
 Task<Status> AwaitStoredMasters(Env* env) {
   if (env->known_masters() != nullptr) co_await env->known_masters()->Flush();
@@ -32,27 +25,95 @@ Task<Status> AwaitStoredMasters(Env* env) {
 
 }  // namespace
 
-uint32_t LoopThread::Process() {
-  static const int watched = ::pthread_atfork(nullptr, nullptr, [] { forks.fetch_add(1, std::memory_order_relaxed); });
-  PICKET_CHECK(watched == 0);
-  return forks.load(std::memory_order_relaxed);
-}
-
 LoopThread::LoopThread(FileSystemOptions options, WaitMonitor::Report on_wait, size_t io_threads)
     : env_(EnvironmentOptions(io_threads)), files_(env_, std::move(options)) {
   if (on_wait) {
     monitor_ = std::make_unique<WaitMonitor>(&env_, files_.options().master, std::move(on_wait));
     env_.set_call_observer(monitor_.get());
   }
-  thread_ = posix::StartThread([this] { Serve(); });
+  thread_ = posix::StartThread([this] {
+    Serve();
+    TearDown();
+  });
+  AddLoopToProcess(this);
 }
 
 LoopThread::~LoopThread() {
+  Finish();
+  RemoveLoopFromProcess(this);
+  env_.loop().Kill([] {});  // destroys what was disposed of after a Stop
+}
+
+void LoopThread::Delete(LoopThread* loop) {
+  if (loop->forked()) return loop->successor_.Reset();
+  loop->Finish();  // without a pass, because it waits for turns
+  if (const posix::ForkGate::Pass pass; pass) delete loop;
+}
+
+void LoopThread::Finish() {
   (void)RunAhead<Status>([](FileSystem& files) { return AwaitStoredMasters(&files.env()); });
+  RequestStop();
   lead_.Stop();
+  Join();
+}
+
+void LoopThread::Stop() {
+  if (forked()) {
+    stopping_ = true;
+    if (LoopThread* const next = successor_.get()) next->Stop();
+    return;
+  }
+  RequestStop();
+  Join();
+}
+
+void LoopThread::RequestStop() {
+  const std::lock_guard lock(waiters_mutex_);
+  if (stopping_.exchange(true)) return;
   env_.RequestStop();
-  thread_.join();
-  env_.TearDown();
+  lead_.Follow();  // never served, so the loop's own thread gets the lead and keeps it
+}
+
+void LoopThread::Join() {
+  const std::lock_guard lock(join_mutex_);
+  if (thread_.joinable()) thread_.join();
+}
+
+void LoopThread::JoinBefore(Mono deadline) {
+  constexpr Nanos kPollPeriod = 100us;
+  while (!torn_down_ && posix::Loop::Now() < deadline) std::this_thread::sleep_for(kPollPeriod);
+  if (torn_down_) Join();
+}
+
+void LoopThread::TearDown() {
+  RequestStop();  // waits for a running one, which would interrupt the teardown
+  WakeAnswered();
+  if (const posix::ForkGate::Pass pass; pass) env_.TearDown();
+  const std::lock_guard lock(waiters_mutex_);
+  torn_down_ = true;
+  posix::Wake::Set(waiters_);
+}
+
+void LoopThread::Await(posix::Wake* wake) {
+  std::unique_lock lock(waiters_mutex_);
+  if (torn_down_) return;
+  waiters_.push_back(wake);
+  lock.unlock();
+  wake->Wait();
+  lock.lock();
+  std::erase(waiters_, wake);
+}
+
+LoopThread::Started LoopThread::InThisProcess() {
+  if (!forked()) return shared_from_this();
+  if (successor_.get() == nullptr) {
+    if (stopping_ || !restart_) return Fail(Refusal());
+    Started next = restart_();
+    if (!next) return next;
+    successor_.Offer(std::move(*next));
+    if (stopping_) Stop();
+  }
+  return successor_.get()->InThisProcess();
 }
 
 CredentialKeeper* LoopThread::MakeKeeper(const CredentialOptions& options) {
@@ -60,15 +121,33 @@ CredentialKeeper* LoopThread::MakeKeeper(const CredentialOptions& options) {
   return keeper_.get();
 }
 
-void LoopThread::CheckProcess() {
-  if (forked()) env_.Fatal("a Client was used after fork(): the child process needs one of its own");
+bool LoopThread::Refuses() {
+  if (forked()) return true;
+  if (!stopping_) return false;
+  posix::Wake never;
+  Await(&never);  // a task of an earlier call may still use the caller's memory
+  return true;
+}
+
+picket::Error LoopThread::Refusal() const {
+  if (stopping_) {
+    return picket::Error(Code::kUnavailable, "the client was stopped, or its process is exiting")
+        .WithNextStep("connect again, and check whether the call has taken effect");
+  }
+  return picket::Error(Code::kInvalidArgument, "the file or lock was opened before fork() and belongs to the parent")
+      .WithNextStep("open it again in the child");
+}
+
+bool LoopThread::Turn(Nanos at_most) {
+  const posix::ForkGate::Pass pass;
+  return pass && env_.RunOnce(at_most);
 }
 
 void LoopThread::Serve() {
   while (lead_.Await()) {
     served_ = false;
     do {
-      if (!env_.RunOnce(Nanos::max())) return;
+      if (!Turn(Nanos::max())) return;
       WakeAnswered();
     } while (!served_ || !env_.loop().idle() || ahead() || !lead_.TryFree());
   }

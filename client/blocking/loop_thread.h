@@ -2,20 +2,26 @@
 // loop whenever no caller does (lead.h). Shared by a Client and its readers and writers; the last one to go ends it.
 //
 // It belongs to the process that made it. A child that forked off has its sockets and mutation ids, too: calls of both
-// would get each other's answers. So calls there end the child, and what it destroys sends nothing.
+// would get each other's answers. So calls there fail, and what it destroys sends nothing.
 #pragma once
 
+#include <atomic>
+#include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "client/blocking/host_process.h"
 #include "client/blocking/lead.h"
+#include "client/blocking/successor.h"
 #include "client/blocking/wait_monitor.h"
 #include "client/core/file_system.h"
 #include "client/core/session/pooled_copy.h"
 #include "common/env/posix/posix_env.h"
+#include "common/env/posix/process/fork_gate.h"
 #include "common/env/posix/wake.h"
 
 namespace picket {
@@ -25,46 +31,41 @@ struct CredentialOptions;
 
 namespace picket::client {
 
-// That of the Cancellation which this thread has entered, or null.
-Requester* RequesterOfThisThread();
-
-class LoopThread {
+class LoopThread : public std::enable_shared_from_this<LoopThread> {
  public:
   explicit LoopThread(FileSystemOptions options, WaitMonitor::Report on_wait = {}, size_t io_threads = 0);
   // Stops the loop, waits for the thread, takes apart what was suspended.
   // REQUIRES: no caller is inside Run; not called on the loop.
   ~LoopThread();
   LoopThread(const LoopThread&) = delete;
-  // Does nothing in a forked child, which lacks the thread and shares the parent's sockets and epoll instance.
-  static void Delete(LoopThread* loop) {
-    if (!loop->forked()) delete loop;
-  }
+  // Leaks it in a forked child, which lacks the thread and shares the parent's sockets and epoll instance.
+  static void Delete(LoopThread* loop);
 
   // Any thread but one that runs the loop. Calls `make` on the loop, runs the task it returns, blocks until its result.
+  // Without a result the loop was stopped or inherited, and none of its tasks will run again; Refusal() says which.
   template <class T, class Make>
-  T Run(Make make) {
-    CheckProcess();
+  std::optional<T> TryRun(Make make) {
+    if (Refuses()) return std::nullopt;
     Answer<T> answer;
     if (!lead_.TakeOrFollow()) return Followed<T>(&answer, std::move(make));
-    const Leading leading(this);
-    env_.Spawn(Deliver<T>(make(files_), &answer, monitor_.get(), nullptr).OnBehalfOf(RequesterOfThisThread()));
-    env_.loop().RunReady();
-    // A turn now and then at least: a caller that asks all the time for what is in memory, as how long it still has a
-    // lock, would keep the renewals from theirs. Not each time: a reader would receive a piece for each one that waits,
-    // and get none while it is in the processor's cache.
-    if (answer.value && env_.Now() - turned_ < kQuickCaller) return std::move(*answer.value);
-    do {
-      WakeAnswered();
-      env_.RunOnce(answer.value ? Nanos(0) : Nanos::max());
-    } while (!answer.value);
-    turned_ = env_.Now();
-    return std::move(*answer.value);
+    if (!Led<T>(&answer, make)) Await(&answer.here);
+    return std::move(answer.value);
   }
-  // The same for a call that leaves work behind, as a write that returns before its bytes are acknowledged: the loop
+  // The same with Refusal() as the result, or T() if that is no Result.
+  template <class T, class Make>
+  T Run(Make make) {
+    if (std::optional<T> result = TryRun<T>(std::move(make))) return std::move(*result);
+    if constexpr (requires { typename T::error_type; }) {
+      return Fail(Refusal());
+    } else {
+      return T();
+    }
+  }
+  // TryRun for a call that leaves work behind, as a write that returns before its bytes are acknowledged: the loop
   // goes on while the caller makes its next bytes.
   template <class T, class Make>
-  T RunAhead(Make make) {
-    CheckProcess();
+  std::optional<T> RunAhead(Make make) {
+    if (Refuses()) return std::nullopt;
     Answer<T> answer;
     lead_.Follow();
     return Followed<T>(&answer, [this, make = std::move(make)](FileSystem& files) mutable {
@@ -76,9 +77,9 @@ class LoopThread {
   // itself: what is under way waits in the sockets meanwhile, and each piece stays in one processor's cache. For a slow
   // one the loop goes on, or its time would be held against the servers.
   template <class T, class Make>
-  T RunPiece(std::optional<Mono>* last, Make make) {
+  std::optional<T> RunPiece(std::optional<Mono>* last, Make make) {
     const bool slow = *last && posix::Loop::Now() - **last > kQuickCaller;
-    T result = slow ? RunAhead<T>(std::move(make)) : Run<T>(std::move(make));
+    std::optional<T> result = slow ? RunAhead<T>(std::move(make)) : TryRun<T>(std::move(make));
     *last = posix::Loop::Now();
     return result;
   }
@@ -89,6 +90,7 @@ class LoopThread {
       object.release();
     } else if (lead_.TakeOrFollow()) {
       const Leading leading(this);
+      const posix::ForkGate::Pass pass;
       object.reset();
       env_.loop().RunReady();
     } else {
@@ -99,12 +101,28 @@ class LoopThread {
     }
   }
   // Any thread.
-  Buffer Allocate(size_t size) { return env_.Allocate(size); }
-  Buffer Copy(std::string_view bytes) { return PooledCopy(env_, bytes); }
+  Buffer Allocate(size_t size) { return forked() ? Buffer::Allocate(size) : env_.Allocate(size); }
+  Buffer Copy(std::string_view bytes) { return forked() ? Buffer::Copy(bytes) : PooledCopy(env_, bytes); }
   const FileSystemOptions& options() const { return files_.options(); }
   // At most once, before the first Run. The keeper is used on the loop, and lives as long as this.
   CredentialKeeper* MakeKeeper(const CredentialOptions& options);
   CredentialKeeper* keeper() const { return keeper_.get(); }
+
+  // Any thread but one that runs the loop. Destroys all tasks and ends the threads, also those of a successor.
+  void Stop();
+  // The two halves of that. REQUIRES: !forked().
+  void RequestStop();
+  void JoinBefore(Mono deadline);
+  // Any thread. Wakes the loop if it sleeps.
+  void EndTurn() { env_.Post([] {}); }
+  picket::Error Refusal() const;
+
+  bool forked() const { return process_ != ForkDepth(); }
+  using Started = picket::Result<std::shared_ptr<LoopThread>>;
+  // How a forked child gets a loop with the same settings. Before this one is shared.
+  void set_restart(std::function<Started()> restart) { restart_ = std::move(restart); }
+  // Any thread. This loop, or in a forked child its successor, which is started on first use.
+  Started InThisProcess();
 
  private:
   // On the stack of the thread that waits for it.
@@ -125,22 +143,39 @@ class LoopThread {
     served->lead_.Served();
     served->answered_.push_back(&to->here);
   }
+  // False if the loop was stopped first. REQUIRES: this thread has taken the lead.
   template <class T, class Make>
-  T Followed(Answer<T>* answer, Make make) {
+  bool Led(Answer<T>* answer, Make& make) {
+    const Leading leading(this);
+    if (const posix::ForkGate::Pass pass; pass) {
+      env_.Spawn(Deliver<T>(make(files_), answer, monitor_.get(), nullptr));
+      env_.loop().RunReady();
+    }
+    // A turn now and then at least: a caller that asks all the time for what is in memory, as how long it still has a
+    // lock, would keep the renewals from theirs. Not each time: a reader would receive a piece for each one that waits,
+    // and get none while it is in the processor's cache.
+    if (answer->value && env_.Now() - turned_ < kQuickCaller) return true;
+    do {
+      WakeAnswered();
+      if (!Turn(answer->value ? Nanos(0) : Nanos::max())) return false;
+    } while (!answer->value);
+    turned_ = env_.Now();
+    return true;
+  }
+  template <class T, class Make>
+  std::optional<T> Followed(Answer<T>* answer, Make make) {
     // Small enough to be posted without memory, which the loop's thread would have to give back to this one.
     struct Call {
       LoopThread* loop;
       Answer<T>* answer;
       Make make;
-      Requester* requester = RequesterOfThisThread();
     } call{this, answer, std::move(make)};
     env_.Post([&call] {
       LoopThread* const loop = call.loop;
-      loop->env_.Spawn(
-          Deliver<T>(call.make(loop->files_), call.answer, loop->monitor_.get(), loop).OnBehalfOf(call.requester));
+      loop->env_.Spawn(Deliver<T>(call.make(loop->files_), call.answer, loop->monitor_.get(), loop));
     });
-    answer->here.Wait();
-    return std::move(*answer->value);
+    Await(&answer->here);
+    return std::move(answer->value);
   }
 
   // What a caller is while it has the lead.
@@ -155,13 +190,18 @@ class LoopThread {
     std::optional<posix::Loop::Running> running_;
     int cancel_state_ = 0;
   };
-  bool forked() const { return process_ != Process(); }
-  void CheckProcess();
+  bool Refuses();
+  // Returns when `wake` is set, or the loop has been torn down.
+  void Await(posix::Wake* wake);
+  // False once stopped.
+  bool Turn(Nanos at_most);
   void Serve();
+  void TearDown();
+  void Join();
+  // Stop after the last call. Idempotent.
+  void Finish();
   // At the end of a turn: who wakes up in the middle of one takes the processor from it.
   void WakeAnswered();
-  // Another number in each child process.
-  static uint32_t Process();
   // Callers have left work behind, a moment ago.
   bool ahead() { return env_.Now() < ahead_until_; }
 
@@ -169,7 +209,7 @@ class LoopThread {
   static constexpr Nanos kAheadFor = 10ms;
   static constexpr Nanos kQuickCaller = 1ms;  // comes with the next piece within so long
 
-  const uint32_t process_ = Process();
+  const uint32_t process_ = ForkDepth();
   std::unique_ptr<WaitMonitor> monitor_;  // null without on_wait; outlives the calls that env_ and files_ destroy
   PosixEnv env_;
   FileSystem files_;
@@ -179,6 +219,13 @@ class LoopThread {
   Mono turned_;          // on the loop: when a caller last gave it a turn
   bool served_ = false;  // on the loop: a follower has had its answer since the own thread took the lead
   std::vector<posix::Wake*> answered_;  // on the loop: followers that have their answers, and sleep
+  std::function<Started()> restart_;
+  Successor<LoopThread> successor_;
+  std::atomic<bool> stopping_ = false;
+  std::mutex waiters_mutex_;
+  std::vector<posix::Wake*> waiters_;    // the threads in Await
+  std::atomic<bool> torn_down_ = false;  // set under that mutex
+  std::mutex join_mutex_;
   std::thread thread_;
 };
 

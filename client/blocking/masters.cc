@@ -201,7 +201,9 @@ picket::Result<std::shared_ptr<LoopThread>> StartGroupLoop(Options options) {
 }
 
 GroupAnswers RunSurvey(LoopThread* loop, std::optional<uint32_t> ends_at_epoch, Nanos delay = 0ns) {
-  return loop->Run<GroupAnswers>([&](FileSystem& files) { return SurveyGroup(&files, ends_at_epoch, delay); });
+  auto answers =
+      loop->TryRun<GroupAnswers>([&](FileSystem& files) { return SurveyGroup(&files, ends_at_epoch, delay); });
+  return answers ? std::move(*answers) : GroupAnswers{{loop->options().master.ToString(), Fail(loop->Refusal())}};
 }
 
 // False if the request may have been executed, or may succeed when it is sent again.

@@ -2,20 +2,17 @@
 
 #include <utility>
 
+#include "client/blocking/batch.h"
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
 #include "client/blocking/handles/listing.h"
 #include "client/blocking/settings.h"
 #include "client/blocking/text_checks.h"
 #include "client/blocking/watch.h"
+#include "client/core/read_ranges.h"
 
 namespace picket::client {
 namespace {
-
-Task<Unit> Finished(Task<> task) {
-  co_await std::move(task);
-  co_return Unit();
-}
 
 // `call` asks for all of them.
 template <class Call>
@@ -25,7 +22,9 @@ std::vector<Result<FileStatus>> OfEach(ClientLoop& loop, const std::vector<std::
   const auto take = [&](size_t i, const picket::Result<proto::FileStatus>& status) {
     results[i] = status ? Result<FileStatus>(Public(*status, paths[i])) : PublicFailure(status.error());
   };
-  loop.Run<Unit>([&](FileSystem& files) { return Finished(call(files, take)); });
+  const BatchCall batch(paths.size());
+  const auto owned = std::make_shared<std::vector<std::string>>(paths);
+  batch.Run(loop, [&](FileSystem& files) { return KeepingAlive(owned, call(files, *owned, batch.Taking(take))); }, &results);
   return results;
 }
 
@@ -34,22 +33,26 @@ std::vector<Result<FileStatus>> OfEach(ClientLoop& loop, const std::vector<std::
 Result<ListPage> NameCalls::List(std::string_view path, std::string_view start_after, uint32_t limit) {
   if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
   if (auto good = CheckText("name to start after", start_after); !good) return PublicFailure(good.error());
-  return ListOnePage(*loop_->thread(), std::string(path), std::string(start_after), limit);
+  const auto loop = loop_->InThisProcess();
+  if (!loop) return PublicFailure(loop.error());
+  return ListOnePage(*(*loop)->thread(), std::string(path), std::string(start_after), limit);
 }
 
 Result<> NameCalls::ForEachEntry(std::string_view path, const std::function<void(FileStatus&&)>& visit) {
   if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
-  return ListAllPages(*loop_->thread(), std::string(path), visit);
+  const auto loop = loop_->InThisProcess();
+  if (!loop) return PublicFailure(loop.error());
+  return ListAllPages(*(*loop)->thread(), std::string(path), visit);
 }
 
 std::vector<Result<FileStatus>> NameCalls::StatMany(const std::vector<std::string>& paths) {
-  return OfEach(*loop_, paths, [&](FileSystem& files, auto take) { return files.StatMany(paths, take); });
+  return OfEach(*loop_, paths, [](FileSystem& files, auto& names, auto take) { return files.StatMany(names, take); });
 }
 
 std::vector<Result<FileStatus>> NameCalls::MkdirMany(const std::vector<std::string>& paths, bool parents,
                                                      std::optional<uint32_t> mode) {
-  return OfEach(*loop_, paths, [&, mode = CreationMode(mode, 0777)](FileSystem& files, auto take) {
-    return files.MkdirMany(paths, parents, mode.bits, take, mode.umasked_bits);
+  return OfEach(*loop_, paths, [&, mode = CreationMode(mode, 0777)](FileSystem& files, auto& names, auto take) {
+    return files.MkdirMany(names, parents, mode.bits, take, mode.umasked_bits);
   });
 }
 
@@ -59,13 +62,17 @@ std::vector<WrittenFile> NameCalls::WriteFiles(const std::vector<NewFile>& files
   const auto give = [&](size_t i) -> picket::Result<WholeFile> {
     PICKET_TRY(CheckWriterId(files[i].options.writer_id));
     PICKET_TRY(CheckText("path", files[i].path));
-    return WholeFile{files[i].path, loop_->thread()->Copy(files[i].bytes), ToCore(files[i].options)};
+    return WholeFile{files[i].path, loop_->latest().thread()->Copy(files[i].bytes), ToCore(files[i].options)};
   };
   const auto take = [&](size_t i, const picket::Result<proto::FileStatus>& status, std::vector<std::string> warnings) {
     results[i].status = status ? Result<FileStatus>(Public(*status, files[i].path)) : PublicFailure(status.error());
     results[i].warnings = std::move(warnings);
   };
-  loop_->Run<Unit>([&](FileSystem& system) { return Finished(system.WriteFiles(files.size(), give, take)); });
+  const BatchCall batch(results.size());
+  const auto start = [&](FileSystem& system) {
+    return system.WriteFiles(files.size(), batch.Giving(give), batch.Taking(take));
+  };
+  batch.Run(*loop_, start, &results, &WrittenFile::status);
   return results;
 }
 
@@ -82,8 +89,32 @@ std::vector<Result<FileContent>> NameCalls::ReadFiles(const std::vector<std::str
       results[i] = PublicFailure(bytes.error());
     }
   };
-  loop_->Run<Unit>(
-      [&](FileSystem& files) { return Finished(files.ReadFiles(paths.size(), give, max_bytes_each, take)); });
+  const BatchCall batch(results.size());
+  const auto start = [&](FileSystem& files) {
+    return files.ReadFiles(paths.size(), batch.Giving(give), max_bytes_each, batch.Taking(take));
+  };
+  batch.Run(*loop_, start, &results);
+  return results;
+}
+
+std::vector<Result<std::string>> NameCalls::ReadRanges(const std::vector<FileRange>& ranges) {
+  std::vector<Result<std::string>> results(ranges.size());
+  RangesByPath by_path;
+  for (size_t i = 0; i < ranges.size(); ++i) {
+    if (const Status valid = CheckText("path", ranges[i].path); !valid) {
+      results[i] = PublicFailure(valid.error());
+    } else {
+      by_path[ranges[i].path].push_back({i, ranges[i].begin, ranges[i].end});
+    }
+  }
+  const auto take = [&](size_t i, const picket::Result<Buffer>& bytes) {
+    results[i] = bytes ? Result<std::string>(std::string(bytes->view())) : PublicFailure(bytes.error());
+  };
+  const BatchCall batch(results.size());
+  const auto start = [&](FileSystem& files) {
+    return ReadFileRanges(&files, std::move(by_path), batch.Taking(take));
+  };
+  batch.Run(*loop_, start, &results);
   return results;
 }
 
@@ -102,7 +133,11 @@ std::vector<Result<std::optional<FileStatus>>> NameCalls::ReflinkFiles(const std
       results[i] = Public(**status, copies[i].target);
     }
   };
-  loop_->Run<Unit>([&](FileSystem& files) { return Finished(files.ReflinkFiles(copies.size(), give, take)); });
+  const BatchCall batch(results.size());
+  const auto start = [&](FileSystem& files) {
+    return files.ReflinkFiles(copies.size(), batch.Giving(give), batch.Taking(take));
+  };
+  batch.Run(*loop_, start, &results);
   return results;
 }
 
@@ -184,7 +219,9 @@ Result<> NameCalls::RemoveXattr(std::string_view path, std::string_view name) {
 }
 
 Result<WatchPage> NameCalls::Watch(std::string_view path, const WatchOptions& options) {
-  return WatchPath(*loop_->thread(), path, options);
+  const auto loop = loop_->InThisProcess();
+  if (!loop) return PublicFailure(loop.error());
+  return WatchPath(*(*loop)->thread(), path, options);
 }
 
 }  // namespace picket::client

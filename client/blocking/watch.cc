@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/interruptible.h"
 #include "client/blocking/text_checks.h"
 #include "proto/watch.pb.h"
 
@@ -59,8 +60,8 @@ Result<WatchPage> WatchPath(LoopThread& loop, std::string_view path, const Watch
   for (;;) {
     const Nanos wait = std::clamp<Nanos>(until - posix::Loop::Now(), 0ns, kWatchPoll);
     request.wait_ms = static_cast<uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(wait).count());
-    const auto response =
-        loop.Run<picket::Result<proto::WatchResponse>>([&request](FileSystem& files) { return files.Watch(request); });
+    const auto response = RunInterruptibly<picket::Result<proto::WatchResponse>>(
+        loop, [&request](FileSystem& files) { return files.Watch(request); });
     if (!response) return WatchFailure(response.error());
     WatchPage page = PageOf(*response);
     if (!page.events.empty() || options.cursor.empty() || posix::Loop::Now() >= until) return page;

@@ -16,7 +16,7 @@ add_library(picket_jni MODULE EXCLUDE_FROM_ALL ${jni_sources})
 target_include_directories(picket_jni PRIVATE ${jdk}/include ${jdk}/include/linux)
 target_link_libraries(picket_jni PRIVATE picket_client)
 target_link_options(picket_jni PRIVATE
-  LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/jni/exports.map LINKER:--wrap=__cxa_atexit
+  LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/jni/exports.map
   LINKER:--no-undefined LINKER:--as-needed LINKER:-z,nodelete)
 picket_unity(picket_jni)
 
@@ -46,6 +46,7 @@ add_custom_command(OUTPUT picket-hadoop.jar
   COMMAND ${javac} -J-XX:TieredStopAtLevel=1 --release 11 -encoding UTF-8 -proc:none -Xlint:all
           $<$<BOOL:${PICKET_WERROR}>:-Werror> -cp ${classpath} -d classes ${java_sources}
   COMMAND ${CMAKE_STRIP} --strip-debug -o classes/picket/hadoop/libpicket_jni.so $<TARGET_FILE:picket_jni>
+  COMMAND ${CMAKE_COMMAND} -E copy ${CMAKE_CURRENT_SOURCE_DIR}/resources/picket-default.xml classes/hadoop-site.xml
   COMMAND ${jdk_programs}/jar --create --file picket-hadoop.jar -C classes . -C ${CMAKE_CURRENT_SOURCE_DIR}/resources .
   DEPENDS picket_jni ${java_sources} ${java_resources}
   COMMAND_EXPAND_LISTS VERBATIM)

@@ -28,7 +28,7 @@ function(picket_python_package target folder interpreter)
   target_compile_options(${module} PRIVATE ${PICKET_COLD_OPTIONS} -fvisibility=hidden)
   target_link_libraries(${module} PRIVATE picket_client)
   target_link_options(${module} PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/native/exports.map
-    LINKER:--wrap=__cxa_atexit LINKER:--as-needed LINKER:--gc-sections)
+    LINKER:--as-needed LINKER:--gc-sections)
 
   set(metadata ${folder}/picket-${PROJECT_VERSION}.dist-info)
   add_custom_command(OUTPUT ${folder}.stamp

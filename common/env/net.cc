@@ -15,7 +15,7 @@ std::string Endpoint::ToString() const {
 }
 
 std::shared_ptr<const PeerIdentity> FrameConn::Identity() const {
-  static const auto plaintext = std::make_shared<const PeerIdentity>();
+  [[clang::no_destroy]] static const auto plaintext = std::make_shared<const PeerIdentity>();
   return plaintext;
 }
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/blocking/interruptible.h"
+#include "client/blocking/client_loop.h"
 #include "client/hadoop/actor.h"
 #include "picket/hadoop.h"
 
@@ -45,7 +45,7 @@ struct Session::Connection {
       const Status valid = actor->About(std::string(path));
       return valid ? KeepingAlive(actor, rule(*actor)) : Refuse<T>(valid.error());
     };
-    auto result = OrInterrupted(RunInterruptibly<picket::Result<T>>(*loop, start, nullptr, undo));
+    auto result = loop->Run<picket::Result<T>>(start, undo);
     if (!result) return std::unexpected(Explain(std::move(result).error(), operation, path));
     if constexpr (std::is_void_v<T>) {
       return {};

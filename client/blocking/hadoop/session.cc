@@ -10,6 +10,7 @@
 #include "client/core/users.h"
 #include "common/env/posix/process/os_user.h"
 #include "common/identity/fenced_credential.h"
+#include "picket/cancellation.h"
 
 namespace picket::client::hadoop {
 namespace {
@@ -73,10 +74,12 @@ picket::Result<std::shared_ptr<ClientLoop>> StartSession(SessionSettings setting
   if (!resolved) return Fail(resolved.error());
   resolved->local_host = settings.local_host;
   resolved->allowed_mode = 0777;  // Hadoop has a umask of its own
+  const Cancellation cancellation(settings.keep_waiting);
+  const Cancellation::Scope scope(cancellation);
   const auto thread = StartClient(settings.client, *resolved, Contact::kMaster);
   if (!thread) return Fail(thread.error());
   const auto make = [&](FileSystem& own) { return MakeView(own, (*thread)->keeper() != nullptr, settings.sequencers); };
-  auto view = OrInterrupted(RunInterruptibly<View>(ClientLoop(*thread, nullptr, settings.keep_waiting), make));
+  auto view = RunInterruptibly<View>(**thread, make);
   if (!view) return Fail(view.error());
   return std::make_shared<ClientLoop>(*thread, std::move(*view), settings.keep_waiting);
 }

@@ -1,5 +1,4 @@
 // The calls of a Session that open the library's readers and writers.
-#include <tuple>
 #include <utility>
 
 #include "client/blocking/hadoop/connection.h"
@@ -50,16 +49,14 @@ Task<OpenedWriter> AppendToFile(rules::Actor& actor, bool sync) {
   co_return opened;
 }
 
-Task<> CloseAgain(OpenedWriter opened) {
-  if (opened) std::ignore = co_await (*opened)->Close();
-}
-
 Outcome<OutputFile> OutputOf(const std::shared_ptr<ClientLoop>& loop, std::string_view path,
                              Outcome<std::unique_ptr<FileWriter>> file) {
   if (!file) return std::unexpected(file.error());
   const uint64_t position = (*file)->status().length();
   constexpr auto kClosing = BlockingWriter::Closing::kAsHdfs;
-  return OutputFile{std::make_unique<BlockingWriter>(loop, std::move(*file), std::string(path), kClosing), position};
+  return OutputFile{std::make_unique<BlockingWriter>(loop->latest().shared_from_this(), std::move(*file),
+                                                     std::string(path), kClosing),
+                    position};
 }
 
 }  // namespace
@@ -68,16 +65,19 @@ Outcome<InputFile> Session::Open(std::string_view path) const {
   auto opened = connection_->Call("open", path, OpenFile);
   if (!opened) return std::unexpected(opened.error());
   FileInfo info = InfoOf(opened->file->status());
-  return InputFile{std::make_unique<BlockingReader>(connection_->loop, std::move(opened->file), std::string(path)),
+  return InputFile{std::make_unique<BlockingReader>(connection_->loop->latest().shared_from_this(),
+                                                    std::move(opened->file), std::string(path)),
                    std::move(info), opened->length};
 }
 
 Outcome<OutputFile> Session::Create(std::string_view path, const CreateSettings& settings) const {
-  return OutputOf(connection_->loop, path, connection_->Call<CloseAgain>("create", path, CreateFile, settings));
+  return OutputOf(connection_->loop, path,
+                  connection_->Call<CloseAgain<FileWriter>>("create", path, CreateFile, settings));
 }
 
 Outcome<OutputFile> Session::Append(std::string_view path, bool sync_on_close) const {
-  return OutputOf(connection_->loop, path, connection_->Call<CloseAgain>("append", path, AppendToFile, sync_on_close));
+  return OutputOf(connection_->loop, path,
+                  connection_->Call<CloseAgain<FileWriter>>("append", path, AppendToFile, sync_on_close));
 }
 
 }  // namespace picket::client::hadoop

@@ -5,6 +5,7 @@
 
 #include "client/blocking/convert.h"
 #include "client/blocking/error_map.h"
+#include "client/blocking/interruptible.h"
 
 namespace picket::client {
 namespace {
@@ -91,7 +92,8 @@ class Pages {
 }  // namespace
 
 Result<ListPage> ListOnePage(LoopThread& loop, const std::string& path, const std::string& start_after, uint32_t limit) {
-  const auto raw = loop.Run<RawPageResult>([&](FileSystem& files) { return Fetch(&files, path, start_after, limit); });
+  const auto raw =
+      RunInterruptibly<RawPageResult>(loop, [&](FileSystem& files) { return Fetch(&files, path, start_after, limit); });
   if (!raw) return PublicFailure(raw.error());
   ListPage page{.more = (*raw)->rest.more(), .is_file = (*raw)->rest.is_file()};
   page.entries.reserve((*raw)->entries.size());
@@ -101,10 +103,11 @@ Result<ListPage> ListOnePage(LoopThread& loop, const std::string& path, const st
 }
 
 Result<> ListAllPages(LoopThread& loop, const std::string& path, const std::function<void(FileStatus&&)>& visit) {
-  Pages pages(path);
+  const auto pages = std::make_shared<Pages>(path);
   for (;;) {
-    const auto page = loop.Run<RawPageResult>([&](FileSystem& files) { return pages.Next(&files); });
-    if (auto visited = Visit(page, path, visit); !visited || !pages.more()) return visited;
+    const auto page =
+        RunInterruptibly<RawPageResult>(loop, [&](FileSystem& files) { return KeepingAlive(pages, pages->Next(&files)); });
+    if (auto visited = Visit(page, path, visit); !visited || !pages->more()) return visited;
   }
 }
 

@@ -1,6 +1,7 @@
 #include "client/blocking/handles/lock.h"
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/interruptible.h"
 #include "common/identity/sequencer_text.h"
 
 namespace picket::client {
@@ -83,15 +84,15 @@ uint32_t BlockingLock::left_ms() {
 }
 
 std::optional<Error> BlockingLock::lost() {
-  auto lost = loop_->Run<std::optional<picket::Error>>([session = session_](FileSystem&) { return Look::Lost(session); });
-  if (!lost) return std::nullopt;
-  return Public(*lost);
+  auto lost = loop_->TryRun<std::optional<picket::Error>>([this](FileSystem&) { return Look::Lost(session_); });
+  if (!lost) return Public(loop_->Refusal());
+  if (!*lost) return std::nullopt;
+  return Public(**lost);
 }
 
 Result<> BlockingLock::Release() {
-  auto released = loop_->Run<Status>([session = session_, timeout = loop_->options().operation_timeout](FileSystem&) {
-    return LockSession::Release(session, timeout);
-  });
+  auto released = RunInterruptibly<Status>(
+      *loop_, [this](FileSystem&) { return LockSession::Release(session_, loop_->options().operation_timeout); });
   if (!released) return PublicFailure(released.error());
   return {};
 }

@@ -11,13 +11,22 @@ namespace {
 
 constexpr uint64_t kSmallPart = 64 << 10;
 
-Task<Status> SyncAndPublish(picket::RandomWriter* file, LengthPublisher* publisher, uint64_t length) {
+Task<Status> SyncAndPublish(picket::RandomWriter* file, std::shared_ptr<LengthPublisher> publisher, uint64_t length) {
   PICKET_CO_TRY(co_await file->Sync());
   co_await publisher->Publish(length);
   co_return Status();
 }
 
 }  // namespace
+
+template <class T, class Start>
+picket::Result<T> BlockingRandomWriter::Run(Start start, bool ahead) {
+  if (interrupted_) return Fail(*interrupted_);
+  auto result = AwaitTask<picket::Result<T>>(
+      *loop_, [&](FileSystem& files) { return KeepingAlive(file_, start(files)); }, {.ahead = ahead});
+  if (!result) return Fail(interrupted_.emplace(result.error()));
+  return std::move(*result);
+}
 
 Result<> BlockingRandomWriter::WriteAt(uint64_t offset, const void* data, size_t size) {
   const auto* bytes = static_cast<const char*>(data);
@@ -27,7 +36,7 @@ Result<> BlockingRandomWriter::WriteAt(uint64_t offset, const void* data, size_t
     Buffer copy = loop_->Copy({bytes, part});
     auto write = [file = file_.get(), offset, copy](FileSystem&) { return file->WriteAt(offset, copy); };
     // The kernel has taken a small part when the call returns.
-    auto done = part <= kSmallPart ? loop_->Run<Status>(write) : loop_->RunAhead<Status>(write);
+    auto done = Run<void>(write, /*ahead=*/part > kSmallPart);
     if (!done) return PublicFailure(done.error());
     offset += part;
     bytes += part;
@@ -39,22 +48,22 @@ Result<> BlockingRandomWriter::WriteAt(uint64_t offset, const void* data, size_t
 }
 
 Result<> BlockingRandomWriter::Flush() {
-  auto done = loop_->Run<Status>([file = file_.get()](FileSystem&) { return file->Flush(); });
+  auto done = Run<void>([file = file_.get()](FileSystem&) { return file->Flush(); });
   if (!done) return PublicFailure(done.error());
   return {};
 }
 
 Result<> BlockingRandomWriter::Sync() {
-  auto done = loop_->Run<Status>([this](FileSystem& files) {
-    if (!publisher_) publisher_ = std::make_unique<LengthPublisher>(files, file_->status());
-    return SyncAndPublish(file_.get(), publisher_.get(), end_);
+  auto done = Run<void>([this](FileSystem& files) {
+    if (!publisher_) publisher_ = std::make_shared<LengthPublisher>(files, file_->status());
+    return SyncAndPublish(file_.get(), publisher_, end_);
   });
   if (!done) return PublicFailure(done.error());
   return {};
 }
 
 Result<FileStatus> BlockingRandomWriter::Close() {
-  auto status = loop_->Run<picket::Result<proto::FileStatus>>([this](FileSystem&) {
+  auto status = Run<proto::FileStatus>([this](FileSystem&) {
     publisher_.reset();
     return file_->Close();
   });

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/blocking/loop_thread.h"
+#include "client/blocking/interruptible.h"
 #include "client/core/length_publisher.h"
 #include "picket/client.h"
 
@@ -16,8 +16,8 @@ class BlockingRandomWriter final : public RandomWriter {
   BlockingRandomWriter(std::shared_ptr<LoopThread> loop, std::unique_ptr<picket::RandomWriter> file, std::string path)
       : loop_(std::move(loop)), file_(std::move(file)), path_(std::move(path)), warnings_(file_->warnings()) {}
   ~BlockingRandomWriter() override {
-    if (publisher_) loop_->Dispose(std::move(publisher_));
-    loop_->Dispose(std::move(file_));
+    if (publisher_) ReleaseOnLoop(*loop_, std::move(publisher_));
+    ReleaseOnLoop(*loop_, std::move(file_));
   }
 
   Result<> WriteAt(uint64_t offset, const void* data, size_t size) override;
@@ -28,9 +28,13 @@ class BlockingRandomWriter final : public RandomWriter {
   const std::vector<std::string>& warnings() const override { return warnings_; }
 
  private:
+  template <class T, class Start>
+  picket::Result<T> Run(Start start, bool ahead = false);
+
   const std::shared_ptr<LoopThread> loop_;
-  std::unique_ptr<picket::RandomWriter> file_;
-  std::unique_ptr<LengthPublisher> publisher_;
+  std::shared_ptr<picket::RandomWriter> file_;
+  std::shared_ptr<LengthPublisher> publisher_;
+  std::optional<picket::Error> interrupted_;  // a task may still run
   const std::string path_;
   uint64_t end_ = 0;  // of the furthest write
   uint64_t written_ = 0;

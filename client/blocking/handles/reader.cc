@@ -23,8 +23,8 @@ BlockingReader::BlockingReader(std::shared_ptr<ClientLoop> loop, std::unique_ptr
     : loop_(std::move(loop)), file_(std::move(file)), status_(Public(file_->status(), std::move(path))) {}
 
 BlockingReader::~BlockingReader() {
-  if (pending_) ReleaseOnLoop(*loop_, std::move(pending_));
-  ReleaseOnLoop(*loop_, std::move(file_));
+  if (pending_) ReleaseOnLoop(*loop_->thread(), std::move(pending_));
+  ReleaseOnLoop(*loop_->thread(), std::move(file_));
 }
 
 Task<bool> BlockingReader::PollOnLoop(Env* env, uint32_t timeout_ms) {
@@ -37,16 +37,24 @@ Task<bool> BlockingReader::PollOnLoop(Env* env, uint32_t timeout_ms) {
 
 bool BlockingReader::Poll(uint32_t timeout_ms) {
   if (!piece_.empty() || polled_) return true;
-  return loop_->thread()->RunPiece<bool>(
+  const std::optional<bool> ready = loop_->thread()->RunPiece<bool>(
       &fetched_at_, [&](FileSystem& files) { return PollOnLoop(&files.env(), timeout_ms); });
+  if (!ready) polled_.emplace(Fail(loop_->thread()->Refusal()));
+  return ready.value_or(true);
 }
 
 Result<> BlockingReader::AwaitPoll() {
-  const auto& keep_waiting = loop_->keep_waiting();
-  while (!Poll(keep_waiting ? kKeepWaitingPeriodMs : UINT32_MAX)) {
-    if (keep_waiting && !keep_waiting()) return PublicFailure(Interrupted());
+  const Waiting waiting = loop_->waiting();
+  for (bool goes_on = ThreadScopes::KeepWaiting(); goes_on; goes_on = waiting.GoesOn()) {
+    if (Poll(waiting.interruptible() ? kKeepWaitingPeriodMs : UINT32_MAX)) return {};
   }
-  return {};
+  return PublicFailure(Interrupted());
+}
+
+template <class T, class Start>
+picket::Result<T> BlockingReader::Run(Start start, std::optional<Mono>* last_piece) {
+  const auto owning = [&](FileSystem&) { return KeepingAlive(file_, start()); };
+  return RunInterruptibly<picket::Result<T>>(*loop_->thread(), owning, loop_->waiting(last_piece));
 }
 
 Result<size_t> BlockingReader::ReadAt(uint64_t offset, void* into, size_t size) {
@@ -60,8 +68,7 @@ Result<size_t> BlockingReader::ReadPiecesAt(uint64_t offset, size_t size,
   size_t done = 0;
   while (done < size) {
     const size_t part = std::min(size - done, kReadAtPart);
-    const auto pieces = OrInterrupted(RunInterruptibly<picket::Result<std::vector<Buffer>>>(
-        *loop_, [&](FileSystem&) { return KeepingAlive(file_, file_->ReadPieces(offset + done, part)); }));
+    const auto pieces = Run<std::vector<Buffer>>([&] { return file_->ReadPieces(offset + done, part); });
     if (!pieces) return PublicFailure(WithPathOfCodedFile(pieces.error(), status_.path));
     const size_t end = done + part;
     for (const Buffer& piece : *pieces) {
@@ -75,12 +82,11 @@ Result<size_t> BlockingReader::ReadPiecesAt(uint64_t offset, size_t size,
 
 Result<> BlockingReader::Fetch() {
   if (!piece_.empty()) return {};
-  if (pending_ || loop_->keep_waiting()) {
+  if (pending_ || loop_->waiting().interruptible()) {
     if (auto ready = AwaitPoll(); !ready) return ready;
   }
   auto polled = std::exchange(polled_, std::nullopt);
-  const auto read = [this](FileSystem&) { return file_->Read(); };
-  auto bytes = polled ? std::move(*polled) : loop_->thread()->RunPiece<picket::Result<Buffer>>(&fetched_at_, read);
+  auto bytes = polled ? std::move(*polled) : Run<Buffer>([this] { return file_->Read(); }, &fetched_at_);
   if (!bytes) return PublicFailure(WithPathOfCodedFile(bytes.error(), status_.path));
   piece_ = std::move(*bytes);
   return {};
@@ -103,8 +109,7 @@ Result<std::string_view> BlockingReader::Next() {
 }
 
 Result<PlacedBuffer> BlockingReader::NextStriped(size_t chunks) {
-  auto piece = loop_->thread()->RunPiece<picket::Result<PlacedBuffer>>(
-      &fetched_at_, [this, chunks](FileSystem&) { return file_->ReadStriped(chunks); });
+  auto piece = Run<PlacedBuffer>([&] { return file_->ReadStriped(chunks); }, &fetched_at_);
   if (!piece) return PublicFailure(WithPathOfCodedFile(piece.error(), status_.path));
   return std::move(*piece);
 }
@@ -123,14 +128,13 @@ Result<> BlockingReader::Seek(uint64_t offset) {
     }
   };
   auto status =
-      loop_->Run<Status>([file = file_.get(), offset](FileSystem&) { return SeekTask::Run(file, offset); });
+      loop_->thread()->Run<Status>([file = file_.get(), offset](FileSystem&) { return SeekTask::Run(file, offset); });
   if (!status) return PublicFailure(status.error());
   return {};
 }
 
 Result<uint64_t> BlockingReader::Length() {
-  auto length = OrInterrupted(RunInterruptibly<picket::Result<uint64_t>>(
-      *loop_, [&](FileSystem&) { return KeepingAlive(file_, file_->Length()); }));
+  auto length = Run<uint64_t>([this] { return file_->Length(); });
   if (!length) return PublicFailure(length.error());
   return *length;
 }

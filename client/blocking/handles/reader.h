@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "client/blocking/interruptible.h"
+#include "client/blocking/client_loop.h"
 #include "picket/client.h"
 
 namespace picket::client {
@@ -37,6 +37,8 @@ class BlockingReader final : public Reader {
   Task<bool> PollOnLoop(Env* env, uint32_t timeout_ms);
   // Polls until that succeeds, or the caller stops waiting.
   Result<> AwaitPoll();
+  template <class T, class Start>
+  picket::Result<T> Run(Start start, std::optional<Mono>* last_piece = nullptr);
 
   const std::shared_ptr<ClientLoop> loop_;
   std::shared_ptr<FileReader> file_;

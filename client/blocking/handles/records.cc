@@ -7,18 +7,22 @@ namespace picket::client {
 // ---- appending -------------------------------------------------------------------------------------
 
 Result<uint64_t> BlockingRecordAppender::Append(std::string_view record, bool sync) {
-  auto offset = loop_->Run<picket::Result<uint64_t>>([appender = appender_.get(), bytes = loop_->Copy(record),
-                                                      sync](FileSystem&) { return appender->Append(bytes, sync); });
+  const Buffer bytes = loop_->Copy(record);
+  const auto append = [&](FileSystem&) { return appender_->Append(bytes, sync); };
+  auto offset = RunInterruptibly<picket::Result<uint64_t>>(*loop_, std::cref(append));
   if (!offset) return PublicFailure(offset.error());
   return *offset;
 }
 
 std::vector<Result<uint64_t>> BlockingRecordAppender::AppendAll(const std::vector<std::string>& records, bool sync) {
-  auto offsets = loop_->Run<std::vector<picket::Result<uint64_t>>>(
-      [&](FileSystem&) { return appender_->AppendAll(records, sync); });
+  const auto copy = ThreadScopes::Any() ? std::make_shared<std::vector<std::string>>(records) : nullptr;
+  auto offsets = AwaitTask<std::vector<picket::Result<uint64_t>>>(*loop_, [&](FileSystem&) {
+    return KeepingAlive(copy, KeepingAlive(appender_, appender_->AppendAll(copy ? *copy : records, sync)));
+  });
+  if (!offsets) return std::vector<Result<uint64_t>>(records.size(), PublicFailure(offsets.error()));
   std::vector<Result<uint64_t>> out;
-  out.reserve(offsets.size());
-  for (auto& offset : offsets) {
+  out.reserve(offsets->size());
+  for (auto& offset : *offsets) {
     if (offset) {
       out.emplace_back(*offset);
     } else {
@@ -29,13 +33,15 @@ std::vector<Result<uint64_t>> BlockingRecordAppender::AppendAll(const std::vecto
 }
 
 Result<> BlockingRecordAppender::Flush() {
-  auto flushed = loop_->Run<Status>([appender = appender_.get()](FileSystem&) { return appender->Flush(); });
+  auto flushed =
+      RunInterruptibly<Status>(*loop_, [this](FileSystem&) { return KeepingAlive(appender_, appender_->Flush()); });
   if (!flushed) return PublicFailure(flushed.error());
   return {};
 }
 
 Result<> BlockingRecordAppender::Close() {
-  auto closed = loop_->Run<Status>([appender = appender_.get()](FileSystem&) { return appender->Close(); });
+  auto closed =
+      RunInterruptibly<Status>(*loop_, [this](FileSystem&) { return KeepingAlive(appender_, appender_->Close()); });
   if (!closed) return PublicFailure(closed.error());
   return {};
 }
@@ -60,7 +66,10 @@ Task<BlockingRecordReader::Batch> BlockingRecordReader::ReadBatch(picket::Record
 Result<std::optional<Record>> BlockingRecordReader::Next() {
   if (next_ == batch_.records.size()) {
     if (batch_.error) return PublicFailure(*batch_.error);
-    batch_ = loop_->RunAhead<Batch>([reader = reader_.get()](FileSystem&) { return ReadBatch(reader); });
+    auto read = AwaitTask<Batch>(
+        *loop_, [this](FileSystem&) { return KeepingAlive(reader_, ReadBatch(reader_.get())); }, {.ahead = true});
+    interrupted_ = !read;
+    batch_ = read ? std::move(*read) : Batch{{}, read.error()};
     next_ = 0;
     if (batch_.records.empty()) {
       if (batch_.error) return PublicFailure(*batch_.error);
@@ -78,6 +87,7 @@ Result<std::optional<Record>> BlockingRecordReader::Next() {
 }
 
 Result<> BlockingRecordReader::Seek(uint64_t offset) {
+  if (interrupted_) return PublicFailure(*batch_.error);
   batch_ = Batch();
   next_ = 0;
   struct There {

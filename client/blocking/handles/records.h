@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "client/blocking/loop_thread.h"
+#include "client/blocking/interruptible.h"
 #include "client/core/records/record_appender.h"
 #include "client/core/records/record_reader.h"
 #include "picket/records.h"
@@ -19,7 +19,7 @@ class BlockingRecordAppender final : public RecordAppender {
         appender_(std::move(appender)),
         max_record_(appender_->max_record()),
         warnings_(appender_->warnings()) {}
-  ~BlockingRecordAppender() override { loop_->Dispose(std::move(appender_)); }
+  ~BlockingRecordAppender() override { ReleaseOnLoop(*loop_, std::move(appender_)); }
 
   Result<uint64_t> Append(std::string_view record, bool sync) override;
   std::vector<Result<uint64_t>> AppendAll(const std::vector<std::string>& records, bool sync) override;
@@ -30,7 +30,7 @@ class BlockingRecordAppender final : public RecordAppender {
 
  private:
   const std::shared_ptr<LoopThread> loop_;
-  std::unique_ptr<picket::RecordAppender> appender_;
+  std::shared_ptr<picket::RecordAppender> appender_;
   const uint64_t max_record_;
   const std::vector<std::string> warnings_;
 };
@@ -39,7 +39,7 @@ class BlockingRecordReader final : public RecordReader {
  public:
   BlockingRecordReader(std::shared_ptr<LoopThread> loop, std::unique_ptr<picket::RecordReader> reader)
       : loop_(std::move(loop)), reader_(std::move(reader)) {}
-  ~BlockingRecordReader() override { loop_->Dispose(std::move(reader_)); }
+  ~BlockingRecordReader() override { ReleaseOnLoop(*loop_, std::move(reader_)); }
 
   Result<std::optional<Record>> Next() override;
   Result<> Seek(uint64_t offset) override;
@@ -55,9 +55,10 @@ class BlockingRecordReader final : public RecordReader {
   static Task<Batch> ReadBatch(picket::RecordReader* reader);
 
   const std::shared_ptr<LoopThread> loop_;
-  std::unique_ptr<picket::RecordReader> reader_;
+  std::shared_ptr<picket::RecordReader> reader_;
   Batch batch_;
   size_t next_ = 0;  // in the batch
+  bool interrupted_ = false;  // the position is lost, and a task may still run
 };
 
 }  // namespace picket::client

@@ -36,6 +36,11 @@ struct BlockingWriter::File {
     co_return status;
   }
 
+  Task<Status> Abandon() {
+    publisher.reset();
+    co_return co_await writer->Abandon();
+  }
+
   proto::StreamName NameIn(const FileSystem& files) const {
     proto::StreamName name;
     name.set_holder(files.id().value);
@@ -93,7 +98,7 @@ BlockingWriter::BlockingWriter(std::shared_ptr<ClientLoop> loop, std::unique_ptr
       begin_(file_->writer->status().length()),
       warnings_(file_->warnings) {}
 
-BlockingWriter::~BlockingWriter() { ReleaseOnLoop(*loop_, std::move(file_)); }
+BlockingWriter::~BlockingWriter() { ReleaseOnLoop(*loop_->thread(), std::move(file_)); }
 
 Buffer BlockingWriter::TakeGathered() {
   if (gathered_size_ == 0) return Buffer();
@@ -105,17 +110,25 @@ Buffer BlockingWriter::TakeGathered() {
 
 template <class T, class Start>
 picket::Result<T> BlockingWriter::Run(Start start, std::optional<Mono>* last_piece) {
-  const auto in_turn = [&](FileSystem& files) {
-    return loop_->keep_waiting() ? File::InTurn(file_, &files.env(), start(files)) : start(files);
+  const Waiting waiting = loop_->waiting(last_piece);
+  const bool may_overlap = interrupted_ || waiting.interruptible();
+  const auto in_turn = [&](FileSystem& own) {
+    auto task = start(loop_->ViewOr(own));
+    return may_overlap ? File::InTurn(file_, &own.env(), std::move(task)) : std::move(task);
   };
-  auto result = RunInterruptibly<picket::Result<T>>(*loop_, in_turn, last_piece);
-  if (!result) return Fail(Interrupted());
+  auto result = AwaitTask<picket::Result<T>>(*loop_->thread(), std::cref(in_turn), waiting);
+  if (!result) {
+    interrupted_ = true;
+    Ends(result.error());
+    return Fail(result.error());
+  }
   acknowledged_ = file_->acknowledged;
   if (file_->warnings.size() != warnings_.size()) warnings_ = file_->warnings;
   return std::move(*result);
 }
 
 Result<> BlockingWriter::Pass(Step step) {
+  if (interrupted_) return std::unexpected(*ended_);
   auto status = Run<void>([&](FileSystem&) { return file_->Take(TakeGathered(), step); },
                           step == nullptr ? &passed_at_ : nullptr);
   if (!status) return Ends(status.error());
@@ -156,9 +169,21 @@ Result<> BlockingWriter::Advance(size_t size) {
   return Pass(nullptr);
 }
 
+Result<> BlockingWriter::Overwrite(const std::vector<FilePatch>& patches) {
+  if (ended_) return std::unexpected(*ended_);
+  if (auto passed = Pass(nullptr); !passed) return passed;
+  std::vector<Rewrite> rewrites;
+  rewrites.reserve(patches.size());
+  for (const FilePatch& patch : patches) rewrites.push_back({patch.offset, loop_->thread()->Copy(patch.bytes)});
+  auto status = Run<void>([&](FileSystem&) { return file_->writer->Overwrite(std::move(rewrites)); });
+  if (status) return {};
+  return status.error().code == Code::kInvalidArgument ? PublicFailure(status.error()) : Ends(status.error());
+}
+
 Result<> BlockingWriter::Flush() { return Pass(&FileWriter::Flush); }
 
 Result<> BlockingWriter::Sync() {
+  if (interrupted_) return std::unexpected(*ended_);
   // A program for Hadoop asks for the length itself.
   if (closing_ == Closing::kAsHdfs) return Pass(&FileWriter::Sync);
   auto status = Run<void>([&](FileSystem& files) { return file_->TakeSync(files, TakeGathered()); });
@@ -174,6 +199,7 @@ Result<> BlockingWriter::SyncAndPublishLength() {
 }
 
 Result<FileStatus> BlockingWriter::Close() {
+  if (interrupted_ && closing_ == Closing::kNative) return std::unexpected(*ended_);
   auto status = Run<proto::FileStatus>([&](FileSystem& files) {
     return closing_ == Closing::kAsHdfs ? file_->TakeCloseAsHdfs(files, TakeGathered()) : file_->TakeClose(TakeGathered());
   });
@@ -183,10 +209,7 @@ Result<FileStatus> BlockingWriter::Close() {
 }
 
 Result<> BlockingWriter::Abandon() {
-  auto status = Run<void>([&](FileSystem&) {
-    file_->publisher.reset();
-    return file_->writer->Abandon();
-  });
+  auto status = Run<void>([&](FileSystem&) { return file_->Abandon(); });
   // A writer that can't be given up is as it was.
   if (!status && status.error().code == Code::kInvalidArgument) return PublicFailure(status.error());
   TakeGathered();

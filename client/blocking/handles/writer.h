@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/blocking/interruptible.h"
+#include "client/blocking/client_loop.h"
 #include "picket/client.h"
 
 namespace picket::client {
@@ -15,7 +15,8 @@ namespace picket::client {
 class BlockingWriter final : public Writer {
  public:
   // kAsHdfs: Close fails if the file is in the trash, and releases a file that has run out of quota or space.
-  enum class Closing { kNative, kAsHdfs };
+  // Only kNative refuses to close after an interrupted call, because that would publish a part of the file.
+  enum class Closing { kNative, kAppend, kAsHdfs };
   BlockingWriter(std::shared_ptr<ClientLoop> loop, std::unique_ptr<FileWriter> file, std::string path,
                  Closing closing = Closing::kNative);
   ~BlockingWriter() override;
@@ -23,6 +24,7 @@ class BlockingWriter final : public Writer {
   Result<> Write(const void* data, size_t size) override;
   std::span<char> Space() override;
   Result<> Advance(size_t size) override;
+  Result<> Overwrite(const std::vector<FilePatch>& patches) override;
   Result<> Flush() override;
   Result<> Sync() override;
   Result<> SyncAndPublishLength() override;
@@ -56,6 +58,7 @@ class BlockingWriter final : public Writer {
   uint64_t written_ = 0;
   uint64_t acknowledged_ = 0;
   std::vector<std::string> warnings_;
+  bool interrupted_ = false;    // a task may still run, or its bytes were never passed
   std::optional<Error> ended_;  // why nothing more can be written
 };
 

@@ -5,6 +5,7 @@
 
 #include <exception>
 
+#include "client/blocking/interruptible.h"
 #include "client/blocking/security/credential_store.h"
 #include "client/blocking/settings.h"
 #include "client/blocking/text_checks.h"
@@ -22,6 +23,8 @@ using StartedClient = picket::Result<std::shared_ptr<LoopThread>>;
 // Unverified. If there is none, loading the credentials will say why.
 PeerIdentity IdentityIn(const std::string& directory) {
   const std::string bytes = ReadConfigFile(directory + "/" + std::string(kIdentityPem)).value_or("");
+  const posix::ForkGate::Pass pass;
+  if (!pass) return {};
   const auto facts = pki::Inspect(NormalizePem(DecodeText(bytes)));
   return facts ? facts->identity : PeerIdentity();
 }
@@ -91,21 +94,27 @@ Task<picket::Result<proto::HelloResponse>> AskForClusterId(FileSystem* files) {
   return files->master().Read<proto::HelloResponse>(proto::HELLO, proto::HelloRequest(), deadline);
 }
 
-StartedClient StartLoopWith(const Options& options, FileSystemOptions settings) {
+StartedClient StartWithSettings(const Options& options, FileSystemOptions settings, const std::string& directory,
+                                Contact contact, bool stored_masters = true);
+
+StartedClient StartLoopWith(const Options& options, const FileSystemOptions& settings, const std::string& directory) {
   const auto io_threads = ResolveIoThreads(options);
   if (!io_threads) return Fail(io_threads.error());
-  return StartLoop(std::move(settings), options.on_wait, *io_threads);
+  auto loop = StartLoop(settings, options.on_wait, *io_threads);
+  // With the resolved settings, so that a child keeps the cluster, user and locks whatever its environment says.
+  if (loop) (*loop)->set_restart([=] { return StartWithSettings(options, settings, directory, Contact::kMaster); });
+  return loop;
 }
 
 StartedClient StartWithSettings(const Options& options, FileSystemOptions settings, const std::string& directory,
-                                Contact contact, bool stored_masters = true) {
+                                Contact contact, bool stored_masters) {
   if (directory.empty()) {
     PICKET_TRY(CheckIdentity(&settings));
-    auto loop = StartLoopWith(options, std::move(settings));
+    auto loop = StartLoopWith(options, settings, directory);
     if (!loop) return loop;
     PICKET_TRY((*loop)->Run<Status>([](FileSystem& files) { return UseStoredMasters(&files, "", true); }));
     if (contact == Contact::kIfNeeded) return loop;
-    PICKET_TRY((*loop)->Run<Status>([](FileSystem& files) { return ConnectAndFollow(&files); }));
+    PICKET_TRY(RunInterruptibly<Status>(**loop, [](FileSystem& files) { return ConnectAndFollow(&files); }));
     return loop;
   }
   const auto insists = InsistsOnEncryption(options);
@@ -115,14 +124,15 @@ StartedClient StartWithSettings(const Options& options, FileSystemOptions settin
   settings.group = options.group;
   settings.groups.clear();
   PICKET_TRY(CheckIdentity(&settings));
-  auto loop = StartLoopWith(options, std::move(settings));
+  auto loop = StartLoopWith(options, settings, directory);
   if (!loop) return loop;
   CredentialKeeper* const keeper = (*loop)->MakeKeeper(
       {.directory = directory, .read_only = BelongsToAnother(directory), .insist_on_encryption = *insists});
   // Whoever names the address of another cluster must not end up in that of the credentials.
   const bool restore = stored_masters && IsForMasters(directory, (*loop)->options().master);
   PICKET_TRY((*loop)->Run<Status>([&](FileSystem& files) { return UseStoredMasters(&files, directory, restore); }));
-  PICKET_TRY((*loop)->Run<Status>([&](FileSystem& files) { return UseCredentials(&files, keeper, contact); }));
+  PICKET_TRY(
+      RunInterruptibly<Status>(**loop, [&](FileSystem& files) { return UseCredentials(&files, keeper, contact); }));
   return loop;
 }
 
@@ -145,6 +155,8 @@ StartedClient TryCredentials(const Options& options, const FileSystemOptions& se
 }  // namespace
 
 StartedClient StartLoop(FileSystemOptions settings, const WaitMonitor::Report& on_wait, size_t io_threads) {
+  const posix::ForkGate::Pass pass;
+  if (!pass) return Fail(Code::kUnavailable, "the client cannot start, because its process is exiting");
   try {
     return std::shared_ptr<LoopThread>(new LoopThread(std::move(settings), on_wait, io_threads), LoopThread::Delete);
   } catch (const std::exception& e) {
@@ -173,8 +185,8 @@ StartedClient StartClient(const Options& options, const FileSystemOptions& setti
   // The address may be another name of a cluster that the user has credentials for. Only the master can tell.
   auto plain = StartWithSettings(options, settings, "", Contact::kIfNeeded);
   if (!plain) return plain;
-  const auto hello =
-      (*plain)->Run<picket::Result<proto::HelloResponse>>([](FileSystem& files) { return AskForClusterId(&files); });
+  const auto hello = RunInterruptibly<picket::Result<proto::HelloResponse>>(
+      **plain, [](FileSystem& files) { return AskForClusterId(&files); });
   if (!hello && hello.error().code != Code::kPermissionDenied) return Fail(hello.error());
   if (!hello) return TryCredentials(options, settings, search.others, hello.error());
   for (const std::string& directory : search.others) {
@@ -182,7 +194,7 @@ StartedClient StartClient(const Options& options, const FileSystemOptions& setti
       return StartWithSettings(options, settings, directory, contact);
     }
   }
-  PICKET_TRY((*plain)->Run<Status>([](FileSystem& files) { return ConnectAndFollow(&files); }));
+  PICKET_TRY(RunInterruptibly<Status>(**plain, [](FileSystem& files) { return ConnectAndFollow(&files); }));
   return plain;
 }
 

@@ -12,6 +12,8 @@
 #include "client/blocking/text_checks.h"
 #include "client/core/credentials/credential_keeper.h"
 #include "common/base/printable.h"
+#include "common/env/posix/process/config_file.h"
+#include "common/security/pki.h"
 #include "common/security/security_view.h"
 
 namespace picket::client {
@@ -109,6 +111,13 @@ Result<SecurityStatus> ChangeAndAwait(const Options& options, const AdminRequest
   if (!loop) return PublicFailure(loop.error());
   if (const AdminAnswer changed = SendAdmin(loop->get(), request); !changed) return PublicFailure(changed.error());
   return StatusOf(AwaitSecurityState(loop->get(), proto::SecurityState::OFFERED));
+}
+
+Result<SecurityStatus> AddAuthority(const Options& options, AdminRequest::Action action) {
+  AdminRequest request = RequestTo(action);
+  std::random_device random;
+  request.set_request_id(std::uniform_int_distribution<uint64_t>(1)(random));
+  return ChangeAndAwait(options, request);
 }
 
 }  // namespace
@@ -226,11 +235,26 @@ Result<SecurityStatus> SetProtection(const Options& options, std::string_view pr
   return ChangeAndAwait(options, request);
 }
 
-Result<SecurityStatus> RotateCa(const Options& options) {
-  AdminRequest request = RequestTo(AdminRequest::ROTATE_CA);
-  std::random_device random;
-  request.set_request_id(std::uniform_int_distribution<uint64_t>(1)(random));
-  return ChangeAndAwait(options, request);
+Result<SecurityStatus> RotateCa(const Options& options) { return AddAuthority(options, AdminRequest::ROTATE_CA); }
+
+Result<SecurityStatus> ReplaceLeakedCa(const Options& options) {
+  return AddAuthority(options, AdminRequest::REPLACE_LEAKED_CA);
+}
+
+Result<SecurityStatus> ConfirmSavedKey(const Options& options, const std::string& file) {
+  const auto text = ReadConfigFile(file);
+  if (!text) return PublicFailure(text.error());
+  const auto saved = [&] {
+    const posix::ForkGate::Pass pass;
+    return pki::ParseAuthorities(*text);
+  }();
+  if (!saved) {
+    return PublicFailure(picket::Error(Code::kInvalidArgument, Printable(file) + ": " + saved.error().message)
+                             .WithNextStep("give a copy of a master's security/authority.pem"));
+  }
+  AdminRequest request = RequestTo(AdminRequest::CONFIRM_KEY);
+  for (const pki::Authority& authority : *saved) request.add_saved_authorities(authority.id);
+  return StatusOf(Administer(options, request));
 }
 
 Result<SecurityStatus> RetireCa(const Options& options, bool force) {

@@ -150,6 +150,11 @@ Result<SecurityStatus> SetProtection(const Options& options, std::string_view pr
 // Adds a CA, and returns when it signs; or installs a renewed certificate of the present CA. kInvalidArgument if the
 // operator's CA would issue certificates that do not verify.
 Result<SecurityStatus> RotateCa(const Options& options = {});
+// The same for a key that has leaked: earlier copies of authority.pem no longer restore the cluster, which is degraded
+// until ConfirmSavedKey.
+Result<SecurityStatus> ReplaceLeakedCa(const Options& options = {});
+// kConflict unless that local copy of authority.pem can restore the cluster. No key is sent.
+Result<SecurityStatus> ConfirmSavedKey(const Options& options, const std::string& file);
 // Ends the trust in older CAs. kConflict while their certificates are in use or a master is down, unless forced.
 Result<SecurityStatus> RetireCa(const Options& options = {}, bool force = false);
 

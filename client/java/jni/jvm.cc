@@ -5,23 +5,9 @@
 namespace picket::java {
 namespace {
 
-// Set once, before any native method is registered.
-jmethodID check_waiting = nullptr;
-jmethodID copy_buffer = nullptr;
-jmethodID throw_exception = nullptr;
-
 thread_local const JvmCall* current_call = nullptr;
 
 }  // namespace
-
-bool JvmCall::FindCallbacks(JNIEnv* env, jclass natives) {
-  check_waiting = env->GetStaticMethodID(natives, "checkWaiting", "(Lpicket/hadoop/Handle;)V");
-  if (check_waiting == nullptr) return false;
-  copy_buffer = env->GetStaticMethodID(natives, "copy", "(Ljava/nio/ByteBuffer;Ljava/nio/ByteBuffer;I)V");
-  if (copy_buffer == nullptr) return false;
-  throw_exception = env->GetStaticMethodID(natives, "throwException", "([B[B)V");
-  return throw_exception != nullptr;
-}
 
 JvmCall::JvmCall(JNIEnv* env, jclass natives, jobject handle)
     : env_(env), natives_(natives), handle_(handle), outer_(std::exchange(current_call, this)) {}
@@ -31,7 +17,7 @@ JvmCall::~JvmCall() { current_call = outer_; }
 bool JvmCall::KeepWaiting() {
   JNIEnv* const env = current_call->env_;
   if (env->ExceptionCheck() == JNI_TRUE) return false;
-  env->CallStaticVoidMethod(current_call->natives_, check_waiting, current_call->handle_);
+  current_call->CallBack("checkWaiting", "(Lpicket/hadoop/Handle;)V", current_call->handle_);
   return env->ExceptionCheck() == JNI_FALSE;
 }
 
@@ -55,7 +41,7 @@ void JvmCall::CopyOut(std::string_view bytes, jbyteArray array, jobject direct, 
   if (array != nullptr) {
     env_->SetByteArrayRegion(array, offset, size, reinterpret_cast<const jbyte*>(bytes.data()));
   } else if (jobject from = env_->NewDirectByteBuffer(const_cast<char*>(bytes.data()), size); from != nullptr) {
-    env_->CallStaticVoidMethod(natives_, copy_buffer, from, direct, offset);
+    CallBack("copy", "(Ljava/nio/ByteBuffer;Ljava/nio/ByteBuffer;I)V", from, direct, offset);
     env_->DeleteLocalRef(from);
   }
 }
@@ -64,7 +50,7 @@ void JvmCall::Throw(const hadoop::Exception& exception) const {
   if (env_->ExceptionCheck() == JNI_TRUE) return;
   jbyteArray class_name = ArrayOf(exception.class_name);
   jbyteArray message = class_name != nullptr ? ArrayOf(exception.message) : nullptr;
-  if (message != nullptr) env_->CallStaticVoidMethod(natives_, throw_exception, class_name, message);
+  if (message != nullptr) CallBack("throwException", "([B[B)V", class_name, message);
 }
 
 }  // namespace picket::java

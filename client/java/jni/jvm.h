@@ -14,9 +14,6 @@ namespace picket::java {
 
 class JvmCall {
  public:
-  // Finds the methods of Native.java that the calls need. False, with an exception, if one is missing.
-  static bool FindCallbacks(JNIEnv* env, jclass natives);
-
   // `handle` is the Handle.java whose closing ends a wait, or null.
   JvmCall(JNIEnv* env, jclass natives, jobject handle);
   ~JvmCall();
@@ -33,6 +30,13 @@ class JvmCall {
   void Throw(const hadoop::Exception& exception) const;
 
  private:
+  // Calls a static method of Native.java. It is looked up each time, because each class loader has its own.
+  template <class... Arguments>
+  void CallBack(const char* name, const char* signature, Arguments... arguments) const {
+    jmethodID method = env_->GetStaticMethodID(natives_, name, signature);
+    if (method != nullptr) env_->CallStaticVoidMethod(natives_, method, arguments...);
+  }
+
   JNIEnv* const env_;
   const jclass natives_;
   const jobject handle_;

@@ -1,7 +1,6 @@
 // The native methods of Native.java, which states their contracts. An address is that of a shared_ptr<void> on the
 // heap; Java keeps it alive during each call, and has checked every range.
 #include <jni.h>
-#include <openssl/crypto.h>
 
 #include <algorithm>
 #include <array>
@@ -15,6 +14,7 @@
 #include "client/java/jni/jvm.h"
 #include "client/java/jni/operations.h"
 #include "client/java/jni/output.h"
+#include "picket/process.h"
 
 namespace picket::java {
 namespace {
@@ -127,6 +127,10 @@ void Write(JNIEnv* env, const JvmCall& call, jlong address, jbyteArray array, ji
 
 void Free(JNIEnv* /*env*/, const JvmCall& /*call*/, jlong address) { delete std::bit_cast<Owner*>(address); }
 
+bool RegisterNatives(JNIEnv* env, jclass natives);
+
+void Bind(JNIEnv* env, const JvmCall& /*call*/, jclass natives) { RegisterNatives(env, natives); }
+
 bool RegisterNatives(JNIEnv* env, jclass natives) {
   struct Method {
     const char* name;
@@ -134,6 +138,7 @@ bool RegisterNatives(JNIEnv* env, jclass natives) {
     void* function;
   };
   const auto methods = std::to_array<Method>({
+      {"bind", "Ljava/lang/Class;)V", reinterpret_cast<void*>(Entry<Bind>::Call)},
       {"connect", "[B)J", reinterpret_cast<void*>(Entry<Connect>::Call)},
       {"call", "J[B)[B", reinterpret_cast<void*>(Entry<CallSession>::Call)},
       {"newInput", "J)J", reinterpret_cast<void*>(Entry<NewStream<Input>>::Call)},
@@ -157,19 +162,13 @@ bool RegisterNatives(JNIEnv* env, jclass natives) {
 
 }  // namespace
 
-// A JVM exits without waiting for the clients' threads, so what they use must never be destroyed. The linker sends the
-// library's registrations of static destructors here.
-int KeepUntilExit(void (* /*destructor*/)(void*), void* /*object*/, void* /*library*/) asm("__wrap___cxa_atexit");
-int KeepUntilExit(void (* /*destructor*/)(void*), void* /*object*/, void* /*library*/) { return 0; }
-
 }  // namespace picket::java
 
 extern "C" JNIEXPORT jint JNI_OnLoad(JavaVM* vm, void* /*reserved*/) {
-  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // see KeepUntilExit
+  picket::client::StopClientsAtExit();
   JNIEnv* env = nullptr;
   if (vm->GetEnv(reinterpret_cast<void**>(&env), JNI_VERSION_1_8) != JNI_OK) return JNI_ERR;
   jclass natives = env->FindClass("picket/hadoop/Native");
-  const bool ready = natives != nullptr && picket::java::JvmCall::FindCallbacks(env, natives) &&
-                     picket::java::RegisterNatives(env, natives);
+  const bool ready = natives != nullptr && picket::java::RegisterNatives(env, natives);
   return ready ? JNI_VERSION_1_8 : JNI_ERR;
 }

@@ -32,7 +32,7 @@ Operation OperationOf(Outcome<T> (Session::*method)(std::string_view, Parameters
 }  // namespace
 
 Outcome<std::string> Perform(const Session& session, Request request) {
-  static const std::map<std::string_view, Operation> operations = {
+  [[clang::no_destroy]] static const std::map<std::string_view, Operation> operations = {
       {"getFileInfo", OperationOf(&Session::GetFileInfo)},
       {"getListing", OperationOf(&Session::GetListing)},
       {"getBlockLocations", OperationOf(&Session::GetBlockLocations)},

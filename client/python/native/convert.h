@@ -4,12 +4,12 @@
 
 #include <pybind11/pybind11.h>
 #include <pybind11/stl.h>
-#include <unistd.h>
 
 #include <concepts>
 
-#include "client/python/native/exit.h"
+#include "picket/access_keys.h"
 #include "picket/client.h"
+#include "picket/security.h"
 
 namespace picket::python {
 
@@ -60,6 +60,9 @@ struct ToPython {
   static py::object From(const client::GuardPage& page) { return Tuple(page.guards, page.next); }
   static py::object From(const client::LockMark& mark) { return Tuple(mark.lock, mark.token, mark.suspended); }
   static py::object From(const client::LockMarkPage& page) { return Tuple(page.marks, page.next); }
+  static py::object From(const client::GatewayInfo& gateway) { return From(gateway.s3_url); }
+  static py::object From(const client::Identity& who) { return Tuple(who.principal.name, who.mode, who.credentials); }
+  static py::object From(const client::IssuedAccessKey& key) { return Tuple(key.info.id, key.secret); }
   static py::object From(const client::SequencerState& state) { return From(state.verdict == client::Verdict::kValid); }
 
   template <class T>
@@ -77,14 +80,9 @@ struct ToPython {
   static py::object From(const client::Result<T>& result) {
     return result ? From(*result) : From(result.error());
   }
-  // A forked child leaks the handles that it inherits: their threads are gone, and their sockets are the parent's too.
   template <class T>
   static py::object From(std::unique_ptr<T> handle) {
-    ++live_calls_and_handles;
-    return py::cast(std::shared_ptr<T>(handle.release(), [process = ::getpid()](T* object) {
-      if (process == ::getpid()) delete object;
-      --live_calls_and_handles;
-    }));
+    return py::cast(std::shared_ptr<T>(std::move(handle)));
   }
 
   // The result of a whole call, whose error is raised.
@@ -139,3 +137,6 @@ PICKET_FROM_TUPLE(LockOptions, value.shared, value.wait_ms, value.writer_id, val
 PICKET_FROM_TUPLE(WatchOptions, value.recursive, value.cursor, value.wait_ms);
 PICKET_FROM_TUPLE(NewFile, value.path, value.bytes, value.options);
 PICKET_FROM_TUPLE(Reflink, value.source, value.target, value.options);
+PICKET_FROM_TUPLE(FileRange, value.path, value.begin, value.end);
+PICKET_FROM_TUPLE(FilePatch, value.offset, value.bytes);
+PICKET_FROM_TUPLE(AccessKeyOptions, value.user, value.comment, value.lifetime_ms, value.sequencers);

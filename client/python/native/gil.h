@@ -7,8 +7,6 @@
 #include <pybind11/pybind11.h>
 #include <unistd.h>
 
-#include "client/python/native/exit.h"
-
 namespace picket::python {
 
 // Runs a function of Python's C API that may ask for the GIL.
@@ -26,11 +24,8 @@ void ParkAtShutdown(Function function) {
 
 class ReleasedGil {
  public:
-  ReleasedGil() : thread_(PyEval_SaveThread()) { ++live_calls_and_handles; }
-  ~ReleasedGil() {
-    Acquire();
-    --live_calls_and_handles;
-  }
+  ReleasedGil() : thread_(PyEval_SaveThread()) {}
+  ~ReleasedGil() { Acquire(); }
   ReleasedGil(const ReleasedGil&) = delete;
 
   // Holds the GIL while `function` runs.

@@ -1,10 +1,13 @@
 // picket._native: the calls of the public library, made without the GIL. picket/_native.pyi describes them.
-// The Python layer keeps the library's rules about threads and fork().
-#include <openssl/crypto.h>
+// The Python layer keeps the library's rules about threads.
+#include <unistd.h>
+
+#include <chrono>
 
 #include "client/python/native/convert.h"
 #include "client/python/native/gil.h"
 #include "picket/cancellation.h"
+#include "picket/process.h"
 
 namespace picket::python {
 namespace {
@@ -12,12 +15,57 @@ namespace {
 template <class T>
 using Class = py::class_<T, std::shared_ptr<T>>;
 
+// Runs `function(released)` without the GIL. The main thread runs signal handlers while it waits, and an exception of
+// theirs cancels the call and is raised.
+template <class Function>
+auto Interruptibly(Function function) {
+  auto result = [&] {
+    ReleasedGil released;
+    if (::gettid() != ::getpid()) return function(released);
+    const client::Cancellation signals(
+        [&] { return released.WithGil([] { return PyErr_Occurred() == nullptr && PyErr_CheckSignals() == 0; }); });
+    const client::Cancellation::Scope scope(signals);
+    return function(released);
+  }();
+  if (PyErr_Occurred() != nullptr) throw py::error_already_set();
+  return result;
+}
+
 template <class Function>
 py::object WithoutGil(Function function) {
-  return ToPython::Return([&] {
-    const ReleasedGil released;
-    return function();
-  }());
+  return ToPython::Return(Interruptibly([&](ReleasedGil&) { return function(); }));
+}
+
+// For a call whose handle holds a lease. After a pending signal, Python would drop the handle without calling `undo`.
+template <class Return, class Options, class Undo>
+auto Acquiring(Return (client::Client::*method)(std::string_view, const Options&), Undo undo) {
+  return [method, undo](client::Client& self, std::string_view path, const Options& options) {
+    auto handle = Interruptibly([&](ReleasedGil&) { return (self.*method)(path, options); });
+    if (!handle) return ToPython::Return(std::move(handle));
+    try {
+      int failed = 0;
+      ParkAtShutdown([&] { failed = PyErr_CheckSignals(); });
+      if (failed != 0) throw py::error_already_set();
+    } catch (const py::error_already_set&) {
+      std::ignore = Interruptibly([&](ReleasedGil&) { return std::invoke(undo, **handle); });
+      throw;
+    }
+    return ToPython::Return(std::move(handle));
+  };
+}
+
+std::shared_ptr<client::Cancellation> NewCancellation(uint32_t timeout_ms) {
+  if (timeout_ms == 0) return std::make_shared<client::Cancellation>();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
+  return std::make_shared<client::Cancellation>([deadline] { return std::chrono::steady_clock::now() < deadline; });
+}
+
+py::object RunCancellably(const client::Cancellation& self, py::handle function) {
+  const client::Cancellation::Scope scope(self);
+  PyObject* result = nullptr;
+  ParkAtShutdown([&] { result = PyObject_CallNoArgs(function.ptr()); });
+  if (result == nullptr) throw py::error_already_set();
+  return py::reinterpret_steal<py::object>(result);
 }
 
 template <class Return, class Object, class... Arguments>
@@ -48,8 +96,7 @@ py::object Connect(const client::Options& options) {
 }
 
 py::object Update(client::Client& self, const std::string& path, py::handle change) {
-  return ToPython::Return([&] {
-    ReleasedGil released;
+  return ToPython::Return(Interruptibly([&](ReleasedGil& released) {
     return self.Update(path, [&](const client::FileContent& now) {
       return released.WithGil([&] {
         const py::object old = now.exists ? ToPython::From(now) : py::none();
@@ -60,15 +107,12 @@ py::object Update(client::Client& self, const std::string& path, py::handle chan
         return owned.cast<std::optional<std::string>>();
       });
     });
-  }());
+  }));
 }
 
-py::object Read(client::Reader& self, py::handle buffer, uint32_t timeout_ms) {
+py::object Read(client::Reader& self, py::handle buffer) {
   const BorrowedBytes into(buffer, PyBUF_WRITABLE);
-  return WithoutGil([&]() -> client::Result<std::optional<size_t>> {
-    if (!self.Poll(timeout_ms)) return std::nullopt;
-    return self.Read(into.data(), into.size());
-  });
+  return WithoutGil([&] { return self.Read(into.data(), into.size()); });
 }
 
 py::object ReadAt(client::Reader& self, uint64_t offset, py::handle buffer) {
@@ -97,6 +141,41 @@ py::object NextRecords(client::RecordReader& self) {
   });
 }
 
+py::object ReadRanges(client::Client& self, const std::vector<client::FileRange>& ranges) {
+  return WithoutGil([&] {
+    std::vector<client::Result<client::FileContent>> contents;  // which become bytes, and not str
+    for (auto& range : self.ReadRanges(ranges)) {
+      if (range) {
+        contents.emplace_back(client::FileContent{true, std::move(*range), {}});
+      } else {
+        contents.emplace_back(std::unexpect, range.error());
+      }
+    }
+    return contents;
+  });
+}
+
+void CallOnRelease(PyObject* capsule) {
+  auto* const callback = static_cast<PyObject*>(PyCapsule_GetPointer(capsule, nullptr));
+  PyObject* type = nullptr;
+  PyObject* raised = nullptr;
+  PyObject* traceback = nullptr;
+  PyErr_Fetch(&type, &raised, &traceback);
+  if (type != nullptr) PyErr_NormalizeException(&type, &raised, &traceback);
+  PyObject* const result = PyObject_CallOneArg(callback, raised != nullptr ? raised : Py_None);
+  if (result == nullptr) PyErr_WriteUnraisable(callback);
+  Py_XDECREF(result);
+  Py_DECREF(callback);
+  PyErr_Restore(type, raised, traceback);
+}
+
+py::object OnRelease(py::handle callback) {
+  PyObject* const capsule = PyCapsule_New(callback.ptr(), nullptr, CallOnRelease);
+  if (capsule == nullptr) throw py::error_already_set();
+  callback.inc_ref();
+  return py::reinterpret_steal<py::object>(capsule);
+}
+
 void DefineHandles(py::module_& module) {
   Class<client::Reader>(module, "Reader")
       .def("read", Read)
@@ -106,6 +185,7 @@ void DefineHandles(py::module_& module) {
       .def("status", [](client::Reader& self) { return ToPython::From(self.status()); });
   Class<client::Writer>(module, "Writer")
       .def("space", Space)
+      .def("overwrite", Blocking(&client::Writer::Overwrite))
       .def("advance", Blocking(&client::Writer::Advance))
       .def("flush", Blocking(&client::Writer::Flush))
       .def("sync", Blocking(&client::Writer::Sync))
@@ -130,16 +210,19 @@ void DefineClient(py::module_& module) {
   Class<Client>(module, "Client")
       .def("master", &Client::master)
       .def("open", Blocking(&Client::Open))
-      .def("create", Blocking(&Client::Create))
-      .def("append", Blocking(&Client::Append))
-      .def("append_records", Blocking(&Client::AppendRecords))
+      .def("create", Acquiring(&Client::Create, &client::Writer::Abandon))
+      .def("append", Acquiring(&Client::Append, &client::Writer::Close))
+      .def("append_records", Acquiring(&Client::AppendRecords, &client::RecordAppender::Close))
       .def("read_records", Blocking(&Client::ReadRecords))
       .def("read_files", Blocking(&Client::ReadFiles))
+      .def("read_ranges", ReadRanges)
+      .def("s3_urls", Blocking(&Client::Gateways))
       .def("write_files", Blocking(&Client::WriteFiles))
       .def("reflink_files", Blocking(&Client::ReflinkFiles))
       .def("update", Update)
       .def("stat", Blocking(&Client::Stat))
       .def("can_publish_at_close", Blocking(&Client::CanPublishAtClose))
+      .def("can_write_file", Blocking(&Client::CanWriteFile))
       .def("stat_many", Blocking(&Client::StatMany))
       .def("list_page", Blocking(&Client::List))
       .def("mkdir", Blocking(&Client::Mkdir))
@@ -158,33 +241,33 @@ void DefineClient(py::module_& module) {
       .def("list_guards", Blocking(&Client::ListGuards))
       .def("list_lock_marks", Blocking(&Client::ListLockMarks))
       .def("reset_lock_mark", Blocking(&Client::ResetLockMark))
-      .def("take_lock", Blocking(&Client::TakeLock))
+      .def("take_lock", Acquiring(&Client::TakeLock, &client::Lock::Release))
       .def("under_lock", Blocking(&Client::UnderLock))
       .def("check_sequencer", Blocking(&Client::CheckSequencer));
 }
 
 }  // namespace
 
-// The interpreter exits without waiting for the clients' threads, so what they use must never be destroyed. The linker
-// sends the module's registrations of static destructors here.
-int KeepUntilExit(void (* /*destructor*/)(void*), void* /*object*/, void* /*library*/) asm("__wrap___cxa_atexit");
-int KeepUntilExit(void (* /*destructor*/)(void*), void* /*object*/, void* /*library*/) { return 0; }
-
 PYBIND11_MODULE(_native, module) {
-  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);  // see KeepUntilExit
-  ::on_exit(ExitAtOnceIfBusy, nullptr);
+  client::StopClientsAtExit();
   failure_type = PyErr_NewException("picket._native.Failure", nullptr, nullptr);
   if (failure_type == nullptr) throw py::error_already_set();
   module.attr("Failure") = py::handle(failure_type);
   module.attr("version") = client::LibraryVersion();
   Class<client::Cancellation>(module, "Cancellation")
-      .def(py::init())
-      .def("enter", &client::Cancellation::Enter)
-      .def_static("exit", &client::Cancellation::Exit)
+      .def(py::init(&NewCancellation), py::arg("timeout_ms") = 0)
+      .def("run", RunCancellably)
       .def("cancel", &client::Cancellation::Cancel);
   DefineHandles(module);
   DefineClient(module);
   module.def("connect", Connect);
+  module.def("who_am_i",
+             [](const client::Options& options) { return WithoutGil([&] { return client::WhoAmI(options); }); });
+  module.def("create_access_key", [](const client::Options& options, const client::AccessKeyOptions& key) {
+    return WithoutGil([&] { return client::CreateAccessKey(options, key); });
+  });
+  module.def("on_release", OnRelease);
+  module.def("finalize", [](py::handle object) { PyObject_CallFinalizer(object.ptr()); });
 }
 
 }  // namespace picket::python

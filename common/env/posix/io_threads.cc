@@ -9,6 +9,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/env/posix/process/fork_gate.h"
 #include "common/env/posix/process/resource_limits.h"
 
 namespace picket::posix {
@@ -82,6 +83,7 @@ std::shared_ptr<IoThreads::Job> IoThreads::Start(Fn work, Fn done) {
   try {
     if (threads_ > 0) {
       pool_.Submit([this, job] {
+        const ForkGate::Pass pass(ForkGate::Holder::kWorker);
         if (job->Run()) loop_.Post([this, job] { Finish(job); });
       });
       return job;

@@ -27,6 +27,18 @@ class LocalCluster {
     thread_.join();
   }
   std::string address() const { return "127.0.0.1:" + std::to_string(master_->port()); }
+  // The servers do nothing until the result is destroyed.
+  [[nodiscard]] std::promise<void> Pause() {
+    std::promise<void> begun;
+    std::promise<void> ended;
+    const auto paused = begun.get_future();
+    env_.Post([begun = std::move(begun), end = ended.get_future()]() mutable {
+      begun.set_value();
+      end.wait();
+    });
+    paused.wait();
+    return ended;
+  }
 
  private:
   static PosixOptions Quiet() {

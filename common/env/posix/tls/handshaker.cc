@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/env/one_shot.h"
 #include "common/env/posix/net/socket_relay.h"
+#include "common/env/posix/process/fork_gate.h"
 #include "common/env/posix/process/resource_limits.h"
 
 namespace picket::posix {
@@ -136,7 +137,10 @@ Task<> Handshaker::RunSteps() {
     turn_ = waiting_.begin()->first;
     const std::shared_ptr<Step> step = std::move(waiting_.extract(waiting_.begin()).mapped());
     step->place.reset();
-    auto work = [stream = step->stream] { return stream->Handshake(); };
+    auto work = [stream = step->stream] {
+      const ForkGate::Pass pass(ForkGate::Holder::kWorker);
+      return stream->Handshake();
+    };
     step->outcome.Set(co_await workers_.Run<Result<bool>>(std::move(work)));
   }
   --busy_threads_;

@@ -387,8 +387,7 @@ TEST_F(BlockingTest, AForkedProcessDoesNotSpeakForItsParent) {
   auto writer = client->Append("/forked", {});
   ASSERT_TRUE(writer) << writer.error().ToString();
   ASSERT_TRUE((*writer)->Write("two "));
-  EXPECT_EXIT(client->Stat("/forked"), testing::KilledBySignal(SIGABRT), "after fork");
-  EXPECT_EXIT((*writer)->Flush(), testing::KilledBySignal(SIGABRT), "after fork");
+  EXPECT_EXIT(_exit((*writer)->Flush().error().message.contains("before fork") ? 0 : 1), testing::ExitedWithCode(0), "");
   EXPECT_EXIT({ alarm(60); writer->reset(); client.reset(); _exit(0); }, testing::ExitedWithCode(0), "");
   ASSERT_TRUE((*writer)->Write("three"));
   ASSERT_TRUE((*writer)->Close());
