@@ -98,6 +98,24 @@ groups:
           remedy: Open the server's port in the firewalls, or correct the address that it advertises.
           action: Run `picket cluster status`.
 
+      - alert: PicketWriteProbeFailing
+        expr: max by (job) (picket_check_failures{check="write_probe"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Test writes fail in {{ $labels.job }}.
+          remedy: Let the chunkservers reach each other's ports, also with large packets, or repair the directory that is named.
+          action: Run `picket cluster status`.
+
+      - alert: PicketClientWritesFailing
+        expr: max by (job) (picket_check_failures{check="client_writes"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A client's writes keep failing in {{ $labels.job }}.
+          remedy: Let that host reach the chunkservers' ports, also with large packets.
+          action: Run `picket cluster status`.
+
       - alert: PicketNoStandby
         expr: >-
           max by (job) (picket_check_failures{check="failover"}) > 0
@@ -336,6 +354,33 @@ groups:
           remedy: Start the chunkservers that are down, and free space on the full ones. Until then, back up the metadata.
           action: Run `picket admin backup ./picket-backup`.
 
+      - alert: PicketKeyNotSaved
+        expr: max by (job) (picket_check_failures{check="saved_key"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No saved key can restore {{ $labels.job }}.
+          remedy: Copy security/authority.pem from the active master's directory to a safe place, and confirm the copy.
+          action: Run `picket admin security confirm-key /mnt/safe/authority.pem`.
+
+      - alert: PicketMirrorBehind
+        expr: max by (job) (picket_check_failures{check="mirrors"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} mirrors from or to {{ $labels.job }} are late or failing.'
+          remedy: Start the mirror, or remove the cause that the list shows. Forget a mirror that has ended.
+          action: Run `picket mirror status`.
+
+      - alert: PicketLocksSuspended
+        expr: max by (job) (picket_check_failures{check="locks"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A restore has suspended locks of {{ $labels.job }}.
+          remedy: Give each lock of an outside leader its present token with 'picket guard reset --token', and then run 'picket guard resume'.
+          action: Run `picket guard marks /`.
+
       - alert: PicketNoBackup
         expr: max by (job) (picket_check_failures{check="first_backup"}) > 0
         for: 15m
@@ -362,6 +407,33 @@ groups:
           summary: '{{ $value }} snapshot schedules of {{ $labels.job }} are failing.'
           remedy: Remove the cause that the list of schedules shows, such as too many snapshots.
           action: Run `picket snapshot schedule`.
+
+      - alert: PicketUserMirrorBehind
+        expr: max by (job) (picket_check_failures{check="user_mirrors"}) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: '{{ $value }} mirrors of ordinary users of {{ $labels.job }} are late or failing.'
+          remedy: Tell the owner of the mirror, or forget one that has ended.
+          action: Run `picket mirror status`.
+
+      - alert: PicketDiskSlow
+        expr: max by (job) (picket_check_failures{check="slow_disks"}) > 0
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: '{{ $value }} disks of {{ $labels.job }} are slow.'
+          remedy: Look for errors of that disk in the kernel's log, and replace it. If other programs use it, move them elsewhere.
+          action: Run `picket admin top`.
+
+      - alert: PicketRepeatedTakeovers
+        expr: max by (job) (picket_check_failures{check="takeovers"}) > 0
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: 'The active master of {{ $labels.job }} keeps failing.'
+          remedy: Find in the previous masters' logs why they crashed or stalled, such as a slow disk or too little memory.
+          action: Run `journalctl -u picket-master`.
 
       - alert: PicketMixedVersions
         expr: max by (job) (picket_check_failures{check="versions"}) > 0

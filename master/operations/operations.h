@@ -20,6 +20,7 @@
 #include "master/operations/admin/safe_mode_service.h"
 #include "master/operations/admin/scrub_service.h"
 #include "master/operations/admin/server_admin.h"
+#include "master/operations/admin/user_limits.h"
 #include "master/operations/archive/archiver.h"
 #include "master/operations/disaster/adopt_chunks.h"
 #include "master/operations/disaster/adopt_copies.h"
@@ -48,6 +49,7 @@
 #include "master/operations/security/security_admin.h"
 #include "master/operations/status/backlog_sampler.h"
 #include "master/operations/status/status_service.h"
+#include "master/operations/status/top_users.h"
 #include "master/operations/watch/event_log.h"
 #include "master/operations/watch/watch_service.h"
 #include "master/upkeep/upkeep.h"
@@ -95,6 +97,7 @@ class Operations final : MetadataUpcalls, ChunksUpcalls, WritingUpcalls {
   Status AdmitPeer(const RpcRequest& request);
   Status AdmitCaller(RpcRequest& request);
   proto::GroupStatusResponse GroupStatus() const;
+  std::set<std::string> MasterHosts() const;
   Result<ArchiveKey> CurrentArchiveKey();
   // Of all masters, for clients; empty if this one does not know its own.
   std::string Addresses() const;
@@ -148,11 +151,14 @@ class Operations final : MetadataUpcalls, ChunksUpcalls, WritingUpcalls {
   AdoptService adopt;
   RestoreFinisher restore;
   // The port.
+  FairScheduler scheduler;
+  UserLimitService user_limits;
   RpcServer server;
   PeerGate peers;
   CallerGate callers;
   // Status.
   ActivityService activity;
+  TopUsersService top_users;
   BacklogSampler backlogs;
   StatusService status;
   MasterMetrics metrics;

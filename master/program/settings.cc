@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "common/daemon/daemon.h"
+#include "common/daemon/memory_budget.h"
 #include "common/obs/units.h"
 
 namespace picket {
@@ -22,6 +23,9 @@ void Bind(Config* config, MasterSettings* s) {
   config->Size("cache", &o.cache_bytes, 1 << 20, uint64_t{1} << 40,
                "Memory for caching metadata. Beyond this, only chunk locations make the master's memory grow with "
                "the number of files.\nThe default is at most a quarter of the cgroup's memory limit.");
+  config->Size("memory_budget", &o.memory_budget, kMinMemoryBudget, uint64_t{1} << 40,
+               "Memory for requests in progress and unsent responses. When it runs out, the user who holds the most "
+               "waits first.\nThe default is at most an eighth of the cgroup's memory limit.");
   config->Size("disk_reserve", &o.disk_reserve, 0, uint64_t{1} << 40,
                "The master rejects changes while the metadata disk has less free space than this. 0: it continues "
                "until a write fails.");
@@ -33,6 +37,10 @@ void Bind(Config* config, MasterSettings* s) {
                "A directory for scheduled metadata backups, preferably on another disk. Empty: none are taken.");
   config->Duration("backup_interval", &o.backup.interval, 1s, 24h * 365, "The time between scheduled backups.");
   config->Integer("backup_keep", &o.backup.keep, 1, 1000, "The number of scheduled backups that are kept.");
+  o.write_probe_interval = 30s;
+  config->Duration(
+      "write_probe_interval", &o.write_probe_interval, 0s, 24h,
+      "The time between test writes on each chunkserver and to its peers, for `picket cluster status`. 0: none.");
   o.archive_copies = 3;
   config->Integer(
       "archive_copies", &o.archive_copies, 0, 16,

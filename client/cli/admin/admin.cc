@@ -6,6 +6,7 @@
 #include "client/cli/admin/events.h"
 #include "client/cli/admin/masters.h"
 #include "client/cli/admin/new_file_group.h"
+#include "client/cli/admin/top.h"
 #include "client/cli/output/coding_text.h"
 #include "client/cli/output/facts.h"
 #include "client/cli/output/table.h"
@@ -51,8 +52,7 @@ void PrintReport(Output& out, const client::ClusterInfo& cluster) {
                  {"SOFTWARE"}});
   for (const client::ServerInfo& server : cluster.servers) {
     servers.Add({server.id, server.address, out.Name(server.rack), server.state, server.duty,
-                 HumanBytes(server.total_bytes),
-                 HumanBytes(server.free_bytes), fmt::format("{}", server.replica_count),
+                 HumanBytes(server.total_bytes), HumanBytes(server.free_bytes), fmt::format("{}", server.replica_count),
                  HumanBytes(server.replica_bytes), fmt::format("{:.1f} s ago", server.last_heartbeat_ms_ago / 1000.0),
                  server.software});
   }
@@ -97,8 +97,10 @@ void Decide(Context& context, client::Client& client, bool discard, bool dry_run
                 : ".\nRestart a single master now; a group needs no restart. Then adopt or discard the newer replicas");
   }
   if (report->replicas.empty()) {
-    return out.Write(chunks.empty() ? "No replica is newer than the master's metadata\n"
-                                    : "Nothing to do: none of these chunks is frozen or has replicas newer than the master's metadata\n");
+    return out.Write(
+        chunks.empty()
+            ? "No replica is newer than the master's metadata\n"
+            : "Nothing to do: none of these chunks is frozen or has replicas newer than the master's metadata\n");
   }
   using enum Table::Align;
   std::vector<client::AdoptItem> replicas = report->replicas;
@@ -155,19 +157,23 @@ int RunAdmin(Context& context, const std::vector<std::string>& args) {
       .Text("--secret", security.secret_file, "FILE", "The master's cluster.secret")
       .Text("--superuser", security.superuser, "NAME", "The first superuser (default: you, with your groups)")
       .Text("--out", security.out, "DIR", "Store the superuser's credentials here, instead of logging in")
+      .Flag("--leaked", security.leaked, "A key has leaked: earlier keys must no longer restore the cluster")
       .Flag("--follow", events.follow, "Keep printing new events")
       .Flag("--no-grants", events.no_grants, "Only takeovers and refusals")
       .Words(words, 3);
   arguments.Kinds([](size_t index, const std::vector<std::string>& typed) {
     if (typed.front() == "events" && index > 0) return WordKind::kRemotePath;
+    if (index == 2 && typed[1] == "confirm-key") return WordKind::kLocalPath;
     return typed.front() == "backup" ? WordKind::kLocalPath : WordKind::kText;
   });
   if (auto code = arguments.Parse(args)) return *code;
   const std::string& verb = words[0];
   if (verb != "security" && words.size() > 2) return context.UsageError(fmt::format("{}: too many arguments", verb));
   if (timeout_ms == 0) timeout_ms = (verb == "failover" || verb == "security" ? 1 : 10) * 60 * 1000;
-  const bool has_to = std::ranges::any_of(args, [](const std::string& arg) { return arg == "--to" || arg.starts_with("--to="); });
-  if (has_to && to.empty()) return context.UsageError("--to: give the address of a standby, as in picket admin masters");
+  const bool has_to =
+      std::ranges::any_of(args, [](const std::string& arg) { return arg == "--to" || arg.starts_with("--to="); });
+  if (has_to && to.empty())
+    return context.UsageError("--to: give the address of a standby, as in picket admin masters");
   // What it would stop waiting for is what it waits for now.
   if (dry_run && verb == "safemode") return RunSafeMode(context, "get", timeout_ms);
   if (verb == "events") {
@@ -184,10 +190,12 @@ int RunAdmin(Context& context, const std::vector<std::string>& args) {
   if (verb == "new-file-group") return RunNewFileGroup(context, words.size() > 1 ? words[1] : "get");
   if (verb == "repair") return RunRepair(context);
   if (verb == "backup") {
-    if (words.size() < 2) return context.UsageError("backup: a local directory is required; it is created if it is missing");
+    if (words.size() < 2)
+      return context.UsageError("backup: a local directory is required; it is created if it is missing");
     return RunBackup(context, words[1], force);
   }
   if (words.size() > 1) return context.UsageError(fmt::format("{}: takes no argument \"{}\"", verb, words[1]));
+  if (verb == "top") return RunTop(context);
   if (verb == "masters") return RunMasters(context);
   if (verb == "failover") return RunFailover(context, to, timeout_ms);
   std::vector<uint64_t> chunks;

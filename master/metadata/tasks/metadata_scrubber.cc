@@ -114,6 +114,13 @@ Task<> MetadataScrubber::Step() {
                                                  static_cast<double>(options_.bytes_per_second))));
 }
 
+std::string MetadataScrubber::DescribeDelay() const {
+  if (options_.period == 0ns) return "the master does not scrub its metadata: metadata_scrub_period is 0";
+  const int64_t began_ns = record_.pass_began_ns();
+  if (began_ns == 0 || Nanos(env_.WallNanos() - began_ns) <= options_.period + 10min) return "";
+  return "the master's scrub of its metadata is overdue: raise metadata_scrub_bandwidth or metadata_scrub_period";
+}
+
 Task<> MetadataScrubber::Run() {
   co_await Load();
   while (options_.period > 0ns) {

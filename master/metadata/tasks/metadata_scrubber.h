@@ -32,6 +32,8 @@ class MetadataScrubber {
   const record::MetadataScrub& progress() const { return record_; }
   // A note for the cluster's report; "" when nothing is to be said.
   std::string Describe() const { return trouble_; }
+  // Empty unless the scrub is off or overdue.
+  std::string DescribeDelay() const;
 
   static constexpr Nanos kSaveEvery = 1min;
   static constexpr Nanos kReadAgain = 1min;

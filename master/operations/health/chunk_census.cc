@@ -6,6 +6,7 @@
 #include <boost/container_hash/hash.hpp>
 #include <set>
 
+#include "common/base/mutation.h"
 #include "common/obs/log.h"
 
 namespace picket {
@@ -68,6 +69,30 @@ size_t ChunkCensus::Fingerprint() const {
     boost::hash_combine(hash, std::tuple(id.value, server.liveness, server.duty, server.is_there(), server.missed));
   }
   return hash;
+}
+
+size_t ChunkCensus::ServersFingerprint() const {
+  size_t hash = 0;
+  for (const auto& [id, server] : health_.Servers().all) {
+    if (server.liveness != Liveness::kDead && server.duty != Duty::kLetGo)
+      hash += boost::hash_value(std::pair(id.value, server.reported));
+  }
+  return hash;
+}
+
+Task<> ChunkCensus::CatchUp(Nanos patience) {
+  const Mono asked = env_.Now();
+  const Mono end = asked + 4 * patience;  // a walk may have to end first
+  // On a busy machine, the time of a short walk says little.
+  const bool cheap =
+      last_ && (took_ < patience || last_->total + last_->garbage < kStep) && !PICKET_MUTANT(verdict_after_change);
+  while (cheap && failure_.empty() && last_->begun < asked && AnythingHasChanged() && env_.Now() < end) {
+    next_ = env_.Now();
+    BeginIfRested();
+    if (!running_) break;
+    (void)co_await ended_.WaitFor(end - env_.Now());
+  }
+  (void)co_await AskFresh(patience);
 }
 
 void ChunkCensus::BeginIfRested() {
@@ -144,6 +169,8 @@ Task<bool> ChunkCensus::Pause(Mono step_begun, std::optional<Mono> until) {
 ChunkCensus::Counts ChunkCensus::NewCounts() const {
   Counts counts;
   counts.begun = env_.Now();
+  counts.servers = ServersFingerprint();
+  counts.fingerprint = Fingerprint();
   counts.dead_servers = CountDeadServers(health_.Servers());
   counts.ahead = health_.unadopted().count();
   return counts;
@@ -161,6 +188,7 @@ Task<Result<std::optional<ChunkCensus::Counts>>> ChunkCensus::Walk(std::optional
   reports_.Update();
   size_t finished = reports_.finished();
   for (ChunkId after;;) {
+    co_await chunks_.PreloadScan(after, kStep);
     const Mono begun = env_.Now();
     auto rows = chunks_.Scan(after, kStep);
     if (!rows) co_return Fail(rows.error());

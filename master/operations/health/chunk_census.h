@@ -58,6 +58,8 @@ class ChunkCensus {
   struct Counts : ChunkTotals {
     std::array<Level, kMarginLevels.size()> levels{};
     size_t dead_servers = 0;  // when the count began
+    size_t servers = 0;       // ServersFingerprint at that time
+    size_t fingerprint = 0;
     uint64_t unreadable = 0;
     size_t highest_unmet_goal = 0;  // of the chunks that lack replicas or fragments
     uint64_t due_conversions = 0;   // nothing but the converter holds them up
@@ -68,7 +70,7 @@ class ChunkCensus {
     uint64_t above_goal = 0;
     uint64_t in_one_rack = 0;
     uint64_t lacking_fragments = 0;
-    uint64_t on_last_copy = 0;  // they have lost replicas or fragments, and the next loss makes them unreadable
+    uint64_t on_last_copy = 0;         // they have lost replicas or fragments, and the next loss makes them unreadable
     uint64_t awaiting_adoption = 0;    // of the missing chunks
     uint64_t blocked_conversions = 0;  // the cluster is too small for their policy
     std::string coding_lack;           // for one of them
@@ -92,6 +94,11 @@ class ChunkCensus {
   Task<std::optional<Counts>> Ask(Nanos patience);
   // The same, but it also waits for a later count, until that has run for `patience`.
   Task<std::optional<Counts>> AskFresh(Nanos patience);
+  // AskFresh, but where counting is cheap, it waits for a count that has every change from before this call.
+  Task<> CatchUp(Nanos patience);
+  // Since the last count began. REQUIRES: last().
+  bool AnythingHasChanged() const { return last_->fingerprint != Fingerprint(); }
+  bool ServersHaveChanged() const { return last_->servers != ServersFingerprint(); }
   // A count of its own, at full speed, which does not replace the last one. Nothing: it has not ended by `until`.
   Task<Result<std::optional<Counts>>> CountNow(Mono until) { return Walk(until); }
   // A count of its own if one can be expected within `patience`, and otherwise Ask.
@@ -108,7 +115,7 @@ class ChunkCensus {
   static constexpr size_t kStep = 256;  // chunks looked at between two turns
   static constexpr Nanos kFresh = 5s;   // a count is given out that long, at least
   static constexpr Nanos kReportPause = 200ms;
-  static constexpr int kRests = 4;      // times as long as a step, or a walk, took
+  static constexpr int kRests = 4;             // times as long as a step, or a walk, took
   static constexpr int kUnchangedRests = 100;  // the same, while nothing changes
 
  private:
@@ -121,6 +128,8 @@ class ChunkCensus {
   void BeginIfRested();
   // Differs whenever a file, a chunk, a replica or the state of a server has changed.
   size_t Fingerprint() const;
+  // Differs when a server has died, come back or been decommissioned.
+  size_t ServersFingerprint() const;
   Nanos IdlePause() const { return std::max(kRecent, kIdleRests * took_); }
 
   Env& env_;
@@ -130,12 +139,12 @@ class ChunkCensus {
   const HealthView& health_;
   ReportProgress reports_;
   std::optional<Counts> last_;
-  Mono next_;            // no walk begins before
-  Mono begun_;           // the latest walk
+  Mono next_;               // no walk begins before
+  Mono begun_;              // the latest walk
   size_t fingerprint_ = 0;  // at that time
   Mono confirmed_;          // when the fingerprint last showed that the count still holds
-  Nanos took_{};         // the last walk that ended
-  std::string failure_;  // of that walk
+  Nanos took_{};            // the last walk that ended
+  std::string failure_;     // of that walk
   bool running_ = false;
   Signal ended_;
 };

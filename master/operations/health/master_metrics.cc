@@ -129,16 +129,8 @@ Task<> MasterMetrics::Measure(MetricsPage* page) {
     page->Gauge("picket_chunks_above_goal", "Over-replicated chunks.", Number(census->above_goal));
     page->Gauge("picket_chunks_in_one_rack", "Fully replicated chunks that are in only one of several racks.",
                 Number(census->in_one_rack));
-    for (size_t i = 0; i < census->levels.size() && census->total > 0; ++i) {
-      const MetricsPage::Labels labels{{"level", std::string(kMarginLevels[i])}};
-      page->Gauge("picket_margin", "Servers, hosts or racks that may be lost at once without losing data.",
-                  Number(census->levels[i].margin), labels);
-      page->Gauge("picket_margin_chunks", "Chunks that survive no more losses than picket_margin.",
-                  Number(census->levels[i].chunks), labels);
-    }
     page->Gauge("picket_garbage_chunks", "Chunks whose replicas are to be deleted.", Number(census->garbage));
-    page->Gauge("picket_chunks_counted_age_seconds", "Age of the chunk counts.",
-                Seconds(env_.Now() - census->ended));
+    page->Gauge("picket_chunks_counted_age_seconds", "Age of the chunk counts.", Seconds(env_.Now() - census->ended));
     MeasureCodedChunks(*census, page);
   }
   page->Gauge("picket_epoch", "Number of this master's epoch.", store_.epoch().number);

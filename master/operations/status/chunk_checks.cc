@@ -73,7 +73,7 @@ void JudgeChunks(const ClusterFacts& facts, CheckResults& results) {
   const uint64_t ahead = facts.census->ahead;
   results.Report("metadata_current", CountOf(ahead, "replica is", "replicas are") + " newer than the master's metadata",
                  ahead);
-  if (!AllHaveTheirReplicas(*facts.census)) return;
+  if (!AllHaveTheirReplicas(*facts.census) || facts.census_is_outdated) return;
   results["replication"].set_summary(facts.census_age < kOldCensus
                                          ? "every chunk has its replicas"
                                          : "every chunk had its replicas " + RoughDuration(facts.census_age) + " ago");
@@ -149,10 +149,28 @@ std::string MarginText(const ChunkCensus::Counts& census) {
   return SurvivalText(census);
 }
 
+// No chunk outlasts the metadata (I763). Returns whether that lowers the margin.
+bool LimitByMetadata(const ClusterFacts& facts, ChunkCensus::Counts* census) {
+  bool limited = false;
+  for (const auto& [index, sites] : {std::pair(kHostLevel, facts.metadata_hosts), {kRackLevel, facts.metadata_racks}}) {
+    const auto losses = static_cast<uint32_t>(std::max<size_t>(sites, 1) - 1);
+    ChunkCensus::Level& level = census->levels[index];
+    if (losses >= level.margin || PICKET_MUTANT(verdict_margin_metadata)) continue;
+    level.margin = losses;
+    level.chunks = census->total;
+    limited = true;
+  }
+  return limited;
+}
+
 }  // namespace
 
 void JudgeData(const ClusterFacts& facts, CheckResults& results) {
   results.Report("census", facts.census_problem);
+  if (facts.census_is_outdated && facts.census_problem.empty()) {
+    results.Report("census",
+                   "servers or replicas have changed since the last count, so the state of the data is not known yet");
+  }
   JudgeChunks(facts, results);
   AdviseOnRepair(facts, results);
   if (facts.census) JudgePlacement(*facts.census, results);
@@ -161,8 +179,10 @@ void JudgeData(const ClusterFacts& facts, CheckResults& results) {
 }
 
 void StateMargin(const ClusterFacts& facts, proto::ClusterStatusResponse* response) {
-  if (!facts.census) return response->set_margin_text("How many losses the data survives is not known yet.");
-  const ChunkCensus::Counts& census = *facts.census;
+  if (!facts.census || facts.census_is_outdated)
+    return response->set_margin_text("How many losses the data survives is not known yet.");
+  ChunkCensus::Counts census = *facts.census;
+  const bool limited = LimitByMetadata(facts, &census);
   proto::ClusterMargin& margin = *response->mutable_margin();
   const auto fill = [&census](proto::ClusterMargin::Level* out, size_t level, size_t total) {
     out->set_losses(census.levels[level].margin);
@@ -176,7 +196,15 @@ void StateMargin(const ClusterFacts& facts, proto::ClusterStatusResponse* respon
   margin.set_unreadable_chunks(census.unreadable);
   margin.set_age_ms(facts.census_age / 1ms);
   std::string text = MarginText(census);
-  if (facts.census_age >= kOldCensus) text += fmt::format(" (Counted {} ago.)", RoughDuration(facts.census_age));
+  if (limited) text += " The copies of the metadata set this limit; see archive_copies.";
+  if (facts.silent_servers > 0 && census.total > 0) {
+    text += fmt::format(" This still counts {} not answer.",
+                        CountOf(facts.silent_servers, "server that does", "servers that do"));
+  }
+  if (facts.census_age >= kOldCensus || facts.census_lacks_changes) {
+    text += fmt::format(" (Counted {} ago{}.)", RoughDuration(facts.census_age),
+                        facts.census_lacks_changes ? ", before the latest changes" : "");
+  }
   response->set_margin_text(text);
 }
 

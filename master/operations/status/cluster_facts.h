@@ -51,11 +51,20 @@ struct ClusterFacts {
   std::optional<uint64_t> metadata_free_bytes;
   Backups backups;
   ArchiveStatus archive;
+  // Where the masters that could serve and the current copies of the archive are.
+  size_t metadata_hosts = 0;
+  size_t metadata_racks = 0;
+  std::string unsaved_authority;
   size_t failing_schedules = 0;
+  std::string suspended_locks;
+  size_t mirrors_behind = 0;  // of superusers
+  size_t user_mirrors_behind = 0;
 
   std::optional<ChunkCensus::Counts> census;
   Nanos census_age{};
   std::string census_problem;
+  bool census_lacks_changes = false;
+  bool census_is_outdated = false;  // among those changes is the loss or the return of replicas
   ClusterLayout layout;
   uint64_t chunks_with_last_replica = 0;
   uint64_t blocked_repairs = 0;
@@ -66,6 +75,7 @@ struct ClusterFacts {
   std::vector<std::string> server_task_troubles;  // of chunkservers
   std::vector<std::string> scrub_problems;
   std::vector<std::string> disk_problems;
+  std::vector<std::string> slow_disks;
   // The missed servers that count as dead because their last disk has failed, each with its finding.
   std::map<ServerId, std::string> without_disk;
   size_t servers_in_service = 0;   // and live
@@ -80,10 +90,15 @@ struct ClusterFacts {
 
   std::map<std::string, std::string> unreachable;  // the error, by the name of the Peer
   size_t untested_ports = 0;
+  std::vector<std::string> ended_servers;  // not suspect yet, but they have just refused a connection
+  size_t silent_servers = 0;               // they do not answer, but their replicas still count
+  std::vector<std::string> probe_failures;
+  std::vector<std::string> writer_failures;
 
   proto::GroupStatusResponse group;                    // empty for a single master
   std::vector<std::string> joining_masters;            // admitted, but not in `group`
   std::map<std::string, std::string> silent_standbys;  // by address, with the cause; etcd still lists them
+  std::vector<proto::GroupStatusResponse> standbys;    // their own answers
   uint64_t etcd_quota = 0;
   std::vector<proto::KnownGateway> gateways;
   std::vector<Peer> peers;

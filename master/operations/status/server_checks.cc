@@ -46,6 +46,7 @@ void JudgeMissedServers(const ClusterFacts& facts, CheckResults& results) {
   for (const std::string& name : facts.vanished_servers) {
     results.Report("chunkservers", name + " does not answer, and has stopped sending heartbeats");
   }
+  for (const std::string& name : facts.ended_servers) results.Report("chunkservers", name + " refuses connections");
   if (results["chunkservers"].failures() == 0 && !facts.unreported_servers.empty()) {
     results["chunkservers"].set_remedy("Remove the cause that the server logs; it then reports by itself.");
     results["chunkservers"].set_command("journalctl -u 'picket-chunkserver*'");
@@ -94,6 +95,13 @@ void JudgePorts(const ClusterFacts& facts, CheckResults& results) {
                                " still being tested; ask again in a minute");
 }
 
+void JudgeWrites(const ClusterFacts& facts, CheckResults& results) {
+  for (const std::string& failure : facts.probe_failures) results.Report("write_probe", failure);
+  // Writers fail for these causes too, and the path from their hosts is then not to blame.
+  if (!facts.probe_failures.empty() || results["disks"].failures() > 0 || results["space_left"].failures() > 0) return;
+  for (const std::string& failure : facts.writer_failures) results.Report("client_writes", failure);
+}
+
 void JudgeSpace(const proto::ActivityResponse& all, CheckResults& results) {
   if (all.total_bytes() == 0) return;
   const double fill = 1 - static_cast<double>(all.free_bytes()) / static_cast<double>(all.total_bytes());
@@ -133,6 +141,7 @@ void JudgeServers(const ClusterFacts& facts, CheckResults& results) {
   JudgePorts(facts, results);
   JudgeSpace(facts.activity, results);
   JudgeRoomForWrites(facts, results);
+  JudgeWrites(facts, results);
 }
 
 }  // namespace picket

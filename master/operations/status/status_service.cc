@@ -36,6 +36,7 @@ void StatusService::Register(RpcServer* server) {
 }
 
 Task<Result<proto::ClusterStatusResponse>> StatusService::Serve(bool with_gateways) {
+  if (in_.settings.write_probe_interval > 0ns) co_await roll_call_.Call(kPatience);
   const ClusterFacts facts = co_await Gather();
   proto::ClusterStatusResponse response = JudgeCluster(facts);
   if (with_gateways) response.mutable_gateways()->Add(facts.gateways.begin(), facts.gateways.end());
@@ -48,6 +49,16 @@ Task<> StatusService::Measure(MetricsPage* page) {
     page->Gauge("picket_check_failures", "Servers, chunks and so on that fail a check of 'picket cluster status'.",
                 static_cast<double>(check.failures()), {{"check", check.name()}});
   }
+  const proto::ClusterMargin& margin = status.margin();
+  if (margin.chunks() == 0) co_return;
+  const std::array levels = {&margin.servers(), &margin.hosts(), &margin.racks()};
+  for (size_t i = 0; i < levels.size(); ++i) {
+    const MetricsPage::Labels labels{{"level", std::string(kMarginLevels[i])}};
+    page->Gauge("picket_margin", "Servers, hosts or racks that may be lost at once without losing data.",
+                levels[i]->losses(), labels);
+    page->Gauge("picket_margin_chunks", "Chunks that survive no more losses than picket_margin.",
+                static_cast<double>(levels[i]->chunks()), labels);
+  }
 }
 
 void StatusService::AddTasks(TaskRunner* tasks) {
@@ -59,6 +70,16 @@ void StatusService::AddTasks(TaskRunner* tasks) {
               .effect = TaskEffect::kObserves,
               .interval = kServerTaskPoll,
               .step = [this](const TaskContext&) { return WatchServerTasks(); }});
+  if (in_.settings.write_probe_interval == 0ns) return;
+  tasks->Add({.name = "the probing of writes",
+              .effect = TaskEffect::kObserves,
+              .interval = WriteProbe::kTick,
+              .step = [this](const TaskContext&) { return ProbeWrites(); }});
+}
+
+StepResult StatusService::ProbeWrites() {
+  writes_.Advance();
+  co_return NextStep::Idle();
 }
 
 // In the background, because a port that drops packets takes longer to detect than a request may wait.
@@ -103,27 +124,86 @@ void StatusService::AddPorts(ClusterFacts* facts) const {
 
 Task<ClusterFacts> StatusService::Gather() {
   ClusterFacts facts;
-  (void)co_await in_.census.AskFresh(kPatience);
   facts.group = in_.group();
   std::vector<std::string> standbys;
   for (const auto& member : facts.group.members()) {
     if (IsRunningStandby(facts.group, member)) standbys.push_back(member.address());
   }
   co_await standbys_.Refresh(std::move(standbys), kPatience);
+  const Mono asked = env_.Now();
+  co_await in_.census.CatchUp(kPatience);
 
   facts.now_ns = env_.WallNanos();
-  facts.census = in_.census.last();
-  if (facts.census) facts.census_age = env_.Now() - facts.census->ended;
-  facts.census_problem = in_.census.Problem();
+  AddCensus(asked, &facts);
   AddMaster(&facts);
   AddGroup(&facts);
   AddChunkservers(&facts);
   AddRoom(&facts);
   AddBackgroundWork(&facts);
   AddPorts(&facts);
+  AddSilentServers(&facts);
+  AddMetadataSites(&facts);
+  facts.probe_failures = writes_.Findings();
+  facts.writer_failures = writers_.Findings();
   AddGateways(&facts);
   AddCertificates(&facts);
   co_return facts;
+}
+
+void StatusService::AddCensus(Mono asked, ClusterFacts* facts) const {
+  facts->census = in_.census.last();
+  facts->census_problem = in_.census.Problem();
+  if (!facts->census) return;
+  facts->census_age = env_.Now() - facts->census->ended;
+  facts->census_lacks_changes = facts->census->begun < asked && in_.census.AnythingHasChanged();
+  const auto& queue = in_.repairer.queue();
+  const bool new_repairs = facts->census->under_goal + facts->census->written_off == 0 &&
+                           queue.waiting(RepairPriority::kLastCopy) + queue.waiting(RepairPriority::kBelowGoal) > 0;
+  facts->census_is_outdated = facts->census_lacks_changes && (in_.census.ServersHaveChanged() || new_repairs);
+}
+
+void StatusService::AddSilentServers(ClusterFacts* facts) const {
+  for (const auto& [id, server] : in_.servers.all()) {
+    const Liveness liveness = in_.servers.LivenessOf(server);
+    const Duty duty = in_.servers.DutyOf(id);
+    if (duty == Duty::kLetGo || liveness == Liveness::kDead) continue;
+    const std::string name = "chunkserver " + server.endpoint.ToString();
+    if (liveness == Liveness::kLive && (!roll_call_.HasEnded(server) || facts->unreachable.contains(name))) continue;
+    ++facts->silent_servers;
+    if (liveness == Liveness::kLive && duty != Duty::kMaintenance &&
+        std::ranges::count(facts->vanished_servers, name) == 0) {
+      facts->ended_servers.push_back(fmt::format("chunkserver {} at {}", ToString(id), server.endpoint.ToString()));
+    }
+  }
+}
+
+// A master has no rack of its own: it is in that of a chunkserver on its host, or else may be in any.
+void StatusService::AddMetadataSites(ClusterFacts* facts) const {
+  std::set<std::string> hosts;
+  const auto add_master = [&hosts](const std::string& address) {
+    const auto at = ParseEndpoint(address);
+    if (at && at->host != "0.0.0.0" && at->host != "::") hosts.insert(at->host);
+  };
+  add_master(facts->activity.cluster().address());
+  for (const auto& member : facts->group.members()) {
+    if (IsRunningStandby(facts->group, member) && member.problem().empty() &&
+        !facts->silent_standbys.contains(member.address()))
+      add_master(member.address());
+  }
+  std::map<std::string, std::set<std::string>> racks_of_master;
+  for (const auto& [id, server] : in_.servers.all()) {
+    if (hosts.contains(server.endpoint.host)) racks_of_master[server.endpoint.host].insert(server.rack);
+  }
+  std::set<std::string> racks;
+  for (const auto& [host, named] : racks_of_master) {
+    if (named.size() == 1) racks.insert(*named.begin());
+  }
+  for (const ServerId id : facts->archive.servers) {
+    hosts.insert(in_.servers.Find(id)->endpoint.host);
+    racks.insert(in_.servers.Find(id)->rack);
+  }
+  facts->metadata_hosts = hosts.size();
+  facts->metadata_racks = racks.size();
 }
 
 void StatusService::AddMaster(ClusterFacts* facts) const {
@@ -147,8 +227,11 @@ void StatusService::AddMaster(ClusterFacts* facts) const {
   // It is 0 until it has been measured.
   if (in_.room.free_bytes() > 0 || in_.room.full()) facts->metadata_free_bytes = in_.room.free_bytes();
   facts->backups = in_.backups();
+  facts->suspended_locks = in_.suspended_locks();
   facts->archive = in_.archive();
   facts->failing_schedules = in_.failing_schedules();
+  facts->mirrors_behind = in_.mirrors_behind(true);
+  facts->user_mirrors_behind = in_.mirrors_behind(false);
 }
 
 void StatusService::AddGroup(ClusterFacts* facts) const {
@@ -165,11 +248,13 @@ void StatusService::AddGroup(ClusterFacts* facts) const {
     const StandbyProbe::Answer answer = standbys_.Latest(member.address());
     facts->peers.push_back({"master " + member.address(), member.software(), answer.clock_offset_ms});
     AddEtcdCertificate(answer.status, facts);
+    facts->standbys.push_back(answer.status);
     if (!answer.failure.empty()) facts->silent_standbys[member.address()] = answer.failure;
   }
 }
 
 void StatusService::AddChunkservers(ClusterFacts* facts) const {
+  facts->slow_disks = in_.activity.SlowDisks();
   in_.activity.AddServers(/*all=*/false, &facts->activity);
   facts->servers_in_service = in_.servers.live_count();
   facts->servers_for_a_write = in_.settings.servers_for_a_write;
@@ -222,14 +307,7 @@ void StatusService::AddBackgroundWork(ClusterFacts* facts) const {
   facts->waiting_recoveries = in_.recoverer.waiting_count();
   facts->task_troubles = in_.tasks.Troubles();
   for (auto& trouble : in_.authority_tasks.Troubles()) facts->task_troubles.push_back(std::move(trouble));
-  const Nanos period = in_.settings.metadata_scrub_period;
-  const int64_t began_ns = in_.scrubber.progress().pass_began_ns();
-  if (period == 0ns) {
-    facts->scrub_problems.emplace_back("the master does not scrub its metadata: metadata_scrub_period is 0");
-  } else if (began_ns != 0 && Nanos(facts->now_ns - began_ns) > period + 10min) {
-    facts->scrub_problems.emplace_back(
-        "the master's scrub of its metadata is overdue: raise metadata_scrub_bandwidth or metadata_scrub_period");
-  }
+  facts->scrub_problems.push_back(in_.scrubber.DescribeDelay());
   for (const proto::ServerScrub& answer : server_problems_) {
     const Server* server = in_.servers.Find(ServerId(answer.hop().server()));
     if (server == nullptr || in_.servers.DutyOf(server->id) == Duty::kLetGo) continue;
@@ -248,6 +326,7 @@ void StatusService::AddGateways(ClusterFacts* facts) const {
 }
 
 void StatusService::AddCertificates(ClusterFacts* facts) const {
+  facts->unsaved_authority = in_.principals.state().unsaved_authority();
   const auto& all = in_.principals.all();
   for (const Role role : {Role::kHost, Role::kMonitor}) {
     for (auto at = all.lower_bound({role, ""}); at != all.end() && at->first.first == role; ++at) {

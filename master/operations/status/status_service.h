@@ -14,8 +14,10 @@
 #include "master/operations/health/activity_service.h"
 #include "master/operations/security/principals.h"
 #include "master/operations/status/port_probe.h"
+#include "master/operations/status/roll_call.h"
 #include "master/operations/status/standby_probe.h"
 #include "master/operations/status/verdict.h"
+#include "master/operations/status/writer_reports.h"
 #include "master/writing/recovery/recovery.h"
 #include "proto/machines.pb.h"
 
@@ -32,7 +34,7 @@ class StatusService {
     size_t servers_for_a_write;
     size_t default_replication;
     uint64_t default_chunk_size;
-    Nanos metadata_scrub_period;
+    Nanos write_probe_interval;
     bool repair_is_off;
   };
   struct Sources {
@@ -55,11 +57,14 @@ class StatusService {
     ChunkCensus& census;
     ScrubService& scrub;
     const Status& audit_log;
+    const ClusterSecret& secret;
     Settings settings;
     std::function<proto::GroupStatusResponse()> group;           // returns an empty one for a single master
     std::function<Result<proto::GroupMembership>()> membership;  // likewise
     std::function<ClusterFacts::Backups()> backups;
     std::function<ArchiveStatus()> archive;
+    std::function<size_t(bool of_superusers)> mirrors_behind;
+    std::function<std::string()> suspended_locks;
     std::function<size_t()> failing_schedules;
   };
   StatusService(Env& env, Sources sources) : env_(env), in_(std::move(sources)), standbys_(env), ports_(env) {}
@@ -68,12 +73,16 @@ class StatusService {
   void Register(RpcServer* server);
   Task<> Measure(MetricsPage* page);
   void AddTasks(TaskRunner* tasks);
+  void NoteRequest(const RpcRequest& request) { writers_.Note(request); }
 
  private:
   Task<Result<proto::ClusterStatusResponse>> Serve(bool with_gateways);
   Task<ClusterFacts> Gather();
   std::map<std::string, PortProbe::Target> RunningServers(const proto::GroupStatusResponse& group) const;
   void AddPorts(ClusterFacts* facts) const;
+  void AddCensus(Mono asked, ClusterFacts* facts) const;
+  void AddSilentServers(ClusterFacts* facts) const;
+  void AddMetadataSites(ClusterFacts* facts) const;
   void AddMaster(ClusterFacts* facts) const;
   void AddGroup(ClusterFacts* facts) const;
   void AddChunkservers(ClusterFacts* facts) const;
@@ -82,12 +91,16 @@ class StatusService {
   void AddGateways(ClusterFacts* facts) const;
   void AddCertificates(ClusterFacts* facts) const;
   StepResult ProbePorts();
+  StepResult ProbeWrites();
   StepResult WatchServerTasks();
 
   Env& env_;
   const Sources in_;
   StandbyProbe standbys_;
   PortProbe ports_;
+  RollCall roll_call_{env_, in_.servers};
+  WriteProbe writes_{env_, in_.servers, in_.secret, in_.settings.write_probe_interval};
+  WriterReports writers_{env_, in_.servers, writes_};
   std::vector<proto::ServerScrub> server_problems_;
 };
 

@@ -11,6 +11,7 @@
 #include "master/operations/status/check_results.h"
 #include "master/operations/status/chunk_checks.h"
 #include "master/operations/status/group_checks.h"
+#include "master/operations/status/overload_checks.h"
 #include "master/operations/status/server_checks.h"
 
 namespace picket {
@@ -84,6 +85,11 @@ void JudgeCertificates(const ClusterFacts& facts, CheckResults& results) {
   if (facts.ca_expires_ns && Nanos(*facts.ca_expires_ns - facts.now_ns) < kCaNotice) {
     results.Report("ca", "the cluster's CA " + ExpiryText(Nanos(*facts.ca_expires_ns - facts.now_ns)));
   }
+  if (!facts.unsaved_authority.empty()) {
+    results.Report("saved_key",
+                   fmt::format("a restore needs the key of the new CA {}, and no copy of it has been confirmed",
+                               facts.unsaved_authority.substr(0, 16)));
+  }
   Nanos first = Nanos::max();
   for (const ClusterFacts::Certificate& certificate : facts.certificates) {
     const Nanos left(certificate.expires_ns - facts.now_ns);
@@ -132,6 +138,10 @@ void JudgeBackups(const ClusterFacts& facts, CheckResults& results) {
       "snapshot_schedules",
       fmt::format("{} failed to take a snapshot", CountOf(facts.failing_schedules, "schedule has", "schedules have")),
       facts.failing_schedules);
+  results.Report("locks", facts.suspended_locks);
+  const auto behind = [](size_t count) { return CountOf(count, "mirror is", "mirrors are") + " late or failing"; };
+  results.Report("mirrors", behind(facts.mirrors_behind), facts.mirrors_behind);
+  results.Report("user_mirrors", behind(facts.user_mirrors_behind), facts.user_mirrors_behind);
   results.Report("archive", facts.archive.problem);
   if (facts.archive.problem.empty()) results["archive"].set_summary(facts.archive.summary);
   if (backups.last_ns == 0 && !has_standby && !PICKET_MUTANT(verdict_first_backup)) {
@@ -176,6 +186,23 @@ void JudgeBackgroundWork(const ClusterFacts& facts, CheckResults& results) {
   for (const std::string& problem : facts.scrub_problems) results.Report("scrub", problem);
 }
 
+void JudgeWorkOfStandbys(const ClusterFacts& facts, CheckResults& results) {
+  for (const proto::GroupStatusResponse& standby : facts.standbys) {
+    const auto report = [&](checks::Id id, const std::string& problem) {
+      if (!problem.empty()) results.Report(id, fmt::format("standby {}: {}", standby.self().address(), problem));
+    };
+    if (results["metadata_scrub"].failures() == 0 && !standby.scrub_failure().empty()) {
+      results["metadata_scrub"].set_command("journalctl -u picket-master");
+    }
+    report("metadata_scrub", standby.scrub_failure());
+    report("scrub", standby.scrub_delay());
+    if (results["background_tasks"].failures() == 0 && !standby.task_troubles().empty()) {
+      results["background_tasks"].set_remedy("Remove the cause on that standby, which then tries again by itself.");
+    }
+    for (const std::string& trouble : standby.task_troubles()) report("background_tasks", trouble);
+  }
+}
+
 }  // namespace
 
 proto::ClusterStatusResponse JudgeCluster(const ClusterFacts& facts) {
@@ -185,10 +212,12 @@ proto::ClusterStatusResponse JudgeCluster(const ClusterFacts& facts) {
   JudgeData(facts, results);
   JudgeGroup(facts, results);
   JudgeGateways(facts, results);
+  JudgeOverload(facts, results);
   JudgeCertificates(facts, results);
   JudgePeers(facts, results);
   JudgeBackups(facts, results);
   JudgeBackgroundWork(facts, results);
+  JudgeWorkOfStandbys(facts, results);
   proto::ClusterStatusResponse response = std::move(results).Finish();
   StateMargin(facts, &response);
   return response;

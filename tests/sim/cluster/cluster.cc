@@ -96,6 +96,7 @@ Cluster::Cluster(World& world, Shape shape)
 // To the protocol a takeover is the death of the master before. What that one still notes, when it wakes or hears from
 // etcd, comes out of order and reaches nobody; GroupChecker holds it to that.
 void Cluster::OnEvent(Node& node, const ProtocolEvent& event) {
+  if (history_ended_) return;
   if (group_ && IsMaster(node) && group_->checker().open()) {
     if (event.kind == ProtocolEvent::Kind::kEpochActivated) group_->checker().OnActivation(node, event.value);
     if (&node != group_->checker().active()) return;

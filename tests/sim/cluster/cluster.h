@@ -113,6 +113,8 @@ class Cluster {
   void CheckLeaks();
   // MasterGroup::CheckMembersEqual, if there is a group.
   void CheckMembersEqual();
+  // Before a restore: the protocol checker follows only one history.
+  void EndHistory() { history_ended_ = true; }
 
  private:
   struct Machine {
@@ -162,6 +164,7 @@ class Cluster {
   std::unique_ptr<LateRequests> late_;
   uint64_t late_faults_ = 0;
   bool supervising_ = false;
+  bool history_ended_ = false;
 };
 
 }  // namespace picket::sim

@@ -12,6 +12,8 @@
 
 #include "client/core/session/master_client.h"
 #include "common/obs/health_checks.h"
+#include "proto/archive.pb.h"
+#include "tests/sim/cluster/health_drill.h"
 
 namespace picket::sim {
 namespace {
@@ -22,8 +24,8 @@ constexpr auto kChunkChecks = std::to_array<std::string_view>(
     {"chunks_readable", "replication", "last_replica", "repair", "open_chunks", "placement"});
 constexpr auto kWriteChecks = std::to_array<std::string_view>({"any_chunkserver", "write_replicas", "space_left"});
 constexpr auto kServerChecks = std::to_array<std::string_view>({"chunkservers", "disks"});
-// Their causes outlast a run's faults: no backup is taken, clocks stay wrong, and gateways end with their clients.
-constexpr auto kLastingChecks = std::to_array<std::string_view>({"first_backup", "clocks", "gateways"});
+// A writer reports its last failure after a timeout, and the master remembers it for a minute.
+constexpr Nanos kWritersRemembered = 2min;
 
 constexpr char kFalseHealthy[] = "false-healthy";
 constexpr char kFalseAlarm[] = "false-alarm";
@@ -71,6 +73,14 @@ bool IsBelow(const PerLevel& losses, const PerLevel& promised) {
   return !std::ranges::equal(losses, promised, std::greater_equal());
 }
 
+// A former archive server may keep an outdated copy for a while.
+bool IsListedAsArchiveServer(Node& node, ServerId id) {
+  const std::string bytes = node.disk().Contents("/picket/archive/servers").value_or("");
+  proto::ArchiveDirectory directory;
+  return bytes.size() > sizeof(uint32_t) && directory.ParseFromString(bytes.substr(sizeof(uint32_t))) &&
+         std::ranges::count(directory.servers(), id.value, &proto::Hop::server) > 0;
+}
+
 }  // namespace
 
 VerdictChecker::VerdictChecker(World& world, Cluster& cluster)
@@ -99,11 +109,13 @@ VerdictChecker::VerdictChecker(World& world, Cluster& cluster)
 
 void VerdictChecker::Apply(const Fault& fault) {
   watch_.OnFault(fault);
+  faults_end_ = std::max(faults_end_, world_.now() + fault.lasts);
   cluster_.Apply(fault);
 }
 
 void VerdictChecker::HealAll() {
   watch_.OnHealed();
+  faults_end_ = std::min(faults_end_, world_.now());
   cluster_.HealAll();
 }
 
@@ -179,8 +191,7 @@ bool VerdictChecker::JudgeChunks(const proto::ClusterStatusResponse& status, con
   const ServerSet in_service = watch_.all() & ~watch_.MaybeOutOfService();
   const bool warns = Warns(status, kChunkChecks);
   const auto claimed = LevelsOf(status.margin());
-  PerLevel least;
-  least.fill(SIZE_MAX);
+  PerLevel least = JudgeMetadata(status.margin());
   uint64_t chunks = 0;
   bool cause_for_alarm = false;
   for (const ChunkRow& chunk : records) {
@@ -220,6 +231,33 @@ bool VerdictChecker::JudgeChunks(const proto::ClusterStatusResponse& status, con
   return cause_for_alarm;
 }
 
+// Each master has a host of its own, in an unknown rack.
+PerLevel VerdictChecker::MetadataLosses(size_t masters, ServerSet archives) const {
+  const size_t racks =
+      std::ranges::count_if(domains_.back(), [archives](ServerSet rack) { return (rack & archives) != 0; });
+  return {SIZE_MAX, masters + std::popcount(archives) - 1, std::max<size_t>(racks, 1) - 1};
+}
+
+PerLevel VerdictChecker::JudgeMetadata(const proto::ClusterMargin& margin) {
+  ServerSet with_base = 0;
+  ServerSet listed = 0;
+  for (size_t i = 0; i < cluster_.servers().size(); ++i) {
+    Node& node = *cluster_.servers()[i];
+    if (!ArchiveBasesOn(node).empty()) with_base |= ServerSet{1} << i;
+    if (IsListedAsArchiveServer(node, cluster_.server_id(i))) listed |= ServerSet{1} << i;
+  }
+  const size_t masters = cluster_.masters().size();
+  const PerLevel at_most = MetadataLosses(masters, with_base & ~watch_.Gone());
+  for (size_t level = 0; level < kLevelNames.size(); ++level) {
+    if (LevelsOf(margin)[level]->losses() <= at_most[level]) continue;
+    Suspect(kFalseHealthy, fmt::format("{} of the metadata", kLevelNames[level]),
+            fmt::format("the margin is {} {}, although the archive is on the servers {:#b}",
+                        LevelsOf(margin)[level]->losses(), kLevelNames[level], with_base));
+  }
+  // No server is well while a master is disturbed.
+  return MetadataLosses(watch_.Well() != 0 ? masters : 1, with_base & listed & watch_.Well());
+}
+
 void VerdictChecker::JudgeMargin(const proto::ClusterMargin& margin, const PerLevel& certain, uint64_t chunks) {
   const auto claimed = LevelsOf(margin);
   for (size_t level = 0; level < kLevelNames.size(); ++level) {
@@ -255,7 +293,8 @@ void VerdictChecker::JudgeServers(const proto::ClusterStatusResponse& status) {
 
 void VerdictChecker::JudgeCalmCluster(const proto::ClusterStatusResponse& status) {
   for (const proto::CheckResult& check : status.checks()) {
-    if (!AffectsVerdict(check) || std::ranges::count(kLastingChecks, check.name()) > 0) continue;
+    if (!AffectsVerdict(check) || OutlastsFaults(check.name())) continue;
+    if (check.name() == "client_writes" && world_.now() < faults_end_ + kWritersRemembered) continue;
     Suspect(kFalseAlarm, check.name(), DescribeFailure(check) + ", although nothing is wrong");
   }
 }

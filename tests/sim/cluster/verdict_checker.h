@@ -7,7 +7,7 @@
 // From the master it takes only the chunks' records, which say what should exist. It counts each chunk's holders twice:
 // those that the master may still believe in, and those that it must (outage_watch.h). The verdict has to lie between
 // the two counts. A disagreement fails the run when three looks in a row show it. A replica counts by the state in its
-// slot, so rot that nothing has read yet is exempt.
+// slot, so rot that nothing has read yet is exempt. The margin is also held against the metadata archives on the disks.
 #pragma once
 
 #include <cstdint>
@@ -52,6 +52,10 @@ class VerdictChecker {
   Task<> Run();
   void Look(const proto::ClusterStatusResponse& status, const std::vector<ChunkRow>& records);
   Copies FindCopies(const std::vector<ChunkRow>& records);
+  // The losses that the metadata survive on so many masters, and in the archives on these servers.
+  PerLevel MetadataLosses(size_t masters, ServerSet archives) const;
+  // Returns the losses that they survive for certain.
+  PerLevel JudgeMetadata(const proto::ClusterMargin& margin);
   // Returns whether some chunk may be a cause for an alarm.
   bool JudgeChunks(const proto::ClusterStatusResponse& status, const std::vector<ChunkRow>& records);
   void JudgeMargin(const proto::ClusterMargin& margin, const PerLevel& certain, uint64_t chunks);
@@ -70,6 +74,7 @@ class VerdictChecker {
   std::map<std::string, int> suspicions_;  // how many looks in a row have shown each
   std::map<std::string, int> earlier_suspicions_;
   uint64_t looks_ = 0;
+  Nanos faults_end_{};
   bool settled_ = false;  // at the last look, the master had to know the state of every server and chunk
   // While clients work, the master may exempt the chunks of deleted files. Afterwards it must have freed them.
   bool may_have_deleted_files_ = true;

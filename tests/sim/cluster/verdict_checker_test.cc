@@ -14,6 +14,7 @@ class JudgedVerdict : public Scene {
   static Cluster::Shape TwoRacks() {
     Cluster::Shape shape{.chunkservers = 3, .clients = 0, .racks = 2};
     shape.master.dead_after = 20s;
+    shape.master.archive_copies = 3;
     shape.master.repair_grace = 1h;  // or a blocked repair would raise the alarm for every other check
     return shape;
   }

@@ -21,6 +21,7 @@ class Verdicts : public FragmentScene {
   static Cluster::Shape InRacks(size_t servers, size_t racks) {
     Cluster::Shape shape = Servers(servers);
     shape.racks = racks;
+    shape.master.archive_copies = 3;
     shape.master.backup.dir = "/backups";
     return shape;
   }

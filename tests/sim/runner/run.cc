@@ -9,6 +9,7 @@
 #include "tests/sim/checkers/coding_checker.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/convergence.h"
+#include "tests/sim/cluster/health_drill.h"
 #include "tests/sim/cluster/scattered_files.h"
 #include "tests/sim/cluster/verdict_checker.h"
 #include "tests/sim/workloads/workload.h"
@@ -95,6 +96,22 @@ void JudgeLastingFault(const World& world, const Cluster& cluster, VerdictChecke
   verdict.AwaitAgreement();
 }
 
+// No heartbeat shows these faults. The master gets the time that it needs to find them by trying.
+void AddHiddenFault(World& world, const Cluster& cluster) {
+  Rng rng = world.Stream("hidden fault");
+  if (rng.Chance(0.1)) {
+    for (const Node* from : cluster.servers()) {
+      for (const Node* to : cluster.servers()) world.Cut(*from, *to);
+    }
+    world.RunFor(90s);
+  } else if (rng.Chance(0.05)) {
+    for (Node* node : cluster.servers()) {
+      for (const std::string& path : ArchiveBasesOn(*node)) node->disk().FlipBit(path, rng.Below(100), 1);
+    }
+    world.RunFor(6min);
+  }
+}
+
 void Drive(World& world, Cluster& cluster, Workload& workload, VerdictChecker& verdict, ScatteredFiles& scattered,
            const Plan& plan, const std::set<size_t>& skip) {
   const std::vector<Fault>& faults = plan.faults;
@@ -146,7 +163,9 @@ void Drive(World& world, Cluster& cluster, Workload& workload, VerdictChecker& v
   verdict.AwaitAgreement();
   if (!world.failed()) JudgeLastingFault(world, cluster, verdict);
   verdict.Stop();
-  cluster.CheckMembersEqual();
+  AddHiddenFault(world, cluster);
+  DrillWrite(world, cluster);
+  DrillRestore(world, cluster);
 }
 
 }  // namespace

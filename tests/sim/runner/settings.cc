@@ -86,6 +86,8 @@ Cluster::Shape ToShape(const Settings& s) {
   shape.master.watch_retention = 24h * 365;  // beyond all jumps of the wall clock
   shape.master.repair_grace = 1s;
   shape.master.read_grace = 5s;
+  shape.master.archive_copies = 3;
+  shape.master.write_probe_interval = 30s;
   shape.master.excess_settle = 5s;
   shape.master.stale_settle = 30s * s.settle_percent / 100;
   shape.master.orphan_grace = 120s * s.settle_percent / 100;
