@@ -88,6 +88,7 @@ struct GuardCommand {
   client::Result<> RunFor(client::Client& client, const std::string& path) {
     if (verb == "ls") return ListGuards(client, path);
     if (verb == "marks") return ListMarks(client, path);
+    if (verb == "resume") return client.ResumeLocks();
     if (verb == "reset") {
       const auto former = client.ResetLockMark(path, token);
       if (!former) return std::unexpected(former.error());
@@ -116,7 +117,8 @@ int RunGuard(Context& context, const std::vector<std::string>& args) {
   command.verb = paths.front();
   paths.erase(paths.begin());
   const std::string& verb = command.verb;
-  if (paths.empty() && (verb == "ls" || verb == "marks")) paths.emplace_back("/");
+  if (verb == "resume" && !paths.empty()) return context.UsageError("resume: it takes no path; for one lock use reset");
+  if (paths.empty() && (verb == "ls" || verb == "marks" || verb == "resume")) paths.emplace_back("/");
   if (paths.empty()) return context.UsageError(verb + ": a path is missing");
   if (verb == "set" && command.lock.empty()) return context.UsageError("set: --lock LOCK is required");
   if (!command.lock.empty()) context.remote_paths.push_back(command.lock);
@@ -131,7 +133,7 @@ int RunGuard(Context& context, const std::vector<std::string>& args) {
   }
   if (verb == "marks" || verb == "reset") {
     ShowMarks(context, command.marks, verb == "reset");
-  } else if (verb != "clear" || context.options.json) {
+  } else if ((verb != "clear" && verb != "resume") || context.options.json) {
     ShowGuards(context, std::move(command.guards));
   }
   return context.Finish();

@@ -39,9 +39,9 @@ Result<std::string> FlockExclusion::GuardLockFor(const proto::LockRangeRequest& 
     return visible ? path->ToString() : PathAt(file.value);
   }
   // A range lock cannot be taken away, so it would hold back the next leader.
-  const Status allowed = LockMarks(names_).CheckNoTokenIsNeeded(*path);
+  const Status allowed = LockMarks(names_).CheckNoTokenIsNeeded(*path, file);
   if (allowed) return "";
-  if (visible || allowed.error().detail != ErrorDetail::kTokenRequired) return Fail(allowed.error());
+  if (visible || allowed.error().detail == ErrorDetail()) return Fail(allowed.error());
   return Fail(Error(Code::kPermissionDenied, fmt::format("the lock of file {} needs a leader's token", ToString(file)))
                   .WithDetail(ErrorDetail::kTokenRequired));
 }

@@ -25,6 +25,10 @@ std::string CreatorKey(std::string_view creator, std::string_view path) {
 // Of a row with the timeline in which a reset has left a restored file without a mark.
 std::string UnmarkedKey(InodeId file) { return fmt::format("{}!{}", keys::kLockMarks, keys::EncodeU64(file.value)); }
 
+std::string CurrentMarksKey(uint64_t timeline) {
+  return fmt::format("{}@{}", keys::Counter(keys::kLockMarkCount), timeline);
+}
+
 Error TokenRequired(const Path& path) {
   return Error(Code::kPermissionDenied,
                fmt::format("the lock of {} follows an outside leader, and the request has no token", path.Quoted()))
@@ -39,8 +43,9 @@ Error MarkSuspended(const Path& path) {
                                              "lost its highest token",
                                              path.Quoted()))
       .WithDetail(ErrorDetail::kMarkSuspended)
-      .WithNextStep("have its owner state the present leader's token: picket guard reset --token N " +
-                    ShellWord(path.ToString()));
+      .WithNextStep(fmt::format("have its owner state the present leader's token (picket guard reset --token N {}), "
+                                "or leave out --token if it follows no outside leader",
+                                ShellWord(path.ToString())));
 }
 
 // The message leaves out the mark, which a replaced leader must not be tempted to outbid.
@@ -84,29 +89,69 @@ Result<LockMarks::Row> LockMarks::Read(const Path& path) const {
 }
 
 bool LockMarks::IsSuspended(const record::LockMark& mark) const {
-  return mark.timeline() != store_.activations().back().timeline() && !PICKET_MUTANT(mark_suspended);
+  return mark.timeline() != timeline() && !PICKET_MUTANT(mark_suspended);
 }
 
-bool LockMarks::IsRestored(const Entry& file) const {
-  const std::vector<record::Activation>& history = store_.activations();
-  const uint64_t timeline = history.back().timeline();
-  const auto first = std::ranges::find(history, timeline, &record::Activation::timeline);
-  return timeline != 0 && file.inode.create_revision() < first->first_revision();
+Result<uint64_t> LockMarks::ReadCounter(const std::string& key) const {
+  const auto row = store_.Get(key);
+  if (!row) return Fail(row.error());
+  return keys::DecodeU64(row->value_or(""));
 }
 
-// The file may have got its first token in the part of the history that was lost.
-Status LockMarks::CheckNoMarkWasLost(const Path& path, const Entry& file) const {
-  if (!IsRestored(file) || PICKET_MUTANT(mark_maybe_lost)) return {};
-  const auto row = store_.GetAs<record::LockMark>(UnmarkedKey(file.id));
+Result<bool> LockMarks::MayHaveLostMarks() const {
+  if (timeline() == 0) return false;
+  if (!std::ranges::find(store_.activations(), timeline(), &record::Activation::timeline)->has_lock_marks())
+    return false;
+  const auto resumed = ReadCounter(keys::Counter(keys::kLocksResumed));
+  if (!resumed) return Fail(resumed.error());
+  return *resumed != timeline();
+}
+
+// The lock may have got its file and its first token in the part of the history that was lost.
+Status LockMarks::CheckNoMarkWasLost(const Path& path, InodeId file) const {
+  const auto doubtful = MayHaveLostMarks();
+  if (!doubtful) return Fail(doubtful.error());
+  if (!*doubtful) return {};
+  const auto row = store_.GetAs<record::LockMark>(UnmarkedKey(file));
   if (!row) return Fail(row.error());
   const Row& reset = *row;
   return reset && !IsSuspended(*reset) ? Status() : Fail(MarkSuspended(path));
 }
 
-Status LockMarks::CheckNoTokenIsNeeded(const Path& path) const {
+Status LockMarks::CheckNoTokenIsNeeded(const Path& path, InodeId file) const {
   const auto row = Read(path);
   if (!row) return Fail(row.error());
-  return row->has_value() && !PICKET_MUTANT(mark_required) ? Fail(TokenRequired(path)) : Status();
+  if (row->has_value()) return PICKET_MUTANT(mark_required) ? Status() : Fail(TokenRequired(path));
+  // Other locks must go on working for the programs of earlier releases.
+  return names_.guards().IsLock(file) && !PICKET_MUTANT(mark_lost_of_guard) ? CheckNoMarkWasLost(path, file) : Status();
+}
+
+Status LockMarks::Resume(Batch* batch, const proto::Caller& caller) const {
+  if (!IsSuperuser(names_.superusers(), caller)) {
+    return Fail(Error(Code::kPermissionDenied, fmt::format("user {} may not resume all locks", Quoted(caller.user())))
+                    .WithNextStep("ask a superuser, or reset your own lock with 'picket guard reset'"));
+  }
+  batch->Put(keys::Counter(keys::kLocksResumed), keys::EncodeU64(timeline()));
+  return {};
+}
+
+std::string LockMarks::DescribeSuspension(bool refused) const {
+  if (timeline() == 0) return "";
+  const auto all = ReadCounter(keys::Counter(keys::kLockMarkCount));
+  const auto current = ReadCounter(CurrentMarksKey(timeline()));
+  const auto doubtful = MayHaveLostMarks();
+  if (!all || !current || !doubtful) return "the marks of the locks cannot be read";
+  if (*all > *current) return fmt::format("a restore has suspended the marks of locks, {} in all", *all - *current);
+  if (!*doubtful || (*all == 0 && names_.guards().empty() && !refused)) return "";
+  return "since a restore, the locks of guards and of outside leaders are refused unless they have been reset";
+}
+
+Status LockMarks::CountCurrent(Batch* batch, int change) const {
+  if (timeline() == 0) return {};
+  const auto before = ReadCounter(CurrentMarksKey(timeline()));
+  if (!before) return Fail(before.error());
+  batch->Put(CurrentMarksKey(timeline()), keys::EncodeU64(*before + static_cast<uint64_t>(change)));
+  return {};
 }
 
 // All names of a file are one lock, so a hard link would be a way round the mark.
@@ -129,14 +174,15 @@ Status LockMarks::CheckOtherNames(const Path& path, const Entry& file) const {
 Result<bool> LockMarks::Judge(Batch* batch, const proto::OpenRequest& request, const Path& path,
                               const Entry* file) const {
   if (file != nullptr) PICKET_TRY(CheckOtherNames(path, *file));
+  const InodeId id = file != nullptr ? file->id : InodeId();
   if (!request.has_outside_token()) {
-    PICKET_TRY(CheckNoTokenIsNeeded(path));
+    PICKET_TRY(CheckNoTokenIsNeeded(path, id));
     return false;
   }
   const auto row = Read(path);
   if (!row) return Fail(row.error());
   const Row& mark = *row;
-  if (!mark && file != nullptr) PICKET_TRY(CheckNoMarkWasLost(path, *file));
+  if (!mark && !PICKET_MUTANT(mark_maybe_lost)) PICKET_TRY(CheckNoMarkWasLost(path, id));
   record::LockMark claim;
   claim.set_token(request.outside_token());
   claim.set_user(request.caller().user());
@@ -159,8 +205,9 @@ Status LockMarks::Put(Batch* batch, const proto::Caller& caller, const Path& pat
     PICKET_TRY(Count(batch, caller.user(), /*added=*/true, limit));
     batch->Put(CreatorKey(caller.user(), path.Absolute()), "");
   }
+  if (!old || old->timeline() != timeline()) PICKET_TRY(CountCurrent(batch, 1));
   mark.set_creator(old ? old->creator() : caller.user());
-  mark.set_timeline(store_.activations().back().timeline());
+  mark.set_timeline(timeline());
   batch->Put(MarkKey(path.Absolute()), mark);
   return {};
 }
@@ -217,13 +264,14 @@ Result<std::optional<LockMarks::Info>> LockMarks::Reset(Batch* batch, const prot
     PICKET_TRY(Put(batch, caller, at->path, old, std::move(mark)));
   } else if (old) {
     PICKET_TRY(Count(batch, old->creator(), /*added=*/false, kMaxMarks));
+    if (old->timeline() == timeline()) PICKET_TRY(CountCurrent(batch, -1));
     batch->Remove(MarkKey(at->path.Absolute()));
     batch->Remove(CreatorKey(old->creator(), at->path.Absolute()));
   }
-  if (const Entry* const file = at->target_or_null(); !token && file != nullptr && IsRestored(*file)) {
+  if (!token && at->target && MayHaveLostMarks().value_or(true)) {
     record::LockMark unmarked;
-    unmarked.set_timeline(store_.activations().back().timeline());
-    batch->Put(UnmarkedKey(file->id), unmarked);
+    unmarked.set_timeline(timeline());
+    batch->Put(UnmarkedKey(at->id), unmarked);
   }
   return Find(at->path);  // the batch is not staged yet
 }

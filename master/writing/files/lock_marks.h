@@ -36,13 +36,18 @@ class LockMarks {
   // waiters and a lock-delay, and `batch` has the new mark unless that is stored already. False: the usual rules apply.
   // Refuses with the details kTokenTooLow, kTokenRequired and kMarkSuspended, or with kNoSpace.
   Result<bool> Judge(Batch* batch, const proto::OpenRequest& request, const Path& path, const Entry* file) const;
-  // Refuses with the detail kTokenRequired if the path has a mark.
-  Status CheckNoTokenIsNeeded(const Path& path) const;
+  // Refuses with the detail kTokenRequired if the path has a mark, or kMarkSuspended if a guard's lock may have had
+  // one.
+  Status CheckNoTokenIsNeeded(const Path& path, InodeId file) const;
   // Sets the mark to `token`, which the next claim may repeat, or removes it. Returns the previous one. The present
   // holder keeps the lock. For superusers and the file's owner; without a file, for the mark's creator and the owner of
   // the nearest directory.
   Result<std::optional<Info>> Reset(Batch* batch, const proto::Caller& caller, std::string_view path,
                                     std::optional<uint64_t> token) const;
+  // A superuser states that no lock without a mark has lost one in a restore.
+  Status Resume(Batch* batch, const proto::Caller& caller) const;
+  // For the cluster's status: which locks wait for a reset; empty if none does. `refused`: a claim has been refused.
+  std::string DescribeSuspension(bool refused) const;
   Result<std::optional<Info>> Find(const Path& path) const;
   // The marks at or below `under` that the caller has created, or all for a superuser. A page can be empty although
   // more follow.
@@ -53,9 +58,14 @@ class LockMarks {
 
   Result<Row> Read(const Path& path) const;
   bool IsSuspended(const record::LockMark& mark) const;
-  // Whether it was created in an earlier timeline.
-  bool IsRestored(const Entry& file) const;
-  Status CheckNoMarkWasLost(const Path& path, const Entry& file) const;
+  uint64_t timeline() const { return store_.activations().back().timeline(); }
+  // True from a restore until Resume.
+  Result<bool> MayHaveLostMarks() const;
+  // `file` is 0 if there is none.
+  Status CheckNoMarkWasLost(const Path& path, InodeId file) const;
+  Result<uint64_t> ReadCounter(const std::string& key) const;
+  // Counts the marks that have been set since a restore.
+  Status CountCurrent(Batch* batch, int change) const;
   Status CheckOtherNames(const Path& path, const Entry& file) const;
   Status Put(Batch* batch, const proto::Caller& caller, const Path& path, const Row& old, record::LockMark mark) const;
   // Counts one mark more or less.

@@ -48,7 +48,7 @@ Task<Result<proto::GuardResponse>> GuardService::Serve(proto::GuardRequest reque
     co_return Fail(Code::kUnsupported, "this master does not know that action on a guard");
   }
   Result<proto::GuardResponse> response;
-  if (action == Request::SET || action == Request::CLEAR || action == Request::RESET) {
+  if (action == Request::SET || action == Request::CLEAR || action == Request::RESET || action == Request::RESUME) {
     response = co_await changes_.Run<Request, proto::GuardResponse>(request, proto::GUARD,
                                                                     std::bind_front(&GuardService::Change, this));
     // A client that uses one mutation ID for two actions gets the first one's response.
@@ -77,6 +77,10 @@ Result<proto::GuardResponse> GuardService::Read(const proto::GuardRequest& reque
 Result<proto::GuardResponse> GuardService::Change(const proto::GuardRequest& request, Batch* batch) {
   if (request.action() == proto::GuardRequest::SET) return Set(request, batch);
   if (request.action() == proto::GuardRequest::CLEAR) return Clear(request, batch);
+  if (request.action() == proto::GuardRequest::RESUME) {
+    PICKET_TRY(LockMarks(names_).Resume(batch, request.caller()));
+    return proto::GuardResponse();
+  }
   const auto token = request.has_mark() ? std::optional(request.mark()) : std::nullopt;
   const auto reset = LockMarks(names_).Reset(batch, request.caller(), request.path(), token);
   if (!reset) return Fail(reset.error());

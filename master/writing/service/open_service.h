@@ -62,7 +62,8 @@ class OpenService {
   // Returns when the session is over, of the last record appender when the file is closed. What CheckWriter
   // refuses; kInvalidArgument: the session of a single writer, which closes.
   Task<Result<proto::ReleaseResponse>> Release(proto::ReleaseRequest request, Mono deadline);
-
+  // See LockMarks::DescribeSuspension.
+  std::string DescribeSuspendedLocks() const;
 
  private:
   // What one look at the file comes to.
@@ -137,6 +138,7 @@ class OpenService {
   ChunkTable& chunks_;
   const Options options_;
   LockTurns turns_{env_, names_, sessions_};
+  bool met_suspension_ = false;
 };
 
 }  // namespace picket

@@ -158,9 +158,13 @@ class OutsideLeader(ClusterTest):
         self.assertIn("suspended", self.lock(EXIT_FENCED, "--token=7"))
         self.lock(EXIT_FENCED)
         self.assertRegex(self.cluster.ok("guard", "marks").out, r"/locks/etl +5 +yes")
+        self.assertIn("suspended the marks of locks, 1 in all", self.cluster.run("cluster", "status").out)
         self.cluster.ok("guard", "reset", "--token=9", "/locks/etl")
         self.lock(EXIT_FENCED, "--token=7")
         self.lock(EXIT_OK, "--token=9")
+        self.assertIn("since a restore", self.cluster.run("cluster", "status").out)
+        self.cluster.ok("guard", "resume")
+        self.assertNotIn("guard resume", self.cluster.run("cluster", "status").out)
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ const char* ViolationOfGrant(const TokenState& s, size_t client) {
 }  // namespace
 
 bool TokenModel::Accepts(const State& s, size_t client) const {
-  if (s.mark == 0) return client == 0 || !s.restored || rules_.mark_maybe_lost == 0;
+  if (s.mark == 0) return !s.restored || (client == 0 ? rules_.mark_lost_of_guard : rules_.mark_maybe_lost) == 0;
   if (client == 0) return rules_.mark_required == 0;
   if (s.restored && rules_.mark_suspended != 0) return false;
   if (State::kTokens[client] == State::kTokens[s.mark]) return client == s.mark || rules_.mark_one_writer == 0;
@@ -20,7 +20,6 @@ bool TokenModel::Accepts(const State& s, size_t client) const {
 }
 
 void TokenModel::ClientSteps(const State& s, size_t client, std::vector<Step>* out) const {
-  if (client == 0 && s.restored && s.mark == 0) return;  // no rule could tell it from the user of an ordinary lock
   if (!Accepts(s, client) && (!s.waiting[client] || rules_.mark_rechecked != 0)) return;
   State next = s;
   if (client != 0) next.mark = static_cast<uint8_t>(client);

@@ -1,5 +1,5 @@
 // Outside tokens (I690 to I692): leaders that may pause before or during their claims, a client without a token, a lock
-// file that is deleted, fail-overs, and a restore of a backup that has the lock's file.
+// file that is deleted, fail-overs, and a restore. The lock is that of a guard.
 #pragma once
 
 #include <array>
@@ -13,19 +13,20 @@
 namespace picket::model {
 
 struct TokenRules {
-  int mark_compared = 1;    // a lower token is refused
-  int mark_one_writer = 1;  // ... and so is an equal one of another writer
-  int mark_rechecked = 1;   // ... also after the claim has waited for the old holder's streams
-  int mark_by_path = 1;     // the mark outlives the lock's file
-  int mark_required = 1;    // a claim without a token is refused once there is a mark
-  int mark_suspended = 1;   // a restore suspends the mark until it is reset
-  int mark_maybe_lost = 1;  // ... and also refuses tokens for a lock without a mark
+  int mark_compared = 1;       // a lower token is refused
+  int mark_one_writer = 1;     // ... and so is an equal one of another writer
+  int mark_rechecked = 1;      // ... also after the claim has waited for the old holder's streams
+  int mark_by_path = 1;        // the mark outlives the lock's file
+  int mark_required = 1;       // a claim without a token is refused once there is a mark
+  int mark_suspended = 1;      // a restore suspends the mark until it is reset
+  int mark_maybe_lost = 1;     // ... and also refuses tokens for a lock without a mark
+  int mark_lost_of_guard = 1;  // ... and a claim without a token too
 };
 inline constexpr Field<TokenRules> kTokenRules[] = {
     {"mark_compared", &TokenRules::mark_compared},     {"mark_one_writer", &TokenRules::mark_one_writer},
     {"mark_rechecked", &TokenRules::mark_rechecked},   {"mark_by_path", &TokenRules::mark_by_path},
     {"mark_required", &TokenRules::mark_required},     {"mark_suspended", &TokenRules::mark_suspended},
-    {"mark_maybe_lost", &TokenRules::mark_maybe_lost},
+    {"mark_maybe_lost", &TokenRules::mark_maybe_lost}, {"mark_lost_of_guard", &TokenRules::mark_lost_of_guard},
 };
 
 struct TokenState {

@@ -150,6 +150,20 @@ TEST_F(GuardRestore, GuardsComeBackClosedAndAreReported) {
   EXPECT_THAT(DescribeRestore(report_), HasSubstr("Guards: 1; set any later ones again\n  on /kept\n"));
   EXPECT_THAT(Said(Do(fs_->Mkdir("/kept/d", false, 0755))), HasSubstr("is guarded"));
   EXPECT_EQ(CodeOf(Do(fs_->As(job).Mkdir("/kept/d", false, 0755))), Code::kStaleLock);
+
+  const auto status = [this] {
+    return Do(fs_->Ask<proto::ClusterStatusResponse>(proto::CLUSTER_STATUS, proto::ClusterStatusRequest()))
+        .value()
+        .DebugString();
+  };
+  EXPECT_THAT(Said(Do(fs_->Change<proto::OpenResponse>(proto::OPEN_FILE, open))), HasSubstr("is suspended"));
+  EXPECT_THAT(status(), HasSubstr("since a restore"));
+  proto::GuardRequest resume;
+  resume.set_action(proto::GuardRequest::RESUME);
+  ASSERT_TRUE(Do(fs_->Guard(resume)));
+  world_.RunFor(2min);  // the lock-delay
+  EXPECT_THAT(status(), testing::Not(HasSubstr("since a restore")));
+  EXPECT_EQ(Said(Do(fs_->Change<proto::OpenResponse>(proto::OPEN_FILE, open))), "ok");
 }
 
 }  // namespace

@@ -174,7 +174,11 @@ TEST_F(OutsideTokens, ALostHistoryMayHaveHeldTheFirstToken) {
   EXPECT_EQ(Reset(NewClient(), {}), "OK");
   EXPECT_EQ(CountMarks(NewClient(), "/"), 0);
   EXPECT_EQ(Take({.token = 6}).state(), "OK");
-  Release(Take({}, "/locks/new"));
+  EXPECT_EQ(Take({.token = 1}, "/locks/new").state(), "STALE_LOCK");  // its file may have been lost too
+  proto::GuardRequest resume;
+  resume.set_action(proto::GuardRequest::RESUME);
+  EXPECT_EQ(Outcome(Send(NewClient("bob"), resume)), "PERMISSION_DENIED");
+  EXPECT_EQ(Outcome(Send(NewClient(), resume)), "OK");
   EXPECT_EQ(Take({.token = 1}, "/locks/new").state(), "OK");
 }
 
