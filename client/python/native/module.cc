@@ -36,6 +36,12 @@ py::object WithoutGil(Function function) {
   return ToPython::Return(Interruptibly([&](ReleasedGil&) { return function(); }));
 }
 
+std::shared_ptr<client::Cancellation> NewCancellation(uint32_t timeout_ms) {
+  if (timeout_ms == 0) return std::make_shared<client::Cancellation>();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
+  return std::make_shared<client::Cancellation>([deadline] { return std::chrono::steady_clock::now() < deadline; });
+}
+
 // For a call whose handle holds a lease. After a pending signal, Python would drop the handle without calling `undo`.
 template <class Return, class Options, class Undo>
 auto Acquiring(Return (client::Client::*method)(std::string_view, const Options&), Undo undo) {
@@ -47,17 +53,14 @@ auto Acquiring(Return (client::Client::*method)(std::string_view, const Options&
       ParkAtShutdown([&] { failed = PyErr_CheckSignals(); });
       if (failed != 0) throw py::error_already_set();
     } catch (const py::error_already_set&) {
+      constexpr uint32_t kUndoTimeoutMs = 5000;
+      const auto timeout = NewCancellation(kUndoTimeoutMs);
+      const client::Cancellation::Scope scope(*timeout);
       std::ignore = Interruptibly([&](ReleasedGil&) { return std::invoke(undo, **handle); });
       throw;
     }
     return ToPython::Return(std::move(handle));
   };
-}
-
-std::shared_ptr<client::Cancellation> NewCancellation(uint32_t timeout_ms) {
-  if (timeout_ms == 0) return std::make_shared<client::Cancellation>();
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
-  return std::make_shared<client::Cancellation>([deadline] { return std::chrono::steady_clock::now() < deadline; });
 }
 
 py::object RunCancellably(const client::Cancellation& self, py::handle function) {
