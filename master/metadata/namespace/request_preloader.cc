@@ -13,9 +13,10 @@ namespace picket {
 namespace {
 
 // Renewals must not wait, and the others load their own rows.
-constexpr std::array kNotPreloaded{proto::RENEW,     proto::RENEW_ATTACHMENT, proto::STAT,
-                                   proto::STAT_MANY, proto::ACCESS,           proto::LIST,
-                                   proto::LIST_KEYS, proto::GET_FILE};
+constexpr std::array kNotPreloaded{proto::RENEW,         proto::RENEW_HOLDER,     proto::RENEW_ATTACHMENT,
+                                   proto::REFRESH_TOKEN, proto::OPEN_FILE_REPORT, proto::STAT,
+                                   proto::STAT_MANY,     proto::ACCESS,           proto::LIST,
+                                   proto::LIST_KEYS,     proto::GET_FILE};
 constexpr auto kPathFields = std::to_array<std::string_view>(
     {"path", "paths", "from", "to", "source", "sources", "target", "existing", "under", "directory"});
 
@@ -103,8 +104,9 @@ class RequestRows {
   const uint64_t end_ = rows_touched + kMaxWork;
 };
 
-Task<> LoadRequestRows(const Namespace* names, AnswerTable* answers, std::unique_ptr<RequestRows::Message> request) {
-  co_await names->store().ReadWithoutWaiting([&] { RequestRows(*names, *answers).TouchRequest(*request); });
+Task<> LoadRequestRows(const Namespace* names, AnswerTable* answers, std::unique_ptr<RequestRows::Message> request,
+                       Deadline deadline) {
+  co_await names->store().ReadWithoutWaiting([&] { RequestRows(*names, *answers).TouchRequest(*request); }, &deadline);
 }
 
 }  // namespace
@@ -119,7 +121,7 @@ RpcServer::Preloader PreloadRequests(const Namespace* names, AnswerTable* answer
     }
     std::unique_ptr<RequestRows::Message> copy(request.message->New());
     copy->CopyFrom(*request.message);
-    return LoadRequestRows(names, answers, std::move(copy));
+    return LoadRequestRows(names, answers, std::move(copy), request.deadline);
   };
 }
 

@@ -121,7 +121,7 @@ Task<> MetaStore::Impl::Load(std::vector<Lookup> lookups, Deadline* caller) {
   const size_t jobs = (lookups.size() + kLookupsPerJob - 1) / kLookupsPerJob;
   const auto job = [&](size_t index) {
     const std::span<const Lookup> rest = std::span(lookups).subspan(index * kLookupsPerJob);
-    return LoadSome(rest.first(std::min(rest.size(), kLookupsPerJob)), /*bulk=*/jobs > 1, caller);
+    return LoadSome(rest.first(std::min(rest.size(), kLookupsPerJob)), /*bulk=*/jobs > 2, caller);
   };
   co_await InLanes(&env, kBulkLanes, jobs, job);
   co_await env.AwaitTurn();
