@@ -1,4 +1,4 @@
-// How servers lower their defaults under a memory limit. A master and a gateway together leave a quarter of the limit
+// How servers lower their defaults under a memory limit. A master and a gateway together leave an eighth of the limit
 // for everything else, because they may share a container.
 #pragma once
 
@@ -12,10 +12,16 @@ constexpr uint64_t CacheBytesWithin(uint64_t limit_bytes, uint64_t usual_bytes) 
   return std::min(usual_bytes, std::max<uint64_t>((limit_bytes / 4) >> 20, 1) << 20);
 }
 
+// `memory_budget` of a master or a chunkserver: an eighth of the limit, but no more than `usual_bytes`.
+inline constexpr uint64_t kMinMemoryBudget = 16 << 20;
+constexpr uint64_t MemoryBudgetWithin(uint64_t limit_bytes, uint64_t usual_bytes) {
+  return std::min(usual_bytes, std::max(limit_bytes / 8, kMinMemoryBudget));
+}
+
+inline constexpr uint64_t kGatewayStreamBytes = 8 << 20;
 // The gateway's `max_streams`: as many as fit into half of the limit, but no more than `usual`.
 constexpr uint64_t StreamsWithin(uint64_t limit_bytes, uint64_t usual) {
-  constexpr uint64_t kStreamBytes = 8 << 20;
-  return std::min(usual, std::max<uint64_t>(limit_bytes / 2 / kStreamBytes, 1));
+  return std::min(usual, std::max<uint64_t>(limit_bytes / 2 / kGatewayStreamBytes, 1));
 }
 
 }  // namespace picket

@@ -103,6 +103,8 @@ void MeasureEnvironment(const PosixEnv& env, std::string_view program, MetricsPa
                 Seconds(posix::TurnMeter::ThreadCpu()).count());  // this runs on the loop
   page->Gauge("picket_loop_longest_turn_seconds", "CPU time of that loop's longest turn in the last 5 to 10 minutes.",
               Seconds(env.longest_turn()).count());
+  page->Gauge("picket_loop_longest_stall_seconds", "Elapsed time of that loop's longest turn in the last 5 to 10 minutes.",
+              Seconds(env.longest_stall()).count());
   page->Counter("picket_io_jobs_total", "Steps that the main event loop gave to I/O threads.",
                 static_cast<double>(env.io_jobs()));
   if (master) {

@@ -7,10 +7,14 @@
 // destroys their frames, then the objects they used. So a task may use the object that spawned it
 // without keeping it alive, and destructors must not assume that Env still does anything: every
 // operation on a dead Env is a silent no-op.
+//
+// A step that needs the disk in the middle of a LevelDB read is parked (cache_misses.h). Another thread makes the read,
+// and the executor meanwhile runs only vital tasks. To all other code the step stays atomic (I721).
 #pragma once
 
 #include <cstdint>
 #include <exception>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -78,12 +82,25 @@ class WaiterHook {
   WaiterHook* next_ = nullptr;
 };
 
+// A request that pays for the executor's time. The tasks that start or wait while it runs are its own as long as it lives.
+class WorkOwner : public std::enable_shared_from_this<WorkOwner> {
+ public:
+  // Resumes one of those tasks, inside this call.
+  virtual void Resume(Suspended task) = 0;
+  virtual Task<> AwaitTurn() = 0;
+
+ protected:
+  ~WorkOwner() = default;
+};
+
 class Env {
  public:
   virtual ~Env() = default;
 
   // Runs `fn` on the executor, never inside this call.
   virtual void Post(Fn fn) = 0;
+  // The same, after the input that has arrived by now has been handed to its readers.
+  virtual void PostAfterInput(Fn fn) { At(Now(), std::move(fn)); }
   virtual Mono Now() = 0;
   // Nanoseconds since the Unix epoch: for display, file times and logs; may jump. Never for leases.
   virtual int64_t WallNanos() = 0;
@@ -131,19 +148,54 @@ class Env {
 
   // Starts a task. An exception that leaves it is Fatal.
   void Spawn(Task<> task);
+  // Spawn, but production runs the task inside this call until it first waits.
+  virtual void SpawnNow(Task<> task) { Spawn(std::move(task)); }
+  // A duration of 0 ends a step of long work, and includes AwaitTurn.
   Task<> Sleep(Nanos duration);
+
+  // A vital task also runs while a step is parked, and so do its ScopedTimers and the tasks that it spawns. It must not
+  // touch the metadata, or anything else that such a step may have left half changed.
+  void SpawnVital(Task<> task);
+  // The calling task is vital between these two. The second waits for a parked step. REQUIRES: it was not vital before.
+  void BeginVital() { vital_ = true; }
+  Task<> EndVital();
+  // Lets a vital task call ordinary code: at once, or after the parked step.
+  void CallOrdinary(Fn fn);
+  virtual bool parked() const { return false; }
+  // In a task of a WorkOwner: waits while other users' work is due first. Without contention it does not suspend.
+  Task<> AwaitTurn();
+  // Sets the owner of what runs now, which may be null, and returns the previous one.
+  WorkOwner* ExchangeWorkOwner(WorkOwner* owner) { return std::exchange(work_owner_, owner); }
 
   // Destroys every suspended task of this Env.
   void AbandonAll();
   // How many tasks are suspended in a OneShot now.
   size_t WaiterCount() const;
 
+ protected:
+  Suspended AsSpawned(Task<> task);
+
  private:
   template <class T>
   friend class OneShot;
+  friend class ScopedTimer;
+  // Post and At, for what also runs while a step is parked.
+  virtual void PostVital(Fn fn) { Post(std::move(fn)); }
+  virtual TimerId AtVital(Mono when, Fn fn) { return At(when, std::move(fn)); }
+  void Resume(Suspended&& task, bool vital, std::weak_ptr<WorkOwner>&& owner) {
+    if (vital) return ResumeVital(std::move(task));
+    owner.expired() ? Post(std::move(task)) : ResumeFor(std::move(owner), std::move(task));
+  }
+  void ResumeVital(Suspended task);
+  std::weak_ptr<WorkOwner> CurrentOwner() const {
+    return work_owner_ != nullptr && !parked() ? work_owner_->weak_from_this() : std::weak_ptr<WorkOwner>();
+  }
+  void ResumeFor(std::weak_ptr<WorkOwner>&& owner, Suspended&& task);
   void Link(WaiterHook* w);
   void Unlink(WaiterHook* w);
+  bool vital_ = false;  // of the task that is running
   WaiterHook* waiters_ = nullptr;
+  WorkOwner* work_owner_ = nullptr;
   CallObserver* call_observer_ = nullptr;
   std::shared_ptr<Congestion> congestion_;
   std::shared_ptr<KnownMasters> known_masters_;
@@ -152,7 +204,9 @@ class Env {
 // A timer that is cancelled at the end of its scope.
 class ScopedTimer {
  public:
-  ScopedTimer(Env& env, Nanos after, Fn fn) : env_(env), id_(env.At(env.Now() + after, std::move(fn))) {}
+  ScopedTimer(Env& env, Nanos after, Fn fn)
+      : env_(env),
+        id_(env.vital_ ? env.AtVital(env.Now() + after, std::move(fn)) : env.At(env.Now() + after, std::move(fn))) {}
   ~ScopedTimer() { env_.Cancel(id_); }
   ScopedTimer(const ScopedTimer&) = delete;
 

@@ -1,121 +1,11 @@
 #include "common/rpc/server.h"
 
-#include <google/protobuf/wire_format_lite.h>
-
-#include <set>
-
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
-#include "common/rpc/congestion.h"
-#include "common/rpc/crowd_sample.h"
-#include "common/rpc/error_proto.h"
-#include "common/rpc/listing_pacer.h"
-#include "common/rpc/message_bytes.h"
-#include "common/rpc/sparse_payload.h"
+#include "common/rpc/server_state.h"
 
 namespace picket {
-
-// One served connection. Kept by its reading task and, until that ends, by the server.
-struct Responder::Conn final : ProgressSink, std::enable_shared_from_this<Conn> {
-  Conn(Env& e, std::unique_ptr<FrameConn> f, std::shared_ptr<RpcStats> s)
-      : env(e), frames(std::move(f)), stats(std::move(s)), room(e) {}
-
-  bool Full() const {
-    return in_flight >= RpcServer::kMaxInFlight || in_flight_bytes >= RpcServer::kMaxInFlightBytes;
-  }
-  proto::RpcHeader ResponseHeader() const {
-    proto::RpcHeader header;
-    header.set_response(true);
-    if (const Congestion& congestion = Congestion::Of(env); congestion.ever()) {
-      header.set_congestion_ms(static_cast<uint32_t>(congestion.Allowance(env.Now()) / 1ms));
-    }
-    return header;
-  }
-  void Send(uint64_t id, Result<RpcReply> reply) {
-    proto::RpcHeader header = ResponseHeader();
-    header.set_id(id);
-    Payload payload;
-    if (reply && (reply->body.size() > kMaxFrameHeader - kRpcHeaderRoom || reply->payload.size() > kMaxFramePayload)) {
-      reply = Fail(Code::kInternal, "the response is too large to send");
-    }
-    if (!reply) ToProto(reply.error(), header.mutable_error());
-    const std::string_view body = reply ? std::string_view(reply->body) : std::string_view();
-    if (reply) payload = std::move(reply->payload);
-    if (peer_accepts_sparse) {
-      header.set_accepts_sparse(true);
-      OmitZeros(env, &header, &payload);
-    }
-    traffic.sent += body.size() + payload.size();
-    frames->Send(Frame(WithBody(header, body), std::move(payload)));
-  }
-  // Notices are collected, because they travel over a link that is full already.
-  void OnProgress(uint64_t id) override {
-    constexpr Nanos kBetweenNotices = 750ms;  // less than the silence after which a caller sends probes
-    if (progressed.empty()) {
-      env.At(std::max(env.Now(), noticed + kBetweenNotices), [weak = weak_from_this()] {
-        if (const auto self = weak.lock()) self->SendNotice();
-      });
-    }
-    progressed.insert(id);
-  }
-  void SendNotice() {
-    const std::set<uint64_t> ids = std::exchange(progressed, {});
-    noticed = env.Now();
-    if (closed || frames->QueuedBytes() > RpcServer::kMaxQueuedBytes || PICKET_MUTANT(progress_reported)) return;
-    proto::RpcHeader header = ResponseHeader();
-    header.mutable_progress_of()->Assign(ids.begin(), ids.end());
-    Frame frame(header.SerializeAsString(), Payload());
-    frame.interim = true;
-    frames->Send(std::move(frame));
-  }
-  void End(size_t request_bytes) {
-    const bool full = Full();
-    in_flight_bytes -= request_bytes;
-    --in_flight;
-    if (full) room.NotifyAll();
-  }
-  void Close() {
-    closed = true;
-    frames->Close();
-    room.NotifyAll();
-  }
-
-  Env& env;
-  const std::unique_ptr<FrameConn> frames;
-  const std::shared_ptr<RpcStats> stats;
-  ReplyGuard* guard = nullptr;
-  std::weak_ptr<ListingPacer> pacer;
-  std::shared_ptr<const PeerIdentity> identity;  // from the first request on
-  Signal room;  // a request has ended, or the connection was closed
-  size_t in_flight = 0;
-  size_t in_flight_bytes = 0;
-  std::set<uint64_t> progressed;  // requests, since the last notice
-  Mono noticed;
-  CrowdSample::Counters traffic;
-  bool peer_accepts_sparse = false;
-  bool closed = false;
-  std::optional<uint64_t> lost;  // the simulator loses the answer to that request, and with it the connection
-};
-
 namespace {
-
-constexpr char kUnparsable[] = "the request does not parse as its method's message";
-
-// Counted before parsing, because two bytes of a batch can stand for a message of several hundred.
-Status CheckBatchSize(const google::protobuf::Descriptor& type, const std::string& body) {
-  using google::protobuf::internal::WireFormatLite;
-  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(body.data()), static_cast<int>(body.size()));
-  int items = 0;
-  while (in.CurrentPosition() < std::ssize(body)) {
-    const uint32_t tag = in.ReadTag();
-    if (!WireFormatLite::SkipField(&in, tag)) return Fail(Code::kInvalidArgument, kUnparsable);
-    const auto* const field = type.FindFieldByNumber(WireFormatLite::GetTagFieldNumber(tag));
-    if (field == nullptr || !field->is_repeated() || ++items <= kMaxBatchItems) continue;
-    return Fail(Error(Code::kInvalidArgument, fmt::format("the request has more than {} items", kMaxBatchItems))
-                    .WithNextStep("send them in several requests"));
-  }
-  return {};
-}
 
 Result<RpcReply> Unanswered() { return Fail(Code::kInternal, "the request was dropped unanswered"); }
 
@@ -126,6 +16,8 @@ Responder& Responder::operator=(Responder&& other) noexcept {
     if (!conn_.expired()) ReplyNow(Unanswered());
     conn_ = std::exchange(other.conn_, {});
     record_ = std::move(other.record_);
+    work_ = std::move(other.work_);
+    memory_bytes_ = other.memory_bytes_;
     id_ = other.id_;
     bytes_ = other.bytes_;
     payload_bytes_ = other.payload_bytes_;
@@ -163,6 +55,7 @@ void Responder::ReplyInTurn(Result<RpcReply> reply) {
 }
 
 void Responder::ReplyNow(Result<RpcReply> reply) {
+  work_.reset();
   auto conn = std::exchange(conn_, {}).lock();
   if (const auto record = std::move(record_)) record->Finish(reply);
   if (!conn) return;
@@ -182,55 +75,15 @@ void Responder::ReplyNow(Result<RpcReply> reply) {
   }
   if (conn->lost == id_) conn->Close();
   if (!conn->closed) conn->Send(id_, std::move(reply));
-  conn->End(bytes_);
+  conn->End(bytes_, memory_bytes_);
 }
 
 void Responder::Drop() {
   auto conn = std::exchange(conn_, {}).lock();
   if (!conn) return;
   conn->frames->Discarded();
-  conn->End(bytes_);
+  conn->End(bytes_, memory_bytes_);
 }
-
-struct RpcServer::State {
-  explicit State(Env& e) : env(e) {}
-
-  static Task<> Accept(std::shared_ptr<State> self);
-  static Task<> Serve(std::shared_ptr<State> self, uint64_t number, std::shared_ptr<Responder::Conn> conn);
-  static Task<> Run(std::shared_ptr<State> self, const Handler* handler, RpcRequest request, Responder responder);
-  // Hands one request to its handler. False if it is not a request.
-  static bool Dispatch(const std::shared_ptr<State>& self, const std::shared_ptr<Responder::Conn>& conn, Frame frame,
-                       Mono now);
-
-  static void WatchCrowd(const std::shared_ptr<State>& self);
-
-  // A misconfigured peer reconnects for ever, and must not bury the rest of the log.
-  void WarnClosed(const Responder::Conn& conn, std::string_view why);
-  struct Route {
-    Handler parallel;
-    OrderedHandler ordered;
-    const google::protobuf::Message* type = nullptr;
-  };
-  // Passes the request through the gates, and parses it between them.
-  Result<const Route*> Admit(RpcRequest& request, const MethodRule& rule) const;
-
-  Env& env;
-  std::map<proto::Method, Route> routes;
-  // Complete before the first request: one entry for each handler.
-  const std::shared_ptr<RpcStats> stats = std::make_shared<RpcStats>();
-  Gate gate;
-  Gate parsed_gate;
-  Recorder recorder;
-  ReplyGuard* guard = nullptr;
-  std::shared_ptr<ListingPacer> pacer;
-  std::unique_ptr<Listener> listener;
-  std::map<uint64_t, std::shared_ptr<Responder::Conn>> conns;  // by number, in the order of arrival
-  uint64_t last_number = 0;
-  Mono warnings_since;
-  int warnings = 0;
-  bool watching_crowd = false;
-  bool stopped = false;
-};
 
 void RpcServer::State::WatchCrowd(const std::shared_ptr<State>& self) {
   if (self->conns.size() < CrowdSample::kMinConnections || std::exchange(self->watching_crowd, true)) return;
@@ -276,6 +129,7 @@ Task<> RpcServer::State::Accept(std::shared_ptr<State> self) {
     auto conn = std::make_shared<Responder::Conn>(self->env, std::move(*frames), self->stats);
     conn->guard = self->guard;
     conn->pacer = self->pacer;
+    if (self->memory) conn->memory.emplace(self->memory, *conn->frames);
     const uint64_t number = ++self->last_number;
     self->conns.emplace(number, conn);
     self->env.Spawn(Serve(self, number, conn));
@@ -305,95 +159,22 @@ Task<> RpcServer::State::Serve(std::shared_ptr<State> self, uint64_t number, std
       if (frame.error().code == Code::kCorrupt) self->WarnClosed(*conn, frame.error().message);
       break;
     }
-    const Mono begun = self->env.Now();
-    if (!Dispatch(self, conn, std::move(*frame), begun)) {
+    Mono begun = self->env.Now();
+    Incoming in;
+    if (!self->Read(conn, *frame, begun, &in)) {
       self->WarnClosed(*conn, "it sent a frame that is not a request");
       break;
     }
+    if (in.lacking_bytes > 0) {
+      co_await AwaitMemory(conn.get(), &in);
+      if (conn->closed) break;
+      begun = self->env.Now();
+    }
+    Dispatch(self, *conn, in, begun);
     worked += self->env.Now() - begun;
   }
   conn->Close();
   self->conns.erase(number);
-}
-
-bool RpcServer::State::Dispatch(const std::shared_ptr<State>& self, const std::shared_ptr<Responder::Conn>& conn,
-                                Frame frame, Mono now) {
-  proto::RpcHeader header;
-  if (!header.ParseFromString(frame.header) || header.response()) return false;
-
-  const MethodRule rule = MethodRule::Of(header.method());
-  if (header.zero_parts() != 0 && !(rule.Has(MethodRule::kTransfer) && RestoreZeros(self->env, header, &frame.payload)))
-    return false;
-  if (header.accepts_sparse()) conn->peer_accepts_sparse = true;
-  Responder responder;
-  responder.conn_ = conn;
-  responder.id_ = header.id();
-  responder.method_ = header.method();
-  responder.bytes_ = frame.header.size() + frame.payload.size() + rule.response_bytes;
-  responder.payload_bytes_ = frame.payload.size();
-  responder.paced_ = header.accepts_progress() && rule.response_bytes == MethodRule::kListing;
-  responder.begun_ = now;
-  const auto stats = self->stats->find(header.method());
-  responder.stats_ = stats != self->stats->end() ? &stats->second : &self->stats->at(proto::METHOD_UNKNOWN);
-  ++conn->in_flight;
-  conn->in_flight_bytes += responder.bytes_;
-
-  RpcRequest request;
-  request.method = header.method();
-  request.body = std::move(*header.mutable_body());
-  request.payload = std::move(frame.payload);
-  request.deadline.timeout = std::chrono::milliseconds(header.timeout_ms());
-  request.deadline.at = responder.begun_ + request.deadline.timeout;
-  request.deadline.accepts_progress = header.accepts_progress();
-  if (header.accepts_progress()) request.deadline.progress = {conn, header.id()};
-  request.peer = conn->frames->Peer();
-  if (conn->identity == nullptr) conn->identity = conn->frames->Identity();
-  if (conn->identity->role != Role::kPlaintext) request.identity = conn->identity;
-
-  if (!rule.Has(MethodRule::kStream) && self->env.Buggify("answer_lost") && self->env.Random() % 16 == 0) {
-    conn->lost = header.id();
-  }
-  const auto route = self->Admit(request, rule);
-  if (self->recorder) responder.record_ = self->recorder(request, route ? nullptr : &route.error());
-  if (header.timeout_ms() == 0) {
-    responder.Drop();
-  } else if (!route) {
-    responder.Reply(Result<RpcReply>(Fail(route.error())));
-  } else if ((*route)->ordered) {
-    (*route)->ordered(std::move(request), std::move(responder));
-  } else {
-    self->env.Spawn(Run(self, &(*route)->parallel, std::move(request), std::move(responder)));
-  }
-  return true;
-}
-
-Result<const RpcServer::State::Route*> RpcServer::State::Admit(RpcRequest& request, const MethodRule& rule) const {
-  if (gate) PICKET_TRY(gate(request));
-  const auto found = routes.find(request.method);
-  if (found == routes.end()) {
-    return Fail(Code::kUnsupported, "this server does not serve method " + std::to_string(static_cast<int>(request.method)));
-  }
-  if (const auto* const type = found->second.type) {
-    if (rule.Has(MethodRule::kBatch)) PICKET_TRY(CheckBatchSize(*type->GetDescriptor(), request.body));
-    request.message.reset(type->New());
-    if (!request.message->ParseFromString(request.body)) return Fail(Code::kInvalidArgument, kUnparsable);
-  }
-  if (parsed_gate) PICKET_TRY(parsed_gate(request));
-  return &found->second;
-}
-
-Task<> RpcServer::State::Run(std::shared_ptr<State> self, const Handler* handler, RpcRequest request,
-                             Responder responder) {
-  Env& env = self->env;
-  if (env.Buggify("request_waits")) co_await env.Sleep(std::chrono::milliseconds(env.Random() % 200));
-  // The loop may have been busy, or the process paused, since the request came.
-  if (!PICKET_MUTANT(rpc_drop_expired) && request.deadline.Expired(env.Now())) {
-    responder.Drop();
-    co_return;
-  }
-  auto reply = co_await (*handler)(std::move(request));
-  if (env.Buggify("answer_waits")) co_await env.Sleep(std::chrono::milliseconds(env.Random() % 200));
-  responder.Reply(std::move(reply));
 }
 
 RpcServer::RpcServer(Env& env) : state_(std::make_shared<State>(env)) { (*state_->stats)[proto::METHOD_UNKNOWN]; }
@@ -419,6 +200,21 @@ void RpcServer::SetGate(Gate gate, Gate parsed_gate) {
 }
 
 void RpcServer::SetRecorder(Recorder recorder) { state_->recorder = std::move(recorder); }
+
+void RpcServer::SetPreloader(Preloader preloader) { state_->preloader = std::move(preloader); }
+
+void RpcServer::ShareMemory(uint64_t budget_bytes, UserOf user_of) {
+  PICKET_CHECK(!state_->listener);
+  state_->memory = std::make_shared<RequestMemory>(state_->env, budget_bytes);
+  state_->user_of = std::move(user_of);
+}
+
+void RpcServer::ShareLoop(FairScheduler* scheduler) {
+  PICKET_CHECK(!state_->listener && state_->memory);
+  state_->scheduler = scheduler;
+}
+
+uint64_t RpcServer::MemoryBytes() const { return state_->memory ? state_->memory->CountBytes() : 0; }
 
 void RpcServer::SetReplyGuard(ReplyGuard* guard) {
   PICKET_CHECK(!state_->listener);

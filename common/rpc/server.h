@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "common/env/env.h"
@@ -19,6 +20,8 @@
 #include "proto/rpc.pb.h"
 
 namespace picket {
+
+class FairScheduler;
 
 struct RpcRequest {
   proto::Method method = proto::METHOD_UNKNOWN;
@@ -86,9 +89,11 @@ class Responder {
   void Drop();  // ends the request without an answer: its caller has given up
   std::weak_ptr<Conn> conn_;  // empty: answered, moved from, or never armed
   std::unique_ptr<RequestRecord> record_;
+  std::shared_ptr<WorkOwner> work_;
   uint64_t id_ = 0;
   size_t bytes_ = 0;  // of the request
   size_t payload_bytes_ = 0;
+  size_t memory_bytes_ = 0;  // taken from the server's budget
   Mono begun_;
   bool paced_ = false;  // a listing whose caller accepts progress notices
   proto::Method method_ = proto::METHOD_UNKNOWN;
@@ -144,6 +149,20 @@ class RpcServer {
   void SetRecorder(Recorder recorder);
   // The guard must outlive this server.
   void SetReplyGuard(ReplyGuard* guard);
+  // Called after the gates. If it returns a task, the handler runs when that has ended, and other requests go ahead
+  // meanwhile.
+  using Preloader = std::function<std::optional<Task<>>(const RpcRequest&)>;
+  void SetPreloader(Preloader preloader);
+
+  // Whose request it is; called between the gates. An empty name is unknown. Nothing: it must never wait for others.
+  using UserOf = std::function<std::optional<std::string_view>(const RpcRequest&)>;
+  // Keeps the requests and unsent responses of all connections within a budget (request_memory.h).
+  void ShareMemory(uint64_t budget_bytes, UserOf user_of);
+  // Lets users' requests take turns. One that has waited passes both gates afterwards. REQUIRES: ShareMemory. The
+  // scheduler must outlive this server.
+  void ShareLoop(FairScheduler* scheduler);
+  // How much of the budget is in use.
+  uint64_t MemoryBytes() const;
 
   // Listens and begins to serve.
   Status Start(Endpoint at);
@@ -163,6 +182,8 @@ class RpcServer {
   static constexpr size_t kMaxInFlight = 1024;
   static constexpr size_t kMaxInFlightBytes = 64 << 20;
   static constexpr size_t kMaxQueuedBytes = 16 << 20;
+  // Requests that wait for their turn are counted apart, because a gateway sends those of all users on one connection.
+  static constexpr size_t kMaxWaiting = 8192;
   // Connections beyond it are closed at once.
   static constexpr size_t kMaxConnections = 16384;
 

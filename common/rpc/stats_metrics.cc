@@ -1,5 +1,7 @@
 #include "common/rpc/stats_metrics.h"
 
+#include "common/rpc/user_load.h"
+
 namespace picket {
 
 void MeasureRpc(const RpcStats& stats, MetricsPage* page) {
@@ -20,6 +22,20 @@ void MeasureRpc(const RpcStats& stats, MetricsPage* page) {
                     {{"method", proto::Method_Name(method)}, {"code", std::string(CodeName(code))}});
     }
   }
+}
+
+void MeasureUsers(const std::vector<UserUsage>& rows, MetricsPage* page) {
+  for (const UserUsage& usage : BusiestUsers(rows)) {
+    const MetricsPage::Labels labels{{"user", usage.user}};
+    page->Gauge("picket_user_busy", "Seconds per second of the loop, disks or streams, over a minute.", usage.busy_1m,
+                labels);
+    page->Gauge("picket_user_request_rate", "Requests per second, over a minute.", usage.requests_1m, labels);
+    page->Gauge("picket_user_waiting", "Requests that wait for their turn.", usage.waiting, labels);
+  }
+}
+
+void MeasureRequestMemory(uint64_t bytes, MetricsPage* page) {
+  page->Gauge("picket_request_memory_bytes", "The part of memory_budget that is in use.", static_cast<double>(bytes));
 }
 
 }  // namespace picket

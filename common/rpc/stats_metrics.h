@@ -3,10 +3,14 @@
 
 #include "common/obs/metrics.h"
 #include "common/rpc/stats.h"
+#include "common/rpc/user_accounts.h"
 
 namespace picket {
 
 // Methods that nobody has called are left out.
 void MeasureRpc(const RpcStats& stats, MetricsPage* page);
+// The busiest users of this server.
+void MeasureUsers(const std::vector<UserUsage>& rows, MetricsPage* page);
+void MeasureRequestMemory(uint64_t bytes, MetricsPage* page);
 
 }  // namespace picket

@@ -18,12 +18,13 @@ namespace {
 constexpr size_t kFunctionsPerTurn = 128;
 constexpr Nanos kTimePerTurn = 5ms;  // so many functions can take long together, and timers and sockets wait meanwhile
 
-thread_local const Loop* running = nullptr;  // by this thread
+thread_local Loop* running = nullptr;  // by this thread
 
 }  // namespace
 
-Loop::Running::Running(const Loop* loop) : outer_(std::exchange(running, loop)) {}
+Loop::Running::Running(Loop* loop) : outer_(std::exchange(running, loop)) {}
 Loop::Running::~Running() { running = outer_; }
+Loop* Loop::Current() { return running; }
 
 Loop::Loop() {
   const int fd = ::timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
@@ -31,22 +32,29 @@ Loop::Loop() {
   timer_.assign(fd);
 }
 
-void Loop::Post(Fn fn) {
+void Loop::Post(Fn&& fn, bool ordinary) {
   if (running == this) {
-    ready_.push_back(std::move(fn));
+    ready_.emplace_back(std::move(fn), ordinary);
     return;
   }
   bool first = false;
   {
     const std::lock_guard lock(mutex_);
     first = foreign_.empty();
-    foreign_.push_back(std::move(fn));
+    foreign_.emplace_back(std::move(fn), ordinary);
   }
   if (first) asio::post(io_, [this] { TakeForeign(); });
 }
 
+// Asio asks the kernel before the outer handler, and runs the handlers of the ready sockets before the inner one.
+void Loop::PostAfterInput(Fn fn) {
+  asio::post(io_, [this, fn = std::move(fn)]() mutable {
+    asio::post(io_, [this, fn = std::move(fn)]() mutable { Post(std::move(fn), /*ordinary=*/true); });
+  });
+}
+
 void Loop::TakeForeign() {
-  std::vector<Fn> taken;
+  std::vector<Posted> taken;
   {
     const std::lock_guard lock(mutex_);
     taken.swap(foreign_);
@@ -57,7 +65,7 @@ void Loop::TakeForeign() {
 void Loop::RunReady() {
   std::optional<Mono> end;  // counted from the second function, so that a lone one does not pay for the clock
   for (size_t left = kFunctionsPerTurn; left > 0 && !ready_.empty() && !stopped_; --left) {
-    Fn fn = std::move(ready_.front());
+    Fn fn = std::move(ready_.front().fn);
     ready_.pop_front();
     if (!end && left < kFunctionsPerTurn) end = Now() + kTimePerTurn;
     fn();
@@ -75,6 +83,7 @@ bool Loop::RunOnce(Nanos at_most) {
   } else {
     io_.run_one_for(at_most);
   }
+  NoteWork();
   RunReady();
   return !stopped_;
 }
@@ -100,6 +109,7 @@ void Loop::Kill(const std::function<void()>& abandon) {
   const Running here(this);
   dead_ = true;
   timers_.Clear();
+  vital_timers_.Clear();
   size_t destroyed = 0;
   do {
     abandon();
@@ -116,11 +126,19 @@ TimerId Loop::At(Mono when, Fn fn) {
   return id;
 }
 
+TimerId Loop::AtVital(Mono when, Fn fn) {
+  if (dead_) return 0;
+  const TimerId id = vital_timers_.Add(when, std::move(fn));
+  Arm();
+  return id | kVitalTimer;
+}
+
 void Loop::Arm() {
   // A timer that is cancelled leaves the alarm set: an idle wake-up costs less than moving it each time.
-  const auto next = timers_.Next();
-  if (!next || *next >= armed_) return;
-  armed_ = *next;
+  Mono next = timers_.Next().value_or(Mono::max());
+  if (vital_timers_.size() > 0) next = std::min(next, *vital_timers_.Next());
+  if (next >= armed_ || parked_) return;
+  armed_ = next;
   // A time of 0 would disarm the timer. Setting it also clears earlier expirations, so it is never read.
   // Relative, because libfaketime takes every absolute time for one of the wall clock.
   const Nanos when = std::max(armed_ - Now(), Nanos(1));
@@ -133,17 +151,19 @@ void Loop::Arm() {
     // After the sockets that are ready too: a response that arrived during a pause comes before its deadline.
     asio::post(io_, [this] {
       if (dead_) return;
-      if (catch_up_ && Now() - armed_ > late_) catch_up_();
+      if (catch_up_ && !parked_ && Now() - armed_ > late_) catch_up_();
       timer_awaited_ = false;
       armed_ = Mono::max();
-      Fire();
+      if (!parked_) Fire();
     });
   });
 }
 
 void Loop::Fire() {
+  NoteWork();
   const Mono now = Now();
   const uint64_t end = timers_.sequence();
+  for (const uint64_t added = vital_timers_.sequence(); Fn fn = vital_timers_.PopDue(now, added);) fn();
   while (Fn fn = timers_.PopDue(now, end)) fn();
   Arm();
 }

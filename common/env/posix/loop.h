@@ -32,12 +32,12 @@ class Loop {
   // While it lives, its thread is the one that runs the loop: what it posts needs no lock and wakes nobody.
   class Running {
    public:
-    explicit Running(const Loop* loop);
+    explicit Running(Loop* loop);
     ~Running();
     Running(const Running&) = delete;
 
    private:
-    const Loop* const outer_;
+    Loop* const outer_;
   };
 
   Loop();
@@ -49,7 +49,10 @@ class Loop {
   bool dead() const { return dead_; }
 
   // Any thread. Runs `fn` on the loop, or destroys it when the loop is dead.
-  void Post(Fn fn);
+  // An ordinary one waits for a parked step; the others are vital tasks, and code below Env.
+  void Post(Fn&& fn, bool ordinary = false);
+  // Env::PostAfterInput.
+  void PostAfterInput(Fn fn);
   // Any thread. RunOnce returns soon, and at once from then on.
   void Stop() {
     stopped_ = true;
@@ -66,11 +69,24 @@ class Loop {
   // `abandon` gives up. REQUIRES: no thread runs the loop.
   void Kill(const std::function<void()>& abandon);
 
+  // The loop that this thread is running, or null.
+  static Loop* Current();
+  // Parks the running step (env.h) while the helper calls `blocking`. After `patience` the vital tasks stop too, so
+  // that a master whose disk hangs loses its term. REQUIRES: Running.
+  void Park(const std::function<void()>& blocking, Nanos patience);
+  bool parked() const { return parked_; }
+  // `helper` runs a function on another thread, which must end before the loop does.
+  void SetHelper(std::function<void(Fn)> helper) { helper_ = std::move(helper); }
+
+  // Returns when the work of the last turn began. That is noted only from the first call on.
+  Mono TakeTurnBegin() { return std::exchange(turn_begun_, Mono::max()); }
+
   Solitude& solitude() { return solitude_; }
 
   static Mono Now() { return Mono(BootClock::now().time_since_epoch()); }
   TimerId At(Mono when, Fn fn);
-  void Cancel(TimerId id) noexcept { timers_.Cancel(id); }
+  TimerId AtVital(Mono when, Fn fn);
+  void Cancel(TimerId id) noexcept { ((id & kVitalTimer) != 0 ? vital_timers_ : timers_).Cancel(id & ~kVitalTimer); }
   // `catch_up` runs before timers that are more than `late` overdue, as after a pause of the process.
   void BeforeLateTimers(Nanos late, Fn catch_up) {
     late_ = late;
@@ -78,10 +94,19 @@ class Loop {
   }
 
  private:
+  struct Posted {
+    Fn fn;
+    bool ordinary = false;
+  };
+  static constexpr TimerId kVitalTimer = TimerId{1} << 31;  // a TimerHeap never has so many slots
+
   // Until something has happened.
   void Wait();
   // False: nothing has, for a moment.
   bool Poll(Mono begun);
+  void NoteWork() {
+    if (turn_begun_ == Mono::max()) turn_begun_ = Now();
+  }
   void TakeForeign();
   void Arm();
   void Fire();
@@ -91,16 +116,20 @@ class Loop {
   asio::posix::stream_descriptor timer_{io_};  // a timerfd: Asio's own timers stop while the machine is suspended
   bool timer_awaited_ = false;
   TimerHeap timers_;
+  TimerHeap vital_timers_;
+  bool parked_ = false;
+  std::function<void(Fn)> helper_;
   Mono armed_ = Mono::max();
+  Mono turn_begun_;
   Nanos late_{};
   Fn catch_up_;
   bool dead_ = false;
   std::atomic<bool> stopped_ = false;
-  std::deque<Fn> ready_;
+  std::deque<Posted> ready_;
   Solitude solitude_;
 
   std::mutex mutex_;
-  std::vector<Fn> foreign_;  // posted by other threads
+  std::vector<Posted> foreign_;  // posted by other threads
 };
 
 }  // namespace picket::posix

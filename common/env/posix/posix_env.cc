@@ -23,7 +23,7 @@ std::string SystemRandom(size_t size) {
   return bytes;
 }
 
-constexpr size_t kDatabaseReaders = 8;
+constexpr size_t kDatabaseReaders = 32;
 
 }  // namespace
 
@@ -37,13 +37,16 @@ PosixEnv::PosixEnv(PosixOptions options)
       io_threads_(*this, loop_, options_.io_threads, options_.offload),
       fs_(disk_threads_),
       net_(*this, loop_, io_threads_, options_.congestion_control, options_.tls),
-      rng_(LoadFixed<uint64_t>(SystemRandom(sizeof(uint64_t)).data())) {}
+      rng_(LoadFixed<uint64_t>(SystemRandom(sizeof(uint64_t)).data())) {
+  loop_.SetHelper([this](Fn read) { parked_reader_.Submit(std::move(read)); });
+}
 
 PosixEnv::~PosixEnv() { TearDown(); }
 
 void PosixEnv::Run() {
   turns_.Begin(Now());
-  while (loop_.RunOnce(Nanos::max())) turns_.EndTurn(Now());
+  loop_.TakeTurnBegin();
+  while (loop_.RunOnce(Nanos::max())) turns_.EndTurn(loop_.TakeTurnBegin(), Now());
   TearDown();
 }
 
@@ -53,6 +56,7 @@ void PosixEnv::TearDown() {
   disk_threads_.Stop();
   database_worker_.Stop();
   database_readers_.Stop();
+  parked_reader_.Stop();
   net_.tls().Stop();
   io_threads_.Stop();
   loop_.Kill([this] {

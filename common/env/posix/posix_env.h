@@ -58,7 +58,10 @@ class PosixEnv final : public Env {
   // Any thread, also before Run.
   void RequestStop() { loop_.Stop(); }
   // Any thread. Runs `fn` on the loop; destroys it unrun after the teardown.
-  void Post(Fn fn) override { loop_.Post(std::move(fn)); }
+  void Post(Fn fn) override { loop_.Post(std::move(fn), /*ordinary=*/true); }
+  bool parked() const override { return loop_.parked(); }
+  void PostAfterInput(Fn fn) override { loop_.PostAfterInput(std::move(fn)); }
+  void SpawnNow(Task<> task) override { AsSpawned(std::move(task))(); }
 
   Mono Now() override { return posix::Loop::Now(); }
   int64_t WallNanos() override;
@@ -90,6 +93,7 @@ class PosixEnv final : public Env {
   const Durations& database_work() const { return database_work_; }
   // Measured only by Run.
   Nanos longest_turn() const { return turns_.longest(); }
+  Nanos longest_stall() const { return turns_.longest_stall(); }
   // Steps that were given to the I/O threads.
   uint64_t io_jobs() const { return io_threads_.jobs_started(); }
 
@@ -101,6 +105,9 @@ class PosixEnv final : public Env {
   posix::LogSink& log() { return log_; }
 
  private:
+  void PostVital(Fn fn) override { loop_.Post(std::move(fn)); }
+  TimerId AtVital(Mono when, Fn fn) override { return loop_.AtVital(when, std::move(fn)); }
+
   const PosixOptions options_;
   posix::LogSink log_;
   const std::shared_ptr<posix::BufferPool> buffers_;
@@ -108,6 +115,7 @@ class PosixEnv final : public Env {
   posix::DiskThreads disk_threads_;
   posix::WorkerPool database_worker_;
   posix::WorkerPool database_readers_;
+  posix::WorkerPool parked_reader_{*this, loop_, "picket-db-step", 1};
   posix::IoThreads io_threads_;
   posix::PosixFs fs_;
   posix::TcpNet net_;

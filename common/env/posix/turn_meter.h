@@ -1,5 +1,5 @@
-// The CPU time of the event loop's longest recent turn. Nothing else runs on the loop during a turn, the renewal of a
-// master's lease included. Of the loop's thread.
+// The CPU time and the elapsed time of the event loop's longest recent turns. All other requests wait during a turn.
+// Of the loop's thread.
 #pragma once
 
 #include <algorithm>
@@ -27,19 +27,22 @@ class TurnMeter {
     cpu_ = ThreadCpu();
   }
 
-  void EndTurn(Mono now) {
+  void EndTurn(Mono begun, Mono now) {
     if (now - read_at_ < kResolution) return;
     read_at_ = now;
     if (now - period_begun_ >= kPeriod) {
       period_begun_ = now;
       longest_before_ = std::exchange(longest_, {});
+      stall_before_ = std::exchange(stall_, {});
     }
     const Nanos before = std::exchange(cpu_, ThreadCpu());
     longest_ = std::max(longest_, cpu_ - before);
+    stall_ = std::max(stall_, now - begun);
   }
 
   // Of this period and the one before.
   Nanos longest() const { return std::max(longest_, longest_before_); }
+  Nanos longest_stall() const { return std::max({stall_, stall_before_, longest()}); }
 
  private:
   Mono read_at_;
@@ -47,6 +50,8 @@ class TurnMeter {
   Nanos cpu_{};
   Nanos longest_{};
   Nanos longest_before_{};
+  Nanos stall_{};
+  Nanos stall_before_{};
 };
 
 }  // namespace picket::posix

@@ -23,6 +23,8 @@ using boost::system::error_code;
 using asio::ip::tcp;
 
 constexpr int kBacklog = 1024;
+// Each wait for the listener lasts a round of all busy connections.
+constexpr int kAcceptsPerWait = 64;
 // After running out of descriptors or memory; the peers wait in the backlog meanwhile.
 constexpr Nanos kAcceptPause = 100ms;
 constexpr Nanos kAcceptWarningInterval = 1min;
@@ -125,6 +127,8 @@ class TcpListener final : public Listener {
     std::vector<Socket> sockets;   // one for each address
     std::deque<Socket*> readable;  // still `awaited` until they are taken from here
     Signal changed;
+    Socket* accepting = nullptr;  // may have further connections
+    int accepts_left = 0;
     Mono quiet_until;
     TcpConn::Side side = TcpConn::Side::kAccepting;
     bool offer_tls = false;
@@ -154,7 +158,13 @@ Task<Result<std::unique_ptr<AcceptedSocket>>> TcpListener::AcceptSocketOn(std::s
   InboundConns& inbound = state->net.inbound();
   int failures = 0;
   while (true) {
-    Socket* const from = co_await Readable(state);  // first, so that a flood of connections leaves the loop its turns
+    // Nobody is evicted unless a connection is known to wait.
+    if (state->accepts_left == 0 || inbound.Full(DescriptorLimit())) {
+      state->accepting = co_await Readable(state);
+      state->accepts_left = kAcceptsPerWait;
+    }
+    Socket* const from = state->accepting;
+    --state->accepts_left;
     if (state->closed) break;
     if (const size_t limit = DescriptorLimit(); inbound.Full(limit)) {
       state->Warn(fmt::format("{} connections are open on {}, the most that the limit of {} open files allows: idle ones "
@@ -169,6 +179,7 @@ Task<Result<std::unique_ptr<AcceptedSocket>>> TcpListener::AcceptSocketOn(std::s
     UniqueFd fd(::accept4(from->acceptor.native_handle(), nullptr, nullptr, kSocketFlags));
     if (fd) co_return std::make_unique<AcceptedTcpSocket>(std::move(fd), from->local, state->side, state->offer_tls);
     const int error = errno;
+    if (std::exchange(state->accepts_left, 0) != kAcceptsPerWait - 1) continue;  // perhaps nobody was waiting
     const bool shortage = IsLocalShortage(error);
     if (error == EAGAIN || (!shortage && ++failures < kAcceptFailuresMax)) continue;
     state->Warn(fmt::format("cannot accept on {}: {}; new connections wait{}", ToText(from->local),

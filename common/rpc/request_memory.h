@@ -1,0 +1,97 @@
+// A server's one budget for requests in progress and unsent responses. A request that does not fit waits, and nothing
+// more is read from its connection. The user who holds the most is stopped first (MayHoldMore). Runs on one executor.
+// I731  Users' requests start only while the budget has room for them.
+#pragma once
+
+#include <cstdint>
+#include <list>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "common/env/env.h"
+#include "common/env/one_shot.h"
+#include "common/rpc/deadline.h"
+
+namespace picket {
+
+class RequestMemory : public std::enable_shared_from_this<RequestMemory> {
+  struct Holder {
+    uint64_t bytes = 0;
+    size_t connections = 0;
+    size_t waiting = 0;
+  };
+  using Holders = std::map<std::string, Holder, std::less<>>;
+
+ public:
+  static constexpr Nanos kRetryEvery = 5ms;
+
+  // What one connection holds. It counts for the user who sends on it, and by itself if there are none or several.
+  class Share {
+   public:
+    Share(std::shared_ptr<RequestMemory> memory, const FrameConn& frames);
+    ~Share();
+    Share(const Share&) = delete;
+
+    void NoteUser(std::string_view user);
+    bool MayTake(uint64_t bytes) const;
+    // Waits for room, keeps the caller waiting, and takes `bytes`. The request holds `read_bytes` meanwhile; 0 if it is
+    // queued and has taken them. kWaitingFor if its deadline passes, or if there is no room even for those.
+    Task<Status> AwaitAndTake(uint64_t bytes, uint64_t read_bytes, Deadline* deadline);
+    void Take(uint64_t bytes);
+    // Also counts the unsent responses anew.
+    void Give(uint64_t bytes);
+    // So much of what is taken belongs to queued requests, which must take more before they give anything back.
+    void AddQueued(int64_t bytes);
+
+   private:
+    friend class RequestMemory;
+    void Join(std::string_view name);
+    void Leave();
+    bool HasRoom() const;
+
+    const std::shared_ptr<RequestMemory> memory_;
+    const FrameConn& frames_;
+    std::list<Share*>::iterator place_;
+    Holders::iterator holder_;
+    int users_ = 0;        // up to 2
+    uint64_t bytes_ = 0;   // with the next
+    uint64_t unsent_ = 0;  // when it was last counted
+    int64_t queued_ = 0;
+    size_t waiting_ = 0;
+  };
+
+  RequestMemory(Env& env, uint64_t budget_bytes) : env_(env), budget_(budget_bytes) {}
+
+  uint64_t CountBytes();
+
+ private:
+  struct Waiter {
+    Waiter(Share& of, uint64_t wanted, uint64_t held, Deadline& until);
+    ~Waiter();
+    Waiter(const Waiter&) = delete;
+
+    Share& share;
+    const uint64_t bytes;
+    const uint64_t read_bytes;
+    Deadline& deadline;
+    OneShot<bool> admitted;
+    std::list<Waiter*>::iterator place;
+  };
+
+  void ScheduleRetry();
+  void AdmitWaiting();
+
+  Env& env_;
+  const uint64_t budget_;
+  uint64_t taken_ = 0;
+  uint64_t queued_ = 0;
+  uint64_t waiting_bytes_ = 0;
+  Holders holders_;
+  std::list<Share*> shares_;
+  std::list<Waiter*> waiters_;  // at most two for each connection
+  bool scheduled_ = false;
+};
+
+}  // namespace picket
