@@ -9,7 +9,8 @@ namespace picket {
 // Renews the entry, or removes it if `leaving`. The response has the list unless that is still at `known_version`.
 inline Task<Result<proto::GatewaysResponse>> AnnounceGateway(MasterClient& master, const proto::GatewayInfo& self,
                                                              uint64_t known_version, int64_t clock_offset_ms,
-                                                             bool leaving, Mono deadline) {
+                                                             bool leaving, Mono deadline, const std::string& load = {},
+                                                             uint64_t limits_digest = 0) {
   proto::GatewaysRequest request;
   *request.mutable_self() = self;
   request.mutable_self()->set_takes_whole_mib(true);
@@ -17,6 +18,8 @@ inline Task<Result<proto::GatewaysResponse>> AnnounceGateway(MasterClient& maste
   request.set_software(PICKET_VERSION);
   request.set_clock_offset_ms(clock_offset_ms);
   request.set_leaving(leaving);
+  request.set_load(load);
+  request.set_limits_digest(limits_digest);
   return master.Read<proto::GatewaysResponse>(proto::GATEWAYS, request, deadline);
 }
 

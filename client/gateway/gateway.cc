@@ -15,6 +15,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "common/rpc/known_masters.h"
+#include "common/rpc/stats_metrics.h"
 #include "common/security/security_metrics.h"
 
 namespace picket::gateway {
@@ -183,7 +184,7 @@ Task<> Gateway::Stop() {
   // An upload whose connection has ended removes its new file, which would otherwise stay open until its lease expires.
   constexpr Nanos kMaxWaitForStreams = 2s;
   const Mono until = context_.env.Now() + kMaxWaitForStreams;
-  while (context_.all_streams > 0 && context_.env.Now() < until) co_await context_.env.Sleep(10ms);
+  while (context_.streams.held() > 0 && context_.env.Now() < until) co_await context_.env.Sleep(10ms);
   co_await context_.audit.Flush();
 }
 
@@ -229,6 +230,7 @@ Task<> Gateway::Measure(MetricsPage* page) {
     MeasureSecurity(*state, context_.admission.certificate(), context_.env.WallNanos(), page);
   }
   context_.audit.Measure(page);
+  MeasureUsers(context_.streams.Usage(), page);
   page->Gauge("picket_healthy", "1 when /healthz says so.", Health() ? 1 : 0);
   page->Gauge("picket_gateway_connections", "Open client connections.", number(ports_.connections()));
   page->Gauge("picket_gateway_streams", "Transfers of file content in progress.", number(counters.streams));

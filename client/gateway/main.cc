@@ -42,6 +42,7 @@ struct Settings {
   std::string auth_to_local = "DEFAULT";
   int64_t max_connections = static_cast<int64_t>(options.max_connections);
   int64_t max_streams = static_cast<int64_t>(options.max_streams);
+  uint64_t memory_budget = options.max_streams * kGatewayStreamBytes;
   int64_t io_threads = kAutomaticIoThreads;
 
   const std::string& host() const { return advertise.empty() ? options.listen.host : advertise; }
@@ -106,8 +107,11 @@ void Bind(Config* config, Settings* s) {
                   "The maximum number of client connections. At the limit, a new one replaces the one idle longest.");
   config->Integer("max_streams", &s->max_streams, 1, 16'000,
                   "The maximum number of concurrent transfers of file content. Each uses up to 8 MiB of memory, plus "
-                  "one packet of a writer. A waiting `op=WATCH` counts as one.\n"
+                  "one packet of a writer. A waiting `op=WATCH` counts as one. One user gets at most seven eighths.\n"
                   "The default is at most one for each 16 MiB of the cgroup's memory limit.");
+  config->Size("memory_budget", &s->memory_budget, kMinMemoryBudget, 16'000 * kGatewayStreamBytes,
+               "Memory for transfers. If it is set, `max_streams` is at most one for each 8 MiB of it, which is also "
+               "its default.");
   BindIoThreads(
       config, &s->io_threads,
       "The number of event loops that share the connections for data transfer and HTTP. The first of them also "
@@ -356,7 +360,10 @@ int Main(int argc, char** argv) {
     return resolved;
   };
   spec.make = [&](PosixEnv& env) -> std::unique_ptr<Daemon> {
-    if (const auto limit = posix::ReadCgroupLimits().memory_bytes; limit && !config.IsSet("max_streams")) {
+    if (config.IsSet("memory_budget")) {
+      const auto fitting = static_cast<int64_t>(settings.memory_budget / kGatewayStreamBytes);
+      settings.max_streams = config.IsSet("max_streams") ? std::min(settings.max_streams, fitting) : fitting;
+    } else if (const auto limit = posix::ReadCgroupLimits().memory_bytes; limit && !config.IsSet("max_streams")) {
       settings.max_streams = static_cast<int64_t>(StreamsWithin(*limit, settings.options.max_streams));
       PICKET_LOG(env, kInfo, "the memory limit is {}, so max_streams is {}", FormatSizeRounded(*limit),
                  settings.max_streams);

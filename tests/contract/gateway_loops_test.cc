@@ -27,6 +27,8 @@ Task<std::string> ReceiveAll(FrameConn* conn) {
   }
 }
 
+Task<bool> GetsStream(Context* context) { co_return (co_await context->BeginStream("bob")).has_value(); }
+
 class GatewayLoops : public testing::Test {
  public:
   void SetUp() override {
@@ -42,12 +44,12 @@ class GatewayLoops : public testing::Test {
   void Run(Task<> task) { ASSERT_TRUE(fixture_.Run(0, std::move(task), 60s)); }
 
   Task<> CountStreams() {
-    auto begin = [second = &second_] { return second->BeginStream().has_value(); };
-    auto slot = first_.BeginStream();
+    auto begin = [second = &second_] { return GetsStream(second); };
+    auto slot = co_await first_.BeginStream("ann");
     EXPECT_TRUE(slot);
-    EXPECT_FALSE(co_await CallOnLoop(&first_.env, &second_.env, begin));
+    EXPECT_FALSE(co_await RunOnLoop<bool>(&first_.env, &second_.env, begin));
     slot->reset();
-    EXPECT_TRUE(co_await CallOnLoop(&first_.env, &second_.env, begin));
+    EXPECT_TRUE(co_await RunOnLoop<bool>(&first_.env, &second_.env, begin));
   }
 
   Task<> CountConnections() {

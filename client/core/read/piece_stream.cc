@@ -107,6 +107,7 @@ void PieceStream::Fill() {
 }
 
 Task<Result<ChunkBytes>> PieceStream::Next() {
+  if (budget_.follows_reader && env_.Now() > slow_reader_at_) window_ = 1;
   Fill();
   const std::shared_ptr<Piece> piece = ahead_.front();
   if (piece->bytes) {
@@ -124,6 +125,7 @@ Task<Result<ChunkBytes>> PieceStream::Next() {
     co_return bytes;
   }
   PopPiece();
+  if (budget_.follows_reader) slow_reader_at_ = env_.Now() + std::max<Nanos>(20 * piece->latency, 250ms);
   co_return bytes;
 }
 

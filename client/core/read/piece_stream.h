@@ -30,7 +30,8 @@ class PieceStream {
   };
   struct Budget {
     uint64_t bytes = 0;
-    uint64_t* used = nullptr;  // by the pieces of all streams that share the budget; it must outlive their fetches
+    uint64_t* used = nullptr;     // by the pieces of all streams that share the budget; it must outlive their fetches
+    bool follows_reader = false;  // Next fetches nothing ahead for a reader that is much slower than the servers
   };
   // Returns the bytes of one piece, or fewer before a hole. The task may outlive the stream, and so this function.
   using Fetch = std::function<Task<Result<ChunkBytes>>(uint64_t offset, uint64_t size)>;
@@ -112,8 +113,9 @@ class PieceStream {
   Range rest_;
   size_t width_ = 1;
   size_t window_ = 1;
-  uint64_t taken_ = 0;      // pieces
-  Nanos trial_latency_{};   // the mean of the first ones
+  uint64_t taken_ = 0;     // pieces
+  Nanos trial_latency_{};  // the mean of the first ones
+  Mono slow_reader_at_ = Mono::max();
   bool slow_path_ = false;  // the last piece took long compared with waking a server
 };
 

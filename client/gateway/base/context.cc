@@ -1,5 +1,7 @@
 #include "client/gateway/base/context.h"
 
+#include <algorithm>
+
 #include "common/base/mutation.h"
 
 namespace picket::gateway {
@@ -19,28 +21,22 @@ void Counters::Add(const Counters& other) {
 
 void Context::StreamEnd::operator()(Context* context) const {
   --context->counters.streams;
-  --context->first().all_streams;
+  pool->Release(*user);
 }
 
-Result<Context::StreamSlot> Context::BeginStream() {
-  std::atomic<size_t>& all = first().all_streams;
-  size_t streams = all;
-  do {
-    if ((PICKET_MUTANT(gateway_streams_of_all_loops) ? counters.streams : streams) >= options.max_streams) {
-      return Fail(Error(Code::kWaitingFor,
-                        "the gateway is transferring " + std::to_string(streams) + " streams already (max_streams)")
-                      .WithNextStep("try again, or raise max_streams"));
-    }
-  } while (!all.compare_exchange_weak(streams, streams + 1));
+Task<Result<Context::StreamSlot>> Context::BeginStream(std::string user) {
+  StreamPool* const pool = PICKET_MUTANT(gateway_streams_of_all_loops) ? &streams : &first().streams;
+  auto holder = co_await streams.Take(pool, std::move(user));
+  if (!holder) co_return Fail(std::move(holder).error());
   ++counters.streams;
-  return StreamSlot(this);
+  co_return StreamSlot(this, {pool, std::move(*holder)});
 }
 
 PieceStream Context::ReadRange(FileSystem& fs, const proto::FileStatus& file, PieceStream::Range range) const {
   // So many streams at most have the memory for a second chunk.
-  constexpr size_t kWideStreams = 8;
-  const bool wide = range.end - range.begin > file.chunk_size() && first().all_streams <= kWideStreams;
-  const PieceStream::Budget budget{wide ? PieceStream::kMaxBytes : kReadAheadBytes};
+  const size_t wide_streams = std::min<size_t>(8, options.max_streams / 16);
+  const bool wide = range.end - range.begin > file.chunk_size() && first().streams.held() <= wide_streams;
+  const PieceStream::Budget budget{.bytes = wide ? PieceStream::kMaxBytes : kReadAheadBytes, .follows_reader = true};
   return {env, range, file.chunk_size(), budget, fs.chunks(), FileView(file)};
 }
 

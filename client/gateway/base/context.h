@@ -2,10 +2,8 @@
 //
 // State that one connection leaves for another is kept by the first loop. The others reach it by a message
 // (loops/other_loop.h), or are sent a copy.
-// I314  max_streams holds for all loops together.
 #pragma once
 
-#include <atomic>
 #include <map>
 #include <memory>
 #include <string_view>
@@ -18,6 +16,7 @@
 #include "client/gateway/base/refusal_log.h"
 #include "client/gateway/base/revision_history.h"
 #include "client/gateway/base/roster.h"
+#include "client/gateway/base/stream_pool.h"
 
 namespace picket::gateway {
 
@@ -54,9 +53,12 @@ struct Context {
   // A transfer of file content counts against max_streams for as long as this is held.
   struct StreamEnd {
     void operator()(Context* context) const;
+    StreamPool* pool;
+    std::shared_ptr<StreamPool::User> user;
   };
   using StreamSlot = std::unique_ptr<Context, StreamEnd>;
-  Result<StreamSlot> BeginStream();
+  // It may wait for one.
+  Task<Result<StreamSlot>> BeginStream(std::string user);
   static constexpr uint64_t kReadAheadBytes = 4 << 20;  // of a stream
   // A range of a file, with the read-ahead that one stream may use.
   PieceStream ReadRange(FileSystem& fs, const proto::FileStatus& file, PieceStream::Range range) const;
@@ -74,7 +76,8 @@ struct Context {
                            .operation_timeout = options.operation_timeout,
                            .local_host = options.host}};
   Users users{env, options.secure(), options.groups_of};
-  Roster roster{env, options};
+  StreamPool streams{env, options.max_streams};
+  Roster roster{env, options, &streams};
   RevisionHistory history{env, client};
   // These three are set by Gateway.
   std::shared_ptr<Authenticator> authenticator;
@@ -85,7 +88,6 @@ struct Context {
 
   // Used only in the first loop's Context.
   AuditLog audit{env, options.audit};
-  std::atomic<size_t> all_streams = 0;
 };
 
 }  // namespace picket::gateway

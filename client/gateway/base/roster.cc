@@ -8,6 +8,7 @@
 #include "client/core/caller.h"
 #include "common/base/clock_offset.h"
 #include "common/obs/log.h"
+#include "common/rpc/user_load.h"
 
 namespace picket::gateway {
 namespace {
@@ -31,9 +32,10 @@ proto::Caller AnnouncingUser(const Options& options) {
 
 std::string DataNode::Uuid() const { return fmt::format("{}:{}-{}", gateway->host(), gateway->data_port(), alias); }
 
-Roster::Roster(Env& env, const Options& options)
+Roster::Roster(Env& env, const Options& options, StreamPool* streams)
     : env_(env),
       patience_(options.operation_timeout),
+      streams_(streams),
       master_(env, options.master, ClientId(env.Random() | 2), kAnnounceEvery, AnnouncingUser(options)) {}
 
 void Roster::Start(const proto::GatewayInfo& self, std::vector<Roster*> followers) {
@@ -82,8 +84,13 @@ void Roster::Update(const proto::GatewaysResponse& response) {
 Task<> Roster::AnnounceLoop() {
   for (bool first = true; !leaving_; first = false) {
     const Mono sent = env_.Now();
-    const auto response = co_await AnnounceGateway(master_, self_, version_, clock_offset_ms_, /*leaving=*/false,
-                                                   env_.Now() + 2 * kAnnounceEvery);
+    const auto response =
+        co_await AnnounceGateway(master_, self_, version_, clock_offset_ms_, /*leaving=*/false,
+                                 env_.Now() + 2 * kAnnounceEvery, EncodeLoad(streams_->Usage()), limits_digest_);
+    if (response && response->has_user_limits()) {
+      limits_digest_ = DigestOfLimits(response->user_limits());
+      streams_->SetLimits(DecodeLimits(response->user_limits(), FairResource::kGateway));
+    }
     if (response) clock_offset_ms_ = ClockOffsetMs(env_.WallNanos(), env_.Now() - sent, response->wall_ns());
     const bool list_changed = response && response->version() != version_;
     if (list_changed) Update(*response);

@@ -8,6 +8,7 @@
 
 #include "client/core/session/master_client.h"
 #include "client/gateway/base/options.h"
+#include "client/gateway/base/stream_pool.h"
 #include "proto/gateways.pb.h"
 
 namespace picket::gateway {
@@ -23,7 +24,8 @@ class Roster {
  public:
   static constexpr Nanos kAnnounceEvery = 1s;
 
-  Roster(Env& env, const Options& options);
+  // Announcements report the accounts of `streams`, and fetch its limits.
+  Roster(Env& env, const Options& options, StreamPool* streams);
 
   // Announces `self`, and goes on doing so. What it learns goes to `followers` too, the rosters of the other loops.
   void Start(const proto::GatewayInfo& self, std::vector<Roster*> followers = {});
@@ -58,12 +60,14 @@ class Roster {
 
   Env& env_;
   const Nanos patience_;
+  StreamPool* const streams_;
   MasterClient master_;
   std::vector<Roster*> followers_;
   proto::GatewayInfo self_;
   std::vector<proto::GatewayInfo> all_;  // this one first
   std::multimap<std::string, size_t> by_host_;
   uint64_t version_ = 0;
+  uint64_t limits_digest_ = 0;
   int64_t clock_offset_ms_ = 0;  // from the master, at the last announcement
   Status state_ = Fail(Code::kUnavailable, "starting");
   Mono expected_until_;  // the master may just be restarting

@@ -37,11 +37,11 @@ struct Call {
     return (root == "/" ? root : root + "/") + bucket_name;
   }
   // Counts the rest of the request against max_streams.
-  S3Status BeginStream() {
-    if (slot) return {};
-    S3_ASSIGN(begun, context.BeginStream());
+  Task<S3Status> BeginStream() {
+    if (slot) co_return S3Status();
+    S3_CO_ASSIGN(begun, co_await context.BeginStream(fs.call().user));
     slot = std::move(begun);
-    return {};
+    co_return S3Status();
   }
 };
 

@@ -108,12 +108,12 @@ Task<S3Status> ReadDocument(Call& call, bool checksum_is_of_body) {
     S3_CO_ASSIGN(piece, co_await body.Read());
     if (piece.empty()) co_return S3Status();
     call.document += piece.view();
-    if (call.document.size() > kUncountedBytes) S3_CO_TRY(call.BeginStream());
+    if (call.document.size() > kUncountedBytes) S3_CO_TRY(co_await call.BeginStream());
   }
 }
 
 Task<S3Result<proto::FileStatus>> Store(Call& call, ObjectWrite write, ContentSource& source) {
-  S3_CO_TRY(call.BeginStream());
+  S3_CO_TRY(co_await call.BeginStream());
   auto published = co_await StoreBySize(call, std::move(write), source);
   // The directory or the upload was removed meanwhile.
   if (FailedWith(published, kNoSuchKey))

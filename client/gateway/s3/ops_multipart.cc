@@ -170,7 +170,7 @@ Task<S3Status> ListParts(Call& call) {
 }
 
 Task<S3Status> CompleteMultipartUpload(Call& call) {
-  S3_CO_TRY(call.BeginStream());
+  S3_CO_TRY(co_await call.BeginStream());
   S3_CO_ASSIGN(listed, ParseCompletion(call.document));
   auto tag = co_await PublishParts(call, listed);
   if (!tag && tag.error().kind.status >= 404 && tag.error().kind.status < 500) {

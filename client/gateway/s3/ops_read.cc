@@ -136,7 +136,7 @@ S3Status AddObjectParts(const Request& request, const Object& object, XmlWriter&
 
 Task<S3Status> GetObject(Call& call) {
   constexpr int kAttempts = 5;
-  if (!call.http.head_only()) S3_CO_TRY(call.BeginStream());
+  if (!call.http.head_only()) S3_CO_TRY(co_await call.BeginStream());
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     S3Status sent = co_await SendObject(call);
     if (!FailedWith(sent, kOperationAborted) || call.http.begun()) co_return sent;

@@ -33,7 +33,7 @@ Task<Status> WatchOp(WebCall& call) {
   PICKET_CO_TRY(CheckText("the cursor", cursor));
   request.cursor = cursor;
   // Waiting watches must not fill the window of the user's connection to the master.
-  const auto slot = call.actor.context.BeginStream();
+  const auto slot = co_await call.actor.context.BeginStream(call.actor.fs.call().user);
   if (!slot) co_return Fail(slot.error());
   call.http.MarkLongPoll();
 
