@@ -10,6 +10,7 @@
 #include "client/cli/output/text.h"
 #include "client/cli/security/identity_text.h"
 #include "client/cli/security/user_import.h"
+#include "client/cli/security/user_limit.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "common/base/text_input.h"
@@ -192,6 +193,8 @@ int RunUser(Context& context, const std::vector<std::string>& args) {
   client::PrincipalChange& change = options.change;
   std::vector<std::string> words;
   Arguments arguments(context);
+  UserLimitCommand limit;
+  limit.AddTo(arguments);
   arguments
       .Text("--role", who.role, "NAME", "user (the default), host (a gateway) or monitor; ls also accepts chunkserver")
       .Texts("--groups", who.groups, "A,B", "The user's groups, the primary one first")
@@ -224,6 +227,7 @@ int RunUser(Context& context, const std::vector<std::string>& args) {
   }
   if (words.size() > 2) return context.UsageError(fmt::format("{}: give one name; \"{}\" is a second", verb, words[2]));
   if (words.size() > 1) who.name = words[1];
+  if (verb == "limit") return limit.Run(context, words.size() > 1 ? std::optional(who.name) : std::nullopt);
   if (who.role.empty() && verb != "ls") who.role = "user";
   const bool listed_role = verb == "ls" && (who.role.empty() || who.role == "chunkserver");
   if (who.role != "user" && who.role != "host" && who.role != "monitor" && !listed_role) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/core/snapshot_calls.h"
+#include "client/core/user_load_calls.h"
 #include "client/gateway/console/message_json.h"
 #include "client/gateway/hadoop/rules.h"
 #include "common/base/printable.h"
@@ -39,6 +40,7 @@ class QueryBuilder {
     if (name == "disks") return Run(fs_->admin().Disks(DiskCommand{.server = Id("server")}));
     if (name == "masters") return Run(fs_->admin().GroupStatus());
     if (name == "status") return Run(fs_->admin().ClusterStatus(url_->Boolean("gateways", false)));
+    if (name == "top") return Run(CallTopUsers(fs_));
     if (name == "quotas") return Run(fs_->ListQuotas(Text("path")));
     if (name == "guards") return Guards(proto::GuardRequest::LIST);
     if (name == "guard") return Guards(proto::GuardRequest::GET);

@@ -122,6 +122,7 @@ proto::HeartbeatResponse HeartbeatService::Beat(Server* server, const proto::Hea
   response.mutable_epoch()->set_nonce(store_.epoch().nonce);
   response.set_revision(store_.durable_revision());
   response.set_security(serving_.SecurityFor(request.security()));
+  serving_.SendUserLimits(request, &response);
   response.set_wall_ns(env_.WallNanos());
   response.set_lease_ms(static_cast<uint32_t>(leases_.period() / 1ms));
   if (server->key_ring != keys_.ring_number()) *response.mutable_keys() = keys_.Ring();

@@ -43,6 +43,18 @@ class Serving {
     security_number_ = number;
     security_ = std::move(state);
   }
+  // The serialised UserLimits.
+  const std::string& user_limits() const { return user_limits_; }
+  void SetUserLimits(uint64_t digest, std::string limits) {
+    limits_digest_ = digest;
+    user_limits_ = std::move(limits);
+  }
+  // Adds them to the response for a chunkserver or gateway that has others.
+  template <class Request, class Response>
+  void SendUserLimits(const Request& request, Response* response) const {
+    if (request.has_limits_digest() && request.limits_digest() != limits_digest_)
+      response->set_user_limits(user_limits_);
+  }
   // "serving", or why not.
   std::string Describe() const { return lost_ ? lost_->ToString() : "serving"; }
 
@@ -56,6 +68,8 @@ class Serving {
   std::vector<std::string> standbys_;
   uint64_t security_number_ = 0;
   std::string security_;
+  uint64_t limits_digest_ = 0;
+  std::string user_limits_;
 };
 
 }  // namespace picket

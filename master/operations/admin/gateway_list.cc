@@ -7,6 +7,7 @@
 
 #include "common/base/printable.h"
 #include "common/obs/log.h"
+#include "common/rpc/user_load.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/store/keys.h"
 
@@ -98,6 +99,7 @@ Status GatewayList::Announce(const proto::GatewaysRequest& request) {
   if (changed) unsaved_.insert(key);
   if (changed || !known.listed) version_ = 0;
   known = {.row = std::move(row), .heard = env_.Now(), .listed = true, .clock_offset_ms = request.clock_offset_ms()};
+  if (request.load().size() <= kMaxLoadBytes) known.load = request.load();
   return {};
 }
 
@@ -190,6 +192,7 @@ Task<Result<proto::GatewaysResponse>> GatewayList::Answer(proto::GatewaysRequest
   while (version_ == 0) version_ = env_.Random();
   proto::GatewaysResponse response;
   response.set_version(version_);
+  if (request.has_self()) serving_.SendUserLimits(request, &response);
   response.set_wall_ns(env_.WallNanos());
   response.set_revision(store_.durable_revision());
   response.set_ticket(changes_.IssueTicket());

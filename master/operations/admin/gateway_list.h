@@ -32,6 +32,7 @@ class GatewayList {
     Mono heard;           // or when the row was loaded
     bool listed = false;  // it is running, and has announced itself to this master
     int64_t clock_offset_ms = 0;
+    std::string load = {};  // a ServerLoad
   };
 
   GatewayList(Env& env, MetaStore& store, Changes changes, const Serving& serving, const Namespace& names,

@@ -20,9 +20,11 @@
 #include "proto/group.pb.h"
 #include "proto/guards.pb.h"
 #include "proto/links.pb.h"
+#include "proto/load.pb.h"
 #include "proto/machines.pb.h"
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
+#include "proto/mirrors.pb.h"
 #include "proto/objects.pb.h"
 #include "proto/operations.pb.h"
 #include "proto/quarantine.pb.h"
@@ -120,6 +122,30 @@ Claims ClaimsOf(const RpcRequest& request) {
     }
   });
   return claims;
+}
+
+std::optional<std::string_view> UserOfRequest(const RpcRequest& request) {
+  switch (request.method) {
+    case proto::RENEW:
+    case proto::RENEW_HOLDER:
+    case proto::RENEW_ATTACHMENT:
+    case proto::REFRESH_TOKEN:
+    case proto::OPEN_FILE_REPORT:
+    case proto::GATEWAYS:
+    case proto::FAILOVER:
+    case proto::USER_LIMIT:  // a superuser must be able to lift their own cap
+      return std::nullopt;
+    default:
+      break;
+  }
+  const proto::Caller* const caller = ClaimsOf(request).caller;
+  if (caller == nullptr) return std::nullopt;
+  if (request.identity != nullptr && request.identity->role != Role::kHost) return request.identity->name;
+  const std::string_view claimed = caller->user();
+  if (!claimed.contains('.')) return claimed;
+  std::string name(claimed);
+  TakeSequencers(&name);
+  return claimed.substr(0, name.size());
 }
 
 void SetCaller(const RpcRequest& request, const proto::Caller& verified) {

@@ -16,6 +16,8 @@ struct Claims {
 };
 // The pointers lead into `request.message`.
 Claims ClaimsOf(const RpcRequest& request);
+// In whose turn the request runs (RpcServer::UserOf). Servers' requests and renewals go first.
+std::optional<std::string_view> UserOfRequest(const RpcRequest& request);
 
 // Sets the caller of the request and of each request inside it. An owner or group that only repeats the claimed caller
 // follows it, and no group means the primary one.

@@ -1,11 +1,14 @@
 #include "master/operations/health/activity_service.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "common/base/printable.h"
 #include "common/env/step_pacer.h"
 #include "common/identity/server_proof.h"
 #include "common/rpc/methods.h"
+#include "common/rpc/user_load.h"
 #include "master/chunks/servers/named_server.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
@@ -70,6 +73,14 @@ void ActivityService::OnHeartbeat(const Server& server, const std::string& activ
     reported.counters = counters;
   }
   reported.disks = parsed.disks();
+  if (parsed.load().size() <= kMaxLoadBytes) reported.load = parsed.load();
+  reported.slow_disks.clear();
+  for (const proto::ServerActivity::SlowDisk& disk : parsed.slow_disks()) {
+    if (reported.slow_disks.size() == kMaxSlowDisks) break;
+    reported.slow_disks.push_back(fmt::format("disk {} of chunkserver {} takes {} ms for a request",
+                                              Printable(Abbreviated(disk.path())), server.endpoint.ToString(),
+                                              disk.request_ms()));
+  }
   reported.clock_offset_ms = parsed.clock_offset_ms();
   RecordRefusals(server.id, parsed, &reported);
 }
@@ -140,6 +151,23 @@ void ActivityService::AddServers(bool all, proto::ActivityResponse* response) co
 int64_t ActivityService::ClockOffsetMsOf(ServerId server) const {
   const auto reported = reported_.find(server);
   return reported == reported_.end() ? 0 : reported->second.clock_offset_ms;
+}
+
+std::vector<std::string> ActivityService::Loads() const {
+  std::vector<std::string> loads;
+  for (const auto& [id, reported] : reported_) {
+    if (in_.servers.LivenessOf(id) == Liveness::kLive) loads.push_back(reported.load);
+  }
+  return loads;
+}
+
+std::vector<std::string> ActivityService::SlowDisks() const {
+  std::vector<std::string> findings;
+  for (const auto& [id, reported] : reported_) {
+    if (in_.servers.LivenessOf(id) != Liveness::kLive) continue;
+    findings.insert(findings.end(), reported.slow_disks.begin(), reported.slow_disks.end());
+  }
+  return findings;
 }
 
 void ActivityService::AddSamples(proto::ActivityResponse* response) const {

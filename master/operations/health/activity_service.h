@@ -22,7 +22,8 @@ class ServerActivity;
 class ActivityService {
  public:
   static constexpr size_t kMaxMissedNamed = 10;
-  static constexpr int kMaxRefusals = 64;  // of one heartbeat
+  static constexpr size_t kMaxSlowDisks = 64;  // of one server
+  static constexpr int kMaxRefusals = 64;      // of one heartbeat
 
   struct Sources {
     MetaStore& store;
@@ -46,6 +47,9 @@ class ActivityService {
   void AddServers(bool all, proto::ActivityResponse* response) const;
   // By how much its clock is ahead of the master's; 0 if that is not known.
   int64_t ClockOffsetMsOf(ServerId server) const;
+  // Of the live chunkservers: each one's ServerLoad, and a finding for each slow disk.
+  std::vector<std::string> Loads() const;
+  std::vector<std::string> SlowDisks() const;
 
  private:
   // A server's last report.
@@ -59,6 +63,8 @@ class ActivityService {
     int64_t clock_offset_ms = 0;
     uint64_t last_refusal = 0;
     uint64_t dropped_refusals = 0;
+    std::string load = {};
+    std::vector<std::string> slow_disks = {};
   };
 
   Task<Result<proto::ActivityResponse>> Serve(proto::ActivityRequest request);

@@ -11,7 +11,8 @@ from harness import MIB, PICKET, ClusterTest, eventually, freeze, main
 from security.secure_case import SecureTest
 
 MARKUP = "<img src=x onerror=alert(1)>\"'&amp;$(exit 1) #?%41*"
-PAGES = ("", "servers", "files", "writers", "repair", "fencing", "guards", "gateways", "quotas", "snapshots",
+PAGES = ("", "servers", "files", "writers", "repair", "fencing", "guards", "gateways", "users", "quotas",
+         "snapshots",
          "checks")
 
 

@@ -12,6 +12,7 @@ import { quotas } from "./quotas.js";
 import { repair } from "./repair.js";
 import { servers } from "./servers.js";
 import { snapshots } from "./snapshots.js";
+import { users } from "./users.js";
 import { checks, verdictOf } from "./verdict.js";
 import { badge, card, command, heading, link, name, problem, route } from "./widgets.js";
 import { writers } from "./writers.js";
@@ -28,7 +29,7 @@ import { writers } from "./writers.js";
 const REFRESH_MS = 2000;
 const THEME = "picket-theme";
 const PAGES = new Map(Object.entries(
-  { "": overview, servers, files, writers, repair, fencing, guards, gateways, quotas, snapshots, checks }));
+  { "": overview, servers, files, writers, repair, fencing, guards, gateways, users, quotas, snapshots, checks }));
 
 const element = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 const main = element("main");

@@ -1,0 +1,66 @@
+// Implements picket/user_load.h.
+#include "picket/user_load.h"
+
+#include "client/blocking/error_map.h"
+#include "client/blocking/security/connect.h"
+#include "client/blocking/text_checks.h"
+#include "client/core/user_load_calls.h"
+
+namespace picket::client {
+namespace {
+
+UserLimit PublicUserLimit(const proto::UserLimit& limit) {
+  const auto if_set = [](auto value) { return value > 0 ? std::optional(value) : std::nullopt; };
+  return {limit.user(), if_set(limit.weight()), if_set(limit.requests()), if_set(limit.disk_percent()),
+          if_set(limit.streams())};
+}
+
+std::vector<UserLoad> PublicUserLoads(const google::protobuf::RepeatedPtrField<proto::UserLoad>& rows) {
+  std::vector<UserLoad> loads;
+  loads.reserve(static_cast<size_t>(rows.size()));
+  for (const proto::UserLoad& row : rows) {
+    loads.push_back({row.user(), row.busy_1m(), row.busy_15m(), row.requests_1m(), row.requests_15m(), row.waiting()});
+  }
+  return loads;
+}
+
+picket::Error ExplainNoAccounts(const picket::Error& error) {
+  if (error.code != Code::kUnsupported) return error;
+  return picket::Error(Code::kUnsupported, "this master keeps no accounts or limits of users")
+      .WithNextStep("upgrade it");
+}
+
+}  // namespace
+
+Result<TopUsers> GetTopUsers(const Options& options) {
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return PublicFailure(loop.error());
+  const auto response =
+      (*loop)->Run<picket::Result<proto::TopUsersResponse>>([](FileSystem& files) { return CallTopUsers(&files); });
+  if (!response) return PublicFailure(ExplainNoAccounts(response.error()));
+  TopUsers top;
+  top.master = PublicUserLoads(response->master());
+  top.disks = PublicUserLoads(response->disks());
+  top.gateways = PublicUserLoads(response->gateways());
+  for (const proto::UserLimit& limit : response->limits()) top.limits.push_back(PublicUserLimit(limit));
+  top.all_users = response->all_users();
+  return top;
+}
+
+Result<UserLimit> SetUserLimit(const Options& options, const UserLimit& change) {
+  if (const auto valid = CheckText("user", change.user); !valid) return PublicFailure(valid.error());
+  proto::UserLimit limit;
+  limit.set_user(change.user);
+  if (change.weight) limit.set_weight(*change.weight);
+  if (change.requests) limit.set_requests(*change.requests);
+  if (change.disk_percent) limit.set_disk_percent(*change.disk_percent);
+  if (change.streams) limit.set_streams(*change.streams);
+  const auto loop = StartClient(options, Contact::kMaster);
+  if (!loop) return PublicFailure(loop.error());
+  const auto response = (*loop)->Run<picket::Result<proto::UserLimitResponse>>(
+      [limit](FileSystem& files) { return CallUserLimit(&files, limit); });
+  if (!response) return PublicFailure(ExplainNoAccounts(response.error()));
+  return PublicUserLimit(response->limit());
+}
+
+}  // namespace picket::client
