@@ -78,6 +78,9 @@ int main(int argc, char** argv) {
       PICKET_LOG(env, kInfo, "the memory limit is {}, so cache is {}", FormatSizeRounded(*limit),
                  FormatSize(options.cache_bytes));
     }
+    if (const auto limit = posix::ReadCgroupLimits().memory_bytes; limit && !config.IsSet("memory_budget")) {
+      options.memory_budget = MemoryBudgetWithin(*limit, options.memory_budget);
+    }
     return std::make_unique<MasterDaemon>(env, std::move(options));
   };
   DirectoryTools directory_tools;

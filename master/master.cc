@@ -84,6 +84,7 @@ Task<Status> Master::StartMember(GroupFile group) {
                          .quit = options_.quit};
   if (b.audit.enabled()) member.restart = [this] { env_.Spawn(FlushThen(&base_->audit, options_.restart)); };
   member.authority = &b.authority;
+  member.scrubber = &b.metadata_scrubber;
   member.begin_term = [this] { return BeginTerm(); };
   member.fetch_copy = [this](MasterList from, proto::MemberCopyRequest request) {
     return FetchMemberCopy(&env_, base_->secret, std::move(from), std::move(request), base_->dir.path());

@@ -22,7 +22,8 @@ Task<Status> CreateLockFile(FileSystem* files, proto::GuardRequest guard, uint32
 Task<Result<proto::GuardResponse>> FileSystem::Guard(proto::GuardRequest request) {
   using Request = proto::GuardRequest;
   const bool sets = request.action() == Request::SET;
-  const bool changes = sets || request.action() == Request::CLEAR || request.action() == Request::RESET;
+  const bool changes = sets || request.action() == Request::CLEAR || request.action() == Request::RESET ||
+                       request.action() == Request::RESUME;
   auto response = co_await ChangeIf<proto::GuardResponse>(changes, proto::GUARD, request);
   if (sets && !response && response.error().code == Code::kNotFound) {
     PICKET_CO_TRY(co_await CreateLockFile(this, request, options_.allowed_mode));

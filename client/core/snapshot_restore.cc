@@ -141,7 +141,7 @@ class TreeRestore {
     const bool exists = item.present && IsTree(*item.present);
     if (item.present && !exists) PICKET_CO_TRY(co_await MoveToTrash(item.target, item.present->inode()));
     const uint64_t before = changes();
-    // The master judges the top before anything in it is moved. A directory is made private before it is filled.
+    // The master judges the top before anything in it is moved.
     const bool prepares = is_top || !item.unchanged() || (item.shown.mode() & 0700) != 0700;
     if (prepares) PICKET_CO_TRY(co_await Send(item.source, item.target, /*filling=*/true));
     if (!exists) ++summary_.restored;

@@ -32,7 +32,7 @@ list(FILTER gateway_sources EXCLUDE REGEX "/main\\.cc$")
 picket_library(picket_gateway
   SOURCES ${gateway_sources}
   COLD_FOLDERS . auth/kerberos console webhdfs
-  LINK picket_audit picket_hadoop_rules picket_console_assets picket_hadoop_proto picket_identity picket_metrics OpenSSL::Crypto
+  LINK picket_audit picket_hadoop_rules picket_console_assets picket_hadoop_proto picket_identity picket_rpc_metrics picket_metrics OpenSSL::Crypto
        Boost::headers EXPAT::EXPAT isal fmt::fmt nlohmann_json::nlohmann_json)
 
 picket_executable(picket-gateway COLD SOURCES main.cc LINK picket_gateway picket_daemon picket_env_gss picket_allocator)

@@ -20,6 +20,7 @@ struct MasterOptions {
   Endpoint listen{"127.0.0.1", 7400};
   Endpoint advertise;                 // where others reach it; empty host or port 0: as listened on
   uint64_t cache_bytes = 256 << 20;   // of metadata, in memory
+  uint64_t memory_budget = 1 << 30;   // for requests and unsent responses
   uint64_t disk_reserve = 256 << 20;  // with less room on its disk the master changes nothing; 0: until a write fails
   Nanos metadata_scrub_period = 24h;  // in which the metadata are read again; 0: never
   uint64_t metadata_scrub_bandwidth = 8 << 20;  // bytes per second; 0: no limit
@@ -44,6 +45,7 @@ struct MasterOptions {
   uint32_t default_replication = 3;
   uint32_t min_write_replicas = 2;  // of files with a higher goal; a write goes on with that many
   uint64_t default_chunk_size = 64 << 20;
+  uint64_t max_snapshots = 65'536;         // only tests change it
   uint64_t max_uploads_per_user = 10'000;  // multipart uploads of the S3 interface
   Nanos upload_idle_limit = 7 * 24h;
 
@@ -70,6 +72,7 @@ struct MasterOptions {
   Nanos token_max_lifetime = 24h * 7;
   int64_t max_tokens_per_user = 10'000;
 
+  Nanos write_probe_interval = 0s;  // 0: no probes; picket-master sets 30 s
   AuditOptions audit;
   BackupOptions backup;
   int64_t archive_copies = 0;            // chunkservers that keep the metadata archive; picket-master sets 3

@@ -73,8 +73,8 @@ picket_test(sim_guards SOURCES ${guards_sources} ${guards_tests} cluster/scene.c
 sim_sources(locks locks)
 picket_test(sim_locks SOURCES ${locks_sources} ${locks_tests} cluster/scene.cc LINK picket_sim_cluster)
 
-sim_sources(disaster disaster)
-picket_test(sim_disaster SOURCES ${disaster_tests} LINK picket_sim_cluster)
+sim_sources(disaster disaster snapshots)
+picket_test(sim_disaster SOURCES ${disaster_tests} cluster/scene.cc LINK picket_sim_cluster)
 
 # Seeds with faults: some always the same, which must also take every rare path of marks.txt, and some new with each
 # commit, each in two processes whose hashes must agree. A failure begins with "VIOLATION seed=" and names its replay

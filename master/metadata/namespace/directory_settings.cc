@@ -40,9 +40,7 @@ Result<bool> HasOwnSettings(const Namespace& names, const Entry& directory, cons
   const auto quota = names.quotas().all().find(directory.id);
   if (quota != names.quotas().all().end() && Quotas::HasLimits(quota->second)) return true;
   if (names.snapshots().HasAny(directory.id) || names.snapshots().marked().contains(directory.id)) return true;
-  const auto schedule = names.store().View(keys::Schedule(directory.id));
-  if (!schedule) return Fail(schedule.error());
-  if (*schedule) return true;
+  if (names.snapshots().schedules().HasAny(directory.id)) return true;
   return HasOtherXattrs(names.store(), directory);
 }
 

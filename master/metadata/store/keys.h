@@ -45,13 +45,14 @@ inline constexpr std::string_view kDeletedChunks = "D";  // deleted chunk from b
 inline constexpr std::string_view kKeptFiles = "K";    // attachment, inode → empty
 inline constexpr std::string_view kRangeLocks = "L";   // inode, attachment → RangeLocks
 inline constexpr std::string_view kLockMarks = "M";    // path of a lock → LockMark; its creator, path → empty
-inline constexpr std::string_view kSchedules = "S";    // directory → SnapshotSchedule
+inline constexpr std::string_view kSchedules = "S";    // directory, name → SnapshotSchedule
 inline constexpr std::string_view kGrace = "G";        // readable_until_ns, inode → empty
 inline constexpr std::string_view kGateways = "W";     // RPC address → KnownGateway (gateways.proto)
 inline constexpr std::string_view kQuotaTrash = "T";   // quota, trashed_at_ns, inode → empty
 inline constexpr std::string_view kUploads = "U";      // path of the target, NUL, upload ID → Upload
 inline constexpr std::string_view kUploadCounts = "V";  // user → rows in kUploads (EncodeU64)
 inline constexpr std::string_view kGuards = "F";       // directory → Guard
+inline constexpr std::string_view kMirrors = "R";      // directory, peer of a source → MirrorEnd (mirrors.proto)
 inline constexpr std::string_view kSentOrders = "O";   // number → SentOrder
 
 // In the table of counters: an operator adopted, and the next activation has this number.
@@ -71,6 +72,10 @@ inline constexpr std::string_view kNewFileGroup = "new_file_group";
 inline constexpr std::string_view kSnapshotSweep = "snapshot_sweep";
 // In the same: the number of lock marks; followed by "/" and a user, of those that this user has created.
 inline constexpr std::string_view kLockMarkCount = "lock_marks";
+// In the same: the timeline in which an operator has last resumed the locks.
+inline constexpr std::string_view kLocksResumed = "locks_resumed";
+// In the same: UserLimits (load.proto).
+inline constexpr std::string_view kUserLimits = "user_limits";
 // In the same: SnapshottableMarks.
 inline constexpr std::string_view kSnapshottable = "snapshottable";
 // In the same, followed by directories: what only snapshots retain there, as the `names` and `bytes` of a Quota.
@@ -126,9 +131,12 @@ inline std::string OwnTrash(int64_t expires_ns, InodeId id) {
   return internal::Key(kOwnTrash, static_cast<uint64_t>(expires_ns), id.value);
 }
 
+inline std::string Mirror(InodeId directory) { return internal::Key(kMirrors, directory.value); }  // also a prefix
 inline std::string Guard(InodeId directory) { return internal::Key(kGuards, directory.value); }
 inline std::string SentOrder(uint64_t number) { return internal::Key(kSentOrders, number); }
-inline std::string Schedule(InodeId directory) { return internal::Key(kSchedules, directory.value); }
+inline std::string Schedule(InodeId directory, std::string_view name) {
+  return internal::Key(kSchedules, directory.value).append(name);
+}
 inline std::string Snapshot(uint64_t revision) { return internal::Key(kSnapshots, revision); }
 // The images of a row: a prefix. Names have no NUL, and the keys of the other tables in here are of one length.
 inline std::string Images(std::string_view key) { return std::string(kImages).append(key).append(1, '\0'); }

@@ -30,6 +30,7 @@ NameList ListedBy(const proto::CreateRequest& request) { return {NewNameOf(reque
 NameList ListedBy(const proto::MakeNodeRequest& request) { return {NewNameOf(request)}; }
 NameList ListedBy(const proto::LinkRequest& request) { return {NewNameOf(request), {kModifies, request.existing()}}; }
 NameList ListedBy(const proto::CopyFileRequest& request) { return {NewNameOf(request.create())}; }
+NameList ListedBy(const proto::RestoreEntryRequest& request) { return {NameOf(kReplaces, request)}; }
 NameList ListedBy(const proto::CloseRequest& request) { return {{.pending_file = InodeId(request.inode())}}; }
 
 NameList ListedBy(const proto::CommitSealRequest& request) {
@@ -123,6 +124,8 @@ NamesOfRequest NamesChangedBy(proto::Method method, const google::protobuf::Mess
       return ReadAs<proto::QuotaRequest>(request);
     case proto::CODING:
       return ReadAs<proto::CodingRequest>(request);
+    case proto::RESTORE_ENTRY:
+      return ReadAs<proto::RestoreEntryRequest>(request);
     case proto::SNAPSHOT:
       return ReadAs<proto::SnapshotRequest>(request);
     case proto::COMMIT_FILE:  // its handler has moved the caller there

@@ -155,7 +155,7 @@ Task<Result<std::vector<ChunkRow>>> SharingFiles::SharedWithCopies(InodeId file)
     for (ChunkRow& chunk : *page) {
       if (!chunk.record.has_coding()) shared.push_back(std::move(chunk));
     }
-    if (from == 0 || from >= ChunkTable::kMaxSharedChunks) co_return shared;  // only coded ones can follow these
+    if (from == 0 || shared.size() >= ChunkTable::kMaxSharedChunks) co_return shared;  // a later round gets the rest
   }
 }
 

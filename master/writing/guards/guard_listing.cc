@@ -31,6 +31,9 @@ Result<proto::GuardInfo> GuardListing::Describe(InodeId directory, const Path& g
   // The rest is for those who could look at the lock file.
   const auto reached = names_.Resolve(&caller_, paths.lock, Purpose::kId);
   if (!reached) return info;
+  const auto lock_file = names_.Get(lock);
+  if (!lock_file) return Fail(lock_file.error());
+  info.set_times_locked(lock_file->inode.times_locked());
   if (session && info.held()) info.set_holder(DescribeHolder(*session));
   const auto found = LockMarks(names_).Find(reached->path);
   if (!found) return Fail(found.error());

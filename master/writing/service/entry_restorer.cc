@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 #include "common/base/mutation.h"
 #include "common/identity/derived_etag.h"
@@ -58,6 +59,28 @@ void CopyShownSettings(const record::Inode& shown, bool superuser, record::Inode
   if (shown.has_coding() && (superuser || PrivilegedPartOf(shown.coding()).empty())) {
     *inode->mutable_coding() = shown.coding();
   }
+}
+
+// While a directory holds both newer and restored entries, it admits only those who were admitted to both.
+void NarrowWhileFilling(const record::Inode& present, record::Inode* directory) {
+  const bool comparable = present.group() == directory->group() && HasSameAcl(present, *directory);
+  directory->set_mode((directory->mode() & (comparable ? present.mode() | 07700 : 07700)) | (present.mode() & 01000));
+}
+
+// Only a superuser reads or changes those that begin with "trusted." (I269). For others, `present` keeps its own.
+Result<record::Xattrs> XattrsToRestore(const Namespace& names, const proto::Caller& caller, const Entry& source,
+                                       const Entry& present) {
+  auto shown = XattrsOf(names.store(), source);
+  if (!shown || IsSuperuser(names.superusers(), caller)) return shown;
+  auto kept = XattrsOf(names.store(), present);
+  if (!kept) return kept;
+  const auto is_trusted = [](const record::Xattrs::Xattr& xattr) { return xattr.name().starts_with("trusted."); };
+  std::vector<record::Xattrs::Xattr> all;
+  std::ranges::copy_if(kept->xattrs(), std::back_inserter(all), is_trusted);
+  std::ranges::remove_copy_if(shown->xattrs(), std::back_inserter(all), is_trusted);
+  std::ranges::sort(all, {}, &record::Xattrs::Xattr::name);
+  shown->mutable_xattrs()->Assign(all.begin(), all.end());
+  return shown;
 }
 
 bool OwnsOrIsSuperuser(const Namespace& names, const proto::Caller& caller, const Entry& entry) {
@@ -131,7 +154,7 @@ Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, co
     return Fail(std::move(parent.error()).WithNextStep("restore or create that directory, or choose another target"));
   }
   Entry directory = std::move(at->directory).value_or(Entry());
-  const auto xattrs = XattrsOf(names_.store(), source);
+  const auto xattrs = XattrsToRestore(names_, request.caller(), source, Entry());
   if (!xattrs) return Fail(xattrs.error());
   if (source.is_file()) PICKET_TRY(ReadPortion(source, 0, portion));
   PICKET_TRY(
@@ -167,7 +190,7 @@ Result<EntryRestorer::Response> EntryRestorer::Extend(const Request& request, co
   const record::Inode& inode = file->inode;
   const bool incomplete = inode.mod_revision() == request.version() && !sessions_.IsOpen(file->id) &&
                           OwnsOrIsSuperuser(names_, request.caller(), *file) && inode.chunk_count() > 0 &&
-                          inode.chunk_size() == source.inode.chunk_size() &&
+                          !Namespace::HasOtherNames(inode) && inode.chunk_size() == source.inode.chunk_size() &&
                           inode.length() == inode.chunk_count() * inode.chunk_size();
   if (incomplete) PICKET_TRY(ReadPortion(source, inode.chunk_count(), portion));
   if (portion->chunks.empty()) {
@@ -193,9 +216,11 @@ Result<EntryRestorer::Response> EntryRestorer::ResetDirectory(const Request& req
   const record::Inode& shown = source.inode;
   Response response;
   if (OwnsOrIsSuperuser(names_, request.caller(), *directory)) {
-    const auto xattrs = XattrsOf(names_.store(), source);
+    const auto xattrs = XattrsToRestore(names_, request.caller(), source, *directory);
     if (!xattrs) return Fail(xattrs.error());
-    response.set_reassigned(CopyShownAttributes(names_, request, source, std::string(inode.group()), &inode));
+    const record::Inode present = inode;
+    response.set_reassigned(CopyShownAttributes(names_, request, source, present.group(), &inode));
+    if (request.filling()) NarrowWhileFilling(present, &inode);
     PutXattrs(batch, *xattrs, &*directory);
     directory->by_s3 = true;
     inode.set_implicit(shown.implicit() && !request.filling() && !at.path.is_root() &&
@@ -203,8 +228,11 @@ Result<EntryRestorer::Response> EntryRestorer::ResetDirectory(const Request& req
     inode.set_ownership_changed(shown.ownership_changed());
     inode.set_relied_on(inode.relied_on() || shown.relied_on());
     names_.PutInode(batch, &*directory);
-    NoteEvent(batch, EventOf(EventKind::kAttributes, *directory, kEventMode | kEventOwner | kEventMtime | kEventAcl),
-              at.path);
+    NoteEvent(batch, EventOf(EventKind::kAttributes, *directory, kEventMode | kEventOwner | kEventMtime), at.path);
+    const std::string acl = FullAcl::Of(inode).ToProto().SerializeAsString();
+    NamespaceEvent event = EventOf(EventKind::kAttributes, *directory, kEventAcl);
+    event.detail = acl;
+    if (!HasSameAcl(present, inode)) NoteEvent(batch, event, at.path);
   } else if (inode.owner() != shown.owner() || inode.group() != shown.group() || inode.mode() != shown.mode() ||
              !HasSameAcl(inode, shown)) {
     return Fail(Error(Code::kPermissionDenied,

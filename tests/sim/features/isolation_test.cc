@@ -24,6 +24,7 @@ class Isolation : public Scene {
   static MasterOptions WithReadGrace() {
     MasterOptions options;
     options.read_grace = 5min;
+    options.max_snapshots = 1000;
     return options;
   }
 

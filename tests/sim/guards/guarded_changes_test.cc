@@ -52,6 +52,8 @@ TEST_F(GuardedChanges, EveryGuardedMethodNeedsTheLock) {
   ExpectGuarded<proto::RECOVER_LEASE>("path: '/data/out/c' wait: true");
   ExpectGuarded<proto::OPEN_FILE>("path: '/data/out/c' mode: RECORD_APPEND holder: 7");
   ExpectGuarded<proto::MAKE_NODE>("path: '/data/out/s' special { kind: SYMLINK target: '/free' }");
+  Must<proto::SNAPSHOT>("action: CREATE path: '/data/out/s' name: 'old'");
+  ExpectGuarded<proto::RESTORE_ENTRY>("source: '/data/out/.snapshot/old/s' path: '/data/out/restored'");
   ExpectGuarded<proto::LINK>("existing: '/data/out/f' path: '/data/out/l'");
   ExpectGuarded<proto::DELETE>("path: '/data/out/l'");
   ExpectGuarded<proto::DELETE>("path: '/data/out/a' recursive: true");

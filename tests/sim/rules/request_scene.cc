@@ -12,6 +12,7 @@
 #include "proto/links.pb.h"
 #include "proto/many_names.pb.h"
 #include "proto/quarantine.pb.h"
+#include "proto/snapshot.pb.h"
 #include "proto/trees.pb.h"
 #include "tests/sim/security/secure_scene.h"
 #include "tests/support/test_duty.h"
@@ -114,6 +115,11 @@ void RequestScene::DirectoryOf(int names) {
     for (int i = 0; i < kMaxBatchItems; ++i) request += fmt::format(" names: '{}-{}'", batch, i);
     Ask<proto::ManyNamesResponse>(proto::MKDIR_MANY, request);
   }
+}
+
+void RequestScene::FileInSnapshot() {
+  TwoFiles();
+  Ask<proto::SnapshotResponse>(proto::SNAPSHOT, "action: CREATE path: '/f' name: 's'");
 }
 
 void RequestScene::TwoFiles() {

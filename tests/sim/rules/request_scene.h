@@ -20,6 +20,7 @@ class RequestScene : public Scene {
   void LargeDirectory() { DirectoryOf(1100); }
   void HugeDirectory() { DirectoryOf(4200); }
   void TwoFiles();
+  void FileInSnapshot();
   void EmptySession();
   void OpenChunk();
   void SealedChunk();

@@ -31,7 +31,9 @@ void SnapshotIndex::Erase(uint64_t as_of, const record::Snapshot& snapshot) {
   Directory& directory = directories_.at(id);
   directory.all.erase(as_of);
   Resize(directory.all.size() + 1, directory.all.size());
-  directory.by_name.erase(snapshot.name());
+  // While failed batches are undone, another snapshot may have the name already.
+  const auto named = directory.by_name.find(snapshot.name());
+  if (named != directory.by_name.end() && named->second == as_of) directory.by_name.erase(named);
   leave(directory.by_file, snapshot.only());
   if (snapshot.scheduled()) leave(directory.by_schedule, snapshot.schedule());
   if (directory.all.empty()) directories_.erase(id);
