@@ -24,8 +24,10 @@ PatchPlan PlanPatch(const ChunkList& wanted, const ChunkList& earlier, const Chu
     // Writing can neither shorten a chunk nor replace a lost one, so the copy is cut before it.
     if (now == nullptr || now->length < present.length || !present.sealed || !LooksReadable(present)) break;
     const client::ChunkInfo* const before = ChunkWithIndex(earlier, present.index);
-    if (before == nullptr || before->id != now->id || present.length != now->length || present.digest != now->digest)
-      continue;
+    const auto matches = [now](const client::ChunkInfo& chunk) {
+      return chunk.sealed && chunk.length == now->length && chunk.digest == now->digest;
+    };
+    if (before == nullptr || before->id != now->id || !matches(*before) || !matches(present)) continue;
     kept.insert(present.index);
     plan.keep_bytes = present.index * chunk_size + present.length;
   }

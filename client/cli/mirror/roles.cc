@@ -79,7 +79,7 @@ client::Result<> UndoUnfinishedRound(client::Client& client, MirrorDestination& 
   client::Error error = restored->failures.front().error;
   error.message = fmt::format("{} cannot be brought back to the last complete round ({} in all): {}",
                               restored->failures.front().path, restored->failed, error.message);
-  error.next_step += fmt::format("{}repeat this command, or use the directory as it is after 'picket guard clear {}'",
+  error.next_step += fmt::format("{}repeat this command, or use the directory as it is after 'picket mirror forget {}'",
                                  error.next_step.empty() ? "" : "; ", ShellQuoted(last.path));
   return std::unexpected(std::move(error));
 }
@@ -152,7 +152,10 @@ client::Result<> DemoteMirror(client::Client& client, const MirroredDirectory& d
 client::Result<> ForgetMirrors(client::Client& client, const std::string& path) {
   const auto record = FindDestinationRecord(client, path);
   if (!record) return std::unexpected(record.error());
-  auto done = *record ? ClearGuardOfMirror(client, path, (*record)->lock) : client::Result<>();
+  const std::string lock = *record && !(*record)->lock.empty() ? (*record)->lock : DefaultMirrorLock(path);
+  auto done = ClearGuardOfMirror(client, path, lock);
+  if (done && !ReadMirrorNote(client, lock, kRoundNote).value_or("").empty())
+    done = client.RemoveXattr(lock, kRoundNote);
   if (done) done = client.ReportMirror(client::MirrorEvent::kForgotten, {.path = path});
   // Only a demotion lets a mirror in again.
   if (done && *record && (*record)->promoted) done = client.ReportMirror(client::MirrorEvent::kPromoted, **record);

@@ -151,7 +151,8 @@ class MirrorRound {
       if ((!apart_ && lock == options_.lock) || MarkOn(source_, lock, kRoundNote) != RoundMark()) continue;
       return std::unexpected(MirrorConflict(
           "a round of the mirror to this directory was not finished, so files in it may be incomplete",
-          fmt::format("go back to its last complete round with 'picket mirror promote --lock {} {}' in that cluster",
+          fmt::format("go back to its last complete round with 'picket mirror promote --lock {0} {1}' in that cluster; "
+                      "if people have worked there, check its files and run 'picket mirror forget {1}' instead",
                       ShellQuoted(lock), ShellQuoted(options_.source))));
     }
     return {};

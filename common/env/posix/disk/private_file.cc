@@ -19,7 +19,7 @@ bool IsExposedFile(const std::string& path) {
       ::stat(parent.c_str(), &directory) == 0 && (directory.st_mode & S_ISGID) != 0 && directory.st_gid == file.st_gid;
   if (!of_volume || (file.st_gid != ::getegid() && ::group_member(file.st_gid) == 0)) return true;
   // The files of a Secret belong to root, and only the group lets the pod read them.
-  if (file.st_uid != ::geteuid()) return file.st_uid != 0;
+  if (file.st_uid != ::geteuid()) return file.st_uid != 0 || (file.st_mode & S_IWGRP) != 0;
   return ::chmod(path.c_str(), file.st_mode & S_IRWXU) != 0 && errno != EROFS;
 }
 
