@@ -43,10 +43,14 @@ class UserLoad(ClusterTest):
             response = connection.getresponse()
             return response.status, response.read()
 
+        def refused_beside_a_stalled_upload() -> bool:
+            with socket.create_connection((host, int(port))) as stalled:
+                target = url.format(stalled.getsockname()[1])
+                stalled.sendall(f"PUT {target} HTTP/1.1\r\nHost: {host}\r\nContent-Length: 2\r\n\r\nx".encode())
+                return b"is limited to 1 streams" in upload()[1]
+
         eventually(lambda: upload()[0] == 201, "an upload succeeds")
-        with socket.create_connection((host, int(port))) as stalled:
-            stalled.sendall(f"PUT {url.format('part')} HTTP/1.1\r\nHost: {host}\r\nContent-Length: 2\r\n\r\nx".encode())
-            eventually(lambda: b"is limited to 1 streams" in upload()[1], "the cap is in force")
+        eventually(refused_beside_a_stalled_upload, "the cap is in force")
         eventually(lambda: len(self.rows_of_ann()) == 3, "all servers have reported")
 
 
