@@ -106,14 +106,18 @@ TEST_F(MountGuards, PagesThatAreLostAfterTheLastCloseFailTheJob) {
 TEST_F(MountGuards, NoChangeOvertakesTheLossOfPages) {
   using mount::kRootNode;
   const mount::Caller job{.pid = kPid};
-  for (const char* name : {"data", "marker"}) Put(a_, name, "");
-  ASSERT_TRUE(Do(fs_->SetQuota("/m", {}, {.max = 100})));
+  Put(a_, "marker", "");
+  ASSERT_TRUE(Do(fs_->Mkdir("/m/full", false, 0777)));
+  ASSERT_TRUE(Do(fs_->WriteFile("/m/full/other", Buffer::Copy("used"), {})));
+  ASSERT_TRUE(Do(fs_->WriteFile("/m/full/data", Buffer(), {})) && Do(fs_->SetOwner("/m/full/data", "ann", "")));
   const auto expect_refused = [&](const auto& change) {
     const File held = Hold(a_);
     const File marker = Open(a_, "marker", kWrite);
-    const File mapped = Open(a_, "data", kBoth);
+    ASSERT_TRUE(Do(fs_->SetQuota("/m/full", {}, {.max = 1 << 30})));
+    const File mapped = Open(a_, "full/data", kBoth);
     const mount::NodeId node = Must(a_, a_->Resolve({}, "marker"));
     ASSERT_EQ(WritePages(mapped), "ok");
+    ASSERT_TRUE(Do(fs_->SetQuota("/m/full", {}, {.max = 1})));
     const uint64_t handles = a_.mount().counters().handles;
     a_.node.Spawn(a_.mount().Release(mapped.opened.handle));
     ASSERT_TRUE(world_.RunUntil([&] { return a_.mount().counters().handles < handles; }, 1s));

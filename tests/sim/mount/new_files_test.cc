@@ -110,7 +110,7 @@ TEST_F(MountNewFiles, NothingIsCreatedInADirectoryThatHasLostItsName) {
 }
 
 TEST_F(MountNewFiles, AnExistingFileIsFoundEvenWhereNoneCanBeCreated) {
-  Put(b_, "d/f", "theirs");
+  ASSERT_TRUE(Do(fs_->WriteFile("/m/d/f", Buffer::Copy("theirs"), {})));
   ASSERT_TRUE(Do(fs_->SetMode("/m/d", 0555)));
   BeginOpen({"d", "f"});
   ASSERT_EQ(Outcome(TryCreate()), "ESTALE");
