@@ -137,6 +137,32 @@ class MovedNames(MountTest):
     def test_with_a_kernel_that_checks_permissions(self) -> None:
         self.compare_with_local(["parent renamed", "ancestor swapped"], "-o", "allow_other")
 
+    def test_a_creation_among_other_new_files(self) -> None:
+        def outcome(here: pathlib.Path, there: pathlib.Path, change: Action, path: str, mode: str) -> object:
+            plain(here)
+            change(there)
+            try:
+                with open(here / path, mode) as file:
+                    return file.write("written"), file.tell()
+            except OSError as error:
+                return errno.errorcode[error.errno]
+
+        def link_to_namesake(top: pathlib.Path) -> None:
+            (top / "a/new").mkdir()
+            (top / "a/b/new").symlink_to("../new/target")
+
+        cases: list[tuple[Action, str]] = [
+            (move("a"), "a/b/new"), (move("a", "a/b/f"), "a/b/new"), (move("a", "a/b/new"), "a/b/new"),
+            (move("a/b/f", "a/b/new"), "a/b/new"), (move("a/b/f", "a/b/new/f"), "a/b/new"),
+            (move("a/b/f", "a/b/new/f"), "a/b/new/new"), (link_to_namesake, "a/b/new")]
+        here, there = self.mount(), self.mount("-o", "cache_timeout=0s")
+        local = pathlib.Path(tempfile.mkdtemp(dir=self.scratch))
+        for (number, (change, path)), mode in itertools.product(enumerate(cases), "ax"):
+            with self.subTest(name := f"{number}{mode}"):
+                self.assertEqual(outcome(here / name, there / name, change, path, mode),
+                                 outcome(local / name, local / name, change, path, mode))
+                self.assertEqual(describe(there / name), describe(local / name))
+
     def test_what_was_published_or_trashed_is_out_of_reach(self) -> None:
         mount = self.mount()
         for words in ("mv", f"{self.root}/a", f"{self.root}/published"), ("rm", "-r", f"{self.root}/a"):
