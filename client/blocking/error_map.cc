@@ -83,7 +83,7 @@ Error Public(const picket::Error& error) {
   out.holder = error.holder;
   out.cluster_full = error.detail == ErrorDetail::kClusterFull;
   out.guarded = error.detail == ErrorDetail::kGuarded;
-  if (out.guarded) out.next_step += kLibraryAdvice;
+  if (out.guarded && !out.next_step.contains("picket mirror promote")) out.next_step += kLibraryAdvice;
   return out;
 }
 
