@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "chunkserver/disk/slow_disk.h"
 #include "common/env/one_shot.h"
+#include "common/obs/slow_disk.h"
 #include "common/rpc/fair_queue.h"
 #include "common/rpc/progress.h"
 

@@ -249,6 +249,10 @@ Task<Result<Payload>> ReplicaFile::ReadToSend(uint64_t offset, size_t size) {
 }
 
 bool ReplicaFile::IsCached(uint64_t offset, uint64_t size) const {
+  if (!open_ && packed_ && packed_->segment != nullptr) {
+    const auto segment = packed_->segment->file.lock();
+    return segment && segment->IsCached(packed_->at, packed_->data_at() - packed_->at + length_);
+  }
   if (!open_ || pending()) return false;
   if (offset >= length_ || size == 0) return true;
   const uint64_t begin = offset / kBlockSize * kBlockSize;

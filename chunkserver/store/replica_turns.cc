@@ -25,7 +25,10 @@ Task<LockedReplica> ReplicaStore::LockedInTurn(ChunkId chunk, DiskUser user, std
   if (!read || !disk->queue->full() || !replica->file->IsCached(read->offset, read->size)) {
     FifoLock::Ticket too_early;
     if (PICKET_MUTANT(disk_turn_before_lock)) too_early = replica->lock().Enqueue();
-    turn = co_await disk->queue->Enter(std::move(user));
+    // Repair reads small records in about the order of the log, so they share seeks.
+    const bool in_order =
+        user.account == kRepairAccount && replica->file->packed() && replica->file->length() <= kBlockSize;
+    turn = co_await disk->queue->Enter(std::move(user), DiskQueue::kPlace / (in_order ? 4 : 1));
   }
   LockedReplica locked;
   if (replica->busy()) {

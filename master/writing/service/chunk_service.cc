@@ -234,7 +234,6 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
     response.set_read_grace_ms(static_cast<uint32_t>(read_grace_ / 1ms));
   }
   response.set_revision(scope.End());
-  if (request.all_replicas()) response.set_revision(store_.revision());  // snapshots remember ancestors in memory
   PICKET_CO_TRY(co_await store_.Durable(response.revision()));
   if (!file) co_return Fail(file.error());
   co_return response;

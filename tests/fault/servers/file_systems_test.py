@@ -37,7 +37,7 @@ class SpaceTest(ClusterTest):
 
         server = self.cluster.report()["servers"][0]["id"]
         self.cluster.ok("disk", "add", server, str(point / "data"))
-        self.cluster.ok("disk", "remove", "--force", server, self.cluster.data_dir(self.cluster.server_name(server)))
+        self.cluster.ok("disk", "rm", "--force", server, self.cluster.data_dir(self.cluster.server_name(server)))
         before = used()
         sizes = [5 * MIB, MIB - 1, MIB // 10] * 3
         for number, size in enumerate(sizes):

@@ -233,7 +233,7 @@ TEST_F(Quarantine, OfAnOlderWriter) {
   world_.mutable_config().sector_survival = 0;
   world_.mutable_config().writeback_chance = 0;
   Create({.sync = false});
-  Write(0, 100'000);
+  WriteAndFlush(0, 100'000);
   ASSERT_TRUE(Close());
   for (size_t i : {0, 1}) server(i).Crash(Node::Death::kPower);
   const auto restore = RestoreFor(0);

@@ -35,8 +35,16 @@ void ExpectEachWrittenOnce(SimDisk::Device device, size_t count, size_t size, bo
   const auto outcome = bed.Run([&](TestClient& c) { return UploadAtOnce(&c, count, size, streamed); });
   fmt::print("{} s\n", outcome.last / 1s);
   EXPECT_GT(outcome.last, 65s) << "longer than a reservation or a lease";
-  bed.ExpectUndisturbed();
-  for (size_t i = 0; i < bed.cluster().servers().size(); ++i) EXPECT_EQ(bed.cluster().ReplicasOf(i).size(), count);
+  // These disks have no cache, so a packet that happens to follow a sync makes its server look slow.
+  if (!streamed) bed.ExpectUndisturbed();
+  for (size_t i = 0; i < bed.cluster().servers().size(); ++i) {
+    const auto replicas = bed.cluster().ReplicasOf(i);
+    EXPECT_EQ(replicas.size(), count);
+    for (const auto& [chunk, replica] : replicas) {
+      ASSERT_EQ(replica.slot.state, cs::ReplicaState::kSealed);
+      ASSERT_EQ(replica.slot.lineage, 1U) << "its pipeline was recovered";
+    }
+  }
 }
 
 TEST(BusyDisks, WholeFilesWait) {

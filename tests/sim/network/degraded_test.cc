@@ -1,4 +1,6 @@
 // A server is lost: writers stay quick, and re-replication uses idle links without taking them from clients.
+#include <iostream>
+
 #include "tests/sim/network/testbed.h"
 
 namespace picket::sim {
@@ -71,7 +73,9 @@ TEST(Degraded, SmallFilesAreRepairedAsQuicklyAsTheyWereWritten) {
   const auto lost = CountSealsOfFirstServer(&bed);
   const Nanos writing = bed.Run([](TestClient& c) { return c.WriteSmallFiles("/f", 2000, 4 * kKiB); }).last;
   ASSERT_GT(*lost, 1000U);
-  EXPECT_LE(LostServer(&bed).AwaitCopies(*lost) / 1ms, writing / 1ms);
+  const Nanos repairing = LostServer(&bed).AwaitCopies(*lost);
+  std::cout << repairing / 1ms << " ms to repair, " << writing / 1ms << " ms to write\n";
+  EXPECT_LE(repairing / 1ms, writing / 1ms);
 }
 
 TEST(Degraded, RepairFillsIdleLinks) {
