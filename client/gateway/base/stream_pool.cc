@@ -64,9 +64,7 @@ Task<Status> StreamPool::Await(std::shared_ptr<User> user) {
   const auto waiter = std::make_shared<Waiter>(env_, user);
   ++waiting_;
   queue_.Push(user->account, waiter);
-  const Mono moved = moved_;
   AdmitWaiting();
-  if (waiter->admitted.done()) moved_ = moved;  // it has only passed those who wait
   if (!queue_.empty() && !std::exchange(watching_, true)) env_.Spawn(RefuseOverdue());
   const bool admitted = co_await waiter->admitted.Wait();
   --waiting_;
@@ -92,7 +90,6 @@ void StreamPool::AdmitWaiting() {
     Waiter& waiter = **next;
     // Another loop may have been quicker.
     if (!TryTake(*waiter.user)) return queue_.Push(waiter.user->account, *next);
-    moved_ = env_.Now();
     waiter.admitted.Set(true);
   }
 }
@@ -102,8 +99,7 @@ Task<> StreamPool::RefuseOverdue() {
     co_await env_.Sleep(100ms);
     AdmitWaiting();
     queue_.RemoveIf([this, now = env_.Now()](const std::shared_ptr<Waiter>& waiter) {
-      const bool overdue = now - std::max(waiter->since, moved_) >= kPatience || now - waiter->since >= kLongestWait;
-      return overdue && waiter->admitted.Set(false);
+      return now - waiter->since >= kPatience && waiter->admitted.Set(false);
     });
   }
   watching_ = false;

@@ -18,9 +18,8 @@ namespace picket::gateway {
 
 class StreamPool {
  public:
-  // A transfer is refused if the queue has not moved for kPatience, or after kLongestWait.
+  // A transfer is refused after this wait, well before its client would time out.
   static constexpr Nanos kPatience = 5s;
-  static constexpr Nanos kLongestWait = 30s;
 
   // Shared by all loops.
   struct User {
@@ -65,7 +64,6 @@ class StreamPool {
   std::atomic<size_t> held_ = 0;
   std::atomic<size_t> waiting_ = 0;
   FairQueue<std::shared_ptr<Waiter>> queue_;  // at most one for each connection
-  Mono moved_;
   Mono charged_ = env_.Now();
   bool watching_ = false;
 };

@@ -37,10 +37,10 @@ TEST_F(StreamPoolTest, AnEighthIsKeptForOthers) {
   EXPECT_EQ(refusals_.size(), 12U);
 }
 
-TEST_F(StreamPoolTest, TheSurplusWaitsWhileTheQueueMoves) {
+TEST_F(StreamPoolTest, TheSurplusGetsStreamsThatEndSoon) {
   Ask("ann", 34);
   for (int i = 0; i < 6; ++i) {
-    world_.RunFor(3s);
+    world_.RunFor(500ms);
     pool().Release(*held_["ann"].front());
   }
   EXPECT_EQ(Ask("ann", 0), 34U);
