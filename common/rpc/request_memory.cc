@@ -2,18 +2,22 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "common/base/mutation.h"
+#include "common/obs/log.h"
 #include "common/rpc/user_accounts.h"
 
 namespace picket {
 
-RequestMemory::Share::Share(std::shared_ptr<RequestMemory> memory, const FrameConn& frames)
+RequestMemory::Share::Share(std::shared_ptr<RequestMemory> memory, FrameConn& frames)
     : memory_(std::move(memory)), frames_(frames), place_(memory_->shares_.insert(memory_->shares_.end(), this)) {
   Join(frames_.Peer());
+  memory_->WatchArriving();
 }
 
 RequestMemory::Share::~Share() {
+  EndFrame();
   Leave();
   memory_->taken_ -= bytes_;
   AddQueued(-queued_);
@@ -31,6 +35,11 @@ void RequestMemory::Share::Leave() {
   holder_->second.bytes -= bytes_;
   holder_->second.waiting -= waiting_;
   if (--holder_->second.connections == 0) memory_->holders_.erase(holder_);
+}
+
+void RequestMemory::Share::EndFrame() {
+  frame_begin_ = UINT64_MAX;
+  memory_->waiting_bytes_ -= std::exchange(arriving_, 0);
 }
 
 void RequestMemory::Share::NoteUser(std::string_view user) {
@@ -74,8 +83,7 @@ void RequestMemory::Share::AddQueued(int64_t bytes) {
 
 Task<Status> RequestMemory::Share::AwaitAndTake(uint64_t bytes, uint64_t read_bytes, Deadline* deadline) {
   RequestMemory& m = *memory_;
-  const uint64_t used = std::min(m.taken_, m.budget_) + m.waiting_bytes_;
-  if (used + read_bytes <= m.budget_ + m.budget_ / 4) {
+  if (m.MayHold(read_bytes)) {
     Waiter waiter(*this, bytes, read_bytes, *deadline);
     m.ScheduleRetry();
     if (co_await waiter.admitted.Wait()) co_return Status();
@@ -108,6 +116,43 @@ uint64_t RequestMemory::CountBytes() {
     if (share->unsent_ > 0) share->Give(0);
   }
   return taken_ + waiting_bytes_;
+}
+
+bool RequestMemory::MayHold(uint64_t bytes) const {
+  return std::min(taken_, budget_) + waiting_bytes_ + bytes <= budget_ + budget_ / 4;
+}
+
+void RequestMemory::WatchArriving() {
+  const bool harmless = shares_.size() * (kMaxFrameHeader + kMaxFramePayload) <= budget_ / 4;
+  if (harmless || std::exchange(watching_, true)) return;
+  env_.At(env_.Now() + kCountArrivingEvery, [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->CountArriving();
+  });
+}
+
+// Reading less would not help, because an incomplete frame gives nothing back.
+void RequestMemory::CountArriving() {
+  watching_ = false;
+  std::vector<std::pair<bool, Share*>> arriving;  // with whether it has stalled
+  for (Share* share : shares_) {
+    const uint64_t received = share->frames_.ReceivedBytes();
+    if (received <= share->frame_begin_) continue;
+    const uint64_t before = std::exchange(share->arriving_, received - share->frame_begin_);
+    waiting_bytes_ += share->arriving_ - before;
+    arriving.emplace_back(share->arriving_ == before, share);
+  }
+  CountBytes();
+  std::ranges::sort(arriving, {}, [](const auto& entry) { return std::pair(entry.first, entry.second->arriving_); });
+  size_t closed = 0;
+  for (; !arriving.empty() && !MayHold(0); arriving.pop_back(), ++closed) {
+    arriving.back().second->EndFrame();
+    arriving.back().second->frames_.Close();
+  }
+  if (closed > 0) {
+    PICKET_LOG(env_, kWarning, "closed {} connections whose incomplete requests did not fit into memory_budget",
+               closed);
+  }
+  WatchArriving();
 }
 
 // By a timer, because nothing tells when responses have left.

@@ -26,13 +26,18 @@ class RequestMemory : public std::enable_shared_from_this<RequestMemory> {
 
  public:
   static constexpr Nanos kRetryEvery = 5ms;
+  static constexpr Nanos kCountArrivingEvery = 250ms;
 
   // What one connection holds. It counts for the user who sends on it, and by itself if there are none or several.
   class Share {
    public:
-    Share(std::shared_ptr<RequestMemory> memory, const FrameConn& frames);
+    Share(std::shared_ptr<RequestMemory> memory, FrameConn& frames);
     ~Share();
     Share(const Share&) = delete;
+
+    // Around each wait for a frame. What arrives meanwhile counts, and the connection is closed if there is no room.
+    void BeginFrame() { frame_begin_ = frames_.ReceivedBytes(); }
+    void EndFrame();
 
     void NoteUser(std::string_view user);
     bool MayTake(uint64_t bytes) const;
@@ -52,12 +57,14 @@ class RequestMemory : public std::enable_shared_from_this<RequestMemory> {
     bool HasRoom() const;
 
     const std::shared_ptr<RequestMemory> memory_;
-    const FrameConn& frames_;
+    FrameConn& frames_;
     std::list<Share*>::iterator place_;
     Holders::iterator holder_;
     int users_ = 0;        // up to 2
     uint64_t bytes_ = 0;   // with the next
     uint64_t unsent_ = 0;  // when it was last counted
+    uint64_t frame_begin_ = UINT64_MAX;
+    uint64_t arriving_ = 0;  // of that frame, when it was last counted
     int64_t queued_ = 0;
     size_t waiting_ = 0;
   };
@@ -80,6 +87,9 @@ class RequestMemory : public std::enable_shared_from_this<RequestMemory> {
     std::list<Waiter*>::iterator place;
   };
 
+  bool MayHold(uint64_t bytes) const;
+  void WatchArriving();
+  void CountArriving();
   void ScheduleRetry();
   void AdmitWaiting();
 
@@ -87,11 +97,12 @@ class RequestMemory : public std::enable_shared_from_this<RequestMemory> {
   const uint64_t budget_;
   uint64_t taken_ = 0;
   uint64_t queued_ = 0;
-  uint64_t waiting_bytes_ = 0;
+  uint64_t waiting_bytes_ = 0;  // with the arriving frames
   Holders holders_;
   std::list<Share*> shares_;
-  std::list<Waiter*> waiters_;  // at most two for each connection
+  std::list<Waiter*> waiters_;  // at most two for each user of a connection
   bool scheduled_ = false;
+  bool watching_ = false;
 };
 
 }  // namespace picket

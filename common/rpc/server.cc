@@ -152,7 +152,9 @@ Task<> RpcServer::State::Serve(std::shared_ptr<State> self, uint64_t number, std
     }
     if (conn->frames->QueuedBytes() > kMaxQueuedBytes) co_await conn->frames->Drained(kMaxQueuedBytes / 2);
     WatchCrowd(self);
+    if (conn->memory) conn->memory->BeginFrame();
     auto frame = co_await conn->frames->Recv();
+    if (conn->memory) conn->memory->EndFrame();
     if (conn->closed) break;
     conn->traffic.received_at_frame_end = conn->frames->ReceivedBytes();
     if (!frame) {

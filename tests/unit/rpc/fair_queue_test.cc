@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "chunkserver/disk/slow_disk.h"
+#include "common/obs/slow_disk.h"
 #include "common/rpc/user_load.h"
 
 namespace picket {
@@ -83,7 +83,7 @@ TEST_F(FairQueueTest, AFloodOfNamesIsBoundedAndHidesNoCap) {
 }
 
 TEST(SlowDiskTest, OnlyLastingSlownessCounts) {
-  cs::SlowDisk disk;
+  SlowDisk disk;
   Mono now;
   const auto slowness_after = [&](int requests, Nanos each) {
     for (int i = 0; i < requests; ++i) disk.Note(each, now += each);

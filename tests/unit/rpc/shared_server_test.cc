@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "common/rpc/fair_scheduler.h"
+#include "common/rpc/request_memory.h"
 #include "tests/unit/rpc/fixture.h"
 
 namespace picket {
@@ -118,6 +119,35 @@ TEST_F(SharedServer, QueuedRequestsThatFillTheBudgetStillStart) {
   Outcomes calls(20);
   for (auto& call : calls) call = Begin(proto::LIST, "ann", 5s, Buffer::Copy(std::string(1 << 20, 'x')));
   EXPECT_EQ(CountEnding(calls, Code::kOk), 20);
+}
+
+struct ArrivingConn final : FrameConn {
+  bool Send(Frame /*frame*/) override { return false; }
+  size_t QueuedBytes() const override { return 0; }
+  uint64_t ReceivedBytes() const override { return received; }
+  Task<> Drained(size_t /*limit*/) override { co_return; }
+  Task<Result<Frame>> Recv() override { co_return Fail(Code::kConnectionLost, "closed"); }
+  void Close() override { closed = true; }
+  std::string Peer() const override { return "peer"; }
+
+  uint64_t received = 0;
+  bool closed = false;
+};
+
+TEST_F(SharedServer, IncompleteFramesCountAndStalledOnesAreClosedFirst) {
+  const auto memory = std::make_shared<RequestMemory>(server_node, kSharedBudget);
+  std::vector<ArrivingConn> conns(21);
+  std::list<RequestMemory::Share> shares;
+  for (ArrivingConn& conn : conns) shares.emplace_back(memory, conn).BeginFrame();
+  for (size_t i = 0; i < 20; ++i) conns[i].received = 1 << 20;
+  world.RunFor(1s);
+  EXPECT_EQ(memory->CountBytes(), 20U << 20);
+  conns.back().received = 3 << 20;
+  world.RunFor(1s);
+  EXPECT_EQ(std::ranges::count(conns, true, &ArrivingConn::closed), 3);
+  EXPECT_FALSE(conns.back().closed);
+  shares.clear();
+  EXPECT_EQ(memory->CountBytes(), 0U);
 }
 
 class SharedConnection : public SharedServer {

@@ -7,7 +7,7 @@
 
 #include "common/env/task.h"
 
-namespace picket::cs {
+namespace picket {
 
 class SlowDisk {
  public:
@@ -49,4 +49,4 @@ class SlowDisk {
   Mono judged_;
 };
 
-}  // namespace picket::cs
+}  // namespace picket
