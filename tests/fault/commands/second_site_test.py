@@ -2,12 +2,13 @@
 
 import os
 import pathlib
+import pwd
 import re
 import signal
-import urllib.request
 from typing import Any
 
 from harness import MIB, Cluster, ClusterTest, background, eventually, freeze, main
+from torture.s3.client import Client
 
 PAGE = pathlib.Path(os.environ["PICKET_SOURCE_DIR"], "docs/operations/disasters.md").read_text()
 EXIT_FENCED = 5
@@ -100,23 +101,16 @@ class SecondSite(ClusterTest):
         eventually(lambda: mirrors_behind(first) + mirrors_behind(second) == 0, "no mirror is behind")
 
     def test_a_bucket_keeps_its_keys_and_etags(self) -> None:
-        endpoints = [site.status()["s3"] for site in (self.cluster, self.second)]
-        user = self.cluster.ok("stat", "%u", "/").out.strip()
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-
-        def send(method: str, path: str, body: bytes | None = None, site: int = 0) -> str:
-            request = urllib.request.Request(f"{endpoints[site]}/bucket{path}", body,
-                                             {"Authorization": f"AWS {user}:x"}, method=method)
-            with opener.open(request, timeout=120) as response:
-                return str(response.read().decode())
-
-        send("PUT", "")
+        user = pwd.getpwuid(os.getuid()).pw_name
+        sites = [Client(site.status()["s3"].removeprefix("http://"), user, "x", 120)
+                 for site in (self.cluster, self.second)]
+        sites[0].request("PUT", "/bucket")
         self.cluster.ok("put", "-", "/bucket/native", stdin=b"native")
         for method, key in (("PUT", "/a/b/c"), ("PUT", "/a/b/d"), ("PUT", "/a/"), ("DELETE", "/a/")):
-            send(method, key, None if key.endswith("/") else b"hello")
+            sites[0].request(method, f"/bucket{key}", None if key.endswith("/") else b"hello", expected=(200, 204))
             self.follow("picket mirror /bucket picket://10.1.0.1/bucket")
-            source, copy = (re.findall(r"<(?:Key|ETag)>([^<]*)", send("GET", "", site=site)) for site in (0, 1))
-            self.assertIn("a/b/c", source)
+            source, copy = (re.findall(rb"<(?:Key|ETag)>([^<]*)", s3.request("GET", "/bucket").body) for s3 in sites)
+            self.assertIn(b"a/b/c", source)
             self.assertEqual(copy, source)
 
     def test_a_damaged_copy_is_sent_again(self) -> None:
