@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "chunkserver/replica/put_record.h"
 #include "tests/sim/coding/repair_scene.h"
 
 namespace picket::sim {
@@ -30,7 +31,8 @@ TEST_F(SmallDisks, RepairLeavesRoomToConvertAndGoesOnAfterwards) {
   constexpr int kSmallFiles = 24;
   for (int i = 0; i < kLargeFiles; ++i) PutFile(2 * kMiB, Numbered(kFile, i));
   for (int i = 0; i < kSmallFiles; ++i) PutFile(kMiB / 4, Numbered("/small", i));
-  for (size_t i = 0; i < 4; ++i) server(i).disk().foreign_bytes = FreeBytes(i) - (9 * kMiB / 4);
+  world_.RunFor(5s);  // the put logs reserve their spare files; they then grow by 1 MiB at a time
+  for (size_t i = 0; i < 4; ++i) server(i).disk().foreign_bytes = FreeBytes(i) - (37 * kMiB / 16);
   Destroy(3);
   world_.RunFor(2min);
   for (size_t i = 0; i < 3; ++i) ASSERT_GT(FreeBytes(i), 5 * kMiB / 4) << "a fragment would not fit on server " << i;
@@ -69,7 +71,12 @@ TEST_F(SmallDisks, TheLastRoomOfAServerGoesToAChunkThatFreesSpaceThere) {
 
   SetPolicy(kRs21);
   for (const std::string& path : freeing) ASSERT_TRUE(AwaitHealthy(path)) << path;
-  EXPECT_TRUE(AwaitHealthy(Numbered(kFile, 0)));
+  // The freed space goes to the other files, but need not suffice for all of them.
+  EXPECT_TRUE(Eventually([&] {
+    size_t coded = 0;
+    for (int i = 0; i < kFiles; ++i) coded += IsHealthy(Numbered(kFile, i)) ? 1 : 0;
+    return coded > freeing.size();
+  }));
 }
 
 class ThreeSmallDisks : public SmallDisks {
@@ -109,6 +116,10 @@ class LimitedCapacity : public SmallDisks {
     uint64_t bytes = 0;
     for (const std::string& path : server(i).disk().Files()) {
       if (path.ends_with(".data")) bytes += server(i).disk().Find(path)->size();
+      uint64_t log = 0;
+      if (!path.contains("/puts/") || !FromHex(path.substr(path.rfind('/') + 1), &log)) continue;
+      const cs::PutScan scan = cs::PutScanner(*server(i).disk().Contents(path), log).Finish();
+      for (const auto& found : scan.found) bytes += found.record.size;
     }
     return bytes;
   }

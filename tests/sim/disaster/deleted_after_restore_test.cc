@@ -9,7 +9,7 @@ class DeletedAfterRestore : public DisasterScene {
   DeletedAfterRestore() {
     options_.orphan_grace = 1min;
     StartCluster();
-    Put("/f", kMiB);
+    Put("/f", kMiB + 1);  // too large for the put log
     BackUp();
   }
   std::vector<size_t> Holders() {
@@ -42,7 +42,7 @@ TEST_F(DeletedAfterRestore, AReturningReplicaIsAnOrphan) {
 }
 
 TEST_F(DeletedAfterRestore, ReplicasWithLostWritesStay) {
-  Append("/f", kMiB, 1000);
+  Append("/f", kMiB + 1, 1000);
   const std::vector<size_t> away = Holders();
   ASSERT_EQ(away.size(), 3U);
   for (const size_t server : away) Kill(s(server));

@@ -369,8 +369,9 @@ class HeartbeatOfACopyTest : public HeartbeatTest {
 
 TEST_F(HeartbeatOfACopyTest, TellsOfItWhenItIsWholeOrHasGone) {
   c_.Open({1});
-  constexpr uint64_t kLength = kBlockSize + 4;  // a single block is never half copied
-  ASSERT_TRUE(c_.Write(1, 1, 0, std::string(kLength, 'a')));
+  constexpr uint64_t kLength = kMaxFramePayload + 4;  // a single frame is never half copied
+  ASSERT_TRUE(c_.Write(1, 1, 0, std::string(kMaxFramePayload, 'a')));
+  ASSERT_TRUE(c_.Write(1, 2, kMaxFramePayload, "tail"));
   ASSERT_TRUE(c_.Seal(1, kLength));
   StartMaster();
   ASSERT_TRUE(WaitRegistered());
