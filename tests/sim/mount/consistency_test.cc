@@ -23,7 +23,8 @@ TEST_F(MountConsistency, ALostBlockFailsOnlyTheReadsThatAskForIt) {
   const ChunkId chunk(Chunk(0, "/m/f").chunk());
   for (size_t i = 0; i < cluster_.servers().size(); ++i) {
     cluster_.checker().OnDamage(cluster_.server_id(i));
-    server(i).disk().FlipBit(FileOf(chunk, "data"), kLostBlock * kBlockSize, 0);
+    const DiskReplica replica = cluster_.ReplicasOf(i).at(chunk);
+    replica.file->FlipBit(replica.at + (kLostBlock * kBlockSize), 0);
   }
   cluster_.NoteScattered(chunk);
   const File file = Open(b_, "f", {});
