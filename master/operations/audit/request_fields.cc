@@ -27,7 +27,7 @@ constexpr auto kLoggedFields = std::to_array<std::string_view>({
     "clear_bytes", "trash_retention_ms", "from_directory", "policy", "defaults", "schedule", "prune",
     // Security.
     "principal", "change", "serial", "renewer", "lifetime_ms", "all_users", "clear_payloads", "host", "roles", "count",
-    "keep_tokens", "preview_import", "access_key_id", "comment",
+    "keep_tokens", "preview_import", "saved_authorities", "access_key_id", "comment",
     // Links and mounts.
     "special", "may_grow", "keep", "keep_replaced", "inodes", "attachment", "mount_point", "root", "mount_id",
     "mount_only", "closing",
