@@ -38,6 +38,17 @@ def _reflect(device: int, delay_s: float) -> None:
             os.write(device, queue.popleft()[1])
 
 
+@contextlib.contextmanager
+def _reflecting(device: int, delay_s: float) -> Iterator[None]:
+    process = multiprocessing.get_context("fork").Process(target=_reflect, args=(device, delay_s))
+    process.start()
+    try:
+        yield
+    finally:
+        process.kill()
+        process.join()
+
+
 def _measure_round_trip_s() -> float:
     times = []
     with socket.socket(type=socket.SOCK_DGRAM) as echo:
@@ -53,15 +64,12 @@ def _measure_round_trip_s() -> float:
 
 @contextlib.contextmanager
 def distant(round_trip_s: float) -> Iterator[float]:
-    """Yields the measured round-trip time, which includes the device's own."""
+    """Yields the measured round-trip time."""
     with open("/dev/net/tun", "r+b", buffering=0) as device:
         fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH22x", DEVICE.encode(), IFF_TUN | IFF_NO_PI))
         subprocess.run(["ip", "address", "add", NEAR, "peer", FAR, "dev", DEVICE], check=True)
         subprocess.run(["ip", "link", "set", DEVICE, "mtu", str(MTU), "up"], check=True)
-        process = multiprocessing.get_context("fork").Process(target=_reflect, args=(device.fileno(), round_trip_s / 2))
-        process.start()
-        try:
+        with _reflecting(device.fileno(), round_trip_s / 2):
+            excess_s = _measure_round_trip_s() - round_trip_s
+        with _reflecting(device.fileno(), (round_trip_s - excess_s) / 2):
             yield _measure_round_trip_s()
-        finally:
-            process.kill()
-            process.join()
