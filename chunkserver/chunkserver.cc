@@ -348,7 +348,8 @@ Task<Status> Chunkserver::Start() {
   p.Register();
   const auto admit_peer = [&p](const RpcRequest& r) -> Status {
     // A restore needs these keys to get a certificate.
-    if (r.method == proto::READ_SEALED_KEYS && VerifyServerProof(p.secret, r.method, r.body, r.payload.buffer().view())) {
+    if (r.method == proto::READ_SEALED_KEYS && r.identity == nullptr &&
+        VerifyServerProof(p.secret, r.method, r.body, r.payload.buffer().view())) {
       return Status();
     }
     PICKET_TRY(p.peers.Admit(r));

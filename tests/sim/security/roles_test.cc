@@ -94,7 +94,12 @@ TEST_F(Roles, WithoutAValidCertificateOnlyEnrolmentIsServed) {
       const bool enrols =
           (method == proto::ENROL || method == proto::JOIN_CLUSTER) && identity.role != Role::kPlaintext;
       EXPECT_EQ(Said(Send(client, MasterAddress(), method, "")).contains(reason), !enrols);
-      const auto refusal = Send(client, ServerAddress(), method, "");
+      auto refusal = Send(client, ServerAddress(), method, "");
+      if (method == proto::READ_SEALED_KEYS && identity.role == Role::kPlaintext) {
+        EXPECT_EQ(Said(refusal), "") << "a restore has only the cluster secret at first";
+        Channel without_proof(client.node, ServerAddress());
+        refusal = Do(client, without_proof.Call(method, "", Payload(), 5s));
+      }
       EXPECT_EQ(CodeOf(refusal), kDenied);
       EXPECT_THAT(Said(refusal), HasSubstr(reason));
     }
