@@ -48,7 +48,7 @@ void TreeWalk::Level::SetPage(std::vector<Entry> entries) {
 Task<Result<std::optional<TreeWalk::Item>>> TreeWalk::NextInSteps(Deadline* caller) {
   while (!levels_.empty()) {
     Level& level = levels_.back();
-    if (level.directory.as_of == kNow || level.next < level.page.size()) break;
+    if (level.next < level.page.size()) break;
     if (level.end) {
       levels_.pop_back();
       continue;

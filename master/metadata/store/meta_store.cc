@@ -255,6 +255,7 @@ Task<Status> MetaStore::Persist() {
 }
 
 Epoch MetaStore::epoch() const { return impl_->epoch; }
+std::optional<Nanos> MetaStore::DiskSlowness() const { return impl_->commit_times.Slowness(impl_->env.Now()); }
 const std::vector<record::Activation>& MetaStore::activations() const { return impl_->activations; }
 uint64_t MetaStore::revision() const { return impl_->staged; }
 uint64_t MetaStore::durable_revision() const { return impl_->durable; }
@@ -520,7 +521,10 @@ Task<Status> MetaStore::Impl::Write(std::shared_ptr<Writing> writing, uint64_t r
     writing->status = db.Commit(writing->write, /*sync=*/!PICKET_MUTANT(meta_sync_before_answer));
     if (writing->status && db.persisted()) writing->recorded = db.RecordAcknowledged(revision, /*sync=*/false);
   };
+  const Mono begun = env.Now();
   co_await env.Offload(std::move(write));
+  const Mono now = env.Now();
+  commit_times.Note(now - begun, now);
   if (env.Buggify("commit_lingers")) co_await env.Sleep(50ms);  // durable, and nobody knows it yet
   if (!writing->status) co_return writing->status;
   applied = end;

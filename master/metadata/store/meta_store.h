@@ -230,6 +230,8 @@ class MetaStore {
   // For a cache of scans: the read depends on all rows with that prefix.
   void NoteRangeRead(std::string_view prefix);
 
+  // The mean time of a write to the local disk, if that disk is slow (slow_disk.h).
+  std::optional<Nanos> DiskSlowness() const;
   // kCorrupt when damaged, kUnavailable while it is opened again.
   Status CheckReadable() const;
   // Uses up one revision and changes no row.

@@ -7,6 +7,7 @@
 
 #include "common/env/one_shot.h"
 #include "common/env/sync.h"
+#include "common/obs/slow_disk.h"
 #include "master/metadata/store/empty_ranges.h"
 #include "master/metadata/store/meta_log.h"
 #include "master/metadata/store/meta_store.h"
@@ -112,6 +113,7 @@ struct MetaStore::Impl {
   RowCache rows;                                          // as the newest staged batch leaves them
   RowCache passing{options.cache_bytes / kPassingShare};  // until they change
   size_t misses = 0;
+  SlowDisk commit_times;
   std::optional<Mono> last_disk_read;
   std::deque<FifoLock> bulk_lanes;
   uint64_t loads = 0;                      // that have ended

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/rows_touched.h"
+#include "common/env/cache_misses.h"
 #include "common/obs/log.h"
 #include "master/metadata/store/keys.h"
 
@@ -20,6 +21,8 @@ Status ReadChildren(const Namespace& names, InodeId directory, std::string after
   constexpr size_t kFirstPage = 8;
   children->clear();
   *cost = 0;
+  const bool preloaded = names.store().ReadsAreSlow();
+  const uint64_t parked = cache_misses.parked;
   for (size_t size = std::min(kFirstPage, limit); size > 0; size = std::min(4 * size, limit - *cost)) {
     auto page = names.List(directory, after, size);
     if (!page) return Fail(page.error());
@@ -33,6 +36,7 @@ Status ReadChildren(const Namespace& names, InodeId directory, std::string after
       children->push_back(std::move(child));
     }
     if (page->size() < size) break;
+    if (!preloaded && cache_misses.parked != parked) *cost = limit;  // the next step has its rows loaded first
     after = children->back().inode.name();
   }
   return {};
@@ -123,7 +127,9 @@ Task<Result<bool>> Reclaimer::Step(DutyHandle duty) {
   std::vector<Part> parts;
   names_.snapshots().PrepareChange(InodeId(keys::LastNumber(queued->front().key)));
   size_t left = names_.snapshots().StepSize(kMaxPartsPerStep);
+  const uint64_t parked = cache_misses.parked;
   for (const MetaRow& row : *queued) {
+    if (cache_misses.parked != parked) left = 0;
     if (left == 0) break;
     auto entry = names_.Get(InodeId(keys::LastNumber(row.key)));
     if (!entry) {
@@ -157,8 +163,7 @@ void Reclaimer::TouchRows() const {
     const auto entry = names_.Get(InodeId(keys::LastNumber(row->key)));
     if (!entry) continue;
     const auto part = Read(*entry, left);
-    if (!part && entry->is_directory()) return;  // it may fill the step
-    left -= std::min<size_t>(left, 1 + (part && !store_.has_missed() ? part->cost : entry->inode.chunk_count()));
+    left -= std::min<size_t>(left, 1 + std::max<size_t>(part ? part->cost : 0, entry->inode.chunk_count()));
   }
 }
 

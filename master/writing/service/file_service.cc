@@ -222,6 +222,8 @@ Task<> FileService::ListFromDisk(proto::ListRequest request, Deadline deadline, 
   if (entry && entry->is_directory()) {
     const size_t limit = co_await LoadEntries(&env_, &store_, entry->id, request.start_after(), PageSizeOf(request), &deadline);
     request.set_limit(static_cast<uint32_t>(limit));
+    // Other listings may have pushed the path out of the cache meanwhile.
+    co_await store_.ReadWithoutWaiting([&] { std::ignore = CheckAccess(names_, request); }, &deadline);
   }
   MetaStore::ReadScope scope(store_);
   if (MayLookEmpty(request)) co_return env_.Spawn(ListPrefix(std::move(request), std::move(responder)));

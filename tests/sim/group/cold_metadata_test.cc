@@ -77,12 +77,16 @@ TEST_F(ColdMetadata, ACachedStatDoesNotWaitForListers) {
   std::vector<Task<Result<proto::ListResponse>>> listers(8);
   for (int i = 0; auto& lister : listers) lister = fs_->List("/bucket", NameOf(300 * i++), 0);
   const auto listed = Spawn(WhenAll(&me(), std::move(listers)));
+  int fast = 0;
+  int slow = 0;
   while (!listed->value) {
     const Nanos begun = world_.now();
     ASSERT_TRUE(Do(fs_->Stat("/bucket")));
-    EXPECT_LT(world_.now() - begun, kReadTime);
+    ++(world_.now() - begun < kReadTime ? fast : slow);
     world_.RunFor(20ms);
   }
+  EXPECT_GT(fast, 100);
+  EXPECT_LE(slow, 3) << "the listings push its rows out of the tiny cache, and each is loaded once";
   for (const auto& page : *listed->value) EXPECT_TRUE(page);
   ExpectNoTakeover();
 }

@@ -21,7 +21,7 @@ Task<std::string> FollowRows(MetaStore* store, int* runs) {
 // Restarts with the rows "xa" and "xb" only on the disk, in different blocks of a table.
 void MakeRowsCold(StoreWorldOf<>& w) {
   w.MustOpen();
-  ASSERT_TRUE(w.Commit(One("x", std::string(8192, 'p'))).value());
+  ASSERT_TRUE(w.Commit(One("x0", std::string(8192, 'p'))).value());
   ASSERT_TRUE(w.Commit(One("xa", "xb")).value());
   ASSERT_TRUE(w.Commit(One("xaa", std::string(8192, 'p'))).value());
   ASSERT_TRUE(w.Commit(One("xb", "found")).value());
