@@ -100,7 +100,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   // Why a segment could not be compacted or indexed at its last attempt; null if there is none.
   const Error* tidy_failure() const { return segments_.contains(failed_segment_) && failure_ ? &*failure_ : nullptr; }
 
-  static constexpr size_t kMaxGroup = 4 << 20;     // shares one sync
+  static constexpr size_t kMaxGroup = 8 << 20;     // shares one sync
   static constexpr size_t kRecordsPerTurn = 4096;  // before other tasks run
   static constexpr size_t kMaxChanges = 256;       // that share their syncs
   static constexpr size_t kMaxTransfer = 1 << 20;  // in one read or write
