@@ -25,6 +25,7 @@ void ArchiveStream::Start() {
 Task<> ArchiveStream::KeepVerifying(std::shared_ptr<ArchiveStream> self) {
   constexpr Nanos kLook = 5s;
   Env& env = self->in_.env;
+  // The sizes are not known yet, so each new stream has its first verification soon.
   for (Mono due = env.Now() + self->VerificationPause(); !self->stopped_; co_await env.Sleep(kLook)) {
     if (env.Now() < due || !self->archived_ || !self->base_) continue;
     const Mono begun = env.Now();

@@ -255,6 +255,9 @@ void StatusService::AddGroup(ClusterFacts* facts) const {
 
 void StatusService::AddChunkservers(ClusterFacts* facts) const {
   facts->slow_disks = in_.activity.SlowDisks();
+  if (const auto took = in_.store.DiskSlowness()) {
+    facts->slow_disks.push_back(fmt::format("the active master's disk takes {} ms for a commit", *took / 1ms));
+  }
   in_.activity.AddServers(/*all=*/false, &facts->activity);
   facts->servers_in_service = in_.servers.live_count();
   facts->servers_for_a_write = in_.settings.servers_for_a_write;

@@ -87,6 +87,16 @@ TEST_F(TlsIdentityTest, AServerOfAnotherCluster) {
 TEST_F(TlsIdentityTest, AnExpiredServer) {
   ExpectRefused(NetWith(ca_.Trusting(ca_.Identity({.role = Role::kMaster, .age = 48h}))), "has expired");
 }
+TEST_F(TlsIdentityTest, OnlyARestoreAcceptsAnExpiredChunkserver) {
+  for (const Role role : {Role::kChunkserver, Role::kMaster}) {
+    const Endpoint expired = Serve(NetWith(ca_.Trusting(ca_.Identity({.role = role, .age = 48h})))).address();
+    for (const bool restores : {false, true}) {
+      TlsCredentials master = ca_.For(Role::kMaster);
+      master.accepts_expired_chunkservers = restores;
+      EXPECT_EQ(Await(NetWith(master).Connect(expired, kPatience)).has_value(), restores && role == Role::kChunkserver);
+    }
+  }
+}
 TEST_F(TlsIdentityTest, AServerSignedByALeaf) { ExpectRefused(NetWith(ca_.Trusting(SignedByALeaf())), "not a CA"); }
 TEST_F(TlsIdentityTest, AServerWithoutCredentials) { ExpectRefused(PlainNet(), "security is not enabled there"); }
 

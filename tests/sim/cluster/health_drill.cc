@@ -73,6 +73,7 @@ Task<Status> CheckRestored(Env* env, Endpoint master, HealthPromise promised) {
 
 Status RestoreFrom(World& world, Cluster& cluster, const Node& survivor, const HealthPromise& promised) {
   Node& node = world.AddNode("restored");
+  node.identity = cluster.masters().front()->identity;
   node.Start();
   ClusterRestoreOptions restore;
   restore.dir = "/restored";
@@ -89,7 +90,7 @@ Status RestoreFrom(World& world, Cluster& cluster, const Node& survivor, const H
   node.Crash(Node::Death::kProcess);
   node.Start([options](Env& env) { return std::make_unique<Running<Master>>(env, options); });
   PICKET_TRY(RunDrillStep(world, node, node.As<Master>()->Start()));
-  return RunDrillStep(world, node, CheckRestored(&node, options.listen, promised));
+  return RunDrillStep(world, cluster.observer(), CheckRestored(&cluster.observer(), options.listen, promised));
 }
 
 }  // namespace

@@ -146,7 +146,7 @@ TEST_F(Archive, DamagedCopiesAreReportedAndWrittenAgain) {
 TEST_F(Archive, NothingLeavesQuarantineBeforeItsDeletionIsArchived) {
   quarantined_for_ = 2s;
   StartCluster();
-  Put("/f", kMiB);
+  Put("/f", kMiB + 1);  // too large for the put log
   world_.RunFor(1s);
   for (size_t i = 0; i < kServers; ++i) BlockArchive(i, true);
   ASSERT_TRUE(Do(fs_->Remove("/f", false, /*skip_trash=*/true)));

@@ -116,6 +116,11 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"healthy backup", [](ClusterFacts& f) { f.backups.last_ns = 0; }},
       {"degraded locks", [](ClusterFacts& f) { f.suspended_locks = "some"; }},
       {"healthy snapshot_schedules", [](ClusterFacts& f) { f.failing_schedules = 1; }},
+      {"degraded mirrors", [](ClusterFacts& f) { f.mirrors_behind = 1; }},
+      {"healthy user_mirrors", [](ClusterFacts& f) { f.user_mirrors_behind = 1; }},
+      {"healthy slow_disks", [](ClusterFacts& f) { f.slow_disks = {"slow"}; }},
+      {"healthy takeovers",
+       [](ClusterFacts& f) { f.group.mutable_takeover()->mutable_failures_ns()->Resize(3, f.now_ns); }},
       {"healthy versions", [](ClusterFacts& f) { f.peers[0].software = "0.9"; }},
       {"healthy ca", [](ClusterFacts& f) { --*f.ca_expires_ns; }},
       {"healthy space_headroom", [](ClusterFacts& f) { f.activity.set_free_bytes(14); }},
@@ -212,6 +217,29 @@ TEST(ClusterVerdict, ADelayInEitherDirectionIsNoClockOffset) {
   for (const Nanos peer : {0s, 100s, 130s, 160s}) EXPECT_EQ(offset(peer), 0);
   EXPECT_EQ(offset(99s), 1000);
   EXPECT_EQ(offset(161s), -1000);
+}
+
+class ScrubbingStandby : public Scene {
+ protected:
+  ScrubbingStandby() : Scene(WithFrequentScrubs(), /*seed=*/11) {}
+
+  static Cluster::Shape WithFrequentScrubs() {
+    Cluster::Shape shape{.chunkservers = 1, .clients = 0, .masters = 2};
+    shape.master.metadata_scrub_period = 5s;
+    return shape;
+  }
+};
+
+TEST_F(ScrubbingStandby, AnUnreadableTableIsInTheStatus) {
+  world_.RunFor(10s);
+  SimDisk& disk = cluster_.masters()[1]->disk();
+  for (const std::string& path : disk.Files()) {
+    if (path.ends_with(".ldb")) disk.SpoilSector(path, disk.Find(path)->size() - 1);
+  }
+  world_.RunFor(15s);
+  const proto::ClusterStatusResponse status = Do(fs_->admin().ClusterStatus(false)).value();
+  EXPECT_THAT(CheckNamed(status, "metadata_scrub").findings(), testing::ElementsAre(testing::StartsWith("standby ")))
+      << FailedChecks(status);
 }
 
 class ClusterChecks : public GroupScene {

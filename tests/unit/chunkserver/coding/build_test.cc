@@ -197,7 +197,7 @@ TEST(Build, ACommandThatContradictsItselfIsRefused) {
       [](Request& r) { r.clear_replicas(); },
       [](Request& r) { r.set_output(Request::CHUNK); },
       [](Request& r) { r.set_output(Request::NOTHING); },
-      [](Request& r) { r.set_output(static_cast<Request::Output>(3)); },
+      [](Request& r) { r.set_output(static_cast<Request::Output>(99)); },
       [](Request& r) { r.mutable_of()->set_length(kOneMiB); },
       [](Request& r) { r.mutable_of()->set_length(uint64_t{1} << 40); },
       [](Request& r) { r.mutable_of()->mutable_coding()->mutable_code()->set_data(0); },
