@@ -1,6 +1,10 @@
 """Finds the wrappers of files that are open at exit, such as a GzipFile that has yet to write its trailer."""
 
+import collections
 import gc
+import sys
+import threading
+import traceback
 import types
 
 _MAX_DISTANCE = 10  # references from a wrapper to its file; an attribute can take two
@@ -39,3 +43,16 @@ def with_finalizers(files: list[object]) -> list[object]:
 
     # The members of a cycle have the same count, so the one that is nearest to the file stays first.
     return sorted((each for each in found.values() if hasattr(type(each), "__del__")), key=count_above)
+
+
+def held_natively(files: list[object]) -> set[int]:
+    """The id() of each file with more references than Python can account for. Its wrappers cannot be found."""
+    if not files:
+        return set()
+    known: collections.Counter[int] = collections.Counter()
+    for thread, frame in sys._current_frames().items():
+        for each, _ in traceback.walk_stack(frame) if thread != threading.get_ident() else ():
+            known.update(map(id, list(each.f_locals.values())))
+    known.update(map(id, gc.get_referents(*gc.get_referrers(*files))))
+    # The argument of getrefcount is one more.
+    return {id(files[i]) for i in range(len(files)) if sys.getrefcount(files[i]) > known[id(files[i])] + 1}

@@ -81,6 +81,11 @@ class OpenFile:
         if not self.closed:
             self.close()
 
+    def leave_to_holder(self) -> None:
+        """Publishing it now could cut off a footer that the holder writes when the interpreter frees it."""
+        warn(f"{self.path} is still held by a native library at exit, and is published only if that closes or frees "
+             "it; use `with` or close()")
+
     def _end(self) -> None:
         self.closed = True
         _unclosed.files.pop(self, None)

@@ -82,7 +82,7 @@ def expand(filesystem: Any, paths: list[str], recursive: bool, maxdepth: int | N
             found.add(path)
             directories, depth = [path], maxdepth
         for directory in directories if recursive and depth != 0 else ():
-            found.update(filesystem.find(directory, maxdepth=depth, withdirs=True))
+            found.update(filesystem.find(directory, maxdepth=depth, withdirs=True, _complete=True))
     if paths and not found:
         raise FileNotFoundError(paths)
     return sorted(found)

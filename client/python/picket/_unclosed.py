@@ -25,6 +25,9 @@ class UnclosedFile(Protocol):
     def close_if_open(self) -> None:
         ...
 
+    def leave_to_holder(self) -> None:
+        ...
+
 
 files: dict[UnclosedFile, None] = {}  # oldest first
 _objects: dict[weakref.ref[Any], Handle[Any]] = {}
@@ -44,11 +47,14 @@ def _reporting(step: Callable[[], object]) -> object:
 
 
 def _end_all(_: object) -> None:
-    kept = [writer for file in files.copy() if (writer := _reporting(file.prepare_exit))]
-    for wrapper in _holders.with_finalizers(kept):
+    kept = {file: _reporting(file.prepare_exit) for file in files.copy()}
+    writers = list(filter(None, kept.values()))
+    for wrapper in _holders.with_finalizers(writers):
         _native.finalize(wrapper)
+    wrapper = None  # it may be a writer, whose references are counted next
+    held = _holders.held_natively(writers)
     for file in files.copy():
-        _reporting(file.close_if_open)
+        _reporting(file.leave_to_holder if id(kept.get(file)) in held else file.close_if_open)
     # Newest first, so that a lock outlasts what was opened under it.
     for reference, handle in reversed(_objects.copy().items()):
         if handle.is_open() and (owner := reference()):

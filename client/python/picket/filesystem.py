@@ -9,6 +9,7 @@ import functools
 import hashlib
 import io
 import os
+import shutil
 import sys
 import time
 import weakref
@@ -274,10 +275,12 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
         errors: list[OSError] = []  # older versions of fsspec have no on_error
         yield from super().walk(path, maxdepth, topdown=topdown, **options | {"_errors": errors})
         for error in errors:
-            is_outage = not isinstance(error, (FileNotFoundError, NotADirectoryError, PermissionError))
+            # A search may pass over an unreadable directory, but a copy of the tree may not.
+            harmless = (isinstance(error, (FileNotFoundError, NotADirectoryError))
+                        or isinstance(error, PermissionError) and not options.get("_complete"))
             if callable(on_error):
                 on_error(error)
-            elif on_error == "raise" or on_error is None and is_outage:
+            elif on_error == "raise" or on_error is None and not harmless:
                 raise error
 
     def _type(self, path: str) -> str:
@@ -293,10 +296,10 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
         self.client.chmod(self._path(path), mode)
 
     def touch(self, path: str, truncate: bool = True, **_: Any) -> None:
-        try:
-            self.client.write_bytes(self._path(path), b"", overwrite=truncate, parents=True)
-        except FileExistsError:
-            self.client.utime(self._path(path))
+        with contextlib.suppress(FileExistsError):
+            if truncate or not self.exists(path):
+                return self.pipe_file(path, b"", "overwrite" if truncate else "create")
+        self.client.utime(self._path(path))
 
     def mkdir(self, path: str, create_parents: bool = True, **_: Any) -> None:
         self.client.mkdir(self._path(path), parents=create_parents)
@@ -365,6 +368,9 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
             self.makedirs(target, exist_ok=True)
         elif source == target:
             raise ValueError(f"{source} cannot be copied onto itself")
+        elif self._intrans:
+            with self.open(source) as reader, self.open(target, "wb") as writer:
+                shutil.copyfileobj(reader, writer, SMALL_FILE_BYTES)
         else:
             self.client.copy(source, target, parents=True)
 

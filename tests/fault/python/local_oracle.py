@@ -271,6 +271,14 @@ class Transactions(Case):
             raise KeyError
         self.assertEqual(self.tree(), {"file1": b"1", "file2": b"2"})
 
+    def test_it_covers_copies_and_empty_files(self):
+        self.fs.pipe(self.path, b"data")
+        with self.fs.transaction:
+            self.fs.cp(self.path, self.path + "1")
+            self.fs.touch(self.path + "2")
+            self.assertEqual(self.tree(), {"file": b"data"})
+        self.assertEqual(self.tree(), {"file": b"data", "file1": b"data", "file2": b""})
+
     def test_it_ends_with_its_thread(self):
         with self.assertWarnsRegex(picket.PicketWarning, "never ended"):
             with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -322,6 +330,12 @@ class ManyFiles(Case):
         self.assertLess(calls.call_count, 50)
         self.assertRaises(NotADirectoryError, self.fs.put, [f"{self.local}/1"] * 2,
                           [f"{self.path}/new", f"{self.path}/1/below"])
+
+    def test_a_copy_leaves_out_no_unreadable_directory(self):
+        self.fs.pipe(f"{self.path}/private/data", b"")
+        self.fs.chmod(f"{self.path}/private", 0)
+        other = fsspec.filesystem("picket", user="other", connect_timeout=60)
+        self.assertRaises(PermissionError, other.get, self.dir, str(self.local), recursive=True)
 
     def test_an_outage_is_not_an_empty_directory(self):
         with mock.patch.object(self.fs.client, "_call", side_effect=picket.UnavailableError()):

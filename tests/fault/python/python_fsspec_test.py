@@ -64,6 +64,14 @@ class Fsspec(PythonTest):
         self.same_rows(pyarrow.dataset.dataset(self.dir, filesystem=self.fs).to_table().to_pandas())
         self.same_rows(pyarrow.parquet.read_table(self.dir, filesystem=self.fs).to_pandas())
 
+    def test_a_parquet_writer_that_is_open_at_exit_writes_its_footer(self):
+        self.finish(self.start_python("""
+import fsspec, pyarrow.parquet, sys
+def table(): return pyarrow.table({"n": [1]})
+writer = pyarrow.parquet.ParquetWriter(sys.argv[1], table().schema, fsspec.filesystem("picket", connect_timeout=60))
+writer.write_table(table())"""))
+        self.assertEqual(len(pandas.read_parquet(self.url)), 1)
+
     def test_polars(self):
         with self.fs.open(self.url, "wb") as file:
             polars.DataFrame(COLUMNS).write_parquet(file)
