@@ -2,6 +2,7 @@
 
 #include <netdb.h>
 #include <resolv.h>
+#undef DELETE  // of <resolv.h>; it would replace proto::DELETE in a combined translation unit
 
 #include <algorithm>
 #include <boost/asio/ip/tcp.hpp>
