@@ -15,7 +15,8 @@ Guard PublicGuard(const proto::GuardInfo& guard) {
           .set_at_ns = guard.set_at_ns(),
           .held = guard.held(),
           .holder = guard.holder(),
-          .times_locked = guard.times_locked()};
+          .times_locked = guard.times_locked(),
+          .suspended = guard.mark_suspended()};
 }
 
 LockMark PublicMark(const proto::LockMarkInfo& mark) { return {mark.path(), mark.token(), mark.suspended()}; }

@@ -156,8 +156,9 @@ client::Result<> ForgetMirrors(client::Client& client, const std::string& path) 
   auto done = ClearGuardOfMirror(client, path, lock);
   if (done && !ReadMirrorNote(client, lock, kRoundNote).value_or("").empty())
     done = client.RemoveXattr(lock, kRoundNote);
+  if (done && *record && (*record)->promoted) done = AdmitMirrors(client, lock);
   if (done) done = client.ReportMirror(client::MirrorEvent::kForgotten, {.path = path});
-  // Only a demotion lets a mirror in again.
+  // A mirror that is started again by mistake still finds the promotion.
   if (done && *record && (*record)->promoted) done = client.ReportMirror(client::MirrorEvent::kPromoted, **record);
   return done;
 }

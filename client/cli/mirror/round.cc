@@ -83,6 +83,10 @@ class MirrorRound {
       if (!state && !has_written_) RemoveWhatIsNew(IsAbsent(target), lock_is_new);
       target_ = unfenced;
     }
+    if (context_.FirstFailure().contains("STALE_")) {
+      if (const auto usable = CheckNotPromoted(); !usable)
+        context_.Warn(There(options_.target), usable.error().ToString());
+    }
     std::ignore = (*lock)->Release();  // otherwise it runs out
     return state;
   }

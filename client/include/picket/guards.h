@@ -17,6 +17,7 @@ struct Guard {
   std::string holder;     // for people to read
   // Rises by one with each exclusive grant of the lock, so a holder can tell whether another has come between.
   uint64_t times_locked = 0;
+  bool suspended = false;  // since a restore of the metadata, nobody gets the lock until it is reset
 };
 
 struct GuardPage {

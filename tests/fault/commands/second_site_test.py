@@ -99,6 +99,8 @@ class SecondSite(ClusterTest):
         self.follow(resume)
         self.assertEqual(files(second), work | {"late": b"late", "video": unmirrored["video"]})
         eventually(lambda: mirrors_behind(first) + mirrors_behind(second) == 0, "no mirror is behind")
+        first.ok("mirror", "forget", "/data")
+        self.assertEqual(first.ok("guard", "marks", "--json").json["marks"], [])
 
     def test_a_bucket_keeps_its_keys_and_etags(self) -> None:
         user = pwd.getpwuid(os.getuid()).pw_name

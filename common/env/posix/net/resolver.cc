@@ -1,8 +1,6 @@
 #include "common/env/posix/net/resolver.h"
 
 #include <netdb.h>
-#include <resolv.h>
-#undef DELETE  // of <resolv.h>; it would replace proto::DELETE in a combined translation unit
 
 #include <algorithm>
 #include <boost/asio/ip/tcp.hpp>
@@ -14,6 +12,11 @@
 
 #include "common/env/posix/thread.h"
 #include "common/env/sync.h"
+
+// Leaves out macros such as DELETE and STATUS, which would replace names of the protocol in a combined translation
+// unit.
+#define _ARPA_NAMESER_COMPAT_  // NOLINT(bugprone-reserved-identifier)
+#include <resolv.h>
 
 namespace picket::posix {
 namespace {
