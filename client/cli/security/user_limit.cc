@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "client/cli/output/table.h"
+#include "picket/security.h"
 
 namespace picket::cli {
 namespace {
@@ -19,6 +21,14 @@ std::optional<double> ParseWeight(const std::string& text) {
 void ShowUserLimits(Context& context, const std::vector<client::UserLimit>& limits) {
   if (context.options.json) return context.out.PrintJson({{"limits", UserLimitsAsJson(limits)}});
   PrintUserLimits(context.out, limits);
+}
+
+// Only a secure cluster knows its users. Names in parentheses are background work.
+void WarnOfUnknownUser(Context& context, const std::string& user) {
+  if (user.starts_with('(')) return;
+  const auto known = client::ListPrincipals(context.ClientOptions());
+  if (!known || known->empty() || std::ranges::count(*known, user, &client::Principal::name) > 0) return;
+  context.Warn(user, "the cluster has no such user yet; see: picket user ls");
 }
 
 void ListUserLimits(Context& context, const std::optional<std::string>& user) {
@@ -78,6 +88,7 @@ int UserLimitCommand::Run(Context& context, const std::optional<std::string>& us
   if (!changes) {
     ListUserLimits(context, user);
   } else if (const auto limit = client::SetUserLimit(context.ClientOptions(), change)) {
+    if (!clear_) WarnOfUnknownUser(context, change.user);
     ShowUserLimits(context, {*limit});
   } else {
     context.Fail("", limit.error());
