@@ -43,6 +43,7 @@ Task<Result<Buffer>> ReadAll(FileReader* reader, std::string path, uint64_t max_
 // After such an error, the files that have not begun would only wait as long for the same one.
 void NoteOutage(const Error& error, Status* reachable) {
   if (error.code == Code::kUnavailable || error.code == Code::kDeadlineExceeded) *reachable = Fail(error);
+  if (error.detail == ErrorDetail::kClusterFull) *reachable = Fail(error);
 }
 
 Task<> WriteOneOfMany(FileSystem* files, ChunkPuts* puts, size_t index, Result<WholeFile> file, Status* reachable,
