@@ -86,7 +86,9 @@ std::vector<Leaver> Quarantines::Offer(size_t limit) {
   for (const DiskPtr& disk : disks_) {
     // Room is made before a writer finds none: for two of the largest chunks, on a small disk a quarter of it.
     const auto [total, free] = disk->space;
-    const uint64_t wanted = reserve_bytes_ + std::min(2 * kMaxChunkSize, total / 4);
+    constexpr uint64_t kOneChunk = 72 << 20;  // of the default size; a quarter may be less, and then no write fits
+    const uint64_t least = total >= 2 * kOneChunk ? kOneChunk : 0;
+    const uint64_t wanted = reserve_bytes_ + std::clamp<uint64_t>(total / 4, least, 2 * kMaxChunkSize);
     uint64_t lacking = total == 0 || disk->read_only ? 0 : wanted - std::min(wanted, free);
     disk->puts->SetTight(lacking > 0);
     // What was purged from the put log is not free before it is compacted.
