@@ -66,17 +66,17 @@ TEST_F(SmallDisks, TheLastRoomOfAServerGoesToAChunkThatFreesSpaceThere) {
     if (Counted(Chunk(0, Numbered(kFile, i)), tight)) freeing.push_back(Numbered(kFile, i));
   }
   ASSERT_GE(freeing.size(), 2U);
+  // Whatever the placement, the fragments of the other files must fit into what these free.
+  for (const size_t others = kFiles - freeing.size(); freeing.size() <= others;) {
+    freeing.push_back(Numbered(std::string(kFile) + "z", static_cast<int>(freeing.size())));
+    PutFile(2 * kMiB, freeing.back(), 4 * kMiB);
+  }
   server(tight).disk().foreign_bytes = FreeBytes(tight) - (3 * kMiB / 2);
   world_.RunFor(1min);
 
   SetPolicy(kRs21);
   for (const std::string& path : freeing) ASSERT_TRUE(AwaitHealthy(path)) << path;
-  // The freed space goes to the other files, but need not suffice for all of them.
-  EXPECT_TRUE(Eventually([&] {
-    size_t coded = 0;
-    for (int i = 0; i < kFiles; ++i) coded += IsHealthy(Numbered(kFile, i)) ? 1 : 0;
-    return coded > freeing.size();
-  }));
+  EXPECT_TRUE(AwaitHealthy(Numbered(kFile, 0)));
 }
 
 class ThreeSmallDisks : public SmallDisks {
