@@ -311,7 +311,8 @@ class ClusterRestore {
     const auto written = co_await replay_.Run(verified.base, filler);
     if (!written) co_return Fail(written.error());
     if (written->outline.position() != verified.outline.position()) {
-      co_return Fail(Error(Code::kUnavailable, "the archive could not be read again").WithNextStep("try again"));
+      const std::string why = written->damage.empty() ? "" : ": " + written->damage.back();
+      co_return Fail(Error(Code::kUnavailable, "the archive could not be read again" + why).WithNextStep("try again"));
     }
     CommitGroup::Rows rows;
     rows[keys::Counter(keys::kAdoptedEpoch)] = keys::EncodeU64(NextEpoch(verified.outline));

@@ -6,6 +6,7 @@
 #include "common/env/sync.h"
 #include "common/identity/server_proof.h"
 #include "common/rpc/hop.h"
+#include "master/operations/archive/reconnecting.h"
 #include "master/operations/security/authority.h"
 #include "proto/archive.pb.h"
 
@@ -17,8 +18,9 @@ Task<> AskForSealedKeys(Env* env, const ClusterSecret* secret, Endpoint server, 
                         std::set<Endpoint>* archive_servers) {
   constexpr Nanos kTimeout = 5s;
   Channel channel(*env, std::move(server));
-  Payload proof(Buffer::Copy(ServerProof(*secret, proto::READ_SEALED_KEYS, "")));
-  const auto reply = co_await channel.Call(proto::READ_SEALED_KEYS, "", std::move(proof), kTimeout);
+  const std::string proof = ServerProof(*secret, proto::READ_SEALED_KEYS, "");
+  const auto reply = co_await Reconnecting(
+      [&] { return channel.Call(proto::READ_SEALED_KEYS, "", Payload(Buffer::Copy(proof)), kTimeout); });
   proto::ReadSealedKeysResponse response;
   if (!reply || !response.ParseFromString(reply->body)) co_return;
   const auto state = DecryptAuthorities(*secret, response.state());

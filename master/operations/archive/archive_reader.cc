@@ -8,6 +8,7 @@
 
 #include "common/base/coding.h"
 #include "common/identity/server_proof.h"
+#include "master/operations/archive/reconnecting.h"
 
 namespace picket {
 
@@ -29,9 +30,10 @@ std::optional<ArchiveName> NewestFile(const ArchiveListing& files, uint64_t time
 Task<Result<proto::ReadArchiveResponse>> ReadArchive(Channel* server, const ClusterSecret* secret,
                                                      proto::ReadArchiveRequest request) {
   constexpr Nanos kTimeout = 10s;  // from the last progress
-  std::string body = request.SerializeAsString();
-  Payload proof(Buffer::Copy(ServerProof(*secret, proto::READ_ARCHIVE, body)));
-  const auto reply = co_await server->Call(proto::READ_ARCHIVE, std::move(body), std::move(proof), kTimeout);
+  const std::string body = request.SerializeAsString();
+  const std::string proof = ServerProof(*secret, proto::READ_ARCHIVE, body);
+  const auto reply = co_await Reconnecting(
+      [&] { return server->Call(proto::READ_ARCHIVE, body, Payload(Buffer::Copy(proof)), kTimeout); });
   if (!reply) co_return Fail(reply.error());
   proto::ReadArchiveResponse response;
   if (!response.ParseFromString(reply->body)) co_return Fail(Code::kCorrupt, "the response does not parse");

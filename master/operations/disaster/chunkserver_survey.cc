@@ -8,6 +8,7 @@
 #include "common/base/printable.h"
 #include "common/env/sync.h"
 #include "common/obs/log.h"
+#include "master/operations/archive/reconnecting.h"
 
 namespace picket {
 namespace {
@@ -15,11 +16,16 @@ namespace {
 constexpr Nanos kSurveyTimeout = 5s;
 constexpr size_t kSurveyLanes = 64;
 
+Task<Result<proto::HelloResponse>> SurveyHello(Channel* channel) {
+  const proto::HelloRequest request;
+  co_return co_await Reconnecting(
+      [&] { return channel->Call<proto::HelloResponse>(proto::HELLO, request, kSurveyTimeout); });
+}
+
 }  // namespace
 
 Task<Status> ChunkserverSurvey::Describe(SurveyedServer* server) {
-  auto hello =
-      co_await server->channel->Call<proto::HelloResponse>(proto::HELLO, proto::HelloRequest(), kSurveyTimeout);
+  auto hello = co_await SurveyHello(server->channel.get());
   if (!hello) co_return Fail(hello.error());
   if (hello->cluster() != secret_.cluster) {
     co_return Fail(Error(Code::kWrongCluster, fmt::format("it belongs to cluster {}, and the secret to cluster {}",
@@ -79,7 +85,7 @@ proto::ArchiveDirectory ChunkserverSurvey::Directory() const {
 
 Task<Status> ChunkserverSurvey::CheckStopped(Endpoint master) {
   Channel channel(env_, master);
-  const auto hello = co_await channel.Call<proto::HelloResponse>(proto::HELLO, proto::HelloRequest(), kSurveyTimeout);
+  const auto hello = co_await SurveyHello(&channel);
   if (!hello || hello->role() != "master" || hello->cluster() != secret_.cluster) co_return Status();
   co_return Fail(Error(Code::kConflict, fmt::format("a master of this cluster still runs at {}", master.ToString()))
                      .WithNextStep("if its metadata are intact, go on with it; otherwise stop it, and try again"));
