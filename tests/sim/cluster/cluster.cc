@@ -358,8 +358,21 @@ void Cluster::RotOneBit(Node* node, uint64_t pick) {
   for (const ChunkId chunk : harm_.scattered) {
     std::erase(paths, cs::ReplicaStore::ReplicasDir(kDir) + "/" + cs::ReplicaFile::DataName(chunk));
   }
-  if (paths.empty()) return;
-  const std::string& path = paths[pick % paths.size()];
+  std::vector<DiskReplica> packed;
+  for (const auto& [chunk, replica] : ReplicasOn(node->disk(), kDir)) {
+    const bool whole = replica.file && replica.at + replica.size <= replica.file->size();
+    if (whole && replica.at > 0 && replica.size > kBlockSize && std::ranges::count(harm_.scattered, chunk) == 0) {
+      packed.push_back(replica);
+    }
+  }
+  if (paths.empty() && packed.empty()) return;
+  const size_t chosen = pick % (paths.size() + packed.size());
+  if (chosen >= paths.size()) {
+    const DiskReplica& replica = packed[chosen - paths.size()];
+    replica.file->FlipBit(replica.at + pick / 7 % replica.size, static_cast<uint8_t>(pick % 8));
+    return;
+  }
+  const std::string& path = paths[chosen];
   node->disk().FlipBit(path, pick / 7 % node->disk().Find(path)->size(), static_cast<uint8_t>(pick));
 }
 
