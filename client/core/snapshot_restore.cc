@@ -27,6 +27,10 @@ class TreeRestore {
     while (target.size() > 1 && target.ends_with('/')) target.pop_back();
     Item top{std::move(source), std::move(target), std::move(*shown)};
     PICKET_CO_TRY(co_await FindPresent(&top));
+    if (top.present && IsTree(*top.present) && !IsTree(top.shown)) {
+      co_return Fail(Error(Code::kIsDirectory, fmt::format("'{}' is a directory", Printable(top.target)))
+                         .WithNextStep("give the whole path that the file is to have"));
+    }
     if (top.present && !overwrite) {
       co_return Fail(Error(Code::kAlreadyExists, fmt::format("'{}' exists", Printable(top.target)))
                          .WithNextStep("restore it elsewhere (--to), or move what differs to the trash (--overwrite)"));

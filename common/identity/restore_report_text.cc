@@ -39,6 +39,7 @@ std::string DescribeRestoredGuards(const proto::RestoreReport& report) {
   if (report.guards() > static_cast<uint64_t>(report.guarded_directories_size())) {
     text += "  'picket guard ls' lists all of them\n";
   }
+  if (report.guards() > 0) text += "  their locks are suspended: see 'picket cluster status'\n";
   return text;
 }
 

@@ -13,7 +13,7 @@ constexpr std::string_view kSnapshotStep = "/.snapshot/";
 client::Result<std::string> FindInSnapshot(client::Client& client, const std::string& path, const std::string& name) {
   const std::string whole = path == "/" ? "" : path;
   for (size_t end = whole.size();; end = whole.rfind('/', end - 1)) {
-    const std::string source = fmt::format("{}{}{}{}", whole.substr(0, end), kSnapshotStep, name, whole.substr(end));
+    std::string source = fmt::format("{}{}{}{}", whole.substr(0, end), kSnapshotStep, name, whole.substr(end));
     const auto found = client.Stat(source);
     if (found) return source;
     client::Error error = found.error();

@@ -20,7 +20,8 @@ void ShowGuards(Context& context, std::vector<client::Guard> guards) {
   Json entries = Json::array();
   Table table({{"DIRECTORY"}, {"LOCK"}, {"STATE"}, {"HOLDER"}});
   for (const client::Guard& guard : guards) {
-    const std::string state = guard.arming ? "arming" : "armed";
+    std::string state = guard.arming ? "arming" : "armed";
+    if (guard.suspended) state = "suspended";
     table.Add(
         {context.out.Name(guard.path), context.out.Name(guard.lock), state, guard.held ? Escaped(guard.holder) : "-"});
     entries.push_back({{"path", guard.path},
@@ -51,7 +52,7 @@ void ShowMarks(Context& context, const std::vector<client::LockMark>& marks, boo
   } else if (!marks.empty()) {
     context.out.Write(table.Render());
   } else if (!context.HasFailed()) {
-    context.out.Write(former ? "The lock had no mark.\n" : "No mark.\n");
+    context.out.Write(former ? "The lock is reset. It had no mark before.\n" : "No mark.\n");
   }
 }
 

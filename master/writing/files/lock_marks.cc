@@ -43,8 +43,8 @@ Error MarkSuspended(const Path& path) {
                                              "lost its highest token",
                                              path.Quoted()))
       .WithDetail(ErrorDetail::kMarkSuspended)
-      .WithNextStep(fmt::format("have its owner state the present leader's token (picket guard reset --token N {}), "
-                                "or leave out --token if it follows no outside leader",
+      .WithNextStep(fmt::format("have its owner run 'picket guard reset {}', and add --token with the present leader's "
+                                "token if it follows an outside leader",
                                 ShellWord(path.ToString())));
 }
 
@@ -141,9 +141,15 @@ std::string LockMarks::DescribeSuspension(bool refused) const {
   const auto current = ReadCounter(CurrentMarksKey(timeline()));
   const auto doubtful = MayHaveLostMarks();
   if (!all || !current || !doubtful) return "the marks of the locks cannot be read";
-  if (*all > *current) return fmt::format("a restore has suspended the marks of locks, {} in all", *all - *current);
-  if (!*doubtful || (*all == 0 && names_.guards().empty() && !refused)) return "";
-  return "since a restore, the locks of guards and of outside leaders are refused unless they have been reset";
+  std::string found;
+  if (*doubtful && (*all > 0 || !names_.guards().empty() || refused)) {
+    found =
+        "since a restore, tokens and the locks of guards are refused unless they have been reset ('picket guard ls /' "
+        "shows which), and guards that were set after the restored revision are lost";
+  }
+  if (*all <= *current) return found;
+  return fmt::format("{}{}a restore has suspended the marks of locks, {} in all", found, found.empty() ? "" : "; ",
+                     *all - *current);
 }
 
 Status LockMarks::CountCurrent(Batch* batch, int change) const {

@@ -40,6 +40,8 @@ Result<proto::GuardInfo> GuardListing::Describe(InodeId directory, const Path& g
   if (const auto& mark = *found) {
     info.set_mark(mark->token);
     info.set_mark_suspended(mark->suspended);
+  } else if (const Status usable = LockMarks(names_).CheckNoTokenIsNeeded(reached->path, lock); !usable) {
+    info.set_mark_suspended(usable.error().detail == ErrorDetail::kMarkSuspended);
   }
   return info;
 }

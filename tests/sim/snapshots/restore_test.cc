@@ -78,6 +78,7 @@ TEST_F(SnapshotRestore, TheSnapshotOfAFileDoesNotEmptyItsDirectory) {
   Put("/d/one");
   ASSERT_TRUE(Do(snapshots::Take(*fs_, "/d/one", "s")));
   EXPECT_EQ(CodeOf(Restore("", "/d", /*overwrite=*/true)), Code::kInvalidArgument);
+  EXPECT_EQ(CodeOf(Restore("/one", "/d/t/", /*overwrite=*/true)), Code::kIsDirectory);
   ExpectFile(kSize, "/d/t/a");
 }
 
