@@ -23,7 +23,7 @@ CATEGORIES = [
     ("kill", ("kill", "crash", "power")),
     ("pause", ("pause", "stop", "freeze")),
     ("clock", ("clock", "drift", "time")),
-    ("disk", ("disk", "eio", "fsync", "full", "enospc", "torn")),
+    ("disk", ("disk", "eio", "fsync", "full", "enospc", "torn", "greedy")),
     ("network", ("partition", "net", "link", "loss", "lossy", "slow", "half", "one_way", "cut", "reset", "delay")),
 ]
 
