@@ -95,7 +95,10 @@ class SecureGroup(SetupCase):
         old.ok("attr", "set", "--coding=rs-2-1", "--coding-after=0s", "/data/cold")
         old.ok("attr", "wait", "/data/cold")
         self.assertIn("/data", self.follow(self.first, *commands("Files were deleted")))
-        snapshot = eventually(lambda: old.ok("ls", "-C", "/data/.snapshot").out.strip(), "the schedule begins")
+        snapshot = eventually(
+            lambda: [path for path in old.ok("ls", "-C", "/data/.snapshot").out.split() if "hourly" in path],
+            "the schedule begins",
+        )[0]
         with self.assertRaisesRegex(AssertionError, "still runs"):
             self.follow(new, restore)
 
