@@ -98,7 +98,7 @@ Task<> StreamPool::RefuseOverdue() {
   while (!queue_.empty()) {
     co_await env_.Sleep(100ms);
     AdmitWaiting();
-    queue_.RemoveIf([this, now = env_.Now()](const std::shared_ptr<Waiter>& waiter) {
+    queue_.RemoveIf([now = env_.Now()](const std::shared_ptr<Waiter>& waiter) {
       return now - waiter->since >= kPatience && waiter->admitted.Set(false);
     });
   }
