@@ -14,6 +14,30 @@
 #include "common/rpc/put_call.h"
 
 namespace picket::cs {
+namespace {
+
+// An admitted put that just misses a group of the log waits for two. This reports the end of the first as progress.
+struct GroupWatch : std::enable_shared_from_this<GroupWatch> {
+  GroupWatch(Env& e, std::shared_ptr<PutLog> l, ProgressReport p) : env(e), log(std::move(l)), progress(std::move(p)) {}
+
+  void LookLater() {
+    timer.emplace(env, 1s, [weak = weak_from_this()] {
+      const auto self = weak.lock();
+      if (!self) return;
+      const uint64_t now = self->log->totals().bytes;
+      if (std::exchange(self->bytes, now).value_or(now) != now) return self->progress();
+      self->LookLater();
+    });
+  }
+
+  Env& env;
+  const std::shared_ptr<PutLog> log;
+  const ProgressReport progress;
+  std::optional<uint64_t> bytes;  // of the log, at the last look
+  std::optional<ScopedTimer> timer;
+};
+
+}  // namespace
 
 Task<Result<RpcReply>> PutService::Put(RpcRequest rpc) {
   const bool one = rpc.method == proto::PUT_CHUNK;
@@ -150,6 +174,11 @@ Task<PutService::Answer> PutService::PutOwn(const proto::PutChunkRequest* reques
   auto disk = co_await store_.RoomInTurn(bytes.size(), {AccountOf(request->token()), deadline->progress},
                                          DiskQueue::WidthOfPut(bytes.size()), &turn);
   if (turn.waited() && deadline->Abandoned(env_.Now())) co_return Fail(CallerLeftQueue());
+  std::shared_ptr<GroupWatch> watch;
+  if (disk && (turn.waited() || bytes.size() > kBlockSize)) {
+    watch = std::make_shared<GroupWatch>(env_, (*disk)->puts, deadline->progress);
+    watch->LookLater();
+  }
   ReplicaPtr replica = store_.FindOrAdd(ChunkId(request->token().chunk()));
   FifoLock::Ticket ticket = replica->lock().Enqueue();
   co_await ticket.Wait();

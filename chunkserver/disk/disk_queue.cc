@@ -53,6 +53,8 @@ Task<DiskQueue::Turn> DiskQueue::Enter(DiskUser user, uint32_t width) {
 }
 
 bool DiskQueue::HasRoom(Mono now) const {
+  // That is one group of the put log. More would only wait there, where nobody reports progress.
+  if (sharing_.width >= kPlace * kSlowPlaces) return false;
   return single_.width + sharing_.width < kPlace * (now < slow_until_ ? kSlowPlaces : kFastPlaces);
 }
 
@@ -92,6 +94,8 @@ void DiskQueue::AdmitWaiters(Mono now) {
   while (!waiting_.empty() && HasRoom(now)) {
     const auto next = waiting_.Pop(now);
     if (!next) break;
+    // Its last notice may be as old as the work that has just ended, and it gets none while it is admitted.
+    if (now - (*next)->state.begun >= kReportWaitersEvery && !PICKET_MUTANT(disk_queue_progress)) (*next)->progress();
     Begin(&(*next)->state, now);
     (*next)->admitted.Set();
   }
