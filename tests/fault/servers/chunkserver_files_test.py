@@ -101,8 +101,8 @@ class Sweep(ClusterTest):
 
     def put(self, path: str, size: int) -> bytes:
         content = random.Random(path).randbytes(size)
-        if size > 128 << 10:  # a hole keeps the replica out of the put log
-            content = content[:64 << 10] + bytes(64 << 10) + content[128 << 10:]
+        if size > 64 << 10:  # a hole keeps the replica out of the put log
+            content = bytes(64 << 10) + content[64 << 10:]
         self.cluster.ok("put", "--replication=1", "--chunk-size=1M", "-", path, stdin=content)
         return content
 
