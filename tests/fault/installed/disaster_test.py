@@ -141,10 +141,14 @@ class SecureGroup(SetupCase):
 
 
 class SavedKeys(SetupCase):
-    def rotate(self, machine: Machine, *options: str) -> None:
-        machine.picket.ok("admin", "security", "rotate-ca", *options)
-        machine.picket.ok("whoami")
-        machine.picket.ok("admin", "security", "retire-ca", "--force")
+    def rotate(self, master: Machine, *options: str) -> None:
+        def archive_keys() -> set[str]:
+            return {name.rpartition("-")[2] for _, _, names in os.walk(self.scratch) for name in names
+                    if name.endswith(".base")}
+
+        before = eventually(archive_keys, "the archive has a base")
+        master.picket.ok("admin", "security", "rotate-ca", *options)
+        eventually(lambda: archive_keys() - before, "the archive has a base with the new key", 120)
 
     def test_the_first_key_restores_until_it_has_leaked(self) -> None:
         server, new = self.machine(11), self.machine(2)
@@ -156,13 +160,15 @@ class SavedKeys(SetupCase):
         restore = ["restore", f"--chunkserver={server.address}", f"--secret={self.first.root / secret}",
                    f"--ca={saved}"]
         self.rotate(self.first)
+        self.admin("whoami")
+        self.admin("admin", "security", "retire-ca", "--force")
         self.admin("admin", "security", "confirm-key", saved)
         eventually(lambda: "archive is on" in self.first.picket.run("cluster", "status").out, "the archive is current")
         self.first.power_off()
         new.run(*restore)
         self.assertEqual(new.picket.ok("cat", "/f").out, "data")
 
-        new.picket.ok("admin", "security", "rotate-ca", "--leaked")
+        self.rotate(new, "--leaked")
         new.picket.run("admin", "security", "confirm-key", saved, code=EXIT_CONFLICT)
         self.assertIn("confirm-key", new.picket.run("cluster", "status").out)
         new.picket.ok("admin", "security", "confirm-key", str(new.root / key))
