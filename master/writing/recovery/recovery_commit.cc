@@ -162,6 +162,9 @@ void Recoverer::NoteSealed(const RecoveryRound& round, const RecoveryPlan& plan)
   for (const RecoverySeat& seat : round.seats) {
     const Server* server = servers_.Find(seat.answer.server);
     if (!seat.finished || server == nullptr || server->incarnation != seat.incarnation) continue;
+    // It may have reported damage while the round waited for another server, and will not report that again.
+    const auto reported = locations_.Find(chunk, server->id);
+    if (reported && reported->state == proto::CORRUPT && reported->version == round.attempt.to) continue;
     Replica replica;
     replica.server = server->id;
     replica.session = server->session;
