@@ -15,6 +15,7 @@ import tempfile
 import unittest
 
 from harness import MASTER_PROGRAM, PICKET, main
+from shown_output import blocks, missing_lines
 
 SOURCE = pathlib.Path(os.environ["PICKET_SOURCE_DIR"])
 BUILD = pathlib.Path(MASTER_PROGRAM).parent.parent
@@ -61,14 +62,15 @@ class Readme(unittest.TestCase):
             (self.checkout / name).symlink_to(SOURCE / name)
         self.environment["PICKET_BUILD_DIR"] = str(self.build)
         self.addCleanup(subprocess.run, [PICKET, "dev", "down"], env=self.environment, capture_output=True)
-        script = "".join(re.findall(r"^```\w*\n(.*?)^```$", README + FIRST_STEPS, re.M | re.S))
+        script = blocks(README + FIRST_STEPS, "sh")
         for command, replacement in REPLACED.items():
             self.assertEqual(script.count(command), 1, command)
             script = script.replace(command, replacement)
         output = self.shell(script + "picket-torture --list\n")
         for expected in ("\nhello\n", "PICKET(1)", "is HEALTHY", "decommissioned", "holding picket1.",
-                         "Workloads:\n  sequential", "\nrefused: only"):
+                         "Workloads:\n  sequential", "\nrefused with exit code 5"):
             self.assertIn(expected, output)
+        self.assertEqual(missing_lines(blocks(README + FIRST_STEPS, "text"), output), [])
 
     def test_the_gateway_commands_that_the_quickstart_prints_succeed(self) -> None:
         self.environment["PICKET_BUILD_DIR"] = str(self.build)

@@ -22,7 +22,7 @@ class Readme(SecureTest):
         pathlib.Path(self.cluster.home, ".curlrc").write_text(
             f'cert = "{credentials}/identity.pem"\ncacert = "{credentials}/ca.pem"\nnoproxy = "*"\n')
         steps = README.partition("\n## First steps\n")[2].partition("\n## ")[0]
-        script = "".join(re.findall(r"^```\w*\n(.*?)^```$", steps, re.M | re.S)).replace("man picket\n", "")
+        script = "".join(re.findall(r"^```sh\n(.*?)^```$", steps, re.M | re.S)).replace("man picket\n", "")
         script = script.partition("\n")[2]  # its first line sets the PATH of a checkout
         environment = {**self.cluster.environment, "TMPDIR": self.scratch,
                        "PATH": f"{os.path.dirname(PICKET)}:{os.environ['PATH']}"}
