@@ -107,6 +107,7 @@ class Tools(unittest.TestCase):
 
         dissolve = ["group", "dissolve", "--dir", "b", "--etcd", self.etcd]
         self.assertIn(self.address["a"], self.refused(*dissolve))
+        self.assertIn(self.address["a"], self.refused(*dissolve, "--accept-loss"))
         first.kill()
         first.wait()
         self.interrupt(*dissolve)

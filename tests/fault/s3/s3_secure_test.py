@@ -130,6 +130,11 @@ class Secure(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.Fencing
             self.assertEqual(self.fetch(url, "PUT", b"x")[0], 403)
         self.assertEqual(self.etags(), {})
 
+    def test_any_region_is_accepted(self) -> None:
+        for region in ("eu-west-3", "auto"):
+            self.connect({**self.key, "region": region}).put_object(Bucket=self.bucket, Key=region)
+        self.assertEqual(set(self.etags()), {"eu-west-3", "auto"})
+
     def test_a_key_is_listed_audited_and_removed(self) -> None:
         key = self.cluster.ok("s3", "key", "create", "--user=ann", "--comment=jobs", "--lifetime=30d", "--json").json
         key_id = key["access_key_id"]
