@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import pwd
+import re
 import subprocess
 import unittest
 import urllib.request
@@ -123,6 +124,18 @@ class Claims(ClusterTest):
         refusal = s3.request("PUT", "/bucket/key", b"x", headers={"x-amz-security-token": "other"}, expected=(400,))
         self.assertIn(b"InvalidToken", refusal.body)
         self.cluster.run("stat", "/bucket/key", code=EXIT_NOT_FOUND)
+
+    def test_any_gateway_continues_a_multipart_upload(self) -> None:
+        first, second = (Client(self.cluster.processes()[name]["s3"], USER, "x", 120)
+                         for name in ("gateway-1", "gateway-2"))
+        first.request("PUT", "/parts")
+        begun = first.request("POST", "/parts/key", query={"uploads": ""})
+        upload = {"uploadId": re.findall("<UploadId>(.*)</UploadId>", begun.body.decode())[0]}
+        etag = second.request("PUT", "/parts/key", b"part", query={**upload, "partNumber": "1"}).etag
+        part = f"<Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part>"
+        first.request("POST", "/parts/key", f"<CompleteMultipartUpload>{part}</CompleteMultipartUpload>".encode(),
+                      query=upload)
+        self.assertEqual(second.request("GET", "/parts/key").body, b"part")
 
 
 class Python(unittest.TestCase):
