@@ -408,6 +408,15 @@ groups:
           remedy: Remove the cause that the list of schedules shows, such as too many snapshots.
           action: Run `picket snapshot schedule`.
 
+      - alert: PicketExpiryHeldUp
+        expr: max by (job) (picket_check_failures{check="s3_expiry"}) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: 'Expiry rules of {{ $labels.job }} are paused, or cannot be applied everywhere.'
+          remedy: Check the clock and the rules before a pause ends. The log of the master names what was skipped.
+          action: Run `journalctl -u picket-master`.
+
       - alert: PicketUserMirrorBehind
         expr: max by (job) (picket_check_failures{check="user_mirrors"}) > 0
         for: 15m

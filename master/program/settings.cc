@@ -114,6 +114,8 @@ void Bind(Config* config, MasterSettings* s) {
                    "How long a reader can go on after its file was replaced or moved to the trash.");
   config->Duration("trash_retention", &o.trash_retention, 0s, 24h * 3650,
                    "How long deleted files stay in the trash, unless their directory overrides it.");
+  config->Duration("s3_expiry_day", &o.s3_expiry_day, 1s, 24h,
+                   "The length of a day in the expiry rules of buckets, in whole seconds. Shorten it only for tests.");
   config->Duration("watch_retention", &o.watch_retention, 1s, 24h * 365,
                    "How long the events of the namespace are kept. A watch cannot resume from an older cursor.");
   config->Size("watch_retention_size", &o.watch_retention_size, 4096, uint64_t{1} << 40,

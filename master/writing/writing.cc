@@ -90,6 +90,7 @@ Writing::Writing(Env& env, const MasterOptions& o, Metadata& m, Chunks& c, const
                   c.chunks, shared_chunks, c.view),
       objects(env, m.store, m.changes, m.names, sessions, files, o.max_uploads_per_user),
       upload_expiry(env, m.store, sessions, files.uploads(), o.upload_idle_limit),
+      object_expiry(env, m.names, sessions, range_locks, purge, file_service, o.s3_expiry_day),
       open_service(env, m.store, m.changes, m.names, sessions, files, c.chunks, OpenOptions(o, &c, recover)),
       truncate(env, m.store, m.changes, m.names, sessions, files, recover,
                [this, &c](InodeId file, uint64_t index) { return CheckNotLost(c.chunks, file, index); }),
@@ -196,6 +197,7 @@ void Writing::Register(RpcServer* server) {
 void Writing::AddTasks(TaskRunner* tasks) {
   trash.AddTasks(tasks);
   upload_expiry.AddTasks(tasks);
+  object_expiry.AddTasks(tasks);
   goals.AddTasks(tasks);
   guard_service.AddTasks(tasks);
   recoverer.AddTasks(tasks);

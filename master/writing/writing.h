@@ -26,6 +26,7 @@
 #include "master/writing/leases/grant.h"
 #include "master/writing/leases/lease_giver.h"
 #include "master/writing/leases/standing_grant.h"
+#include "master/writing/objects/object_expiry.h"
 #include "master/writing/objects/object_service.h"
 #include "master/writing/objects/upload_expiry.h"
 #include "master/writing/recovery/lease_service.h"
@@ -119,6 +120,7 @@ class Writing {
   WholeFiles whole_files;
   ObjectService objects;
   UploadExpiry upload_expiry;
+  ObjectExpiry object_expiry;
   OpenService open_service;
   TruncateService truncate;
   Concat concat;

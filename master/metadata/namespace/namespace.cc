@@ -302,6 +302,7 @@ Result<Namespace::Renamed> Namespace::Rename(Batch* batch, Resolved old_place, R
 void Namespace::PutInode(Batch* batch, Entry* entry, bool keep_ctime) const {
   if (!entry->by_s3 && !PICKET_MUTANT(s3_implicit_cleared)) entry->inode.clear_implicit();
   entry->inode.set_mod_revision(store_.next_revision());
+  entry->inode.set_arrived_ns(ArrivalOf(entry->inode));
   if (!keep_ctime && !PICKET_MUTANT(ctime_advances)) entry->inode.set_ctime_ns(env_.WallNanos());
   PutUnchanged(batch, *entry);
 }
@@ -340,6 +341,8 @@ void Namespace::RemoveInode(Batch* batch, InodeId id) {
 
 void Namespace::Link(Batch* batch, InodeId parent, std::string_view name, Entry* entry) const {
   PICKET_CHECK(entry->inode.parent() == 0);
+  entry->inode.clear_arrived_ns();  // the new ctime stands for it until the next change
+  entry->inode.clear_ctime_ns();
   entry->inode.set_parent(parent.value);
   entry->inode.set_name(std::string(name));
   record::Dentry dentry;

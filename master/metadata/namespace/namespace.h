@@ -22,6 +22,7 @@
 #include "common/rpc/deadline.h"
 #include "master/metadata/namespace/guards/guard_table.h"
 #include "master/metadata/namespace/link_paths.h"
+#include "master/metadata/namespace/name_searches.h"
 #include "master/metadata/namespace/path.h"
 #include "master/metadata/namespace/quota/quotas.h"
 #include "master/metadata/namespace/quota/retained_usage.h"
@@ -152,6 +153,10 @@ class Namespace {
   Result<Entry> ParentOf(const Entry& entry) const { return Get(ParentId(entry.inode), entry.as_of); }
   // Whether ParentOf finds the same entry as the path does. It does not at and next to the top of a snapshot.
   bool FollowsParent(const Entry& directory) const;
+  // When it last got a name. Clients cannot set this time. Before release 0.5.0, any change counted.
+  static int64_t ArrivalOf(const record::Inode& inode) {
+    return inode.arrived_ns() != 0 ? inode.arrived_ns() : inode.ctime_ns();
+  }
   static bool IsLinked(const record::Inode& inode) { return inode.parent() != 0; }
   static bool IsLinkedAs(const record::Inode& inode, InodeId directory, std::string_view name) {
     return inode.parent() == directory.value && inode.name() == name;
@@ -173,8 +178,10 @@ class Namespace {
   static bool SelectName(Entry* entry, InodeId directory, std::string_view name);
   // The present path of each name that has one, in the order of their indexes, but those in the trash last.
   Result<std::vector<Path>> PathsOf(InodeId id) const;
-  // The same, until `visit` returns true. Later paths are not read.
-  Status VisitPathsOf(InodeId id, const std::function<bool(const Path&, bool in_trash)>& visit) const;
+  // The same, until `visit` returns true. Later paths are not read. With a `user`, it is one of the NameSearches.
+  Status VisitPathsOf(InodeId id, const std::function<bool(const Path&, bool in_trash)>& visit,
+                      std::optional<std::string_view> user = std::nullopt) const;
+  NameSearches& name_searches() const { return name_searches_; }
   LinkPaths& link_paths() const { return link_paths_; }
   // Gives a linked file a further name, selects it, and writes both rows. Does not touch the directory.
   // REQUIRES: it has fewer than kMaxNamesOfFile.
@@ -210,6 +217,8 @@ class Namespace {
     uint32_t umasked_bits = 0;  // see CreateRequest
     bool from_hadoop = false;
     std::optional<proto::Acl> kept_acl = {};  // of a replaced file, perhaps empty; then nothing is inherited
+    std::string bucket_owner = {};            // gets an ACL entry (I863), ...
+    bool shares_file = true;                  // ... or else only on the directories that are made
 
     static Ownership Of(const auto& request, uint32_t mode) {
       return {request.owner(), request.group(), mode, request.umasked_bits(), request.from_hadoop()};
@@ -279,6 +288,7 @@ class Namespace {
   RetainedUsage retained_;
   GuardTable guards_;
   mutable LinkPaths link_paths_{env_, store_, *this};
+  mutable NameSearches name_searches_{env_, store_};
   uint32_t last_inode_ = 0;  // of this epoch
   uint64_t inode_count_ = 0;
   bool group_from_directory_ = false;

@@ -21,6 +21,7 @@ enum class MasterDuty : uint8_t {
   kSentOrders,         // forgetting orders that can no longer take effect
   kTrashExpiry,        // also trimming
   kUploadExpiry,       // multipart uploads
+  kObjectExpiry,       // the rules of buckets; unlike the others, it obeys guards
   kPurge,              // deleted files
   kGarbageCollection,  // their chunks
   kAccounting,         // quotas and retained usage

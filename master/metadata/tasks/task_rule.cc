@@ -29,6 +29,7 @@ MasterState ObstaclesOf(TaskEffect effect) {
     case TaskEffect::kDeletesReplicas:
       return {.store_failed = true, .history_lost = true, .safe_mode = !PICKET_MUTANT(quiet_deletes), .adopting = true};
     case TaskEffect::kConvertsChunks:
+    case TaskEffect::kDeletesFiles:
       break;
   }
   return {.store_failed = true,

@@ -19,6 +19,7 @@ enum class TaskEffect : uint8_t {
   kCopiesReplicas,
   kDeletesReplicas,
   kConvertsChunks,  // copies replicas and changes metadata
+  kDeletesFiles,    // that no client has deleted
 };
 
 struct MasterState {

@@ -183,6 +183,8 @@ void JudgeBackgroundWork(const ClusterFacts& facts, CheckResults& results) {
     tasks.set_command("journalctl -u 'picket-chunkserver*'");
   }
   for (const std::string& trouble : facts.server_task_troubles) results.Report("background_tasks", trouble);
+  results["s3_expiry"].set_summary(facts.expiry_summary);
+  for (const std::string& problem : facts.expiry_problems) results.Report("s3_expiry", problem);
   for (const std::string& problem : facts.scrub_problems) results.Report("scrub", problem);
 }
 

@@ -49,6 +49,8 @@ class FileService {
   // Before server->Start. Registers the calls of LinkService too.
   void Register(RpcServer* server);
 
+  // Checks the request, except for its fences, and adds the deletion to the batch.
+  Result<proto::DeleteResponse> Delete(const proto::DeleteRequest& request, Batch* batch);
   // What the request asks for, if that makes sense.
   Result<OpenFiles::CreateSpec> SpecOf(const proto::CreateRequest& request, const Resolved& at) const;
 
@@ -99,7 +101,6 @@ class FileService {
   Result<proto::ManyNamesResponse> MkdirMany(const proto::MkdirManyRequest& request, Batch* batch);
   Result<proto::CreateResponse> Create(const proto::CreateRequest& request, Batch* batch);
   Result<proto::RenameResponse> Rename(const proto::RenameRequest& request, Batch* batch);
-  Result<proto::DeleteResponse> Delete(const proto::DeleteRequest& request, Batch* batch);
   Result<proto::SetAttributesResponse> SetAttributes(const proto::SetAttributesRequest& request, Batch* batch);
   Result<proto::CloseResponse> Close(const proto::CloseRequest& request, Batch* batch);
   Result<proto::AbandonResponse> Abandon(const proto::AbandonRequest& request, Batch* batch);

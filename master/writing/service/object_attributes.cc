@@ -110,6 +110,7 @@ bool MayReadObject(const Namespace& names, const proto::Caller& caller, const En
 Status DescribeObject(MetaStore& store, const Namespace& names, const proto::Caller& caller, const Entry& entry,
                       proto::FileStatus* status) {
   if (!MayReadObject(names, caller, entry)) return {};
+  status->set_arrived_ns(entry.inode.arrived_ns());
   if (entry.inode.has_content_tag()) *status->mutable_content_tag() = entry.inode.content_tag();
   return ReadObjectAttributes(store, entry, status->mutable_object_attributes());
 }

@@ -26,6 +26,7 @@ TEST(TaskRule, EveryStateAndEffectHasTheVerdictOfTheTable) {
       {TaskEffect::kObserves, "......."},       {TaskEffect::kPublishes, ".sw...."},
       {TaskEffect::kKeepsRecords, "s..w..."},   {TaskEffect::kChangesMetadata, "ss.ww.w"},
       {TaskEffect::kCopiesReplicas, "ss...w."}, {TaskEffect::kDeletesReplicas, "ss...ww"},
+      {TaskEffect::kDeletesFiles, "ss.wwww"},
       {TaskEffect::kConvertsChunks, "ss.wwww"}, {TaskEffect::kVerifiesMetadata, "..w...."},
       {TaskEffect::kRecoversFiles, "......w"},
   };

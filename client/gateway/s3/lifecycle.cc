@@ -1,0 +1,58 @@
+#include "client/gateway/s3/lifecycle.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "client/gateway/http/url.h"
+#include "client/gateway/s3/bucket_settings.h"
+#include "client/gateway/s3/wire/lifecycle_xml.h"
+#include "client/gateway/s3/wire/text.h"
+#include "common/rpc/lifecycle_rules.h"
+
+namespace picket::gateway::s3 {
+
+Task<S3Status> GetBucketLifecycle(Call& call) {
+  S3_CO_ASSIGN(settings, co_await GetBucketSettings(call));
+  if (settings.lifecycle().rules().empty())
+    co_return Refuse({"NoSuchLifecycleConfiguration", 404}, "the bucket has no lifecycle rules");
+  XmlWriter xml = LifecycleXml(settings.lifecycle());
+  co_return co_await call.reply.SendXml(xml);
+}
+
+Task<S3Status> PutBucketLifecycle(Call& call) {
+  S3_CO_ASSIGN(lifecycle, ParseLifecycle(call.document));
+  proto::BucketSettings settings;
+  *settings.mutable_lifecycle() = std::move(lifecycle);
+  S3_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_LIFECYCLE, std::move(settings)));
+  co_return call.reply.SendEmpty(200);
+}
+
+Task<S3Status> DeleteBucketLifecycle(Call& call) {
+  S3_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_LIFECYCLE, {}));
+  co_return call.reply.SendEmpty(204);
+}
+
+Task<> AddExpirationHeader(Call& call, const proto::FileStatus& status, std::string_view stored_tags) {
+  if (status.as_of() != 0) co_return;  // nothing expires in a snapshot
+  const auto settings = co_await CachedBucketRules(call.context, call.name.bucket);
+  if (!settings) co_return;
+  const int64_t arrived_ns = status.arrived_ns() != 0 ? status.arrived_ns() : status.ctime_ns();
+  const auto date = ExpiryOfObject(
+      (*settings)->lifecycle(), {call.name.key, std::max(status.mtime_ns(), arrived_ns), status.length(), stored_tags});
+  if (!date || date->seconds > kLastExpiryDate) co_return;
+  call.http.AddHeader("x-amz-expiration", fmt::format(R"(expiry-date="{}", rule-id="{}")", HttpDate(date->seconds),
+                                                      PercentEncoded(date->rule_id)));
+}
+
+Task<> AddAbortHeaders(Call& call, const proto::Upload& upload) {
+  const auto settings = co_await CachedBucketRules(call.context, call.name.bucket);
+  if (!settings) co_return;
+  const auto date = ExpiryOfUpload((*settings)->lifecycle(), call.name.key, upload.started_ns());
+  if (!date || date->seconds > kLastExpiryDate) co_return;
+  call.http.AddHeader("x-amz-abort-date", HttpDate(date->seconds));
+  call.http.AddHeader("x-amz-abort-rule-id", PercentEncoded(date->rule_id));
+}
+
+}  // namespace picket::gateway::s3

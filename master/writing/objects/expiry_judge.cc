@@ -1,0 +1,165 @@
+#include "master/writing/objects/expiry_judge.h"
+
+#include <algorithm>
+
+#include "common/base/mutation.h"
+#include "common/base/object_names.h"
+#include "common/rpc/lifecycle_rules.h"
+#include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/upload_directories.h"
+#include "master/metadata/store/keys.h"
+#include "master/writing/files/pruning.h"
+#include "master/writing/files/trash.h"
+#include "master/writing/service/object_attributes.h"
+#include "proto/buckets.pb.h"
+
+namespace picket {
+
+Result<ExpiryJudge> ExpiryJudge::Of(const Sources& sources, InodeId bucket) {
+  auto row = sources.names.store().GetAs<proto::BucketSettings>(keys::Bucket(bucket));
+  if (!row) return Fail(row.error());
+  if (!*row || (*row)->lifecycle().rules().empty()) return Fail(Code::kNotFound, "the bucket has no expiry rules");
+  auto path = sources.names.PathOf(bucket);
+  if (!path) return Fail(path.error());
+  if (!*path || (*path)->is_root() || Trash::Contains(**path)) return Fail(Code::kNotFound, "the bucket is deleted");
+  const auto entry = sources.names.Get(bucket);
+  if (!entry) return Fail(entry.error());
+  // S3 clients could neither see nor remove its rules.
+  if (Namespace::ParentId(entry->inode).value != (*row)->lifecycle().parent())
+    return Fail(Code::kConflict, (*path)->Quoted() + " was moved to another directory after its rules were set");
+  return ExpiryJudge(sources, std::move(*(*row)->mutable_lifecycle()), *entry, std::move(**path));
+}
+
+ExpiryJudge::ExpiryJudge(const Sources& sources, proto::Lifecycle rules, const Entry& bucket, Path path)
+    : in_(sources), rules_(std::move(rules)), path_(std::move(path)) {
+  // It names no lock, so every guard refuses it. Being verified, it is no superuser whatever its name.
+  owner_.set_user(bucket.inode.owner());
+  owner_.set_verified(true);
+  owner_.set_superuser(PICKET_MUTANT(expiry_as_owner));
+  if (rules_.user() == owner_.user()) *owner_.mutable_groups() = rules_.groups();
+}
+
+Result<bool> ExpiryJudge::IsDue(const std::string& key, const Entry& entry, int64_t moved_ns) const {
+  if (entry.inode.has_special() || entry.inode.implicit()) return false;  // no object
+  const int64_t arrived_ns = PICKET_MUTANT(expiry_arrival) ? 0 : std::max(Namespace::ArrivalOf(entry.inode), moved_ns);
+  AgingObject object{key, std::max(entry.inode.mtime_ns(), arrived_ns), entry.inode.length()};
+  ObjectAttributeList attributes;
+  const auto has_tags = [](const proto::LifecycleRule& rule) { return !rule.tags().empty(); };
+  if (entry.is_directory() || std::ranges::any_of(rules_.rules(), has_tags))
+    PICKET_TRY(ReadObjectAttributes(in_.names.store(), entry, &attributes));
+  for (const proto::ObjectAttribute& attribute : attributes) {
+    if (attribute.name() == "tags") object.tags = attribute.value();
+    if (attribute.name() == "content" && entry.is_directory()) object.size = attribute.value().size();
+  }
+  const auto date = ExpiryOfObject(rules_, object, in_.clock.day_seconds());
+  return date && date->seconds <= in_.clock.seconds();
+}
+
+Result<ExpiryJudge::Page> ExpiryJudge::ListObjects(const std::string& directory, const std::string& after) const {
+  Page page;
+  if (!MayExpireBelow(rules_, directory)) return page;
+  const auto parent = TargetOf(in_.names.Resolve(&owner_, PathOfKey(directory), Purpose::kInPlace));
+  if (!parent) return Fail(parent.error());
+  if (!parent->is_directory()) return page;
+  PICKET_TRY(CheckListing(in_.names, owner_, *parent));
+  auto listed = in_.names.ListPage(*parent, after, kPageEntries);
+  if (!listed) return Fail(listed.error());
+  for (const Entry& entry : listed->entries) {
+    std::string key = directory + entry.inode.name() + (entry.is_directory() ? "/" : "");
+    if (key.size() > kMaxObjectKeyBytes || IsUploadDirectory(entry) || !MayExpireBelow(rules_, key)) continue;
+    if (entry.is_directory()) page.directories.push_back(entry.inode.name());
+    const auto due = IsDue(key, entry, 0);
+    if (!due && !in_.names.store().has_missed()) return Fail(due.error());
+    if (due.value_or(false)) page.candidates.push_back(std::move(key));
+  }
+  page.last = std::move(listed->last);
+  page.entries = listed->looked;
+  return page;
+}
+
+Result<int64_t> ExpiryJudge::LastMove(const Resolved& at) const {
+  int64_t last = 0;
+  Result<Entry> directory = *at.directory;
+  for (size_t depth = at.path.names().size() - 1; depth >= path_.names().size(); --depth) {
+    last = std::max(last, Namespace::ArrivalOf(directory->inode));
+    directory = in_.names.ParentOf(*directory);
+    if (!directory) return Fail(directory.error());
+  }
+  return last;
+}
+
+bool ExpiryJudge::IsInUse(InodeId file) const {
+  return in_.sessions.IsOpen(file) || in_.locks.Files(InodeId(file.value - 1), 1) == std::vector{file};
+}
+
+Status ExpiryJudge::ReadRowsOfRemoval(const Entry& entry, const Path& path) const {
+  auto parent = in_.names.ParentOf(entry);
+  if (!parent) return Fail(parent.error());
+  PICKET_TRY(in_.names.Get(kRootInode));
+  Batch unused;
+  Entry file = entry;
+  PICKET_TRY(in_.names.DropPurgedNames(&unused, &file));
+  const auto trash = in_.names.Lookup(kRootInode, kTrashName);
+  if (!trash) return Fail(trash.error());
+  if (*trash) PICKET_TRY(in_.names.Lookup((*trash)->id, owner_.user()));
+  return Pruning(in_.names, in_.sessions, in_.purge)
+      .Plan(std::move(*parent), path.Parent(), entry, path_.names().size());
+}
+
+Result<std::optional<proto::DeleteRequest>> ExpiryJudge::PlanDeletion(const std::string& key) const {
+  const auto at = in_.names.Resolve(nullptr, PathOfKey(key), Purpose::kExempt);
+  if (!at) return Fail(at.error());
+  if (!at->target || at->target->is_directory() != key.ends_with('/')) return std::nullopt;
+  const Entry& entry = *at->target;
+  if (IsInUse(entry.id) && !PICKET_MUTANT(expiry_skips_open)) return std::nullopt;
+  const auto moved_ns = LastMove(*at);
+  if (!moved_ns) return Fail(moved_ns.error());
+  const auto due = IsDue(key, entry, *moved_ns);
+  if (!due) return Fail(due.error());
+  if (!*due && !PICKET_MUTANT(expiry_judged_again)) return std::nullopt;
+  if (entry.is_directory()) {
+    const auto stays = Pruning(in_.names, in_.sessions, in_.purge).MustStay(entry);
+    if (!stays) return Fail(stays.error());
+    if (*stays) return std::nullopt;
+  }
+  proto::DeleteRequest request;
+  request.set_path(at->path.Absolute());
+  request.mutable_from_s3()->set_bucket_depth(static_cast<uint32_t>(path_.names().size()));
+  *request.mutable_caller() = owner_;
+  PICKET_TRY(CheckAccess(in_.names, request));
+  PICKET_TRY(ReadRowsOfRemoval(entry, at->path));
+  return request;
+}
+
+std::string ExpiryJudge::UploadRows() const { return std::string(keys::kUploads) + PathOfKey(""); }
+
+Result<ExpiryJudge::Page> ExpiryJudge::ListUploads(const std::string& after) const {
+  Page page;
+  if (std::ranges::none_of(rules_.rules(), &proto::LifecycleRule::has_upload_days)) return page;
+  const std::string prefix = UploadRows();
+  auto rows = in_.names.store().Scan(prefix, after.starts_with(prefix) ? after : "", kPageEntries);
+  if (!rows) return Fail(rows.error());
+  for (MetaRow& row : *rows) page.candidates.push_back(std::move(row.key));
+  page.entries = rows->size();
+  if (page.entries == kPageEntries) page.last = page.candidates.back();
+  return page;
+}
+
+Result<std::optional<StoredUpload>> ExpiryJudge::PlanAbort(const std::string& row_key) const {
+  const std::string prefix = UploadRows();
+  if (!row_key.starts_with(prefix)) return std::nullopt;  // the bucket was renamed
+  const std::string key = row_key.substr(prefix.size(), row_key.rfind('\0') - prefix.size());
+  const auto target = Path::Parse(PathOfKey(key));
+  if (!target) return Fail(target.error());
+  auto upload = in_.uploads().FindToManage(*target, UploadTable::IdIn(row_key), owner_);
+  if (!upload) return Fail(upload.error());
+  const auto date = ExpiryOfUpload(rules_, key, upload->row.started_ns(), in_.clock.day_seconds());
+  if (!date || date->seconds > in_.clock.seconds() || in_.sessions.HasPendingIn(upload->directory.id, InodeId()))
+    return std::nullopt;
+  const Purpose purpose = PICKET_MUTANT(expiry_upload_guarded) ? Purpose::kExempt : Purpose::kLive;
+  PICKET_TRY(in_.names.Resolve(&owner_, kRootInode, upload->path, purpose));
+  PICKET_TRY(ReadRowsOfRemoval(upload->directory, upload->path));
+  return std::move(*upload);
+}
+
+}  // namespace picket

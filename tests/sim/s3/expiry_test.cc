@@ -1,0 +1,253 @@
+// The expiry rules of buckets, as the master applies them (I870 to I873).
+#include <fmt/format.h>
+#include <google/protobuf/text_format.h>
+
+#include "master/metadata/database/meta_database.h"
+#include "master/metadata/store/timeline.h"
+#include "proto/buckets.pb.h"
+#include "proto/cluster_status.pb.h"
+#include "proto/guards.pb.h"
+#include "tests/sim/s3/object_scene.h"
+
+namespace picket::sim {
+namespace {
+
+using testing::HasSubstr;
+
+class ExpiryRules : public ObjectScene {
+ protected:
+  static constexpr Nanos kDay = 40s;
+  static constexpr Nanos kTwoDaysAndAWalk = 2 * kDay + 10s;
+
+  ExpiryRules() : ObjectScene(ShortDays()) { Must(fs_->SetOwner(kDirectory, "ann", "ann")); }
+  static Cluster::Shape ShortDays() {
+    Cluster::Shape shape = Servers(3);
+    shape.master.s3_expiry_day = kDay;
+    shape.master.trash_retention = 24h * 1000;
+    shape.master.cache_bytes = 128 << 10;
+    return shape;
+  }
+
+  // Each text is an enabled rule.
+  Task<Result<proto::BucketResponse>> SetRules(const Names& texts) {
+    proto::BucketRequest request;
+    request.set_action(proto::BucketRequest::SET_LIFECYCLE);
+    request.set_path(kDirectory);
+    for (const std::string& text : texts) {
+      proto::LifecycleRule* const rule = request.mutable_settings()->mutable_lifecycle()->add_rules();
+      EXPECT_TRUE(google::protobuf::TextFormat::ParseFromString(text + " enabled: true", rule));
+      rule->set_id(text);
+    }
+    return ann_.Change<proto::BucketResponse>(proto::BUCKET, std::move(request));
+  }
+  Task<Result<proto::FileStatus>> PutEmpty(const std::string& key) { return anns_.Put({key}, Buffer(), Tag(key)); }
+  Names PutMany(int count, const std::string& prefix = "k") {
+    Names keys;
+    for (int i = 0; i < count; ++i) Must(PutEmpty(keys.emplace_back(fmt::format("{}{:04}", prefix, i * 151 % count))));
+    std::ranges::sort(keys);
+    return keys;
+  }
+  void AwaitFirstDeletion() {
+    ASSERT_TRUE(world_.RunUntil([this] { return Marks("object_expired") > 0; }, 5min));
+  }
+  std::string StatusOfExpiry() {
+    const proto::ClusterStatusRequest request;
+    const auto status = Must(fs_->Ask<proto::ClusterStatusResponse>(proto::CLUSTER_STATUS, request));
+    return std::ranges::find(status.checks(), "s3_expiry", &proto::CheckResult::name)->DebugString();
+  }
+  void ExpectPauseAndThenExpiry(const std::string& cause) {
+    world_.RunFor(kDay / 4);
+    EXPECT_THAT(StatusOfExpiry(), HasSubstr(cause));
+    EXPECT_EQ(Keys(), Names{"k"});
+    world_.RunFor(kDay);
+    EXPECT_EQ(Keys(), Names{});
+  }
+};
+
+TEST_F(ExpiryRules, SelectedObjectsGoToTheOwnersTrash) {
+  for (const char* key : {"tmp/a/b/c", "tmp/z", "tmpfile", "size/small", "tag/none"}) Must(PutEmpty(key));
+  Must(anns_.PutDirectory({"tmp/empty/"}));
+  Must(anns_.Put({"size/large"}, PatternBuffer(1, 0, 10), Tag("e")));
+  Must(anns_.Put({"tag/yes", Attribute("tags", "a=1&b=2")}, Buffer(), Tag("e")));
+  Must(SetRules({"prefix: 'tmp/' days: 1", "larger_than: 9 days: 1", "tags: 'b=2' days: 1", "days: 9"}));
+  world_.RunFor(kDay - 2s);
+  EXPECT_EQ(Keys().size(), 8);
+  world_.RunFor(kDay + 12s);
+  EXPECT_EQ(Keys(), (Names{"size/small", "tag/none", "tmpfile"}));
+  EXPECT_FALSE(HasPath("tmp"));
+  EXPECT_THAT(StatusOfExpiry(), HasSubstr("expired under this master: 5"));
+  const auto trash = Must(ann_.List("/.Trash/ann", "l", 1));
+  Must(ann_.Rename("/.Trash/ann/" + trash.entries(0).name(), trash.entries(0).trashed_from(), false));
+  world_.RunFor(kDay - 2s);
+  ExpectFile(10, bucket_.PathOf("size/large"));
+}
+
+TEST_F(ExpiryRules, AreRefusedWhole) {
+  Must(PutEmpty("k"));
+  EXPECT_EQ(CodeOf(Do(SetRules({"date: 0", "days: 0"}))), Code::kInvalidArgument);
+  world_.RunFor(kDay);
+  EXPECT_EQ(Keys(), Names{"k"});
+}
+
+TEST_F(ExpiryRules, AgeCountsFromArrivalOrModification) {
+  for (const char* key : {"file", "tree/sub/f", "in/tagged", "in/touched"}) Must(PutEmpty(key));
+  world_.RunFor(kTwoDaysAndAWalk);
+  Must(ann_.Rename("/cold/file", "/cold/in/file", false));
+  Must(ann_.Rename("/cold/tree", "/cold/in/tree", false));
+  Must(PutEmpty("in/copied"));
+  Must(ann_.SetTime("/cold/in/copied", 1));
+  Must(ann_.SetTime("/cold/in/touched", master().WallNanos()));
+  Must(ann_.SetXattr("/cold/in/tagged", "user.s3.tags", "a=1", std::nullopt, {}));
+  Must(SetRules({"prefix: 'in/' days: 1"}));
+  world_.RunFor(kDay / 2);
+  EXPECT_FALSE(HasPath("in/tagged"));
+  for (const char* key : {"in/file", "in/tree/sub/f", "in/copied", "in/touched"}) EXPECT_TRUE(HasPath(key)) << key;
+  world_.RunFor(kTwoDaysAndAWalk);
+  EXPECT_FALSE(HasPath("in/tree/sub/f"));
+}
+
+TEST_F(ExpiryRules, AnObjectThatIsOverwrittenDuringTheWalkStays) {
+  const Names keys = PutMany(60);
+  world_.RunFor(kTwoDaysAndAWalk);
+  Must(SetRules({"days: 1"}));
+  AwaitFirstDeletion();
+  std::vector<Task<Result<proto::FileStatus>>> overwrites;
+  for (auto key = keys.rbegin(); key != keys.rend(); ++key) overwrites.push_back(PutEmpty(*key));
+  for (const auto& written : Do(WhenAll(&me(), std::move(overwrites)))) EXPECT_TRUE(written);
+  world_.RunFor(kDay / 2);
+  EXPECT_EQ(Keys(), keys);
+  EXPECT_LT(Marks("object_expired"), keys.size()) << "some overwrites must come between the listing and the deletion";
+}
+
+TEST_F(ExpiryRules, ARuleThatIsChangedDuringTheWalkDeletesNoMore) {
+  PutMany(200);
+  Must(SetRules({"date: 0"}));
+  AwaitFirstDeletion();
+  Must(SetRules({"days: 9"}));
+  const uint64_t deleted = Marks("object_expired");
+  world_.RunFor(kDay);
+  EXPECT_LT(deleted, 64) << "it must happen within a page";
+  EXPECT_EQ(Keys().size(), 200 - deleted);
+}
+
+TEST_F(ExpiryRules, OpenFilesAndOtherUsersDirectoriesStay) {
+  Must(fs_->Mkdir("/cold/foreign", false, 0755));
+  ClosedFile(10, 3, "/cold/foreign/f");
+  OpenFile(10, 3, "/cold/open");
+  Must(SetRules({"date: 0"}));
+  world_.RunFor(kDay / 2);
+  EXPECT_TRUE(HasPath("open"));
+  EXPECT_TRUE(Close());
+  world_.RunFor(kDay + 10s);
+  EXPECT_EQ(Keys(), (Names{"foreign/", "foreign/f"}));
+}
+
+TEST_F(ExpiryRules, NothingChangesUnderAGuard) {
+  for (const char* key : {"guarded/k", "lock", "free"}) Must(PutEmpty(key));
+  const std::string upload = Must(anns_.BeginUpload("guarded/u", {})).id();
+  proto::GuardRequest guard;
+  guard.set_action(proto::GuardRequest::SET);
+  guard.set_path("/cold/guarded");
+  guard.set_lock("/cold/lock");
+  Must(fs_->Guard(guard));
+  Must(SetRules({"date: 0 upload_days: 1"}));
+  world_.RunFor(kTwoDaysAndAWalk);
+  EXPECT_TRUE(HasPath("guarded/k") && HasPath("lock") && !HasPath("free"));
+  EXPECT_TRUE(Do(anns_.GetUpload("guarded/u", upload)));
+  EXPECT_TRUE(Eventually([this] { return StatusOfExpiry().contains("a guard"); }, 5s));
+}
+
+TEST_F(ExpiryRules, OldUploadsAreAborted) {
+  const std::string old = Must(anns_.BeginUpload("tmp/d/u", {})).id();
+  const std::string other = Must(anns_.BeginUpload("u", {})).id();
+  Must(anns_.Put({.key = "u", .upload_id = other, .part_number = 1}, Buffer(), Tag("part")));
+  Must(SetRules({"prefix: 'tmp/' upload_days: 1", "date: 0"}));
+  world_.RunFor(kDay - 2s);
+  EXPECT_TRUE(Do(anns_.GetUpload("tmp/d/u", old)));
+  world_.RunFor(kDay + 12s);
+  EXPECT_FALSE(HasPath("tmp"));
+  EXPECT_EQ(PartsOf("u", other).size(), 1) << "a part is no object";
+}
+
+TEST_F(ExpiryRules, ABucketThatWasMovedAwayOrDeletedKeepsItsFiles) {
+  Must(PutEmpty("k"));
+  Must(SetRules({"days: 1"}));
+  Must(fs_->Mkdir("/archive", false, 0777));
+  Must(fs_->Rename(kDirectory, "/archive/cold", false));
+  world_.RunFor(kTwoDaysAndAWalk);
+  const std::string trashed = Must(ann_.Remove("/archive/cold", true, false));
+  world_.RunFor(kTwoDaysAndAWalk);
+  EXPECT_TRUE(Do(fs_->Stat(trashed + "/k")));
+}
+
+TEST_F(ExpiryRules, SafeModeStopsAWalkAndTheNextMasterFinishesIt) {
+  PutMany(200, "d/");
+  Must(SetRules({"date: 0"}));
+  AwaitFirstDeletion();
+  proto::SafeModeRequest mode;
+  mode.set_action(proto::SafeModeRequest::ENTER);
+  Must(fs_->admin().SafeMode(mode));
+  const size_t left = Keys().size();
+  world_.RunFor(kDay / 2);
+  EXPECT_EQ(Keys().size(), left);
+  EXPECT_THAT(StatusOfExpiry(), HasSubstr("still to be checked today: 1"));
+  Reboot(master());
+  mode.set_action(proto::SafeModeRequest::LEAVE);
+  Must(fs_->admin().SafeMode(mode));
+  world_.RunFor(kDay / 2);
+  EXPECT_FALSE(HasPath("d"));
+}
+
+TEST_F(ExpiryRules, AJumpOfTheClockPausesThemAlsoForTheNextMaster) {
+  Must(PutEmpty("k"));
+  Must(SetRules({"days: 9"}));
+  world_.RunFor(5s);
+  master().JumpWall(1h);
+  world_.RunFor(5s);
+  Reboot(master());
+  ExpectPauseAndThenExpiry("has jumped");
+}
+
+TEST_F(ExpiryRules, AMasterThatStartsWithAnotherTimePausesThem) {
+  Must(PutEmpty("k"));
+  Must(SetRules({"days: 9"}));
+  master().JumpWall(1h);
+  Reboot(master());
+  ExpectPauseAndThenExpiry("has jumped");
+}
+
+// The last step of every restore.
+Task<bool> MarkAsRestored(Env* env) {
+  bool marked = false;
+  co_await env->Offload([env, &marked, now = env->WallNanos()] {
+    const auto database = MetaDatabase::Open(env, {.dir = "/picket/meta"});
+    marked = database && BeginTimeline(database->get(), now);
+  });
+  co_return marked;
+}
+
+TEST_F(ExpiryRules, ARestorePausesThem) {
+  Must(PutEmpty("k"));
+  Node& node = master();
+  cluster_.Stop(node);
+  node.Start();
+  ASSERT_TRUE(RunTask(world_, node, MarkAsRestored(&node)).value());
+  cluster_.Stop(node);
+  cluster_.Boot(&node);
+  Must(SetRules({"date: 0"}));
+  ExpectPauseAndThenExpiry("restored");
+}
+
+TEST_F(ExpiryRules, AWalkDoesNotWaitForTheDiskOnTheLoop) {
+  PutMany(600, "d/" + std::string(200, 'k'));
+  for (int start = 0; start < 2; ++start) Reboot(master());  // the first one keeps its new table in memory
+  world_.RunFor(20s);
+  master().disk().DropCache(10ms);
+  world_.AllowParkedReadsPerStep(8);  // the first seek, which finds out that the disk is needed
+  Must(SetRules({"date: 0"}));
+  EXPECT_TRUE(world_.RunUntil([this] { return Marks("object_expired") == 600; }, 5min));
+  EXPECT_GT(master().disk().cold_reads(), 25);
+}
+
+}  // namespace
+}  // namespace picket::sim
