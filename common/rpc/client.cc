@@ -55,7 +55,7 @@ class Channel::Connection : public std::enable_shared_from_this<Connection> {
     ProgressReport progress;
   };
 
-  void Finish(uint64_t id, Result<RpcReply> result) {
+  void Finish(uint64_t id, Result<RpcReply>&& result) {
     auto it = pending_.find(id);
     if (it == pending_.end()) return;
     env_.Cancel(it->second.timer);
@@ -302,7 +302,7 @@ Task<> Channel::Connection::Read(std::shared_ptr<Connection> self) {
       self->Close(frame.error().message);
       co_return;
     }
-    if (!header.ParseFromString(frame->header) || !header.response() ||
+    if (!TakeHeader(&frame->header, &header) || !header.response() ||
         !RestoreZeros(self->env_, header, &frame->payload)) {
       self->Close("the peer sent something that is not a response");
       co_return;
@@ -315,7 +315,7 @@ Task<> Channel::Connection::Read(std::shared_ptr<Connection> self) {
     if (header.has_error()) {
       self->Finish(header.id(), Fail(FromProto(header.error())));
     } else {
-      RpcReply reply(std::move(*header.mutable_body()), std::move(frame->payload));
+      RpcReply reply(std::move(frame->header), std::move(frame->payload));
       self->Finish(header.id(), std::move(reply));
     }
   }

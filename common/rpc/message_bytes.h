@@ -47,4 +47,7 @@ inline std::string WithBody(const proto::RpcHeader& header, std::string_view bod
   return bytes;
 }
 
+// The inverse: parses `bytes` into `header`, and leaves only the body in them. False if they are malformed.
+[[nodiscard]] bool TakeHeader(std::string* bytes, proto::RpcHeader* header);
+
 }  // namespace picket

@@ -51,8 +51,10 @@ bool FrameDecoder::InBurst() const {
 
 std::array<FrameDecoder::Space, 2> FrameDecoder::Spaces() {
   if (PayloadLeft() > 0) TakePayload();
-  const Buffer old = std::exchange(buffer_, InBurst() ? allocate_(kBurstSize) : own_);
-  std::memmove(buffer_.data(), old.data() + begin_, buffered());
+  if (buffered() > 0 || InBurst() || buffer_.data() != own_.data()) {
+    const Buffer old = std::exchange(buffer_, InBurst() ? allocate_(kBurstSize) : own_);
+    std::memmove(buffer_.data(), old.data() + begin_, buffered());
+  }
   end_ -= begin_;
   begin_ = 0;
   const Space rest = buffer_.span().subspan(end_);
