@@ -54,11 +54,17 @@ Task<> PutLog::WriteGroup() {
 // REQUIRES: MakeRoom.
 Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
   const SegmentPtr segment = current_;
+  const bool sync = std::ranges::any_of(group, [](const EntryPtr& e) { return e->sync; });
   Status done;
   uint64_t end = segment->end;
   for (auto next = group.begin(); next != group.end() && done;) {
     if ((*next)->data.size() >= kLargeWrite) {
       done = co_await WriteLarge(segment, *next, end);
+      // The disk works while the next records are copied. The tail may share a large page with them, so it waits.
+      constexpr size_t kTailBytes = 128 << 10;
+      static_assert(kTailBytes < kLargeWrite);
+      if (done && sync && next + 1 != group.end())
+        segment->writing->StartWriteback(end, (*next)->data.size() - kTailBytes);
       end += PutExtent(kPutHeadSize, (*next++)->data.size());
       continue;
     }
@@ -82,7 +88,6 @@ Task<Status> PutLog::Write(const std::vector<EntryPtr>& group) {
     }
     done = co_await segment->writing->WriteAt(end - size, bytes);
   }
-  const bool sync = std::ranges::any_of(group, [](const EntryPtr& e) { return e->sync; });
   if (done && sync && !PICKET_MUTANT(put_sync)) done = co_await segment->writing->Sync();
   if (!done) {
     Pause(done.error());
