@@ -24,15 +24,17 @@ class Filler {
   Filler(Env& env, std::string dir, bool hashed)
       : store_(env, {.dir = std::move(dir) + "/meta"}), names_(env, store_), chunks_(store_), hashed_(hashed) {}
 
-  Task<Status> Run(std::string root, uint64_t files) {
+  Task<Status> Run(std::vector<std::string> roots, uint64_t files) {
     PICKET_CO_TRY(co_await store_.Open());
     PICKET_CO_TRY(co_await names_.Open());
-    for (uint64_t first = 0; first < files; first += kFilesPerBatch) {
-      if (auto added = AddFiles(root, first, std::min(files, first + kFilesPerBatch)); !added) co_return added;
-      if (first / kFilesPerBatch % kDepth == 0) PICKET_CO_TRY(co_await store_.ReadBarrier());
+    for (uint64_t first = 0, batches = 0; first < files; first += kFilesPerBatch) {
+      for (const std::string& root : roots) {
+        if (auto added = AddFiles(root, first, std::min(files, first + kFilesPerBatch)); !added) co_return added;
+        if (batches++ % kDepth == 0) PICKET_CO_TRY(co_await store_.ReadBarrier());
+      }
     }
     PICKET_CO_TRY(co_await store_.ReadBarrier());
-    co_return co_await AgeLog(root);
+    co_return co_await AgeLog(roots.front());
   }
 
  private:
@@ -95,12 +97,12 @@ Task<> Finish(PosixEnv* env, Task<Status> run, Status* into) {
 int Main(int argc, char** argv) {
   CLI::App app("Puts files into the metadata of a master that is not running.", "picket-fill");
   std::string dir;
-  std::string root = "/filled";
+  std::vector<std::string> roots{"/filled"};
   uint64_t files = 0;
   bool hashed = false;
   app.add_option("DIR", dir, "The master's data directory")->required()->check(CLI::ExistingDirectory);
   app.add_option("FILES", files, "How many")->required()->check(CLI::Range(uint64_t{1}, uint64_t{100'000'000}));
-  app.add_option("--path", root, "In which directory");
+  app.add_option("--path", roots, "In which directory; if repeated, each gets that many")->allow_extra_args(false);
   app.add_flag("--hashed", hashed, "Names whose order has nothing to do with that of their making; else f0, f1, ...");
   CLI11_PARSE(app, argc, argv);
 
@@ -108,7 +110,7 @@ int Main(int argc, char** argv) {
   Status done = Fail(Code::kUnavailable, "it was interrupted");
   {
     Filler filler(env, dir, hashed);
-    env.Spawn(Finish(&env, filler.Run(root, files), &done));
+    env.Spawn(Finish(&env, filler.Run(roots, files), &done));
     env.Run();
   }
   if (done) return 0;

@@ -2,9 +2,11 @@
 
 import contextlib
 import dataclasses
+import itertools
 import math
 import os
 import pathlib
+import re
 import secrets
 import shutil
 import statistics
@@ -17,7 +19,7 @@ import lone_etcd
 import trees
 from events import START_SECONDS_MAX, wait_until
 from peer_stores import MooseFs
-from programs import BUILD, RUN_SECONDS_MAX
+from programs import BUILD, RUN_SECONDS_MAX, say
 from s3_load import Client
 from slow import link
 from slow.disk import Disk, evict
@@ -99,9 +101,8 @@ def cold_listers(plan: Plan) -> Iterator[Figure]:
         paths = [f"/cold{number}" for number in range(8)]
         servers.picket("mkdir", *paths)
         servers.stop("master")
-        for path in paths:
-            run(BUILD / "bench/picket-fill", servers.directory / "master", 40_000 * plan.scale, "--path", path,
-                "--hashed")
+        run(BUILD / "bench/picket-fill", servers.directory / "master", 40_000 * plan.scale, "--hashed",
+            *(f"--path={path}" for path in paths))
         for read_ms in (1, 8) * plan.rounds:
             yield from _list_cold(plan, servers.directory / "master", paths, read_ms)
 
@@ -151,7 +152,7 @@ def listing_job(plan: Plan) -> Iterator[Figure]:
         def stat_ms(workers: int) -> float:
             with servers.job("list", ["/input"] * workers):
                 time.sleep(2)
-                measured = servers.load("stat", "bob", path="/input", files=4000, operations=500 * plan.scale)
+                measured = servers.load("stat", "bob", path="/input", files=4000, operations=2000 * plan.scale)
             return 1000 * measured["seconds"] / measured["operations"]
         for _ in range(plan.rounds):
             yield _ratio("A stat beside 32 listing workers / beside one", stat_ms(32), stat_ms(1), "ms", most=2)
@@ -214,9 +215,11 @@ def minio(plan: Plan) -> Iterator[Figure]:
             _upload_seconds(client, 32, 1024 * KIB, 16)
             disk.slow_down(sync_ms=8)
         for number in range(plan.rounds):
-            for kib, count in (100, 400 * plan.scale), (1024, 200 * plan.scale):
-                took = {i: _upload_seconds(clients[i], count, kib * KIB, 16) for i in _alternating(number)}
-                yield _ratio(f"MinIO's time / ours, PUTs of {kib} KiB, 8 ms a sync", took[0], took[1], "s", least=3)
+            for connections, (kib, count) in itertools.product((16, 64), ((100, 400), (1024, 200))):
+                took = {i: _upload_seconds(clients[i], count * plan.scale, kib * KIB, connections)
+                        for i in _alternating(number)}
+                yield _ratio(f"MinIO's time / ours, PUTs of {kib} KiB on {connections} connections, 8 ms a sync",
+                             took[0], took[1], "s", least=3)
 
 
 class DistantMooseFs(MooseFs):
@@ -256,27 +259,48 @@ def untar(plan: Plan) -> Iterator[Figure]:
             yield _ratio("MooseFS's time / ours for untar", took[0], took[1], "s", least=0.9)
 
 
-# Workload, its directory or file, clients and operations.
-LONE_JOBS = (("write", "large", 1, 1), ("read", "large", 1, 1), ("write-whole", "small", 8, 1000),
-             ("read-small", "small", 8, 1000), ("mkdir", "names", 8, 3000), ("stat", "names", 8, 3000),
-             ("list", "names", 1, 100_000))
+# The options of each workload. One that reads follows the one that writes its path.
+LONE_JOBS = {"write": ("large", {"bytes": 1 << 27}),
+             "read": ("large", {"bytes": 1 << 27}),
+             "write-whole": ("small", {"clients": 8, "operations": 1000}),
+             "read-small": ("small", {"clients": 8, "operations": 3000, "files": 1000}),
+             "mkdir": ("names", {"clients": 8, "operations": 3000}),
+             "stat": ("names", {"clients": 8, "operations": 12_000, "files": 3000}),
+             "list": ("names", {"operations": 100_000})}
+LONE_PASSES = 4  # in a round; a single one varies by much more than the target allows
+
+
+def _optimisation(build: pathlib.Path) -> str:
+    settings = r"^(?:CMAKE_BUILD_TYPE|CMAKE_CXX_FLAGS_RELEASE|PICKET_COLD_OPTIONS|PICKET_PROFILE):\w+=(.+)"
+    cache = build / "CMakeCache.txt"
+    return " ".join(re.findall(settings, cache.read_text(), re.MULTILINE)) if cache.exists() else "unknown"
+
+
+def _lone_pass(plan: Plan, clusters: tuple[Servers, Servers], number: int) -> dict[tuple[str, int], float]:
+    """The seconds of each workload on each cluster."""
+    took = {}
+    for (workload, (place, options)), i in itertools.product(LONE_JOBS.items(), _alternating(number)):
+        scaled = {name: value * (1 if name == "clients" else plan.scale) for name, value in options.items()}
+        run("sync", "--file-system", plan.directory)
+        took[workload, i] = clusters[i].load(workload, "ann", path=f"/{place}{number}", replication=3, **scaled)["seconds"]
+    return took
 
 
 def lone_job(plan: Plan) -> Iterator[Figure]:
     assert plan.before
+    theirs, ours = _optimisation(plan.before), _optimisation(BUILD)
+    if theirs != ours:
+        say(f"warning: the builds are optimised differently, which distorts these ratios: '{theirs}' and '{ours}'")
     with Servers(plan.directory, plan.before) as earlier, Servers(plan.directory) as present:
         for servers in earlier, present:
             servers.start(None, None, None)
-        for number in range(plan.rounds + 1):
-            for workload, place, clients, operations in LONE_JOBS:
-                took = {}
-                for i in _alternating(number):
-                    run("sync", "--file-system", plan.directory)
-                    took[i] = (earlier, present)[i].load(
-                        workload, path=f"/{place}{number}", clients=clients, operations=operations * plan.scale,
-                        bytes=plan.scale << 27, replication=3)["seconds"]
-                if number > 0:  # the first round warms up
-                    yield _ratio(f"The earlier build's time / ours, {workload}", took[0], took[1], "s", least=0.95)
+        passes = (_lone_pass(plan, (earlier, present), number) for number in itertools.count())
+        next(passes)  # warms up
+        for _ in range(plan.rounds):
+            taken = list(itertools.islice(passes, LONE_PASSES))
+            for workload in LONE_JOBS:
+                before, now = (statistics.median(took[workload, i] for took in taken) for i in (0, 1))
+                yield _ratio(f"The earlier build's time / ours, {workload}", before, now, "s", least=0.95)
 
 
 ROWS = {"cold": cold_listers, "connections": many_connections, "listing": listing_job, "reading": reading_job,
