@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/private_loop.h"
 #include "client/blocking/security/connect.h"
 #include "client/blocking/text_checks.h"
 #include "common/obs/health_checks.h"
@@ -55,8 +56,8 @@ Result<proto::ClusterStatusResponse> AskActiveMaster(Options options) {
       std::min(options.operation_timeout_ms, std::max(options.connect_timeout_ms, kStatusTimeoutMs));
   const auto loop = StartClient(options, Contact::kIfNeeded);
   if (!loop) return PublicFailure(loop.error());
-  auto response = (*loop)->Run<picket::Result<proto::ClusterStatusResponse>>(
-      [](FileSystem& files) { return files.admin().ClusterStatus(/*with_gateways=*/false); });
+  auto response = RunOrStop<picket::Result<proto::ClusterStatusResponse>>(
+      **loop, [](FileSystem& files) { return files.admin().ClusterStatus(/*with_gateways=*/false); });
   if (!response) return PublicFailure(response.error());
   return std::move(*response);
 }
@@ -71,6 +72,7 @@ Result<ClusterStatus> GetClusterStatus(const Options& options) {
 
   const auto response = AskActiveMaster(options);
   if (!response) {
+    if (!ThreadScopes::KeepWaiting()) return PublicFailure(Interrupted());  // says nothing about the cluster
     const ErrorKind kind = response.error().kind;
     if (kind != ErrorKind::kUnavailable && kind != ErrorKind::kTimeout) return std::unexpected(response.error());
     return WithoutActiveMaster(masters->cluster_id, {response.error().message});
@@ -95,8 +97,8 @@ Result<std::string> ForgetGateway(const Options& options, std::string_view addre
   if (const auto valid = CheckText("address", address); !valid) return PublicFailure(valid.error());
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
-  const auto response = (*loop)->Run<picket::Result<proto::ForgetGatewayResponse>>(
-      [address](FileSystem& files) { return files.admin().ForgetGateway(std::string(address)); });
+  const auto response = RunOrStop<picket::Result<proto::ForgetGatewayResponse>>(
+      **loop, [address](FileSystem& files) { return files.admin().ForgetGateway(std::string(address)); });
   if (!response) return PublicFailure(response.error());
   return response->address();
 }

@@ -20,6 +20,8 @@ using posix::ForkGate;
 
 // A thread that is stuck, for example in on_wait, must not keep the program from forking or exiting.
 constexpr Nanos kHostWaitMax = 10s;
+// A look-up that takes longer is waiting for a server, and libc holds no lock during that wait.
+constexpr Nanos kLookUpWaitMax = 500ms;
 
 struct ProcessLoops {
   std::mutex gate_mutex;  // held while the gate is shut
@@ -38,6 +40,7 @@ void WakeLoops() {
 void BeforeFork() {
   process_loops.gate_mutex.lock();
   ForkGate::Shut(WakeLoops, kHostWaitMax);
+  ForkGate::AwaitLookUps(kLookUpWaitMax);
   process_loops.mutex.lock();
 }
 

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/private_loop.h"
 #include "client/blocking/security/connect.h"
 #include "client/blocking/settings.h"
 #include "client/blocking/text_checks.h"
@@ -200,10 +201,9 @@ picket::Result<std::shared_ptr<LoopThread>> StartGroupLoop(Options options) {
   return StartClient(options, Contact::kIfNeeded);
 }
 
-GroupAnswers RunSurvey(LoopThread* loop, std::optional<uint32_t> ends_at_epoch, Nanos delay = 0ns) {
-  auto answers =
-      loop->TryRun<GroupAnswers>([&](FileSystem& files) { return SurveyGroup(&files, ends_at_epoch, delay); });
-  return answers ? std::move(*answers) : GroupAnswers{{loop->options().master.ToString(), Fail(loop->Refusal())}};
+picket::Result<GroupAnswers> RunSurvey(LoopThread* loop, std::optional<uint32_t> ends_at_epoch, Nanos delay = 0ns) {
+  return RunOrStop<picket::Result<GroupAnswers>>(
+      *loop, [&](FileSystem& files) { return SurveyGroup(&files, ends_at_epoch, delay); });
 }
 
 // False if the request may have been executed, or may succeed when it is sent again.
@@ -220,14 +220,15 @@ picket::Result<GroupStatus> EndTerm(LoopThread* loop, const Endpoint& active, co
   picket::Result<RpcReply> reply = Fail(Code::kUnavailable, "not sent");
   for (Nanos delay = 0ns; posix::Loop::Now() < deadline; delay = kSuccessorPollPeriod) {
     if (!reply) {
-      reply = loop->Run<picket::Result<RpcReply>>(
-          [&](FileSystem& files) { return SendFailover(&files, active, request.SerializeAsString()); });
+      reply = RunOrStop<picket::Result<RpcReply>>(
+          *loop, [&](FileSystem& files) { return SendFailover(&files, active, request.SerializeAsString()); });
       if (!reply && IsFailoverRefused(reply.error().code, posix::Loop::Now() < refusal_final))
         return Fail(reply.error());
     }
     // The round ends at any active master, so that a paused third member delays it only if there is none yet.
-    const GroupAnswers answers = RunSurvey(loop, request.epoch(), delay);
-    const auto* best = BestAnswer(answers);
+    const auto answers = RunSurvey(loop, request.epoch(), delay);
+    if (!answers) return Fail(answers.error());
+    const auto* best = BestAnswer(*answers);
     if (best != nullptr && IsActiveMaster(*best->second) && best->second->self().epoch() > request.epoch()) {
       return best->second;
     }
@@ -242,15 +243,16 @@ picket::Result<GroupStatus> EndTerm(LoopThread* loop, const Endpoint& active, co
 Result<MastersInfo> ListMasters(const Options& options) {
   const auto loop = StartGroupLoop(options);
   if (!loop) return PublicFailure(loop.error());
-  const GroupAnswers answers = RunSurvey(loop->get(), std::nullopt);
-  const auto* best = BestAnswer(answers);
-  if (best == nullptr) return NoMasterAnswers(answers);
+  const auto answers = RunSurvey(loop->get(), std::nullopt);
+  if (!answers) return PublicFailure(answers.error());
+  const auto* best = BestAnswer(*answers);
+  if (best == nullptr) return NoMasterAnswers(*answers);
   if (const auto at = ParseEndpoint(best->first);
       at && IsActiveMaster(*best->second) && !best->second->group().empty()) {
     [[maybe_unused]] const auto stored =
-        (*loop)->Run<Status>([&](FileSystem& files) { return StoreMastersFrom(&files, *at); });
+        RunOrStop<Status>(**loop, [&](FileSystem& files) { return StoreMastersFrom(&files, *at); });
   }
-  return MergeAnswers(answers, *best->second);
+  return MergeAnswers(*answers, *best->second);
 }
 
 Result<FailoverResult> Failover(const Options& options, std::string_view to) {
@@ -266,9 +268,10 @@ Result<FailoverResult> Failover(const Options& options, std::string_view to) {
   }
   const auto loop = StartGroupLoop(options);
   if (!loop) return PublicFailure(loop.error());
-  const GroupAnswers answers = RunSurvey(loop->get(), 0);
-  const auto* best = BestAnswer(answers);
-  if (best == nullptr) return NoMasterAnswers(answers);
+  const auto answers = RunSurvey(loop->get(), 0);
+  if (!answers) return PublicFailure(answers.error());
+  const auto* best = BestAnswer(*answers);
+  if (best == nullptr) return NoMasterAnswers(*answers);
   const GroupStatus& before = *best->second;
   const std::string& previous = before.self().address();
   if (before.group().empty()) {

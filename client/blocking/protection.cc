@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/private_loop.h"
 #include "client/blocking/security/connect.h"
 #include "client/blocking/snapshot_change.h"
 #include "client/blocking/text_checks.h"
@@ -25,7 +26,7 @@ Result<proto::SnapshotResponse> CallScheduler(const Options& options, proto::Sna
   if (const auto valid = CheckText("path", request.path()); !valid) return PublicFailure(valid.error());
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
-  auto response = (*loop)->Run<SnapshotAnswer>([&request](FileSystem& files) {
+  auto response = RunOrStop<SnapshotAnswer>(**loop, [&request](FileSystem& files) {
     return request.limit() != 0 ? snapshots::AllPages(files, request) : files.Snapshot(request);
   });
   if (response) return std::move(*response);
@@ -89,7 +90,7 @@ Result<std::vector<SnapshotChange>> ExactSnapshotDiff(const Options& options, st
   std::vector<SnapshotChange> changes;
   std::string cursor;
   do {
-    const auto page = (*loop)->Run<SnapshotAnswer>([&](FileSystem& files) {
+    const auto page = RunOrStop<SnapshotAnswer>(**loop, [&](FileSystem& files) {
       return snapshots::ExactDiff(files, std::string(path), std::string(from), std::string(to), cursor);
     });
     if (!page) return PublicFailure(page.error());
@@ -103,8 +104,8 @@ Result<std::vector<SnapshotChange>> ExactSnapshotDiff(const Options& options, st
 Result<RestoreReport> GetRestoreReport(const Options& options) {
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
-  const auto report = (*loop)->Run<picket::Result<proto::RestoreReport>>(
-      [](FileSystem& files) { return files.admin().RestoreStatus(); });
+  const auto report = RunOrStop<picket::Result<proto::RestoreReport>>(
+      **loop, [](FileSystem& files) { return files.admin().RestoreStatus(); });
   if (!report) return PublicFailure(report.error());
   if (report->phase() == proto::RestoreReport::NONE) {
     return PublicFailure(

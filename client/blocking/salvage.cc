@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/private_loop.h"
 #include "client/blocking/security/connect.h"
 #include "client/blocking/text_checks.h"
 #include "client/core/read/salvaging_reader.h"
@@ -40,7 +41,7 @@ Result<std::vector<LostRange>> SalvageAll(LoopThread& loop, SalvagingReader* rea
                                           const std::function<Result<>(std::string_view)>& take) {
   std::vector<LostRange> lost;
   for (uint64_t end = 0;;) {
-    const auto piece = loop.Run<picket::Result<SalvagedPiece>>([reader](FileSystem&) { return reader->Next(); });
+    const auto piece = RunOrStop<picket::Result<SalvagedPiece>>(loop, [reader](FileSystem&) { return reader->Next(); });
     if (!piece) return PublicFailure(piece.error());
     if (piece->data.empty()) {
       if (reader->end_is_unknown()) lost.push_back({.offset = end, .length = 0, .may_return = true});
@@ -57,8 +58,8 @@ Result<std::vector<LostRange>> SalvageAll(LoopThread& loop, SalvagingReader* rea
 Result<bool> CallMendChunk(const Options& options, uint64_t chunk, uint64_t source, bool recover = false) {
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
-  const auto response = (*loop)->Run<picket::Result<proto::MendChunkResponse>>(
-      [=](FileSystem& files) { return files.admin().MendChunk(chunk, source, recover); });
+  const auto response = RunOrStop<picket::Result<proto::MendChunkResponse>>(
+      **loop, [=](FileSystem& files) { return files.admin().MendChunk(chunk, source, recover); });
   if (response) return response->needed();
   if (response.error().code != Code::kUnsupported) return PublicFailure(response.error());
   return PublicFailure(
@@ -72,8 +73,8 @@ Result<std::vector<LostRange>> SalvageFile(const Options& options, const FileSta
   if (const auto valid = CheckText("path", file.path); !valid) return PublicFailure(valid.error());
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
-  auto reader = (*loop)->Run<picket::Result<std::unique_ptr<SalvagingReader>>>(
-      [&file](FileSystem& files) { return OpenForSalvage(&files, file.path, file.inode); });
+  auto reader = RunOrStop<picket::Result<std::unique_ptr<SalvagingReader>>>(
+      **loop, [&file](FileSystem& files) { return OpenForSalvage(&files, file.path, file.inode); });
   if (!reader) return PublicFailure(reader.error());
   auto lost = SalvageAll(**loop, reader->get(), take);
   (*loop)->Dispose(std::move(*reader));

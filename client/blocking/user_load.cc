@@ -2,6 +2,7 @@
 #include "picket/user_load.h"
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/private_loop.h"
 #include "client/blocking/security/connect.h"
 #include "client/blocking/text_checks.h"
 #include "client/core/user_load_calls.h"
@@ -35,8 +36,8 @@ picket::Error ExplainNoAccounts(const picket::Error& error) {
 Result<TopUsers> GetTopUsers(const Options& options) {
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
-  const auto response =
-      (*loop)->Run<picket::Result<proto::TopUsersResponse>>([](FileSystem& files) { return CallTopUsers(&files); });
+  const auto response = RunOrStop<picket::Result<proto::TopUsersResponse>>(
+      **loop, [](FileSystem& files) { return CallTopUsers(&files); });
   if (!response) return PublicFailure(ExplainNoAccounts(response.error()));
   TopUsers top;
   top.master = PublicUserLoads(response->master());
@@ -57,8 +58,8 @@ Result<UserLimit> SetUserLimit(const Options& options, const UserLimit& change) 
   if (change.streams) limit.set_streams(*change.streams);
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
-  const auto response = (*loop)->Run<picket::Result<proto::UserLimitResponse>>(
-      [limit](FileSystem& files) { return CallUserLimit(&files, limit); });
+  const auto response = RunOrStop<picket::Result<proto::UserLimitResponse>>(
+      **loop, [limit](FileSystem& files) { return CallUserLimit(&files, limit); });
   if (!response) return PublicFailure(ExplainNoAccounts(response.error()));
   return PublicUserLimit(response->limit());
 }

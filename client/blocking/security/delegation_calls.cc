@@ -1,5 +1,6 @@
 #include "client/blocking/security/delegation_calls.h"
 
+#include "client/blocking/private_loop.h"
 #include "client/blocking/security/connect.h"
 #include "client/blocking/text_checks.h"
 #include "client/core/delegation.h"
@@ -28,7 +29,8 @@ DelegationResult RunDelegation(LoopThread* loop, const proto::DelegationRequest&
                                const std::vector<std::string>& sequencers = {}) {
   PICKET_TRY(CheckText("user", request.user(), kMaxPrincipalBytes));
   PICKET_TRY(CheckText("comment", request.comment(), kMaxPrincipalBytes));
-  return loop->Run<DelegationResult>([&](FileSystem& files) { return CallUnderLocks(files, request, sequencers); });
+  return RunOrStop<DelegationResult>(*loop,
+                                     [&](FileSystem& files) { return CallUnderLocks(files, request, sequencers); });
 }
 
 }  // namespace

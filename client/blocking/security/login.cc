@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/private_loop.h"
 #include "client/blocking/security/connect.h"
 #include "client/blocking/security/credential_store.h"
 #include "client/blocking/security/security_admin.h"
@@ -191,14 +192,15 @@ picket::Result<Identity> ObtainCredentials(const LoginOptions& options) {
   if (options.import.empty()) {
     if (!named.empty()) invitation->set_masters(named);
     named = invitation->masters();
-    auto enrolled =
-        loop->Run<picket::Result<Enrolment>>([&](FileSystem& files) { return Enrol(&files.env(), *invitation); });
+    auto enrolled = RunOrStop<picket::Result<Enrolment>>(
+        *loop, [&](FileSystem& files) { return Enrol(&files.env(), *invitation); });
     if (!enrolled) return Fail(enrolled.error());
     credentials = std::move(enrolled->credentials);
   } else {
     const std::string replaced = to.link.empty() ? to.directory : to.link.string();
-    PICKET_TRY(loop->Run<Status>(
-        [&](FileSystem& files) { return CheckImport(&files.env(), *credentials, options.import, replaced, named); }));
+    PICKET_TRY(RunOrStop<Status>(*loop, [&](FileSystem& files) {
+      return CheckImport(&files.env(), *credentials, options.import, replaced, named);
+    }));
   }
   const std::string reachable = MergeMasters(named.empty() ? credentials->masters : named, "");
   credentials->masters = MergeMasters(named, credentials->masters);
@@ -234,7 +236,8 @@ picket::Result<Identity> Enable(const Options& options, const std::string& secre
   Destination to(directory, secret->cluster);
   const PeerIdentity who{.role = Role::kUser, .cluster = secret->cluster, .name = loop->options().user};
   PICKET_TRY(loop->Run<Status>([&](FileSystem& files) { return Prepare(&files.env(), &to, who); }));
-  auto enrolled = loop->Run<picket::Result<Enrolment>>([&](FileSystem& files) { return ProveSecret(&files, *secret); });
+  auto enrolled =
+      RunOrStop<picket::Result<Enrolment>>(*loop, [&](FileSystem& files) { return ProveSecret(&files, *secret); });
   if (!enrolled) return Fail(enrolled.error());
   // Stored any earlier, the credentials would make this user's other programs ask for TLS where there is none yet.
   const auto status = AwaitSecurityState(loop, proto::SecurityState::OFFERED);
@@ -301,8 +304,8 @@ Result<T> Published(picket::Result<T> result) {
 Result<Identity> WhoAmI(const Options& options) {
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
-  return Published(
-      (*loop)->Run<picket::Result<Identity>>([&](FileSystem& files) { return AskWhoAmI(&files, (*loop)->keeper()); }));
+  return Published(RunOrStop<picket::Result<Identity>>(
+      **loop, [&](FileSystem& files) { return AskWhoAmI(&files, (*loop)->keeper()); }));
 }
 
 Result<Identity> Login(const LoginOptions& options) { return Published(ObtainCredentials(options)); }

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/private_loop.h"
 #include "client/blocking/security/connect.h"
 #include "client/blocking/settings.h"
 #include "client/blocking/text_checks.h"
@@ -38,7 +39,7 @@ picket::Result<std::string> OneMasterAddress(std::string_view text) {
 MachineAnswer AdministerMachines(const Options& options, MachineRequest request) {
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return Fail(loop.error());
-  return (*loop)->Run<MachineAnswer>([&request](FileSystem& files) {
+  return RunOrStop<MachineAnswer>(**loop, [&request](FileSystem& files) {
     if (request.action() == MachineRequest::INVITE) request.set_secret(files.env().RandomBytes(kMachineSecretBytes));
     return files.Ask<proto::MachineAdminResponse>(proto::MACHINE_ADMIN, request);
   });
@@ -70,8 +71,8 @@ JoinAnswer AskToJoin(const JoiningMachine& machine, proto::JoinClusterRequest re
   }
   const auto loop = StartLoop({}, {});
   if (!loop) return Fail(loop.error());
-  return (*loop)->Run<JoinAnswer>(
-      [&](FileSystem& files) { return CallJoinCluster(&files.env(), *invitation, request); });
+  return RunOrStop<JoinAnswer>(**loop,
+                               [&](FileSystem& files) { return CallJoinCluster(&files.env(), *invitation, request); });
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "picket/mounts.h"
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/private_loop.h"
 #include "client/blocking/security/connect.h"
 #include "proto/attachments.pb.h"
 
@@ -11,7 +12,7 @@ Result<std::vector<MountInfo>> ListMounts(const Options& options) {
   if (!loop) return PublicFailure(loop.error());
   std::vector<MountInfo> mounts;
   for (proto::ListAttachmentsRequest request;;) {
-    const auto page = (*loop)->Run<picket::Result<proto::ListAttachmentsResponse>>([&request](FileSystem& files) {
+    const auto page = RunOrStop<picket::Result<proto::ListAttachmentsResponse>>(**loop, [&request](FileSystem& files) {
       return files.Ask<proto::ListAttachmentsResponse>(proto::LIST_ATTACHMENTS, request);
     });
     if (!page) return PublicFailure(page.error());
@@ -29,8 +30,8 @@ Result<void> DetachMount(const Options& options, uint64_t attachment) {
   if (!loop) return PublicFailure(loop.error());
   proto::DetachRequest request;
   request.set_attachment(attachment);
-  const auto detached = (*loop)->Run<picket::Result<proto::DetachResponse>>(
-      [&request](FileSystem& files) { return files.Change<proto::DetachResponse>(proto::DETACH, request); });
+  const auto detached = RunOrStop<picket::Result<proto::DetachResponse>>(
+      **loop, [&request](FileSystem& files) { return files.Change<proto::DetachResponse>(proto::DETACH, request); });
   if (!detached) return PublicFailure(detached.error());
   return {};
 }

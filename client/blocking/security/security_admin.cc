@@ -8,6 +8,7 @@
 #include <thread>
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/private_loop.h"
 #include "client/blocking/security/connect.h"
 #include "client/blocking/text_checks.h"
 #include "client/core/credentials/credential_keeper.h"
@@ -84,7 +85,7 @@ AdminAnswer Administer(const Options& options, const picket::Result<AdminRequest
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return Fail(loop.error());
   if (request->principal().mount_only() || request->change().mount_only()) {
-    PICKET_TRY((*loop)->Run<picket::Status>([](FileSystem& files) { return CheckMountOnlyIsEnforced(&files); }));
+    PICKET_TRY(RunOrStop<picket::Status>(**loop, [](FileSystem& files) { return CheckMountOnlyIsEnforced(&files); }));
   }
   return SendAdmin(loop->get(), *request);
 }
@@ -123,7 +124,7 @@ Result<SecurityStatus> AddAuthority(const Options& options, AdminRequest::Action
 }  // namespace
 
 AdminAnswer SendAdmin(LoopThread* loop, const AdminRequest& request) {
-  auto answer = loop->Run<AdminAnswer>([&request](FileSystem& files) {
+  auto answer = RunOrStop<AdminAnswer>(*loop, [&request](FileSystem& files) {
     return files.Ask<proto::SecurityAdminResponse>(proto::SECURITY_ADMIN, request);
   });
   if (answer || answer.error().code != Code::kUnsupported || !answer.error().next_step.empty()) return answer;

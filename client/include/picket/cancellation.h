@@ -4,10 +4,11 @@
 //   Cancellation::Scope scope(cancellation);
 //   auto status = client.Stat("/a");         // kTimeout, about 100 ms after that at the latest
 //
-// It covers Connect, and the calls of a Client and its handles. A cancelled call no longer uses its arguments. A change
-// that is on its way may still be made, but never after a later change of the same name. A lock or file that the call
-// obtains late is released. A Client, Reader, RecordAppender or Lock stays usable. The other handles fail from then on,
-// except for Writer::Abandon, and the Close of a writer from Client::Append.
+// It covers Connect, the calls of a Client and its handles, and the functions that connect by themselves. A cancelled
+// call no longer uses its arguments. A change that is on its way may still be made, but never after a later change of
+// the same name. A lock or file that the call obtains late is released. A Client, Reader, RecordAppender or Lock stays
+// usable. The other handles fail from then on, except for Writer::Abandon, and the Close of a writer from
+// Client::Append.
 #pragma once
 
 #include <atomic>

@@ -10,6 +10,7 @@
 #include <system_error>
 #include <utility>
 
+#include "common/env/posix/process/fork_gate.h"
 #include "common/env/posix/thread.h"
 #include "common/env/sync.h"
 
@@ -110,7 +111,10 @@ void Resolver::StartQueued() {
     const std::string host = std::move(queued_.front());
     queued_.pop_front();
     auto run = [this, host, mailbox = mailbox_, look_up = look_up_] {
-      auto result = look_up(host);
+      auto result = [&] {
+        const ForkGate::LookUp running;
+        return look_up(host);
+      }();
       const std::lock_guard lock(mailbox->mutex);
       if (mailbox->loop == nullptr) return;
       mailbox->loop->Post([this, host, mailbox, result = std::move(result)]() mutable {

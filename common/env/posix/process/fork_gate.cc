@@ -14,6 +14,7 @@ enum class GateState : int { kOpen, kShutting, kShut, kClosed };
 // Only atomics, because a mutex of the gate's own could be left locked in the child.
 std::atomic<GateState> gate_state = GateState::kOpen;
 std::atomic<int> threads_with_pass = 0;
+std::atomic<int> running_look_ups = 0;
 thread_local int passes_of_thread = 0;
 
 // OpenSSL would do this a moment later, under one of its locks but without a pass.
@@ -35,12 +36,13 @@ void SetGateState(GateState state) {
   gate_state.notify_all();
 }
 
-void AwaitOtherPasses(std::chrono::steady_clock::time_point deadline) {
+void AwaitAtMost(const std::atomic<int>& count, int limit, std::chrono::steady_clock::time_point deadline) {
   constexpr Nanos kPollPeriod = 50us;
-  const int own = ForkGate::ThisThreadHasPass() ? 1 : 0;
-  while (threads_with_pass > own && std::chrono::steady_clock::now() < deadline) {
-    std::this_thread::sleep_for(kPollPeriod);
-  }
+  while (count > limit && std::chrono::steady_clock::now() < deadline) std::this_thread::sleep_for(kPollPeriod);
+}
+
+void AwaitOtherPasses(std::chrono::steady_clock::time_point deadline) {
+  AwaitAtMost(threads_with_pass, ForkGate::ThisThreadHasPass() ? 1 : 0, deadline);
 }
 
 }  // namespace
@@ -65,6 +67,20 @@ ForkGate::Pass::~Pass() {
   if (valid_ && --passes_of_thread == 0) --threads_with_pass;
 }
 
+ForkGate::LookUp::LookUp() {
+  // Not with a Pass, whose clean-up would enter OpenSSL from a detached thread, perhaps during exit().
+  for (++running_look_ups; gate_state == GateState::kShut && !ThisThreadHasPass(); ++running_look_ups) {
+    --running_look_ups;
+    gate_state.wait(GateState::kShut);
+  }
+}
+
+ForkGate::LookUp::~LookUp() { --running_look_ups; }
+
+void ForkGate::AwaitLookUps(Nanos timeout) {
+  AwaitAtMost(running_look_ups, 0, std::chrono::steady_clock::now() + timeout);
+}
+
 bool ForkGate::ThisThreadHasPass() { return passes_of_thread > 0; }
 
 void ForkGate::Shut(const std::function<void()>& wake, Nanos timeout) {
@@ -79,6 +95,7 @@ void ForkGate::Shut(const std::function<void()>& wake, Nanos timeout) {
 void ForkGate::Open() { SetGateState(GateState::kOpen); }
 
 void ForkGate::OpenInChild() {
+  running_look_ups = 0;
   threads_with_pass = ThisThreadHasPass() ? 1 : 0;
   Open();
 }

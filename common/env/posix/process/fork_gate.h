@@ -31,8 +31,19 @@ class ForkGate {
     bool valid_ = true;
   };
 
+  // Covers a call of the name service, which takes locks of libc and may block for long. It waits while the gate is
+  // shut, and exit() does not wait for it.
+  class LookUp {
+   public:
+    LookUp();
+    ~LookUp();
+    LookUp(const LookUp&) = delete;
+  };
+
   static bool ThisThreadHasPass();
 
+  // Waits until no LookUp is running, or for `timeout`. REQUIRES: the gate is shut.
+  static void AwaitLookUps(Nanos timeout);
   // Waits until no other thread has a pass, or for `timeout`. `wake` must wake those that sleep with one.
   // REQUIRES: one of the next three follows before the next Shut.
   static void Shut(const std::function<void()>& wake, Nanos timeout);

@@ -11,9 +11,15 @@
 #include <latch>
 #include <thread>
 
+#include "client/blocking/error_map.h"
+#include "client/blocking/private_loop.h"
+#include "client/blocking/security/connect.h"
 #include "common/env/posix/process/fork_gate.h"
 #include "picket/cancellation.h"
 #include "picket/client.h"
+#include "picket/cluster_status.h"
+#include "picket/masters.h"
+#include "picket/security.h"
 #include "tests/unit/client/local_cluster.h"
 
 namespace picket::client {
@@ -91,6 +97,33 @@ TEST_F(LifecycleTest, CancelledCallsReturnAndOutliveTheirArguments) {
   EXPECT_EQ(reader->Next().value(), "old");
   EXPECT_EQ(client_->ReadFile("/f").value(), "old");
   EXPECT_EQ(into, "---");
+}
+
+TEST_F(LifecycleTest, FunctionsThatConnectByThemselvesAreCancelled) {
+  const Options options{.master = cluster_->address(), .connect_timeout_ms = kLongWaitMs};
+  const auto paused = cluster_->Pause();
+  ExpectCancelled([&] { return WhoAmI(options); });
+  // These give up on a silent master after a short time.
+  Cancellation earlier;
+  earlier.Cancel();
+  const Cancellation::Scope scope(earlier);
+  ExpectCancelled([&] { return GetClusterStatus(options); });
+  ExpectCancelled([&] { return ListMasters(options); });
+  ExpectCancelled([&] { return Failover(options); });
+}
+
+TEST_F(LifecycleTest, CancellingACallOnAPrivateLoopDestroysItsTask) {
+  const auto loop = StartClient({.master = cluster_->address(), .connect_timeout_ms = kLongWaitMs}, Contact::kMaster);
+  ASSERT_TRUE(loop);
+  const auto used = std::make_shared<int>();
+  const auto paused = cluster_->Pause();
+  ExpectCancelled([&]() -> Result<> {
+    const auto status = RunOrStop<picket::Result<proto::FileStatus>>(
+        **loop, [&](FileSystem& files) { return KeepingAlive(used, files.Stat("/f")); });
+    if (!status) return PublicFailure(status.error());
+    return {};
+  });
+  EXPECT_EQ(used.use_count(), 1);
 }
 
 TEST_F(LifecycleTest, ACancelledScopeStartsNothing) {
@@ -176,6 +209,33 @@ TEST_F(LifecycleTest, AForkWaitsForWhoeverMayHoldALock) {
   });
   entered.wait();
   EXPECT_TRUE(HoldsInChild([&] { return !locked; }));
+}
+
+TEST_F(LifecycleTest, AForkDoesNotWaitForASilentNameService) {
+  const posix::ForkGate::LookUp stuck;
+  EXPECT_TRUE(HoldsInChild([] { return true; }));
+}
+
+TEST(ForkGateTest, RunningLookUpsEndAndNewOnesWaitWhileItIsShut) {
+  std::atomic<int> ended = 0;
+  std::latch entered(1);
+  std::latch shut(1);
+  std::jthread resolver([&] {
+    for (const bool first : {true, false}) {
+      const posix::ForkGate::LookUp running;
+      if (first) entered.count_down();
+      shut.wait();
+      ++ended;
+    }
+  });
+  entered.wait();
+  posix::ForkGate::Shut([] {}, 0ns);
+  shut.count_down();
+  posix::ForkGate::AwaitLookUps(10min);
+  EXPECT_EQ(ended, 1);
+  posix::ForkGate::Open();
+  resolver.join();
+  EXPECT_EQ(ended, 2);
 }
 
 }  // namespace
