@@ -172,7 +172,13 @@ Result<std::vector<GatewayInfo>> AdminCalls::Gateways() {
     gateways.push_back({address(from.rpc_port()), address(from.data_port()), address(from.http_port()), from.rack(),
                         from.tls(), !from.hadoop_off() || from.sasl(), from.ip(), !from.hadoop_off(), from.sasl(),
                         from.kerberos_principal()});
-    if (from.s3_port() != 0) gateways.back().s3_url = (from.tls() ? "https://" : "http://") + address(from.s3_port());
+    if (from.s3_port() == 0) continue;
+    GatewayInfo& gateway = gateways.back();
+    if (!from.s3_root().empty()) gateway.s3_root = from.s3_root();
+    gateway.s3_own_certificate = !from.s3_host().empty();
+    gateway.s3_names.assign(from.s3_names().begin(), from.s3_names().end());
+    const Endpoint s3(gateway.s3_own_certificate ? from.s3_host() : from.host(), static_cast<uint16_t>(from.s3_port()));
+    gateway.s3_url = (from.tls() || gateway.s3_own_certificate ? "https://" : "http://") + s3.ToString();
   }
   return gateways;
 }

@@ -80,12 +80,6 @@ Result<Endpoint> ParseEndpoint(std::string_view text, uint16_t default_port) {
   return Endpoint(std::string(host), number);
 }
 
-size_t Payload::size() const {
-  if (auto* b = std::get_if<Buffer>(&data_)) return b->size();
-  if (auto* f = std::get_if<FileSlice>(&data_)) return f->size;
-  return 0;
-}
-
 Buffer Payload::buffer() const {
   PICKET_CHECK(!std::holds_alternative<FileSlice>(data_));
   if (auto* b = std::get_if<Buffer>(&data_)) return *b;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <variant>
@@ -56,7 +57,10 @@ class Payload {
   Payload() = default;
   Payload(Buffer buffer) : data_(std::move(buffer)) {}       // NOLINT: implicit by intent
   Payload(FileSlice slice) : data_(std::move(slice)) {}      // NOLINT
-  size_t size() const;
+  size_t size() const {
+    if (auto* b = std::get_if<Buffer>(&data_)) return b->size();
+    return file() != nullptr ? file()->size : 0;
+  }
   // The bytes of a buffer payload; empty when there are none. REQUIRES: not a file slice.
   Buffer buffer() const;
   const FileSlice* file() const { return std::get_if<FileSlice>(&data_); }
@@ -101,6 +105,8 @@ class FrameConn {
   virtual size_t UnacknowledgedBytes() const { return QueuedBytes(); }
   // All bytes that have arrived, including those of an incomplete frame.
   virtual uint64_t ReceivedBytes() const { return 0; }
+  // Before Recv waits for the rest of a large frame, it tells `held` how much of it is in memory. That may call Close.
+  virtual void WatchIncomplete(const std::function<void(size_t)>& /*held*/) {}
   // Of an accepted byte stream: how long ago the bytes of the last Recv reached this machine, even if the process was
   // paused then. It may be 50 ms too short, and bytes that waited together count from the last of them.
   virtual Nanos InputAge() const { return {}; }
@@ -167,6 +173,9 @@ class Net {
   // ListenForBytes, with the credentials of SetCredentials. A client that does not begin with TLS is accepted too, and
   // has the role kPlaintext.
   virtual Result<std::unique_ptr<Listener>> ListenForTls(const Endpoint& at) { return ListenForBytes(at); }
+  // The same for a port that browsers and proxies use. It also accepts TLS 1.2, asks for no client certificate, and
+  // may have a certificate of its own (posix::TlsService::SetPublicContext).
+  virtual Result<std::unique_ptr<Listener>> ListenForPublicTls(const Endpoint& at) { return ListenForTls(at); }
   // ConnectForBytes, over TLS with credentials of its own, offering the application protocol `alpn`.
   virtual Task<Result<std::unique_ptr<FrameConn>>> ConnectForTls(Endpoint to, Nanos timeout, const TlsCredentials& /*credentials*/,
                                                                  const std::string& /*alpn*/) {

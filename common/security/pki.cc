@@ -1,5 +1,7 @@
 #include "common/security/pki.h"
 
+#include <arpa/inet.h>
+
 #include <fmt/format.h>
 #include <openssl/core_names.h>
 #include <openssl/err.h>
@@ -147,6 +149,12 @@ bool IsWellFormedAddress(const std::string& text) {
   });
 }
 
+bool IsWildcardName(const std::string& text) {
+  if (!text.starts_with("*.")) return false;
+  const std::string domain = text.substr(2);
+  return domain.contains('.') && IsWellFormedAddress("x." + domain);
+}
+
 Result<std::string> Issue(const Authority& issuer, const Subject& subject) {
   const Key key(PEM_read_bio_PUBKEY(Reading(subject.public_key).get(), nullptr, NoPassword, nullptr));
   std::array<char, 32> curve{};
@@ -159,7 +167,7 @@ Result<std::string> Issue(const Authority& issuer, const Subject& subject) {
   const AltNames names(GENERAL_NAMES_new());
   if (!subject.uri.empty()) AddName(names, GEN_URI, subject.uri);
   for (const std::string& address : subject.addresses) {
-    if (!IsAddress(address))
+    if (!IsAddress(address) && !IsWildcardName(address))
       return Invalid("'" + Printable(Abbreviated(address)) + "' is not a host name or an IP address");
     AddName(names, IsIpAddress(address) ? GEN_IPADD : GEN_DNS, address);
   }
@@ -196,6 +204,29 @@ bool Names(std::string_view pem, const std::string& address) {
   if (IsIpAddress(address)) return X509_check_ip_asc(certificate.get(), address.c_str(), 0) == 1;
   return X509_check_host(certificate.get(), address.data(), address.size(), X509_CHECK_FLAG_NEVER_CHECK_SUBJECT,
                          nullptr) == 1;
+}
+
+std::vector<std::string> AddressesIn(std::string_view pem) {
+  const Certificate certificate = ReadCertificate(Reading(pem));
+  if (!certificate) return {};
+  const AltNames names(
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr)));
+  std::vector<std::string> addresses;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    int type = 0;
+    const void* const value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names.get(), i), &type);
+    if (type != GEN_DNS && type != GEN_IPADD) continue;
+    const auto* const field = static_cast<const ASN1_STRING*>(value);
+    std::string text(ASN1_STRING_get0_data(field), ASN1_STRING_get0_data(field) + ASN1_STRING_length(field));
+    if (type == GEN_IPADD) {
+      std::array<char, INET6_ADDRSTRLEN> printed{};
+      if (text.size() == sizeof(in_addr) || text.size() == sizeof(in6_addr))
+        inet_ntop(text.size() == sizeof(in_addr) ? AF_INET : AF_INET6, text.data(), printed.data(), printed.size());
+      text = printed.data();
+    }
+    if (IsAddress(text) || IsWildcardName(text)) addresses.push_back(std::move(text));
+  }
+  return addresses;
 }
 
 bool IsIssuedBy(std::string_view pem, std::string_view authority) {

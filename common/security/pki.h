@@ -43,6 +43,8 @@ bool IsIpAddress(const std::string& text);
 bool IsAddress(const std::string& text);
 // Stricter than IsAddress, for what an operator types: also refuses malformed labels and mistyped IPv4 addresses.
 bool IsWellFormedAddress(const std::string& text);
+// Whether it is "*." and a well-formed domain of at least two labels, which is all that TLS clients accept.
+bool IsWildcardName(const std::string& text);
 
 struct CertificateFacts {
   PeerIdentity identity;  // `role` is kUnverified without Picket's URI; `issuer` is not set
@@ -53,6 +55,8 @@ struct CertificateFacts {
 Result<CertificateFacts> Inspect(std::string_view pem);
 // Whether the first certificate in `pem` is valid for that host name or IP address.
 bool Names(std::string_view pem, const std::string& address);
+// The host names, wildcard names and IP addresses of that certificate.
+std::vector<std::string> AddressesIn(std::string_view pem);
 // Whether the first certificate in `pem` is signed with the key of the first in `authority`.
 bool IsIssuedBy(std::string_view pem, std::string_view authority);
 // Of the first certificate in `pem`.

@@ -103,6 +103,7 @@ std::string CheckHostNames(setup::SetupOptions& options) {
   std::string& address = options.address;
   if (address.starts_with('[') && address.ends_with(']')) address = address.substr(1, address.size() - 2);
   std::vector<std::string> hosts = options.names;
+  std::erase_if(hosts, pki::IsWildcardName);
   if (!address.empty()) hosts.push_back(address);
   for (const std::string& host : hosts) {
     if (!pki::IsWellFormedAddress(host))

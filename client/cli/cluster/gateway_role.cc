@@ -24,7 +24,9 @@ bool PlanGateway(Machine& machine) {
   ServerSetup server(machine, "gateway");
   server.Set("credentials", directory, ServerSetup::Mismatch::kRefuse);
   server.Set("master", machine.MastersForServers());
-  server.SetList("allowed_hosts", machine.options.names, ServerSetup::Mismatch::kWarn);
+  std::vector<std::string> hosts = machine.options.names;
+  std::erase_if(hosts, pki::IsWildcardName);  // s3_domain admits those
+  server.SetList("allowed_hosts", hosts, ServerSetup::Mismatch::kWarn);
   const std::string identity = fmt::format("{}/{}", directory, kIdentityPem);
   const bool is_new = !PathExists(identity);
   if (is_new) {

@@ -93,6 +93,9 @@ DevResult<> Cluster::Enrol(const State& state, const Member& member) {
   if (member.is_gateway()) {
     who = {
         .role = "host", .name = member.name, .superuser = true, .acts_for = {"*"}, .names = {"127.0.0.1", "localhost"}};
+    auto settings = state.settings;
+    if (const std::string domain = settings["gateway"]["s3_domain"]; pki::IsWildcardName("*." + domain))
+      who.names.insert(who.names.end(), {domain, "*." + domain});
   }
   client::Result<std::string> invitation;
   auto invited = Await(state, UpOptions().wait_at_most, [&]() -> DevResult<std::string> {

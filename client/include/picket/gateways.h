@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 namespace picket::client {
 
@@ -20,7 +21,10 @@ struct GatewayInfo {
   bool tokens = false;                  // by a delegation token
   std::string kerberos_principal = {};  // by a ticket for this principal; empty without Kerberos
 
-  std::string s3_url = {};  // such as "https://node1:9878"; empty if S3 is off
+  std::string s3_url = {};                 // such as "https://node1:9878"; empty if S3 is off
+  bool s3_own_certificate = false;         // S3 has a certificate that is not from the cluster's CA
+  std::vector<std::string> s3_names = {};  // in the certificate of S3; empty if the gateway does not report them
+  std::string s3_root = "/";               // the directory of the buckets
 };
 
 }  // namespace picket::client

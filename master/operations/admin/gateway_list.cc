@@ -73,7 +73,8 @@ Status GatewayList::Announce(const proto::GatewaysRequest& request) {
   }
   proto::GatewayInfo info = request.self();
   if (!IsGatewayHost(info.host()) || !IsGatewayHost(info.ip()) || !IsGatewayPort(info.rpc_port()) ||
-      !IsGatewayPort(info.data_port()) || !IsGatewayPort(info.http_port()) || info.s3_port() > UINT16_MAX) {
+      !IsGatewayPort(info.data_port()) || !IsGatewayPort(info.http_port()) || info.s3_port() > UINT16_MAX ||
+      (!info.s3_host().empty() && !IsGatewayHost(info.s3_host()))) {
     return Fail(
         Error(Code::kInvalidArgument, fmt::format("gateway {} has no valid host and ports", Quoted(info.host())))
             .WithNextStep("set its `advertise` to a host name or an IP address"));
@@ -84,6 +85,12 @@ Status GatewayList::Announce(const proto::GatewaysRequest& request) {
     return {};
   }
   if (!gateways_.contains(key)) PICKET_TRY(MakeRoom());
+  info.clear_s3_names();
+  for (const std::string& name : request.self().s3_names()) {
+    constexpr int kMaxS3Names = 100;
+    if (info.s3_names_size() < kMaxS3Names && IsGatewayHost(name.substr(name.starts_with("*.") ? 2 : 0)))
+      info.add_s3_names(name);
+  }
   info.clear_rack();
   for (const auto& [id, server] : servers_.all()) {
     if (server.endpoint.host != info.host() && server.endpoint.host != info.ip()) continue;

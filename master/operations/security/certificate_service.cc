@@ -60,6 +60,7 @@ Status CheckPrincipal(const proto::Principal& principal) {
   for (const std::string& group : principal.groups()) PICKET_TRY(check(group, "group"));
   for (const std::string& user : principal.acts_for()) PICKET_TRY(check(user, "user"));
   for (const std::string& address : principal.addresses()) {
+    if (principal.role() == proto::Principal::HOST && pki::IsWildcardName(address)) continue;
     if (!pki::IsAddress(address)) return Fail(NotAnAddress(address));
   }
   if (principal.mount_only() && principal.role() != proto::Principal::HOST) {
@@ -76,7 +77,7 @@ Status CheckPrincipal(const proto::Principal& principal) {
 
 Status CheckTypedAddresses(const proto::Principal& principal) {
   for (const std::string& address : principal.addresses()) {
-    if (!pki::IsWellFormedAddress(address)) return Fail(NotAnAddress(address));
+    if (!pki::IsWellFormedAddress(address) && !pki::IsWildcardName(address)) return Fail(NotAnAddress(address));
   }
   return {};
 }

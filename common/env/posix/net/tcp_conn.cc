@@ -156,7 +156,7 @@ Task<Result<Frame>> TcpConn::State::Receive(std::shared_ptr<State> self) {
     State* state;
     ~Registration() {
       state->receiver = nullptr;
-      state->read_waits = false;
+      state->read_waits = state->awaits_counted = false;
     }
   };
   PICKET_CHECK(self->receiver == nullptr);
@@ -183,6 +183,10 @@ Task<Result<Frame>> TcpConn::State::Receive(std::shared_ptr<State> self) {
     if (self->error) co_return Fail(*self->error);
     // What was sent together is handed out in one turn, and so shares packets and syncs further on.
     if (!self->job && self->ReadWaiting(reads_left)) continue;
+    if (!self->job && self->on_incomplete && self->decoder.InLargeFrame()) {
+      self->on_incomplete(self->decoder.PartialBytes());
+      if (self->error) continue;
+    }
     OneShot<> arrived(self->env);
     const Registration registration{self.get()};
     self->receiver = &arrived;
@@ -277,6 +281,7 @@ void TcpConn::State::StartRead() {
   const size_t left = reader().PayloadLeft();
   if (left >= kLargeRest) return AwaitPayload(left);
   AwaitAtLeast(1);
+  if (on_incomplete && decoder.HeaderLeft() > 0 && decoder.InLargeFrame()) return AwaitReadable();  // Receive counts it
   // Such a read of TLS records has room for many, which the loop would have to decrypt.
   const bool large = tls && (left > 0 || tls->space_was_filled());
   if (tracks_arrival() || io.Takes(large ? IoThreads::kMinJobBytes : 1)) return AwaitReadable();
@@ -299,6 +304,7 @@ void TcpConn::State::AwaitPayload(size_t size) {
 }
 
 void TcpConn::State::AwaitReadable(TimerId patience) {
+  awaits_counted = on_incomplete != nullptr;
   socket.async_wait(asio::socket_base::wait_read, [self = shared_from_this(), patience](error_code ec) {
     if (self->loop.dead()) return;
     self->loop.Cancel(patience);
@@ -349,6 +355,7 @@ void TcpConn::State::Close() {
   }
   decodable = false;
   Break(Code::kConnectionLost, "closed on this side");
+  if (awaits_counted) decoder.Abandon();  // other connections use its room in this same turn
 }
 
 void TcpConn::State::Break(Code code, const std::string& why) {
@@ -380,7 +387,8 @@ void TcpConn::Track(InboundConns& inbound) {
   state_->inbound_handle = inbound.Add(state_.get());
 }
 
-void TcpConn::OfferTls(TlsService& service) {
+void TcpConn::OfferTls(TlsService& service, bool public_port) {
+  state_->public_port = public_port;
   state_->service = &service;
   // Without credentials, Receive refuses TLS in place of the preface, at no cost to other connections.
   state_->admitting = service.accepts() || !state_->framed;
@@ -401,6 +409,7 @@ Task<> TcpConn::Drained(size_t limit) { return State::AwaitDrained(state_, limit
 void TcpConn::Close() { state_->Close(); }
 std::string TcpConn::Peer() const { return state_->peer; }
 uint64_t TcpConn::ReceivedBytes() const { return state_->received_bytes; }
+void TcpConn::WatchIncomplete(const std::function<void(size_t)>& held) { state_->on_incomplete = held; }
 
 size_t TcpConn::UnacknowledgedBytes() const {
   int in_kernel = 0;  // unsent, or sent and not acknowledged

@@ -35,7 +35,7 @@ class TcpConn : public FrameConn {
   void Track(InboundConns& inbound);
   // At most one of these two, before anything else is done with the connection. `service` outlives it.
   // An accepted connection: TLS if the peer's first byte says so.
-  void OfferTls(TlsService& service);
+  void OfferTls(TlsService& service, bool public_port = false);
   // A connection that was made with the credentials of that generation: `stream` has completed its handshake, or is null.
   void UseTls(TlsService& service, uint64_t generation, std::shared_ptr<TlsStream> stream);
 
@@ -45,6 +45,7 @@ class TcpConn : public FrameConn {
   size_t QueuedBytes() const override;
   size_t UnacknowledgedBytes() const override;
   uint64_t ReceivedBytes() const override;
+  void WatchIncomplete(const std::function<void(size_t)>& held) override;
   Nanos InputAge() const override;
   bool PeerClosed() const override;
   bool Local() const override;

@@ -130,6 +130,7 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
   Signal admitted{env};
   std::shared_ptr<TlsStream> tls;  // once the handshake is complete
   bool clear_agreed = false;       // the level is `authenticate`
+  bool public_port = false;        // see Net::ListenForPublicTls
 
   SendQueue queue;
   bool flush_posted = false;
@@ -139,6 +140,8 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
 
   SocketRelay relay{env, socket};
   FrameDecoder decoder;
+  std::function<void(size_t)> on_incomplete;
+  bool awaits_counted = false;  // with that, Receive waits and no read into the decoder is pending
   InputArrival arrival;
   uint64_t received_bytes = 0;
   bool decodable = true;          // frames that have come are still handed out after a break

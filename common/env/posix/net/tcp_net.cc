@@ -76,17 +76,17 @@ Result<tcp::socket> WatchSocket(Loop& loop, const tcp& protocol, UniqueFd fd) {
 }
 
 struct AcceptedTcpSocket final : AcceptedSocket {
-  AcceptedTcpSocket(UniqueFd f, tcp::endpoint l, TcpConn::Side s, bool tls)
+  AcceptedTcpSocket(UniqueFd f, tcp::endpoint l, TcpConn::Side s, TlsOffer tls)
       : fd(std::move(f)), local(std::move(l)), side(s), offer_tls(tls) {}
   UniqueFd fd;
   tcp::endpoint local;
   TcpConn::Side side;
-  bool offer_tls;
+  TlsOffer offer_tls;
 };
 
 class TcpListener final : public Listener {
  public:
-  TcpListener(TcpNet& net, std::vector<tcp::acceptor> acceptors, TcpConn::Side side, bool offer_tls)
+  TcpListener(TcpNet& net, std::vector<tcp::acceptor> acceptors, TcpConn::Side side, TlsOffer offer_tls)
       : state_(std::make_shared<State>(net, std::move(acceptors))) {
     state_->side = side;
     state_->offer_tls = offer_tls;
@@ -131,7 +131,7 @@ class TcpListener final : public Listener {
     int accepts_left = 0;
     Mono quiet_until;
     TcpConn::Side side = TcpConn::Side::kAccepting;
-    bool offer_tls = false;
+    TlsOffer offer_tls = TlsOffer::kNone;
     bool closed = false;
   };
 
@@ -228,9 +228,9 @@ Result<std::unique_ptr<FrameConn>> TcpNet::Adopt(std::unique_ptr<AcceptedSocket>
   }
   auto watched = WatchSocket(loop_, accepted.local.protocol(), std::move(accepted.fd));
   if (!watched) return Fail(std::move(watched).error());
-  auto conn = Wrap(std::move(*watched), accepted.side, accepted.offer_tls);
+  auto conn = Wrap(std::move(*watched), accepted.side, accepted.offer_tls != TlsOffer::kNone);
   conn->Track(inbound_);
-  if (accepted.offer_tls) conn->OfferTls(tls_);
+  if (accepted.offer_tls != TlsOffer::kNone) conn->OfferTls(tls_, accepted.offer_tls == TlsOffer::kPublic);
   return conn;
 }
 
@@ -241,7 +241,7 @@ void TcpNet::ChooseCongestionControl(int fd) {
   }
 }
 
-Result<std::unique_ptr<Listener>> TcpNet::Listen(const Endpoint& at, TcpConn::Side side, bool offer_tls) {
+Result<std::unique_ptr<Listener>> TcpNet::Listen(const Endpoint& at, TcpConn::Side side, TlsOffer offer_tls) {
   auto acceptors = ListenOnAll(loop_.io(), at, kBacklog, [this](int fd) { ChooseCongestionControl(fd); });
   if (!acceptors) return Fail(std::move(acceptors).error());
   std::unique_ptr<Listener> listener = std::make_unique<TcpListener>(*this, std::move(*acceptors), side, offer_tls);

@@ -15,6 +15,8 @@
 
 namespace picket::posix {
 
+enum class TlsOffer : uint8_t { kNone, kCluster, kPublic };
+
 class TcpNet final : public Net {
  public:
   // `congestion_control`: see tcp_options.h.
@@ -23,13 +25,16 @@ class TcpNet final : public Net {
 
   // Listens on every address of a name. Resolves it before it returns: meant for a process's start.
   Result<std::unique_ptr<Listener>> Listen(Endpoint at) override {
-    return Listen(at, TcpConn::Side::kAccepting, /*offer_tls=*/true);
+    return Listen(at, TcpConn::Side::kAccepting, TlsOffer::kCluster);
   }
   Result<std::unique_ptr<Listener>> ListenForBytes(const Endpoint& at) override {
-    return Listen(at, TcpConn::Side::kAcceptingBytes, /*offer_tls=*/false);
+    return Listen(at, TcpConn::Side::kAcceptingBytes, TlsOffer::kNone);
   }
   Result<std::unique_ptr<Listener>> ListenForTls(const Endpoint& at) override {
-    return Listen(at, TcpConn::Side::kAcceptingBytes, /*offer_tls=*/true);
+    return Listen(at, TcpConn::Side::kAcceptingBytes, TlsOffer::kCluster);
+  }
+  Result<std::unique_ptr<Listener>> ListenForPublicTls(const Endpoint& at) override {
+    return Listen(at, TcpConn::Side::kAcceptingBytes, TlsOffer::kPublic);
   }
   // Tries the addresses of a name in turn, each with its share of the time.
   Task<Result<std::unique_ptr<FrameConn>>> Connect(Endpoint to, Nanos timeout) override {
@@ -61,7 +66,7 @@ class TcpNet final : public Net {
 
  private:
   using Address = asio::ip::tcp::endpoint;
-  Result<std::unique_ptr<Listener>> Listen(const Endpoint& at, TcpConn::Side side, bool offer_tls);
+  Result<std::unique_ptr<Listener>> Listen(const Endpoint& at, TcpConn::Side side, TlsOffer offer_tls);
   void ChooseCongestionControl(int fd);
   Task<Result<std::unique_ptr<FrameConn>>> ConnectForFrames(Endpoint to, Nanos timeout, bool master_only);
   // Without TLS if `stream` is null.

@@ -16,9 +16,9 @@ Task<> TcpConn::State::Admit(std::shared_ptr<State> self) {
   if (self->error) co_return;
   if (first == kTlsFirstByte) {
     TlsService& service = *self->service;
-    if (!service.accepts()) co_return self->RefuseTls();
+    if (!(self->public_port ? service.accepts_public() : service.accepts())) co_return self->RefuseTls();
     self->NoteArrival();
-    auto stream = service.NewServer(self->framed);
+    auto stream = self->public_port ? service.NewPublicServer() : service.NewServer(self->framed);
     const Mono deadline = self->env.Now() + service.limits().handshake_timeout;
     const Status done = co_await service.handshaker().Run(&self->socket, stream, deadline);
     if (!done) {

@@ -71,6 +71,14 @@ void OpenSslFree::operator()(X509_STORE* store) const { X509_STORE_free(store); 
 void OpenSslFree::operator()(X509_STORE_CTX* context) const { X509_STORE_CTX_free(context); }
 
 Result<std::shared_ptr<const TlsContext>> TlsContext::Make(const TlsCredentials& credentials) {
+  return Load(credentials, /*verifies_peers=*/true);
+}
+
+Result<std::shared_ptr<const TlsContext>> TlsContext::ForPublicPort(const std::string& identity) {
+  return Load({.identity = identity}, /*verifies_peers=*/false);
+}
+
+Result<std::shared_ptr<const TlsContext>> TlsContext::Load(const TlsCredentials& credentials, bool verifies_peers) {
   if (credentials.identity.size() > kMaxPemBytes || credentials.trusted.size() > kMaxPemBytes) {
     return Fail(Code::kInvalidArgument, "the TLS credentials are larger than 1 MiB");
   }
@@ -82,8 +90,8 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::Make(const TlsCredentials&
     return Fail(Code::kInvalidArgument,
                 "this system's OpenSSL does not provide TLS 1.3 with X25519 and AES-128-GCM: " + TakeOpenSslError());
   }
-  Status loaded = made->LoadTrusted();
-  if (loaded && made->has_identity()) loaded = made->LoadIdentity();
+  Status loaded = verifies_peers ? made->LoadTrusted() : Status();
+  if (loaded && (made->has_identity() || !verifies_peers)) loaded = made->LoadIdentity();
   ERR_clear_error();
   if (!loaded) return Fail(std::move(loaded).error());
   return made;

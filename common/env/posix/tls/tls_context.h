@@ -29,6 +29,8 @@ class TlsContext {
  public:
   // kInvalidArgument.
   static Result<std::shared_ptr<const TlsContext>> Make(const TlsCredentials& credentials);
+  // For a server that verifies no client. `identity` is as in TlsCredentials. kInvalidArgument.
+  static Result<std::shared_ptr<const TlsContext>> ForPublicPort(const std::string& identity);
 
   bool IsOf(const TlsCredentials& credentials) const;
   bool has_identity() const { return !credentials_.identity.empty(); }
@@ -43,6 +45,7 @@ class TlsContext {
   OpenSslPtr<SSL> NewConnection(bool foreign) const;
 
  private:
+  static Result<std::shared_ptr<const TlsContext>> Load(const TlsCredentials& credentials, bool verifies_peers);
   Status LoadIdentity();
   Status LoadTrusted();
 

@@ -39,6 +39,11 @@ std::shared_ptr<TlsStream> TlsService::NewServer(bool framed) {
   return NewStream(context_, {.server = true, .foreign = true, .protocols = {"http/1.1", "http/1.0"}});
 }
 
+std::shared_ptr<TlsStream> TlsService::NewPublicServer() {
+  return NewStream(public_ != nullptr ? public_ : context_,
+                   {.server = true, .foreign = true, .public_port = true, .protocols = {"http/1.1", "http/1.0"}});
+}
+
 std::shared_ptr<TlsStream> TlsService::NewClient(const std::string& host, bool master_only) {
   return NewStream(context_, {.master_only = master_only, .host = host, .protocols = Levels()});
 }

@@ -36,6 +36,11 @@ class TlsService {
 
   // For Picket's frames, or else for HTTP. REQUIRES: accepts().
   std::shared_ptr<TlsStream> NewServer(bool framed);
+  // For Net::ListenForPublicTls. REQUIRES: accepts_public().
+  std::shared_ptr<TlsStream> NewPublicServer();
+  bool accepts_public() const { return public_ != nullptr || accepts(); }
+  // New connections of such ports get this certificate instead of that of SetCredentials.
+  void SetPublicContext(std::shared_ptr<const TlsContext> context) { public_ = std::move(context); }
   // REQUIRES: connects().
   std::shared_ptr<TlsStream> NewClient(const std::string& host, bool master_only);
   // For Net::ConnectForTls. kInvalidArgument.
@@ -53,6 +58,7 @@ class TlsService {
   Loop& loop_;
   const TlsLimits limits_;
   std::shared_ptr<const TlsContext> context_;
+  std::shared_ptr<const TlsContext> public_;
   TlsPolicy policy_;
   uint64_t generation_ = 0;
   std::shared_ptr<const TlsContext> foreign_;  // of the last NewForeignClient

@@ -20,8 +20,8 @@ constexpr size_t kMaxAsideBytes = 64 << 10;
 // worth of data.
 constexpr uint64_t kFreeKeyUpdates = 64;
 
-// For servers that are other programs: etcd 3.5.7, for one, has no TLS 1.3. These are the suites that HTTP/2
-// allows with TLS 1.2 (RFC 9113, section 9.2). A system that lacks them stays at TLS 1.3.
+// For other programs: etcd 3.5.7 has no TLS 1.3, and nginx 1.22 does not offer it by default. These are the suites that
+// HTTP/2 allows with TLS 1.2 (RFC 9113, section 9.2). A system that lacks them stays at TLS 1.3.
 void AllowTls12(SSL* ssl) {
   SSL_set_options(ssl, SSL_OP_NO_RENEGOTIATION);
   if (SSL_set_cipher_list(ssl, "ECDHE+AESGCM:ECDHE+CHACHA20") != 1 ||
@@ -145,6 +145,10 @@ TlsStream::TlsStream(std::shared_ptr<const TlsContext> context, Options options,
   BIO_set_data(bio, this);
   BIO_set_init(bio, 1);
   SSL_set_bio(ssl, bio, bio);
+  if (options_.public_port) {
+    AllowTls12(ssl);
+    SSL_set_verify(ssl, SSL_VERIFY_NONE, nullptr);
+  }
   if (options_.server) {
     SSL_set_accept_state(ssl);
     return;
@@ -206,7 +210,7 @@ Error TlsStream::HandshakeError() const {
     return {Code::kUnavailable, "the peer gave up; it may have too many handshakes in progress"};
   }
   if (alert == SSL_AD_PROTOCOL_VERSION || reason == SSL_R_UNSUPPORTED_PROTOCOL) {
-    const bool tls12 = options_.foreign && !server();
+    const bool tls12 = options_.public_port || (options_.foreign && !server());
     return refused(tls12 ? "the peer speaks neither TLS 1.2 nor 1.3" : "the peer does not speak TLS 1.3",
                    "check the address; older versions of TLS are not accepted");
   }
@@ -280,6 +284,8 @@ void TlsStream::Append(std::span<const std::byte> bytes) {
 Status TlsStream::Write(std::span<const std::byte> bytes) {
   if (!aside_.empty()) Append(std::as_bytes(std::span(aside_)));
   aside_.clear();
+  // A download over TLS 1.2 keeps its key however long it is, because the alternative is to break it off.
+  if (options_.public_port && SSL_version(ssl_.get()) < TLS1_3_VERSION) bytes_under_key_ = 0;
   // This fails while a message of the peer has arrived in part, and is then tried again with the next write.
   if (bytes_under_key_ >= options_.bytes_per_key && !PICKET_MUTANT(tls_key_update)) {
     if (SSL_version(ssl_.get()) < TLS1_3_VERSION) return Fail(Code::kConnectionLost, "TLS 1.2 cannot update its keys");

@@ -34,6 +34,7 @@ class TlsStream {
   struct Options {
     bool server = false;
     bool foreign = false;                     // see TlsContext::NewConnection
+    bool public_port = false;                 // of a server: see Net::ListenForPublicTls
     bool master_only = false;                 // of a client: see JudgeServer
     std::string host = {};                    // likewise
     std::vector<std::string> protocols = {};  // for ALPN, the preferred one first
