@@ -107,8 +107,13 @@ Status Gateway::Start() {
                                              HandlerForEach(context_.loops, std::bind_front(ServeHttp, WebSite())));
   if (!http) return Fail(http.error());
   Result<uint16_t> s3_port = 0;
-  if (!options.s3.host.empty())
-    s3_port = ports_.ListenOnEveryLoop(options.s3, options.secure(), HandlerForEach(context_.loops, &s3::Serve));
+  const bool own_certificate = !options.s3_host.empty();
+  const bool s3_tls = options.secure() || own_certificate;
+  if (!options.s3.host.empty()) {
+    const auto handlers = HandlerForEach(context_.loops, &s3::Serve);
+    s3_port = s3_tls ? ports_.ListenForPublicTls(options.s3, handlers)
+                     : ports_.ListenOnEveryLoop(options.s3, /*accept_tls=*/false, handlers);
+  }
   if (!s3_port) return Fail(s3_port.error());
 
   proto::GatewayInfo self;
@@ -118,6 +123,12 @@ Status Gateway::Start() {
   self.set_data_port(*data);
   self.set_http_port(*http);
   self.set_s3_port(*s3_port);
+  self.set_s3_host(options.s3_host);
+  if (*s3_port != 0) {
+    self.set_s3_root(options.s3_root);
+    const std::vector<std::string> names = own_certificate ? options.s3_names : context_.admission.CertifiedNames();
+    self.mutable_s3_names()->Assign(names.begin(), names.end());
+  }
   self.set_tls(options.secure());
   self.set_hadoop_off(options.secure() && options.hadoop_users.empty());
   self.set_sasl(options.secure());
@@ -133,8 +144,8 @@ Status Gateway::Start() {
   PICKET_LOG(context_.env, kInfo, "the gateway serves hdfs://{} and {}, with data transfer on port {}",
              Endpoint(options.host, *rpc).ToString(), web, *data);
   if (*s3_port != 0) {
-    PICKET_LOG(context_.env, kInfo, "the gateway serves S3 at {}://{}", self.tls() ? "https" : "http",
-               Endpoint(options.host, *s3_port).ToString());
+    PICKET_LOG(context_.env, kInfo, "the gateway serves S3 at {}://{}", s3_tls ? "https" : "http",
+               Endpoint(own_certificate ? options.s3_host : options.host, *s3_port).ToString());
   }
   return {};
 }

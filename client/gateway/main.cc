@@ -20,9 +20,11 @@
 #include "common/env/posix/gss/mit_acceptor.h"
 #include "common/env/posix/process/os_user.h"
 #include "common/env/posix/process/resource_limits.h"
+#include "common/env/posix/tls/certificate_files.h"
 #include "common/obs/log.h"
 #include "common/obs/units.h"
 #include "common/rpc/known_masters.h"
+#include "common/security/pki.h"
 
 namespace picket::gateway {
 namespace {
@@ -35,6 +37,8 @@ struct Settings {
   Options options;
   std::string advertise;
   std::string state_dir;
+  posix::CertificateFiles s3_certificate;
+  std::vector<std::string> s3_proxies;
   std::vector<std::string> hadoop_networks;
   std::string hadoop_protection{ProtectionName(options.hadoop_protection)};
   posix::GssSettings gss;
@@ -66,6 +70,15 @@ void Bind(Config* config, Settings* s) {
   config->Text("s3_root", &o.s3_root, "The directory whose subdirectories are the S3 buckets.");
   config->Name("s3_domain", &o.s3_domain,
                "A domain under which buckets are also served as virtual hosts, such as BUCKET.s3.example.com.");
+  config->Text("s3_certificate", &s->s3_certificate.certificate_path,
+               "A PEM file with the certificate of the S3 port, followed by its intermediates.\n"
+               "It is read again when it changes. Empty: the certificate in `credentials`.");
+  config->Text("s3_key", &s->s3_certificate.key_path,
+               "A PEM file with the unencrypted private key of `s3_certificate`.");
+  config->List("s3_proxies", &s->s3_proxies,
+               "The networks of reverse proxies, such as 10.1.0.0/24. They may use S3 over plain HTTP,\n"
+               "and their X-Forwarded-For is believed. Signatures are still checked.");
+  config->Bool("s3_public", &o.s3_public, "Whether buckets and objects may be made public, and be read without a key.");
   config->Name("advertise", &s->advertise,
                "The host name or IP address by which clients reach this gateway. Empty: the host of `listen`.\n"
                "Spell it as the chunkserver on this machine advertises its own, so that reads and writes stay local.");
@@ -183,7 +196,37 @@ Status CheckSettings(const Settings& s, std::vector<std::string>* warnings) {
   return CheckHost("advertise", s.host());
 }
 
-Status ResolveS3(Options* o) {
+// Reads the certificate, and chooses the name in it to which clients are sent.
+Status ResolveS3Certificate(Settings* s, std::vector<std::string>* warnings) {
+  Options& o = s->options;
+  posix::CertificateFiles& files = s->s3_certificate;
+  if (files.certificate_path.empty() && files.key_path.empty()) return {};
+  if (files.certificate_path.empty() || files.key_path.empty() || o.s3.host.empty())
+    return Fail(Code::kInvalidArgument, "s3_certificate and s3_key go together, and need `s3`; set all three");
+  if (const auto loaded = files.Reload(); !loaded)
+    return Fail(Code::kInvalidArgument, "s3_certificate and s3_key: " + loaded.error().message);
+  o.s3_names = pki::AddressesIn(files.identity);
+  std::vector<std::string> hosts = {s->host(), o.s3_domain};
+  hosts.insert(hosts.end(), o.allowed_hosts.begin(), o.allowed_hosts.end());
+  hosts.insert(hosts.end(), o.s3_names.begin(), o.s3_names.end());
+  const auto named = std::ranges::find_if(
+      hosts, [&](const std::string& host) { return pki::IsAddress(host) && pki::Names(files.identity, host); });
+  o.s3_host = named == hosts.end() ? s->host() : *named;
+  if (named == hosts.end()) {
+    warnings->push_back(
+        fmt::format("s3_certificate is not valid for {}; add the name that clients use to allowed_hosts", s->host()));
+  }
+  o.allowed_hosts.push_back(o.s3_host);
+  return {};
+}
+
+Status ResolveS3(Settings* s) {
+  Options* const o = &s->options;
+  for (const std::string& text : s->s3_proxies) {
+    const auto network = Network::Parse(text);
+    if (!network) return Fail(Code::kInvalidArgument, "s3_proxies: " + network.error().message);
+    o->s3_proxies.push_back(*network);
+  }
   o->s3_domain = Lowered(o->s3_domain);
   if (!o->s3_root.starts_with('/') || (o->s3_root != "/" && !s3::CheckKey(o->s3_root.substr(1)))) {
     return Fail(Code::kInvalidArgument,
@@ -299,6 +342,10 @@ class GatewayDaemon final : public Daemon {
       options.kerberos = kerberos_.get();
       PICKET_LOG(env_, kInfo, "Kerberos is on, with the principal {}", kerberos_->principal().ToString());
     }
+    if (const posix::CertificateFiles& files = settings_.s3_certificate; files.context) {
+      UseS3Certificate(files.context);
+      env_.Spawn(posix::WatchCertificateFiles(&env_, files, std::bind_front(&GatewayDaemon::UseS3Certificate, this)));
+    }
     gateway_ = std::make_unique<Gateway>(env_, std::move(options), ShareDescriptors());
     PICKET_CO_TRY(secure ? co_await gateway_->StartSecure() : gateway_->Start());
     env_.Spawn(RefreshMasters(&env_, &masters_));  // only now are the credentials in use
@@ -306,6 +353,7 @@ class GatewayDaemon final : public Daemon {
     co_return extra_loops_.Start();
   }
   Task<> Stop() override {
+    stopping_ = true;
     co_await gateway_->Stop();
     extra_loops_.Stop();
   }
@@ -322,6 +370,12 @@ class GatewayDaemon final : public Daemon {
       loops.push_back(extra.get());
     }
     return loops;
+  }
+  void UseS3Certificate(const std::shared_ptr<const posix::TlsContext>& context) {
+    if (stopping_) return;  // the other loops may be gone
+    env_.tcp().tls().SetPublicContext(context);
+    for (const auto& extra : extra_loops_.envs())
+      extra->Post([loop = extra.get(), context] { loop->tcp().tls().SetPublicContext(context); });
   }
   Task<> LoadMasters() {
     const Options& options = settings_.options;
@@ -341,6 +395,7 @@ class GatewayDaemon final : public Daemon {
   std::unique_ptr<posix::MitAcceptor> kerberos_;
   MasterChannel masters_{env_, settings_.options.master};
   std::unique_ptr<Gateway> gateway_;
+  bool stopping_ = false;
 };
 
 int Main(int argc, char** argv) {
@@ -353,7 +408,8 @@ int Main(int argc, char** argv) {
   spec.config = &config;
   spec.check = [&](std::vector<std::string>* warnings) -> Status {
     PICKET_TRY(CheckSettings(settings, warnings));
-    PICKET_TRY(ResolveS3(&settings.options));
+    PICKET_TRY(ResolveS3(&settings));
+    PICKET_TRY(ResolveS3Certificate(&settings, warnings));
     Status resolved = ResolveAuthentication(&settings, warnings);
     // Of a configuration error, only the message is shown.
     if (!resolved && !resolved.error().next_step.empty()) resolved.error().message += "; " + resolved.error().next_step;

@@ -33,7 +33,7 @@ void Initialise(int argc, char** argv) {
     const std::string_view arg = argv[i];
     if (arg == "--targets") {
       for (const Target& each : Targets())
-        std::printf("%-14.*s%.*s\n", int(each.name.size()), each.name.data(), int(each.what.size()), each.what.data());
+        std::printf("%-18.*s%.*s\n", int(each.name.size()), each.name.data(), int(each.what.size()), each.what.data());
       std::exit(0);
     }
     if (const auto name = Value(arg, "--target="); !name.empty()) target = Find(name);

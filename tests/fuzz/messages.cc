@@ -7,6 +7,7 @@
 #include "proto/acl.pb.h"
 #include "proto/attachment_records.pb.h"
 #include "proto/attachments.pb.h"
+#include "proto/buckets.pb.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/client_master.pb.h"
 #include "proto/cluster_status.pb.h"
@@ -228,6 +229,9 @@ const std::vector<const FileDescriptor*>& Files() {
       proto::GuardRequest::descriptor()->file(),
       proto::UserLimitRequest::descriptor()->file(),
       proto::MirrorRequest::descriptor()->file(),
+      proto::BucketRequest::descriptor()->file(),
+      proto::CorsConfiguration::descriptor()->file(),
+      proto::Lifecycle::descriptor()->file(),
       record::Attachment::descriptor()->file(),
   };
   return all;

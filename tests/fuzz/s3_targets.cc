@@ -1,9 +1,17 @@
 // What S3 clients send to a gateway, and the attributes that it reads back.
+#include "client/gateway/http/forwarded_for.h"
 #include "client/gateway/s3/wire/body_decoder.h"
+#include "client/gateway/s3/wire/bucket_policy.h"
+#include "client/gateway/s3/wire/canned_acl.h"
+#include "client/gateway/s3/wire/cors_rules.h"
+#include "client/gateway/s3/wire/form_decoder.h"
+#include "client/gateway/s3/wire/form_policy.h"
+#include "client/gateway/s3/wire/lifecycle_xml.h"
 #include "client/gateway/s3/wire/metadata.h"
 #include "client/gateway/s3/wire/parts.h"
 #include "client/gateway/s3/wire/preconditions.h"
 #include "client/gateway/s3/wire/text.h"
+#include "common/base/base64.h"
 #include "common/base/check.h"
 #include "tests/fuzz/target.h"
 
@@ -49,6 +57,8 @@ std::vector<std::string> S3RequestSeeds() {
       "GET /b/k?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=k/19700101/r/s3/aws4_request&X-Amz-Expires=9"
       "&X-Amz-Date=19700101T000000Z&X-Amz-SignedHeaders=host&X-Amz-Signature=00 HTTP/1.1\r\n"
       "If-Match: \"a\"\r\nIf-Modified-Since: Sun, 06 Nov 1994 08:49:37 GMT\r\n\r\n",
+      "GET http://b.s3.test?acl&v=1&v=2 HTTP/1.1\r\nDate: Thu, 01 Jan 1970 00:00:00 GMT\r\nAuthorization: AWS "
+      "k:00\r\n\r\n",
       "PUT /b/k?AWSAccessKeyId=k&Expires=9&Signature=00&x-amz-meta-a=b HTTP/1.1\r\n"
       "x-amz-copy-source: /b/j?versionId=null\r\nx-amz-checksum-crc32: AAAAAA==\r\n\r\n"};
 }
@@ -122,6 +132,128 @@ std::vector<std::string> S3AttributeSeeds() {
   return {"expires:0\nx-amz-meta-a:b\n", "CRC32:y/Q5Jg==-2", "7*2,2*1;aabbcc"};
 }
 
+// The fields and the file; empty if the form is refused.
+s3::Fields DecodeS3Form(std::string_view body, size_t piece) {
+  s3::FormDecoder decoder = s3::FormDecoder::For("multipart/form-data; boundary=B").value();
+  std::string content;
+  for (size_t at = 0; at < body.size(); at += piece) {
+    const auto more = decoder.Feed(body.substr(at, piece));
+    if (!more) return {};
+    content += *more;
+  }
+  if (!decoder.Finish()) return {};
+  s3::Fields fields = decoder.fields();
+  PICKET_CHECK(body.contains("\r\n\r\n" + content + "\r\n--B") && fields.emplace("file", content).second);
+  return fields;
+}
+
+void ParseS3Form(std::string_view input) {
+  Choices choices(input);
+  const size_t piece = choices.Byte() + size_t{1};
+  const std::string_view body = choices.Rest();
+  const s3::Fields form = DecodeS3Form(body, piece);
+  PICKET_CHECK(form == DecodeS3Form(body, SIZE_MAX));
+  if (const auto signature = s3::Signature::OfForm(form)) PICKET_CHECK(!signature->Verify({}, "secret"));
+  for (const auto& [name, value] : s3::PutRequestOfForm({}, form).value_or(s3::Request()).headers)
+    PICKET_CHECK(s3::IsHeaderName(name) && s3::IsHeaderValue(value) && name != "x-amz-copy-source");
+}
+
+std::vector<std::string> S3FormSeeds() {
+  const auto form = [](const s3::Fields& fields) {
+    const std::string head = "\r\n--B\r\nContent-Disposition: form-data; name=";
+    std::string body = "\t";
+    for (const auto& [name, value] : fields) body.append(head).append(name).append("\r\n\r\n").append(value);
+    return body + head + "\"file\"; filename=\"d/a\"\r\n\r\ntext" + head + "submit\r\n\r\n\r\n--B--\r\n";
+  };
+  return {form({{"key", "${filename}"},
+                {"AWSAccessKeyId", "k"},
+                {"policy", "e30="},
+                {"signature", "00"},
+                {"tagging", S3XmlSeeds().back()}}),
+          form({{"key", "k"},
+                {"policy", "e30="},
+                {"x-amz-algorithm", "AWS4-HMAC-SHA256"},
+                {"x-amz-signature", "00"},
+                {"x-amz-credential", "k/19700101/r/s3/aws4_request"},
+                {"x-amz-date", "19700101T000000Z"}})};
+}
+
+void ParseS3FormPolicy(std::string_view input) {
+  const auto policy = s3::FormPolicy::Parse(ToBase64(input));
+  if (!policy || !policy->Check({{"key", "k"}, {"content-type", "a/b, a/c"}}, "b", 0)) return;
+  PICKET_CHECK(policy->conditions.size() >= 3 && policy->expiry_seconds >= 0);
+}
+
+std::vector<std::string> S3FormPolicySeeds() {
+  return {R"({"expiration": "2030-01-01T00:00:00.000Z", "conditions": [{"bucket": "b"}, ["eq", "\$key", "k"],)"
+          R"(["starts-with", "$Content-Type", "a/"], ["content-length-range", 1, "9"],]})"};
+}
+
+void ParseS3HeaderValue(std::string_view input) {
+  if (const auto time = s3::ParseDate(input); time && *time >= 0 && *time <= UINT32_MAX)
+    PICKET_CHECK(s3::ParseDate(s3::HttpDate(*time)) == time);
+  const std::vector<Network> proxies = {Network::Parse("10.0.0.0/8").value()};
+  PICKET_CHECK(Network::Parse(gateway::ForwardedClient("10.0.0.1", input, proxies)).has_value());
+  for (const unsigned char c : s3::MetadataForReply(input)) PICKET_CHECK(c < 0x80);
+  if (const auto form = s3::FormDecoder::For(input)) PICKET_CHECK(!form->Finish());
+  for (const auto& header : s3::AnswerCors(s3::OpenCors(), {input, "GET", input}))
+    PICKET_CHECK(s3::IsHeaderValue(header.second));
+}
+
+std::vector<std::string> S3HeaderValueSeeds() {
+  return {"Sunday, 06-Nov-94 08:49:37 GMT", "Sun Nov  6 08:49:37 1994",
+          "1994-11-06T09:49:37.12+01:00",   "größe",
+          "[::1]:80, 10.0.0.3:1, 10.0.0.2", "multipart/form-data; boundary=\"B\""};
+}
+
+// What GET returns must mean the same as what PUT was given.
+template <auto kParse, auto kWrite>
+void ParseS3Configuration(std::string_view input) {
+  const auto parsed = kParse(input);
+  if (parsed) PICKET_CHECK(kParse(kWrite(*parsed).Finish()).value().SerializeAsString() == parsed->SerializeAsString());
+}
+
+std::vector<std::string> S3CorsSeeds() {
+  proto::CorsConfiguration cors = s3::OpenCors();
+  cors.mutable_rules(0)->set_id("a");
+  cors.mutable_rules(0)->set_max_age_seconds(60);
+  return {s3::CorsXml(cors).Finish()};
+}
+
+std::vector<std::string> S3LifecycleSeeds() {
+  return {
+      "<LifecycleConfiguration><Rule><ID>a</ID><Status>Enabled</Status><Filter><And><Prefix>p</Prefix>"
+      "<Tag><Key>k</Key><Value>v</Value></Tag><ObjectSizeLessThan>9</ObjectSizeLessThan></And></Filter>"
+      "<Expiration><Days>1</Days></Expiration></Rule><Rule><Status>Disabled</Status><Prefix/>"
+      "<Expiration><Date>2030-01-01T00:00:00Z</Date></Expiration><AbortIncompleteMultipartUpload>"
+      "<DaysAfterInitiation>2</DaysAfterInitiation></AbortIncompleteMultipartUpload></Rule></LifecycleConfiguration>"};
+}
+
+void ParseS3Policy(std::string_view input) {
+  const auto policy = s3::ParseBucketPolicy(input, "data");
+  if (policy)
+    PICKET_CHECK(s3::ParseBucketPolicy(policy->document(), "data").value().keys_size() == policy->keys_size());
+}
+
+std::vector<std::string> S3PolicySeeds() {
+  return {R"({"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":{"AWS":["*"]},)"
+          R"("Action":["s3:GetObject"],"Resource":["arn:aws:s3:::data/public/*"]},)"
+          R"({"Effect":"Allow","Principal":"*","Action":"s3:ListBucket","Resource":"arn:aws:s3:::data",)"
+          R"("Condition":{"StringEquals":{"s3:prefix":["public"]}}}]})"};
+}
+
+void ParseS3Acl(std::string_view input) {
+  if (const auto acl = s3::ParseAclDocument(input); !acl) PICKET_CHECK(s3::IsHeaderValue(acl.error().Message()));
+}
+
+std::vector<std::string> S3AclSeeds() {
+  return {
+      "<AccessControlPolicy><Owner><ID>a</ID></Owner><AccessControlList><Grant><Grantee><ID>a</ID></Grantee>"
+      "<Permission>FULL_CONTROL</Permission></Grant><Grant><Permission>READ</Permission><Grantee>"
+      "<URI>http://acs.amazonaws.com/groups/global/AllUsers</URI></Grantee></Grant></AccessControlList>"
+      "</AccessControlPolicy>"};
+}
+
 }  // namespace
 
 const Target kS3Request{"s3_request", "the head of an S3 request, with its signature", ParseS3Request, S3RequestSeeds,
@@ -130,5 +262,15 @@ const Target kS3Body{"s3_body", "an aws-chunked body", ParseS3Body, S3BodySeeds,
 const Target kS3Xml{"s3_xml", "the XML of an S3 request", ParseS3Xml, S3XmlSeeds, 2000};
 const Target kS3Attribute{"s3_attribute", "an object's stored headers, checksum or parts", ParseS3Attribute,
                           S3AttributeSeeds, 2000};
+const Target kS3Form{"s3_form", "the body of a form upload", ParseS3Form, S3FormSeeds, 2000};
+const Target kS3FormPolicy{"s3_form_policy", "the policy of a form upload", ParseS3FormPolicy, S3FormPolicySeeds, 2000};
+const Target kS3HeaderValue{"s3_header_value", "a date, X-Forwarded-For or another header", ParseS3HeaderValue,
+                            S3HeaderValueSeeds, 2000};
+const Target kS3Cors{"s3_cors", "a bucket's CORS rules", ParseS3Configuration<s3::ParseCors, s3::CorsXml>, S3CorsSeeds,
+                     2000};
+const Target kS3Lifecycle{"s3_lifecycle", "a bucket's expiry rules",
+                          ParseS3Configuration<s3::ParseLifecycle, s3::LifecycleXml>, S3LifecycleSeeds, 2000};
+const Target kS3Policy{"s3_policy", "a bucket's policy", ParseS3Policy, S3PolicySeeds, 2000};
+const Target kS3Acl{"s3_acl", "the XML of an ACL", ParseS3Acl, S3AclSeeds, 2000};
 
 }  // namespace picket::fuzz

@@ -37,6 +37,8 @@ extern const Target kMessage;                                      // message_ta
 extern const Target kMaster, kChunkserver;                         // service_targets.cc
 extern const Target kHadoopRpc, kHdfsPacket, kHttp;                // gateway_targets.cc
 extern const Target kS3Request, kS3Body, kS3Xml, kS3Attribute;     // s3_targets.cc
+extern const Target kS3Form, kS3FormPolicy, kS3HeaderValue;        // s3_targets.cc
+extern const Target kS3Cors, kS3Lifecycle, kS3Policy, kS3Acl;      // s3_targets.cc
 
 // Decisions and values from an input's front; zeros when it is used up.
 class Choices {

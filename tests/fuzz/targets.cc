@@ -7,7 +7,8 @@ std::span<const Target> Targets() {
                                kFrame,  kRecordFrame, kSequencer, kSlot,    kServerState, kRedo,   kPutLog, kReplicaDir,
                                kPath,   kConfig,      kUnits,     kArguments, kCliText, kMessage, kMaster, kChunkserver,
                                kBackup, kHadoopRpc,   kHdfsPacket, kHttp, kTlsFrame, kDigestMd5, kSaslName, kNameRules, kWebCredential,
-                               kWrappedRpc, kDataHandshake, kFragmentHeader, kS3Request, kS3Body, kS3Xml, kS3Attribute};
+                               kWrappedRpc, kDataHandshake, kFragmentHeader, kS3Request, kS3Body, kS3Xml, kS3Attribute,
+                               kS3Form, kS3FormPolicy, kS3HeaderValue, kS3Cors, kS3Lifecycle, kS3Policy, kS3Acl};
   return all;
 }
 

@@ -81,4 +81,8 @@ const pki::CertificateFacts* Admission::certificate() const {
   return keeper_ ? &keeper_->credentials().facts : nullptr;
 }
 
+std::vector<std::string> Admission::CertifiedNames() const {
+  return keeper_ ? pki::AddressesIn(keeper_->credentials().tls.identity) : std::vector<std::string>();
+}
+
 }  // namespace picket::gateway

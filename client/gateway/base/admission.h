@@ -43,6 +43,8 @@ class Admission {
   // Both are null without credentials, and a follower has no certificate.
   const proto::SecurityState* state() const;
   const pki::CertificateFacts* certificate() const;
+  // The host names and addresses in that certificate.
+  std::vector<std::string> CertifiedNames() const;
 
  private:
   Env& env_;

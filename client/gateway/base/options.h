@@ -53,6 +53,11 @@ struct Options {
   Endpoint s3 = {};            // without a host, S3 is not served
   std::string s3_root = "/";   // the directory of the buckets; only the root ends in '/'
   std::string s3_domain = {};  // in lower case; empty: no virtual hosts
+  std::vector<Network> s3_proxies = {};
+  bool s3_public = true;
+  // Set if the network has a certificate for the S3 port: the name that clients should use, and all that it has.
+  std::string s3_host = {};
+  std::vector<std::string> s3_names = {};
 
   bool trash = true;
   bool sync_on_close = false;

@@ -22,7 +22,14 @@ Result<uint16_t> Ports::Listen(const Endpoint& at, bool accept_tls, Handler hand
 }
 
 Result<uint16_t> Ports::ListenOnEveryLoop(const Endpoint& at, bool accept_tls, std::vector<Handler> handlers) {
-  auto listener = accept_tls ? env_.net().ListenForTls(at) : env_.net().ListenForBytes(at);
+  return AddPort(accept_tls ? env_.net().ListenForTls(at) : env_.net().ListenForBytes(at), std::move(handlers));
+}
+
+Result<uint16_t> Ports::ListenForPublicTls(const Endpoint& at, std::vector<Handler> handlers) {
+  return AddPort(env_.net().ListenForPublicTls(at), std::move(handlers));
+}
+
+Result<uint16_t> Ports::AddPort(Result<std::unique_ptr<Listener>> listener, std::vector<Handler> handlers) {
   if (!listener) return Fail(std::move(listener).error());
   const Port& port = ports_.emplace_back(std::move(*listener), std::move(handlers));
   env_.Spawn(port.handlers.size() == 1 ? AcceptHere(&port) : DealOut(&port));

@@ -28,6 +28,8 @@ class Ports {
   Result<uint16_t> Listen(const Endpoint& at, bool accept_tls, Handler handler);
   // The same with a handler for each loop. A connection goes to the first of the loops that have been dealt the fewest.
   Result<uint16_t> ListenOnEveryLoop(const Endpoint& at, bool accept_tls, std::vector<Handler> handlers);
+  // The same with Net::ListenForPublicTls.
+  Result<uint16_t> ListenForPublicTls(const Endpoint& at, std::vector<Handler> handlers);
   // Runs for ever.
   Task<> ExpireLoop();
   // Its connections stay open.
@@ -48,6 +50,7 @@ class Ports {
     std::vector<Handler> handlers;  // by loop; constant
   };
 
+  Result<uint16_t> AddPort(Result<std::unique_ptr<Listener>> listener, std::vector<Handler> handlers);
   Task<> AcceptHere(const Port* port);
   Task<> DealOut(const Port* port);
   // False, and the refusal is counted, if the limit is reached and no connection is idle.

@@ -31,4 +31,11 @@ ClientOrigin ClientOrigin::Of(const HttpRequest& request, const Options& options
           .proxied = options.behind_tls_proxy || !scheme.empty() || !host.empty()};
 }
 
+ClientOrigin ClientOrigin::Of(const Exchange& http, const Options& options) {
+  ClientOrigin origin = Of(http.request(), options);
+  if (http.peer()->role != Role::kPlaintext) origin.tls = true;
+  if (ForwardedValue(http.request(), "proto") == "http" && !options.behind_tls_proxy) origin.tls = false;
+  return origin;
+}
+
 }  // namespace picket::gateway

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "client/gateway/base/options.h"
-#include "client/gateway/http/http_parser.h"
+#include "client/gateway/http/exchange.h"
 
 namespace picket::gateway {
 
@@ -15,6 +15,8 @@ struct ClientOrigin {
 
   // From Forwarded (RFC 7239), X-Forwarded-Proto, X-Forwarded-Host and Host. They only affect the sender's own answer.
   static ClientOrigin Of(const HttpRequest& request, const Options& options);
+  // For the S3 port, whose scheme differs from connection to connection.
+  static ClientOrigin Of(const Exchange& http, const Options& options);
   std::string ToString() const { return (tls ? "https://" : "http://") + host; }
 };
 

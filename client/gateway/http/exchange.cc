@@ -5,14 +5,6 @@
 #include <boost/beast/http/status.hpp>
 
 namespace picket::gateway {
-namespace {
-
-// With the default security policy, a browser neither renders what it is made to fetch nor hands it to another site.
-constexpr std::string_view kFixedHeaders =
-    "X-Content-Type-Options: nosniff\r\n"
-    "Cross-Origin-Resource-Policy: same-origin\r\n";
-
-}  // namespace
 
 Task<Status> Exchange::ReadHead() {
   while (!parser_.head_done()) {
@@ -27,7 +19,7 @@ Task<Status> Exchange::ReadHead() {
 
 Task<Result<Buffer>> Exchange::ReadBody() {
   // Also for an empty body, or botocore misreads the connection's next response.
-  if (!std::exchange(continued_, true) && Lowered(request().Header("expect")) == "100-continue") {
+  if (!std::exchange(continued_, true) && request().http11 && Lowered(request().Header("expect")) == "100-continue") {
     stream_.Send("HTTP/1.1 100 Continue\r\n\r\n");
   }
   while (!parser_.done()) {
@@ -56,11 +48,13 @@ std::string Exchange::BeginHead(unsigned status, std::string_view type, std::opt
   if (length && status != 204 && status != 304) AddHeader("Content-Length", std::to_string(*length));
   if (chunked_) AddHeader("Transfer-Encoding", "chunked");
   if (!keep_alive_) AddHeader("Connection", "close");
-  AddHeader("Content-Security-Policy", policy_);
+  // By default, a browser neither renders what it is made to fetch nor hands it to another site.
+  if (!policy_.empty()) AddHeader("Content-Security-Policy", policy_);
+  if (!may_embed_) headers_ += "Cross-Origin-Resource-Policy: same-origin\r\n";
+  headers_ += "X-Content-Type-Options: nosniff\r\n";
   if (!may_cache_) AddHeader("Cache-Control", "no-cache");
   const auto reason = boost::beast::http::obsolete_reason(boost::beast::http::int_to_status(status));
-  return fmt::format("HTTP/1.1 {} {}\r\n{}{}\r\n", status, std::string_view(reason.data(), reason.size()), headers_,
-                     kFixedHeaders);
+  return fmt::format("HTTP/1.1 {} {}\r\n{}\r\n", status, std::string_view(reason.data(), reason.size()), headers_);
 }
 
 void Exchange::Begin(unsigned status, std::string_view type, std::optional<uint64_t> length) {

@@ -39,6 +39,11 @@ class Exchange {
   void AddHeader(std::string_view name, std::string_view value);
   // Replaces the Content-Security-Policy, which otherwise allows nothing. REQUIRES: `policy` outlives the exchange.
   void SetSecurityPolicy(std::string_view policy) { policy_ = policy; }
+  // Lets pages of other sites embed the response. `policy` is as above, or empty for none.
+  void AllowEmbedding(std::string_view policy) {
+    policy_ = policy;
+    may_embed_ = true;
+  }
   // Leaves out `Cache-Control: no-cache`.
   void AllowCaching() { may_cache_ = true; }
   void Respond(unsigned status, std::string_view type, const std::string& body);
@@ -54,7 +59,10 @@ class Exchange {
   bool reusable() const { return ended_ && keep_alive_; }
   bool request_read() const { return parser_.done(); }
   bool complete() const { return ended_; }
-  const std::string& client_ip() const { return stream_.peer_host(); }
+  const std::string& client_ip() const { return proxied() ? forwarded_for_ : stream_.peer_host(); }
+  // The peer is a trusted proxy, which forwards the request of that address.
+  void SetForwardedFor(std::string address) { forwarded_for_ = std::move(address); }
+  bool proxied() const { return !forwarded_for_.empty(); }
   std::shared_ptr<const PeerIdentity> peer() const { return stream_.conn().Identity(); }
 
  private:
@@ -66,8 +74,10 @@ class Exchange {
   std::function<Task<Status>()> check_;
   HttpParser parser_;
   std::string headers_;
+  std::string forwarded_for_;
   std::string_view policy_ = "default-src 'none'; frame-ancestors 'none'; sandbox";
   bool may_cache_ = false;
+  bool may_embed_ = false;
   bool continued_ = false;
   bool begun_ = false;
   bool ended_ = false;

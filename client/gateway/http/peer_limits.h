@@ -25,6 +25,12 @@ class HttpPeerLimits {
     pending_.reset();
     http.LimitConnection(context_.options.idle_timeout, false);
   }
+  bool lifted() const { return !pending_; }
+  // For a request that needs no credential. The connection stays limited, but may be used again.
+  void AllowNextRequest(Exchange& http) {
+    requests_ = 0;
+    http.LimitConnection(http.idle_timeout(), false);
+  }
 
  private:
   static constexpr int kMaxRequests = 2;  // curl answers a challenge only on the same connection

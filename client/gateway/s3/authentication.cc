@@ -4,9 +4,11 @@
 #include "client/gateway/auth/authenticator.h"
 #include "client/gateway/http/cross_site.h"
 #include "client/gateway/http/url.h"
+#include "client/gateway/s3/public_access.h"
 #include "client/gateway/s3/wire/text.h"
 #include "common/identity/fenced_credential.h"
 #include "common/identity/sequencer_text.h"
+#include "common/security/access_key.h"
 
 namespace picket::gateway::s3 {
 namespace {
@@ -15,6 +17,7 @@ namespace {
 struct KeyRecheck {
   Context* context;
   std::string key_id;
+  std::string secret;
   std::string address;
   Mono checked;
 
@@ -22,6 +25,8 @@ struct KeyRecheck {
     if (context->env.Now() - checked < Authenticator::kRecheckAfter) co_return Status();
     const auto key = co_await context->authenticator->FindAccessKey(key_id, address);
     if (!key && !IsRetryable(key.error().code)) co_return Fail(key.error());
+    if (key && key->secret != secret)
+      co_return Fail(InvalidAccessKey("the access key was imported again with another secret"));
     checked = context->env.Now();
     co_return Status();
   }
@@ -29,29 +34,40 @@ struct KeyRecheck {
 
 // Sets `user` once the key is known.
 Task<S3Result<SignedClient>> VerifyAccessKey(Context& context, Exchange& http, const Request& request,
-                                             std::string* user) {
-  if (http.peer()->role == Role::kPlaintext)
-    co_return Refuse(kAccessDenied, "this gateway requires TLS; use https, with the cluster's ca.pem");
-  S3_CO_ASSIGN(signature, Signature::Parse(request, http.request(), SecondsOf(context.env.WallNanos())));
+                                             S3Result<Signature> parsed, std::string* user) {
+  S3_CO_ASSIGN(signature, std::move(parsed));
   S3_CO_ASSIGN(key, co_await context.authenticator->FindAccessKey(signature.key_id, http.client_ip()));
   *user = key.caller.user;
   S3_CO_ASSIGN(chain, signature.Verify(request, key.secret));
-  http.CheckEachPiece(KeyRecheck{&context, signature.key_id, http.client_ip(), context.env.Now()});
+  http.CheckEachPiece(KeyRecheck{&context, signature.key_id, key.secret, http.client_ip(), context.env.Now()});
   const bool fenced = key.caller.token_number >= kFirstFencedNumber;
   co_return SignedClient{std::move(key.caller), std::move(chain), fenced ? signature.key_id : ""};
 }
 
 }  // namespace
 
-Task<S3Result<SignedClient>> Authenticate(Context& context, Exchange& http, const Request& request) {
+S3Status CheckConnection(Context& context, const Exchange& http, const Request& request) {
+  if (!context.options.secure()) return CheckOwnHost(request, context.options);
+  if (http.peer()->role != Role::kPlaintext || http.proxied()) return {};
+  const S3Error error(kAccessDenied, "this gateway requires TLS; use https or, for a proxy, add " + http.client_ip() +
+                                         " to s3_proxies");
+  context.authenticator->ReportFailure("s3", http.client_ip(), "", error.cause, "access_key");
+  return std::unexpected(error);
+}
+
+Task<S3Result<SignedClient>> Authenticate(Context& context, Exchange& http, const Request& request,
+                                          const Fields* form) {
+  if (form == nullptr && !IsSigned(request))
+    co_return SignedClient{AnonymousCaller(context, request.name.bucket, http.client_ip())};
+  auto parsed = form != nullptr ? Signature::OfForm(*form)
+                                : Signature::Parse(request, http.request(), SecondsOf(context.env.WallNanos()));
   if (context.options.secure()) {
     std::string user;
-    auto client = co_await VerifyAccessKey(context, http, request, &user);
+    auto client = co_await VerifyAccessKey(context, http, request, std::move(parsed), &user);
     if (!client) context.authenticator->ReportFailure("s3", http.client_ip(), user, client.error().cause, "access_key");
     co_return client;
   }
-  S3_CO_TRY(CheckNotFromWebPage(http.request(), context.options));
-  S3_CO_ASSIGN(signature, Signature::Parse(request, http.request(), SecondsOf(context.env.WallNanos())));
+  S3_CO_ASSIGN(signature, std::move(parsed));
   ClientLocks locks;
   locks.TakeFromName(&signature.key_id);
   auto caller = co_await context.users.Get(signature.key_id);

@@ -17,9 +17,12 @@ struct SignedClient {
   ClientLocks locks = {};                    // in the key's ID, without security
 };
 
+// A secure gateway needs TLS or one of s3_proxies. Any other needs a Host that is its own.
+S3Status CheckConnection(Context& context, const Exchange& http, const Request& request);
+
 // A secure gateway verifies the signature, and logs and audits a failure. Any other takes the key's ID as the user's
-// name, and refuses requests that a web page has caused.
-Task<S3Result<SignedClient>> Authenticate(Context& context, Exchange& http, const Request& request);
+// name. `form` has the fields of a form upload, or is null. Any other request without a signature is anonymous.
+Task<S3Result<SignedClient>> Authenticate(Context& context, Exchange& http, const Request& request, const Fields* form);
 
 // Adds the sequencers in the key's ID and the session token, which the master then checks in the batch of each change.
 // Any other token is refused, because a damaged sequencer must not lead to an unfenced write.

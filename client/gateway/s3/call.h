@@ -16,6 +16,8 @@ inline constexpr uint64_t kMaxPageEntries = 1000;       // also of a DeleteObjec
 inline constexpr size_t kMasterRequestsInFlight = 32;   // for one S3 request
 inline constexpr uint64_t kMaxETagReadBytes = 1 << 30;  // likewise; see open_file.h
 
+class FormUpload;
+
 // Must not move, because `bucket` points to `fs`.
 struct Call {
   Context& context;
@@ -30,6 +32,7 @@ struct Call {
   Preconditions conditions = {};
   std::string document = {};  // the verified body, unless that is an object's content
   Context::StreamSlot slot = {};
+  FormUpload* form = nullptr;  // of PostObject
   uint64_t etag_read_budget = kMaxETagReadBytes;
 
   std::string PathOfBucket(const std::string& bucket_name) const {

@@ -1,10 +1,16 @@
 #include "client/gateway/s3/front_end.h"
 
+#include "client/gateway/http/forwarded_for.h"
 #include "client/gateway/http/on_behalf.h"
 #include "client/gateway/http/peer_limits.h"
 #include "client/gateway/s3/authentication.h"
 #include "client/gateway/s3/content.h"
+#include "client/gateway/s3/cors.h"
+#include "client/gateway/s3/form_upload.h"
+#include "client/gateway/s3/health.h"
+#include "client/gateway/s3/public_access.h"
 #include "client/gateway/s3/routes.h"
+#include "client/gateway/s3/wire/text.h"
 
 namespace picket::gateway::s3 {
 namespace {
@@ -19,31 +25,90 @@ S3Status CheckNames(const Request& request, const Operation& operation) {
   return operation.scope == Scope::kObject && writes ? CheckKey(request.name.key) : S3Status();
 }
 
+// A user's name stands for AWS's account ID, as it does in ACLs and listings.
+Task<S3Status> CheckBucketOwner(Call& call, std::string bucket, std::string_view expected) {
+  if (!IsBucketName(bucket)) co_return Refuse(kNoSuchBucket, Quote(bucket) + " cannot be a bucket's name");
+  const auto status = co_await call.fs.Stat(call.PathOfBucket(bucket));
+  if (!status && status.error().code == Code::kNotFound) co_return Refuse(kNoSuchBucket, status.error().message);
+  if (!status) co_return Fail(status.error());
+  if (status->owner() == expected) co_return S3Status();
+  co_return Refuse(kAccessDenied,
+                   "the bucket " + Quote(bucket) + " does not belong to the expected user " + Quote(expected));
+}
+
 Task<S3Status> RunOperation(Call& call, const Operation& operation) {
-  S3_CO_ASSIGN(conditions, Preconditions::Of(call.request.headers));
+  const Request& request = call.request;
+  S3_CO_TRY(co_await AdmitAnonymous(call, operation));
+  S3_CO_ASSIGN(conditions, Preconditions::Of(request.headers));
   if (!conditions.empty() && !operation.conditional)
     co_return Refuse(kNotImplemented, std::string(operation.name) + " takes no conditions");
   call.conditions = std::move(conditions);
-  if (operation.body != Body::kContent) S3_CO_TRY(co_await ReadDocument(call, operation.body == Body::kDocument));
-  co_return co_await operation.run(call);
+  if (const auto owner = request.Header("x-amz-expected-bucket-owner"); !owner.empty())
+    S3_CO_TRY(co_await CheckBucketOwner(call, call.name.bucket, owner));
+  if (const auto owner = request.Header("x-amz-source-expected-bucket-owner"); !owner.empty()) {
+    S3_CO_ASSIGN(source, ParseCopySource(request.Header("x-amz-copy-source")));
+    S3_CO_TRY(co_await CheckBucketOwner(call, source.bucket, owner));
+  }
+  if (operation.body == Body::kDocument || operation.body == Body::kPartList)
+    S3_CO_TRY(co_await ReadDocument(call, operation.body == Body::kDocument));
+  if (operation.copies && !call.document.empty())
+    co_return Refuse(kInvalidRequest, "a copy takes no body; send either x-amz-copy-source or content");
+  co_return co_await RunOrReadPublicly(call, operation);
+}
+
+Task<S3Status> HandleOperation(Context& context, Reply& reply, Request& request, HttpPeerLimits& limits,
+                               RequestInfo* info) {
+  Exchange& http = reply.http;
+  auto routed = Route(request);  // its refusal comes after that of the signature
+  std::unique_ptr<FormUpload> form;
+  if (routed && (*routed)->body == Body::kForm) {
+    info->operation = (*routed)->name;
+    S3_CO_ASSIGN(begun, co_await FormUpload::ReadFields(context.env, http));
+    form = std::move(begun);
+  }
+  info->operation = "refused";
+  S3_CO_ASSIGN(client, co_await Authenticate(context, http, request, form ? &form->fields() : nullptr));
+  *info = {"unsupported", client.caller.user, "/" + request.name.bucket + "/" + request.name.key, http.client_ip()};
+  const bool anonymous = IsAnonymous(client.caller);
+  if (!form && (!anonymous || http.proxied())) limits.Lift(http);
+  if (anonymous && request.reads()) limits.AllowNextRequest(http);
+  S3_CO_ASSIGN(operation, std::move(routed));
+  info->operation = operation->name;
+  S3_CO_TRY(CheckNames(request, *operation));
+  if (form) {
+    S3_CO_ASSIGN(put, form->Admit(request, SecondsOf(context.env.WallNanos())));
+    limits.Lift(http);
+    request = std::move(put);
+    info->path += request.name.key;
+    S3_CO_ASSIGN(as_put, Route(request));
+    S3_CO_TRY(CheckNames(request, *as_put));
+  }
+  const bool changes = !request.reads() && !anonymous;
+  if (changes) S3_CO_TRY(co_await AddSequencers(context, request, &client));
+  Call call{context, reply, request, std::move(client.chain), context.client.As(std::move(client.caller))};
+  call.form = form.get();
+  S3Status done = co_await RunOperation(call, *operation);
+  if (done || !changes || client.fenced_key.empty()) co_return done;
+  co_return std::unexpected(co_await ExplainByFencedKey(context, client.fenced_key, std::move(done).error()));
 }
 
 Task<S3Status> Handle(Context& context, Reply& reply, HttpPeerLimits& limits, RequestInfo* info) {
   Exchange& http = reply.http;
   S3_CO_ASSIGN(request, Request::Parse(http.request(), context.options.s3_domain));
+  reply.resource = request.path;
+  if (IsHealthCheck(request)) {
+    info->operation = "HealthCheck";
+    co_return AnswerHealthCheck(context, request, reply);
+  }
   info->operation = "refused";
-  S3_CO_ASSIGN(client, co_await Authenticate(context, http, request));
-  limits.Lift(http);
-  *info = {"unsupported", client.caller.user, "/" + request.name.bucket + "/" + request.name.key, http.client_ip()};
-  S3_CO_ASSIGN(operation, Route(request));
-  info->operation = operation->name;
-  S3_CO_TRY(CheckNames(request, *operation));
-  const bool changes = request.method != "GET" && request.method != "HEAD";
-  if (changes) S3_CO_TRY(co_await AddSequencers(context, request, &client));
-  Call call{context, reply, request, std::move(client.chain), context.client.As(std::move(client.caller))};
-  S3Status done = co_await RunOperation(call, *operation);
-  if (done || !changes || client.fenced_key.empty()) co_return done;
-  co_return std::unexpected(co_await ExplainByFencedKey(context, client.fenced_key, std::move(done).error()));
+  S3_CO_TRY(CheckConnection(context, http, request));
+  info->operation = "CORS";
+  if (request.method == "OPTIONS") {
+    limits.AllowNextRequest(http);
+    co_return co_await AnswerPreflight(context, request, reply);
+  }
+  S3_CO_TRY(co_await AdmitWebPage(context, request, http));
+  co_return co_await HandleOperation(context, reply, request, limits, info);
 }
 
 // Keeps the connection usable after a refusal, if the client is sending a small body anyway.
@@ -59,6 +124,8 @@ Task<> DiscardSmallBody(Exchange& http) {
 
 Task<Status> AnswerS3Request(Context& context, Exchange& http, HttpPeerLimits& limits) {
   limits.Apply(http);
+  http.SetForwardedFor(
+      ForwardedClient(http.client_ip(), http.request().Header("x-forwarded-for"), context.options.s3_proxies));
   Reply reply(context.env, http);
   RequestInfo info{.operation = "malformed", .host = http.client_ip()};
   const S3Status done = co_await Handle(context, reply, limits, &info);
@@ -66,9 +133,10 @@ Task<Status> AnswerS3Request(Context& context, Exchange& http, HttpPeerLimits& l
   if (done) co_return Status();
   const bool logged = info.operation == "refused" && context.options.secure();  // by Authenticate
   const bool left = http.begun() && done.error().cause.code == Code::kConnectionLost;
-  if (info.user.empty()) info.operation = "request";
+  if (info.path.empty()) info.operation = "request";
   if (!logged && !left) context.refusals.Add("s3", info, done.error().cause);
-  if (!http.begun() && (!info.user.empty() || http.request_read())) co_await DiscardSmallBody(http);
+  if (!http.begun() && ((!info.user.empty() && limits.lifted()) || http.request_read()))
+    co_await DiscardSmallBody(http);
   co_await reply.SendError(done.error());
   co_return Status();
 }

@@ -5,6 +5,8 @@
 
 namespace picket::gateway::s3 {
 
+class ContentSource;
+
 // ops_buckets.cc
 Task<S3Status> ListBuckets(Call& call);
 Task<S3Status> CreateBucket(Call& call);
@@ -12,6 +14,22 @@ Task<S3Status> HeadBucket(Call& call);
 Task<S3Status> DeleteBucket(Call& call);
 Task<S3Status> GetBucketLocation(Call& call);
 Task<S3Status> GetBucketVersioning(Call& call);
+
+// ops_absent.cc, for the features that no bucket has
+Task<S3Status> GetAbsentConfiguration(Call& call);
+Task<S3Status> DeleteAbsentConfiguration(Call& call);
+Task<S3Status> GetAbsentObjectLock(Call& call);
+
+// cors.cc
+Task<S3Status> GetBucketCors(Call& call);
+Task<S3Status> PutBucketCors(Call& call);
+Task<S3Status> DeleteBucketCors(Call& call);
+
+// ops_policy.cc
+Task<S3Status> GetBucketPolicy(Call& call);
+Task<S3Status> PutBucketPolicy(Call& call);
+Task<S3Status> DeleteBucketPolicy(Call& call);
+Task<S3Status> GetBucketPolicyStatus(Call& call);
 
 // ops_list.cc
 Task<S3Status> ListObjects(Call& call);
@@ -28,6 +46,11 @@ Task<S3Status> PutObject(Call& call);
 Task<S3Status> CopyObject(Call& call);
 Task<S3Status> UploadPart(Call& call);
 Task<S3Status> UploadPartCopy(Call& call);
+// PutObject with other content. It adds the response's headers, but does not respond.
+Task<S3Status> StoreObject(Call& call, ContentSource& content);
+
+// form_upload.cc
+Task<S3Status> PostObject(Call& call);
 
 // ops_delete.cc
 Task<S3Status> DeleteObject(Call& call);

@@ -73,6 +73,8 @@ Task<S3Status> SendKeys(Call& call, XmlWriter& xml, const Listing& listing, cons
     xml.Add("LastModified", IsoDate(object.modified_seconds))
         .Add("ETag", object.quoted_etag())
         .Add("Size", object.size);
+    if (const auto checksum = Checksum::Decode(entry.status().content_tag().checksum()))
+      xml.Add("ChecksumAlgorithm", NameOf(checksum->algorithm)).Add("ChecksumType", checksum->type());
     if (owners) xml.AddUser("Owner", entry.status().owner());
     xml.Add("StorageClass", "STANDARD").Close();
   }

@@ -6,6 +6,7 @@
 #include "client/gateway/http/client_origin.h"
 #include "client/gateway/http/url.h"
 #include "client/gateway/s3/content.h"
+#include "client/gateway/s3/lifecycle.h"
 #include "client/gateway/s3/operations.h"
 #include "client/gateway/s3/wire/text.h"
 #include "common/base/base64.h"
@@ -16,6 +17,7 @@ namespace {
 
 // Leaves room for headers and tags within the master's limit on extended attributes.
 constexpr size_t kMaxPartTableBytes = 6 << 10;
+constexpr size_t kMaxAttributeBytes = 15 << 10;  // of all three
 
 struct Completion {
   std::vector<UploadedPart> parts;
@@ -115,15 +117,20 @@ Task<S3Result<proto::ContentTag>> PublishParts(Call& call, const std::vector<Lis
   completion.tag.set_upload_id(id);
   S3_CO_ASSIGN(pinned, co_await PinConditions(call));
   ObjectWrite write{.key = call.name.key, .conditions = std::move(pinned)};
-  write.owner_only = !AttributeIn(upload.attributes(), kPrivateAttribute).empty();
+  write.acl = AclOfUpload(upload);
   for (const std::string_view name : {kHeadersAttribute, kTagsAttribute})
     AddAttribute(name, AttributeIn(upload.attributes(), name), &write.attributes);
-  AddAttribute(kPartsAttribute, EncodePartTable(completion.table, kMaxPartTableBytes), &write.attributes);
+  size_t room = kMaxAttributeBytes;
+  for (const auto& attribute : write.attributes) room -= std::min(room, attribute.value().size());
+  AddAttribute(kPartsAttribute, EncodePartTable(completion.table, std::min(room, kMaxPartTableBytes)),
+               &write.attributes);
   S3_CO_ASSIGN(shared, co_await call.bucket.CompleteUpload(write, completion.parts, completion.tag));
   if (!shared) {
     JoinedParts content(call, completion);
-    S3_CO_TRY(co_await Store(call, std::move(write), content));
+    S3_CO_ASSIGN(copied, co_await Store(call, std::move(write), content));
+    shared = std::move(copied);
   }
+  co_await AddExpirationHeader(call, *shared, AttributeIn(upload.attributes(), kTagsAttribute));
   co_return completion.tag;
 }
 
@@ -139,8 +146,10 @@ Task<S3Status> CreateMultipartUpload(Call& call) {
     call.http.AddHeader("x-amz-checksum-algorithm", NameOf(*plan.algorithm));
     call.http.AddHeader("x-amz-checksum-type", plan.type());
   }
-  if (AsksForPrivate(call.request)) AddAttribute(kPrivateAttribute, "1", &attributes);
+  S3_CO_ASSIGN(acl, CannedAclOf(call));
+  AddUploadAcl(acl, &attributes);
   S3_CO_ASSIGN(upload, co_await call.bucket.BeginUpload(call.name.key, std::move(attributes)));
+  co_await AddAbortHeaders(call, upload);
   XmlWriter xml("InitiateMultipartUploadResult");
   xml.Add("Bucket", call.name.bucket).Add("Key", call.name.key).Add("UploadId", upload.id());
   co_return co_await call.reply.SendXml(xml);
@@ -153,6 +162,7 @@ Task<S3Status> ListParts(Call& call) {
   S3_CO_ASSIGN(plan, ChecksumPlanOf(upload));
   S3_CO_ASSIGN(page, co_await call.bucket.ListParts(call.name.key, UploadIdOf(call), static_cast<uint32_t>(marker),
                                                     static_cast<uint32_t>(limit)));
+  co_await AddAbortHeaders(call, upload);
   XmlWriter xml("ListPartsResult");
   xml.Add("Bucket", call.name.bucket).Add("Key", call.name.key).Add("UploadId", UploadIdOf(call));
   xml.AddUser("Initiator", upload.owner()).AddUser("Owner", upload.owner()).Add("StorageClass", "STANDARD");
@@ -182,8 +192,8 @@ Task<S3Status> CompleteMultipartUpload(Call& call) {
   }
   if (!tag) co_return co_await ExplainFailedWrite(call, tag.error());
   XmlWriter xml("CompleteMultipartUploadResult");
-  xml.Add("Location", Printable(ClientOrigin::Of(call.request, call.context.options).ToString()) +
-                          PercentEncoded(call.request.path));
+  xml.Add("Location",
+          Printable(ClientOrigin::Of(call.http, call.context.options).ToString()) + PercentEncoded(call.request.path));
   xml.Add("Bucket", call.name.bucket).Add("Key", call.name.key).Add("ETag", '"' + tag->etag() + '"');
   if (const auto checksum = Checksum::Decode(tag->checksum()))
     xml.Add(checksum->element(), checksum->value).Add("ChecksumType", checksum->type());

@@ -3,7 +3,9 @@
 
 #include "client/gateway/http/byte_range.h"
 #include "client/gateway/s3/content.h"
+#include "client/gateway/s3/lifecycle.h"
 #include "client/gateway/s3/operations.h"
+#include "client/gateway/s3/wire/content_type.h"
 #include "client/gateway/s3/wire/metadata.h"
 #include "client/gateway/s3/wire/text.h"
 #include "common/base/base64.h"
@@ -41,7 +43,10 @@ S3Result<Selection> Select(Call& call, const Object& object) {
   const Request& request = call.request;
   if (request.parameters.contains("partNumber")) return SelectPart(request, object);
   const auto range = ParseRange(request.Header("range"), object.size);
-  if (!range || (request.headers.contains("if-range") && Unquoted(request.Header("if-range")) != object.etag))
+  const std::string_view known = request.Header("if-range");
+  const bool same = Unquoted(known) == object.etag ||
+                    (!known.empty() && !object.status.open() && ParseDate(known) == object.modified_seconds);
+  if (!range || (request.headers.contains("if-range") && !same))
     return Selection{{0, object.size}, false, object.checksum()};
   if (range->begin < range->end) return Selection{{range->begin, range->end}, true};
   call.http.AddHeader("Content-Range", fmt::format("bytes */{}", object.size));
@@ -52,15 +57,26 @@ S3Result<Fields> StoredHeaders(const Request& request, const Object& object) {
   constexpr std::string_view kOverride = "response-";
   Fields headers = DecodeHeaders(object.attribute(kHeadersAttribute));
   for (const auto& [name, value] : request.parameters) {
-    if (!name.starts_with(kOverride)) continue;  // Route admits only the standard ones
+    if (!name.starts_with(kOverride) || !IsContentHeader(name.substr(kOverride.size()))) continue;
     if (!IsHeaderValue(value)) return Refuse(kInvalidArgument, name + " contains a control character");
     headers[name.substr(kOverride.size())] = value;
   }
-  headers.emplace("content-type", kBytesType);
+  for (auto& [name, value] : headers) {
+    if (!IsContentHeader(name)) value = MetadataForReply(value);
+  }
+  if (std::string& type = headers["content-type"]; type.empty()) type = GuessContentType(request.name.key);
   return headers;
 }
 
-void AddValidators(Exchange& http, const Object& object) {
+// What a 304 must repeat (RFC 9110 §15.4.5). That includes the policy, which replaces the one in a browser's cache.
+void AddCacheHeaders(Call& call, const Object& object, Fields* stored) {
+  Exchange& http = call.http;
+  // Only as a virtual host does a bucket have an origin of its own.
+  const bool sandbox = !call.request.virtual_host && CanRunScripts(FieldIn(*stored, "content-type"));
+  if (call.context.options.secure()) http.AllowEmbedding(sandbox ? "sandbox" : "");
+  for (const char* name : {"cache-control", "expires"}) {
+    if (const auto header = stored->extract(name)) http.AddHeader(name, header.mapped());
+  }
   http.AllowCaching();
   http.AddHeader("ETag", object.quoted_etag());
   http.AddHeader("Last-Modified", HttpDate(object.modified_seconds));
@@ -68,7 +84,7 @@ void AddValidators(Exchange& http, const Object& object) {
 
 void AddObjectHeaders(Call& call, const Object& object, const Selection& selected) {
   Exchange& http = call.http;
-  AddValidators(http, object);
+  if (call.request.parameters.contains("versionId")) http.AddHeader("x-amz-version-id", "null");
   http.AddHeader("Accept-Ranges", "bytes");
   if (selected.partial)
     http.AddHeader("Content-Range",
@@ -86,15 +102,17 @@ Task<S3Status> SendObject(Call& call) {
   Exchange& http = call.http;
   S3_CO_ASSIGN(object, co_await FindObject(call, call.name, !http.head_only()));
   if (!call.conditions.Matches(object)) co_return call.conditions.Check(object);
+  S3_CO_ASSIGN(headers, StoredHeaders(call.request, object));
   if (!call.conditions.Differs(object)) {
-    AddValidators(http, object);
+    AddCacheHeaders(call, object, &headers);
     co_return call.reply.SendEmpty(304);
   }
-  S3_CO_ASSIGN(headers, StoredHeaders(call.request, object));
   S3_CO_ASSIGN(selected, Select(call, object));
   ObjectReader reader(call, object.status, http.head_only() ? PieceStream::Range() : selected.range);
   // Until the first piece is here, a failure can still be reported.
   S3_CO_ASSIGN(piece, co_await reader.Read());
+  co_await AddExpirationHeader(call, object.status, object.attribute(kTagsAttribute));
+  AddCacheHeaders(call, object, &headers);
   AddObjectHeaders(call, object, selected);
   for (const auto& [name, value] : headers) http.AddHeader(name, value);
   const unsigned status = selected.partial ? 206 : 200;
@@ -148,6 +166,8 @@ Task<S3Status> GetObjectAttributes(Call& call) {
   const std::string_view wanted = call.request.Header("x-amz-object-attributes");
   if (wanted.empty()) co_return Refuse(kInvalidRequest, "the header x-amz-object-attributes is missing");
   S3_CO_ASSIGN(object, co_await FindObject(call, call.name));
+  if (!call.conditions.Matches(object)) co_return call.conditions.Check(object);
+  if (!call.conditions.Differs(object)) co_return call.reply.SendEmpty(304);
   XmlWriter xml("GetObjectAttributesResponse");
   if (ListContains(wanted, ',', "ETag")) xml.Add("ETag", object.etag);
   if (const auto checksum = object.checksum(); checksum && ListContains(wanted, ',', "Checksum"))

@@ -3,7 +3,9 @@
 
 #include "client/gateway/http/url.h"
 #include "client/gateway/s3/content.h"
+#include "client/gateway/s3/lifecycle.h"
 #include "client/gateway/s3/operations.h"
+#include "client/gateway/s3/public_access.h"
 #include "client/gateway/s3/wire/text.h"
 
 namespace picket::gateway::s3 {
@@ -39,9 +41,10 @@ Task<S3Result<WritePlan>> PlanObject(Call& call) {
   S3_CO_TRY(CheckKeyDepth(call.name.key));
   S3_CO_ASSIGN(attributes, AttributesOf(call.request));
   S3_CO_ASSIGN(checksum, ChecksumPlan::Parse(call.request.Header("x-amz-checksum-algorithm"), ""));
+  S3_CO_ASSIGN(acl, CannedAclOf(call));
   S3_CO_ASSIGN(pinned, co_await PinConditions(call));
   ObjectWrite write{call.name.key, std::move(attributes), std::move(pinned)};
-  write.owner_only = AsksForPrivate(call.request);
+  write.acl = acl;
   co_return WritePlan{std::move(write), checksum.algorithm};
 }
 
@@ -53,6 +56,24 @@ Task<S3Result<WritePlan>> PlanPart(Call& call) {
   co_return WritePlan{{.key = call.name.key, .upload_id = id, .part_number = number}, checksum.algorithm};
 }
 
+Task<S3Status> StoreAndDescribe(Call& call, ObjectWrite write, ContentSource& content) {
+  const auto stored = co_await Store(call, write, content);
+  // An overwrite inherits permissions, so it would not have undone a request for a private object.
+  // With a key that may not overwrite, only one of two writers may succeed.
+  const bool overwritten = !stored && stored.error().cause.detail == ErrorDetail::kOverwritten &&
+                           write.acl != proto::CANNED_PRIVATE && !HasScopedKey(call);
+  if (!stored && !overwritten) co_return co_await ExplainFailedWrite(call, stored.error());
+  if (stored) call.context.counters.bytes_written += stored->length();
+  if (stored && write.upload_id.empty())
+    co_await AddExpirationHeader(call, *stored, AttributeIn(write.attributes, kTagsAttribute));
+  call.http.AddHeader("ETag", '"' + content.tag.etag() + '"');
+  if (const auto checksum = Checksum::Decode(content.tag.checksum())) {
+    call.http.AddHeader(checksum->header(), checksum->value);
+    call.http.AddHeader("x-amz-checksum-type", checksum->type());
+  }
+  co_return S3Status();
+}
+
 Task<S3Status> StoreBody(Call& call, WritePlan plan) {
   // HTTP would take the body for empty, and the object would be lost.
   if (call.request.length && !call.request.headers.contains("content-length"))
@@ -60,42 +81,49 @@ Task<S3Status> StoreBody(Call& call, WritePlan plan) {
   const BodyRules rules{.max_bytes = kMaxPutBytes, .checksum = plan.checksum};
   S3_CO_ASSIGN(decoder, BodyDecoder::For(call.request, call.chain, rules));
   RequestBody body(call.http, std::move(decoder));
-  const auto stored = co_await Store(call, std::move(plan.write), body);
-  // An overwrite inherits permissions, so it would not have undone a request for a private object.
-  const bool overwritten =
-      !stored && stored.error().cause.detail == ErrorDetail::kOverwritten && !AsksForPrivate(call.request);
-  if (!stored && !overwritten) co_return co_await ExplainFailedWrite(call, stored.error());
-  if (stored) call.context.counters.bytes_written += stored->length();
-  call.http.AddHeader("ETag", '"' + body.tag.etag() + '"');
-  if (const auto checksum = Checksum::Decode(body.tag.checksum())) {
-    call.http.AddHeader(checksum->header(), checksum->value);
-    call.http.AddHeader("x-amz-checksum-type", checksum->type());
-  }
+  S3_CO_TRY(co_await StoreAndDescribe(call, std::move(plan.write), body));
   co_return call.reply.SendEmpty(200);
 }
 
-Task<S3Result<Object>> FindSource(Call& call, ObjectName name) {
+struct CopySource : Object {
+  std::unique_ptr<Call> anonymous;  // if the caller may read it only because it is public
+};
+
+Task<S3Result<CopySource>> FindSource(Call& call, ObjectName name) {
   S3_CO_ASSIGN(conditions, Preconditions::Of(call.request.headers, "x-amz-copy-source-"));
-  S3_CO_ASSIGN(source, co_await FindObject(call, std::move(name), /*to_read=*/true));
+  auto found = co_await FindObject(call, name, /*to_read=*/true);
+  std::unique_ptr<Call> anonymous;
+  if (FailedWith(found, kAccessDenied)) anonymous = co_await WithoutSignature(call, name.bucket);
+  if (anonymous) {
+    auto is_public = co_await FindObject(*anonymous, name, /*to_read=*/true);
+    if (is_public) found = std::move(is_public);
+  }
+  S3_CO_ASSIGN(source, std::move(found));
   S3_CO_TRY(conditions.Check(source));
-  co_return std::move(source);
+  co_return CopySource{std::move(source), std::move(anonymous)};
 }
 
-Task<S3Status> SendCopyResult(Call& call, proto::FileStatus copy, const proto::ContentTag& tag) {
+Task<S3Status> SendCopyResult(Call& call, const ObjectWrite& write, proto::FileStatus copy,
+                              const proto::ContentTag& tag) {
   *copy.mutable_content_tag() = tag;
   ObjectSummary summary = Summarize(call.context.env, copy);
   if (call.name.is_directory()) summary.etag = tag.etag();
-  XmlWriter xml(call.request.parameters.contains("uploadId") ? "CopyPartResult" : "CopyObjectResult");
+  const bool part = !write.upload_id.empty();
+  if (!part) co_await AddExpirationHeader(call, copy, AttributeIn(write.attributes, kTagsAttribute));
+  XmlWriter xml(part ? "CopyPartResult" : "CopyObjectResult");
   xml.Add("LastModified", IsoDate(summary.modified_seconds)).Add("ETag", summary.quoted_etag());
-  if (const auto checksum = Checksum::Decode(tag.checksum())) xml.Add(checksum->element(), checksum->value);
-  return call.reply.SendXml(xml);
+  if (const auto checksum = Checksum::Decode(tag.checksum())) {
+    xml.Add(checksum->element(), checksum->value);
+    if (!part) xml.Add("ChecksumType", checksum->type());
+  }
+  co_return co_await call.reply.SendXml(xml);
 }
 
-Task<S3Status> CopyBytes(Call& call, WritePlan plan, const Object& source, PieceStream::Range range) {
-  CopiedRange content(call, source, range, plan.checksum);
-  auto stored = co_await Store(call, std::move(plan.write), content);
+Task<S3Status> CopyBytes(Call& call, WritePlan plan, const CopySource& source, PieceStream::Range range) {
+  CopiedRange content(source.anonymous ? *source.anonymous : call, source, range, plan.checksum);
+  auto stored = co_await Store(call, plan.write, content);
   if (!stored) co_return co_await ExplainFailedWrite(call, stored.error());
-  co_return co_await SendCopyResult(call, std::move(*stored), content.tag);
+  co_return co_await SendCopyResult(call, plan.write, std::move(*stored), content.tag);
 }
 
 S3Result<bool> Replaces(const Request& request, std::string_view directive) {
@@ -109,7 +137,8 @@ Task<S3Status> CopyOnce(Call& call, const ObjectName& from) {
   S3_CO_ASSIGN(new_tags, Replaces(call.request, "x-amz-tagging-directive"));
   S3_CO_ASSIGN(source, co_await FindSource(call, from));
   S3_CO_ASSIGN(plan, co_await PlanObject(call));
-  if (from == call.name && !new_headers && !new_tags && !plan.checksum)
+  if (from == call.name && !new_headers && !new_tags && !plan.checksum &&
+      !call.request.headers.contains("x-amz-storage-class"))
     co_return Refuse(kInvalidRequest, "a copy of an object onto itself must replace its metadata, tags or checksum");
   const ObjectAttributes given = std::exchange(plan.write.attributes, {});
   const ObjectAttributes& kept = source.status.object_attributes();
@@ -119,13 +148,14 @@ Task<S3Status> CopyOnce(Call& call, const ObjectName& from) {
   std::optional<Algorithm> present;
   if (const auto checksum = source.checksum()) present = checksum->algorithm;
   if (!plan.checksum) plan.checksum = present;
-  if (plan.checksum == present && !source.status.open() && !from.is_directory() && !call.name.is_directory()) {
+  if (plan.checksum == present && !source.anonymous && !source.status.open() && !from.is_directory() &&
+      !call.name.is_directory()) {
     ObjectWrite write = plan.write;
     if (source.multipart()) AddAttribute(kPartsAttribute, source.attribute(kPartsAttribute), &write.attributes);
     auto shared =
         co_await call.bucket.Copy(std::move(write), call.PathOfBucket(from.bucket) + "/" + from.key, source.Pin());
     if (!shared) co_return co_await ExplainFailedWrite(call, shared.error());
-    if (*shared) co_return co_await SendCopyResult(call, std::move(**shared), source.status.content_tag());
+    if (*shared) co_return co_await SendCopyResult(call, plan.write, std::move(**shared), source.status.content_tag());
   }
   co_return co_await CopyBytes(call, std::move(plan), source, {0, source.size});
 }
@@ -147,6 +177,11 @@ S3Result<PieceStream::Range> SourceRange(const Request& request, uint64_t size) 
 Task<S3Status> PutObject(Call& call) {
   S3_CO_ASSIGN(plan, co_await PlanObject(call));
   co_return co_await StoreBody(call, std::move(plan));
+}
+
+Task<S3Status> StoreObject(Call& call, ContentSource& content) {
+  S3_CO_ASSIGN(plan, co_await PlanObject(call));
+  co_return co_await StoreAndDescribe(call, std::move(plan.write), content);
 }
 
 Task<S3Status> UploadPart(Call& call) {

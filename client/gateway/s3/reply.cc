@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "client/gateway/http/url.h"
 #include "client/gateway/s3/wire/text.h"
 
 namespace picket::gateway::s3 {
@@ -31,11 +32,13 @@ std::string Reply::ErrorDocument(const S3Error& error) const {
   return XmlWriter("Error")
       .Add("Code", error.kind.name)
       .Add("Message", error.Message())
+      .Add("Resource", PercentEncoded(resource))
       .Add("RequestId", request_id_)
       .Finish();
 }
 
 Task<> Reply::SendError(S3Error error) {
+  if (error.kind == kMethodNotAllowed) http.AddHeader("Allow", "GET, HEAD, PUT, POST, DELETE, OPTIONS");
   [[maybe_unused]] const S3Status sent = co_await SendDocument(error.kind.status, ErrorDocument(error));
 }
 

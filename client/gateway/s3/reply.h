@@ -14,7 +14,7 @@ class Reply {
   Reply(Env& env, Exchange& exchange);
 
   S3Status SendEmpty(unsigned status);
-  Task<S3Status> SendXml(XmlWriter& xml) { return SendDocument(200, xml.Finish()); }
+  Task<S3Status> SendXml(XmlWriter& xml, unsigned status = 200) { return SendDocument(status, xml.Finish()); }
   // If an object's content has begun, this sends nothing, and the connection breaks.
   Task<> SendError(S3Error error);
   std::string ErrorDocument(const S3Error& error) const;
@@ -23,6 +23,7 @@ class Reply {
   Task<Status> KeepAlive();
 
   Exchange& http;
+  std::string resource;  // the request's path for an error, once it is known
 
  private:
   static constexpr Nanos kMaxSilence = 5s;

@@ -4,6 +4,7 @@
 
 #include <array>
 
+#include "client/gateway/s3/lifecycle.h"
 #include "client/gateway/s3/operations.h"
 #include "client/gateway/s3/wire/text.h"
 
@@ -13,6 +14,14 @@ namespace {
 constexpr std::string_view kReadParameters =
     "versionId partNumber response-cache-control response-content-disposition response-content-encoding "
     "response-content-language response-content-type response-expires";
+
+// The parameters that select an operation in botocore's model of S3.
+constexpr std::string_view kSubresources =
+    "abac accelerate acl analytics annotation attributes cors delete encryption intelligent-tiering inventory "
+    "legal-hold lifecycle list-type location logging metadataAnnotationTable metadataConfiguration "
+    "metadataInventoryTable metadataJournalTable metadataTable metrics notification object-lock ownershipControls "
+    "policy policyStatus publicAccessBlock renameObject replication requestPayment restore retention select session "
+    "tagging torrent uploadId uploads versioning versions website";
 
 // The first that matches is taken.
 constexpr auto kOperations = std::to_array<Operation>({
@@ -25,6 +34,31 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"DeleteBucketTagging", DeleteTagging, "DELETE", Scope::kBucket, "tagging"},
     {"GetBucketLocation", GetBucketLocation, "GET", Scope::kBucket, "location"},
     {"GetBucketVersioning", GetBucketVersioning, "GET", Scope::kBucket, "versioning"},
+    {"GetBucketCors", GetBucketCors, "GET", Scope::kBucket, "cors"},
+    {"PutBucketCors", PutBucketCors, "PUT", Scope::kBucket, "cors"},
+    {"DeleteBucketCors", DeleteBucketCors, "DELETE", Scope::kBucket, "cors"},
+    {"GetBucketLifecycle", GetBucketLifecycle, "GET", Scope::kBucket, "lifecycle"},
+    {"PutBucketLifecycle", PutBucketLifecycle, "PUT", Scope::kBucket, "lifecycle"},
+    {"DeleteBucketLifecycle", DeleteBucketLifecycle, "DELETE", Scope::kBucket, "lifecycle"},
+    {"GetBucketPolicy", GetBucketPolicy, "GET", Scope::kBucket, "policy"},
+    {"PutBucketPolicy", PutBucketPolicy, "PUT", Scope::kBucket, "policy"},
+    {"DeleteBucketPolicy", DeleteBucketPolicy, "DELETE", Scope::kBucket, "policy"},
+    {"GetBucketPolicyStatus", GetBucketPolicyStatus, "GET", Scope::kBucket, "policyStatus"},
+    {"GetBucketAccelerateConfiguration", GetAbsentConfiguration, "GET", Scope::kBucket, "accelerate"},
+    {"GetBucketEncryption", GetAbsentConfiguration, "GET", Scope::kBucket, "encryption"},
+    {"DeleteBucketEncryption", DeleteAbsentConfiguration, "DELETE", Scope::kBucket, "encryption"},
+    {"GetBucketLogging", GetAbsentConfiguration, "GET", Scope::kBucket, "logging"},
+    {"GetBucketNotificationConfiguration", GetAbsentConfiguration, "GET", Scope::kBucket, "notification"},
+    {"GetObjectLockConfiguration", GetAbsentConfiguration, "GET", Scope::kBucket, "object-lock"},
+    {"GetBucketOwnershipControls", GetAbsentConfiguration, "GET", Scope::kBucket, "ownershipControls"},
+    {"DeleteBucketOwnershipControls", DeleteAbsentConfiguration, "DELETE", Scope::kBucket, "ownershipControls"},
+    {"GetPublicAccessBlock", GetAbsentConfiguration, "GET", Scope::kBucket, "publicAccessBlock"},
+    {"DeletePublicAccessBlock", DeleteAbsentConfiguration, "DELETE", Scope::kBucket, "publicAccessBlock"},
+    {"GetBucketReplication", GetAbsentConfiguration, "GET", Scope::kBucket, "replication"},
+    {"DeleteBucketReplication", DeleteAbsentConfiguration, "DELETE", Scope::kBucket, "replication"},
+    {"GetBucketRequestPayment", GetAbsentConfiguration, "GET", Scope::kBucket, "requestPayment"},
+    {"GetBucketWebsite", GetAbsentConfiguration, "GET", Scope::kBucket, "website"},
+    {"DeleteBucketWebsite", DeleteAbsentConfiguration, "DELETE", Scope::kBucket, "website"},
     {"ListMultipartUploads", ListMultipartUploads, "GET", Scope::kBucket, "uploads",
      "prefix delimiter encoding-type max-uploads key-marker upload-id-marker"},
     {"ListObjectVersions", ListObjectVersions, "GET", Scope::kBucket, "versions",
@@ -33,6 +67,7 @@ constexpr auto kOperations = std::to_array<Operation>({
      "prefix delimiter encoding-type max-keys start-after continuation-token fetch-owner"},
     {"ListObjects", ListObjects, "GET", Scope::kBucket, "", "prefix delimiter encoding-type max-keys marker"},
     {"DeleteObjects", DeleteObjects, "POST", Scope::kBucket, "delete"},
+    {"PostObject", PostObject, "POST", Scope::kBucket, "", "", true, Body::kForm},
     {"HeadBucket", HeadBucket, "HEAD", Scope::kBucket},
     {"CreateBucket", CreateBucket, "PUT", Scope::kBucket},
     {"DeleteBucket", DeleteBucket, "DELETE", Scope::kBucket},
@@ -42,7 +77,9 @@ constexpr auto kOperations = std::to_array<Operation>({
     {"GetObjectTagging", GetTagging, "GET", Scope::kObject, "tagging", "versionId"},
     {"PutObjectTagging", PutTagging, "PUT", Scope::kObject, "tagging", "versionId"},
     {"DeleteObjectTagging", DeleteTagging, "DELETE", Scope::kObject, "tagging", "versionId"},
-    {"GetObjectAttributes", GetObjectAttributes, "GET", Scope::kObject, "attributes", "versionId"},
+    {"GetObjectAttributes", GetObjectAttributes, "GET", Scope::kObject, "attributes", "versionId", true},
+    {"GetObjectLegalHold", GetAbsentObjectLock, "GET", Scope::kObject, "legal-hold", "versionId"},
+    {"GetObjectRetention", GetAbsentObjectLock, "GET", Scope::kObject, "retention", "versionId"},
     {"CreateMultipartUpload", CreateMultipartUpload, "POST", Scope::kObject, "uploads"},
     {"UploadPart", UploadPart, "PUT", Scope::kObject, "uploadId", "partNumber", false, Body::kContent},
     {"UploadPartCopy", UploadPartCopy, "PUT", Scope::kObject, "uploadId", "partNumber", false, Body::kDocument, true},
@@ -63,23 +100,24 @@ struct UnsupportedHeader {
 };
 constexpr auto kUnsupportedHeaders = std::to_array<UnsupportedHeader>({
     {"content-range"},
-    {"x-amz-acl", "private bucket-owner-full-control"},
     {"x-amz-bucket-object-lock-enabled", "false"},
     {"x-amz-copy-source-server-side-encryption"},
-    {"x-amz-expected-bucket-owner"},
     {"x-amz-grant-"},
     {"x-amz-if-match-initiated-time"},
     {"x-amz-mfa"},
     {"x-amz-object-lock-"},
     {"x-amz-object-ownership", "objectwriter"},
     {"x-amz-server-side-encryption"},
-    {"x-amz-source-expected-bucket-owner"},
-    {"x-amz-storage-class", "standard"},
+    {"x-amz-storage-class", "standard reduced_redundancy"},
     {"x-amz-website-redirect-location"},
     {"x-amz-write-offset-bytes"},
 });
 
 S3Status CheckSupported(const Request& request, const Operation& operation) {
+  for (const auto& [name, value] : request.repeated_parameters) {
+    if (!name.empty() && (name == operation.subresource || ListContains(operation.parameters, ' ', name)))
+      return Refuse(kInvalidArgument, Quote(name) + " is given twice");
+  }
   for (const auto& [name, value] : request.parameters) {
     // S3 leaves "x-" to clients. botocore repeats the signed headers in a URL of Signature Version 2.
     if (name == operation.subresource || ListContains(operation.parameters, ' ', name) ||
@@ -87,6 +125,7 @@ S3Status CheckSupported(const Request& request, const Operation& operation) {
         ListContains("AWSAccessKeyId Expires Signature content-md5 content-type", ' ', name)) {
       continue;
     }
+    if (request.reads() && !ListContains(kSubresources, ' ', name)) continue;
     return Refuse(kNotImplemented,
                   fmt::format("Picket does not support {} with the parameter {}", operation.method, Quote(name)));
   }
@@ -113,6 +152,8 @@ S3Result<const Operation*> Route(const Request& request) {
     S3_TRY(CheckSupported(request, operation));
     return &operation;
   }
+  if (!ListContains("GET HEAD PUT POST DELETE", ' ', request.method))
+    return Refuse(kMethodNotAllowed, "S3 has no method " + Quote(request.method));
   return Refuse(kNotImplemented, "Picket does not support this " + Quote(request.method) + " request");
 }
 

@@ -1,4 +1,5 @@
-// Finds the operation of a request. A parameter or header whose meaning would be ignored gets NotImplemented. Pure.
+// Finds the operation of a request. A parameter or header of S3 whose meaning would be ignored gets NotImplemented.
+// Pure.
 #pragma once
 
 #include <string_view>
@@ -15,6 +16,7 @@ enum class Body : uint8_t {
   kDocument,  // XML or nothing
   kPartList,  // XML, but the checksum headers describe the object
   kContent,   // which the operation reads itself
+  kForm,      // likewise, after the fields with the signature
 };
 
 struct Operation {

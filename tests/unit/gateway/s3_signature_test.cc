@@ -74,7 +74,7 @@ TEST(S3Signature, AHeaderNeedsTheSecretAndTheTime) {
   EXPECT_EQ(CodeIn(Verified(ChunkedPut(), kSignedAt - 901)), "RequestTimeTooSkewed");
   EXPECT_EQ(CodeIn(Verified(ChunkedPut(), kSignedAt, "other")), "SignatureDoesNotMatch");
   EXPECT_EQ(CodeIn(Verified(Http("GET", "/"))), "AccessDenied");
-  EXPECT_EQ(CodeIn(Verified(Http("GET", "/", {{"authorization", "AWS key:signature"}}))), "NotImplemented");
+  EXPECT_EQ(CodeIn(Verified(Http("GET", "/", {{"authorization", "Bearer token"}}))), "NotImplemented");
 }
 
 TEST(S3Signature, APresignedUrlAllowsOneRequestUntilItExpires) {
@@ -107,6 +107,17 @@ TEST(S3Signature, Version2CoversSubresourcesAndAmzHeaders) {
         Http("GET", url, {{"x-amz-copy-source", "a/b"}})}) {
     EXPECT_EQ(CodeIn(Verified(http, kExpiry)), "SignatureDoesNotMatch");
   }
+}
+
+TEST(S3Signature, Version2InAHeaderNeedsItsTime) {
+  constexpr int64_t kNow = 1175024202;
+  const std::string path = "/johnsmith/photos/puppy.jpg";
+  const Fields headers = {{"date", "Tue, 27 Mar 2007 19:36:42 +0000"},
+                          {"authorization", "AWS AKIAIOSFODNN7EXAMPLE:bWq2s1WEIj+Ydj0vQ697zp+IXMU="}};
+  EXPECT_EQ(CodeIn(Verified(Http("GET", path, headers), kNow)), "ok");
+  EXPECT_EQ(CodeIn(Verified(Http("GET", path, headers), kNow + 901)), "RequestTimeTooSkewed");
+  for (const char* more : {"?cors", "?lifecycle", "?policy", "?x-amz-date=20070327T193642Z"})
+    EXPECT_EQ(CodeIn(Verified(Http("GET", path + more, headers), kNow)), "SignatureDoesNotMatch") << more;
 }
 
 TEST(S3Body, SignedChunksAreVerifiedInAnyPieces) {

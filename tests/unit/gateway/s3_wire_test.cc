@@ -46,7 +46,7 @@ TEST(S3Names, KeysThatAreNotPathsAreRefused) {
   for (const char* bucket : {"", "..", ".trash", "a/b"}) EXPECT_FALSE(IsBucketName(bucket)) << bucket;
   for (const char* bucket : {"ab", "a_b", "-ab", "ab.", "a..b", "1.2.3.4"})
     EXPECT_FALSE(CheckNewBucketName(bucket)) << bucket;
-  EXPECT_EQ(ParseCopySource("/b/a+%3F?versionId=null").value(), (ObjectName{"b", "a+?"}));
+  EXPECT_EQ(ParseCopySource("/b/a+%2B%3F?versionId=null").value(), (ObjectName{"b", "a +?"}));
   EXPECT_EQ(CodeIn(ParseCopySource("b/k?versionId=3")), "NoSuchVersion");
 }
 
@@ -55,12 +55,29 @@ TEST(S3Routes, NothingUnsupportedIsIgnored) {
   EXPECT_EQ(Routed(Http("PUT", "/k", {{"host", "b.S3.test:80"}})), "PutObject");
   EXPECT_EQ(Routed(Http("PUT", "/b/k?uploadId=1&partNumber=1", {{"x-amz-copy-source", "b/j"}})), "UploadPartCopy");
   for (const HttpRequest& http :
-       {Http("DELETE", "/b?policy"), Http("PUT", "/b?versioning"), Http("PUT", "/b/k?retention"),
-        Http("PUT", "/b/k?partNumber=1"), Http("DELETE", "/b/k?acl"), Http("POST", "/b"),
-        Http("PUT", "/b/k?X-Amz-Acl=public-read"), Http("PUT", "/b/k", {{"x-amz-server-side-encryption", "AES256"}}),
+       {Http("DELETE", "/b?metrics"), Http("PUT", "/b?versioning"), Http("PUT", "/b/k?retention"),
+        Http("PUT", "/b/k?partNumber=1"), Http("DELETE", "/b/k?acl"), Http("GET", "/b?inventory"),
+        Http("DELETE", "/b/k?v=2"), Http("PUT", "/b/k?X-Amz-Storage-Class=GLACIER"),
+        Http("PUT", "/b/k", {{"x-amz-server-side-encryption", "AES256"}}),
         Http("PUT", "/b/k", {{"x-amz-write-offset-bytes", "0"}})}) {
     EXPECT_EQ(Routed(http), "NotImplemented") << http.target;
   }
+}
+
+TEST(S3Routes, AReadIgnoresWhatMeansNothingToS3) {
+  EXPECT_EQ(Routed(Http("GET", "/b/k?v=1&v=2&response-set-cookie=a")), "GetObject");
+  EXPECT_EQ(Routed(Http("GET", "http://b.s3.test?list-type=2&metadata=true")), "ListObjectsV2");
+  EXPECT_EQ(Routed(Http("GET", "/b?prefix=a&prefix=b")), "InvalidArgument");
+  EXPECT_EQ(Routed(Http("PATCH", "/b/k")), "MethodNotAllowed");
+}
+
+TEST(S3Dates, AllFormsOfHttpAreRead) {
+  for (const char* text :
+       {"Sun, 06 Nov 1994 08:49:37 GMT", "Sunday, 06-Nov-94 08:49:37 GMT", "Sun Nov  6 08:49:37 1994",
+        "Sun, 6 Nov 1994 07:19:37 -0130", "1994-11-06T09:49:37.123456+01:00", "19941106T084937Z"})
+    EXPECT_EQ(ParseDate(text), 784111777) << text;
+  for (const char* text : {"", "0", "1994-11-06T08:49:37", "Sun, 06 Nov 1994 08:49:37 CET"})
+    EXPECT_FALSE(ParseDate(text)) << text;
 }
 
 TEST(S3Xml, TextStaysTextAndInputIsBounded) {

@@ -31,6 +31,8 @@ S3Result<std::optional<Checksum>> Checksum::Of(const Request& request) {
     if (!name.starts_with(kChecksumHeaderPrefix)) continue;
     const std::string_view suffix = std::string_view(name).substr(kChecksumHeaderPrefix.size());
     if (ListContains("algorithm mode type", ' ', suffix)) continue;
+    // The SDK for JavaScript puts the CRC32 of an empty body into each URL that it presigns for an upload.
+    if (suffix == "crc32" && request.method == "PUT" && request.Parameter(name) == "AAAAAA==") continue;
     if (stated) return Refuse(kInvalidRequest, "the request has more than one x-amz-checksum header");
     S3_ASSIGN(named, ParseAlgorithm(suffix));
     stated = Checksum{named, text};

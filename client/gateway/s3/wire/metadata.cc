@@ -6,6 +6,8 @@
 
 #include "client/gateway/http/url.h"
 #include "client/gateway/s3/wire/text.h"
+#include "common/base/base64.h"
+#include "common/base/utf8.h"
 
 namespace picket::gateway::s3 {
 namespace {
@@ -20,6 +22,15 @@ std::string WithoutAwsChunked(std::string_view codings) {
     if (Lowered(Trim(coding)) != "aws-chunked") kept.append(kept.empty() ? "" : ",").append(coding);
   }
   return std::string(Trim(kept));
+}
+
+bool IsAsciiByte(unsigned char c) { return c < 0x80; }
+
+// Escaping all of UTF-8 would make the longest tags too large for an extended attribute.
+std::string EscapedTagText(std::string_view text) {
+  std::string escaped;
+  for (const char c : text) escaped += IsAsciiByte(c) ? PercentEncoded({&c, 1}) : std::string(1, c);
+  return escaped;
 }
 
 auto CountCharacters(std::string_view utf8) {
@@ -45,7 +56,10 @@ S3Result<std::string> EncodeHeaders(const Fields& headers) {
     (of_user ? user_bytes : content_bytes) += name.size() - (of_user ? kUserPrefix.size() : 0) + value.size();
     stored.append(name).append(":").append(value) += '\n';
   }
-  if (std::max(user_bytes, content_bytes) <= kMaxMetadataBytes) return stored;
+  if (content_bytes > kMaxContentHeaderBytes)
+    return Refuse(kHeadersTooLarge,
+                  fmt::format("the object's standard headers exceed {} bytes", kMaxContentHeaderBytes));
+  if (user_bytes <= kMaxMetadataBytes) return stored;
   return Refuse(kMetadataTooLarge, fmt::format("the object's metadata exceeds {} bytes", kMaxMetadataBytes));
 }
 
@@ -60,6 +74,21 @@ Fields DecodeHeaders(std::string_view stored) {
   return headers;
 }
 
+std::string MetadataForReply(std::string_view value) {
+  constexpr size_t kMaxWordBytes = 45;  // an encoded word has at most 75 characters
+  if (std::ranges::all_of(value, IsAsciiByte)) return std::string(value);
+  const bool utf8 = IsUtf8(value);
+  std::string words;
+  while (!value.empty()) {
+    size_t size = std::min(value.size(), kMaxWordBytes);
+    while (utf8 && !IsUtf8(value.substr(0, size))) --size;
+    words += fmt::format("{}=?{}?B?{}?=", words.empty() ? "" : " ", utf8 ? "UTF-8" : "ISO-8859-1",
+                         ToBase64(value.substr(0, size)));
+    value.remove_prefix(size);
+  }
+  return words;
+}
+
 S3Result<std::string> EncodeTags(const Fields& tags, size_t max_tags) {
   if (tags.size() > max_tags) return Refuse(kInvalidTag, fmt::format("there are more than {} tags", max_tags));
   std::string stored;
@@ -67,7 +96,7 @@ S3Result<std::string> EncodeTags(const Fields& tags, size_t max_tags) {
     if (key.empty() || CountCharacters(key) > 128 || CountCharacters(value) > 256 || !IsHeaderValue(key + value))
       return Refuse(kInvalidTag, "the tag " + Quote(key) +
                                      " needs a key of 1 to 128 printable characters, and a value of at most 256");
-    stored += fmt::format("{}{}={}", stored.empty() ? "" : "&", PercentEncoded(key), PercentEncoded(value));
+    stored += fmt::format("{}{}={}", stored.empty() ? "" : "&", EscapedTagText(key), EscapedTagText(value));
   }
   return stored;
 }

@@ -10,7 +10,8 @@
 
 namespace picket::gateway::s3 {
 
-inline constexpr size_t kMaxMetadataBytes = 2 << 10;  // of x-amz-meta-*, and again of the other stored headers
+inline constexpr size_t kMaxMetadataBytes = 2 << 10;       // of x-amz-meta-*
+inline constexpr size_t kMaxContentHeaderBytes = 8 << 10;  // of the other stored headers
 inline constexpr size_t kMaxObjectTags = 10;
 inline constexpr size_t kMaxBucketTags = 50;
 
@@ -20,6 +21,8 @@ bool IsContentHeader(std::string_view name);
 S3Result<std::string> EncodeHeaders(const Fields& headers);
 // Leaves out what could not have been stored.
 Fields DecodeHeaders(std::string_view stored);
+// A value of x-amz-meta-* for a response: unchanged if it is ASCII, and otherwise as encoded words (RFC 2047).
+std::string MetadataForReply(std::string_view value);
 
 // Tags are stored in the form of x-amz-tagging, which ParseQuery reads.
 S3Result<std::string> EncodeTags(const Fields& tags, size_t max_tags);

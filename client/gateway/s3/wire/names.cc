@@ -65,7 +65,7 @@ S3Status CheckVersionId(std::string_view id) {
 }
 
 S3Result<ObjectName> ParseCopySource(std::string_view header) {
-  S3_ASSIGN(decoded, PercentDecoded(TakeUntil('?', &header), false, "x-amz-copy-source"));
+  S3_ASSIGN(decoded, PercentDecoded(TakeUntil('?', &header), /*plus_is_space=*/true, "x-amz-copy-source"));
   std::string_view key = decoded;
   if (key.starts_with('/')) key.remove_prefix(1);
   const std::string_view bucket = TakeUntil('/', &key);

@@ -8,7 +8,7 @@
 
 namespace picket::gateway::s3 {
 
-S3Result<Fields> ParseQuery(std::string_view query) {
+S3Result<Fields> ParseQuery(std::string_view query, FieldList* repeated) {
   constexpr size_t kMaxFields = 128;
   Fields fields;
   while (!query.empty()) {
@@ -17,9 +17,14 @@ S3Result<Fields> ParseQuery(std::string_view query) {
     S3_ASSIGN(name, PercentDecoded(TakeUntil('=', &field), true, "a parameter's name"));
     S3_ASSIGN(value, PercentDecoded(field, true, "a parameter's value"));
     if (!IsUtf8(name) || !IsUtf8(value)) return Refuse(kInvalidArgument, Quote(name) + " is not UTF-8");
-    if (!fields.emplace(name, std::move(value)).second)
+    if (!fields.contains(name)) {
+      fields.emplace(std::move(name), std::move(value));
+    } else if (repeated != nullptr && !Lowered(name).starts_with("x-amz-")) {
+      repeated->emplace_back(std::move(name), std::move(value));
+    } else {
       return Refuse(kInvalidArgument, Quote(name) + " is given twice");
-    if (fields.size() > kMaxFields)
+    }
+    if (fields.size() + (repeated != nullptr ? repeated->size() : 0) > kMaxFields)
       return Refuse(kInvalidArgument, "there are more than " + std::to_string(kMaxFields) + " parameters");
   }
   return fields;
@@ -27,11 +32,17 @@ S3Result<Fields> ParseQuery(std::string_view query) {
 
 S3Result<Request> Request::Parse(const HttpRequest& http, std::string_view domain) {
   Request request{http};
-  std::string_view query = http.target;
+  if (http.target.starts_with("http://") || http.target.starts_with("https://")) {  // RFC 9112 §3.2.2
+    const std::string rest = http.target.substr(http.target.find("//") + 2);
+    const size_t end = std::min(rest.find_first_of("/?"), rest.size());
+    request.headers["host"] = rest.substr(0, end);
+    request.target = (rest[end] == '/' ? "" : "/") + rest.substr(end);
+  }
+  std::string_view query = request.target;
   request.path = PercentDecoded(TakeUntil('?', &query), false, "").value_or("");
   if (!request.path.starts_with('/') || !IsUtf8(request.path))
     return Refuse(kInvalidUri, "the URL's path must begin with '/', and be percent-encoded UTF-8");
-  S3_ASSIGN(fields, ParseQuery(query));
+  S3_ASSIGN(fields, ParseQuery(query, request.reads() ? &request.repeated_parameters : nullptr));
   request.parameters = std::move(fields);
   for (const auto& [parameter, value] : request.parameters) {
     const std::string header = Lowered(parameter);
@@ -42,7 +53,7 @@ S3Result<Request> Request::Parse(const HttpRequest& http, std::string_view domai
   }
 
   std::string_view key = std::string_view(request.path).substr(1);
-  const std::string host = Lowered(http.Header("host").substr(0, http.Header("host").find(':')));
+  const std::string host = Lowered(request.Header("host").substr(0, request.Header("host").find(':')));
   request.virtual_host = !domain.empty() && host.ends_with("." + std::string(domain));
   request.name.bucket =
       request.virtual_host ? host.substr(0, host.size() - domain.size() - 1) : std::string(TakeUntil('/', &key));
@@ -50,9 +61,9 @@ S3Result<Request> Request::Parse(const HttpRequest& http, std::string_view domai
   return request;
 }
 
-std::string_view Request::Parameter(std::string_view parameter) const {
-  const auto found = parameters.find(parameter);
-  return found == parameters.end() ? std::string_view() : found->second;
+std::string_view FieldIn(const Fields& fields, std::string_view name) {
+  const auto found = fields.find(name);
+  return found == fields.end() ? std::string_view() : found->second;
 }
 
 S3Result<uint64_t> CountIn(const Fields& fields, std::string_view name, uint64_t fallback, uint64_t most) {

@@ -4,6 +4,8 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "client/gateway/http/http_parser.h"
 #include "client/gateway/s3/wire/names.h"
@@ -11,23 +13,28 @@
 namespace picket::gateway::s3 {
 
 using Fields = std::map<std::string, std::string, std::less<>>;
+using FieldList = std::vector<std::pair<std::string, std::string>>;
 
-// Decodes `a=1&b`. Refuses a repeated name, what is not UTF-8, and more than 128 fields.
-S3Result<Fields> ParseQuery(std::string_view query);
+// "" if it is missing.
+std::string_view FieldIn(const Fields& fields, std::string_view name);
+// Decodes `a=1&b`. Refuses what is not UTF-8, and more than 128 fields. The further values of a name go to `repeated`,
+// and are refused without it.
+S3Result<Fields> ParseQuery(std::string_view query, FieldList* repeated = nullptr);
 
 // Its `headers` include the x-amz-* parameters, which is how presigned URLs carry them.
 struct Request : HttpRequest {
   // `domain` is that of virtual hosts, or empty. The bucket and the key are not checked.
   static S3Result<Request> Parse(const HttpRequest& http, std::string_view domain);
 
-  // "" if it is missing.
-  std::string_view Parameter(std::string_view parameter) const;
+  std::string_view Parameter(std::string_view parameter) const { return FieldIn(parameters, parameter); }
+  bool reads() const { return method == "GET" || method == "HEAD"; }
   std::string_view encoded_path() const { return std::string_view(target).substr(0, target.find('?')); }
 
   std::string path;  // decoded
   bool virtual_host = false;
   ObjectName name;
   Fields parameters;
+  FieldList repeated_parameters;  // only of GET and HEAD; Route refuses those that have a meaning
 };
 
 // The value of a header or parameter that counts something, but at most `most`.

@@ -1,4 +1,4 @@
-// AWS Signature Version 4, in a header or a presigned URL, and Version 2 in a presigned URL.
+// AWS Signature Versions 4 and 2, in a header, a presigned URL or a form.
 //
 // Every x-amz-* header is signed; otherwise the holder of a presigned PUT could turn it into a copy.
 // No error quotes a signature or a session token. Pure.
@@ -30,17 +30,23 @@ struct SignatureChain {
   S3Status Advance(std::string_view kind, std::string_view hashes, std::string_view signature);
 };
 
+// Whether the request has any part of a signature. If so, it is never served as an anonymous one.
+bool IsSigned(const Request& request);
+
 struct Signature {
   // Makes all checks that need no secret. `sent` has the headers as they arrived.
   static S3Result<Signature> Parse(const Request& request, const HttpRequest& sent, int64_t now_seconds);
+  // That of a form covers only its policy, which limits the time and the other fields.
+  static S3Result<Signature> OfForm(const Fields& form);
   S3Result<SignatureChain> Verify(const Request& request, std::string_view secret) const;
 
   bool version2 = false;
   std::string key_id;
   std::string value;
-  std::string timestamp;  // Version 2: of the expiry
+  std::string timestamp;  // Version 2: Expires, or the header Date
   std::string scope;      // DATE/REGION/s3/aws4_request
   std::string signed_headers;
+  std::string policy;  // of a form, in Base64
 };
 
 }  // namespace picket::gateway::s3

@@ -39,6 +39,7 @@ std::optional<int64_t> MatchDate(std::string_view text, std::string_view layout)
     }
   }
   auto [year, month, day, hour, minute, second] = fields;
+  if (!layout.contains("yyyy")) year += year < 70 ? 2000 : 1900;
   if (const size_t at = layout.find('b'); at != layout.npos) {
     const size_t name = kMonthNames.find(text.substr(at, 3));
     if (name != kMonthNames.npos && name % 3 == 0) month = static_cast<int>(name / 3) + 1;
@@ -46,6 +47,15 @@ std::optional<int64_t> MatchDate(std::string_view text, std::string_view layout)
   const auto date = std::chrono::year(year) / month / day;
   if (!date.ok() || hour > 23 || minute > 59 || second > 60) return std::nullopt;
   return ((int64_t{std::chrono::sys_days(date).time_since_epoch().count()} * 24 + hour) * 60 + minute) * 60 + second;
+}
+
+// The offset from UTC.
+std::optional<int64_t> MatchZone(std::string_view text) {
+  if (text == "Z" || text == "GMT" || text == "UTC") return 0;
+  if (!text.starts_with('+') && !text.starts_with('-')) return std::nullopt;
+  const auto offset =
+      MatchDate("19700101" + std::string(text), text.contains(':') ? "yyyyoodd?hh:mm" : "yyyyoodd?hhmm");
+  return offset && text.starts_with('-') ? std::optional(-*offset) : offset;
 }
 
 }  // namespace
@@ -95,11 +105,17 @@ std::string IsoDate(int64_t seconds) {
 }
 
 std::optional<int64_t> ParseDate(std::string_view text) {
-  for (const std::string_view layout :
-       {"yyyyooddThhmmssZ", "???, dd bbb yyyy hh:mm:ss GMT", "???, d bbb yyyy hh:mm:ss GMT",
-        "???, dd bbb yyyy hh:mm:ss UTC", "???, dd bbb yyyy hh:mm:ss ?0000", "yyyy-oo-ddThh:mm:ssZ",
-        "yyyy-oo-ddThh:mm:ss.???Z"}) {
+  for (const std::string_view layout : {"yyyyooddThhmmssZ", "??? bbb dd hh:mm:ss yyyy", "??? bbb  d hh:mm:ss yyyy"}) {
     if (const auto seconds = MatchDate(text, layout)) return seconds;
+  }
+  if (const size_t comma = text.find(','); comma <= std::string_view("Wednesday").size()) text.remove_prefix(comma);
+  for (const std::string_view layout :
+       {", dd bbb yyyy hh:mm:ss ", ", d bbb yyyy hh:mm:ss ", ", dd-bbb-yy hh:mm:ss ", "yyyy-oo-ddThh:mm:ss"}) {
+    const auto seconds = MatchDate(text.substr(0, layout.size()), layout);
+    if (!seconds) continue;
+    std::string_view zone = text.substr(layout.size());
+    if (zone.starts_with('.')) zone.remove_prefix(std::min(zone.find_first_not_of("0123456789", 1), zone.size()));
+    if (const auto offset = MatchZone(zone)) return *seconds - *offset;
   }
   return std::nullopt;
 }

@@ -79,9 +79,9 @@ S3Result<XmlElement> ParseXml(std::string_view document, std::string_view root) 
   return std::move(tree.document.children.front());
 }
 
-// Some SDKs do not recognise an error that has the namespace.
+// Some SDKs do not recognise these two with the namespace.
 XmlWriter::XmlWriter(std::string_view root) {
-  Open(root, root == "Error" ? "" : R"(xmlns="http://s3.amazonaws.com/doc/2006-03-01/")");
+  Open(root, root == "Error" || root == "PostResponse" ? "" : R"(xmlns="http://s3.amazonaws.com/doc/2006-03-01/")");
 }
 
 XmlWriter& XmlWriter::Open(std::string_view name, std::string_view attributes) {
