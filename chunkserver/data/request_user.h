@@ -30,11 +30,12 @@ inline std::optional<std::string_view> UserOfRequest(const RpcRequest& request) 
       return writer(request.As<proto::AppendRecordRequest>().token(), false);
     case proto::PUT_CHUNK: {
       const auto& put = request.As<proto::PutChunkRequest>();
-      return writer(put.token(), put.others().empty());
+      return writer(put.token(), put.others().empty() && !put.only_replica());
     }
     case proto::PUT_CHUNKS: {
       const auto& puts = request.As<proto::PutChunksRequest>();
-      return puts.chunks().empty() ? User() : writer(puts.chunks(0).token(), puts.others().empty());
+      if (puts.chunks().empty()) return std::nullopt;
+      return writer(puts.chunks(0).token(), puts.others().empty() && !puts.chunks(0).only_replica());
     }
     default:
       return std::nullopt;

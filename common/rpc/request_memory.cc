@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
@@ -13,10 +12,11 @@ namespace picket {
 RequestMemory::Share::Share(std::shared_ptr<RequestMemory> memory, FrameConn& frames)
     : memory_(std::move(memory)), frames_(frames), place_(memory_->shares_.insert(memory_->shares_.end(), this)) {
   Join(frames_.Peer());
-  memory_->WatchArriving();
+  frames_.WatchIncomplete([this](size_t bytes) { NoteArriving(bytes); });
 }
 
 RequestMemory::Share::~Share() {
+  frames_.WatchIncomplete({});
   EndFrame();
   Leave();
   memory_->taken_ -= bytes_;
@@ -38,8 +38,20 @@ void RequestMemory::Share::Leave() {
 }
 
 void RequestMemory::Share::EndFrame() {
-  frame_begin_ = UINT64_MAX;
+  if (arriving_ == 0) return;
+  memory_->arriving_.erase(arriving_place_);
   memory_->waiting_bytes_ -= std::exchange(arriving_, 0);
+}
+
+void RequestMemory::Share::NoteArriving(uint64_t bytes) {
+  // A header whose payload still waits in the kernel is not worth a connection.
+  constexpr uint64_t kNegligibleBytes = 16 << 10;
+  if (bytes <= std::max(arriving_, kNegligibleBytes)) return;
+  EndFrame();
+  arriving_ = bytes;
+  memory_->waiting_bytes_ += bytes;
+  arriving_place_ = memory_->arriving_.insert(memory_->arriving_.end(), this);
+  memory_->CloseSurplus();
 }
 
 void RequestMemory::Share::NoteUser(std::string_view user) {
@@ -83,7 +95,7 @@ void RequestMemory::Share::AddQueued(int64_t bytes) {
 
 Task<Status> RequestMemory::Share::AwaitAndTake(uint64_t bytes, uint64_t read_bytes, Deadline* deadline) {
   RequestMemory& m = *memory_;
-  if (m.MayHold(read_bytes)) {
+  if (read_bytes == 0 || m.HeldBytes() + read_bytes <= m.budget_ + m.budget_ / 16) {
     Waiter waiter(*this, bytes, read_bytes, *deadline);
     m.ScheduleRetry();
     if (co_await waiter.admitted.Wait()) co_return Status();
@@ -118,41 +130,22 @@ uint64_t RequestMemory::CountBytes() {
   return taken_ + waiting_bytes_;
 }
 
-bool RequestMemory::MayHold(uint64_t bytes) const {
-  return std::min(taken_, budget_) + waiting_bytes_ + bytes <= budget_ + budget_ / 4;
-}
+uint64_t RequestMemory::HeldBytes() const { return std::min(taken_, budget_) + waiting_bytes_; }
 
-void RequestMemory::WatchArriving() {
-  const bool harmless = shares_.size() * (kMaxFrameHeader + kMaxFramePayload) <= budget_ / 4;
-  if (harmless || std::exchange(watching_, true)) return;
-  env_.At(env_.Now() + kCountArrivingEvery, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->CountArriving();
-  });
-}
-
-// Reading less would not help, because an incomplete frame gives nothing back.
-void RequestMemory::CountArriving() {
-  watching_ = false;
-  std::vector<std::pair<bool, Share*>> arriving;  // with whether it has stalled
-  for (Share* share : shares_) {
-    const uint64_t received = share->frames_.ReceivedBytes();
-    if (received <= share->frame_begin_) continue;
-    const uint64_t before = std::exchange(share->arriving_, received - share->frame_begin_);
-    waiting_bytes_ += share->arriving_ - before;
-    arriving.emplace_back(share->arriving_ == before, share);
+// Reading less would not help, because an incomplete frame gives nothing back. Waiting requests get only half of this
+// margin, so they alone cost no connection.
+void RequestMemory::CloseSurplus() {
+  const uint64_t limit = budget_ + budget_ / 8;
+  if (HeldBytes() > limit) CountBytes();
+  while (!arriving_.empty() && HeldBytes() > limit) {
+    Share* const stalled = arriving_.front();
+    stalled->EndFrame();
+    stalled->frames_.Close();
+    if (env_.Now() < next_warning_) continue;
+    next_warning_ = env_.Now() + 10s;
+    PICKET_LOG(env_, kWarning, "closing connections whose incomplete requests do not fit into memory_budget, first {}",
+               stalled->frames_.Peer());
   }
-  CountBytes();
-  std::ranges::sort(arriving, {}, [](const auto& entry) { return std::pair(entry.first, entry.second->arriving_); });
-  size_t closed = 0;
-  for (; !arriving.empty() && !MayHold(0); arriving.pop_back(), ++closed) {
-    arriving.back().second->EndFrame();
-    arriving.back().second->frames_.Close();
-  }
-  if (closed > 0) {
-    PICKET_LOG(env_, kWarning, "closed {} connections whose incomplete requests did not fit into memory_budget",
-               closed);
-  }
-  WatchArriving();
 }
 
 // By a timer, because nothing tells when responses have left.

@@ -26,7 +26,6 @@ class RequestMemory : public std::enable_shared_from_this<RequestMemory> {
 
  public:
   static constexpr Nanos kRetryEvery = 5ms;
-  static constexpr Nanos kCountArrivingEvery = 250ms;
 
   // What one connection holds. It counts for the user who sends on it, and by itself if there are none or several.
   class Share {
@@ -36,7 +35,9 @@ class RequestMemory : public std::enable_shared_from_this<RequestMemory> {
     Share(const Share&) = delete;
 
     // Around each wait for a frame. What arrives meanwhile counts, and the connection is closed if there is no room.
-    void BeginFrame() { frame_begin_ = frames_.ReceivedBytes(); }
+    void BeginFrame() {
+      if (!memory_->arriving_.empty()) memory_->CloseSurplus();
+    }
     void EndFrame();
 
     void NoteUser(std::string_view user);
@@ -54,17 +55,18 @@ class RequestMemory : public std::enable_shared_from_this<RequestMemory> {
     friend class RequestMemory;
     void Join(std::string_view name);
     void Leave();
+    void NoteArriving(uint64_t bytes);
     bool HasRoom() const;
 
     const std::shared_ptr<RequestMemory> memory_;
     FrameConn& frames_;
     std::list<Share*>::iterator place_;
     Holders::iterator holder_;
-    int users_ = 0;        // up to 2
-    uint64_t bytes_ = 0;   // with the next
-    uint64_t unsent_ = 0;  // when it was last counted
-    uint64_t frame_begin_ = UINT64_MAX;
-    uint64_t arriving_ = 0;  // of that frame, when it was last counted
+    int users_ = 0;          // up to 2
+    uint64_t bytes_ = 0;     // with the next
+    uint64_t unsent_ = 0;    // when it was last counted
+    uint64_t arriving_ = 0;  // of an incomplete frame
+    std::list<Share*>::iterator arriving_place_;
     int64_t queued_ = 0;
     size_t waiting_ = 0;
   };
@@ -87,9 +89,8 @@ class RequestMemory : public std::enable_shared_from_this<RequestMemory> {
     std::list<Waiter*>::iterator place;
   };
 
-  bool MayHold(uint64_t bytes) const;
-  void WatchArriving();
-  void CountArriving();
+  uint64_t HeldBytes() const;
+  void CloseSurplus();
   void ScheduleRetry();
   void AdmitWaiting();
 
@@ -100,9 +101,10 @@ class RequestMemory : public std::enable_shared_from_this<RequestMemory> {
   uint64_t waiting_bytes_ = 0;  // with the arriving frames
   Holders holders_;
   std::list<Share*> shares_;
+  std::list<Share*> arriving_;  // the one that has stalled for longest first
   std::list<Waiter*> waiters_;  // at most two for each user of a connection
   bool scheduled_ = false;
-  bool watching_ = false;
+  Mono next_warning_ = Mono::min();
 };
 
 }  // namespace picket

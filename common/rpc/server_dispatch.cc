@@ -46,18 +46,19 @@ Status CheckBatchSize(const google::protobuf::Descriptor& type, const std::strin
 
 bool RpcServer::State::Read(const std::shared_ptr<Responder::Conn>& conn, Frame& frame, Mono now, Incoming* in) const {
   proto::RpcHeader header;
-  if (!header.ParseFromString(frame.header) || header.response()) return false;
+  const size_t header_bytes = frame.header.size();
+  if (!TakeHeader(&frame.header, &header) || header.response()) return false;
 
   const MethodRule rule = MethodRule::Of(header.method());
   if (header.zero_parts() != 0 && !(rule.Has(MethodRule::kTransfer) && RestoreZeros(env, header, &frame.payload)))
     return false;
   if (header.accepts_sparse()) conn->peer_accepts_sparse = true;
-  in->read_bytes = kRequestOverheadBytes + 2 * frame.header.size() + frame.payload.size();  // parsed and unparsed
+  in->read_bytes = kRequestOverheadBytes + 2 * header_bytes + frame.payload.size();  // parsed and unparsed
   Responder& responder = in->responder;
   responder.conn_ = conn;
   responder.id_ = header.id();
   responder.method_ = header.method();
-  responder.bytes_ = frame.header.size() + frame.payload.size() + rule.response_bytes;
+  responder.bytes_ = header_bytes + frame.payload.size() + rule.response_bytes;
   responder.payload_bytes_ = frame.payload.size();
   responder.paced_ = header.accepts_progress() && rule.response_bytes == MethodRule::kListing;
   responder.begun_ = now;
@@ -68,7 +69,7 @@ bool RpcServer::State::Read(const std::shared_ptr<Responder::Conn>& conn, Frame&
 
   RpcRequest& request = in->request;
   request.method = header.method();
-  request.body = std::move(*header.mutable_body());
+  request.body = std::move(frame.header);
   request.payload = std::move(frame.payload);
   request.deadline.timeout = std::chrono::milliseconds(header.timeout_ms());
   request.deadline.at = responder.begun_ + request.deadline.timeout;

@@ -42,7 +42,7 @@ struct Responder::Conn final : ProgressSink, std::enable_shared_from_this<Conn> 
     }
     return header;
   }
-  void Send(uint64_t id, Result<RpcReply> reply) {
+  void Send(uint64_t id, Result<RpcReply>&& reply) {
     proto::RpcHeader header = ResponseHeader();
     header.set_id(id);
     Payload payload;

@@ -47,6 +47,7 @@ Task<Result<proto::PutChunksResponse>> PutTogether(Env* env, SpareChannels* spar
     chunk->set_chunk_size(put.reserved->chunk_size());
     chunk->mutable_block_crcs()->Assign(put.content.crcs.begin(), put.content.crcs.end());
     chunk->set_sync(put.sync);
+    chunk->set_only_replica(reserved.chain_size() == 1);
     request.add_lengths(static_cast<uint32_t>(put.content.data.size()));
     total += put.content.data.size();
   }

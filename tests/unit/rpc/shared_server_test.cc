@@ -124,13 +124,13 @@ TEST_F(SharedServer, QueuedRequestsThatFillTheBudgetStillStart) {
 struct ArrivingConn final : FrameConn {
   bool Send(Frame /*frame*/) override { return false; }
   size_t QueuedBytes() const override { return 0; }
-  uint64_t ReceivedBytes() const override { return received; }
+  void WatchIncomplete(const std::function<void(size_t)>& held) override { holds = held; }
   Task<> Drained(size_t /*limit*/) override { co_return; }
   Task<Result<Frame>> Recv() override { co_return Fail(Code::kConnectionLost, "closed"); }
   void Close() override { closed = true; }
   std::string Peer() const override { return "peer"; }
 
-  uint64_t received = 0;
+  std::function<void(size_t)> holds;
   bool closed = false;
 };
 
@@ -139,11 +139,12 @@ TEST_F(SharedServer, IncompleteFramesCountAndStalledOnesAreClosedFirst) {
   std::vector<ArrivingConn> conns(21);
   std::list<RequestMemory::Share> shares;
   for (ArrivingConn& conn : conns) shares.emplace_back(memory, conn).BeginFrame();
-  for (size_t i = 0; i < 20; ++i) conns[i].received = 1 << 20;
-  world.RunFor(1s);
-  EXPECT_EQ(memory->CountBytes(), 20U << 20);
-  conns.back().received = 3 << 20;
-  world.RunFor(1s);
+  for (size_t i = 0; i < 18; ++i) conns[i].holds(1 << 20);
+  EXPECT_EQ(memory->CountBytes(), 18U << 20);
+  conns.front().holds(2 << 20);
+  conns.back().holds(2 << 20);
+  EXPECT_EQ(memory->CountBytes(), 18U << 20);
+  EXPECT_FALSE(conns.front().closed);
   EXPECT_EQ(std::ranges::count(conns, true, &ArrivingConn::closed), 3);
   EXPECT_FALSE(conns.back().closed);
   shares.clear();

@@ -57,11 +57,17 @@ class FrameDecoder {
   void Filled(size_t size);
   // Of the payload that Spaces() begins with, so much has not come yet; 0 when it begins with something else.
   size_t PayloadLeft() const;
+  // Of the frame that has begun, if any.
+  size_t HeaderLeft() const { return partial_ ? partial_->header.size() - partial_->header_filled : 0; }
+  size_t PartialBytes() const { return partial_ ? partial_->header_filled + partial_->payload_filled : 0; }
+  bool InLargeFrame() const { return partial_ && partial_->header.size() + partial_->payload_size > kBufferSize; }
   // Small frames have filled the small buffer, and the next Spaces() has room for many.
   bool BurstBegins() const { return buffer_.size() == kBufferSize && InBurst(); }
 
   // A frame, nothing (more bytes are needed), or kCorrupt, after which the decoder is of no use.
   Result<std::optional<Frame>> Next();
+  // Frees the frame that has begun. The decoder is of no use afterwards.
+  void Abandon() { partial_.reset(); }
 
   // From now on, frames may have every FrameMark.
   void AllowMarks() { marks_allowed_ = true; }
