@@ -1,5 +1,6 @@
 #include "master/metadata/namespace/ancestors.h"
 
+#include <algorithm>
 #include <ranges>
 #include <vector>
 
@@ -7,11 +8,17 @@
 
 namespace picket {
 
+Result<InodeId> ParentOfInode(const Namespace& names, InodeId id) {
+  const auto entry = names.Get(id);
+  if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
+  return entry ? Namespace::ParentId(entry->inode) : InodeId();
+}
+
 Subtree::Subtree(const Namespace& names, InodeId top)
-    : Subtree(top, [&names](InodeId id) -> Result<InodeId> {
-        const auto entry = names.Get(id);
-        if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
-        return entry ? Namespace::ParentId(entry->inode) : InodeId();
+    : Subtree(top, [&names, top](InodeId id) -> Result<InodeId> {
+        const LinkPaths::Chain* const prepared = names.link_paths().Find(id);
+        if (prepared == nullptr) return ParentOfInode(names, id);
+        return std::ranges::count(prepared->ids, top) > 0 ? top : InodeId();
       }) {}
 
 Result<bool> Subtree::Contains(InodeId id) {
@@ -28,6 +35,10 @@ Result<bool> Subtree::Contains(InodeId id) {
 }
 
 Result<std::optional<Path>> DirectoryPaths::Of(InodeId directory) {
+  if (const LinkPaths::Chain* const prepared = names_.link_paths().Find(directory)) {
+    if (prepared->deleted()) return std::nullopt;
+    if (auto path = Path::ParseUnlimited(prepared->path)) return std::move(*path);
+  }
   std::vector<Link*> passed;
   size_t common = 0;
   while (directory != kRootInode) {

@@ -17,6 +17,9 @@ namespace picket {
 
 class Namespace;
 
+// The directory of its first name; 0 if it has none, or is gone.
+Result<InodeId> ParentOfInode(const Namespace& names, InodeId id);
+
 class Subtree {
  public:
   using Up = std::function<Result<InodeId>(InodeId)>;  // 0: there is nothing above it

@@ -12,8 +12,8 @@ Status NoteEventForNames(const Namespace& names, Batch* batch, NamespaceEvent ev
   DirectoryPaths directories(names);
   const auto note = [&](uint64_t parent, std::string_view name) -> Status {
     event.parent = InodeId(parent);
-    if (const std::string* prepared = names.link_paths().Find(event.parent)) {
-      if (!prepared->empty()) batch->events().Add(event, std::array{prepared->substr(1)}, name);
+    if (const LinkPaths::Chain* prepared = names.link_paths().Find(event.parent)) {
+      if (!prepared->deleted()) batch->events().Add(event, std::array{prepared->path.substr(1)}, name);
       return {};
     }
     const auto directory = Namespace::HasOtherNames(inode) ? directories.Of(event.parent) : names.PathOf(event.parent);

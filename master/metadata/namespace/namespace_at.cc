@@ -68,13 +68,14 @@ Result<Resolved> Namespace::ResolveAt(const proto::Caller* caller, InodeId start
   // Any name that the caller can reach will do.
   std::optional<Result<Resolved>> at;
   bool named = false;
-  PICKET_TRY(VisitPathsOf(start, [&](const Path& above, bool in_trash) {
+  const auto try_path = [&](const Path& above, bool in_trash) {
     named = true;
     auto tried = follow(above);
     const bool denied = !tried && tried.error().code == Code::kPermissionDenied;
     if (!denied || !in_trash) at.emplace(std::move(tried));  // what is in another user's trash is gone
     return !denied;
-  }));
+  };
+  PICKET_TRY(VisitPathsOf(start, try_path, caller != nullptr ? std::string_view(caller->user()) : std::string_view()));
   if (at) return std::move(*at);
   if (!named && alone && conceals) return ResolveKeptFile(*this, caller, start);
   return Fail(NoSuchInode(start));

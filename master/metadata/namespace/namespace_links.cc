@@ -55,7 +55,8 @@ Result<std::vector<Path>> Namespace::PathsOf(InodeId id) const {
   return paths;
 }
 
-Status Namespace::VisitPathsOf(InodeId id, const std::function<bool(const Path&, bool in_trash)>& visit) const {
+Status Namespace::VisitPathsOf(InodeId id, const std::function<bool(const Path&, bool in_trash)>& visit,
+                               std::optional<std::string_view> user) const {
   if (id == kRootInode) {
     visit(Path(), false);
     return {};
@@ -64,23 +65,26 @@ Status Namespace::VisitPathsOf(InodeId id, const std::function<bool(const Path&,
   if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
   if (!entry || !IsLinked(entry->inode)) return {};
   DirectoryPaths directories(*this);
-  std::vector<Path> trashed;
-  for (int index = 0; index <= entry->inode.other_names_size(); ++index) {
-    SelectName(&*entry, index);
+  const int count = 1 + entry->inode.other_names_size();
+  // Each name has two turns, of which the second is for the trash.
+  const auto take_turn = [&](int turn) -> Result<bool> {
+    const bool in_trash = turn >= count;
+    SelectName(&*entry, turn % count);
+    const LinkPaths::Chain* const prepared = link_paths_.Find(ParentId(entry->inode));
+    if (prepared != nullptr && (prepared->deleted() || prepared->in_trash() != in_trash)) return false;
     const auto above = directories.Of(ParentId(entry->inode));
     if (!above) return Fail(above.error());
-    if (!*above) continue;
-    Path path = (*above)->Child(entry->inode.name());
-    if (path.names().front() == kTrashName) {
-      trashed.push_back(std::move(path));
-    } else if (visit(path, false)) {
-      return {};
-    }
+    if (!*above) return false;
+    const Path path = (*above)->Child(entry->inode.name());
+    return (path.names().front() == kTrashName) == in_trash && visit(path, in_trash);
+  };
+  Result<bool> found = false;
+  if (user && count > LinkPaths::kFewNames) {
+    found = name_searches_.Find(id, kNow, *user, 2 * count, take_turn);
+  } else {
+    for (int turn = 0; turn < 2 * count && found && !*found; ++turn) found = take_turn(turn);
   }
-  for (const Path& path : trashed) {
-    if (visit(path, true)) break;
-  }
-  return {};
+  return found ? Status() : Fail(found.error());
 }
 
 void Namespace::AddName(Batch* batch, InodeId parent, std::string_view name, Entry* file) const {
@@ -103,7 +107,8 @@ void Namespace::PutRemainingNames(Batch* batch, Entry* file) const {
 Status Namespace::DropPurgedNames(Batch* batch, Entry* file) const {
   if (!HasOtherNames(file->inode) || PICKET_MUTANT(link_purged_names)) return {};
   DirectoryPaths directories(*this);
-  for (const record::Inode::Name& other : file->inode.other_names()) {
+  for (int purged = 0; const record::Inode::Name& other : file->inode.other_names()) {
+    if (purged++ == LinkPaths::kFewNames) PICKET_TRY(link_paths_.Prepare(file->inode));
     const auto directory = directories.Of(InodeId(other.parent()));
     if (!directory) return Fail(directory.error());
     if (*directory) return {};

@@ -253,7 +253,10 @@ Status Namespace::FollowNames(const proto::Caller* caller, Purpose purpose, Reso
   PICKET_TRY(LoadEntry(store_, at->id, &at->target));
   if (!HasOtherNames(at->target->inode)) return {};
   SelectName(&*at->target, directory, at->path.name());
-  return caller != nullptr && purpose == Purpose::kInPlace ? link_paths_.Prepare(at->target->inode) : Status();
+  // Only snapshots and guards look at the other names when one is added or removed. A concat refuses such sources.
+  const bool at_all_names = purpose == Purpose::kInPlace || (purpose == Purpose::kLive && at->trail.empty() &&
+                                                             (finds_guard || !snapshots_.all().empty()));
+  return caller != nullptr && at_all_names ? link_paths_.Prepare(at->target->inode) : Status();
 }
 
 }  // namespace picket

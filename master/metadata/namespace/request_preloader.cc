@@ -7,7 +7,9 @@
 
 #include "common/base/mutation.h"
 #include "common/base/rows_touched.h"
+#include "master/metadata/namespace/tree_rows.h"
 #include "master/metadata/store/keys.h"
+#include "proto/quota.pb.h"
 
 namespace picket {
 namespace {
@@ -32,7 +34,14 @@ class RequestRows {
     const Field* const field = request.GetDescriptor()->FindFieldByName("caller");
     if (field == nullptr || field->message_type() != proto::Caller::descriptor()) return;
     caller_ = static_cast<const proto::Caller*>(&request.GetReflection()->GetMessage(request, field));
+    changes_ = request.GetDescriptor()->FindFieldByName("mutation") != nullptr;
     Touch(request);
+    if (!names_.quotas().all().empty()) TouchMovedTree(request);
+    const bool sets_quota = request.GetDescriptor() == proto::QuotaRequest::descriptor() &&
+                            static_cast<const proto::QuotaRequest&>(request).action() == proto::QuotaRequest::SET;
+    if (sets_quota && target_ && !names_.quotas().all().contains(target_)) {
+      TouchTree(names_.store(), target_, "", Quotas::kCountedAtOnce);
+    }
   }
 
  private:
@@ -77,7 +86,37 @@ class RequestRows {
     if (!at) return;
     target_ = at->id;
     if (at->directory) TouchAncestors(at->directory->id);
+    if (at->directory && purpose != Purpose::kRead) {
+      TouchImages(keys::Inode(at->directory->id));
+      TouchImages(keys::Dentry(at->directory->id, at->path.name()));
+    }
     if (at->target) TouchEntry(*at->target);
+  }
+
+  // The batch's hook asks this of each row that it changes.
+  void TouchImages(const std::string& key) {
+    if (changes_) std::ignore = names_.snapshots().ShowsNow(key);
+  }
+
+  // Quotas count a tree that moves between them, or into the trash.
+  void TouchMovedTree(const Message& request) {
+    const std::string* from = nullptr;
+    Result<std::vector<InodeId>> entered;
+    if (request.GetDescriptor() == proto::RenameRequest::descriptor()) {
+      const auto& rename = static_cast<const proto::RenameRequest&>(request);
+      const auto to = names_.Resolve(caller_, rename.to(), Purpose::kExempt, Reveals::kNothing);
+      if (!to || !to->directory) return;
+      from = &rename.from();
+      entered = names_.quotas().Covering(to->directory->id);
+    } else if (request.GetDescriptor() == proto::DeleteRequest::descriptor()) {
+      const auto& removal = static_cast<const proto::DeleteRequest&>(request);
+      if (removal.recursive() && !removal.skip_trash()) from = &removal.path();
+    }
+    if (from == nullptr || !entered) return;
+    const auto tree = TargetOf(names_.Resolve(caller_, *from, Purpose::kExempt, Reveals::kNothing));
+    if (!tree || !tree->is_directory() || names_.quotas().all().contains(tree->id)) return;
+    const auto left = names_.quotas().Covering(tree->id);
+    if (left && *left != *entered) TouchTree(names_.store(), tree->id, "", Quotas::kCountedAtOnce);
   }
 
   // Quotas and inherited settings need their inodes.
@@ -87,6 +126,10 @@ class RequestRows {
 
   void TouchEntry(const Entry& entry) {
     TouchAncestors(Namespace::ParentId(entry.inode));
+    if (changes_ && entry.as_of == kNow && entry.inode.other_names_size() < LinkPaths::kFewNames) {
+      for (const record::Inode::Name& other : entry.inode.other_names()) TouchAncestors(InodeId(other.parent()));
+      TouchImages(keys::Inode(entry.id));
+    }
     if (entry.inode.has_xattrs()) std::ignore = names_.store().View(keys::Xattrs(entry.id));
     if (entry.inode.chunk_count() == 0) return;
     const auto last = names_.store().Get(keys::FileChunk(entry.id, entry.inode.chunk_count() - 1));
@@ -98,6 +141,7 @@ class RequestRows {
   const Namespace& names_;
   AnswerTable& answers_;
   const proto::Caller* caller_ = nullptr;
+  bool changes_ = false;
   InodeId target_;     // of the last path
   InodeId directory_;  // whose ancestors were read last
   uint64_t fields_seen_ = 0;

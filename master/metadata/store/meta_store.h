@@ -199,6 +199,8 @@ class MetaStore {
   // work on many rows first has them loaded by other threads (meta_store_misses.cc).
   // Whether rows that are not in memory have lately had to come from the disk itself.
   bool ReadsAreSlow() const;
+  // Rises whenever another thread has had to load rows from the disk itself.
+  uint64_t disk_loads() const;
   // Calls `read` once. Whatever it asks of the store fails if that may need the disk, and then this returns false: the
   // caller must discard all that `read` has found (I722). REQUIRES: `read` stages nothing, and caches no failure.
   bool TryWithoutWaiting(const std::function<void()>& read);

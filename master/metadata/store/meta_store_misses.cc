@@ -128,6 +128,7 @@ Task<> MetaStore::Impl::Load(std::vector<Lookup> lookups, Deadline* caller) {
 }
 
 bool MetaStore::ReadsAreSlow() const { return impl_->ReadsAreSlow(); }
+uint64_t MetaStore::disk_loads() const { return impl_->loads; }
 bool MetaStore::has_missed() const { return impl_->probe != nullptr && !impl_->probe->missed.empty(); }
 
 bool MetaStore::TryWithoutWaiting(const std::function<void()>& read) {

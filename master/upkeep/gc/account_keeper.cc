@@ -58,6 +58,7 @@ Task<Status> AccountKeeper::AdvanceCounts(const TaskContext& task) {
     counts_.try_emplace(directory, names_, directory);
   }
   for (auto count = counts_.begin(); count != counts_.end();) {
+    co_await count->second.Preload();
     const auto ended = Advance(task, count->first);
     if (!ended) co_return Fail(ended.error());
     if (*ended) quotas_.wanted_accounts().erase(count->first);
@@ -95,6 +96,7 @@ Task<Status> AccountKeeper::RemoveIfIdle(const TaskContext& task, InodeId direct
   Result<std::optional<Quotas::Tally>> below;
   while (!*below) {
     co_await env_.Sleep(kRecountPause);
+    co_await count.Preload();
     PICKET_CO_TRY(task.MayGoOn());
     const auto idle = MayBeIdle(directory);
     if (!idle) co_return Fail(idle.error());

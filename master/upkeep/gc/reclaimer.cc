@@ -125,6 +125,7 @@ Task<Result<bool>> Reclaimer::Step(DutyHandle duty) {
   if (queued->empty()) co_return false;
   Batch batch;
   std::vector<Part> parts;
+  uint64_t link_rows = 0;
   names_.snapshots().PrepareChange(InodeId(keys::LastNumber(queued->front().key)));
   size_t left = names_.snapshots().StepSize(kMaxPartsPerStep);
   const uint64_t parked = cache_misses.parked;
@@ -139,6 +140,16 @@ Task<Result<bool>> Reclaimer::Step(DutyHandle duty) {
     }
     auto part = Read(std::move(*entry), left);
     if (!part) co_return Fail(part.error());
+    const auto is_prepared = [&](const Entry& child) {
+      const uint64_t before = rows_touched;
+      const bool prepared = names_.link_paths().PrepareSomeSnapshots(child.inode);
+      link_rows += rows_touched - before;
+      return prepared && link_rows < RowBudget::kRows / 2;
+    };
+    if (!std::ranges::all_of(part->children, is_prepared)) {
+      left = 0;
+      break;
+    }
     left -= part->cost + (part->last ? 1 : 0);
     if (part->last) queue_after_ = row.key;
     MoveHints(*part);
@@ -217,6 +228,7 @@ void Reclaimer::Take(Batch* batch, Part part) {
   }
   sessions_.Forget(batch, part.entry.id);
   if (part.entry.inode.has_xattrs()) batch->Remove(keys::Xattrs(part.entry.id));
+  if (part.entry.inode.has_bucket_settings()) batch->Remove(keys::Bucket(part.entry.id));
   names_.RemoveInode(batch, part.entry.id);
   batch->Remove(keys::Purge(part.entry.id));
 }

@@ -2,6 +2,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/rows_touched.h"
+#include "common/env/cache_misses.h"
 #include "common/obs/log.h"
 #include "master/metadata/namespace/snapshots/snapshot_replication.h"
 #include "master/metadata/store/keys.h"
@@ -33,6 +34,7 @@ StepResult SnapshotSweeper::Advance(const TaskContext& task) {
 }
 
 Task<Result<bool>> SnapshotSweeper::Sweep(const TaskContext& task) {
+  if (displaced_.busy()) co_await store_.Preload([this] { displaced_.TouchRows(); });
   PICKET_CO_TRY(displaced_.Step());
   const std::string mark = keys::Counter(keys::kSnapshotSweep);
   auto asked = store_.Get(mark);
@@ -42,6 +44,11 @@ Task<Result<bool>> SnapshotSweeper::Sweep(const TaskContext& task) {
   pass_began_ = env_.Now();
   std::string after;
   for (bool more = true; more;) {
+    // TouchRows and Step each have a whole step's rows.
+    if (store_.ReadsAreSlow()) {
+      co_await store_.ReadWithoutWaiting([&] { TouchRows(after); });
+      co_await env_.Sleep(0ns);
+    }
     // A pause keeps the cursor, or a large sweep might never end.
     for (; !task.MayGoOn(); task.NoteProgress()) co_await env_.Sleep(TaskRunner::kRecheckInterval);
     auto stepped = co_await Step(task, &after);
@@ -98,6 +105,37 @@ Status SnapshotSweeper::ReviewKeptChunk(Batch* batch, std::string_view image_key
   return {};
 }
 
+bool SnapshotSweeper::PrepareLinks(const MetaRow& image) const {
+  const std::string_view key = keys::ImageOf(image.key);
+  if (snapshots_.all().empty() || key.starts_with(keys::kDentries)) return true;
+  const InodeId id(LoadBigEndian64(&key[keys::kInodes.size()]));
+  record::Inode then;
+  if (!ParseAt(store_, keys::Inode(id), keys::LastNumber(image.key) - 1, &then).value_or(false)) return true;
+  if (!names_.link_paths().PrepareSomeSnapshots(then)) return false;
+  // The recount compares the file's names then and now.
+  return names_.quotas().all().empty() || names_.link_paths().PrepareSome(id);
+}
+
+void SnapshotSweeper::TouchRows(const std::string& after) const {
+  const RowBudget budget;
+  displaced_.TouchRows();
+  const auto images = store_.Scan(keys::kImages, after, snapshots_.StepSize(kStep));
+  if (!images) return;
+  std::string_view previous = after;
+  for (record::Row image; const MetaRow& row : *images) {
+    if (budget.spent() || !PrepareLinks(row)) return;
+    const std::string_view key = keys::ImageOf(row.key);
+    const uint64_t from = !previous.empty() && keys::ImageOf(previous) == key ? keys::LastNumber(previous) : 0;
+    previous = row.key;
+    std::ignore = snapshots_.Shows(key, from, keys::LastNumber(row.key));
+    std::ignore = store_.View(key);
+    if (!key.starts_with(keys::kFileChunks) || !image.ParseFromString(row.value) || image.remove()) continue;
+    const ChunkId id(keys::DecodeU64(image.value()));
+    std::ignore = chunks_.Get(id);
+    std::ignore = chunks_.References(id);
+  }
+}
+
 Task<Result<bool>> SnapshotSweeper::Step(const TaskContext& task, std::string* after) {
   // From here to Stage without a wait.
   const size_t step = snapshots_.StepSize(kStep);
@@ -106,8 +144,9 @@ Task<Result<bool>> SnapshotSweeper::Step(const TaskContext& task, std::string* a
   bool more = images->size() == step;
   Batch batch;
   std::string previous = *after;
+  const uint64_t parked = cache_misses.parked;
   for (const RowBudget budget; const MetaRow& row : *images) {
-    if (budget.spent()) {
+    if (budget.spent() || cache_misses.parked != parked || !PrepareLinks(row)) {
       more = true;
       break;
     }
@@ -144,7 +183,7 @@ Task<Result<bool>> SnapshotSweeper::Step(const TaskContext& task, std::string* a
   }
   if (more) {
     *after = previous;
-    retained_.RecountedThrough(keys::ImageOf(previous));
+    if (!previous.empty()) retained_.RecountedThrough(keys::ImageOf(previous));
   } else {
     retained_.FinishRecount(&batch);
   }

@@ -26,6 +26,7 @@ class SnapshotSweeper {
                   Attention& attention)
       : env_(env),
         store_(store),
+        names_(names),
         snapshots_(names.snapshots()),
         retained_(names.retained()),
         displaced_(names.quotas().displaced()),
@@ -45,6 +46,10 @@ class SnapshotSweeper {
   // One page of them behind `after`, which moves on; false: it was the last one. The images of one row are
   // never split between pages.
   Task<Result<bool>> Step(const TaskContext& task, std::string* after);
+  // Reads what that will (MetaStore::Preload).
+  void TouchRows(const std::string& after) const;
+  // LinkPaths::PrepareSomeSnapshots for the file of an image.
+  bool PrepareLinks(const MetaRow& image) const;
   // Has the file's chunks examined again, if this image of its inode has a higher factor than the file.
   Status ReviewFile(Batch* batch, InodeId file, const record::Row& image);
   // Lowers a chunk that only this image names to the highest factor of the snapshots that still show it.
@@ -53,6 +58,7 @@ class SnapshotSweeper {
 
   Env& env_;
   MetaStore& store_;
+  const Namespace& names_;
   Snapshots& snapshots_;
   RetainedUsage& retained_;
   DisplacedUsage& displaced_;

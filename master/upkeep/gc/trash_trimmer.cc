@@ -5,6 +5,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/metadata/namespace/events.h"
+#include "master/metadata/namespace/tree_rows.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -72,6 +73,11 @@ Task<Status> TrashTrimmer::ReleaseAll(const TaskContext& task, std::string_view 
 
 Task<Status> TrashTrimmer::Release(const TaskContext& task, InodeId tree) {
   co_await env_.Sleep(Nanos(0));
+  co_await store_.Preload([&] {
+    const auto top = names_.Get(tree);
+    if (!top || !top->is_directory() || top->inode.charged() == 0 || quotas_.all().contains(tree)) return;
+    TouchTree(store_, tree, "", Quotas::kCountedAtOnce);
+  });
   auto entry = names_.Get(tree);
   if (!entry) co_return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
   PICKET_CO_TRY(quotas_.CanLeaveTrash(*entry));  // asks for the account long before a purge needs it

@@ -30,7 +30,28 @@ void GoalChanges::AddTasks(TaskRunner* tasks) {
               .signal = &added_,
               .starts_at_once = true,
               .retry = kPauseAfterError,
-              .step = [this](const TaskContext& task) { return Take(task.duty()); }});
+              .step = [this](const TaskContext& task) { return Advance(task); }});
+}
+
+StepResult GoalChanges::Advance(const TaskContext& task) {
+  if (store_.ReadsAreSlow()) {
+    co_await store_.ReadWithoutWaiting([this] { TouchRows(); });
+    PICKET_CO_TRY(task.MayGoOn());
+  }
+  co_return co_await Take(task.duty());
+}
+
+void GoalChanges::TouchRows() const {
+  const auto rows = store_.Scan(keys::kGoalChanges, after_, kMaxFilesPerStep);
+  if (!rows) return;
+  uint64_t left = kMaxChunksPerStep;
+  for (const MetaRow& row : *rows) {
+    const auto file = names_.Get(InodeId(keys::LastNumber(row.key)));
+    if (!file || left == 0) continue;
+    const uint64_t first = resume_at_.contains(file->id) ? resume_at_.at(file->id) : keys::DecodeU64(row.value);
+    std::ignore = chunks_.OfFile(file->id, first, left);
+    left -= std::min(left, std::max(file->inode.chunk_count(), first) - first);
+  }
 }
 
 StepResult GoalChanges::Take(DutyHandle duty) {

@@ -51,6 +51,9 @@ class GoalChanges {
     size_t chunks_left = 0;
     size_t sharers_read = 0;  // see SharingFiles::Agree
   };
+  StepResult Advance(const TaskContext& task);
+  // Reads what the next step will (MetaStore::Preload).
+  void TouchRows() const;
   Status TakeFile(const MetaRow& row, Work* work);
   // False if the chunk keeps another goal, for the other files that share it.
   Result<bool> TakeChunk(const Entry& file, ChunkRow chunk, Work* work);

@@ -10,6 +10,7 @@ namespace picket {
 namespace {
 
 constexpr uint64_t kRootHash = 1;
+constexpr size_t kMaxAncestorsOfBatch = 32'768;  // further ones count as forgotten
 
 uint64_t HashOfChild(uint64_t directory, std::string_view name) {
   return (directory ^ (directory >> 29)) * 0x9e3779b97f4a7c15 + std::hash<std::string_view>()(name);
@@ -54,17 +55,20 @@ uint64_t RecentChanges::AddAncestors(std::string_view path, Moment moment) {
   const auto shared = static_cast<size_t>(std::ranges::mismatch(path, previous_).in1 - path.begin());
   uint64_t hash = kRootHash;
   for (size_t begin = 1; begin < path.size();) {
-    if (begin > std::max<size_t>(shared, 1)) changed_.Put(HashBelow(hash), moment);
+    if (begin > std::max<size_t>(shared, 1) && ++ancestors_ <= kMaxAncestorsOfBatch)
+      changed_.Put(HashBelow(hash), moment);
     const size_t end = std::min(path.find('/', begin), path.size());
     hash = HashOfChild(hash, path.substr(begin, end - begin));
     begin = end + 1;
   }
+  if (ancestors_ > kMaxAncestorsOfBatch) RaiseMoment(&changed_.forgotten, moment);
   previous_ = path;
   return hash;
 }
 
 void RecentChanges::Add(std::string_view events, Moment moment) {
   previous_.clear();
+  ancestors_ = 0;
   std::string path;
   bool deletes = false;
   for (NamespaceEvent event; TakeEvent(&events, &event, &path);) {

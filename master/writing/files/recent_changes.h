@@ -62,6 +62,7 @@ class RecentChanges {
   Table changed_;
   Table moved_;
   std::string previous_;  // the path before in the same batch, whose ancestors are entered already
+  size_t ancestors_ = 0;  // of that batch so far
 };
 
 }  // namespace picket

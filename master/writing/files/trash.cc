@@ -9,6 +9,7 @@
 #include "common/env/cache_misses.h"
 #include "common/obs/log.h"
 #include "master/metadata/namespace/events.h"
+#include "master/metadata/namespace/tree_rows.h"
 #include "master/metadata/store/keys.h"
 #include "master/writing/files/directory_defaults.h"
 #include "master/writing/files/trashed_parents.h"
@@ -130,7 +131,32 @@ void Trash::AddTasks(TaskRunner* tasks) {
               .backlog = [this] { return MeasureBacklog(); }});
 }
 
+void Trash::TouchExpired(std::string_view index, int64_t until_ns) const {
+  const auto cursor = expired_until_.find(index.front());
+  const auto rows = store_.Scan(index, cursor == expired_until_.end() ? "" : cursor->second,
+                                names_.snapshots().StepSize(kMaxExpiredAtOnce));
+  if (!rows) return;
+  for (const RowBudget budget; const MetaRow& row : *rows) {
+    if (static_cast<int64_t>(keys::NumberBeforeLast(row.key)) > until_ns || budget.spent()) return;
+    const auto entry = names_.Get(InodeId(keys::LastNumber(row.key)));
+    if (!entry) continue;
+    std::ignore = names_.PathOf(entry->id);
+    std::ignore = names_.snapshots().ShowsNow(keys::Inode(entry->id));
+    if (entry->is_directory() && entry->inode.charged() != 0) {
+      return TouchTree(store_, entry->id, "", Quotas::kCountedAtOnce);
+    }
+  }
+}
+
 StepResult Trash::Step(const TaskContext& task) {
+  if (store_.ReadsAreSlow()) {
+    co_await store_.ReadWithoutWaiting([this] {
+      TouchExpired(keys::kOwnTrash, env_.WallNanos());
+      TouchExpired(keys::kTrash, env_.WallNanos() - (static_cast<int64_t>(options_.retention_ms) * 1'000'000));
+    });
+    co_await env_.Sleep(0ns);
+    PICKET_CO_TRY(task.MayGoOn());
+  }
   const auto expired = co_await ExpireSome(task.duty());
   if (expired) co_return *expired > 0 ? NextStep::More() : NextStep::Idle();
   expired_until_.clear();  // rows may be left behind the cursors

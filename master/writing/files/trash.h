@@ -53,6 +53,8 @@ class Trash {
   // Trashed roots of an index whose time, its first number, is at most `until`: at most kMaxExpiredAtOnce.
   Status CollectExpired(std::string_view index, int64_t until_ns, std::vector<Entry>* expired, Batch* batch,
                         size_t* count);
+  // Reads what that will (MetaStore::Preload).
+  void TouchExpired(std::string_view index, int64_t until_ns) const;
   Result<Entry> DirectoryIn(Batch* batch, Entry* parent, std::string_view name, const Namespace::Ownership& as);
   StepResult Step(const TaskContext& task);
 

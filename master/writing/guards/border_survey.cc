@@ -7,7 +7,9 @@
 
 #include "common/base/mutation.h"
 #include "common/base/rows_touched.h"
+#include "common/env/cache_misses.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/tree_rows.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -111,14 +113,26 @@ Result<std::optional<BorderFindings>> BorderSurvey::Step() {
   return findings;
 }
 
+Task<> BorderSurvey::Preload() const {
+  const auto next = std::span(pending_).last(std::min(pending_.size(), kPage));
+  return names_.store().Preload([&store = names_.store(), pages = std::vector<Pending>(next.rbegin(), next.rend())] {
+    const uint64_t end = rows_touched + (4 * kWorkPerStep);
+    for (const Pending& page : pages) {
+      if (rows_touched < end) TouchTree(store, page.directory, page.after, kWorkPerStep);
+    }
+  });
+}
+
 Result<std::optional<BorderFindings>> BorderSurvey::Advance() {
   const RowBudget rows;
   PICKET_TRY(FollowMoves());
   Subtree tree(names_, goal_.top);
   if (crossing_) PICKET_TRY(ExamineChanged(std::exchange(crossing_, InodeId()), &tree));
+  const uint64_t parked = cache_misses.parked;
   for (size_t work = 0; !crossing_ && !(due_.empty() && pending_.empty()); ++work) {
-    if (work >= kWorkPerStep || rows.spent()) return std::nullopt;
+    if (work >= kWorkPerStep || rows.spent() || cache_misses.parked != parked) return std::nullopt;
     if (!due_.empty()) {
+      if (!names_.link_paths().PrepareSome(*due_.begin())) return std::nullopt;
       PICKET_TRY(ExamineChanged(due_.extract(due_.begin()).value(), &tree));
       continue;
     }
@@ -240,6 +254,14 @@ Result<BorderSurvey::Side> BorderSurvey::SideOf(InodeId directory) {
   if (sides_.size() > kMaxRemembered) {
     sides_.clear();
     forgot_sides_ = true;
+  }
+  const LinkPaths::Chain* const prepared = names_.link_paths().Find(directory);
+  if (prepared != nullptr && sides_.size() > kMaxRemembered / 16) {
+    forgot_sides_ = true;
+    for (const InodeId id : prepared->ids) {
+      if (id == kRootInode && prepared->in_trash()) return Side::kSame;
+      if (const auto known = KnownSideOf(id)) return *known;
+    }
   }
   std::vector<InodeId> passed{directory};
   std::optional<Side> side = KnownSideOf(directory);

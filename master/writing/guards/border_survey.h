@@ -65,6 +65,8 @@ class BorderSurvey {
 
   // Nothing: yield and call again. It may also be called again after findings. REQUIRES: the top is a directory.
   Result<std::optional<BorderFindings>> Step();
+  // Has the next step's rows loaded (MetaStore::Preload). The survey may be destroyed meanwhile.
+  Task<> Preload() const;
   // The whole survey of a top that is a file, of which the selected name is to move.
   Result<BorderFindings> OfFile(Entry file);
 

@@ -111,7 +111,10 @@ Task<Result<bool>> GuardArming::Advance(DutyHandle duty, InodeId directory) {
   const auto step = progress.survey.Step();
   if (!step) co_return Fail(step.error());
   const std::optional<BorderFindings>& findings = *step;
-  if (!findings) co_return true;
+  if (!findings) {
+    co_await progress.survey.Preload();
+    co_return true;
+  }
   Batch batch;
   if (findings->empty()) {
     row->clear_arming();

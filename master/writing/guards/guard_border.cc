@@ -82,6 +82,7 @@ StepResult GuardBorder::Step(const TaskContext& task) {
     const auto findings = it->second.survey->Step();
     if (!findings) co_return Fail(findings.error());
     walking = walking || !*findings;
+    if (!*findings) co_await it->second.survey->Preload();
     co_await env_.Sleep(0ns);
     PICKET_CO_TRY(task.MayGoOn());
     it = moves_.upper_bound(goal);

@@ -24,6 +24,7 @@ Task<Status> UploadExpiry::Pass(const TaskContext& task) {
     if (!rows) co_return Fail(rows.error());
     if (rows->empty()) break;
     for (const MetaRow& row : *rows) {
+      co_await store_.Preload([&] { std::ignore = uploads_.Read(row.key); });
       PICKET_CO_TRY(task.MayGoOn());
       if (Status examined = Examine(task.duty(), row.key); !examined) outcome = std::move(examined);
       co_await env_.Sleep(0ns);

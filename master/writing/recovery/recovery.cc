@@ -176,6 +176,7 @@ Task<> Recoverer::RunJob(Recoverer* self, std::shared_ptr<Job> job) {
 }
 
 Task<Result<Entry>> Recoverer::Attend(std::shared_ptr<Job> job) {
+  co_await names_.link_paths().Await(job->ask.inode);
   job->rounds.clear();
   job->handed_back = false;
   if (!sessions_.IsOpen(job->ask.inode)) {

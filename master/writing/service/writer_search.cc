@@ -50,10 +50,13 @@ Result<bool> WriterSearch::Step(InodeId top) {
   Subtree tree(names_, top);
   size_t work = 0;
   const auto has_time = [&] { return work + (kReadCost * tree.inodes_read()) < kWorkPerStep; };
+  const auto is_ready = [this](const SessionTable::Session& session) {
+    return !wanted_(session) || names_.link_paths().PrepareSome(session.inode);
+  };
   while (!scanned_) {
     const auto page = sessions_.List(after_, kPage);
     for (const SessionTable::Session& session : page) {
-      if (!has_time()) return false;
+      if (!has_time() || !is_ready(session)) return false;
       PICKET_TRY(Examine(session, &tree, &work));
       after_ = session.inode;
     }
@@ -62,7 +65,9 @@ Result<bool> WriterSearch::Step(InodeId top) {
   for (; !due_.empty() && has_time(); due_.erase(due_.begin())) {
     found_.erase(*due_.begin());
     ++work;
-    if (const auto session = sessions_.Find(*due_.begin())) PICKET_TRY(Examine(*session, &tree, &work));
+    const auto session = sessions_.Find(*due_.begin());
+    if (session && !is_ready(*session)) return false;
+    if (session) PICKET_TRY(Examine(*session, &tree, &work));
   }
   return due_.empty();
 }

@@ -167,6 +167,64 @@ TEST_F(DeepTree, AFileWithNamesInManyDeepTreesIsChangedAndExamined) {
   world_.AllowRowsPerStep(25'000);
 }
 
+// A file whose names pass more directories than a step may read.
+class DeepLinks : public DeepTree {
+ protected:
+  static constexpr size_t kNames = 50;
+
+  DeepLinks() {
+    EXPECT_TRUE(Do(fs_->Mkdir(DirectoryOf(0), true, 0755)));
+    inode_ = Do(fs_->WriteFile(first_, PatternBuffer(1, 0, 10), {})).value().inode();
+    for (size_t i = 1; i < kNames; ++i) {
+      EXPECT_TRUE(Do(fs_->Mkdir(DirectoryOf(i), true, 0755)));
+      EXPECT_TRUE(Do(links::Link(fs_.get(), first_, DirectoryOf(i) + "/f", false)));
+    }
+  }
+  static std::string DirectoryOf(size_t name) { return Chain(fmt::format("/links/{}", name), 510); }
+  void LetPathsExpire() {
+    world_.RunFor(2min);
+    EXPECT_TRUE(Do(fs_->SetMode("/top", 0755)));
+  }
+
+  const std::string first_ = DirectoryOf(0) + "/f";
+  uint64_t inode_ = 0;
+};
+
+TEST_F(DeepLinks, IsRecoveredAndUnlinkedUnderASnapshot) {
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE, "/links/7"));
+  Append({}, first_);
+  WriteAndFlush(10, 10);
+  LetPathsExpire();
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE));
+  Recover(first_);
+  ExpectFile(20, first_);
+  ASSERT_TRUE(Do(fs_->Remove(first_, false, true)));
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::REMOVE));
+  world_.RunFor(1min);
+  ExpectFile(10, DirectoryOf(7).replace(0, 8, "/links/7/.snapshot/s") + "/f");
+}
+
+TEST_F(DeepLinks, IsGuardedAndFoundByItsOnlyOpenName) {
+  for (size_t i = 0; i + 1 < kNames; ++i) ASSERT_TRUE(Do(fs_->SetMode(DirectoryOf(i), 0700)));
+  const auto ann = OrdinaryUser();
+  EXPECT_TRUE(Do(ann->Stat(PathAt(inode_))));
+  ASSERT_TRUE(Do(fs_->SetMode(DirectoryOf(kNames - 1), 0700)));
+  EXPECT_EQ(CodeOf(Do(ann->Stat(PathAt(inode_)))), Code::kPermissionDenied);
+
+  ASSERT_TRUE(Do(fs_->WriteFile("/lock", Buffer(), {})));
+  proto::GuardRequest guard;
+  guard.set_action(proto::GuardRequest::SET);
+  guard.set_path("/links");
+  guard.set_lock("/lock");
+  ASSERT_TRUE(Do(fs_->SetMode(first_, 0600)));
+  ASSERT_TRUE(Do(fs_->Rename("/links/49/d", "/outside", {})));
+  EXPECT_FALSE(Do(fs_->Guard(guard)));
+  ASSERT_TRUE(Do(fs_->Rename("/outside", "/links/49/d", {})));
+  LetPathsExpire();
+  ASSERT_TRUE(Do(fs_->Guard(guard)));
+  EXPECT_EQ(CodeOf(Do(fs_->SetMode(first_, 0644))), Code::kPermissionDenied);
+}
+
 TEST_F(DeepTree, ItsOpenFilesAreListedInSteps) {
   std::vector<std::unique_ptr<FileWriter>> writers;
   for (size_t i = 0; i < kFiles; ++i) {

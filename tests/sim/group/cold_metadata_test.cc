@@ -1,6 +1,7 @@
 // Masters whose metadata is on a slow disk and in no cache (I720 to I722).
 #include <fmt/format.h>
 
+#include "common/env/cache_misses.h"
 #include "proto/many_names.pb.h"
 #include "proto/objects.pb.h"
 #include "tests/sim/cluster/scene.h"
@@ -17,12 +18,17 @@ class ColdMetadata : public Scene {
   static Cluster::Shape SmallCaches() {
     Cluster::Shape shape{.chunkservers = 1, .clients = 0, .masters = 2};
     shape.master.cache_bytes = 128 << 10;
+    shape.master.trash_retention = 3min;
     return shape;
   }
 
-  ColdMetadata() : Scene(SmallCaches(), 11) {
+  explicit ColdMetadata(bool cooled = true) : Scene(SmallCaches(), 11) {
     EXPECT_TRUE(Do(fs_->Mkdir("/bucket", false, 0755)));
     for (int first = 0; first < kEntries; first += kAtOnce) EXPECT_TRUE(MakeMany(first));
+    if (cooled) Cool();
+  }
+
+  void Cool() {
     for (int start = 0; start < 2; ++start) {  // the first one keeps its new table in memory
       world_.RunFor(5s);
       for (Node* node : cluster_.masters()) cluster_.Stop(*node);
@@ -126,6 +132,71 @@ TEST_F(ColdMetadata, TheRowsOfAChangeAreLoadedFirst) {
   const auto made = MakeMany(0).value();
   for (const proto::NameOutcome& outcome : made.outcomes()) EXPECT_FALSE(outcome.has_status()) << "it exists";
   ExpectNoTakeover();
+}
+
+TEST_F(ColdMetadata, TheCountForAQuotaLoadsItsRows) {
+  MeetTheDisk();
+  proto::QuotaRequest limit;
+  limit.set_action(proto::QuotaRequest::SET);
+  limit.set_path("/bucket");
+  limit.set_max_names(1'000'000);
+  ASSERT_TRUE(Do(fs_->Quota(limit)));
+  EXPECT_EQ(Do(fs_->ListQuotas("/bucket")).value().quotas(0).names(), kEntries + 1);
+  ExpectNoTakeover();
+}
+
+// Some entries have gone to the trash since a snapshot.
+class ColdHistory : public ColdMetadata {
+ protected:
+  static constexpr int kTrashed = 150;
+
+  ColdHistory() : ColdMetadata(/*cooled=*/false) {
+    EXPECT_TRUE(Snapshot(proto::SnapshotRequest::CREATE));
+    for (int i = 0; i < kTrashed; ++i) EXPECT_TRUE(Do(fs_->Remove("/bucket/" + NameOf((19 * i) + 1), true, false)));
+    Cool();
+    MeetTheDisk();
+    parked_ = cache_misses.parked;
+  }
+  Result<proto::SnapshotResponse> Snapshot(proto::SnapshotRequest::Action action, const std::string& cursor = "") {
+    proto::SnapshotRequest request;
+    request.set_action(action);
+    request.set_path("/bucket");
+    request.set_name("s");
+    request.set_cursor(cursor);
+    return Do(fs_->Snapshot(request));
+  }
+  void ExpectHardlyParked() {
+    EXPECT_LE(cache_misses.parked - parked_, 8U);
+    ExpectNoTakeover();
+  }
+
+  uint64_t parked_ = 0;
+};
+
+TEST_F(ColdHistory, ADiffLoadsItsRows) {
+  proto::SnapshotResponse page = Snapshot(proto::SnapshotRequest::DIFF).value();
+  int changes = page.changes_size();
+  while (!page.cursor().empty()) {
+    page = Snapshot(proto::SnapshotRequest::DIFF, page.cursor()).value();
+    changes += page.changes_size();
+  }
+  EXPECT_EQ(changes, kTrashed + 1);
+  ExpectHardlyParked();
+}
+
+TEST_F(ColdHistory, TheSweepLoadsItsRows) {
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::REMOVE));
+  world_.RunFor(30s);
+  ExpectHardlyParked();
+}
+
+TEST_F(ColdHistory, TheTrashExpiryLoadsItsRows) {
+  for (int i = 0; i < 8; ++i) {  // one read keeps the master aware of its disk for a minute
+    ASSERT_TRUE(Do(fs_->Stat("/bucket/" + NameOf(19 * 17 * i))));
+    world_.RunFor(30s);
+  }
+  EXPECT_LT(Do(fs_->Summary("/.Trash")).value().directories(), 10U);
+  ExpectHardlyParked();
 }
 
 TEST_F(ColdMetadata, AParkedChangeKeepsTheTerm) {

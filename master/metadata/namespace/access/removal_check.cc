@@ -123,6 +123,7 @@ Status RemovalCheck::CheckChanged(InodeId id, Subtree* tree) {
   }
   auto entry = names_.Get(id);
   if (!entry) return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
+  PICKET_TRY(names_.link_paths().Prepare(entry->inode));
   for (int index = 0; index <= entry->inode.other_names_size(); ++index) {
     Namespace::SelectName(&*entry, index);
     const auto inside = tree->Contains(Namespace::ParentId(entry->inode));

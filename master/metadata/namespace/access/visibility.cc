@@ -129,11 +129,14 @@ Status CheckReachable(const Namespace& names, const proto::Caller& caller, const
   Status reachable = CheckNameReachable(names, caller, file);
   if (reachable || !Namespace::HasOtherNames(file.inode)) return reachable;
   Entry named = file;
-  for (int index = 0; index <= file.inode.other_names_size(); ++index) {
+  const auto is_reachable = [&](int index) -> Result<bool> {
     Namespace::SelectName(&named, index);
-    if (CheckNameReachable(names, caller, named)) return {};
-  }
-  return reachable;
+    return CheckNameReachable(names, caller, named).has_value();
+  };
+  const auto any =
+      names.name_searches().Find(file.id, file.as_of, caller.user(), 1 + file.inode.other_names_size(), is_reachable);
+  if (!any) return Fail(any.error());
+  return *any ? Status() : reachable;
 }
 
 Status CheckReadable(const Namespace& names, const proto::Caller& caller, const Entry& file) {

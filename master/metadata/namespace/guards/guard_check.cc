@@ -26,6 +26,12 @@ std::unexpected<Error> GuardRefusal(ErrorDetail detail, std::string message, std
 Result<InodeId> FindGuardAbove(const Namespace& names, InodeId id, std::set<InodeId>* passed) {
   // Guards do not nest and contain no lock files, so there is none above a pinned inode.
   while (id && !names.guards().IsPinned(id) && passed->insert(id).second) {
+    if (const LinkPaths::Chain* const prepared = names.link_paths().Find(id)) {
+      const auto pinned =
+          std::ranges::find_if(prepared->ids, [&](InodeId above) { return names.guards().IsPinned(above); });
+      id = pinned == prepared->ids.end() ? InodeId() : *pinned;
+      break;
+    }
     const auto directory = names.Get(id);
     if (!directory && directory.error().code != Code::kNotFound) return Fail(directory.error());
     id = directory ? Namespace::ParentId(directory->inode) : InodeId();
@@ -41,6 +47,7 @@ Result<InodeId> GuardOfDirectory(const Namespace& names, InodeId directory) {
 }
 
 Result<InodeId> GuardOfFile(const Namespace& names, Entry file) {
+  PICKET_TRY(names.link_paths().Prepare(file.inode));
   std::set<InodeId> passed;
   auto guard = FindGuardAbove(names, InodeId(file.inode.replaces()), &passed);
   for (int index = 0; guard && !*guard && index <= file.inode.other_names_size(); ++index) {

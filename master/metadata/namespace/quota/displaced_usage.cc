@@ -7,6 +7,7 @@
 #include "common/base/rows_touched.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/metadata/namespace/snapshots/snapshot_replication.h"
+#include "master/metadata/namespace/tree_rows.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -20,7 +21,10 @@ Status ErasePlacesOfOtherNames(const Namespace& names, InodeId id, std::set<Inod
   if (!Namespace::HasOtherNames(entry->inode)) return {};
   for (const InodeId place : std::vector(places->begin(), places->end())) {
     for (Subtree below = names.quotas().SubtreeOf(place); const auto& other : entry->inode.other_names()) {
-      const auto stays = below.Contains(InodeId(other.parent()));
+      const LinkPaths::Chain* const chain = names.link_paths().Find(InodeId(other.parent()));
+      const bool live = chain != nullptr && !chain->deleted() && !chain->in_trash();
+      const auto stays =
+          live ? Result<bool>(std::ranges::count(chain->ids, place) > 0) : below.Contains(InodeId(other.parent()));
       if (!stays) return Fail(stays.error());
       if (*stays) places->erase(place);
     }
@@ -130,6 +134,20 @@ Status DisplacedUsage::Refresh() {
   return {};
 }
 
+void DisplacedUsage::TouchRows() const {
+  const RowBudget rows;
+  for (const Work* work : {&fresh_, &backlog_}) {
+    size_t done = 0;
+    for (auto tree = work->trees.rbegin(); tree != work->trees.rend() && MayGoOn(done++, rows); ++tree) {
+      const auto& [id, after] = *tree;
+      const auto entry = names_.Get(id);
+      if (!entry || Namespace::HasOtherNames(entry->inode)) continue;
+      std::ignore = names_.retained().PlacesOf(keys::Inode(id));
+      if (entry->is_directory()) TouchTree(store_, id, after.empty() ? "" : keys::DentryName(after), kPage);
+    }
+  }
+}
+
 Status DisplacedUsage::Step() {
   PICKET_TRY(Refresh());
   PICKET_TRY(Advance(&backlog_));
@@ -142,6 +160,7 @@ Status DisplacedUsage::Step() {
       break;
     }
     const Item item = next->first;
+    if (!names_.link_paths().PrepareSome(item.first)) break;
     PICKET_TRY(Examine(item));
     reread_from_ = Item(item.first, item.second + 1);
   }
@@ -152,6 +171,7 @@ Status DisplacedUsage::Advance(Work* work) {
   const RowBudget rows;
   // Entries are usually younger than their directory, so this order goes deep first and keeps the list short.
   for (size_t done = 0; !work->trees.empty() && MayGoOn(done, rows);) {
+    if (!names_.link_paths().PrepareSome(work->trees.rbegin()->first)) break;
     PICKET_TRY(ExaminePage(work->trees.rbegin()->first, work, &done));
   }
   if (work->trees.empty()) work->held.clear();

@@ -35,6 +35,8 @@ class DisplacedUsage {
   // The recount has met an inode that a snapshot shows in another directory, or with a higher factor.
   Status NoteFound(InodeId id);
 
+  // Reads most of what the next Step will (MetaStore::Preload).
+  void TouchRows() const;
   // There is work for Step. Meanwhile the usage may be too high.
   bool busy() const { return !fresh_.trees.empty() || !backlog_.trees.empty() || reread_from_.has_value(); }
   const ChargeTable& table() const { return table_; }

@@ -53,6 +53,7 @@ Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names)
 }
 
 void Quotas::NoteNewLayout() {
+  names_.snapshots().ForgetWays();
   displaced_.Reread();
   ++layout_version_;
 }

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/cache_misses.h"
 #include "master/metadata/namespace/namespace.h"
+#include "master/metadata/namespace/tree_rows.h"
 
 namespace picket {
 namespace {
@@ -34,12 +36,21 @@ TreeCount::TreeCount(Namespace& names, InodeId top) : names_(names), quotas_(nam
 TreeCount::~TreeCount() { std::erase(quotas_.counts_, this); }
 
 Result<std::optional<Quotas::Tally>> TreeCount::Step() {
-  for (size_t rows = 0; rows < kRowsPerStep;) {
+  const uint64_t parked = cache_misses.parked;
+  // Preload does not look beyond the present directory.
+  const size_t least_depth = names_.store().ReadsAreSlow() ? levels_.size() : 0;
+  for (size_t rows = 0; rows < kRowsPerStep && levels_.size() >= least_depth && cache_misses.parked == parked;) {
     const auto ended = CountPage(&rows);
     if (!ended) return Fail(ended.error());
     if (*ended) return levels_.front().sum;
   }
   return std::nullopt;
+}
+
+Task<> TreeCount::Preload() const {
+  return names_.store().Preload([&store = names_.store(), level = levels_.back()] {
+    TouchTree(store, level.directory, level.after, kRowsPerStep + kPage);
+  });
 }
 
 Result<bool> TreeCount::CountPage(size_t* rows) {

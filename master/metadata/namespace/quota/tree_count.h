@@ -25,6 +25,8 @@ class TreeCount {
 
   // At the end, returns what Quotas::Below would return now.
   Result<std::optional<Quotas::Tally>> Step();
+  // Has the next step's rows loaded (MetaStore::Preload).
+  Task<> Preload() const;
 
   static constexpr size_t kRowsPerStep = 512;
   static constexpr size_t kPage = 64;          // a smaller tree is counted together with its parent

@@ -42,8 +42,9 @@ class ChangeFinder {
     std::shared_ptr<const ChangedNames> names;
   };
   Task<Result<std::shared_ptr<const ChangedNames>>> Search(uint64_t earlier, uint64_t later);
-  // Adds the inode's names in that state, and those of the directories above.
-  Status AddWaysTo(InodeId id, uint64_t as_of, std::set<InodeId>* added, ChangedNames* changed) const;
+  // Adds the names of these inodes in that state, and those of the directories above, a few inodes in each step.
+  Task<Status> AddWaysTo(std::vector<InodeId> left, uint64_t as_of, std::set<InodeId>* added,
+                         ChangedNames* changed) const;
 
   Env& env_;
   MetaStore& store_;

@@ -10,6 +10,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
+#include "common/env/cache_misses.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/snapshots/write_search.h"
 #include "master/metadata/namespace/upload_directories.h"
@@ -21,6 +22,7 @@ namespace {
 using proto::SnapshotChange;
 
 constexpr size_t kDiffReadsPerPage = 1024;
+constexpr size_t kDiffReadsPerColdPage = 32;  // they depend on each other, so they are loaded one by one
 constexpr size_t kDiffReadAhead = 32;
 
 uint64_t RevisionShown(const Entry& entry) { return entry.as_of == kNow ? kNoEnd : entry.as_of; }
@@ -77,7 +79,8 @@ class DiffWalk {
         later_(reversed_ ? from : to) {}
 
   // With `changed`, it compares only those names. `begun`: a page that ended while passing(), and is to be finished.
-  Result<proto::SnapshotResponse> Page(const ChangedNames* changed, std::optional<proto::SnapshotResponse> begun);
+  Result<proto::SnapshotResponse> Page(const ChangedNames* changed, std::optional<proto::SnapshotResponse> begun,
+                                       size_t max_reads);
   // The cursor ends with a name that neither state has, which the caller must not learn (I257).
   bool passing() const { return passing_; }
   // The revisions of the two states, if ChangedNames can guide the walk. That needs a directory that is in both.
@@ -137,7 +140,7 @@ class DiffWalk {
 };
 
 Result<proto::SnapshotResponse> DiffWalk::Page(const ChangedNames* changed,
-                                               std::optional<proto::SnapshotResponse> begun) {
+                                               std::optional<proto::SnapshotResponse> begun, size_t max_reads) {
   if (begun) page_.mutable_changes()->Swap(begun->mutable_changes());
   PICKET_TRY(request_.cursor().empty() ? Compare(earlier_, later_, "") : Resume(request_.cursor()));
   page_.set_exact(request_.exact());
@@ -147,10 +150,12 @@ Result<proto::SnapshotResponse> DiffWalk::Page(const ChangedNames* changed,
     return std::move(page_);
   }
   reads_ = 0;
+  const uint64_t parked = cache_misses.parked;
   while (!levels_.empty()) {
     PICKET_TRY(changed != nullptr ? StepToChange(*changed) : Step());
     const bool enough = request_.limit() != 0 && std::cmp_greater_equal(page_.changes_size(), request_.limit());
-    if (enough || reads_ >= kDiffReadsPerPage || bytes_ >= kSnapshotPageBytes || (begun && !passing_)) break;
+    if (cache_misses.parked != parked) break;
+    if (enough || reads_ >= max_reads || bytes_ >= kSnapshotPageBytes || (begun && !passing_)) break;
   }
   if (!levels_.empty()) page_.set_cursor(CursorPrefix());
   for (const Level& level : levels_) *page_.mutable_cursor() += (level.reported ? "/+" : "/-") + level.after;
@@ -407,6 +412,7 @@ Task<Status> DropUnwritten(Env* env, MetaStore* store, std::vector<UndecidedChan
 
 Task<Result<proto::SnapshotResponse>> DiffSnapshots(Env* env, MetaStore* store, const Namespace* names,
                                                     ChangeFinder* finder, proto::SnapshotRequest request) {
+  co_await store->Preload([&] { std::ignore = BeginDiff(*store, *names, request); });
   const auto before = BeginDiff(*store, *names, request);
   if (!before) co_return Fail(before.error());
   const auto states = before->GuidedStates();
@@ -414,10 +420,18 @@ Task<Result<proto::SnapshotResponse>> DiffSnapshots(Env* env, MetaStore* store, 
   if (states) changed = co_await finder->Find(states->first, states->second, request.cursor().empty());
   if (!changed) co_return Fail(changed.error());
   for (std::optional<proto::SnapshotResponse> begun;; co_await env->Sleep(Nanos(0))) {
+    const uint64_t loads = store->disk_loads();
+    co_await store->Preload([&] {
+      auto trial = BeginDiff(*store, *names, request);
+      if (trial && trial->GuidedStates() == states)
+        std::ignore = trial->Page(changed->get(), {}, kDiffReadsPerColdPage);
+    });
+    const size_t max_reads = store->disk_loads() == loads ? kDiffReadsPerPage : kDiffReadsPerColdPage;
     // Snapshots may have been removed or renamed meanwhile.
     auto walk = BeginDiff(*store, *names, request);
     if (!walk) co_return Fail(walk.error());
-    auto page = walk->Page(walk->GuidedStates() == states ? changed->get() : nullptr, std::exchange(begun, {}));
+    auto page =
+        walk->Page(walk->GuidedStates() == states ? changed->get() : nullptr, std::exchange(begun, {}), max_reads);
     if (!page) co_return page;
     if (auto undecided = walk->TakeUndecided(); !undecided.empty()) {
       PICKET_CO_TRY(co_await DropUnwritten(env, store, std::move(undecided), &*page));

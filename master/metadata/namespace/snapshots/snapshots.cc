@@ -21,6 +21,7 @@ namespace {
 constexpr size_t kImagesPage = 64;
 constexpr size_t kPlacesKeptSingly = 8;  // of one file in a batch; then one look at the rest pays
 constexpr size_t kMaxLinks = 16'384;
+constexpr size_t kMaxSavedWays = 65'536;
 constexpr size_t kRowsOfLargeBatch = 32;
 
 bool IsOfTree(std::string_view key) {
@@ -45,12 +46,15 @@ Snapshots::Snapshots(Env& env, MetaStore& store) : env_(env), store_(store), swe
     const auto row = store_.Get(key);
     return row ? ReadRow(key, *row) : Fail(row.error());
   });
+  store_.OnUndone(std::string(keys::kInodes), "snapshots", [this](std::string_view key) {
+    ancestry_.ForgetParent(InodeOfRow(key));
+    return Status();
+  });
   store_.OnFailure([this] {
     jumps_revision_ = 0;
     links_.clear();
+    ForgetWays();
     unseen_ = {};
-    ancestry_.Clear();
-    for (const auto& [directory, own] : index_.directories()) ancestry_.Add(directory);
     if (auto loaded = LoadMarksAndSchedules(); !loaded) PICKET_LOG(env_, kError, "snapshots: {}", loaded.error().ToString());
   });
 }
@@ -89,6 +93,7 @@ Status Snapshots::ReadRow(std::string_view key, const std::optional<std::string>
 }
 
 void Snapshots::Insert(uint64_t as_of, record::Snapshot snapshot) {
+  ForgetWays();
   index_.Add(as_of, snapshot);
   ancestry_.Add(InodeId(snapshot.directory()));
   if (snapshot.only().empty()) snapshottable_.emplace(snapshot.directory());
@@ -172,7 +177,8 @@ void Snapshots::Remove(Batch* batch, std::span<const uint64_t> revisions) {
 // ---- what snapshots show ---------------------------------------------------------------------------
 
 bool Snapshots::Way::Meets(const record::Snapshot& snapshot) const {
-  return std::ranges::any_of(branches, [&](const Steps& steps) { return Snapshots::Meets(steps, snapshot); });
+  return partial ||
+         std::ranges::any_of(branches, [&](const Steps& steps) { return Snapshots::Meets(steps, snapshot); });
 }
 
 void Snapshots::Way::AddPlaces(InodeId top, const std::function<bool(const Steps::value_type&)>& is_shown,
@@ -277,7 +283,14 @@ Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at,
   std::set<InodeId> passed;
   for (size_t branch = 0; branch < way.branches.size(); ++branch) {
     for (InodeId id = way.branches[branch].back().first; id != kRootInode && passed.insert(id).second;) {
-      if (branch > 0 && at != kNow && unseen_.Contains(id)) break;  // see LinkPaths
+      way.partial = branch > 0 && at == kNow && passed.size() > RowBudget::kRows / 4;
+      if (way.partial) return way;
+      if (branch > 0 && at != kNow && saved_ways_.contains(id)) {
+        const auto& [until, above] = *saved_ways_.at(id).upper_bound(at);
+        way.until = std::min(way.until, until);
+        way.branches[branch].insert(way.branches[branch].end(), above.begin(), above.end());
+        break;
+      }
       auto link = LinkAt(id, at);
       if (!link) return Fail(link.error());
       way.until = std::min(way.until, link->until);
@@ -294,6 +307,25 @@ Result<Snapshots::Way> Snapshots::WayUp(std::string_view key, uint64_t at,
   }
   deepest_ = std::max(deepest_, passed.size());
   return way;
+}
+
+Status Snapshots::SaveWaysOf(InodeId directory, const std::function<bool(InodeId)>& wanted) const {
+  if (HasWaysOf(directory)) return {};
+  std::map<uint64_t, Steps> ways;
+  for (auto it = snapshots_.begin(); it != snapshots_.end();) {
+    const auto way = WayUp(keys::Inode(directory), it->first, wanted);
+    if (!way) return Fail(way.error());
+    Steps above;
+    for (const auto& step : std::span(way->branches.front()).subspan(1)) {
+      if (HasAny(step.first) || wanted(step.first)) above.push_back(step);
+    }
+    if (!ways.empty() && ways.rbegin()->second == above) ways.erase(std::prev(ways.end()));
+    ways[way->until] = std::move(above);
+    it = snapshots_.lower_bound(way->until);
+  }
+  if (saved_ways_.size() >= kMaxSavedWays) ForgetWays();
+  saved_ways_[directory] = std::move(ways);
+  return {};
 }
 
 Result<bool> Snapshots::Shows(std::string_view key, uint64_t from, uint64_t until) const {

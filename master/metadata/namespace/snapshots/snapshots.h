@@ -91,6 +91,11 @@ class Snapshots {
   // Before a large batch that changes the inode: finds out whether any shows it, and its depth for StepSize. Errors are
   // left to that batch.
   void PrepareChange(InodeId id) const;
+  // For LinkPaths: remembers where the snapshots show a directory, so that a file's further name in it costs no walk.
+  // `wanted` must include whatever ShownIn is asked for until ForgetWays.
+  Status SaveWaysOf(InodeId directory, const std::function<bool(InodeId)>& wanted) const;
+  bool HasWaysOf(InodeId directory) const { return snapshots_.empty() || saved_ways_.contains(directory); }
+  void ForgetWays() const { saved_ways_.clear(); }
 
   // kSuperseded: a snapshot shows the content of this sealed chunk, which must be copied before it is changed.
   Status CheckOwn(ChunkId chunk, const record::Chunk& record) const;
@@ -110,6 +115,7 @@ class Snapshots {
     // One for each name of a file (I324), and at least one. A branch ends where it joins an earlier one.
     std::vector<Steps> branches;
     uint64_t until = kNoEnd;
+    bool partial = false;  // only at kNow: the branches are too long for one step, so it may meet any snapshot
     bool Meets(const record::Snapshot& snapshot) const;
     // See ShownIn. `top` is a directory on it.
     void AddPlaces(InodeId top, const std::function<bool(const Steps::value_type&)>& is_shown,
@@ -162,6 +168,8 @@ class Snapshots {
   // By the arguments of JumpFrom, while the hooks see the large batch of that revision.
   mutable std::map<std::tuple<InodeId, uint64_t, bool>, Jump> jumps_;
   mutable uint64_t jumps_revision_ = 0;
+  // By directory and Way::until, for all snapshots: the steps above it that have a snapshot or are wanted.
+  mutable std::map<InodeId, std::map<uint64_t, Steps>> saved_ways_;
   mutable UnseenInodes unseen_;
   mutable size_t deepest_ = 0;  // the most levels that WayUp has passed
 };
