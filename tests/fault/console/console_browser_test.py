@@ -1,8 +1,10 @@
 """The console in headless Chromium, against real clusters."""
 
+import http.client
 import os
 import signal
 import subprocess
+import time
 import urllib.parse
 
 from console.browser import SECONDS, Browser
@@ -12,8 +14,7 @@ from security.secure_case import SecureTest
 
 MARKUP = "<img src=x onerror=alert(1)>\"'&amp;$(exit 1) #?%41*"
 PAGES = ("", "servers", "files", "writers", "repair", "fencing", "guards", "gateways", "users", "quotas",
-         "snapshots",
-         "checks")
+         "snapshots", "buckets", "checks")
 
 
 class BrowserTest(ClusterTest):
@@ -52,6 +53,12 @@ class Pages(BrowserTest):
             return self.browser.evaluate(
                 "Chart.getChart(document.querySelector('canvas'))?.data.datasets[1].data.some((point) => point.y > 0)")
         eventually(charted, "the chart shows written bytes", SECONDS)
+
+    def test_users_and_their_limits(self) -> None:
+        self.cluster.ok("user", "limit", "ann", "--requests", "4321")
+        self.visit("users")
+        self.browser.wait_for("tr", "ann", "321")
+        self.browser.wait_for("tr", "master")
 
     def test_a_symbolic_link_shows_its_target_as_text(self) -> None:
         self.cluster.ok("mkdir", "/links")
@@ -137,6 +144,19 @@ class Pages(BrowserTest):
         self.assertCountEqual(self.browser.texts("td:first-child"), [check["name"] for check in checks])
         self.browser.click("#pages a", "Gateways")
         self.browser.wait_for("tr", "running", self.cluster.status()["webhdfs"])
+
+    def test_public_buckets_are_marked(self) -> None:
+        self.cluster.ok("s3", "bucket", "create", "site", "--owner=web")
+        self.cluster.ok("s3", "bucket", "create", "payroll", "--owner=web")
+        self.cluster.ok("chmod", "755", "/site")
+        signature = f"AWSAccessKeyId=web&Signature=any&Expires={int(time.time()) + 3600}"
+        connection = http.client.HTTPConnection(self.cluster.status()["s3"].removeprefix("http://"))
+        self.addCleanup(connection.close)
+        connection.request("PUT", f"/site?acl&{signature}", headers={"x-amz-acl": "public-read"})
+        self.assertEqual(connection.getresponse().status, 200)
+        self.visit("buckets")
+        self.browser.wait_for("tr", "site", "web", "public", "Anybody may list")
+        self.assertNotIn("payroll", self.browser.wait_for(".card", "site"))
 
     def test_sizes_quotas_and_snapshots_show_what_the_viewer_may_see(self) -> None:
         for directory in ("/sized/open", "/sized/mixed", "/sized/mixed/closed", "/sized/closed/hidden"):

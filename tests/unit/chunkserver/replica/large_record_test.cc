@@ -1,4 +1,5 @@
 // Records of the put log that have several blocks: their table of checksums, crashes, compaction and salvage.
+#include "tests/unit/chunkserver/failing_syncs.h"
 #include "tests/unit/chunkserver/put_rig.h"
 
 namespace picket::cs::put_test {
@@ -27,6 +28,39 @@ TEST(LargeRecordCrash, PowerIsLostAtEveryChange) {
     Check(&rig, fates, true);
     if ((ended && *ended) || HasFailure()) break;
     ASSERT_LT(at, 200U);
+  }
+}
+
+// Records that are written without a copy, of which one is erased, so that compaction moves the others.
+Task<Status> CompactLargeRecords(Rig* rig, Fates* fates) {
+  PICKET_CO_TRY(co_await PutMany(rig, fates, 1, 3, PutLog::kLargeWrite));
+  PICKET_CO_TRY(co_await Put(rig, fates, 3, kThreeBlocks));
+  PICKET_CO_TRY(co_await Delete(rig, fates, 3));
+  PICKET_CO_TRY(co_await Erase(rig, fates, 1, 2));
+  rig->store->disks().front()->puts->SetTight(true);
+  co_await rig->node.Sleep(5s);
+  co_return co_await Raise(rig, fates, 2);
+}
+
+TEST(LargeRecordCrash, AFaultBeginsAtEveryOperationOfACompaction) {
+  using Faults = sim::SimDisk::Faults;
+  for (const auto fault : {&Faults::full, &Faults::fail_writes, &Faults::fail_syncs}) {
+    for (uint64_t at = 0; !HasFailure(); ++at) {
+      SCOPED_TRACE("from operation " + std::to_string(at));
+      Rig rig(at);
+      Fates fates;
+      bool& on = rig.node.disk().faults.*fault;
+      const Status ended = disk_test::RunWithFault(&rig, &on, at, CompactLargeRecords(&rig, &fates));
+      if (!std::exchange(on, false)) {
+        EXPECT_TRUE(ended);
+        EXPECT_GT(rig.store->disks().front()->puts->totals().compacted, PutLog::kLargeWrite);
+        break;
+      }
+      if (at % 2 == 0) rig.world.RunFor(2 * PutLog::kRetryAfter);
+      rig.Down(sim::Node::Death::kPower);
+      rig.Boot();
+      Check(&rig, fates, true);
+    }
   }
 }
 
