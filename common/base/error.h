@@ -119,6 +119,8 @@ enum class ErrorDetail : uint8_t {
   kMarkSuspended = 57,    // kStaleLock: the lock's mark predates a restore
   kInvalidToken = 70,  // kPermissionDenied: a delegation token is malformed, unknown, expired or cancelled
   kProxyDenied = 71,   // kPermissionDenied: a user may not act for another one
+  kOutsideScope = 72,  // kPermissionDenied: the scope of the caller's access key does not allow it
+  kNotPublic = 73,     // kPermissionDenied: an anonymous caller asks for what is not public
 };
 
 struct Error {

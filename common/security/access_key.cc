@@ -22,6 +22,14 @@ Error InvalidAccessKey(std::string message) {
   return InvalidToken(std::move(message)).WithNextStep("get a new key with 'picket s3 key create'");
 }
 
+Status CheckAccessKeyId(std::string_view id) {
+  constexpr std::string_view kAllowed = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.@";
+  if (id.size() >= 3 && id.size() <= kMaxImportedKeyBytes && id.find_first_not_of(kAllowed) == id.npos) return {};
+  return Fail(InvalidAccessKey(
+      fmt::format("the access key ID is malformed: it must have 3 to {} letters, digits and characters of -_.@",
+                  kMaxImportedKeyBytes)));
+}
+
 std::string EncodeAccessKeyId(uint32_t number, uint64_t random) {
   return fmt::format("{}{:0{}X}{:0{}X}", kKeyIdPrefix, number, kKeyNumberDigits, random >> (64 - 4 * kKeyRandomDigits),
                      kKeyRandomDigits);

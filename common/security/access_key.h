@@ -12,6 +12,14 @@ namespace picket {
 // kPermissionDenied with ErrorDetail::kInvalidToken.
 Error InvalidAccessKey(std::string message);
 
+// The number of a key with a scope has this bit, so that the key never passes for an unlimited one when its row is
+// gone.
+inline constexpr uint32_t kScopedKeyBit = uint32_t{1} << 29;
+inline constexpr size_t kMaxImportedKeyBytes = 128;  // of its ID, and of its secret
+
+// Also accepts the ID of an imported key. InvalidAccessKey, which does not quote `id`.
+Status CheckAccessKeyId(std::string_view id);
+
 // 20 characters, like those of AWS. A restored master uses numbers again, so the ID also has 40 bits of `random`.
 std::string EncodeAccessKeyId(uint32_t number, uint64_t random);
 // The key's number, or InvalidAccessKey. The error does not quote `id`, which may be a secret in the wrong place.

@@ -22,6 +22,19 @@ Error NoSuchUpload(const Path& path) {
       .WithNextStep("begin a new upload");
 }
 
+Error NotPublic() {
+  return Error(Code::kPermissionDenied, "the request is not signed, and what it asks for is not public")
+      .WithDetail(ErrorDetail::kNotPublic)
+      .WithNextStep("sign it with an access key");
+}
+
+bool IsInUpload(std::string_view key) {
+  for (size_t at = key.find(kUploadNamePrefix); at != key.npos; at = key.find(kUploadNamePrefix, at + 1)) {
+    if (at == 0 || key[at - 1] == '/') return true;
+  }
+  return false;
+}
+
 Status EnterBucket(const proto::S3Origin& origin, Resolved* at) {
   const std::vector<std::string>& names = at->path.names();
   const size_t depth = origin.bucket_depth();
@@ -42,6 +55,35 @@ Result<Resolved> ResolveBucket(const Namespace& names, const proto::Caller& call
     return Fail(NoSuchBucket(at->path));
   }
   return at;
+}
+
+Result<Entry> FindBucketForAnybody(const Namespace& names, std::string_view path) {
+  if (const auto parsed = Path::Parse(path); !parsed || parsed->IsInSnapshot()) return Fail(NotPublic());
+  proto::Caller caller;
+  caller.set_user("/");  // which owns nothing
+  caller.set_verified(true);
+  caller.set_superuser(true);
+  auto bucket = TargetOf(ResolveBucket(names, caller, path));
+  if (bucket || bucket.error().detail != ErrorDetail::kNoBucket) return bucket;
+  caller.set_superuser(false);
+  if (!names.Resolve(&caller, path, Purpose::kId)) return Fail(NotPublic());
+  return bucket;
+}
+
+Result<Entry> BucketOf(const Namespace& names, const proto::S3Origin& origin, const Resolved& at) {
+  return names.Resolve(at.path.Prefix(origin.bucket_depth()));
+}
+
+Status NoteBucketOwner(const Namespace& names, const proto::S3Origin& origin, const Resolved& at,
+                       Namespace::Ownership* as) {
+  if (at.path.names().size() == origin.bucket_depth() + 1) {
+    as->bucket_owner = at.directory->inode.owner();
+    return {};
+  }
+  const auto bucket = BucketOf(names, origin, at);
+  if (!bucket) return Fail(bucket.error());
+  as->bucket_owner = bucket->inode.owner();
+  return {};
 }
 
 }  // namespace picket

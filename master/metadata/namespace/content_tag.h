@@ -10,6 +10,7 @@ namespace picket {
 // For the batch that first allows readers to see other content.
 inline void DropContentTag(record::Inode* file) {
   if (!PICKET_MUTANT(s3_tag_dropped)) file->clear_content_tag();
+  if (file->parent() != 0) file->clear_public_read();
   // The attributes of a file that has no name yet describe the content that it is being given.
   if (file->has_xattrs() && file->parent() != 0) file->set_content_changed(true);
 }

@@ -10,7 +10,8 @@ namespace picket {
 namespace {
 
 bool HasPermissionsOfNewPrefix(const Namespace& names, const record::Inode& directory, const Entry& parent) {
-  const Namespace::Ownership as = names.OwnershipOfParents({directory.owner(), directory.group()}, 0755, parent);
+  Namespace::Ownership as = names.OwnershipOfParents({directory.owner(), directory.group()}, 0755, parent);
+  as.bucket_owner = directory.bucket_owner();
   Entry prefix;
   prefix.inode.set_type(kDirectoryInode);
   prefix.inode.set_mode(as.mode);
@@ -37,6 +38,7 @@ Result<bool> HasOwnSettings(const Namespace& names, const Entry& directory, cons
   if (inode.replication() != 0 || inode.chunk_size() != 0 || inode.has_trash_retention_ms() || inode.has_coding()) {
     return true;
   }
+  if (inode.has_bucket_settings()) return true;
   const auto quota = names.quotas().all().find(directory.id);
   if (quota != names.quotas().all().end() && Quotas::HasLimits(quota->second)) return true;
   if (names.snapshots().HasAny(directory.id) || names.snapshots().marked().contains(directory.id)) return true;

@@ -20,8 +20,10 @@ Entry Namespace::NewInodeIn(Batch* batch, const Entry& directory, uint32_t type,
 
 void Namespace::Inherit(const Entry& directory, const Ownership& as, Entry* entry) const {
   record::Inode& inode = entry->inode;
+  const bool shared = !as.bucket_owner.empty() && as.shares_file;
   if (as.kept_acl) {
     if (!as.kept_acl->entries().empty() && !PICKET_MUTANT(acl_kept)) *inode.mutable_acl() = *as.kept_acl;
+    if (shared) ShareWithBucketOwner(as.bucket_owner, &inode);
     return;
   }
   const record::Inode& parent = directory.inode;
@@ -39,11 +41,12 @@ void Namespace::Inherit(const Entry& directory, const Ownership& as, Entry* entr
     acl.StoreIn(&inode);
     if (!PICKET_MUTANT(acl_create_mode)) inode.set_mode(inode.mode() & (07000 | as.mode | as.umasked_bits));
   }
+  if (shared) ShareWithBucketOwner(as.bucket_owner, &inode);
 }
 
 Namespace::Ownership Namespace::OwnershipOfParents(const Ownership& file, uint32_t mode, const Entry& directory) const {
   if (!file.from_hadoop || !group_from_directory_)
-    return {file.owner, file.group, mode, 0777 & ~mode, file.from_hadoop};
+    return {file.owner, file.group, mode, 0777 & ~mode, file.from_hadoop, std::nullopt, file.bucket_owner};
   // HDFS copies the ancestor's mode. Here neither its mask nor the rights that its sticky bit restricts are passed on.
   record::Inode ancestor = directory.inode;
   FlattenAcl(&ancestor);

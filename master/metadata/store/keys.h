@@ -53,6 +53,7 @@ inline constexpr std::string_view kUploads = "U";      // path of the target, NU
 inline constexpr std::string_view kUploadCounts = "V";  // user → rows in kUploads (EncodeU64)
 inline constexpr std::string_view kGuards = "F";       // directory → Guard
 inline constexpr std::string_view kMirrors = "R";      // directory, peer of a source → MirrorEnd (mirrors.proto)
+inline constexpr std::string_view kBuckets = "B";      // directory → BucketSettings (buckets.proto)
 inline constexpr std::string_view kSentOrders = "O";   // number → SentOrder
 
 // In the table of counters: an operator adopted, and the next activation has this number.
@@ -132,6 +133,7 @@ inline std::string OwnTrash(int64_t expires_ns, InodeId id) {
 }
 
 inline std::string Mirror(InodeId directory) { return internal::Key(kMirrors, directory.value); }  // also a prefix
+inline std::string Bucket(InodeId directory) { return internal::Key(kBuckets, directory.value); }
 inline std::string Guard(InodeId directory) { return internal::Key(kGuards, directory.value); }
 inline std::string SentOrder(uint64_t number) { return internal::Key(kSentOrders, number); }
 inline std::string Schedule(InodeId directory, std::string_view name) {

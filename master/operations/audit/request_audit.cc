@@ -13,6 +13,7 @@
 #include "master/operations/audit/request_fields.h"
 #include "master/operations/gate/claims.h"
 #include "proto/attachments.pb.h"
+#include "proto/buckets.pb.h"
 #include "proto/delegation.pb.h"
 #include "proto/guards.pb.h"
 #include "proto/many_names.pb.h"
@@ -79,6 +80,8 @@ std::string_view AuthenticationName(proto::Caller::Authentication authentication
       return "ticket";
     case proto::Caller::ACCESS_KEY:
       return "access_key";
+    case proto::Caller::ANONYMOUS:
+      return "anonymous";
     default:
       return "unknown";
   }
@@ -109,7 +112,7 @@ void DescribeSender(const RpcRequest& request, bool admitted, AuditFields* out) 
     if (caller->token_number() != 0) out->Number("token", caller->token_number());
     out->Text("gateway", request.identity->name);
   } else {
-    out->Text("auth", "simple");
+    out->Text("auth", caller->authentication() == proto::Caller::ANONYMOUS ? "anonymous" : "simple");
   }
   if (caller->client_address().empty()) {
     out->Text("address", peer);
@@ -191,6 +194,8 @@ class AuditRecord final : public RequestRecord {
     DescribeLocks(request, &line_);
     if (method_ == proto::GUARD)
       resets_mark_ = request.As<proto::GuardRequest>().action() == proto::GuardRequest::RESET;
+    if (method_ == proto::BUCKET)
+      routine_ = request.As<proto::BucketRequest>().action() == proto::BucketRequest::GET_RULES;
     if (method_ == proto::METADATA_BACKUP) routine_ = request.As<proto::MetadataBackupRequest>().offset() > 0;
     // An object exists only once it is closed. Its inode connects that line with the one that has its path.
     if (method_ == proto::CREATE) begins_object_ = request.As<proto::CreateRequest>().has_from_s3();

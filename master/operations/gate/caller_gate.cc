@@ -9,7 +9,10 @@
 #include "common/base/printable.h"
 #include "common/identity/fenced_credential.h"
 #include "common/rpc/methods.h"
+#include "common/security/access_key.h"
+#include "master/metadata/namespace/buckets.h"
 #include "master/operations/gate/claims.h"
+#include "master/operations/gate/scoped_requests.h"
 #include "master/operations/security/delegation_table.h"
 #include "master/operations/security/impersonation.h"
 #include "proto/attachments.pb.h"
@@ -36,6 +39,12 @@ proto::Caller VerifiedCaller(const proto::Principal& row) {
   return caller;
 }
 
+bool IsAnonymous(const proto::Caller& caller) { return caller.authentication() == proto::Caller::ANONYMOUS; }
+
+bool HasScopedKey(const proto::Caller& caller) {
+  return caller.authentication() == proto::Caller::ACCESS_KEY && (caller.token_number() & kScopedKeyBit) != 0;
+}
+
 // A host's attachment is its own, and serves all of its users.
 bool IsAboutOwnAttachment(const RpcRequest& request, const proto::Caller& client) {
   if (request.method == proto::OPEN_FILE_REPORT) return request.As<proto::OpenFileReportRequest>().files().empty();
@@ -56,10 +65,11 @@ Status CheckReporter(const RpcRequest& request) {
       "its credentials belong to another directory: run 'picket-chunkserver join' with a new invitation");
 }
 
-CallerGate::CallerGate(Env& env, MetaStore& store, SecurityView& security, Principals& principals,
+CallerGate::CallerGate(Env& env, const Namespace& names, SecurityView& security, Principals& principals,
                        const ClusterSecret& secret, RpcServer& server)
     : env_(env),
-      store_(store),
+      names_(names),
+      store_(names.store()),
       security_(security),
       principals_(principals),
       client_key_(HmacSha256(secret.key, "picket mutation ids of users")) {
@@ -72,7 +82,8 @@ CallerGate::CallerGate(Env& env, MetaStore& store, SecurityView& security, Princ
 Status CallerGate::Admit(RpcRequest& request) {
   if (request.identity == nullptr) {
     NotePlaintext(request);
-    return {};
+    const proto::Caller* const claimed = ClaimsOf(request).caller;
+    return claimed != nullptr && IsAnonymous(*claimed) ? AdmitAnonymous(nullptr, *claimed, request) : Status();
   }
   if (MethodRule::Of(request.method).Has(MethodRule::kNoCertificate)) return {};
   const auto row = RowOf(*request.identity);
@@ -81,12 +92,17 @@ Status CallerGate::Admit(RpcRequest& request) {
   if (claims.caller == nullptr) return CheckReporter(request);
   const Role role = request.identity->role;
   if (role != Role::kUser && role != Role::kHost) return RefuseCaller("only users can make this request", "");
+  if (IsAnonymous(*claims.caller)) {
+    if (role != Role::kHost || (*row)->mount_only()) return RefuseCaller("only gateways make anonymous requests", "");
+    return AdmitAnonymous(*row, *claims.caller, request);
+  }
   auto caller = role == Role::kHost ? ActFor(**row, *claims.caller, request) : VerifiedCaller(**row);
   if (!caller) return Fail(caller.error());
   if (PICKET_MUTANT(caller_replaced)) return {};
   caller->set_attachment(claims.caller->attachment());
   *caller->mutable_sequencers() = claims.caller->sequencers();
   if (role == Role::kHost) PICKET_TRY(AddLocksOfCredential(request.method, &*caller));
+  if (HasScopedKey(*caller)) PICKET_TRY(ApplyScopeOfKey(request, &*caller));
   SetCaller(request, *caller);
   if (claims.mutation == nullptr || claims.mutation->client() == 0) return {};
   if (role == Role::kUser && !PICKET_MUTANT(mutation_id_of_user)) {
@@ -128,7 +144,7 @@ Result<const proto::Principal*> CallerGate::RowOf(const PeerIdentity& peer) cons
 
 Result<proto::Caller> CallerGate::ActFor(const proto::Principal& host, const proto::Caller& client,
                                          const RpcRequest& request) const {
-  if (request.method == proto::GATEWAYS && request.As<proto::GatewaysRequest>().has_self()) {
+  if (!HasScopedKey(client) && request.method == proto::GATEWAYS && request.As<proto::GatewaysRequest>().has_self()) {
     if (host.mount_only() && !PICKET_MUTANT(mount_only_no_gateway)) {
       return RefuseCaller(fmt::format("host '{}' may only mount, and may not be a gateway", Printable(host.name())),
                           "an administrator can change that with 'picket user modify --role host --no-mount-only'");
@@ -138,7 +154,7 @@ Result<proto::Caller> CallerGate::ActFor(const proto::Principal& host, const pro
     itself.set_superuser(true);
     return itself;
   }
-  if (IsAboutOwnAttachment(request, client)) {
+  if (!HasScopedKey(client) && IsAboutOwnAttachment(request, client)) {
     proto::Caller itself = VerifiedCaller(host);
     itself.set_superuser(false);
     return itself;
@@ -176,6 +192,46 @@ Status CallerGate::AddLocksOfCredential(proto::Method method, proto::Caller* cal
   return Fail(Error(Code::kStaleLock, fmt::format("{} {} has ended with its lock, or was cancelled",
                                                   is_key ? "access key" : "delegation token", number))
                   .WithNextStep("take the lock again, and start over with a new fenced credential"));
+}
+
+Status CallerGate::ApplyScopeOfKey(const RpcRequest& request, proto::Caller* caller) const {
+  auto key = DelegationTable::ReadAccessKey(store_, caller->user(), caller->token_number());
+  if (!key) return Fail(key.error());
+  if (*key) {
+    caller->mutable_scope()->Swap((*key)->mutable_scope());
+    return CheckScopedRequest(CallerScope(names_, *caller), request);
+  }
+  // The gateway must still be able to give up the key's uploads, and to keep the user's other transfers alive.
+  const proto::Method method = request.method;
+  const bool tidies = method == proto::ABANDON || method == proto::RELEASE || method == proto::RENEW ||
+                      method == proto::OPEN_FILE_REPORT;
+  if (tidies || PICKET_MUTANT(scope_fails_closed)) return {};
+  return Fail(InvalidAccessKey(fmt::format("access key {} was removed or has expired", caller->token_number())));
+}
+
+Status CallerGate::AdmitAnonymous(const proto::Principal* host, const proto::Caller& claimed,
+                                  const RpcRequest& request) const {
+  // The rules also concern signed requests, so they do not depend on the owner.
+  const bool wants_rules =
+      request.method == proto::BUCKET && request.As<proto::BucketRequest>().action() == proto::BucketRequest::GET_RULES;
+  proto::Caller caller;
+  if (!wants_rules) {
+    const auto bucket = FindBucketForAnybody(names_, claimed.scope().bucket());
+    if (!bucket) return Fail(bucket.error());
+    caller.set_user(bucket->inode.owner());
+    if (host != nullptr) {
+      const proto::Principal* const owner = principals_.Find(Role::kUser, caller.user());
+      if (owner == nullptr || owner->revoked() || !HostLists(*host, caller.user())) return Fail(NotPublic());
+      caller = VerifiedCaller(*owner);
+      if (!PICKET_MUTANT(anonymous_no_superuser)) caller.clear_superuser();
+    }
+  }
+  caller.set_authentication(proto::Caller::ANONYMOUS);
+  caller.set_client_address(claimed.client_address());
+  caller.mutable_scope()->set_bucket(claimed.scope().bucket());
+  if (!wants_rules) PICKET_TRY(CheckScopedRequest(CallerScope(names_, caller), request));
+  SetCaller(request, caller);
+  return {};
 }
 
 uint64_t CallerGate::ClientIdOf(const std::string& user, uint64_t client) {

@@ -7,6 +7,7 @@
 //    Hosts keep theirs, because a call that is retried through another gateway must have the same id. Those of a
 //    host that may only mount are hashed too (I343).
 // 4. A request that a host makes under a fenced token or access key gets that credential's sequencers (I700).
+// 5. An access key's scope is added to its requests (I861). An anonymous request runs as its bucket's owner (I862).
 // Runs on the master's executor.
 #pragma once
 
@@ -18,7 +19,7 @@
 #include "common/env/env.h"
 #include "common/identity/cluster_secret.h"
 #include "common/rpc/server.h"
-#include "master/metadata/store/meta_store.h"
+#include "master/metadata/namespace/namespace.h"
 #include "master/operations/security/principals.h"
 #include "proto/client_master.pb.h"
 
@@ -30,8 +31,8 @@ Status CheckReporter(const RpcRequest& request);
 class CallerGate {
  public:
   // REQUIRES: `security` does not change after this gate is destroyed.
-  CallerGate(Env& env, MetaStore& store, SecurityView& security, Principals& principals, const ClusterSecret& secret,
-             RpcServer& server);
+  CallerGate(Env& env, const Namespace& names, SecurityView& security, Principals& principals,
+             const ClusterSecret& secret, RpcServer& server);
   CallerGate(const CallerGate&) = delete;
 
   // kPermissionDenied, or kStaleLock for a fenced credential that is gone.
@@ -47,9 +48,13 @@ class CallerGate {
   Result<proto::Caller> ActFor(const proto::Principal& host, const proto::Caller& client,
                                const RpcRequest& request) const;
   Status AddLocksOfCredential(proto::Method method, proto::Caller* caller) const;
+  Status ApplyScopeOfKey(const RpcRequest& request, proto::Caller* caller) const;
+  // `host` is null without TLS.
+  Status AdmitAnonymous(const proto::Principal* host, const proto::Caller& claimed, const RpcRequest& request) const;
   uint64_t ClientIdOf(const std::string& user, uint64_t client);
 
   Env& env_;
+  const Namespace& names_;
   MetaStore& store_;
   const SecurityView& security_;
   Principals& principals_;

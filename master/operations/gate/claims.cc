@@ -7,6 +7,7 @@
 #include "proto/acl.pb.h"
 #include "proto/archive.pb.h"
 #include "proto/attachments.pb.h"
+#include "proto/buckets.pb.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/cluster_status.pb.h"
 #include "proto/coding.pb.h"

@@ -20,6 +20,7 @@ proto::HelloResponse MasterHello(const ClusterSecret& secret, Epoch epoch) {
   response.add_features(proto::HelloResponse::PUBLISH_AT_CLOSE);
   response.add_features(proto::HelloResponse::GUARDS);
   response.add_features(proto::HelloResponse::OUTSIDE_TOKENS);
+  response.add_features(proto::HelloResponse::BUCKETS);
   return response;
 }
 

@@ -4,10 +4,32 @@
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/identity/aead.h"
 #include "common/identity/fenced_credential.h"
 #include "common/security/access_key.h"
+#include "master/metadata/namespace/access/scope.h"
 
 namespace picket {
+namespace {
+
+std::string SealingKeyOf(const std::string& user_key) { return HmacSha256(user_key, "picket imported access keys"); }
+
+}  // namespace
+
+Status AccessKeys::CheckImport(const proto::DelegationRequest& request) {
+  constexpr size_t kMinSecretBytes = 8;
+  const std::string& id = request.access_key_id();
+  if (const Status valid = CheckAccessKeyId(id); !valid) return Fail(Code::kInvalidArgument, valid.error().message);
+  const std::string& secret = request.secret();
+  if (secret.size() < kMinSecretBytes || secret.size() > kMaxImportedKeyBytes || !IsPrintable(secret)) {
+    return Fail(Code::kInvalidArgument, fmt::format("the secret must be one line of printable text, of {} to {} bytes",
+                                                    kMinSecretBytes, kMaxImportedKeyBytes));
+  }
+  const auto present = Find(id);
+  if (!present) return present.error().detail == ErrorDetail::kInvalidToken ? Status() : Fail(present.error());
+  return Fail(Error(Code::kAlreadyExists, fmt::format("access key {} exists", id))
+                  .WithNextStep("remove it first with 'picket s3 key rm'"));
+}
 
 Result<proto::DelegationToken> AccessKeys::Issue(const std::string& owner, const proto::DelegationRequest& request,
                                                  std::span<const std::string> sequencers, Batch* batch) {
@@ -28,8 +50,22 @@ Result<proto::DelegationToken> AccessKeys::Issue(const std::string& owner, const
   key.set_comment(request.comment());
   key.set_issued_ms(table_.NowMs());
   if (request.lifetime_ms() != 0) key.set_expires_ms(key.issued_ms() + static_cast<int64_t>(request.lifetime_ms()));
+  if (request.has_key_scope()) {
+    PICKET_TRY(CheckNewScope(request.key_scope()));
+    *key.mutable_scope() = request.key_scope();
+  }
+  key.set_imported(!request.access_key_id().empty() || !request.secret().empty());
+  if (key.imported()) PICKET_TRY(CheckImport(request));
+  const auto user_key = UserKeyOf(owner);
+  if (!user_key) return Fail(user_key.error());
   PICKET_TRY(table_.Allocate(batch, &key, max_per_user_, sequencers));
-  key.set_access_key_id(EncodeAccessKeyId(key.number(), env_.Random()));
+  key.set_access_key_id(key.imported() ? request.access_key_id() : EncodeAccessKeyId(key.number(), env_.Random()));
+  if (key.imported()) {
+    proto::ImportedKey imported;
+    imported.set_number(key.number());
+    imported.set_sealed_secret(AeadSeal(env_, SealingKeyOf(*user_key), key.access_key_id(), request.secret()));
+    DelegationTable::PutImported(batch, key.access_key_id(), imported);
+  }
   table_.Put(batch, key);
   return key;
 }
@@ -50,12 +86,23 @@ Result<proto::DelegationToken> AccessKeys::Cancel(const proto::DelegationRequest
   return key;
 }
 
+Result<proto::DelegationToken> AccessKeys::FindByNumber(uint32_t number, std::string_view id) {
+  auto key = table_.FindByNumber(number);
+  if (!key || key->access_key_id() == id || PICKET_MUTANT(access_key_id)) return key;
+  return Fail(InvalidAccessKey("another access key has that number"));
+}
+
 Result<proto::DelegationToken> AccessKeys::Find(std::string_view id) {
+  PICKET_TRY(CheckAccessKeyId(id));
+  const auto imported = table_.ReadImported(id);
+  if (!imported) return Fail(imported.error());
   const auto number = ParseAccessKeyId(id);
-  if (!number) return Fail(number.error());
-  auto key = table_.FindByNumber(*number);
-  if (!key && key.error().detail != ErrorDetail::kInvalidToken) return key;
-  if (key && (key->access_key_id() == id || PICKET_MUTANT(access_key_id))) return key;
+  if (*imported || number) {
+    auto key = FindByNumber(*imported ? (*imported)->number() : *number, id);
+    if (key || key.error().detail != ErrorDetail::kInvalidToken) return key;
+  }
+  // Not quoted, because it may be a secret in the wrong place.
+  if (!number) return Fail(InvalidAccessKey("the access key ID is unknown: it was not imported, or its key has ended"));
   if (*number >= kFirstFencedNumber) {
     return Fail(
         InvalidAccessKey(fmt::format("access key {} has ended with its lock, was removed or has expired", id))
@@ -68,9 +115,22 @@ Result<proto::DelegationToken> AccessKeys::Find(std::string_view id) {
 Result<std::string> AccessKeys::SecretOf(std::string_view id) {
   const auto key = Find(id);
   if (!key) return Fail(key.error());
-  const auto salt = table_.EnsureSalt(key->owner());
+  const auto user_key = UserKeyOf(key->owner());
+  if (!user_key) return Fail(user_key.error());
+  if (!key->imported()) return SecretAccessKey(*user_key, id);
+  const auto imported = table_.ReadImported(id);
+  if (!imported) return Fail(imported.error());
+  auto secret = AeadOpen(SealingKeyOf(*user_key), id, imported->value_or(proto::ImportedKey()).sealed_secret());
+  if (secret) return std::move(*secret);
+  return Fail(
+      InvalidAccessKey(fmt::format("the secret of access key {} cannot be decrypted with this cluster's secret", id))
+          .WithNextStep("remove the key, and import it again"));
+}
+
+Result<std::string> AccessKeys::UserKeyOf(const std::string& user) {
+  const auto salt = table_.EnsureSalt(user);
   if (!salt) return Fail(salt.error());
-  return SecretAccessKey(DeriveUserKey(secret_, *salt), id);
+  return DeriveUserKey(secret_, *salt);
 }
 
 }  // namespace picket

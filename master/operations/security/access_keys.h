@@ -36,6 +36,11 @@ class AccessKeys {
   DelegationTable& table() { return table_; }
 
  private:
+  Status CheckImport(const proto::DelegationRequest& request);
+  // InvalidToken unless that key is in force and has this ID.
+  Result<proto::DelegationToken> FindByNumber(uint32_t number, std::string_view id);
+  Result<std::string> UserKeyOf(const std::string& user);
+
   Env& env_;
   const ClusterSecret& secret_;
   const Principals& principals_;

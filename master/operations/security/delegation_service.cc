@@ -58,8 +58,9 @@ Task<Result<RpcReply>> DelegationService::Serve(RpcRequest raw) {
   if (raw.identity == nullptr) co_return Fail(TokensNeedTls());
   const auto& request = raw.As<Request>();
   PICKET_CO_TRY(CheckMayManageTokens(request.caller()));
-  const bool issues_key =
-      request.action() == Request::ISSUE_ACCESS_KEY || request.action() == Request::ISSUE_FENCED_ACCESS_KEY;
+  const bool issues_key = request.action() == Request::ISSUE_ACCESS_KEY ||
+                          request.action() == Request::ISSUE_FENCED_ACCESS_KEY ||
+                          request.action() == Request::ISSUE_CUSTOM_ACCESS_KEY;
   // A key that a host obtained for a proxy user or through a superuser would outlast the grant.
   if (issues_key && raw.identity->role != Role::kUser && !PICKET_MUTANT(access_key_issuer)) {
     co_return Fail(Error(Code::kPermissionDenied, "a host cannot create access keys")
@@ -123,7 +124,10 @@ Result<std::string> DelegationService::NamedUser(const Request& request) const {
 // The mutation has verified the caller's locks in this turn.
 Result<std::vector<std::string>> DelegationService::FenceOf(const Request& request) const {
   std::vector<std::string> fence;
-  if (request.action() != Request::ISSUE_FENCED && request.action() != Request::ISSUE_FENCED_ACCESS_KEY) return fence;
+  if (request.action() != Request::ISSUE_FENCED && request.action() != Request::ISSUE_FENCED_ACCESS_KEY &&
+      !request.fenced()) {
+    return fence;
+  }
   if (!request.caller().real_user().empty()) {
     return Fail(Error(Code::kPermissionDenied, "a proxy user cannot create fenced credentials")
                     .WithNextStep("log in as their owner with 'picket login'"));
@@ -177,6 +181,7 @@ Result<proto::DelegationResponse> DelegationService::Change(const Request& reque
       return Response();
     }
     case Request::ISSUE_ACCESS_KEY:
+    case Request::ISSUE_CUSTOM_ACCESS_KEY:
     case Request::ISSUE_FENCED_ACCESS_KEY: {
       const auto user = NamedUser(request);
       if (!user) return Fail(user.error());
@@ -267,7 +272,7 @@ Result<proto::CheckCredentialResponse> DelegationService::Check(const PeerIdenti
   if (host == nullptr || host->revoked()) {  // since the gate admitted the request
     return Fail(Code::kPermissionDenied, fmt::format("host '{}' has been revoked", Printable(peer.name)));
   }
-  if (request.access_key()) return CheckAccessKey(*host, request.identifier());
+  if (request.access_key()) return CheckAccessKey(*host, request.identifier(), request.knows_scopes());
   proto::CheckCredentialResponse response;
   proto::Caller client;
   if (request.has_identifier()) {
@@ -294,12 +299,17 @@ Result<proto::CheckCredentialResponse> DelegationService::Check(const PeerIdenti
 }
 
 Result<proto::CheckCredentialResponse> DelegationService::CheckAccessKey(const proto::Principal& host,
-                                                                         std::string_view id) {
+                                                                         std::string_view id, bool knows_scopes) {
   const auto key = access_keys_.Find(id);
   if (!key) return Fail(key.error());
   proto::Caller client;
   client.set_user(key->owner());
   if (!PICKET_MUTANT(access_key_of_host)) PICKET_TRY(EffectiveUser(principals_, host, client));
+  if (key->has_scope() && !knows_scopes && !PICKET_MUTANT(scope_old_gateway)) {
+    return Fail(
+        Error(Code::kPermissionDenied, fmt::format("access key {} has a scope, which this gateway does not know", id))
+            .WithNextStep("upgrade the gateway"));
+  }
   const auto secret = access_keys_.SecretOf(id);
   if (!secret) return Fail(secret.error());
   proto::CheckCredentialResponse response;

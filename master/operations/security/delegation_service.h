@@ -44,7 +44,8 @@ class DelegationService {
 
   Task<Result<RpcReply>> ServeCheck(RpcRequest raw);
   Result<proto::CheckCredentialResponse> Check(const PeerIdentity& peer, const proto::CheckCredentialRequest& request);
-  Result<proto::CheckCredentialResponse> CheckAccessKey(const proto::Principal& host, std::string_view id);
+  Result<proto::CheckCredentialResponse> CheckAccessKey(const proto::Principal& host, std::string_view id,
+                                                        bool knows_scopes);
 
   StepResult PurgeAll(const TaskContext& task);
   Task<Status> Purge(const TaskContext& task, DelegationTable* table);

@@ -10,6 +10,7 @@
 #include "common/base/printable.h"
 #include "common/identity/fenced_credential.h"
 #include "common/identity/sequencer_text.h"
+#include "common/security/access_key.h"
 #include "common/security/hadoop_token.h"
 #include "master/metadata/store/keys.h"
 #include "master/metadata/txn/duty_handle.h"
@@ -59,6 +60,8 @@ std::string TokenLocksKey(DelegationTable::Kind kind, uint32_t number) {
   PutBigEndian64(&key, number);
   return key;
 }
+
+std::string ImportedRowKey(std::string_view id) { return std::string(keys::kSecurity).append("I").append(id); }
 
 Error UnknownToken(uint32_t number) {
   if (number >= kFirstFencedNumber) {
@@ -142,6 +145,19 @@ Result<std::optional<proto::CredentialLocks>> DelegationTable::ReadLocks(MetaSto
   return store.GetAs<proto::CredentialLocks>(TokenLocksKey(kind, number));
 }
 
+Result<std::optional<proto::DelegationToken>> DelegationTable::ReadAccessKey(MetaStore& store, const std::string& owner,
+                                                                             uint32_t number) {
+  return store.GetAs<proto::DelegationToken>(TokenRowKey(Kind::kAccessKeys, owner, number));
+}
+
+Result<std::optional<proto::ImportedKey>> DelegationTable::ReadImported(std::string_view id) {
+  return store_.GetAs<proto::ImportedKey>(ImportedRowKey(id));
+}
+
+void DelegationTable::PutImported(Batch* batch, std::string_view id, const proto::ImportedKey& key) {
+  batch->Put(ImportedRowKey(id), key);
+}
+
 Status DelegationTable::CheckLocksHeld(const proto::DelegationToken& token) {
   const auto row = ReadLocks(store_, kind_, token.number());
   if (!row) return Fail(row.error());
@@ -196,13 +212,13 @@ Status DelegationTable::MakeRoom(Batch* batch, const std::string& owner, int64_t
                                     TraitsOfKind(kind_).remove_command)));
 }
 
-Result<uint32_t> DelegationTable::UnusedNumber(bool fenced) {
+Result<uint32_t> DelegationTable::UnusedNumber(bool fenced, bool scoped) {
   const auto last = store_.Get(keys::Counter(TraitsOfKind(kind_).counter));
   if (!last) return Fail(last.error());
   for (auto number = static_cast<uint32_t>(keys::DecodeU64(last->value_or("")));;) {
     // A restore sets the counter back, which would give a stale job's number to its successor.
-    number = fenced ? kFirstFencedNumber + static_cast<uint32_t>(env_.Random() % kFirstFencedNumber)
-                    : number % (kFirstFencedNumber - 1) + 1;
+    const uint32_t kind = (fenced ? kFirstFencedNumber : 0) | (scoped ? kScopedKeyBit : 0);
+    number = kind != 0 ? kind + static_cast<uint32_t>(env_.Random() % kScopedKeyBit) : number % (kScopedKeyBit - 1) + 1;
     const auto owner = store_.Get(TokenOwnerKey(kind_, number));
     if (!owner) return Fail(owner.error());
     if (!*owner) return number;
@@ -214,13 +230,13 @@ Status DelegationTable::Allocate(Batch* batch, proto::DelegationToken* token, in
   auto salt = EnsureSalt(token->owner());
   if (!salt) return Fail(salt.error());
   PICKET_TRY(MakeRoom(batch, token->owner(), limit, &*salt));
-  const auto number = UnusedNumber(!sequencers.empty());
+  const auto number = UnusedNumber(!sequencers.empty(), token->has_scope());
   if (!number) return Fail(number.error());
   token->set_number(*number);
   token->set_key_id(salt->key_id());
   salt->set_tokens(salt->tokens() + 1);
   if (sequencers.empty()) {
-    batch->Put(keys::Counter(TraitsOfKind(kind_).counter), keys::EncodeU64(*number));
+    if (!token->has_scope()) batch->Put(keys::Counter(TraitsOfKind(kind_).counter), keys::EncodeU64(*number));
   } else {
     proto::CredentialLocks locks;
     locks.set_owner(token->owner());
@@ -243,6 +259,12 @@ Status DelegationTable::Remove(Batch* batch, std::span<const proto::DelegationTo
     batch->Remove(TokenRowKey(kind_, token.owner(), token.number()));
     batch->Remove(TokenOwnerKey(kind_, token.number()));
     if (!token.lock_paths().empty()) batch->Remove(TokenLocksKey(kind_, token.number()));
+    if (token.imported()) {
+      const auto imported = ReadImported(token.access_key_id());
+      if (!imported) return Fail(imported.error());
+      // The ID may have been imported again since this key ended.
+      if (*imported && (*imported)->number() == token.number()) batch->Remove(ImportedRowKey(token.access_key_id()));
+    }
     const auto salt = CurrentSalt(token.owner());
     if (!salt) return Fail(salt.error());
     if (salt->key_id() != token.key_id()) continue;

@@ -50,6 +50,12 @@ class DelegationTable {
   // The locks of a fenced token, held or not, until it is cancelled or purged.
   static Result<std::optional<proto::CredentialLocks>> ReadLocks(MetaStore& store, Kind kind, uint32_t number);
 
+  // These two also return a key that has ended, until it is purged.
+  static Result<std::optional<proto::DelegationToken>> ReadAccessKey(MetaStore& store, const std::string& owner,
+                                                                     uint32_t number);
+  Result<std::optional<proto::ImportedKey>> ReadImported(std::string_view id);
+  static void PutImported(Batch* batch, std::string_view id, const proto::ImportedKey& key);
+
   // Sets the token's number, key ID and lock paths; Put must follow. kQuotaExceeded if its owner has `limit` tokens.
   // With `sequencers` it is fenced. REQUIRES: they are of held locks.
   Status Allocate(Batch* batch, proto::DelegationToken* token, int64_t limit, std::span<const std::string> sequencers);
@@ -72,7 +78,7 @@ class DelegationTable {
   Status CheckLocksHeld(const proto::DelegationToken& token);
   // Removes ended fenced tokens if the owner is at the limit, and counts them off `salt`.
   Status MakeRoom(Batch* batch, const std::string& owner, int64_t limit, proto::UserSalt* salt);
-  Result<uint32_t> UnusedNumber(bool fenced);
+  Result<uint32_t> UnusedNumber(bool fenced, bool scoped);
 
   Env& env_;
   MetaStore& store_;

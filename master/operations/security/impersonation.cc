@@ -73,6 +73,10 @@ Status CheckProxyGrant(const proto::Principal& proxy, const proto::Principal& us
 
 }  // namespace
 
+bool HostLists(const proto::Principal& host, const std::string& user) {
+  return CheckListedByHost(host, user).has_value();
+}
+
 Status CheckHostActsFor(const proto::Principal& host, const proto::Principal& user) {
   PICKET_TRY(CheckListedByHost(host, user.name()));
   if (!user.superuser() || host.superuser() || PICKET_MUTANT(host_superuser)) return {};

@@ -6,6 +6,8 @@
 
 namespace picket {
 
+// Whether the user is among the host's, superuser or not.
+bool HostLists(const proto::Principal& host, const std::string& user);
 // kPermissionDenied unless the attributes of `host` let it act for `user`.
 Status CheckHostActsFor(const proto::Principal& host, const proto::Principal& user);
 

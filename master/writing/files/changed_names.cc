@@ -1,6 +1,7 @@
 #include "master/writing/files/changed_names.h"
 
 #include "proto/acl.pb.h"
+#include "proto/buckets.pb.h"
 #include "proto/client_master.pb.h"
 #include "proto/coding.pb.h"
 #include "proto/links.pb.h"
@@ -120,6 +121,8 @@ NamesOfRequest NamesChangedBy(proto::Method method, const google::protobuf::Mess
       return ReadAs<proto::XattrRequest>(request);
     case proto::ACL:
       return ReadAs<proto::AclRequest>(request);
+    case proto::BUCKET:
+      return ReadAs<proto::BucketRequest>(request);
     case proto::QUOTA:
       return ReadAs<proto::QuotaRequest>(request);
     case proto::CODING:

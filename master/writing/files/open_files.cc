@@ -227,6 +227,7 @@ Result<bool> OpenFiles::TakeContentTag(const proto::ContentTag& tag, Entry* file
 
 Entry OpenFiles::NewFile(Batch* batch, const Entry& directory, const CreateSpec& spec, InodeId id) {
   Entry file = names_.NewInodeIn(batch, directory, kFileInode, spec.as, id);
+  file.inode.set_public_read(spec.public_read);
   if (spec.xattrs && !spec.xattrs->xattrs().empty()) {
     batch->Put(keys::Xattrs(file.id), *spec.xattrs);
     file.inode.set_has_xattrs(true);

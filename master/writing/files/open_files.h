@@ -53,6 +53,7 @@ class OpenFiles {
     bool charged_already = false;  // its batch frees as much in the same quotas
     uint64_t min_chunk_size = 0;  // see CreateRequest
     uint32_t bucket_depth = 0;    // not 0: from the S3 interface
+    bool public_read = false;
     std::optional<record::Xattrs> xattrs;
     proto::Conditions conditions;
     SessionTable::Spec session;  // checked by the caller; `inode` is filled in

@@ -55,6 +55,8 @@ record::Inode::Publication PublicationOf(const proto::CreateRequest& request) {
   noted.set_umasked_bits(request.umasked_bits());
   noted.set_from_hadoop(request.from_hadoop());
   noted.set_replication(request.replication());
+  noted.set_acl(request.from_s3().acl());
+  if (request.caller().has_scope()) *noted.mutable_scope() = request.caller().scope();
   // Of several conditional writers the first to finish wins, so they reserve nothing.
   noted.set_exclusive(!request.overwrite() && !request.conditions().if_absent());
   return noted;
@@ -75,6 +77,7 @@ proto::CreateRequest NotedRequest(const record::Inode& file, const std::optional
   request.set_keep(noted.keep());
   *request.mutable_conditions() = KeptConditions(file);
   if (file.bucket_depth() != 0) request.mutable_from_s3()->set_bucket_depth(file.bucket_depth());
+  if (request.has_from_s3()) request.mutable_from_s3()->set_acl(noted.acl());
   proto::Caller& caller = *request.mutable_caller();
   if (writer && closer != nullptr && closer->verified() && closer->user() == writer->name()) {
     caller = *closer;
@@ -84,6 +87,7 @@ proto::CreateRequest NotedRequest(const record::Inode& file, const std::optional
     caller.set_verified(true);
     caller.set_superuser(!writer || writer->superuser());  // sessions of the first release have no user
   }
+  if (noted.has_scope()) *caller.mutable_scope() = noted.scope();
   if (PICKET_MUTANT(access_swap)) caller.set_superuser(true);
   return request;
 }

@@ -7,6 +7,7 @@
 #include "common/base/mutation.h"
 #include "common/base/object_names.h"
 #include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/buckets.h"
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/writing/files/file_limits.h"
@@ -29,6 +30,7 @@ proto::UploadResponse UploadResponseOf(const StoredUpload& upload, size_t bucket
 }  // namespace
 
 void ObjectService::Register(RpcServer* server) {
+  buckets_.Register(server);
   server->Handle<proto::LIST_KEYS>(
       [this](auto request, Deadline deadline) { return ListKeys(std::move(request), std::move(deadline)); });
   server->Handle<proto::LIST_UPLOADS>(
@@ -115,6 +117,8 @@ Result<proto::UploadResponse> ObjectService::Begin(const proto::UploadRequest& r
   spec.parents = true;
   spec.as = {request.owner(), request.group(), 0700};
   PICKET_TRY(CheckOwnership(spec.as));
+  PICKET_TRY(NoteBucketOwner(names_, request.from_s3(), *at, &spec.as));
+  spec.as.shares_file = false;  // the parts are their writer's alone
   const auto xattrs = WithObjectAttributes({}, request.attributes(), at->path);
   if (!xattrs) return Fail(xattrs.error());
   const auto count = files_.uploads().CountOf(request.owner());

@@ -4,6 +4,7 @@
 #include "common/rpc/server.h"
 #include "master/metadata/txn/change.h"
 #include "master/writing/files/open_files.h"
+#include "master/writing/objects/bucket_service.h"
 #include "proto/objects.pb.h"
 
 namespace picket {
@@ -42,6 +43,7 @@ class ObjectService {
   const SessionTable& sessions_;
   OpenFiles& files_;
   const uint64_t max_uploads_per_user_;
+  BucketService buckets_{env_, changes_, names_};
 };
 
 }  // namespace picket

@@ -29,6 +29,7 @@ Status SetPublishingRules(const proto::CreateRequest& request, OpenFiles::Create
   spec->replace_now = request.replace_now();
   spec->publish_at_close = request.publish_at_close() || request.has_from_s3();
   spec->bucket_depth = request.from_s3().bucket_depth();
+  spec->public_read = request.from_s3().acl() == proto::CANNED_PUBLIC_READ;
   // A mount sends O_CREAT without `overwrite`, and opens the existing file after a refusal.
   spec->exclusive = request.conditions().if_absent() || (!request.overwrite() && request.caller().attachment() == 0);
   return {};

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "master/metadata/namespace/buckets.h"
 #include "master/metadata/namespace/events.h"
 #include "master/writing/files/pruning.h"
 #include "master/writing/service/file_service.h"
@@ -17,15 +18,20 @@ Result<Entry> FileService::PutDirectoryObject(const proto::MkdirRequest& request
   }
   const bool is_object = present != nullptr && !present->inode.implicit();
   PICKET_TRY(CheckConditions(request.conditions(), at->path, is_object ? present : nullptr, false));
+  const bool public_read = request.from_s3().acl() == proto::CANNED_PUBLIC_READ;
   if (present != nullptr) {
+    at->target->inode.set_public_read(public_read);
     PICKET_TRY(RewriteDirectoryObject(at, /*implicit=*/false, request.object_attributes(), batch));
     return std::move(*at->target);
   }
   const auto xattrs = WithObjectAttributes({}, request.object_attributes(), at->path);
   if (!xattrs) return Fail(xattrs.error());
-  auto made = names_.MakeDirectory(batch, at, request.parents(), Namespace::Ownership::Of(request, request.mode()));
+  auto as = Namespace::Ownership::Of(request, request.mode());
+  PICKET_TRY(NoteBucketOwner(names_, request.from_s3(), *at, &as));
+  auto made = names_.MakeDirectory(batch, at, request.parents(), as);
   if (!made) return made;
   made->inode.clear_implicit();
+  made->inode.set_public_read(public_read);
   PutXattrs(batch, *xattrs, &*made);
   names_.PutInode(batch, &*made);
   return made;
@@ -40,6 +46,7 @@ Status FileService::RewriteDirectoryObject(Resolved* at, bool implicit, const Ob
   PutXattrs(batch, *xattrs, &directory);
   directory.by_s3 = true;
   directory.inode.set_implicit(implicit);
+  if (implicit) directory.inode.clear_public_read();
   names_.Touch(batch, &directory);
   NoteEvent(batch, EventOf(EventKind::kAttributes, directory, kEventMtime), at->path);
   return {};

@@ -6,6 +6,7 @@
 #include "common/base/mutation.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/set_id.h"
+#include "master/metadata/namespace/buckets.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/writing/files/directory_defaults.h"
 #include "master/writing/files/publication.h"
@@ -79,6 +80,12 @@ Status KeptAttributeRules::Plan(const proto::CreateRequest& request, const Resol
     if (spec->as.kept_acl) xattrs = XattrsOf(store_, *old);
   }
   if (!xattrs) return Fail(xattrs.error());
+  if (request.has_from_s3() && !IsInUpload(request.path())) {
+    PICKET_TRY(NoteBucketOwner(names_, request.from_s3(), at, &spec->as));
+    // A private object stays private, also when it is overwritten without a canned ACL.
+    const proto::CannedAcl acl = request.from_s3().acl();
+    spec->as.shares_file = acl == proto::CANNED_NONE ? !spec->as.kept_acl : acl != proto::CANNED_PRIVATE;
+  }
   if (xattrs->xattrs().empty() && request.object_attributes().empty()) return {};
   xattrs = WithObjectAttributes(std::move(*xattrs), request.object_attributes(), at.path);
   if (!xattrs) return Fail(xattrs.error());
@@ -103,7 +110,12 @@ Status KeptAttributeRules::Defer(const proto::CreateRequest& request, const Reso
   auto own = WithObjectAttributes({}, request.object_attributes(), at.path);
   if (!own) return Fail(own.error());
   spec->xattrs = std::move(*own);
-  spec->as = {.owner = request.owner(), .group = request.group(), .mode = 0600, .from_hadoop = request.from_hadoop()};
+  spec->as = {.owner = request.owner(),
+              .group = request.group(),
+              .mode = 0600,
+              .from_hadoop = request.from_hadoop(),
+              .bucket_owner = spec->as.bucket_owner,
+              .shares_file = false};
   return {};
 }
 

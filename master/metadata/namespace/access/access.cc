@@ -9,6 +9,7 @@
 #include "common/base/mutation.h"
 #include "master/metadata/namespace/access/acl.h"
 #include "master/metadata/namespace/access/route.h"
+#include "master/metadata/namespace/access/scope.h"
 #include "master/metadata/namespace/access/set_id.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/buckets.h"
@@ -187,6 +188,20 @@ void Require(const Status& allowed, Result<Resolved>* at) {
   if (!allowed) *at = Fail(allowed.error());
 }
 
+// The scope's refusal replaces any other error, which could tell about a path outside it.
+void RequireWriteInScope(const Namespace& names, const auto& request, bool is_directory, bool only_if_absent,
+                         Result<Resolved>* at) {
+  if (!request.caller().has_scope()) return;
+  const Entry* const old = *at ? (*at)->target_or_null() : nullptr;
+  const bool replaces = old != nullptr && old->is_directory() == is_directory && !old->inode.implicit() && !only_if_absent;
+  Require(CallerScope(names, request.caller()).CheckWrite(request.path(), is_directory, replaces), at);
+}
+
+void RequireReadInScope(const Namespace& names, const auto& request, Result<Resolved>* at) {
+  if (!request.caller().has_scope() || (!*at && IsRetryable(at->error().code))) return;
+  Require(CallerScope(names, request.caller()).CheckRead(request.path(), *at ? (*at)->target_or_null() : nullptr), at);
+}
+
 // For a request that replaces files, and fails on a directory.
 void RequireReplaceable(const Namespace& names, const proto::Caller& caller, Result<Resolved>* at) {
   if (*at && (*at)->target && names.guards().IsLock((*at)->id)) Require(CheckNotPinned(names, caller, **at), at);
@@ -197,6 +212,7 @@ Result<Resolved> CheckCreation(const Namespace& names, const proto::CreateReques
     return request.overwrite() ? judge.MayOverwrite(at, request) : judge.MayCreate(*at.directory, request);
   };
   auto at = Judge(names, request.caller(), Reveals::kLastName).For(request).At(request.path(), purpose, rule);
+  RequireWriteInScope(names, request, /*is_directory=*/false, request.conditions().if_absent(), &at);
   if (request.overwrite()) RequireReplaceable(names, request.caller(), &at);
   return at;
 }
@@ -220,6 +236,7 @@ bool IsGroupMember(const proto::Caller& caller, std::string_view group) {
 
 bool IsSuperuser(const Namespace::Superusers& superusers, const proto::Caller& caller) {
   if (caller.verified() && !PICKET_MUTANT(verified_superuser)) return caller.superuser();
+  if (caller.authentication() == proto::Caller::ANONYMOUS) return false;
   return caller.user() == superusers.user || (!superusers.group.empty() && IsGroupMember(caller, superusers.group));
 }
 
@@ -275,6 +292,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirRequest& 
     return at.target ? Status() : judge.MayCreate(*at.directory, request);
   };
   auto at = Judge(names, request.caller(), Reveals::kLastName).For(request).At(request.path(), Purpose::kExempt, rule);
+  RequireWriteInScope(names, request, /*is_directory=*/true, request.conditions().if_absent(), &at);
   if (!at || !at->guard) return at;
   // `mkdir -p` of a directory that exists changes nothing, unless S3 could have removed it.
   const bool changes = !at->target || request.has_from_s3() || at->target->inode.implicit();
@@ -305,7 +323,20 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::UploadRequest&
     return request.action() == proto::UploadRequest::BEGIN ? judge.MayOverwrite(at, request) : Status();
   };
   const Purpose purpose = request.action() == proto::UploadRequest::GET ? Purpose::kExempt : Purpose::kInPlace;
-  return Judge(names, request.caller()).InBucket(request.from_s3()).At(request.path(), purpose, rule);
+  auto at = Judge(names, request.caller()).InBucket(request.from_s3()).At(request.path(), purpose, rule);
+  RequireWriteInScope(names, request, /*is_directory=*/false, request.action() != proto::UploadRequest::BEGIN, &at);
+  return at;
+}
+
+Result<Resolved> CheckAccess(const Namespace& names, const proto::BucketRequest& request) {
+  using Request = proto::BucketRequest;
+  if (!request.has_from_s3()) PICKET_TRY(ResolveBucket(names, request.caller(), request.path()));
+  const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
+    if (request.action() == Request::IS_PUBLIC || PICKET_MUTANT(bucket_settings_owner)) return {};
+    return judge.Owns(entry, request.has_from_s3() ? "change its ACL" : "read or change the settings of this bucket");
+  };
+  const bool reads = request.action() == Request::GET || request.action() == Request::IS_PUBLIC;
+  return Judge(names, request.caller()).For(request).AtTarget(request.path(), reads ? Purpose::kRead : Purpose::kInPlace, rule);
 }
 
 Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const proto::RenameRequest& request) {
@@ -421,7 +452,9 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::StatRequest& r
   if (request.has_route()) PICKET_TRY(CheckRoute(names, request.caller(), request.route()));
   if (request.has_from_s3()) {
     const auto rule = [](const Judge& judge, const Entry& entry) { return entry.is_file() ? judge.MayRead(entry) : Status(); };
-    return Judge(names, request.caller()).For(request).AtTarget(request.path(), Purpose::kRead, rule);
+    auto at = Judge(names, request.caller()).For(request).AtTarget(request.path(), Purpose::kRead, rule);
+    RequireReadInScope(names, request, &at);
+    return at;
   }
   const Resolved none;
   return CheckStat(names, request.caller(), request.path(), none, "");
@@ -542,7 +575,12 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::GetFileRequest
     return entry.is_directory() || judge.OwnsByInode(entry) ? Status() : judge.MayRead(entry);
   };
   const Judge judge(names, request.caller(), Reveals::kNothing);
-  if (!request.path().empty()) return WithContent(judge.For(request).AtTarget(request.path(), Purpose::kRead, rule));
+  if (!request.path().empty()) {
+    auto at = judge.For(request).AtTarget(request.path(), Purpose::kRead, rule);
+    RequireReadInScope(names, request, &at);
+    if (at) Require(CheckNotSpecial(*at), &at);
+    return at;
+  }
   if (judge.superuser()) return {};
   auto file = names.Get(InodeId(request.inode()), request.as_of());
   if (file && request.caller().attachment() != 0 && request.caller().user() == file->inode.owner()) return {};

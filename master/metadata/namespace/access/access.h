@@ -23,7 +23,7 @@
 // 4. What is made belongs to whoever asks.
 // 5. Operators' calls (safe mode, quarantine, adoption, disks, servers' duties, balance, scrubbing) answer questions for
 //    everybody; whatever else they do is for superusers.
-// 6. Guards bind superusers too (guards/guard_check.h).
+// 6. Guards bind superusers too (guards/guard_check.h), and so do the scopes of access keys (scope.h).
 // Without TLS the caller is who the request says, which keeps users from mistakes only. With TLS it is `verified`
 // (master/operations/gate/caller_gate.h), and is a superuser only if its row says so.
 // A refusal is kPermissionDenied and names path, user, the missing right, and the owner.
@@ -42,6 +42,7 @@ namespace proto {
 class AclRequest;
 class AdoptRequest;
 class BalanceRequest;
+class BucketRequest;
 class CodingRequest;
 class DisksRequest;
 class ExplainRequest;
@@ -82,6 +83,8 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::CreateRequest&
 Result<Resolved> CheckAccessAtClose(const Namespace& names, const proto::CreateRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::MakeNodeRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::UploadRequest& request);
+// Not for LIST and GET_RULES.
+Result<Resolved> CheckAccess(const Namespace& names, const proto::BucketRequest& request);
 // The existing file first.
 Result<std::pair<Resolved, Resolved>> CheckAccess(const Namespace& names, const proto::LinkRequest& request);
 Result<Resolved> CheckAccess(const Namespace& names, const proto::StatFileSystemRequest& request);

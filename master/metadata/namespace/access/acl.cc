@@ -70,6 +70,21 @@ bool AclAllows(const record::Inode& inode, const proto::Caller& caller, uint32_t
   return !in_a_group && (inode.mode() & rights) == rights;
 }
 
+void ShareWithBucketOwner(const std::string& owner, record::Inode* inode) {
+  if (owner.empty() || owner == inode->owner() || PICKET_MUTANT(bucket_owner_entry)) return;
+  const bool is_directory = inode->type() == kDirectoryInode;
+  const uint32_t full = is_directory ? 7 : 6;
+  const uint32_t mask = inode->mode() >> 3 & 7;
+  FullAcl acl = FullAcl::Of(*inode);
+  for (auto& [key, rights] : acl.access) {
+    if (key.type == proto::AclEntry::GROUP || !key.name.empty()) rights &= mask | ~full;  // because the mask widens
+  }
+  acl.access[{proto::AclEntry::USER, owner}] |= full;
+  acl.access[{proto::AclEntry::MASK}] = mask | full;
+  acl.StoreIn(inode);
+  if (is_directory) inode->set_bucket_owner(owner);
+}
+
 void FlattenAcl(record::Inode* inode) {
   const uint32_t mask = inode->mode() >> 3 & 7;
   uint32_t group = mask;

@@ -43,6 +43,9 @@ bool HasSameAcl(const record::Inode& a, const record::Inode& b);
 // REQUIRES: HasAclMask, and the caller is not the owner.
 bool AclAllows(const record::Inode& inode, const proto::Caller& caller, uint32_t rights);
 
+// Gives that user full rights to an inode of another user. Nobody else gains a right.
+void ShareWithBucketOwner(const std::string& owner, record::Inode* inode);
+
 // Removes the ACL, and leaves a mode that gives nobody more than before.
 void FlattenAcl(record::Inode* inode);
 
