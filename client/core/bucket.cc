@@ -67,8 +67,9 @@ Result<proto::CreateRequest> Bucket::CreateRequestOf(ObjectWrite write) const {
   options.session.conditions = std::move(write.conditions);
   proto::CreateRequest request = files_->CreateRequestOf(PathOf(write.key), options);
   *request.mutable_from_s3() = origin_;
+  request.mutable_from_s3()->set_acl(write.acl);
   *request.mutable_object_attributes() = std::move(write.attributes);
-  if (write.owner_only) {
+  if (write.acl == proto::CANNED_PRIVATE) {
     request.set_mode(0600);
     request.clear_umasked_bits();
     request.clear_keep_attributes();
@@ -79,7 +80,7 @@ Result<proto::CreateRequest> Bucket::CreateRequestOf(ObjectWrite write) const {
 }
 
 Task<Result<proto::FileStatus>> Bucket::Put(ObjectWrite write, Buffer bytes, proto::ContentTag tag) {
-  PICKET_CO_TRY(co_await CheckMaster());
+  PICKET_CO_TRY(co_await CheckMaster(write));
   write.expected_bytes = bytes.size();
   auto request = CreateRequestOf(std::move(write));
   if (!request) co_return Fail(request.error());
@@ -88,14 +89,14 @@ Task<Result<proto::FileStatus>> Bucket::Put(ObjectWrite write, Buffer bytes, pro
 }
 
 Task<Result<std::unique_ptr<FileWriter>>> Bucket::Create(ObjectWrite write) {
-  PICKET_CO_TRY(co_await CheckMaster());
+  PICKET_CO_TRY(co_await CheckMaster(write));
   auto request = CreateRequestOf(std::move(write));
   if (!request) co_return Fail(request.error());
   co_return co_await files_->Create(std::move(*request), /*sync=*/true, ServerId());
 }
 
 Task<Result<proto::FileStatus>> Bucket::PutDirectory(ObjectWrite write) {
-  PICKET_CO_TRY(co_await CheckMaster());
+  PICKET_CO_TRY(co_await CheckMaster(write));
   proto::MkdirRequest request;
   request.set_path(PathOf(write.key));
   request.set_parents(true);
@@ -105,6 +106,7 @@ Task<Result<proto::FileStatus>> Bucket::PutDirectory(ObjectWrite write) {
   request.set_group(files_->call().group);
   *request.mutable_conditions() = std::move(write.conditions);
   *request.mutable_from_s3() = origin_;
+  request.mutable_from_s3()->set_acl(write.acl);
   *request.mutable_object_attributes() = std::move(write.attributes);
   auto response = co_await files_->Change<proto::MkdirResponse>(proto::MKDIR, std::move(request));
   if (!response) co_return Fail(std::move(response).error());
@@ -121,7 +123,7 @@ Task<FileSystem::Reflinked> Bucket::Copy(ObjectWrite write, std::string source_p
 
 Task<FileSystem::Reflinked> Bucket::SendCopy(ObjectWrite write, proto::CopyFileRequest request,
                                              std::optional<proto::ContentTag> tag) {
-  PICKET_CO_TRY(co_await CheckMaster());
+  PICKET_CO_TRY(co_await CheckMaster(write));
   auto create = CreateRequestOf(std::move(write));
   if (!create) co_return Fail(create.error());
   if (tag) *create->mutable_content_tag() = std::move(*tag);

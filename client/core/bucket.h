@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/core/file_system.h"
+#include "proto/buckets.pb.h"
 #include "proto/objects.pb.h"
 #include "proto/trees.pb.h"
 
@@ -30,7 +31,8 @@ struct ObjectWrite {
   // ended since.
   std::string upload_id = {};
   uint32_t part_number = 0;  // 1 to kMaxUploadParts
-  bool owner_only = false;   // the file belongs to its writer, and no other user gets a right to it
+  // With CANNED_PRIVATE, the file belongs to its writer, and no other user gets a right to it.
+  proto::CannedAcl acl = proto::CANNED_NONE;
 };
 
 // See ListKeysRequest and ListUploadsRequest.
@@ -53,6 +55,9 @@ struct UploadedPart {
   uint32_t number = 0;
   proto::FileStatus status;  // see KeyEntry
 };
+
+// Any action, on the request's path.
+Task<Result<proto::BucketResponse>> CallBucket(FileSystem* files, proto::BucketRequest request);
 
 // A cheap value. It and the FileSystem must outlive its calls.
 class Bucket {
@@ -84,6 +89,10 @@ class Bucket {
   // kNotFound if the key is no object.
   Task<Status> Delete(std::string key, bool skip_trash, proto::Conditions conditions = {});
 
+  // For these two, an empty key is the bucket itself.
+  Task<Status> SetAcl(std::string key, proto::CannedAcl acl);
+  Task<Result<bool>> IsPublic(std::string key);
+
   // The attributes are only kept for GetUpload.
   Task<Result<proto::Upload>> BeginUpload(std::string key, ObjectAttributes attributes);
   Task<Result<proto::Upload>> GetUpload(std::string key, std::string id);
@@ -97,6 +106,12 @@ class Bucket {
 
  private:
   Task<Status> CheckMaster() { return files_->RequireFeature(proto::HelloResponse::OBJECTS, "serve S3"); }
+  // An older master would ignore public-read.
+  Task<Status> CheckMaster(const ObjectWrite& write) {
+    if (write.acl != proto::CANNED_PUBLIC_READ) return CheckMaster();
+    return files_->RequireFeature(proto::HelloResponse::BUCKETS, "make objects public");
+  }
+  proto::BucketRequest AclRequestOf(proto::BucketRequest::Action action, const std::string& key) const;
   Result<proto::CreateRequest> CreateRequestOf(ObjectWrite write) const;
   Task<FileSystem::Reflinked> SendCopy(ObjectWrite write, proto::CopyFileRequest request,
                                        std::optional<proto::ContentTag> tag);

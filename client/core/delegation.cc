@@ -69,6 +69,7 @@ Task<Result<proto::CheckCredentialResponse>> CheckAccessKey(FileSystem* fs, std:
   proto::CheckCredentialRequest request;
   request.set_identifier(std::move(id));
   request.set_access_key(true);
+  request.set_knows_scopes(true);
   return CheckCredential(fs, std::move(request), deadline);
 }
 

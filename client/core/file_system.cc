@@ -58,7 +58,8 @@ FileSystem::FileSystem(std::shared_ptr<Shared> shared, CallContext call)
     std::tie(master_, records_, chunks_) = known->second;
     return;
   }
-  const CallContext user{.user = call_.user, .group = call_.group, .groups = call_.groups, .sequencers = call_.sequencers};
+  const CallContext user{.user = call_.user, .group = call_.group, .groups = call_.groups, .sequencers = call_.sequencers,
+                         .public_bucket = call_.public_bucket};
   if (CallerOf(user).SerializeAsString() != key) {
     // Locations that a gateway has got on its RPC port must serve its data port too.
     master_ = std::make_shared<MasterClient>(As(user).master(), caller);

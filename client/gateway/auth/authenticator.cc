@@ -113,7 +113,7 @@ Task<Result<std::shared_ptr<Authenticator::MasterCheck>>> Authenticator::CachedC
 }
 
 Task<Result<AccessKey>> Authenticator::FindAccessKey(std::string id, std::string address) {
-  PICKET_CO_TRY(ParseAccessKeyId(id));  // so it differs from the cache keys of AskMaster
+  PICKET_CO_TRY(CheckAccessKeyId(id));  // so it differs from the cache keys of AskMaster
   const auto check =
       co_await CachedCheck(id, [&id](FileSystem* fs, Mono deadline) { return CheckAccessKey(fs, id, deadline); });
   if (!check) co_return Fail(check.error());

@@ -23,6 +23,9 @@ namespace picket::gateway {
 class Authenticator;
 class Connections;
 class PendingPeers;
+namespace s3 {
+struct BucketRuleCache;
+}  // namespace s3
 
 struct Counters {
   struct Requests {
@@ -83,6 +86,7 @@ struct Context {
   std::shared_ptr<Authenticator> authenticator;
   std::shared_ptr<PendingPeers> pending_peers;
   Connections* connections = nullptr;
+  std::shared_ptr<s3::BucketRuleCache> bucket_rules;  // made on first use
   Counters counters;
   RefusalLog refusals{env};
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "client/core/bucket.h"
 #include "client/core/snapshot_calls.h"
 #include "client/core/user_load_calls.h"
 #include "client/gateway/console/message_json.h"
@@ -10,6 +11,7 @@
 #include "proto/cluster_status.pb.h"
 #include "proto/disks.pb.h"
 #include "proto/events.pb.h"
+#include "proto/gateways.pb.h"
 #include "proto/group.pb.h"
 
 namespace picket::gateway {
@@ -42,6 +44,9 @@ class QueryBuilder {
     if (name == "status") return Run(fs_->admin().ClusterStatus(url_->Boolean("gateways", false)));
     if (name == "top") return Run(CallTopUsers(fs_));
     if (name == "quotas") return Run(fs_->ListQuotas(Text("path")));
+    if (name == "buckets") return Buckets();
+    if (name == "gateways")
+      return Run(fs_->Ask<proto::GatewaysResponse>(proto::GATEWAYS, proto::GatewaysRequest::default_instance()));
     if (name == "guards") return Guards(proto::GuardRequest::LIST);
     if (name == "guard") return Guards(proto::GuardRequest::GET);
     if (name == "snapshots") return Run(snapshots::List(*fs_, Text("path")));
@@ -74,6 +79,13 @@ class QueryBuilder {
     request.set_start_after(Id("after"));
     request.set_limit(Limit());
     return Run(fs_->Guard(std::move(request)));
+  }
+  Task<Result<std::string>> Buckets() {
+    proto::BucketRequest request;
+    request.set_action(proto::BucketRequest::LIST);
+    request.set_path(Text("path"));
+    request.set_start_after(Text("after"));
+    return Run(CallBucket(fs_, std::move(request)));
   }
   static Task<Result<std::string>> Unknown(std::string name) {
     co_return Fail(Code::kNotFound, fmt::format("the console has no query '{}'", Printable(Abbreviated(name))));

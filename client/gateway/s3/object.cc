@@ -6,6 +6,8 @@
 
 #include "client/gateway/http/url.h"
 #include "client/gateway/s3/open_file.h"
+#include "client/gateway/s3/public_access.h"
+#include "client/gateway/s3/wire/canned_acl.h"
 #include "client/gateway/s3/wire/metadata.h"
 #include "client/gateway/s3/wire/text.h"
 #include "common/base/hex.h"
@@ -54,8 +56,20 @@ S3Result<ObjectAttributes> AttributesOf(const Request& request) {
   return attributes;
 }
 
-bool AsksForPrivate(const Request& request) {
-  return Lowered(request.Header("x-amz-acl")) == "private" && !PICKET_MUTANT(s3_private);
+S3Result<proto::CannedAcl> CannedAclOf(const Call& call) {
+  S3_ASSIGN(acl, ParseCannedAcl(call.request.Header("x-amz-acl")));
+  if (acl == proto::CANNED_PUBLIC_READ) S3_TRY(CheckPublicAllowed(call.context));
+  return PICKET_MUTANT(s3_private) ? proto::CANNED_NONE : acl;
+}
+
+void AddUploadAcl(proto::CannedAcl acl, ObjectAttributes* attributes) {
+  if (acl != proto::CANNED_NONE) AddAttribute(kAclAttribute, proto::CannedAcl_Name(acl), attributes);
+}
+
+proto::CannedAcl AclOfUpload(const proto::Upload& upload) {
+  proto::CannedAcl acl = proto::CANNED_NONE;
+  proto::CannedAcl_Parse(std::string(AttributeIn(upload.attributes(), kAclAttribute)), &acl);
+  return acl;
 }
 
 S3Result<ChecksumPlan> ChecksumPlanOf(const proto::Upload& upload) {
@@ -131,7 +145,15 @@ Task<S3Result<proto::Conditions>> PinConditions(Call& call) {
 }
 
 Task<S3Status> ExplainFailedWrite(Call& call, S3Error error) {
-  if (error.kind.status == 409 && !call.conditions.empty()) S3_CO_TRY(co_await JudgeConditions(call));
+  // Without a second look, for which the key may lack the right.
+  if (error.cause.code == Code::kConflict && error.cause.detail == ErrorDetail::kNone &&
+      call.conditions.only_absent() && HasScopedKey(call)) {
+    co_return Refuse(kPreconditionFailed, error.cause.message);
+  }
+  if (error.kind.status == 409 && !call.conditions.empty()) {
+    auto judged = co_await JudgeConditions(call);
+    if (!judged && judged.error().cause.detail != ErrorDetail::kOutsideScope) co_return std::unexpected(judged.error());
+  }
   // The master abandons a file whose lock has ended, and its writer then meets various errors.
   const Code code = error.cause.code;
   if (IsFenced(code) || code == Code::kNotLeaseHolder || code == Code::kNotFound) {

@@ -8,6 +8,7 @@
 
 #include "client/gateway/s3/call.h"
 #include "client/gateway/s3/wire/parts.h"
+#include "common/security/access_key.h"
 
 namespace picket::gateway::s3 {
 
@@ -17,15 +18,17 @@ inline constexpr std::string_view kTagsAttribute = "tags";
 inline constexpr std::string_view kPartsAttribute = "parts";
 inline constexpr std::string_view kContentAttribute = "content";    // of a directory
 inline constexpr std::string_view kChecksumAttribute = "checksum";  // of an upload: "ALGORITHM TYPE"
-inline constexpr std::string_view kPrivateAttribute = "private";    // of an upload that AsksForPrivate
+inline constexpr std::string_view kAclAttribute = "acl";            // of an upload: its canned ACL
 
 // An empty attribute is the same as a missing one.
 std::string_view AttributeIn(const ObjectAttributes& attributes, std::string_view name);
 void AddAttribute(std::string_view name, std::string_view value, ObjectAttributes* attributes);
 // The headers and tags that a request gives its object.
 S3Result<ObjectAttributes> AttributesOf(const Request& request);
-// Whether it states the canned ACL `private`.
-bool AsksForPrivate(const Request& request);
+// From the header x-amz-acl. AccessDenied for public-read if the gateway has s3_public = false.
+S3Result<proto::CannedAcl> CannedAclOf(const Call& call);
+void AddUploadAcl(proto::CannedAcl acl, ObjectAttributes* attributes);
+proto::CannedAcl AclOfUpload(const proto::Upload& upload);
 S3Result<ChecksumPlan> ChecksumPlanOf(const proto::Upload& upload);
 
 // A file without a content tag gets an ETag that ends in "-1", which tells clients that it is not an MD5. While it is
@@ -43,6 +46,8 @@ struct Object : ObjectSummary {
   // For the master: it is still this file, unchanged.
   proto::Conditions Pin() const;
 };
+
+inline bool HasScopedKey(const Call& call) { return (call.fs.call().token_number & kScopedKeyBit) != 0; }
 
 // Fails unless the caller may enter the call's bucket.
 Task<S3Result<proto::FileStatus>> FindBucket(Call& call);

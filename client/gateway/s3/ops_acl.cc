@@ -3,6 +3,8 @@
 #include "client/core/acl.h"
 #include "client/gateway/s3/object.h"
 #include "client/gateway/s3/operations.h"
+#include "client/gateway/s3/public_access.h"
+#include "client/gateway/s3/wire/canned_acl.h"
 
 namespace picket::gateway::s3 {
 namespace {
@@ -38,6 +40,19 @@ void AddGrantsOfOthers(const proto::AclResponse& found, XmlWriter* xml) {
   }
 }
 
+Task<S3Result<proto::CannedAcl>> RequestedAcl(Call& call) {
+  S3_CO_ASSIGN(named, CannedAclOf(call));
+  if ((named == proto::CANNED_NONE) == call.document.empty())
+    co_return Refuse(kInvalidRequest, "give either the header x-amz-acl or an AccessControlPolicy");
+  if (call.document.empty()) co_return named;
+  S3_CO_ASSIGN(document, ParseAclDocument(call.document));
+  S3_CO_ASSIGN(target, co_await FindBucketOrObject(call));
+  if (document.owner != target.owner())
+    co_return Refuse(kNotImplemented, "an ACL cannot change the owner " + Quote(target.owner()) + "; use picket chown");
+  if (document.acl == proto::CANNED_PUBLIC_READ) S3_CO_TRY(CheckPublicAllowed(call.context));
+  co_return document.acl;
+}
+
 }  // namespace
 
 Task<S3Status> GetAcl(Call& call) {
@@ -45,26 +60,21 @@ Task<S3Status> GetAcl(Call& call) {
   if (!call.name.key.empty()) S3_CO_TRY(co_await FindObject(call, call.name));
   S3_CO_ASSIGN(found, co_await CallAcl(&call.fs, call.bucket.PathOf(call.name.key), proto::AclRequest::GET));
   const std::string& owner = found.status().owner();
+  S3_CO_ASSIGN(is_public, co_await call.bucket.IsPublic(call.name.key));
   XmlWriter xml("AccessControlPolicy");
-  xml.AddUser("Owner", owner).Open("AccessControlList").Open("Grant");
-  xml.AddUser("Grantee", owner, kUserGrantee).Add("Permission", "FULL_CONTROL").Close();
+  xml.AddUser("Owner", owner).Open("AccessControlList");
+  if (is_public)
+    xml.Open("Grant").Open("Grantee", kGroupGrantee).Add("URI", kAllUsers).Close().Add("Permission", "READ").Close();
+  xml.Open("Grant").AddUser("Grantee", owner, kUserGrantee).Add("Permission", "FULL_CONTROL").Close();
   const bool only_owner_reaches_it =
       (bucket.mode() & 0077) == 0 && bucket.owner() == owner && found.status().link_count() <= 1;
   if (!only_owner_reaches_it) AddGrantsOfOthers(found, &xml);
   co_return co_await call.reply.SendXml(xml);
 }
 
-// Route has refused the canned ACLs other than `private` and `bucket-owner-full-control`, which changes nothing.
 Task<S3Status> PutAcl(Call& call) {
-  if (!call.document.empty() || call.request.Header("x-amz-acl").empty())
-    co_return Refuse(kNotImplemented, "Picket does not support S3's grants; use picket chmod or picket setfacl");
-  S3_CO_ASSIGN(target, co_await FindBucketOrObject(call));
-  if (AsksForPrivate(call.request)) {
-    proto::Conditions same;
-    same.set_if_revision(target.create_revision());
-    // The group's bits are also the mask of the named users and groups.
-    S3_CO_TRY(co_await call.fs.SetMode(call.bucket.PathOf(call.name.key), target.mode() & 07700, same));
-  }
+  S3_CO_ASSIGN(acl, co_await RequestedAcl(call));
+  S3_CO_TRY(co_await call.bucket.SetAcl(call.name.key, acl));
   co_return call.reply.SendEmpty(200);
 }
 

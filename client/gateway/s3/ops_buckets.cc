@@ -3,6 +3,7 @@
 #include <ranges>
 
 #include "client/gateway/http/url.h"
+#include "client/gateway/s3/bucket_settings.h"
 #include "client/gateway/s3/object.h"
 #include "client/gateway/s3/operations.h"
 #include "client/gateway/s3/wire/text.h"
@@ -20,6 +21,47 @@ Task<> JudgeBucket(Call& call, const proto::FileStatus& entry, Result<bool>* lis
   *listed = allowed.has_value();
   if (!allowed && allowed.error().code != Code::kPermissionDenied && allowed.error().code != Code::kNotFound)
     *listed = Fail(allowed.error());
+}
+
+// To a key with a scope, the master shows only that bucket.
+Task<Result<proto::ListResponse>> PageOfRoot(Call& call, std::string after) {
+  if (!HasScopedKey(call)) co_return co_await call.fs.List(call.context.options.s3_root, after, 0);
+  proto::BucketRequest request;
+  request.set_action(proto::BucketRequest::LIST);
+  request.set_path(call.context.options.s3_root);
+  request.set_start_after(std::move(after));
+  const auto own = co_await CallBucket(&call.fs, std::move(request));
+  if (!own) co_return Fail(own.error());
+  proto::ListResponse page;
+  for (const proto::BucketSummary& bucket : own->buckets()) *page.add_entries() = bucket.status();
+  co_return page;
+}
+
+// Does nothing if the name has been taken meanwhile.
+Task<S3Status> MakeBucket(Call& call, proto::CannedAcl acl) {
+  S3_CO_TRY(CheckNewBucketName(call.name.bucket));
+  const bool is_public = acl == proto::CANNED_PUBLIC_READ;
+  if (is_public) S3_CO_TRY(co_await call.fs.RequireFeature(proto::HelloResponse::BUCKETS, "make buckets public"));
+  const auto made = co_await call.fs.Mkdir(call.PathOfBucket(call.name.bucket), /*parents=*/false, 0700);
+  if (!made && made.error().code == Code::kNotFound)
+    co_return Refuse(kInvalidRequest, "the gateway's s3_root " + Quote(call.context.options.s3_root) +
+                                          " does not exist; create it with picket mkdir");
+  if (!made && made.error().code != Code::kAlreadyExists) co_return Fail(made.error());
+  if (made && is_public) S3_CO_TRY(co_await call.bucket.SetAcl("", acl));
+  co_return S3Status();
+}
+
+// rclone may state an ACL without meaning to change that of the bucket, and takes this error for a success.
+Task<S3Status> CheckHasAcl(Call& call, const proto::FileStatus& bucket, proto::CannedAcl acl) {
+  const bool wants_private = acl == proto::CANNED_PRIVATE;
+  if ((!wants_private && acl != proto::CANNED_PUBLIC_READ) || bucket.owner() != call.fs.call().user)
+    co_return S3Status();
+  if (!HasScopedKey(call)) {
+    S3_CO_ASSIGN(is_public, co_await call.bucket.IsPublic(""));
+    if (wants_private ? !is_public && (bucket.mode() & 0077) == 0 : is_public) co_return S3Status();
+  }
+  co_return Refuse(kBucketAlreadyOwnedByYou, "the bucket " + Quote(call.name.bucket) +
+                                                 " exists, and keeps its ACL; change that with PutBucketAcl");
 }
 
 Task<S3Status> SendEmptyConfiguration(Call& call, std::string_view root) {
@@ -92,10 +134,11 @@ Task<S3Status> ListBuckets(Call& call) {
   S3_CO_ASSIGN(room, CountIn(call.request.parameters, "max-buckets", kMaxBuckets, kMaxBuckets));
   if (room == 0) co_return Refuse(kInvalidArgument, "max-buckets must be at least 1");
   XmlWriter xml("ListAllMyBucketsResult");
+  if (call.request.parameters.contains("prefix")) xml.Add("Prefix", call.request.Parameter("prefix"));
   xml.AddUser("Owner", call.fs.call().user).Open("Buckets");
   std::string after(call.request.Parameter("continuation-token"));
   for (bool more = true; more;) {
-    const auto page = co_await call.fs.List(call.context.options.s3_root, after, 0);
+    const auto page = co_await PageOfRoot(call, after);
     if (!page && page.error().code == Code::kNotFound) break;
     if (!page) co_return Fail(page.error());
     std::vector<Result<bool>> listed(page->entries_size());
@@ -123,24 +166,18 @@ Task<S3Status> CreateBucket(Call& call) {
         co_return Refuse(kNotImplemented, "Picket does not support a bucket's " + Quote(element.name));
     }
   }
+  S3_CO_ASSIGN(acl, CannedAclOf(call));
   auto found = co_await FindBucket(call);
+  if (!found && found.error().cause.detail == ErrorDetail::kOutsideScope) co_return std::unexpected(found.error());
   if (FailedWith(found, kNoSuchBucket)) {
-    S3_CO_TRY(CheckNewBucketName(call.name.bucket));
-    const auto made = co_await call.fs.Mkdir(call.PathOfBucket(call.name.bucket), /*parents=*/false, 0700);
-    if (!made && made.error().code == Code::kNotFound)
-      co_return Refuse(kInvalidRequest, "the gateway's s3_root " + Quote(call.context.options.s3_root) +
-                                            " does not exist; create it with picket mkdir");
-    if (!made && made.error().code != Code::kAlreadyExists) co_return Fail(made.error());
+    S3_CO_TRY(co_await MakeBucket(call, acl));
     found = co_await FindBucket(call);
   }
   if (FailedWith(found, kNoSuchBucket) || FailedWith(found, kAccessDenied))
     co_return Refuse(kBucketAlreadyExists,
                      "the name " + Quote(call.name.bucket) + " is not available: " + found.error().cause.message);
   S3_CO_ASSIGN(bucket, std::move(found));
-  // rclone may ask for `private` here without meaning to end the sharing, and takes this error for a success.
-  if (AsksForPrivate(call.request) && (bucket.mode() & 0077) != 0 && bucket.owner() == call.fs.call().user)
-    co_return Refuse(kBucketAlreadyOwnedByYou, "the bucket " + Quote(call.name.bucket) +
-                                                   " exists and is not private; change that with PutBucketAcl");
+  S3_CO_TRY(co_await CheckHasAcl(call, bucket, acl));
   call.http.AddHeader("Location", "/" + PercentEncoded(call.name.bucket));
   co_return call.reply.SendEmpty(200);
 }
@@ -152,10 +189,13 @@ Task<S3Status> HeadBucket(Call& call) {
 }
 
 Task<S3Status> DeleteBucket(Call& call) {
+  // The master would refuse only the last step, after the uploads have been aborted.
+  if (HasScopedKey(call)) co_return Refuse(kAccessDenied, "a key that is limited to a bucket cannot delete a bucket");
   S3_CO_ASSIGN(directory, co_await FindBucket(call));
   S3_CO_TRY(co_await CheckNoKeys(call));
   S3_CO_TRY(co_await AbortUploads(call));
   S3Status removed = co_await RemoveEmptyBucket(call, InodeId(directory.inode()));
+  co_await ForgetBucketRules(call.context, call.name.bucket);
   if (removed) co_return call.reply.SendEmpty(204);
   if (!FailedWith(removed, kNoSuchKey)) co_return removed;
   S3_CO_TRY(co_await FindBucket(call));

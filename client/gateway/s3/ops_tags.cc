@@ -9,8 +9,18 @@ namespace {
 
 std::string TagsXattr() { return std::string(kObjectAttributePrefix).append(kTagsAttribute); }
 
+// A key's scope may allow tagging, but not reading.
+Task<S3Result<proto::FileStatus>> FindToTag(Call& call) {
+  auto found = co_await FindBucketOrObject(call);
+  if (found || found.error().cause.detail != ErrorDetail::kOutsideScope) co_return found;
+  S3_CO_ASSIGN(status, co_await call.fs.Stat(call.bucket.PathOf(call.name.key)));
+  if ((status.type() == proto::DIRECTORY) != call.name.is_directory() || status.implicit() || status.has_special())
+    co_return Refuse(kNoSuchKey, Quote(call.name.key) + " is not an object");
+  co_return std::move(status);
+}
+
 Task<S3Status> ReplaceTags(Call& call, std::string stored) {
-  S3_CO_ASSIGN(target, co_await FindBucketOrObject(call));
+  S3_CO_ASSIGN(target, co_await FindToTag(call));
   proto::Conditions same;
   same.set_if_revision(target.create_revision());
   const std::string path = call.bucket.PathOf(call.name.key);

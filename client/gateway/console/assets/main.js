@@ -1,5 +1,6 @@
 // Chooses the page from the address, keeps it up to date, and handles the controls that all pages share.
 import { QueryError, logIn, query, tryQuery } from "./api.js";
+import { buckets } from "./buckets.js";
 import { drawCharts } from "./charts.js";
 import { h, patch } from "./dom.js";
 import { fencing } from "./fencing.js";
@@ -29,7 +30,7 @@ import { writers } from "./writers.js";
 const REFRESH_MS = 2000;
 const THEME = "picket-theme";
 const PAGES = new Map(Object.entries(
-  { "": overview, servers, files, writers, repair, fencing, guards, gateways, users, quotas, snapshots, checks }));
+  { "": overview, servers, files, buckets, writers, repair, fencing, guards, gateways, users, quotas, snapshots, checks }));
 
 const element = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 const main = element("main");

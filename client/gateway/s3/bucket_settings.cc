@@ -1,0 +1,76 @@
+#include "client/gateway/s3/bucket_settings.h"
+
+#include <map>
+#include <utility>
+
+#include "client/gateway/base/loops/other_loop.h"
+#include "client/gateway/s3/public_access.h"
+
+namespace picket::gateway::s3 {
+
+struct BucketRuleCache {
+  static constexpr Nanos kLifetime = 5s;
+  static constexpr size_t kMaxBuckets = 1024;
+
+  struct Rules {
+    std::shared_ptr<const proto::BucketSettings> settings;
+    Mono valid_until;
+  };
+  static BucketRuleCache& Of(Context& context) {
+    if (!context.bucket_rules) context.bucket_rules = std::make_shared<BucketRuleCache>();
+    return *context.bucket_rules;
+  }
+
+  std::map<std::string, Rules> buckets;
+  uint64_t changes = 0;  // a response that one has overtaken is not kept
+};
+
+Task<S3Result<proto::BucketSettings>> GetBucketSettings(Call& call) {
+  proto::BucketRequest request;
+  request.set_path(call.PathOfBucket(call.name.bucket));
+  S3_CO_ASSIGN(response, co_await CallBucket(&call.fs, std::move(request)));
+  co_return std::move(*response.mutable_settings());
+}
+
+Task<S3Status> SetBucketSettings(Call& call, proto::BucketRequest::Action action, proto::BucketSettings settings) {
+  proto::BucketRequest request;
+  request.set_action(action);
+  request.set_path(call.PathOfBucket(call.name.bucket));
+  *request.mutable_settings() = std::move(settings);
+  S3_CO_TRY(co_await CallBucket(&call.fs, std::move(request)));
+  co_await ForgetBucketRules(call.context, call.name.bucket);
+  co_return S3Status();
+}
+
+Task<Result<std::shared_ptr<const proto::BucketSettings>>> CachedBucketRules(Context& context, std::string bucket) {
+  BucketRuleCache& cache = BucketRuleCache::Of(context);
+  const Mono asked = context.env.Now();
+  const auto found = cache.buckets.find(bucket);
+  auto last = found == cache.buckets.end() ? nullptr : found->second.settings;
+  if (last && asked < found->second.valid_until) co_return last;
+  auto settings = std::make_shared<proto::BucketSettings>();
+  if (!IsBucketName(bucket)) co_return settings;
+  const uint64_t changes = cache.changes;
+  auto response = co_await AskForBucketRules(context, bucket, last ? std::optional(asked + 1s) : std::nullopt);
+  if (!response && last && IsRetryable(response.error().code)) co_return last;
+  if (response) {
+    settings->Swap(response->mutable_settings());
+  } else if (response.error().detail != ErrorDetail::kNoBucket && response.error().code != Code::kUnsupported) {
+    co_return Fail(response.error());
+  }
+  if (cache.buckets.size() >= BucketRuleCache::kMaxBuckets) cache.buckets.clear();
+  if (changes == cache.changes) cache.buckets[bucket] = {settings, asked + BucketRuleCache::kLifetime};
+  co_return settings;
+}
+
+Task<> ForgetBucketRules(Context& context, std::string bucket) {
+  for (Context* const loop : context.loops) {
+    co_await CallOnLoop(&context.env, &loop->env, [loop, bucket] {
+      BucketRuleCache& cache = BucketRuleCache::Of(*loop);
+      cache.buckets.erase(bucket);
+      return ++cache.changes;
+    });
+  }
+}
+
+}  // namespace picket::gateway::s3
