@@ -1,20 +1,27 @@
-// picket s3 key: creates, lists and removes the access keys of S3 clients.
+// picket s3: its arguments, and the commands for the access keys of S3 clients.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <ranges>
 #include <span>
-#include <thread>
 
 #include "client/cli/admin/fenced_option.h"
+#include "client/cli/admin/s3_buckets.h"
+#include "client/cli/admin/s3_certificate.h"
 #include "client/cli/admin/s3_settings.h"
+#include "client/cli/engine/copy/local_file.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
 #include "client/cli/security/identity_text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
+#include "client/gateway/s3/wire/names.h"
 #include "common/obs/units.h"
+#include "common/security/access_key.h"
 #include "picket/access_keys.h"
 
 namespace picket::cli {
@@ -22,21 +29,45 @@ namespace {
 
 struct SettingsFormat {
   std::string_view name;
-  std::string_view heading;
   std::string (*render)(const S3Settings&);
 };
 
 constexpr SettingsFormat kSettingsFormats[] = {
-    {"env", "For the environment", S3Environment},
-    {"aws", "For ~/.aws/config; then run: aws --profile picket s3 ls", AwsProfile},
-    {"rclone", "For ~/.config/rclone/rclone.conf; then run: rclone lsd picket:", RcloneRemote}};
+    {"env", S3Environment}, {"go", GoEnvironment}, {"aws", AwsProfile}, {"rclone", RcloneRemote}};
+
+struct KeyRight {
+  std::string_view name;
+  bool client::AccessKeyScope::* field;
+};
+
+constexpr KeyRight kKeyRights[] = {{"read", &client::AccessKeyScope::may_read},
+                                   {"list", &client::AccessKeyScope::may_list},
+                                   {"write", &client::AccessKeyScope::may_write},
+                                   {"delete", &client::AccessKeyScope::may_delete}};
 
 struct KeyCreation {
-  client::AccessKeyOptions key;
+  client::AccessKeyOptions key;  // until ResolveKeyOptions, its scope has only the bucket's name
+  std::string root;
   bool fenced = false;
   std::string endpoint;
   const SettingsFormat* format = nullptr;  // null: all of them
 };
+
+std::string ScopePath(const client::AccessKeyScope& scope) {
+  return scope.directory.empty() ? scope.bucket : scope.bucket + "/" + scope.directory;
+}
+
+std::vector<std::string> ScopeRights(const client::AccessKeyScope& scope) {
+  std::vector<std::string> names;
+  for (const KeyRight& right : kKeyRights) {
+    if (scope.*right.field) names.emplace_back(right.name);
+  }
+  return names;
+}
+
+std::string ScopeText(Context& context, const client::AccessKeyScope& scope) {
+  return fmt::format("{} in {}", fmt::join(ScopeRights(scope), ","), context.out.Name(ScopePath(scope)));
+}
 
 Json AccessKeyAsJson(const client::AccessKeyInfo& key) {
   const auto time = [](int64_t ns) { return ns == 0 ? Json() : Json(UtcTime(ns)); };
@@ -46,27 +77,15 @@ Json AccessKeyAsJson(const client::AccessKeyInfo& key) {
           {"comment", key.comment},
           {"created", time(key.created_ns)},
           {"expires", time(key.expires_ns)},
-          {"locks", key.locks}};
+          {"locks", key.locks},
+          {"scope", key.scope ? Json{{"path", ScopePath(*key.scope)}, {"allow", ScopeRights(*key.scope)}} : Json()}};
 }
 
 // Reports a failure and returns "" if there is none: settings without an endpoint would send the user's data to AWS.
 std::string FindS3Endpoint(Context& context) {
-  client::Client* const client = context.Connect();
-  if (client == nullptr) return "";
-  // A new master lists a gateway only after its next announcement.
-  constexpr int kPolls = 32;
-  auto gateways = client->Gateways();
-  for (int poll = 0; poll < kPolls && gateways && gateways->empty(); ++poll) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(250));
-    gateways = client->Gateways();
-  }
-  if (!gateways) {
-    context.Fail("", gateways.error());
-    return "";
-  }
-  for (const client::GatewayInfo& gateway : *gateways) {
-    if (!gateway.s3_url.empty()) return gateway.s3_url;
-  }
+  const auto gateways = FindS3Gateways(context, /*waits=*/true);
+  if (!gateways) return "";
+  if (!gateways->empty()) return gateways->front().s3_url;
   context.Fail("", kExitUnavailable,
                "no running gateway serves S3; start one with the setting `s3` (for a local cluster: picket dev up "
                "--gateways 1), or give its future URL with --endpoint");
@@ -91,10 +110,9 @@ void PrintNewKey(Context& context, const client::AccessKeyInfo& key, const S3Set
                       context.out.Name(key.owner),
                       key.expires_ns == 0 ? "" : ", valid until " + ExpiryText(key.expires_ns));
   }
+  if (key.scope) context.out.Print("# It may only {}.\n", ScopeText(context, *key.scope));
   if (!key.locks.empty()) context.out.Print("# It ends with the lock of {}.\n", LockPathsText(context, key.locks));
-  for (const SettingsFormat& format : kSettingsFormats) {
-    context.out.Print("\n# {}\n{}", format.heading, format.render(settings));
-  }
+  context.out.Write(S3Recipes(settings));
 }
 
 // The gateways of `picket cluster` do not act for superusers, and the first user of a cluster is one.
@@ -107,16 +125,53 @@ void WarnIfNoGatewayServesSuperusers(Context& context) {
                "user add NAME, and run picket s3 key create --user NAME");
 }
 
-void CreateAndPrintKey(Context& context, KeyCreation how) {
-  if (how.fenced) {
-    how.key.sequencers = SequencersForCredential(context);
-    if (how.key.sequencers.empty()) return;
+// Returns false after reporting a failure.
+bool ResolveKeyOptions(Context& context, KeyCreation* how) {
+  if (how->fenced) {
+    how->key.sequencers = SequencersForCredential(context);
+    if (how->key.sequencers.empty()) return false;
   }
+  if (!how->key.scope) return true;
+  const auto root = FindBucketRoot(context, how->root, /*waits=*/how->endpoint.empty());
+  if (root) how->key.scope->bucket.insert(0, *root);
+  return root.has_value();
+}
+
+// The first line of standard input. The master refuses one that is too long.
+client::Result<std::string> ReadSecretKey(Context& context) {
+  if (isatty(STDIN_FILENO) != 0) context.diagnostics.Line("Paste the secret key, and press Enter:");
+  std::string secret;
+  for (char next = 0; secret.size() <= kMaxImportedKeyBytes + 1; secret += next) {
+    const auto size = ReadLocal(STDIN_FILENO, &next, 1);
+    if (!size) return std::unexpected(size.error());
+    if (*size == 0 || next == '\n') break;
+  }
+  if (secret.ends_with('\r')) secret.pop_back();
+  return secret;
+}
+
+void ImportAndPrintKey(Context& context, KeyCreation how, const std::string& id) {
+  const auto identity = client::WhoAmI(context.ClientOptions());
+  if (!identity) return context.Fail("", identity.error());
+  if (!ResolveKeyOptions(context, &how)) return;
+  // Without TLS the request is refused, and must not carry the secret.
+  const auto secret = identity->credentials.empty() ? std::string() : ReadSecretKey(context);
+  if (!secret) return context.Fail("standard input", secret.error());
+  const auto key = client::ImportAccessKey(context.ClientOptions(), id, *secret, how.key);
+  if (!key) return context.Fail("", key.error());
+  if (identity->principal.superuser && key->owner == identity->principal.name) WarnIfNoGatewayServesSuperusers(context);
+  if (context.options.json) return context.out.PrintJson(AccessKeyAsJson(*key));
+  context.out.Print("Imported access key {} of user {}{}\n", key->id, context.out.Name(key->owner),
+                    key->scope ? ", which may only " + ScopeText(context, *key->scope) : "");
+}
+
+void CreateAndPrintKey(Context& context, KeyCreation how) {
+  if (!ResolveKeyOptions(context, &how)) return;
   const auto identity = client::WhoAmI(context.ClientOptions());
   if (!identity) return context.Fail("", identity.error());
   const std::string endpoint = how.endpoint.empty() ? FindS3Endpoint(context) : how.endpoint;
   if (endpoint.empty()) return;
-  if (identity->mode == "off" && how.key.lifetime_ms == 0) {
+  if (identity->mode == "off" && how.key.lifetime_ms == 0 && !how.key.scope) {
     client::AccessKeyInfo name;
     name.id = name.owner = how.key.user.empty() ? identity->principal.name : how.key.user;
     for (const std::string& sequencer : how.key.sequencers) {
@@ -125,10 +180,15 @@ void CreateAndPrintKey(Context& context, KeyCreation how) {
     }
     return PrintNewKey(context, name, {name.id, "not-checked", endpoint, ""}, how.format);
   }
+  client::Client* const cluster = context.Connect();
+  if (cluster == nullptr) return;
+  const auto gateways = cluster->Gateways().value_or(std::vector<client::GatewayInfo>());
   const auto key = client::CreateAccessKey(context.ClientOptions(), how.key);
   if (!key) return context.Fail("", key.error());
   std::error_code ignored;
-  const std::string ca_file = std::filesystem::absolute(identity->credentials + "/ca.pem", ignored).string();
+  const std::string ca_file = UsesClusterCa(endpoint, gateways)
+                                  ? std::filesystem::absolute(identity->credentials + "/ca.pem", ignored).string()
+                                  : "";
   PrintNewKey(context, key->info, {key->info.id, key->secret, endpoint, ca_file}, how.format);
   const client::Principal& caller = identity->principal;
   if (caller.superuser && key->info.owner == caller.name) WarnIfNoGatewayServesSuperusers(context);
@@ -142,7 +202,7 @@ void PrintAccessKeys(Context& context, const std::string& user) {
     for (const client::AccessKeyInfo& key : *keys) list.push_back(AccessKeyAsJson(key));
     return context.out.PrintJson({{"keys", std::move(list)}});
   }
-  Table table({{"ACCESS KEY ID"}, {"NUMBER"}, {"OWNER"}, {"CREATED"}, {"EXPIRES"}, {"COMMENT"}});
+  Table table({{"ACCESS KEY ID"}, {"NUMBER"}, {"OWNER"}, {"CREATED"}, {"EXPIRES"}, {"SCOPE"}, {"COMMENT"}});
   for (const client::AccessKeyInfo& key : *keys) {
     std::string expiry = key.expires_ns == 0 ? "never" : ExpiryText(key.expires_ns);
     if (!key.locks.empty()) {
@@ -150,6 +210,7 @@ void PrintAccessKeys(Context& context, const std::string& user) {
       expiry = key.expires_ns == 0 ? fmt::format("with {}", locks) : fmt::format("{} or with {}", expiry, locks);
     }
     table.Add({key.id, std::to_string(key.number), context.out.Name(key.owner), ExpiryText(key.created_ns), expiry,
+               key.scope ? ScopeText(context, *key.scope) : "all",
                key.comment.empty() ? "-" : context.out.Name(key.comment)});
   }
   context.out.Write(table.Render());
@@ -185,12 +246,48 @@ std::string CompleteKeyCreation(const std::vector<std::string>& lifetimes, std::
   }
   if (!format.empty()) {
     how->format = std::ranges::find(kSettingsFormats, format, &SettingsFormat::name);
-    if (how->format == std::end(kSettingsFormats)) return "--format: give env, aws or rclone";
+    if (how->format == std::end(kSettingsFormats)) return "--format: give env, go, aws or rclone";
   }
   if (!IsOneWord(how->key.user)) return "--user: a user name has no spaces or control characters";
   const std::string& url = how->endpoint;
   const bool is_url = (url.starts_with("http://") || url.starts_with("https://")) && !url.ends_with("//");
   return url.empty() || (is_url && IsOneWord(url)) ? "" : "--endpoint: give a URL such as https://node1:9878";
+}
+
+// Returns the mistake, or "". An empty value is one, because it would otherwise give a key without limits.
+std::string ParseKeyScope(const std::vector<std::string>& places, std::vector<std::string> rights, KeyCreation* how) {
+  if (places.empty()) return rights.empty() && how->root.empty() ? "" : "--allow and --root go with --bucket";
+  if (places.size() > 1) return "--bucket: a key has one bucket; create a key for each";
+  std::string place = places.front();
+  if (place.ends_with('/')) place.pop_back();
+  client::AccessKeyScope& scope = how->key.scope.emplace(place.substr(0, place.find('/')));
+  if (!gateway::s3::IsBucketName(scope.bucket) || !gateway::s3::CheckKey(place) || place.ends_with('*')) {
+    return "--bucket: give a bucket's name, or a directory in it such as photos/2024, without wildcards";
+  }
+  scope.directory = place.substr(std::min(scope.bucket.size() + 1, place.size()));
+  if (rights.empty()) rights = {"read,list,write,delete"};
+  const std::string list = fmt::format("{}", fmt::join(rights, ","));
+  bool known = !list.empty();
+  for (const auto name : std::views::split(list, ',')) {
+    const auto* const right =
+        std::ranges::find(kKeyRights, std::string_view(name.begin(), name.end()), &KeyRight::name);
+    known = known && right != std::end(kKeyRights);
+    if (known) scope.*right->field = true;
+  }
+  return known ? "" : "--allow: give one or more of read, list, write and delete, with commas between them";
+}
+
+int RunBucketCommand(Context& context, const std::vector<std::string>& words, const std::string& root,
+                     const std::string& owner) {
+  if (words.size() < 2) return context.UsageError("bucket: one of create, ls is required");
+  if (words[1] == "create") {
+    if (words.size() != 3) return context.UsageError("bucket create: give one name");
+    CreateAndPrintBucket(context, root, words[2], owner);
+  } else {
+    if (words.size() > 2) return context.UsageError("bucket ls takes only options");
+    PrintBuckets(context, root);
+  }
+  return context.Finish();
 }
 
 }  // namespace
@@ -200,10 +297,17 @@ int RunS3(Context& context, const std::vector<std::string>& args) {
   std::string& user = creation.key.user;
   std::vector<std::string> lifetimes;
   std::string format;
+  std::vector<std::string> places;
+  std::vector<std::string> rights;
+  std::string owner;
   bool all = false;
   std::vector<std::string> words;
   Arguments arguments(context);
-  arguments.Text("--format", format, "FORMAT", "Print only the settings for env, aws or rclone")
+  arguments.Text("--format", format, "FORMAT", "Print only the settings for env, go, aws or rclone")
+      .Texts("--bucket", places, "BUCKET[/DIR]", "Limit the key to this bucket or directory")
+      .Texts("--allow", rights, "RIGHTS", "Some of read,list,write,delete (default: all)")
+      .Text("--owner", owner, "NAME", "The bucket's owner (superusers only)")
+      .Text("--root", creation.root, "PATH", "Where the buckets are (default: the gateways' s3_root)")
       .Texts("--lifetime", lifetimes, "TIME", "How long the key is valid (default: until it is removed)")
       .Flag("--fenced", creation.fenced, "Inside picket lock: the key carries the lock, and ends with it")
       .Text("--comment", creation.key.comment, "TEXT", "What the key is for")
@@ -213,15 +317,24 @@ int RunS3(Context& context, const std::vector<std::string>& args) {
       .Words(words, Arguments::kAnyNumber)
       .Kinds([](size_t, const std::vector<std::string>&) { return WordKind::kText; });
   if (auto code = arguments.Parse(args)) return *code;
-  if (words.size() < 2) return context.UsageError("key: one of create, ls, rm is required");
+  if (!creation.root.empty() && !creation.root.starts_with('/'))
+    return context.UsageError("--root: give an absolute path");
+  if (!words.empty() && words[0] == "bucket") return RunBucketCommand(context, words, creation.root, owner);
+  if (words.size() < 2) return context.UsageError("key: one of create, ls, rm, import is required");
   const std::string& verb = words[1];
-  if (verb != "rm" && words.size() > 2) return context.UsageError("key " + verb + " takes only options");
+  if (verb != "rm" && verb != "import" && words.size() > 2)
+    return context.UsageError("key " + verb + " takes only options");
+  for (const std::string& mistake :
+       {CompleteKeyCreation(lifetimes, format, &creation), ParseKeyScope(places, rights, &creation)}) {
+    if (!mistake.empty()) return context.UsageError(mistake);
+  }
 
   if (verb == "create") {
-    const std::string mistake = CompleteKeyCreation(lifetimes, format, &creation);
-    if (!mistake.empty()) return context.UsageError(mistake);
     if (context.options.json && !format.empty()) return context.UsageError("give --format or --json, not both");
     CreateAndPrintKey(context, creation);
+  } else if (verb == "import") {
+    if (words.size() != 3) return context.UsageError("key import: give the ID, and its secret on standard input");
+    ImportAndPrintKey(context, creation, words[2]);
   } else if (verb == "ls") {
     if (all && !user.empty()) return context.UsageError("key ls: give --user or --all, not both");
     PrintAccessKeys(context, all ? "*" : user);

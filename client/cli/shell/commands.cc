@@ -158,7 +158,7 @@ constexpr Command kCommands[] = {
      RunUser},
     {kIdentityGroup, "token", "SUBCOMMAND [ARGUMENTS]", "Manage the tokens of Hadoop and WebHDFS clients",
      "token create --out job.token", RunToken},
-    {kIdentityGroup, "s3", "SUBCOMMAND [ARGUMENTS]", "Manage the access keys of S3 clients", "s3 key create", RunS3},
+    {kIdentityGroup, "s3", "SUBCOMMAND [ARGUMENTS]", "Manage S3 access keys and buckets", "s3 key create", RunS3},
     {kLearningGroup, "dev", "SUBCOMMAND [ARGUMENTS]", "Run a local cluster", "dev up", RunDev},
     {kLearningGroup, "demo", "SUBCOMMAND [ARGUMENTS]", "Demonstrate fencing on a temporary cluster", "demo fencing",
      RunDemo},

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -10,6 +11,16 @@
 #include "picket/client.h"
 
 namespace picket::client {
+
+// The part of its user's rights that a key has. The master enforces it.
+struct AccessKeyScope {
+  std::string bucket;          // its absolute path
+  std::string directory = {};  // relative to the bucket; empty for all of it
+  bool may_read = false;
+  bool may_list = false;
+  bool may_write = false;
+  bool may_delete = false;  // also needed to overwrite
+};
 
 struct AccessKeyInfo {
   std::string id;
@@ -19,6 +30,7 @@ struct AccessKeyInfo {
   int64_t created_ns = 0;               // since the Unix epoch
   int64_t expires_ns = 0;               // 0: never
   std::vector<std::string> locks = {};  // the paths of the locks that fence it
+  std::optional<AccessKeyScope> scope = {};
 };
 
 struct AccessKeyOptions {
@@ -28,6 +40,7 @@ struct AccessKeyOptions {
   // Of held locks. The key then makes every change under them and any inherited ones, and ends with each of them.
   // kUnsupported with a master of release 0.4.0.
   std::vector<std::string> sequencers = {};
+  std::optional<AccessKeyScope> scope = {};  // likewise kUnsupported
 };
 
 struct IssuedAccessKey {
@@ -36,6 +49,11 @@ struct IssuedAccessKey {
 };
 // Needs a user's certificate. The key is durable on return.
 Result<IssuedAccessKey> CreateAccessKey(const Options& options = {}, const AccessKeyOptions& key = {});
+
+// The same for a key that an application has already. The ID has 3 to 128 letters, digits and characters of "-_.@", and
+// the secret 8 to 128 bytes. kAlreadyExists; kUnsupported with a master of release 0.4.0.
+Result<AccessKeyInfo> ImportAccessKey(const Options& options, std::string_view id, std::string_view secret,
+                                      const AccessKeyOptions& key = {});
 
 // The keys in force, by owner and number. An empty user is the caller, and "*" stands for all. Only a superuser may
 // name others.
