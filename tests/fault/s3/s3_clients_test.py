@@ -42,6 +42,8 @@ class Plain(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.FencingC
         for words, part in (("", "create, ls, rm"), ("create x", "only options"), ("create --format=x", "rclone"),
                             ("create --lifetime=0s", "at least 1s"), ("create --endpoint=node1", "URL"),
                             ("ls --all --user=a", "not both"), ("ls --comment=a", "goes with"), ("rm", "give IDs"),
+                            ("create --allow=read", "--bucket"), ("create --bucket=/", "bucket's name"),
+                            ("create --bucket=b --allow=all", "read, list"), ("import id secret", "standard input"),
                             ("rm 17", "malformed")):
             self.one_line(self.cluster.run("s3", "key", *words.split(), code=EXIT_USAGE), part)
 

@@ -2,6 +2,7 @@
 
 import interpreter  # noqa: F401 (must be first)
 
+import contextlib
 import json
 import pathlib
 import random
@@ -12,7 +13,7 @@ import client_cases
 import fencing_cases
 import guard_cases
 from group.group_case import require_etcd
-from harness import EXIT_NOT_FOUND, MIB, eventually, main
+from harness import EXIT_NOT_FOUND, EXIT_USAGE, MIB, eventually, main
 from security.secure_case import EXIT_PERMISSION, Person, SecureCluster, tls_context, web
 
 
@@ -107,6 +108,40 @@ class Secure(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.Fencing
         self.assertEqual(grantees(self.s3.get_bucket_acl(Bucket=self.bucket)), {"ann"})
         assert_private("shared")
 
+    def test_an_application_gets_a_bucket_and_keeps_its_key(self) -> None:
+        self.cluster.run("s3", "bucket", "create", "shop", "--owner=nobody", code=EXIT_NOT_FOUND)
+        self.bob.run("s3", "bucket", "create", "shop", "--owner=ann", code=EXIT_PERMISSION)
+        self.cluster.ok("s3", "bucket", "create", "shop", "--owner=ann")
+        self.assertRegex(self.owner.ok("s3", "bucket", "ls").out, r"shop +ann +private")
+        self.assertNotIn("shop", self.bob.ok("s3", "bucket", "ls").out)
+        secret = "an-old-secret-of-minio"
+        imported = self.owner.ok("s3", "key", "import", "webapp", "--bucket=shop/in", "--allow=write", "--json",
+                                 stdin=f"{secret}\n".encode()).json
+        self.assertEqual(imported["scope"], {"path": "/shop/in", "allow": ["write"]})
+        writer = self.connect({**self.key, "access_key_id": "webapp", "secret_access_key": secret})
+        reader = self.connect(self.owner.ok("s3", "key", "create", "--bucket=shop", "--allow=read,list", "--json").json)
+        target = {"Bucket": "shop", "Key": "in/k"}
+        upload = {**target, "UploadId": writer.create_multipart_upload(**target)["UploadId"]}
+        bodies = [bytes(5 * MIB + 1), b"x"]  # which the gateway has to read and join
+        parts = [{"PartNumber": number, "ETag": writer.upload_part(**upload, PartNumber=number, Body=body)["ETag"]}
+                 for number, body in enumerate(bodies, 1)]
+        writer.complete_multipart_upload(**upload, MultipartUpload={"Parts": parts})
+        self.assertTrue(reader.get_object(**target)["Body"].read() == b"".join(bodies))
+        for call in (writer.get_object, writer.put_object, reader.delete_object):
+            with self.refused("AccessDenied"):
+                call(**target)
+        self.s3.put_bucket_acl(Bucket="shop", ACL="public-read")
+        self.assertIn(b"in/k", self.fetch(self.status["s3"] + "/shop")[1])
+        self.assertRegex(self.owner.ok("s3", "bucket", "ls").out, r"shop +ann +public \(list\)")
+        self.owner.run("s3", "key", "rm", secret, code=EXIT_USAGE)
+        self.cluster.ok("s3", "key", "rm", "webapp")
+        with self.refused("InvalidAccessKeyId"):
+            writer.put_object(Bucket="shop", Key="in/other")
+        for file in pathlib.Path(self.cluster.directory).rglob("*.log"):  # also those of LevelDB
+            with contextlib.suppress(FileNotFoundError):
+                content = file.read_bytes()
+                self.assertFalse(secret.encode() in content, file)
+
     def test_quotas_and_metrics_cover_s3(self) -> None:
         self.cluster.ok("quota", "set", "--bytes=3K", f"/{self.bucket}")
         upload = self.upload_parts("parts", [bytes(1024)])
@@ -138,7 +173,7 @@ class Secure(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.Fencing
     def test_a_key_is_listed_audited_and_removed(self) -> None:
         key = self.cluster.ok("s3", "key", "create", "--user=ann", "--comment=jobs", "--lifetime=30d", "--json").json
         key_id = key["access_key_id"]
-        listed = self.owner.ok("s3", "key", "ls", "--json").json["keys"][-1]
+        listed, = (one for one in self.owner.ok("s3", "key", "ls", "--json").json["keys"] if one["comment"] == "jobs")
         self.assertEqual(listed, {name: key[name] for name in listed if name != "secret_access_key"})
         self.assertRegex(self.cluster.ok("s3", "key", "ls", "--all").out, rf"{key_id} .* ann .* jobs\n")
         self.assertNotIn(key_id, self.bob.ok("s3", "key", "ls").out)

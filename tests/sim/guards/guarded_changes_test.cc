@@ -4,6 +4,7 @@
 #include "common/base/object_names.h"
 #include "master/metadata/txn/fence_rule.h"
 #include "proto/acl.pb.h"
+#include "proto/buckets.pb.h"
 #include "proto/coding.pb.h"
 #include "proto/events.pb.h"
 #include "proto/explain.pb.h"
@@ -67,6 +68,8 @@ TEST_F(GuardedChanges, EveryGuardedMethodNeedsTheLock) {
   ExpectGuarded<proto::TRUNCATE>("path: '/data/out/f' length: 0 holder: 7");
   ExpectGuarded<proto::COPY_FILE>("source: '/free/f' create { path: '/data/out/copy' holder: 7 }");
   ExpectGuarded<proto::UPLOAD>("action: BEGIN path: '/data/out/u' from_s3 { bucket_depth: 1 }");
+  ExpectGuarded<proto::BUCKET>("action: SET_POLICY path: '/data/out' settings { policy { location: true } }");
+  ExpectGuarded<proto::BUCKET>("action: SET_ACL path: '/data/out/f' from_s3 { bucket_depth: 1 }");
   ExpectGuarded<proto::FSCK>("path: '/data/out/f' give_up { inode: 5 }", "CONFLICT");
   for (const char* path : {"/free/x", "/free/y", "/data/out/m/x", "/data/out/m/y"}) Touch(path, held_);
   ExpectGuarded<proto::CONCAT>("target: '/data/out/m/x' sources: '/free/x'");

@@ -39,6 +39,7 @@ const std::vector<FencedSample>& FencedSamples() {
       {QUOTA, &S::LargeDirectory, "action: SET path: '/d' max_names: 9999"},
       {GUARD, &S::LargeDirectory, "action: SET path: '/d' lock: '/lock'"},
       {MIRROR, &S::Directory, "action: BEGIN path: '/d'"},
+      {BUCKET, &S::Directory, "action: SET_ACL path: '/d' canned_acl: CANNED_PUBLIC_READ"},
       {ACL, &S::Directory, "action: MODIFY path: '/d' acl { entries { type: USER name: 'ann' rights: 4 } }"},
       {XATTR, &S::Directory, "action: SET path: '/d' xattr { name: 'user.a' }"},
       {CODING, &S::Directory, "action: SET path: '/d' policy { code { data: 2 parity: 1 } }"},
