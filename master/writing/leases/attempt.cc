@@ -117,7 +117,8 @@ Task<Result<Attempt>> Attempts::Next(Attempt attempt) {
 Status Attempts::Reopen(Batch* batch, const ChunkWriter& writer, record::Chunk* record) {
   auto file = store_.GetAs<record::Inode>(keys::Inode(writer.inode));
   if (!file) return Fail(file.error());
-  if (*file && ((*file)->has_content_tag() || ((*file)->has_xattrs() && !(*file)->content_changed()))) {
+  if (*file && ((*file)->has_content_tag() || (*file)->public_read() ||
+                ((*file)->has_xattrs() && !(*file)->content_changed()))) {
     DropContentTag(&**file);
     batch->Put(keys::Inode(writer.inode), **file);
   }
