@@ -282,7 +282,8 @@ def _lone_pass(plan: Plan, clusters: tuple[Servers, Servers], number: int) -> di
     for (workload, (place, options)), i in itertools.product(LONE_JOBS.items(), _alternating(number)):
         scaled = {name: value * (1 if name == "clients" else plan.scale) for name, value in options.items()}
         run("sync", "--file-system", plan.directory)
-        took[workload, i] = clusters[i].load(workload, "ann", path=f"/{place}{number}", replication=3, **scaled)["seconds"]
+        measured = clusters[i].load(workload, "ann", path=f"/{place}{number}", replication=3, **scaled)
+        took[workload, i] = measured["seconds"]
     return took
 
 
