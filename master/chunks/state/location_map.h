@@ -55,6 +55,11 @@ class LocationMap {
   // A replica with that version or a later one is marked corrupt, and may have blocks that are intact nowhere else.
   bool AnyCorrupt(ChunkId chunk, Version at_least) const;
   std::optional<Replica> Find(ChunkId chunk, ServerId server) const;
+  // A server reports damage only once, so a commit must not replace that report with an earlier answer (I832).
+  bool IsReportedCorrupt(ChunkId chunk, ServerId server, Version version) const {
+    const std::optional<Replica> replica = Find(chunk, server);
+    return replica && replica->state == proto::CORRUPT && replica->version == version;
+  }
   // A TOMBSTONE is no replica: it removes.
   void Update(ChunkId chunk, const Replica& replica);
   void Remove(ChunkId chunk, ServerId server);

@@ -355,6 +355,8 @@ Task<Result<proto::WriteGrant>> Granter::Commit(std::shared_ptr<Work> work, Form
   for (const Agreed& a : formed.set) {
     const Server* server = servers_.Find(a.server);
     if (server == nullptr || server->incarnation != a.incarnation) continue;
+    const bool damaged = locations_.IsReportedCorrupt(writer.chunk, a.server, formed.attempt.to);
+    if (damaged && !PICKET_MUTANT(grant_keeps_damage)) continue;
     Replica replica;
     replica.server = a.server;
     replica.session = server->session;

@@ -21,6 +21,7 @@ uint64_t FirstChunkCutOff(const record::Inode& file) {
 
 Task<Status> Recoverer::Commit(std::shared_ptr<Job> job, std::shared_ptr<RecoveryRound> round, RecoveryPlan plan) {
   const InodeId inode = job->ask.inode;
+  co_await names_.link_paths().Await(inode);
   // From here to Stage without a wait (F8).
   if (round) {
     auto record = attempts_.Check(round->attempt);
@@ -162,9 +163,8 @@ void Recoverer::NoteSealed(const RecoveryRound& round, const RecoveryPlan& plan)
   for (const RecoverySeat& seat : round.seats) {
     const Server* server = servers_.Find(seat.answer.server);
     if (!seat.finished || server == nullptr || server->incarnation != seat.incarnation) continue;
-    // It may have reported damage while the round waited for another server, and will not report that again.
-    const auto reported = locations_.Find(chunk, server->id);
-    if (reported && reported->state == proto::CORRUPT && reported->version == round.attempt.to) continue;
+    if (locations_.IsReportedCorrupt(chunk, server->id, round.attempt.to) && !PICKET_MUTANT(recovery_keeps_damage))
+      continue;
     Replica replica;
     replica.server = server->id;
     replica.session = server->session;

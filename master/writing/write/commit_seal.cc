@@ -217,6 +217,8 @@ void CommitSeal::NoteSealed(const proto::CommitSealRequest& request, const recor
     const Server* server = servers_.Find(ServerId(member.server()));
     if (server == nullptr || server->incarnation.value != member.incarnation()) continue;
     if (member.server() == request.slow_server()) servers_.NoteSlow(server->id);
+    const bool damaged = locations_.IsReportedCorrupt(chunk, server->id, Version(before.current()));
+    if (damaged && !PICKET_MUTANT(seal_keeps_damage)) continue;
     Replica replica = locations_.Find(chunk, server->id).value_or(Replica());
     replica.server = server->id;
     replica.session = server->session;
