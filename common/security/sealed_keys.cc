@@ -1,5 +1,6 @@
 #include "common/security/sealed_keys.h"
 
+#include "common/base/mutation.h"
 #include "common/identity/aead.h"
 
 namespace picket {
@@ -30,6 +31,18 @@ void OpenSealedKeys(const ClusterSecret& secret, const proto::SecurityState& sta
       keys->emplace(sealed.id(), std::move(*key));
     }
   }
+}
+
+std::string UnsavedAuthority(const proto::SecurityState& state) {
+  if (state.tracks_saved_key() || state.authorities().empty()) return state.unsaved_authority();
+  // Releases up to 0.4.0 sealed no keys. Their renewal of a CA's certificate looks like a rotation, too.
+  const bool rotated = state.rotation_request() != 0 || state.authorities_size() > 1;
+  return rotated && !PICKET_MUTANT(old_rotation_needs_saving) ? state.authorities().rbegin()->id() : "";
+}
+
+void SetUnsavedAuthority(const std::string& id, proto::SecurityState* state) {
+  state->set_unsaved_authority(id);
+  state->set_tracks_saved_key(true);
 }
 
 void CopyAuthorities(const proto::SecurityState& from, proto::SecurityState* to) {

@@ -25,6 +25,10 @@ proto::SecurityState::SealedKey SealNextKey(Env& env, const ClusterSecret& secre
 // Adds every key of `state` that those in `keys` open, directly or through others.
 void OpenSealedKeys(const ClusterSecret& secret, const proto::SecurityState& state, AuthorityKeys* keys);
 
+// The id of a CA whose key the operator has yet to save, because no earlier key opens it. Empty if there is none.
+std::string UnsavedAuthority(const proto::SecurityState& state);
+void SetUnsavedAuthority(const std::string& id, proto::SecurityState* state);
+
 // Replaces the CAs of `to`, and their sealed keys, by those of `from`.
 void CopyAuthorities(const proto::SecurityState& from, proto::SecurityState* to);
 

@@ -114,7 +114,7 @@ class ClusterRestore {
       CopyAuthorities(keys_.present, &state);
     }
     state.clear_masters();  // a rotation would wait for them
-    if (keys_.all.contains(state.unsaved_authority())) state.clear_unsaved_authority();
+    if (keys_.all.contains(UnsavedAuthority(state))) SetUnsavedAuthority("", &state);
     return state;
   }
 

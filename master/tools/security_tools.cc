@@ -6,6 +6,7 @@
 #include "common/base/shell_word.h"
 #include "common/identity/cluster_secret.h"
 #include "common/identity/data_dir.h"
+#include "common/security/sealed_keys.h"
 #include "master/operations/group/group_file.h"
 #include "master/operations/security/ca_trial.h"
 #include "master/operations/security/certificate_service.h"
@@ -70,12 +71,13 @@ Task<Result<pki::Authority>> ChooseAuthority(Env* env, SecurityToolOptions optio
 
 // The bootstrap file comes last: the master changes nothing before it exists.
 Task<Status> WriteSecurity(Env* env, SecurityToolOptions options, std::string cluster, pki::Authority authority,
-                           proto::Principal superuser) {
+                           proto::Principal superuser, bool replaces) {
   Fs& fs = env->fs();
   const std::string dir = SecurityDirOf(options) + "/";
   proto::SecurityBootstrap bootstrap;
   bootstrap.mutable_state()->set_mode(proto::SecurityState::REQUIRED);
   SetOnlyAuthority(authority, bootstrap.mutable_state());
+  if (replaces) SetUnsavedAuthority(authority.id, bootstrap.mutable_state());
   PICKET_CO_TRY(co_await SaveSecurityState(&fs, SecurityDirOf(options), bootstrap.state()));
   PICKET_CO_TRY(co_await WriteFileAtomic(&fs, dir + std::string(kAuthorityPem), FormatAuthorities({authority})));
   PICKET_CO_TRY(co_await WriteFileAtomic(&fs, dir + std::string(kTrustedPem), authority.certificate));
@@ -112,7 +114,8 @@ Task<Status> FillSecureMaster(Env* env, SecurityToolOptions options, ClusterSecr
   // Before the credentials, so that another attempt recognises them.
   PICKET_CO_TRY(
       co_await WriteFileAtomic(&env->fs(), options.dir + "/" + std::string(kSecretFile), FormatClusterSecret(secret)));
-  co_return co_await WriteSecurity(env, options, secret.cluster, std::move(authority), std::move(superuser));
+  co_return co_await WriteSecurity(env, options, secret.cluster, std::move(authority), std::move(superuser),
+                                   /*replaces=*/false);
 }
 
 std::string AfterNewAuthority(const SecurityToolOptions& options, std::string_view add_chunkserver) {
@@ -192,7 +195,8 @@ Task<Result<std::string>> ReplaceAuthority(Env* env, SecurityToolOptions options
   const auto authority = co_await ChooseAuthority(env, options, dir->identity().cluster, *superuser);
   if (!authority) co_return Fail(authority.error());
   PICKET_CO_TRY(co_await CheckOut(env, options));
-  PICKET_CO_TRY(co_await WriteSecurity(env, options, dir->identity().cluster, *authority, *superuser));
+  PICKET_CO_TRY(
+      co_await WriteSecurity(env, options, dir->identity().cluster, *authority, *superuser, /*replaces=*/true));
   co_return fmt::format(
       "{} requires TLS and trusts only CA {}; whoever has a certificate of another needs an invitation\n{}",
       options.dir, authority->id.substr(0, 16),

@@ -105,10 +105,11 @@ Task<Result<pki::Authority>> CaRotation::NextAuthority(std::vector<proto::Princi
 Task<Status> CaRotation::Rotate(uint64_t request_id, bool leaked) {
   proto::SecurityState state = principals_.state();
   if (request_id != 0 && request_id == state.rotation_request()) co_return Status();
+  SetUnsavedAuthority(UnsavedAuthority(state), &state);
   state.set_rotation_request(request_id);
   const bool under_way = state.authorities_size() > 1;
   if (leaked && under_way) {
-    if (state.sealed_keys().empty() && !state.unsaved_authority().empty()) co_return Status();
+    if (state.sealed_keys().empty() && !principals_.state().unsaved_authority().empty()) co_return Status();
     co_return Fail(Error(Code::kConflict, "a leaked key cannot be replaced before the last rotation has ended")
                        .WithNextStep("run 'picket admin security retire-ca', and then this command again"));
   }
@@ -164,8 +165,8 @@ Task<Status> CaRotation::ConfirmSaved(std::set<std::string> saved) {
             .WithNextStep(fmt::format("copy {} from the master at {}", authority_.Path(kAuthorityPem),
                                       authority_.Self().name())));
   }
-  if (state.unsaved_authority().empty()) co_return Status();
-  state.clear_unsaved_authority();
+  if (UnsavedAuthority(state).empty()) co_return Status();
+  SetUnsavedAuthority("", &state);
   co_return co_await options_.commit(std::move(state));
 }
 

@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
+#include "common/security/sealed_keys.h"
 #include "master/metadata/txn/load_rows.h"
 
 namespace picket {
@@ -59,6 +60,10 @@ Task<Status> SecurityAdmin::Load() {
     // After `new-ca`, revocations and settings stay, but not the mode of an older backup.
     proto::SecurityState state =
         principals_.state().mode() == SecurityMode::OFF ? bootstrap.state() : principals_.state();
+    if (std::ranges::count(state.authorities(), bootstrap.state().signing(), &proto::SecurityState::Authority::id) ==
+        0) {
+      SetUnsavedAuthority(bootstrap.state().signing(), &state);
+    }
     *state.mutable_authorities() = bootstrap.state().authorities();
     state.set_signing(bootstrap.state().signing());
     state.clear_signing_for_clients();

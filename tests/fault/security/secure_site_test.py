@@ -144,6 +144,7 @@ class Authority(unittest.TestCase):
         user, = site.admin.ok("user", "ls", "ann", "--json").json["users"]
         self.assertEqual((user["superuser"], user["groups"], len(user["certificates"])), (True, ["lab", "staff"], 2))
         self.assertEqual(user["certificates"][0]["serial"], serial)
+        self.assertFalse(self.asks_to_save_the_key())
 
     def test_a_killed_secure_init_is_repeated(self) -> None:
         site = self.site
@@ -182,6 +183,13 @@ class Authority(unittest.TestCase):
         site.await_servers()
         ann.ok("login", stdin=site.admin.ok("user", "invite", "ann").raw)
         self.assertEqual(ann.ok("cat", "/file").raw, b"kept")
+        self.assertTrue(self.asks_to_save_the_key())
+        site.admin.ok("admin", "security", "confirm-key", site.path("master", "security", "authority.pem"))
+        self.assertFalse(self.asks_to_save_the_key())
+
+    def asks_to_save_the_key(self) -> bool:
+        checks = self.site.admin.run("cluster", "status", "--json").json["checks"]
+        return any(check["failures"] for check in checks if check["name"] == "saved_key")
 
 
 if __name__ == "__main__":

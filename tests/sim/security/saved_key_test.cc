@@ -55,5 +55,15 @@ TEST_F(SavedKey, OpensItsSuccessorsUntilOneHasLeaked) {
   EXPECT_EQ(Confirm(NewestKey()), "");
 }
 
+TEST(UnsavedKey, ARotationByAnOlderReleaseCountsUntilItIsConfirmed) {
+  proto::SecurityState state;
+  state.add_authorities()->set_id("ca");
+  EXPECT_EQ(UnsavedAuthority(state), "");
+  state.set_rotation_request(7);
+  EXPECT_EQ(UnsavedAuthority(state), "ca");
+  SetUnsavedAuthority("", &state);
+  EXPECT_EQ(UnsavedAuthority(state), "");
+}
+
 }  // namespace
 }  // namespace picket::sim
