@@ -5,6 +5,7 @@
 #include <chrono>
 #include <sstream>
 #include <thread>
+#include <tuple>
 
 #include "client/cli/launch/etcd_program.h"
 #include "client/cli/launch/process.h"
@@ -63,6 +64,10 @@ DevResult<> Service::Start() const {
   if (host->has_systemd()) {
     // This also reloads the drop-in files.
     PICKET_SETUP_TRY(RunAs(host->self, {"systemctl", "enable", unit}));
+    // A unit hides the master's directory, with the CA's key, only if that existed when the unit started.
+    if (unit == "picket-master" && !IsRunning()) {
+      std::ignore = RunAs(host->self, {"systemctl", "try-restart", "--no-block", "picket-gateway"});
+    }
     if (!RunAs(host->self, {"systemctl", "start", unit})) return FailWithLog(*this, "did not start");
     return {};
   }
