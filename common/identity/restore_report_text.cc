@@ -18,8 +18,10 @@ std::string DescribeRestoredChunks(const proto::RestoreReport& report) {
     text += "  These files were deleted or changed later, and have their earlier content";
     text += report.found_files() > 0 ? "; the later one may be among the files without a name\n" : "\n";
   }
-  text += fmt::format("Files without a name: {}{}\nChunks that are missing or lost: {}\n", report.found_files(),
-                      report.found_files() > 0 ? ", in " + Printable(report.found_in()) : "", report.missing_chunks());
+  text += fmt::format("Files without a name: {}{}\n", report.found_files(),
+                      report.found_files() > 0 ? ", in " + Printable(report.found_in()) : "");
+  if (report.found_files() > 0) text += "  They can also be left over from writes that failed or were retried\n";
+  text += fmt::format("Chunks that are missing or lost: {}\n", report.missing_chunks());
   for (const std::string& path : report.damaged_files()) text += fmt::format("  in {}\n", Printable(path));
   if (report.missing_chunks() > 0) text += "  'picket fsck /' lists all damaged files and snapshots\n";
   if (report.unadopted_replicas() > 0) {

@@ -31,6 +31,22 @@ class Disaster : public DisasterScene {
 
 TEST_F(Disaster, IsRefusedWhileAMasterRuns) { ExpectRefusal(FromArchive(), Code::kConflict, "still runs"); }
 
+// The restore cannot tell such a chunk from one whose commit the archive has just missed.
+TEST_F(Disaster, AFailedPutIsKeptInLostAndFoundButAReplacedFileIsNot) {
+  Put("/replaced", 1000);
+  Put("/replaced", 2000);
+  world_.SetTap([](Node&, Node&, Frame& frame) {
+    proto::RpcHeader header;
+    return !header.ParseFromString(frame.header) || header.method() != proto::COMMIT_FILE;
+  });
+  ASSERT_FALSE(Do(fs_->WriteFile("/failed", PatternBuffer(1, 0, 3000), {})));
+  world_.SetTap({});
+  Restore(FromArchive());
+  const std::vector<std::string> found = Names("/lost+found");
+  ASSERT_EQ(found.size(), 1U);
+  EXPECT_EQ(Differs("/lost+found/" + found[0], 3000), "");
+}
+
 TEST_F(Disaster, IsRefusedForAnotherClustersServerOrSecret) {
   LoseMasters();
   ClusterRestoreOptions options = FromArchive();
