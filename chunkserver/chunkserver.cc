@@ -187,7 +187,7 @@ struct Chunkserver::Parts {
   cs::CloneService clones;
   cs::FragmentDescriber describer;
   cs::ArchiveService archive;
-  cs::ProbeService probes{env, self, secret, store};
+  cs::ProbeService probes{env, {self, secret, gate, store, leases, verifier, orders, mutations, seals, reads}};
   cs::QuarantineService quarantine;
   cs::OrderBarrier barrier;
   cs::Scrubber scrubber;
@@ -258,7 +258,8 @@ void Chunkserver::Parts::Register() {
   server.Handle<proto::READ_ARCHIVE>(bind_front(&cs::ArchiveService::Read, &archive));
   server.Handle<proto::READ_SEALED_KEYS>(
       [this](const auto&, Mono) { return archive.ReadSealedKeys(&secret, &security); });
-  server.Handle<proto::PROBE_WRITE>(bind_front(&cs::ProbeService::Probe, &probes));
+  server.Handle<proto::PROBE_WRITE>(bind_front(&cs::ProbeService::ProbeWrite, &probes));
+  server.Handle<proto::PROBE_LINKS>(bind_front(&cs::ProbeService::ProbeLinks, &probes));
   server.Handle<proto::CANCEL_CLONE>(bind_front(&cs::CloneService::Cancel, &clones));
   server.Handle<proto::LIST_QUARANTINE>(bind_front(&cs::QuarantineService::List, &quarantine));
   server.Handle<proto::RESTORE_REPLICA>(barrier.Around(&cs::QuarantineService::Restore, &quarantine));

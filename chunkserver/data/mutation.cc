@@ -3,6 +3,7 @@
 #include "chunkserver/fence/blame.h"
 #include "common/base/mutation.h"
 #include "common/base/piece_crcs.h"
+#include "common/base/probe_chunk.h"
 #include "common/env/compute.h"
 #include "common/env/zeros.h"
 #include "common/obs/log.h"
@@ -17,6 +18,7 @@ void MutationService::OnPacket(RpcRequest request, Responder responder) {
   packet.deadline = request.deadline.at;
   packet.progress = std::move(request.deadline.progress);
   packet.small = packet.request.sync() && !packet.request.forwarded() && packet.bytes.size() <= kMaxStarPacketBytes;
+  if (IsProbeChunk(packet.chunk())) responder.CountAs(proto::PROBE_WRITE);
   ReplicaPtr replica = store_.Find(packet.chunk());
   if (!replica) {
     // The fence's answer for a chunk without a replica.
@@ -332,6 +334,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Announce(ReplicaPtr re
 }
 
 void MutationService::Trace(ProtocolEvent::Kind kind, const Packet& packet, uint64_t length, uint64_t value) const {
+  if (IsProbeChunk(packet.chunk())) return;
   ProtocolEvent e{};
   e.kind = kind;
   e.server = self_.server;

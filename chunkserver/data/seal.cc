@@ -68,15 +68,7 @@ Task<SealService::Answer> SealService::SealOwn(LockedReplica locked, proto::Seal
     changes_.Changed(replica->chunk);
     if (!sealed) co_return Fail(BlameSelf(std::move(sealed).error(), self_.server));
     replica->Committed();
-    ProtocolEvent e{};
-    e.kind = ProtocolEvent::Kind::kReplicaSealed;
-    e.server = self_.server;
-    e.chunk = replica->chunk;
-    e.version = file->slot().version;
-    e.generation = file->slot().generation;
-    e.length = file->length();
-    e.value = file->slot().digest;
-    env_.Trace(e);
+    TraceReplica(&env_, self_.server, ProtocolEvent::Kind::kReplicaSealed, *replica, file->length(), file->slot().digest);
   } else if (request.sync()) {
     if (Status settled = co_await file->Settle(); !settled)
       co_return Fail(BlameSelf(std::move(settled).error(), self_.server));

@@ -1,13 +1,18 @@
-// PROBE_WRITE: tries what a write needs of this server. It creates, writes, syncs, reads and removes a file wherever
-// replicas are stored, and sends test data to other chunkservers, which return it. No replica is made, so nothing is
-// fenced or reported. Runs on the chunkserver's executor.
+// The chunkserver's part of the master's test writes.
+//
+// PROBE_LINKS sends test data to other chunkservers, which return it. It needs no disk, so a slow one cannot make a
+// link look broken. PROBE_WRITE takes a probe chunk through the services that clients and the master use, with their
+// tokens, leases, queues and connections. Runs on the chunkserver's executor.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 
-#include "chunkserver/fence/fence.h"
-#include "chunkserver/store/replica_store.h"
+#include "chunkserver/control/order_service.h"
+#include "chunkserver/data/mutation.h"
+#include "chunkserver/data/read_service.h"
+#include "chunkserver/data/seal.h"
 #include "common/identity/cluster_secret.h"
 #include "proto/cluster_status.pb.h"
 
@@ -19,22 +24,39 @@ class ProbeService {
   static constexpr size_t kDataBytes = 10'000;  // more than a jumbo frame, so that a wrong MTU shows
   static constexpr Nanos kPeerTimeout = 10s;
 
-  ProbeService(Env& env, const Self& self, const ClusterSecret& secret, ReplicaStore& store)
-      : env_(env), self_(self), secret_(secret), store_(store) {}
+  struct Parts {
+    const Self& self;
+    const ClusterSecret& secret;
+    OrderGate& gate;
+    ReplicaStore& store;
+    LeaseHolder& leases;
+    TokenVerifier& verifier;
+    OrderService& orders;
+    MutationService& mutations;
+    SealService& seals;
+    ReadService& reads;
+  };
+  ProbeService(Env& env, Parts parts) : env_(env), in_(parts) {}
 
-  Task<Result<proto::ProbeWriteResponse>> Probe(proto::ProbeWriteRequest request, Mono deadline);
+  Task<Result<proto::ProbeLinksResponse>> ProbeLinks(proto::ProbeLinksRequest request, Mono deadline);
+  Task<Result<proto::ProbeWriteResponse>> ProbeWrite(proto::ProbeWriteRequest request, Deadline deadline);
 
  private:
-  // These two return what has failed, or an empty text.
+  // Returns what has failed, or an empty text.
   Task<std::string> TryPeer(proto::Hop peer);
-  Task<std::string> TryDisks();
+  // A probe chunk goes to only one of the disks, and never to a put log.
+  Task<Status> TryDirectories(ProgressReport progress);
   Task<Status> TryFile(std::string path);
+  // The references are into the frame of ProbeWrite.
+  Task<Status> Create(const proto::ProbeWriteRequest& request, const Deadline& deadline);
+  Task<Status> Write(const proto::ProbeWriteRequest& request, const Deadline& deadline);
+  Task<Status> ReadBack(const proto::WriteToken& token, const Deadline& deadline);
+  Task<> Discard(ChunkId chunk);
 
   Env& env_;
-  const Self& self_;
-  const ClusterSecret& secret_;
-  ReplicaStore& store_;
-  std::set<std::string> trying_;  // the files of the trials that are under way
+  const Parts in_;
+  std::set<std::string> trying_;     // the files of the trials that are under way
+  std::map<ChunkId, Mono> created_;  // each creation first discards those beyond kProbeChunkLifetime
 };
 
 }  // namespace picket::cs

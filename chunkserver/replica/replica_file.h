@@ -36,6 +36,7 @@
 #include "chunkserver/fence/fence.h"
 #include "chunkserver/replica/put_segment.h"
 #include "chunkserver/replica/redo_log.h"
+#include "common/base/probe_chunk.h"
 #include "common/env/sync.h"
 #include "common/env/volume.h"
 
@@ -243,9 +244,14 @@ class ReplicaFile {
   // Whether the blocks of that range can be read without the disk. Needs neither the lock nor Load.
   bool IsCached(uint64_t offset, uint64_t size) const;
 
-  static std::string DataName(ChunkId chunk) { return ToString(chunk) + ".data"; }
-  static std::string MetaName(ChunkId chunk) { return ToString(chunk) + ".meta"; }
-  static std::string RedoName(ChunkId chunk) { return ToString(chunk) + ".redo"; }
+  // The files of a probe chunk do not look like a replica's, to a start or to an operator's scripts.
+  static constexpr char kProbePrefix[] = "probe-chunk-";
+  static std::string Stem(ChunkId chunk) {
+    return IsProbeChunk(chunk) ? kProbePrefix + ToString(chunk) + "-" : ToString(chunk) + ".";
+  }
+  static std::string DataName(ChunkId chunk) { return Stem(chunk) + "data"; }
+  static std::string MetaName(ChunkId chunk) { return Stem(chunk) + "meta"; }
+  static std::string RedoName(ChunkId chunk) { return Stem(chunk) + "redo"; }
   static constexpr uint64_t kWritebackStep = 8 << 20;
   static constexpr uint64_t kSmall = 256 << 10;  // most files never get so far: no space is reserved, and none given back
   static constexpr uint64_t kTailSyncMax = 96 << 10;  // with 130 KiB, writing them twice cost more than the second sync

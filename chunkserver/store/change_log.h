@@ -10,6 +10,7 @@
 #include "chunkserver/fence/refusal_log.h"
 #include "chunkserver/store/chunk_ids.h"
 #include "common/base/ids.h"
+#include "common/base/probe_chunk.h"
 
 namespace picket::cs {
 
@@ -20,6 +21,7 @@ class ChangeLog {
     std::set<ChunkId> removed;
   };
   void Changed(ChunkId chunk) {
+    if (IsProbeChunk(chunk)) return;
     removed_.Erase(chunk);
     changed_.Insert(chunk);
     for (const auto& copy : copies_) copy->Changed(chunk);

@@ -40,7 +40,10 @@ Task<Status> ReplicaStore::ReadNames(ReadingPtr reading) {
   for (std::string& listed : *names) {
     if (pacer.Spend()) co_await pacer.Yield();
     const std::string name = std::move(listed);  // so that they are not all freed in one step
-    if (name == "probe") continue;  // ProbeService removes it
+    if (name == "probe" || name.starts_with(ReplicaFile::kProbePrefix)) {  // of an interrupted test write
+      (void)co_await env_.fs().Unlink(dir + "/" + name);
+      continue;
+    }
     ChunkId chunk;
     const bool meta = name.ends_with(".meta");
     const bool data = name.ends_with(".data");

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/base/probe_chunk.h"
 #include "common/obs/log.h"
 
 namespace picket::cs {
@@ -17,6 +18,7 @@ Task<> SyncInPlace(std::shared_ptr<ReplicaFile> file) {
 
 void TraceReplica(Env* env, ServerId server, ProtocolEvent::Kind kind, const Replica& replica, uint64_t length,
                   uint64_t value) {
+  if (IsProbeChunk(replica.chunk)) return;
   ProtocolEvent e{};
   e.kind = kind;
   e.server = server;
@@ -91,6 +93,7 @@ void ReplicaStore::Touch(Replica* replica) {
 }
 
 void ReplicaStore::Count(Replica* replica) const {
+  if (IsProbeChunk(replica->chunk)) return;
   const auto& file = replica->file;
   inventory_.Update(&replica->share_, file ? &file->slot() : nullptr, file ? file->length() : 0);
   if (file) file->AddTo(replica->disk->index);
@@ -210,6 +213,14 @@ Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
 }
 
 // ---- reports ---------------------------------------------------------------------------------------
+
+std::vector<ListedReplica> ReplicaStore::Scan(ChunkId* after, size_t limit) const {
+  std::vector<ListedReplica> out = replicas_.Scan(after, limit);
+  std::erase_if(out, [](const ListedReplica& replica) {
+    return IsProbeChunk(replica.slot.chunk) && !PICKET_MUTANT(probe_not_listed);
+  });
+  return out;
+}
 
 std::vector<ListedReplica> ReplicaStore::List(ChunkId* after, size_t limit) const {
   std::vector<ListedReplica> out = Scan(after, limit);

@@ -145,8 +145,8 @@ class ReplicaStore {
   Task<Result<uint64_t>> Purge(std::string name);
 
   // The replicas and tombstones among the next `limit` chunks after `*after`, in the order of ids. `*after` moves on,
-  // and is 0 again at the end.
-  std::vector<ListedReplica> Scan(ChunkId* after, size_t limit) const { return replicas_.Scan(after, limit); }
+  // and is 0 again at the end. Probe chunks are left out.
+  std::vector<ListedReplica> Scan(ChunkId* after, size_t limit) const;
   // The same without the tombstones.
   std::vector<ListedReplica> List(ChunkId* after, size_t limit) const;
   static proto::ReplicaReport Report(const Slot& slot, uint64_t length, Incarnation own);

@@ -3,6 +3,7 @@
 
 #include "chunkserver/store/replica_store.h"
 #include "common/base/mutation.h"
+#include "common/base/probe_chunk.h"
 
 namespace picket::cs {
 
@@ -81,6 +82,7 @@ std::vector<UserUsage> ReplicaStore::Usage() const {
   for (const DiskPtr& disk : disks_) {
     for (UserUsage& row : disk->queue->Usage()) all.push_back(std::move(row));
   }
+  std::erase_if(all, [](const UserUsage& row) { return row.user == kProbeAccount; });
   return all;
 }
 

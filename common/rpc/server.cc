@@ -39,7 +39,11 @@ void Responder::Reply(Result<RpcReply> reply) {
   conn->guard->Hold([held = std::move(*this), reply = std::move(reply)]() mutable { held.ReplyInTurn(std::move(reply)); });
 }
 
-void Responder::ReplyInTurn(Result<RpcReply> reply) {
+void Responder::CountAs(proto::Method method) {
+  if (const auto conn = conn_.lock()) stats_ = &(*conn->stats)[method];
+}
+
+void Responder::ReplyInTurn(Result<RpcReply>&& reply) {
   const auto conn = paced_ && reply && reply->body.size() >= ListingPacer::kLargeBytes ? conn_.lock() : nullptr;
   const auto pacer = conn && !conn->closed ? conn->pacer.lock() : nullptr;
   if (!pacer || conn->frames->Local()) return ReplyNow(std::move(reply));
@@ -54,7 +58,7 @@ void Responder::ReplyInTurn(Result<RpcReply> reply) {
   pacer->Add(std::move(listing));
 }
 
-void Responder::ReplyNow(Result<RpcReply> reply) {
+void Responder::ReplyNow(Result<RpcReply>&& reply) {
   work_.reset();
   auto conn = std::exchange(conn_, {}).lock();
   if (const auto record = std::move(record_)) record->Finish(reply);

@@ -75,6 +75,8 @@ class Responder {
   Responder& operator=(Responder&& other) noexcept;
   ~Responder();
   void Reply(Result<RpcReply> reply);
+  // The statistics count the request under that method instead of its own.
+  void CountAs(proto::Method method);
   template <class Response>
   void Reply(const Result<Response>& response) {
     if (!response) return Reply(Result<RpcReply>(Fail(response.error())));
@@ -84,8 +86,8 @@ class Responder {
  private:
   friend class RpcServer;
   struct Conn;
-  void ReplyInTurn(Result<RpcReply> reply);
-  void ReplyNow(Result<RpcReply> reply);
+  void ReplyInTurn(Result<RpcReply>&& reply);
+  void ReplyNow(Result<RpcReply>&& reply);
   void Drop();  // ends the request without an answer: its caller has given up
   std::weak_ptr<Conn> conn_;  // empty: answered, moved from, or never armed
   std::unique_ptr<RequestRecord> record_;

@@ -70,6 +70,7 @@ struct Server {
   uint64_t earlier_bytes_to_copy = 0;  // ordered before that heartbeat, which may have left before the order arrived
 
   uint64_t archive_reserve = 0;
+  bool unwritable = false;  // each of its disks has failed, hangs or is read-only (DiskService)
 
   // What it has reported as free, less what the metadata archive needs.
   uint64_t free_for_replicas() const { return space.free_bytes() - std::min(space.free_bytes(), archive_reserve); }

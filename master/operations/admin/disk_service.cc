@@ -148,7 +148,11 @@ Task<bool> DiskService::Watch(DiskService* self, ServerId server) {
       no_room += (no_room.empty() ? "" : ", ") + disk.path() + ": " + disk.reason();
     }
   }
-  if (Server* row = self->servers_.Find(server)) row->no_room = no_room;
+  if (Server* row = self->servers_.Find(server)) {
+    row->no_room = no_room;
+    row->unwritable = std::ranges::none_of(
+        answer->disks(), [](const auto& disk) { return disk.state() == "serving" || disk.state() == "full"; });
+  }
   std::string trouble = failed.empty() ? "" : "has lost " + failed;
   if (!no_room.empty()) trouble += (trouble.empty() ? "" : " and ") + ("takes no new replicas in " + no_room);
   self->troubles_.erase(server);

@@ -56,6 +56,8 @@ struct ClusterFacts {
   size_t metadata_racks = 0;
   std::string unsaved_authority;
   size_t failing_schedules = 0;
+  std::string expiry_summary;
+  std::vector<std::string> expiry_problems;
   std::string suspended_locks;
   size_t mirrors_behind = 0;  // of superusers
   size_t user_mirrors_behind = 0;
@@ -83,7 +85,9 @@ struct ClusterFacts {
   size_t default_replication = 0;
   uint64_t default_chunk_size = 0;
   size_t servers_with_room = 0;                 // of those in service, for a chunk of that size
-  std::vector<std::string> full_servers;        // the others, each with its reason
+  std::vector<std::string> full_servers;        // some of those that lack the space, each with its reason
+  std::vector<std::string> unwritable_servers;  // those whose disks fail instead, each with its reason
+  uint64_t unwritable_bytes = 0;                // the size of such disks, if they report no free space
   std::vector<std::string> vanished_servers;    // not suspect yet, but their port and their heartbeats have both ceased
   std::vector<std::string> unreported_servers;  // live, but they have not reported their replicas for long
   std::map<ServerId, ServerId> successors;      // of the servers that another has replaced at their address
@@ -92,6 +96,7 @@ struct ClusterFacts {
   size_t untested_ports = 0;
   std::vector<std::string> ended_servers;  // not suspect yet, but they have just refused a connection
   size_t silent_servers = 0;               // they do not answer, but their replicas still count
+  std::optional<size_t> probes_passed;     // servers; nothing if test writes are off
   std::vector<std::string> probe_failures;
   std::vector<std::string> writer_failures;
 

@@ -1,6 +1,7 @@
 #include "master/operations/status/server_checks.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -97,16 +98,23 @@ void JudgePorts(const ClusterFacts& facts, CheckResults& results) {
 
 void JudgeWrites(const ClusterFacts& facts, CheckResults& results) {
   for (const std::string& failure : facts.probe_failures) results.Report("write_probe", failure);
+  if (facts.probes_passed) {
+    results["write_probe"].set_summary(fmt::format("test writes have succeeded on {} of {} so far",
+                                                   *facts.probes_passed,
+                                                   CountOf(facts.servers_in_service, "chunkserver", "chunkservers")));
+  }
   // Writers fail for these causes too, and the path from their hosts is then not to blame.
   if (!facts.probe_failures.empty() || results["disks"].failures() > 0 || results["space_left"].failures() > 0) return;
   for (const std::string& failure : facts.writer_failures) results.Report("client_writes", failure);
 }
 
-void JudgeSpace(const proto::ActivityResponse& all, CheckResults& results) {
-  if (all.total_bytes() == 0) return;
-  const double fill = 1 - static_cast<double>(all.free_bytes()) / static_cast<double>(all.total_bytes());
+void JudgeSpace(const ClusterFacts& facts, CheckResults& results) {
+  const proto::ActivityResponse& all = facts.activity;
+  if (all.total_bytes() <= facts.unwritable_bytes) return;
+  const uint64_t total = all.total_bytes() - facts.unwritable_bytes;
+  const double fill = 1 - static_cast<double>(all.free_bytes()) / static_cast<double>(total);
   results["space"].set_summary(
-      fmt::format("{} of {} are free", FormatSizeRounded(all.free_bytes()), FormatSizeRounded(all.total_bytes())));
+      fmt::format("{} of {} are free", FormatSizeRounded(all.free_bytes()), FormatSizeRounded(total)));
   if (fill >= kNearlyFullShare) results.Report("space", fmt::format("the disks are {:.0f}% full", fill * 100));
   if (fill > kLittleHeadroomShare) {
     results.Report("space_headroom",
@@ -123,15 +131,29 @@ void JudgeRoomForWrites(const ClusterFacts& facts, CheckResults& results) {
     for (const std::string& server : facts.full_servers) text += "; " + server;
     results.Report(id, text);
   };
-  if (facts.activity.total_bytes() > 0 && facts.activity.free_bytes() == 0) {
+  const size_t not_full = facts.servers_with_room + facts.unwritable_servers.size();
+  if (facts.activity.total_bytes() > facts.unwritable_bytes && facts.activity.free_bytes() == 0) {
     results.Report("space_left", "no chunkserver has free space");
-  } else if (facts.servers_with_room < std::min(facts.servers_for_a_write, facts.servers_in_service) &&
-             !PICKET_MUTANT(verdict_room)) {
+  } else if (not_full < std::min(facts.servers_for_a_write, facts.servers_in_service) && !PICKET_MUTANT(verdict_room)) {
     report("space_left", fmt::format("and a write needs {}", facts.servers_for_a_write));
-  } else if (facts.servers_with_room < std::min(facts.default_replication, facts.servers_in_service) &&
-             !PICKET_MUTANT(verdict_room)) {
+  } else if (not_full < std::min(facts.default_replication, facts.servers_in_service) && !PICKET_MUTANT(verdict_room)) {
     report("space", fmt::format("so new files get fewer than {} replicas", facts.default_replication));
   }
+}
+
+// More space would not help these servers, so the checks of the space leave them out.
+void JudgeUnwritableServers(const ClusterFacts& facts, CheckResults& results) {
+  if (facts.unwritable_servers.empty() || facts.servers_with_room >= facts.default_replication) return;
+  if (results["disks"].failures() == 0) {
+    for (const std::string& server : facts.unwritable_servers) results.Report("disks", "chunkserver " + server);
+  }
+  if (facts.servers_with_room >= facts.servers_for_a_write) return;
+  const checks::Id id = facts.servers_with_room == 0 ? checks::Id("any_chunkserver") : checks::Id("write_replicas");
+  results.Report(
+      id, fmt::format("{} of {} in service can store a chunk, and a write needs {}; {}", facts.servers_with_room,
+                      CountOf(facts.servers_in_service, "chunkserver", "chunkservers"), facts.servers_for_a_write,
+                      fmt::join(facts.unwritable_servers, "; ")));
+  results[id].set_remedy("Make the disks of these servers writable again, or add chunkservers.");
 }
 
 }  // namespace
@@ -139,8 +161,9 @@ void JudgeRoomForWrites(const ClusterFacts& facts, CheckResults& results) {
 void JudgeServers(const ClusterFacts& facts, CheckResults& results) {
   JudgeChunkservers(facts, results);
   JudgePorts(facts, results);
-  JudgeSpace(facts.activity, results);
+  JudgeSpace(facts, results);
   JudgeRoomForWrites(facts, results);
+  JudgeUnwritableServers(facts, results);
   JudgeWrites(facts, results);
 }
 

@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
+#include "common/base/mutation.h"
 #include "common/obs/units.h"
 #include "common/security/pki.h"
+#include "common/security/sealed_keys.h"
 #include "master/chunks/servers/named_server.h"
 
 namespace picket {
@@ -23,6 +25,13 @@ void AddEtcdCertificate(const proto::GroupStatusResponse& master, ClusterFacts* 
   if (master.etcd_certificate_expires_ns() == 0) return;
   facts->certificates.push_back({"master " + master.self().address() + " for etcd", master.etcd_certificate_issued_ns(),
                                  master.etcd_certificate_expires_ns()});
+}
+
+// A disk that cannot be written reports no free space. Empty if the server has some, or if a disk of it is merely full.
+std::string WhyUnwritable(const Server& server) {
+  if (server.space.free_bytes() > 0 || PICKET_MUTANT(verdict_unwritable)) return "";
+  if (server.space.disks() != proto::Space::DISKS_WORK) return server.space.disk_faults();
+  return server.unwritable ? server.no_room : "";
 }
 
 bool IsRunningStandby(const proto::GroupStatusResponse& group, const proto::GroupStatusResponse::Member& member) {
@@ -130,6 +139,8 @@ Task<ClusterFacts> StatusService::Gather() {
     if (IsRunningStandby(facts.group, member)) standbys.push_back(member.address());
   }
   co_await standbys_.Refresh(std::move(standbys), kPatience);
+  facts.mirrors_behind = co_await in_.mirrors_behind(true);
+  facts.user_mirrors_behind = co_await in_.mirrors_behind(false);
   const Mono asked = env_.Now();
   co_await in_.census.CatchUp(kPatience);
 
@@ -143,6 +154,7 @@ Task<ClusterFacts> StatusService::Gather() {
   AddPorts(&facts);
   AddSilentServers(&facts);
   AddMetadataSites(&facts);
+  if (in_.settings.write_probe_interval > 0ns) facts.probes_passed = writes_.CountPassed();
   facts.probe_failures = writes_.Findings();
   facts.writer_failures = writers_.Findings();
   AddGateways(&facts);
@@ -230,8 +242,8 @@ void StatusService::AddMaster(ClusterFacts* facts) const {
   facts->suspended_locks = in_.suspended_locks();
   facts->archive = in_.archive();
   facts->failing_schedules = in_.failing_schedules();
-  facts->mirrors_behind = in_.mirrors_behind(true);
-  facts->user_mirrors_behind = in_.mirrors_behind(false);
+  facts->expiry_summary = in_.expiry.Summary();
+  facts->expiry_problems = in_.expiry.Problems();
 }
 
 void StatusService::AddGroup(ClusterFacts* facts) const {
@@ -293,13 +305,23 @@ void StatusService::AddRoom(ClusterFacts* facts) const {
   facts->default_replication = in_.settings.default_replication;
   facts->default_chunk_size = in_.settings.default_chunk_size;
   for (const PlacementCandidate& candidate : in_.servers.Candidates()) {
+    const Server& server = *in_.servers.Find(candidate.server);
+    const std::string fault = WhyUnwritable(server);
+    if (!fault.empty() && in_.servers.LivenessOf(server) == Liveness::kLive) {
+      facts->unwritable_bytes += server.space.total_bytes();
+    }
     if (!candidate.live) continue;
+    const std::string name = server.endpoint.ToString();
     if (candidate.free_bytes >= in_.settings.default_chunk_size) {
       ++facts->servers_with_room;
+    } else if (!fault.empty()) {
+      facts->unwritable_servers.push_back(fmt::format("{} cannot write to {}", name, fault));
+    } else if (server.free_for_replicas() >= in_.settings.default_chunk_size) {
+      facts->unwritable_servers.push_back(name + " has free space, but its disk has refused a new replica");
     } else if (facts->full_servers.size() < kMaxNamed) {
-      facts->full_servers.push_back(fmt::format("{} has {} free for new chunks",
-                                                in_.servers.Find(candidate.server)->endpoint.ToString(),
-                                                FormatSizeRounded(candidate.free_bytes)));
+      facts->full_servers.push_back(fmt::format("{} has {} free for new chunks{}", name,
+                                                FormatSizeRounded(candidate.free_bytes),
+                                                server.no_room.empty() ? "" : " (" + server.no_room + ")"));
     }
   }
 }
@@ -329,7 +351,7 @@ void StatusService::AddGateways(ClusterFacts* facts) const {
 }
 
 void StatusService::AddCertificates(ClusterFacts* facts) const {
-  facts->unsaved_authority = in_.principals.state().unsaved_authority();
+  facts->unsaved_authority = UnsavedAuthority(in_.principals.state());
   const auto& all = in_.principals.all();
   for (const Role role : {Role::kHost, Role::kMonitor}) {
     for (auto at = all.lower_bound({role, ""}); at != all.end() && at->first.first == role; ++at) {

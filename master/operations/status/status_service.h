@@ -18,6 +18,7 @@
 #include "master/operations/status/standby_probe.h"
 #include "master/operations/status/verdict.h"
 #include "master/operations/status/writer_reports.h"
+#include "master/writing/objects/object_expiry.h"
 #include "master/writing/recovery/recovery.h"
 #include "proto/machines.pb.h"
 
@@ -35,6 +36,7 @@ class StatusService {
     size_t default_replication;
     uint64_t default_chunk_size;
     Nanos write_probe_interval;
+    Nanos heartbeat;
     bool repair_is_off;
   };
   struct Sources {
@@ -48,6 +50,7 @@ class StatusService {
     const DiskService& disks;
     const Repairer& repairer;
     const Recoverer& recoverer;
+    const ObjectExpiry& expiry;
     const Principals& principals;
     const GatewayList& gateways;
     const ClusterReport& report;
@@ -58,12 +61,14 @@ class StatusService {
     ScrubService& scrub;
     const Status& audit_log;
     const ClusterSecret& secret;
+    Orders& orders;
+    const TokenKeys& keys;
     Settings settings;
     std::function<proto::GroupStatusResponse()> group;           // returns an empty one for a single master
     std::function<Result<proto::GroupMembership>()> membership;  // likewise
     std::function<ClusterFacts::Backups()> backups;
     std::function<ArchiveStatus()> archive;
-    std::function<size_t(bool of_superusers)> mirrors_behind;
+    std::function<Task<size_t>(bool of_superusers)> mirrors_behind;
     std::function<std::string()> suspended_locks;
     std::function<size_t()> failing_schedules;
   };
@@ -99,7 +104,9 @@ class StatusService {
   StandbyProbe standbys_;
   PortProbe ports_;
   RollCall roll_call_{env_, in_.servers};
-  WriteProbe writes_{env_, in_.servers, in_.secret, in_.settings.write_probe_interval};
+  WriteProbe writes_{env_,
+                     {in_.servers, in_.serving, in_.secret, in_.orders, in_.keys, in_.settings.write_probe_interval,
+                      in_.settings.heartbeat, in_.settings.default_chunk_size}};
   WriterReports writers_{env_, in_.servers, writes_};
   std::vector<proto::ServerScrub> server_problems_;
 };

@@ -1,8 +1,10 @@
-// Has each chunkserver try its disks and its links to other chunkservers (PROBE_WRITE). The results are only reported.
+// Has each chunkserver try its links to other chunkservers (PROBE_LINKS), and write a chunk (test_chunk.h). The results
+// are only reported.
 //
 // 1. A probe takes the next few peers, so all links have their turn and the cost does not grow with their number.
-// 2. A failure counts only if it repeats while both ends keep their sessions and send heartbeats. A server that is
-//    stopped, paused or restarting is left to the other checks.
+// 2. A failure counts only if it repeats while both ends send their heartbeats on time. A server that is stopped,
+//    stalled or restarting is left to the other checks.
+// 3. It then counts until a probe succeeds or an end stops being live. A new registration proves nothing (I831).
 // Runs on the master's executor.
 #pragma once
 
@@ -13,7 +15,8 @@
 
 #include "common/identity/cluster_secret.h"
 #include "master/chunks/servers/server_table.h"
-#include "proto/cluster_status.pb.h"
+#include "master/metadata/txn/serving.h"
+#include "master/operations/status/test_chunk.h"
 
 namespace picket {
 
@@ -21,54 +24,71 @@ class WriteProbe {
  public:
   static constexpr Nanos kTick = 2s;
   static constexpr Nanos kTimeout = 30s;
+  static constexpr Nanos kStall = 3s;       // a heartbeat is so much overdue
   static constexpr size_t kMaxAtOnce = 32;  // and in one tick
   static constexpr size_t kPeers = 4;       // new ones in a probe, and as many that have failed
   static constexpr size_t kMaxSuspects = 2;
 
-  WriteProbe(Env& env, const ServerTable& servers, const ClusterSecret& secret, Nanos interval)
-      : env_(env), servers_(servers), secret_(secret), interval_(interval) {}
+  struct Parts {
+    const ServerTable& servers;
+    const Serving& serving;
+    const ClusterSecret& secret;
+    Orders& orders;
+    const TokenKeys& keys;
+    Nanos interval;
+    Nanos heartbeat;
+    uint64_t chunk_size;  // a server without that much space gets no test chunk
+  };
+  WriteProbe(Env& env, Parts parts) : env_(env), in_(parts) {}
 
   // Starts the probes that have been due for longest. To be called every kTick.
   void Advance();
   // A writer has blamed that server: it and the links to it are tried first.
   void Suspect(ServerId id);
-  // Whether the server has answered a probe that began after `since`, in its present session.
+  // Whether the server has answered a probe that began after `since`.
   bool AnsweredSince(ServerId id, Mono since) const;
   std::vector<std::string> Findings() const;
+  // The servers that have stored their last test chunk, and have no failure that counts or awaits its repetition.
+  size_t CountPassed() const;
 
  private:
   struct Failure {
-    std::string cause;
-    uint64_t session = 0;  // of the target
-    Mono first;
+    std::string what;
+    ServerId other_end;
+    Mono first;  // when the first of the failed probes began
+    Mono first_ended;
     std::optional<Mono> repeated = {};
+    bool counts = false;
   };
   struct State {
-    uint64_t session = 0;
-    Mono due;
+    Incarnation incarnation;
+    Mono disturbed;  // when it was last seen to stall or restart
+    Mono links_due;
+    Mono write_due;
+    ServerId last_peer;
     bool asking = false;
-    std::optional<Mono> answered = {};  // never by an older release
-    ServerId last_peer = {};
-    std::map<ServerId, Failure> failures = {};  // by target; the server's own ID stands for its disks
-  };
-  // As it was when the probe began.
-  struct Target {
-    ServerId id;
-    uint64_t session = 0;
-    Mono heard;
+    bool written = false;
+    std::optional<Mono> answered = {};          // never by an older release
+    std::map<ServerId, Failure> failures = {};  // by peer; the server's own ID stands for its test chunk
   };
 
-  // Null unless it is live and in service, in that session.
-  const Server* Working(ServerId id, uint64_t session) const;
-  // The server itself, and then its peers.
-  std::vector<Target> ChooseTargets(ServerId id, State* state) const;
-  Task<> Probe(std::vector<Target> targets);
-  void Note(State* state, const Target& target, const std::string& failure) const;
+  // Null unless it is live and in service.
+  const Server* Working(ServerId id) const;
+  bool TakesProbes(ServerId id) const;
+  bool TakesTestChunk(ServerId id) const;
+  bool IsSteadySince(ServerId id, Mono since) const;
+  void WatchServers();
+  void Review(ServerId id, State* state) const;
+  std::vector<proto::Hop> ChoosePeers(ServerId id, State* state) const;
+  std::optional<proto::Hop> ChooseSecond(ServerId id) const;
+  Task<> Probe(ServerId id);
+  // A state stays in the map while it is `asking`. Returns whether the server has answered.
+  Task<bool> TryLinks(ServerId id, State* state);
+  Task<> TryChunk(ServerId id, State* state);
+  void NoteFailure(State* state, ServerId key, ServerId other_end, Mono begun, const std::string& what) const;
 
   Env& env_;
-  const ServerTable& servers_;
-  const ClusterSecret& secret_;
-  const Nanos interval_;
+  const Parts in_;
   std::map<ServerId, State> states_;
   std::map<ServerId, Mono> suspects_;  // until when
   size_t asking_ = 0;

@@ -20,8 +20,8 @@ void WriterReports::Note(const RpcRequest& request) {
 
 bool WriterReports::IsCurrent(ServerId id, const Blame& blame) const {
   const Server* server = servers_.Find(id);
-  return server != nullptr && server->session == blame.session && servers_.LivenessOf(*server) == Liveness::kLive &&
-         env_.Now() - blame.last < kMemory;
+  return server != nullptr && server->incarnation == blame.incarnation &&
+         servers_.LivenessOf(*server) == Liveness::kLive && env_.Now() - blame.last < kMemory;
 }
 
 void WriterReports::NoteBlamed(const std::string& host, ServerId id) {
@@ -39,7 +39,7 @@ void WriterReports::NoteBlamed(const std::string& host, ServerId id) {
   std::map<ServerId, Blame>& blames = hosts_[host];
   if (blames.size() >= kMaxServersPerHost && !blames.contains(id)) return;
   Blame& blame = blames[id];
-  if (!IsCurrent(id, blame)) blame = {servers_.Find(id)->session, now, now};
+  if (!IsCurrent(id, blame)) blame = {servers_.Find(id)->incarnation, now, now};
   blame.last = now;
   blame.persistent = now - blame.first >= kFailingFor && probe_.AnsweredSince(id, blame.first);
 }

@@ -28,7 +28,7 @@ class WriterReports {
 
  private:
   struct Blame {
-    uint64_t session = 0;  // of the server
+    Incarnation incarnation;  // of the server
     Mono first;
     Mono last;
     bool persistent = false;

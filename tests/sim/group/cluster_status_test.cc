@@ -115,6 +115,7 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"healthy backup", [](ClusterFacts& f) { --f.backups.last_ns; }},
       {"healthy backup", [](ClusterFacts& f) { f.backups.last_ns = 0; }},
       {"degraded locks", [](ClusterFacts& f) { f.suspended_locks = "some"; }},
+      {"healthy s3_expiry", [](ClusterFacts& f) { f.expiry_problems = {"paused"}; }},
       {"healthy snapshot_schedules", [](ClusterFacts& f) { f.failing_schedules = 1; }},
       {"degraded mirrors", [](ClusterFacts& f) { f.mirrors_behind = 1; }},
       {"healthy user_mirrors", [](ClusterFacts& f) { f.user_mirrors_behind = 1; }},
@@ -240,6 +241,24 @@ TEST_F(ScrubbingStandby, AnUnreadableTableIsInTheStatus) {
   const proto::ClusterStatusResponse status = Do(fs_->admin().ClusterStatus(false)).value();
   EXPECT_THAT(CheckNamed(status, "metadata_scrub").findings(), testing::ElementsAre(testing::StartsWith("standby ")))
       << FailedChecks(status);
+}
+
+class SlowMasterDisk : public Scene {
+ protected:
+  auto FindingsAfterChangesFor(Nanos time) {
+    for (const Nanos end = world_.now() + time; world_.now() < end; world_.RunFor(200ms)) {
+      EXPECT_TRUE(Do(fs_->Mkdir("/" + std::to_string(world_.now().count()), false, 0755)));
+    }
+    return CheckNamed(Do(fs_->admin().ClusterStatus(false)).value(), "slow_disks").findings();
+  }
+};
+
+TEST_F(SlowMasterDisk, IsInTheStatusWhileItLasts) {
+  master().disk().faults.extra_latency = 250ms;
+  EXPECT_THAT(FindingsAfterChangesFor(10s), testing::IsEmpty());
+  EXPECT_THAT(FindingsAfterChangesFor(50s), testing::ElementsAre(testing::StartsWith("the active master's disk")));
+  master().disk().faults.extra_latency = 0ms;
+  EXPECT_THAT(FindingsAfterChangesFor(30s), testing::IsEmpty());
 }
 
 class ClusterChecks : public GroupScene {

@@ -34,7 +34,7 @@ std::string_view ExpectedAtMaster(proto::Method method) {
       {proto::MANAGE_DISKS, "uh"},    {proto::PREFETCH_REPLICA, ""}};
   if (method == proto::CHECK_CREDENTIAL) return "h";
   if (method == proto::ANNOUNCE_MASTER || method == proto::WRITE_ARCHIVE || method == proto::READ_ARCHIVE) return "";
-  if (method == proto::READ_SEALED_KEYS || method == proto::PROBE_WRITE) return "";
+  if (method == proto::READ_SEALED_KEYS || method == proto::PROBE_WRITE || method == proto::PROBE_LINKS) return "";
   if (method == proto::LOCATE_FRAGMENTS) return "c";
   if (method == proto::BUILD_FRAGMENT || method == proto::DESCRIBE_FRAGMENTS) return "";
   if (special.contains(method)) return special.at(method);
@@ -48,8 +48,8 @@ std::string_view ExpectedAtChunkserver(proto::Method method) {
   if (method == proto::PREFETCH_REPLICA || method == proto::ANNOUNCE_MASTER) return "m";
   if (method == proto::BUILD_FRAGMENT || method == proto::DESCRIBE_FRAGMENTS) return "m";
   if (method == proto::WRITE_ARCHIVE || method == proto::READ_ARCHIVE) return "m";
-  if (method == proto::READ_SEALED_KEYS) return "m";
-  if (method == proto::PROBE_WRITE) return "cm";
+  if (method == proto::READ_SEALED_KEYS || method == proto::PROBE_WRITE) return "m";
+  if (method == proto::PROBE_LINKS) return "cm";
   if (method == proto::READ_REPLICA) return "c";
   if (method == proto::PUT_CHUNKS) return "uhc";
   if (method == proto::SEAL) return "uhcm";
