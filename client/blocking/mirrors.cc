@@ -28,26 +28,24 @@ Task<picket::Result<proto::MirrorResponse>> CallMirror(FileSystem* files, proto:
 Result<std::vector<MirrorEnd>> NameCalls::ListMirrors(std::string_view path) {
   proto::MirrorRequest request;
   request.set_path(std::string(path));
-  const auto response =
-      Run<proto::MirrorResponse>(path, [&](FileSystem& files) { return CallMirror(&files, request); });
-  if (!response) return PublicFailure(response.error());
-  if (response->truncated()) {
-    return PublicFailure(picket::Error(Code::kInvalidArgument, "the list of mirrors there is too long")
-                             .WithNextStep("list a directory further down"));
-  }
   std::vector<MirrorEnd> ends;
-  for (const proto::MirrorEnd& end : response->ends()) {
-    ends.push_back({.path = end.path(),
-                    .is_source = end.is_source(),
-                    .peer = end.peer(),
-                    .pair = end.pair(),
-                    .lock = end.lock(),
-                    .max_lag_ms = end.max_lag_ms(),
-                    .failure = end.failure(),
-                    .as_of_ns = end.as_of_ns(),
-                    .promoted = end.promoted(),
-                    .late = end.late()});
-  }
+  do {
+    const auto page = Run<proto::MirrorResponse>(path, [&](FileSystem& files) { return CallMirror(&files, request); });
+    if (!page) return PublicFailure(page.error());
+    for (const proto::MirrorEnd& end : page->ends()) {
+      ends.push_back({.path = end.path(),
+                      .is_source = end.is_source(),
+                      .peer = end.peer(),
+                      .pair = end.pair(),
+                      .lock = end.lock(),
+                      .max_lag_ms = end.max_lag_ms(),
+                      .failure = end.failure(),
+                      .as_of_ns = end.as_of_ns(),
+                      .promoted = end.promoted(),
+                      .late = end.late()});
+    }
+    request.set_cursor(page->cursor());
+  } while (!request.cursor().empty());
   return ends;
 }
 

@@ -164,14 +164,18 @@ class MirrorRound {
 
   bool wants_lasting_guard() const { return options_.guard.value_or(apart_ && base_.empty()); }
 
-  // Where no guard can be set, the mirror goes on without one, unless --guard was given.
+  // Without a guard, a round could overwrite what others change meanwhile. Only a master of release 0.4.0, which has no
+  // guards, is mirrored to without one.
   client::Result<> Guard(MirrorDestination& destination) {
     auto guarded = destination.Guard(/*force=*/options_.overwrite);
     if (guarded) return guarded;
     client::Error& error = guarded.error();
-    const bool in_use = error.kind == client::ErrorKind::kLeaseHeld;
-    if (in_use) error.next_step = "stop those writers, or fence them with --overwrite";
-    if (in_use || IsHopeless(error) || options_.guard.value_or(false)) return guarded;
+    if (error.kind == client::ErrorKind::kLeaseHeld)
+      error.next_step = "stop those writers, or fence them with --overwrite";
+    if (error.kind != client::ErrorKind::kUnsupported || options_.guard.value_or(false)) {
+      error.message = "a round must keep other writers out: " + error.message;
+      return guarded;
+    }
     context_.Warn(There(options_.target),
                   "it has no guard, so what others change there during a round can be lost: " + error.ToString());
     return {};

@@ -28,6 +28,10 @@ bool IsRecorded(const MirrorRequest& request, const proto::MirrorEnd* present) {
   return given.peer().empty() || given.peer() == present->peer();
 }
 
+std::string KeyOfMirrorEnd(InodeId directory, const proto::MirrorEnd& end) {
+  return keys::Mirror(directory) + (end.is_source() ? ">" + end.peer() : "");
+}
+
 void UpdateMirrorEnd(const MirrorRequest& request, int64_t now_ns, proto::MirrorEnd* end) {
   const proto::MirrorEnd& given = request.end();
   end->set_is_source(given.is_source());
@@ -47,8 +51,9 @@ void MirrorService::Register(RpcServer* server) {
   server->Handle<proto::MIRROR>([this](auto request, Mono) { return Serve(std::move(request)); });
 }
 
-Result<std::vector<MirrorService::Row>> MirrorService::Load(std::string_view prefix) const {
-  const auto stored = names_.store().Scan(prefix, "", kMaxEnds);
+Result<std::vector<MirrorService::Row>> MirrorService::Load(std::string_view prefix, std::string_view after,
+                                                            size_t limit) const {
+  const auto stored = names_.store().Scan(prefix, after, limit);
   if (!stored) return Fail(stored.error());
   const size_t directory_end = keys::Mirror(kRootInode).size();
   std::vector<Row> rows;
@@ -71,14 +76,48 @@ bool MirrorService::IsLate(const proto::MirrorEnd& end) const {
   return !end.promoted() && end.max_lag_ms() != 0 && lag > end.max_lag_ms() * 1ms;
 }
 
-size_t MirrorService::CountBehind(bool of_superusers) const {
-  std::set<std::string> behind;  // both ends of a mirror can be in this cluster
-  // Another check reports a store that cannot be read.
-  for (const Row& row : Load(keys::kMirrors).value_or(std::vector<Row>())) {
-    if (row.end.of_superuser() != of_superusers || (row.end.failure().empty() && !IsLate(row.end))) continue;
-    if (PathOf(row).value_or(std::nullopt)) behind.insert(row.end.pair().empty() ? row.key : row.end.pair());
+Task<Status> MirrorService::Walk(std::string after, Visitor visit) const {
+  for (StepPacer pacer(env_);; co_await pacer.Pace()) {
+    Result<std::vector<Row>> next;
+    Result<std::optional<Path>> path;
+    co_await names_.store().ReadWithoutWaiting([&] {
+      next = Load(keys::kMirrors, after, 1);
+      if (next && !next->empty()) path = PathOf(next->front());
+    });
+    if (!next) co_return Fail(next.error());
+    if (next->empty()) co_return Status();
+    if (!path) co_return Fail(path.error());
+    after = next->front().key;
+    if (!visit(next->front(), *path)) co_return Status();
   }
-  return behind.size();
+}
+
+Task<size_t> MirrorService::CountBehind(bool of_superusers) const {
+  Keys behind;  // both ends of a mirror can be in this cluster
+  // Another check reports a store that cannot be read.
+  std::ignore = co_await Walk("", [&](const Row& row, const std::optional<Path>& path) {
+    if (path && row.end.of_superuser() == of_superusers && (!row.end.failure().empty() || IsLate(row.end))) {
+      behind.insert(row.end.pair().empty() ? row.key : row.end.pair());
+    }
+    return true;
+  });
+  co_return behind.size();
+}
+
+Task<Result<MirrorService::Keys>> MirrorService::FindObsolete(MirrorRequest request) const {
+  bool adds = false;
+  co_await names_.store().ReadWithoutWaiting([&] {
+    const auto at = names_.Resolve(&request.caller(), request.path(), Purpose::kExempt);
+    adds = at && !names_.store().Get(KeyOfMirrorEnd(at->id, request.end())).value_or(std::nullopt);
+  });
+  Keys obsolete;
+  if (!adds) co_return obsolete;
+  const Status walked = co_await Walk("", [&obsolete](const Row& row, const std::optional<Path>& path) {
+    if (!path) obsolete.insert(row.key);
+    return true;
+  });
+  if (!walked) co_return Fail(walked.error());
+  co_return obsolete;
 }
 
 Task<Result<proto::MirrorResponse>> MirrorService::Serve(MirrorRequest request) {
@@ -86,8 +125,10 @@ Task<Result<proto::MirrorResponse>> MirrorService::Serve(MirrorRequest request) 
     co_return Fail(Code::kUnsupported, "this master does not know that action on a mirror");
   }
   if (request.action() != MirrorRequest::LIST) {
+    auto obsolete = co_await FindObsolete(request);
+    if (!obsolete) co_return Fail(obsolete.error());
     co_return co_await changes_.Run<MirrorRequest, proto::MirrorResponse>(
-        std::move(request), proto::MIRROR, std::bind_front(&MirrorService::Change, this));
+        std::move(request), proto::MIRROR, std::bind_front(&MirrorService::Change, this, std::move(*obsolete)));
   }
   auto response = co_await List(std::move(request));
   if (response) response->set_revision(names_.store().revision());
@@ -99,17 +140,11 @@ Task<Result<proto::MirrorResponse>> MirrorService::List(MirrorRequest request) c
   const auto at = names_.Resolve(&request.caller(), request.path(), Purpose::kRead);
   if (!at) co_return Fail(at.error());
   PICKET_CO_TRY(at->CheckExists());
-  auto rows = Load(keys::kMirrors);
-  if (!rows) co_return Fail(rows.error());
   const bool superuser = IsSuperuser(names_.superusers(), request.caller());
   proto::MirrorResponse response;
   size_t bytes = 0;
-  for (StepPacer pacer(env_); Row & row : *rows) {
-    co_await pacer.Pace();
-    const auto found = PathOf(row);
-    if (!found) co_return Fail(found.error());
-    const std::optional<Path>& path = *found;
-    if (!path || !path->IsWithin(at->path) || !IsVisible(names_, request.caller(), *path, at->path)) continue;
+  const auto add = [&](Row& row, const std::optional<Path>& path) {
+    if (!path || !path->IsWithin(at->path) || !IsVisible(names_, request.caller(), *path, at->path)) return true;
     row.end.set_path(path->Absolute());
     row.end.set_late(IsLate(row.end));
     // A failure can name any file of the tree.
@@ -118,14 +153,15 @@ Task<Result<proto::MirrorResponse>> MirrorService::List(MirrorRequest request) c
       row.end.set_failure(std::string(kHiddenPath));
     }
     bytes += row.end.ByteSizeLong();
-    if (bytes > kMaxListedBytes) break;
     *response.add_ends() = std::move(row.end);
-  }
-  response.set_truncated(bytes > kMaxListedBytes);
+    if (bytes > kMaxListedBytes) response.set_cursor(row.key.substr(keys::kMirrors.size()));
+    return response.cursor().empty();
+  };
+  PICKET_CO_TRY(co_await Walk(std::string(keys::kMirrors) + request.cursor(), add));
   co_return response;
 }
 
-Result<proto::MirrorResponse> MirrorService::Change(const MirrorRequest& request, Batch* batch) {
+Result<proto::MirrorResponse> MirrorService::Change(const Keys& obsolete, const MirrorRequest& request, Batch* batch) {
   const proto::Caller& caller = request.caller();
   const auto at = names_.Resolve(&caller, request.path(), Purpose::kExempt);
   if (!at) return Fail(at.error());
@@ -143,15 +179,15 @@ Result<proto::MirrorResponse> MirrorService::Change(const MirrorRequest& request
   if (request.action() == MirrorRequest::FORGET) {
     for (const Row& row : *rows) batch->Remove(row.key);
   } else {
-    PICKET_TRY(Record(request, directory.id, *rows, batch));
+    PICKET_TRY(Record(request, directory.id, *rows, obsolete, batch));
   }
   return proto::MirrorResponse();
 }
 
 Status MirrorService::Record(const MirrorRequest& request, InodeId directory, const std::vector<Row>& rows,
-                             Batch* batch) {
+                             const Keys& obsolete, Batch* batch) {
   const proto::MirrorEnd& given = request.end();
-  const std::string key = keys::Mirror(directory) + (given.is_source() ? ">" + given.peer() : "");
+  const std::string key = KeyOfMirrorEnd(directory, given);
   const auto present = std::ranges::find(rows, key, &Row::key);
   const bool is_new = present == rows.end();
   if (!IsRecorded(request, is_new ? nullptr : &present->end)) return {};
@@ -161,7 +197,7 @@ Status MirrorService::Record(const MirrorRequest& request, InodeId directory, co
     return Fail(Code::kInvalidArgument, fmt::format("the record of a mirror is limited to {} bytes", kMaxEndBytes));
   }
   if (is_new) {
-    PICKET_TRY(MakeRoom(request.caller(), batch));
+    PICKET_TRY(MakeRoom(request.caller(), obsolete, batch));
     end.set_since_ns(env_.WallNanos());
     end.set_user(request.caller().user());
   }
@@ -176,16 +212,17 @@ Status MirrorService::Record(const MirrorRequest& request, InodeId directory, co
   return {};
 }
 
-Status MirrorService::MakeRoom(const proto::Caller& caller, Batch* batch) const {
+Status MirrorService::MakeRoom(const proto::Caller& caller, const Keys& obsolete, Batch* batch) const {
   const auto rows = Load(keys::kMirrors);
   if (!rows) return Fail(rows.error());
   std::vector<std::string> gone;
   size_t own = 0;
   for (const Row& row : *rows) {
-    const auto path = PathOf(row);
-    if (!path) return Fail(path.error());
-    if (!*path) gone.push_back(row.key);
-    if (*path && row.end.user() == caller.user()) ++own;
+    if (obsolete.contains(row.key)) {
+      gone.push_back(row.key);
+    } else if (row.end.user() == caller.user()) {
+      ++own;
+    }
   }
   const size_t all = rows->size() - gone.size();
   if (IsSuperuser(names_.superusers(), caller) ? all >= kMaxEnds : all >= kMaxEndsOfAllUsers || own >= kMaxEndsOfUser) {

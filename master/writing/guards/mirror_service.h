@@ -3,7 +3,9 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,7 +28,7 @@ class MirrorService {
   void Register(RpcServer* server);
 
   // The mirrors that are late, or whose last round has failed.
-  size_t CountBehind(bool of_superusers) const;
+  Task<size_t> CountBehind(bool of_superusers) const;
 
  private:
   struct Row {
@@ -35,16 +37,25 @@ class MirrorService {
     proto::MirrorEnd end;
   };
 
-  Result<std::vector<Row>> Load(std::string_view prefix) const;
+  using Keys = std::set<std::string>;
+  // Gets a record and the result of PathOf. Returns whether to go on.
+  using Visitor = std::function<bool(Row&, const std::optional<Path>&)>;
+
+  Result<std::vector<Row>> Load(std::string_view prefix, std::string_view after = "", size_t limit = kMaxEnds) const;
+  // Visits the records after that key, in paced steps.
+  Task<Status> Walk(std::string after, Visitor visit) const;
   // Nothing if the directory has been deleted.
   Result<std::optional<Path>> PathOf(const Row& row) const;
   bool IsLate(const proto::MirrorEnd& end) const;
   Task<Result<proto::MirrorResponse>> Serve(proto::MirrorRequest request);
   Task<Result<proto::MirrorResponse>> List(proto::MirrorRequest request) const;
-  Result<proto::MirrorResponse> Change(const proto::MirrorRequest& request, Batch* batch);
-  Status Record(const proto::MirrorRequest& request, InodeId directory, const std::vector<Row>& rows, Batch* batch);
-  // Removes the records of deleted directories. kQuotaExceeded.
-  Status MakeRoom(const proto::Caller& caller, Batch* batch) const;
+  // The records of deleted directories, if the request would add a record.
+  Task<Result<Keys>> FindObsolete(proto::MirrorRequest request) const;
+  Result<proto::MirrorResponse> Change(const Keys& obsolete, const proto::MirrorRequest& request, Batch* batch);
+  Status Record(const proto::MirrorRequest& request, InodeId directory, const std::vector<Row>& rows,
+                const Keys& obsolete, Batch* batch);
+  // Removes the obsolete records. kQuotaExceeded.
+  Status MakeRoom(const proto::Caller& caller, const Keys& obsolete, Batch* batch) const;
 
   Env& env_;
   const Changes changes_;

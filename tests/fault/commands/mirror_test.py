@@ -198,6 +198,17 @@ class TwoClusters(ClusterTest):
         self.assertIn("/.snapshot/interrupted-", self.mirror().err)
         self.assertEqual(self.remote.ok("cat", f"{self.top}/.snapshot/interrupted-*/d/f").out, "work")
 
+    def test_no_round_runs_without_a_guard(self) -> None:
+        self.mirror("--no-guard")
+        self.put("d/f", b"second")
+        self.remote.ok("guard", "set", f"{self.top}/d/e", "--lock", f"{self.top}.other")
+        refusal = self.cluster.run("mirror", *self.there)
+        self.assertNotEqual(refusal.code, 0)
+        self.assertIn("contains a guard", refusal.err)
+        self.assertEqual(self.remote.ok("cat", f"{self.top}/d/f").out, "first")
+        self.remote.ok("guard", "clear", f"{self.top}/d/e")
+        self.assert_mirrored()
+
     def test_a_refused_first_round_leaves_nothing_behind(self) -> None:
         self.remote.ok("ln", "-s", "elsewhere", self.top)
         self.assertIn("is a symbolic link", self.mirror(code=EXIT_CONFLICT).err)

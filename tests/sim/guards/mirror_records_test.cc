@@ -60,6 +60,24 @@ TEST_F(MirrorRecords, AUsersRecordsAreLimitedAndEndWithTheDirectory) {
   EXPECT_NE(Must<proto::MIRROR>("path: '/' caller { user: 'bob' }").ends(0).failure(), "secret");
   Must<proto::DELETE>("path: '/data/out' skip_trash: true");
   EXPECT_EQ(Failures("user_mirrors"), 0U);
+  Must<proto::MKDIR>("path: '/data/out'");
+  Must<proto::SET_ATTRIBUTES>("path: '/data/out' owner: 'ann'");
+  EXPECT_EQ(Tell("BEGIN", "", "caller { user: 'ann' }"), "ok");
+}
+
+TEST_F(MirrorRecords, ALongListComesInPages) {
+  for (int i = 0; i < 50; ++i) {
+    ASSERT_EQ(Tell("FAIL", fmt::format("is_source: true peer: '{}' max_lag_ms: 1 failure: '{:9000}'", i, "")), "ok");
+  }
+  const auto first = Must<proto::MIRROR>("path: '/'");
+  proto::MirrorRequest next;
+  next.set_path("/");
+  next.set_cursor(first.cursor());
+  const auto reply = Send(proto::MIRROR, next.SerializeAsString());
+  proto::MirrorResponse second;
+  ASSERT_TRUE(reply && second.ParseFromString(reply->body));
+  EXPECT_EQ(first.ends_size() + second.ends_size(), 50);
+  EXPECT_EQ(second.cursor(), "");
 }
 
 TEST_F(MirrorRecords, AGuardCountsTheGrantsOfItsLock) {
