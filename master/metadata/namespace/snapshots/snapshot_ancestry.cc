@@ -7,10 +7,13 @@
 
 namespace picket {
 
-void SnapshotAncestry::Clear() {
-  parents_.clear();
-  children_.clear();
-  unread_.clear();
+void SnapshotAncestry::ForgetParent(InodeId directory) {
+  const auto known = parents_.find(directory);
+  if (known == parents_.end()) return;
+  const InodeId former = std::exchange(known->second, InodeId());
+  children_.erase({former, directory});
+  unread_.insert(directory);
+  Prune(former);
 }
 
 void SnapshotAncestry::Add(InodeId directory) {

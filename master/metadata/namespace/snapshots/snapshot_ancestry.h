@@ -15,7 +15,8 @@ class SnapshotAncestry {
  public:
   SnapshotAncestry(MetaStore& store, const SnapshotIndex& index) : store_(store), index_(index) {}
 
-  void Clear();
+  // After a change of this inode was undone, which may have been a rename.
+  void ForgetParent(InodeId directory);
   // After the index has gained or lost a snapshot of the directory.
   void Add(InodeId directory);
   void Prune(InodeId directory);

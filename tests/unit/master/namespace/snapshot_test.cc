@@ -240,6 +240,21 @@ TEST_F(SnapshotTest, ADirectoryStaysAsLongAsThereAreSnapshotsInIt) {
   EXPECT_TRUE(Delete("/x", true));
 }
 
+TEST_F(SnapshotTest, ARenameThatFailsToCommitLeavesTheSnapshotsInTheirTree) {
+  Mkdir("/a/b/c");
+  Mkdir("/x");
+  ASSERT_TRUE(Take("/a/b/c", "s"));
+  node.disk().faults.fail_syncs = true;
+  EXPECT_EQ(CodeOf(Rename("/a/b", "/x/b")), Code::kUnavailable);
+  const auto within = [&](const std::string& path) {
+    return half().names.snapshots().FindWithin(InodeId(Stat(path)->inode())).value();
+  };
+  EXPECT_EQ(within("/a"), InodeId(Stat("/a/b/c")->inode()));
+  EXPECT_EQ(within("/x"), InodeId());
+  node.disk().faults.fail_syncs = false;
+  Restart();
+}
+
 // Of a chunk that leaves its file the snapshot keeps hold; it goes with the last snapshot that shows it.
 TEST_F(SnapshotTest, ChunksStayAsLongAsASnapshotShowsThem) {
   Mkdir("/d");
