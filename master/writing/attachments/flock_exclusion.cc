@@ -42,6 +42,11 @@ Result<std::string> FlockExclusion::GuardLockFor(const proto::LockRangeRequest& 
   const Status allowed = LockMarks(names_).CheckNoTokenIsNeeded(*path, file);
   if (allowed) return "";
   if (visible || allowed.error().detail == ErrorDetail()) return Fail(allowed.error());
+  if (allowed.error().detail == ErrorDetail::kMarkSuspended) {
+    return Fail(Error(allowed.error().code, fmt::format("a restore has suspended the lock of file {}", ToString(file)))
+                    .WithDetail(ErrorDetail::kMarkSuspended)
+                    .WithNextStep("ask its owner to run 'picket guard reset'"));
+  }
   return Fail(Error(Code::kPermissionDenied, fmt::format("the lock of file {} needs a leader's token", ToString(file)))
                   .WithDetail(ErrorDetail::kTokenRequired));
 }

@@ -163,6 +163,7 @@ Status LockMarks::CountCurrent(Batch* batch, int change) const {
 // All names of a file are one lock, so a hard link would be a way round the mark.
 Status LockMarks::CheckOtherNames(const Path& path, const Entry& file) const {
   if (!Namespace::HasOtherNames(file.inode) || PICKET_MUTANT(mark_other_names)) return {};
+  PICKET_TRY(names_.link_paths().Prepare(file.inode));
   const auto paths = names_.PathsOf(file.id);
   if (!paths) return Fail(paths.error());
   for (const Path& other : *paths) {
@@ -220,9 +221,9 @@ Status LockMarks::Put(Batch* batch, const proto::Caller& caller, const Path& pat
 
 Status LockMarks::Count(Batch* batch, const std::string& creator, bool added, uint64_t limit_of_user) const {
   const auto count = [&](const std::string& key, uint64_t limit, const std::string& whose) -> Status {
-    const auto row = store_.Get(key);
-    if (!row) return Fail(row.error());
-    const uint64_t before = keys::DecodeU64(row->value_or(""));
+    const auto counter = ReadCounter(key);
+    if (!counter) return Fail(counter.error());
+    const uint64_t before = *counter;
     if (added && before >= limit) {
       return Fail(
           Error(Code::kNoSpace, fmt::format("{} has reached the limit of {} locks with outside tokens", whose, limit))
