@@ -112,7 +112,7 @@ void Resolver::StartQueued() {
     queued_.pop_front();
     auto run = [this, host, mailbox = mailbox_, look_up = look_up_] {
       auto result = [&] {
-        const ForkGate::LookUp running;
+        const ForkGate::LookUp looking_up;
         return look_up(host);
       }();
       const std::lock_guard lock(mailbox->mutex);

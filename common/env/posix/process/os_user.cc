@@ -21,7 +21,7 @@ constexpr size_t kEntryBytesMax = 64 << 20;  // a group's entry holds the names 
 // The name that getpwuid_r or getgrgid_r finds, or the number if there is none that the protocol can carry.
 template <class Entry, class Id>
 std::string NameOfId(int (*look_up)(Id, Entry*, char*, size_t, Entry**), char* Entry::* name, Id id) {
-  const posix::ForkGate::LookUp running;
+  const posix::ForkGate::LookUp looking_up;
   std::vector<char> buffer(16 << 10);
   Entry entry{};
   Entry* found = nullptr;
