@@ -2,9 +2,8 @@
 // The Python layer keeps the library's rules about threads.
 #include <unistd.h>
 
-#include <chrono>
-
 #include "client/python/native/convert.h"
+#include "client/python/native/exit_steps.h"
 #include "client/python/native/gil.h"
 #include "picket/cancellation.h"
 #include "picket/process.h"
@@ -36,12 +35,6 @@ py::object WithoutGil(Function function) {
   return ToPython::Return(Interruptibly([&](ReleasedGil&) { return function(); }));
 }
 
-std::shared_ptr<client::Cancellation> NewCancellation(uint32_t timeout_ms) {
-  if (timeout_ms == 0) return std::make_shared<client::Cancellation>();
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
-  return std::make_shared<client::Cancellation>([deadline] { return std::chrono::steady_clock::now() < deadline; });
-}
-
 // For a call whose handle holds a lease. After a pending signal, Python would drop the handle without calling `undo`.
 template <class Return, class Options, class Undo>
 auto Acquiring(Return (client::Client::*method)(std::string_view, const Options&), Undo undo) {
@@ -53,8 +46,7 @@ auto Acquiring(Return (client::Client::*method)(std::string_view, const Options&
       ParkAtShutdown([&] { failed = PyErr_CheckSignals(); });
       if (failed != 0) throw py::error_already_set();
     } catch (const py::error_already_set&) {
-      constexpr uint32_t kUndoTimeoutMs = 5000;
-      const auto timeout = NewCancellation(kUndoTimeoutMs);
+      const auto timeout = NewCancellation(kCleanUpTimeoutMs);
       const client::Cancellation::Scope scope(*timeout);
       std::ignore = Interruptibly([&](ReleasedGil&) { return std::invoke(undo, **handle); });
       throw;
@@ -193,6 +185,7 @@ void DefineHandles(py::module_& module) {
       .def("flush", Blocking(&client::Writer::Flush))
       .def("sync", Blocking(&client::Writer::Sync))
       .def("close", Blocking(&client::Writer::Close))
+      .def("close_at_exit", ExitSteps::AddFile)
       .def("abandon", Blocking(&client::Writer::Abandon))
       .def("warnings", &client::Writer::warnings);
   Class<client::RecordAppender>(module, "RecordAppender")
@@ -205,6 +198,7 @@ void DefineHandles(py::module_& module) {
   Class<client::Lock>(module, "Lock")
       .def("sequencer", &client::Lock::sequencer)
       .def("generation", &client::Lock::generation)
+      .def("release_at_exit", ExitSteps::AddLock)
       .def("release", Blocking(&client::Lock::Release));
 }
 

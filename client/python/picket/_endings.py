@@ -4,9 +4,16 @@ Python has no interface for the second question, so the answer comes from the in
 not recognised counts as orderly, which is what local files and fsspec's own assume in every case.
 """
 
+import dis
+import itertools
 import opcode
 import sys
+import threading
 from types import FrameType
+
+# Where multiprocessing keeps the exit code of a worker: module, function and variable.
+_WORKER_CODES = {("multiprocessing.process", "_bootstrap"): "exitcode",
+                 ("multiprocessing.popen_fork", "_launch"): "code", ("multiprocessing.forkserver", "main"): "code"}
 
 
 def is_failure(error: BaseException | None) -> bool:
@@ -26,16 +33,65 @@ def is_leaving_with_block(error: BaseException | None) -> bool:
     return traceback is not None and _instruction(traceback.tb_frame) == "WITH_EXCEPT_START"
 
 
+def _worker_exit_code(frame: FrameType) -> object:
+    """None if this is no such frame, and 0 while the worker runs."""
+    variable = _WORKER_CODES.get((frame.f_globals.get("__name__", ""), frame.f_code.co_name))
+    return frame.f_locals.get(variable, 0) if variable else None
+
+
+def _stack() -> list[FrameType]:
+    """Innermost first, and without the caller's frame, in which it would make a cycle."""
+    frames, frame = [], sys._getframe(1).f_back
+    while frame:
+        frames.append(frame)
+        frame = frame.f_back
+    return frames
+
+
+def is_in_main_program() -> bool:
+    """Whether the process ends when this stack has been unwound, unlike at a prompt or in an embedding host."""
+    return (bool(sys.orig_argv) and not sys.flags.inspect and not hasattr(sys, "ps1")
+            and _stack()[-1].f_code.co_name in ("<module>", "_run_module_as_main"))
+
+
+def is_dropping_exit(frame: FrameType | None) -> bool:
+    """Whether the interpreter itself frees the variables of the main program, as it does after sys.exit()."""
+    main = threading.main_thread()
+    return frame is None and threading.get_ident() == main.ident and main.is_alive()
+
+
+def beyond_wrappers(frame: FrameType | None) -> FrameType | None:
+    """Passes over the frames in which a wrapper of the standard library, such as a BZ2File, ends its file."""
+    while (frame and frame.f_code.co_name in ("close", "__del__")
+           and str(frame.f_globals.get("__name__")).partition(".")[0] in sys.stdlib_module_names):
+        frame = frame.f_back
+    return frame
+
+
+def _caught_names(frame: FrameType) -> list[object]:
+    """The classes that the running `except` clause names. Its test jumps to the end of its block."""
+    steps = [step for step in dis.get_instructions(frame.f_code) if step.opname != "EXTENDED_ARG"]
+    for index, (test, jump) in reversed(list(enumerate(itertools.pairwise(steps)))):
+        if test.opname == "CHECK_EXC_MATCH" and jump.offset < frame.f_lasti < jump.argval:
+            loads = itertools.takewhile(lambda step: step.opname.startswith(("LOAD_", "BUILD_")), steps[:index][::-1])
+            return [step.argval for step in loads]
+    return []
+
+
 def is_dropping_failure(frame: FrameType | None) -> bool:
     """Whether the frame is at the end of an `except` block, which frees the variables of the functions that failed."""
-    if frame is None or "SystemExit" in frame.f_code.co_names:  # which may have been sys.exit(0)
+    if frame is None:
         return False
+    if frame.f_code.co_name == "_bootstrap" and (code := _worker_exit_code(frame)) is not None:
+        return bool(code)
     clears_name = _instruction(frame, -2) == "POP_EXCEPT" and _instruction(frame, 1).startswith("DELETE_")
-    return clears_name or _instruction(frame) == "POP_EXCEPT"
+    # A SystemExit may have had the code 0.
+    return (clears_name or _instruction(frame) == "POP_EXCEPT") and "SystemExit" not in _caught_names(frame)
 
 
 def program_has_failed() -> bool:
     """Whether an exception has ended the main thread. Prompts and test runners also record those that they survive."""
     traceback = getattr(sys, "last_traceback", None)
     uncaught = traceback is not None and traceback.tb_frame.f_back is None and not hasattr(sys, "ps1")
-    return uncaught or is_failure(sys.exception())
+    worker_code = next((code for code in map(_worker_exit_code, _stack()) if code is not None), 0)
+    return uncaught or bool(worker_code) or is_failure(sys.exception())

@@ -55,10 +55,10 @@ class NamespaceCalls:
         """The entries of a directory in the order of their names, fetched a page at a time."""
         return CheckedIterator(self._entries(path), f"the listing of {path}")
 
-    def _entries(self, path: Path) -> Iterator[FileStatus]:
-        after, more = "", True
+    def _entries(self, path: Path, after: str = "", page_size: int = 0) -> Iterator[FileStatus]:
+        more = True
         while more:
-            entries, more, is_file = self._call(lambda native: native.list_page(as_path(path), after, 0))
+            entries, more, is_file = self._call(lambda native: native.list_page(as_path(path), after, page_size))
             if is_file:
                 raise make_error("not a directory", "NOT_DIRECTORY", f"{path} is not a directory")
             for fields in entries:

@@ -7,6 +7,7 @@ import sys
 import threading
 import weakref
 from collections.abc import Callable
+from types import FrameType
 from typing import Any, TypeVar
 
 from . import _calls, _endings, _native, _unclosed
@@ -23,6 +24,8 @@ class OpenFile:
         self.draft, self.path = draft, draft.upload.path
         self.closed = False
         self.publishes_unclosed = False
+        self.is_staged = False  # a transaction publishes it
+        self._of_main_program = _endings.is_in_main_program()
         self.withdrawn = False  # discarded by the program or its exception, and not for an error of the cluster
         self._writer = weakref.ref(writer)
         self._failure: PicketError | None = None
@@ -78,8 +81,28 @@ class OpenFile:
             warn(warning)  # without the path, so that Python shows it once and not for each file
 
     def close_if_open(self) -> None:
-        if not self.closed:
-            self.close()
+        """For a file that the program has not closed, so that no caller gets the error."""
+        try:
+            if not self.closed:
+                self.close()
+        except OSError as error:
+            outcome = "its last bytes are" if self.draft.upload.appends else "is"
+            raise PicketError(error.errno, f"{self.path} was never closed, and {outcome} NOT STORED: {error.strerror}; "
+                              "use `with` or close()") from None
+
+    def await_exit_code(self) -> None:
+        """From now on, closing it publishes it only at the end of the process, and only if the exit code is 0."""
+        if not self.is_staged and not self.closed:
+            self.draft.upload.awaits_exit_code = _unclosed.files_await_exit_code = True
+
+    def end_from(self, caller: FrameType | None, close: Callable[[], None]) -> None:
+        """Calls `close`, unless the caller is only freeing the variables of a function that has failed."""
+        frame = _endings.beyond_wrappers(caller)
+        if not self.closed and _endings.is_dropping_failure(frame):
+            return self._discard_unclosed(" because of an exception")
+        if self._of_main_program and _endings.is_dropping_exit(frame):
+            self.await_exit_code()
+        close()
 
     def leave_to_holder(self) -> None:
         """Publishing it now could cut off a footer that the holder writes when the interpreter frees it."""
@@ -123,11 +146,10 @@ class OpenFile:
         if not self.publishes_unclosed:
             self._discard_unclosed("")
         elif (_endings.is_failure(raised) and not isinstance(raised, (StopIteration, StopAsyncIteration))
-              or id(handled) != self._earlier_error and _endings.is_leaving_with_block(handled)
-              or _endings.is_dropping_failure(sys._getframe().f_back)):
+              or id(handled) != self._earlier_error and _endings.is_leaving_with_block(handled)):
             self._discard_unclosed(" because of an exception")
         else:
-            self.close()
+            self.end_from(sys._getframe().f_back, self.close_if_open)
 
     def prepare_exit(self) -> object | None:
         if not self.publishes_unclosed or self.is_inherited():

@@ -6,6 +6,7 @@ from typing import Any
 
 import fsspec.transaction
 
+from . import _abandoned
 from ._calls import call, clean_up
 from ._connection import Handle
 from ._endings import is_failure
@@ -13,30 +14,39 @@ from ._open_file import OpenFile
 from ._unclosed import finalize_at_exit
 from ._upload import remove_temporary
 from .client import Client
-from .errors import warn
+from .errors import make_error, warn
+from .values import FileStatus
 
 
 class StagedFile:
     """A file of a transaction, which has a temporary name until the commit."""
 
     def __init__(self, client: Client, file: OpenFile, path: str, overwrite: bool) -> None:
-        self._client, self.file, self.path, self._overwrite = client, file, path, overwrite
+        self.client, self.file, self.path, self._overwrite = client, file, path, overwrite
         self._ended = False
+        file.is_staged = True
 
-    def close(self) -> None:
-        if not self.file.withdrawn:  # by an exception that the transaction has survived
-            self.file.close()
+    def is_pending(self) -> bool:
+        return not self._ended and not self.file.withdrawn  # by an exception that the transaction has survived
+
+    def prepare(self) -> FileStatus:
+        self.file.close()
+        try:
+            return self.client.stat(self.file.path)
+        except FileNotFoundError:
+            raise make_error("not found", "NOT_FOUND", f"{self.path}: its temporary file {self.file.path} was moved or "
+                             "removed, so the transaction publishes nothing; run it again") from None
 
     def commit(self) -> None:
-        if self._ended or self.file.withdrawn:
+        if not self.is_pending():
             return
         self.file.close()
         try:
-            self._client.rename(self.file.path, self.path)
+            self.client.rename(self.file.path, self.path)
         except FileExistsError:
             if not self._overwrite:
                 raise
-            self._client.copy(self.file.path, self.path)  # unlike a rename, it keeps the owner and permissions
+            self.client.copy(self.file.path, self.path)  # unlike a rename, it keeps the owner and permissions
             self.discard()
         self._ended = True
 
@@ -45,7 +55,7 @@ class StagedFile:
         if not self._ended and not self.file.is_inherited():
             self._ended = True
             with contextlib.suppress(FileNotFoundError):
-                call(lambda: remove_temporary(self._client._connection, self.file.path))
+                call(lambda: remove_temporary(self.client._connection, self.file.path))
 
 
 class _OfThread(threading.local):
@@ -99,9 +109,11 @@ class Transaction(fsspec.transaction.Transaction):  # type: ignore[misc]
                 return
             self.files, files = self.files[:start], self.files[start:]
         try:
-            for step in (StagedFile.close, StagedFile.commit) if commit else ():
+            if commit:
+                prepared = [(file.client, file.prepare()) for file in files if file.is_pending()]
                 for file in files:
-                    step(file)
+                    file.commit()
+                _abandoned.remove_beside(prepared)
         finally:
             for staged in files:
                 staged.file.withdraw()

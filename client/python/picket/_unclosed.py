@@ -14,13 +14,16 @@ import weakref
 from collections.abc import Callable
 from typing import Any, Protocol
 
-from . import _holders, _native
+from . import _endings, _holders, _native
 from ._connection import Handle
 
 
 class UnclosedFile(Protocol):
     def prepare_exit(self) -> object | None:
         """Discards the file, or returns the object that its wrappers hold."""
+
+    def await_exit_code(self) -> None:
+        ...
 
     def close_if_open(self) -> None:
         ...
@@ -30,6 +33,7 @@ class UnclosedFile(Protocol):
 
 
 files: dict[UnclosedFile, None] = {}  # oldest first
+files_await_exit_code = False  # then the locks must outlast the interpreter too
 _objects: dict[weakref.ref[Any], Handle[Any]] = {}
 
 
@@ -48,6 +52,10 @@ def _reporting(step: Callable[[], object]) -> object:
 
 def _end_all(_: object) -> None:
     kept = {file: _reporting(file.prepare_exit) for file in files.copy()}
+    # A caller of the exit handlers may go on to os._exit(), and an embedding host may go on for long.
+    if sys.orig_argv and sys._getframe().f_back is None:
+        for file in kept:
+            file.await_exit_code()
     writers = list(filter(None, kept.values()))
     for wrapper in _holders.with_finalizers(writers):
         _native.finalize(wrapper)
@@ -67,10 +75,22 @@ def _end_all_after_other_handlers() -> None:
     atexit.register(id, _native.on_release(_end_all))
 
 
+def _other_threads() -> list[threading.Thread]:
+    return [thread for thread in threading.enumerate()
+            if thread.is_alive() and not thread.daemon and thread is not threading.current_thread()]
+
+
+def _end_all_after_other_threads() -> None:
+    while threads := _other_threads():
+        threads[0].join()
+    _end_all(None)
+
+
 def _end_worker() -> None:
-    # Some versions of Python wait for the other threads only afterwards.
-    if all(thread.daemon or thread is threading.current_thread() for thread in threading.enumerate()):
+    if not _other_threads():
         _end_all(None)
+    elif files and not _endings.program_has_failed():  # some versions of Python wait for the threads only afterwards
+        threading.Thread(target=_end_all_after_other_threads, daemon=False).start()
 
 
 @functools.cache

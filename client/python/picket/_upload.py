@@ -18,16 +18,17 @@ from .errors import FencedError, PicketError, make_error, translate
 from .values import FileStatus
 
 SMALL_FILE_BYTES = 1 << 20  # up to this size, a file is sent in one request
+TEMPORARY_PREFIX = ".picket-"
 _NO_SPACE = memoryview(b"")
 
 
 def temporary_name(path: str) -> str:
     """In the same directory, so that the file gets its defaults, ACL and quota."""
-    return posixpath.join(posixpath.dirname(path.rstrip("/")), f".picket-{os.urandom(12).hex()}.tmp")
+    return posixpath.join(posixpath.dirname(path.rstrip("/")), f"{TEMPORARY_PREFIX}{os.urandom(12).hex()}.tmp")
 
 
 def is_temporary(name: str) -> bool:
-    return bool(re.fullmatch(r"\.picket-[0-9a-f]{24}\.tmp", name))
+    return bool(re.fullmatch(re.escape(TEMPORARY_PREFIX) + r"[0-9a-f]{24}\.tmp", name))
 
 
 def remove_temporary(connection: Connection, path: str) -> None:
@@ -58,6 +59,7 @@ class Upload:
     def __init__(self, connection: Connection, path: str, options: CreateOptions, append: bool) -> None:
         self.path, self.appends, self.start = path, append, 0
         self.warnings: list[str] = []
+        self.awaits_exit_code = False  # `publish` leaves the last step to the end of the process
         self._connection, self._options = connection, options
         self._temporary = ""
         self._native: _native.Writer | None = None
@@ -135,6 +137,11 @@ class Upload:
 
     def publish(self, last: bytes = b"") -> None:
         client = self._connection.get()
+        if self.awaits_exit_code and not self.appends and not self._temporary:
+            self.write(memoryview(last))
+            self.drained().close_at_exit(self.path)
+            self._native = None
+            return
         if self._native is None:
             (status, self.warnings), = client.write_files([(self.path, last, self._options.publishing())])
             if isinstance(status, _native.Failure):

@@ -3,14 +3,13 @@
 import os
 from typing import Any, TypeVar
 
-from . import _native
+from . import _native, _unclosed
 from ._arguments import Deadline, Path, as_path, milliseconds, unsigned
 from ._calls import call, clean_up
 from ._connection import Connection, Handle, Options, dev_config_file, inherited_sequencers
 from ._content import ContentCalls
 from ._guards import GuardCalls
 from ._s3 import S3Calls
-from ._unclosed import finalize_at_exit
 from .errors import LeaseHeldError, NotFoundError, PicketError, make_error, warn
 
 AnyClient = TypeVar("AnyClient", bound="Client")
@@ -141,7 +140,7 @@ class HeldLock(Client):
         self._handle = Handle(lock, path)
         self.sequencer = lock.sequencer()
         self.generation = lock.generation()
-        finalize_at_exit(self, self._handle)
+        _unclosed.finalize_at_exit(self, self._handle)
 
     def release(self) -> None:
         """Lets the next holder in at once. Raises FencedError if the lock is known to have been lost before."""
@@ -161,7 +160,7 @@ class HeldLock(Client):
 
     def __del__(self) -> None:
         if lock := self._handle.take():
-            clean_up(lock.release)
+            clean_up(lock.release_at_exit if _unclosed.files_await_exit_code else lock.release)
             warn(f"the lock of {self._handle.path} was never released, so it ends now; use `with` or release()")
 
 

@@ -21,7 +21,7 @@ from fsspec.callbacks import Callback
 from fsspec.compression import compr
 from fsspec.core import get_compression
 
-from . import _moves, _patterns, _transactions, _transfers
+from . import _abandoned, _moves, _patterns, _transactions, _transfers
 from ._arguments import Bytes
 from ._connection import inherited_sequencers
 from ._fsspec_files import CachedReader, CompressedDraft
@@ -174,6 +174,17 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
         if not self.transaction.is_running():
             raise ValueError("this thread has no transaction; end one in the thread that started it")
         self.transaction.complete()
+
+    def remove_abandoned(self, path: str, older_than: float = _abandoned.DEFAULT_AGE_SECONDS) -> list[str]:
+        """Removes the files of transactions in a tree that were written over `older_than` seconds ago, and lists them.
+
+        A transaction that still runs then fails at its commit.
+        """
+        if not older_than >= 0:
+            raise ValueError(f"older_than is {older_than}; it must be 0 or more seconds")
+        limit = time.time_ns() - round(older_than * 1e9)
+        return [removed for directory, _, _ in self.walk(path, on_error="raise")
+                for removed in _abandoned.remove_older(self.client, directory, limit)]
 
     def invalidate_cache(self, path: str | None = None) -> None:
         """Nothing is cached."""

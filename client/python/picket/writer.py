@@ -3,6 +3,7 @@
 import errno
 import io
 import operator
+import sys
 from typing import Any
 
 from . import _native
@@ -98,7 +99,7 @@ class Writer(io.BufferedIOBase):
 
     def close(self) -> None:
         """Publishes the file, or raises an error. It is durable on return, unless it was opened with sync=False."""
-        self._file.close()
+        self._file.end_from(sys._getframe().f_back, self._file.close)  # the caller may be a wrapper's finalizer
 
     def discard(self) -> None:
         """Closes the file without publishing it. A file that it was to replace stays as it is."""

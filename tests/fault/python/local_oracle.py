@@ -219,6 +219,56 @@ files[0].discard()""", code=0)
         self.run_program("\nfile, text = start('a'), io.TextIOWrapper(start('b'))\ntext.write('half')\n1 / 0", code=1)
         self.assertEqual(self.tree(), {})
 
+    def test_the_exit_code_decides_about_unclosed_files(self):
+        program = """
+held = fsspec.filesystem("picket", connect_timeout=60).client.lock(%r, ttl=600, timeout=60)
+fenced = fsspec.filesystem("picket", **held.storage_options).open(%r, "w")
+kept, wrapped, log, by_handler = start("kept", "w"), io.TextIOWrapper(start("wrapped")), start("log", "a"), start("own")
+atexit.register(by_handler.close)
+def main():
+    files = start("local", "w"), io.TextIOWrapper(start("local wrapped"))
+    for file in (fenced, kept, wrapped, log, *files):
+        file.write("new")
+    sys.exit(%r)
+main()"""
+        self.fs.pipe(self.path, b"old")
+        said = self.run_program(program % (self.dir + ".lock", self.path, "error"), code=1)
+        self.assertEqual(self.tree(), {"file": b"old", "log": b"new", "own": b""})
+        self.assertEqual(said.count("NOT STORED: the program exits with code 1"), 5, said)
+        self.run_program(program % (self.dir + ".lock", self.path, 0), code=0)
+        self.assertEqual(self.tree(), {"log": b"newnew", "own": b""} | dict.fromkeys(
+            ("file", "kept", "wrapped", "local", "local wrapped"), b"new"))
+
+    def test_the_exit_code_of_a_worker_decides_too(self):
+        self.run_program("""
+import concurrent.futures, multiprocessing
+def work(name, end):
+    global kept
+    kept, local = start(name + " kept"), start(name + " local")
+    end()
+pool = concurrent.futures.ThreadPoolExecutor()
+for job in {"raises": lambda: 1 / 0, "fails": lambda: sys.exit("error"), "exits": sys.exit,
+            "pool": lambda: pool.submit(int)}.items():
+    worker = multiprocessing.get_context("fork").Process(target=work, args=job)
+    worker.start()
+    worker.join()""", code=0)
+        self.assertEqual(set(self.tree()), {"exits kept", "exits local", "pool kept", "pool local"})
+
+    def test_a_program_that_runs_its_exit_handlers_itself_publishes(self):
+        self.run_program("\nimport os\nfile = start('file')\natexit._run_exitfuncs()\nos._exit(0)", code=0)
+        self.assertEqual(self.tree(), {"file": b""})
+
+    def test_no_filter_hides_that_an_unclosed_file_is_not_stored(self):
+        said = self.run_program(f"""
+import warnings
+warnings.simplefilter("ignore")
+dropped, small, sent = start("dropped"), start("small"), start("sent")
+sent.sync()
+fsspec.filesystem("picket", connect_timeout=60).rm({self.dir!r}, recursive=True)
+del dropped""", code=0)
+        for name in ("dropped", "small", "sent"):
+            self.assertIn(f"{name} was never closed, and is NOT STORED", said)
+
     def test_a_wrapper_in_a_cycle_writes_its_trailer(self):
         cycle = [bz2.open(self.fs.open(self.path, "wb"), "wb")]
         cycle[0].write(b"new")
@@ -243,6 +293,30 @@ files[0].discard()""", code=0)
                     self.assertTrue(error.args)
             self.assertEqual(sum("because of an exception" in str(each.message) for each in seen), 2)
         self.assertEqual(self.tree(), {"file": b"old"})
+
+    def test_an_unclosed_wrapper_that_an_exception_leaves_is_discarded(self):
+        def write(wrap):
+            wrapper = wrap(self.fs.open(self.path, "wb"))
+            raise KeyError(type(wrapper))
+        for wrap in (io.TextIOWrapper, io.BufferedWriter, lambda file: bz2.open(file, "wt"),
+                     lambda file: gzip.open(file, "wb"), lambda file: zipfile.ZipFile(file, "w")):
+            with self.assertWarnsRegex(picket.PicketWarning, "because of an exception"), contextlib.suppress(KeyError):
+                write(wrap)
+        self.assertEqual(self.tree(), {})
+
+    def test_only_the_clause_for_an_exit_is_no_failure(self):
+        def write(error):
+            file = self.fs.open(f"{self.dir}/{error.__name__}", "wb")
+            raise error(file.tell())
+        with self.assertWarnsRegex(picket.PicketWarning, "KeyError was never closed"):
+            for error in (SystemExit, KeyError):
+                try:
+                    write(error)
+                except (SystemExit, EOFError) as end:
+                    self.assertEqual(end.code, 0)
+                except KeyError:
+                    pass
+        self.assertEqual(self.tree(), {"SystemExit": b""})
 
     def test_an_exit_with_an_error_discards(self):
         with self.assertRaises(SystemExit), self.fs.open(self.path, "w"):
@@ -284,6 +358,26 @@ class Transactions(Case):
             with concurrent.futures.ThreadPoolExecutor(1) as pool:
                 pool.submit(lambda: self.fs.start_transaction() and self.fs.pipe(self.path, b"")).result()
         self.assertEqual(self.tree(), {})
+
+    def test_a_commit_removes_what_was_abandoned_a_week_ago(self):
+        client = self.fs.client
+        old, young = (self.fs.open(self.path, "wb", autocommit=False) for _ in range(2))
+        old.close()
+        young.close()
+        self.fs.pipe(users := f"{self.dir}/.picket-notes.tmp", b"")
+        for path, days in ((old.name, 8), (young.name, 6), (users, 8)):
+            client.utime(path, client.stat(path).mtime_ns - days * 86400 * 10**9)
+        with self.fs.transaction:
+            self.fs.pipe(self.path, b"")
+        self.assertEqual({entry.path for entry in client.scandir(self.dir)}, {young.name, users, self.path})
+        self.assertEqual(self.fs.remove_abandoned(self.dir), [])
+        self.assertEqual(self.fs.remove_abandoned(self.dir, older_than=3600), [young.name])
+
+    def test_it_publishes_nothing_if_one_of_its_files_was_removed(self):
+        with self.assertRaisesRegex(FileNotFoundError, "publishes nothing"), self.fs.transaction:
+            self.fs.pipe({self.path: b"", f"{self.dir}/a/b/file": b""})
+            self.fs.remove_abandoned(f"{self.dir}/a", older_than=0)
+        self.assertEqual(self.fs.client.listdir(self.dir), ["a"])
 
     def test_nested_blocks_and_a_clean_exit(self):
         with contextlib.suppress(SystemExit), self.fs.transaction:
