@@ -15,13 +15,45 @@ std::string IniLine(std::string_view name, std::string_view value) {
   return value.empty() ? "" : fmt::format("{} = {}\n", name, value);
 }
 
-}  // namespace
-
-std::string S3Environment(const S3Settings& settings) {
+std::string KeyExports(const S3Settings& settings) {
   return ExportLine("AWS_ACCESS_KEY_ID", settings.access_key_id) +
          ExportLine("AWS_SECRET_ACCESS_KEY", settings.secret_access_key) +
          ExportLine("AWS_ENDPOINT_URL", settings.endpoint) + ExportLine("AWS_REGION", kS3Region) +
-         ExportLine("AWS_DEFAULT_REGION", kS3Region) + ExportLine("AWS_CA_BUNDLE", settings.ca_file);
+         ExportLine("AWS_DEFAULT_REGION", kS3Region);
+}
+
+}  // namespace
+
+std::string S3Environment(const S3Settings& settings) {
+  return KeyExports(settings) + ExportLine("AWS_CA_BUNDLE", settings.ca_file);
+}
+
+std::string GoEnvironment(const S3Settings& settings) {
+  return KeyExports(settings) + ExportLine("SSL_CERT_FILE", settings.ca_file) + "unset AWS_CA_BUNDLE\n";
+}
+
+std::string S3Recipes(const S3Settings& settings) {
+  const auto file = [](std::string_view name, const std::string& content) {
+    return fmt::format("(umask 077; cat >~/{}) <<'END'\n{}END\n", name, content);
+  };
+  std::string text = fmt::format(
+      "\n# For the environment. Always name the endpoint: older clients ignore AWS_ENDPOINT_URL, and contact Amazon.\n"
+      "#   aws --endpoint-url {} s3 ls\n{}",
+      ShellQuoted(settings.endpoint), S3Environment(settings));
+  if (!settings.ca_file.empty()) {
+    text += fmt::format(
+        "# Litestream, docker-registry and some other Go programs fail with AWS_CA_BUNDLE. Start them like this:\n"
+        "#   env -u AWS_CA_BUNDLE SSL_CERT_FILE={} PROGRAM\n",
+        ShellQuoted(settings.ca_file));
+  }
+  return text + fmt::format(
+                    "\n# For the AWS CLI, in a file of its own:\n"
+                    "#   AWS_CONFIG_FILE=~/.picket-aws.conf aws --profile picket --endpoint-url {} s3 ls\n{}"
+                    "\n# For rclone, likewise:\n"
+                    "#   env -u AWS_CA_BUNDLE rclone --config ~/.picket-rclone.conf{} lsd picket:\n{}",
+                    ShellQuoted(settings.endpoint), file(".picket-aws.conf", AwsProfile(settings)),
+                    settings.ca_file.empty() ? "" : " --ca-cert " + ShellQuoted(settings.ca_file),
+                    file(".picket-rclone.conf", RcloneRemote(settings)));
 }
 
 std::string AwsProfile(const S3Settings& settings) {

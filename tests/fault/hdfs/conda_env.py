@@ -100,6 +100,9 @@ DATA_TOOLS = Environment("conda-data", "the S3 clients and Python's data tools",
     "--no-pyc", "python=3.12", "boto3=1.43.107", "awscli=2.34.24", "pyarrow=24.0.0", "python-duckdb=1.5.1",
     "deltalake=1.5.0", "fsspec=2026.9.0", "pandas=3.0.6", "polars=1.44.2",
     "dask-core=2026.8.0", "pytest", "requests"))
+S3_TOOLS = Environment("conda-s3", "MinIO, nginx and DuckDB's S3 client", (
+    "--no-pyc", "minio-server=2025.01.20.14.49.07", "minio-client=2025.08.13.08.35.41", "nginx=1.31.1",
+    "duckdb-extension-httpfs=1.5.1"))
 
 
 def skip_reason() -> str:
@@ -172,7 +175,7 @@ def spark_home() -> pathlib.Path:
 
 def main() -> None:
     if shutil.which("micromamba"):
-        wanted = ([] if os.environ.get("PICKET_CONDA_ENV") else [CLIENTS]) + [OLD_HADOOP, DELTA, DATA_TOOLS]
+        wanted = ([] if os.environ.get("PICKET_CONDA_ENV") else [CLIENTS]) + [OLD_HADOOP, DELTA, DATA_TOOLS, S3_TOOLS]
         try:
             with cache_lock():
                 for environment in wanted:

@@ -9,13 +9,14 @@ import random
 import subprocess
 
 from harness import MIB, PICKET, background, eventually
+from hdfs import conda_env
 from s3_case import S3Case, recipe
 
 ODD_NAME = "a b+c%20&<é>=?#.txt"
 MULTIPART_BYTES = 9 * MIB + 17
-OFFLINE_DUCKDB = """import duckdb
-duckdb.execute("SET autoinstall_known_extensions = false")
-"""
+# Only DuckDB's makers can sign an extension, so conda-forge's build of httpfs is unsigned.
+OFFLINE_DUCKDB = """duckdb.connect(config={"allow_unsigned_extensions": True, "autoinstall_known_extensions": False})
+db.load_extension(os.environ["HTTPFS"])"""
 
 
 class ClientCases(S3Case):
@@ -32,36 +33,38 @@ class ClientCases(S3Case):
                      "diff -r photos copy\ndiff -r photos native", **variables)
 
     def test_quick_start(self) -> None:
-        (self.work / "hello.txt").write_text("Hello, S3\n")
         commands = recipe("Quick start").partition("\n")[2]  # the cluster is running
-        self.assertIn("Hello, S3\n", self.execute("bash", "-ec", commands, AWS_ENDPOINT_URL="http://127.0.0.1:1"))
+        self.assertEqual(self.execute("bash", "-ec", commands), recipe("Quick start", 1))
 
     def test_aws_cli(self) -> None:
         self.round_trip("AWS CLI")
-        self.assertEqual(self.execute("aws", "--profile=picket", "s3", "sync", "--delete", "photos",
-                                      "s3://data/photos"), "", "nothing is left to do")
+        self.assertEqual(self.execute("bash", "-ec", recipe("AWS CLI")), "", "nothing is left to do")
 
     def test_rclone(self) -> None:
         self.round_trip("rclone", RCLONE_S3_UPLOAD_CUTOFF="5M", RCLONE_RETRIES="1", RCLONE_LOW_LEVEL_RETRIES="1")
         fenced = "RCLONE_S3_SESSION_TOKEN=$PICKET_SEQUENCER rclone --retries 1 delete picket:data/photos 2>&1"
         ended = "PICKET_SEQUENCER=$(picket lock /data/rclone.lock -- printenv PICKET_SEQUENCER)"
-        self.assertIn("StaleSequencer", self.execute("bash", "-c", f"{ended}; ! {fenced}"))
-        self.execute("bash", "-ec", "rclone check photos picket:data/photos; rclone purge picket:data/photos")
+        config = {"RCLONE_CONFIG": f"{self.owner.home}/.picket-rclone.conf"}
+        self.assertIn("StaleSequencer", self.execute("bash", "-c", f"{ended}; ! {fenced}", **config))
+        self.execute("bash", "-ec", "rclone check photos picket:data/photos; rclone purge picket:data/photos",
+                     **config)
         self.owner.run("test", "-e", "/data/photos", code=1)
 
     def test_boto3(self) -> None:
-        self.python("-c", recipe("boto3"))
-        self.assertEqual(self.owner.ok("cat", "/data/state").out, "2")
+        self.assertEqual(self.python("-c", recipe("boto3")), recipe("boto3", 1))
+        self.assertEqual(self.owner.ok("cat", "/data/state").out, "ready")
 
     def test_the_example_loses_no_entry_of_its_index(self) -> None:
-        self.python("-c", recipe("Example: publish results from many workers"))
+        self.python("-c", recipe("Update an object from many workers"))
         self.assertEqual(self.owner.ok("cat", "/data/run/index.json").json, [f"run/part-{n}" for n in range(4)])
         self.assertEqual(self.owner.ok("cat", "/data/run/part-*").out, "0\n1\n4\n9\n")
 
     def test_pyarrow_and_duckdb(self) -> None:
-        check = "print(pq.read_table('data/total.parquet', filesystem=s3).to_pylist())"
-        script = OFFLINE_DUCKDB + recipe("pyarrow") + recipe("DuckDB") + check
-        self.assertEqual(self.python("-c", script), "[{'total': 6}]\n")
+        extension, = conda_env.S3_TOOLS.find().rglob("httpfs.duckdb_extension")
+        before, after = recipe("DuckDB").split("duckdb.connect()")
+        printed = self.python("-c", recipe("pyarrow") + before + OFFLINE_DUCKDB + after, HTTPFS=str(extension))
+        self.assertEqual(printed, recipe("pyarrow", 1) + recipe("DuckDB", 1))
+        self.owner.ok("test", "-d", "/data/visits/day=1")
 
     def test_every_concurrent_commit_of_delta_arrives(self) -> None:
         script = pathlib.Path(__file__).resolve().parents[1] / "hdfs/delta_client.py"

@@ -21,9 +21,10 @@ from security.secure_case import tls_context, web
 MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/s3.md"
 
 
-def recipe(heading: str) -> str:
-    """The first code block below that heading of the manual."""
-    return re.findall(rf"^#+ {heading}\n.*?^```\w*\n(.*?)^```", MANUAL.read_text(), re.M | re.S)[0]
+def recipe(heading: str, block: int = 0) -> str:
+    """A code block below that heading of the manual."""
+    below = re.split(rf"^#+ {heading}\n", MANUAL.read_text(), flags=re.M)[1]
+    return re.findall(r"^```\w*\n(.*?)^```", below, re.M | re.S)[block]
 
 
 class S3Case(ClusterTest):
@@ -68,7 +69,8 @@ class S3Case(ClusterTest):
         self.s3.create_bucket(Bucket=self.bucket)
 
     def environment(self, **variables: str) -> dict[str, str]:
-        folders = (os.path.dirname(PICKET), conda_env.DATA_TOOLS.find() / "bin", conda_env.prefix() / "bin")
+        folders = (os.path.dirname(PICKET), conda_env.DATA_TOOLS.find() / "bin", conda_env.prefix() / "bin",
+                   conda_env.S3_TOOLS.directory / "bin")
         return {**self.owner.environment, "PATH": ":".join([*map(str, folders), os.environ["PATH"]]), **variables}
 
     def execute(self, *command: str, **variables: str) -> str:
