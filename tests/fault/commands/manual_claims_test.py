@@ -126,7 +126,7 @@ class Claims(ClusterTest):
         self.cluster.run("stat", "/bucket/key", code=EXIT_NOT_FOUND)
 
     def test_any_gateway_continues_a_multipart_upload(self) -> None:
-        first, second = (Client(self.cluster.processes()[name]["s3"], USER, "x", 120)
+        first, second = (Client(self.cluster.processes()[name]["s3"].removeprefix("http://"), USER, "x", 120)
                          for name in ("gateway-1", "gateway-2"))
         first.request("PUT", "/parts")
         begun = first.request("POST", "/parts/key", query={"uploads": ""})
