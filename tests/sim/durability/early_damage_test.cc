@@ -44,10 +44,16 @@ class DamageBeforeCommit : public Scene {
 };
 
 TEST_F(DamageBeforeCommit, OfARecoveryIsRepaired) {
-  LoseAnswers(proto::FINISH_RECOVERY, server(1).name());
+  size_t source = 0;
+  AlterRequests<proto::FinishRecoveryRequest>(proto::FINISH_RECOVERY, [&](auto& order, Message&) {
+    source = IndexOf(ServerId(order.set().source().server()));
+  });
+  AlterAnswers<proto::FinishRecoveryResponse>(proto::FINISH_RECOVERY, [&](auto&, Message& answer) {
+    if (&answer.from != &server(source)) answer.PutOff();
+  });
   const auto recovery = Spawn(fs_->RecoverLease("/f", true));
   AwaitRequest(proto::FINISH_RECOVERY);
-  DamageAndReport(0);
+  DamageAndReport(source);
   EXPECT_TRUE(Await(recovery));
   ExpectRepair();
 }
