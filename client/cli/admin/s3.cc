@@ -159,6 +159,7 @@ void ImportAndPrintKey(Context& context, KeyCreation how, const std::string& id)
   if (!secret) return context.Fail("standard input", secret.error());
   const auto key = client::ImportAccessKey(context.ClientOptions(), id, *secret, how.key);
   if (!key) return context.Fail("", key.error());
+  if (key->scope) WarnIfBucketIsUnusable(context, key->scope->bucket, key->owner);
   if (identity->principal.superuser && key->owner == identity->principal.name) WarnIfNoGatewayServesSuperusers(context);
   if (context.options.json) return context.out.PrintJson(AccessKeyAsJson(*key));
   context.out.Print("Imported access key {} of user {}{}\n", key->id, context.out.Name(key->owner),
@@ -190,6 +191,7 @@ void CreateAndPrintKey(Context& context, KeyCreation how) {
                                   ? std::filesystem::absolute(identity->credentials + "/ca.pem", ignored).string()
                                   : "";
   PrintNewKey(context, key->info, {key->info.id, key->secret, endpoint, ca_file}, how.format);
+  if (how.key.scope) WarnIfBucketIsUnusable(context, how.key.scope->bucket, key->info.owner);
   const client::Principal& caller = identity->principal;
   if (caller.superuser && key->info.owner == caller.name) WarnIfNoGatewayServesSuperusers(context);
 }

@@ -84,11 +84,27 @@ void CreateAndPrintBucket(Context& context, const std::string& given_root, const
     return context.Fail("--owner", kExitNotFound,
                         fmt::format("there is no user {}; add one with picket user add", context.out.Name(owner)));
   }
-  const auto bucket = client::CreateBucket(context.ClientOptions(), *root + name, owner);
+  auto bucket = client::CreateBucket(context.ClientOptions(), *root + name, owner);
+  if (!bucket && bucket.error().next_step.contains("picket chmod")) {
+    bucket.error().next_step = fmt::format("ask a superuser to run picket s3 bucket create {} --owner USER", name);
+  }
   if (!bucket) return context.Fail("", bucket.error());
   if (context.options.json) return context.out.PrintJson(BucketAsJson(*root, *bucket));
   context.out.Print("Created the private bucket {} of user {} at {}\n", name, context.out.Name(bucket->owner),
                     context.out.Name(*root + name));
+}
+
+void WarnIfBucketIsUnusable(Context& context, const std::string& path, const std::string& user) {
+  client::Client* const client = context.Connect();
+  if (client == nullptr) return;
+  const auto bucket = client->Stat(path);
+  if (!bucket && bucket.error().kind == client::ErrorKind::kNotFound) {
+    context.Warn(path, "there is no such bucket yet, and this key cannot create it; use picket s3 bucket create");
+  } else if (bucket && bucket->owner != user && (bucket->mode & 0011) == 0) {
+    context.Warn(path,
+                 fmt::format("only user {0} and superusers may use this bucket, and the key acts as {1}; see --user",
+                             context.out.Name(bucket->owner), context.out.Name(user)));
+  }
 }
 
 void PrintBuckets(Context& context, const std::string& given_root) {
@@ -107,6 +123,7 @@ void PrintBuckets(Context& context, const std::string& given_root) {
                std::to_string(bucket.cors_rules), std::to_string(bucket.expiry_rules)});
   }
   context.out.Write(table.Render());
+  context.out.Write("An object with the ACL public-read is public in any bucket.\n");
 }
 
 }  // namespace picket::cli

@@ -16,6 +16,8 @@ std::optional<std::string> FindBucketRoot(Context& context, std::string given, b
 
 void CreateAndPrintBucket(Context& context, const std::string& given_root, const std::string& name,
                           const std::string& owner);
+// For a new key of `user`.
+void WarnIfBucketIsUnusable(Context& context, const std::string& path, const std::string& user);
 void PrintBuckets(Context& context, const std::string& given_root);
 
 }  // namespace picket::cli

@@ -14,7 +14,7 @@ constexpr Subcommand kSubcommands[] = {
     {"records", "cat", "[OPTIONS] PATH...", "Print the records of files", "records cat /logs/events", "--raw"},
     {"trash", "ls", "[OPTIONS] [PATH...]", "List deleted files and when they expire", "trash ls /data"},
     {"trash", "restore", "[OPTIONS] PATH...", "Restore the most recent deletion of each path",
-     "trash restore --to /data/old.csv /data/a.csv", "--to"},
+     "trash restore --to /data/old.csv /data/a.csv", "--to --within"},
     {"trash", "empty", "[OPTIONS] [PATH...]", "Permanently delete the whole trash, or what came from these paths",
      "trash empty /data/tmp"},
     {"attr", "show", "PATH...", "Show the defaults in effect, and the directories that set them", "attr show /data"},

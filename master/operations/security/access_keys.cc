@@ -28,7 +28,7 @@ Status AccessKeys::CheckImport(const proto::DelegationRequest& request) {
   const auto present = Find(id);
   if (!present) return present.error().detail == ErrorDetail::kInvalidToken ? Status() : Fail(present.error());
   return Fail(Error(Code::kAlreadyExists, fmt::format("access key {} exists", id))
-                  .WithNextStep("remove it first with 'picket s3 key rm'"));
+                  .WithNextStep("its owner or a superuser can remove it with 'picket s3 key rm'"));
 }
 
 Result<proto::DelegationToken> AccessKeys::Issue(const std::string& owner, const proto::DelegationRequest& request,

@@ -114,6 +114,8 @@ class Secure(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.Fencing
         self.cluster.ok("s3", "bucket", "create", "shop", "--owner=ann")
         self.assertRegex(self.owner.ok("s3", "bucket", "ls").out, r"shop +ann +private")
         self.assertNotIn("shop", self.bob.ok("s3", "bucket", "ls").out)
+        self.assertIn("only user ann", self.bob.run("s3", "key", "create", "--bucket=shop", code=0).err)
+        self.assertIn("no such bucket", self.bob.run("s3", "key", "create", "--bucket=shoq", code=0).err)
         secret = "an-old-secret-of-minio"
         imported = self.owner.ok("s3", "key", "import", "webapp", "--bucket=shop/in", "--allow=write", "--json",
                                  stdin=f"{secret}\n".encode()).json

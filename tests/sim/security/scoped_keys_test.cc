@@ -92,6 +92,7 @@ TEST_F(ScopedKeys, EveryOperationNeedsItsRightsAndAPlaceInTheScope) {
          {"HEAD /data2", "PUT /new", "GET /data", "GET /data?prefix=in", "PUT /data/in", "GET /none/f"}) {
       Expect(key, {0, line}, false);
     }
+    EXPECT_EQ(Http(key, "HEAD /data/in").status, 404);
     EXPECT_THAT(Must(key, "GET /"), testing::AllOf(HasSubstr(">data<"), Not(HasSubstr("data2"))));
   }
 }
@@ -106,6 +107,7 @@ TEST_F(ScopedKeys, AKeyChangesNoSettingsAndGainsNoRight) {
   Expect(key, {0, "PUT /data?tagging=", kTags}, false);
   Must(key, "PUT /data/f", "x");
   Expect(ScopedKey(bob_, kAllRights), {0, "GET /data/f"}, false);
+  Expect(ScopedKey(ann_, "directory: 'f' may_read: true"), {0, "GET /data/f"}, false);
 }
 
 TEST_F(ScopedKeys, TheMasterRefusesEveryOtherRequest) {

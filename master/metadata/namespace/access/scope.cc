@@ -97,6 +97,10 @@ Status CallerScope::CheckListing(std::string_view path, std::string_view prefix)
 
 Status CallerScope::CheckRead(std::string_view path, const Entry* target) const {
   const bool is_directory = path.ends_with('/') && (target == nullptr || target->is_directory());
+  // rclone begins by asking whether its directory is an object, and gives up after a refusal.
+  if (!is_directory && (target == nullptr || target->is_directory()) && Contains(path, true) && !Contains(path)) {
+    return Fail(Code::kNotFound, Quoted(path) + " is not an object");
+  }
   PICKET_TRY(Require(Contains(path, is_directory), "read", path));
   // A gateway reads the parts of an upload in order to join them.
   if (!anonymous()) return Require(IsInUpload(path) ? rights().may_write() : rights().may_read(), "read", path);
