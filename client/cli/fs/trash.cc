@@ -2,7 +2,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 
@@ -13,6 +15,7 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/uri.h"
+#include "common/obs/units.h"
 
 namespace picket::cli {
 namespace {
@@ -152,9 +155,8 @@ client::Result<FileStatus> MakeParents(Client& client, const std::string& target
   return made ? client.Mkdir(ParentPath(target), true) : made;
 }
 
-void Restore(Context& context, Client& client, const TrashCan& can, const std::string& path, const std::string& to,
-             Json* restored) {
-  const auto found = can.Newest(path);
+void Restore(Context& context, Client& client, const client::Result<std::optional<TrashCan::Found>>& found,
+             const std::string& path, const std::string& to, Json* restored) {
   if (!found) return context.Fail(path, found.error());
   const std::optional<TrashCan::Found>& entry = *found;
   if (!entry) {
@@ -184,6 +186,21 @@ void Restore(Context& context, Client& client, const TrashCan& can, const std::s
   if (!context.options.json) context.out.Print("Restored {}\n", context.out.Name(target));
 }
 
+// For files that were deleted one by one, as by an expiry rule: the newest entry of each path, directories first.
+void RestoreRecent(Context& context, Client& client, const TrashCan& can, Nanos age, Json* restored) {
+  const Nanos since = std::chrono::system_clock::now().time_since_epoch() - age;
+  std::map<std::string, std::string> newest;
+  for (const FileStatus& entry : can.entries()) {
+    if (Nanos(entry.trashed_at_ns) >= since) newest.try_emplace(entry.trashed_from, entry.path);
+  }
+  if (newest.empty()) {
+    context.Fail("", kExitNotFound, "NOT_FOUND: nothing from there went to the trash in that time; see: picket trash ls");
+  }
+  for (const auto& [former_path, path] : newest) {
+    Restore(context, client, TrashCan::Found{path, former_path, former_path}, former_path, "", restored);
+  }
+}
+
 void Empty(Context& context, Client& client, const TrashCan& can) {
   Json removed = Json::array();
   for (const FileStatus& entry : can.entries()) {
@@ -204,16 +221,25 @@ void Empty(Context& context, Client& client, const TrashCan& can) {
 int RunTrash(Context& context, const std::vector<std::string>& args) {
   std::string user;
   std::string to;
+  std::string within;
   std::vector<std::string> words;
   Arguments arguments(context);
   arguments.Text("--user", user, "NAME", "Use this user's trash (superusers only)")
       .Text("--to", to, "PATH", "Restore to this path instead")
+      .Text("--within", within, "TIME", "Restore all that was deleted at or below the paths in the last TIME")
       .Words(words, Arguments::kAnyNumber);
   if (auto code = arguments.Parse(args)) return *code;
   const std::string verb = words.front();
   words.erase(words.begin());
   if (user.contains('/')) return context.UsageError("--user: a user name has no slash");
   if (verb == "restore" && words.empty()) return context.UsageError("restore: a path is missing");
+  std::optional<Nanos> age;
+  if (!within.empty()) {
+    const auto parsed = ParseDuration(within);
+    if (!parsed) return context.UsageError("--within: " + parsed.error().message);
+    if (!to.empty()) return context.UsageError("give --to or --within, not both");
+    age = *parsed;
+  }
   if (!to.empty() && words.size() != 1) {
     return context.UsageError("--to is the new name of one path that is restored");
   }
@@ -221,7 +247,7 @@ int RunTrash(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   const std::vector<std::string> paths = Resolved(*client, words);
   TrashCan can(context, *client, user);
-  if (!can.Load(paths) || (verb != "restore" && !can.NarrowTo(paths))) return context.Finish();
+  if (!can.Load(paths) || ((verb != "restore" || age) && !can.NarrowTo(paths))) return context.Finish();
   if (verb == "ls") {
     List(context, can, paths.empty());
   } else if (verb == "empty") {
@@ -237,7 +263,11 @@ int RunTrash(Context& context, const std::vector<std::string>& args) {
   } else {
     Json restored = Json::array();
     const std::string target = to.empty() ? "" : ResolvePath(to, client->user());
-    for (const std::string& path : paths) Restore(context, *client, can, path, target, &restored);
+    if (age) {
+      RestoreRecent(context, *client, can, *age, &restored);
+    } else {
+      for (const std::string& path : paths) Restore(context, *client, can.Newest(path), path, target, &restored);
+    }
     if (context.options.json) context.out.PrintJson({{"restored", std::move(restored)}});
   }
   return context.Finish();
