@@ -125,7 +125,7 @@ inline constexpr auto kAll = std::to_array<Definition>({
     {"snapshot_schedules", kInfo, "PicketSnapshotScheduleFailing",
      "Remove the cause that the list of schedules shows, such as too many snapshots.", "picket snapshot schedule"},
     {"s3_expiry", kInfo, "PicketExpiryHeldUp",
-     "Check the clock and the rules before a pause ends. The log of the master names what was skipped.",
+     "The log of the master names what was skipped. If expiry is paused, check the clock and the rules.",
      "journalctl -u picket-master"},
     {"user_mirrors", kInfo, "PicketUserMirrorBehind", "Tell the owner of the mirror, or forget one that has ended.",
      "picket mirror status"},

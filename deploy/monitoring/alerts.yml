@@ -414,7 +414,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: 'Expiry rules of {{ $labels.job }} are paused, or cannot be applied everywhere.'
-          remedy: Check the clock and the rules before a pause ends. The log of the master names what was skipped.
+          remedy: The log of the master names what was skipped. If expiry is paused, check the clock and the rules.
           action: Run `journalctl -u picket-master`.
 
       - alert: PicketUserMirrorBehind

@@ -172,7 +172,7 @@ Status ObjectExpiry::PassOver(const Error& error, Walk* walk) {
   constexpr std::array kOfMaster{Code::kReadOnly, Code::kCorrupt, Code::kIoError};
   if (IsRetryable(error.code) || std::ranges::count(kOfMaster, error.code) > 0) return Fail(error);
   const bool gone = error.code == Code::kNotFound || error.code == Code::kNotDirectory;
-  if (!gone && walk->refusals++ == 0) PICKET_LOG(env_, kInfo, "an expiry rule is not applied: {}", error.ToString());
+  if (!gone && walk->refusals++ == 0) PICKET_LOG(env_, kInfo, "an expiry rule is not applied: {}", error.message);
   return {};
 }
 

@@ -38,7 +38,7 @@ class Browser:
         (commands, self._commands), (self._replies, replies) = os.pipe(), os.pipe()
         # Chromium reads descriptor 3 and writes 4, so its ends must first get out of the way of those.
         ends = [fcntl.fcntl(end, fcntl.F_DUPFD_CLOEXEC, 5) for end in (commands, replies)]
-        self._pid = os.posix_spawn(program, arguments, {**os.environ, "HOME": self._directory.name}, setsid=True,
+        self._pid = os.posix_spawn(program, arguments, {**os.environ, "HOME": self._directory.name}, setpgroup=0,
                                    file_actions=[
             (os.POSIX_SPAWN_OPEN, 1, f"{self._directory.name}/log", os.O_WRONLY | os.O_CREAT, 0o600),
             (os.POSIX_SPAWN_DUP2, 1, 2), (os.POSIX_SPAWN_DUP2, ends[0], 3), (os.POSIX_SPAWN_DUP2, ends[1], 4)])

@@ -19,7 +19,7 @@ import unittest
 from typing import Any
 
 from console.browser import Browser
-from harness import MIB, background, eventually, main
+from harness import EXIT_NOT_FOUND, MIB, background, eventually, main
 from hdfs import conda_env
 from s3_case import S3Case, recipe
 from security.secure_case import Person, SecureCluster
@@ -28,6 +28,7 @@ ONE_PIXEL = base64.b64decode(
     "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==")
 ODD_KEY = "a b+c%20é.txt"
 NGINX_MAIN = """daemon off; master_process off; pid nginx.pid; events {}
+user root root;  # ignored for other users; the default group may not exist
 http {
   access_log access.log;
   client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
@@ -110,7 +111,8 @@ class Applications(S3Case):
     def test_a_page_uploads_and_shows_a_picture(self) -> None:
         proxy = self.start_nginx(recipe("Behind nginx"))
         set_up, sign, page = (recipe("Upload from a web page", block) for block in range(3))
-        self.execute("bash", "-ec", set_up.replace("https://s3.example.com", proxy["endpoint"]))
+        self.execute("bash", "-ec", set_up.replace("https://s3.example.com", proxy["endpoint"]),
+                     HOME=self.cluster.home, PICKET_DEV_DIR=self.cluster.directory)
         self.s3.put_object(Bucket=self.bucket, Key="secret")
         sign += f"""import json
 print(json.dumps({{**sign("ann.png"), "foreign": [
@@ -168,6 +170,9 @@ print(json.dumps({{**sign("ann.png"), "foreign": [
 
     def test_expiry(self) -> None:
         self.s3.put_object(Bucket="data", Key="kept")
+        self.s3.put_object(Bucket="data", Key="tmp/logs/monday")
+        self.s3.put_object(Bucket="data", Key="tmp/report", Body=b"deleted earlier")
+        self.s3.delete_object(Bucket="data", Key="tmp/report")
         self.execute("bash", "-ec", recipe("Expiry"), **self.variables)
         client = self.connect(endpoint=self.endpoints[0])
         rule, = client.get_bucket_lifecycle_configuration(Bucket="data")["Rules"]
@@ -177,10 +182,12 @@ print(json.dumps({{**sign("ann.png"), "foreign": [
         date, name = re.findall('"(.*?)"', written["Expiration"])
         self.assertIn((email.utils.parsedate_to_datetime(date) - before).days, (7, 8))
         self.assertEqual(client.create_multipart_upload(Bucket="data", Key="tmp/parts")["AbortRuleId"], name)
-        eventually(lambda: self.owner.run("test", "-e", "/data/tmp").code == 1, "both have expired", 120)
+        eventually(lambda: self.owner.run("test", "-e", "/data/tmp").code == 1, "all have expired", 120)
         self.assertNotIn("Expiration", client.head_object(Bucket="data", Key="kept"))
-        self.assertIn("expired under this master: 2", self.owner.run("cluster", "status").out)
-        self.execute("bash", "-ec", recipe("Undo a wrong rule"), **self.variables)
+        self.assertIn("expired under this master: 3", self.owner.run("cluster", "status").out)
+        self.owner.run("trash", "restore", "--within=0s", "/data/tmp", code=EXIT_NOT_FOUND)
+        self.assertEqual(self.execute("bash", "-ec", recipe("Undo a wrong rule"), **self.variables),
+                         recipe("Undo a wrong rule", 1))
         self.assertEqual(client.get_object(Bucket="data", Key="tmp/report")["Body"].read(), b"old")
         with self.refused("NoSuchLifecycleConfiguration"):
             client.get_bucket_lifecycle_configuration(Bucket="data")

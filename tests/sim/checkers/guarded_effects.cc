@@ -33,6 +33,7 @@ record::Inode WithoutExemptFields(record::Inode inode) {
   inode.clear_parent();
   inode.clear_name();
   inode.clear_other_names();
+  inode.clear_arrived_ns();
   inode.clear_subdirectories();
   return inode;
 }

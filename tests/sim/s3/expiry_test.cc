@@ -40,7 +40,7 @@ class ExpiryRules : public ObjectScene {
     }
     return ann_.Change<proto::BucketResponse>(proto::BUCKET, std::move(request));
   }
-  Task<Result<proto::FileStatus>> PutEmpty(const std::string& key) { return anns_.Put({key}, Buffer(), Tag(key)); }
+  Task<Result<proto::FileStatus>> PutEmpty(const std::string& key) { return anns_.Put({key}, Buffer(), Tag("e")); }
   Names PutMany(int count, const std::string& prefix = "k") {
     Names keys;
     for (int i = 0; i < count; ++i) Must(PutEmpty(keys.emplace_back(fmt::format("{}{:04}", prefix, i * 151 % count))));
@@ -109,10 +109,12 @@ TEST_F(ExpiryRules, AgeCountsFromArrivalOrModification) {
 TEST_F(ExpiryRules, AnObjectThatIsOverwrittenDuringTheWalkStays) {
   const Names keys = PutMany(60);
   world_.RunFor(kTwoDaysAndAWalk);
+  std::vector<std::unique_ptr<FileWriter>> writers(keys.size());
+  std::ranges::transform(keys, writers.rbegin(), [this](const auto& key) { return Must(anns_.Create({key})); });
   Must(SetRules({"days: 1"}));
   AwaitFirstDeletion();
-  std::vector<Task<Result<proto::FileStatus>>> overwrites;
-  for (auto key = keys.rbegin(); key != keys.rend(); ++key) overwrites.push_back(PutEmpty(*key));
+  std::vector<Task<Result<proto::FileStatus>>> overwrites(keys.size());
+  std::ranges::transform(writers, overwrites.begin(), &FileWriter::Close);
   for (const auto& written : Do(WhenAll(&me(), std::move(overwrites)))) EXPECT_TRUE(written);
   world_.RunFor(kDay / 2);
   EXPECT_EQ(Keys(), keys);
@@ -242,9 +244,9 @@ TEST_F(ExpiryRules, AWalkDoesNotWaitForTheDiskOnTheLoop) {
   PutMany(600, "d/" + std::string(200, 'k'));
   for (int start = 0; start < 2; ++start) Reboot(master());  // the first one keeps its new table in memory
   world_.RunFor(20s);
+  Must(SetRules({"date: 0"}));
   master().disk().DropCache(10ms);
   world_.AllowParkedReadsPerStep(8);  // the first seek, which finds out that the disk is needed
-  Must(SetRules({"date: 0"}));
   EXPECT_TRUE(world_.RunUntil([this] { return Marks("object_expired") == 600; }, 5min));
   EXPECT_GT(master().disk().cold_reads(), 25);
 }
