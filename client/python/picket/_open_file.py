@@ -26,6 +26,7 @@ class OpenFile:
         self.publishes_unclosed = False
         self.is_staged = False  # a transaction publishes it
         self._of_main_program = _endings.is_in_main_program()
+        self._thread_may_exit = _endings.may_exit_thread()
         self.withdrawn = False  # discarded by the program or its exception, and not for an error of the cluster
         self._writer = weakref.ref(writer)
         self._failure: PicketError | None = None
@@ -98,7 +99,8 @@ class OpenFile:
     def end_from(self, caller: FrameType | None, close: Callable[[], None]) -> None:
         """Calls `close`, unless the caller is only freeing the variables of a function that has failed."""
         frame = _endings.beyond_wrappers(caller)
-        if not self.closed and _endings.is_dropping_failure(frame):
+        exits = self._thread_may_exit and _endings.is_end_of_thread(frame)
+        if not self.closed and not exits and _endings.is_dropping_failure(frame):
             return self._discard_unclosed(" because of an exception")
         if self._of_main_program and _endings.is_dropping_exit(frame):
             self.await_exit_code()

@@ -254,6 +254,16 @@ for job in {"raises": lambda: 1 / 0, "fails": lambda: sys.exit("error"), "exits"
     worker.join()""", code=0)
         self.assertEqual(set(self.tree()), {"exits kept", "exits local", "pool kept", "pool local"})
 
+    def test_an_exit_of_a_thread_is_no_failure(self):
+        self.run_program("""
+def leave(): sys.exit()
+def exits(): file = start("exits"); sys.exit(0)
+def leaves(): file = io.TextIOWrapper(start("leaves")); leave()
+def fails(): file = start("fails"); 1 / 0
+for work in (exits, leaves, fails):
+    threading.Thread(target=work).start()""", code=0)
+        self.assertEqual(set(self.tree()), {"exits", "leaves"})
+
     def test_a_program_that_runs_its_exit_handlers_itself_publishes(self):
         self.run_program("\nimport os\nfile = start('file')\natexit._run_exitfuncs()\nos._exit(0)", code=0)
         self.assertEqual(self.tree(), {"file": b""})
