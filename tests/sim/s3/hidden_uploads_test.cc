@@ -11,7 +11,7 @@ namespace {
 class HiddenUploads : public ObjectScene {
  protected:
   HiddenUploads() {
-    Must(fs_->SetOwner(kDirectory, "ann", "ann"));
+    Must(fs_->SetMode(kDirectory, 0777));  // as its owner, Ann would get rights to all that S3 creates
     Must(fs_->SetQuota(kDirectory, {.max = 1000}, {}));
     Must(ann_.Mkdir("/cold/d", false, 0755));
   }
