@@ -16,6 +16,7 @@ from programs import BUILD, say
 from result import Result
 
 READ_FILE = "/bench/read"
+LARGE_WRITE = rows.Gateway("", "write", "", 0)
 KEPT = 1 + LOSS_MAX
 # The JVM's compiler needs some ten thousand calls, which both clusters share. One large file has that many packets.
 WARM_UP_ROUNDS = 2
@@ -32,6 +33,7 @@ class Row:
     directory: str = ""    # of small operations
     needs: str = ""        # the row that fills that directory
     cold: bool = False
+    mixed: bool = False    # directly after a large write and read, as in a JVM that keeps a log beside its data
     native_ratio_max: float = KEPT  # of picket://, next to release 0.4.0
 
 
@@ -41,9 +43,8 @@ ROWS = (
     Row("hadoop_write", "write", "write 512 MiB", 0.8, 1.7),
     Row("hadoop_read_cold", "read", "read 512 MiB from the disk", 0.7, 1.3, cold=True),
     Row("hadoop_read_cached", "read", "read 512 MiB from the page cache", KEPT, 1.3),
-    # Right after the large files, as in a JVM that keeps a log beside its data.
     Row("hadoop_hflush_1k", "hflush", "3,000 records of 1 KB, each followed by hflush", 0.4, 3, 3_000, "log",
-        native_ratio_max=0.5),
+        mixed=True, native_ratio_max=0.5),
     Row("hadoop_pread_16k_8", "read-positional", "8,000 cached reads of 16 KiB, 8 threads", 0.8, 1.5, 8_000),
     Row("hadoop_file_write_4k_8", "write-whole", "write 1,000 files of 4 KiB, 8 threads", KEPT, 1.5, 1_000,
         "files"),
@@ -67,7 +68,12 @@ def _run(java: JavaClient, cluster: Cluster, native: bool, row: Row, number: int
     java.use(cluster, native)
     if not _reads_large_file(row):
         with gateway.prepared_path(cluster, work, f"{'native' if native else 'round'}{number}") as path:
-            return java.run(work, path)
+            if not row.mixed or number < 0:
+                return java.run(work, path)
+            with gateway.prepared_path(cluster, LARGE_WRITE, "") as large:  # not synced, and deleted only afterwards
+                java.run(LARGE_WRITE, large)
+                java.ask("read", large, rows.GATEWAY_BYTES)
+                return java.run(work, path)
     cluster.write_back()
     if row.cold:
         cluster.forget_pages()
@@ -112,7 +118,7 @@ def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None, na
         java = stack.enter_context(gateway.java_client(clusters[0]))
         for cluster in clusters if any(map(_reads_large_file, wanted)) else ():
             java.use(cluster)
-            java.run(rows.Gateway("", "write", "", 0), READ_FILE)
+            java.run(LARGE_WRITE, READ_FILE)
         sides = [(java, clusters[0], False), (java, clusters[0], True), *((java, old, False) for old in clusters[1:])]
         if previous and (previous / "client/java/picket-hadoop.jar").exists():
             sides.append((stack.enter_context(gateway.java_client(clusters[1], build=previous)), clusters[1], True))
