@@ -48,6 +48,10 @@ constexpr int NumberInStatus(int number_in_row) {
     case From::kMtimeChangedFieldNumber:
     case From::kOwnershipChangedFieldNumber:
     case From::kReliedOnFieldNumber:
+    case From::kArrivedNsFieldNumber:
+    case From::kPublicReadFieldNumber:
+    case From::kHasBucketSettingsFieldNumber:
+    case From::kBucketOwnerFieldNumber:
     case From::kHasXattrsFieldNumber: return kNotShown;
     default: return kRare;
   }
