@@ -1,7 +1,5 @@
 #include "common/security/pki.h"
 
-#include <arpa/inet.h>
-
 #include <fmt/format.h>
 #include <openssl/core_names.h>
 #include <openssl/err.h>
@@ -81,6 +79,21 @@ void AddName(const AltNames& names, int type, const std::string& text) {
 
 bool IsDecimal(std::string_view text) {
   return !text.empty() && text.find_first_not_of("0123456789") == std::string_view::npos;
+}
+
+// In the short form of RFC 5952. Empty unless there are 4 or 16 bytes.
+std::string IpAddressText(std::string_view bytes) {
+  const unsigned char* const octets = Octets(bytes);
+  if (bytes.size() == 4) return fmt::format("{}.{}.{}.{}", octets[0], octets[1], octets[2], octets[3]);
+  if (bytes.size() != 16) return "";
+  std::string text = ":";
+  for (size_t i = 0; i < bytes.size(); i += 2) text += fmt::format("{:x}:", octets[i] << 8 | octets[i + 1]);
+  std::string zeros = ":0:0:";
+  while (text.contains(zeros + "0:")) zeros += "0:";
+  if (text.contains(zeros)) text.replace(text.find(zeros), zeros.size(), "::");
+  if (!text.starts_with("::")) text.erase(0, 1);
+  if (!text.ends_with("::")) text.pop_back();
+  return text;
 }
 
 }  // namespace
@@ -218,12 +231,7 @@ std::vector<std::string> AddressesIn(std::string_view pem) {
     if (type != GEN_DNS && type != GEN_IPADD) continue;
     const auto* const field = static_cast<const ASN1_STRING*>(value);
     std::string text(ASN1_STRING_get0_data(field), ASN1_STRING_get0_data(field) + ASN1_STRING_length(field));
-    if (type == GEN_IPADD) {
-      std::array<char, INET6_ADDRSTRLEN> printed{};
-      if (text.size() == sizeof(in_addr) || text.size() == sizeof(in6_addr))
-        inet_ntop(text.size() == sizeof(in_addr) ? AF_INET : AF_INET6, text.data(), printed.data(), printed.size());
-      text = printed.data();
-    }
+    if (type == GEN_IPADD) text = IpAddressText(text);
     if (IsAddress(text) || IsWildcardName(text)) addresses.push_back(std::move(text));
   }
   return addresses;

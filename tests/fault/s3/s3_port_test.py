@@ -72,6 +72,12 @@ class Secure(PortCase):
         log = pathlib.Path(self.cluster.directory, "logs/gateway-1.log")
         eventually(lambda: "authentication of 192.0.2.7" in log.read_text(), "the client's address is logged")
 
+    def test_the_ca_is_named_only_for_its_hosts(self) -> None:
+        for endpoint, named in (("https://127.0.0.1:1", True), (f"https://a.{DOMAIN}", True), (ORIGIN, False),
+                                ("http://127.0.0.1:1", False)):
+            key = self.cluster.ok("s3", "key", "create", "--json", "--endpoint", endpoint).json
+            self.assertEqual(key["ca_file"] is not None, named, endpoint)
+
     def test_a_page_may_embed_objects(self) -> None:
         tls12 = tls_context(self.status["credentials"], "")
         tls12.maximum_version = ssl.TLSVersion.TLSv1_2
