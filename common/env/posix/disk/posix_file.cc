@@ -71,9 +71,16 @@ Task<Result<size_t>> PosixFile::ReadAt(uint64_t offset, Buffer into) {
 Task<Status> PosixFile::WriteAt(uint64_t offset, Buffer data) {
   // The page cache takes it at once, unless the disk hangs or lags so far that the kernel throttles writers.
   constexpr Nanos kLagging = 500ms;
+  constexpr Nanos kBlocked = 100ms;
+  constexpr Nanos kOffloadedAfterBlocking = 1min;
+  thread_local Mono inline_from = Mono::min();
   if (data.size() <= kInlineMax && !disks_.several() && !disks_.env().WorthAThread(data.size()) &&
       workers_.OldestCall() < kLagging) {
-    co_return WriteFully(*handle_, offset, data);
+    if (const Mono begun = Loop::Now(); begun >= inline_from) {
+      Status written = WriteFully(*handle_, offset, data);
+      if (const Mono now = Loop::Now(); now - begun >= kBlocked) inline_from = now + kOffloadedAfterBlocking;
+      co_return written;
+    }
   }
   auto work = [handle = handle_, offset, data] { return WriteFully(*handle, offset, data); };
   co_return co_await OnWorker(std::move(work));
