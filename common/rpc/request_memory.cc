@@ -8,6 +8,11 @@
 #include "common/rpc/user_accounts.h"
 
 namespace picket {
+namespace {
+
+constexpr uint64_t kNegligibleBytes = 16 << 10;  // not worth a connection or a request
+
+}  // namespace
 
 RequestMemory::Share::Share(std::shared_ptr<RequestMemory> memory, FrameConn& frames)
     : memory_(std::move(memory)), frames_(frames), place_(memory_->shares_.insert(memory_->shares_.end(), this)) {
@@ -44,9 +49,7 @@ void RequestMemory::Share::EndFrame() {
 }
 
 void RequestMemory::Share::NoteArriving(uint64_t bytes) {
-  // A header whose payload still waits in the kernel is not worth a connection.
-  constexpr uint64_t kNegligibleBytes = 16 << 10;
-  if (bytes <= std::max(arriving_, kNegligibleBytes)) return;
+  if (bytes <= kNegligibleBytes) return;
   EndFrame();
   arriving_ = bytes;
   memory_->waiting_bytes_ += bytes;
@@ -130,13 +133,22 @@ uint64_t RequestMemory::CountBytes() {
   return taken_ + waiting_bytes_;
 }
 
-uint64_t RequestMemory::HeldBytes() const { return std::min(taken_, budget_) + waiting_bytes_; }
+uint64_t RequestMemory::HeldBytes() const {
+  constexpr uint64_t kBytesPerConnection = 20 << 10;  // mostly its receive buffer
+  const uint64_t connections = std::min(shares_.size() * kBytesPerConnection, budget_ / 16);
+  return std::min(taken_, budget_) + waiting_bytes_ + connections;
+}
 
-// Reading less would not help, because an incomplete frame gives nothing back. Waiting requests get only half of this
-// margin, so they alone cost no connection.
+// Reading less would not help, because an incomplete frame gives nothing back. A refusal costs its caller less than a
+// lost connection, so the newest waiting requests go first.
 void RequestMemory::CloseSurplus() {
-  const uint64_t limit = budget_ + budget_ / 8;
+  uint64_t limit = budget_ + budget_ / 8;
   if (HeldBytes() > limit) CountBytes();
+  for (auto waiter = waiters_.rbegin(); waiter != waiters_.rend() && HeldBytes() > limit; ++waiter) {
+    if ((*waiter)->read_bytes <= kNegligibleBytes) continue;
+    (*waiter)->admitted.Set(false);
+    limit += (*waiter)->read_bytes;  // they are free later in this turn
+  }
   while (!arriving_.empty() && HeldBytes() > limit) {
     Share* const stalled = arriving_.front();
     stalled->EndFrame();

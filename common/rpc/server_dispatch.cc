@@ -123,6 +123,11 @@ Task<> RpcServer::State::AwaitMemory(Responder::Conn* conn, Incoming* in) {
   const size_t bytes = std::exchange(in->lacking_bytes, 0);
   in->admitted = co_await conn->memory->AwaitAndTake(bytes, in->read_bytes, &in->request.deadline);
   if (in->admitted) in->responder.memory_bytes_ += bytes;
+  // A writer gives up at kWaitingFor from its pipeline, but sends the bytes again after this code.
+  const proto::Method method = in->request.method;
+  const bool pipelined =
+      method == proto::WRITE_PACKET || method == proto::APPEND_RECORD || method == proto::APPEND_RECORDS;
+  if (!in->admitted && pipelined) in->admitted.error().code = Code::kUnavailable;
 }
 
 // A request that waits for its turn. Meanwhile it reserves nothing for its response, so that other users' requests on

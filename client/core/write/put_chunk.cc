@@ -8,9 +8,13 @@
 #include "client/core/write/write_patience.h"
 #include "common/rpc/hop.h"
 #include "common/rpc/put_call.h"
+#include "common/rpc/retry.h"
 
 namespace picket {
 namespace {
+
+constexpr RetryPolicy kBusyBackoff{.initial = 200ms, .max = 2s};
+constexpr int kMaxBusyAttempts = 30;
 
 // A lost connection is not enough: the server may have closed an idle one, or restarted.
 bool IsUnreachable(const Error& error) {
@@ -60,7 +64,12 @@ Task<Result<proto::PutChunksResponse>> PutTogether(Env* env, SpareChannels* spar
     if (member.server() != way->to.server()) *request.add_others() = member;
   }
   spares->PutBegan(way->to.server(), total);
-  auto reply = co_await CallPut(way->channel.get(), request, std::move(bytes), kPutTimeout);
+  auto reply = co_await CallPut(way->channel.get(), request, bytes, kPutTimeout);
+  // The server had no memory for it, and has stored nothing. A stream would only cost it more.
+  for (int attempt = 1; !reply && reply.error().code == Code::kWaitingFor && attempt <= kMaxBusyAttempts; ++attempt) {
+    co_await env->Sleep(NextDelay(kBusyBackoff, attempt, env->Random()));
+    reply = co_await CallPut(way->channel.get(), request, bytes, kPutTimeout);
+  }
   spares->PutEnded(way->to.server(), total);
   if (!reply) {
     way->failed = true;

@@ -15,7 +15,7 @@ struct SharingServer {
     rpc.ShareMemory(budget, [](const RpcRequest& r) { return std::optional<std::string_view>(r.body); });
     rpc.ShareLoop(&scheduler);
     rpc.SetGate([this](const RpcRequest&) { return gate; });
-    for (const proto::Method method : {proto::STAT, proto::LIST}) {
+    for (const proto::Method method : {proto::STAT, proto::LIST, proto::WRITE_PACKET}) {
       rpc.HandleOrdered(method, [this](const RpcRequest& request, Responder responder) {
         ++started[request.body];
         if (holds) return held.push_back(std::move(responder));
@@ -139,16 +139,26 @@ TEST_F(SharedServer, IncompleteFramesCountAndStalledOnesAreClosedFirst) {
   std::vector<ArrivingConn> conns(21);
   std::list<RequestMemory::Share> shares;
   for (ArrivingConn& conn : conns) shares.emplace_back(memory, conn).BeginFrame();
-  for (size_t i = 0; i < 18; ++i) conns[i].holds(1 << 20);
-  EXPECT_EQ(memory->CountBytes(), 18U << 20);
+  for (size_t i = 0; i < 17; ++i) conns[i].holds(1 << 20);
+  EXPECT_EQ(memory->CountBytes(), 17U << 20);
   conns.front().holds(2 << 20);
   conns.back().holds(2 << 20);
-  EXPECT_EQ(memory->CountBytes(), 18U << 20);
+  EXPECT_EQ(memory->CountBytes(), 17U << 20);
   EXPECT_FALSE(conns.front().closed);
   EXPECT_EQ(std::ranges::count(conns, true, &ArrivingConn::closed), 3);
   EXPECT_FALSE(conns.back().closed);
   shares.clear();
   EXPECT_EQ(memory->CountBytes(), 0U);
+}
+
+TEST_F(SharedServer, APacketThatFindsNoMemoryGetsACodeAfterWhichWritersGoOn) {
+  shared().holds = true;
+  const Outcomes calls = BeginMany(28, proto::LIST);
+  world.RunFor(1s);
+  const std::string large(3 << 20, 'x');
+  EXPECT_EQ(CountEnding({Begin(proto::WRITE_PACKET, large, 5s)}, Code::kUnavailable), 1);
+  AnswerAll();
+  EXPECT_EQ(CountEnding(calls, Code::kOk), 28);
 }
 
 class SharedConnection : public SharedServer {

@@ -59,7 +59,8 @@ class FrameDecoder {
   size_t PayloadLeft() const;
   // Of the frame that has begun, if any.
   size_t HeaderLeft() const { return partial_ ? partial_->header.size() - partial_->header_filled : 0; }
-  size_t PartialBytes() const { return partial_ ? partial_->header_filled + partial_->payload_filled : 0; }
+  // What is allocated, and an eighth for the gaps that large headers leave in the heap.
+  size_t PartialBytes() const { return partial_ ? partial_->header.size() / 8 * 9 + partial_->payload.size() : 0; }
   bool InLargeFrame() const { return partial_ && partial_->header.size() + partial_->payload_size > kBufferSize; }
   // Small frames have filled the small buffer, and the next Spaces() has room for many.
   bool BurstBegins() const { return buffer_.size() == kBufferSize && InBurst(); }
