@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/inode_path.h"
+#include "master/metadata/store/shared_prefix.h"
 
 namespace picket {
 namespace {
@@ -29,12 +30,9 @@ Status DirectoryCount::Add(std::string_view path) {
   const std::string_view parent = path.substr(0, path.rfind('/', path.find_last_not_of('/')) + 1);
   const auto [place, added] = parents_.insert(parent);
   if (!added) return {};
-  const auto shared_with = [parent](std::string_view other) {
-    return static_cast<size_t>(std::ranges::mismatch(parent, other).in1 - parent.begin());
-  };
   // The path that has the most in common with this one is its neighbour in sorted order.
-  size_t shared = place == parents_.begin() ? 0 : shared_with(*std::prev(place));
-  if (std::next(place) != parents_.end()) shared = std::max(shared, shared_with(*std::next(place)));
+  size_t shared = place == parents_.begin() ? 0 : SharedPrefixSize(parent, *std::prev(place));
+  if (std::next(place) != parents_.end()) shared = std::max(shared, SharedPrefixSize(parent, *std::next(place)));
   count_ += CountEndedNames(parent, shared);
   return {};
 }

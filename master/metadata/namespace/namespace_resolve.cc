@@ -12,6 +12,7 @@
 #include "master/metadata/namespace/guards/guard_check.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/metadata/store/keys.h"
+#include "master/metadata/store/shared_prefix.h"
 
 namespace picket {
 namespace {
@@ -56,9 +57,7 @@ Result<Path> PresentPath(const Namespace& names, const proto::Caller* caller, co
 
 bool IsLive(Purpose purpose) { return purpose != Purpose::kRead && purpose != Purpose::kId; }
 
-std::string_view CommonPrefix(std::string_view a, std::string_view b) {
-  return {a.begin(), std::ranges::mismatch(a, b).in1};
-}
+std::string_view CommonPrefix(std::string_view a, std::string_view b) { return a.substr(0, SharedPrefixSize(a, b)); }
 
 // A walk along `text` that has reached the last directory in common with `known`, which was resolved from
 // `known_text`. Nothing if the walk must begin at the root, which also finds the error of an invalid path.

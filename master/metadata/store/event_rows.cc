@@ -8,6 +8,7 @@
 
 #include "common/base/coding.h"
 #include "master/metadata/store/keys.h"
+#include "master/metadata/store/shared_prefix.h"
 
 namespace picket {
 namespace {
@@ -35,7 +36,7 @@ void EventNotes::Add(const NamespaceEvent& event, std::span<const std::string> d
   path_.clear();
   for (const std::string& above : directory) (path_ += '/') += above;
   (path_ += '/') += name;
-  const auto shared = static_cast<size_t>(std::ranges::mismatch(path_, previous_path_).in1 - path_.begin());
+  const size_t shared = SharedPrefixSize(path_, previous_path_);
   const std::array<uint64_t, kEventNumbers> numbers = {static_cast<uint64_t>(event.kind),
                                                        event.flags,
                                                        event.inode.value,

@@ -5,6 +5,7 @@
 
 #include "common/base/mutation.h"
 #include "master/metadata/store/event_rows.h"
+#include "master/metadata/store/shared_prefix.h"
 
 namespace picket {
 namespace {
@@ -51,10 +52,12 @@ bool RecentChanges::Table::HasNews(uint64_t key, const Known& known) const {
   return has_news(young_) || has_news(old_);
 }
 
-uint64_t RecentChanges::AddAncestors(std::string_view path, Moment moment) {
-  const auto shared = static_cast<size_t>(std::ranges::mismatch(path, previous_).in1 - path.begin());
-  uint64_t hash = kRootHash;
-  for (size_t begin = 1; begin < path.size();) {
+uint64_t RecentChanges::AddAncestors(std::string_view path, Moment moment, Fork* fork) {
+  const size_t shared = SharedPrefixSize(path, previous_);
+  if (fork->begin > shared) *fork = {1, kRootHash};
+  uint64_t hash = fork->hash;
+  for (size_t begin = fork->begin; begin < path.size();) {
+    if (begin <= shared) *fork = {begin, hash};
     if (begin > std::max<size_t>(shared, 1) && ++ancestors_ <= kMaxAncestorsOfBatch)
       changed_.Put(HashBelow(hash), moment);
     const size_t end = std::min(path.find('/', begin), path.size());
@@ -69,6 +72,7 @@ uint64_t RecentChanges::AddAncestors(std::string_view path, Moment moment) {
 void RecentChanges::Add(std::string_view events, Moment moment) {
   previous_.clear();
   ancestors_ = 0;
+  Fork fork{1, kRootHash};
   std::string path;
   bool deletes = false;
   for (NamespaceEvent event; TakeEvent(&events, &event, &path);) {
@@ -77,13 +81,13 @@ void RecentChanges::Add(std::string_view events, Moment moment) {
     deletes = deletes || event.kind == EventKind::kDelete;
     const bool renamed = event.kind == EventKind::kRename;
     const bool deleted = event.kind == EventKind::kDelete && (event.flags & kEventPruned) == 0;
-    const uint64_t hash = AddAncestors(path, moment);
+    const uint64_t hash = AddAncestors(path, moment, &fork);
     if (event.kind == EventKind::kSilent) {
       moved_.Put(HashOfSilent(hash), moment);
     } else {
       (renamed || deleted ? moved_ : changed_).Put(hash, moment);
     }
-    if (renamed) moved_.Put(AddAncestors(event.detail, moment), moment);
+    if (renamed) moved_.Put(AddAncestors(event.detail, moment, &fork), moment);
   }
 }
 

@@ -56,8 +56,13 @@ class RecentChanges {
     Generation young_;
     Generation old_;
   };
+  // A directory that the last two paths of a batch share: where the name below it begins, and its hash.
+  struct Fork {
+    size_t begin;
+    uint64_t hash;
+  };
   // Returns the path's hash.
-  uint64_t AddAncestors(std::string_view path, Moment moment);
+  uint64_t AddAncestors(std::string_view path, Moment moment, Fork* fork);
 
   Table changed_;
   Table moved_;

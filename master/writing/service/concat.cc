@@ -127,8 +127,8 @@ Task<> Concat::ReadSources(const proto::ConcatRequest& request, ChunkReading* re
 Result<Entry> Concat::File(const Resolved& at) const {
   const Path& path = at.path;
   PICKET_TRY(CheckOutsideTrash(path));
-  auto file = TargetOf(at);
-  if (!file) return Fail(file.error());
+  PICKET_TRY(at.CheckExists());
+  Result<Entry> file = *at.target;
   if (file->is_directory()) return Fail(Code::kIsDirectory, fmt::format("{} is a directory", path.Quoted()));
   const auto session = sessions_.Find(file->id);
   if (!session || PICKET_MUTANT(concat_closed)) return file;
