@@ -55,10 +55,11 @@ class Pages(BrowserTest):
         eventually(charted, "the chart shows written bytes", SECONDS)
 
     def test_users_and_their_limits(self) -> None:
-        self.cluster.ok("user", "limit", "ann", "--requests", "4321")
+        self.cluster.ok("user", "limit", "nobody", "--requests", "4321")
+        self.cluster.ok("user", "limit", "ann", "--weight", "0.25")
         self.visit("users")
-        self.browser.wait_for("tr", "ann", "321")
-        self.browser.wait_for("tr", "master")
+        self.assertNotIn("ann", self.browser.wait_for(".card", "Limits", "nobody", "4321"))
+        self.browser.wait_for(".card", "At the master", "%")
 
     def test_a_symbolic_link_shows_its_target_as_text(self) -> None:
         self.cluster.ok("mkdir", "/links")

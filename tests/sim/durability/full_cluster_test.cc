@@ -59,25 +59,6 @@ TEST_F(FullCluster, TooFewServersForAnOpenFileNameTheSetting) {
   EXPECT_THAT(flushed.error().message, testing::HasSubstr("min_write_replicas"));
 }
 
-// A quarter of these disks is less than a chunk.
-TEST_F(FullCluster, SmallDisksPurgePackedReplicasUntilAChunkFits) {
-  constexpr uint64_t kChunk = 64 << 20;
-  ASSERT_TRUE(Do(fs_->Mkdir("/old", false, 0755)));
-  for (int i = 0; i < 12; ++i) {
-    ASSERT_TRUE(
-        Do(fs_->WriteFile("/old/" + std::to_string(i), PatternBuffer(1, 0, 1'000'000), {.chunk_size = kChunk})));
-  }
-  ASSERT_TRUE(Do(fs_->WriteFile("/kept", PatternBuffer(1, 0, 200'000), {.chunk_size = kChunk})));
-  ASSERT_TRUE(Do(fs_->Remove("/old", true, /*skip_trash=*/true)));
-  world_.RunFor(30s);
-  world_.mutable_config().disk_capacity_bytes = 200 << 20;
-  for (Node* node : cluster_.servers()) node->disk().foreign_bytes = node->disk().Space().free_bytes - (60 << 20);
-  world_.RunFor(1min);
-  for (Node* node : cluster_.servers()) EXPECT_GT(node->disk().Space().free_bytes, kChunk);
-  EXPECT_TRUE(Do(fs_->WriteFile("/new", PatternBuffer(1, 0, 2'000'000), {.chunk_size = kChunk})));
-  ExpectFile(200'000, "/kept");
-}
-
 // Each server has room for exactly one more chunk, but owes a part of it to the metadata archive.
 class FullButForTheArchive : public Scene {
  protected:

@@ -96,6 +96,25 @@ TEST_F(LargeRecord, SurvivesCompactionAndAStartFromTheIndex) {
   EXPECT_TRUE(FilesIn(&rig_, "replicas").empty());
 }
 
+// A quarter of this disk is less than a chunk.
+TEST_F(LargeRecord, ASmallDiskPurgesThemUntilAChunkFits) {
+  constexpr uint64_t kDefaultChunk = 64 << 20;
+  Fates deleted;
+  ASSERT_TRUE(*rig_.Run(PutMany(&rig_, &deleted, 10, 26, 1'000'000)));
+  for (uint64_t n = 10; n < 26; ++n) ASSERT_TRUE(*rig_.Run(Delete(&rig_, &deleted, n)));
+  rig_.world.RunFor(1min);
+  rig_.world.mutable_config().disk_capacity_bytes = 200 << 20;
+  rig_.node.disk().foreign_bytes = rig_.node.disk().Space().free_bytes - (63 << 20);
+  ASSERT_FALSE(*rig_.Run(rig_.store->RoomFor(kDefaultChunk)));
+  const std::vector<Leaver> offered = rig_.store->quarantine().Offer(100);
+  EXPECT_LT(offered.size(), deleted.size());
+  for (const Leaver& leaver : offered) ASSERT_TRUE(*rig_.Run(rig_.store->Purge(leaver.name)));
+  EXPECT_TRUE(rig_.store->quarantine().Offer(100).empty()) << "compaction is about to free enough";
+  rig_.world.RunFor(1min);
+  EXPECT_TRUE(*rig_.Run(rig_.store->RoomFor(kDefaultChunk)));
+  Check(&rig_, fates_, false);
+}
+
 TEST_F(LargeRecord, ADamagedTableIsNotServedAndIsRebuilt) {
   ASSERT_TRUE(rig_.node.disk().FlipBit(record().segment->path, record().data_at() - 1, 0));
   const Status used = *rig_.Run(rig_.store->Use(replica()));
