@@ -23,12 +23,11 @@ TEST(TaskRule, EveryStateAndEffectHasTheVerdictOfTheTable) {
   // Run, wait or stop. Where several states hold, the strictest decides.
   constexpr std::string_view kByStrictness = ".ws";
   const std::pair<TaskEffect, std::string_view> rows[] = {
-      {TaskEffect::kObserves, "......."},       {TaskEffect::kPublishes, ".sw...."},
-      {TaskEffect::kKeepsRecords, "s..w..."},   {TaskEffect::kChangesMetadata, "ss.ww.w"},
-      {TaskEffect::kCopiesReplicas, "ss...w."}, {TaskEffect::kDeletesReplicas, "ss...ww"},
-      {TaskEffect::kDeletesFiles, "ss.wwww"},
-      {TaskEffect::kConvertsChunks, "ss.wwww"}, {TaskEffect::kVerifiesMetadata, "..w...."},
-      {TaskEffect::kRecoversFiles, "......w"},
+      {TaskEffect::kObserves, "......."},         {TaskEffect::kPublishes, ".sw...."},
+      {TaskEffect::kKeepsRecords, "s..w..."},     {TaskEffect::kChangesMetadata, "ss.ww.w"},
+      {TaskEffect::kCopiesReplicas, "ss...w."},   {TaskEffect::kDeletesReplicas, "ss...ww"},
+      {TaskEffect::kDeletesFiles, "ss.wwww"},     {TaskEffect::kConvertsChunks, "ss.wwww"},
+      {TaskEffect::kVerifiesMetadata, "..w...."}, {TaskEffect::kRecoversFiles, "......w"},
   };
   for (const auto& [effect, cells] : rows) {
     for (unsigned states = 0; states < 1U << kColumns.size(); ++states) {
