@@ -186,6 +186,18 @@ void ServerTable::ForgetOldRefusals() {
   }
 }
 
+void ServerTable::NoteTimeout(ServerId id) {
+  Server* server = Find(id);
+  if (server == nullptr) return;
+  if (env_.Now() >= server->last_timeout + kTimeoutSeries) server->first_timeout = env_.Now();
+  server->last_timeout = env_.Now();
+}
+
+bool ServerTable::KeepsTimingOut(const Server& server) const {
+  return env_.Now() < server.last_timeout + kTimeoutSeries &&
+         server.last_timeout >= server.first_timeout + kTimeoutSeries;
+}
+
 void ServerTable::NoteSlow(ServerId id) {
   Server* server = Find(id);
   if (server == nullptr || PICKET_MUTANT(slow_noted)) return;

@@ -71,6 +71,9 @@ struct Server {
 
   uint64_t archive_reserve = 0;
   bool unwritable = false;  // each of its disks has failed, hangs or is read-only (DiskService)
+  // Of the latest series of replicas that it did not create in time for a writer.
+  Mono first_timeout = Mono::min();
+  Mono last_timeout = Mono::min();
 
   // What it has reported as free, less what the metadata archive needs.
   uint64_t free_for_replicas() const { return space.free_bytes() - std::min(space.free_bytes(), archive_reserve); }
@@ -168,6 +171,10 @@ class ServerTable {
   void NoteRefusal(ServerId id, Code code);
   // When too few other servers have room: those that refused more than a few seconds ago may be tried again.
   void ForgetOldRefusals();
+  // It did not create a writer's replica in time.
+  void NoteTimeout(ServerId id);
+  // That has gone on for kTimeoutSeries, and has never ceased for as long.
+  bool KeepsTimingOut(const Server& server) const;
   // It was much slower than its peers: for kSlowTime it counts as heavily loaded.
   void NoteSlow(ServerId id);
   bool IsSlow(const Server& server) const { return server.slow && env_.Now() - *server.slow < kSlowTime; }
@@ -179,6 +186,7 @@ class ServerTable {
   // Somebody registered.
   Signal& changed() { return changed_; }
 
+  static constexpr Nanos kTimeoutSeries = 30s;
   static constexpr Nanos kSlowTime = 2min;
   static constexpr size_t kMaxServers = 4096;
   // Forgotten servers do not count.

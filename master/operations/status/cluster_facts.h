@@ -99,6 +99,7 @@ struct ClusterFacts {
   std::optional<size_t> probes_passed;     // servers; nothing if test writes are off
   std::vector<std::string> probe_failures;
   std::vector<std::string> writer_failures;
+  std::vector<std::string> stalling_servers;  // live, but writers' new replicas keep timing out there
 
   proto::GroupStatusResponse group;                    // empty for a single master
   std::vector<std::string> joining_masters;            // admitted, but not in `group`

@@ -106,6 +106,12 @@ void JudgeWrites(const ClusterFacts& facts, CheckResults& results) {
   // Writers fail for these causes too, and the path from their hosts is then not to blame.
   if (!facts.probe_failures.empty() || results["disks"].failures() > 0 || results["space_left"].failures() > 0) return;
   for (const std::string& failure : facts.writer_failures) results.Report("client_writes", failure);
+  // The probes excuse a server that stalls, so only real writes show one that does so all the time.
+  for (const std::string& name : facts.stalling_servers) {
+    if (facts.unreachable.contains(name)) continue;
+    results.Report("client_writes", name + " sends heartbeats, but keeps failing to create replicas in time");
+    results["client_writes"].set_remedy("Look for a slow disk, swapping or an overloaded link on that chunkserver.");
+  }
 }
 
 void JudgeSpace(const ClusterFacts& facts, CheckResults& results) {

@@ -296,6 +296,7 @@ void StatusService::AddChunkservers(ClusterFacts* facts) const {
     if (live && !server.reported && env_.Now() - server.unreported_since >= kLongestReport) {
       facts->unreported_servers.push_back(name);
     }
+    if (live && in_.servers.KeepsTimingOut(server)) facts->stalling_servers.push_back(name);
     if (live) facts->peers.push_back({name, server.software, in_.activity.ClockOffsetMsOf(id)});
   }
 }

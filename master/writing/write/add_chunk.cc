@@ -294,6 +294,7 @@ Task<AddChunk::Replicas> AddChunk::CreateReplicas(Attempt attempt, Entry file, s
         continue;
       }
       servers_.NoteRefusal(targets[i], results[i].error().code);
+      if (results[i].error().code == Code::kDeadlineExceeded) servers_.NoteTimeout(targets[i]);
       if (!out.failures.empty()) out.failures += ", ";
       out.failures += ToString(targets[i]) + " (" + std::string(CodeName(results[i].error().code)) + ": " +
                       results[i].error().message + ")";

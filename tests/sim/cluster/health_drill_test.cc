@@ -178,6 +178,17 @@ TEST_F(TriedHealth, AServerThatKeepsStallingIsNoBrokenLink) {
   }
 }
 
+TEST_F(TriedHealth, AServerWhereOnlyRealWritesTimeOutIsNamed) {
+  LoseRequests(proto::CREATE_REPLICA, server(0).name(), 1000);
+  for (int file = 0; file < 5; ++file) {
+    ClosedFile(100, 6, fmt::format("/{}", file));
+    world_.RunFor(10s);
+  }
+  EXPECT_THAT(Findings(), testing::HasSubstr(server(0).host() + ":7500 sends heartbeats, but keeps failing"));
+  world_.RunFor(30s);
+  EXPECT_THAT(Findings(), testing::Not(testing::HasSubstr("client_writes")));
+}
+
 TEST_F(TriedHealth, APausedServerIsNoBrokenLink) {
   for (int second = 0; second < 200; ++second) {
     if (second % 37 == 0) server(0).Pause();
