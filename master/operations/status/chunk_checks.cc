@@ -20,7 +20,12 @@ bool AllHaveTheirReplicas(const ChunkCensus::Counts& census) {
 
 // Of a count from the repair queue. Deleted files are repaired too, for their last readers, but are no cause for alarm.
 uint64_t WithoutDeletedFiles(const ClusterFacts& facts, uint64_t queued) {
-  if (!facts.census || !AllHaveTheirReplicas(*facts.census)) return queued;
+  if (!facts.census) return queued;
+  if (!AllHaveTheirReplicas(*facts.census)) {
+    const auto& chunks = facts.census->chunks;
+    const uint64_t complete = chunks[proto::Health::HEALTHY] + chunks[proto::Health::BEING_WRITTEN];
+    return std::min<uint64_t>(queued, facts.census->total - complete);
+  }
   return queued - std::min(queued, facts.census->written_off);
 }
 
