@@ -97,9 +97,17 @@ bool LinkPaths::PrepareSomeSnapshots(const record::Inode& file) const {
 
 // An error is left to Prepare, which meets it too.
 Task<> LinkPaths::ReadInSteps(std::set<InodeId> directories) {
+  constexpr int kMaxPasses = 3;
+  const auto has_ways = [this](InodeId directory) { return names_.snapshots().HasWaysOf(directory); };
+  for (int pass = 0; pass == 0 || (pass < kMaxPasses && !std::ranges::all_of(directories, has_ways)); ++pass) {
+    for (const InodeId directory : directories) {
+      co_await env_.Sleep(0ns);
+      co_await names_.store().ReadWithoutWaiting([this, directory] { std::ignore = Read(directory); });
+    }
+  }
+  // New snapshots may have undone every pass. One long step is better than a file that can never be changed.
   for (const InodeId directory : directories) {
-    co_await env_.Sleep(0ns);
-    co_await names_.store().ReadWithoutWaiting([this, directory] { std::ignore = Read(directory); });
+    if (!ReadSnapshots(directory)) break;
   }
   reading_ = false;
 }

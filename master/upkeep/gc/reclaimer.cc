@@ -126,6 +126,7 @@ Task<Result<bool>> Reclaimer::Step(DutyHandle duty) {
   Batch batch;
   std::vector<Part> parts;
   uint64_t link_rows = 0;
+  const RowBudget rows;
   names_.snapshots().PrepareChange(InodeId(keys::LastNumber(queued->front().key)));
   size_t left = names_.snapshots().StepSize(kMaxPartsPerStep);
   const uint64_t parked = cache_misses.parked;
@@ -141,21 +142,25 @@ Task<Result<bool>> Reclaimer::Step(DutyHandle duty) {
     auto part = Read(std::move(*entry), left);
     if (!part) co_return Fail(part.error());
     const auto is_prepared = [&](const Entry& child) {
+      if (child.inode.other_names_size() < LinkPaths::kFewNames) return true;
+      if (link_rows >= RowBudget::kRows / 2) return false;
       const uint64_t before = rows_touched;
       const bool prepared = names_.link_paths().PrepareSomeSnapshots(child.inode);
       link_rows += rows_touched - before;
-      return prepared && link_rows < RowBudget::kRows / 2;
+      return prepared;
     };
     if (!std::ranges::all_of(part->children, is_prepared)) {
-      left = 0;
-      break;
+      // Only this directory waits for the next round.
+      queue_after_ = row.key;
+      if (rows.spent()) left = 0;
+      continue;
     }
     left -= part->cost + (part->last ? 1 : 0);
     if (part->last) queue_after_ = row.key;
     MoveHints(*part);
     parts.push_back(std::move(*part));
   }
-  caught_up_ = left > 0 && queued->size() < kMaxPartsPerStep &&
+  caught_up_ = link_rows == 0 && left > 0 && queued->size() < kMaxPartsPerStep &&
                std::ranges::all_of(parts, [](const Part& part) { return part.children.empty(); });
   for (Part& part : parts) Take(&batch, std::move(part));
   auto committed = co_await duty.CommitPaced(std::move(batch));

@@ -12,6 +12,7 @@ namespace {
 
 constexpr Nanos kPauseAfterError = 10s;
 constexpr Nanos kLongSweep = 1min;
+constexpr int kMaxStepsForLinks = 2 * kMaxNamesOfFile;  // each prepares a name at least
 
 }  // namespace
 
@@ -43,6 +44,7 @@ Task<Result<bool>> SnapshotSweeper::Sweep(const TaskContext& task) {
   retained_.BeginRecount();
   pass_began_ = env_.Now();
   std::string after;
+  int steps_in_place = 0;
   for (bool more = true; more;) {
     // TouchRows and Step each have a whole step's rows.
     if (store_.ReadsAreSlow()) {
@@ -51,7 +53,13 @@ Task<Result<bool>> SnapshotSweeper::Sweep(const TaskContext& task) {
     }
     // A pause keeps the cursor, or a large sweep might never end.
     for (; !task.MayGoOn(); task.NoteProgress()) co_await env_.Sleep(TaskRunner::kRecheckInterval);
+    if (steps_in_place > kMaxStepsForLinks) {  // new snapshots keep undoing the work, so it is done in one step
+      const auto next = store_.Scan(keys::kImages, after, 1).value_or(std::vector<MetaRow>());
+      while (steps_in_place > 0 && !next.empty() && !PrepareLinks(next.front())) --steps_in_place;
+    }
+    const std::string before = after;
     auto stepped = co_await Step(task, &after);
+    steps_in_place = after == before ? steps_in_place + 1 : 0;
     if (!stepped) co_return Fail(stepped.error());
     more = *stepped;
     ++steps_;

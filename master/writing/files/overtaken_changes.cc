@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/cache_misses.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/conditions.h"
 #include "master/metadata/store/keys.h"
@@ -76,12 +77,16 @@ Status OvertakenChanges::LoadStoredEvents() {
       recent_.Add(record.events, {record.revision, RecentChanges::kBeforeStart});
     }
   };
-  while (last < end && bytes <= kLoadedBytes) {
+  // Events that must come from the disk count as forgotten, which costs their clients only another attempt.
+  constexpr uint64_t kMaxDiskReads = 4;
+  const uint64_t parked = cache_misses.parked;
+  const auto affordable = [&] { return bytes <= kLoadedBytes && cache_misses.parked - parked < kMaxDiskReads; };
+  while (last < end && affordable()) {
     const uint64_t previous = last;
     PICKET_TRY(store_.Scan(keys::kEvents, keys::Events(last), kRowsAtOnce, visit));
     if (last == previous) break;
   }
-  recent_.ForgetUntil({bytes <= kLoadedBytes ? begin : end, RecentChanges::kBeforeStart});
+  recent_.ForgetUntil({affordable() ? begin : end, RecentChanges::kBeforeStart});
   loaded_ = true;
   return {};
 }

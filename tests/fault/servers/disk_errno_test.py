@@ -64,6 +64,20 @@ class Errno(ClusterTest):
         self.assertEqual(self.disks(), [("serving", "")] * 2)
         self.assert_healthy()
 
+    def test_writes_leave_the_loop_after_one_has_blocked(self) -> None:
+        pid = self.cluster.pid(self.name)
+
+        def written_by_the_loop() -> int:
+            with open(f"/proc/{pid}/task/{pid}/io") as counters:
+                return int(dict(line.split(":") for line in counters)["wchar"])
+        self.content = os.urandom(50_000)
+        self.rules("write */puts/* delay:150")
+        self.assertEqual(self.put("/first").code, EXIT_OK)
+        before = written_by_the_loop()
+        for number in range(6):
+            self.assertEqual(self.put(f"/{number}").code, EXIT_OK)
+        self.assertLess(written_by_the_loop() - before, 4 * len(self.content))
+
     def test_a_start_without_resources_is_refused(self) -> None:
         self.cluster.kill(self.name)
         for rule, cause in (("open */replicas/*.meta emfile", "Too many open files"),

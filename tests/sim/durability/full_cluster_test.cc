@@ -59,6 +59,18 @@ TEST_F(FullCluster, TooFewServersForAnOpenFileNameTheSetting) {
   EXPECT_THAT(flushed.error().message, testing::HasSubstr("min_write_replicas"));
 }
 
+TEST_F(FullCluster, APutThatFindsNoMemoryIsSentAgain) {
+  Capture(proto::PUT_CHUNK);
+  AlterAnswers<proto::SealResponse>(proto::PUT_CHUNK, [first = true](auto&, Message& answer) mutable {
+    if (std::exchange(first, false)) answer.header.mutable_error()->set_code(static_cast<uint32_t>(Code::kWaitingFor));
+  });
+  ASSERT_TRUE(Do(fs_->WriteFile("/f", PatternBuffer(1, 0, 100'000), {.replication = 1})));
+  const std::vector<Captured> puts = TakeCaptured(proto::PUT_CHUNK);
+  ASSERT_GE(puts.size(), 2U);
+  EXPECT_EQ(puts[0].body, puts[1].body);
+  ExpectFile(100'000);
+}
+
 // Each server has room for exactly one more chunk, but owes a part of it to the metadata archive.
 class FullButForTheArchive : public Scene {
  protected:

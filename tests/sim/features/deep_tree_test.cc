@@ -204,6 +204,13 @@ TEST_F(DeepLinks, IsRecoveredAndUnlinkedUnderASnapshot) {
   ExpectFile(10, DirectoryOf(7).replace(0, 8, "/links/7/.snapshot/s") + "/f");
 }
 
+TEST_F(DeepLinks, IsPurgedUnderASnapshot) {
+  ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE));
+  ASSERT_TRUE(Do(fs_->Remove(DirectoryOf(3), true, true)));
+  world_.RunFor(1min);
+  EXPECT_EQ(Do(fs_->Stat(first_)).value().link_count(), kNames - 1);
+}
+
 TEST_F(DeepLinks, IsGuardedAndFoundByItsOnlyOpenName) {
   for (size_t i = 0; i + 1 < kNames; ++i) ASSERT_TRUE(Do(fs_->SetMode(DirectoryOf(i), 0700)));
   const auto ann = OrdinaryUser();
