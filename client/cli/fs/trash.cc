@@ -160,7 +160,8 @@ void Restore(Context& context, Client& client, const client::Result<std::optiona
   if (!found) return context.Fail(path, found.error());
   const std::optional<TrashCan::Found>& entry = *found;
   if (!entry) {
-    return context.Fail(path, kExitNotFound, "NOT_FOUND: this path is not in the trash, by itself or in a deleted directory; see: picket trash ls");
+    return context.Fail(path, kExitNotFound, "NOT_FOUND: this path is not in the trash, by itself or in a deleted directory; "
+                                             "for files that were deleted below it, add --within TIME; see: picket trash ls");
   }
   std::string target = to.empty() ? entry->former_path : to;
   if (target.empty()) return context.Fail(path, kExitFailure, "its former path is unknown; choose one with --to PATH");
