@@ -63,6 +63,11 @@ bool ServesHadoop(const dev::Layout& layout) {
   return state && (!state->secure || !state->settings["gateway"]["hadoop_users"].empty());
 }
 
+bool HasOwnS3Certificate(const Cluster& cluster) {
+  auto state = dev::LoadState(cluster.layout());
+  return state && !state->settings["gateway"]["s3_certificate"].empty();
+}
+
 // Null if there is no gateway, or it does not serve S3.
 Json S3UrlOf(const Cluster& cluster, const dev::Member* gateway) {
   auto state = dev::LoadState(cluster.layout());
@@ -89,7 +94,9 @@ void PrintHowToConnect(Context& context, const Cluster& cluster, const std::vect
                       gateway->http_address());
     context.out.Print("The console is at http://{}/\n", gateway->http_address());
   }
-  if (const Json s3 = S3UrlOf(cluster, gateway); !s3.is_null()) {
+  if (const Json s3 = S3UrlOf(cluster, gateway); !s3.is_null() && HasOwnS3Certificate(cluster)) {
+    context.out.Write("S3 clients connect by a name in s3_certificate; picket s3 key create prints the URL\n");
+  } else if (!s3.is_null()) {
     context.out.Print("S3 clients connect to {}, with the settings from picket s3 key create\n", s3.get<std::string>());
   }
 }
