@@ -18,6 +18,15 @@ std::optional<double> ParseWeight(const std::string& text) {
   return valid ? std::optional(weight) : std::nullopt;
 }
 
+// Above 100 if it is no percentage.
+uint32_t ParseDiskPercent(std::string_view text) {
+  constexpr uint32_t kInvalid = 101;
+  if (text.ends_with('%')) text.remove_suffix(1);
+  uint32_t percent = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), percent);
+  return error == std::errc() && end == text.data() + text.size() ? std::min(percent, kInvalid) : kInvalid;
+}
+
 void ShowUserLimits(Context& context, const std::vector<client::UserLimit>& limits) {
   if (context.options.json) return context.out.PrintJson({{"limits", UserLimitsAsJson(limits)}});
   PrintUserLimits(context.out, limits);
@@ -66,9 +75,10 @@ void PrintUserLimits(Output& out, const std::vector<client::UserLimit>& limits) 
 }
 
 void UserLimitCommand::AddTo(Arguments& arguments) {
+  const auto take_percent = [this](const std::string& text) { disk_percent_ = ParseDiskPercent(text); };
   arguments.Texts("--weight", weights_, "N", "The user's share while others wait, from 0.01 to 100 (default: 1)")
       .Number("--requests", requests_, 0, 10'000'000, "At most so many requests a second to the master; 0: no cap")
-      .Number("--disk-percent", disk_percent_, 0, 100, "At most this share of each disk's time; 0: no cap")
+      .Each("--disk-percent", take_percent, "N", "At most this share of each disk's time; 0: no cap")
       .Number("--streams", streams_, 0, 16'000, "At most so many transfers at a time at each gateway; 0: no cap")
       .Flag("--clear", clear_, "Remove the weight and the caps that are not given");
 }
@@ -78,6 +88,7 @@ int UserLimitCommand::Run(Context& context, const std::optional<std::string>& us
   if (clear_) change = {change.user, 0.0, 0U, 0U, 0U};
   if (requests_ != kNotGiven) change.requests = requests_;
   if (disk_percent_ != kNotGiven) change.disk_percent = disk_percent_;
+  if (change.disk_percent > 100U) return context.UsageError("--disk-percent: give a whole number from 0 to 100");
   if (streams_ != kNotGiven) change.streams = streams_;
   for (const std::string& text : weights_) {
     change.weight = ParseWeight(text);
