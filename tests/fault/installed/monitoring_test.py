@@ -42,7 +42,7 @@ class OneListOfChecks(ClusterTest):
         self.assertEqual(set(re.findall(r'alertname="(\w+)"', RULE_TESTS.read_text())) | of_checks, alerts)
         manual = (SOURCE / "docs/operations/status.md").read_text()
         self.assertEqual(set(re.findall(r"\| `(Picket\w+)`", manual)), alerts)
-        self.assertEqual(re.findall(r"^\| `([a-z_]+)` \| (\w+) \|.*`(Picket\w+)`", manual, re.M),
+        self.assertEqual(re.findall(r"^\| `([a-z0-9_]+)` \| (\w+) \|.*`(Picket\w+)`", manual, re.M),
                          [(check["name"], check["severity"], check["alert"]) for check in self.checks])
 
     def test_the_alerts_have_the_remedies_of_the_checks(self) -> None:
