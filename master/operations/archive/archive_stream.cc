@@ -5,8 +5,22 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "proto/records.pb.h"
 
 namespace picket {
+namespace {
+
+// The last frame of a log may be readable but not durable, because its sync has failed or was interrupted. Every
+// earlier one was acknowledged. So the next segment repeats the entries of that frame (I834).
+LogPosition ResumePosition(const proto::ArchiveFrame& last) {
+  record::LogEntry first;
+  if (last.entries().empty() || !first.ParseFromString(last.entries(0)) || PICKET_MUTANT(archive_repeats_last_frame)) {
+    return {last.revision(), last.crc()};
+  }
+  return {first.revision() - first.earlier_batches() - 1, first.previous_crc()};
+}
+
+}  // namespace
 
 Task<Result<proto::WriteArchiveResponse>> ArchiveSource::Write(ServerId server,
                                                                proto::WriteArchiveRequest request) const {
@@ -140,7 +154,8 @@ Task<Status> ArchiveStream::Resume() {
   position_ = recent_.end();
   proto::ArchiveFrame ignored;
   if (std::exchange(damaged_, false) || !base || !last || base->key != key_.id || base->number < last->base() ||
-      !recent_.Fill({last->revision(), last->crc()}, 1, &ignored)) {
+      !recent_.Fill({last->revision(), last->crc()}, 1, &ignored) ||
+      !recent_.Fill(ResumePosition(*last), 1, &ignored)) {
     archived_.reset();
     co_return Status();
   }
@@ -148,7 +163,7 @@ Task<Status> ArchiveStream::Resume() {
   if (last->format() < kArchiveFormat) renew_ = true;
   base_ = base;
   base_bytes_ = files.at(*base);
-  position_ = {last->revision(), last->crc()};
+  position_ = ResumePosition(*last);
   for (const auto& [name, size] : files) {
     if (name < *base || name.timeline != base->timeline || name.kind == ArchiveName::Kind::kPartialBase) continue;
     expected_[name] = size;

@@ -69,6 +69,26 @@ TEST_F(Archive, ARestartOrAFailOverContinuesTheLog) {
   EXPECT_EQ(Differs("/before", 1000) + Differs("/after", 1000), "");
 }
 
+TEST_F(Archive, AFrameWhoseSyncFailedLeavesNoGapAfterAPowerCut) {
+  StartCluster();
+  const std::vector<size_t> servers = ArchiveServers();
+  for (const size_t server : servers) s(server).disk().faults.fail_syncs = true;
+  MakeDirectory("/unsynced");
+  world_.RunFor(100ms);
+  for (const size_t server : servers) s(server).disk().faults.fail_syncs = false;
+  StartMaster(0);
+  world_.RunFor(15s);
+  MakeDirectory("/later");
+  world_.RunFor(1s);
+  LoseMasters();
+  for (const size_t server : servers) {
+    Kill(s(server), Node::Death::kPower);
+    StartServer(server);
+  }
+  Restore(FromArchive());
+  EXPECT_THAT(Names("/"), testing::IsSupersetOf({"unsynced", "later"}));
+}
+
 TEST_F(Archive, ItsSpaceIsBounded) {
   options_.archive_log_size = 16 << 10;
   StartCluster();
