@@ -71,7 +71,8 @@ Task<Status> StreamPool::Await(std::shared_ptr<User> user) {
   if (admitted) co_return Status();
   const std::string name = Printable(user->account->user());
   if (const size_t cap = user->cap; cap > 0 && user->held >= cap) {
-    co_return Fail(Error(Code::kWaitingFor, fmt::format("user '{}' is limited to {} streams at a gateway", name, cap))
+    const char* const unit = cap == 1 ? "stream" : "streams";
+    co_return Fail(Error(Code::kWaitingFor, fmt::format("user '{}' is limited to {} {} at a gateway", name, cap, unit))
                        .WithNextStep("try again, or have it raised with 'picket user limit'"));
   }
   co_return Fail(

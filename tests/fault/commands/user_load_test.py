@@ -22,7 +22,7 @@ class UserLoad(ClusterTest):
     def test_limits_are_changed_one_by_one(self) -> None:
         self.assertEqual(self.limit(), [])
         self.assertEqual(self.limit("--weight", "0.25", "--requests", "7"), [(0.25, 7, None, None)])
-        self.assertEqual(self.limit("--requests", "0", "--disk-percent", "20"), [(0.25, None, 20, None)])
+        self.assertEqual(self.limit("--requests", "0", "--disk-percent", "20%"), [(0.25, None, 20, None)])
         self.assertRegex(self.cluster.run("admin", "top").out, r"eve +0.25 +- +20 +-")
         self.assertEqual(self.limit("--clear", "--streams", "3"), [(None, None, None, 3)])
         self.limit("--clear")
@@ -47,7 +47,7 @@ class UserLoad(ClusterTest):
             with socket.create_connection((host, int(port))) as stalled:
                 target = url.format(stalled.getsockname()[1])
                 stalled.sendall(f"PUT {target} HTTP/1.1\r\nHost: {host}\r\nContent-Length: 2\r\n\r\nx".encode())
-                return b"is limited to 1 streams" in upload()[1]
+                return b"is limited to 1 stream at" in upload()[1]
 
         eventually(lambda: upload()[0] == 201, "an upload succeeds")
         eventually(refused_beside_a_stalled_upload, "the cap is in force")
