@@ -215,6 +215,8 @@ Task<> NamespaceMix::CreateFile(FileSystem* fs, Tree* tree) {
     } else {
       got = CodeOf(written);
     }
+    // If faults have destroyed every replica before the close, the writer must be told so.
+    if (got == Code::kIntegrity && file.size > 0 && in_.harm->MayLose(3, false)) co_return Unknown(tree);
     // It exists, but not as this client wants it.
     if (got != Code::kOk && !FaultsExplain(got)) Fail(*tree, operation, fmt::format("write or close: {}", CodeName(got)));
   }
