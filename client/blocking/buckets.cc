@@ -1,6 +1,7 @@
 #include "picket/buckets.h"
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/private_loop.h"
 #include "client/blocking/security/connect.h"
 #include "client/blocking/text_checks.h"
 #include "client/core/bucket.h"
@@ -13,7 +14,7 @@ Result<BucketInfo> CreateBucket(const Options& options, std::string_view path, s
   }
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
-  const auto made = (*loop)->Run<picket::Result<proto::MkdirResponse>>([&](FileSystem& files) {
+  const auto made = RunOrStop<picket::Result<proto::MkdirResponse>>(**loop, [&](FileSystem& files) {
     proto::MkdirRequest request;
     request.set_path(std::string(path));
     request.set_mode(0700);
@@ -34,8 +35,8 @@ Result<std::vector<BucketInfo>> ListBuckets(const Options& options, std::string_
   request.set_path(std::string(root));
   std::vector<BucketInfo> buckets;
   do {
-    const auto page = (*loop)->Run<picket::Result<proto::BucketResponse>>(
-        [&](FileSystem& files) { return CallBucket(&files, request); });
+    const auto page = RunOrStop<picket::Result<proto::BucketResponse>>(
+        **loop, [&](FileSystem& files) { return CallBucket(&files, request); });
     if (!page) return PublicFailure(page.error());
     for (const proto::BucketSummary& bucket : page->buckets()) {
       buckets.push_back({bucket.status().name(), bucket.status().owner(), bucket.status().mode(),
