@@ -139,8 +139,9 @@ Task<ClusterFacts> StatusService::Gather() {
     if (IsRunningStandby(facts.group, member)) standbys.push_back(member.address());
   }
   co_await standbys_.Refresh(std::move(standbys), kPatience);
-  facts.mirrors_behind = co_await in_.mirrors_behind(true);
-  facts.user_mirrors_behind = co_await in_.mirrors_behind(false);
+  const MirrorService::Behind behind = co_await in_.mirrors.CountBehind();
+  facts.mirrors_behind = behind.of_superusers;
+  facts.user_mirrors_behind = behind.of_users;
   const Mono asked = env_.Now();
   co_await in_.census.CatchUp(kPatience);
 

@@ -18,6 +18,7 @@
 #include "master/operations/status/standby_probe.h"
 #include "master/operations/status/verdict.h"
 #include "master/operations/status/writer_reports.h"
+#include "master/writing/guards/mirror_service.h"
 #include "master/writing/objects/object_expiry.h"
 #include "master/writing/recovery/recovery.h"
 #include "proto/machines.pb.h"
@@ -68,7 +69,7 @@ class StatusService {
     std::function<Result<proto::GroupMembership>()> membership;  // likewise
     std::function<ClusterFacts::Backups()> backups;
     std::function<ArchiveStatus()> archive;
-    std::function<Task<size_t>(bool of_superusers)> mirrors_behind;
+    const MirrorService& mirrors;
     std::function<std::string()> suspended_locks;
     std::function<size_t()> failing_schedules;
   };

@@ -92,16 +92,18 @@ Task<Status> MirrorService::Walk(std::string after, Visitor visit) const {
   }
 }
 
-Task<size_t> MirrorService::CountBehind(bool of_superusers) const {
-  Keys behind;  // both ends of a mirror can be in this cluster
+Task<MirrorService::Behind> MirrorService::CountBehind() const {
+  // Sets, because both ends of a mirror can be in this cluster.
+  Keys of_superusers;
+  Keys of_users;
   // Another check reports a store that cannot be read.
   std::ignore = co_await Walk("", [&](const Row& row, const std::optional<Path>& path) {
-    if (path && row.end.of_superuser() == of_superusers && (!row.end.failure().empty() || IsLate(row.end))) {
-      behind.insert(row.end.pair().empty() ? row.key : row.end.pair());
+    if (path && (!row.end.failure().empty() || IsLate(row.end))) {
+      (row.end.of_superuser() ? of_superusers : of_users).insert(row.end.pair().empty() ? row.key : row.end.pair());
     }
     return true;
   });
-  co_return behind.size();
+  co_return Behind{of_superusers.size(), of_users.size()};
 }
 
 Task<Result<MirrorService::Keys>> MirrorService::FindObsolete(MirrorRequest request) const {

@@ -28,7 +28,11 @@ class MirrorService {
   void Register(RpcServer* server);
 
   // The mirrors that are late, or whose last round has failed.
-  Task<size_t> CountBehind(bool of_superusers) const;
+  struct Behind {
+    size_t of_superusers = 0;
+    size_t of_users = 0;
+  };
+  Task<Behind> CountBehind() const;
 
  private:
   struct Row {
