@@ -145,7 +145,7 @@ bool Off() { return inside || RulesPath() == nullptr; }
 bool PathOf(int fd, char (&path)[PATH_MAX]) {
   char link[32];
   snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-  const long size = syscall(SYS_readlink, link, path, sizeof path - 1);
+  const long size = syscall(SYS_readlinkat, AT_FDCWD, link, path, sizeof path - 1);
   if (size <= 0 || path[0] != '/') return false;
   path[size] = 0;
   constexpr char kDeleted[] = " (deleted)";
