@@ -9,9 +9,8 @@ import itertools
 import opcode
 import sys
 import threading
-from types import FrameType, FunctionType
+from types import FrameType
 
-_EXIT_NAMES = frozenset(("exit", "quit", "SystemExit"))
 # Where multiprocessing keeps the exit code of a worker: module, function and variable.
 _WORKER_CODES = {("multiprocessing.process", "_bootstrap"): "exitcode",
                  ("multiprocessing.popen_fork", "_launch"): "code", ("multiprocessing.forkserver", "main"): "code"}
@@ -53,23 +52,6 @@ def is_in_main_program() -> bool:
     """Whether the process ends when this stack has been unwound, unlike at a prompt or in an embedding host."""
     return (bool(sys.orig_argv) and not sys.flags.inspect and not hasattr(sys, "ps1")
             and _stack()[-1].f_code.co_name in ("<module>", "_run_module_as_main"))
-
-
-def may_exit_thread() -> bool:
-    """Whether a running function of this thread, or a global function that it names, may call sys.exit()."""
-    for frame in _stack() if threading.current_thread() is not threading.main_thread() else ():
-        if frame.f_globals.get("__package__") == __package__:
-            continue
-        named = (frame.f_globals.get(name) for name in frame.f_code.co_names)
-        codes = [frame.f_code, *(each.__code__ for each in named if type(each) is FunctionType)]
-        if any(not _EXIT_NAMES.isdisjoint(code.co_names) for code in codes):
-            return True
-    return False
-
-
-def is_end_of_thread(frame: FrameType | None) -> bool:
-    """There, threading drops a SystemExit and a failure in the same way, and neither can be seen any more."""
-    return frame is not None and frame.f_code.co_qualname == "Thread._bootstrap_inner"
 
 
 def is_dropping_exit(frame: FrameType | None) -> bool:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any, TypeVar
 
-from . import _calls, _endings, _native, _unclosed
+from . import _calls, _endings, _native, _thread_exit, _unclosed
 from ._draft import Draft
 from .errors import PicketError, warn
 
@@ -23,10 +23,10 @@ class OpenFile:
     def __init__(self, draft: Draft, writer: object) -> None:
         self.draft, self.path = draft, draft.upload.path
         self.closed = False
-        self.publishes_unclosed = False
+        self._publishes_unclosed = False
+        self._has_with_block = False
         self.is_staged = False  # a transaction publishes it
         self._of_main_program = _endings.is_in_main_program()
-        self._thread_may_exit = _endings.may_exit_thread()
         self.withdrawn = False  # discarded by the program or its exception, and not for an error of the cluster
         self._writer = weakref.ref(writer)
         self._failure: PicketError | None = None
@@ -34,6 +34,14 @@ class OpenFile:
         self._process, self._thread = os.getpid(), threading.current_thread()
         self._earlier_error = id(sys.exception())  # a file that is written while it is handled is not its victim
         _unclosed.add(self)
+
+    def publish_if_unclosed(self) -> None:
+        self._publishes_unclosed = True
+        _thread_exit.observe_for(self)
+
+    def enter_with_block(self) -> None:
+        self._has_with_block = True
+        _thread_exit.forget(self)
 
     def is_inherited(self) -> bool:
         return self._process != os.getpid()
@@ -46,6 +54,8 @@ class OpenFile:
             if self.closed:
                 raise ValueError(f"{self.path}: I/O operation on closed file")
             self._check_usable()
+            if self._publishes_unclosed and not self._has_with_block:
+                _thread_exit.observe_for(self)  # another thread may have opened it
             try:
                 self._busy = True
                 return step(*arguments)
@@ -99,8 +109,7 @@ class OpenFile:
     def end_from(self, caller: FrameType | None, close: Callable[[], None]) -> None:
         """Calls `close`, unless the caller is only freeing the variables of a function that has failed."""
         frame = _endings.beyond_wrappers(caller)
-        exits = self._thread_may_exit and _endings.is_end_of_thread(frame)
-        if not self.closed and not exits and _endings.is_dropping_failure(frame):
+        if not self.closed and _endings.is_dropping_failure(frame) and not _thread_exit.is_dropping_clean_exit(frame):
             return self._discard_unclosed(" because of an exception")
         if self._of_main_program and _endings.is_dropping_exit(frame):
             self.await_exit_code()
@@ -114,6 +123,7 @@ class OpenFile:
     def _end(self) -> None:
         self.closed = True
         _unclosed.files.pop(self, None)
+        _thread_exit.forget(self)
 
     def discard(self) -> None:
         if self.closed or self.is_inherited():
@@ -145,7 +155,7 @@ class OpenFile:
         if self.closed:
             return
         handled = sys.exception()
-        if not self.publishes_unclosed:
+        if not self._publishes_unclosed:
             self._discard_unclosed("")
         elif (_endings.is_failure(raised) and not isinstance(raised, (StopIteration, StopAsyncIteration))
               or id(handled) != self._earlier_error and _endings.is_leaving_with_block(handled)):
@@ -154,7 +164,7 @@ class OpenFile:
             self.end_from(sys._getframe().f_back, self.close_if_open)
 
     def prepare_exit(self) -> object | None:
-        if not self.publishes_unclosed or self.is_inherited():
+        if not self._publishes_unclosed or self.is_inherited():
             self._discard_unclosed("")
         elif self.draft.upload.appends:
             pass  # what was appended stays in any case, and needs the trailers of its wrappers

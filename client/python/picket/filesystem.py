@@ -490,5 +490,6 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
             vars(writer).update(commit=staged.commit, discard=staged.discard)
             if transaction:
                 transaction.add(staged)
-        writer._file.publishes_unclosed = self._publish_unclosed if autocommit else bool(transaction)
+        if self._publish_unclosed if autocommit else transaction:
+            writer._file.publish_if_unclosed()
         return writer

@@ -4,7 +4,7 @@ import errno
 import io
 import operator
 import sys
-from typing import Any
+from typing import Any, Self
 
 from . import _native
 from ._draft import Draft
@@ -105,6 +105,10 @@ class Writer(io.BufferedIOBase):
         """Closes the file without publishing it. A file that it was to replace stays as it is."""
         self._file.withdraw()
 
+    def __enter__(self) -> Self:
+        self._file.enter_with_block()
+        return super().__enter__()
+
     def __exit__(self, error_type: type[BaseException] | None, error: BaseException | None = None, *_: object) -> None:
         if error_type and (error is None or is_failure(error)):
             self.discard()
@@ -135,6 +139,10 @@ class TextWriter(io.TextIOWrapper):
 
     def close(self) -> None:
         self._writer.close()
+
+    def __enter__(self) -> Self:
+        self._writer.__enter__()
+        return self
 
     def __exit__(self, error_type: type[BaseException] | None, error: BaseException | None = None, *_: object) -> None:
         self._writer.__exit__(error_type, error)

@@ -256,13 +256,35 @@ for job in {"raises": lambda: 1 / 0, "fails": lambda: sys.exit("error"), "exits"
 
     def test_an_exit_of_a_thread_is_no_failure(self):
         self.run_program("""
-def leave(): sys.exit()
+class Job:
+    def leave(self, code): sys.exit(code)
 def exits(): file = start("exits"); sys.exit(0)
-def leaves(): file = io.TextIOWrapper(start("leaves")); leave()
-def fails(): file = start("fails"); 1 / 0
-for work in (exits, leaves, fails):
-    threading.Thread(target=work).start()""", code=0)
-        self.assertEqual(set(self.tree()), {"exits", "leaves"})
+def leaves(): file = io.TextIOWrapper(start("leaves")); file.write("all"); Job().leave(None)
+def inherits(): file = handed.pop(); file.write(b"all"); Job().leave(0)
+def gives_up(): file = start("gives up"); Job().leave(1)
+def fails(): file = start("fails"); sys.exit(1 / 0)
+handed = [start("inherits")]
+for work in (exits, leaves, inherits, gives_up, fails):
+    thread = threading.Thread(target=work)
+    thread.start()
+    thread.join()""", code=0)
+        self.assertEqual(self.tree(), {"exits": b"", "leaves": b"all", "inherits": b"all"})
+
+    def test_the_program_keeps_its_hook_for_exceptions_of_threads(self):
+        self.run_program("""
+seen = []
+threading.excepthook = hook = lambda arguments: seen.append(arguments.exc_type)
+def work():
+    with start("bytes") as binary, start("text", "w") as text:
+        binary.write(b"all"), text.write("all")
+        assert threading.excepthook is hook
+    file = start("fails")
+    raise KeyError
+thread = threading.Thread(target=work)
+thread.start()
+thread.join()
+assert seen == [KeyError] and threading.excepthook is hook, seen""", code=0)
+        self.assertEqual(self.tree(), {"bytes": b"all", "text": b"all"})
 
     def test_a_program_that_runs_its_exit_handlers_itself_publishes(self):
         self.run_program("\nimport os\nfile = start('file')\natexit._run_exitfuncs()\nos._exit(0)", code=0)
