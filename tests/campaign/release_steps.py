@@ -110,9 +110,7 @@ def gate() -> list[Step]:
              CODE, tools, share=SPARE),
         Step("seeds", seeds("1..250", "251..500"), ("tests/sim/*", *NO_PROSE), tests, share=SPARE),
 
-        *default_suite(suites),
-
-        # These have one thread, or mostly wait.
+        # These have one thread, or mostly wait. They come before the default suite, which CI has already run.
         Step("mutants", f"{ON_DIST} tests/mutants", ("tests/*", "!*.py", "!tests/packages/*", *NO_PROSE), tests,
              share=HALF),
         Step("package", f"{ON_DIST} deploy/package",
@@ -132,6 +130,8 @@ def gate() -> list[Step]:
              programs, share=HALF, exclusive="build/dist"),
         Step("upgrade", f"tests/upgrade --old-build build/{last}/build/release --new-build build/dist",
              ("tests/compat/*", *HARNESS), ("last-release", *tests), share=HALF),
+
+        *default_suite(suites),
 
         # Recording fewer callers of each allocation shortens the reports, and finds the same errors.
         Step("asan", "ASAN_OPTIONS=malloc_context_size=8 "
