@@ -7,6 +7,7 @@ on. There is no lock, because finalizers and forked children call these function
 import threading
 from collections.abc import Callable
 from types import FrameType
+from typing import Any
 
 from ._endings import is_failure
 
@@ -25,7 +26,10 @@ class _Observer:
 
 def _update_hook() -> None:
     """Repeats if another thread has changed the files or the hook meanwhile."""
-    while isinstance(hook := threading.excepthook, _Observer) != bool(_files) and callable(hook):
+    while True:
+        hook: Any = threading.excepthook
+        if isinstance(hook, _Observer) == bool(_files) or not callable(hook):
+            return
         wanted = hook.next_hook if isinstance(hook, _Observer) else _Observer(hook)
         if threading.excepthook is hook:
             threading.excepthook = wanted
