@@ -30,7 +30,7 @@ def _update_hook() -> None:
         hook: Any = threading.excepthook
         if isinstance(hook, _Observer) == bool(_files) or not callable(hook):
             return
-        wanted = hook.next_hook if isinstance(hook, _Observer) else _Observer(hook)
+        wanted: Any = hook.next_hook if isinstance(hook, _Observer) else _Observer(hook)
         if threading.excepthook is hook:
             threading.excepthook = wanted
 
