@@ -15,6 +15,7 @@
 #include "common/base/crc32c.h"
 #include "common/env/posix/net/frame_codec.h"
 #include "common/env/posix/posix_env.h"
+#include "common/rpc/message_bytes.h"
 #include "common/rpc/server.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/namespace.h"
@@ -52,7 +53,8 @@ Step RpcHeaders() {
     sent.set_timeout_ms(1000);
     sent.set_body(body);
     proto::RpcHeader received;
-    PICKET_CHECK(received.ParseFromString(sent.SerializeAsString()));
+    std::string bytes = sent.SerializeAsString();
+    PICKET_CHECK(TakeHeader(&bytes, &received));
   };
 }
 
