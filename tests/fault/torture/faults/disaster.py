@@ -56,6 +56,9 @@ class DestroyMasters(Fault):
         # As the manual says: what is left are fragments that make no chunk, such as those of deleted files.
         elif not world.eventually(lambda: cluster.picket("admin", "discard")[0] == 0, RESTORE_S):
             world.violation("recovers", "the replicas that the restore left over cannot be discarded")
+        # No client uses an outside leader's token, so there is no lock to reset first.
+        elif not world.eventually(lambda: cluster.picket("guard", "resume")[0] == 0, RESTORE_S):
+            world.violation("recovers", "the locks that the restore suspended cannot be resumed")
         return {"report": cluster.ask("cluster", "restore-report")}
 
     def heal(self, world: Any, _targets: list[Node]) -> None:
