@@ -69,6 +69,8 @@ Task<Result<proto::CreateReplicaResponse>> OrderService::CreateLocked(ReplicaPtr
   slot.epoch = gate_.epoch();
   slot.revision = r.header().revision();
   PICKET_CO_TRY(co_await store_.Create(replica, std::move(slot), *disk));
+  // A joiner learns the acknowledged length only from a lease or a packet.
+  if (r.joiner() && !PICKET_MUTANT(read_joiner)) replica->Forget();
   Trace(ProtocolEvent::Kind::kReplicaCreated, *replica, 0);
   changes_.Changed(replica->chunk);
   response.set_instance(instance->value);

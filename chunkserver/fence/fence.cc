@@ -107,7 +107,9 @@ Status FenceRead(const Marks& m, const Self& self, std::optional<Version> readab
   PICKET_TRY(JudgePresence(m));
   if (readable_from && version < *readable_from && !PICKET_MUTANT(read_from)) return Fail(StaleVersion(m, version));
   if (version > m.version) PICKET_TRY(JudgeVersion(m, version));
-  if (m.state == ReplicaState::kSealed) return {};
+  // To a reader with an older version the replica is still open, so it must know its acknowledged length.
+  const bool knows_length = version == m.version || readable_from || PICKET_MUTANT(read_later_seal);
+  if (m.state == ReplicaState::kSealed && knows_length) return {};
   if (m.state == ReplicaState::kCreating && !PICKET_MUTANT(fence_read_state)) {
     return Refuse(Code::kReplicaBehind, Name(m) + ": the replica is still being copied", "use another replica");
   }

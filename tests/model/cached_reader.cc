@@ -22,7 +22,7 @@ std::string ChunkModel::CheckCachedReader(const World& w) const {
     const Replica& r = w.replicas[0][i];
     if (!Has(w.reader.listed, i) || w.servers[i].lost || !r.Held()) continue;
     // The replica's check, as in FenceRead. It does not look at any lease.
-    if (r.readable_from == 0 && r.state != ReplicaState::kSealed) continue;
+    if (r.readable_from == 0 && (r.state != ReplicaState::kSealed || r.version != w.reader.version)) continue;
     if (w.reader.version < r.readable_from || w.reader.version > r.version) continue;
     if (std::string why = CheckCachedRead(w, i); !why.empty()) return why;
   }

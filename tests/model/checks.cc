@@ -125,16 +125,15 @@ std::string ChunkModel::CheckReaders(const World& w) const {
     bool anybody = false;
     for (int i = 0; i < config_.bounds.replicas; ++i) {
       const Replica& r = w.replicas[chunk][i];
-      const bool sealed = r.state == ReplicaState::kSealed;
-      if (w.servers[i].lost || !r.Held() || (r.readable_from == 0 && !sealed)) continue;
+      // A seal under a later mark than the reader's may never be committed.
+      const bool whole = r.state == ReplicaState::kSealed && r.version == c.current;
+      if (w.servers[i].lost || !r.Held() || (r.readable_from == 0 && !whole)) continue;
       // A reader has just asked the master, and goes where it was sent.
       const bool listed = c.sealed ? IsGood(w, record, chunk, i) : Has(c.members, i);
       const bool served =
           rules.readable_from != 0 ? r.readable_from <= c.current && c.current <= r.version : r.version == c.current;
       if (!listed || !served) continue;
       anybody = true;
-      // A seal under a later mark than the reader's may never be committed.
-      const bool whole = sealed && r.version == c.current;
       const Content seen = whole || rules.read_acknowledged == 0 ? r.content : r.content.Prefix(r.known_acked);
       for (int op = 1; op <= Content::kMaxOperations; ++op) {
         const bool acked = Has(w.truth.acked[chunk], op);

@@ -20,6 +20,14 @@ class Readers : public FenceScene {
     }
     return times;
   }
+
+  Code AskToRead(size_t member, ChunkId chunk, uint64_t version) {
+    proto::ReadRequest read;
+    read.set_chunk(chunk.value);
+    read.set_version(version);
+    read.set_length(1);
+    return Ask(member, proto::READ, read);
+  }
 };
 
 // A sealed file is opened again: every replica has raised its mark, and the master has not heard of it yet.
@@ -56,11 +64,40 @@ TEST_F(Readers, AreServedByWhoKnowsWhatWasAcknowledged) {
   BreakConnections(me());
   BeginFlush(1000, 500);
   ASSERT_TRUE(world_.RunUntil([&] { return Replica(member, chunk).replica().version() > before; }, 1min));
-  proto::ReadRequest read;
-  read.set_chunk(chunk.value);
-  read.set_version(Replica(member, chunk).replica().version());
-  read.set_length(1);
-  EXPECT_EQ(Ask(member, proto::READ, read), Code::kReplicaUnclean);
+  EXPECT_EQ(AskToRead(member, chunk, Replica(member, chunk).replica().version()), Code::kReplicaUnclean);
+  NothingIsLostAnyMore();
+  AwaitFlush();
+  ASSERT_TRUE(Close());
+  ExpectFile(1500);
+}
+
+// All members have restarted. A recovery has sealed them, and the master has not committed that yet.
+TEST_F(Readers, AreNotServedByARestartedMemberBeforeItsSealIsCommitted) {
+  const ChunkId chunk = OpenFile(1000);
+  const size_t member = SetOf(Chunk()).others[0];
+  for (Node* node : cluster_.servers()) Reboot(*node);
+  world_.RunFor(10s);
+  LoseAnswers(proto::FINISH_RECOVERY, "", 1000);
+  const auto recovery = Spawn(fs_->RecoverLease("/f", true));
+  ASSERT_TRUE(world_.RunUntil([&] { return Replica(member, chunk).replica().state() == proto::SEALED; }, 1min));
+  ASSERT_FALSE(Chunk().sealed());
+  EXPECT_EQ(AskToRead(member, chunk, Chunk().version()), Code::kReplicaUnclean);
+  NothingIsLostAnyMore();
+  ASSERT_TRUE(Await(recovery));
+  ExpectFile(1000);
+}
+
+// A server has replaced a dead member, and no primary has told it the acknowledged length yet.
+TEST_F(Readers, AreNotServedByANewMemberBeforeItsFirstPacket) {
+  const ChunkId chunk = OpenFile(1000, 2);
+  const Set set = SetOf(Chunk());
+  size_t spare = 0;
+  while (spare == set.primary || spare == set.others[0]) ++spare;
+  LoseRequests(proto::GRANT_LEASE, "", 1000);
+  Away(set.others[0], 10min);
+  BeginFlush(1000, 500);
+  ASSERT_TRUE(world_.RunUntil([&] { return Replica(spare, chunk).replica().state() == proto::OPEN; }, 1min));
+  EXPECT_EQ(AskToRead(spare, chunk, Replica(spare, chunk).replica().version()), Code::kReplicaUnclean);
   NothingIsLostAnyMore();
   AwaitFlush();
   ASSERT_TRUE(Close());

@@ -428,6 +428,35 @@ TEST(Reader, IsNotServedByAReplicaThatMayLackWhatWasAcknowledged) {  // F4
   EXPECT_EQ(CodeOf(c.Read(0, 0, 10)), Code::kReplicaUnclean);  // of no set that is committed
 }
 
+TEST(Reader, IsNotToldThatARestartedReplicaIsEmptyWhenARecoverySealsIt) {
+  Cluster c(1);
+  c.Open({0});
+  ASSERT_TRUE(c.Write(0, 1, 0, "acked"));
+  c.Restart(0, Node::Death::kProcess);
+  ASSERT_TRUE(c.Begin(0, kFirst, kSecond, kRecovery));
+  ASSERT_TRUE(c.Finish(0, kSecond, kRecovery, "acked", 0));
+  EXPECT_EQ(CodeOf(c.Read(0, 0, 10)), Code::kReplicaUnclean);
+  const auto committed = c.Read(0, 0, 10, kSecond);
+  ASSERT_TRUE(committed);
+  EXPECT_EQ(committed->bytes, "acked");
+}
+
+TEST(Reader, IsNotToldThatANewMemberIsEmpty) {
+  Cluster c(2);
+  c.Open({0});
+  ASSERT_TRUE(c.Write(0, 1, 0, "acked"));
+  ASSERT_TRUE(c.Advance(0, kFirst, kSecond));
+  ASSERT_TRUE(c.Set(0, kSecond, kThird, "acked", 0, kThird));
+  ASSERT_TRUE(c.Create(1, kSecond, /*joiner=*/true, 9));
+  ASSERT_TRUE(c.Set(1, kSecond, kThird, "acked", 0, kThird));
+  EXPECT_EQ(CodeOf(c.Read(1, 0, 10, kThird)), Code::kReplicaUnclean);
+  ASSERT_TRUE(c.Grant({0, 1}, kThird));
+  LetAckedBeKnown(&c);
+  const auto announced = c.Read(1, 0, 10, kThird);
+  ASSERT_TRUE(announced);
+  EXPECT_EQ(announced->bytes, "acked");
+}
+
 // ---- bytes that are given up for better ones ----
 
 TEST(Fill, NothingIsGivenUpBeforeTheSourcesBytesAreHere) {
