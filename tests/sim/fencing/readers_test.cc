@@ -91,13 +91,15 @@ TEST_F(Readers, AreNotServedByARestartedMemberBeforeItsSealIsCommitted) {
 TEST_F(Readers, AreNotServedByANewMemberBeforeItsFirstPacket) {
   const ChunkId chunk = OpenFile(1000, 2);
   const Set set = SetOf(Chunk());
+  const uint64_t before = Chunk().version();
   size_t spare = 0;
   while (spare == set.primary || spare == set.others[0]) ++spare;
   LoseRequests(proto::GRANT_LEASE, "", 1000);
   Away(set.others[0], 10min);
   BeginFlush(1000, 500);
-  ASSERT_TRUE(world_.RunUntil([&] { return Replica(spare, chunk).replica().state() == proto::OPEN; }, 1min));
-  EXPECT_EQ(AskToRead(spare, chunk, Replica(spare, chunk).replica().version()), Code::kReplicaUnclean);
+  ASSERT_TRUE(world_.RunUntil([&] { return Chunk().version() > before; }, 1min));
+  ASSERT_EQ(Replica(spare, chunk).replica().state(), proto::OPEN);
+  EXPECT_EQ(AskToRead(spare, chunk, Chunk().version()), Code::kReplicaUnclean);
   NothingIsLostAnyMore();
   AwaitFlush();
   ASSERT_TRUE(Close());
