@@ -23,20 +23,20 @@ Code WireCodeOf(const Error& error) {
   return error.code == Code::kNotActive ? Code::kUnavailable : error.code;
 }
 
-// Releases 0.1.0 and 0.2.0 give only the number of a method that they lack, and with TLS they call it denied.
+// A server gives only the number of a method that it lacks, and with TLS it calls it denied.
 void ExplainUnknownMethod(Error* error) {
   const std::string& text = error->message;
   const size_t begin = text.rfind(" method ");
   if (begin == std::string::npos) return;
   const std::string_view before = std::string_view(text).substr(0, begin);
   const size_t end = std::min(text.find(' ', begin + 8), text.size());
+  const bool by_master = text.substr(end) == " at a master";
   const bool denied = error->code == Code::kPermissionDenied && before.ends_with("' may not call") &&
-                      text.substr(end) == " at a master";
+                      (by_master || text.substr(end) == " at a chunkserver");
   if (!denied && (error->code != Code::kUnsupported || before != "this server does not serve")) return;
-  const std::string peer = denied ? "master" : "server";
+  const std::string peer = by_master ? "master" : "server";
   *error = Error(Code::kUnsupported, "this " + peer + " is too old: it does not know" + text.substr(begin, end - begin))
-               .WithNextStep(std::string(denied ? "upgrade the master" : "upgrade the master and the chunkservers") +
-                             " to release 0.3.0 or later");
+               .WithNextStep(by_master ? "upgrade the master" : "upgrade the master and the chunkservers");
 }
 
 }  // namespace
@@ -70,7 +70,8 @@ Error FromProto(const proto::Error& from) {
   e.server = from.server();
   e.next_step = ErrorText(from.next_step());
   e.retry_after_ms = from.retry_after_ms();
-  if (!from.has_detail()) ExplainUnknownMethod(&e);
+  // The next step identifies PeerGate's refusal, because other messages can end with a user's text.
+  if (!from.has_detail() || e.next_step.starts_with("check the address, and which credentials")) ExplainUnknownMethod(&e);
   return e;
 }
 

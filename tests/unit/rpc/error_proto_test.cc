@@ -60,14 +60,24 @@ TEST(ErrorProto, AMethodThatAnEarlierReleaseLacksIsUnsupported) {
   };
   const char* const unknown = "user 'ann' may not call method 151 at a master";
   EXPECT_EQ(from_old(Code::kPermissionDenied, unknown),
-            "UNSUPPORTED: this master is too old: it does not know method 151; upgrade the master to release 0.3.0 or later");
+            "UNSUPPORTED: this master is too old: it does not know method 151; upgrade the master");
   EXPECT_EQ(from_old(Code::kUnsupported, "this server does not serve method 151"),
             "UNSUPPORTED: this server is too old: it does not know method 151; "
-            "upgrade the master and the chunkservers to release 0.3.0 or later");
+            "upgrade the master and the chunkservers");
   for (const char* denial : {"user 'a method b' may not call HEARTBEAT at a master", "a method ", ""}) {
     EXPECT_TRUE(from_old(Code::kPermissionDenied, denial).starts_with("PERMISSION_DENIED")) << denial;
   }
   EXPECT_EQ(RoundTrip(Error(Code::kPermissionDenied, unknown)).code, Code::kPermissionDenied);
+}
+
+TEST(ErrorProto, AMethodThatASecureServerLacksIsUnsupported) {
+  const auto from_gate = [](const char* message) {
+    const char* const next_step = "check the address, and which credentials are in use ('picket whoami')";
+    return RoundTrip(Error(Code::kPermissionDenied, message).WithNextStep(next_step)).code;
+  };
+  EXPECT_EQ(from_gate("user 'admin' may not call method 168 at a master"), Code::kUnsupported);
+  EXPECT_EQ(from_gate("master 'm1' may not call method 185 at a chunkserver"), Code::kUnsupported);
+  EXPECT_EQ(from_gate("user 'admin' may not call HEARTBEAT at a master"), Code::kPermissionDenied);
 }
 
 }  // namespace
