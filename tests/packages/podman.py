@@ -3,6 +3,8 @@
 import json
 import os
 import pathlib
+import socket
+import threading
 from typing import Any
 
 from machines import Failure, eventually, isolate, run
@@ -32,12 +34,23 @@ def configure(work: pathlib.Path) -> None:
         os.environ.pop(variable, None)
 
 
+def deny_all_names(server: socket.socket) -> None:
+    """Returns each DNS query with the flags of a response that says NXDOMAIN."""
+    while True:
+        query, client = server.recvfrom(4096)
+        server.sendto(query[:2] + b"\x81\x83" + query[4:], client)
+
+
 def go_offline(work: pathlib.Path) -> None:
     """Enters a network namespace without routes, in which only containers' names resolve."""
     isolate()
     run("ip", "link", "set", "lo", "up")
     # Podman would replace 127.0.0.1 with public name servers.
     run("ip", "address", "add", "10.255.0.1/32", "dev", "lo")
+    # Podman forwards the name of a removed container here. Without an answer, other names time out too.
+    server = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    server.bind(("10.255.0.1", 53))
+    threading.Thread(target=deny_all_names, args=(server,), daemon=True).start()
     (work / "resolv.conf").write_text("nameserver 10.255.0.1\n")
     resolver = pathlib.Path("/etc/resolv.conf").resolve()
     if resolver.is_relative_to("/run"):  # which is now empty and private
