@@ -76,8 +76,11 @@ TEST_F(Roles, EveryMethodAgainstEveryRole) {
       EXPECT_EQ(Said(Send(client, ServerAddress(), method, "")).contains("may not call"),
                 !ExpectedAtChunkserver(method).contains(initial));
     }
-    for (const int unknown : {0, 99, 4000, -1}) {
-      EXPECT_EQ(CodeOf(Send(client, MasterAddress(), static_cast<proto::Method>(unknown), "")), kDenied) << unknown;
+    EXPECT_EQ(CodeOf(Send(client, MasterAddress(), proto::METHOD_UNKNOWN, "")), kDenied);
+    // The client says this only of a method that the master's gate has denied.
+    for (const int unknown : {99, 4000, -1}) {
+      EXPECT_THAT(Said(Send(client, MasterAddress(), static_cast<proto::Method>(unknown), "")),
+                  HasSubstr("this master is too old"));
     }
   }
 }
