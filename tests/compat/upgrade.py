@@ -199,16 +199,17 @@ def rolling_upgrade_of_a_group(old: Programs, new: Programs, directory: pathlib.
                 group.stop(active)
             group.run("setfacl", "-m", "user:ann:r--", "/read-only", client=new)
             load.wait_for_progress()
-            for standby in (second, first):
-                group.stop(standby)
-            if raised:
-                say("starting the old release alone")
-                for name, cause in ((active, f"writes format {raised}"), (first, f"has format {raised}")):
-                    group.start(name, old)
-                    group.wait_for_refusal(name, cause)
-            for name in MASTERS:
-                group.start(name, new)
-            group.wait_for_group()
+            with load.between_rounds():  # a new command gives up within seconds if no master listens
+                for standby in (second, first):
+                    group.stop(standby)
+                if raised:
+                    say("starting the old release alone")
+                    for name, cause in ((active, f"writes format {raised}"), (first, f"has format {raised}")):
+                        group.start(name, old)
+                        group.wait_for_refusal(name, cause)
+                for name in MASTERS:
+                    group.start(name, new)
+                group.wait_for_group()
             group.fail_over(active)
             group.wait_until_serving()
             if b"user:ann:r--" not in group.run("getfacl", "/read-only", client=new):
