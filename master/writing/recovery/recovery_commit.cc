@@ -17,6 +17,16 @@ uint64_t FirstChunkCutOff(const record::Inode& file) {
   return (file.truncate_to() + file.chunk_size() - 1) / file.chunk_size();
 }
 
+void TraceRecoveredSeal(Env& env, const RecoveryRound& round, const RecoveryPlan& plan) {
+  const ChunkId chunk = round.attempt.writer.chunk;
+  if (plan.step == RecoveryPlan::Step::kDrop) return;
+  record::Chunk sealed = round.record;
+  sealed.set_current(round.attempt.to.value);
+  sealed.set_length(plan.length);
+  TraceChunk(env, ProtocolEvent::Kind::kVersionCommitted, chunk, sealed, round.finished());
+  TraceChunk(env, ProtocolEvent::Kind::kChunkSealed, chunk, sealed, plan.digest);
+}
+
 }  // namespace
 
 Task<Status> Recoverer::Commit(std::shared_ptr<Job> job, std::shared_ptr<RecoveryRound> round, RecoveryPlan plan) {
@@ -45,6 +55,8 @@ Task<Status> Recoverer::Commit(std::shared_ptr<Job> job, std::shared_ptr<Recover
     sessions_.RemoveOpenChunk(&batch, inode, round->attempt.writer.chunk);
     names_.PutInode(&batch, &*entry);
   }
+  // The census and fsck see the sealed record before it is durable, and must find its replicas.
+  if (round && !PICKET_MUTANT(recovery_notes_when_staged)) NoteSealed(*round, plan);
   if (round) round->committed = env_.Now();  // the participants see the batch from now on, not the attempt
   auto committed = co_await duty_.Commit(std::move(batch));
   if (!committed) {
@@ -52,7 +64,11 @@ Task<Status> Recoverer::Commit(std::shared_ptr<Job> job, std::shared_ptr<Recover
     co_return Fail(committed.error());
   }
 
-  if (round) NoteSealed(*round, plan);
+  if (round) {
+    leases_.Void(round->attempt.writer.chunk);
+    TraceRecoveredSeal(env_, *round, plan);
+    NoteSealed(*round, plan);  // further replicas may have finished meanwhile
+  }
   if (!closes) co_return Status();
   PICKET_LOG(env_, kInfo, "file {}: recovered and {} at {} bytes", ToString(inode),
              job->handed_back ? "handed back to its writer" : "closed", entry->inode.length());
@@ -152,13 +168,7 @@ Task<Result<Entry>> Recoverer::Abandon(std::shared_ptr<Job> job) {
 
 void Recoverer::NoteSealed(const RecoveryRound& round, const RecoveryPlan& plan) {
   const ChunkId chunk = round.attempt.writer.chunk;
-  leases_.Void(chunk);
   if (plan.step == RecoveryPlan::Step::kDrop) return;
-  record::Chunk sealed = round.record;
-  sealed.set_current(round.attempt.to.value);
-  sealed.set_length(plan.length);
-  TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, chunk, sealed, round.finished());
-  TraceChunk(env_, ProtocolEvent::Kind::kChunkSealed, chunk, sealed, plan.digest);
   // The servers say it themselves with their next heartbeats; readers need not wait for that.
   for (const RecoverySeat& seat : round.seats) {
     const Server* server = servers_.Find(seat.answer.server);

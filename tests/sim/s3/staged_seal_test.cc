@@ -24,5 +24,22 @@ TEST_F(StagedSeal, FsckFindsItsReplicas) {
   NothingIsLostAnyMore();
 }
 
+TEST_F(StagedSeal, OfARecoveryHasItsReplicas) {
+  OpenFile(1000);
+  Capture(proto::FINISH_RECOVERY);
+  LoseRequests(proto::HEARTBEAT, "", 1000);
+  master().disk().faults.extra_latency = 300ms;
+  ClusterAdmin admin = fs_->admin();
+  const auto recovery = Spawn(fs_->RecoverLease("/f", true));
+  ASSERT_TRUE(Arrives(proto::FINISH_RECOVERY, 10s));
+  world_.RunFor(150ms);
+  ASSERT_FALSE(recovery->value.has_value());
+  const proto::FsckTotals totals = Must(admin.FsckPage("/", "")).totals();
+  EXPECT_EQ(totals.goals(), 3U);
+  EXPECT_EQ(totals.replicas(), 3U);
+  NothingIsLostAnyMore();
+  EXPECT_TRUE(Await(recovery));
+}
+
 }  // namespace
 }  // namespace picket::sim
