@@ -68,9 +68,25 @@ def beyond_wrappers(frame: FrameType | None) -> FrameType | None:
     return frame
 
 
+def _names_in_with_header(steps: list[dis.Instruction], leave: dis.Instruction) -> list[object]:
+    def line(step: dis.Instruction) -> int:
+        return step.positions and step.positions.lineno or 0
+
+    for index, enter in reversed(list(enumerate(steps))):
+        if enter.opname == "BEFORE_WITH" and enter.positions == leave.positions:
+            header = itertools.takewhile(lambda step: line(step) >= line(leave), steps[:index][::-1])
+            return [step.argval for step in header]
+    return []
+
+
 def _caught_names(frame: FrameType) -> list[object]:
-    """The classes that the running `except` clause names. Its test jumps to the end of its block."""
-    steps = [step for step in dis.get_instructions(frame.f_code) if step.opname != "EXTENDED_ARG"]
+    """The names in the `with` statement or the `except` clause that has just caught an exception."""
+    steps = [step for step in dis.get_instructions(frame.f_code) if step.opname not in ("EXTENDED_ARG", "TO_BOOL")]
+    # A true result of __exit__ jumps to the instruction before the one that drops the exception.
+    for leave, jump in itertools.pairwise(steps):
+        if leave.opname == "WITH_EXCEPT_START" and jump.argval == frame.f_lasti - 2:
+            return _names_in_with_header(steps, leave)
+    # The test of a clause jumps to the end of its block.
     for index, (test, jump) in reversed(list(enumerate(itertools.pairwise(steps)))):
         if test.opname == "CHECK_EXC_MATCH" and jump.offset < frame.f_lasti < jump.argval:
             loads = itertools.takewhile(lambda step: step.opname.startswith(("LOAD_", "BUILD_")), steps[:index][::-1])
@@ -85,7 +101,7 @@ def is_dropping_failure(frame: FrameType | None) -> bool:
     if frame.f_code.co_name == "_bootstrap" and (code := _worker_exit_code(frame)) is not None:
         return bool(code)
     clears_name = _instruction(frame, -2) == "POP_EXCEPT" and _instruction(frame, 1).startswith("DELETE_")
-    # A SystemExit may have had the code 0.
+    # Python has already cleared the exception. A program that expects a SystemExit is taken to have got the code 0.
     return (clears_name or _instruction(frame) == "POP_EXCEPT") and "SystemExit" not in _caught_names(frame)
 
 

@@ -110,7 +110,7 @@ class OpenFile:
         """Calls `close`, unless the caller is only freeing the variables of a function that has failed."""
         frame = _endings.beyond_wrappers(caller)
         if not self.closed and _endings.is_dropping_failure(frame) and not _thread_exit.is_dropping_clean_exit(frame):
-            return self._discard_unclosed(" because of an exception")
+            return self._discard_unclosed(" because of an exception or a caught sys.exit()")
         if self._of_main_program and _endings.is_dropping_exit(frame):
             self.await_exit_code()
         close()

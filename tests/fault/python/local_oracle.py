@@ -350,6 +350,20 @@ del dropped""", code=0)
                     pass
         self.assertEqual(self.tree(), {"SystemExit": b""})
 
+    def test_a_suppressed_exit_is_no_failure(self):
+        def write(name, error):
+            file = self.fs.open(f"{self.dir}/{name}", "wb")
+            raise error(file.tell())
+        with self.assertWarnsRegex(picket.PicketWarning, "in a handler was never closed"):
+            with contextlib.suppress(SystemExit):
+                write("suppressed", SystemExit)
+            try:
+                sys.exit(0)
+            except SystemExit:
+                with contextlib.suppress(KeyError):
+                    write("in a handler", KeyError)
+        self.assertEqual(self.tree(), {"suppressed": b""})
+
     def test_an_exit_with_an_error_discards(self):
         with self.assertRaises(SystemExit), self.fs.open(self.path, "w"):
             sys.exit(3)
