@@ -103,8 +103,9 @@ def gate() -> list[Step]:
              programs_in(f"build/{last}/build/release"), SPARE),
         Step("asan-build", f"cmake --preset address && {build('address')} -t picket_quick", COMPILED, tools,
              programs_in("build/address"), SPARE),
-        # Cleaned first, because the step `tsan` runs all the unit and contract tests that it finds built.
-        Step("tsan-build", f"cmake --preset tsan && {build('tsan')} --clean-first -t {WITH_THREADS}", COMPILED, tools,
+        # A whole build is cleaned first, because the step `tsan` runs all the unit and contract tests that it finds.
+        Step("tsan-build", f"cmake --preset tsan && {build('tsan')} "
+             f"$(test -e build/tsan/tests/sim/picket-sim && echo --clean-first) -t {WITH_THREADS}", COMPILED, tools,
              programs_in("build/tsan"), SPARE),
         Step("lint", "tests/lint/new-code --build build/lint " + " ".join(f"--only {name}" for name in other_linters),
              CODE, tools, share=SPARE),
