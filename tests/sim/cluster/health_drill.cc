@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 
 #include "common/obs/health_checks.h"
+#include "master/chunks/state/chunk_table.h"
 #include "master/tools/restore_cluster.h"
 #include "proto/archive.pb.h"
 #include "proto/cluster_status.pb.h"
@@ -16,7 +18,17 @@ struct HealthPromise {
   size_t host_losses = 0;
   uint64_t names = 0;
   uint64_t chunks = 0;
+  // Those of `chunks` that only a deleted file has. Its read grace may end during the drill.
+  std::set<ChunkId> in_grace;
 };
+
+std::set<ChunkId> ChunksOfDeletedFiles(const Master& master) {
+  std::set<ChunkId> ids;
+  for (const ChunkRow& chunk : master.ChunkRecords().value_or(std::vector<ChunkRow>())) {
+    if (chunk.record.fragment_of() == 0 && master.OnlyDeletedFileHas(chunk)) ids.insert(chunk.id);
+  }
+  return ids;
+}
 
 FileSystemOptions DrillOptions(MasterList master) {
   FileSystemOptions options;
@@ -40,7 +52,7 @@ Task<Result<HealthPromise>> AskForPromise(Env* env, MasterList master) {
   }
   const auto report = co_await fs.Report();
   if (!report) co_return Fail(report.error());
-  co_return HealthPromise{status->margin().hosts().losses(), report->inode_count(), status->margin().chunks()};
+  co_return HealthPromise{status->margin().hosts().losses(), report->inode_count(), status->margin().chunks(), {}};
 }
 
 Task<Status> WriteAndReadBack(Env* env, MasterList master) {
@@ -53,7 +65,7 @@ Task<Status> WriteAndReadBack(Env* env, MasterList master) {
   co_return Status();
 }
 
-Task<Status> CheckRestored(Env* env, Endpoint master, HealthPromise promised) {
+Task<Status> CheckRestored(Env* env, Endpoint master, const Master* role, HealthPromise promised) {
   FileSystem fs(*env, DrillOptions(std::move(master)));
   Result<proto::RestoreReport> report;
   while (report && report->phase() != proto::RestoreReport::FINISHED) {
@@ -63,6 +75,10 @@ Task<Status> CheckRestored(Env* env, Endpoint master, HealthPromise promised) {
   if (!report) co_return Fail(report.error());
   const auto status = co_await fs.admin().ClusterStatus(false);
   if (!status) co_return Fail(status.error());
+  const std::set<ChunkId> still_in_grace = ChunksOfDeletedFiles(*role);
+  for (const ChunkId id : promised.in_grace) {
+    if (!still_in_grace.contains(id) && promised.chunks > 0) --promised.chunks;
+  }
   const uint64_t readable = status->margin().chunks() - status->margin().unreadable_chunks();
   if (report->names() >= promised.names && readable >= promised.chunks && report->missing_chunks() == 0)
     co_return Status();
@@ -90,7 +106,8 @@ Status RestoreFrom(World& world, Cluster& cluster, const Node& survivor, const H
   node.Crash(Node::Death::kProcess);
   node.Start([options](Env& env) { return std::make_unique<Running<Master>>(env, options); });
   PICKET_TRY(RunDrillStep(world, node, node.As<Master>()->Start()));
-  return RunDrillStep(world, cluster.observer(), CheckRestored(&cluster.observer(), options.listen, promised));
+  Node& desk = cluster.observer();
+  return RunDrillStep(world, desk, CheckRestored(&desk, options.listen, node.As<Master>(), promised));
 }
 
 }  // namespace
@@ -116,10 +133,13 @@ void DrillWrite(World& world, Cluster& cluster) {
 void DrillRestore(World& world, Cluster& cluster) {
   if (world.failed()) return;
   Node& desk = cluster.observer();
-  const auto promised = RunDrillStep(world, desk, AskForPromise(&desk, cluster.master_endpoint()));
+  const Master* active = Cluster::RoleOf(cluster.master());
+  std::set<ChunkId> in_grace = active != nullptr ? ChunksOfDeletedFiles(*active) : std::set<ChunkId>();
+  auto promised = RunDrillStep(world, desk, AskForPromise(&desk, cluster.master_endpoint()));
   world.RunFor(2s);  // the archive may lack the last second
   cluster.CheckMembersEqual();
   if (!promised || world.failed()) return;
+  promised->in_grace = std::move(in_grace);
 
   std::vector<Node*> servers = cluster.servers();
   Rng rng = world.Stream("drill");
