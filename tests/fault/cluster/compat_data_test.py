@@ -87,6 +87,10 @@ class ReleasedData(unittest.TestCase):
 
     def check_further_use(self) -> None:
         self.write_on()
+        # The last appender's close returns once one replica is sealed. Another that is stopped before then is stale.
+        eventually(lambda: all(replica["state"] == "sealed" for path in self.records
+                               for chunk in self.cluster.json("chunk", "show", path)["chunks"]
+                               for replica in chunk["replicas"]), "all replicas of the record files are sealed")
         for name in (*self.manifest["chunkservers"], MASTER):
             self.cluster.stop(name)
         self.cluster.start(MASTER, self.programs)
