@@ -194,7 +194,8 @@ class Master(RemedyTest):
             self.assertIn("seen epoch", self.cluster.ok("admin", "adopt", "--dry-run").out)
             self.cluster.ok("admin", "adopt")
         self.cluster.up()
-        self.failing(metadata_current="discard")
+        self.awaiting(lambda: self.failing(metadata_current="discard")["metadata_current"]["failures"] == 3,
+                      "every chunkserver has reported its replica")
         self.awaiting(lambda: self.cluster.run("admin", "discard").code != EXIT_UNAVAILABLE, "safe mode ends")
         self.healthy()
 
