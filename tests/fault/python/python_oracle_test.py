@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+import unittest
 
 from harness import main
 from hdfs import conda_env
@@ -17,7 +18,9 @@ class Oracle(PythonTest):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 
+    @unittest.skipIf(conda_env.skip_reason(), conda_env.skip_reason())
     def test_the_newest_fsspec(self):
+        conda_env.DATA_TOOLS.find()
         self.assertNotIn(DEBIANS_FSSPEC, self.compare())
 
     def test_debians_fsspec(self):
@@ -29,6 +32,4 @@ class Oracle(PythonTest):
 
 
 if __name__ == "__main__":
-    conda_env.require()
-    conda_env.DATA_TOOLS.find()
     main()
