@@ -40,6 +40,7 @@ Task<Result<Frame>> TcpConn::State::ReceiveAdmitted(std::shared_ptr<State> self)
 
 void TcpConn::State::BeginTls(std::shared_ptr<TlsStream> stream) {
   tls = std::move(stream);
+  received_bytes += tls->input_size();  // read together with the end of the handshake
   clear_agreed = framed && tls->protocol() == kAuthenticateProtocol;
   if (clear_agreed) decoder.AllowMarks();
 }

@@ -53,6 +53,7 @@ class TlsStream {
   std::span<std::byte> Space(bool large);
   void Filled(size_t size);
   bool has_input() const { return input_begin_ < input_end_; }
+  size_t input_size() const { return input_end_ - input_begin_; }
   // Any byte has ever come.
   bool heard() const { return heard_; }
   // The last read filled its space, so more is probably waiting.
