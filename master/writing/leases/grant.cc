@@ -81,6 +81,8 @@ Task<Result<proto::WriteGrant>> Granter::Grant(Ask ask) {
   if (work->ask.reopen) co_await AwaitReports(work);
   if (work->ask.may_reopen && !PICKET_MUTANT(quota_reopen_waited)) PICKET_CO_TRY(work->ask.may_reopen());
   for (int i = 0; i < kMaxRounds; ++i) {
+    // Only in the first round: the write must not fail for a replica that it does not need.
+    work->repairs = i == 0 && work->ask.reopen && RepairsAtReopen(work->ask.writer);
     // A number is never used again: what failed is void, the next round has a new one.
     auto outcome = co_await RunRound(work);
     if (!outcome) co_return Fail(outcome.error());
@@ -104,6 +106,13 @@ Task<> Granter::AwaitReports(std::shared_ptr<Work> work) {
     if (known >= options_.min_write_replicas && env_.Now() >= RegisteredBy()) co_return;
     co_await env_.Sleep(std::min(limit - env_.Now(), kReportPoll));
   }
+}
+
+bool Granter::RepairsAtReopen(const ChunkWriter& writer) {
+  const auto record = attempts_.AdmitReopen(writer);
+  if (!record || !record->sealed()) return false;
+  const bool under_replicated = Participants(writer.chunk, *record).size() < record->replication();
+  return reopen_repair_.OnReopen(writer.chunk, under_replicated, env_.Now());
 }
 
 std::vector<record::Member> Granter::Participants(ChunkId chunk, const record::Chunk& record) const {
@@ -269,7 +278,7 @@ Task<Result<GrantPlan>> Granter::AwaitPlan(std::shared_ptr<Work> work, std::shar
       ++answered;
       any_clean = any_clean || seat.answer.clean;
     }
-    const size_t asked_for = std::max(situation.min_replicas, work->ask.wanted);
+    const size_t asked_for = work->repairs ? record->replication() : std::max(situation.min_replicas, work->ask.wanted);
     situation.joiner_candidates =
         reconciler_.JoinerCandidates(*round, NoJoiners(*work, *record), asked_for, record->chunk_size()).size();
     const bool can_go_on = any_clean && answered + situation.joiner_candidates >= situation.min_replicas;

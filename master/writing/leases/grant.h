@@ -34,6 +34,7 @@
 #include "master/writing/leases/lease_giver.h"
 #include "master/writing/leases/promises.h"
 #include "master/writing/leases/reconciler.h"
+#include "master/writing/leases/reopen_repair.h"
 #include "proto/client_master.pb.h"
 
 namespace picket {
@@ -80,6 +81,7 @@ class Granter {
   struct Work {
     Ask ask;
     Failures failures;  // of all rounds so far
+    bool repairs = false;  // this round adds the missing replicas of a sealed chunk, as far as servers can join
 
     std::vector<ServerId> LeftOut() const;  // they, and those named by the writer
   };
@@ -91,6 +93,7 @@ class Granter {
   Task<Result<Outcome>> RunRound(std::shared_ptr<Work> work);
   // Before a sealed chunk is opened again: soon after the start, its replicas may not all be reported.
   Task<> AwaitReports(std::shared_ptr<Work> work);
+  bool RepairsAtReopen(const ChunkWriter& writer);
   // Of the participants, those that are not asked first: they failed, or their servers are not in service.
   std::vector<ServerId> LeftOut(const Work& work, const std::vector<record::Member>& participants,
                                 const record::Chunk& record) const;
@@ -132,6 +135,7 @@ class Granter {
   std::optional<Mono> registered_by_;
   Promises promises_;
   Reconciler reconciler_;
+  ReopenRepair reopen_repair_;
 };
 
 }  // namespace picket
