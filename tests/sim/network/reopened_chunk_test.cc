@@ -90,10 +90,10 @@ TEST(ReopenedChunk, AnAppendOutlastsACopyThatTakesLongerThanItsTimeout) {
 TEST(ReopenedChunk, AppendsContinueWhileEveryTargetHangs) {
   ReopenedLog log(12, 8 * kMiB);
   log.bed().cluster().Stop(log.holder(0));
-  for (const size_t spare : log.spares()) log.bed().server(spare).disk().faults.hung = true;
+  for (const size_t spare : log.spares()) log.bed().server(spare).disk().faults.extra_latency = 30s;
   EXPECT_LT(log.KeepAppending(1min), 20s);
   ASSERT_TRUE(log.IsUnderReplicated());
-  for (const size_t spare : log.spares()) log.bed().server(spare).disk().faults.hung = false;
+  for (const size_t spare : log.spares()) log.bed().server(spare).disk().faults.extra_latency = 0s;
   log.KeepAppending(90s);
   log.ExpectContentOnTheNewReplica();
 }
