@@ -80,6 +80,8 @@ def _webhdfs(cluster: LevelCluster, work: str, stream: int) -> None:
         with contextlib.closing(connection):
             connection.request(method, target, body)
             response = connection.getresponse()
+            if response.status >= http.HTTPStatus.BAD_REQUEST:
+                raise RuntimeError(f"WebHDFS answered {operation} with status {response.status}: {response.read()!r}")
             size = sum(map(len, iter(lambda: response.read(rows.MIB), b"")))
         if response.status == http.HTTPStatus.TEMPORARY_REDIRECT and not redirected:
             location = urllib.parse.urlsplit(response.headers["Location"])
