@@ -90,8 +90,12 @@ TEST(ReopenedChunk, AnAppendOutlastsACopyThatTakesLongerThanItsTimeout) {
 TEST(ReopenedChunk, AppendsContinueWhileEveryTargetHangs) {
   ReopenedLog log(12, 8 * kMiB);
   log.bed().cluster().Stop(log.holder(0));
+  log.KeepAppending(ReopenRepair::kFirstAfter / 2);
+  log.bed().world().RunFor(ReopenRepair::kFirstAfter);
   for (const size_t spare : log.spares()) log.bed().server(spare).disk().faults.extra_latency = 30s;
-  EXPECT_LT(log.KeepAppending(1min), 20s);
+  const Nanos slowest = log.KeepAppending(30s);
+  EXPECT_GT(slowest, 2s) << "no target was tried";
+  EXPECT_LT(slowest, 20s);
   ASSERT_TRUE(log.IsUnderReplicated());
   for (const size_t spare : log.spares()) log.bed().server(spare).disk().faults.extra_latency = 0s;
   log.KeepAppending(90s);
