@@ -201,6 +201,7 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
                    "chunk " + ToString(work->ask.writer.chunk) + ": all its chunkservers have lost power");
   }
   if (plan->step == GrantPlan::Step::kNotEnough) {
+    if (work->repairs) co_return Outcome();  // the next round asks only for what a write needs
     locations_.attention().Add(work->ask.writer.chunk, true);
     if (plan->set.empty()) PICKET_CO_TRY(CheckNotDamaged(work->ask.writer.chunk, *record));
     co_return Fail(NotEnough(*work, *round, *plan));
