@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
@@ -81,13 +82,18 @@ Task<Result<proto::WriteGrant>> Granter::Grant(Ask ask) {
   if (work->ask.reopen) co_await AwaitReports(work);
   if (work->ask.may_reopen && !PICKET_MUTANT(quota_reopen_waited)) PICKET_CO_TRY(work->ask.may_reopen());
   for (int i = 0; i < kMaxRounds; ++i) {
-    // Only in the first round: the write must not fail for a replica that it does not need.
-    work->repairs = i == 0 && work->ask.reopen && RepairsAtReopen(work->ask.writer);
+    const Nanos left = work->ask.deadline - env_.Now();
     // A number is never used again: what failed is void, the next round has a new one.
     auto outcome = co_await RunRound(work);
+    const bool tried_repair = std::exchange(work->repairs, false);
+    if (tried_repair) reopen_repair_.OnRepairEnded(work->ask.writer.chunk, env_.Now());
     if (!outcome) co_return Fail(outcome.error());
     if (*outcome) co_return std::move(**outcome);
-    if (env_.Now() >= work->ask.deadline) break;
+    if (tried_repair && !PICKET_MUTANT(reopen_repair_pauses)) {
+      work->ask.deadline = env_.Now() + left;  // the write must not fail for a replica that it does not need
+    } else if (env_.Now() >= work->ask.deadline) {
+      break;
+    }
   }
   Error error(Code::kUnavailable, "chunk " + chunk +
                                       ": cannot set up a write pipeline, because these chunkservers keep failing: " +
@@ -106,13 +112,6 @@ Task<> Granter::AwaitReports(std::shared_ptr<Work> work) {
     if (known >= options_.min_write_replicas && env_.Now() >= RegisteredBy()) co_return;
     co_await env_.Sleep(std::min(limit - env_.Now(), kReportPoll));
   }
-}
-
-bool Granter::RepairsAtReopen(const ChunkWriter& writer) {
-  const auto record = attempts_.AdmitReopen(writer);
-  if (!record || !record->sealed()) return false;
-  const bool under_replicated = Participants(writer.chunk, *record).size() < record->replication();
-  return reopen_repair_.OnReopen(writer.chunk, under_replicated, env_.Now());
 }
 
 std::vector<record::Member> Granter::Participants(ChunkId chunk, const record::Chunk& record) const {
@@ -188,6 +187,9 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
   const ChunkId chunk = work->ask.writer.chunk;
   round->verify = (locations_.AnyCorrupt(chunk, round->from) || HasSalvageSource(chunk, *record)) &&
                   !PICKET_MUTANT(reopen_verifies);
+  if (std::exchange(work->first_round, false) && record->sealed()) {
+    work->repairs = reopen_repair_.OnReopen(chunk, participants.size() < record->replication(), env_.Now());
+  }
   promises_.Ask(round, false);
   auto plan = co_await AwaitPlan(work, round);
   if (!plan) co_return Fail(plan.error());

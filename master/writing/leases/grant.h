@@ -81,6 +81,7 @@ class Granter {
   struct Work {
     Ask ask;
     Failures failures;  // of all rounds so far
+    bool first_round = true;
     bool repairs = false;  // this round adds the missing replicas of a sealed chunk, as far as servers can join
 
     std::vector<ServerId> LeftOut() const;  // they, and those named by the writer
@@ -93,7 +94,6 @@ class Granter {
   Task<Result<Outcome>> RunRound(std::shared_ptr<Work> work);
   // Before a sealed chunk is opened again: soon after the start, its replicas may not all be reported.
   Task<> AwaitReports(std::shared_ptr<Work> work);
-  bool RepairsAtReopen(const ChunkWriter& writer);
   // Of the participants, those that are not asked first: they failed, or their servers are not in service.
   std::vector<ServerId> LeftOut(const Work& work, const std::vector<record::Member>& participants,
                                 const record::Chunk& record) const;

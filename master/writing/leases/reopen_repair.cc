@@ -16,8 +16,13 @@ bool ReopenRepair::OnReopen(ChunkId chunk, bool under_replicated, Mono now) {
     return false;
   }
   if (now < found->second) return false;
-  found->second = now + kRetryAfter;
+  found->second = now + (PICKET_MUTANT(reopen_repair_pauses) ? kRetryAfter : kForgetAfter);
   return true;
+}
+
+void ReopenRepair::OnRepairEnded(ChunkId chunk, Mono now) {
+  const auto found = due_.find(chunk);
+  if (found != due_.end() && !PICKET_MUTANT(reopen_repair_pauses)) found->second = now + kRetryAfter;
 }
 
 void ReopenRepair::ForgetIdleChunks(Mono now) {

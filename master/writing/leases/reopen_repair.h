@@ -15,12 +15,14 @@ namespace picket {
 class ReopenRepair {
  public:
   static constexpr Nanos kFirstAfter = 10s;  // since the chunk was first reopened with too few replicas
-  static constexpr Nanos kRetryAfter = 30s;  // so that a failing target does not delay every append
+  static constexpr Nanos kRetryAfter = 30s;  // since a repair ended, so that failures do not delay every append
   static constexpr Nanos kForgetAfter = 1h;
   static constexpr size_t kMaxChunks = 100'000;  // further chunks wait until some are repaired or forgotten
 
   // Notes that a sealed chunk is being reopened. True: this grant is to add the missing replicas.
   bool OnReopen(ChunkId chunk, bool under_replicated, Mono now);
+  // Notes that the repair has succeeded or failed. Until then, a grant that supersedes it starts no second one.
+  void OnRepairEnded(ChunkId chunk, Mono now);
 
  private:
   void ForgetIdleChunks(Mono now);

@@ -1,4 +1,6 @@
 // A chunk that is reopened for append again and again gets new replicas, although no copy fits between two appends.
+#include <set>
+
 #include "master/writing/leases/reopen_repair.h"
 #include "tests/sim/network/testbed.h"
 
@@ -102,6 +104,26 @@ TEST(ReopenedChunk, AppendsContinueWhileEveryTargetHangs) {
   log.ExpectContentOnTheNewReplica();
 }
 
+TEST(ReopenedChunk, AppendsContinueWhileEveryCopyFailsLate) {
+  constexpr Nanos kTargetDiesAfter = 100s;
+  ReopenedLog log(8, 32 * kMiB);
+  Testbed& bed = log.bed();
+  bed.SetServerLinks(Mbit(1));
+  bed.cluster().Stop(log.holder(0));
+  const auto targets = std::make_shared<std::set<Node*>>();
+  bed.world().AddSendObserver([&bed, targets, kTargetDiesAfter](Node&, Node& to, uint64_t, const Frame& frame) {
+    if (frame.payload.size() != kMiB || !targets->insert(&to).second) return;
+    bed.world().After(kTargetDiesAfter, [&bed, &to] { bed.cluster().Stop(to); });
+  });
+  for (int copy = 0; copy < 2; ++copy) {
+    const Nanos slowest = log.KeepAppending(ReopenRepair::kRetryAfter);
+    ASSERT_GT(slowest, kTargetDiesAfter / 2) << "no copy was tried";
+    ASSERT_LT(slowest, kTargetDiesAfter + 40s) << "one append waited for several copies";
+    ASSERT_TRUE(log.IsUnderReplicated());
+    ASSERT_LT(log.KeepAppending(ReopenRepair::kRetryAfter / 2), 20s) << "the next copy started too soon";
+  }
+}
+
 TEST(ReopenRepair, IsTriedAfterADelayAndThenAtIntervals) {
   ReopenRepair repair;
   const ChunkId chunk(1);
@@ -111,6 +133,9 @@ TEST(ReopenRepair, IsTriedAfterADelayAndThenAtIntervals) {
     now += wait;
     EXPECT_FALSE(repair.OnReopen(chunk, true, now - 1ms));
     EXPECT_TRUE(repair.OnReopen(chunk, true, now));
+    now += 5min;
+    EXPECT_FALSE(repair.OnReopen(chunk, true, now)) << "the repair is still running";
+    repair.OnRepairEnded(chunk, now);
   }
   EXPECT_FALSE(repair.OnReopen(chunk, false, now + 1min));
   EXPECT_FALSE(repair.OnReopen(chunk, true, now + 2min)) << "a new loss starts a new delay";
