@@ -187,7 +187,7 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
   const ChunkId chunk = work->ask.writer.chunk;
   round->verify = (locations_.AnyCorrupt(chunk, round->from) || HasSalvageSource(chunk, *record)) &&
                   !PICKET_MUTANT(reopen_verifies);
-  if (std::exchange(work->first_round, false) && record->sealed()) {
+  if (std::exchange(work->first_round, false) && work->ask.reopen && record->sealed()) {
     work->repairs = reopen_repair_.OnReopen(chunk, participants.size() < record->replication(), env_.Now());
   }
   promises_.Ask(round, false);
