@@ -8,12 +8,12 @@
 #include "common/base/crc32c.h"
 #include "master/operations/group/group_file.h"
 #include "master/tools/group_tools.h"
+#include "tests/sim/cluster/data_dir.h"
 #include "tests/sim/world/net.h"
 
 namespace picket::sim {
 namespace {
 
-const std::string kDir = "/picket";
 const std::string kUser = "sim";  // of the clients, and their group
 
 // A role's process: started by a task; a failed start ends it, as it does in production.
@@ -112,14 +112,14 @@ MasterList Cluster::master_endpoint() const {
 
 void Cluster::Start() {
   Node* const first = masters_.front();
-  auto secret = RunTask(world_, *first, InitMaster(first, kDir));
+  auto secret = RunTask(world_, *first, InitMaster(first, kDataDir));
   if (!secret || !*secret) return world_.Fail("start", "the master's directory cannot be made");
   secret_ = **secret;
   for (auto& [index, machine] : machines_) {
     if (shape_.prepare && std::ranges::count(servers_, machine.node) == 0) shape_.prepare(*machine.node, ServerId());
   }
   for (Node* server : servers_) {
-    auto id = RunTask(world_, *server, InitChunkserver(server, kDir, secret_));
+    auto id = RunTask(world_, *server, InitChunkserver(server, kDataDir, secret_));
     if (!id || !*id) return world_.Fail("start", "a chunkserver's directory cannot be made");
     ids_.push_back(**id);
     if (shape_.prepare) shape_.prepare(*server, **id);
@@ -170,7 +170,7 @@ Status Cluster::RunTool(Node& master, Task<Result<std::string>> tool) {
 }
 
 Status Cluster::CreateGroup(Node& master, bool anew) {
-  return RunTool(master, picket::CreateGroup(&master, kDir, group_->Options(shape_.master.group), anew));
+  return RunTool(master, picket::CreateGroup(&master, kDataDir, group_->Options(shape_.master.group), anew));
 }
 
 Status Cluster::JoinGroup(Node& master) {
@@ -178,16 +178,16 @@ Status Cluster::JoinGroup(Node& master) {
   if (!master.alive()) master.Start();
   if (!master.disk().Exists(secret)) RunTask(world_, master, SaveClusterSecret(&master.fs(), secret, secret_));
   if (!master.alive()) return Fail(Code::kConnectionLost, master.name() + " died");
-  return RunTool(master, picket::JoinGroup(&master, kDir, secret, master_endpoint()));
+  return RunTool(master, picket::JoinGroup(&master, kDataDir, secret, master_endpoint()));
 }
 
 Status Cluster::DissolveGroup(Node& master) {
-  return RunTool(master, picket::DissolveGroup(&master, kDir, group_->Options(shape_.master.group)));
+  return RunTool(master, picket::DissolveGroup(&master, kDataDir, group_->Options(shape_.master.group)));
 }
 
 void Cluster::BootMaster(Node* node) {
   MasterOptions options = shape_.master;
-  options.dir = kDir;
+  options.dir = kDataDir;
   options.listen = Endpoint(node->host(), kMasterPort);
   options.cache_bytes = std::min<size_t>(options.cache_bytes, 1 << 20);
   options.supergroup = kUser;  // and who asks without a name
@@ -195,7 +195,7 @@ void Cluster::BootMaster(Node* node) {
     guard_checker_.Watch(&store);
     if (shape_.master.on_store) shape_.master.on_store(store);
   };
-  if (group_ && node->disk().Exists(fmt::format("{}/{}", kDir, kGroupFile))) {
+  if (group_ && node->disk().Exists(fmt::format("{}/{}", kDataDir, kGroupFile))) {
     options.group = group_->Options(options.group);
     options.restart = [this, node] {
       node->Crash(Node::Death::kProcess);
@@ -217,7 +217,7 @@ void Cluster::Boot(Node* node) {
   for (size_t i = 0; i < servers_.size(); ++i) {
     if (servers_[i] != node) continue;
     ChunkserverOptions options;
-    options.dir = kDir;
+    options.dir = kDataDir;
     options.listen = Endpoint(node->host(), kChunkserverPort);
     options.master = master_endpoint();
     options.rack = fmt::format("rack-{}", RackOf(i));
@@ -326,7 +326,7 @@ Node* Cluster::Find(const std::string& name) const {
 // ---- what is on the disks ------------------------------------------------------------------------
 
 std::map<ChunkId, DiskReplica> Cluster::ReplicasOf(size_t server) const {
-  return ReplicasOn(servers_[server]->disk(), kDir);
+  return ReplicasOn(servers_[server]->disk(), kDataDir);
 }
 
 std::optional<std::string> Cluster::ReplicaBytes(ServerId server, ChunkId chunk) const {
@@ -338,7 +338,7 @@ std::optional<std::string> Cluster::ReplicaBytes(ServerId server, ChunkId chunk)
 
 std::string Cluster::Tail(ServerId server, ChunkId chunk, uint64_t end, size_t size) const {
   // Packets go to a replica's own data file, so the put log need not be scanned for each of them.
-  const std::string path = cs::ReplicaStore::ReplicasDir(kDir) + "/" + cs::ReplicaFile::DataName(chunk);
+  const std::string path = cs::ReplicaStore::ReplicasDir(kDataDir) + "/" + cs::ReplicaFile::DataName(chunk);
   const InodePtr file = servers_[IndexOf(server)]->disk().Find(path);
   if (!file) return "(no replica)";
   const uint64_t wanted = std::min<uint64_t>(end, size);
@@ -394,7 +394,7 @@ void Cluster::CheckDisks() {
 }
 
 void Cluster::CheckMembersEqual() {
-  if (group_ && !world_.failed()) group_->CheckMembersEqual(fmt::format("{}/{}", kDir, kMetadataDir));
+  if (group_ && !world_.failed()) group_->CheckMembersEqual(fmt::format("{}/{}", kDataDir, kMetadataDir));
 }
 
 void Cluster::CheckLeaks() {

@@ -2,14 +2,10 @@
 #include "chunkserver/replica/replica_file.h"
 #include "chunkserver/store/replica_store.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/cluster/data_dir.h"
 #include "tests/sim/world/net.h"
 
 namespace picket::sim {
-namespace {
-
-constexpr const char* kDir = "/picket";
-
-}  // namespace
 
 void Cluster::Until(Nanos lasts, Node* node, Fn end) {
   const uint64_t mine = ++MachineOf(*node).faults;
@@ -36,16 +32,16 @@ void Cluster::Recycle(Node* node) {
 void Cluster::RotOneBit(Node* node, uint64_t pick) {
   std::vector<std::string> paths;
   for (const std::string& path : node->disk().Files()) {
-    if (path.starts_with(cs::ReplicaStore::ReplicasDir(kDir)) && path.ends_with(".data") &&
+    if (path.starts_with(cs::ReplicaStore::ReplicasDir(kDataDir)) && path.ends_with(".data") &&
         node->disk().Find(path)->size() > 0) {
       paths.push_back(path);
     }
   }
   for (const ChunkId chunk : harm_.scattered) {
-    std::erase(paths, cs::ReplicaStore::ReplicasDir(kDir) + "/" + cs::ReplicaFile::DataName(chunk));
+    std::erase(paths, cs::ReplicaStore::ReplicasDir(kDataDir) + "/" + cs::ReplicaFile::DataName(chunk));
   }
   std::vector<DiskReplica> packed;
-  for (const auto& [chunk, replica] : ReplicasOn(node->disk(), kDir)) {
+  for (const auto& [chunk, replica] : ReplicasOn(node->disk(), kDataDir)) {
     const bool whole = replica.file && replica.at + replica.size <= replica.file->size();
     if (whole && replica.at > 0 && replica.size > kBlockSize && std::ranges::count(harm_.scattered, chunk) == 0) {
       packed.push_back(replica);

@@ -1,11 +1,8 @@
 // Lease recovery at real chunkservers (design §4): what Begin stops and promises, and what Finish does once.
-#include "tests/unit/chunkserver/cluster.h"
+#include "tests/unit/chunkserver/control/recovery_rig.h"
 
-namespace picket::cs {
+namespace picket::cs::recovery_test {
 namespace {
-
-constexpr Version kSecond(3, 2), kThird(3, 3), kFourth(3, 4);
-constexpr Generation kRecovery(3, 7), kNewerRecovery(3, 8);
 
 std::vector<uint32_t> CrcsOf(const proto::AdvanceVersionResponse& promise) {
   return {promise.block_crcs().begin(), promise.block_crcs().end()};
@@ -14,8 +11,6 @@ uint32_t DigestOf(std::string_view content) {
   const std::vector<uint32_t> crcs = PieceCrcs(0, content);
   return Crc32c(crcs.data(), crcs.size() * 4);
 }
-// The writer says what it was acknowledged, as it does after a moment of silence.
-void LetAckedBeKnown(Cluster* c) { c->world.RunFor(300ms); }
 
 TEST(Begin, StopsTheWriterAndPromisesWhatItReports) {  // F5
   for (uint64_t seed = 1; seed <= 8; ++seed) {
@@ -510,4 +505,4 @@ TEST(RecoveryCrash, TheProcessIsKilledAtEveryStepOfAFill) { CrashAnywhere(Node::
 TEST(RecoveryCrash, PowerIsLostAtEveryStepOfAFill) { CrashAnywhere(Node::Death::kPower, true); }
 
 }  // namespace
-}  // namespace picket::cs
+}  // namespace picket::cs::recovery_test

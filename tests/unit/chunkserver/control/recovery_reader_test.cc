@@ -1,16 +1,8 @@
 // What a reader gets from real chunkservers during a grant or a lease recovery.
-#include "tests/unit/chunkserver/cluster.h"
+#include "tests/unit/chunkserver/control/recovery_rig.h"
 
-namespace picket::cs {
+namespace picket::cs::recovery_test {
 namespace {
-
-constexpr Version kSecond(3, 2);
-constexpr Version kThird(3, 3);
-constexpr Generation kRecovery(3, 7);
-constexpr Generation kNewerRecovery(3, 8);
-
-// After a moment of silence, the writer announces its acknowledged length.
-void LetAckedBeKnown(Cluster* c) { c->world.RunFor(300ms); }
 
 TEST(Reader, IsNotHeldUpByAnAttemptThatDied) {
   Cluster c(2);
@@ -124,4 +116,4 @@ TEST(Reader, IsNotToldThatANewMemberIsEmpty) {
 }
 
 }  // namespace
-}  // namespace picket::cs
+}  // namespace picket::cs::recovery_test
