@@ -46,7 +46,7 @@ DevResult<std::string> GroupWaitsFor(const Layout& layout, const State& state, c
   const std::string all_seen = fmt::format("\npicket_group_members{{role=\"standby\"}} {}\n", standbys);
   for (const Member& master : state.WithRole("master")) {
     if (!expected.empty() && info->active.ends_with(fmt::format(":{}", master.port)) &&
-        !HttpGet(master.http_port, "/metrics").contains(all_seen)) {
+        !GetMetrics(master.http_port).contains(all_seen)) {
       return master.name + " to see every standby";
     }
   }
@@ -189,8 +189,8 @@ std::set<std::string> Cluster::ActiveMasters(const std::vector<MemberStatus>& me
   for (const MemberStatus& status : members) {
     if (status.member.role != "master" || status.run != MemberStatus::Run::kRunning) continue;
     // A paused master would only make the request time out.
-    if (!group || (!IsPaused(status.process) &&
-                   HttpGet(status.member.http_port, "/metrics").contains("\npicket_group_active 1\n"))) {
+    if (!group ||
+        (!IsPaused(status.process) && GetMetrics(status.member.http_port).contains("\npicket_group_active 1\n"))) {
       active.insert(status.member.name);
     }
   }

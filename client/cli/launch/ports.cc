@@ -26,6 +26,9 @@ constexpr uint16_t kLastPort = 32000;  // Linux takes outgoing ports from 32768 
 constexpr int kTries = 1000;
 constexpr size_t kMaxResponseBytes = 1 << 20;
 constexpr auto kLetGoTime = std::chrono::seconds(3);
+constexpr auto kHttpTimeout = std::chrono::seconds(1);
+// A new active master delays /metrics by up to MasterMetrics::kCensusPatience, while it counts its chunks.
+constexpr auto kMetricsTimeout = std::chrono::seconds(10);
 
 sockaddr_in Loopback(uint16_t port) {
   sockaddr_in address{};
@@ -45,6 +48,17 @@ bool Reserve(uint16_t port) {
   if (bind(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) return errno != EADDRINUSE;
   reservations.push_back(std::move(fd));
   return true;
+}
+
+std::string HttpGetWithin(std::chrono::seconds timeout, uint16_t http_port, std::string_view path,
+                          const std::string& identity) {
+  const LocalFd fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  if (!fd) return "";
+  const timeval patience{.tv_sec = timeout.count(), .tv_usec = 0};
+  for (const int option : {SO_SNDTIMEO, SO_RCVTIMEO}) setsockopt(fd.get(), SOL_SOCKET, option, &patience, sizeof patience);
+  const sockaddr_in address = Loopback(http_port);
+  if (connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) return "";
+  return HttpGetOn(fd, path, identity);
 }
 
 }  // namespace
@@ -79,14 +93,10 @@ DevResult<uint16_t> ChoosePort(const std::set<uint16_t>& taken) {
 }
 
 std::string HttpGet(uint16_t http_port, std::string_view path, const std::string& identity) {
-  const LocalFd fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  if (!fd) return "";
-  const timeval patience{.tv_sec = 1, .tv_usec = 0};
-  for (const int option : {SO_SNDTIMEO, SO_RCVTIMEO}) setsockopt(fd.get(), SOL_SOCKET, option, &patience, sizeof patience);
-  const sockaddr_in address = Loopback(http_port);
-  if (connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) return "";
-  return HttpGetOn(fd, path, identity);
+  return HttpGetWithin(kHttpTimeout, http_port, path, identity);
 }
+
+std::string GetMetrics(uint16_t http_port) { return HttpGetWithin(kMetricsTimeout, http_port, "/metrics", ""); }
 
 std::string HttpGetOn(const LocalFd& fd, std::string_view path, const std::string& identity) {
   const std::string request = "GET " + std::string(path) + " HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n";

@@ -1,6 +1,8 @@
 #include "client/cli/launch/process.h"
 
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -111,6 +113,29 @@ TEST(Ports, AreFreeWhenChosen) {
   const auto port = ChoosePort({});
   ASSERT_TRUE(port);
   EXPECT_TRUE(IsPortFree(*port));
+}
+
+TEST(Ports, MetricsArriveFromAMasterThatFirstCountsItsChunks) {
+  const auto port = ChoosePort({});
+  ASSERT_TRUE(port);
+  const LocalFd listener(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(*port);
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  ASSERT_EQ(bind(listener.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address), 0);
+  ASSERT_EQ(listen(listener.get(), 1), 0);
+
+  const std::string response = "HTTP/1.1 200 OK\r\n\r\npicket_group_active 1\n";
+  std::thread master([&] {
+    const LocalFd connection(accept(listener.get(), nullptr, nullptr));
+    std::string request(1024, '\0');
+    EXPECT_GT(recv(connection.get(), request.data(), request.size(), 0), 0);
+    std::this_thread::sleep_for(std::chrono::seconds(2));  // the master's longest wait for its first count
+    EXPECT_EQ(send(connection.get(), response.data(), response.size(), MSG_NOSIGNAL), std::ssize(response));
+  });
+  EXPECT_EQ(GetMetrics(*port), response);
+  master.join();
 }
 
 }  // namespace
