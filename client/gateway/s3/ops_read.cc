@@ -43,10 +43,8 @@ S3Result<Selection> Select(Call& call, const Object& object) {
   const Request& request = call.request;
   if (request.parameters.contains("partNumber")) return SelectPart(request, object);
   const auto range = ParseRange(request.Header("range"), object.size);
-  const std::string_view known = request.Header("if-range");
-  const bool same = Unquoted(known) == object.etag ||
-                    (!known.empty() && !object.status.open() && ParseDate(known) == object.modified_seconds);
-  if (!range || (request.headers.contains("if-range") && !same))
+  // A date never matches: two versions can have the same one, so it is not a strong validator (RFC 9110 §13.1.5).
+  if (!range || (request.headers.contains("if-range") && Unquoted(request.Header("if-range")) != object.etag))
     return Selection{{0, object.size}, false, object.checksum()};
   if (range->begin < range->end) return Selection{{range->begin, range->end}, true};
   call.http.AddHeader("Content-Range", fmt::format("bytes */{}", object.size));

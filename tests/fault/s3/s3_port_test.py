@@ -5,6 +5,7 @@ import interpreter  # noqa: F401 (must be first)
 import contextlib
 import email.header
 import http.client
+import os
 import pathlib
 import random
 import socket
@@ -144,10 +145,7 @@ class Secure(PortCase):
         self.assertEqual(self.s3.get_object_tagging(**name)["TagSet"], tags)
         with self.refused("AccessDenied"):
             self.s3.delete_object(**name, ExpectedBucketOwner="other")
-        url = self.url("get_object", "k") + "&v=2"
-        for date, content in ((self.send("GET", url).headers["Last-Modified"], b"xt"),
-                              ("Sun Nov  6 08:49:37 1994", b"text")):
-            self.assertEqual(self.send("GET", url, range="bytes=2-", if_range=date).content, content)
+        self.assertEqual(self.send("GET", self.url("get_object", "k") + "&v=2").content, b"text")
         with self.refused("ObjectLockConfigurationNotFoundError"):
             self.s3.get_object_lock_configuration(Bucket=self.bucket)
         self.assertEqual(self.s3.get_bucket_request_payment(Bucket=self.bucket)["Payer"], "BucketOwner")
@@ -157,6 +155,21 @@ class Secure(PortCase):
 
 
 class Plain(PortCase):
+    def test_a_resumed_download_does_not_join_two_versions(self) -> None:
+        url, local = self.url("get_object", "k"), self.work / "k"
+        versions = []
+        for content in (b"old old", b"new new"):
+            local.write_bytes(content)
+            os.utime(local, (1_000_000_000, 1_000_000_000))
+            self.cluster.ok("put", "-f", "-p", str(local), f"/{self.bucket}/k")
+            versions.append(self.send("GET", url).headers)
+        old, new = versions
+        self.assertEqual(old["Last-Modified"], new["Last-Modified"])
+        for validator, expected in ((old["Last-Modified"], (200, b"new new")), (old["ETag"], (200, b"new new")),
+                                    ("W/" + new["ETag"], (200, b"new new")), (new["ETag"], (206, b"new"))):
+            resumed = self.send("GET", url, range="bytes=4-", if_range=validator)
+            self.assertEqual((resumed.status, resumed.content), expected, validator)
+
     def test_a_page_needs_a_rule(self) -> None:
         url = self.url("put_object", "k")
         self.assertEqual((self.preflight(ORIGIN), self.send("PUT", url, origin=ORIGIN).status), (403, 403))
