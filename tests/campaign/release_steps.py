@@ -29,6 +29,7 @@ PACKAGE_TESTS = ("tests/packages/*", *NO_PROSE)
 PROGRAMS = ("client/cli/picket", "master/picket-master", "chunkserver/picket-chunkserver",
             "client/gateway/picket-gateway", "client/mount/picket-mount")
 ON_DIST = 'PICKET_BUILD_DIR="$PWD/build/dist"'
+TORTURE = f"{ON_DIST} tests/torture --minutes 10 --each-fault"
 # Installed at the start, because two runs of apt must not overlap.
 PACKAGING_TOOLS = ("debhelper dh-python dpkg-dev lintian debootstrap systemd-container "
                    "podman podman-compose runc netavark aardvark-dns iptables")
@@ -119,10 +120,9 @@ def gate() -> list[Step]:
              ("build/packages/*.deb",), HALF, "build/dist"),
         Step("packages", "tests/packages/run --packages build/packages", PACKAGE_TESTS, ("package",), share=HALF,
              obstacle=NEEDS_ROOT),
-        Step("torture", f"{ON_DIST} tests/torture --minutes 10", (*HARNESS, "tests/torture"), programs, share=HALF,
+        Step("torture", TORTURE, (*HARNESS, "tests/torture"), programs, share=HALF, exclusive="torture"),
+        Step("torture-group", f"{TORTURE} --masters 3 --secure", (*HARNESS, "tests/torture"), programs, share=HALF,
              exclusive="torture"),
-        Step("torture-group", f"{ON_DIST} tests/torture --minutes 10 --masters 3 --secure", (*HARNESS, "tests/torture"),
-             programs, share=HALF, exclusive="torture"),
         Step("image", "tests/packages/image --build build/dist",
              (*PACKAGE_TESTS, "deploy/container/*", ".dockerignore", "LICENSE", "docs/install.md"), programs,
              share=HALF, obstacle=NEEDS_ROOT),

@@ -93,6 +93,15 @@ class Smoke(TortureCase):
         shown = subprocess.run([TOOL, "report", self.directory], capture_output=True, text=True)
         self.assertEqual(shown.stdout, again.stdout)
 
+    def test_each_fault_runs_although_the_time_is_over(self):
+        done = subprocess.run(self.command("--minutes", "0.001", "--faults", "kill-chunkserver,pause-client",
+                                           "--each-fault", "--json"), capture_output=True, text=True, timeout=240)
+        self.assertEqual(done.returncode, 0, done.stdout[-3000:] + done.stderr[-3000:])
+        report = json.loads(done.stdout)
+        self.assertEqual({name: fault["injected"] for name, fault in report["faults"].items()},
+                         {"kill-chunkserver": 1, "pause-client": 1})
+        self.assertIn("--each-fault", report["repro"])
+
     def test_gateways_that_die_and_stop_cost_the_writer_nothing(self):
         # On a busy machine, the few faults of a short run may all fall between two blocks. Every run must pass.
         for minutes in "0.2", "0.5", "1":

@@ -52,6 +52,8 @@ def parser():
     run.add_argument("--minutes", type=float, default=2.0, metavar="N", help="how long faults are injected [2]")
     run.add_argument("--faults", metavar="LIST", help="names with commas between, all, or none [all]")
     run.add_argument("--scenario", choices=sorted(scenarios.SCENARIOS), help="a named selection of faults")
+    run.add_argument("--each-fault", action="store_true",
+                     help="go on after --minutes until each chosen fault has been injected")
     run.add_argument("--workloads", metavar="LIST", default="all", help="names with commas between, or all [all]")
     run.add_argument("--seed", type=int, metavar="S", help="of the plan and the workloads [random]")
     run.add_argument("--dir", metavar="D", help="new or empty directory for all of the run [in the temporary directory]")

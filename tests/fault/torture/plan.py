@@ -39,6 +39,11 @@ def make(seed, faults, seconds, lease_s, urgent=()):
     return steps
 
 
+def one_of_each(seed: int, faults: list, lease_s: float) -> list[Step]:
+    """The first step of each fault, in a plan that is long enough to have them all."""
+    return make(seed, faults, GAP_S[1] * (len(faults) + 1), lease_s)[:len(faults)]
+
+
 class Budget:
     """What may be wrong at once: so many chunkservers that a chunk keeps a replica and comes back, the master,
     half the clients. A fault that loses replicas for good is alone."""

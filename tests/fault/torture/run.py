@@ -104,6 +104,8 @@ class Run:
         scheduler = Scheduler(self.world, steps, REPLICATION)
         self.events.phase("faults")
         scheduler.run(self.options.minutes * 60, self._stopping)
+        if self.options.each_fault:
+            scheduler.run_missing(plan.one_of_each(self.options.seed, chosen, cluster.lease_s), self._stopping)
         self._unless_stopped()
         self.events.phase("heal")
         scheduler.heal_all(self._stopping)
@@ -232,6 +234,8 @@ def repro_command(options):
     words += ["--interfaces", ",".join(options.interfaces) or "none"]
     if options.masters > 1:
         words += ["--masters", str(options.masters)]
+    if options.each_fault:
+        words.append("--each-fault")
     if options.secure:
         words.append("--secure")
     if options.production_timers:

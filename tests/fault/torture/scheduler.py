@@ -2,15 +2,17 @@
 
 import random
 import time
+from collections.abc import Callable
 
 from .faults import ALL
 from .faults.base import Cost
-from .plan import Budget
+from .plan import Budget, Step
 
 TICK_S = 0.05
 WAIT_FOR_BUDGET_S = 40   # then the fault is left out
 PAY_BACK_S = 120         # a fault's cost, after it was healed; then what it cost is a violation
 RETRY_TARGETS_S = 0.5
+WAIT_ALONE_S = 180       # for the target of a missing fault, while no other fault is active
 
 
 class Active:
@@ -33,7 +35,7 @@ class Scheduler:
         self._active = []
         self._waiting_since = None
         self._try_again_at = 0.0
-        self.skipped = []
+        self._injected: set[str] = set()
 
     def run(self, seconds, stopping):
         """Until the time is over or stopping() is true. Faults may still be active then: heal_all()."""
@@ -43,6 +45,26 @@ class Scheduler:
             self._start_due(time.monotonic() - start)
             self.watch()
             time.sleep(TICK_S)
+
+    def run_missing(self, steps: list[Step], stopping: Callable[[], bool]) -> None:
+        """Carries out the steps whose fault has not been injected yet, and waits until all faults are over."""
+        for step in steps:
+            deadline = time.monotonic() + WAIT_ALONE_S
+            while step.fault not in self._injected and not stopping() and not self._begin(step):
+                if self._active:
+                    deadline = time.monotonic() + WAIT_ALONE_S
+                elif time.monotonic() > deadline:
+                    self.world.violation("injected", f"{step.fault} found no target in {WAIT_ALONE_S} s, "
+                                                     "although no other fault was active")
+                    break
+                self._let_time_pass()
+        while self._active and not stopping():
+            self._let_time_pass()
+
+    def _let_time_pass(self) -> None:
+        time.sleep(RETRY_TARGETS_S)
+        self._heal_due()
+        self.watch()
 
     # Beginning.
 
@@ -55,7 +77,6 @@ class Scheduler:
         if self._begin(step):
             self._next()
         elif time.monotonic() - self._waiting_since > WAIT_FOR_BUDGET_S:
-            self.skipped.append(step.fault)
             self.events.note(f"{step.fault} left out: no target within {WAIT_FOR_BUDGET_S} s")
             self._next()
         else:
@@ -83,6 +104,7 @@ class Scheduler:
         details = fault.inject(self.world, targets, rng)
         self.events.write("fault", fault.name, [node.name for node in targets], id, t=began,
                           hold=round(step.hold, 2), **details)
+        self._injected.add(step.fault)
         self._active.append(Active(id, fault, targets, time.monotonic() + step.hold, cost))
         return True
 
