@@ -18,6 +18,7 @@ SHORT = {
         "trash_retention": "30s",
         "safemode_extension": "2s",
         "repair_grace": "3s",
+        "excess_settle": "5s",
     },
     "chunkserver": {"quarantine": "1m"},
 }
