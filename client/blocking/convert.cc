@@ -41,7 +41,8 @@ FileStatus Public(const proto::FileStatus& from, std::string path) {
   to.type = from.type() == proto::DIRECTORY ? FileType::kDirectory : FileType::kFile;
   to.inode = from.inode();
   to.length = from.length();
-  to.mode = from.mode();
+  // The holder of a volume chooses its owners freely, so a copy must not run as them.
+  to.mode = from.mode() & (from.in_volume() && from.type() != proto::DIRECTORY ? ~06000U : ~0U);
   to.has_acl = from.extended_acl();
   to.public_by_acl = from.public_by_acl();
   to.public_by_policy = from.public_by_policy();

@@ -12,6 +12,7 @@
 #include "client/blocking/error_map.h"
 #include "client/blocking/text_checks.h"
 #include "picket/client.h"
+#include "proto/volumes.pb.h"
 
 namespace picket::client {
 
@@ -54,6 +55,14 @@ class NameCalls : public Client {
   Result<DirectoryPolicy> GetPolicy(std::string_view path) final;
   Result<CodingInfo> SetPolicy(std::string_view path, const DirectoryDefaults& defaults,
                                const std::optional<CodingPolicy>& coding) final;
+  Result<Volume> CreateVolume(std::string_view name, const VolumeOptions& options) final;
+  Result<Volume> GetVolume(std::string_view name) final;
+  Result<VolumePage> ListVolumes(std::string_view cursor) final;
+  Result<Volume> ResizeVolume(std::string_view name, uint64_t size) final;
+  Result<std::optional<Volume>> RemoveVolume(std::string_view name) final;
+  Result<Volume> CloneVolume(std::string_view source, std::string_view name, const VolumeCloneOptions& options) final;
+  Result<Volume> GrantVolume(std::string_view name, std::string_view host, std::string_view id) final;
+  Result<> RevokeVolume(std::string_view name, std::string_view id) final;
   Result<Guard> SetGuard(std::string_view directory, std::string_view lock, bool force) final;
   Result<Guard> ClearGuard(std::string_view directory) final;
   Result<std::optional<Guard>> GetGuard(std::string_view path) final;
@@ -89,6 +98,8 @@ class NameCalls : public Client {
 
  private:
   Result<std::vector<Quota>> CallQuota(std::string_view path, std::optional<QuotaChange> change);
+  Result<proto::VolumeResponse> CallVolume(proto::VolumeRequest::Action action, std::string_view name,
+                                           proto::VolumeRequest request = {});
   Result<proto::GuardResponse> CallGuard(proto::GuardRequest::Action action, std::string_view path,
                                          proto::GuardRequest request = {});
   Result<std::vector<Xattr>> CallXattr(std::string_view path, proto::XattrRequest request);

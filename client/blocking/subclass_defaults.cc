@@ -116,6 +116,22 @@ Result<std::string> Client::GetObjectState(std::string_view) { return NotOverrid
 
 Result<> Client::SetObjectState(std::string_view, const std::string&) { return NotOverridden("has no objects"); }
 
+Result<Volume> Client::CreateVolume(std::string_view, const VolumeOptions&) { return NotOverridden("has no volumes"); }
+
+Result<Volume> Client::GetVolume(std::string_view) { return NotOverridden("has no volumes"); }
+
+Result<VolumePage> Client::ListVolumes(std::string_view) { return NotOverridden("has no volumes"); }
+
+Result<Volume> Client::ResizeVolume(std::string_view, uint64_t) { return NotOverridden("has no volumes"); }
+
+Result<std::optional<Volume>> Client::RemoveVolume(std::string_view) { return NotOverridden("has no volumes"); }
+
+Result<Volume> Client::CloneVolume(std::string_view, std::string_view, const VolumeCloneOptions&) { return NotOverridden("has no volumes"); }
+
+Result<Volume> Client::GrantVolume(std::string_view, std::string_view, std::string_view) { return NotOverridden("has no volumes"); }
+
+Result<> Client::RevokeVolume(std::string_view, std::string_view) { return NotOverridden("has no volumes"); }
+
 Result<Guard> Client::SetGuard(std::string_view, std::string_view, bool) { return NotOverridden("has no guards"); }
 
 Result<Guard> Client::ClearGuard(std::string_view) { return NotOverridden("has no guards"); }

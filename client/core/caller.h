@@ -28,6 +28,7 @@ struct CallContext {
   std::vector<std::string> sequencers = {};
   std::string public_bucket = {};  // of an ANONYMOUS call: its path
   bool executes = false;           // see proto::Caller
+  uint64_t volume = 0;             // the same
 };
 
 inline proto::Caller CallerOf(const CallContext& call) {
@@ -43,6 +44,7 @@ inline proto::Caller CallerOf(const CallContext& call) {
   caller.set_authentication(call.authentication);
   caller.set_token_number(call.token_number);
   caller.set_attachment(call.attachment);
+  caller.set_volume(call.volume);
   caller.set_executes(call.executes);
   caller.mutable_sequencers()->Add(call.sequencers.begin(), call.sequencers.end());
   if (!call.public_bucket.empty()) caller.mutable_scope()->set_bucket(call.public_bucket);

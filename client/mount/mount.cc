@@ -35,7 +35,34 @@ struct Mount::Parts {
   Task<Result<T>> RunInterruptibly(const Caller& caller, Task<Result<T>> call,
                                    typename Interruptible<T>::Undo undo = {}) {
     if (!root_found) call = AfterFindingRoot(caller.user, std::move(call));
+    if (options.volume) call = WhileHolding(std::move(call));
     return Interruptible<T>::Run(env, caller.interrupt, std::move(call), std::move(undo));
+  }
+  template <class T>
+  Task<Result<T>> WhileHolding(Task<Result<T>> call) {
+    if (const auto& lost = fence.volume_lost(); lost && !PICKET_MUTANT(volume_mount_stays_dead)) co_return Fail(*lost);
+    auto result = co_await std::move(call);
+    if (!result && result.error().code == Code::kStaleAttachment) attachment.Lose(attachment.id(), result.error());
+    co_return result;
+  }
+  // For a change of those names, and of the node. The kernel takes an interrupted one for a failure, although it may go
+  // on, and would cache the old state for ever.
+  template <class T>
+  Task<Result<T>> Uncaching(const Caller& caller, Task<Result<T>> call, std::vector<Node::Name> changed, NodeId node = 0) {
+    if (!attachment.sole_writer() || !caller.interrupt || PICKET_MUTANT(volume_uncaches)) return call;
+    return UncachingIfAbandoned(caller.interrupt, std::move(call), std::move(changed), node);
+  }
+  template <class T>
+  Task<Result<T>> UncachingIfAbandoned(std::shared_ptr<Interrupt> interrupt, Task<Result<T>> call,
+                                       std::vector<Node::Name> changed, NodeId node) {
+    auto result = co_await std::move(call);
+    if (!interrupt->abandoned()) co_return result;
+    for (Node::Name& name : changed) {
+      kernel.InvalidateEntry(name.parent, std::move(name.name));
+      kernel.InvalidateNode(name.parent, 0, 0, nullptr);
+    }
+    if (node != 0) kernel.InvalidateNode(node, 0, 0, nullptr);
+    co_return result;
   }
   template <class T>
   Task<Result<T>> AfterFindingRoot(UserRef user, Task<Result<T>> call) {
@@ -46,7 +73,7 @@ struct Mount::Parts {
   // For a change of the node's own attributes.
   template <class T>
   Task<Result<T>> RunAt(const Caller& caller, NodeId node, Task<Result<T>> call) {
-    return Run(caller, AfterArriving(caller, node, std::move(call)));
+    return Run(caller, Uncaching(caller, AfterArriving(caller, node, std::move(call)), {}, node));
   }
   template <class T>
   Task<Result<T>> AfterArriving(Caller caller, NodeId node, Task<Result<T>> call) {
@@ -87,10 +114,17 @@ struct Mount::Parts {
   Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name);
   Task<Result<Created>> Create(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags);
   Task<Status> Write(Caller caller, HandleId id, uint64_t offset, Buffer bytes, WriteFlags flags);
-  Task<Status> Allocate(Caller caller, HandleRef handle, uint64_t end);
+  Task<Status> Allocate(Caller caller, HandleRef handle, uint64_t begin, uint64_t end);
   Task<Result<Entry>> Link(Caller caller, NodeId node, NodeId parent, std::string name);
   Task<Status> Rename(Caller caller, NodeId parent, std::string name, NodeId new_parent, std::string new_name,
                       bool no_replace);
+  // A lock in a guarded tree ends with the guard's lock. Those that the whole mount has end with its attachment.
+  Task<Status> Lock(Caller caller, HandleRef handle, FileLock lock, bool flock, bool wait) {
+    if (lock.type != FileLock::Type::kUnlock) {
+      caller.locks = handle->flags.write ? handle->locks : holders.WithLocks(caller).locks;
+    }
+    return locks.Set(std::move(caller), std::move(handle), lock, flock, wait);
+  }
   Task<> Finish(Nanos timeout);
 
   FileSystem fs;
@@ -107,7 +141,8 @@ struct Mount::Parts {
   Fence fence{env, kernel, options, counters, attachment, nodes, handles};
   MetadataCache cache{env, kernel, options, attachment, nodes};
   Revalidation revalidation{env, kernel, attachment, nodes, cache};
-  Room room{env, nodes};
+  KeptReleases releases{env, attachment, fence};
+  Room room{env, nodes, releases};
   Sessions sessions{env, options, counters, attachment, nodes, fence, revalidation, room};
   CloseGroups close_groups{env};
   Writes writes{env, options, counters, nodes, fence, revalidation, sessions, room, close_groups};
@@ -116,13 +151,13 @@ struct Mount::Parts {
   LockHolders holders{options};
   GuardFlocks guards{env, attachment, nodes, handles, holders, fence, revalidation, writes};
   Locks locks{env, counters, attachment, nodes, fence, revalidation, writes, reports, guards};
-  Names names{env, options, attachment, nodes, fence, cache, revalidation, holders};
+  Names names{env, options, attachment, nodes, fence, cache, revalidation, holders, releases};
   SetIds set_ids{env, attachment, nodes, fence, revalidation, writes};
   Files files{env,      options, attachment, nodes, handles, fence,  revalidation,
               sessions, writes,  locks,      names, set_ids, reports};
   Directories directories{env, options, cache, nodes, handles};
   PathWalks walks{env, options, attachment, nodes, cache, names, files, directories};
-  Metadata metadata{env, attachment, nodes, handles, fence, cache, revalidation, writes, files, set_ids};
+  Metadata metadata{env, attachment, nodes, handles, fence, cache, revalidation, writes, files, set_ids, room};
 };
 
 Mount::Mount(const FileSystem& fs, KernelCache& kernel, Options options)
@@ -140,14 +175,21 @@ Task<Status> Mount::Parts::FindRoot(FileSystem* client) {
   if (std::exchange(root_found, true)) co_return Status();
   const uint64_t inode = root->inode();
   const bool in_snapshot = root->as_of() != 0;
-  nodes.SetRoot(std::move(*root));
-  if (!in_snapshot) co_await reports.KeepRoot(*client, inode);
+  nodes.SetRoot(std::move(*root), attachment.sole_writer());
+  if (!in_snapshot && !options.volume) co_await reports.KeepRoot(*client, inode);
   co_return Status();
 }
 
 Task<Status> Mount::Start() {
   Parts& p = *parts_;
   PICKET_CO_TRY(co_await p.attachment.Connect());
+  if (p.options.volume) {
+    const Client client = p.attachment.As(nullptr);
+    PICKET_CO_TRY(co_await p.FindRoot(client.get()));
+    p.cache.Start();
+    if (!p.attachment.sole_writer()) p.env.Spawn(p.reports.Run());
+    co_return Status();
+  }
   const Status found = co_await p.FindRoot(&p.fs);
   // A host need not be allowed to act for the user who mounts. The first caller who may see the root finds it then.
   if (!found && !(p.options.several_users && found.error().code == Code::kPermissionDenied)) co_return found;
@@ -192,6 +234,10 @@ Task<std::vector<std::string>> Mount::Stop(Nanos timeout) {
   co_return p.fence.TakeUnreported();
 }
 
+bool Mount::sole_writer() const { return parts_->attachment.sole_writer(); }
+
+const std::optional<Error>& Mount::volume_lost() const { return parts_->fence.volume_lost(); }
+
 Counters Mount::counters() const {
   Counters counters = parts_->counters;
   counters.attached = parts_->attachment.id() != 0;
@@ -204,6 +250,12 @@ Counters Mount::counters() const {
 // ---- names and attributes --------------------------------------------------------------------------
 
 Task<Result<Entry>> Mount::Parts::Lookup(Caller caller, NodeId parent, std::string name) {
+  if (attachment.sole_writer()) {
+    auto entry = co_await names.Lookup(caller, parent, name);
+    // The kernel caches every listing, and snapshots come and go without this mount.
+    if (entry && name == kSnapshotDirectory) co_await revalidation.Invalidate(entry->node, 0, 0);
+    co_return entry;
+  }
   close_groups.LookupBegan(parent, caller.pid);
   const Mono begun = env.Now();
   auto entry = co_await walks.Lookup(caller, parent, std::move(name));
@@ -217,11 +269,17 @@ Task<Result<Entry>> Mount::Lookup(const Caller& caller, NodeId parent, std::stri
 }
 
 std::optional<Entry> Mount::LookupAtOnce(uint32_t pid, NodeId parent, const std::string& name) {
+  if (sole_writer() || volume_lost()) return std::nullopt;
   auto entry = parts_->walks.LookupAtOnce(pid, parent, name);
   if (!entry) return entry;
   parts_->close_groups.LookupBegan(parent, pid);
   parts_->files.LookupEnded(pid, parts_->env.Now(), /*found=*/true);
   return entry;
+}
+
+Nanos Mount::MissingFor(NodeId parent, const std::string& name) const {
+  const auto directory = parts_->nodes.Get(parent);
+  return directory && (*directory)->owned && name != kSnapshotDirectory ? kForever : 0ns;
 }
 
 void Mount::Forget(NodeId node, uint64_t lookups) { parts_->nodes.Forget(node, lookups); }
@@ -244,19 +302,19 @@ Task<Result<std::string>> Mount::ReadLink(const Caller& caller, NodeId node) {
 }
 
 Task<Result<Entry>> Mount::Mknod(const Caller& caller, NodeId parent, std::string name, NewNode made) {
-  return parts_->RunForEntry(
-      caller, parts_->UnderLocks(&Names::Mknod, &parts_->names, caller, parent, std::move(name), made, ""));
+  auto change = parts_->UnderLocks(&Names::Mknod, &parts_->names, caller, parent, name, made, "");
+  return parts_->RunForEntry(caller, parts_->Uncaching(caller, std::move(change), {{parent, std::move(name)}}));
 }
 
 Task<Result<Entry>> Mount::Mkdir(const Caller& caller, NodeId parent, std::string name, NewNode made) {
-  return parts_->RunForEntry(caller,
-                             parts_->UnderLocks(&Names::Mkdir, &parts_->names, caller, parent, std::move(name), made));
+  auto change = parts_->UnderLocks(&Names::Mkdir, &parts_->names, caller, parent, name, made);
+  return parts_->RunForEntry(caller, parts_->Uncaching(caller, std::move(change), {{parent, std::move(name)}}));
 }
 
 Task<Result<Entry>> Mount::Symlink(const Caller& caller, NodeId parent, std::string name, std::string target) {
   const NewNode made{.kind = Kind::kSymlink, .mode = 0777};
-  return parts_->RunForEntry(caller, parts_->UnderLocks(&Names::Mknod, &parts_->names, caller, parent, std::move(name),
-                                                        made, std::move(target)));
+  auto change = parts_->UnderLocks(&Names::Mknod, &parts_->names, caller, parent, name, made, std::move(target));
+  return parts_->RunForEntry(caller, parts_->Uncaching(caller, std::move(change), {{parent, std::move(name)}}));
 }
 
 // A new name may publish the file, as that of a rename does.
@@ -266,17 +324,19 @@ Task<Result<Entry>> Mount::Parts::Link(Caller caller, NodeId node, NodeId parent
 }
 
 Task<Result<Entry>> Mount::Link(const Caller& caller, NodeId node, NodeId parent, std::string name) {
-  return parts_->RunForEntry(caller,
-                             parts_->UnderLocks(&Parts::Link, parts_.get(), caller, node, parent, std::move(name)));
+  auto change = parts_->UnderLocks(&Parts::Link, parts_.get(), caller, node, parent, name);
+  return parts_->RunForEntry(caller, parts_->Uncaching(caller, std::move(change), {{parent, std::move(name)}}, node));
 }
 
 Task<Status> Mount::Unlink(const Caller& caller, NodeId parent, std::string name) {
-  return parts_->Run(caller, parts_->UnderLocks(&PathWalks::Unlink, &parts_->walks, caller, parent, std::move(name)));
+  auto change = parts_->UnderLocks(&PathWalks::Unlink, &parts_->walks, caller, parent, name);
+  return parts_->Run(caller, parts_->Uncaching(caller, std::move(change), {{parent, std::move(name)}}));
 }
 
 Task<Status> Mount::Rmdir(const Caller& caller, NodeId parent, std::string name) {
-  return parts_->Run(caller, parts_->UnderLocks(&Names::Remove, &parts_->names, caller, parent, std::move(name),
-                                                proto::DIRECTORY, /*only_inode=*/0));
+  auto change =
+      parts_->UnderLocks(&Names::Remove, &parts_->names, caller, parent, name, proto::DIRECTORY, /*only_inode=*/0);
+  return parts_->Run(caller, parts_->Uncaching(caller, std::move(change), {{parent, std::move(name)}}));
 }
 
 Task<Status> Mount::Parts::Rename(Caller caller, NodeId parent, std::string name, NodeId new_parent,
@@ -290,8 +350,9 @@ Task<Status> Mount::Parts::Rename(Caller caller, NodeId parent, std::string name
 
 Task<Status> Mount::Rename(const Caller& caller, NodeId parent, std::string name, NodeId new_parent,
                            std::string new_name, bool no_replace) {
-  return parts_->Run(caller, parts_->UnderLocks(&Parts::Rename, parts_.get(), caller, parent, std::move(name),
-                                                new_parent, std::move(new_name), no_replace));
+  auto change = parts_->UnderLocks(&Parts::Rename, parts_.get(), caller, parent, name, new_parent, new_name, no_replace);
+  return parts_->Run(caller, parts_->Uncaching(caller, std::move(change),
+                                               {{parent, std::move(name)}, {new_parent, std::move(new_name)}}));
 }
 
 Task<Result<Space>> Mount::StatFileSystem(const Caller& caller) {
@@ -309,8 +370,8 @@ Task<Result<Created>> Mount::Parts::Create(Caller caller, NodeId parent, std::st
 
 Task<Result<Created>> Mount::Create(const Caller& caller, NodeId parent, std::string name, NewNode made,
                                     OpenFlags flags) {
-  return parts_->Run(caller,
-                     parts_->UnderLocks(&Parts::Create, parts_.get(), caller, parent, std::move(name), made, flags),
+  auto change = parts_->UnderLocks(&Parts::Create, parts_.get(), caller, parent, name, made, flags);
+  return parts_->Run(caller, parts_->Uncaching(caller, std::move(change), {{parent, std::move(name)}}),
                      [this](const Result<Created>& created) {
                        parts_->env.Spawn(Release(created->opened.handle));
                        Forget(created->entry.node, 1);
@@ -320,6 +381,7 @@ Task<Result<Created>> Mount::Create(const Caller& caller, NodeId parent, std::st
 Task<Result<Opened>> Mount::Open(const Caller& caller, NodeId node, OpenFlags flags) {
   auto open = flags.write || flags.truncate ? parts_->UnderLocks(&PathWalks::Open, &parts_->walks, caller, node, flags)
                                             : parts_->walks.Open(caller, node, flags);
+  if (flags.truncate) open = parts_->Uncaching(caller, std::move(open), {}, node);
   return parts_->Run(caller, std::move(open),
                      [this](const Result<Opened>& opened) { parts_->env.Spawn(Release(opened->handle)); });
 }
@@ -342,10 +404,16 @@ Task<Status> Mount::Write(Caller caller, HandleId handle, uint64_t offset, Buffe
   return parts_->Write(std::move(caller), handle, offset, std::move(bytes), flags);
 }
 
-Task<Status> Mount::Parts::Allocate(Caller caller, HandleRef handle, uint64_t end) {
+Task<Status> Mount::Parts::Allocate(Caller caller, HandleRef handle, uint64_t begin, uint64_t end) {
   if (!handle->flags.write) co_return Refuse(std::errc::bad_file_descriptor, "the file is not open for writing");
   handle->Authorize(&caller);
-  PICKET_CO_TRY(co_await writes.Truncate(std::move(caller), handle->node.ref(), end, /*only_grow=*/true));
+  if (options.volume) {
+    const Status reserved = co_await writes.Reserve(std::move(caller), handle, begin, end);
+    if (!reserved) kernel.InvalidateNode(handle->node->id, -1, 0, nullptr);  // a part of it may have been taken
+    PICKET_CO_TRY(reserved);
+  } else {
+    PICKET_CO_TRY(co_await writes.Truncate(std::move(caller), handle->node.ref(), end, /*only_grow=*/true));
+  }
   handle->node->kernel_length = std::max(handle->node->kernel_length, end);
   co_return Status();
 }
@@ -353,7 +421,7 @@ Task<Status> Mount::Parts::Allocate(Caller caller, HandleRef handle, uint64_t en
 Task<Status> Mount::Allocate(Caller caller, HandleId handle, uint64_t offset, uint64_t length) {
   const uint64_t end = offset + std::min(length, UINT64_MAX - offset);
   return parts_->RunOnHandle(caller, handle, [&](const HandleRef& file) {
-    return parts_->Changing(caller, file, {}, parts_->Allocate(caller, file, end));
+    return parts_->Changing(caller, file, {}, parts_->Allocate(caller, file, offset, end));
   });
 }
 
@@ -371,7 +439,7 @@ Task<Status> Mount::Flush(const Caller& caller, HandleId handle, uint64_t lock_o
 
 Task<Status> Mount::Fsync(const Caller& caller, HandleId handle, bool data_only) {
   return parts_->RunOnHandle(caller, handle,
-                             [&](HandleRef file) { return parts_->files.Fsync(std::move(file), data_only); });
+                             [&](HandleRef file) { return parts_->files.Fsync(caller, std::move(file), data_only); });
 }
 
 Task<> Mount::Release(HandleId handle) { return parts_->files.Release(handle); }
@@ -387,6 +455,12 @@ Task<Result<std::vector<DirectoryEntry>>> Mount::ReadDirectory(const Caller& cal
                                                                bool plus,
                                                                std::function<bool(const std::string& name)> fits) {
   return parts_->Run(caller, parts_->directories.Read(caller, handle, offset, plus, std::move(fits)));
+}
+
+Task<Result<std::vector<DirectoryEntry>>> Mount::ReadSharedDirectory(const Caller& caller, NodeId node, uint64_t offset,
+                                                                     bool plus,
+                                                                     std::function<bool(const std::string& name)> fits) {
+  return parts_->Run(caller, parts_->directories.ReadShared(caller, node, offset, plus, std::move(fits)));
 }
 
 void Mount::ReleaseDirectory(HandleId handle) { parts_->walks.ReleaseDirectory(handle); }
@@ -435,13 +509,13 @@ Task<Result<FileLock>> Mount::GetLock(const Caller& caller, HandleId handle, Fil
 
 Task<Status> Mount::SetLock(Caller caller, HandleId handle, FileLock lock, bool wait) {
   return parts_->RunOnHandle(caller, handle, [&](HandleRef file) {
-    return parts_->locks.Set(caller, std::move(file), lock, /*flock=*/false, wait);
+    return parts_->Lock(caller, std::move(file), lock, /*flock=*/false, wait);
   });
 }
 
 Task<Status> Mount::Flock(Caller caller, HandleId handle, FileLock lock, bool wait) {
   return parts_->RunOnHandle(caller, handle, [&](HandleRef file) {
-    return parts_->locks.Set(caller, std::move(file), lock, /*flock=*/true, wait);
+    return parts_->Lock(caller, std::move(file), lock, /*flock=*/true, wait);
   });
 }
 

@@ -37,11 +37,18 @@ class Mount {
   // having reported it. It gives up when no data has moved for `timeout`.
   Task<std::vector<std::string>> Stop(Nanos timeout);
   Counters counters() const;
+  // After Start: it holds a volume that is not shared. The kernel may then cache listings, open directories without
+  // OpenDirectory, keep the file locks, and leave out Flush.
+  bool sole_writer() const;
+  // Why it has lost its volume, if it has.
+  const std::optional<Error>& volume_lost() const;
 
   // ---- names and attributes
   Task<Result<Entry>> Lookup(const Caller& caller, NodeId parent, std::string name);
   // The same for a thread that only examines a recently seen name. Nothing: call Lookup.
   std::optional<Entry> LookupAtOnce(uint32_t pid, NodeId parent, const std::string& name);
+  // For how long the kernel may cache that the name is missing, after a lookup has said so.
+  Nanos MissingFor(NodeId parent, const std::string& name) const;
   void Forget(NodeId node, uint64_t lookups);
   Task<Result<Attributes>> GetAttributes(const Caller& caller, NodeId node);
   Task<Result<Attributes>> SetAttributes(const Caller& caller, NodeId node, AttributeChange change);
@@ -67,7 +74,7 @@ class Mount {
   // Writes all of `bytes`, and appends in the order of the calls.
   // The mount keeps the buffer, so nobody may change it afterwards. It copies small ones.
   Task<Status> Write(Caller caller, HandleId handle, uint64_t offset, Buffer bytes, WriteFlags flags);
-  // Makes the file at least `offset + length` bytes long. It reserves no space.
+  // Makes the file at least `offset + length` bytes long. It reserves space only in a volume.
   Task<Status> Allocate(Caller caller, HandleId handle, uint64_t offset, uint64_t length);
   // Makes the range read as zeros, and keeps the file's length. It becomes durable as a write does.
   Task<Status> PunchHole(Caller caller, HandleId handle, uint64_t offset, uint64_t length);
@@ -84,6 +91,10 @@ class Mount {
   // each entry in turn, and the first false ends the list before that entry.
   Task<Result<std::vector<DirectoryEntry>>> ReadDirectory(const Caller& caller, HandleId handle, uint64_t offset,
                                                           bool plus, std::function<bool(const std::string& name)> fits);
+  // The same without a handle, for the sole writer.
+  Task<Result<std::vector<DirectoryEntry>>> ReadSharedDirectory(const Caller& caller, NodeId node, uint64_t offset,
+                                                                bool plus,
+                                                                std::function<bool(const std::string& name)> fits);
   void ReleaseDirectory(HandleId handle);
 
   // ---- extended attributes. A missing one is kNotFound with ErrorDetail::kNoXattr.

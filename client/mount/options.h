@@ -3,9 +3,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "common/base/error.h"
 #include "common/env/task.h"
 
 namespace picket::mount {
@@ -33,6 +36,18 @@ struct SystemCall {
   uint64_t created_path = 0;
   int directory = 0;
 };
+
+// See proto::VolumeClaim.
+struct VolumeClaim {
+  std::string name;
+  std::string id;
+  bool granted = false;
+  std::optional<uint64_t> token = {};
+  Nanos wait = {};  // for another holder, and for the master
+};
+
+// The earliest moment at which a process can begin from now on, or that at which one has begun.
+using Birth = std::pair<uint64_t, uint32_t>;  // in clock ticks, and its ID
 
 struct Options {
   std::string root = "/";   // the directory of the cluster that is mounted
@@ -70,6 +85,13 @@ struct Options {
   std::function<Task<std::vector<std::string>>(uint32_t pid, SystemCall call)> names_of = {};
   // Returns a test of whether the process still exists, and not another with its ID. Null: no ID is used twice.
   std::function<std::function<bool()>(uint32_t process)> watch_process = {};
+  // Of a process, or of the next one for 0. Null or nothing: unknown.
+  std::function<std::optional<Birth>(uint32_t process)> birth_of = {};
+
+  // With a volume, `root` must be its directory, and the kernel must check permissions. Users' names are numbers.
+  std::optional<VolumeClaim> volume = {};
+  std::function<void(const Error&)> on_volume_lost = {};  // from then on every call fails
+
   std::vector<std::string> sequencers = {};  // every change is made under these locks
   uint32_t job_process = 0;                  // if set, only its descendants get them, and nobody else changes anything
   uint32_t job_supervisor = 0;  // a child of job_process, whose descendants get them even after that has died

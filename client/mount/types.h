@@ -92,6 +92,7 @@ struct Attributes {
   uint32_t device_major = 0;
   uint32_t device_minor = 0;
   Nanos valid_for = {};  // how long the kernel may cache them
+  bool in_volume = false;
 };
 
 // Each Entry that is returned counts as one lookup of its node, which Forget takes back.

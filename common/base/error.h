@@ -123,10 +123,15 @@ enum class ErrorDetail : uint8_t {
   kOutsideScope = 72,     // kPermissionDenied: the scope of the caller's access key does not allow it
   kNotPublic = 73,        // kPermissionDenied: an anonymous caller asks for what is not public
   kTlsHandshake = 74,     // of a connect: the TLS handshake failed; the message is "what, with the address: cause"
+  kOutsideVolume = 90,    // kPermissionDenied: the mount of a volume asks for something else (I1003)
+  kVolumeHeld = 91,       // kLeaseConflict: another mount or a grant has the volume (I1001)
+  kNotGranted = 92,       // kPermissionDenied: the volume is not granted to that host with that ID (I1002)
+  kVolumeFull = 93,       // kQuotaExceeded: the size of a volume does not allow it (I1005; ENOSPC)
   // These go into Error::subdetail.
   kExaminingLinks = 80,     // kInProgress: the master is examining hard links
   kMirrorDestination = 81,  // kGuarded: the guard is that of a mirror, whose lock no job should take
   kDeniedByMode = 82,       // kPermissionDenied: the mode and the ACL do not give the caller the right
+  kInVolume = 83,           // kGuarded: the guard is that of a volume (I1000)
 };
 
 struct Error {

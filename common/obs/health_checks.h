@@ -129,6 +129,9 @@ inline constexpr auto kAll = std::to_array<Definition>({
      "journalctl -u picket-master"},
     {"user_mirrors", kInfo, "PicketUserMirrorBehind", "Tell the owner of the mirror, or forget one that has ended.",
      "picket mirror status"},
+    {"volumes", kInfo, "PicketVolumeNeedsAttention",
+     "Start the service of a silent volume on another machine, or revoke its grant. Resize a full volume.",
+     "picket volume ls"},
     {"slow_disks", kInfo, "PicketDiskSlow",
      "Look for errors of that disk in the kernel's log, and replace it. If "
      "other programs use it, move them elsewhere.",

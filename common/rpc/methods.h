@@ -60,6 +60,7 @@ struct MethodRule {
     kSpliced = 128,      // its payload may be sent without a copy; it goes only to servers that the master names
     kStep = 256,         // one long, healthy library call consists of many of these
     kBackground = 512,   // an idle cluster or an open console causes it
+    kInVolume = 1024,    // the mount of a volume may send it
   };
 
   uint8_t at_master = kNobody;

@@ -426,6 +426,15 @@ groups:
           remedy: Tell the owner of the mirror, or forget one that has ended.
           action: Run `picket mirror status`.
 
+      - alert: PicketVolumeNeedsAttention
+        expr: max by (job) (picket_check_failures{check="volumes"}) > 0
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: 'A volume of {{ $labels.job }} is nearly full, or its holder is silent.'
+          remedy: Start the service of a silent volume on another machine, or revoke its grant. Resize a full volume.
+          action: Run `picket volume ls`.
+
       - alert: PicketDiskSlow
         expr: max by (job) (picket_check_failures{check="slow_disks"}) > 0
         for: 5m

@@ -160,7 +160,12 @@ Operations::Operations(Env& env, const MasterOptions& o, const Process& process,
                    [this] { return archiver.Describe(); },
                    w.mirrors,
                    [&w] { return w.open_service.DescribeSuspendedLocks(); },
-                   [&w] { return w.snapshot_scheduler.failing(); }}),
+                   [&w] { return w.snapshot_scheduler.failing(); },
+                   [&w] {
+                     std::vector problems{w.volumes.listing().DescribeSilent(), w.volumes.listing().DescribeFull()};
+                     std::erase(problems, "");
+                     return problems;
+                   }}),
       metrics(env, m.store, m.room, process.metadata_scrubber, m.names, w.sessions, c.leases, c.servers, c.safe_mode,
               m.serving, u.repairer, u.clones, u.excess, census, server, u.conversions) {
   m.Connect(this);
@@ -274,8 +279,9 @@ Status Operations::AdmitCaller(RpcRequest& request) {
       process_.member->NoteClientRequest();
     }
   }
-  const uint64_t attachment = SetCallerHost(request);
-  return attachment == 0 ? Status() : writing_.attachment_service.Admit(request, attachment);
+  proto::Caller* const caller = SetCallerHost(request);
+  if (caller == nullptr || (caller->attachment() == 0 && caller->volume() == 0)) return {};
+  return writing_.attachment_service.Admit(request, caller);
 }
 
 Task<> Operations::Measure(MetricsPage* page) {

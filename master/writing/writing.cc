@@ -103,7 +103,7 @@ Writing::Writing(Env& env, const MasterOptions& o, Metadata& m, Chunks& c, const
       truncate(env, m.store, m.changes, m.names, sessions, files, recover,
                [this, &c](InodeId file, uint64_t index) { return CheckNotLost(c.chunks, file, index); }),
       concat(env, m.changes, m.names, sessions, files, purge, c.chunks, CopyOnWrite(&copier)),
-      guard_service(env, m.changes, m.answers, m.names, sessions, held_locks, recoverer),
+      guard_service(env, m.changes, m.answers, m.names, sessions, held_locks, attachments, recoverer),
       mirrors(env, m.changes, m.names),
       quotas(env, m.store, m.changes, m.names, o.default_replication),
       acls(m.store, m.changes, m.names, files),
@@ -117,13 +117,16 @@ Writing::Writing(Env& env, const MasterOptions& o, Metadata& m, Chunks& c, const
       lease_service(env, m.store, m.changes, m.names, sessions, files, recoverer),
       streams(env, m.store, m.changes, m.names, sessions, files, c.chunks, c.view, reserved, recoverer,
               StreamService::Options{LiveServers(&env, &c.servers), o.min_write_replicas}),
-      attachment_service(env, m.store, m.changes, m.names, sessions, attachments, range_locks,
+      attachment_service(env, m.store, m.changes, m.names, sessions, attachments, range_locks, held_locks,
                          KeptFiles(m.store, m.names, purge)),
-      range_lock_service(env, m.store, m.changes, m.names, files, attachments, range_locks, flocks),
+      range_lock_service(env, m.store, m.changes, m.names, files, attachments, range_locks, flocks, held_locks),
       open_file_reports(env, m.store, m.issuer.For(MasterDuty::kAttachments), m.serving, m.names, sessions, purge,
                         files_in_use),
-      attachment_reaper(env, m.names, sessions, recoverer, attachments, range_locks, KeptFiles(m.store, m.names, purge),
-                        [this](const record::Attachment& row) { return upcalls_->ReasonToDetach(row); }) {
+      attachment_reaper(env, m.names, sessions, recoverer, attachments, range_locks, held_locks,
+                        KeptFiles(m.store, m.names, purge),
+                        [this](const record::Attachment& row) { return upcalls_->ReasonToDetach(row); }),
+      volumes(env, m.changes, m.names, attachments, purge, {o.default_replication, o.default_chunk_size}) {
+  attachment_service.SetVolumes(std::bind_front(&VolumeHolders::Attach, &volumes.holders()));
   files.SetReplaceGuard(&replace_guard);
   chunk_service.set_read_grace(purge.configured_grace());
   chunk_service.SetLocationHook(std::bind_front(AwaitReports, &c.servers));  // a member of a group replaces it
@@ -138,7 +141,11 @@ Granter::Options Writing::GrantOptions(const MasterOptions& o) const {
 
 Recoverer::Options Writing::RecoveryOptions(const MasterOptions& o) {
   Recoverer::Options out;
-  out.barred = [this](const SessionTable::Session& session) { return upcalls_->ReasonToEnd(session); };
+  out.barred = [this](const SessionTable::Session& session) {
+    // The sessions in a volume belong to no user, and end with their attachment.
+    const auto* const attachment = attachments.Find(session.attachment);
+    return attachment != nullptr && attachment->row.volume() != 0 ? "" : upcalls_->ReasonToEnd(session);
+  };
   out.make_writable = CopyOnWrite(&copier);
   out.copy_progresses = [this](InodeId file) { return copier.IsProgressing(file); };
   out.rounds.min_write_replicas = o.min_write_replicas;
@@ -159,6 +166,7 @@ OpenService::Options Writing::OpenOptions(const MasterOptions& o, Chunks* c, Rec
   out.min_write_replicas = o.min_write_replicas;
   out.default_replication = o.default_replication;
   out.default_chunk_size = o.default_chunk_size;
+  out.end_holdings = [this](Batch* batch, InodeId lock) { return attachment_reaper.EndHoldings(batch, lock); };
   out.flock_against = std::bind_front(&FlockExclusion::FlockAgainst, &flocks);
   return out;
 }
@@ -202,6 +210,7 @@ void Writing::Register(RpcServer* server) {
   attachment_service.Register(server);
   range_lock_service.Register(server);
   open_file_reports.Register(server);
+  volumes.Register(server);
 }
 
 void Writing::AddTasks(TaskRunner* tasks) {
@@ -212,6 +221,7 @@ void Writing::AddTasks(TaskRunner* tasks) {
   guard_service.AddTasks(tasks);
   recoverer.AddTasks(tasks);
   attachment_reaper.AddTasks(tasks);
+  volumes.AddTasks(tasks);
   snapshot_scheduler.AddTasks(tasks);
 }
 

@@ -48,6 +48,7 @@
 #include "master/writing/service/truncate_service.h"
 #include "master/writing/service/whole_files.h"
 #include "master/writing/service/xattr_service.h"
+#include "master/writing/volumes/volume_service.h"
 #include "master/writing/write/add_chunk.h"
 #include "master/writing/write/chunk_copier.h"
 #include "master/writing/write/chunk_suspender.h"
@@ -146,6 +147,7 @@ class Writing {
   RangeLockService range_lock_service;
   OpenFileReports open_file_reports;
   AttachmentReaper attachment_reaper;
+  VolumeService volumes;
 };
 
 }  // namespace picket

@@ -43,6 +43,7 @@
 #include "proto/snapshot.pb.h"
 #include "proto/streams.pb.h"
 #include "proto/trees.pb.h"
+#include "proto/volumes.pb.h"
 #include "proto/watch.pb.h"
 #include "proto/whole_file.pb.h"
 #include "proto/xattr.pb.h"

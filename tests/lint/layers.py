@@ -105,7 +105,7 @@ FOLDERS = {
     "master/": "options metadata chunks writing upkeep operations tools".split(),
     "master/metadata/": "database store txn tasks events namespace".split(),
     "master/chunks/": "servers state fragments".split(),
-    "master/writing/": "files leases write recovery attachments service guards objects".split(),
+    "master/writing/": "files leases write recovery attachments service guards objects volumes".split(),
     "master/upkeep/": "gc replication coding".split(),
     "master/operations/": "health watch security gate admin archive disaster status audit etcd group machines".split(),
     "chunkserver/": "disk fence replica store coding data control archive maintenance".split(),

@@ -11,6 +11,7 @@
 #include <cstring>
 
 #include "client/cli/launch/process.h"
+#include "common/base/volume_paths.h"
 #include "common/env/posix/passed_descriptor.h"
 
 namespace picket::cli {
@@ -80,7 +81,11 @@ pid_t JobMount::Spawn(std::vector<std::string> args) {
                   "the program picket-mount is not installed beside picket; install the package picket-mount");
     return 0;
   }
-  args.insert(args.begin(), {"picket lock", "--job"});
+  if (holder_.empty()) {
+    args.insert(args.begin(), {"picket lock", "--job"});
+  } else {
+    args.insert(args.begin(), {"picket volume", "--holder", holder_});
+  }
   args.push_back(directory_.starts_with('-') ? "./" + directory_ : directory_);
   int error = other_end_ ? 0 : OpenSocket();
   const posix::UniqueFd input = std::exchange(other_end_, {});
@@ -110,31 +115,61 @@ bool JobMount::HasEnded() const {
   return poll(&peer, 1, 0) == 1;
 }
 
-bool JobMount::AwaitByte() const {
+std::optional<char> JobMount::AwaitByte() const {
   char byte = 0;
-  return posix::RetryOnEintr([&] { return read(socket_.get(), &byte, 1); }) == 1;
+  return posix::RetryOnEintr([&] { return read(socket_.get(), &byte, 1); }) == 1 ? std::optional(byte) : std::nullopt;
 }
 
-int JobMount::Start(std::string fence) {
-  if (directory_.empty()) return 0;
-  fence_ = std::move(fence);
+int JobMount::Launch(std::vector<std::string> args, HeldSignals* signals) {
   const client::Options client = context_.ClientOptions();
-  std::vector<std::string> args{client.master + ":/", "-o", "log_level=warning"};
+  args.front().insert(0, client.master + ":");
+  args.insert(args.end(), {"-o", "log_level=warning"});
   if (!client.config_file.empty()) args.insert(args.end(), {"--config", client.config_file});
   process_ = Spawn(std::move(args));
   if (process_ == 0) return kExitFailure;
+  while (signals != nullptr) {
+    std::array events{pollfd{.fd = socket_.get(), .events = POLLIN}, pollfd{.fd = signals->fd(), .events = POLLIN}};
+    poll(events.data(), events.size(), -1);
+    bool from_terminal = false;
+    if (const int signal = signals->Take(&from_terminal); signal != 0) {
+      shutdown(socket_.get(), SHUT_WR);
+      AwaitExitStatus(process_);
+      return 128 + signal;
+    }
+    if (events[0].revents != 0) break;
+  }
   if (AwaitReady()) return 0;
   const int status = AwaitExitStatus(process_);
   return WIFEXITED(status) && WEXITSTATUS(status) != 0 ? WEXITSTATUS(status) : Stop();
 }
 
+int JobMount::Start(std::string fence) {
+  if (directory_.empty()) return 0;
+  fence_ = std::move(fence);
+  return Launch({"/"}, nullptr);
+}
+
+int JobMount::StartVolume(const std::string& name, std::string holder, const std::string& options,
+                          HeldSignals& signals) {
+  holder_ = std::move(holder);
+  return Launch({VolumeDataPath(name), "-o", options}, &signals);
+}
+
 int JobMount::Stop(bool ended_early) {
   if (!socket_) return 0;
   shield_.Lower();  // the supervisor may have been killed
-  const bool was_ready = AwaitByte();
+  const bool was_ready = AwaitByte().has_value();
   shutdown(socket_.get(), SHUT_WR);
-  if (was_ready && AwaitByte() && !ended_early) return 0;
+  const std::optional<char> outcome = was_ready ? AwaitByte() : std::nullopt;
+  if (outcome == 'F') {
+    AwaitExitStatus(process_);
+    context_.Fail(directory_, kExitFenced,
+                  "the volume was lost, and with it what the command had not synced; run the command again");
+    return kExitFenced;
+  }
+  if (outcome && !ended_early) return 0;
   // A process that was killed has left its mount behind.
+  died_ = true;
   if (const pid_t child = Spawn({"--unmount"})) AwaitExitStatus(child);
   context_.Fail(directory_, kExitFailure,
                 ended_early ? "the mount has ended before the job, which was therefore stopped; run the job again"

@@ -26,10 +26,9 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kExpiryPoll{50};
 constexpr milliseconds kLongestGrace{5000};
-constexpr std::array kLockVariables = {"PICKET_SEQUENCER", "PICKET_LOCK_PATH", "PICKET_LOCK_GENERATION",
-                                       "PICKET_FENCE"};
+constexpr milliseconds kGraceWithoutVolume{1000};
 
-// Each value ends with a NUL. Fewer than all of them arrive if the lock was not taken.
+// Each name and each value ends with a NUL, and an empty name ends the list. None arrives if the lock was not taken.
 std::vector<std::pair<std::string, std::string>> ReceiveVariables(int socket) {
   std::string text;
   std::array<char, 4096> buffer{};
@@ -38,11 +37,12 @@ std::vector<std::pair<std::string, std::string>> ReceiveVariables(int socket) {
     if (size > 0) text.append(buffer.data(), static_cast<size_t>(size));
   }
   std::vector<std::pair<std::string, std::string>> variables;
-  for (const char* name : kLockVariables) {
-    const size_t end = text.find('\0');
-    if (end == std::string::npos) break;
-    variables.emplace_back(name, text.substr(0, end));
-    text.erase(0, end + 1);
+  for (size_t at = 0; !text.substr(at).starts_with('\0');) {
+    const size_t middle = text.find('\0', at);
+    const size_t end = middle == std::string::npos ? middle : text.find('\0', middle + 1);
+    if (end == std::string::npos) return {};
+    variables.emplace_back(text.substr(at, middle - at), text.substr(middle + 1, end - middle - 1));
+    at = end + 1;
   }
   return variables;
 }
@@ -76,6 +76,7 @@ struct Supervisor::Shared {
   // Between SIGTERM and SIGKILL. Written before the variables are sent.
   milliseconds grace{};
   milliseconds grace_after_loss{};
+  bool on_volume = false;
   // Read after the supervisor has exited.
   bool lost = false;
   int start_error = 0;
@@ -126,7 +127,7 @@ int Supervisor::Supervise(const std::vector<std::string>& command, int socket, p
   prctl(PR_SET_NAME, "lock-supervisor");
   close(socket_);
   const auto variables = ReceiveVariables(socket);
-  shared_->lost = variables.size() != kLockVariables.size();
+  shared_->lost = variables.empty();
   if (shared_->lost) return 0;
   mount_.ShieldDirectory();
   const int code = RunCommand(command, variables, parent);
@@ -149,7 +150,7 @@ int Supervisor::RunCommand(const std::vector<std::string>& command,
   }
   while (!AwaitEnd(*child, signals_)) {
     if (may_run()) continue;
-    child->StopAll(shared_->GraceNow());
+    child->StopAll(shared_->mount_ended && shared_->on_volume ? kGraceWithoutVolume : shared_->GraceNow());
     return child->Reap();
   }
   shared_->lost = shared_->left() <= milliseconds(0);
@@ -167,17 +168,33 @@ void Supervisor::PublishExpiry(client::Lock& lock) {
 }
 
 Supervisor::Ending Supervisor::Run(client::Lock& lock, milliseconds lock_delay, const std::string& fence) {
-  // The mount must outlast whatever is stopped.
-  if (mount_.process() != 0) process_->Spare(mount_.process());
   shared_->grace = std::min(kLongestGrace, milliseconds(lock.left_ms() / 4));
   shared_->grace_after_loss = lock_delay > milliseconds(0) ? std::min(shared_->grace, lock_delay / 4) : shared_->grace;
   PublishExpiry(lock);
-  const std::string values =
-      lock.sequencer() + '\0' + lock.path() + '\0' + TokenText(lock.generation()) + '\0' + fence + '\0';
+  return Run(&lock, {{"PICKET_SEQUENCER", lock.sequencer()},
+                     {"PICKET_LOCK_PATH", lock.path()},
+                     {"PICKET_LOCK_GENERATION", TokenText(lock.generation())},
+                     {"PICKET_FENCE", fence}});
+}
+
+Supervisor::Ending Supervisor::RunOnVolume(const std::string& directory) {
+  shared_->grace = shared_->grace_after_loss = kLongestGrace;
+  shared_->on_volume = true;
+  shared_->expiry = BootClock::time_point::max();
+  return Run(nullptr, {{"PICKET_VOLUME", directory}});
+}
+
+Supervisor::Ending Supervisor::Run(client::Lock* lock,
+                                   const std::vector<std::pair<std::string, std::string>>& variables) {
+  // The mount must outlast whatever is stopped.
+  if (mount_.process() != 0) process_->Spare(mount_.process());
+  std::string values;
+  for (const auto& [name, value] : variables) values.append(name).append(1, '\0').append(value).append(1, '\0');
+  values += '\0';
   send(socket_, values.data(), values.size(), MSG_NOSIGNAL);  // after a failure the command is not started
   close(std::exchange(socket_, -1));
   while (!AwaitEnd(*process_, signals_)) {
-    PublishExpiry(lock);
+    if (lock != nullptr) PublishExpiry(*lock);
     if (shared_->left() <= shared_->grace) process_->Signal(SIGCONT);  // somebody may have suspended the supervisor
   }
   const int code = process_->Reap();

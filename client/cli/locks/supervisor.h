@@ -1,4 +1,4 @@
-// The process between `picket lock` and its command. It stops the command and all its descendants before the lock
+// The process between `picket lock` or `picket volume run` and its command. It stops the command and all its descendants before the lock
 // expires, even if the process that renews the lock has been suspended or killed (I229). It does the same if the
 // job's mount ends.
 #pragma once
@@ -36,6 +36,8 @@ class Supervisor {
   // Runs the command to its end. `lock_delay` is the lock's own, or 0. Call it once.
   // `fence` is the value of PICKET_FENCE. REQUIRES: the mount has started.
   Ending Run(client::Lock& lock, std::chrono::milliseconds lock_delay, const std::string& fence);
+  // The same for a volume, whose mount ends if it is lost. So no time limit applies.
+  Ending RunOnVolume(const std::string& directory);
   // After Run: stops the processes that the command has left running.
   void StopLeftovers();
 
@@ -46,6 +48,8 @@ class Supervisor {
   int Supervise(const std::vector<std::string>& command, int socket, pid_t parent);
   int RunCommand(const std::vector<std::string>& command,
                  const std::vector<std::pair<std::string, std::string>>& variables, pid_t parent);
+  // `lock` may be null.
+  Ending Run(client::Lock* lock, const std::vector<std::pair<std::string, std::string>>& variables);
   void PublishExpiry(client::Lock& lock);
 
   HeldSignals& signals_;

@@ -9,6 +9,7 @@
 #include <cstring>
 
 #include "client/cli/launch/process.h"
+#include "client/cli/mount/mount.h"
 #include "client/cli/output/table.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
@@ -74,6 +75,16 @@ WordKind LocalDirectory(size_t, const std::vector<std::string>&) { return WordKi
 
 }  // namespace
 
+int MountAt(Context& context, const std::string& root, const std::vector<std::string>& options,
+            const std::string& directory, bool foreground) {
+  const client::Options client = context.ClientOptions();
+  std::vector<std::string> words{client.master + ":" + root};
+  if (!client.config_file.empty()) words.insert(words.end(), {"--config", client.config_file});
+  for (const std::string& option : options) words.insert(words.end(), {"-o", option});
+  if (foreground) words.emplace_back("--foreground");
+  return RunMountProgram(context, std::move(words), directory, foreground);
+}
+
 int RunMount(Context& context, const std::vector<std::string>& args) {
   std::string root = "/";
   bool read_only = false;
@@ -93,14 +104,9 @@ int RunMount(Context& context, const std::vector<std::string>& args) {
     return has_options ? context.UsageError("name the DIRECTORY to mount on") : ListMounts(context);
   }
   if (!root.starts_with('/')) return context.UsageError("--root: use an absolute path, such as /data");
-  const client::Options client = context.ClientOptions();
-  std::vector<std::string> words{client.master + ":" + root};
-  if (!client.config_file.empty()) words.insert(words.end(), {"--config", client.config_file});
   if (read_only) options.emplace_back("ro");
   if (context.options.fence) options.emplace_back("inherit_locks");
-  for (const std::string& option : options) words.insert(words.end(), {"-o", option});
-  if (foreground) words.emplace_back("--foreground");
-  return RunMountProgram(context, std::move(words), directory.front(), foreground);
+  return MountAt(context, root, options, directory.front(), foreground);
 }
 
 int RunUmount(Context& context, const std::vector<std::string>& args) {

@@ -127,6 +127,8 @@ constexpr Command kCommands[] = {
      "lock --wait 1m /locks/nightly -- ./nightly.sh", RunLock},
     {kLeasesGroup, "guard", "SUBCOMMAND [ARGUMENTS]", "Let only the holder of a lock change a directory",
      "guard set --lock /locks/etl /data/out", RunGuard},
+    {kLeasesGroup, "volume", "SUBCOMMAND [ARGUMENTS]", "Run a service on a directory that one machine holds at a time",
+     "volume run pg --at /srv/pg -- postgres -D /srv/pg/data", RunVolume},
     {kLeasesGroup, "sequencer", "SUBCOMMAND [ARGUMENTS]",
      "Verify or decode a sequencer, the signed proof of holding a lock", "sequencer check \"$PICKET_SEQUENCER\"",
      RunSequencer},

@@ -64,6 +64,7 @@ int RunHelp(Context& context, const std::vector<std::string>& args);
 int RunLease(Context& context, const std::vector<std::string>& args);
 int RunLn(Context& context, const std::vector<std::string>& args);
 int RunGuard(Context& context, const std::vector<std::string>& args);
+int RunVolume(Context& context, const std::vector<std::string>& args);
 int RunLock(Context& context, const std::vector<std::string>& args);
 int RunLogin(Context& context, const std::vector<std::string>& args);
 int RunLogout(Context& context, const std::vector<std::string>& args);

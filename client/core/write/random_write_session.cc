@@ -153,6 +153,11 @@ uint64_t RandomWriteSession::EndBy(uint64_t (RandomWriteChunk::*length)() const)
 uint64_t RandomWriteSession::ShownEnd() const { return EndBy(&RandomWriteChunk::shown); }
 uint64_t RandomWriteSession::GivenEnd() const { return EndBy(&RandomWriteChunk::tail); }
 
+uint64_t RandomWriteSession::GivenLength(uint64_t index) const {
+  const auto open = std::ranges::find(chunks_, index, &RandomWriteChunk::index);
+  return open == chunks_.end() ? 0 : open->tail();
+}
+
 std::vector<Extent> RandomWriteSession::Unseen(uint64_t begin, uint64_t end) const {
   std::vector<Extent> unseen;
   for (const RandomWriteChunk& chunk : chunks_) chunk.AddUnseen(begin, end, &unseen);

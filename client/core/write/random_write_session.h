@@ -57,6 +57,7 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
   bool HasOpenChunk() const { return !chunks_.empty(); }
   uint64_t ShownEnd() const;
   uint64_t GivenEnd() const;
+  uint64_t GivenLength(uint64_t index) const;
   std::vector<Extent> Unseen(uint64_t begin, uint64_t end) const;
   bool ShowsAllBelow(uint64_t end) const;
   uint64_t UnsyncedMemory() const;

@@ -29,6 +29,7 @@ std::optional<uint64_t> RandomWriter::ShownLength(uint64_t index) const { return
 bool RandomWriter::HasOpenChunk() const { return session_->HasOpenChunk(); }
 uint64_t RandomWriter::ShownEnd() const { return session_->ShownEnd(); }
 uint64_t RandomWriter::GivenEnd() const { return session_->GivenEnd(); }
+uint64_t RandomWriter::GivenLength(uint64_t index) const { return session_->GivenLength(index); }
 std::vector<Extent> RandomWriter::Unseen(uint64_t begin, uint64_t end) const { return session_->Unseen(begin, end); }
 bool RandomWriter::ShowsAllBelow(uint64_t end) const { return session_->ShowsAllBelow(end); }
 uint64_t RandomWriter::UnsyncedMemory() const { return session_->UnsyncedMemory(); }

@@ -66,6 +66,8 @@ class RandomWriter {
   uint64_t ShownEnd() const;
   // The length of the file with all that the writer has taken.
   uint64_t GivenEnd() const;
+  // The same of one chunk; 0 unless it is open.
+  uint64_t GivenLength(uint64_t index) const;
   // Of a resumable writer: the bytes in [begin, end) that it has taken, and that a replica may not show yet, or may lose.
   // Later ones replace earlier ones.
   std::vector<Extent> Unseen(uint64_t begin, uint64_t end) const;

@@ -5,6 +5,7 @@
 #include "client/core/bucket.h"
 #include "client/core/snapshot_calls.h"
 #include "client/core/user_load_calls.h"
+#include "client/core/volumes.h"
 #include "client/gateway/console/message_json.h"
 #include "client/gateway/hadoop/rules.h"
 #include "common/base/printable.h"
@@ -47,6 +48,7 @@ class QueryBuilder {
     if (name == "buckets") return Buckets();
     if (name == "gateways")
       return Run(fs_->Ask<proto::GatewaysResponse>(proto::GATEWAYS, proto::GatewaysRequest::default_instance()));
+    if (name == "volumes") return Volumes();
     if (name == "guards") return Guards(proto::GuardRequest::LIST);
     if (name == "guard") return Guards(proto::GuardRequest::GET);
     if (name == "snapshots") return Run(snapshots::List(*fs_, Text("path")));
@@ -79,6 +81,11 @@ class QueryBuilder {
     request.set_start_after(Id("after"));
     request.set_limit(Limit());
     return Run(fs_->Guard(std::move(request)));
+  }
+  Task<Result<std::string>> Volumes() {
+    proto::VolumeRequest request;
+    request.set_name(Text("after"));
+    return Run(volumes::Call(fs_, std::move(request)));
   }
   Task<Result<std::string>> Buckets() {
     proto::BucketRequest request;

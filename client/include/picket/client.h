@@ -35,6 +35,7 @@
 #include "picket/snapshots.h"
 #include "picket/status.h"
 #include "picket/upkeep.h"
+#include "picket/volumes.h"
 #include "picket/watch.h"
 
 namespace picket::client {
@@ -414,6 +415,22 @@ class Client {
 
   // CanWriteFile, together with the state of the name.
   virtual Result<WriteCheck> CheckWriteFile(std::string_view /*path*/, const CreateOptions& = {}) { return WriteCheck(); }
+
+  // These need a master of release 0.6.0. To take a snapshot of a volume, give its path to TakeSnapshot.
+  virtual Result<Volume> CreateVolume(std::string_view name, const VolumeOptions& options);
+  virtual Result<Volume> GetVolume(std::string_view name);
+  // Those that the caller may enter, including removed ones.
+  virtual Result<VolumePage> ListVolumes(std::string_view cursor = "");
+  virtual Result<Volume> ResizeVolume(std::string_view name, uint64_t size);
+  // Deletes it for good. kLeaseHeld while it is held or granted. Returns the volume if it stays for its snapshots.
+  virtual Result<std::optional<Volume>> RemoveVolume(std::string_view name);
+  // The clone shares its chunks with the source, whose holder goes on. After a crash, the same call completes it.
+  virtual Result<Volume> CloneVolume(std::string_view source, std::string_view name, const VolumeCloneOptions& options = {});
+  // Lets that host mount the volume with that ID, until RevokeVolume. A repetition changes nothing. kLeaseHeld while
+  // somebody else has it, unless it is shared.
+  virtual Result<Volume> GrantVolume(std::string_view name, std::string_view host, std::string_view id);
+  // Ends the grant and the mounts with that ID, if there are any, and returns when nothing of theirs can land any more.
+  virtual Result<> RevokeVolume(std::string_view name, std::string_view id);
 };
 
 // The library's version, such as "0.2.0".

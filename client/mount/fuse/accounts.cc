@@ -46,16 +46,20 @@ Result<std::string> AskForName(AccountMap::Database database, const uint32_t& id
   return *found && IsUtf8((*found)->name) ? (*found)->name : std::to_string(id);
 }
 
-Result<std::optional<uint32_t>> AskForId(AccountMap::Database database, const std::string& name) {
-  const auto found =
-      database == AccountMap::Database::kUsers ? AskNss(getpwnam_r, name.c_str()) : AskNss(getgrnam_r, name.c_str());
-  if (!found) return Fail(found.error());
-  if (*found) return (*found)->id;
+std::optional<uint32_t> IdOfNumber(const std::string& name) {
   uint32_t id = 0;
   std::from_chars(name.data(), name.data() + name.size(), id);
   // "007" is another user than "7", and the kernel takes -1 for no ID at all.
   if (std::to_string(id) != name || id == UINT32_MAX) return std::nullopt;
   return id;
+}
+
+Result<std::optional<uint32_t>> AskForId(AccountMap::Database database, const std::string& name) {
+  const auto found =
+      database == AccountMap::Database::kUsers ? AskNss(getpwnam_r, name.c_str()) : AskNss(getgrnam_r, name.c_str());
+  if (!found) return Fail(found.error());
+  if (*found) return (*found)->id;
+  return IdOfNumber(name);
 }
 
 }  // namespace
@@ -82,16 +86,19 @@ Task<Result<Value>> AccountMap::Find(std::map<Key, Cached<Value>>* cache, Key ke
 }
 
 Task<Result<std::string>> AccountMap::NameOf(uint32_t id) {
+  if (only_numbers_) co_return std::to_string(id);
   if (pinned_ && pinned_->first == id) co_return pinned_->second;
   co_return co_await Find(&names_, id, AskForName);
 }
 
 Task<Result<std::optional<uint32_t>>> AccountMap::IdOf(std::string name) {
+  if (only_numbers_) co_return IdOfNumber(name);
   if (pinned_ && pinned_->second == name) co_return pinned_->first;
   co_return co_await Find(&ids_, std::move(name), AskForId);
 }
 
 std::optional<uint32_t> AccountMap::CachedIdOf(const std::string& name, uint32_t unknown) const {
+  if (only_numbers_) return IdOfNumber(name).value_or(unknown);
   if (pinned_ && pinned_->second == name) return pinned_->first;
   const auto known = ids_.find(name);
   if (known == ids_.end() || env_.Now() >= known->second.expires) return std::nullopt;

@@ -23,6 +23,8 @@ class AccountMap {
 
   AccountMap(PosixEnv& env, Database database);
 
+  // For a volume: every ID is its number, and no name is known.
+  void UseOnlyNumbers() { only_numbers_ = true; }
   // Fixes one pair, whatever NSS says.
   void Pin(uint32_t id, std::string name) { pinned_.emplace(id, std::move(name)); }
   // While NSS fails, both keep their last answer. Without one they fail with kUnavailable.
@@ -48,6 +50,7 @@ class AccountMap {
 
   Env& env_;
   const Database database_;
+  bool only_numbers_ = false;
   posix::WorkerPool threads_;
   std::optional<std::pair<uint32_t, std::string>> pinned_;
   std::map<uint32_t, Cached<std::string>> names_;

@@ -28,14 +28,15 @@ Task<Status> OpenDirectory(Request* r, fuse_ino_t node) {
   co_return Status();
 }
 
-Task<Status> ReadDirectory(Request* r, mount::HandleId handle, uint64_t offset, size_t size, bool plus) {
+Task<Status> ReadDirectory(Request* r, fuse_ino_t node, mount::HandleId handle, uint64_t offset, size_t size, bool plus) {
   // An interrupted call goes on after the reply, so this refers to nothing of the request.
   const std::function<bool(const std::string&)> fits = [size, plus,
                                                         needed = size_t{0}](const std::string& name) mutable {
     needed += AppendEntry(nullptr, nullptr, plus, name, {}, 0);
     return needed <= size;
   };
-  const auto entries = co_await r->mount().ReadDirectory(r->caller(), handle, offset, plus, fits);
+  const auto entries = co_await (handle != 0 ? r->mount().ReadDirectory(r->caller(), handle, offset, plus, fits)
+                                             : r->mount().ReadSharedDirectory(r->caller(), node, offset, plus, fits));
   if (!entries) co_return Fail(entries.error());
   std::string reply;
   reply.reserve(size);
@@ -59,13 +60,17 @@ Task<Status> ReadDirectory(Request* r, mount::HandleId handle, uint64_t offset, 
 
 void AddDirectoryOperations(fuse_lowlevel_ops* table) {
   table->opendir = [](fuse_req_t req, fuse_ino_t node, fuse_file_info*) {
-    StartOperation(req, "opendir", Needs::kUser, OpenDirectory, node);
+    if (ServicesOf(req).opens_directories) {
+      StartOperation(req, "opendir", Needs::kUser, OpenDirectory, node);
+    } else {
+      fuse_reply_err(req, ENOSYS);
+    }
   };
-  table->readdir = [](fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* file) {
-    StartOperation(req, "readdir", Needs::kHandleOnly, ReadDirectory, file->fh, offset, size, false);
+  table->readdir = [](fuse_req_t req, fuse_ino_t node, size_t size, off_t offset, fuse_file_info* file) {
+    StartOperation(req, "readdir", Needs::kHandleOnly, ReadDirectory, node, file->fh, offset, size, false);
   };
-  table->readdirplus = [](fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* file) {
-    StartOperation(req, "readdir", Needs::kHandleOnly, ReadDirectory, file->fh, offset, size, true);
+  table->readdirplus = [](fuse_req_t req, fuse_ino_t node, size_t size, off_t offset, fuse_file_info* file) {
+    StartOperation(req, "readdir", Needs::kHandleOnly, ReadDirectory, node, file->fh, offset, size, true);
   };
   table->releasedir = [](fuse_req_t req, fuse_ino_t, fuse_file_info* file) {
     ServicesOf(req).mount.ReleaseDirectory(file->fh);

@@ -14,6 +14,8 @@ int ErrnoOfDetail(ErrorDetail detail) {
       return EISDIR;
     case ErrorDetail::kClusterFull:
       return ENOSPC;
+    case ErrorDetail::kVolumeFull:
+      return ENOSPC;
     case ErrorDetail::kNoXattr:
       return ENODATA;
     case ErrorDetail::kInSnapshot:

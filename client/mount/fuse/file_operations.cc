@@ -21,11 +21,12 @@ mount::OpenFlags OpenFlagsOf(int flags) {
           .execute = (flags & kOpenForExecution) != 0};
 }
 
-fuse_file_info FileInfoOf(const mount::Opened& opened) {
+fuse_file_info FileInfoOf(const Request& request, const mount::Opened& opened) {
   fuse_file_info file{};
   file.fh = opened.handle;
   file.keep_cache = opened.keep_cache;
   file.direct_io = opened.direct_io;
+  file.noflush = request.mount().sole_writer();
   return file;
 }
 
@@ -35,7 +36,7 @@ Task<Status> Create(Request* r, fuse_ino_t parent, std::string name, mode_t mode
   const auto created = co_await r->mount().Create(r->caller(), parent, std::move(name), made, OpenFlagsOf(flags));
   if (!created) co_return Fail(created.error());
   const auto param = co_await r->ParamOf(created->entry);
-  const fuse_file_info file = FileInfoOf(created->opened);
+  const fuse_file_info file = FileInfoOf(*r, created->opened);
   if (param && fuse_reply_create(r->raw(), &*param, &file) == 0) co_return Status();
   co_await r->mount().Release(file.fh);
   r->mount().Forget(created->entry.node, 1);
@@ -47,7 +48,7 @@ Task<Status> Open(Request* r, fuse_ino_t node, int flags) {
   if ((flags & O_TRUNC) != 0) r->MarkAsChange();
   const auto opened = co_await r->mount().Open(r->caller(), node, OpenFlagsOf(flags));
   if (!opened) co_return Fail(opened.error());
-  const fuse_file_info file = FileInfoOf(*opened);
+  const fuse_file_info file = FileInfoOf(*r, *opened);
   if (fuse_reply_open(r->raw(), &file) != 0) co_await r->mount().Release(file.fh);
   co_return Status();
 }

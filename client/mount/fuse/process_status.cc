@@ -9,7 +9,10 @@
 #include <array>
 #include <charconv>
 #include <csignal>
+#include <ctime>
 #include <filesystem>
+#include <fstream>
+#include <sstream>
 #include <string>
 #include <string_view>
 
@@ -141,6 +144,26 @@ bool ProcIsOwn() {
 }
 
 }  // namespace
+
+// The kernel counts a process's start in ticks. Within one tick, a later process has a greater ID.
+std::optional<mount::Birth> ReadBirth(uint32_t process) {
+  constexpr int kFieldsBeforeStartTime = 19;  // after the command's name
+  std::string line;
+  if (process == 0) {
+    timespec now{};
+    ::clock_gettime(CLOCK_BOOTTIME, &now);
+    std::getline(std::ifstream("/proc/loadavg"), line);
+    uint32_t last = 0;
+    if (!(std::istringstream(line.substr(line.rfind(' ') + 1)) >> last)) return std::nullopt;
+    const int64_t ticks_per_second = ::sysconf(_SC_CLK_TCK);
+    return mount::Birth(now.tv_sec * ticks_per_second + now.tv_nsec / (1'000'000'000 / ticks_per_second), last + 1);
+  }
+  std::getline(std::ifstream("/proc/" + std::to_string(process) + "/stat"), line, '\0');
+  std::istringstream fields(line.substr(line.rfind(')') + 1));
+  for (int i = 0; i < kFieldsBeforeStartTime; ++i) fields >> line;
+  uint64_t ticks = 0;
+  return fields >> ticks ? std::optional(mount::Birth(ticks, process)) : std::nullopt;
+}
 
 ProcessStatus ReadProcessStatus(uint32_t thread) {
   static const bool kProcIsOwn = ProcIsOwn();

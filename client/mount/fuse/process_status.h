@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "client/mount/options.h"
@@ -24,6 +25,8 @@ struct ProcessStatus {
 // Empty if the thread is gone or in a PID namespace that this process cannot see, or if /proc is of
 // another namespace.
 ProcessStatus ReadProcessStatus(uint32_t thread);
+// See mount::Options::birth_of.
+std::optional<mount::Birth> ReadBirth(uint32_t process);
 
 // Whether the process has a descriptor with that st_ino, on any file system. It sends no request to one. False if this
 // process may not look, and before Linux 5.14.

@@ -40,7 +40,7 @@ timespec TimespecOf(int64_t ns) {
 
 double SecondsOf(Nanos duration) { return std::chrono::duration<double>(duration).count(); }
 
-struct stat StatWithIds(const mount::Attributes& attributes, uint32_t owner, uint32_t group) {
+struct stat StatWithIds(const Services& services, const mount::Attributes& attributes, uint32_t owner, uint32_t group) {
   struct stat status = {};
   status.st_ino = attributes.inode;
   status.st_mode = TypeBitsOf(attributes.kind) | attributes.mode;
@@ -48,6 +48,11 @@ struct stat StatWithIds(const mount::Attributes& attributes, uint32_t owner, uin
   status.st_uid = owner;
   status.st_gid = group;
   status.st_rdev = makedev(attributes.device_major, attributes.device_minor);
+  // The holder of a volume chooses these freely, so they must give it nothing on another mount.
+  if (attributes.in_volume && services.identity != Identity::kNumbers && attributes.kind != mount::Kind::kDirectory) {
+    status.st_mode &= ~static_cast<mode_t>(S_ISUID | S_ISGID);
+    status.st_rdev = 0;
+  }
   status.st_size = static_cast<off_t>(attributes.size);
   status.st_blocks = static_cast<blkcnt_t>(attributes.blocks);
   status.st_blksize = attributes.kind == mount::Kind::kFile ? Device::kMaxWriteBytes : 0;
@@ -70,7 +75,7 @@ std::optional<fuse_entry_param> CachedParamOf(const Services& services, const mo
   const auto owner = services.users.CachedIdOf(entry.attributes.owner, kNobody);
   const auto group = services.groups.CachedIdOf(entry.attributes.group, kNobody);
   if (!owner || !group) return std::nullopt;
-  return ParamWithStat(entry, StatWithIds(entry.attributes, *owner, *group));
+  return ParamWithStat(entry, StatWithIds(services, entry.attributes, *owner, *group));
 }
 
 Request::Request(fuse_req_t request, std::string_view operation)
@@ -105,6 +110,7 @@ Task<Status> Request::Identify() {
   auto name = co_await services_.users.NameOf(context->uid);
   if (!name) co_return Fail(std::move(name).error());
   std::vector<std::string> names{std::move(*name)};
+  if (services_.identity == Identity::kNumbers) names.push_back(std::to_string(context->gid));
   if (services_.identity == Identity::kUserAndGroups) {
     // Read for each call, since a process may change its groups at any time.
     std::vector<uint32_t> ids = ReadProcessStatus(caller_.pid).groups;
@@ -132,7 +138,7 @@ Task<Result<struct stat>> Request::StatOf(const mount::Attributes& attributes) {
   if (!owner) co_return Fail(owner.error());
   const auto group = co_await services_.groups.IdOf(attributes.group);
   if (!group) co_return Fail(group.error());
-  co_return StatWithIds(attributes, owner->value_or(kNobody), group->value_or(kNobody));
+  co_return StatWithIds(services_, attributes, owner->value_or(kNobody), group->value_or(kNobody));
 }
 
 Task<Result<fuse_entry_param>> Request::ParamOf(const mount::Entry& entry) {

@@ -20,6 +20,7 @@ enum class Identity : uint8_t {
   kMountUser,      // the mount serves one user
   kUser,           // the caller's name; a secure master knows the groups
   kUserAndGroups,  // the caller's name and groups
+  kNumbers,        // in a volume: the caller's IDs, which only say who owns what it creates
 };
 
 // What libfuse passes to each operation.
@@ -32,6 +33,7 @@ struct Services {
   CallStats& stats;
   Identity identity;
   Fn on_ready;  // runs once the kernel has the reply to INIT
+  bool opens_directories = true;  // otherwise the kernel does that itself, and caches their listings
   // By the user's name and then those of the groups. The mount finds a user's client by the pointer.
   std::map<std::vector<std::string>, std::shared_ptr<const mount::User>> recent_users = {};
 };

@@ -54,7 +54,8 @@ Task<Status> Directories::Reach(Caller caller, ListingRef listing, std::string n
 }
 
 Task<Result<std::optional<std::string>>> Directories::PlaceOf(Caller caller, ListingRef listing, uint64_t offset) {
-  ListingOffsets& offsets = listing->offsets;
+  const std::shared_ptr<ListingOffsets> table = listing->offsets;
+  ListingOffsets& offsets = *table;
   const ListingOffsets::Place place = offsets.Find(std::min(offset, offsets.newest()));
   std::string name = place.after;
   // An offset from before a rewind, or of another handle, counts entries.
@@ -107,11 +108,41 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::Read(Caller caller, Handl
   const ListingRef listing = open->second;
   if (offset == 0 && (std::exchange(listing->begun, true) || !IsFresh(*listing))) {
     DropPage(*listing);
-    listing->offsets = {};
+    listing->offsets = std::make_shared<ListingOffsets>();
   }
   auto entries = co_await ReadFrom(std::move(caller), listing, offset, plus, std::move(fits));
   const bool ended = entries && entries->empty();
   if (ended || !open_.contains(id) || cached_entries_ > options_.max_listed_entries) DropPage(*listing);
+  co_return entries;
+}
+
+Task<Result<std::vector<DirectoryEntry>>> Directories::ReadShared(Caller caller, NodeId id, uint64_t offset, bool plus,
+                                                                  Fits fits) {
+  const auto node = nodes_.Get(id);
+  if (!node) co_return Fail(node.error());
+  if (!(*node)->offsets) (*node)->offsets = std::make_unique<SharedOffsets>();
+  const uint64_t table = offset == 0 ? (*node)->offsets->Begin(env_.Now()) : offset >> SharedOffsets::kTableShift;
+  const uint64_t first = table << SharedOffsets::kTableShift;
+  auto listing = std::make_shared<Listing>(*node, Caller{.user = caller.user, .pid = caller.pid});
+  if (const auto known = std::ranges::find(shared_, *node, &Listing::node); known != shared_.end()) {
+    listing = *known;
+    shared_.erase(known);
+  }
+  // The page may be that of a reader who began before a change.
+  if (listing->entry_changes != (*node)->entry_changes || (offset == 0 && !(*node)->owned)) DropPage(*listing);
+  listing->offsets = (*node)->offsets->Table(table);
+  Result<std::vector<DirectoryEntry>> entries = Stale("the listing has been paused for too long");
+  if (listing->offsets) {
+    entries = co_await ReadFrom(std::move(caller), listing, offset - (offset == 0 ? 0 : first), plus, std::move(fits));
+  }
+  if (entries && !entries->empty()) {
+    for (DirectoryEntry& entry : *entries) entry.next_offset += first;
+    shared_.push_back(listing);
+    if (shared_.size() <= kMaxSharedListings) co_return entries;
+    listing = shared_.front();
+    shared_.pop_front();
+  }
+  DropPage(*listing);
   co_return entries;
 }
 
@@ -131,15 +162,19 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::ReadFrom(Caller caller, L
   const NodeRef& parent = listing->node;
   const bool enters = plus && IsFresh(*listing);
   const std::string* previous = &**place;
-  for (int index = listing->IndexAfter(*previous); index < listing->entries.size(); ++index) {
+  const bool continues = parent->owned && enters && *previous <= parent->known_to;
+  int index = listing->IndexAfter(*previous);
+  for (; index < listing->entries.size(); ++index) {
     const proto::FileStatus& status = listing->entries[index];
     const std::string& name = status.name();
     if (!fits(name)) break;
     Entry entry = enters ? nodes_.EntryOf(*parent, *nodes_.Enter(parent, name, status, listing->as_of))
                          : Entry{.attributes = AttributesOf(status, NodeTable::KeyOf(*parent, name, status))};
-    offset = listing->offsets.Add(offset, *std::exchange(previous, &name), name);
+    offset = listing->offsets->Add(offset, *std::exchange(previous, &name), name);
     entries.push_back({name, offset, std::move(entry)});
   }
+  if (continues) parent->known_to = std::max(parent->known_to, *previous);
+  if (continues && index == listing->entries.size() && !listing->more) parent->complete = true;
   co_return entries;
 }
 

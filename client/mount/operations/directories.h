@@ -1,8 +1,12 @@
 // Open directories. Each handle caches one page of entries, which it can drop at any time: a listing goes on after the
 // name that its offset stands for.
+//
+// The sole writer of a volume lets the kernel cache listings and open directories by itself. All readers of a directory
+// then share its offsets, and the page of one of the latest listings.
 #pragma once
 
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <vector>
@@ -23,16 +27,19 @@ class Directories {
   // See MetadataCache::List for the route.
   Task<Result<HandleId>> Open(Caller caller, NodeId node, proto::Route* route, bool may_defer);
   Task<Result<std::vector<DirectoryEntry>>> Read(Caller caller, HandleId id, uint64_t offset, bool plus, Fits fits);
+  // The same without a handle.
+  Task<Result<std::vector<DirectoryEntry>>> ReadShared(Caller caller, NodeId id, uint64_t offset, bool plus, Fits fits);
   void Release(HandleId id);
   size_t size() const { return open_.size(); }
 
  private:
   static constexpr uint32_t kFirstPageEntries = 256;  // a program may open a directory and not read it
+  static constexpr size_t kMaxSharedListings = 16;
 
   struct Listing {
     NodeRef node;
     Caller opener;
-    ListingOffsets offsets = {};
+    std::shared_ptr<ListingOffsets> offsets = std::make_shared<ListingOffsets>();
     bool begun = false;  // offset 0 is then a rewind
     // The page.
     std::optional<std::string> after = {};  // unset: there is none
@@ -69,6 +76,7 @@ class Directories {
   NodeTable& nodes_;
   Handles& handles_;
   std::map<HandleId, std::shared_ptr<Listing>> open_;
+  std::list<ListingRef> shared_;  // those that no call uses, the latest last
   size_t cached_entries_ = 0;
 };
 

@@ -25,7 +25,8 @@ Status Reported(Node& node, Status outcome) {
 Opened Files::AddHandle(const Caller& caller, const NodeRef& node, OpenFlags flags) {
   const HandleRef handle = handles_.Add(node, caller, flags);
   // It saves a copy, but shared mappings need the page cache, and the kernel clears set-ID bits only in cached writes.
-  handle->direct_io = flags.vanished || (flags.write && !flags.read && (node->status.mode() & kSetIdBits) == 0);
+  const bool only_writes = flags.write && !flags.read && (node->status.mode() & kSetIdBits) == 0;
+  handle->direct_io = flags.vanished || (only_writes && !node->owned);
   return {.handle = handle->id, .direct_io = handle->direct_io};
 }
 
@@ -72,6 +73,7 @@ Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::strin
   if (!route.path().empty() && !PICKET_MUTANT(mount_create_route)) *request.mutable_route() = std::move(route);
   if (flags.exclusive) request.mutable_conditions()->set_if_absent(true);  // a hidden file may have reserved the name
   *request.mutable_limits() = sessions_.limits();
+  if (parent->owned) co_await writes_.LimitSessions();
   Client client;
   auto answer = co_await sessions_.Create(caller, std::move(request), &client);
   if (!answer) co_return Fail(std::move(answer).error());
@@ -186,6 +188,7 @@ Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags
                                     std::optional<FileAnswer> answer) {
   // Whatever ended a dead node, ESTALE makes the kernel look up a new one.
   if (!co_await fence_.Confirm(node)) co_return Stale("the node is dead");
+  if (node->owned) co_return co_await OpenOwned(std::move(caller), std::move(node), flags);
   (void)co_await writes_.StoreAttributes(node);
   if (flags.write) co_await reports_.ReportOpening(caller.user, node);
   const bool by_name = !looked_up && node->names.size() == 1 && node->name_count() == 1;
@@ -213,6 +216,21 @@ Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags
   if (!looked_up && !keep_cache && node->kernel_length != node->length()) co_return Stale("the size has changed");
   Opened opened = AddHandle(caller, node, flags);
   opened.keep_cache = keep_cache;
+  co_return opened;
+}
+
+// The kernel has checked the rights, and its pages are current.
+Task<Result<Opened>> Files::OpenOwned(Caller caller, NodeRef node, OpenFlags flags) {
+  if (env_.Now() >= node->valid_until && !node->removed) PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, node));
+  if (node->removed && !node->kept()) co_return Stale("the file has been deleted");
+  if (flags.truncate) {
+    PICKET_CO_TRY(co_await set_ids_.Change(caller, node, writes_.Empty(caller, node)));
+    node->kernel_length = 0;
+  }
+  if (!node->PagesAreCurrent()) co_await revalidation_.DropStalePages(node);
+  if (!fence_.Check(node)) co_return Stale("the node is dead");
+  Opened opened = AddHandle(caller, node, flags);
+  opened.keep_cache = true;
   co_return opened;
 }
 
@@ -275,6 +293,7 @@ Task<std::optional<uint64_t>> Files::AskForReplaced(Caller caller, NodeRef node,
 Task<Status> Files::Flush(HandleRef handle, uint64_t lock_owner) {
   const NodeRef& node = handle->node.ref();
   Status outcome;
+  if (node->owned) co_return outcome;  // as on a local disk
   if (handle->flags.write || !node->active->locks.empty() || fence_.HasLostLock(handle->id)) {
     outcome = co_await fence_.Confirm(node);
     if (!handle->flags.write && !fence_.HasLostLock(handle->id)) outcome = Status();
@@ -289,8 +308,9 @@ Task<Status> Files::Flush(HandleRef handle, uint64_t lock_owner) {
   co_return Reported(*node, outcome ? unlocked : outcome);
 }
 
-Task<Status> Files::Fsync(HandleRef handle, bool data_only) {
-  Status synced = co_await writes_.Sync(handle->node.ref(), data_only);
+Task<Status> Files::Fsync(Caller caller, HandleRef handle, bool data_only) {
+  Status synced = co_await (handle->node->owned ? writes_.SyncOwned(std::move(caller), handle, data_only)
+                                                : writes_.Sync(handle->node.ref(), data_only));
   co_return Reported(*handle->node, std::move(synced));
 }
 
@@ -303,7 +323,7 @@ Task<> Files::Release(HandleId id) {
   fence_.HandleReleased(id);
   for (auto& [owner, held] : node->active->locks) held.releasing = held.releasing || held.handle == id;
   const bool may_have_session = node->session() != nullptr || node->active->session_turn.waiting() > 0;
-  if (may_have_session && node->active->writers == 0 && !node->kept())
+  if (may_have_session && node->active->writers == 0 && !node->kept() && !node->owned)
     co_await fence_.CommitReleased(handle, writes_.Commit(node, /*close=*/true));
   co_await locks_.ReleaseHandle(handle);
   co_await names_.ReleaseIfUnused(node);

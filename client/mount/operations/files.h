@@ -42,7 +42,7 @@ class Files {
                                           proto::Route route);
   Task<Result<Opened>> Open(Caller caller, NodeId node, OpenFlags flags, std::optional<FileAnswer> answer);
   Task<Status> Flush(HandleRef handle, uint64_t lock_owner);
-  Task<Status> Fsync(HandleRef handle, bool data_only);
+  Task<Status> Fsync(Caller caller, HandleRef handle, bool data_only);
   Task<> Release(HandleId id);
   // Tells the repetition of an open from the thread's next one.
   void LookupEnded(uint32_t pid, Mono begun, bool found);
@@ -72,6 +72,7 @@ class Files {
                                 std::optional<FileAnswer> answer = {});
   Task<Result<Opened>> Prepare(Caller caller, NodeRef node, OpenFlags flags, bool looked_up,
                                std::optional<FileAnswer> answer);
+  Task<Result<Opened>> OpenOwned(Caller caller, NodeRef node, OpenFlags flags);
   // Gets the status as that user, and checks the rights. Returns the master's revision.
   Task<Result<uint64_t>> Ask(Caller caller, NodeRef node, OpenFlags flags, bool by_name);
   // The same for a file that has just lost its name. Nothing if that is not possible.

@@ -77,6 +77,7 @@ Task<Status> Locks::Take(Caller caller, HandleRef handle, FileLock lock, bool fl
     auto answer = co_await Try(caller, handle, lock, flock, wait);
     if (!answer) co_return FailOfNode(std::move(answer).error());
     if (!answer->guard_lock().empty()) {
+      caller.locks.clear();
       const auto taken = co_await TakeGuard(caller, handle, lock, answer->guard_lock(), wait);
       if (!taken) co_return FailOfNode(taken.error());
       if (!*taken) continue;
@@ -164,6 +165,11 @@ Task<Result<proto::LockRangeResponse>> Locks::Try(Caller caller, HandleRef handl
   const auto turn = co_await node->active->lock_turn.Lock();
   proto::LockRangeRequest request = LockRequest(*node, lock, flock);
   request.set_will_wait(wait);
+  // The master refuses only the lock of the file's guard, if that has ended.
+  const CarriedLocks carried = std::exchange(caller.locks, {});
+  for (const auto& other : carried) {
+    if (!other->released) request.add_sequencers(other->sequencer);
+  }
   while (true) {
     if (handle->released) co_return Interrupted();
     Client client;
@@ -172,7 +178,11 @@ Task<Result<proto::LockRangeResponse>> Locks::Try(Caller caller, HandleRef handl
     if (!answer || answer->has_conflict() || !answer->guard_lock().empty()) co_return answer;
     if (!attachment_.Holds(client)) continue;
     const bool held_before = HoldsAnyOf(*node, lock, flock);
-    NoteHeld(caller, *handle, lock, flock).guard.reset();
+    HeldLocks& held = NoteHeld(caller, *handle, lock, flock);
+    held.guard.reset();
+    const auto is_under = [&](const auto& other) { return other->inode != 0 && other->inode == answer->under_lock(); };
+    const auto under = std::ranges::find_if(carried, is_under);
+    held.under = under != carried.end() ? *under : nullptr;
     if (!PICKET_MUTANT(mount_lock_revalidates)) co_await Revalidate(caller, node, *answer, asked);
     if (CheckWanted(caller)) co_return answer;
     if (!held_before) (void)co_await UnlockInTurn(node, lock, flock);

@@ -47,11 +47,22 @@ bool JoinsClose(const Node& node, const std::string& user, bool by_creator, cons
          node.active->session_turn.waiting() == 0;
 }
 
+// The sole writer's next commit stores them, as a local disk would. The master's other answers must not cross them.
+bool JoinsOwnedClose(const Node& node, const AttributeChange& change) {
+  const Session* session = node.session();
+  const proto::FileStatus& status = node.status;
+  if (session == nullptr || node.active->session_turn.waiting() > 0 || node.kept() || status.extended_acl()) return false;
+  if (change.owner.value_or(status.owner()) != status.owner() || change.group.value_or(status.group()) != status.group()) {
+    return false;
+  }
+  return ((status.mode() | change.mode.value_or(0)) & 07000) == 0;
+}
+
 void JoinClose(const AttributeChange& change, uint32_t stored_mode, Session* session) {
   if (change.mtime_ns) session->SetTime(*change.mtime_ns);
   proto::ClosingAttributes attributes = session->attributes.value_or(proto::ClosingAttributes());
   if (change.atime_ns) attributes.set_atime_ns(*change.atime_ns);
-  if (change.mode && (*change.mode & 07777) != stored_mode) {
+  if (change.mode && ((*change.mode & 07777) != stored_mode || attributes.has_mode())) {
     attributes.set_mode(*change.mode & 07777);
     attributes.set_previous_mode(stored_mode);
   }
@@ -103,7 +114,7 @@ Task<Result<Attributes>> Metadata::Set(Caller caller, NodeId id, AttributeChange
   if (!node) co_return Fail(node.error());
   PICKET_CO_TRY(fence_.MayChange(caller, **node));
   PICKET_CO_TRY(fence_.Check(*node));
-  if (NeedsOwner(change)) PICKET_CO_TRY(co_await CheckMaySetTimes(caller.user, *node));
+  if (NeedsOwner(change) && !attachment_.in_volume()) PICKET_CO_TRY(co_await CheckMaySetTimes(caller.user, *node));
   if (change.size) PICKET_CO_TRY(co_await SetSize(caller, *node, &change));
   if (change.mode) PICKET_CO_TRY(co_await set_ids_.BeforeSetting(*node, *change.mode));
   PICKET_CO_TRY(co_await SetOthers(std::move(caller), *node, std::move(change)));
@@ -124,10 +135,10 @@ Task<Status> Metadata::CheckMaySetTimes(UserRef user, NodeRef node) {
 
 Task<Status> Metadata::SetSize(Caller caller, NodeRef node, AttributeChange* change) {
   if (node->is_directory()) co_return Refuse(std::errc::is_a_directory, "a directory has no size to set");
-  PICKET_CO_TRY(co_await writes_.StoreAttributes(node));
+  if (!node->owned) PICKET_CO_TRY(co_await writes_.StoreAttributes(node));
   if (const auto handle = handles_.Get(change->handle); handle && (*handle)->flags.write) {
     (*handle)->Authorize(&caller);
-  } else {
+  } else if (!node->owned) {
     // By inode, the master lets an owner truncate whatever the mode says.
     PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, node));
     PICKET_CO_TRY(co_await revalidation_.CheckRights(caller.user, node, kWriteRight));
@@ -145,9 +156,15 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   if (change.atime_now) change.atime_ns = now;
   if (change.mtime_now) change.mtime_ns = now;
   Session* const session = node->session();
+  const bool changes = change.mode || change.owner || change.group || change.atime_ns || change.mtime_ns;
+  if (node->owned && JoinsOwnedClose(*node, change)) {
+    JoinClose(change, node->status.mode(), session);
+    if (changes) nodes_.Expire(*node);
+    co_return Status();
+  }
   const bool by_creator = session != nullptr && session->creator != 0 && session->creator == caller.pid &&
                           session->client->call().user == attachment_.NameOf(caller.user);
-  if (session != nullptr && JoinsClose(*node, attachment_.NameOf(caller.user), by_creator, change, env_.Now()) &&
+  if (session != nullptr && !node->owned && JoinsClose(*node, attachment_.NameOf(caller.user), by_creator, change, env_.Now()) &&
       Carries(session->client, caller.locks)) {
     JoinClose(change, node->status.mode(), session);
     co_return Status();
@@ -174,6 +191,7 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   auto answer = co_await fence_.Change<proto::SetAttributesResponse>(caller, node, proto::SET_ATTRIBUTES, request);
   if (!answer) co_return FailOfNode(std::move(answer).error());
   nodes_.Update(*node, std::move(*answer->mutable_status()), asked);
+  if (node->owned && node->session() != nullptr) nodes_.Expire(*node);
   if (change.mtime_ns && node->session() != nullptr) {
     node->session()->SetTime(*change.mtime_ns);
     node->session()->stored_mtime_ns = *change.mtime_ns;
@@ -217,12 +235,14 @@ Task<Result<Space>> Metadata::StatFileSystem(Caller caller) {
   if (!root) co_return Fail(root.error());
   proto::StatFileSystemRequest request;
   request.set_path((*root)->in_snapshot() ? "/" : (*root)->Path());
+  uint64_t uncounted = 0;
+  if (attachment_.in_volume()) uncounted = co_await room_.UncountedSize();
   const Client client = attachment_.As(caller.user);
   const auto answer = co_await client->Ask<proto::StatFileSystemResponse>(proto::STAT_FILE_SYSTEM, request);
   if (!answer) co_return FailOfNode(answer.error());
   const uint64_t names = answer->has_max_names() ? answer->max_names() : answer->used_names() + kNamesWithoutQuota;
   co_return Space{.total_bytes = answer->total_bytes(),
-                  .free_bytes = answer->free_bytes(),
+                  .free_bytes = answer->free_bytes() - std::min(uncounted, answer->free_bytes()),
                   .total_names = names,
                   .free_names = names - std::min(names, answer->used_names())};
 }
@@ -310,6 +330,7 @@ Task<Status> Metadata::SetAcl(Caller caller, NodeId id, bool defaults, proto::Ac
   auto answer = co_await fence_.Change<proto::AclResponse>(caller, *node, proto::ACL, std::move(request));
   if (!answer) co_return FailOfNode(std::move(answer).error());
   nodes_.Update(**node, std::move(*answer->mutable_status()), asked);
+  if ((*node)->owned) nodes_.Expire(**node);
   co_await revalidation_.Invalidate(id, -1, 0);  // the kernel has the old mode
   co_return Status();
 }

@@ -11,7 +11,7 @@ namespace picket::mount {
 class Metadata {
  public:
   Metadata(Env& env, Attachment& attachment, NodeTable& nodes, Handles& handles, Fence& fence, MetadataCache& cache,
-           Revalidation& revalidation, Writes& writes, Files& files, SetIds& set_ids)
+           Revalidation& revalidation, Writes& writes, Files& files, SetIds& set_ids, Room& room)
       : env_(env),
         attachment_(attachment),
         nodes_(nodes),
@@ -21,7 +21,8 @@ class Metadata {
         revalidation_(revalidation),
         writes_(writes),
         files_(files),
-        set_ids_(set_ids) {}
+        set_ids_(set_ids),
+        room_(room) {}
 
   Task<Result<Attributes>> Get(Caller caller, NodeId id);
   Task<Result<Attributes>> Set(Caller caller, NodeId id, AttributeChange change);
@@ -51,6 +52,7 @@ class Metadata {
   Writes& writes_;
   Files& files_;
   SetIds& set_ids_;
+  Room& room_;
 };
 
 }  // namespace picket::mount

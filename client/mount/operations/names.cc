@@ -2,8 +2,6 @@
 
 #include "common/base/mutation.h"
 #include "common/base/utf8.h"
-#include "common/obs/log.h"
-#include "proto/attachments.pb.h"
 
 namespace picket::mount {
 namespace {
@@ -69,6 +67,10 @@ Task<Result<Entry>> Names::Lookup(Caller caller, NodeId parent_id, std::string n
   if (!parent) co_return Fail(parent.error());
   if (!IsUtf8(name)) co_return Fail(Code::kNotFound, "no name is invalid UTF-8");
   PICKET_CO_TRY(CheckEntryName(name));
+  if (const auto known = nodes_.OwnChild(**parent, name)) {
+    if (*known) co_return nodes_.Revisit(**known);
+    co_return Fail(Code::kNotFound, "the name does not exist");
+  }
   const NodeRef before = nodes_.Child(**parent, name);
   const uint64_t changes = (*parent)->entry_changes;
   auto answer = co_await cache_.AskName(caller.user, *parent, name, std::move(route));
@@ -87,7 +89,7 @@ Task<Result<Entry>> Names::Enter(Caller caller, NodeRef parent, std::string name
     // Linux 6.1 takes any failure for the end of the name: it would detach the mounts below a directory, and break
     // getcwd(3) there for all users. So a known directory is returned without validity, and the next call is refused.
     const NodeRef known = nodes_.Child(*parent, name);
-    if (!known || !known->is_directory() || PICKET_MUTANT(mount_refusal_keeps_name)) {
+    if (!known || !known->is_directory() || known->owned || PICKET_MUTANT(mount_refusal_keeps_name)) {
       co_return Fail(std::move(status).error());
     }
     ++known->lookups;
@@ -108,13 +110,8 @@ Result<NodeRef> Names::ParentToChange(const Caller& caller, NodeId parent_id, co
   return parent;
 }
 
-void Names::Changed(Node& parent) {
-  ++parent.entry_changes;
-  nodes_.Expire(parent);
-}
-
 NodeRef Names::Added(const NodeRef& parent, const std::string& name, proto::FileStatus status, uint64_t revision) {
-  Changed(*parent);
+  nodes_.EntriesChanged(*parent, revision, status.type() == proto::DIRECTORY ? 1 : 0);
   cache_.NoteAdded(*parent, name, revision);
   return nodes_.Enter(parent, name, std::move(status), env_.Now());
 }
@@ -148,6 +145,7 @@ Task<Result<Entry>> Names::Mkdir(Caller caller, NodeId parent_id, std::string na
   cache_.NoteMade(caller.user, *answer, position);
   const NodeRef directory = Added(*parent, name, std::move(*answer->mutable_status()), answer->revision());
   directory->being_filled = true;
+  directory->complete = directory->owned;
   co_return nodes_.EntryOf(**parent, *directory);
 }
 
@@ -174,6 +172,10 @@ Task<Result<Entry>> Names::Link(Caller caller, NodeId node_id, NodeId parent_id,
   request.set_path((*parent)->PathOf(name));
   auto answer = co_await fence_.Change<proto::NewNameResponse>(caller, *node, proto::LINK, std::move(request));
   if (!answer) co_return Fail(std::move(answer).error());
+  if ((*node)->owned) {
+    (*node)->status.set_link_count((*node)->name_count() + 1);
+    nodes_.Expire(**node);
+  }
   co_return nodes_.EntryOf(**parent, *Added(*parent, name, std::move(*answer->mutable_status()), answer->revision()));
 }
 
@@ -199,7 +201,7 @@ Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, pr
                          .WithDetail(ErrorDetail::kNameMoved));
   }
   if (!answer) co_return Fail(answer.error());
-  Changed(**parent);
+  nodes_.EntriesChanged(**parent, answer->revision(), type == proto::DIRECTORY ? -1 : 0);
   nodes_.DropName(**parent, name);
   co_await Removed(removal.node(), removal.keeps(), answer->kept_inode(), client);
   co_return Status();
@@ -223,8 +225,10 @@ Task<Status> Names::Rename(Caller caller, NodeId parent_id, std::string name, No
   const auto answer = co_await fence_.Change<proto::RenameResponse>(caller, nullptr, proto::RENAME, request, &client);
   if (!answer) co_return Fail(answer.error());
   if (moved && moved == removal.node()) co_return Status();  // two names of one file
-  Changed(**from);
-  Changed(**to);
+  const int left = moved && moved->is_directory() ? 1 : 0;
+  const int entered = removal.node() ? 0 : left;
+  nodes_.EntriesChanged(**from, answer->revision(), *from == *to ? entered - left : -left);
+  nodes_.EntriesChanged(**to, answer->revision(), entered);
   nodes_.DropName(**from, name);
   nodes_.DropName(**to, new_name);
   if (moved && !moved->failure) {
@@ -245,7 +249,7 @@ Task<> Names::Removed(NodeRef node, bool asked_to_keep, uint64_t kept_inode, Cli
   if (kept_inode == 0) co_return;
   // Another client may have given the name to another file.
   const NodeRef kept = nodes_.OfInode(kept_inode);
-  if (!kept) co_return env_.Spawn(ReleaseKept(client, kept_inode));
+  if (!kept) co_return releases_.Add(client, kept_inode);
   const NodeTable::Use use(nodes_, kept);
   kept->removed = true;
   if (!attachment_.Holds(client)) {
@@ -265,24 +269,7 @@ Task<> Names::ReleaseIfUnused(NodeRef node) {
   if (node->session() == nullptr) turn = co_await node->active->session_turn.Lock();
   if (!unused()) co_return;
   fence_.DropSession(*node);
-  env_.Spawn(ReleaseKept(std::exchange(node->active->kept_by, nullptr), node->key.first));
-}
-
-Task<> Names::ReleaseKept(Client client, uint64_t inode) {
-  // The locks under which it was deleted may have ended.
-  CallContext call = client->call();
-  call.sequencers.clear();
-  client = std::make_shared<FileSystem>(client->As(std::move(call)));
-  proto::ReleaseKeptRequest request;
-  request.add_inodes(inode);
-  auto released = co_await client->Change<proto::ReleaseResponse>(proto::RELEASE_KEPT, request);
-  while (!released && co_await fence_.ShouldInsist(client, released.error())) {
-    released = co_await client->Change<proto::ReleaseResponse>(proto::RELEASE_KEPT, request);
-  }
-  if (!released && attachment_.Holds(client) && !IsFenced(released.error().code)) {
-    PICKET_LOG(env_, kWarning, "the deleted inode {} keeps its space until the mount ends: {}", inode,
-               released.error().ToString());
-  }
+  releases_.Add(std::exchange(node->active->kept_by, nullptr), node->key.first);
 }
 
 }  // namespace picket::mount

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "client/mount/state/kept_releases.h"
 #include "client/mount/state/lock_holders.h"
 #include "client/mount/state/revalidation.h"
 #include "proto/links.pb.h"
@@ -15,7 +16,7 @@ Status CheckEntryName(const std::string& name);
 class Names {
  public:
   Names(Env& env, const Options& options, Attachment& attachment, NodeTable& nodes, Fence& fence, MetadataCache& cache,
-        Revalidation& revalidation, const LockHolders& holders)
+        Revalidation& revalidation, const LockHolders& holders, KeptReleases& releases)
       : env_(env),
         options_(options),
         attachment_(attachment),
@@ -23,7 +24,8 @@ class Names {
         fence_(fence),
         cache_(cache),
         revalidation_(revalidation),
-        holders_(holders) {}
+        holders_(holders),
+        releases_(releases) {}
 
   // Asks the master, which also confirms the route to the parent.
   Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name, proto::Route route = {});
@@ -49,8 +51,9 @@ class Names {
     request.set_path(parent.PathOf(name));
     request.set_mode(made.mode & ~made.umask & 07777);
     request.set_umasked_bits(made.mode & made.umask & 0777);
-    request.set_owner(call.user);
-    request.set_group(call.group);
+    const bool numeric = attachment_.in_volume() && caller.user;
+    request.set_owner(numeric ? caller.user->name : call.user);
+    request.set_group(numeric ? caller.user->group : call.group);
     return request;
   }
   // Enters what the master has just created.
@@ -63,10 +66,8 @@ class Names {
 
  private:
   class Removal;
-  void Changed(Node& parent);
   // The name no longer leads to `node`, which may be null.
   Task<> Removed(NodeRef node, bool asked_to_keep, uint64_t kept_inode, Client client);
-  Task<> ReleaseKept(Client client, uint64_t inode);
 
   Env& env_;
   const Options& options_;
@@ -76,6 +77,7 @@ class Names {
   MetadataCache& cache_;
   Revalidation& revalidation_;
   const LockHolders& holders_;
+  KeptReleases& releases_;
   Signal removal_ended_{env_};
 };
 

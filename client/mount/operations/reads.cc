@@ -32,7 +32,12 @@ uint64_t TotalSize(const Range& items, auto size_of) {
 
 Task<Status> Reads::CheckLock(HandleRef handle) {
   if (!handle->node->active->locks.empty()) (void)co_await fence_.Confirm(handle->node.ref());
-  if (!fence_.HasLostLock(handle->id)) co_return Status();
+  const auto has_ended = [&handle](const auto& entry) {
+    const HeldLocks& held = entry.second;
+    return held.handle == handle->id && !held.ranges.empty() && held.under && held.under->released;
+  };
+  if (fence_.volume_lost()) co_return Fail(fence_.volume_lost().value_or(Error()));
+  if (!fence_.HasLostLock(handle->id) && std::ranges::none_of(handle->node->active->locks, has_ended)) co_return Status();
   co_return Stale("the lock that was taken through this handle has been lost");
 }
 

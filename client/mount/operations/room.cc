@@ -96,7 +96,24 @@ Task<> Room::ReviewOthers(std::shared_ptr<Session> session, Range write) {
   co_await WhenAll(&env_, std::move(questions));
 }
 
+Task<uint64_t> Room::UncountedSize() {
+  co_await releases_.Settle();
+  std::vector<Task<Status>> questions;
+  for (const NodeRef& node : nodes_.Active()) {
+    const std::shared_ptr<Session>& session = node->active->session;
+    if (!session || !session->room) continue;
+    Settle(*session);
+    const bool old = session->writer->HasOpenChunk() && env_.Now() - session->room_asked >= kValidFor;
+    if (old || session->room->HasEstimates()) questions.push_back(Ask(session, {}));
+  }
+  co_await WhenAll(&env_, std::move(questions));
+  uint64_t debt = 0;
+  for (const auto& [key, quota] : quotas_) debt += quota->size ? quota->debt_bytes : 0;
+  co_return debt;
+}
+
 Task<Status> Room::Obtain(NodeRef node, std::shared_ptr<Session> session, Range write) {
+  co_await releases_.Settle();
   for (int asked = 1;; ++asked) {
     const Status answered = co_await Ask(session, write);
     if (!session->room || (!answered && session->committing)) co_return Status();

@@ -6,7 +6,7 @@
 
 #include <memory>
 
-#include "client/mount/state/node_table.h"
+#include "client/mount/state/kept_releases.h"
 
 namespace picket::mount {
 
@@ -14,7 +14,7 @@ class Room {
  public:
   using Range = RoomAccount::Range;
 
-  Room(Env& env, NodeTable& nodes) : env_(env), nodes_(nodes) {}
+  Room(Env& env, NodeTable& nodes, KeptReleases& releases) : env_(env), nodes_(nodes), releases_(releases) {}
 
   // Gives a new session its account. Masters up to release 0.5.0 tell no room, and their sessions have none.
   void Begin(Session& session, const proto::FileStatus& file, const proto::Room& room, uint64_t revision);
@@ -27,6 +27,9 @@ class Room {
   Task<> CatchUp(std::shared_ptr<Session> session);
   // For an accepted write.
   void Charge(const std::shared_ptr<Session>& session, Range write);
+
+  // Before the master is asked for the usage of the volume: returns what the sessions will add to that.
+  Task<uint64_t> UncountedSize();
 
  private:
   static constexpr Nanos kValidFor = 1s;
@@ -43,6 +46,7 @@ class Room {
 
   Env& env_;
   NodeTable& nodes_;
+  KeptReleases& releases_;
   QuotaRooms quotas_;
   Signal renewed_{env_};
 };

@@ -52,14 +52,14 @@ Task<Status> Sessions::Open(Caller caller, NodeRef node, bool for_pages) {
     request.set_checks_room(true);
     *request.mutable_limits() = limits();
     // The answer does not say whether another client has written since the pages were cached.
-    const bool keeps_pages = node->may_have_pages && node->PagesMissNothing();
+    const bool keeps_pages = !node->owned && node->may_have_pages && node->PagesMissNothing();
     if (keeps_pages) request.mutable_conditions()->set_if_version(node->status.mod_revision());
     Client client;
     auto opened = co_await fence_.Change<proto::OpenResponse>(caller, node, proto::OPEN_FILE, request, &client);
     if (opened) {
       if (!attachment_.Holds(client)) continue;
       PICKET_CO_TRY(Begin(node, client, OpenedSession::Of(std::move(*opened))));
-      if (keeps_pages || !node->may_have_pages) {
+      if (keeps_pages || node->owned || !node->may_have_pages) {
         node->cached = node->content();
       } else {
         env_.Spawn(revalidation_.DropStalePages(node));
@@ -80,8 +80,12 @@ Task<Result<proto::CreateResponse>> Sessions::Create(Caller caller, proto::Creat
 
 Status Sessions::Begin(const NodeRef& node, Client client, OpenedSession opened) {
   node->own_generation = opened.generation;
-  nodes_.Update(*node, opened.status, env_.Now());
   auto session = std::make_shared<Session>();
+  session->ctime_ns = AttributesOf(node->status, node->key).ctime_ns;
+  session->used = session->described = env_.Now();
+  session->stored_length = opened.status.length();
+  node->changed_here = true;
+  nodes_.Update(*node, opened.status, env_.Now());
   session->generation = opened.generation;
   session->length = opened.status.length();
   session->untouched = opened.status.length() == 0 && opened.status.chunk_count() == 0;
@@ -101,7 +105,7 @@ Status Sessions::Begin(const NodeRef& node, Client client, OpenedSession opened)
 }
 
 Task<bool> Sessions::IsEmptyGuardLock(Caller caller, NodeRef node) {
-  if (node->length() > 0 || node->session() != nullptr) co_return false;
+  if (node->length() > 0 || node->session() != nullptr || attachment_.in_volume()) co_return false;
   proto::LockRangeRequest request;
   request.set_inode(node->key.first);
   request.set_knows_guards(true);

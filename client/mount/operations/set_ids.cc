@@ -12,6 +12,7 @@ uint32_t ModeAfterWrite(uint32_t mode) { return mode & ~((mode & 0010) != 0 ? kS
 }  // namespace
 
 bool SetIds::IsOthersSession(const UserRef& user, const Node& node) const {
+  if (attachment_.in_volume()) return false;  // the master clears nothing there
   return node.session() != nullptr && node.session()->client->call().user != attachment_.NameOf(user);
 }
 
@@ -29,7 +30,8 @@ Task<Status> SetIds::Change(const Caller& caller, const HandleRef& handle, Write
 
 Task<Status> SetIds::Change(const Caller& caller, const NodeRef& node, Task<Status> change) {
   if (!Concerns(caller.user, *node)) return change;
-  return Run(caller, node, {}, /*holds_pages=*/false, std::move(change));
+  const bool unprivileged = attachment_.in_volume() && attachment_.NameOf(caller.user) != "0";
+  return Run(caller, node, {.unprivileged = unprivileged}, /*holds_pages=*/false, std::move(change));
 }
 
 Task<Status> SetIds::Run(Caller caller, NodeRef node, WriteFlags flags, bool holds_pages, Task<Status> change) {
@@ -67,7 +69,7 @@ Task<Status> SetIds::LeaveSuperusersSession(UserRef user, NodeRef node) {
 // The process may have less rights than the user who has opened the handle, as whom the master sees it.
 Task<Status> SetIds::Clear(Caller caller, NodeRef node) {
   const auto is_clear = [&node] { return ModeAfterWrite(node->status.mode()) == node->status.mode(); };
-  if (!is_clear()) PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, node));
+  if (!is_clear() && !node->owned) PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, node));
   if (is_clear()) co_return Status();
   proto::SetAttributesRequest request;
   request.set_path(node->Path());

@@ -21,16 +21,6 @@ void KeepCommonLocks(const Node& node, CarriedLocks* locks) {
   }
 }
 
-// REQUIRES: all that the writer was given is synced.
-Task<> PublishSynced(std::shared_ptr<Session> session, bool urgent) {
-  const RandomWriter& writer = *session->writer;
-  const uint64_t length = writer.ShownEnd();
-  // The master knows the length of a sealed chunk.
-  if (length == 0 || !writer.OpenLength((length - 1) / writer.status().chunk_size())) co_return;
-  if (!session->publisher) session->publisher.emplace(*session->client, writer.status());
-  co_await session->publisher->Publish(length, urgent);
-}
-
 }  // namespace
 
 // ---- into the buffer -------------------------------------------------------------------------------
@@ -40,7 +30,10 @@ Task<Status> Writes::OpenInTurn(Caller caller, NodeRef node, bool for_pages) {
     if (Carries(session->client, caller.locks)) co_return Status();
     PICKET_CO_TRY(co_await CommitInTurn(node, /*close=*/true));
   }
-  co_return co_await sessions_.Open(std::move(caller), node, for_pages);
+  if (node->owned) co_await LimitSessions();
+  PICKET_CO_TRY(co_await sessions_.Open(std::move(caller), node, for_pages));
+  if (node->owned) StartTending(node);
+  co_return Status();
 }
 
 Task<Status> Writes::CheckMayMap(Caller caller, NodeRef node) {
@@ -74,7 +67,9 @@ Task<Status> Writes::Admit(Caller caller, NodeRef node, bool for_pages) {
     }
     if (!full) co_return for_pages ? sessions_.CheckPages(node) : Status();
     if (session->refusal) {
-      PICKET_CO_TRY(co_await StoreRefused(node));
+      const Status stored = co_await StoreRefused(node);
+      if (!stored && !node->owned) co_return stored;
+      if (!stored) co_await env_.Sleep(kRetryPeriod);
     } else {
       co_await fence_.memory_freed().Wait();
     }
@@ -96,7 +91,7 @@ Task<Result<uint64_t>> Writes::AdmitWrite(Caller caller, NodeRef node, uint64_t 
   while (true) {
     PICKET_CO_TRY(co_await Admit(caller, node, /*for_pages=*/false));
     const std::shared_ptr<Session> session = node->active->session;
-    if (room_.IsOutdated(*session)) {
+    if (!node->owned && room_.IsOutdated(*session)) {
       co_await room_.CatchUp(session);
       continue;
     }
@@ -106,6 +101,10 @@ Task<Result<uint64_t>> Writes::AdmitWrite(Caller caller, NodeRef node, uint64_t 
     if (!refused && Room::Fits(*session, {at, at + size})) co_return at;
     const Status room = co_await (refused ? StoreRefused(refused) : room_.Obtain(node, session, {at, at + size}));
     if (room) continue;
+    if (refused && node->owned) {
+      co_await env_.Sleep(kRetryPeriod);
+      continue;
+    }
     CloseIfIdle(node);
     co_return Fail(room.error());
   }
@@ -121,6 +120,23 @@ Task<Result<uint64_t>> Writes::AdmitPages(Caller caller, NodeRef node, uint64_t 
     }
     co_await env_.Sleep(kRetryPeriod);
   }
+}
+
+void Writes::Accept(const NodeRef& node, uint64_t offset, Buffer bytes) {
+  Session& session = *node->session();
+  const uint64_t end = offset + bytes.size();
+  session.uncommitted_bytes += bytes.size();
+  session.pending.Add(env_, offset, std::move(bytes));
+  session.length = std::max(session.length, end);
+  session.ctime_ns = session.written_ns = env_.WallNanos();
+  session.SetTime(session.written_ns);
+  session.used = env_.Now();
+  session.idle.reset();
+  if (!session.dirty_since) session.dirty_since = session.used;
+  room_.Charge(node->active->session, {offset, end});
+  Recharge(session);
+  StartTending(node);
+  StartDrain(node);
 }
 
 Task<Status> Writes::Write(Caller caller, HandleRef handle, uint64_t offset, Buffer bytes, WriteFlags flags) {
@@ -140,21 +156,11 @@ Task<Status> Writes::Write(Caller caller, HandleRef handle, uint64_t offset, Buf
                                                    : AdmitWrite(std::move(caller), node, offset, size, flags.append));
   if (!admitted) co_return Fail(admitted.error());
 
-  Session& session = *node->session();
   const uint64_t at = *admitted;
-  session.pending.Add(env_, at, std::move(bytes));
-  session.length = std::max(session.length, at + size);
-  session.uncommitted_bytes += size;
-  session.written_ns = env_.WallNanos();
-  session.SetTime(session.written_ns);
-  session.idle.reset();
-  if (!session.dirty_since) session.dirty_since = env_.Now();
+  handle->has_written = true;
   counters_.bytes_written += size;
   node->kernel_length = std::max(node->kernel_length, offset + size);
-  room_.Charge(node->active->session, {at, at + size});
-  Recharge(session);
-  StartTending(node);
-  StartDrain(node);
+  Accept(node, at, std::move(bytes));
   turn.Release();
   if (!flags.from_cache) co_await ShowToReaders(handle, at, size, at != offset);
   co_return Status();
@@ -268,6 +274,10 @@ Task<> Writes::Tend(std::weak_ptr<Node> weak_node, std::weak_ptr<Session> weak_s
     const NodeTable::Use use(nodes_, node);
     (void)co_await fence_.Confirm(node);
     const auto turn = co_await node->active->session_turn.Lock();
+    if (node->owned) {
+      if (node->session() == session.get() && !session->refusal) std::ignore = co_await TendOwned(node, session);
+      continue;
+    }
     (void)co_await StoreAttributesInTurn(node);
     if (node->session() != session.get()) co_return;
     // After a refusal, Retry takes over.
@@ -275,6 +285,14 @@ Task<> Writes::Tend(std::weak_ptr<Node> weak_node, std::weak_ptr<Session> weak_s
     session->tended = stored && (session->dirty_since || session->time_due || session->attributes);
     if (!session->tended) co_return;
   }
+}
+
+Task<Status> Writes::FlushAll(NodeRef node, std::shared_ptr<Session> session) {
+  session->committing = true;  // or a busy writer would keep the buffer from ever becoming empty
+  while (session->HasBuffered()) PICKET_CO_TRY(co_await HandOver(node, session));
+  session->committing = false;
+  session->pending.Clear();
+  co_return co_await FlushWriter(node, session, /*sync=*/false);
 }
 
 Task<Status> Writes::TendInTurn(NodeRef node, std::shared_ptr<Session> session) {
@@ -293,11 +311,7 @@ Task<Status> Writes::TendInTurn(NodeRef node, std::shared_ptr<Session> session) 
   if (syncs || behind()) {
     const uint64_t uncommitted = session->uncommitted_bytes;
     if (syncs) session->dirty_since.reset();
-    session->committing = true;  // or a busy writer would keep the buffer from ever becoming empty
-    while (session->HasBuffered()) PICKET_CO_TRY(co_await HandOver(node, session));
-    session->committing = false;
-    session->pending.Clear();
-    PICKET_CO_TRY(co_await FlushWriter(node, session, /*sync=*/false));
+    PICKET_CO_TRY(co_await FlushAll(node, session));
     if (syncs) {
       PICKET_CO_TRY(co_await FlushWriter(node, session, /*sync=*/true));
       session->uncommitted_bytes -= uncommitted;
@@ -311,7 +325,7 @@ Task<Status> Writes::TendInTurn(NodeRef node, std::shared_ptr<Session> session) 
 
 // Once the writes have paused, a time that another client sets is the later one, and must not be overwritten.
 Task<> Writes::FollowOthersTime(NodeRef node, std::shared_ptr<Session> session) {
-  if (node->kept() || PICKET_MUTANT(mount_keeps_others_time)) co_return;
+  if (node->kept() || node->owned || PICKET_MUTANT(mount_keeps_others_time)) co_return;
   const int64_t own = session->mtime_ns;
   const auto status = co_await session->client->Stat(node->Path());
   if (!status || session->mtime_ns != own) co_return;
@@ -353,8 +367,9 @@ Task<Status> Writes::StoreAttributesInTurn(NodeRef node) {
   const proto::ClosingAttributes wanted = *session->attributes;
   const Mono asked = env_.Now();
   // A condition cannot replace this look: the master fails every if_version of a file that is being written.
-  auto status = co_await session->client->Stat(node->Path());
-  if (status && status->owner() == session->client->call().user) {
+  Result<proto::FileStatus> status = node->status;
+  if (!node->owned) status = co_await session->client->Stat(node->Path());
+  if (status && (status->in_volume() || status->owner() == session->client->call().user)) {
     proto::SetAttributesRequest request;
     request.set_path(node->Path());
     const bool outdated = status->extended_acl() || status->mode() != wanted.previous_mode();
@@ -376,6 +391,15 @@ Task<Status> Writes::Commit(NodeRef node, bool close) {
   PICKET_CO_TRY(co_await fence_.Confirm(node));
   const auto turn = co_await node->active->session_turn.Lock();
   co_return co_await CommitInTurn(node, close);
+}
+
+Task<> Writes::PublishSynced(std::shared_ptr<Session> session, bool urgent) {
+  const RandomWriter& writer = *session->writer;
+  const uint64_t length = writer.ShownEnd();
+  // The master knows the length of a sealed chunk.
+  if (length == 0 || !writer.OpenLength((length - 1) / writer.status().chunk_size())) co_return;
+  if (!session->publisher) session->publisher.emplace(*session->client, writer.status());
+  co_await session->publisher->Publish(length, urgent);
 }
 
 Task<Status> Writes::Sync(NodeRef node, bool data_only) {
@@ -409,6 +433,7 @@ Task<Status> Writes::Store(NodeRef node, std::shared_ptr<Session> session, bool 
     co_return Judge(node, *session, written);
   }
   while (session->HasBuffered()) PICKET_CO_TRY(co_await HandOver(node, session));
+  if (node->owned) PICKET_CO_TRY(co_await StoreLength(node, session));
   if (close) co_return Status();
   const Status synced = PICKET_MUTANT(mount_fsync_durable) ? co_await writer.Flush() : co_await writer.Sync();
   co_return Judge(node, *session, synced);
@@ -441,7 +466,11 @@ Task<Status> Writes::CommitSession(NodeRef node, std::shared_ptr<Session> sessio
     PICKET_CO_TRY(Judge(node, *session, Status()));
   }
   session->writer->set_mtime_ns(session->mtime_ns);
-  if (close && session->attributes) session->writer->set_attributes(*session->attributes);
+  if (close && (session->attributes || node->owned)) {
+    proto::ClosingAttributes attributes = session->attributes.value_or(proto::ClosingAttributes());
+    if (node->owned) attributes.set_ctime_ns(session->ctime_ns);
+    session->writer->set_attributes(attributes);
+  }
   const Mono asked = env_.Now();
   PICKET_CO_TRY(co_await Store(node, session, close));
   if (!close) {
@@ -473,6 +502,7 @@ Task<Status> Writes::CommitSession(NodeRef node, std::shared_ptr<Session> sessio
 void Writes::CloseIfIdle(const NodeRef& node) {
   Session* session = node->session();
   if (session == nullptr || session->written_ns != 0) return;
+  if (node->owned) return StartTending(node);
   session->idle.emplace(env_, kIdleSessionTimeout, [this, weak = std::weak_ptr(node)] {
     if (const NodeRef idle = weak.lock()) env_.Spawn(CloseIdle(NodeTable::Use(nodes_, idle)));
   });
@@ -486,6 +516,11 @@ Task<> Writes::CloseIdle(NodeTable::Use node) {
 // ---- lengths ---------------------------------------------------------------------------------------
 
 Task<Status> Writes::TruncateInTurn(Caller caller, NodeRef node, uint64_t length) {
+  if (node->owned) {
+    const auto resized = co_await ResizeInSession(caller, node, length);
+    if (!resized) co_return Fail(resized.error());
+    if (*resized) co_return Status();
+  }
   if (Status closed = co_await CommitInTurn(node, /*close=*/true); !closed) {
     const Session* refused = node->session();
     const bool shrinks = refused != nullptr && length < refused->length && Carries(refused->client, caller.locks);
@@ -522,6 +557,7 @@ Task<Status> Writes::Empty(Caller caller, NodeRef node) {
   if (node->length() == 0) PICKET_CO_TRY(co_await OpenInTurn(caller, node, false));
   if (node->length() > 0) co_return co_await TruncateInTurn(std::move(caller), node, 0);
   node->session()->SetTime(env_.WallNanos());
+  if (node->owned) nodes_.Expire(*node);
   CloseIfIdle(node);
   co_return Status();
 }

@@ -50,6 +50,14 @@ class Writes {
   void CloseIfIdle(const NodeRef& node);
   // Makes the writes durable of a file, or of the files that the mount knows below a directory (I942).
   Task<Status> StoreBelow(NodeRef top);
+  // ---- writes_volume.cc
+  // Sync for Node::owned. It waits while the cluster refuses the bytes.
+  Task<Status> SyncOwned(Caller caller, HandleRef handle, bool data_only);
+  // fallocate(2) in a volume: the range counts towards its size, so that writes there cannot fail.
+  Task<Status> Reserve(Caller caller, HandleRef handle, uint64_t begin, uint64_t end);
+  // Before the sole writer opens a session: begins to close the oldest, and waits if that does not keep up.
+  Task<> LimitSessions();
+
   size_t refused_files() const { return refused_.size(); }
 
  private:
@@ -70,8 +78,15 @@ class Writes {
   Task<Result<uint64_t>> AdmitPages(Caller caller, NodeRef node, uint64_t offset, uint64_t size);
   Task<Status> WriteZeros(Caller caller, HandleRef handle, uint64_t begin, uint64_t end);
   Task<> ShowToReaders(HandleRef handle, uint64_t offset, uint64_t size, bool misplaced);
+  // REQUIRES: all that the writer was given is synced.
+  static Task<> PublishSynced(std::shared_ptr<Session> session, bool urgent);
   void Recharge(Session& session);
-  static bool IsSmall(const Session& session) { return session.untouched && session.length <= Extents::kPacketBytes; }
+  // Takes a write that AdmitWrite has just admitted.
+  void Accept(const NodeRef& node, uint64_t offset, Buffer bytes);
+  static bool IsSmall(const Session& session) {
+    if (!session.untouched || session.length > Extents::kPacketBytes) return false;
+    return session.length == 0 || session.Buffers(session.length - 1, session.length);
+  }
   static bool ShouldDrain(const Session& session);
   void StartDrain(const NodeRef& node);
   Task<> Drain(NodeTable::Use node, std::shared_ptr<Session> session);
@@ -85,6 +100,8 @@ class Writes {
   Task<Status> HandOver(NodeRef node, std::shared_ptr<Session> session);
   // Makes what the writer has been given readable. With `sync` it is durable too, and the writer frees its memory.
   Task<Status> FlushWriter(NodeRef node, std::shared_ptr<Session> session, bool sync);
+  // Gives the buffer to the writer, and makes it readable.
+  Task<Status> FlushAll(NodeRef node, std::shared_ptr<Session> session);
   Task<Status> TendInTurn(NodeRef node, std::shared_ptr<Session> session);
   Task<> FollowOthersTime(NodeRef node, std::shared_ptr<Session> session);
   Task<Status> StoreTime(NodeRef node, std::shared_ptr<Session> session, int64_t mtime_ns);
@@ -96,6 +113,21 @@ class Writes {
   Task<Status> TruncateInTurn(Caller caller, NodeRef node, uint64_t length);
   // The outcome of a call of the writer. A failure ends the session, and a refusal does not.
   Status Judge(const NodeRef& node, const Session& session, const Status& outcome);
+
+  // ---- writes_volume.cc
+  static constexpr size_t kMaxOwnedSessions = 256;  // a takeover recovers each
+  static constexpr size_t kClosedAtOnce = 32;
+  static constexpr Nanos kOwnedSessionTimeout = 5s;
+  Task<> CloseOldest(NodeTable::Use node, std::shared_ptr<Session> session);
+  // Makes the chunk of the byte before `end` reach that far. The master has `stored` bytes of it.
+  void FillTo(const NodeRef& node, uint64_t end, uint64_t stored);
+  Task<Status> FillHoles(Caller caller, NodeRef node, uint64_t begin, uint64_t end);
+  // These require the node's session_turn.
+  Task<Status> TendOwned(NodeRef node, std::shared_ptr<Session> session);
+  // False if the master has to cut the file.
+  Task<Result<bool>> ResizeInSession(Caller caller, NodeRef node, uint64_t length);
+  // Tells the master of a hole at the end of the file. REQUIRES: the writer has been given everything.
+  Task<Status> StoreLength(NodeRef node, std::shared_ptr<Session> session);
 
   // ---- writes_refused.cc
   void NoteRefusal(const NodeRef& node, Error cause);
@@ -122,6 +154,7 @@ class Writes {
   Room& room_;
   CloseGroups& close_groups_;
   std::map<NodeId, NodeRef> refused_;  // those that Retry runs for
+  size_t closing_ = 0;                 // in CloseOldest
 };
 
 }  // namespace picket::mount

@@ -16,6 +16,7 @@ Task<Status> Writes::PunchHole(Caller caller, HandleRef handle, uint64_t begin, 
   PICKET_CO_TRY(co_await Admit(caller, node, /*for_pages=*/false));
   const std::shared_ptr<Session> session = node->active->session;
   session->SetTime(env_.WallNanos());
+  if (node->owned) nodes_.Expire(*node);
   CloseIfIdle(node);
   end = std::min(end, session->length);
   const proto::FileStatus file = session->writer->status();

@@ -99,7 +99,7 @@ Task<Status> Writes::StoreBelow(NodeRef top) {
   for (const NodeRef& node : top->is_directory() ? nodes_.Active() : std::vector{top}) {
     const Session* session = node->session();
     if (session == nullptr || session->uncommitted_bytes == 0 || node->kept() || !IsBelow(*node, *top)) continue;
-    if (!PICKET_MUTANT(mount_rename_stores)) commits.push_back(Commit(node, /*close=*/false));
+    if (!PICKET_MUTANT(mount_rename_stores)) commits.push_back(Commit(node, /*close=*/node->owned && node->active->writers == 0));
   }
   for (const Status& stored : co_await WhenAll(&env_, std::move(commits))) PICKET_CO_TRY(stored);
   co_return Status();
@@ -130,7 +130,7 @@ void Writes::CutBuffer(const NodeRef& node, uint64_t length) {
     extent->bytes = extent->bytes.Slice(0, length - extent->offset);
   }
   // The file ends in a hole.
-  if (length > session.writer->GivenEnd() && !session.Buffers(length - 1, length)) {
+  if (!node->owned && length > session.writer->GivenEnd() && !session.Buffers(length - 1, length)) {
     session.pending.Add(env_, length - 1, Buffer::Zeros(1));
   }
   session.length = length;
@@ -151,7 +151,7 @@ Task<Status> Writes::StoreUpTo(NodeRef node, std::shared_ptr<Session> session, u
 // The session cannot be closed, and the bytes beyond `length` must stay until the file has been cut.
 Task<Status> Writes::ShrinkRefused(Caller caller, NodeRef node, uint64_t length) {
   const std::shared_ptr<Session> session = node->active->session;
-  if (length >= session->writer->GivenEnd()) {
+  if (length >= std::max(session->writer->GivenEnd(), session->stored_length)) {
     CutBuffer(node, length);
     std::ignore = co_await CommitInTurn(node, /*close=*/true);
     co_return fence_.Check(node);

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <ranges>
 
+#include "client/core/volumes.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
-#include "proto/attachments.pb.h"
 
 namespace picket::mount {
 namespace {
@@ -26,6 +26,12 @@ Attachment::Attachment(const FileSystem& fs, const Options& options, std::functi
     : fs_(fs), options_(options), on_loss_(std::move(on_loss)) {}
 
 Task<Status> Attachment::Connect() {
+  if (const auto& claim = options_.volume) {
+    const Status connected = co_await fs_.Connect();
+    if (!connected && (claim->wait == 0ns || !IsRetryable(connected.error().code))) co_return connected;
+    confirms_routes_ = true;
+    co_return co_await Ensure();
+  }
   PICKET_CO_TRY(co_await fs_.Connect());
   const auto hello = co_await fs_.Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
   if (!hello) co_return Fail(hello.error());
@@ -54,20 +60,39 @@ Task<Status> Attachment::CheckHeld(std::string sequencer) {
                      .WithNextStep("take the lock again"));
 }
 
-Task<Status> Attachment::Ensure() {
-  const auto turn = co_await attaching_.Lock();
-  if (id_ != 0) co_return Status();
-  if (detached_) co_return Refuse(std::errc::not_connected, "the mount has stopped");
+Task<Result<proto::AttachResponse>> Attachment::Ask(Mono* asked) {
   proto::AttachRequest request;
   request.mutable_limits()->set_soft_ms(options_.soft_limit_ms);
   request.mutable_limits()->set_hard_ms(options_.hard_limit_ms);
   request.set_mount_point(options_.mount_point);
   request.set_root(options_.root);
   request.set_mount_id(options_.mount_id);
+  request.mutable_sequencers()->Add(options_.sequencers.begin(), options_.sequencers.end());
+  if (const auto& claim = options_.volume) {
+    proto::VolumeClaim& sent = *request.mutable_volume();
+    sent.set_name(claim->name);
+    sent.set_id(claim->id);
+    sent.set_granted(claim->granted);
+    if (claim->token) sent.set_token(*claim->token);
+    co_return co_await volumes::Attach(&fs_, std::move(request), claim->wait, asked);
+  }
   const Client client = As(nullptr);
-  const Mono asked = env_.Now();
-  const auto attached = co_await client->Change<proto::AttachResponse>(proto::ATTACH, std::move(request));
+  *asked = env_.Now();
+  co_return co_await client->Change<proto::AttachResponse>(proto::ATTACH, std::move(request));
+}
+
+Task<Status> Attachment::Ensure() {
+  const auto turn = co_await attaching_.Lock();
+  if (id_ != 0) co_return Status();
+  if (volume_ != 0 && !PICKET_MUTANT(volume_mount_stays_dead)) {
+    co_return Fail(Code::kStaleAttachment, "the mount has lost its volume");
+  }
+  if (detached_) co_return Refuse(std::errc::not_connected, "the mount has stopped");
+  Mono asked;
+  const auto attached = co_await Ask(&asked);
   if (!attached) co_return Fail(attached.error());
+  volume_ = attached->volume();
+  sole_writer_ = volume_ != 0 && !attached->shared_volume();
   const Nanos soft_limit = std::chrono::milliseconds(attached->soft_limit_ms());
   Set(attached->attachment());
   Renewed(asked, soft_limit);
@@ -134,9 +159,11 @@ Task<> Attachment::Confirm() {
 }
 
 Client Attachment::As(const UserRef& user) {
+  if (user && in_volume()) return As(nullptr);  // the attachment is the credential
   if (const auto known = clients_.find(user); known != clients_.end()) return known->second;
   CallContext call = user ? CallContext{user->name, user->group, user->groups} : fs_.call();
   call.attachment = id_;
+  call.volume = volume_;
   call.executes = user && user->executes;
   call.deadline = env_.Now() + kForever;
   if (clients_.size() >= kMaxClients) clients_.clear();

@@ -2,6 +2,7 @@
 //
 // An attachment that has ended is replaced by the next call that needs one. `on_loss` runs before that, so nothing that
 // was held under the old attachment is ever used under the new one.
+// That of a volume is never replaced (I1007).
 #pragma once
 
 #include <functional>
@@ -11,6 +12,7 @@
 #include "client/core/file_system.h"
 #include "client/mount/options.h"
 #include "client/mount/types.h"
+#include "proto/attachments.pb.h"
 
 namespace picket::mount {
 
@@ -36,7 +38,8 @@ class Attachment {
   void Lose(uint64_t id, const Error& cause);
 
   // Whether the master may have ended it, because no renewal has succeeded for about the soft limit.
-  bool InDoubt() const { return id_ != 0 && env_.Now() >= valid_until_; }
+  // The sole writer goes on without a master, because the chunkservers refuse it if it has been replaced.
+  bool InDoubt() const { return id_ != 0 && !sole_writer_ && env_.Now() >= valid_until_; }
   // Returns when it has been renewed or lost.
   Task<> Confirm();
 
@@ -50,6 +53,9 @@ class Attachment {
   bool Holds(const Client& client) const { return id_ != 0 && client->call().attachment == id_; }
 
   uint64_t id() const { return id_; }
+  bool in_volume() const { return options_.volume.has_value(); }
+  // The volume is not shared, so nobody else changes it for as long as this attachment lasts.
+  bool sole_writer() const { return sole_writer_; }
   bool confirms_routes() const { return confirms_routes_; }  // the master has the feature ROUTES
   const std::string& NameOf(const UserRef& user) const { return user ? user->name : fs_.call().user; }
 
@@ -58,6 +64,7 @@ class Attachment {
   static constexpr Nanos kRetryDelay = 500ms;
 
   Task<Status> CheckHeld(std::string sequencer);
+  Task<Result<proto::AttachResponse>> Ask(Mono* asked);
   void Set(uint64_t id);
   void Renewed(Mono asked, Nanos soft_limit);
   Task<> Renew(uint64_t id, Nanos soft_limit);
@@ -67,6 +74,8 @@ class Attachment {
   const Options& options_;
   const std::function<void(const Error&)> on_loss_;
   uint64_t id_ = 0;
+  uint64_t volume_ = 0;
+  bool sole_writer_ = false;
   bool confirms_routes_ = false;
   bool detached_ = false;  // for good
   Mono valid_until_;

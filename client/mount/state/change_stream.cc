@@ -38,6 +38,7 @@ bool ChangeStream::Covers(const UserRef& user, uint64_t position) {
 }
 
 void ChangeStream::Begin(const UserRef& user) {
+  if (attachment_.sole_writer()) return;
   if (options_.cache_timeout > 0ns && !polling_since_ && env_.Now() >= paused_until_) StartPoll(user);
 }
 

@@ -10,6 +10,8 @@
 namespace picket::mount {
 namespace {
 
+bool IsReadOnlyForNow(const Error& error) { return error.code == Code::kSafeMode || error.code == Code::kReadOnly; }
+
 bool HoldsSomething(const Node& node) {
   return node.active && (node.active->session || node.active->kept_by || !node.active->locks.empty());
 }
@@ -47,7 +49,7 @@ void Fence::DropSession(Node& node) {
 uint64_t Fence::Discard(Node& node) {
   const Session* session = node.session();
   const uint64_t bytes = session != nullptr ? session->uncommitted_bytes : 0;
-  if (session != nullptr && attachment_.Holds(session->client)) {
+  if (session != nullptr && attachment_.Holds(session->client) && !volume_lost_) {
     StartEnding(session->client, node.key.first, node.own_generation, /*known=*/true);
   }
   DropSession(node);
@@ -98,7 +100,25 @@ void Fence::Kill(const NodeRef& node, Error cause) {
   nodes_.Retire(*node);
   kernel_.InvalidateNode(node->id, 0, 0, nullptr);
   if (node->active->handles == 0) NoteUnreported(*node);
+  // No cache can be wrong about a file that has no name.
+  const bool named = !node->removed && node->removals == 0;
+  if (node->owned && named && !PICKET_MUTANT(volume_ends_with_session)) LoseVolume(node->failure.value_or(Error()));
 }
+
+void Fence::LoseVolume(const Error& cause) {
+  if (volume_lost_) return;
+  volume_lost_ = Error(Code::kStaleAttachment, "the mount has lost its volume: " + cause.message);
+  // Without the attributes of a directory, the kernel uses no name in it.
+  for (const NodeId node : nodes_.Ids()) kernel_.InvalidateNode(node, 0, 0, nullptr);
+  for (const NodeRef& node : nodes_.Active()) {
+    if (HoldsSomething(*node)) Kill(node, *volume_lost_);
+  }
+  env_.Spawn(GiveUpVolume());
+  if (options_.on_volume_lost) options_.on_volume_lost(*volume_lost_);
+}
+
+// After a failure the successor waits for the lease to end.
+Task<> Fence::GiveUpVolume() { std::ignore = co_await attachment_.Detach(); }
 
 void Fence::LosePages(const NodeRef& node, uint64_t bytes, Error cause) {
   if (!node->failure && std::exchange(node->failure_reported, false)) node->lost_bytes = 0;
@@ -110,6 +130,7 @@ void Fence::LosePages(const NodeRef& node, uint64_t bytes, Error cause) {
 
 void Fence::AttachmentLost(const Error& cause) {
   ++counters_.attachments_lost;
+  if (attachment_.in_volume()) return LoseVolume(cause);
   std::set<std::string> lock_users;
   for (const NodeRef& node : nodes_.Active()) {
     if (!HoldsSomething(*node)) continue;
@@ -241,12 +262,14 @@ Status Fence::MayChange(const Caller& caller, const Node& node) const {
   return CheckProcess(caller);
 }
 
-Task<bool> Fence::ShouldRepeat(Client client, Error error) {
+Task<bool> Fence::ShouldRepeat(Client client, Error error, CallingProcess* process) {
   if (error.code == Code::kStaleAttachment) {
     attachment_.Lose(client->call().attachment, error);
     co_return true;
   }
-  if (!IsTransient(error)) co_return false;
+  // A database would take a master that is read-only for a while for a broken disk.
+  const bool waits = attachment_.sole_writer() && IsReadOnlyForNow(error) && !process->HasLeft();
+  if (!IsTransient(error) && !waits) co_return false;
   ++counters_.retries;
   co_await env_.Sleep(kRepeatDelay);
   co_return true;

@@ -7,6 +7,9 @@
 // A lock usually guards other files. So its loss also ends the nodes that its user has open for writing, and its
 // holders and their descendants can change nothing until the locked file is closed. If the mount cannot tell who those
 // are, that goes for all processes of the user.
+//
+// The mount of a volume ends as a whole when it loses its attachment. So does the sole writer when it loses a session,
+// because its caches are then wrong (I1007).
 #pragma once
 
 #include <map>
@@ -49,6 +52,8 @@ class Fence {
   // The write-back of a mapping has failed, which no program is waiting to hear.
   void LosePages(const NodeRef& node, uint64_t bytes, Error cause);
   void AttachmentLost(const Error& cause);
+  // Why the mount has lost its volume, if it has.
+  const std::optional<Error>& volume_lost() const { return volume_lost_; }
   // The node's failure, if it is dead. It notices a writer that has failed in the background.
   Status Check(const NodeRef& node);
   // The same, but if the node holds something under an attachment that may have ended, it waits for the master's word.
@@ -86,7 +91,7 @@ class Fence {
       if (!answer && answer.error().code == Code::kOvertaken && process->HasLeft()) co_return Interrupted();
       nodes_.cache_period().NoteOwnChange();
       if (used != nullptr) *used = client;
-      if (answer || !co_await ShouldRepeat(client, answer.error())) co_return answer;
+      if (answer || !co_await ShouldRepeat(client, answer.error(), process.get())) co_return answer;
     }
   }
 
@@ -123,7 +128,9 @@ class Fence {
   // Shells ignore the errors of close(2), and would go on to publish the damaged file.
   void FailLocksOfWriters(const Node& node, const Error& cause);
 
-  Task<bool> ShouldRepeat(Client client, Error error);
+  Task<bool> ShouldRepeat(Client client, Error error, CallingProcess* process);
+  void LoseVolume(const Error& cause);
+  Task<> GiveUpVolume();
   // The attachment would renew for ever the session of a writer that has failed.
   void StartEnding(Client client, uint64_t inode, uint64_t generation, bool known);
   Task<> EndSession(Client client, uint64_t inode, uint64_t generation, bool known);
@@ -135,6 +142,7 @@ class Fence {
   Attachment& attachment_;
   NodeTable& nodes_;
   const Handles& handles_;
+  std::optional<Error> volume_lost_;
   std::multimap<HandleId, LostLock> lost_locks_;
   // Processes and files that /proc has shown to be unrelated. A process inherits nothing later, but its ID is reused.
   mutable std::set<std::pair<uint32_t, uint64_t>> unrelated_;

@@ -26,6 +26,7 @@ struct Handle {
   OpenFlags flags;
   bool direct_io = false;
   bool released = false;
+  bool has_written = false;
   ReadRun run = {};
   std::optional<PieceStream> ahead = {};
   CarriedLocks locks = {};  // of who opened it

@@ -5,12 +5,16 @@
 // an entry costs 8 bytes. The place of an offset inside a run is found by listing that part of the directory again.
 #pragma once
 
+#include "common/env/env.h"
+
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace picket::mount {
@@ -61,6 +65,37 @@ class ListingOffsets {
 
   std::vector<uint64_t> hashes_;  // of the names of the offsets from kStart + 1 on
   std::map<uint64_t, Run> runs_;  // by their first offset
+};
+
+// The offsets of a directory whose listing the kernel caches. Its readers have no handles, and may go on at an offset that
+// another one was given. Each listing after a change adds offsets, so a table that has grown large is replaced. The one
+// before it stays for readers that are under way.
+class SharedOffsets {
+ public:
+  static constexpr int kTableShift = 40;  // an offset has the number of its table above these bits
+
+  // For a listing from the start. Returns the number of its table.
+  uint64_t Begin(Mono now) {
+    if (current_->newest() > kReplacedAbove && now - begun_ >= kKeptFor) {
+      previous_ = std::exchange(current_, std::make_shared<ListingOffsets>());
+      begun_ = now;
+      ++number_;
+    }
+    return number_;
+  }
+  // Null if it has been dropped.
+  std::shared_ptr<ListingOffsets> Table(uint64_t number) const {
+    return number == number_ ? current_ : number + 1 == number_ ? previous_ : nullptr;
+  }
+
+ private:
+  static constexpr uint64_t kReplacedAbove = 65'536;
+  static constexpr Nanos kKeptFor = 10min;
+
+  std::shared_ptr<ListingOffsets> current_ = std::make_shared<ListingOffsets>();
+  std::shared_ptr<ListingOffsets> previous_;
+  uint64_t number_ = 0;
+  Mono begun_;
 };
 
 }  // namespace picket::mount

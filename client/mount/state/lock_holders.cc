@@ -34,13 +34,56 @@ std::vector<uint32_t> LockHolders::LineageOf(uint32_t thread) const {
   return lineage;
 }
 
+std::optional<Birth> LockHolders::BirthOf(uint32_t process) const {
+  return options_.birth_of ? options_.birth_of(process) : std::nullopt;
+}
+
+bool LockHolders::IsOfEarlierJob(const std::vector<uint32_t>& lineage, uint32_t holder, uint64_t inode) const {
+  const auto past = past_.find({inode, holder});
+  if (past == past_.end() || PICKET_MUTANT(mount_earlier_job)) return false;
+  const auto began_under_one = [&](uint32_t process) {
+    const auto birth = BirthOf(process);
+    const auto& locks = past->second.locks;
+    if (!birth) return true;  // it has ended, so the caller is no descendant any more
+    const auto next = std::ranges::upper_bound(locks, *birth, {}, &std::pair<Birth, Birth>::first);
+    return next != locks.begin() && *birth < std::prev(next)->second;
+  };
+  return std::any_of(lineage.begin(), std::ranges::find(lineage, holder), began_under_one) &&
+         BirthOf(holder) == past->second.holder;
+}
+
+void LockHolders::Remove(HandleId handle) {
+  if (auto removed = flocks_.extract(handle); !removed.empty()) NoteEnd(&removed.mapped());
+}
+
+void LockHolders::NoteEnd(Flock* flock) {
+  const auto granted = std::exchange(flock->granted, std::nullopt);
+  const auto now = BirthOf(0);
+  if (!granted || !now) return;
+  for (const Process& holder : flock->holders) {
+    const auto birth = BirthOf(holder.id);
+    if (!birth) continue;
+    Past& past = past_[{flock->lock->inode, holder.id}];
+    if (std::exchange(past.holder, birth) != birth) past.locks.clear();
+    past.locks.emplace_back(*granted, *now);
+    if (past.locks.size() <= kMaxPastLocks) continue;
+    past.locks[1].first = past.locks[0].first;
+    past.locks.erase(past.locks.begin());
+  }
+  if (past_.size() <= pruned_above_) return;
+  std::erase_if(past_, [this](const auto& entry) { return BirthOf(entry.first.second) != entry.second.holder; });
+  pruned_above_ = std::max(pruned_above_, 2 * past_.size());
+}
+
 Caller LockHolders::WithLocks(Caller caller) const {
   const auto lineage = flocks_.empty() && job_.id == 0 ? std::vector<uint32_t>() : LineageOf(caller.pid);
   if (job_.id != 0 && !job_.IsAmong(lineage) && !supervisor_.IsAmong(lineage)) return caller;
   caller.locks = given_;
-  const auto is_ancestor = [&lineage](const Process& holder) { return holder.IsAmong(lineage); };
   for (const auto& [handle, flock] : flocks_) {
-    if (std::ranges::any_of(flock.holders, is_ancestor)) caller.locks.push_back(flock.lock);
+    const auto serves = [&, inode = flock.lock->inode](const Process& holder) {
+      return holder.IsAmong(lineage) && !IsOfEarlierJob(lineage, holder.id, inode);
+    };
+    if (std::ranges::any_of(flock.holders, serves)) caller.locks.push_back(flock.lock);
   }
   return caller;
 }
@@ -58,7 +101,14 @@ void LockHolders::Add(HandleId handle, std::shared_ptr<const CarriedLock> lock, 
     if (!sees_descriptors || has_open(process)) holders.push_back(Watch(process));
     if (!inherited || process == first) break;
   }
-  flocks_[handle] = {std::move(lock), std::move(holders)};
+  // The same holder takes the lock again after it has lost it, and may not have closed that file.
+  std::vector<HandleId> lost;
+  for (const auto& [other, flock] : flocks_) {
+    const auto is_holder = [&](const Process& process) { return std::ranges::count(holders, process.id, &Process::id) > 0; };
+    if (flock.lock->inode == lock->inode && std::ranges::any_of(flock.holders, is_holder)) lost.push_back(other);
+  }
+  for (const HandleId other : lost) NoteEnd(&flocks_.at(other));
+  flocks_[handle] = {std::move(lock), std::move(holders), BirthOf(0)};
 }
 
 }  // namespace picket::mount

@@ -2,11 +2,14 @@
 //
 // That this mount holds a lock is never enough, because the old and the new job may run on one machine. A lock of
 // flock(2) serves the processes that held its descriptor when it was granted, and their descendants.
+// A descendant that began while the same process held an earlier lock of that file belongs to that earlier job (I1006).
 #pragma once
 
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include "client/mount/options.h"
@@ -22,10 +25,11 @@ class LockHolders {
   Caller WithLocks(Caller caller) const;
   // The thread `taker` has got the lock through a handle that the thread `opener` opened.
   void Add(HandleId handle, std::shared_ptr<const CarriedLock> lock, uint32_t taker, uint32_t opener);
-  void Remove(HandleId handle) { flocks_.erase(handle); }
+  void Remove(HandleId handle);
 
  private:
   static constexpr size_t kMaxAncestors = 128;
+  static constexpr size_t kMaxPastLocks = 1024;  // of one holder; beyond them the oldest two count as one
 
   struct Process {
     uint32_t id = 0;
@@ -36,7 +40,17 @@ class LockHolders {
   struct Flock {
     std::shared_ptr<const CarriedLock> lock;
     std::vector<Process> holders;
+    std::optional<Birth> granted;
   };
+  struct Past {
+    std::optional<Birth> holder;                 // tells it from a later process with its ID
+    std::vector<std::pair<Birth, Birth>> locks;  // from the grant to the end of each, in order
+  };
+
+  void NoteEnd(Flock* flock);
+  std::optional<Birth> BirthOf(uint32_t process) const;
+  // Whether a process between the holder and the caller began under an earlier lock of the file.
+  bool IsOfEarlierJob(const std::vector<uint32_t>& lineage, uint32_t holder, uint64_t inode) const;
 
   Process Watch(uint32_t process) const;
   uint32_t ProcessOf(uint32_t thread) const;
@@ -48,6 +62,8 @@ class LockHolders {
   Process job_;
   Process supervisor_;
   std::map<HandleId, Flock> flocks_;  // a lost one stays until its file is closed, so that the master refuses it
+  std::map<std::pair<uint64_t, uint32_t>, Past> past_;  // by the lock file and the holder
+  size_t pruned_above_ = 64;
 };
 
 }  // namespace picket::mount

@@ -105,7 +105,8 @@ Attributes AttributesOf(const proto::FileStatus& status, const Node::Key& key) {
           .mtime_ns = status.mtime_ns(),
           .ctime_ns = status.ctime_ns() != 0 ? status.ctime_ns() : status.mtime_ns(),
           .device_major = status.special().device_major(),
-          .device_minor = status.special().device_minor()};
+          .device_minor = status.special().device_minor(),
+          .in_volume = status.in_volume()};
 }
 
 Attributes ReportAttributes(Node& node, Mono now) {
@@ -117,7 +118,7 @@ Attributes ReportAttributes(Node& node, Mono now) {
   }
   if (const Session* session = node.session()) {
     attributes.mtime_ns = session->mtime_ns;
-    attributes.ctime_ns = std::max(attributes.ctime_ns, session->written_ns);
+    attributes.ctime_ns = node.owned ? session->ctime_ns : std::max(attributes.ctime_ns, session->written_ns);
     if (const auto& set = session->attributes) {
       if (set->has_mode() && set->previous_mode() == attributes.mode) attributes.mode = set->mode();
       if (set->has_atime_ns()) attributes.atime_ns = set->atime_ns();

@@ -13,6 +13,7 @@
 #include "client/core/length_publisher.h"
 #include "client/mount/state/attachment.h"
 #include "client/mount/state/extents.h"
+#include "client/mount/state/listing_offsets.h"
 #include "client/mount/state/range_set.h"
 #include "client/mount/state/room_account.h"
 
@@ -49,6 +50,13 @@ struct Session {
   std::optional<int64_t> seen_mtime_ns;
   uint32_t creator = 0;                                // the thread that has created the file with this session
   std::optional<proto::ClosingAttributes> attributes;  // set by that thread, and not yet stored
+  // For the sole writer of a volume, whose sessions outlast close(2) (writes_volume.cc).
+  int64_t ctime_ns = 0;        // the master's moves when the bytes arrive, which programs must not see
+  uint64_t stored_length = 0;  // what the master has been told
+  Mono used;                   // by the last change of content
+  Mono described;              // when the master was last told the time and the length
+  bool closing = false;        // to keep to the bound on sessions
+
   // For quotas (room.h). The account ends with the session.
   std::unique_ptr<RoomAccount> room;
   Mono room_asked;
@@ -89,6 +97,7 @@ struct HeldLocks {
   UserRef user;
   bool releasing = false;             // its handle has been released
   std::shared_ptr<GuardFlock> guard;  // if set, the master has this instead of a range
+  std::shared_ptr<const CarriedLock> under;  // the master frees the ranges when this lock of their guard has ended
 };
 
 // The state of a node that is open, or that holds something at the master.
@@ -156,6 +165,13 @@ struct Node {
   bool removed = false;                  // this mount has removed its last name
   int removals = 0;                      // calls in progress that may do so
 
+  // This mount is the sole writer of the node's volume, so what it knows stays true (I1008).
+  bool owned = false;
+  bool changed_here = false;
+  bool complete = false;  // of a directory: `children` has all of its entries
+  std::string known_to;   // otherwise it has those up to this name
+  std::unique_ptr<SharedOffsets> offsets;
+
   std::optional<Error> failure;  // the node is dead, for good (I353)
   bool failure_reported = false;
   uint64_t lost_bytes = 0;
@@ -166,13 +182,13 @@ struct Node {
   uint32_t name_count() const { return is_directory() ? 1 : std::max(status.link_count(), 1U); }
   Session* session() const { return active ? active->session.get() : nullptr; }
   bool kept() const { return active && active->kept_by; }
-  bool written_elsewhere() const { return status.open() && status.generation() != own_generation; }
+  bool written_elsewhere() const { return !owned && status.open() && status.generation() != own_generation; }
   uint64_t length() const;
   ContentVersion content() const;
   // Whether the kernel's pages are those of the content that `status` describes, with this mount's writes.
   bool PagesAreCurrent() const { return PagesMissNothing() && dropped_writes == refused_writes; }
   // The same, except that they may still hold the bytes of a refused write.
-  bool PagesMissNothing() const { return !written_elsewhere() && cached == content(); }
+  bool PagesMissNothing() const { return owned || (!written_elsewhere() && cached == content()); }
 
   std::string Describe() const;  // for messages
   std::string Path() const;

@@ -14,7 +14,8 @@ bool SearchDependsOnMaster(const proto::FileStatus& directory) {
 
 }  // namespace
 
-void NodeTable::SetRoot(proto::FileStatus status) {
+void NodeTable::SetRoot(proto::FileStatus status, bool sole_writer) {
+  sole_writer_ = sole_writer;
   const bool lists_snapshots = status.as_of() == 0 && status.name() == kSnapshotDirectory;
   const Node::Key key{status.inode(), lists_snapshots ? Node::kSnapshotList : status.as_of()};
   const NodeRef root = Add(key, std::move(status));
@@ -58,6 +59,7 @@ NodeRef NodeTable::Add(const Node::Key& key, proto::FileStatus status) {
   auto node = std::make_shared<Node>();
   node->id = next_id_++;
   node->key = key;
+  node->owned = sole_writer_ && key.second == 0;
   node->status = std::move(status);
   node->locations_from = node->status.mod_revision();
   node->use = ByUse(*node).insert(ByUse(*node).end(), node->id);
@@ -70,19 +72,55 @@ NodeRef NodeTable::Enter(const NodeRef& parent, const std::string& name, proto::
   const auto known = by_key_.find(key);
   NodeRef node = known == by_key_.end() ? nullptr : Find(known->second);
   if (node) {
-    Update(*node, std::move(status), asked);
+    if (!node->owned || env_.Now() >= node->valid_until) Update(*node, std::move(status), asked);
     node->removed = node->kept();
   } else {
     // Two for one, because the kernel keeps those that are in use.
     for (int i = 0; i < 2 && nodes_.size() >= options_.max_nodes; ++i) EvictOne();
     node = Add(key, std::move(status));
-    node->valid_until = cache_period_.ValidUntil(asked);
+    node->valid_until = ValidUntil(*node, asked);
   }
   if (key.second != 0) node->snapshot_path = parent->PathOf(name);
   ++node->lookups;
   AddName(*parent, name, *node);
   Touch(*node);
   Touch(*parent);
+  return node;
+}
+
+Mono NodeTable::ValidUntil(const Node& node, Mono asked) const {
+  if (!node.owned) return cache_period_.ValidUntil(asked);
+  return asked > last_forgotten_ || PICKET_MUTANT(volume_forgotten_node) ? asked + kForever : node.valid_until;
+}
+
+void NodeTable::Expire(Node& node) const {
+  if (!node.owned) {
+    node.valid_until = Mono();
+    node.void_until = env_.Now() + options_.cache_timeout;
+    return;
+  }
+  node.changed_here = true;
+  node.status.set_ctime_ns(env_.WallNanos());
+  if (Session* const session = node.session()) session->ctime_ns = node.status.ctime_ns();
+}
+
+void NodeTable::EntriesChanged(Node& directory, uint64_t revision, int subdirectories) const {
+  ++directory.entry_changes;
+  Expire(directory);
+  if (!directory.owned) return;
+  proto::FileStatus& status = directory.status;
+  status.set_mtime_ns(status.ctime_ns());
+  // An answer that has overtaken that of the change has counted it.
+  if (status.has_subdirectories() && status.mod_revision() < revision) {
+    status.set_subdirectories(status.subdirectories() + static_cast<uint32_t>(subdirectories));
+  }
+  status.set_mod_revision(std::max(status.mod_revision(), revision));
+}
+
+std::optional<NodeRef> NodeTable::OwnChild(const Node& parent, const std::string& name) const {
+  if (!parent.owned || name == kSnapshotDirectory) return std::nullopt;
+  NodeRef node = Child(parent, name);
+  if (!node && !parent.complete) return std::nullopt;
   return node;
 }
 
@@ -104,6 +142,7 @@ Entry NodeTable::Report(Node& node) const {
   if (options_.cache_names || PICKET_MUTANT(mount_moved_names)) {
     entry.valid_for = std::max(node.name_valid_until - env_.Now(), Nanos(0));
   }
+  if (node.owned) entry.valid_for = kForever;
   // A listing has only the sealed length of an open file.
   if (node.written_elsewhere()) entry.attributes.valid_for = Nanos(0);
   return entry;
@@ -152,7 +191,12 @@ void NodeTable::Retire(Node& node) {
   const auto it = by_key_.find(node.key);
   if (it != by_key_.end() && it->second == node.id) by_key_.erase(it);
   for (const Node::Name& name : std::exchange(node.names, {})) {
-    if (const NodeRef parent = Find(name.parent)) DropName(*parent, name.name);
+    const NodeRef parent = Find(name.parent);
+    if (!parent) continue;
+    DropName(*parent, name.name);
+    if (PICKET_MUTANT(volume_forgets_complete)) continue;
+    parent->complete = false;
+    parent->known_to.clear();
   }
 }
 
@@ -165,6 +209,7 @@ void NodeTable::Forget(NodeId id, uint64_t lookups) {
 
 void NodeTable::Collect(const NodeRef& node) {
   if (node->lookups > 0 || node->active || !nodes_.contains(node->id)) return;
+  if (node->owned && node->changed_here && !node->removed) last_forgotten_ = env_.Now();
   Retire(*node);
   ByUse(*node).erase(node->use);
   nodes_.erase(node->id);
@@ -175,6 +220,13 @@ std::vector<NodeRef> NodeTable::Active() const {
   nodes.reserve(active_.size());
   for (const auto& [id, node] : active_) nodes.push_back(node);
   return nodes;
+}
+
+std::vector<NodeId> NodeTable::Ids() const {
+  std::vector<NodeId> ids(by_use_[1].begin(), by_use_[1].end());
+  ids.insert(ids.end(), by_use_[0].begin(), by_use_[0].end());
+  std::ranges::partition(ids, [](NodeId id) { return id == kRootNode; });
+  return ids;
 }
 
 NodeTable::Use::Use(NodeTable& table, NodeRef node) : table_(table), node_(std::move(node)) {

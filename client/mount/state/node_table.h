@@ -18,7 +18,8 @@ class NodeTable {
  public:
   NodeTable(Env& env, KernelCache& kernel, const Options& options) : env_(env), kernel_(kernel), options_(options) {}
 
-  void SetRoot(proto::FileStatus status);
+  // With `sole_writer`, all nodes outside snapshots are Node::owned.
+  void SetRoot(proto::FileStatus status, bool sole_writer);
   // ESTALE if there is none.
   Result<NodeRef> Get(NodeId id) const;
   // These return null if there is none. They never return a dead node.
@@ -37,13 +38,15 @@ class NodeTable {
 
   // Takes a status that was asked for at `asked`.
   void Update(Node& node, proto::FileStatus status, Mono asked) const {
-    node.Update(std::move(status), cache_period_.ValidUntil(asked));
+    node.changed_here = node.changed_here || status.mod_revision() > node.status.mod_revision();
+    node.Update(std::move(status), ValidUntil(node, asked));
   }
   // This mount has changed the node without learning its new status.
-  void Expire(Node& node) const {
-    node.valid_until = Mono();
-    node.void_until = env_.Now() + options_.cache_timeout;
-  }
+  void Expire(Node& node) const;
+  // The same for a change of a directory's entries, at that revision, by which it has gained `subdirectories`.
+  void EntriesChanged(Node& directory, uint64_t revision, int subdirectories) const;
+  // What an owned directory knows of the name: its node, or null if it is missing. Nothing: ask the master.
+  std::optional<NodeRef> OwnChild(const Node& parent, const std::string& name) const;
 
   void AddName(Node& parent, const std::string& name, Node& node);
   void DropName(Node& parent, const std::string& name);
@@ -66,6 +69,8 @@ class NodeTable {
   };
   // The nodes that have an Activity, in the order of their IDs.
   std::vector<NodeRef> Active() const;
+  // Of all nodes: the root, the other directories, and then the files.
+  std::vector<NodeId> Ids() const;
   CachePeriod& cache_period() { return cache_period_; }
   size_t size() const { return nodes_.size(); }
 
@@ -75,6 +80,7 @@ class NodeTable {
   };
 
   NodeRef Find(NodeId id) const;
+  Mono ValidUntil(const Node& node, Mono asked) const;
   Entry Report(Node& node) const;
   NodeRef Add(const Node::Key& key, proto::FileStatus status);
   std::list<NodeId>& ByUse(const Node& node) { return by_use_[node.is_directory() ? 1 : 0]; }
@@ -86,6 +92,8 @@ class NodeTable {
   KernelCache& kernel_;
   const Options& options_;
   CachePeriod cache_period_{env_, options_.cache_timeout};
+  bool sole_writer_ = false;
+  Mono last_forgotten_;  // of an owned node that had changed: an answer to an earlier request may lack that change
   bool prunes_ = true;  // see KernelCache::Prune
   NodeId next_id_ = kRootNode;
   std::unordered_map<NodeId, NodeRef> nodes_;

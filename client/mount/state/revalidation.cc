@@ -79,6 +79,7 @@ Task<> Revalidation::Invalidate(NodeId node, int64_t offset, int64_t length) {
 }
 
 Task<Status> Revalidation::CheckRights(UserRef user, NodeRef node, uint32_t rights) {
+  if (attachment_.in_volume()) co_return Status();  // the kernel has judged
   const proto::FileStatus& status = node->status;
   if (status.owner() == attachment_.NameOf(user) && (status.mode() >> 6 & rights) == rights) co_return Status();
   const Client client = attachment_.As(user);

@@ -28,8 +28,9 @@ RoomAccount::Chunk RoomAccount::ChunkAt(uint64_t index) const {
   return {.stored = least, .copy_bytes = copy_bytes, .end = 0, .estimated = least < most || copy_bytes > 0};
 }
 
-uint64_t RoomAccount::DebtOf(const Chunk& chunk) const {
-  return chunk.end == 0 ? 0 : Beyond(chunk.end, chunk.stored) * replication_ + chunk.copy_bytes;
+RoomAccount::Debt RoomAccount::DebtOf(const Chunk& chunk) const {
+  const uint64_t growth = Beyond(chunk.end, chunk.stored);
+  return chunk.end == 0 ? Debt() : Debt{growth * replication_ + chunk.copy_bytes, growth};
 }
 
 // A gap before the write is stored as zeros, if it is in the same chunk.
@@ -39,19 +40,19 @@ RoomAccount::Chunk RoomAccount::Written(uint64_t index, Range write) const {
   return chunk;
 }
 
-uint64_t RoomAccount::CostOf(Range write) const {
-  uint64_t cost = 0;
+RoomAccount::Debt RoomAccount::CostOf(Range write) const {
+  Debt cost;
   for (uint64_t index = FirstOf(write); index < EndOf(write); ++index) {
-    cost += DebtOf(Written(index, write)) - DebtOf(ChunkAt(index));
+    cost = cost + DebtOf(Written(index, write)) - DebtOf(ChunkAt(index));
   }
   return cost;
 }
 
 const QuotaRoom* RoomAccount::Exceeded(Range write) const {
   if (quotas_.empty()) return nullptr;
-  const uint64_t cost = CostOf(write);
+  const Debt cost = CostOf(write);
   for (const auto& [directory, quota] : quotas_) {
-    if (cost > Beyond(quota->free_bytes, quota->debt_bytes)) return quota.get();
+    if (cost.To(*quota) > Beyond(quota->free_bytes, quota->debt_bytes)) return quota.get();
   }
   return nullptr;
 }
@@ -64,14 +65,14 @@ bool RoomAccount::Knows(Range write) const {
 }
 
 void RoomAccount::Charge(Range write) {
-  const uint64_t cost = CostOf(write);
+  const Debt cost = CostOf(write);
   for (uint64_t index = FirstOf(write); index < EndOf(write); ++index) {
     chunks_.insert_or_assign(index, Written(index, write));
   }
   if (FirstOf(write) * chunk_size_ <= dense_length_) dense_length_ = std::max(dense_length_, write.end);
   length_ = std::max(length_, write.end);
-  debt_bytes_ += cost;
-  for (const auto& [directory, quota] : quotas_) quota->debt_bytes += cost;
+  debt_ = debt_ + cost;
+  for (const auto& [directory, quota] : quotas_) quota->debt_bytes += cost.To(*quota);
 }
 
 void RoomAccount::Cut(uint64_t length) {
@@ -82,16 +83,16 @@ void RoomAccount::Cut(uint64_t length) {
 }
 
 void RoomAccount::Recount(uint64_t revision) {
-  uint64_t debt = 0;
-  for (const auto& [index, chunk] : chunks_) debt += DebtOf(chunk);
-  const uint64_t paid = Beyond(debt_bytes_, debt);
+  Debt debt;
+  for (const auto& [index, chunk] : chunks_) debt = debt + DebtOf(chunk);
   for (const auto& [directory, quota] : quotas_) {
-    quota->debt_bytes = quota->debt_bytes - debt_bytes_ + debt;
+    const uint64_t paid = Beyond(debt_.To(*quota), debt.To(*quota));
+    quota->debt_bytes = quota->debt_bytes - debt_.To(*quota) + debt.To(*quota);
     if (paid == 0 || revision <= quota->answered_revision) continue;
     quota->free_bytes = Beyond(quota->free_bytes, paid);
     quota->paid_revision = std::max(quota->paid_revision, revision);
   }
-  debt_bytes_ = debt;
+  debt_ = debt;
 }
 
 void RoomAccount::Settle(const std::function<bool(Range)>& is_unsealed, uint64_t revision) {
@@ -138,11 +139,12 @@ void RoomAccount::Join(const proto::Room& room, uint64_t revision) {
   unknown_ = room.unknown();
   QuotaRooms joined;
   for (const proto::Room::Quota& told : room.quotas()) {
-    std::shared_ptr<QuotaRoom>& quota = rooms_[told.directory()];
+    std::shared_ptr<QuotaRoom>& quota = rooms_[{told.directory(), told.size()}];
     if (!quota) quota = std::make_shared<QuotaRoom>();
-    if (!joined.emplace(told.directory(), quota).second) continue;
+    if (!joined.emplace(std::pair(told.directory(), told.size()), quota).second) continue;
+    quota->size = told.size();
     ++quota->accounts;
-    quota->debt_bytes += debt_bytes_;
+    quota->debt_bytes += debt_.To(*quota);
     if (told.has_refusal()) quota->refusal = FromProto(told.refusal());
     if (revision < std::max(quota->answered_revision, quota->paid_revision)) continue;
     quota->free_bytes = told.free_bytes();
@@ -154,14 +156,14 @@ void RoomAccount::Join(const proto::Room& room, uint64_t revision) {
 
 void RoomAccount::Leave() {
   for (const auto& [directory, quota] : quotas_) {
-    quota->debt_bytes -= debt_bytes_;
+    quota->debt_bytes -= debt_.To(*quota);
     if (--quota->accounts == 0) rooms_.erase(directory);
   }
   quotas_.clear();
 }
 
 bool RoomAccount::OwesTo(const QuotaRoom& quota) const {
-  return debt_bytes_ > 0 && std::ranges::any_of(quotas_, [&](const auto& own) { return own.second.get() == &quota; });
+  return debt_.To(quota) > 0 && std::ranges::any_of(quotas_, [&](const auto& own) { return own.second.get() == &quota; });
 }
 
 bool RoomAccount::HasEstimates() const {

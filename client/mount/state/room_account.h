@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "common/base/error.h"
@@ -17,8 +18,9 @@
 
 namespace picket::mount {
 
-// One quota, as the mount's sessions share it. All replicas are counted.
+// One quota, as the mount's sessions share it.
 struct QuotaRoom {
+  bool size = false;  // it is the size of a volume, which counts one replica and no snapshot
   size_t accounts = 0;
   uint64_t free_bytes = 0;  // the master's answer, less the debts that were paid after it
   uint64_t debt_bytes = 0;
@@ -26,7 +28,7 @@ struct QuotaRoom {
   uint64_t paid_revision = 0;  // an older answer is useless
   std::optional<Error> refusal;
 };
-using QuotaRooms = std::map<uint64_t, std::shared_ptr<QuotaRoom>>;  // by directory
+using QuotaRooms = std::map<std::pair<uint64_t, bool>, std::shared_ptr<QuotaRoom>>;  // by directory and `size`
 
 class RoomAccount {
  public:
@@ -58,6 +60,7 @@ class RoomAccount {
   void Learn(const proto::Room& room, const std::vector<uint64_t>& indexes, uint64_t revision);
 
   bool OwesTo(const QuotaRoom& quota) const;
+  uint64_t dense_length() const { return dense_length_; }
   // An answer might lower its debt.
   bool HasEstimates() const;
 
@@ -69,9 +72,18 @@ class RoomAccount {
     bool estimated = false;
   };
 
+  struct Debt {
+    uint64_t bytes = 0;
+    uint64_t size = 0;
+
+    uint64_t To(const QuotaRoom& quota) const { return quota.size ? size : bytes; }
+    Debt operator+(Debt other) const { return {bytes + other.bytes, size + other.size}; }
+    Debt operator-(Debt other) const { return {bytes - other.bytes, size - other.size}; }
+  };
+
   Chunk ChunkAt(uint64_t index) const;
-  uint64_t DebtOf(const Chunk& chunk) const;
-  uint64_t CostOf(Range write) const;
+  Debt DebtOf(const Chunk& chunk) const;
+  Debt CostOf(Range write) const;
   // The chunk as it is after the write.
   Chunk Written(uint64_t index, Range write) const;
   uint64_t FirstOf(Range write) const { return write.begin / chunk_size_; }
@@ -88,7 +100,7 @@ class RoomAccount {
   uint32_t replication_ = 1;
   bool snapshots_ = false;
   bool unknown_ = false;
-  uint64_t debt_bytes_ = 0;
+  Debt debt_;
   std::map<uint64_t, Chunk> chunks_;  // by index
   QuotaRooms quotas_;
 };

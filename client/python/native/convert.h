@@ -62,6 +62,15 @@ struct ToPython {
     return Tuple(g.path, g.lock, g.arming, g.set_by, g.set_at_ns, g.held, g.holder);
   }
   static py::object From(const client::GuardPage& page) { return Tuple(page.guards, page.next); }
+  static py::object From(const client::VolumeGrant& grant) { return Tuple(grant.id, grant.host); }
+  static py::object From(const client::VolumeMount& m) {
+    return Tuple(m.id, m.user, m.address, m.mount_point, m.silent, m.ending);
+  }
+  static py::object From(const client::Volume& v) {
+    return Tuple(v.name, v.path, static_cast<uint32_t>(v.state), v.shared, v.owner, v.size, v.used, v.snapshots,
+                 v.grants, v.mounts);
+  }
+  static py::object From(const client::VolumePage& page) { return Tuple(page.volumes, page.next); }
   static py::object From(const client::LockMark& mark) { return Tuple(mark.lock, mark.token, mark.suspended); }
   static py::object From(const client::LockMarkPage& page) { return Tuple(page.marks, page.next); }
   static py::object From(const client::GatewayInfo& gateway) { return From(gateway.s3_url); }

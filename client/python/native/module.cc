@@ -209,6 +209,8 @@ void DefineHandles(py::module_& module) {
 
 void DefineClient(py::module_& module) {
   using Client = client::Client;
+  py::class_<client::VolumeOptions>(module, "VolumeOptions").def(py::init<uint64_t, bool, uint32_t>());
+  py::class_<client::VolumeCloneOptions>(module, "VolumeCloneOptions").def(py::init<std::string, uint64_t>());
   Class<Client>(module, "Client")
       .def("master", &Client::master)
       .def("open", Blocking(&Client::Open))
@@ -237,6 +239,14 @@ void DefineClient(py::module_& module) {
       .def("take_snapshot", Blocking(&Client::TakeSnapshot))
       .def("remove_snapshot", Blocking(&Client::RemoveSnapshot))
       .def("watch", Blocking(&Client::Watch))
+      .def("create_volume", Blocking(&Client::CreateVolume))
+      .def("get_volume", Blocking(&Client::GetVolume))
+      .def("list_volumes", Blocking(&Client::ListVolumes))
+      .def("resize_volume", Blocking(&Client::ResizeVolume))
+      .def("remove_volume", Blocking(&Client::RemoveVolume))
+      .def("clone_volume", Blocking(&Client::CloneVolume))
+      .def("grant_volume", Blocking(&Client::GrantVolume))
+      .def("revoke_volume", Blocking(&Client::RevokeVolume))
       .def("set_guard", Blocking(&Client::SetGuard))
       .def("clear_guard", Blocking(&Client::ClearGuard))
       .def("get_guard", Blocking(&Client::GetGuard))

@@ -13,7 +13,7 @@ from .errors import (ConflictError, CorruptError, CursorExpiredError, FencedErro
                      PicketWarning, UnavailableError)
 from .reader import Reader
 from .records import RecordAppender
-from .values import Event, FileStatus, Guard, LockMark, Record, Snapshot
+from .values import Event, FileStatus, Guard, LockMark, Record, Snapshot, Volume, VolumeGrant, VolumeMount
 from .watch import Watch
 from .writer import TextWriter, Writer
 
@@ -21,7 +21,7 @@ __version__ = _native.version
 __all__ = [
     "Client", "ConflictError", "CorruptError", "CursorExpiredError", "Event", "FencedError", "FileStatus", "Guard",
     "HeldLock", "LeaseHeldError", "LockMark", "PicketError", "PicketWarning", "Reader", "Record", "RecordAppender",
-    "Snapshot", "TextWriter", "UnavailableError", "Watch", "Writer",
+    "Snapshot", "TextWriter", "UnavailableError", "Volume", "VolumeGrant", "VolumeMount", "Watch", "Writer",
 ]
 
 _polars.install()

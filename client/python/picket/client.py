@@ -10,6 +10,7 @@ from ._connection import Connection, Handle, Options, dev_config_file, inherited
 from ._content import ContentCalls
 from ._guards import GuardCalls
 from ._s3 import S3Calls
+from ._volumes import VolumeCalls
 from .errors import LeaseHeldError, NotFoundError, PicketError, make_error, warn
 
 AnyClient = TypeVar("AnyClient", bound="Client")
@@ -20,7 +21,7 @@ _lock_waits: dict[_native.Cancellation, "Client"] = {}  # which close() ends
 os.register_at_fork(after_in_child=_lock_waits.clear)
 
 
-class Client(ContentCalls, GuardCalls, S3Calls):
+class Client(ContentCalls, GuardCalls, S3Calls, VolumeCalls):
     """A connection to a cluster. Threads may share it, and it reconnects after fork() and after pickling.
 
     It finds the cluster and the credentials as the `picket` command does, unless `master` ("host:port", or a group's

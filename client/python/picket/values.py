@@ -80,3 +80,35 @@ class LockMark:
     lock: str
     token: int
     suspended: bool  # it predates a restore, so nobody gets the lock until it is reset
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class VolumeGrant:
+    id: str
+    host: str
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class VolumeMount:
+    id: str  # that of its grant, or else its own; `revoke_volume` ends either
+    user: str  # or the host of its grant
+    address: str
+    mount_point: str
+    silent: bool  # its lease has run out, so a standby may take over
+    ending: bool  # it is fenced, and its files are being recovered
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Volume:
+    """A directory that only the mount which holds it can change."""
+
+    name: str
+    path: str  # for reading it, and for its snapshots
+    state: str  # "ready", "cloning" or "removed"
+    shared: bool
+    owner: str
+    size: int  # in bytes of one replica, without snapshots
+    used: int
+    snapshots: int
+    grants: tuple[VolumeGrant, ...]
+    mounts: tuple[VolumeMount, ...]

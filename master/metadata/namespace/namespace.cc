@@ -52,6 +52,7 @@ proto::FileStatus ToFileStatus(const Entry& entry, bool open, ClientId holder) {
   if (inode.kept_for() != 0) s.set_link_count(0);
   if (inode.has_subdirectories()) s.set_subdirectories(inode.subdirectories());
   s.set_implicit(inode.implicit());
+  s.set_in_volume(inode.volume() != 0);
   s.set_public_by_acl(inode.public_read() && entry.as_of == kNow && !entry.snapshots);
   s.set_length(inode.length());
   s.set_replication(inode.replication());
@@ -286,6 +287,7 @@ Result<Namespace::Renamed> Namespace::Rename(Batch* batch, Resolved old_place, R
   for (size_t depth = new_place.depth; const record::Inode& attributes : new_parents) {
     Entry made = NewInode(batch, kDirectoryInode, {});
     made.inode.MergeFrom(attributes);
+    made.inode.set_volume(directory->inode.volume());
     Link(batch, directory->id, to.names()[depth], &made);
     NoteEventIn(batch, EventKind::kCreate, made, std::span(to.names()).first(depth++));
     directory = std::move(made);
@@ -308,7 +310,7 @@ void Namespace::PutInode(Batch* batch, Entry* entry, bool keep_ctime) const {
   entry->inode.set_mod_revision(store_.next_revision());
   const bool arrives = entry->inode.arrived_ns() == kArrivesWithNextChange;
   entry->inode.set_arrived_ns(arrives ? env_.WallNanos() : ArrivalOf(entry->inode));
-  if (!keep_ctime && !PICKET_MUTANT(ctime_advances)) entry->inode.set_ctime_ns(env_.WallNanos());
+  if (!keep_ctime && !entry->keeps_ctime && !PICKET_MUTANT(ctime_advances)) entry->inode.set_ctime_ns(env_.WallNanos());
   PutUnchanged(batch, *entry);
 }
 

@@ -50,6 +50,7 @@ struct Entry {
   int name_index = 0;       // 0: the first name, which quotas charge
   bool anonymous = false;   // it was given by its ID alone, so its status has no name
   bool stays_implicit = false;  // the change leaves this directory implicit, and new ones in it are implicit too
+  bool keeps_ctime = false;     // the change has set the ctime itself
   bool is_directory() const { return inode.type() == kDirectoryInode; }
   bool is_file() const { return inode.type() == kFileInode; }
 };

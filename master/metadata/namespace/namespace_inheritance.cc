@@ -20,6 +20,7 @@ Entry Namespace::NewInodeIn(Batch* batch, const Entry& directory, uint32_t type,
 
 void Namespace::Inherit(const Entry& directory, const Ownership& as, Entry* entry) const {
   record::Inode& inode = entry->inode;
+  inode.set_volume(directory.inode.volume());
   inode.set_closed_to_others(as.closed_to_others);
   const bool shared = !as.bucket_owner.empty() && as.shares_file;
   if (as.kept_acl) {

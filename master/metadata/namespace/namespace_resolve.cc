@@ -10,6 +10,7 @@
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/guards/guard_check.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/metadata/store/keys.h"
 #include "master/metadata/store/shared_prefix.h"
@@ -192,14 +193,16 @@ Result<Path> Namespace::SurvivingPart(std::string_view path) const {
 }
 
 Status Namespace::Walk(const proto::Caller* caller, Purpose purpose, Resolved* at) const {
-  if (guards_.empty() || !IsLive(purpose)) return FollowNames(caller, purpose, at);
-  if (at->id != kRootInode && at->depth == 0) {
+  const bool confined = caller != nullptr && caller->volume() != 0;
+  if (!confined && (guards_.empty() || !IsLive(purpose))) return FollowNames(caller, purpose, at);
+  if (IsLive(purpose) && at->id != kRootInode && at->depth == 0) {
     const auto above = GuardOfDirectory(*this, at->id);
     if (!above) return Fail(above.error());
     at->guard = *above;
   }
   PICKET_TRY(FollowNames(caller, purpose, at));
-  if (caller == nullptr || purpose == Purpose::kExempt) return {};
+  if (confined) PICKET_TRY(CheckInsideVolume(*this, *caller, purpose, *at));
+  if (caller == nullptr || purpose == Purpose::kExempt || !IsLive(purpose)) return {};
   if (purpose == Purpose::kLive) PICKET_TRY(CheckNotPinned(*this, *caller, *at));
   return CheckGuard(*this, *caller, *at);
 }
@@ -248,8 +251,9 @@ Status Namespace::FollowNames(const proto::Caller* caller, Purpose purpose, Reso
     }
   }
   if (at->blocked) at->target.reset();
-  if (IsLive(purpose)) PICKET_TRY(LoadEntry(store_, directory, &at->directory));
-  if (!at->id || purpose == Purpose::kId) return {};
+  const bool confined = caller != nullptr && caller->volume() != 0;  // Walk then judges the last inode
+  if (IsLive(purpose) || (confined && !at->id)) PICKET_TRY(LoadEntry(store_, directory, &at->directory));
+  if (!at->id || (purpose == Purpose::kId && !confined)) return {};
   PICKET_TRY(LoadEntry(store_, at->id, &at->target));
   if (!HasOtherNames(at->target->inode)) return {};
   SelectName(&*at->target, directory, at->path.name());

@@ -45,6 +45,7 @@ struct CallerRules {
   bool posix_rename = false;           // onto itself it succeeds, and a file never replaces a directory
   bool keeps_removed_files = false;    // on request, while its attachment has them open
   bool creation_reserves_name = true;  // if it is without `overwrite`
+  bool has_trash = true;
 };
 
 inline constexpr RequestRules kObjectRules = {.in_bucket = true,
@@ -88,7 +89,9 @@ RequestRules RulesOfRequest(const Request& request) {
 }
 
 inline CallerRules RulesOfCaller(const proto::Caller& caller) {
-  return caller.attachment() != 0 ? kMountRules : CallerRules();
+  CallerRules rules = caller.attachment() != 0 ? kMountRules : CallerRules();
+  rules.has_trash = caller.volume() == 0;  // nothing leaves a volume
+  return rules;
 }
 
 // Gives `request` the origin of the request that has created this pending file.

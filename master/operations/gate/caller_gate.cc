@@ -47,6 +47,11 @@ bool HasScopedKey(const proto::Caller& caller) {
 
 // A host's attachment is its own, and serves all of its users.
 bool IsAboutOwnAttachment(const RpcRequest& request, const proto::Caller& client) {
+  if (client.volume() != 0) return true;  // the attachment is the credential
+  // Without a grant, the right to take a volume is that of a user.
+  if (request.method == proto::ATTACH && request.As<proto::AttachRequest>().has_volume()) {
+    return request.As<proto::AttachRequest>().volume().granted();
+  }
   if (request.method == proto::OPEN_FILE_REPORT) return request.As<proto::OpenFileReportRequest>().files().empty();
   if (request.method != proto::DETACH)
     return request.method == proto::ATTACH || request.method == proto::RENEW_ATTACHMENT;
@@ -104,6 +109,9 @@ Status CallerGate::Admit(RpcRequest& request) {
   if (!caller) return Fail(caller.error());
   if (PICKET_MUTANT(caller_replaced)) return {};
   caller->set_attachment(claims.caller->attachment());
+  // AttachmentService::Admit checks this claim, and keeps the request in that volume.
+  caller->set_volume(claims.caller->volume());
+  if (caller->volume() != 0) caller->set_superuser(true);
   // A user's own process would get the content, which a host's kernel keeps from the user.
   caller->set_executes(claims.caller->executes() && (role == Role::kHost || PICKET_MUTANT(executes_needs_host)));
   *caller->mutable_sequencers() = claims.caller->sequencers();

@@ -36,6 +36,7 @@
 #include "proto/snapshot.pb.h"
 #include "proto/streams.pb.h"
 #include "proto/trees.pb.h"
+#include "proto/volumes.pb.h"
 #include "proto/watch.pb.h"
 #include "proto/whole_file.pb.h"
 #include "proto/xattr.pb.h"
@@ -61,9 +62,10 @@ struct CallerSetter {
   const proto::Caller& verified;
 
   void SetOwner(std::string* owner) const {
-    if (*owner == claimed.user()) *owner = verified.user();
+    if (*owner == claimed.user() && verified.volume() == 0) *owner = verified.user();
   }
   void SetGroup(std::string* group) const {
+    if (verified.volume() != 0) return;  // owners are numbers there
     const auto& groups = verified.groups();
     const bool usual = group->empty() || (!claimed.groups().empty() && *group == claimed.groups(0));
     if (usual && std::ranges::find(groups, *group) == groups.end()) *group = groups.empty() ? "" : groups[0];
@@ -155,13 +157,13 @@ void SetCaller(const RpcRequest& request, const proto::Caller& verified) {
   });
 }
 
-uint64_t SetCallerHost(const RpcRequest& request) {
-  uint64_t attachment = 0;
-  VisitMasterRequest(request, [&request, &peer = request.peer, &attachment](auto& message) {
+proto::Caller* SetCallerHost(const RpcRequest& request) {
+  proto::Caller* caller = nullptr;
+  VisitMasterRequest(request, [&request, &peer = request.peer, &caller](auto& message) {
     if constexpr (requires { message.caller(); }) {
       if (!message.has_caller()) return;
       if (message.caller().user().contains('.')) MoveSequencersOutOfName(request, message.caller());
-      attachment = message.caller().attachment();
+      caller = message.mutable_caller();
       std::string host = peer.substr(0, peer.rfind(':'));
       // The client's address may be only a claim, so the peer stays visible.
       constexpr size_t kMaxAddressBytes = 45;
@@ -172,7 +174,7 @@ uint64_t SetCallerHost(const RpcRequest& request) {
       message.mutable_caller()->set_host(std::move(host));
     }
   });
-  return attachment;
+  return caller;
 }
 
 }  // namespace picket

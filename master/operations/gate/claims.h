@@ -23,7 +23,7 @@ std::optional<std::string_view> UserOfRequest(const RpcRequest& request);
 // follows it, and no group means the primary one.
 void SetCaller(const RpcRequest& request, const proto::Caller& verified);
 // Records in the request's caller, if it has one, from which host it came, and the sequencers in its user's name.
-// Returns the attachment that the caller names, or 0.
-uint64_t SetCallerHost(const RpcRequest& request);
+// Returns that caller, or null.
+proto::Caller* SetCallerHost(const RpcRequest& request);
 
 }  // namespace picket

@@ -17,6 +17,7 @@ proto::HelloResponse MasterHello(const ClusterSecret& secret, Epoch epoch) {
   response.add_features(proto::HelloResponse::LOCK_FENCE);
   response.add_features(proto::HelloResponse::OBJECTS);
   response.add_features(proto::HelloResponse::ROUTES);
+  response.add_features(proto::HelloResponse::VOLUMES);
   response.add_features(proto::HelloResponse::PUBLISH_AT_CLOSE);
   response.add_features(proto::HelloResponse::GUARDS);
   response.add_features(proto::HelloResponse::OUTSIDE_TOKENS);

@@ -59,6 +59,7 @@ struct ClusterFacts {
   std::string expiry_summary;
   std::vector<std::string> expiry_problems;
   std::string suspended_locks;
+  std::vector<std::string> volume_problems;
   size_t mirrors_behind = 0;  // of superusers
   size_t user_mirrors_behind = 0;
 

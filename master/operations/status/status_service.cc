@@ -250,6 +250,7 @@ void StatusService::AddMaster(ClusterFacts* facts) const {
   if (in_.room.free_bytes() > 0 || in_.room.full()) facts->metadata_free_bytes = in_.room.free_bytes();
   facts->backups = in_.backups();
   facts->suspended_locks = in_.suspended_locks();
+  facts->volume_problems = in_.volume_problems();
   facts->archive = in_.archive();
   facts->failing_schedules = in_.failing_schedules();
   facts->expiry_summary = in_.expiry.Summary();

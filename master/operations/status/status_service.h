@@ -72,6 +72,7 @@ class StatusService {
     const MirrorService& mirrors;
     std::function<std::string()> suspended_locks;
     std::function<size_t()> failing_schedules;
+    std::function<std::vector<std::string>()> volume_problems;
   };
   StatusService(Env& env, Sources sources) : env_(env), in_(std::move(sources)), standbys_(env), ports_(env) {}
 

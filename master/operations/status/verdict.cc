@@ -164,6 +164,7 @@ void JudgeBackups(const ClusterFacts& facts, CheckResults& results) {
       fmt::format("{} failed to take a snapshot", CountOf(facts.failing_schedules, "schedule has", "schedules have")),
       facts.failing_schedules);
   results.Report("locks", facts.suspended_locks);
+  for (const std::string& problem : facts.volume_problems) results.Report("volumes", problem);
   const auto behind = [](size_t count) { return CountOf(count, "mirror is", "mirrors are") + " late or failing"; };
   results.Report("mirrors", behind(facts.mirrors_behind), facts.mirrors_behind);
   results.Report("user_mirrors", behind(facts.user_mirrors_behind), facts.user_mirrors_behind);

@@ -47,7 +47,7 @@ StepResult AccountKeeper::RemoveIdleAccounts(const TaskContext& task) {
   }
   without_limits_.clear();
   for (const auto& [directory, quota] : quotas_.all()) {
-    if (!Quotas::HasLimits(quota)) without_limits_.push_back(directory);
+    if (Quotas::IsAccount(quota)) without_limits_.push_back(directory);
   }
   co_return NextStep::Idle();
 }
@@ -85,7 +85,7 @@ Result<bool> AccountKeeper::Advance(const TaskContext& task, InodeId directory) 
 
 Result<bool> AccountKeeper::MayBeIdle(InodeId directory) const {
   const auto quota = quotas_.all().find(directory);
-  if (quota == quotas_.all().end() || Quotas::HasLimits(quota->second) || quota->second.trash_names() > 0) return false;
+  if (quota == quotas_.all().end() || !Quotas::IsAccount(quota->second) || quota->second.trash_names() > 0) return false;
   const auto path = names_.PathOf(directory);
   if (!path) return Fail(path.error());
   return *path && !Trash::Contains(**path);

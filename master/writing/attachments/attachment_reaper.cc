@@ -29,6 +29,7 @@ StepResult AttachmentReaper::Scan(const TaskContext& task) {
   Batch batch;
   scan_after_ = EndExpired(&batch, scan_after_);
   if (scan_after_ == 0) RemoveLocksOfDeletedFiles(&batch);
+  if (scan_after_ == 0) RemoveLocksOfFormerHolders(&batch);
   if (!batch.empty()) PICKET_CO_TRY(task.duty().Stage(std::move(batch)));  // after a failure the tables are read again
   co_return scan_after_ == 0 ? NextStep::Idle() : NextStep::Pause(0ns);
 }
@@ -46,13 +47,41 @@ uint64_t AttachmentReaper::EndExpired(Batch* batch, uint64_t after) {
   for (auto it = attachments_.all().upper_bound(after); it != attachments_.all().end(); ++it) {
     const auto& [id, attachment] = *it;
     std::string reason = barred_(attachment.row);
-    if (reason.empty() && env_.Now() - attachment.renewed >= attachment.hard_limit()) {
+    if (reason.empty() && !attachment.ended()) reason = LostLockOf(attachment.row);
+    const bool limited = !attachment.row.sole_writer() || PICKET_MUTANT(volume_no_hard_limit);
+    if (reason.empty() && limited && env_.Now() - attachment.renewed >= attachment.hard_limit()) {
       reason = "it was not renewed within its hard limit (hard_limit)";
     }
     if (!reason.empty()) attachments_.End(batch, id, std::move(reason));
     if (++examined == kAttachmentsPerStep) return id;
   }
   return 0;
+}
+
+std::string AttachmentReaper::LostLockOf(const record::Attachment& attachment) const {
+  for (const proto::Sequencer& lock : attachment.locks()) {
+    if (const Status held = held_.CheckHeld(lock); !held && held.error().code == Code::kStaleLock) {
+      return held.error().message;
+    }
+  }
+  return "";
+}
+
+bool AttachmentReaper::EndHoldings(Batch* batch, InodeId lock) {
+  if (PICKET_MUTANT(lock_awaits_holdings)) return false;
+  const std::vector<uint64_t> attached = attachments_.UnderLock(lock);
+  for (const uint64_t id : attached) attachments_.End(batch, id, "its lock has ended, and another client is taking it");
+  return locks_.RemoveUnder(batch, lock, /*except_generation=*/0) || !attached.empty();
+}
+
+// For readers, when nobody takes the guard's lock. Bytes of the last holder must not arrive under their locks.
+void AttachmentReaper::RemoveLocksOfFormerHolders(Batch* batch) {
+  for (const InodeId lock : locks_.GuardLocks()) {
+    if (!sessions_.OpenedUnder(lock, "").empty() && !PICKET_MUTANT(range_locks_await_sessions)) continue;
+    const auto session = sessions_.Find(lock);
+    locks_.RemoveUnder(batch, lock, session && !session->recovering ? session->generation.value : 0);
+    if (batch->rows().size() >= kRowsPerScan) return;
+  }
 }
 
 // No request can reach these locks, and inode numbers are not reused. They only count against the limits.

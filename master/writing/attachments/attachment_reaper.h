@@ -1,4 +1,4 @@
-// Ends attachments at their hard limit or on revocation, and releases what ended ones hold, in this order:
+// Ends attachments at their hard limit, on revocation or with their locks, and releases what ended ones hold, in this order:
 //
 //   write sessions, until their recovery has finished → range locks (I337) → kept files → the attachment's row
 //
@@ -30,22 +30,29 @@ class AttachmentReaper {
   static constexpr size_t kAttachmentsPerStep = 256;
 
   AttachmentReaper(Env& env, Namespace& names, SessionTable& sessions, Recoverer& recoverer,
-                   AttachmentTable& attachments, RangeLockTable& locks, KeptFiles kept, Barred barred)
+                   AttachmentTable& attachments, RangeLockTable& locks, const LockFence& held, KeptFiles kept, Barred barred)
       : env_(env),
         names_(names),
         sessions_(sessions),
         recoverer_(recoverer),
         attachments_(attachments),
         locks_(locks),
+        held_(held),
         kept_(kept),
         barred_(std::move(barred)) {}
 
   void AddTasks(TaskRunner* tasks);
+  // Ends the attachments and frees the range locks that the last holders of a lock have left (I1006). False: nothing is
+  // left. REQUIRES: nobody holds the lock, and the sessions that were opened under it have ended.
+  bool EndHoldings(Batch* batch, InodeId lock);
 
  private:
   // Examines a page of the attachments above `after`. Returns the `after` of the next page; 0 if none follows.
   uint64_t EndExpired(Batch* batch, uint64_t after);
   void RemoveLocksOfDeletedFiles(Batch* batch);
+  void RemoveLocksOfFormerHolders(Batch* batch);
+  // Empty unless one of its locks has ended.
+  std::string LostLockOf(const record::Attachment& attachment) const;
   Task<> Release(const TaskContext& task, uint64_t id);
   Task<> BeginRecovery(uint64_t id, InodeId file);
   StepResult Scan(const TaskContext& task);
@@ -57,6 +64,7 @@ class AttachmentReaper {
   Recoverer& recoverer_;
   AttachmentTable& attachments_;
   RangeLockTable& locks_;
+  const LockFence& held_;
   const KeptFiles kept_;
   const Barred barred_;
   std::set<uint64_t> releasing_;

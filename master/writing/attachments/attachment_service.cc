@@ -4,10 +4,14 @@
 
 #include <algorithm>
 
+#include "common/base/inode_watch.h"
 #include "common/base/mutation.h"
+#include "common/rpc/methods.h"
 #include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/writing/files/session_access.h"
 #include "proto/quota.pb.h"
+#include "proto/watch.pb.h"
 
 namespace picket {
 namespace {
@@ -25,6 +29,15 @@ bool IsOperatorChange(const RpcRequest& request) {
          request.method == proto::SECURITY_ADMIN;
 }
 
+bool MayComeFromVolume(const RpcRequest& request, const proto::Caller& caller) {
+  if (request.method == proto::WATCH) return request.As<proto::WatchRequest>().path() == kEveryInode;
+  if (request.method == proto::DETACH) {
+    const uint64_t named = request.As<proto::DetachRequest>().attachment();
+    return named == 0 || named == caller.attachment();
+  }
+  return MethodRule::Of(request.method).Has(MethodRule::kInVolume);
+}
+
 }  // namespace
 
 void AttachmentService::Register(RpcServer* server) {
@@ -34,8 +47,29 @@ void AttachmentService::Register(RpcServer* server) {
       [this](const auto& request, Mono) { return Renew(request.caller().attachment()); });
 }
 
-Status AttachmentService::Admit(const RpcRequest& request, uint64_t attachment) {
-  if (request.method == proto::ATTACH) return {};
+Status AttachmentService::AdmitToVolume(const RpcRequest& request, proto::Caller* caller) const {
+  if (!MayComeFromVolume(request, *caller) && !PICKET_MUTANT(volume_methods)) {
+    return Fail(OutsideVolume("make the request " + proto::Method_Name(request.method)));
+  }
+  const auto* const attachment = attachments_.Find(caller->attachment());
+  if (request.method == proto::DETACH && attachment == nullptr) return {};
+  if (request.method != proto::DETACH && !PICKET_MUTANT(volume_reads_fenced)) {
+    PICKET_TRY(attachments_.Check(caller->attachment()));
+  }
+  if (attachment != nullptr && attachment->row.volume() != caller->volume() && !PICKET_MUTANT(volume_claim_checked)) {
+    return Fail(OutsideVolume("name another volume than that of its attachment"));
+  }
+  const record::Guard::Volume* const volume = names_.guards().VolumeOf(InodeId(caller->volume()));
+  caller->set_clone_of(volume != nullptr ? volume->clone_of() : 0);
+  return {};
+}
+
+Status AttachmentService::Admit(const RpcRequest& request, proto::Caller* caller) {
+  const uint64_t attachment = caller->attachment();
+  if (request.method == proto::ATTACH && caller->volume() == 0) return {};
+  if (const auto* const known = attachments_.Find(attachment); caller->volume() != 0 || (known && known->row.volume())) {
+    PICKET_TRY(AdmitToVolume(request, caller));
+  }
   if (IsOperatorChange(request)) {
     return Fail(Code::kInvalidArgument,
                 proto::Method_Name(request.method) + " cannot be sent under a mount's attachment");
@@ -49,6 +83,11 @@ Task<Result<RpcReply>> AttachmentService::Serve(RpcRequest request) {
   if (request.method == proto::ATTACH) {
     auto& attach = request.As<proto::AttachRequest>();
     attach.mutable_caller()->clear_attachment();
+    if (attach.has_volume()) {
+      auto row = RowFor(attach, peer);
+      if (!row) co_return Fail(row.error());
+      co_return AttachmentReply(co_await attach_to_volume_(std::move(attach), std::move(*row), request.deadline.answer_by()));
+    }
     co_return AttachmentReply(co_await changes_.Run<proto::AttachRequest, proto::AttachResponse>(
         std::move(attach), proto::ATTACH,
         [this, peer](const auto& r, Batch* batch) { return Attach(r, peer, batch); }));
@@ -66,8 +105,7 @@ Task<Result<RpcReply>> AttachmentService::Serve(RpcRequest request) {
   co_return AttachmentReply(listed);
 }
 
-Result<proto::AttachResponse> AttachmentService::Attach(const proto::AttachRequest& request, const Peer& peer,
-                                                        Batch* batch) {
+Result<record::Attachment> AttachmentService::RowFor(const proto::AttachRequest& request, const Peer& peer) const {
   const proto::Caller& caller = request.caller();
   if (std::max({request.mount_point().size(), request.root().size(), request.mount_id().size(), caller.user().size()}) >
       kMaxTextBytes) {
@@ -86,12 +124,23 @@ Result<proto::AttachResponse> AttachmentService::Attach(const proto::AttachReque
   row.set_mount_id(request.mount_id());
   row.set_soft_limit_ms(limits.soft_ms());
   row.set_hard_limit_ms(limits.hard_ms());
-  const auto id = attachments_.Add(batch, std::move(row));
+  return row;
+}
+
+Result<proto::AttachResponse> AttachmentService::Attach(const proto::AttachRequest& request, const Peer& peer,
+                                                        Batch* batch) {
+  auto row = RowFor(request, peer);
+  if (!row) return Fail(row.error());
+  proto::Caller holder;
+  *holder.mutable_sequencers() = request.sequencers();
+  PICKET_TRY(held_.Check(holder));
+  for (proto::Sequencer& lock : held_.LocksOf(holder)) *row->add_locks() = std::move(lock);
+  const auto id = attachments_.Add(batch, *row);
   if (!id) return Fail(id.error());
   proto::AttachResponse response;
   response.set_attachment(*id);
-  response.set_soft_limit_ms(limits.soft_ms());
-  response.set_hard_limit_ms(limits.hard_ms());
+  response.set_soft_limit_ms(row->soft_limit_ms());
+  response.set_hard_limit_ms(row->hard_limit_ms());
   return response;
 }
 

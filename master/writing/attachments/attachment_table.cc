@@ -15,6 +15,10 @@
 namespace picket {
 namespace {
 
+// After an outage, a waiter may reach the master before the holder does. Clients try again within 2 s.
+constexpr Nanos kTimeToReconnect = 2500ms;
+constexpr Nanos kLongestGapOfClaims = 1s;
+
 std::unexpected<Error> StaleAttachment(uint64_t id, std::string_view what) {
   return Fail(Error(Code::kStaleAttachment, fmt::format("attachment {} {}", Generation(id).ToString(), what))
                   .WithTokens(id, 0)
@@ -35,23 +39,60 @@ bool AttachmentTable::Attachment::Serves(const PeerIdentity* peer) const {
 
 AttachmentTable::AttachmentTable(Env& env, MetaStore& store, AnswerTable& answers, SessionTable& sessions,
                                  FencingLog& log)
-    : env_(env), store_(store), sessions_(sessions), log_(log), ended_(env) {
+    : env_(env), store_(store), sessions_(sessions), log_(log), ended_(env), removed_(env) {
   answers.SetAttachments(this);
   sessions.SetAttachments(this);
   store_.OnUndone(std::string(keys::kAttachments), "attachments", [this](std::string_view key) -> Status {
-    all_.erase(keys::LastNumber(key));
+    Erase(keys::LastNumber(key));
     auto stored = store_.GetAs<record::Attachment>(key);
     if (!stored) return Fail(stored.error());
-    if (std::optional<record::Attachment>& row = *stored) all_[keys::LastNumber(key)] = {std::move(*row), env_.Now()};
+    if (std::optional<record::Attachment>& row = *stored) Keep(keys::LastNumber(key), std::move(*row), env_.Now());
     return {};
   });
 }
 
 Result<bool> AttachmentTable::LoadPage(std::string* after) {
-  if (after->empty()) all_.clear();
+  while (after->empty() && !all_.empty()) Erase(all_.begin()->first);
   const Mono renewed = env_.Now() - (PICKET_MUTANT(attachments_renewed) ? 24h : 0h);
-  const auto keep = [&](std::string_view key, auto row) { all_[keys::LastNumber(key)] = {std::move(row), renewed}; };
+  const auto keep = [&](std::string_view key, auto row) { Keep(keys::LastNumber(key), std::move(row), renewed); };
   return LoadRows<record::Attachment>(store_, keys::kAttachments, "attachments", after, keep);
+}
+
+void AttachmentTable::Keep(uint64_t id, record::Attachment row, Mono renewed) {
+  if (row.volume() != 0) of_volume_.emplace(InodeId(row.volume()), id);
+  for (const proto::Sequencer& lock : row.locks()) under_lock_.emplace(InodeId(lock.inode()), id);
+  all_[id] = {std::move(row), renewed};
+}
+
+void AttachmentTable::Erase(uint64_t id) {
+  const auto erased = all_.extract(id);
+  if (erased.empty()) return;
+  of_volume_.erase({InodeId(erased.mapped().row.volume()), id});
+  for (const proto::Sequencer& lock : erased.mapped().row.locks()) under_lock_.erase({InodeId(lock.inode()), id});
+}
+
+std::vector<uint64_t> AttachmentTable::Indexed(const Index& index, InodeId key) {
+  std::vector<uint64_t> ids;
+  for (auto it = index.lower_bound({key, 0}); it != index.end() && it->first == key; ++it) ids.push_back(it->second);
+  return ids;
+}
+
+std::string AttachmentTable::DescribeHolderOf(InodeId volume) const {
+  for (const uint64_t id : OfVolume(volume)) {
+    const record::Attachment& row = all_.at(id).row;
+    if (all_.at(id).ended()) continue;
+    return fmt::format("{} {} at {}", row.role() == record::Attachment::HOST ? "host" : "user",
+                       Quoted(row.principal()), row.address());
+  }
+  return "";
+}
+
+bool AttachmentTable::NoteWanted(uint64_t id) {
+  Attachment& attachment = all_.at(id);
+  const Mono now = env_.Now();
+  if (now - std::exchange(attachment.wanted_last, now) > kLongestGapOfClaims) attachment.wanted_since = now;
+  const bool reachable = now - attachment.wanted_since >= kTimeToReconnect || PICKET_MUTANT(volume_outage_spares);
+  return reachable && (IsSilent(attachment) || PICKET_MUTANT(volume_needs_silence));
 }
 
 const AttachmentTable::Attachment* AttachmentTable::Find(uint64_t id) const {
@@ -89,7 +130,7 @@ Result<uint64_t> AttachmentTable::Add(Batch* batch, record::Attachment row) {
   PICKET_CHECK(last_number_ < std::numeric_limits<uint32_t>::max());  // the next start has a new epoch
   const uint64_t id = Generation(store_.epoch().number, ++last_number_).value;
   batch->Put(keys::Attachment(id), row);
-  all_[id] = {std::move(row), env_.Now()};
+  Keep(id, std::move(row), env_.Now());
   Record(FencingEvent::Kind::kGrant, id, "mount");
   return id;
 }
@@ -111,7 +152,7 @@ void AttachmentTable::End(Batch* batch, uint64_t id, std::string reason) {
 
 void AttachmentTable::EndIfSilent(Batch* batch, uint64_t id, InodeId file) {
   const Attachment* const attachment = Find(id);
-  if (attachment == nullptr || !IsSilent(*attachment)) return;
+  if (attachment == nullptr || !IsSilent(*attachment) || attachment->row.sole_writer()) return;
   End(batch, id,
       fmt::format("it was not renewed for {} s (soft_limit), and its file {} was needed",
                   (env_.Now() - attachment->renewed) / 1s, ToString(file)));
@@ -119,8 +160,9 @@ void AttachmentTable::EndIfSilent(Batch* batch, uint64_t id, InodeId file) {
 
 void AttachmentTable::Remove(Batch* batch, uint64_t id) {
   reasons_.NoteSession(InodeId(), Generation(id), all_.at(id).row.end_reason());
-  all_.erase(id);
+  Erase(id);
   batch->Remove(keys::Attachment(id));
+  removed_.NotifyAll();
 }
 
 Status AttachmentTable::Admit(uint64_t id, const PeerIdentity* peer) {
@@ -160,8 +202,9 @@ Status AttachmentTable::Check(uint64_t id) const {
 proto::SessionLimits AttachmentTable::LimitsOf(uint64_t id) const {
   proto::SessionLimits limits;
   if (const Attachment* const attachment = Find(id)) {
-    limits.set_soft_ms(attachment->row.soft_limit_ms());
-    limits.set_hard_ms(attachment->row.hard_limit_ms());
+    const bool unlimited = attachment->row.sole_writer() && !PICKET_MUTANT(volume_snapshot_spares);
+    limits.set_soft_ms(unlimited ? std::numeric_limits<uint32_t>::max() : attachment->row.soft_limit_ms());
+    limits.set_hard_ms(unlimited ? std::numeric_limits<uint32_t>::max() : attachment->row.hard_limit_ms());
   }
   return limits;
 }

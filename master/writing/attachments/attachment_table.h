@@ -5,11 +5,15 @@
 // 2. IDs are epoch << 32 | n, like generations, so none is used twice.
 // 3. The time of the last renewal is in memory only. A new master counts every attachment as just renewed (I340).
 // 4. What is in memory is what is staged. When the store fails, it is read again.
+// 5. The attachment of a volume that is not shared is its lock. No limit ends it or its sessions (I1001).
 // Runs on the master's executor.
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "common/env/env.h"
 #include "common/env/peer.h"
@@ -33,6 +37,8 @@ class AttachmentTable final : public AttachmentFence {
   struct Attachment {
     record::Attachment row;
     Mono renewed;
+    Mono wanted_since = {};  // by other claims of its volume, without a gap
+    Mono wanted_last = {};
 
     bool ended() const { return !row.end_reason().empty(); }
     Nanos soft_limit() const { return std::chrono::milliseconds(row.soft_limit_ms()); }
@@ -52,6 +58,14 @@ class AttachmentTable final : public AttachmentFence {
   const Attachment* Find(uint64_t id) const;
   bool IsSilent(const Attachment& attachment) const;
 
+  // Those that hold the volume, or that end with the lock of that file. Both include those that have ended.
+  std::vector<uint64_t> OfVolume(InodeId volume) const { return Indexed(of_volume_, volume); }
+  std::vector<uint64_t> UnderLock(InodeId lock) const { return Indexed(under_lock_, lock); }
+  // For people. Empty if no live attachment holds the volume.
+  std::string DescribeHolderOf(InodeId volume) const;
+  // Somebody wants its volume now. True if it is silent, although it has had the time to reach this master.
+  bool NoteWanted(uint64_t id);
+
   // Adds it, and ends an earlier one of the same principal and mount ID. kNoSpace beyond the limits.
   Result<uint64_t> Add(Batch* batch, record::Attachment row);
   // Does nothing unless it is live. REQUIRES: `reason` is not empty.
@@ -60,6 +74,9 @@ class AttachmentTable final : public AttachmentFence {
   void Remove(Batch* batch, uint64_t id);
   // Signalled by End, possibly before the batch is staged.
   Signal& ended() { return ended_; }
+
+  // The same for Remove.
+  Signal& removed() { return removed_; }
 
   // For every request that names an attachment, reads included: kStaleAttachment if it is not the connection's (I338).
   // Such a request also shows that the mount is alive.
@@ -75,6 +92,11 @@ class AttachmentTable final : public AttachmentFence {
   void Measure(MetricsPage* page) const;
 
  private:
+  using Index = std::set<std::pair<InodeId, uint64_t>>;
+
+  static std::vector<uint64_t> Indexed(const Index& index, InodeId key);
+  void Keep(uint64_t id, record::Attachment row, Mono renewed);
+  void Erase(uint64_t id);
   void Record(FencingEvent::Kind kind, uint64_t id, std::string detail) const;
 
   Env& env_;
@@ -82,10 +104,13 @@ class AttachmentTable final : public AttachmentFence {
   SessionTable& sessions_;
   FencingLog& log_;
   std::map<uint64_t, Attachment> all_;
+  Index of_volume_;
+  Index under_lock_;
   uint32_t last_number_ = 0;  // of this epoch
   EndReasons reasons_;        // outlast the rows
   uint64_t fenced_ = 0;
   Signal ended_;
+  Signal removed_;
 };
 
 record::Attachment::Role AttachmentRoleOf(const PeerIdentity* peer);

@@ -21,7 +21,8 @@ LockedRange FromProto(const proto::RangeLock& lock, uint64_t attachment) {
           .first = lock.flock() ? 0 : lock.first(),
           .last = lock.flock() ? UINT64_MAX : lock.last(),
           .type = lock.type(),
-          .pid = lock.pid()};
+          .pid = lock.pid(),
+          .under = {lock.guard_lock(), lock.guard_generation()}};
 }
 
 proto::RangeLock ToProto(const LockedRange& lock) {
@@ -33,6 +34,8 @@ proto::RangeLock ToProto(const LockedRange& lock) {
   out.set_flock(lock.owner.flock);
   out.set_pid(lock.pid);
   out.set_attachment(lock.owner.attachment);
+  out.set_guard_lock(lock.under.lock);
+  out.set_guard_generation(lock.under.generation);
   return out;
 }
 
@@ -48,7 +51,7 @@ std::vector<LockedRange> WithLock(const std::vector<LockedRange>& locks, LockedR
   std::vector<LockedRange> out;
   for (const LockedRange& held : locks) {
     const bool own = held.owner == asked.owner;
-    if (own && held.type == asked.type && RangesTouch(held, asked)) {
+    if (own && held.type == asked.type && held.under == asked.under && RangesTouch(held, asked)) {
       change.first = std::min(change.first, held.first);
       change.last = std::max(change.last, held.last);
     } else if (own && RangesOverlap(held, asked)) {

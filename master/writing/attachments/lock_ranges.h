@@ -18,12 +18,21 @@ struct LockOwner {
   auto operator<=>(const LockOwner&) const = default;
 };
 
+// The grant of a guard's lock under which a range was locked.
+struct GuardGrant {
+  uint64_t lock = 0;  // the inode of its file; 0: none
+  uint64_t generation = 0;
+
+  bool operator==(const GuardGrant&) const = default;
+};
+
 struct LockedRange {
   LockOwner owner;
   uint64_t first = 0;
   uint64_t last = 0;  // inclusive
   proto::RangeLock::Type type = proto::RangeLock::UNLOCK;
   uint32_t pid = 0;
+  GuardGrant under = {};
 
   bool operator==(const LockedRange&) const = default;
 };

@@ -5,8 +5,11 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "common/identity/sequencer_text.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/guard_check.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/writing/files/read_grace.h"
 
 namespace picket {
@@ -42,6 +45,7 @@ Result<Entry> RangeLockService::LockableFile(const Request& request) const {
   const proto::Caller& caller = request.caller();
   auto file = names_.Get(InodeId(request.inode()));
   if (!file) return file;
+  PICKET_TRY(CheckVolumeWriter(names_, caller, *file));
   // Other mounts may still have it open.
   if (file->inode.readable_until_ns() != 0 && !Namespace::IsLinked(file->inode) &&
       ReadGrace(env_, names_).MayRead(caller, *file)) {
@@ -62,6 +66,27 @@ Result<Entry> RangeLockService::LockableFile(const Request& request) const {
                                                  Quoted(caller.user()), ToString(file->id)))
           .WithSubdetail(ErrorDetail::kDeniedByMode)
           .WithNextStep("ask its owner or a superuser for permission (picket chmod, chown, chgrp)"));
+}
+
+Result<GuardGrant> RangeLockService::GrantOf(const Request& request) const {
+  if (request.sequencers().empty() || request.lock().type() == proto::RangeLock::UNLOCK) return GuardGrant();
+  auto file = names_.Get(InodeId(request.inode()));
+  const auto guard = file ? GuardOfFile(names_, std::move(*file)) : Fail(file.error());
+  if (!guard) return Fail(guard.error());
+  if (!*guard) return GuardGrant();
+  if (request.sequencers_size() > kMaxSequencers) {
+    return Fail(Code::kInvalidArgument, fmt::format("a request may name at most {} locks", kMaxSequencers));
+  }
+  for (const std::string& text : request.sequencers()) {
+    proto::Caller one;
+    one.add_sequencers(text);
+    for (const proto::Sequencer& lock : held_.LocksOf(one)) {
+      if (lock.inode() != names_.guards().all().at(*guard).lock.value || lock.mode() != proto::EXCLUSIVE) continue;
+      if (!PICKET_MUTANT(range_lock_checks_sequencer)) PICKET_TRY(held_.Check(one));
+      return GuardGrant{lock.inode(), lock.generation()};
+    }
+  }
+  return GuardGrant();
 }
 
 Result<proto::LockRangeResponse> RangeLockService::Look(const Request& request) const {
@@ -105,7 +130,7 @@ bool RangeLockService::EndSilentHolders(Batch* batch, InodeId file, const Locked
 Task<Result<proto::LockRangeResponse>> RangeLockService::Lock(Request request, Mono deadline) {
   const Mono until = std::min(env_.Now() + kMaxWaitForEnded, deadline);
   const InodeId file(request.inode());
-  const LockedRange wanted = FromProto(request.lock(), request.caller().attachment());
+  LockedRange wanted = FromProto(request.lock(), request.caller().attachment());
   for (;;) {
     auto admitted = co_await changes_.Admit<Response>(request, proto::LOCK_RANGE);
     if (!admitted) co_return Fail(admitted.error());
@@ -116,6 +141,10 @@ Task<Result<proto::LockRangeResponse>> RangeLockService::Lock(Request request, M
     auto answer = mutation.Apply([&](Batch* batch) -> Result<Response> {
       Result<Response> response = Look(request);
       if (!response || !response->guard_lock().empty()) return response;
+      const auto grant = GrantOf(request);
+      if (!grant) return Fail(grant.error());
+      wanted.under = *grant;
+      response->set_under_lock(grant->lock);
       if (response->has_conflict()) {
         const bool freed_soon = EndSilentHolders(batch, file, wanted);
         waits = !batch->empty() || (freed_soon && env_.Now() < until);

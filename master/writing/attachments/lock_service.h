@@ -22,7 +22,7 @@ class RangeLockService {
   static constexpr Nanos kMaxWaitForEnded = 5s;
 
   RangeLockService(Env& env, MetaStore& store, Changes changes, Namespace& names, OpenFiles& files,
-                   AttachmentTable& attachments, RangeLockTable& locks, const FlockExclusion& flocks)
+                   AttachmentTable& attachments, RangeLockTable& locks, const FlockExclusion& flocks, const LockFence& held)
       : env_(env),
         store_(store),
         changes_(changes),
@@ -31,6 +31,7 @@ class RangeLockService {
         attachments_(attachments),
         locks_(locks),
         flocks_(flocks),
+        held_(held),
         waiters_(env, locks) {}
 
   void Register(RpcServer* server);
@@ -44,6 +45,8 @@ class RangeLockService {
   // The answer without any change: the file's status, or the first conflicting lock.
   Result<Response> Look(const Request& request) const;
   Result<Entry> LockableFile(const Request& request) const;
+  // The caller's lock of the file's guard, if any. kStaleLock if it has ended (I1006).
+  Result<GuardGrant> GrantOf(const Request& request) const;
   // True if all conflicting locks are of attachments that have ended, now or earlier.
   bool EndSilentHolders(Batch* batch, InodeId file, const LockedRange& wanted);
 
@@ -55,6 +58,7 @@ class RangeLockService {
   AttachmentTable& attachments_;
   RangeLockTable& locks_;
   const FlockExclusion& flocks_;
+  const LockFence& held_;
   LockWaiters waiters_;
 };
 

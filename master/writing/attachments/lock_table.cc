@@ -31,6 +31,7 @@ Result<bool> RangeLockTable::LoadPage(std::string* after) {
   if (after->empty()) {
     rows_.clear();
     of_attachment_.clear();
+    under_lock_.clear();
     size_ = 0;
   }
   released_.NoteUnknown();
@@ -99,6 +100,29 @@ void RangeLockTable::RemoveOfFile(Batch* batch, InodeId file) {
   }
 }
 
+std::vector<InodeId> RangeLockTable::GuardLocks() const {
+  std::vector<InodeId> locks;
+  locks.reserve(under_lock_.size());
+  for (const auto& [lock, keys] : under_lock_) locks.push_back(lock);
+  return locks;
+}
+
+bool RangeLockTable::RemoveUnder(Batch* batch, InodeId lock, uint64_t except_generation) {
+  const auto bound = under_lock_.find(lock);
+  if (bound == under_lock_.end()) return false;
+  const auto has_ended = [&](const LockedRange& held) {
+    return held.under.lock == lock.value && held.under.generation != except_generation;
+  };
+  size_t changed = 0;
+  for (const Key& key : std::set(bound->second)) {
+    std::vector<LockedRange> rest = rows_.at(key);
+    if (std::erase_if(rest, has_ended) == 0) continue;
+    Put(batch, key, std::move(rest));
+    if (++changed == kFilesReleasedAtOnce) break;
+  }
+  return changed > 0;
+}
+
 void RangeLockTable::Put(Batch* batch, Key key, std::vector<LockedRange> locks) {
   const auto is_given_up = [&locks](const LockedRange& held) {
     return held.type == proto::RangeLock::EXCLUSIVE && std::ranges::count(locks, held) == 0;
@@ -121,6 +145,13 @@ void RangeLockTable::Keep(Key key, std::vector<LockedRange> locks) {
   Held& held = of_attachment_[key.second];
   size_ = size_ - row.size() + locks.size();
   held.locks = held.locks - row.size() + locks.size();
+  for (const LockedRange& lock : row) {
+    const auto bound = under_lock_.find(InodeId(lock.under.lock));
+    if (bound != under_lock_.end() && bound->second.erase(key) > 0 && bound->second.empty()) under_lock_.erase(bound);
+  }
+  for (const LockedRange& lock : locks) {
+    if (lock.under.lock != 0) under_lock_[InodeId(lock.under.lock)].insert(key);
+  }
   row = std::move(locks);
   if (!row.empty()) {
     held.files.insert(key.first);

@@ -42,6 +42,11 @@ class RangeLockTable {
   // On up to kFilesReleasedAtOnce files. Adds nothing to the batch if it has none left.
   void RemoveOfAttachment(Batch* batch, uint64_t attachment);
   void RemoveOfFile(Batch* batch, InodeId file);
+  // The lock files of the guards under which ranges are locked.
+  std::vector<InodeId> GuardLocks() const;
+  // Removes the ranges under that lock, except those of one generation, from up to kFilesReleasedAtOnce rows. Returns
+  // whether it has found any.
+  bool RemoveUnder(Batch* batch, InodeId lock, uint64_t except_generation);
 
  private:
   using Key = std::pair<InodeId, uint64_t>;  // file and attachment
@@ -56,6 +61,7 @@ class RangeLockTable {
   MetaStore& store_;
   std::map<Key, std::vector<LockedRange>> rows_;
   std::map<uint64_t, Held> of_attachment_;
+  std::map<InodeId, std::set<Key>> under_lock_;
   size_t size_ = 0;
   ReleasedLocks released_;
 };

@@ -10,6 +10,7 @@
 #include "common/env/step_pacer.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 
 namespace picket {
 
@@ -65,6 +66,7 @@ Task<Result<proto::OpenFileReportResponse>> OpenFileReports::Take(proto::OpenFil
     if (pacer.Spend()) co_await pacer.Yield();
     const auto file = names_.Get(InodeId(known.inode()));
     if (!file && file.error().code != Code::kNotFound) co_return Fail(file.error());
+    if (file && !CheckVolumeReader(names_, report.caller(), *file)) continue;
     if (file && known.mount_root() && !report.from_reader()) {
       const auto kept = KeepRoot(report.caller(), *file);
       if (!kept) co_return Fail(kept.error());

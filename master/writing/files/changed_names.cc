@@ -1,7 +1,10 @@
 #include "master/writing/files/changed_names.h"
 
+#include "common/base/mutation.h"
+#include "common/base/volume_paths.h"
 #include "master/metadata/namespace/request_rules.h"
 #include "proto/acl.pb.h"
+#include "proto/attachments.pb.h"
 #include "proto/buckets.pb.h"
 #include "proto/client_master.pb.h"
 #include "proto/coding.pb.h"
@@ -10,6 +13,7 @@
 #include "proto/quota.pb.h"
 #include "proto/snapshot.pb.h"
 #include "proto/trees.pb.h"
+#include "proto/volumes.pb.h"
 #include "proto/xattr.pb.h"
 
 namespace picket {
@@ -76,6 +80,14 @@ NameList ListedBy(const proto::SnapshotRequest& request) {
   return names;
 }
 
+// A late grant must not undo a revocation, nor the ATTACH of a dead mount end its successor (I1002).
+NameList ListedBy(const proto::VolumeRequest& request) { return {{kReplaces, kVolumesPath, request.name()}}; }
+
+NameList ListedBy(const proto::AttachRequest& request) {
+  if (!request.has_volume() || PICKET_MUTANT(attach_overtaken)) return {};
+  return {{kReplaces, kVolumesPath, request.volume().name()}};
+}
+
 template <class Request>
 NamesOfRequest ReadAs(const google::protobuf::MessageLite& message) {
   const auto& request = static_cast<const Request&>(message);
@@ -132,6 +144,10 @@ NamesOfRequest NamesChangedBy(proto::Method method, const google::protobuf::Mess
       return ReadAs<proto::RestoreEntryRequest>(request);
     case proto::SNAPSHOT:
       return ReadAs<proto::SnapshotRequest>(request);
+    case proto::VOLUME:
+      return ReadAs<proto::VolumeRequest>(request);
+    case proto::ATTACH:
+      return ReadAs<proto::AttachRequest>(request);
     case proto::COMMIT_FILE:  // its handler has moved the caller there
       return ReadAs<proto::CreateRequest>(static_cast<const proto::CommitFileRequest&>(request).create());
     default:

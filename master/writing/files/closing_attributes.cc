@@ -16,7 +16,12 @@ Status ApplyClosingAttributes(const Namespace& names, const proto::Caller& calle
                     .WithNextStep("set it with a request of its own"));
   }
   record::Inode& inode = file->inode;
-  if (caller.user() != inode.owner() && !PICKET_MUTANT(closing_owner)) return {};
+  const bool in_volume = caller.volume() != 0;
+  if (in_volume && attributes.has_ctime_ns()) {
+    inode.set_ctime_ns(attributes.ctime_ns());
+    file->keeps_ctime = true;
+  }
+  if (!in_volume && caller.user() != inode.owner() && !PICKET_MUTANT(closing_owner)) return {};
   if (attributes.has_atime_ns()) inode.set_atime_ns(attributes.atime_ns());
   const bool outdated = inode.has_acl() || inode.mode() != attributes.previous_mode();
   if (!attributes.has_mode() || (outdated && !PICKET_MUTANT(closing_mode_outdated))) return {};

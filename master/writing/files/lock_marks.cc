@@ -269,18 +269,30 @@ Result<std::optional<LockMarks::Info>> LockMarks::Reset(Batch* batch, const prot
     record::LockMark mark;
     mark.set_token(*token);
     PICKET_TRY(Put(batch, caller, at->path, old, std::move(mark)));
-  } else if (old) {
-    PICKET_TRY(Count(batch, old->creator(), /*added=*/false, kMaxMarks));
-    if (old->timeline() == timeline()) PICKET_TRY(CountCurrent(batch, -1));
-    batch->Remove(MarkKey(at->path.Absolute()));
-    batch->Remove(CreatorKey(old->creator(), at->path.Absolute()));
-  }
-  if (!token && at->target && MayHaveLostMarks().value_or(true)) {
-    record::LockMark unmarked;
-    unmarked.set_timeline(timeline());
-    batch->Put(UnmarkedKey(at->id), unmarked);
+  } else {
+    PICKET_TRY(Remove(batch, at->path));
+    if (at->target) NoteNewLock(batch, at->id);
   }
   return Find(at->path);  // the batch is not staged yet
+}
+
+Status LockMarks::Remove(Batch* batch, const Path& path) const {
+  const auto row = Read(path);
+  if (!row) return Fail(row.error());
+  const Row& mark = *row;
+  if (!mark) return {};
+  PICKET_TRY(Count(batch, mark->creator(), /*added=*/false, kMaxMarks));
+  if (mark->timeline() == timeline()) PICKET_TRY(CountCurrent(batch, -1));
+  batch->Remove(MarkKey(path.Absolute()));
+  batch->Remove(CreatorKey(mark->creator(), path.Absolute()));
+  return {};
+}
+
+void LockMarks::NoteNewLock(Batch* batch, InodeId file) const {
+  if (!MayHaveLostMarks().value_or(true)) return;
+  record::LockMark unmarked;
+  unmarked.set_timeline(timeline());
+  batch->Put(UnmarkedKey(file), unmarked);
 }
 
 Result<LockMarks::Page> LockMarks::List(const proto::Caller& caller, std::string_view under,

@@ -44,6 +44,10 @@ class LockMarks {
   // the nearest directory.
   Result<std::optional<Info>> Reset(Batch* batch, const proto::Caller& caller, std::string_view path,
                                     std::optional<uint64_t> token) const;
+  // For a lock that ceases to exist. Removes its mark, if it has one.
+  Status Remove(Batch* batch, const Path& path) const;
+  // For a lock file that has never had a mark, so that an earlier restore does not suspend it.
+  void NoteNewLock(Batch* batch, InodeId file) const;
   // A superuser states that no lock without a mark has lost one in a restore.
   Status Resume(Batch* batch, const proto::Caller& caller) const;
   // For the cluster's status: which locks wait for a reset; empty if none does. `refused`: a claim has been refused.

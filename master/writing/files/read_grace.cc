@@ -5,6 +5,7 @@
 #include "common/base/mutation.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/acl.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -71,6 +72,7 @@ record::Inode ReadGrace::Begin(const Entry& entry, InodeId directory, Nanos peri
 }
 
 bool ReadGrace::MayRead(const proto::Caller& caller, const Entry& file) const {
+  if (!CheckVolumeReader(names_, caller, file)) return false;
   const auto origin = OriginOf(file, Namespace::ParentId(file.inode));
   if (!origin || !origin->in_grace) return false;
   if (IsSuperuser(names_.superusers(), caller) || PICKET_MUTANT(grace_access)) return true;

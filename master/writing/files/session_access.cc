@@ -7,6 +7,7 @@
 #include "common/base/mutation.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 
 namespace picket {
 namespace {
@@ -52,6 +53,11 @@ Status CheckSessionUser(const Namespace& names, const SessionTable& sessions, In
     return Fail(
         Error(Code::kNotLeaseHolder, fmt::format("client {} is the master, which recovers the file", ToString(holder)))
             .WithNextStep("wait until the file is closed, then open it"));
+  }
+  if (!names.guards().volumes().empty()) {
+    const auto file = names.Get(inode);
+    if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
+    if (file) PICKET_TRY(CheckVolumeWriter(names, caller != nullptr ? *caller : proto::Caller::default_instance(), *file));
   }
   const SessionTable::Holder* held = sessions.FindHolder(inode, holder);
   if (caller != nullptr && caller->verified()) return CheckVerifiedUser(names, held, inode, *caller);

@@ -8,6 +8,7 @@
 #include "common/env/sync.h"
 #include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/answer_table.h"
+#include "master/writing/attachments/attachment_table.h"
 #include "master/writing/guards/border_survey.h"
 
 namespace picket {
@@ -18,10 +19,12 @@ class GuardBorder final : public GuardedWriters, public GuardFence {
   static constexpr Nanos kKeepSurvey = 30s;  // after the last attempt
 
   // Registers itself with `answers` and `names`.
-  GuardBorder(Env& env, AnswerTable& answers, Namespace& names, const LockFence& locks, BorderWatch& watch);
+  GuardBorder(Env& env, AnswerTable& answers, Namespace& names, const LockFence& locks, const AttachmentTable& attachments, BorderWatch& watch);
   void AddTasks(TaskRunner* tasks);
 
   bool NamesLock(const proto::Caller& caller, InodeId lock) const override;
+  Status CheckAttached(const proto::Caller& caller) const override { return attachments_.Check(caller.attachment()); }
+  std::string HolderOfVolume(InodeId volume) const override { return attachments_.DescribeHolderOf(volume); }
   Status CheckMove(const proto::Caller& caller, const Resolved& from, const Resolved& to) override;
   Status Check(proto::Method method, const google::protobuf::MessageLite& request, const proto::Caller& caller,
                InodeId file) const override;
@@ -37,6 +40,7 @@ class GuardBorder final : public GuardedWriters, public GuardFence {
   Env& env_;
   const Namespace& names_;
   const LockFence& locks_;
+  const AttachmentTable& attachments_;
   BorderWatch& watch_;
   std::map<BorderSurvey::Goal, Move> moves_;
   Signal begun_;

@@ -28,13 +28,16 @@ Result<proto::GuardInfo> GuardListing::Describe(InodeId directory, const Path& g
   const auto session = sessions_.Find(lock);
   info.set_held(session && session->lock && !session->shared() && !session->recovering);
 
+  const GuardedWriters* const writers = names_.guards().writers();
+  const std::string mount = row->has_volume() && writers != nullptr ? writers->HolderOfVolume(directory) : "";
+  if (row->has_volume()) info.set_held(!mount.empty());
   // The rest is for those who could look at the lock file.
   const auto reached = names_.Resolve(&caller_, paths.lock, Purpose::kId);
   if (!reached) return info;
   const auto lock_file = names_.Get(lock);
   if (!lock_file) return Fail(lock_file.error());
   info.set_times_locked(lock_file->inode.times_locked());
-  if (session && info.held()) info.set_holder(DescribeHolder(*session));
+  if (info.held()) info.set_holder(session ? DescribeHolder(*session) : mount);
   const auto found = LockMarks(names_).Find(reached->path);
   if (!found) return Fail(found.error());
   if (const auto& mark = *found) {

@@ -82,6 +82,9 @@ Status CheckGuardLock(const Namespace& names, const SessionTable& sessions, cons
   if (file.has_special() || Namespace::HasOtherNames(file)) {
     return unfit(Code::kInvalidArgument, "is not a regular file with one name", "choose another lock file");
   }
+  if (names.guards().VolumeOfLock(lock.id)) {
+    return unfit(Code::kInvalidArgument, "is that of a volume", "choose another lock file");
+  }
   if (!IsSuperuser(names.superusers(), caller) && !Allows(file, caller, kMayWrite)) {
     return unfit(Code::kPermissionDenied, "is not writable for user " + Quoted(caller.user()),
                  "choose a lock that you may take");

@@ -5,7 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/mutation.h"
+#include "common/base/shell_word.h"
 #include "master/metadata/namespace/guards/guard_check.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/writing/files/lock_marks.h"
 #include "master/writing/guards/guard_listing.h"
 #include "master/writing/guards/guard_plan.h"
@@ -23,13 +26,13 @@ void AddLockMark(const LockMarks::Info& mark, proto::GuardResponse* response) {
 }  // namespace
 
 GuardService::GuardService(Env& env, Changes changes, AnswerTable& answers, Namespace& names,
-                           const SessionTable& sessions, const LockFence& locks, Recoverer& recoverer)
+                           const SessionTable& sessions, const LockFence& locks, const AttachmentTable& attachments, Recoverer& recoverer)
     : env_(env),
       changes_(changes),
       names_(names),
       sessions_(sessions),
       watch_(names, sessions),
-      border_(env, answers, names, locks, watch_),
+      border_(env, answers, names, locks, attachments, watch_),
       arming_(env, names, recoverer, watch_) {}
 
 void GuardService::Register(RpcServer* server) {
@@ -123,6 +126,12 @@ Result<proto::GuardResponse> GuardService::Clear(const proto::GuardRequest& requ
   // The owner of an ancestor may be unable to enter the directories below it.
   auto at = names_.Resolve(nullptr, request.path(), Purpose::kExempt);
   if (at && names_.guards().HasGuard(at->id) && MayClearGuard(names_, caller, at->id)) {
+    if (names_.guards().VolumeOf(at->id) != nullptr && !PICKET_MUTANT(volume_guard_stays)) {
+      return Fail(Error(Code::kPermissionDenied, at->path.Quoted() + " is a volume, whose guard cannot be cleared")
+                      .WithDetail(ErrorDetail::kPinnedByGuard)
+                      .WithNextStep("to delete it with its files: picket volume rm " +
+                                    ShellWord(NameOfVolume(names_, at->id))));
+    }
     auto former = GuardListing(names_, sessions_, caller).ResponseWith(at->id, at->path);
     if (former) names_.guards().Remove(batch, at->id);
     return former;

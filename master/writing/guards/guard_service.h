@@ -15,7 +15,7 @@ class GuardService {
   static constexpr Nanos kLongestWait = 2s;  // of one SET for the arming
 
   GuardService(Env& env, Changes changes, AnswerTable& answers, Namespace& names, const SessionTable& sessions,
-               const LockFence& locks, Recoverer& recoverer);
+               const LockFence& locks, const AttachmentTable& attachments, Recoverer& recoverer);
   void Register(RpcServer* server);
   void AddTasks(TaskRunner* tasks);
 

@@ -34,6 +34,7 @@ bool CopyShownAttributes(const Namespace& names, const proto::RestoreEntryReques
   inode->set_closed_to_others(shown.closed_to_others());
   inode->set_owner(shown.owner());
   inode->set_group(shown.group());
+  if (shown.volume() != 0 && inode->volume() == 0) ClearSetId(inode);  // its holder chose the owner freely
   inode->set_mtime_ns(shown.mtime_ns());
   inode->clear_atime_ns();
   if (shown.has_atime_ns()) inode->set_atime_ns(shown.atime_ns());
@@ -165,6 +166,7 @@ Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, co
   // Nothing can fail from here on.
   Response response;
   Entry entry = names_.NewInode(batch, source.inode.type(), {});
+  entry.inode.set_volume(directory.inode.volume());
   response.set_reassigned(CopyShownAttributes(names_, request, source, directory.inode.group(), &entry.inode));
   CopyShownSettings(source.inode, IsSuperuser(names_.superusers(), request.caller()), &entry.inode);
   PutXattrs(batch, *xattrs, &entry);

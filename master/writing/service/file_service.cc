@@ -402,7 +402,7 @@ Result<proto::DeleteResponse> FileService::DeleteEntry(const proto::DeleteReques
   PICKET_TRY(names_.DropPurgedNames(batch, &*entry));
   proto::DeleteResponse response;
   const bool keeps = request.keep() && RulesOfCaller(request.caller()).keeps_removed_files && entry->is_file();
-  if (request.skip_trash() || keeps || Trash::Contains(at->path)) {
+  if (request.skip_trash() || keeps || !RulesOfCaller(request.caller()).has_trash || Trash::Contains(at->path)) {
     names_.Touch(batch, &*at->directory, entry->is_directory() ? -1 : 0);
     NoteEvent(batch, EventOf(EventKind::kDelete, *entry), at->path);
     if (keeps) response.set_kept_inode(Keep(batch, request.caller(), &*entry, at->directory->id));

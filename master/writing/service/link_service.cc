@@ -188,6 +188,12 @@ Result<proto::StatFileSystemResponse> LinkService::SpaceAt(const proto::StatFile
   const uint32_t replication = defaults->replication.value_or(defaults_.replication);
   space.set_total_bytes(space.total_bytes() / replication);
   space.set_free_bytes(space.free_bytes() / replication);
+  if (const auto volume = quotas.all().find(InodeId(entry->inode.volume())); volume != quotas.all().end()) {
+    const uint64_t size = volume->second.max_size();
+    space.set_total_bytes(size);
+    space.set_free_bytes(size - std::min(size, volume->second.size()));
+    if (!space.has_max_names()) space.set_used_names(volume->second.names());
+  }
   return space;
 }
 

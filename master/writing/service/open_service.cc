@@ -21,8 +21,14 @@ namespace {
 
 constexpr size_t kStreamsEndedAtOnce = 64;
 constexpr Nanos kUnknownTurnPause = 50ms;
+constexpr Nanos kHoldingsPause = 10ms;
 
 uint32_t InMillis(Nanos n) { return static_cast<uint32_t>(n / 1ms); }
+
+Error HoldingsRemain(const Path& path) {
+  return Error(Code::kWaitingFor, fmt::format("the mount of the last holder of {} is being released", path.Quoted()))
+      .WithNextStep("try again; 'picket lease mounts' shows it");
+}
 
 bool OnlyAppends(const proto::OpenRequest& request) {
   return request.only_appends() || request.mode() == proto::RECORD_APPEND;
@@ -236,7 +242,8 @@ OpenService::Step OpenService::Take(Batch* batch, const Call& call, Entry entry,
     if (!spec.lock && ClearSetIdOnWrite(names_, call.request.caller(), &entry.inode)) names_.PutInode(batch, &entry);
   } else {
     step = LeftBehind(spec, entry.id);
-    if (!step.awaits_last_holder()) step.opened = OpenIn(batch, call, &entry);
+    step.holdings = spec.lock && !step.awaits_last_holder() && options_.end_holdings(batch, entry.id);
+    if (!step.awaits_last_holder() && !step.holdings) step.opened = OpenIn(batch, call, &entry);
     if (!spec.lock) NoteEventAtEachName(names_, batch, EventOf(EventKind::kAppend, entry), entry, call.path);
   }
   step.entry = std::move(entry);
@@ -271,6 +278,10 @@ Task<Result<proto::OpenResponse>> OpenService::Serve(Call* call) {
     if (step->answer) co_return co_await mutation.Finish<proto::OpenResponse>(std::move(*step->answer));
     if (step->searches_on || step->awaits_turn) {
       co_await env_.Sleep(step->awaits_turn ? kUnknownTurnPause : 0ns);
+    } else if (step->holdings) {
+      PICKET_CO_TRY(co_await mutation.Durable());
+      if (env_.Now() >= call->deadline) good = Fail(HoldingsRemain(call->path));
+      co_await env_.Sleep(kHoldingsPause);
     } else if (!step->shared.empty()) {
       good = co_await options_.make_writable(step->entry->id, std::move(step->shared), call->deadline);
     } else if (step->awaits_last_holder()) {
@@ -343,7 +354,8 @@ bool OpenService::MayLockRecovered(Batch* batch, const Call& call, const Entry& 
   }
   // A lock that was not released: its delay has just begun.
   if (!own_writer && sessions_.LockDelayLeft(closed.id) > Nanos(0)) return false;
-  return !LeftBehind(call.spec, closed.id).awaits_last_holder() && !FlockAgainst(batch, call, closed.id);
+  return !LeftBehind(call.spec, closed.id).awaits_last_holder() && !options_.end_holdings(batch, closed.id) &&
+         !FlockAgainst(batch, call, closed.id);
 }
 
 Task<Result<std::optional<proto::OpenResponse>>> OpenService::Claimed(std::shared_ptr<Mutation> job, Call call, Step step) {

@@ -47,6 +47,8 @@ class OpenService {
     uint32_t min_write_replicas = 2;
     uint32_t default_replication = 3;
     uint64_t default_chunk_size = 64 << 20;
+    // AttachmentReaper::EndHoldings.
+    std::function<bool(Batch*, InodeId lock)> end_holdings = [](Batch*, InodeId) { return false; };
     // FlockExclusion::FlockAgainst.
     std::function<std::optional<Error>(Batch*, const Path&, InodeId, const SessionTable::Spec&)> flock_against = {};
   };
@@ -78,6 +80,7 @@ class OpenService {
     std::vector<std::pair<InodeId, Generation>> streams;
     bool orders = false;            // orders that were sent under the last lock may still take effect
     bool awaits_turn = false;       // earlier waiters may have gone
+    bool holdings = false;  // the last holder's mounts or file locks are being released
     bool own_writer = false;
     std::optional<Error> refusal;   // after the batch
     std::optional<proto::OpenResponse> answer;

@@ -15,6 +15,7 @@
 #include "master/writing/files/session_access.h"
 #include "master/writing/files/trash.h"
 #include "master/writing/service/open_service.h"
+#include "master/writing/write/add_chunk.h"
 
 namespace picket {
 namespace {
@@ -247,6 +248,16 @@ Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest 
   }
 }
 
+Status StreamService::Extend(uint64_t length, Entry* file, Batch* batch) {
+  if (file->inode.volume() == 0 || length > AddChunk::kMaxFileBytes) {
+    return Fail(Code::kInvalidArgument, fmt::format("a session extends only a file in a volume, to at most {} bytes",
+                                                    AddChunk::kMaxFileBytes));
+  }
+  file->inode.set_length(std::max(file->inode.length(), length));
+  names_.PutInode(batch, file);
+  return {};
+}
+
 Result<proto::StreamState> StreamService::PublishLength(const proto::PublishLengthRequest& request, Batch* batch) {
   const proto::StreamName& name = request.name();
   auto stream = Resolve(name, request.caller());
@@ -254,6 +265,10 @@ Result<proto::StreamState> StreamService::PublishLength(const proto::PublishLeng
   const Entry& file = stream->file;
   if (!PICKET_MUTANT(publish_generation)) {
     PICKET_TRY(sessions_.CheckWriter(file.id, Generation(name.generation()), ClientId(name.holder())));
+  }
+  if (request.extends()) {
+    PICKET_TRY(Extend(request.length(), &stream->file, batch));
+    return StateOf(*stream);
   }
   const uint64_t most =
       stream->session.open_chunks.empty() ? file.inode.length() : file.inode.chunk_count() * file.inode.chunk_size();

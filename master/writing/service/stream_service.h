@@ -51,6 +51,7 @@ class StreamService {
   // Gives the stream a new generation. Returns the answer, unless an open chunk must be recovered first.
   std::optional<proto::StreamState> BeginTakeOver(Stream stream, const std::string& reason, Batch* batch);
   Result<proto::StreamState> PublishLength(const proto::PublishLengthRequest& request, Batch* batch);
+  Status Extend(uint64_t length, Entry* file, Batch* batch);
   Result<proto::CloseResponse> Close(const proto::CloseStreamRequest& request, Batch* batch);
   Task<Result<proto::RenewResponse>> Renew(proto::RenewHolderRequest request);
 

@@ -131,6 +131,7 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"healthy snapshot_schedules", [](ClusterFacts& f) { f.failing_schedules = 1; }},
       {"degraded mirrors", [](ClusterFacts& f) { f.mirrors_behind = 1; }},
       {"healthy user_mirrors", [](ClusterFacts& f) { f.user_mirrors_behind = 1; }},
+      {"healthy volumes", [](ClusterFacts& f) { f.volume_problems = {"full"}; }},
       {"healthy slow_disks", [](ClusterFacts& f) { f.slow_disks = {"slow"}; }},
       {"healthy takeovers",
        [](ClusterFacts& f) { f.group.mutable_takeover()->mutable_failures_ns()->Resize(3, f.now_ns); }},

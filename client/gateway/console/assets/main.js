@@ -16,6 +16,7 @@ import { snapshots } from "./snapshots.js";
 import { users } from "./users.js";
 import { checks, verdictOf } from "./verdict.js";
 import { badge, card, command, heading, link, name, problem, route } from "./widgets.js";
+import { volumes } from "./volumes.js";
 import { writers } from "./writers.js";
 
 /** @typedef {import("./api.js").Message} Message */
@@ -30,7 +31,7 @@ import { writers } from "./writers.js";
 const REFRESH_MS = 2000;
 const THEME = "picket-theme";
 const PAGES = new Map(Object.entries(
-  { "": overview, servers, files, buckets, writers, repair, fencing, guards, gateways, users, quotas, snapshots, checks }));
+  { "": overview, servers, files, buckets, writers, repair, fencing, guards, volumes, gateways, users, quotas, snapshots, checks }));
 
 const element = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 const main = element("main");

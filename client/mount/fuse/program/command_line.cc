@@ -1,6 +1,7 @@
 #include "client/mount/fuse/program/command_line.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <charconv>
@@ -10,6 +11,7 @@
 
 #include "common/base/printable.h"
 #include "common/base/utf8.h"
+#include "common/base/volume_paths.h"
 #include "common/identity/sequencer_text.h"
 #include "common/obs/nearest.h"
 #include "common/obs/units.h"
@@ -27,7 +29,8 @@ Options of -o:
   config=FILE, credentials=DIRECTORY, replication=N, soft_limit=DURATION,
   hard_limit=DURATION, stop_timeout=DURATION, cache_timeout=DURATION,
   write_buffer=SIZE, read_buffer=SIZE, max_nodes=N, metrics=ADDRESS,
-  log=FILE, log_level=LEVEL, sequencer=TEXT, inherit_locks, with_dev, with_suid
+  log=FILE, log_level=LEVEL, sequencer=TEXT, inherit_locks, with_dev, with_suid,
+  grant=ID, wait=DURATION
 
 See picket-mount(8).
 )";
@@ -35,6 +38,7 @@ See picket-mount(8).
 namespace {
 
 constexpr uint64_t kMaxReplicas = 16;  // the master refuses more
+constexpr Nanos kLongestVolumeWait = std::chrono::years(20);
 constexpr std::string_view kKernelOptions[] = {"ro",   "rw",     "dev",  "nodev", "suid",    "nosuid",
                                                "exec", "noexec", "sync", "async", "dirsync", "allow_other"};
 // mount(8) acts on these itself, or they make no difference here.
@@ -100,6 +104,19 @@ std::map<std::string, OptionParser> OptionsWithValues(Settings* s) {
       {"config", text(&s->config)},
       {"credentials", text(&s->credentials)},
       {"log", text(&s->log_file)},
+      {"grant",
+       [s](std::string_view value) {
+         s->volume.granted = true;
+         s->volume.id = value;
+         return Status();
+       }},
+      {"wait",
+       [s](std::string_view value) -> Status {
+         const auto wait = ParseDuration(value);
+         if (!wait || *wait < 0s) return Fail(Code::kInvalidArgument, "use a duration, such as 30s");
+         s->volume.wait = std::min(*wait, kLongestVolumeWait);
+         return {};
+       }},
       {"sequencer", [m](std::string_view value) { return AddSequencer(value, &m->sequencers); }},
       {"log_level", [s](std::string_view value) { return ParseLogLevel(value, &s->log_level); }},
       {"soft_limit", [m](std::string_view value) { return ParseLimit(value, &m->soft_limit_ms); }},
@@ -183,6 +200,35 @@ Status ApplySource(const std::string& source, Settings* s) {
   return {};
 }
 
+// For picket volume run: ID[,TOKEN].
+void ApplyHolder(std::string_view text, Settings* s) {
+  s->job = s->foreground = true;
+  s->volume.id = text.substr(0, text.find(','));
+  s->volume.wait = kLongestVolumeWait;
+  text.remove_prefix(std::min(text.size(), s->volume.id.size() + 1));
+  if (uint64_t token = 0; ParseCount(text, 0, UINT64_MAX, &token)) s->volume.token = token;
+}
+
+Status ApplyVolume(Settings* s) {
+  mount::Options& mount = s->mount;
+  if (s->volume.id.empty()) {
+    return s->volume.wait == 0ns ? Status() : Fail(Code::kInvalidArgument, "option wait: it needs the option grant");
+  }
+  const size_t begin = std::min(mount.root.size(), kVolumesPath.size() + 1);
+  s->volume.name = mount.root.substr(begin, mount.root.find('/', begin) - begin);
+  if (mount.root != VolumeDataPath(s->volume.name)) {
+    return Fail(Code::kInvalidArgument, "option grant: the source must be MASTERS:" + VolumeDataPath("NAME"));
+  }
+  if (mount.trash || mount.cache_names || s->inherit_locks || !mount.sequencers.empty()) {
+    return Fail(Code::kInvalidArgument, "a volume takes none of trash, cache_names, sequencer and inherit_locks");
+  }
+  // Root mounts it for a service that runs under another account.
+  if (::geteuid() == 0 && !mount.several_users) s->kernel_options.emplace_back("allow_other");
+  mount.several_users = true;
+  mount.volume = s->volume;
+  return {};
+}
+
 }  // namespace
 
 Result<Settings> ParseCommandLine(const std::vector<std::string>& args) {
@@ -193,10 +239,11 @@ Result<Settings> ParseCommandLine(const std::vector<std::string>& args) {
   bool sloppy = false;
   for (size_t at = 0; at < args.size(); ++at) {
     const std::string& arg = args[at];
-    if (arg == "-o" || arg == "-t" || arg == "--config") {
+    if (arg == "-o" || arg == "-t" || arg == "--config" || arg == "--holder") {
       if (++at == args.size()) return Fail(Code::kInvalidArgument, arg + " needs a value");
       if (arg == "-o") options += "," + args[at];
       if (arg == "--config") s.config = args[at];
+      if (arg == "--holder") ApplyHolder(args[at], &s);
     } else if (arg == "-h" || arg == "--help" || arg == "--version") {
       return Settings{.action = arg == "--version" ? kVersion : kHelp};
     } else if (arg == "--unmount" || arg == "-f") {  // mount(8)'s -f does all but the mounting
@@ -227,6 +274,7 @@ Result<Settings> ParseCommandLine(const std::vector<std::string>& args) {
   if (s.mount.soft_limit_ms > s.mount.hard_limit_ms) {
     return Fail(Code::kInvalidArgument, "soft_limit must not exceed hard_limit");
   }
+  PICKET_TRY(ApplyVolume(&s));
   if (s.mount.several_users) s.kernel_options.emplace_back("default_permissions");
   return s;
 }

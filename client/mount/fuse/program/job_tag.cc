@@ -8,6 +8,11 @@
 namespace picket::fuse {
 
 Status TagJob(Settings* settings) {
+  if (!settings->volume.id.empty()) {
+    settings->job_tag = fmt::format("@job-volume{:08x}", Crc32c(settings->volume.id));
+    settings->source += settings->job_tag;
+    return {};
+  }
   std::vector<std::string>& sequencers = settings->mount.sequencers;
   const auto own = ParseSequencer(sequencers.empty() ? "" : sequencers.back());
   if (!own) return Fail(own.error());
@@ -20,10 +25,10 @@ Status TagJob(Settings* settings) {
   return {};
 }
 
-bool IsOfJob(std::string_view source) { return source.contains(":/@job-"); }
+bool IsOfJob(std::string_view source) { return source.contains(":/@job-") || source.contains("/data@job-volume"); }
 
 bool IsOfEarlierJob(std::string_view source, std::string_view tag) {
-  if (source.size() < tag.size()) return false;
+  if (source.size() < tag.size() || tag.starts_with("@job-volume")) return false;
   const std::string_view other = source.substr(source.size() - tag.size());
   return other.starts_with(tag.substr(0, tag.rfind('-') + 1)) && other < tag;
 }

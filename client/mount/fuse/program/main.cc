@@ -1,6 +1,7 @@
 // picket-mount, which `picket mount`, `picket umount` and mount(8) run.
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <poll.h>
 #include <pwd.h>
 #include <syslog.h>
 
@@ -15,6 +16,7 @@
 #include "client/blocking/settings.h"
 #include "client/core/credentials/credential_keeper.h"
 #include "client/mount/fuse/program/background.h"
+#include "client/mount/fuse/program/bare_directory.h"
 #include "client/mount/fuse/program/fstab.h"
 #include "client/mount/fuse/program/job_tag.h"
 #include "client/mount/fuse/program/mount_point.h"
@@ -79,6 +81,7 @@ void LeaveWorkingDirectory(Settings* settings) {
 }
 
 Result<Identity> IdentityFor(const Settings& settings, const CredentialKeeper* keeper) {
+  if (settings.mount.volume) return Identity::kNumbers;
   if (!settings.mount.several_users) return Identity::kMountUser;
   if (keeper == nullptr) return Identity::kUserAndGroups;
   if (keeper->credentials().facts.identity.role == Role::kHost) return Identity::kUser;
@@ -112,6 +115,42 @@ Result<Identity> IdentityFor(const Settings& settings, const CredentialKeeper* k
   std::_Exit(Report(settings.mount.mount_point, outcome));
 }
 
+// A standby on the machine of the holder may have been given the same directory.
+Result<posix::UniqueFd> AwaitMountPoint(Settings* settings) {
+  constexpr int kPollMs = 200;
+  const auto begun = std::chrono::steady_clock::now();
+  std::optional<mount::VolumeClaim>& volume = settings->mount.volume;
+  for (bool told = false;; told = true) {
+    auto bare = PrepareMountPoint(settings->mount.mount_point, settings->nonempty, settings->job_tag);
+    const Nanos waited = std::chrono::steady_clock::now() - begun;
+    if (!volume || !settings->job) return bare;
+    if (bare) volume->wait = std::max(volume->wait - waited, Nanos(0));
+    if (bare || waited >= volume->wait || bare.error().message != InUseByAnotherJob().message) return bare;
+    if (!told) Say("waiting: " + settings->mount.mount_point, bare.error().message);
+    if (pollfd job{.fd = STDIN_FILENO, .events = POLLIN}; ::poll(&job, 1, kPollMs) == 1) return bare;
+  }
+}
+
+// A service that waits for its volume also waits for the master.
+auto AwaitMaster(Settings* settings) {
+  constexpr int kPauseMs = 1000;
+  const auto begun = std::chrono::steady_clock::now();
+  std::optional<mount::VolumeClaim>& volume = settings->mount.volume;
+  for (bool told = false;; told = true) {
+    auto client = client::StartClient({.master = settings->masters,
+                                       .config_file = settings->config,
+                                       .credentials = settings->credentials,
+                                       .encrypt = settings->encrypt},
+                                      client::Contact::kMaster);
+    const Nanos waited = std::chrono::steady_clock::now() - begun;
+    if (!volume || !settings->job) return client;
+    if (client) volume->wait = std::max(volume->wait - waited, Nanos(0));
+    if (client || waited >= volume->wait || !IsRetryable(client.error().code)) return client;
+    if (!told) Say("waiting for the master", client.error().message);
+    if (pollfd job{.fd = STDIN_FILENO, .events = POLLIN}; ::poll(&job, 1, kPauseMs) == 1) return client;
+  }
+}
+
 Status MountAndServe(Settings settings) {
   PICKET_TRY(CheckFuse());
   const auto privileged = [](const std::string& option) { return option == "dev" || option == "suid"; };
@@ -127,7 +166,7 @@ Status MountAndServe(Settings settings) {
   if (!settings.config.empty() && settings.masters.empty() && !client::Variable("PICKET_MASTER").empty()) {
     Say("warning: " + settings.config, "not used: PICKET_MASTER takes precedence");
   }
-  auto bare = PrepareMountPoint(settings.mount.mount_point, settings.nonempty, settings.job_tag);
+  auto bare = AwaitMountPoint(&settings);
   if (!bare) return Fail(bare.error());
   if (settings.job && !*bare) return Fail(Code::kPermissionDenied, "cannot open the directory through /proc");
   std::optional<Background> background;
@@ -142,11 +181,7 @@ Status MountAndServe(Settings settings) {
     if (!log_file) return Fail(posix::ErrnoError(errno, "open the log", settings.log_file));
   }
   LeaveWorkingDirectory(&settings);
-  const auto client = client::StartClient({.master = settings.masters,
-                                           .config_file = settings.config,
-                                           .credentials = settings.credentials,
-                                           .encrypt = settings.encrypt},
-                                          client::Contact::kMaster);
+  const auto client = AwaitMaster(&settings);
   if (!client) return Fail(client.error());
   if (settings.masters.empty()) settings.source = (*client)->options().master.ToString() + settings.source;
   const auto identity = IdentityFor(settings, (*client)->keeper());
@@ -169,6 +204,7 @@ Status AdoptLocks(Settings* settings) {
   for (const int stop : {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGXFSZ}) std::signal(stop, SIG_IGN);
   ::closefrom(STDERR_FILENO + 1);
   Silence(STDOUT_FILENO);
+  if (!settings->volume.id.empty()) return TagJob(settings);  // the kernel judges who may write
   settings->mount.job_process = static_cast<uint32_t>(::getppid());
   if (const char* const supervisor = std::getenv("PICKET_JOB_SUPERVISOR"))
     std::from_chars(supervisor, supervisor + std::strlen(supervisor), settings->mount.job_supervisor);

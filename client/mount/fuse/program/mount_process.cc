@@ -1,5 +1,6 @@
 #include "client/mount/fuse/program/mount_process.h"
 
+#include <sys/socket.h>
 #include <sys/stat.h>
 
 #include <fstream>
@@ -19,6 +20,7 @@ namespace {
 
 constexpr int kListenAttempts = 20;
 constexpr Nanos kListenPause = 50ms;
+constexpr char kJobFenced = 'F';  // see client/cli/locks/job_mount.h
 
 std::string FirstLineOf(const char* path) {
   std::string line;
@@ -38,7 +40,8 @@ std::string StableMountId(const std::string& mount_point) {
   return fmt::format("{}-{:x}-{:x}-{}-{:08x}", boot, mounts.st_ino, network.st_ino, ::getuid(), Crc32c(mount_point));
 }
 
-mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim, posix::WorkerPool* path_readers) {
+mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim, posix::WorkerPool* path_readers,
+                              std::function<void(const Error&)> on_volume_lost) {
   mount::Options options = settings.mount;
   // A predecessor that was unmounted lazily still has the claim, and must be allowed to finish.
   const std::string id = StableMountId(options.mount_point);
@@ -50,6 +53,8 @@ mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim, 
   options.has_open = HasInodeOpen;
   options.working_directory_of = ReadWorkingDirectoryName;
   options.watch_process = WatchProcess;
+  options.birth_of = ReadBirth;
+  options.on_volume_lost = std::move(on_volume_lost);
   if (MayReadIntents()) options.intent_of = std::bind_front(&IntentReader::Read, std::make_shared<IntentReader>());
   options.names_of = [path_readers, point = settings.mount.mount_point](uint32_t thread, mount::SystemCall call) {
     return path_readers->Run<std::vector<std::string>>([=] { return ReadCreatedPath(thread, call, point); });
@@ -96,22 +101,26 @@ void MeasureMount(const mount::Counters& now, MetricsPage* page) {
 MountProcess::MountProcess(FileSystem& files, Identity identity, Settings settings)
     : env_(static_cast<PosixEnv&>(files.env())),
       settings_(std::move(settings)),
-      mount_(files, invalidator_, MountOptionsOf(settings_, &mount_id_claim_, &path_readers_)),
+      mount_(files, invalidator_, MountOptionsOf(settings_, &mount_id_claim_, &path_readers_, std::bind_front(&MountProcess::VolumeLost, this))),
       services_{env_, mount_, device_, users_, groups_, stats_, identity, [this] { ready_.Set(true); }},
       control_(env_, [this] { return device_.Connected(); }),
       http_(env_, [this](std::string path, const auto&) { return AnswerHttp(std::move(path)); }) {
   // A certificate may name the user differently than this machine does, and git insists on owning its files.
   if (identity == Identity::kMountUser) users_.Pin(::getuid(), files.options().user);
+  if (identity != Identity::kNumbers) return;
+  users_.UseOnlyNumbers();
+  groups_.UseOnlyNumbers();
 }
 
 Task<Status> MountProcess::Run(Fn on_ready) {
+  if (settings_.job && settings_.mount.volume) FollowJob();
   PICKET_CO_TRY(co_await Start());
   std::optional<SignalWatcher> signals;
   if (!settings_.job) signals.emplace(env_, [this] { ended_.Set(); });
   if (co_await ready_.Wait()) {
     co_await AcceptControl();
     on_ready();
-    if (settings_.job) FollowJob();
+    if (settings_.job && !job_socket_.is_open()) FollowJob();
     PICKET_LOG(env_, kInfo, "picket-mount {} has mounted {}", PICKET_VERSION, settings_.source);
   }
   co_await ended_.Wait();
@@ -121,6 +130,7 @@ Task<Status> MountProcess::Run(Fn on_ready) {
 Task<Status> MountProcess::Start() {
   if (settings_.metrics) PICKET_CO_TRY(http_.Start(*settings_.metrics));
   PICKET_CO_TRY(co_await mount_.Start());
+  started_ = true;
   Fn on_end = [this] {
     ready_.Set(false);
     ended_.Set();
@@ -144,7 +154,18 @@ Task<> MountProcess::AcceptControl() {
 
 void MountProcess::FollowJob() {
   job_socket_.assign(STDIN_FILENO);
-  job_socket_.async_wait(asio::posix::descriptor_base::wait_read, [this](const auto&) { ended_.Set(); });
+  job_socket_.async_wait(asio::posix::descriptor_base::wait_read, [this](const auto&) {
+    if (!started_) std::_Exit(EXIT_FAILURE);  // it has only waited for its volume
+    ended_.Set();
+  });
+}
+
+// A job is stopped. Other programs get ESTALE until the mount is removed.
+void MountProcess::VolumeLost(const Error& cause) {
+  PICKET_LOG(env_, kError, "{}", cause.message);
+  if (!job_socket_.is_open()) return;
+  std::ignore = ::write(STDIN_FILENO, &kJobFenced, 1);
+  ::shutdown(STDIN_FILENO, SHUT_WR);
 }
 
 Task<Status> MountProcess::Stop() {
@@ -156,6 +177,7 @@ Task<Status> MountProcess::Stop() {
   PICKET_LOG(env_, kInfo, "unmounted");
   mount_id_claim_ = {};
   control_.Finish(losses);
+  if (settings_.job && mount_.volume_lost()) co_return Status();  // the job has been told
   if (losses.empty() && job_socket_.is_open()) std::ignore = ::write(STDIN_FILENO, "", 1);
   if (losses.empty()) co_return Status();
   co_return Fail(Code::kIoError, "writes were lost; the log names the files");

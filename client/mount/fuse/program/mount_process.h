@@ -29,6 +29,7 @@ class MountProcess {
   Task<> AcceptControl();
   // Ends the mount when picket lock closes the socket or dies. No signal ends the mount of a job.
   void FollowJob();
+  void VolumeLost(const Error& cause);
   Task<Status> Stop();
   Task<HttpAnswer> AnswerHttp(std::string path);
 
@@ -48,6 +49,7 @@ class MountProcess {
   asio::posix::stream_descriptor job_socket_{env_.io()};
   OneShot<bool> ready_{env_};
   OneShot<> ended_{env_};
+  bool started_ = false;
 };
 
 }  // namespace picket::fuse

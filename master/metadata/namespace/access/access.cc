@@ -13,6 +13,7 @@
 #include "master/metadata/namespace/access/set_id.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/guards/guard_check.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/metadata/namespace/request_rules.h"
 #include "master/metadata/namespace/special_files.h"
 #include "proto/acl.pb.h"
@@ -79,12 +80,14 @@ bool IsGroupMember(const proto::Caller& caller, std::string_view group) {
 }
 
 bool IsSuperuser(const Namespace::Superusers& superusers, const proto::Caller& caller) {
+  if (caller.volume() != 0) return true;  // but only in that volume
   if (caller.verified() && !PICKET_MUTANT(verified_superuser)) return caller.superuser();
   if (caller.authentication() == proto::Caller::ANONYMOUS) return false;
   return caller.user() == superusers.user || (!superusers.group.empty() && IsGroupMember(caller, superusers.group));
 }
 
 bool Allows(const record::Inode& inode, const proto::Caller& caller, uint32_t rights) {
+  if (inode.volume() != 0) return (rights & kMayWrite) == 0;
   const uint32_t mode = inode.mode();
   uint32_t given = mode;
   if (caller.user() == inode.owner()) {
@@ -103,7 +106,9 @@ bool AllowsReading(const record::Inode& file, const proto::Caller& caller) {
 
 Status CheckSnapshotOwner(const Namespace& names, const proto::Caller& caller, const Entry& subject) {
   const Judge judge(names, caller);
-  return judge.superuser() ? Status() : judge.Owns(subject, "take or remove snapshots of it");
+  if (judge.superuser()) return {};
+  const auto owned = subject.inode.volume() != 0 ? TopOfVolume(names, subject) : subject;
+  return owned ? judge.Owns(*owned, "take or remove snapshots of it") : Fail(owned.error());
 }
 
 Status CheckEntering(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
@@ -369,6 +374,9 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::OpenRequest& r
   };
   auto at = WithContent(Judge(names, request.caller(), Reveals::kNothing).At(request.path(), Purpose::kInPlace, rule));
   if (at && at->guard) Require(CheckNoInnerLock(names, request, at->guard), &at);
+  if (const InodeId volume = at ? names.guards().VolumeOfLock(at->id) : InodeId()) {
+    if (!PICKET_MUTANT(volume_lock_file)) Require(Fail(OnlyItsMountWrites(names, volume)), &at);
+  }
   return at;
 }
 
@@ -405,8 +413,10 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::GetFileRequest
     if (at) Require(CheckNotSpecial(*at), &at);
     return at;
   }
-  if (judge.superuser()) return {};
+  if (judge.superuser() && request.caller().volume() == 0) return {};
   auto file = names.Get(InodeId(request.inode()), request.as_of());
+  if (file) PICKET_TRY(CheckVolumeReader(names, request.caller(), *file));
+  if (judge.superuser()) return {};
   if (file && RulesOfCaller(request.caller()).owner_reads_by_inode && request.caller().user() == file->inode.owner())
     return {};
   if (file && AllowsReading(file->inode, request.caller())) return {};

@@ -24,6 +24,8 @@
 // 5. Operators' calls (safe mode, quarantine, adoption, disks, servers' duties, balance, scrubbing) answer questions for
 //    everybody; whatever else they do is for superusers.
 // 6. Guards bind superusers too (guards/guard_check.h), and so do the scopes of access keys (scope.h).
+// 7. Modes count for nothing inside a volume: its mount may do everything there, and whoever gets in may read
+//    (guards/volume_check.h).
 // Without TLS the caller is who the request says, which keeps users from mistakes only. With TLS it is `verified`
 // (master/operations/gate/caller_gate.h), and is a superuser only if its row says so.
 // A refusal is kPermissionDenied and names path, user, the missing right, and the owner.

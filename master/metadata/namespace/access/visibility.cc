@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/acl.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/metadata/namespace/request_rules.h"
 
 namespace picket {
@@ -142,6 +143,7 @@ Status CheckReachable(const Namespace& names, const proto::Caller& caller, const
 
 Status CheckReadable(const Namespace& names, const proto::Caller& caller, const Entry& file) {
   PICKET_TRY(CheckReachable(names, caller, file));
+  PICKET_TRY(CheckVolumeReader(names, caller, file));
   if (IsSuperuser(names.superusers(), caller) || AllowsReading(file.inode, caller)) return {};
   if (RulesOfCaller(caller).owner_reads_by_inode && caller.user() == file.inode.owner()) return {};
   if (PICKET_MUTANT(inode_needs_read) && Allows(file.inode, caller, kMayWrite)) return {};

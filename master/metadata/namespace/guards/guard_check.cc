@@ -10,6 +10,7 @@
 #include "common/base/shell_word.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/metadata/store/keys.h"
 #include "proto/mirrors.pb.h"
 
@@ -82,6 +83,10 @@ GuardPaths PathsOfGuard(const Namespace& names, const proto::Caller& caller, Ino
 
 Status CheckNamesLock(const Namespace& names, const proto::Caller& caller, InodeId guard, const Path& given) {
   const GuardedWriters* const writers = names.guards().writers();
+  if (names.guards().VolumeOf(guard) != nullptr) {
+    const bool holds = caller.volume() == guard.value || PICKET_MUTANT(volume_by_attachment);
+    return holds ? Status() : Fail(OnlyItsMountWrites(names, guard));
+  }
   if (writers != nullptr && writers->NamesLock(caller, names.guards().all().at(guard).lock)) return {};
   if (PICKET_MUTANT(guard_checked)) return {};
   const GuardPaths paths = PathsOfGuard(names, caller, guard, given);
@@ -112,6 +117,14 @@ Status CheckNotPinned(const Namespace& names, const proto::Caller& caller, const
   if (!guards.IsPinned(at.id) || PICKET_MUTANT(guard_pinned)) return {};
   const GuardPaths paths = PathsOfGuard(names, caller, guards.GuardThatPins(at.id), at.path);
   const bool hidden = paths.directory == kHiddenPath;
+  if (const InodeId guard = guards.GuardThatPins(at.id); !hidden && guards.VolumeOf(guard) != nullptr) {
+    const std::string name = NameOfVolume(names, guard);
+    return GuardRefusal(
+        ErrorDetail::kPinnedByGuard,
+        fmt::format("{} cannot be deleted, renamed or replaced, because the volume {} needs it", at.path.Quoted(),
+                    Quoted(name)),
+        "remove the volume: picket volume rm " + ShellWord(name));
+  }
   const std::string clear = hidden ? "ask its owner to clear the guard"
                                    : "clear the guard first: picket guard clear " + ShellWord(paths.directory);
   return GuardRefusal(

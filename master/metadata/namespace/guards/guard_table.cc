@@ -54,6 +54,19 @@ Result<record::Guard> GuardTable::RowOf(InodeId directory) const {
   return Fail(Code::kCorrupt, "the guard of directory " + ToString(directory) + " has no row");
 }
 
+const record::Guard::Volume* GuardTable::VolumeOf(InodeId directory) const {
+  const auto guard = guards_.find(directory);
+  if (guard == guards_.end()) return nullptr;
+  const std::optional<record::Guard::Volume>& volume = guard->second.volume;
+  return volume ? &*volume : nullptr;
+}
+
+// No other guard shares the lock of a volume.
+InodeId GuardTable::VolumeOfLock(InodeId file) const {
+  const InodeId directory = IsLock(file) ? GuardThatPins(file) : InodeId();
+  return volumes_.contains(directory) ? directory : InodeId();
+}
+
 InodeId GuardTable::GuardThatPins(InodeId id) const {
   while (!HasGuard(id)) {
     const auto next = towards_guards_.lower_bound({id, InodeId()});
@@ -84,7 +97,8 @@ void GuardTable::Keep(const record::Guard& row) {
   const InodeId directory = PinChain(ids(row.directory_chain()), Role::kGuarded);
   const InodeId lock = PinChain(ids(row.lock_chain()), Role::kLock);
   towards_guards_.emplace(lock, directory);
-  guards_[directory] = {lock, row.set_by()};
+  guards_[directory] = {lock, row.set_by(), row.has_volume() ? std::optional(row.volume()) : std::nullopt};
+  if (row.has_volume()) volumes_.insert(directory);
   ++of_user_[row.set_by()];
   if (row.arming()) arming_.insert(directory);
 }
@@ -98,6 +112,7 @@ void GuardTable::Erase(InodeId directory) {
   towards_guards_.erase({guard.lock, directory});
   if (--of_user_.at(guard.set_by) == 0) of_user_.erase(guard.set_by);
   arming_.erase(directory);
+  volumes_.erase(directory);
 }
 
 InodeId GuardTable::PinChain(std::span<const uint64_t> chain, Role role) {

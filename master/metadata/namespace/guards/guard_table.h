@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -15,6 +16,7 @@
 #include "common/base/ids.h"
 #include "master/metadata/store/meta_store.h"
 #include "proto/client_master.pb.h"
+#include "proto/records.pb.h"
 
 namespace picket {
 
@@ -27,6 +29,10 @@ class GuardedWriters {
 
   // Whether the caller names an exclusive sequencer of that file. Its Mutation checks that it is genuine and held.
   virtual bool NamesLock(const proto::Caller& caller, InodeId lock) const = 0;
+  // kStaleAttachment if the caller's attachment has ended.
+  virtual Status CheckAttached(const proto::Caller& caller) const = 0;
+  // For people. Empty if no mount holds the volume.
+  virtual std::string HolderOfVolume(InodeId volume) const = 0;
   // Whether the rename keeps I671 and I672. kWaitingFor while a large tree is surveyed. REQUIRES: `from` exists.
   virtual Status CheckMove(const proto::Caller& caller, const Resolved& from, const Resolved& to) = 0;
 };
@@ -39,6 +45,7 @@ class GuardTable {
   struct Guard {
     InodeId lock;
     std::string set_by;
+    std::optional<record::Guard::Volume> volume;
   };
 
   explicit GuardTable(MetaStore& store);
@@ -53,14 +60,21 @@ class GuardTable {
   bool empty() const { return guards_.empty(); }
   const std::map<InodeId, Guard>& all() const { return guards_; }  // by directory
   const std::set<InodeId>& arming() const { return arming_; }
+  const std::set<InodeId>& volumes() const { return volumes_; }
   size_t CountOf(const std::string& user) const;
   // REQUIRES: HasGuard.
   Result<record::Guard> RowOf(InodeId directory) const;
 
   bool HasGuard(InodeId directory) const { return HasRole(directory, Role::kGuarded); }
   bool IsLock(InodeId file) const { return HasRole(file, Role::kLock); }
+  // Null unless the directory is that of a volume. Valid until the table changes.
+  const record::Guard::Volume* VolumeOf(InodeId directory) const;
+  // The volume whose lock file it is; 0 if there is none.
+  InodeId VolumeOfLock(InodeId file) const;
   // False for the root, which needs no pin.
   bool IsPinned(InodeId id) const { return pins_.contains(id.value); }
+  // Each guard counts once for its directory and once for its lock. REQUIRES: IsPinned.
+  uint32_t PinsOf(InodeId id) const { return pins_.at(id.value).count; }
   // The directory of one of the guards that pin the inode. REQUIRES, for both: IsPinned.
   InodeId GuardThatPins(InodeId id) const;
   bool IsAtOrBelow(InodeId id, InodeId top) const;
@@ -92,6 +106,7 @@ class GuardTable {
   GuardedWriters* writers_ = nullptr;
   std::map<InodeId, Guard> guards_;
   std::set<InodeId> arming_;
+  std::set<InodeId> volumes_;
   std::map<std::string, size_t> of_user_;
   std::unordered_map<uint64_t, Pin> pins_;
   // From each ancestor to its pinned children, and from each lock file to its guards.

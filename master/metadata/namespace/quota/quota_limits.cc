@@ -10,6 +10,7 @@
 #include "common/obs/units.h"
 #include "common/rpc/error_proto.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -282,8 +283,25 @@ Status QuotaLimits::CheckOverwrite(InodeId directory) const {
   return {};
 }
 
+Error QuotaLimits::VolumeFull(InodeId volume) const {
+  const record::Quota& quota = quotas_.all().at(volume);
+  const std::string name = NameOfVolume(names_, volume);
+  return Error(Code::kQuotaExceeded, fmt::format("the volume {} is full: {} of {} are stored", Quoted(name),
+                                                 FormatSizeRounded(quota.size()), FormatSizeRounded(quota.max_size())))
+      .WithDetail(ErrorDetail::kVolumeFull)
+      .WithNextStep(fmt::format("delete files there, or run: picket volume resize {} --size SIZE", ShellWord(name)));
+}
+
+Status QuotaLimits::CheckSize(const Entry& file) const {
+  const auto quota = quotas_.all().find(InodeId(file.inode.volume()));
+  if (quota == quotas_.all().end() || PICKET_MUTANT(volume_size_bounded)) return {};
+  const bool far_beyond = Excess(quota->second.size(), quota->second.max_size()) >= kMaxOvercommitBytes;
+  return far_beyond ? Fail(VolumeFull(quota->first)) : Status();
+}
+
 Status QuotaLimits::CheckWrite(const Entry& file, uint64_t min_bytes) const {
   if (PICKET_MUTANT(quota_growth)) return {};
+  if (min_bytes > 0) PICKET_TRY(CheckSize(file));
   const auto limits = LimitsOf(file.id);
   if (!limits) return Fail(limits.error());
   if (limits->empty()) return {};
@@ -395,6 +413,16 @@ Status QuotaLimits::AddQuotas(InodeId at, bool with_refusals, proto::Room* room)
     quota.set_free_bytes(Excess(limit.max.bytes, limit.usage.use.bytes));
     if (with_refusals) ToProto(Exceeded(limit, false, 0), quota.mutable_refusal());
   }
+  if (names_.guards().volumes().empty()) return {};
+  const auto entry = names_.Get(at);
+  if (!entry) return Fail(entry.error());
+  const auto volume = quotas_.all().find(InodeId(entry->inode.volume()));
+  if (volume == quotas_.all().end()) return {};
+  proto::Room::Quota& size = *room->add_quotas();
+  size.set_directory(volume->first.value);
+  size.set_size(true);
+  size.set_free_bytes(Excess(volume->second.max_size(), volume->second.size()));
+  if (with_refusals) ToProto(VolumeFull(volume->first), size.mutable_refusal());
   return {};
 }
 

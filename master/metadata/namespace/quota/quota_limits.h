@@ -81,6 +81,9 @@ class QuotaLimits {
   Result<QuotaUse> FreedBy(const Limit& limit, const Entry* replaced) const;
   // What the file frees when it closes: nothing unless it is a pending overwrite.
   Result<QuotaUse> FreedByClose(const Limit& limit, const Entry& file) const;
+  // The mount of a volume keeps to its size, so this refuses only beyond kMaxOvercommitBytes.
+  Status CheckSize(const Entry& file) const;
+  Error VolumeFull(InodeId volume) const;
   Status CheckWrite(const Entry& file, uint64_t min_bytes) const;
   Status Check(const Limit& limit, QuotaUse more, QuotaUse freed) const;
   // The same, and the bound on open chunks, of which `more_open_bytes` come with the change.

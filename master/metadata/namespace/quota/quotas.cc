@@ -22,6 +22,7 @@ constexpr size_t kMaxUnreleasedExamined = 256;
 void SetTally(const Quotas::Tally& tally, record::Quota* quota) {
   quota->set_names(tally.use.names);
   quota->set_bytes(tally.use.bytes);
+  quota->set_size(tally.use.size);
   quota->set_trash_names(tally.trash.names);
   quota->set_trash_bytes(tally.trash.bytes);
 }
@@ -29,7 +30,8 @@ void SetTally(const Quotas::Tally& tally, record::Quota* quota) {
 }  // namespace
 
 Quotas::Use Quotas::ChargeOf(const record::Inode& inode) {
-  return {1, inode.type() == kFileInode ? inode.stored_bytes() * inode.replication() : 0};
+  if (inode.type() != kFileInode) return {.names = 1};
+  return {1, inode.stored_bytes() * inode.replication(), inode.volume() != 0 ? inode.stored_bytes() : 0};
 }
 
 Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names)
@@ -407,6 +409,15 @@ void Quotas::Set(Batch* batch, InodeId directory, const record::Inode& inode, Ta
   if (max_names) quota.set_max_names(*max_names);
   if (max_bytes) quota.set_max_bytes(*max_bytes);
   batch->Put(keys::Quota(directory), quota);
+}
+
+void Quotas::SetSize(Batch* batch, const Entry& directory, uint64_t max_size) {
+  // Account counts the new directory when the batch is staged.
+  const Tally uncounted{.use = Use() -= ChargeOf(directory.inode)};
+  if (!quotas_.contains(directory.id)) Set(batch, directory.id, directory.inode, uncounted, std::nullopt, std::nullopt);
+  record::Quota& quota = quotas_.at(directory.id);
+  quota.set_max_size(max_size);
+  batch->Put(keys::Quota(directory.id), quota);
 }
 
 void Quotas::RemoveAccount(Batch* batch, InodeId directory) {

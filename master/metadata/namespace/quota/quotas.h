@@ -64,7 +64,7 @@ class Quotas {
     bool operator==(const Tally&) const = default;
   };
   static Tally TallyOf(const record::Quota& quota) {
-    return {{quota.names(), quota.bytes()}, {quota.trash_names(), quota.trash_bytes()}};
+    return {{quota.names(), quota.bytes(), quota.size()}, {quota.trash_names(), quota.trash_bytes()}};
   }
   // By directory; accounts too.
   const std::map<InodeId, record::Quota>& all() const { return quotas_; }
@@ -156,9 +156,12 @@ class Quotas {
   void Set(Batch* batch, InodeId directory, const record::Inode& inode, Tally below, std::optional<uint64_t> max_names,
            std::optional<uint64_t> max_bytes);
 
+  // The size of a volume. REQUIRES: the directory has a quota, or this batch creates it.
+  void SetSize(Batch* batch, const Entry& directory, uint64_t max_size);
   // REQUIRES: it has no limits, and nothing but its entries counts to it.
   void RemoveAccount(Batch* batch, InodeId directory);
   static bool HasLimits(const record::Quota& quota) { return quota.has_max_names() || quota.has_max_bytes(); }
+  static bool IsAccount(const record::Quota& quota) { return !HasLimits(quota) && !quota.has_max_size(); }
 
   // Below with kCountedAtOnce. For a larger tree it returns nothing, and asks for an account.
   Result<std::optional<Tally>> BelowOrAsk(InodeId directory,

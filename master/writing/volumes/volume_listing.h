@@ -1,0 +1,37 @@
+// What callers are told about volumes. Changes nothing. Runs on the master's executor.
+#pragma once
+
+#include <string>
+
+#include "master/writing/attachments/attachment_table.h"
+#include "master/writing/volumes/volume.h"
+#include "proto/volumes.pb.h"
+
+namespace picket {
+
+class VolumeListing {
+ public:
+  VolumeListing(Env& env, const Namespace& names, const AttachmentTable& attachments)
+      : env_(env), names_(names), attachments_(attachments) {}
+
+  Result<proto::VolumeResponse> Get(const proto::VolumeRequest& request) const;
+  // A page can be empty although more follow.
+  Result<proto::VolumeResponse> List(const proto::VolumeRequest& request) const;
+  // For the cluster's status: how many volumes are held by mounts that are silent, and how many are full. Both are empty
+  // if there is none. They name no volume, because every user may ask.
+  std::string DescribeSilent() const;
+  std::string DescribeFull() const;
+
+ private:
+  static constexpr size_t kNamesPerPage = 128;
+  static constexpr size_t kBytesPerPage = 128 << 10;
+  static constexpr size_t kMaxListedMounts = 1024;  // of one shared volume
+
+  Result<proto::VolumeInfo> Describe(const Volume& volume) const;
+
+  Env& env_;
+  const Namespace& names_;
+  const AttachmentTable& attachments_;
+};
+
+}  // namespace picket
