@@ -101,6 +101,18 @@ class Run(unittest.TestCase):
             self.assertEqual((run.returncode, os.listdir(self.dir)), (EXIT_INTERRUPTED, []))
             self.assertEqual(list(filter(uses_directory, pathlib.Path("/proc").glob("[0-9]*"))), [])
 
+    @unittest.skipUnless(os.geteuid() == 0 and os.path.exists("/dev/fuse"), "it needs root and FUSE")
+    def test_the_rows_of_a_volume_run_and_leave_only_their_figures(self):
+        if subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc", "true"]).returncode != 0:
+            self.skipTest("unshare cannot create namespaces")
+        built = {"PICKET_BUILD_DIR": str(pathlib.Path(MASTER_PROGRAM).parent.parent)}
+        done = subprocess.run([sys.executable, BENCH / "volumes", "--dir=.", "--tiny", "--only=growth", "--json=figures"],
+                              cwd=self.dir, env=os.environ | built, capture_output=True, text=True)
+        self.assertEqual((done.returncode, os.listdir(self.dir)), (0, ["figures"]), done.stderr)
+        results = json.loads((self.dir / "figures").read_text())["results"]
+        self.assertEqual({result["name"].removesuffix("_cpu") for result in results if result["missed"] is not None},
+                         {"grow_ftruncate", "grow_fallocate", "far_write"})
+
     def test_what_is_wrong_is_said_before_anything_is_measured(self):
         for wrong in ("--json=nowhere/figures", "--chart=.", "--rounds=0", "--dir=nowhere", "--only=nothing", "--soak=0",
                       "--soak=nan", "--etcd-members=2", "--previous=.", "--chunks=0", "--only=soak"):
@@ -230,6 +242,23 @@ class Verdicts(unittest.TestCase):
         self.assertEqual([missed("write_r3", 3.1, 1.1), missed("write_r3", 2.9, 5), missed("list", 1.1, 1.1), missed("list", 5, 0.9)],
                          [False, True, False, True])
         self.assertTrue(any(misses([])), "nothing was compared")
+
+    def test_a_volume_row_is_held_to_the_median_of_its_ratios_to_its_own_baseline(self):
+        volumes = runpy.run_path(str(BENCH / "volumes"))
+
+        def result(name, rounds):
+            return volumes["summarize"](next(row for row in volumes["ROWS"] if row.name == name), rounds)
+
+        def untar(*seconds):
+            return [{"untar": each} for each in seconds]
+        alone = {"volume": untar(1, 2, 4), "local disk": untar(9, 9, 9)}
+        results = [result("untar", alone | {"MooseFS": untar(1, middle, 40)}) for middle in (4.2, 3.8)]
+        results.append(result("untar", alone))
+        self.assertEqual([each["missed"] for each in results], [False, True, None])
+        self.assertEqual(results[1]["speed_ratios"]["MooseFS"], {"median": 1.9, "range": [1, 10]})
+        self.assertEqual(volumes["table"](results).count("MISSED"), 1)
+        self.assertEqual([result("far_write", {"volume": [{"far_write": far, "near_write": 1}], "local disk": [{}]})["missed"]
+                          for far in (1.9, 2.1)], [False, True])
 
 
 if __name__ == "__main__":
