@@ -1,4 +1,4 @@
-// Grants: mint, ask, make equal under a version of its own, commit, lease (docs/protocol/recovery.md, "Pipeline recovery").
+// Grants: mint, ask, make equal under a version of its own, commit, lease (docs/protocol/replication.md, "Pipeline recovery").
 #include <algorithm>
 #include <bit>
 

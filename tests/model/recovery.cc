@@ -1,4 +1,4 @@
-// Lease recovery: a fresh generation, BEGIN, content and length, FINISH, commit (docs/protocol/recovery.md, "Lease recovery").
+// Lease recovery: a fresh generation, BEGIN, content and length, FINISH, commit (docs/protocol/replication.md, "Lease recovery").
 #include <algorithm>
 
 #include "tests/model/chunk_model.h"

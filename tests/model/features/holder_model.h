@@ -1,4 +1,4 @@
-// What a job holds on a mount ends with its lock. This is a design, which the code does not follow yet.
+// What a job holds on a mount ends with its lock (I1006).
 //
 // One job works under a guard's lock, with a file lock and a write session. Its mount was either given the sequencer,
 // or took the lock through flock(2). The job can pause anywhere, and never learns that it has lost the lock. A

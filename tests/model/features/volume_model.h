@@ -1,4 +1,4 @@
-// A volume has one writer. This is a design, which the code does not follow yet.
+// A volume has one writer (I1000 to I1002).
 //
 // Three mounts start one after the other. Each wants the volume's lock for itself, or attaches under one of two grants.
 // A controller sends each grant and each revocation without waiting for an answer, and they arrive at any later time,
