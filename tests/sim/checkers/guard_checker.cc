@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/rows_touched.h"
+#include "proto/attachment_records.pb.h"
 #include "tests/sim/checkers/guarded_effects.h"
 #include "tests/sim/checkers/metadata_rows.h"
 
@@ -40,6 +41,8 @@ class BatchCheck {
   void CheckInode(uint64_t id);
   void CheckLinks(uint64_t id, bool recursive);
   void CheckSession(uint64_t file);
+  void CheckSoleWriter(uint64_t attachment);
+  bool DeletesVolume(uint64_t guard);
   void CheckPaths();
 
   World* world_;
@@ -76,6 +79,7 @@ void BatchCheck::CheckResult() {
   for (const auto& [key, value] : after_.changed()) {
     if (key.starts_with(keys::kInodes)) CheckInode(FirstNumberOf(key));
     if (key.starts_with(keys::kLockMarks)) CheckMark(key);
+    if (key.starts_with(keys::kAttachments) && value && !before_.Value(key)) CheckSoleWriter(FirstNumberOf(key));
     if (key.starts_with(keys::kGuards)) {
       CheckGuard(FirstNumberOf(key));
       all_sessions = true;
@@ -90,10 +94,35 @@ void BatchCheck::CheckResult() {
   for (const std::string& key : after_.Keys(keys::kSessions)) CheckSession(FirstNumberOf(key));
 }
 
+bool BatchCheck::DeletesVolume(uint64_t guard) {
+  if (!before_.IsVolume(guard) || after_.Guard(guard)) return false;
+  return author_.method == proto::VOLUME || before_.Guard(guard).value_or(record::Guard()).volume().removed();
+}
+
+// A sole writer begins only when all that its predecessors had is gone (I1001).
+void BatchCheck::CheckSoleWriter(uint64_t attachment) {
+  const auto row = after_.Row<record::Attachment>(keys::Attachment(attachment));
+  if (!row || !row->sole_writer()) return;
+  const std::string& path = after_.PlaceOf(row->volume()).path;
+  for (const std::string& key : after_.Keys(keys::kAttachments)) {
+    const auto other = after_.Row<record::Attachment>(key);
+    if (other && FirstNumberOf(key) != attachment && other->volume() == row->volume()) {
+      Report("volume-two-holders", path + " gets a second attachment");
+    }
+  }
+  for (const std::string& key : after_.Keys(keys::kSessions)) {
+    const auto inode = after_.Inode(FirstNumberOf(key));
+    if (inode && after_.GuardsOf(FirstNumberOf(key), *inode).contains(row->volume())) {
+      Report("guard-old-stream", path + " gets a new holder while a file is open there");
+    }
+  }
+}
+
 void BatchCheck::CheckGuard(uint64_t directory) {
+  if (DeletesVolume(directory)) return;
   const MetadataRows::Place& place = after_.PlaceOf(directory);
   if (const auto old = before_.Guard(directory); old && !old->arming()) {
-    const bool cleared = !after_.Guard(directory) && author_.method == proto::GUARD;
+    const bool cleared = !after_.Guard(directory) && author_.method == proto::GUARD && !old->has_volume();
     const bool kept = IsArmed(directory) && before_.LockOf(directory) == after_.LockOf(directory);
     if (!cleared && !kept) Report("guard-lost", "the guard of " + place.path + " ends or changes");
   }
@@ -114,6 +143,8 @@ void BatchCheck::CheckMark(const std::string& key) {
   const auto old = before_.Row<record::LockMark>(key);
   const auto mark = after_.Row<record::LockMark>(key);
   if (!old || (mark && mark->token() >= old->token()) || author_.method == proto::GUARD) return;
+  const auto deletes = [this](const std::string& guard) { return DeletesVolume(FirstNumberOf(guard)); };
+  if (!mark && std::ranges::any_of(before_.Keys(keys::kGuards), deletes)) return;
   Report("guard-mark-fell", fmt::format("the mark of {} falls below {}", key.substr(1), old->token()));
 }
 
@@ -146,6 +177,12 @@ void BatchCheck::CheckSession(uint64_t file) {
   for (const uint64_t guard : after_.GuardsOf(file, *inode)) {
     if (!IsArmed(guard)) continue;
     const std::string what = fmt::format("inode {:016x} is open in {}", file, after_.PlaceOf(guard).path);
+    if (after_.IsVolume(guard)) {
+      const auto holder = after_.Row<record::Attachment>(keys::Attachment(session->attachment()));
+      const bool bound = session->recovering() || (holder && holder->volume() == guard);
+      if (!bound) Report("guard-unbound", what + " without an attachment of its volume");
+      continue;
+    }
     const uint64_t lock = after_.LockOf(guard);
     if (!IsBoundTo(*session, lock)) Report("guard-unbound", what + " without its lock");
     const auto held = after_.HeldLock(lock);
@@ -159,6 +196,7 @@ void BatchCheck::CheckSession(uint64_t file) {
 
 void BatchCheck::CheckPaths() {
   for (const std::string& key : before_.Keys(keys::kGuards)) {
+    if (DeletesVolume(FirstNumberOf(key))) continue;
     for (const uint64_t id : {FirstNumberOf(key), before_.LockOf(FirstNumberOf(key))}) {
       const std::string& path = before_.PlaceOf(id).path;
       if (after_.PlaceOf(id).path != path) Report("guard-moved", path + " is renamed, replaced or deleted");

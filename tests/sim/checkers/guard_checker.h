@@ -9,6 +9,9 @@
 //   guard-shape        guards nest, a lock file is guarded, or a guarded directory is implicit
 //   guard-lost         an armed guard ends or changes without a GUARD request
 //   guard-mark-fell    so does a lock's outside mark
+//   volume-two-holders a sole writer attaches to a volume that has another attachment
+//
+// In a volume, the holder's attachment stands for the lock.
 #pragma once
 
 #include <cstdint>

@@ -96,6 +96,7 @@ bool IsHeldLockOf(uint64_t guard, const proto::Sequencer& sequencer, MetadataRow
 }
 
 bool CallerHolds(uint64_t guard, const proto::Caller* caller, MetadataRows* rows) {
+  if (rows->IsVolume(guard)) return caller != nullptr && rows->HoldsVolume(caller->attachment(), guard);
   return caller != nullptr && std::ranges::any_of(caller->sequencers(), [&](const std::string& text) {
            const auto sequencer = ParseSequencer(text);
            return sequencer && IsHeldLockOf(guard, *sequencer, rows);
@@ -106,6 +107,7 @@ bool CallerHolds(uint64_t guard, const proto::Caller* caller, MetadataRows* rows
 bool SessionHolds(uint64_t guard, uint64_t file, MetadataRows* rows) {
   const auto session = rows->Session(file);
   if (!session) return false;
+  if (rows->IsVolume(guard)) return rows->HoldsVolume(session->attachment(), guard);
   const auto held = [&](const record::SessionLock& under) { return IsHeldLockOf(guard, under.lock(), rows); };
   return rows->Guard(guard).value_or(record::Guard()).arming() || std::ranges::any_of(session->locks(), held);
 }

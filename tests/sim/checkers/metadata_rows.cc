@@ -1,5 +1,7 @@
 #include "tests/sim/checkers/metadata_rows.h"
 
+#include "proto/attachment_records.pb.h"
+
 #include <utility>
 
 namespace picket::sim {
@@ -61,6 +63,11 @@ std::optional<record::Session> MetadataRows::HeldLock(uint64_t lock) {
   auto session = Session(lock);
   if (!session || !session->lock() || session->recovering() || session->mode() > proto::EXCLUSIVE) return std::nullopt;
   return session;
+}
+
+bool MetadataRows::HoldsVolume(uint64_t attachment, uint64_t guard) {
+  const auto row = Row<record::Attachment>(keys::Attachment(attachment));
+  return row && row->volume() == guard && row->end_reason().empty();
 }
 
 }  // namespace picket::sim

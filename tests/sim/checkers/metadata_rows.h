@@ -51,6 +51,9 @@ class MetadataRows {
   uint64_t LockOf(uint64_t guard);
   // The session of a lock that a client holds exclusively.
   std::optional<record::Session> HeldLock(uint64_t lock);
+  bool IsVolume(uint64_t guard) { return Guard(guard).value_or(record::Guard()).has_volume(); }
+  // Whether the attachment is one of that volume, and has not ended.
+  bool HoldsVolume(uint64_t attachment, uint64_t guard);
 
  private:
   MetaStore* store_;

@@ -103,6 +103,7 @@ std::vector<std::string> DrawWork(const Scenario& scenario, uint64_t seed, Rng r
   std::erase(all, kInterfaceWorkload);
   std::erase(all, kCodingWorkload);
   std::erase(all, kRoomWorkload);
+  std::erase(all, kVolumeWorkload);
   if (!scenario.work.empty()) {
     std::vector<std::string> work = scenario.work;
     const std::string& more = all[seed % all.size()];
@@ -188,12 +189,13 @@ Plan Draw(const Scenario& scenario, uint64_t seed) {
   }
   const Settings& s = plan.settings;
   const bool room = std::ranges::count(plan.work, kRoomWorkload) > 0;
+  const bool volumes = std::ranges::count(plan.work, kVolumeWorkload) > 0;
   const FaultPlan faults{.chunkservers = static_cast<size_t>(s.servers),
                          .clients = static_cast<size_t>(s.clients),
                          .masters = static_cast<size_t>(s.masters),
                          .from = 1s,
                          .to = std::chrono::seconds(s.seconds),
-                         .kinds = room && scenario.faults.empty() ? FaultsForRoom() : scenario.faults,
+                         .kinds = (room || volumes) && scenario.faults.empty() ? FaultsForRoom() : scenario.faults,
                          .gap = std::chrono::milliseconds(s.gap_ms),
                          .shortest = std::chrono::milliseconds(s.shortest_ms),
                          .longest = std::chrono::seconds(s.longest_s),
@@ -201,7 +203,8 @@ Plan Draw(const Scenario& scenario, uint64_t seed) {
                          .client_percent = s.client_percent,
                          .away = static_cast<size_t>(s.away)};
   plan.faults = DrawFaults(streams.Stream("faults"), faults);
-  if (room) DrawShortages(streams.Stream("shortages"), faults, &plan.faults);
+  // Shortages stop the holder of a volume, so half of its runs have none.
+  if (room || (volumes && seed % 2 == 0)) DrawShortages(streams.Stream("shortages"), faults, &plan.faults);
   if (s.late_percent > 0) DrawLate(streams.Stream("late requests"), faults, s.late_percent, &plan.faults);
   return plan;
 }

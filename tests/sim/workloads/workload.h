@@ -70,6 +70,7 @@ std::unique_ptr<Workload> MakeSnapshotWriters(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeGatewayStreams(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeMounts(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeRoom(const Surroundings& surroundings);
+std::unique_ptr<Workload> MakeVolumes(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeFencedJobs(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeGuardedJobs(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeInterfaces(const Surroundings& surroundings);
@@ -82,6 +83,8 @@ std::unique_ptr<Workload> MakeTogether(std::vector<std::unique_ptr<Workload>> pa
 inline constexpr std::string_view kMountWorkload = "mounts";
 // Every sixteenth seed that names no workload runs it alone, with faults that destroy no data and with full disks.
 inline constexpr std::string_view kRoomWorkload = "room";
+// It has the same needs, and runs only where it is named.
+inline constexpr std::string_view kVolumeWorkload = "volumes";
 // Its short locks are made for faults of clients and masters, and it runs only where it is named.
 inline constexpr std::string_view kJobWorkload = "fenced_jobs";
 // The same holds for this one.
