@@ -17,6 +17,8 @@ from .interfaces import nodes as interface_nodes
 from .links import bridge
 from .mounts import nodes as mount_nodes
 from .run import Run, repro_command
+from .volumes import ledger, services, steps
+from .volumes import run as volumes
 
 EXIT_PASSED, EXIT_VIOLATION, EXIT_USAGE, EXIT_CANNOT, EXIT_INTERRUPTED = 0, 1, 2, 3, 130
 EXIT_OF = {"passed": EXIT_PASSED, "failed": EXIT_VIOLATION, "interrupted": EXIT_INTERRUPTED}
@@ -26,6 +28,7 @@ GATEWAYS, GATEWAYS_MAX = 3, 10
 MOUNTS, MOUNTS_MAX = 2, 10
 MASTERS_MAX = 9
 CLIENTS_MAX = CHUNKSERVERS_MAX = 100
+TAKEOVERS, TAKEOVERS_MAX = 20, 1000
 
 
 def fail(code, text):
@@ -73,6 +76,14 @@ def parser():
                      help="namespaces where permitted, else loopback with a proxy [auto]")
     run.add_argument("--keep", action="store_true", help="keep the servers' directories even if it passes")
     run.add_argument("--json", action="store_true", help="the report as one JSON document")
+    held = commands.add_parser("volumes", help="run databases on volumes, through takeovers and faults; needs root")
+    held.add_argument("--services", metavar="LIST", default="postgres", help="names with commas between, or all [postgres]")
+    held.add_argument("--steps", metavar="LIST", default="all", help="names with commas between; each runs at least once [all]")
+    held.add_argument("--takeovers", type=int, default=TAKEOVERS, metavar="N", help=f"at least so many for each [{TAKEOVERS}]")
+    held.add_argument("--seed", type=int, metavar="S", help="of the plan [random]")
+    held.add_argument("--dir", metavar="D", help="new or empty directory for all of the run [in the temporary directory]")
+    held.add_argument("--keep", action="store_true", help="keep the servers' directories even if it passes")
+    held.add_argument("--json", action="store_true", help="the report as one JSON document")
     for name, text in (("report", "print the report of a run again"), ("check", "run the checker over a run again")):
         command = commands.add_parser(name, help=text)
         command.add_argument("directory", metavar="DIR")
@@ -89,9 +100,11 @@ def main(arguments):
             return print_version()
         if options.command == "run":
             return run(options, arguments)
+        if options.command == "volumes":
+            return run_volumes(options)
         if options.command:
             return again(options)
-        raise Usage("run, report, check or --list; --help says more")
+        raise Usage("run, volumes, report, check or --list; --help says more")
     except Usage as problem:
         return fail(EXIT_USAGE, problem)
 
@@ -117,6 +130,8 @@ def list_all():
     show("Workloads", user_workloads(worker) if worker else {"(picket-torture-worker not found)": ""})
     show("Interfaces", interface_nodes.NAMES)
     show("Scenarios", {name: text for name, (text, _) in scenarios.SCENARIOS.items()})
+    show("Services of `volumes`", {name: f"Debian: {service.package}" for name, service in services.ALL.items()})
+    show("Steps of `volumes`", {name: step.text for name, step in steps.ALL.items()})
     return EXIT_PASSED
 
 
@@ -186,6 +201,26 @@ def run(options, arguments):
         options.mounts = 0 if options.no_mounts_reason else MOUNTS
     options.repro = repro_command(options)
     return execute(options)
+
+
+def run_volumes(options):
+    if not 1 <= options.takeovers <= TAKEOVERS_MAX:
+        raise Usage(f"--takeovers {options.takeovers}: 1 to {TAKEOVERS_MAX} are possible")
+    options.services = chosen("service", options.services, list(services.ALL))
+    options.steps = chosen("step", options.steps, list(steps.ALL))
+    if not options.services:
+        raise Usage("--services: name at least one")
+    picket, etcd = programs.find("picket"), programs.find_etcd()
+    if not picket or not etcd:
+        return fail(EXIT_CANNOT, f"not found: {'etcd (Debian: etcd-server)' if picket else 'picket'}")
+    if obstacle := bridge.missing_tools() or volumes.obstacle(options.services):
+        return fail(EXIT_CANNOT, obstacle)
+    options.seed = random.SystemRandom().randrange(1, 1 << 31) if options.seed is None else options.seed
+    options.directory = make_directory(options)
+    try:
+        return EXIT_OF[volumes.execute(options, picket, etcd)]
+    except ledger.Violation as problem:
+        return fail(EXIT_CANNOT, f"{problem}; the logs are in {options.directory}/cluster/logs")
 
 
 def chosen(kind, text, known):
