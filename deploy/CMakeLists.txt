@@ -20,3 +20,4 @@ foreach(unit picket-master.service picket-chunkserver@.service picket-gateway.se
 endforeach()
 install(FILES systemd/sysusers.conf DESTINATION lib/sysusers.d RENAME picket.conf)
 install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/picket/monitoring)
+install(FILES systemd/postgresql-on-volume.service DESTINATION ${CMAKE_INSTALL_DATADIR}/picket/examples)

@@ -84,7 +84,8 @@ Error Public(const picket::Error& error) {
   out.cluster_full = error.detail == ErrorDetail::kClusterFull;
   out.guarded = error.detail == ErrorDetail::kGuarded;
   out.denied_by_mode = error.subdetail == ErrorDetail::kDeniedByMode;
-  if (out.guarded && error.subdetail != ErrorDetail::kMirrorDestination) out.next_step += kLibraryAdvice;
+  const bool lock_helps = error.subdetail != ErrorDetail::kMirrorDestination && error.subdetail != ErrorDetail::kInVolume;
+  if (out.guarded && lock_helps) out.next_step += kLibraryAdvice;
   return out;
 }
 

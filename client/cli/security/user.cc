@@ -71,8 +71,9 @@ std::string UserOptionsMistake(const std::string& verb, const UserOptions& optio
     return lists || flags ? "" : "modify: give what to change, such as --add-groups A,B";
   }
   if (verb != "add") return "";
-  if (who.role == "host" && who.acts_for.empty()) {
-    return "--role host: name the users for whom it may act, as --acts-for A,B or --acts-for '*'";
+  if (who.role == "host" && who.acts_for.empty() && !who.mount_only) {
+    return "--role host: name the users for whom it may act, as --acts-for A,B or --acts-for '*'; "
+           "a node that only mounts volumes needs --mount-only instead";
   }
   if (who.role == "user" && who.acts_for.empty() != who.proxy_from.empty()) {
     return "a proxy user needs both --acts-for and --from NETWORKS (or '*'); a gateway needs --role host";

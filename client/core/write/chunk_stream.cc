@@ -41,12 +41,13 @@ void ChunkStream::Send(const Packet& packet, bool sync, bool flush) {
   TransmitNext(std::move(request), Payload(packet.data));
 }
 
-void ChunkStream::Overwrite(const Packet& packet) {
+void ChunkStream::Overwrite(const Packet& packet, bool sync) {
   PICKET_CHECK(packet.end() <= end_);
   proto::WritePacketRequest request;
   request.mutable_piece_crcs()->Assign(packet.crcs.begin(), packet.crcs.end());
   request.set_offset(packet.offset);
   request.set_overwrite(true);
+  request.set_sync(sync);
   TransmitNext(std::move(request), Payload(packet.data));
 }
 

@@ -43,7 +43,7 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
   // With flush: told() may reach its end together with acked().
   void Send(const Packet& packet, bool sync, bool flush = false);
   // Replaces bytes: the packet must end at or below end().
-  void Overwrite(const Packet& packet);
+  void Overwrite(const Packet& packet, bool sync);
   // No bytes: all that was sent so far is made durable.
   void SendSync();
   // No bytes, and outside the sequence: every member is told what is acknowledged.

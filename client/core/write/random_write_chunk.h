@@ -33,7 +33,7 @@ class RandomWriteChunk {
   // open; then it may be called again.
   Task<Status> Begin(std::optional<proto::ChunkLocation> there, bool waits_for_servers);
   // Returns when the bytes are on their way. A gap before them is filled with zeros.
-  Task<Status> WriteAt(uint64_t at, Buffer data);
+  Task<Status> WriteAt(uint64_t at, Buffer data, bool sync_follows = false);
   Task<Status> Flush();
   Task<Status> Sync();
   // Flushes, seals and commits; with `close`, the file is closed in the same batch.
@@ -75,7 +75,7 @@ class RandomWriteChunk {
   // ---- packets (random_write_packets.cc)
   // Moves packets and repairs the stream until `done`.
   Task<Status> Drive(Condition done);
-  Task<Status> Put(uint64_t at, Buffer data);
+  Task<Status> Put(uint64_t at, Buffer data, bool sync_follows = false);
   void SendNext();
   void Absorb();
   Status Rewind();

@@ -85,12 +85,15 @@ void RandomWriteChunk::ResendUnsynced(uint64_t length) {
 
 void RandomWriteChunk::SendNext() {
   Op& op = ops_[sent_];
+  // The last packet carries the sync that is being waited for.
+  const bool sync = sync_wanted_ && tell_wanted_ && sent_ + 1 == ops_.size();
   if (op.overwrite) {
-    stream_->Overwrite(op.packet);
+    stream_->Overwrite(op.packet, sync);
   } else {
-    stream_->Send(op.packet, false);
+    stream_->Send(op.packet, sync, /*flush=*/sync);
   }
   op.serial = stream_->serial();
+  if (sync) sync_serial_ = op.serial;
   ++sent_;
   dirty_ = true;
 }
@@ -120,7 +123,7 @@ Task<Status> RandomWriteChunk::Drive(Condition done) {
 }
 
 // From a position at or below the planned end.
-Task<Status> RandomWriteChunk::Put(uint64_t at, Buffer data) {
+Task<Status> RandomWriteChunk::Put(uint64_t at, Buffer data, bool sync_follows) {
   while (!data.empty()) {
     uint64_t size = std::min<uint64_t>(data.size(), PacketRoom(at, file_.chunk_size()));
     const bool overwrite = at < tail_;
@@ -130,19 +133,20 @@ Task<Status> RandomWriteChunk::Put(uint64_t at, Buffer data) {
     at += size;
     tail_ = std::max(tail_, at);
     data = data.Slice(size, data.size() - size);
+    if (data.empty() && sync_follows) break;
     PICKET_CO_TRY(co_await Drive([](const RandomWriteChunk& s) { return s.AllSent(); }));
   }
   co_return Status();
 }
 
-Task<Status> RandomWriteChunk::WriteAt(uint64_t at, Buffer data) {
+Task<Status> RandomWriteChunk::WriteAt(uint64_t at, Buffer data, bool sync_follows) {
   // After a refusal the caller gives the same bytes again, which must not pile up.
   if (!AllSent()) PICKET_CO_TRY(co_await Drive([](const RandomWriteChunk& s) { return s.AllSent(); }));
   while (tail_ < at) {
     const uint64_t room = std::min(at - tail_, PacketRoom(tail_, file_.chunk_size()));
     PICKET_CO_TRY(co_await Put(tail_, GapZeros().Slice(0, room)));
   }
-  co_return co_await Put(at, std::move(data));
+  co_return co_await Put(at, std::move(data), sync_follows);
 }
 
 Task<Status> RandomWriteChunk::Flush() {
@@ -153,7 +157,7 @@ Task<Status> RandomWriteChunk::Flush() {
 }
 
 Task<Status> RandomWriteChunk::Sync() {
-  sync_wanted_ = dirty_;
+  sync_wanted_ = dirty_ || !AllSent();
   PICKET_CO_TRY(co_await Flush());
   co_return doubt_ ? Fail(*doubt_) : Status();
 }

@@ -60,10 +60,13 @@ Task<Status> RandomWriteSession::Reach(uint64_t offset) {
 
 Task<Status> RandomWriteSession::Open(uint64_t index) {
   if (chunks_.size() == kMaxOpen) PICKET_CO_TRY(co_await SealFirst(1));
-  auto found = co_await file_.Locate(index, 1, file_.options.patience);
-  if (!found) co_return Fail(std::move(found).error());
-  std::optional<proto::ChunkLocation> there;
-  if (found->chunks_size() > 0 && found->chunks(0).index() == index) there = found->chunks(0);
+  std::optional<proto::ChunkLocation> there = std::exchange(put_, std::nullopt);
+  if (!there || index != 0) {
+    auto found = co_await file_.Locate(index, 1, file_.options.patience);
+    if (!found) co_return Fail(std::move(found).error());
+    const bool exists = found->chunks_size() > 0 && found->chunks(0).index() == index;
+    there = exists ? std::optional(found->chunks(0)) : std::nullopt;
+  }
   if (!there) PICKET_CO_TRY(co_await SealFirst(chunks_.size()));  // a new chunk is open alone
 
   const size_t others = chunks_.size();
@@ -176,22 +179,23 @@ uint64_t RandomWriteSession::UnsyncedMemory() const {
 
 // ---- the caller's side -----------------------------------------------------------------------------
 
-Task<Status> RandomWriteSession::WriteAt(std::shared_ptr<RandomWriteSession> self, uint64_t offset, Buffer data) {
+Task<Status> RandomWriteSession::WriteAt(std::shared_ptr<RandomWriteSession> self, uint64_t offset, Buffer data,
+                                         bool sync_follows) {
   PICKET_CO_TRY(self->file_.Usable());
   // Refused before anything is begun: the writer stays good for other writes, and for its close.
   if (offset > kMaxFileBytes || data.size() > kMaxFileBytes - offset) {
     co_return Fail(Code::kInvalidArgument,
                    self->file_.options.path + ": a file cannot be longer than " + std::to_string(kMaxFileBytes) + " bytes");
   }
-  co_return co_await InTurn(self, self->Write(offset, std::move(data)));
+  co_return co_await InTurn(self, self->Write(offset, std::move(data), sync_follows));
 }
 
-Task<Status> RandomWriteSession::Write(uint64_t offset, Buffer data) {
+Task<Status> RandomWriteSession::Write(uint64_t offset, Buffer data, bool sync_follows) {
   while (!data.empty()) {
     const uint64_t at = offset % file_.chunk_size();
     const uint64_t size = std::min<uint64_t>(data.size(), file_.chunk_size() - at);
     PICKET_CO_TRY(co_await Reach(offset));
-    PICKET_CO_TRY(co_await chunks_.back().WriteAt(at, data.Slice(0, size)));
+    PICKET_CO_TRY(co_await chunks_.back().WriteAt(at, data.Slice(0, size), sync_follows && size == data.size()));
     written_ += size;
     position_ = offset += size;
     data = data.Slice(size, data.size() - size);

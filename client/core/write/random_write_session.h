@@ -41,7 +41,8 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
     idle_.Start(weak_from_this());
   }
 
-  static Task<Status> WriteAt(std::shared_ptr<RandomWriteSession> self, uint64_t offset, Buffer data);
+  static Task<Status> WriteAt(std::shared_ptr<RandomWriteSession> self, uint64_t offset, Buffer data,
+                              bool sync_follows);
   static Task<Result<proto::FileStatus>> Close(std::shared_ptr<RandomWriteSession> self);
   // Runs `step` when nothing else does. Its failure ends the session, and a lost one is explained.
   static Task<Status> InTurn(std::shared_ptr<RandomWriteSession> self, Task<Status> step);
@@ -72,7 +73,7 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
   uint64_t EndBy(uint64_t (RandomWriteChunk::*length)() const) const;
 
   // ---- steps
-  Task<Status> Write(uint64_t offset, Buffer data);
+  Task<Status> Write(uint64_t offset, Buffer data, bool sync_follows = false);
   Task<Status> SealOld();
   Task<Status> RecoverLast(std::shared_ptr<const Pipeline> pipeline, Error cause);
   Task<Status> Finish();
@@ -91,6 +92,7 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
   uint64_t position_ = 0;               // behind the last write
   std::list<RandomWriteChunk> chunks_;  // that are open, in the order of their last writes
   FifoLock turn_{env_};
+  std::optional<proto::ChunkLocation> put_;  // the first chunk, from its put until another one or itself is opened
   bool watched_ = false;
   IdleWatch idle_{file_, std::bind_front(&RandomWriteSession::LastChunk, this),
                   std::bind_front(&RandomWriteSession::RecoverIdle, this)};

@@ -16,6 +16,9 @@ Task<Status> RandomWriteSession::Whole(Buffer content, bool close) {
     if (!committed) co_return Fail(committed.error());
     if (*committed) {
       written_ = position_ = content.size();
+      put_.emplace().set_chunk(reserved->token().chunk());
+      put_->set_version(reserved->token().version());
+      put_->set_length(content.size());
       co_return Status();
     }
   }

@@ -7,8 +7,8 @@ namespace picket {
 RandomWriter::RandomWriter(std::shared_ptr<RandomWriteSession> session) : session_(std::move(session)) {}
 RandomWriter::~RandomWriter() { session_->file().Detach(); }
 
-Task<Status> RandomWriter::WriteAt(uint64_t offset, Buffer data) {
-  return RandomWriteSession::WriteAt(session_, offset, std::move(data));
+Task<Status> RandomWriter::WriteAt(uint64_t offset, Buffer data, bool sync_follows) {
+  return RandomWriteSession::WriteAt(session_, offset, std::move(data), sync_follows);
 }
 Task<Status> RandomWriter::Flush() { return RandomWriteSession::InTurn(session_, session_->FlushLast()); }
 Task<Status> RandomWriter::Sync() { return RandomWriteSession::InTurn(session_, session_->SyncAll()); }

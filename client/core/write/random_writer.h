@@ -36,8 +36,9 @@ class RandomWriter {
   RandomWriter(const RandomWriter&) = delete;
 
   // Takes all of `data`, which must not change afterwards, or fails. Returns when it is on its way, not when it
-  // is acknowledged. A gap inside the chunk is filled with zeros.
-  Task<Status> WriteAt(uint64_t offset, Buffer data);
+  // is acknowledged. A gap inside the chunk is filled with zeros. With `sync_follows`, the last packet waits for the
+  // next call, so that a Sync can travel with it.
+  Task<Status> WriteAt(uint64_t offset, Buffer data, bool sync_follows = false);
   // Everything written so far is applied on every member, so a crash of any process loses none.
   Task<Status> Flush();
   // Flush, and durable on every member.

@@ -236,11 +236,12 @@ Status Writes::Judge(const NodeRef& node, const Session& session, const Status& 
   return Stale("the session has ended");
 }
 
-Task<Status> Writes::HandOver(NodeRef node, std::shared_ptr<Session> session) {
-  const Extent extent = session->in_hand ? *session->in_hand : session->pending.TakeNext();
+Task<Status> Writes::HandOver(NodeRef node, std::shared_ptr<Session> session, bool sync_follows) {
+  const Extent extent = session->in_hand ? *session->in_hand : session->pending.TakeJoined(env_);
   session->in_hand = extent;
   session->untouched = false;
-  const Status written = co_await session->writer->WriteAt(extent.offset, extent.bytes);
+  const Status written =
+      co_await session->writer->WriteAt(extent.offset, extent.bytes, sync_follows && session->pending.empty());
   PICKET_CO_TRY(Judge(node, *session, written));
   session->in_hand.reset();
   session->unflushed_bytes += extent.bytes.size();
@@ -432,7 +433,7 @@ Task<Status> Writes::Store(NodeRef node, std::shared_ptr<Session> session, bool 
     session->untouched = false;
     co_return Judge(node, *session, written);
   }
-  while (session->HasBuffered()) PICKET_CO_TRY(co_await HandOver(node, session));
+  while (session->HasBuffered()) PICKET_CO_TRY(co_await HandOver(node, session, /*sync_follows=*/!close));
   if (node->owned) PICKET_CO_TRY(co_await StoreLength(node, session));
   if (close) co_return Status();
   const Status synced = PICKET_MUTANT(mount_fsync_durable) ? co_await writer.Flush() : co_await writer.Sync();

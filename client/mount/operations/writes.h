@@ -97,7 +97,7 @@ class Writes {
   // These require the node's session_turn.
   // Gives the node a session under exactly the caller's locks (I712).
   Task<Status> OpenInTurn(Caller caller, NodeRef node, bool for_pages);
-  Task<Status> HandOver(NodeRef node, std::shared_ptr<Session> session);
+  Task<Status> HandOver(NodeRef node, std::shared_ptr<Session> session, bool sync_follows = false);
   // Makes what the writer has been given readable. With `sync` it is durable too, and the writer frees its memory.
   Task<Status> FlushWriter(NodeRef node, std::shared_ptr<Session> session, bool sync);
   // Gives the buffer to the writer, and makes it readable.

@@ -75,6 +75,16 @@ Extent Extents::TakeNext() {
   return extent;
 }
 
+Extent Extents::TakeJoined(Env& env) {
+  std::vector<Extent> run{TakeNext()};
+  const uint64_t begin = run.front().offset;
+  for (auto next = extents_.find(taken_end_); next != extents_.end(); next = extents_.find(taken_end_)) {
+    if (taken_end_ % kPacketBytes == 0 || taken_end_ + next->second.size() - begin > kJoinedBytes) break;
+    run.push_back(TakeNext());
+  }
+  return {begin, Overlay(env, begin, taken_end_ - begin, {}, run)};
+}
+
 void Extents::Remove(uint64_t begin, uint64_t end) { bytes_ -= RemoveExtents(extents_, begin, end); }
 
 }  // namespace picket::mount

@@ -31,11 +31,14 @@ class Extents {
   bool Overlaps(uint64_t begin, uint64_t end) const;
   // Removes the extent after the one that was taken last, or else the first. REQUIRES: !empty().
   Extent TakeNext();
+  // The same, joined with those that follow it without a gap, while they are small.
+  Extent TakeJoined(Env& env);
   void Remove(uint64_t begin, uint64_t end);
   void Clear() { *this = Extents(); }
 
  private:
   static constexpr uint64_t kOverheadBytes = 128;  // of one extent
+  static constexpr uint64_t kJoinedBytes = 64 << 10;
 
   std::map<uint64_t, Buffer> extents_;  // by offset; disjoint and not empty
   uint64_t bytes_ = 0;

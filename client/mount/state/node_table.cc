@@ -120,8 +120,15 @@ void NodeTable::EntriesChanged(Node& directory, uint64_t revision, int subdirect
 std::optional<NodeRef> NodeTable::OwnChild(const Node& parent, const std::string& name) const {
   if (!parent.owned || name == kSnapshotDirectory) return std::nullopt;
   NodeRef node = Child(parent, name);
-  if (!node && !parent.complete) return std::nullopt;
+  if (!node && !parent.complete && !removed_names_.contains({parent.id, name})) return std::nullopt;
   return node;
+}
+
+void NodeTable::NoteRemoved(Node& parent, const std::string& name) {
+  DropName(parent, name);
+  if (!parent.owned || parent.complete) return;
+  if (removed_names_.size() == kMaxRemovedNames) removed_names_.clear();
+  removed_names_.emplace(parent.id, name);
 }
 
 Entry NodeTable::EntryOf(const Node& parent, Node& node) const {
@@ -166,6 +173,7 @@ void NodeTable::EvictOne() {
 
 void NodeTable::AddName(Node& parent, const std::string& name, Node& node) {
   Node::Name added{parent.id, name};
+  if (!removed_names_.empty()) removed_names_.erase({parent.id, name});
   if (!node.names.empty() && node.names.back() == added) return;
   DropName(parent, name);
   if (!parent.children) parent.children = std::make_unique<std::unordered_map<std::string, NodeId>>();

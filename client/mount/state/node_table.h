@@ -7,6 +7,7 @@
 #include <array>
 #include <list>
 #include <map>
+#include <set>
 #include <unordered_map>
 
 #include "client/mount/state/cache_period.h"
@@ -47,6 +48,8 @@ class NodeTable {
   void EntriesChanged(Node& directory, uint64_t revision, int subdirectories) const;
   // What an owned directory knows of the name: its node, or null if it is missing. Nothing: ask the master.
   std::optional<NodeRef> OwnChild(const Node& parent, const std::string& name) const;
+  // This mount has removed the name. A database looks for its journal again before each transaction.
+  void NoteRemoved(Node& parent, const std::string& name);
 
   void AddName(Node& parent, const std::string& name, Node& node);
   void DropName(Node& parent, const std::string& name);
@@ -93,6 +96,8 @@ class NodeTable {
   const Options& options_;
   CachePeriod cache_period_{env_, options_.cache_timeout};
   bool sole_writer_ = false;
+  static constexpr size_t kMaxRemovedNames = 1024;
+  std::set<std::pair<NodeId, std::string>> removed_names_;  // of owned directories that are not complete
   Mono last_forgotten_;  // of an owned node that had changed: an answer to an earlier request may lack that change
   bool prunes_ = true;  // see KernelCache::Prune
   NodeId next_id_ = kRootNode;

@@ -1,7 +1,7 @@
 """Runs each command line through Hadoop's FsShell, against a gateway, and through `picket dfs`.
 
 Both start from the same files. Their exit codes, their standard output, and the resulting files in the store and in a
-local directory are compared. The differences that are asserted here are those of docs/hdfs/shell.md.
+local directory are compared. The differences that are asserted here are those of docs/hdfs.md.
 
 In a line, $T is the user's home directory in the store, $L the local directory and $G the gateway's hdfs:// URI.
 """

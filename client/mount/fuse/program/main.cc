@@ -30,7 +30,7 @@ namespace {
 
 // A part of picket(1)'s codes.
 int ExitCodeOfError(const Error& error) {
-  switch (client::KindOf(error.code)) {
+  switch (client::Public(error).kind) {
     case client::ErrorKind::kInvalidArgument:
       return 2;
     case client::ErrorKind::kNotFound:
@@ -45,6 +45,7 @@ int ExitCodeOfError(const Error& error) {
     case client::ErrorKind::kAlreadyExists:
     case client::ErrorKind::kNotEmpty:
     case client::ErrorKind::kConflict:
+    case client::ErrorKind::kLeaseHeld:
       return 9;
     default:
       return 1;

@@ -1,5 +1,5 @@
 // The state matrix of lease recovery: every pair and triple of what a participant can be, against the rules as
-// docs/protocol/recovery.md states them; and the findings of the model checker, each by name.
+// docs/protocol/replication.md states them; and the findings of the model checker, each by name.
 #include "master/writing/recovery/recovery_plan.h"
 
 #include <gmock/gmock.h>
