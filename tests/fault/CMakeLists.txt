@@ -6,6 +6,7 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   picket_executable(library-job COLD SOURCES hdfs/library_job.cc LINK picket_client)
   picket_executable(library-client COLD SOURCES defaults/library_client.cc LINK picket_client)
   add_dependencies(picket_quick library-client)
+  picket_executable(library-volumes COLD SOURCES commands/library_volumes.cc LINK picket_client)
 
   # Servers whose mutation points can be switched off, for runs that must notice.
   foreach(folder master chunkserver client/gateway)
@@ -15,6 +16,13 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
     set_target_properties(switchable-${role} PROPERTIES OUTPUT_NAME picket-${role} RUNTIME_OUTPUT_DIRECTORY switchable)
   endforeach()
   target_link_libraries(switchable-gateway PRIVATE picket_env_gss)
+
+  # For tests/mutants, which builds it: runs a case of mount_holdings_test.py with such a mount.
+  add_executable(switchable-mount EXCLUDE_FROM_ALL $<TARGET_OBJECTS:picket_strings> $<TARGET_OBJECTS:picket-mount>)
+  target_link_libraries(switchable-mount PRIVATE picket_fuse picket_client picket_daemon picket_mutation_switch)
+  file(GENERATE OUTPUT switchable/fault_mount_holdings INPUT mount/fault_mount_holdings.in USE_SOURCE_PERMISSIONS)
+  add_custom_target(fault_mount_holdings)
+  add_dependencies(fault_mount_holdings switchable-mount picket picket-master picket-chunkserver)
 
   file(GLOB scripts CONFIGURE_DEPENDS *_test.py */*_test.py)
   if(PICKET_SANITIZE)
@@ -27,7 +35,7 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   # The suites of the default tier: faults on real processes, then a round trip through each interface. They must need
   # only the packages of `deploy/install-deps --tests` and the programs of picket_quick. All others run with --full.
   set(quick_suites adopt demo failover group_failover lease lock_fence mount_fence primary_loss quarantine records repair
-    cli debian_clients defaults group_dev mount_programs overrides python_api secure_users)
+    cli debian_clients defaults group_dev mount_programs overrides python_api secure_users volume_files)
 
   # picket_fault_test(NAME SECONDS): NAME_test.py of this folder or a subfolder, with that many seconds at most.
   # Its label is its subfolder.

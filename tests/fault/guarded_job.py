@@ -13,9 +13,9 @@ GUARDED = "/data/out"
 
 
 @contextlib.contextmanager
-def holding(who: Cluster, lock: str = LOCK) -> Iterator[str]:
+def holding(who: Cluster, lock: str = LOCK, *options: str) -> Iterator[str]:
     """Yields the sequencer. The lock has ended when the block is left."""
-    with background(who.start("lock", lock, "--", "sh", "-c", "echo $PICKET_SEQUENCER; read line",
+    with background(who.start("lock", *options, lock, "--", "sh", "-c", "echo $PICKET_SEQUENCER; read line",
                               stdin=subprocess.PIPE)) as holder:
         sequencer = holder.stdout.readline().decode().strip()
         assert sequencer, holder.stderr.read()

@@ -14,7 +14,7 @@ from security.secure_case import SecureTest
 
 MARKUP = "<img src=x onerror=alert(1)>\"'&amp;$(exit 1) #?%41*"
 PAGES = ("", "servers", "files", "writers", "repair", "fencing", "guards", "gateways", "users", "quotas",
-         "snapshots", "buckets", "checks")
+         "snapshots", "volumes", "buckets", "checks")
 
 
 class BrowserTest(ClusterTest):
@@ -60,6 +60,22 @@ class Pages(BrowserTest):
         self.visit("users")
         self.assertNotIn("ann", self.browser.wait_for(".card", "Limits", "nobody", "4321"))
         self.browser.wait_for(".card", "At the master", "%")
+
+    def test_volumes_and_their_grants(self) -> None:
+        self.visit("volumes")
+        self.browser.wait_for(".card", "There is no volume", "picket volume create")
+        self.cluster.ok("volume", "create", "free", "--size", "1MiB", "--shared")
+        self.cluster.ok("volume", "create", "taken", "--size", "2GiB")
+        self.cluster.ok("volume", "grant", "taken", "--to", "<i>node", "--id", "<u>pod")
+        self.cluster.ok("volume", "create", "private", "--size", "1MiB")
+        self.cluster.ok("chmod", "755", "/volumes/free", "/volumes/taken")
+        self.browser.wait_for("tr", "free", "shared", "nobody")
+        self.browser.wait_for("tr", "taken", "of 2", "granted to <i>node, not mounted", "<u>pod")
+        self.assertEqual((len(self.browser.texts("tbody tr")), self.browser.texts("main i, main u")), (2, []))
+        self.browser.click("td a", "taken")
+        self.browser.wait_for("h1", "volumes", "taken", "data")
+        self.cluster.ok("volume", "revoke", "taken", "--id", "<u>pod")
+        self.cluster.ok("volume", "rm", "free", "taken", "private")
 
     def test_a_symbolic_link_shows_its_target_as_text(self) -> None:
         self.cluster.ok("mkdir", "/links")

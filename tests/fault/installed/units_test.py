@@ -41,6 +41,14 @@ class Installed(unittest.TestCase):
         # An unknown key is only a warning. The machine's own units may have warnings too.
         self.assertEqual((done.returncode, re.findall(r".*picket.*", done.stderr)), (0, []), done.stderr)
 
+    @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd is not installed")
+    def test_the_example_for_a_volume_is_valid(self) -> None:
+        """mount/volume_databases_test.py runs its command."""
+        unit = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "postgresql-on-volume.service")
+        unit.write_text((SOURCE / "deploy/systemd" / unit.name).read_text().replace("/usr/bin/picket", PICKET))
+        done = subprocess.run(["systemd-analyze", "verify", "--man=no", unit], capture_output=True, text=True)
+        self.assertEqual((done.returncode, re.findall(r".*on-volume.*", done.stderr)), (0, []), done.stderr)
+
     def test_every_program_and_manual_page_has_the_projects_version(self) -> None:
         version, = re.findall(r"project\(picket VERSION (\S+)", (SOURCE / "CMakeLists.txt").read_text())
         for program in (PICKET, *SERVERS.values(), os.environ["PICKET_TORTURE_WORKER"],
