@@ -1,5 +1,8 @@
 #include "chunkserver/data/mutation.h"
 
+#include <algorithm>
+
+#include "chunkserver/disk/holes.h"
 #include "chunkserver/fence/blame.h"
 #include "common/base/mutation.h"
 #include "common/base/piece_crcs.h"
@@ -10,6 +13,10 @@
 #include "common/rpc/sparse_payload.h"
 
 namespace picket::cs {
+
+uint64_t MutationService::Packet::size() const {
+  return gap() && !announcement() ? static_cast<uint64_t>(request.piece_crcs_size()) * kBlockSize : bytes.size();
+}
 
 void MutationService::OnPacket(RpcRequest request, Responder responder) {
   Packet packet;
@@ -73,7 +80,7 @@ Status MutationService::Judge(const Replica& replica, Packet* packet) const {
   if (!(r.forwarded() && packet->announcement())) PICKET_TRY(FenceStep(marks, replica.out_of_step, tokens.version));
   // Bytes that are no frames would hide every record behind them.
   const bool records_only = !r.forwarded() && !packet->own && r.token().mode() == proto::RECORD_APPEND;
-  if (records_only && !packet->bytes.empty() && !PICKET_MUTANT(record_only)) {
+  if (records_only && packet->size() > 0 && !PICKET_MUTANT(record_only)) {
     return Fail(Error(Code::kConflict,
                       "chunk " + ToString(packet->chunk()) + ": in a record-append session bytes come as records")
                     .WithNextStep("append records, or open the file for writing"));
@@ -81,14 +88,21 @@ Status MutationService::Judge(const Replica& replica, Packet* packet) const {
   if (r.overwrite()) {
     PICKET_TRY(FenceOverwrite(marks, replica.last_serial, r.serial(), r.offset(), packet->bytes.size()));
   } else if (!packet->announcement()) {
-    PICKET_TRY(FenceSequence(marks, replica.last_serial, r.serial(), r.offset(), packet->bytes.empty()));
+    PICKET_TRY(FenceSequence(marks, replica.last_serial, r.serial(), r.offset(), packet->size() == 0));
+  }
+  if (packet->gap()) {
+    if (packet->announcement()) return {};
+    if (marks.length % kBlockSize != 0 || std::ranges::count(r.piece_crcs(), ZeroBlockCrc()) != r.piece_crcs_size()) {
+      return Fail(Code::kInvalidArgument, "chunk " + ToString(packet->chunk()) + ": the gap at " +
+                                              std::to_string(marks.length) + " is not one of whole blocks of zeros");
+    }
   }
   const uint64_t start = r.overwrite() ? r.offset() : marks.length;
-  const uint64_t end = start + packet->bytes.size();
-  const uint64_t pieces = packet->bytes.empty() ? 0 : BlocksIn(end) - start / kBlockSize;
+  const uint64_t end = start + packet->size();
+  const uint64_t pieces = end == start ? 0 : BlocksIn(end) - start / kBlockSize;
   if (end > replica.file->slot().chunk_size || static_cast<uint64_t>(r.piece_crcs_size()) != pieces) {
     return Fail(Code::kInvalidArgument, "chunk " + ToString(packet->chunk()) + ": a packet of " +
-                                            std::to_string(packet->bytes.size()) + " bytes with " +
+                                            std::to_string(packet->size()) + " bytes with " +
                                             std::to_string(r.piece_crcs_size()) + " checksums does not fit at " +
                                             std::to_string(start));
   }
@@ -177,6 +191,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     Trace(ProtocolEvent::Kind::kMutationRefused, packet, 0, static_cast<uint64_t>(judged.error().code));
     co_return Fail(BlameSelf(std::move(judged).error(), self_.server));
   }
+  if (packet.gap() && packet.announcement()) co_return co_await AskForGaps(std::move(ticket), std::move(packet));
   if (Status ready = co_await store_.Use(replica); !ready) {
     if (ready.error().code == Code::kCorrupt) changes_.Changed(packet.chunk());
     co_return Fail(BlameSelf(std::move(ready).error(), self_.server));
@@ -209,12 +224,14 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
 
   const Mono begun = env_.Now();
   // The checksums of an own packet were made a moment ago, of records that matched theirs.
-  if (!packet.own) PICKET_CO_TRY(VerifyPieces(packet));
+  if (!packet.own && !packet.gap()) PICKET_CO_TRY(VerifyPieces(packet));
   replica->out_of_step = Version(r.token().version());  // until it is applied
   std::vector<uint32_t> crcs(r.piece_crcs().begin(), r.piece_crcs().end());
   Status applied;
   if (r.overwrite()) {
     applied = co_await file->Overwrite(r.offset(), packet.bytes, std::move(crcs));
+  } else if (packet.gap()) {
+    applied = co_await file->AppendZeroBlocks(crcs.size());
   } else {
     applied = co_await file->Append(packet.bytes, std::move(crcs), !r.unsynced_seal());
   }
@@ -236,7 +253,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
   if (packet.applied) packet.applied(length);
   if (r.overwrite()) {
     Trace(ProtocolEvent::Kind::kOverwriteApplied, packet, r.offset() + packet.bytes.size(), r.serial());
-  } else if (!packet.bytes.empty()) {
+  } else if (packet.size() > 0) {
     Trace(ProtocolEvent::Kind::kMutationApplied, packet, length, r.serial());
   }
   Mono done = env_.Now();
@@ -331,6 +348,23 @@ Task<Result<proto::WritePacketResponse>> MutationService::Announce(ReplicaPtr re
   proto::WritePacketResponse response;
   response.set_length(acked);
   co_return response;
+}
+
+Task<Result<proto::WritePacketResponse>> MutationService::AskForGaps(FifoLock::Ticket ticket, Packet packet) {
+  ticket.Release();
+  if (PICKET_MUTANT(gap_asks_members)) packet.request.clear_chain();
+  const auto& others = packet.request.chain();
+  std::vector<std::unique_ptr<PendingCall>> calls;
+  for (int hop = 0; hop < others.size(); ++hop) {
+    auto started = co_await Forward(&packet, /*acked=*/0, hop, Route::kStar);
+    if (!started) co_return Fail(BlameHop(std::move(started).error(), others[hop], self_.server));
+    calls.push_back(std::move(*started));
+  }
+  for (int hop = 0; hop < others.size(); ++hop) {
+    auto answered = co_await calls[hop]->Wait();
+    if (!answered) co_return Fail(BlameHop(std::move(answered).error(), others[hop], self_.server));
+  }
+  co_return proto::WritePacketResponse();
 }
 
 void MutationService::Trace(ProtocolEvent::Kind kind, const Packet& packet, uint64_t length, uint64_t value) const {

@@ -36,9 +36,13 @@ Task<Status> WriteRuns(File* data, uint64_t offset, Buffer bytes) {
 
 bool IsZeroBlock(std::string_view bytes) { return bytes.size() == kBlockSize && IsAllZeros(bytes); }
 
+uint32_t ZeroBlockCrc() {
+  static const uint32_t crc = Crc32c(Buffer::Zeros(kBlockSize).view());
+  return crc;
+}
+
 bool MayHaveHoles(std::span<const uint32_t> block_crcs) {
-  static const uint32_t of_zeros = Crc32c(Buffer::Zeros(kBlockSize).view());
-  return std::ranges::find(block_crcs, of_zeros) != block_crcs.end();
+  return std::ranges::find(block_crcs, ZeroBlockCrc()) != block_crcs.end();
 }
 
 Task<Status> WriteWithHoles(File* data, uint64_t offset, Buffer bytes) {

@@ -11,6 +11,7 @@
 namespace picket::cs {
 
 bool IsZeroBlock(std::string_view bytes);
+uint32_t ZeroBlockCrc();
 
 // Whether a block with one of these checksums may be a hole. Other content can have the checksum of zeros, so this must
 // never decide what is stored or sent.

@@ -221,7 +221,30 @@ Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool 
   }
   const bool loose = std::exchange(loose_, true);  // until all of it is known to count
   PICKET_CO_TRY(co_await WriteWithHoles(handles->data.get(), start, bytes));
-  const uint64_t first = start / kBlockSize;
+  PICKET_CO_TRY(co_await FinishAppend(handles, end, std::move(crcs)));
+  loose_ = loose;
+  if (writeback && start / kWritebackStep != end / kWritebackStep) {
+    const uint64_t from = start / kWritebackStep * kWritebackStep;
+    handles->data->StartWriteback(from, end / kWritebackStep * kWritebackStep - from);
+  }
+  co_return Status();
+}
+
+Task<Status> ReplicaFile::AppendZeroBlocks(uint64_t count) {
+  PICKET_CO_TRY(Usable());
+  auto handles = open_;
+  const uint64_t end = length_ + count * kBlockSize;
+  PICKET_CHECK(length_ % kBlockSize == 0 && end <= slot_.chunk_size);
+  const bool loose = std::exchange(loose_, true);
+  // Growing the file is not enough: a replica that was cut may still have old bytes there.
+  PICKET_CO_TRY(co_await handles->data->PunchHole(length_, end - length_));
+  PICKET_CO_TRY(co_await FinishAppend(handles, end, std::vector<uint32_t>(count, ZeroBlockCrc())));
+  loose_ = loose;
+  co_return Status();
+}
+
+Task<Status> ReplicaFile::FinishAppend(std::shared_ptr<Handles> handles, uint64_t end, std::vector<uint32_t> crcs) {
+  const uint64_t first = length_ / kBlockSize;
   const uint64_t whole = end / kBlockSize - first;
   if (whole > 0) {
     Buffer entries = Buffer::Allocate(whole * 4);
@@ -237,11 +260,6 @@ Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool 
   PICKET_CO_TRY(Usable());  // a sync may have failed meanwhile
   std::copy(crcs.begin(), crcs.end(), handles->table.begin() + static_cast<ptrdiff_t>(first));
   length_ = end;
-  loose_ = loose;
-  if (writeback && start / kWritebackStep != end / kWritebackStep) {
-    const uint64_t from = start / kWritebackStep * kWritebackStep;
-    handles->data->StartWriteback(from, end / kWritebackStep * kWritebackStep - from);
-  }
   co_return Status();
 }
 

@@ -152,6 +152,8 @@ class ReplicaFile {
   // Appends at length(). REQUIRES: `crcs` are the verified CRCs of the parts of `bytes` in each block.
   // On return the bytes survive a crash of the process. `writeback`: begin to write back early.
   Task<Status> Append(Buffer bytes, std::vector<uint32_t> crcs, bool writeback);
+  // The same for whole blocks of zeros, which become a hole. REQUIRES: they fit, and length() is a block boundary.
+  Task<Status> AppendZeroBlocks(uint64_t count);
 
   // Replaces bytes that are all below length(). REQUIRES: as Append. On return they survive a crash of the
   // process, and each block they touch is old or new whatever happens. kCorrupt when a block's old bytes do
@@ -295,6 +297,8 @@ class ReplicaFile {
   Task<Status> ReplaceMissingMeta();
   // Writes table entries [first, first + count) from memory.
   Task<Status> WriteTable(uint64_t first, uint64_t count);
+  // The data file has its bytes up to `end`: writes their checksums and the progress record, and moves length() there.
+  Task<Status> FinishAppend(std::shared_ptr<Handles> handles, uint64_t end, std::vector<uint32_t> crcs);
   // Data and CRC page up to `length`, overwritten blocks in place. REQUIRES slot_lock_.
   Task<Status> SyncContent(uint64_t length);
   // Makes the redo file, unless it is there.

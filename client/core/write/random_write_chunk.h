@@ -3,7 +3,8 @@
 // 1. A packet either replaces bytes below the chunk's planned end or goes on at it. It leaves ops_ only when
 //    acknowledged. When the set goes on from L (D6), what was appended below L is there, and all else that was
 //    not acknowledged is sent again in its order: the same bytes, so it may be applied twice.
-// 2. At most the stream's window of packets is held.
+// 2. At most the stream's window of packets is held, and those of one gap, which share their zeros. These are sent as
+//    one if every member takes that (ChunkStream::SendGap).
 // 3. A failure that is returned is final. Only D18 names a server as failed.
 // 4. A resumable writer keeps what was acknowledged until it is durable, and sends it again if all members have
 //    restarted.
@@ -76,6 +77,13 @@ class RandomWriteChunk {
   // Moves packets and repairs the stream until `done`.
   Task<Status> Drive(Condition done);
   Task<Status> Put(uint64_t at, Buffer data, bool sync_follows = false);
+  // REQUIRES: it lies wholly below the planned end, or begins there.
+  void Queue(Packet packet);
+  void QueueZerosUpTo(uint64_t end);
+  // Where the packets of a gap that begin at the next unsent one end, in ops_. sent_ if they are too short to pay.
+  size_t GapEnd() const;
+  void SendGap(size_t end);
+  // Sends the next packet or gap, or asks whether the members take gaps. REQUIRES: that question is not under way.
   void SendNext();
   void Absorb();
   Status Rewind();

@@ -4,15 +4,29 @@
 
 #include "client/core/write/put_chunk.h"
 #include "client/core/write/random_write_chunk.h"
+#include "common/base/crc32c.h"
 #include "common/base/mutation.h"
 
 namespace picket {
 namespace {
 
+// Fewer zeros cost less to send than the question whether the members take gaps.
+constexpr uint64_t kMinGapBytes = 256 << 10;
+// A file system without holes must write them within a packet's time.
+constexpr uint64_t kMaxGapBytes = 64 << 20;
+
 // All gaps share these, so that a gap costs no memory while it is kept.
 const Buffer& GapZeros() {
   static const Buffer zeros = Buffer::Zeros(kMaxPacketSize);
   return zeros;
+}
+
+bool IsWholeBlocks(uint64_t offset, uint64_t size) { return offset % kBlockSize == 0 && size % kBlockSize == 0; }
+
+Packet ZeroPacket(uint64_t offset, uint64_t size) {
+  if (!IsWholeBlocks(offset, size)) return MakePacket(offset, GapZeros().Slice(0, size));
+  static const uint32_t crc = Crc32c(GapZeros().data(), kBlockSize);
+  return {offset, GapZeros().Slice(0, size), std::vector<uint32_t>(size / kBlockSize, crc)};
 }
 
 }  // namespace
@@ -83,7 +97,29 @@ void RandomWriteChunk::ResendUnsynced(uint64_t length) {
   ops_.insert(ops_.begin(), std::make_move_iterator(again.begin()), std::make_move_iterator(again.end()));
 }
 
+size_t RandomWriteChunk::GapEnd() const {
+  uint64_t bytes = 0;
+  size_t end = sent_;
+  for (; end < ops_.size() && !ops_[end].overwrite; ++end) {
+    const Packet& packet = ops_[end].packet;
+    if (packet.data.memory() != GapZeros().memory() || !IsWholeBlocks(packet.offset, packet.data.size())) break;
+    if (packet.offset != stream_->end() + bytes || bytes + packet.data.size() > kMaxGapBytes) break;
+    bytes += packet.data.size();
+  }
+  return bytes >= kMinGapBytes ? end : sent_;
+}
+
+void RandomWriteChunk::SendGap(size_t end) {
+  std::vector<uint32_t> crcs;
+  for (size_t i = sent_; i < end; ++i) std::ranges::copy(ops_[i].packet.crcs, std::back_inserter(crcs));
+  stream_->SendGap(crcs);
+  for (; sent_ < end; ++sent_) ops_[sent_].serial = stream_->serial();
+  dirty_ = true;
+}
+
 void RandomWriteChunk::SendNext() {
+  const size_t gap_end = stream_->gaps() == ChunkStream::Gaps::kRefused ? sent_ : GapEnd();
+  if (gap_end > sent_) return stream_->gaps() == ChunkStream::Gaps::kTaken ? SendGap(gap_end) : stream_->AskForGaps();
   Op& op = ops_[sent_];
   // The last packet carries the sync that is being waited for.
   const bool sync = sync_wanted_ && tell_wanted_ && sent_ + 1 == ops_.size();
@@ -109,7 +145,7 @@ Task<Status> RandomWriteChunk::Drive(Condition done) {
       co_await news_->Wait();
     } else if (stream_->broken()) {
       PICKET_CO_TRY(co_await chunk_.Recover(file_.options.resumable ? durable_ : UINT64_MAX));
-    } else if (!AllSent() && stream_->room()) {
+    } else if (!AllSent() && stream_->room() && stream_->gaps() != ChunkStream::Gaps::kAsked) {
       SendNext();
     } else if (sync_wanted_ && AllSent() && stream_->room() && sync_serial_ == 0) {
       stream_->SendSync();
@@ -122,16 +158,25 @@ Task<Status> RandomWriteChunk::Drive(Condition done) {
   }
 }
 
+void RandomWriteChunk::Queue(Packet packet) {
+  ++numbered_;
+  if (file_.options.resumable) unseen_.push_back({numbered_, packet.offset, packet.data});
+  const bool overwrite = packet.offset < tail_;
+  tail_ = std::max(tail_, packet.end());
+  ops_.push_back({std::move(packet), overwrite, 0, numbered_});
+}
+
+void RandomWriteChunk::QueueZerosUpTo(uint64_t end) {
+  while (tail_ < end) Queue(ZeroPacket(tail_, std::min(end - tail_, PacketRoom(tail_, file_.chunk_size()))));
+}
+
 // From a position at or below the planned end.
 Task<Status> RandomWriteChunk::Put(uint64_t at, Buffer data, bool sync_follows) {
   while (!data.empty()) {
     uint64_t size = std::min<uint64_t>(data.size(), PacketRoom(at, file_.chunk_size()));
-    const bool overwrite = at < tail_;
-    if (overwrite) size = std::min(size, tail_ - at);
-    ops_.push_back({MakePacket(at, data.Slice(0, size)), overwrite, 0, ++numbered_});
-    if (file_.options.resumable) unseen_.push_back({numbered_, at, data.Slice(0, size)});
+    if (at < tail_) size = std::min(size, tail_ - at);
+    Queue(MakePacket(at, data.Slice(0, size)));
     at += size;
-    tail_ = std::max(tail_, at);
     data = data.Slice(size, data.size() - size);
     if (data.empty() && sync_follows) break;
     PICKET_CO_TRY(co_await Drive([](const RandomWriteChunk& s) { return s.AllSent(); }));
@@ -142,9 +187,15 @@ Task<Status> RandomWriteChunk::Put(uint64_t at, Buffer data, bool sync_follows) 
 Task<Status> RandomWriteChunk::WriteAt(uint64_t at, Buffer data, bool sync_follows) {
   // After a refusal the caller gives the same bytes again, which must not pile up.
   if (!AllSent()) PICKET_CO_TRY(co_await Drive([](const RandomWriteChunk& s) { return s.AllSent(); }));
-  while (tail_ < at) {
-    const uint64_t room = std::min(at - tail_, PacketRoom(tail_, file_.chunk_size()));
-    PICKET_CO_TRY(co_await Put(tail_, GapZeros().Slice(0, room)));
+  if (tail_ < at) {
+    const uint64_t blocks_begin = BlocksIn(tail_) * kBlockSize;
+    const uint64_t blocks_end = at / kBlockSize * kBlockSize;
+    if (blocks_begin + kMinGapBytes <= blocks_end) {
+      QueueZerosUpTo(blocks_begin);
+      QueueZerosUpTo(blocks_end);
+    }
+    QueueZerosUpTo(at);
+    PICKET_CO_TRY(co_await Drive([](const RandomWriteChunk& s) { return s.AllSent(); }));
   }
   co_return co_await Put(at, std::move(data), sync_follows);
 }

@@ -76,6 +76,25 @@ TEST_F(MountRestarts, UnsyncedAppendsAndGapsAreSentAgain) {
   ExpectStored(file);
 }
 
+TEST_F(MountRestarts, AGapThatWasOnePacketIsSentAgainAndIsDurableAfterASync) {
+  const File file = Open(a_, "f", kBoth);
+  WriteUnsynced(file, 0, Pattern(1, 1000));
+  Must(a_, a_->Fsync(file));
+  Capture(proto::WRITE_PACKET);
+  WriteUnsynced(file, 900'000, "far");
+  EXPECT_TRUE(std::ranges::any_of(TakeCaptured(proto::WRITE_PACKET), [](const Captured& sent) {
+    proto::WritePacketRequest packet;
+    return packet.ParseFromString(sent.body) && packet.offset() == kBlockSize && packet.piece_crcs_size() == 12;
+  }));
+  WriteUnsynced(file, 100'000, "within the gap");
+  CutPower();
+  ExpectOwnRead(file);
+  Must(a_, a_->Fsync(file));
+  CutPower();
+  ExpectOwnRead(file);
+  ExpectStored(file);
+}
+
 TEST_F(MountRestarts, UnsyncedBytesCountAsBuffered) {
   Mount(a_, {.max_buffered_bytes = 300'000});
   const File file = Open(a_, "f", kBoth);

@@ -493,7 +493,9 @@ class FakeCluster : public testing::Test {
 
   Result<RpcReply> Packet(FakeChunkserver& self, const RpcRequest& r, const std::optional<Twist>& twist) {
     const auto request = Parse<proto::WritePacketRequest>(r);
-    const Buffer payload = r.payload.buffer();
+    const bool gap = r.payload.size() == 0 && request.piece_crcs_size() > 0;
+    if (gap && !self.takes_gaps) return Fail(Code::kInvalidArgument, "checksums without bytes");
+    const Buffer payload = gap ? Buffer::Zeros(request.piece_crcs().size() * kBlock) : r.payload.buffer();
     auto members = Members(request.token().chunk());
     size_t apply_on = members.size();
     if (twist && twist->kind != Twist::Kind::kLoseAnswer && twist->kind != Twist::Kind::kDelay) {

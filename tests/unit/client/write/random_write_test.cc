@@ -109,6 +109,71 @@ TEST_F(RandomWriteTest, AGapInsideTheChunkIsFilledWithZeros) {
   EXPECT_EQ(ReadBack("/f"), content);
 }
 
+class LongGapTest : public RandomWriteTest {
+ protected:
+  LongGapTest() {
+    chunk_size = 16 * kMiB;
+    Store("/f", content_);
+    writer_ = OpenForWrite("/f");
+  }
+  void WriteFarAndClose() {
+    for (const uint64_t offset : {6 * kMiB + 5, 12 * kMiB}) {
+      Patch(&content_, offset, "far");
+      ASSERT_TRUE(Put(writer_.get(), offset, "far"));
+    }
+    const auto closed = Run(writer_->Close());
+    ASSERT_TRUE(closed) << closed.error().ToString();
+    EXPECT_TRUE(Stored("/f") == content_);
+  }
+  // How many blocks each packet has, with 0 for the question whether the members take gaps.
+  std::vector<int> Blocks() const {
+    std::vector<int> blocks;
+    for (const auto& packet : Packets()) {
+      if (!packet.piece_crcs().empty()) blocks.push_back(packet.serial() == 0 ? 0 : packet.piece_crcs_size());
+    }
+    return blocks;
+  }
+
+  std::string content_ = Pattern(1000);
+  std::unique_ptr<RandomWriter> writer_;
+};
+
+TEST_F(LongGapTest, IsOnePacketAfterOneQuestion) {
+  WriteFarAndClose();
+  EXPECT_THAT(Blocks(), testing::ElementsAre(1, 0, 95, 1, 1, 1, 95, 1));
+}
+
+TEST_F(LongGapTest, IsSentAsZerosToOlderServersWithoutANewGrant) {
+  chunkservers[0]->takes_gaps = false;
+  WriteFarAndClose();
+  EXPECT_EQ(std::ranges::count(Blocks(), 0), 1);
+  EXPECT_THAT(Blocks(), Each(testing::Le(16)));
+  EXPECT_THAT(Grants(), SizeIs(1));
+}
+
+TEST_F(LongGapTest, GoesOnFromItsMiddleAndTheNewSetIsAskedAgain) {
+  Twists(0) = {std::nullopt, std::nullopt, Twist::Refuse(Error(Code::kConnectionLost, "broke"), 3)};
+  choose_length = [](const proto::GrantRequest& request, uint64_t common) {
+    return request.reopen() ? common : std::min<uint64_t>(common, 2 * kMiB + 77);
+  };
+  WriteFarAndClose();
+  EXPECT_EQ(std::ranges::count(Blocks(), 0), 2);
+}
+
+TEST_F(LongGapTest, AQuestionThatFailsIsRepeatedAndIsNoRefusal) {
+  Twists(0) = {std::nullopt, Twist::Refuse(Error(Code::kConnectionLost, "broke"))};
+  WriteFarAndClose();
+  EXPECT_EQ(std::ranges::count(Blocks(), 0), 2);
+  EXPECT_EQ(std::ranges::count(Blocks(), 95), 2);
+}
+
+TEST_F(LongGapTest, AQuestionWithAnExpiredTokenIsRepeated) {
+  Twists(0) = {std::nullopt, Twist::Refuse(Error(Code::kTokenExpired, "an old key"))};
+  WriteFarAndClose();
+  EXPECT_EQ(std::ranges::count(Blocks(), 0), 2);
+  EXPECT_EQ(std::ranges::count(Blocks(), 95), 2);
+}
+
 TEST_F(RandomWriteTest, ChunksThatWereNeverWrittenAreAHoleThatReadsAsZeros) {
   std::string content = Pattern(1000);
   Store("/f", content);
