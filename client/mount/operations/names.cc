@@ -29,6 +29,19 @@ bool IsInUse(const Node& node) {
   return node.active && (node.active->handles > 0 || node.active->opening > 0 || node.active->session);
 }
 
+// The sole writer counts a file's names itself. An answer to its session must not cross such a change, or the change
+// would be counted twice or not at all.
+struct NameCountTurn {
+  std::optional<NodeTable::Use> use;
+  FifoLock::Ticket turn;
+};
+
+Task<> HoldNameCount(NodeTable* nodes, NodeRef node, uint32_t from_names, NameCountTurn* held) {
+  if (!node || !node->owned || node->name_count() < from_names || PICKET_MUTANT(volume_counts_names)) co_return;
+  held->use.emplace(*nodes, node);
+  held->turn = co_await node->active->session_turn.Lock();
+}
+
 }  // namespace
 
 Status CheckEntryName(const std::string& name) {
@@ -167,6 +180,8 @@ Task<Result<Entry>> Names::Link(Caller caller, NodeId node_id, NodeId parent_id,
   const auto node = nodes_.Get(node_id);
   if (!node) co_return Fail(node.error());
   if ((*node)->in_snapshot()) co_return Refuse(std::errc::cross_device_link, "a file in a snapshot cannot be linked");
+  NameCountTurn counting;
+  co_await HoldNameCount(&nodes_, *node, /*from_names=*/1, &counting);
   proto::LinkRequest request;
   request.set_existing((*node)->Path());
   request.set_path((*parent)->PathOf(name));
@@ -183,6 +198,8 @@ Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, pr
                            uint64_t only_inode) {
   const auto parent = ParentToChange(caller, parent_id, name);
   if (!parent) co_return Fail(parent.error());
+  NameCountTurn counting;
+  co_await HoldNameCount(&nodes_, nodes_.Child(**parent, name), /*from_names=*/2, &counting);
   const Removal removal(*this, nodes_.Child(**parent, name));
   proto::DeleteRequest request;
   request.set_path((*parent)->PathOf(name));
@@ -202,7 +219,8 @@ Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, pr
   }
   if (!answer) co_return Fail(answer.error());
   nodes_.EntriesChanged(**parent, answer->revision(), type == proto::DIRECTORY ? -1 : 0);
-  nodes_.DropName(**parent, name);
+  nodes_.NoteRemoved(**parent, name);
+  counting.turn.Release();
   co_await Removed(removal.node(), removal.keeps(), answer->kept_inode(), client);
   co_return Status();
 }
@@ -213,6 +231,8 @@ Task<Status> Names::Rename(Caller caller, NodeId parent_id, std::string name, No
   if (!from) co_return Fail(from.error());
   const auto to = ParentToChange(caller, new_parent_id, new_name);
   if (!to) co_return Fail(to.error());
+  NameCountTurn counting;
+  if (!no_replace) co_await HoldNameCount(&nodes_, nodes_.Child(**to, new_name), /*from_names=*/2, &counting);
   const NodeRef moved = nodes_.Child(**from, name);
   const Removal removal(*this, no_replace ? nullptr : nodes_.Child(**to, new_name));
   proto::RenameRequest request;
@@ -235,6 +255,7 @@ Task<Status> Names::Rename(Caller caller, NodeId parent_id, std::string name, No
     nodes_.AddName(**to, new_name, *moved);
     nodes_.Expire(*moved);
   }
+  counting.turn.Release();
   co_await Removed(removal.node(), removal.keeps(), answer->kept_inode(), client);
   co_return Status();
 }

@@ -17,6 +17,11 @@ Error RefusalBy(const QuotaRoom& quota, const Node& node) {
   return error;
 }
 
+bool MayOweLess(const Session& session) {
+  const bool sealed = session.room->IsOlderThan(session.writer->revision()) && !PICKET_MUTANT(mount_recounts_sealed);
+  return sealed || session.room->HasEstimates();
+}
+
 }  // namespace
 
 void Room::Begin(Session& session, const proto::FileStatus& file, const proto::Room& room, uint64_t revision) {
@@ -90,8 +95,9 @@ Task<> Room::ReviewOthers(std::shared_ptr<Session> session, Range write) {
     if (!other || other == session || !other->room || !other->room->OwesTo(*quota)) continue;
     Settle(*other);
     // A snapshot seals chunks without their writer's knowledge.
-    const bool old = env_.Now() - other->room_asked >= kValidFor;
-    if (old || other->room->HasEstimates()) questions.push_back(Ask(other, {}));
+    const bool exact = quota->size && !PICKET_MUTANT(volume_size_reviewed);
+    const bool old = exact || env_.Now() - other->room_asked >= kValidFor;
+    if (old || MayOweLess(*other)) questions.push_back(Ask(other, {}));
   }
   co_await WhenAll(&env_, std::move(questions));
 }
@@ -104,7 +110,7 @@ Task<uint64_t> Room::UncountedSize() {
     if (!session || !session->room) continue;
     Settle(*session);
     const bool old = session->writer->HasOpenChunk() && env_.Now() - session->room_asked >= kValidFor;
-    if (old || session->room->HasEstimates()) questions.push_back(Ask(session, {}));
+    if (old || MayOweLess(*session)) questions.push_back(Ask(session, {}));
   }
   co_await WhenAll(&env_, std::move(questions));
   uint64_t debt = 0;

@@ -111,7 +111,9 @@ bool Writes::IsBelow(const Node& node, const Node& top) const {
     NodeId at = name.parent;
     for (int depth = 0; depth < kMaxDepth && at != top.id; ++depth) {
       const NodeRef parent = nodes_.Get(at).value_or(nullptr);
-      if (!parent || parent->names.empty()) return false;
+      // The sole writer's session outlasts close(2), and so may outlast the nodes above it.
+      if (!parent) return node.owned && !PICKET_MUTANT(volume_stores_forgotten);
+      if (parent->names.empty()) return false;
       at = parent->names.back().parent;
     }
     return at == top.id;
@@ -123,6 +125,10 @@ bool Writes::IsBelow(const Node& node, const Node& top) const {
 
 void Writes::CutBuffer(const NodeRef& node, uint64_t length) {
   Session& session = *node->session();
+  // A buffered byte further on in the last chunk stands for the room that the gap before it has been given.
+  const uint64_t chunk_size = session.writer->status().chunk_size();
+  const uint64_t chunk_end = (length + chunk_size - 1) / chunk_size * chunk_size;
+  const bool reserved = length < chunk_end && session.Buffers(length, chunk_end) && !PICKET_MUTANT(volume_cut_reserves);
   session.pending.Remove(length, UINT64_MAX);
   if (auto& extent = session.in_hand; extent && extent->offset >= length) {
     extent.reset();
@@ -130,7 +136,7 @@ void Writes::CutBuffer(const NodeRef& node, uint64_t length) {
     extent->bytes = extent->bytes.Slice(0, length - extent->offset);
   }
   // The file ends in a hole.
-  if (!node->owned && length > session.writer->GivenEnd() && !session.Buffers(length - 1, length)) {
+  if ((!node->owned || reserved) && length > session.writer->GivenEnd() && !session.Buffers(length - 1, length)) {
     session.pending.Add(env_, length - 1, Buffer::Zeros(1));
   }
   session.length = length;

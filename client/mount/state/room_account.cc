@@ -137,6 +137,7 @@ void RoomAccount::Join(const proto::Room& room, uint64_t revision) {
   replication_ = std::max(room.replication(), 1U);
   snapshots_ = room.snapshots();
   unknown_ = room.unknown();
+  answered_revision_ = revision;
   QuotaRooms joined;
   for (const proto::Room::Quota& told : room.quotas()) {
     std::shared_ptr<QuotaRoom>& quota = rooms_[{told.directory(), told.size()}];

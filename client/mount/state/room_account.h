@@ -63,6 +63,8 @@ class RoomAccount {
   uint64_t dense_length() const { return dense_length_; }
   // An answer might lower its debt.
   bool HasEstimates() const;
+  // The same if its writer has sealed a chunk at that revision and written to it again: the master counts it too.
+  bool IsOlderThan(uint64_t revision) const { return answered_revision_ < revision; }
 
  private:
   struct Chunk {
@@ -100,6 +102,7 @@ class RoomAccount {
   uint32_t replication_ = 1;
   bool snapshots_ = false;
   bool unknown_ = false;
+  uint64_t answered_revision_ = 0;
   Debt debt_;
   std::map<uint64_t, Chunk> chunks_;  // by index
   QuotaRooms quotas_;
