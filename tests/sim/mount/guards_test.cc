@@ -77,6 +77,29 @@ TEST_F(MountGuards, FlockAndTheNativeLockExcludeEachOther) {
   EXPECT_EQ(Outcome(LockNatively(3 * kSoftLimit)), "ok");
 }
 
+TEST_F(MountGuards, AChildOfAnEarlierJobDoesNotGetItsParentsNextLock) {
+  const auto now = [this] { return static_cast<uint64_t>(world_.now() / 1ms); };
+  const auto births = std::make_shared<std::map<uint32_t, uint64_t>>();
+  mount::Options options;
+  options.birth_of = [=](uint32_t process) { return mount::Birth(process == 0 ? now() : (*births)[process], process); };
+  Mount(a_, options);
+  const auto start_child = [&] {
+    world_.RunFor(1s);
+    (*births)[kChildPid] = now();
+    world_.RunFor(1s);
+  };
+  const File first = Hold(a_);
+  start_child();
+  EXPECT_EQ(Change(a_, kChildPid), "ok");
+  Must(a_, a_->Close(first));
+
+  Hold(a_);
+  EXPECT_EQ(Change(a_, kPid), "ok");
+  EXPECT_NE(Change(a_, kChildPid), "ok");
+  start_child();
+  EXPECT_EQ(Change(a_, kChildPid), "ok");
+}
+
 TEST_F(MountGuards, ARefusedWriteDoesNotFailTheJob) {
   ASSERT_TRUE(Do(fs_->SetQuota("/m", {}, {.max = 30'000})));
   Hold(a_);

@@ -27,7 +27,11 @@ Task<> VolumeProgram::Step() {
   }
   const uint64_t kind = rng_.Below(100);
   Descriptor* const open = &descriptors_[rng_.Below(descriptors_.size())];
-  if (kind < 62) co_return co_await (open->handle == 0 ? Open(open) : Use(open));
+  if (kind < 62) {
+    if (open->handle == 0) co_await Open(open);
+    for (uint64_t calls = 1 + rng_.Below(3); calls > 0 && open->handle != 0 && !ended_; --calls) co_await Use(open);
+    co_return;
+  }
   if (kind < 72) co_return co_await ChangeName();
   if (kind < 80) co_return co_await CheckLookup(DrawPath());
   if (kind < 85) co_return co_await CheckListing(DrawDirectory());
@@ -57,6 +61,10 @@ Task<> VolumeProgram::Use(Descriptor* open) {
 
 Task<> VolumeProgram::Finish() {
   co_await AwaitBrowser();
+  // A call may hear of the attachment's end before the mount does.
+  if (const auto refusal = fenced_by_; refusal && co_await StillHolds()) {
+    Report("mount-error", "the holder is fenced: " + refusal->ToString());
+  }
   for (Descriptor& open : descriptors_) co_await Close(&open);
   const std::vector<std::string> lost = co_await mount().Stop(10min);
   if (mount().volume_lost()) co_return;
@@ -111,7 +119,7 @@ Task<> VolumeProgram::Write(Descriptor open) {
   VolumeFile& file = *open.file;
   const bool append = file.accepted().size() < kMaxFileBytes && rng_.Chance(0.1);
   const uint64_t offset = append ? file.accepted().size() : DrawOffset(file.accepted().size());
-  const uint64_t size = 1 + rng_.Below(rng_.Chance(0.08) ? 600'000 : 12'000);
+  const uint64_t size = 1 + rng_.Below(rng_.Chance(0.06) ? 600'000 : 12'000);
   const bool mapped = offset + size <= file.reserved && rng_.Chance(0.2);
   const Buffer bytes = PatternBuffer(rng_.Next(), 0, size);
   file.Attempt({offset, std::string(bytes.view())});

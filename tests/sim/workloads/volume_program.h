@@ -117,6 +117,7 @@ class VolumeProgram {
   std::array<Descriptor, 3> descriptors_ = {};
   bool browsing_ = false;
   bool ended_ = false;
+  std::optional<Error> fenced_by_;
 };
 
 }  // namespace picket::sim

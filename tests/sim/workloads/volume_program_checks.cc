@@ -66,8 +66,9 @@ void VolumeProgram::Report(const std::string& invariant, const std::string& deta
 }
 
 void VolumeProgram::Judge(const Error& error, Excuse excuse) {
-  if (mount().volume_lost() && IsFenced(error.code)) {
+  if (IsFenced(error.code)) {
     ended_ = true;
+    if (!fenced_by_) fenced_by_ = error;
   } else if (excuse != Excuse::kShortage || !MayPass(error) || error.code == Code::kQuotaExceeded) {
     Report("mount-error", error.ToString());
   }

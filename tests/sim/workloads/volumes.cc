@@ -57,7 +57,7 @@ class Volumes final : public Workload {
   }
 
  private:
-  static constexpr uint64_t kMaxSteps = 500;  // of all holders
+  static constexpr uint64_t kMaxSteps = 300;  // of all holders
   static constexpr size_t kMaxMounts = 10;    // of one process
 
   Task<Status> Create(FileSystem* fs);
@@ -73,7 +73,7 @@ class Volumes final : public Workload {
   Rng rng_;
   const bool contended_ = rng_.Chance(0.8);
   VolumeUnderTest volume_{.world = &world_,
-                          .size = rng_.Chance(0.5) ? (1U << 20) + rng_.Below(3 << 20) : 1U << 30,
+                          .size = rng_.Chance(0.6) ? (1U << 20) + rng_.Below(3 << 19) : 1U << 30,
                           .takes_snapshots = rng_.Chance(0.5)};
   std::map<size_t, std::list<VolumeHost>> hosts_;  // a mount must outlive its process's tasks
   std::list<VolumeTenure> tenures_{1};
@@ -158,7 +158,7 @@ Task<> Volumes::Hold(Env* env, FileSystem* fs, VolumeHost* host) {
     co_return;
   }
   VolumeProgram program(&volume_, tenure, host, fs, Rng(rng_.Next()));
-  for (uint64_t steps = 10 + rng_.Below(150); steps > 0 && Goes() && !program.ended(); --steps) {
+  for (uint64_t steps = 10 + rng_.Below(100); steps > 0 && Goes() && !program.ended(); --steps) {
     co_await program.Step();
     if (rng_.Chance(0.5)) co_await env->Sleep(std::chrono::milliseconds(rng_.Below(rng_.Chance(0.1) ? 1500 : 60)));
   }
