@@ -33,6 +33,8 @@ constexpr auto kLoggedFields = std::to_array<std::string_view>({
     "mount_only", "closing",
     // Locks.
     "outside_token", "mark",
+    // Volumes.
+    "volume", "size", "shared", "source_volume", "source_snapshot",
     // S3.
     "key_scope", "canned_acl",
 });

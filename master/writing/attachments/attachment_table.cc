@@ -19,6 +19,14 @@ namespace {
 constexpr Nanos kTimeToReconnect = 2500ms;
 constexpr Nanos kLongestGapOfClaims = 1s;
 
+// Whether a restore has begun a new timeline since the epoch that issued the ID.
+bool PredatesRestore(const MetaStore& store, uint64_t id) {
+  const std::vector<record::Activation>& all = store.activations();
+  if (all.empty() || all.back().timeline() == 0) return false;
+  const auto first = std::ranges::find(all, all.back().timeline(), &record::Activation::timeline);
+  return id < Generation(first->epoch(), 0).value;
+}
+
 std::unexpected<Error> StaleAttachment(uint64_t id, std::string_view what) {
   return Fail(Error(Code::kStaleAttachment, fmt::format("attachment {} {}", Generation(id).ToString(), what))
                   .WithTokens(id, 0)
@@ -59,6 +67,11 @@ Result<bool> AttachmentTable::LoadPage(std::string* after) {
 }
 
 void AttachmentTable::Keep(uint64_t id, record::Attachment row, Mono renewed) {
+  // Its caches have changes that are lost, and it may have been fenced since. Every load finds this again.
+  if (row.volume() != 0 && row.end_reason().empty() && PredatesRestore(store_, id) &&
+      !PICKET_MUTANT(restore_ends_volume_mounts)) {
+    row.set_end_reason("the metadata were restored from a backup");
+  }
   if (row.volume() != 0) of_volume_.emplace(InodeId(row.volume()), id);
   for (const proto::Sequencer& lock : row.locks()) under_lock_.emplace(InodeId(lock.inode()), id);
   all_[id] = {std::move(row), renewed};

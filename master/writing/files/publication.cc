@@ -79,7 +79,8 @@ proto::CreateRequest NotedRequest(const record::Inode& file, const std::optional
   *request.mutable_conditions() = KeptConditions(file);
   RestoreOrigin(file, &request);
   proto::Caller& caller = *request.mutable_caller();
-  if (writer && closer != nullptr && closer->verified() && closer->user() == writer->name()) {
+  const bool in_volume = closer != nullptr && closer->volume() != 0;  // its rights are those of its attachment
+  if (in_volume || (writer && closer != nullptr && closer->verified() && closer->user() == writer->name())) {
     caller = *closer;
   } else {
     if (writer) caller.set_user(writer->name());

@@ -6,10 +6,15 @@
 #include <string_view>
 
 #include "common/base/mutation.h"
+#include "master/metadata/namespace/request_rules.h"
 #include "master/writing/files/directory_defaults.h"
 
 namespace picket {
 namespace {
+
+bool TrashesReplaced(const proto::Caller& writer, const proto::ReplaceRules& rules) {
+  return rules.trash_replaced() && (RulesOfCaller(writer).has_trash || PICKET_MUTANT(volume_replace_no_trash));
+}
 
 std::unexpected<Error> NameChanged(const Resolved& at, std::string_view how) {
   return Fail(Error(Code::kConflict, fmt::format("{} {} since this file was opened", at.path.Quoted(), how))
@@ -63,7 +68,7 @@ Status ReplaceGuard::Check(const proto::Caller& writer, const Resolved& at, Repl
   if (rules.has_if_unchanged() && !PICKET_MUTANT(replace_unchanged)) {
     PICKET_TRY(CheckUnchanged(rules.if_unchanged(), at, &replacing->outcome));
   }
-  if (!at.target || !rules.trash_replaced()) return {};
+  if (!at.target || !TrashesReplaced(writer, rules)) return {};
   const std::string user = Trash::UserFor(writer.user());
   if (user != kSnapshotsName) return CheckName(user);
   return Fail(Error(Code::kInvalidArgument, fmt::format("{} cannot go to the trash of user {}, a reserved name",
@@ -72,7 +77,7 @@ Status ReplaceGuard::Check(const proto::Caller& writer, const Resolved& at, Repl
 
 Status ReplaceGuard::Apply(Batch* batch, const proto::Caller& writer, Resolved* at, Replacing* replacing) const {
   replacing->outcome.set_replaced(at->target.has_value());
-  if (!at->target || !replacing->rules->trash_replaced() || PICKET_MUTANT(replace_trash)) return {};
+  if (!at->target || !TrashesReplaced(writer, *replacing->rules) || PICKET_MUTANT(replace_trash)) return {};
   const auto policy = PolicyAt(names_, *at->directory);
   if (!policy) return Fail(policy.error());
   PICKET_TRY(names_.DropPurgedNames(batch, &*at->target));

@@ -9,6 +9,7 @@
 #include "common/base/mutation.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/metadata/namespace/request_rules.h"
 #include "master/metadata/namespace/special_files.h"
@@ -57,6 +58,8 @@ Status CheckUnverified(const Namespace& names, const SessionTable& sessions, con
 Result<Entry> FileByInode(const Namespace& names, const SessionTable& sessions, const proto::GetFileRequest& request) {
   const InodeId inode(request.inode());
   auto file = names.Get(inode, request.as_of());
+  // A session is found by its user's name, which says nothing about a volume.
+  if (file && !PICKET_MUTANT(volume_before_session)) PICKET_TRY(CheckVolumeReader(names, request.caller(), *file));
   const bool nameless = file && file->is_file() &&
                         (Namespace::IsDetached(file->inode) ||
                          (file->inode.kept_for() != 0 && !IsKeptFor(request.caller(), file->inode)));

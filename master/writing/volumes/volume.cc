@@ -52,9 +52,9 @@ Status CheckGrantText(std::string_view what, std::string_view text) {
   // A comma would end the option of a mount.
   const auto allowed = [](char c) { return c > ' ' && c <= '~' && c != ','; };
   if (!text.empty() && text.size() <= kMaxGrantTextBytes && std::ranges::all_of(text, allowed)) return {};
-  return Fail(Error(Code::kInvalidArgument, fmt::format("{} cannot be {}", Quoted(text), what))
-                  .WithNextStep(fmt::format("use 1 to {} ASCII characters, without spaces and commas",
-                                            kMaxGrantTextBytes)));
+  return Fail(
+      Error(Code::kInvalidArgument, fmt::format("{} cannot be {}", Quoted(text), what))
+          .WithNextStep(fmt::format("use 1 to {} ASCII characters, without spaces and commas", kMaxGrantTextBytes)));
 }
 
 Result<Volume> FindVolume(const Namespace& names, const proto::Caller* caller, std::string_view name) {

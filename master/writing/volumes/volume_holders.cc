@@ -19,8 +19,13 @@ std::string HowToRevoke(const Volume& volume, const std::string& id) {
   return fmt::format("picket volume revoke {} --id {}", ShellWord(volume.name), ShellWord(id));
 }
 
-Error GrantedElsewhere(const Volume& volume) {
-  const record::Guard::Volume::Grant& grant = volume.state().grants(0);
+// The grant that keeps the claim out, or null.
+const record::Guard::Volume::Grant* GrantAgainst(const Volume& volume, const proto::VolumeClaim& claim) {
+  if (claim.granted() || volume.state().grants().empty() || PICKET_MUTANT(grant_outlasts_mount)) return nullptr;
+  return volume.state().shared() ? volume.FindGrant(claim.id()) : &volume.state().grants(0);
+}
+
+Error GrantedElsewhere(const Volume& volume, const record::Guard::Volume::Grant& grant) {
   return Error(Code::kLeaseConflict,
                fmt::format("the volume {} is granted to the host {}", Quoted(volume.name), Quoted(grant.host())))
       .WithDetail(ErrorDetail::kVolumeHeld)
@@ -33,7 +38,9 @@ Error ChangesHands(std::string_view name, std::string_view why) {
   return std::move(error).WithNextStep("try again; 'picket lease ls' shows what a recovery waits for");
 }
 
-Error BeingReleased(std::string_view name) { return ChangesHands(name, "has ended, and its files are being recovered"); }
+Error BeingReleased(std::string_view name) {
+  return ChangesHands(name, "has ended, and its files are being recovered");
+}
 
 Path PathOfLock(const Volume& volume) {
   return Path().Child(std::string(kVolumesPath.substr(1))).Child(volume.name).Child(std::string(kVolumeLockName));
@@ -95,7 +102,7 @@ Error VolumeHolders::HeldBy(const Volume& volume, const AttachmentTable::Attachm
 }
 
 Status VolumeHolders::CheckFree(const Volume& volume) const {
-  if (!volume.state().grants().empty()) return Fail(GrantedElsewhere(volume));
+  if (!volume.state().grants().empty()) return Fail(GrantedElsewhere(volume, volume.state().grants(0)));
   const std::vector<uint64_t> attached = attachments_.OfVolume(volume.id);
   for (const uint64_t id : attached) {
     if (const auto& holder = *attachments_.Find(id); !holder.ended()) return Fail(HeldBy(volume, holder));
@@ -141,6 +148,8 @@ Result<bool> VolumeHolders::JudgeClaim(const proto::AttachRequest& request, cons
     return Fail(Code::kAlreadyExists, fmt::format("the volume {} is complete already", Quoted(volume.name)));
   }
   if (claim.granted()) return false;  // the grant has been judged, and a restore voids it
+  // A mark would keep the grant's host out, which has no token.
+  if (GrantAgainst(volume, claim) != nullptr && !PICKET_MUTANT(grant_before_token)) return false;
   proto::OpenRequest lock;
   *lock.mutable_caller() = request.caller();
   *lock.mutable_mutation() = request.mutation();
@@ -166,8 +175,7 @@ Result<VolumeHolders::Obstacle> VolumeHolders::TryAttach(const proto::AttachRequ
   row.set_sole_writer(!volume->state().shared());
   const auto outranks = JudgeClaim(request, row, *volume, batch);
   if (!outranks) return Fail(outranks.error());
-  const bool excluded = row.sole_writer() ? !volume->state().grants().empty() : volume->FindGrant(claim.id()) != nullptr;
-  if (!claim.granted() && excluded && !PICKET_MUTANT(grant_outlasts_mount)) return GrantedElsewhere(*volume);
+  if (const auto* const grant = GrantAgainst(*volume, claim)) return GrantedElsewhere(*volume, *grant);
 
   const auto replaces = [&](const record::Attachment& other) -> std::string {
     if (*outranks) return "its volume was taken with a newer outside token";
@@ -212,7 +220,9 @@ Result<VolumeHolders::Obstacle> VolumeHolders::TryGrant(const proto::VolumeReque
   }
   PICKET_TRY(LockMarks(names_).CheckNoTokenIsNeeded(PathOfLock(*volume), volume->lock.id));
   const int grants = volume->state().grants_size();
-  if (!volume->state().shared() && grants > 0 && !PICKET_MUTANT(grant_exclusive)) return GrantedElsewhere(*volume);
+  if (!volume->state().shared() && grants > 0 && !PICKET_MUTANT(grant_exclusive)) {
+    return GrantedElsewhere(*volume, volume->state().grants(0));
+  }
   if (grants >= kMaxGrants) {
     return Fail(Error(Code::kNoSpace,
                       fmt::format("the volume {} has {} grants, which is the limit", Quoted(volume->name), grants))

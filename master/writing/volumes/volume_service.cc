@@ -120,9 +120,10 @@ Status VolumeService::Create(const Request& request, Batch* batch) {
   *creation.mutable_caller() = caller;
   auto at = CheckAccess(names_, creation);
   if (!at && at.error().subdetail == ErrorDetail::kDeniedByMode) {
-    at.error().next_step = fmt::format("ask a superuser for the right to write in {0}, such as with: picket mkdir -p "
-                                       "{0} && picket chmod 1777 {0}",
-                                       kVolumesPath);
+    at.error().next_step = fmt::format(
+        "ask a superuser for the right to write in {0}, such as with: picket mkdir -p "
+        "{0} && picket chmod 1777 {0}",
+        kVolumesPath);
   }
   if (!at) return Fail(at.error());
   if (at->id) {
@@ -201,7 +202,8 @@ Status VolumeService::FinishClone(const Request& request, Volume volume, Batch* 
   PICKET_TRY(attachments_.Check(request.attachment()));
   const auto* const filler = attachments_.Find(request.attachment());
   if (filler == nullptr || filler->row.volume() != volume.id.value || volume.state().clone_of() == 0) {
-    return Fail(Code::kInvalidArgument, fmt::format("that attachment does not fill the volume {}", Quoted(volume.name)));
+    return Fail(Code::kInvalidArgument,
+                fmt::format("that attachment does not fill the volume {}", Quoted(volume.name)));
   }
   const uint64_t stored = names_.quotas().all().at(volume.id).size();
   if (const uint64_t size = names_.quotas().all().at(volume.id).max_size(); stored > size) {
@@ -263,7 +265,8 @@ StepResult VolumeService::DeleteRemoved(const TaskContext& task) {
     auto volume = FindVolume(names_, nullptr, NameOfVolume(names_, examined_));
     if (!volume) co_return Fail(volume.error());
     Batch batch;
-    if (Delete(std::move(*volume), &batch).value_or(false)) PICKET_CO_TRY(co_await task.duty().Commit(std::move(batch)));
+    if (Delete(std::move(*volume), &batch).value_or(false))
+      PICKET_CO_TRY(co_await task.duty().Commit(std::move(batch)));
     break;
   }
   co_return NextStep::More();

@@ -143,6 +143,10 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirRequest& 
   const bool replaces = RulesOfRequest(request).replaces_directory;
   const auto rule = [&](const Judge& judge, const Resolved& at) -> Status {
     if (at.target && replaces) return judge.MayChangeXattrs(*at.target);
+    // No mode would help, so the refusal must not ask for one.
+    if (!at.target && at.directory->inode.volume() != 0) {
+      return Fail(OnlyItsMountWrites(names, InodeId(at.directory->inode.volume())));
+    }
     return at.target ? Status() : judge.MayCreate(*at.directory, request);
   };
   auto at = Judge(names, request.caller(), Reveals::kLastName).For(request).At(request.path(), Purpose::kExempt, rule);

@@ -9,11 +9,18 @@
 namespace picket {
 namespace {
 
+// Any inode can be read as of a snapshot's revision, so the revision alone proves nothing.
+bool IsInSourceOfClone(const Namespace& names, const proto::Caller& caller, const Entry& entry) {
+  const auto source = names.snapshots().all().find(caller.clone_of());
+  if (source == names.snapshots().all().end() || entry.as_of != caller.clone_of()) return false;
+  return entry.inode.volume() == source->second.directory() || PICKET_MUTANT(clone_reads_source);
+}
+
 Status CheckOwnVolume(const Namespace& names, const proto::Caller& caller, const Entry& entry, bool reads) {
   // The request may have waited since the gate has admitted it.
   const GuardedWriters* const writers = names.guards().writers();
   if (writers != nullptr) PICKET_TRY(writers->CheckAttached(caller));
-  const bool of_source = reads && caller.clone_of() != 0 && entry.as_of == caller.clone_of();
+  const bool of_source = reads && IsInSourceOfClone(names, caller, entry);
   if (entry.inode.volume() == caller.volume() || of_source || PICKET_MUTANT(volume_confined)) return {};
   return Fail(OutsideVolume("reach anything outside it"));
 }
