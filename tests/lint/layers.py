@@ -113,7 +113,7 @@ FOLDERS = {
     "client/gateway/": "base auth http hadoop hdfs webhdfs s3 console".split(),
     "client/cli/": "output shell engine transfer fs security admin hdfs launch locks dev mirror mount cluster demo".split(),
     "client/cli/engine/": "copy tree sync".split(),
-    "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding s3 disaster snapshots rules locks guards ageing".split(),
+    "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding s3 disaster snapshots rules locks guards volumes ageing".split(),
 }
 
 # The gateway's folders that a front end for any protocol builds on. FOLDERS keeps hadoop/ and what follows out of them.

@@ -69,6 +69,10 @@ picket_test(sim_rules SOURCES ${rules_sources} ${rules_tests} cluster/scene.cc s
 sim_sources(guards guards)
 picket_test(sim_guards SOURCES ${guards_sources} ${guards_tests} cluster/scene.cc security/scene.cc LINK picket_sim_cluster)
 
+# The master's side of volumes.
+sim_sources(volumes volumes)
+picket_test(sim_volumes SOURCES ${volumes_sources} ${volumes_tests} cluster/scene.cc security/scene.cc LINK picket_sim_cluster)
+
 # The queue of a lock, and outside tokens.
 sim_sources(locks locks)
 picket_test(sim_locks SOURCES ${locks_sources} ${locks_tests} cluster/scene.cc LINK picket_sim_cluster)

@@ -18,6 +18,8 @@ constexpr const char* kPrincipals = R"(
   principals { role: HOST name: "gateway" acts_for: "*" }
   principals { role: HOST name: "bobs-gateway" acts_for: "bob" }
   principals { role: HOST name: "sim" acts_for: "*" superuser: true }
+  principals { role: HOST name: "node1" mount_only: true }
+  principals { role: HOST name: "node2" mount_only: true }
   principals { role: MONITOR name: "prometheus" }
 )";
 constexpr const char* kSecurityPath = "/picket/security";
