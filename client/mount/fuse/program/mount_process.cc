@@ -40,6 +40,11 @@ std::string StableMountId(const std::string& mount_point) {
   return fmt::format("{}-{:x}-{:x}-{}-{:08x}", boot, mounts.st_ino, network.st_ino, ::getuid(), Crc32c(mount_point));
 }
 
+// A mount of a grant claims this name while it stores its last writes.
+std::string StoppingName(const Settings& settings) {
+  return fmt::format("stopping-{}-{:08x}", ::getuid(), Crc32c(settings.source + " " + settings.volume.id));
+}
+
 mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim, posix::WorkerPool* path_readers,
                               std::function<void(const Error&)> on_volume_lost) {
   mount::Options options = settings.mount;
@@ -129,6 +134,7 @@ Task<Status> MountProcess::Run(Fn on_ready) {
 
 Task<Status> MountProcess::Start() {
   if (settings_.metrics) PICKET_CO_TRY(http_.Start(*settings_.metrics));
+  if (settings_.volume.granted) co_await AwaitPredecessor();
   PICKET_CO_TRY(co_await mount_.Start());
   started_ = true;
   Fn on_end = [this] {
@@ -139,6 +145,12 @@ Task<Status> MountProcess::Start() {
       device_.Open(settings_.mount.mount_point, LibfuseOptions(settings_), Operations(), &services_, std::move(on_end));
   if (!opened) co_await mount_.Stop(settings_.stop_timeout_ms * 1ms);
   co_return opened;
+}
+
+Task<> MountProcess::AwaitPredecessor() {
+  const Mono deadline = env_.Now() + settings_.stop_timeout_ms * 1ms;
+  const std::string name = StoppingName(settings_);
+  while (!ClaimName(name) && env_.Now() < deadline) co_await env_.Sleep(kListenPause);
 }
 
 Task<> MountProcess::AcceptControl() {
@@ -169,6 +181,8 @@ void MountProcess::VolumeLost(const Error& cause) {
 }
 
 Task<Status> MountProcess::Stop() {
+  posix::UniqueFd stopping;
+  if (settings_.volume.granted) stopping = ClaimName(StoppingName(settings_));
   control_.StopListening();
   co_await invalidator_.Stop(settings_.stop_timeout_ms * 1ms);
   device_.Close(/*detach=*/!settings_.job || FindJobMount(settings_.mount.mount_point, settings_.job_tag));
