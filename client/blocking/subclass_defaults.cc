@@ -126,9 +126,13 @@ Result<Volume> Client::ResizeVolume(std::string_view, uint64_t) { return NotOver
 
 Result<std::optional<Volume>> Client::RemoveVolume(std::string_view) { return NotOverridden("has no volumes"); }
 
-Result<Volume> Client::CloneVolume(std::string_view, std::string_view, const VolumeCloneOptions&) { return NotOverridden("has no volumes"); }
+Result<Volume> Client::CloneVolume(std::string_view, std::string_view, const VolumeCloneOptions&) {
+  return NotOverridden("has no volumes");
+}
 
-Result<Volume> Client::GrantVolume(std::string_view, std::string_view, std::string_view) { return NotOverridden("has no volumes"); }
+Result<Volume> Client::GrantVolume(std::string_view, std::string_view, std::string_view) {
+  return NotOverridden("has no volumes");
+}
 
 Result<> Client::RevokeVolume(std::string_view, std::string_view) { return NotOverridden("has no volumes"); }
 

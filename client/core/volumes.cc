@@ -62,8 +62,9 @@ Task<Result<proto::VolumeResponse>> Fill(FileSystem* files, CloneSpec spec, std:
   call.attachment = attached->attachment();
   call.volume = attached->volume();
   FileSystem inside = files->As(std::move(call));
-  const auto restored = co_await snapshots::Restore(&inside, VolumeDataPath(spec.source) + "/.snapshot/" + spec.snapshot,
-                                                    VolumeDataPath(spec.name), /*overwrite=*/true);
+  const auto restored =
+      co_await snapshots::Restore(&inside, VolumeDataPath(spec.source) + "/.snapshot/" + spec.snapshot,
+                                  VolumeDataPath(spec.name), /*overwrite=*/true);
   if (!restored) co_return Fail(restored.error());
   if (!restored->failures.empty()) co_return Fail(restored->failures.front().second);
   proto::VolumeRequest finish = RequestOn(proto::VolumeRequest::FINISH_CLONE, spec.name);
@@ -129,8 +130,9 @@ Task<Result<proto::VolumeResponse>> Clone(FileSystem* files, CloneSpec spec) {
   if (source->volumes().empty()) co_return Fail(Code::kCorrupt, "the master has described no volume");
   if (!spec.snapshot.empty()) co_return co_await CloneSnapshot(files, std::move(spec), source->volumes(0));
   if (source->volumes(0).state() != proto::VolumeInfo::READY) {
-    co_return Fail(Error(Code::kConflict, fmt::format("the volume {} was removed, or is not complete", ShellWord(spec.source)))
-                       .WithNextStep("name one of its snapshots"));
+    co_return Fail(
+        Error(Code::kConflict, fmt::format("the volume {} was removed, or is not complete", ShellWord(spec.source)))
+            .WithNextStep("name one of its snapshots"));
   }
   // The name is the same for a repetition, which thus completes what a killed clone has begun.
   spec.snapshot = "for-clone-" + spec.name;
@@ -143,7 +145,8 @@ Task<Result<proto::VolumeResponse>> Clone(FileSystem* files, CloneSpec spec) {
   if (!cloned && cloned.error().detail == ErrorDetail::kVolumeHeld) co_return cloned;
   const Status removed = co_await ChangeSnapshot(files, proto::SnapshotRequest::REMOVE, spec);
   if (!removed) {
-    PICKET_LOG(files->env(), kWarning, "the snapshot {} stays: {}", ShellWord(spec.snapshot), removed.error().ToString());
+    PICKET_LOG(files->env(), kWarning, "the snapshot {} stays: {}", ShellWord(spec.snapshot),
+               removed.error().ToString());
   }
   co_return cloned;
 }

@@ -48,7 +48,8 @@ struct Mount::Parts {
   // For a change of those names, and of the node. The kernel takes an interrupted one for a failure, although it may go
   // on, and would cache the old state for ever.
   template <class T>
-  Task<Result<T>> Uncaching(const Caller& caller, Task<Result<T>> call, std::vector<Node::Name> changed, NodeId node = 0) {
+  Task<Result<T>> Uncaching(const Caller& caller, Task<Result<T>> call, std::vector<Node::Name> changed,
+                            NodeId node = 0) {
     if (!attachment.sole_writer() || !caller.interrupt || PICKET_MUTANT(volume_uncaches)) return call;
     return UncachingIfAbandoned(caller.interrupt, std::move(call), std::move(changed), node);
   }
@@ -350,7 +351,8 @@ Task<Status> Mount::Parts::Rename(Caller caller, NodeId parent, std::string name
 
 Task<Status> Mount::Rename(const Caller& caller, NodeId parent, std::string name, NodeId new_parent,
                            std::string new_name, bool no_replace) {
-  auto change = parts_->UnderLocks(&Parts::Rename, parts_.get(), caller, parent, name, new_parent, new_name, no_replace);
+  auto change =
+      parts_->UnderLocks(&Parts::Rename, parts_.get(), caller, parent, name, new_parent, new_name, no_replace);
   return parts_->Run(caller, parts_->Uncaching(caller, std::move(change),
                                                {{parent, std::move(name)}, {new_parent, std::move(new_name)}}));
 }
@@ -457,9 +459,8 @@ Task<Result<std::vector<DirectoryEntry>>> Mount::ReadDirectory(const Caller& cal
   return parts_->Run(caller, parts_->directories.Read(caller, handle, offset, plus, std::move(fits)));
 }
 
-Task<Result<std::vector<DirectoryEntry>>> Mount::ReadSharedDirectory(const Caller& caller, NodeId node, uint64_t offset,
-                                                                     bool plus,
-                                                                     std::function<bool(const std::string& name)> fits) {
+Task<Result<std::vector<DirectoryEntry>>> Mount::ReadSharedDirectory(
+    const Caller& caller, NodeId node, uint64_t offset, bool plus, std::function<bool(const std::string& name)> fits) {
   return parts_->Run(caller, parts_->directories.ReadShared(caller, node, offset, plus, std::move(fits)));
 }
 

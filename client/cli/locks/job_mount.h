@@ -1,5 +1,5 @@
-// The mount of `picket lock --mount` and of `picket volume run`. Through the first, only descendants of this process can
-// change anything.
+// The mount of `picket lock --mount` and of `picket volume run`. Through the first, only descendants of this process
+// can change anything.
 //
 // The mount's process has a session of its own, and a socket as its standard input. It sends the directory that it has
 // covered when it is ready, and one byte when it has stored everything. It ignores signals, and unmounts when the
@@ -34,8 +34,8 @@ class JobMount {
   // Both return 0, or an exit code after they have reported the failure.
   // `fence` is a value of PICKET_FENCE that ends with the job's own lock.
   int Start(std::string fence);
-  // The same for a volume, for which the mount may wait. `holder` is the value of picket-mount's --holder. If one of the
-  // signals comes first, the result is 128 plus its number.
+  // The same for a volume, for which the mount may wait. `holder` is the value of picket-mount's --holder. If one of
+  // the signals comes first, the result is 128 plus its number.
   int StartVolume(const std::string& name, std::string holder, const std::string& options, HeldSignals& signals);
   // Unmounts, also if it is busy, and waits until what was written is stored. Call it before the lock is released.
   // `ended_early`: the supervisor has stopped the job because the mount had ended.

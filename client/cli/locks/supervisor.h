@@ -1,6 +1,6 @@
-// The process between `picket lock` or `picket volume run` and its command. It stops the command and all its descendants before the lock
-// expires, even if the process that renews the lock has been suspended or killed (I229). It does the same if the
-// job's mount ends.
+// The process between `picket lock` or `picket volume run` and its command. It stops the command and all its
+// descendants before the lock expires, even if the process that renews the lock has been suspended or killed (I229). It
+// does the same if the job's mount ends.
 #pragma once
 
 #include <chrono>

@@ -63,7 +63,7 @@ int RunAt(Context& context, const VolumeRun& run, const std::string& directory) 
       if (code == 0) code = kExitFailure;
     }
     const int stopped = mount.Stop(ending.mount_ended);
-    if (code == 0 || ending.mount_ended || stopped == kExitFenced) code = stopped;
+    if (stopped != 0) code = stopped;  // the command may have failed for that reason
     if (ending.start_error != 0) {
       context.Fail(run.command[0], kExitFailure, std::strerror(ending.start_error));
       code = ending.start_error == ENOENT ? kExitCommandNotFound : kExitCannotExecute;

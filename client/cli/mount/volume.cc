@@ -24,7 +24,8 @@ using client::VolumeState;
 std::string StateOfVolume(const Volume& volume) {
   if (volume.state != VolumeState::kReady) return volume.state == VolumeState::kCloning ? "cloning" : "removed";
   const auto is_live = [](const client::VolumeMount& mount) { return !mount.ending; };
-  if (std::ranges::any_of(volume.mounts, [&](const auto& mount) { return is_live(mount) && mount.silent; })) return "silent";
+  if (std::ranges::any_of(volume.mounts, [&](const auto& mount) { return is_live(mount) && mount.silent; }))
+    return "silent";
   if (std::ranges::any_of(volume.mounts, is_live)) return "mounted";
   if (!volume.mounts.empty()) return "recovering";
   return volume.grants.empty() ? "free" : "granted";
@@ -57,9 +58,9 @@ Json JsonOfVolume(const Volume& volume) {
                       {"silent", mount.silent},
                       {"ending", mount.ending}});
   }
-  return {{"name", volume.name},           {"path", volume.path},         {"state", StateOfVolume(volume)},
-          {"shared", volume.shared},       {"owner", volume.owner},       {"size", volume.size},
-          {"used", volume.used},           {"snapshots", volume.snapshots}, {"grants", std::move(grants)},
+  return {{"name", volume.name},        {"path", volume.path},           {"state", StateOfVolume(volume)},
+          {"shared", volume.shared},    {"owner", volume.owner},         {"size", volume.size},
+          {"used", volume.used},        {"snapshots", volume.snapshots}, {"grants", std::move(grants)},
           {"mounts", std::move(mounts)}};
 }
 
@@ -100,13 +101,14 @@ struct VolumeCommand {
   std::string Misuse() const {
     const bool several = verb == "ls" || verb == "rm";
     const size_t most = verb == "clone" || verb == "mount" || (verb == "snapshot" && !list) ? 2 : 1;
+    if (verb != "run" && !run.command.empty()) return "it takes no command, so leave out --";
     if (words.empty() && verb != "ls") return "the name of a volume is missing";
     if (verb == "run" && (words.size() > 1 || run.command.empty())) {
       return "put -- before the command: picket volume run NAME -- COMMAND...";
     }
-    if (verb != "run" && !run.command.empty()) return "it takes no command";
     if (!several && words.size() > most) return "too many arguments";
     if (verb == "clone" && words.size() < 2) return "the name of the new volume is missing";
+    if (verb == "clone" && words[0].ends_with('@')) return "the name of the snapshot is missing after @";
     if (verb == "mount" && words.size() < 2) return "the DIRECTORY to mount on is missing";
     if ((verb == "create" || verb == "resize") && !size) return "--size SIZE is required, such as --size 10GiB";
     if (verb == "clone" && size == 0U) return "--size: a volume has at least 1 MiB";
@@ -116,7 +118,8 @@ struct VolumeCommand {
     if ((verb == "run" || verb == "mount" || verb == "snapshot") && (words[0].empty() || words[0].contains('/'))) {
       return "give the name of a volume, not a path; see: picket volume ls";
     }
-    if (verb == "run" && (run.ttl_ms < 1000 || run.ttl_ms > 24 * 3600 * 1000)) return "--ttl: use a duration from 1s to 24h";
+    if (verb == "run" && (run.ttl_ms < 1000 || run.ttl_ms > 24 * 3600 * 1000))
+      return "--ttl: use a duration from 1s to 24h";
     if (remove && (list || words.size() < 2)) return "--rm needs the name of one snapshot";
     return "";
   }
@@ -155,7 +158,8 @@ struct VolumeCommand {
     for (const client::Snapshot& snapshot : *snapshots) {
       const std::string taken = UtcTime(snapshot.made_at_ns);
       table.Add({context.out.Name(volume->name + "@" + snapshot.name), taken, context.out.Name(snapshot.content)});
-      entries.push_back({{"volume", volume->name}, {"name", snapshot.name}, {"taken", taken}, {"path", snapshot.content}});
+      entries.push_back(
+          {{"volume", volume->name}, {"name", snapshot.name}, {"taken", taken}, {"path", snapshot.content}});
     }
     if (context.options.json) {
       context.out.PrintJson({{"snapshots", std::move(entries)}});
@@ -165,12 +169,24 @@ struct VolumeCommand {
     return {};
   }
 
+  // A repeat must succeed, so a mistyped ID can only be warned of.
+  client::Result<> Revoke(Context& context, client::Client& client, const std::string& name) const {
+    const auto before = client.GetVolume(name);
+    if (auto revoked = client.RevokeVolume(name, run.id); !revoked) return revoked;
+    if (!before || (before->mounts.empty() && before->grants.empty())) return {};
+    const auto holders = HoldersOfVolume(*before);
+    if (std::ranges::any_of(holders, [this](const auto& holder) { return holder.second == run.id; })) return {};
+    context.Warn(name, fmt::format("nothing had that ID, and {} still has the volume, with the ID {}",
+                                   holders.front().first, holders.front().second));
+    return {};
+  }
+
   client::Result<> RunFor(Context& context, client::Client& client, const std::string& name) {
     if (verb == "ls") return words.empty() ? ListAll(client) : Show(client.GetVolume(name));
     if (verb == "create") return Show(client.CreateVolume(name, {size.value_or(0), shared, replication}));
     if (verb == "resize") return Show(client.ResizeVolume(name, size.value_or(0)));
     if (verb == "grant") return Show(client.GrantVolume(name, host, run.id));
-    if (verb == "revoke") return client.RevokeVolume(name, run.id);
+    if (verb == "revoke") return Revoke(context, client, name);
     if (verb == "snapshot") return Snapshot(context, client);
     if (verb == "clone") {
       const size_t at = std::min(name.find('@'), name.size());
@@ -180,7 +196,8 @@ struct VolumeCommand {
     const auto stays = client.RemoveVolume(name);
     if (!stays) return std::unexpected(stays.error());
     if (*stays) {
-      context.Warn(name, "it is hidden, and is deleted with its last snapshot; see: picket volume snapshot --ls " + name);
+      context.Warn(name,
+                   "it is hidden, and is deleted with its last snapshot; see: picket volume snapshot --ls " + name);
     }
     return {};
   }
@@ -202,7 +219,8 @@ int RunVolume(Context& context, const std::vector<std::string>& args) {
       .Flag("--rm", command.remove, "Delete that snapshot")
       .Text("--at", run.directory, "DIRECTORY",
             "Where to mount it (default: a temporary directory); the command finds it in PICKET_VOLUME")
-      .Duration("--ttl", run.ttl_ms, "A standby takes over when this holder has been silent for so long (default: 8s)")
+      .Duration("--ttl", run.ttl_ms, "A standby takes over when this holder has been silent for so long (default: 8s)",
+                /*accepts_zero=*/true)
       .Duration("--wait", run.wait_ms, "Give up after waiting this long for the volume (default: never)",
                 /*accepts_zero=*/true)
       .Number("--token", run.token, "The token of a leader elected elsewhere; a higher one takes the volume at once")

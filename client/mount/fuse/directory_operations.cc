@@ -28,7 +28,8 @@ Task<Status> OpenDirectory(Request* r, fuse_ino_t node) {
   co_return Status();
 }
 
-Task<Status> ReadDirectory(Request* r, fuse_ino_t node, mount::HandleId handle, uint64_t offset, size_t size, bool plus) {
+Task<Status> ReadDirectory(Request* r, fuse_ino_t node, mount::HandleId handle, uint64_t offset, size_t size,
+                           bool plus) {
   // An interrupted call goes on after the reply, so this refers to nothing of the request.
   const std::function<bool(const std::string&)> fits = [size, plus,
                                                         needed = size_t{0}](const std::string& name) mutable {

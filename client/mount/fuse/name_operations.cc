@@ -41,7 +41,8 @@ bool LookupAtOnce(fuse_req_t req, fuse_ino_t parent, const char* name) {
 Task<Status> Lookup(Request* r, fuse_ino_t parent, std::string name) {
   const Nanos missing_for = r->mount().MissingFor(parent, name);
   auto entry = co_await r->mount().Lookup(r->caller(), parent, std::move(name));
-  if (entry || entry.error().code != Code::kNotFound || missing_for == 0ns) co_return co_await r->ReplyEntry(std::move(entry));
+  if (entry || entry.error().code != Code::kNotFound || missing_for == 0ns)
+    co_return co_await r->ReplyEntry(std::move(entry));
   const fuse_entry_param missing{.entry_timeout = std::chrono::duration<double>(missing_for).count()};
   fuse_reply_entry(r->raw(), &missing);
   co_return Status();

@@ -17,7 +17,8 @@ void Negotiate(void* context, fuse_conn_info* connection) {
   // ACL admits, and admit one whom an ACL excludes.
   if (services.identity != Identity::kMountUser) wanted |= FUSE_CAP_POSIX_ACL;
   if (services.mount.sole_writer()) wanted &= ~static_cast<unsigned>(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS);
-  services.opens_directories = !services.mount.sole_writer() || (connection->capable & FUSE_CAP_NO_OPENDIR_SUPPORT) == 0;
+  services.opens_directories =
+      !services.mount.sole_writer() || (connection->capable & FUSE_CAP_NO_OPENDIR_SUPPORT) == 0;
   connection->want = wanted & connection->capable;
   connection->max_write = Device::kMaxWriteBytes;
   connection->max_background = kMaxBackgroundRequests;

@@ -32,7 +32,7 @@ struct Services {
   AccountMap& groups;
   CallStats& stats;
   Identity identity;
-  Fn on_ready;  // runs once the kernel has the reply to INIT
+  Fn on_ready;                    // runs once the kernel has the reply to INIT
   bool opens_directories = true;  // otherwise the kernel does that itself, and caches their listings
   // By the user's name and then those of the groups. The mount finds a user's client by the pointer.
   std::map<std::vector<std::string>, std::shared_ptr<const mount::User>> recent_users = {};

@@ -51,8 +51,10 @@ bool JoinsClose(const Node& node, const std::string& user, bool by_creator, cons
 bool JoinsOwnedClose(const Node& node, const AttributeChange& change) {
   const Session* session = node.session();
   const proto::FileStatus& status = node.status;
-  if (session == nullptr || node.active->session_turn.waiting() > 0 || node.kept() || status.extended_acl()) return false;
-  if (change.owner.value_or(status.owner()) != status.owner() || change.group.value_or(status.group()) != status.group()) {
+  if (session == nullptr || node.active->session_turn.waiting() > 0 || node.kept() || status.extended_acl())
+    return false;
+  if (change.owner.value_or(status.owner()) != status.owner() ||
+      change.group.value_or(status.group()) != status.group()) {
     return false;
   }
   return ((status.mode() | change.mode.value_or(0)) & 07000) == 0;
@@ -164,7 +166,8 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   }
   const bool by_creator = session != nullptr && session->creator != 0 && session->creator == caller.pid &&
                           session->client->call().user == attachment_.NameOf(caller.user);
-  if (session != nullptr && !node->owned && JoinsClose(*node, attachment_.NameOf(caller.user), by_creator, change, env_.Now()) &&
+  if (session != nullptr && !node->owned &&
+      JoinsClose(*node, attachment_.NameOf(caller.user), by_creator, change, env_.Now()) &&
       Carries(session->client, caller.locks)) {
     JoinClose(change, node->status.mode(), session);
     co_return Status();

@@ -37,7 +37,8 @@ Task<Status> Reads::CheckLock(HandleRef handle) {
     return held.handle == handle->id && !held.ranges.empty() && held.under && held.under->released;
   };
   if (fence_.volume_lost()) co_return Fail(fence_.volume_lost().value_or(Error()));
-  if (!fence_.HasLostLock(handle->id) && std::ranges::none_of(handle->node->active->locks, has_ended)) co_return Status();
+  if (!fence_.HasLostLock(handle->id) && std::ranges::none_of(handle->node->active->locks, has_ended))
+    co_return Status();
   co_return Stale("the lock that was taken through this handle has been lost");
 }
 

@@ -67,9 +67,9 @@ class ListingOffsets {
   std::map<uint64_t, Run> runs_;  // by their first offset
 };
 
-// The offsets of a directory whose listing the kernel caches. Its readers have no handles, and may go on at an offset that
-// another one was given. Each listing after a change adds offsets, so a table that has grown large is replaced. The one
-// before it stays for readers that are under way.
+// The offsets of a directory whose listing the kernel caches. Its readers have no handles, and may go on at an offset
+// that another one was given. Each listing after a change adds offsets, so a table that has grown large is replaced.
+// The one before it stays for readers that are under way.
 class SharedOffsets {
  public:
   static constexpr int kTableShift = 40;  // an offset has the number of its table above these bits

@@ -104,7 +104,9 @@ void LockHolders::Add(HandleId handle, std::shared_ptr<const CarriedLock> lock, 
   // The same holder takes the lock again after it has lost it, and may not have closed that file.
   std::vector<HandleId> lost;
   for (const auto& [other, flock] : flocks_) {
-    const auto is_holder = [&](const Process& process) { return std::ranges::count(holders, process.id, &Process::id) > 0; };
+    const auto is_holder = [&](const Process& process) {
+      return std::ranges::count(holders, process.id, &Process::id) > 0;
+    };
     if (flock.lock->inode == lock->inode && std::ranges::any_of(flock.holders, is_holder)) lost.push_back(other);
   }
   for (const HandleId other : lost) NoteEnd(&flocks_.at(other));

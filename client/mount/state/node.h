@@ -95,8 +95,8 @@ struct HeldLocks {
   HandleId handle = 0;              // through which the last one was taken
   std::vector<uint32_t> processes;  // the one that took it, and the one that opened the handle
   UserRef user;
-  bool releasing = false;             // its handle has been released
-  std::shared_ptr<GuardFlock> guard;  // if set, the master has this instead of a range
+  bool releasing = false;                    // its handle has been released
+  std::shared_ptr<GuardFlock> guard;         // if set, the master has this instead of a range
   std::shared_ptr<const CarriedLock> under;  // the master frees the ranges when this lock of their guard has ended
 };
 

@@ -99,7 +99,7 @@ class NodeTable {
   static constexpr size_t kMaxRemovedNames = 1024;
   std::set<std::pair<NodeId, std::string>> removed_names_;  // of owned directories that are not complete
   Mono last_forgotten_;  // of an owned node that had changed: an answer to an earlier request may lack that change
-  bool prunes_ = true;  // see KernelCache::Prune
+  bool prunes_ = true;   // see KernelCache::Prune
   NodeId next_id_ = kRootNode;
   std::unordered_map<NodeId, NodeRef> nodes_;
   std::unordered_map<Node::Key, NodeId, KeyHash> by_key_;

@@ -164,7 +164,8 @@ void RoomAccount::Leave() {
 }
 
 bool RoomAccount::OwesTo(const QuotaRoom& quota) const {
-  return debt_.To(quota) > 0 && std::ranges::any_of(quotas_, [&](const auto& own) { return own.second.get() == &quota; });
+  return debt_.To(quota) > 0 &&
+         std::ranges::any_of(quotas_, [&](const auto& own) { return own.second.get() == &quota; });
 }
 
 bool RoomAccount::HasEstimates() const {

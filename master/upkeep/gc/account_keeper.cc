@@ -85,7 +85,8 @@ Result<bool> AccountKeeper::Advance(const TaskContext& task, InodeId directory) 
 
 Result<bool> AccountKeeper::MayBeIdle(InodeId directory) const {
   const auto quota = quotas_.all().find(directory);
-  if (quota == quotas_.all().end() || !Quotas::IsAccount(quota->second) || quota->second.trash_names() > 0) return false;
+  if (quota == quotas_.all().end() || !Quotas::IsAccount(quota->second) || quota->second.trash_names() > 0)
+    return false;
   const auto path = names_.PathOf(directory);
   if (!path) return Fail(path.error());
   return *path && !Trash::Contains(**path);

@@ -1,4 +1,5 @@
-// Ends attachments at their hard limit, on revocation or with their locks, and releases what ended ones hold, in this order:
+// Ends attachments at their hard limit, on revocation or with their locks, and releases what ended ones hold, in this
+// order:
 //
 //   write sessions, until their recovery has finished → range locks (I337) → kept files → the attachment's row
 //
@@ -30,7 +31,8 @@ class AttachmentReaper {
   static constexpr size_t kAttachmentsPerStep = 256;
 
   AttachmentReaper(Env& env, Namespace& names, SessionTable& sessions, Recoverer& recoverer,
-                   AttachmentTable& attachments, RangeLockTable& locks, const LockFence& held, KeptFiles kept, Barred barred)
+                   AttachmentTable& attachments, RangeLockTable& locks, const LockFence& held, KeptFiles kept,
+                   Barred barred)
       : env_(env),
         names_(names),
         sessions_(sessions),

@@ -67,7 +67,8 @@ Status AttachmentService::AdmitToVolume(const RpcRequest& request, proto::Caller
 Status AttachmentService::Admit(const RpcRequest& request, proto::Caller* caller) {
   const uint64_t attachment = caller->attachment();
   if (request.method == proto::ATTACH && caller->volume() == 0) return {};
-  if (const auto* const known = attachments_.Find(attachment); caller->volume() != 0 || (known && known->row.volume())) {
+  if (const auto* const known = attachments_.Find(attachment);
+      caller->volume() != 0 || (known && known->row.volume())) {
     PICKET_TRY(AdmitToVolume(request, caller));
   }
   if (IsOperatorChange(request)) {
@@ -86,7 +87,8 @@ Task<Result<RpcReply>> AttachmentService::Serve(RpcRequest request) {
     if (attach.has_volume()) {
       auto row = RowFor(attach, peer);
       if (!row) co_return Fail(row.error());
-      co_return AttachmentReply(co_await attach_to_volume_(std::move(attach), std::move(*row), request.deadline.answer_by()));
+      co_return AttachmentReply(
+          co_await attach_to_volume_(std::move(attach), std::move(*row), request.deadline.answer_by()));
     }
     co_return AttachmentReply(co_await changes_.Run<proto::AttachRequest, proto::AttachResponse>(
         std::move(attach), proto::ATTACH,

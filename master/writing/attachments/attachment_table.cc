@@ -94,8 +94,8 @@ std::string AttachmentTable::DescribeHolderOf(InodeId volume) const {
   for (const uint64_t id : OfVolume(volume)) {
     const record::Attachment& row = all_.at(id).row;
     if (all_.at(id).ended()) continue;
-    return fmt::format("{} {} at {}", row.role() == record::Attachment::HOST ? "host" : "user",
-                       Quoted(row.principal()), row.address());
+    return fmt::format("{} {} at {}", row.role() == record::Attachment::HOST ? "host" : "user", Quoted(row.principal()),
+                       row.address());
   }
   return "";
 }

@@ -22,7 +22,8 @@ class RangeLockService {
   static constexpr Nanos kMaxWaitForEnded = 5s;
 
   RangeLockService(Env& env, MetaStore& store, Changes changes, Namespace& names, OpenFiles& files,
-                   AttachmentTable& attachments, RangeLockTable& locks, const FlockExclusion& flocks, const LockFence& held)
+                   AttachmentTable& attachments, RangeLockTable& locks, const FlockExclusion& flocks,
+                   const LockFence& held)
       : env_(env),
         store_(store),
         changes_(changes),

@@ -62,7 +62,9 @@ Error TokenUsed(const Path& path, uint64_t token) {
   return Error(Code::kStaleLock,
                fmt::format("another holder has already used token {} for the lock of {}", token, path.Quoted()))
       .WithDetail(ErrorDetail::kTokenTooLow)
-      .WithNextStep("win the election again; a leader that uses its token twice needs the same --writer-id each time");
+      .WithNextStep(
+          "win the election again; a leader that uses its token twice needs the same --writer-id each time "
+          "(--id, for a volume)");
 }
 
 // As LockMarks::Judge.

@@ -57,7 +57,8 @@ Status CheckSessionUser(const Namespace& names, const SessionTable& sessions, In
   if (!names.guards().volumes().empty()) {
     const auto file = names.Get(inode);
     if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
-    if (file) PICKET_TRY(CheckVolumeWriter(names, caller != nullptr ? *caller : proto::Caller::default_instance(), *file));
+    if (file)
+      PICKET_TRY(CheckVolumeWriter(names, caller != nullptr ? *caller : proto::Caller::default_instance(), *file));
   }
   const SessionTable::Holder* held = sessions.FindHolder(inode, holder);
   if (caller != nullptr && caller->verified()) return CheckVerifiedUser(names, held, inode, *caller);

@@ -11,7 +11,8 @@
 
 namespace picket {
 
-GuardBorder::GuardBorder(Env& env, AnswerTable& answers, Namespace& names, const LockFence& locks, const AttachmentTable& attachments, BorderWatch& watch)
+GuardBorder::GuardBorder(Env& env, AnswerTable& answers, Namespace& names, const LockFence& locks,
+                         const AttachmentTable& attachments, BorderWatch& watch)
     : env_(env), names_(names), locks_(locks), attachments_(attachments), watch_(watch), begun_(env) {
   answers.SetGuards(this);
   names.guards().SetWriters(this);

@@ -19,7 +19,8 @@ class GuardBorder final : public GuardedWriters, public GuardFence {
   static constexpr Nanos kKeepSurvey = 30s;  // after the last attempt
 
   // Registers itself with `answers` and `names`.
-  GuardBorder(Env& env, AnswerTable& answers, Namespace& names, const LockFence& locks, const AttachmentTable& attachments, BorderWatch& watch);
+  GuardBorder(Env& env, AnswerTable& answers, Namespace& names, const LockFence& locks,
+              const AttachmentTable& attachments, BorderWatch& watch);
   void AddTasks(TaskRunner* tasks);
 
   bool NamesLock(const proto::Caller& caller, InodeId lock) const override;

@@ -26,7 +26,8 @@ void AddLockMark(const LockMarks::Info& mark, proto::GuardResponse* response) {
 }  // namespace
 
 GuardService::GuardService(Env& env, Changes changes, AnswerTable& answers, Namespace& names,
-                           const SessionTable& sessions, const LockFence& locks, const AttachmentTable& attachments, Recoverer& recoverer)
+                           const SessionTable& sessions, const LockFence& locks, const AttachmentTable& attachments,
+                           Recoverer& recoverer)
     : env_(env),
       changes_(changes),
       names_(names),

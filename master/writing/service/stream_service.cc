@@ -250,8 +250,8 @@ Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest 
 
 Status StreamService::Extend(uint64_t length, Entry* file, Batch* batch) {
   if (file->inode.volume() == 0 || length > AddChunk::kMaxFileBytes) {
-    return Fail(Code::kInvalidArgument, fmt::format("a session extends only a file in a volume, to at most {} bytes",
-                                                    AddChunk::kMaxFileBytes));
+    return Fail(Code::kInvalidArgument,
+                fmt::format("a session extends only a file in a volume, to at most {} bytes", AddChunk::kMaxFileBytes));
   }
   file->inode.set_length(std::max(file->inode.length(), length));
   names_.PutInode(batch, file);

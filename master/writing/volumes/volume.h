@@ -34,7 +34,8 @@ Status CheckGrantText(std::string_view what, std::string_view text);
 Result<Volume> FindVolume(const Namespace& names, const proto::Caller* caller, std::string_view name);
 
 // To resize or remove it. `what` completes "may not ...".
-Status CheckOwnsVolume(const Namespace& names, const proto::Caller& caller, const Volume& volume, std::string_view what);
+Status CheckOwnsVolume(const Namespace& names, const proto::Caller& caller, const Volume& volume,
+                       std::string_view what);
 // To run on it, grant it and revoke it: the right to write its lock file.
 Status CheckMayHoldVolume(const Namespace& names, const proto::Caller& caller, const Volume& volume);
 

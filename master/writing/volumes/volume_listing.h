@@ -17,8 +17,8 @@ class VolumeListing {
   Result<proto::VolumeResponse> Get(const proto::VolumeRequest& request) const;
   // A page can be empty although more follow.
   Result<proto::VolumeResponse> List(const proto::VolumeRequest& request) const;
-  // For the cluster's status: how many volumes are held by mounts that are silent, and how many are full. Both are empty
-  // if there is none. They name no volume, because every user may ask.
+  // For the cluster's status: how many volumes are held by mounts that are silent, and how many are full. Both are
+  // empty if there is none. They name no volume, because every user may ask.
   std::string DescribeSilent() const;
   std::string DescribeFull() const;
 

@@ -65,7 +65,8 @@ class Verbs(ClusterTest):
             self.assertEqual((granted["state"], granted["grants"]), ("granted", [{"id": "g", "host": "node"}]))
         for line in "grant sole --to other --id g", "grant sole --to node --id h", "rm sole":
             self.refused(EXIT_CONFLICT, line, "picket volume revoke sole --id g")
-        self.cluster.ok("volume", "revoke", "sole", "--id", "h")
+        mistyped = self.cluster.run("volume", "revoke", "sole", "--id", "h", code=0)
+        self.assertIn("still has the volume, with the ID g", mistyped.err)
         self.assertEqual(self.volume("ls", "sole"), granted)
         for _ in range(2):
             self.cluster.ok("volume", "revoke", "sole", "--id", "g")
@@ -89,6 +90,7 @@ class Verbs(ClusterTest):
             "mount v --id g": "DIRECTORY", "mount v /mnt": "--id", "run v": "--", "run v true": "--",
             "run v --ttl 10ms -- true": "--ttl", "run v --wait soon -- true": "not a time",
             "run v --token -1 -- true": "not a number", "format v": "format",
+            "clone v@ n": "snapshot is missing", "run v --ttl 0 -- true": "1s to 24h",
         }.items():
             self.refused(EXIT_USAGE, line, reason)
         for line in ("ls n", "rm n", "resize n --size 1MiB", "snapshot n", "clone n m", "grant n --to node --id g",

@@ -31,7 +31,8 @@ bool TryClaim(int directory) {
 }  // namespace
 
 Error InUseByAnotherJob() {
-  return Error(Code::kAlreadyExists, "is in use by another job of picket lock --mount or picket volume run, which is running or paused")
+  return Error(Code::kAlreadyExists,
+               "is in use by another job of picket lock --mount or picket volume run, which is running or paused")
       .WithNextStep("use another directory, or try again when that job has ended");
 }
 

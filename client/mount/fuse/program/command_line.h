@@ -22,7 +22,7 @@ struct Settings {
   bool inherit_locks = false;
   bool job = false;  // for picket lock --mount; see client/cli/locks/job_mount.h
   std::string job_tag;
-  mount::VolumeClaim volume;  // with an ID, it becomes that of `mount`
+  mount::VolumeClaim volume;          // with an ID, it becomes that of `mount`
   uint32_t stop_timeout_ms = 90'000;  // how long a stop waits while no data moves
   std::string config;
   std::string credentials;

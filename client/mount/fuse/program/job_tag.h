@@ -8,7 +8,8 @@
 
 namespace picket::fuse {
 
-// Sets `job_tag` by the last sequencer or the volume's holder, appends it to the source, and drops the outer locks of other clusters.
+// Sets `job_tag` by the last sequencer or the volume's holder, appends it to the source, and drops the outer locks of
+// other clusters.
 Status TagJob(Settings* settings);
 // Whether that source has the tag of any job.
 bool IsOfJob(std::string_view source);

@@ -66,6 +66,11 @@ int Report(const std::string& object, const Status& outcome) {
   return ExitCodeOfError(error);
 }
 
+// The mount point of `picket volume run` may be one that its user has never seen.
+std::string ObjectOf(const Settings& settings, const std::string& directory) {
+  return settings.mount.volume && settings.job ? settings.mount.volume->name : directory;
+}
+
 // The process must not keep its working directory busy, but reads credentials for as long as it lives.
 void LeaveWorkingDirectory(Settings* settings) {
   const auto absolute = [](const std::string& path) {
@@ -113,7 +118,7 @@ Result<Identity> IdentityFor(const Settings& settings, const CredentialKeeper* k
     });
   });
   // Without destructors: calls that waited for the cluster are still suspended, and the loop runs on.
-  std::_Exit(Report(settings.mount.mount_point, outcome));
+  std::_Exit(Report(ObjectOf(settings, settings.mount.mount_point), outcome));
 }
 
 // A standby on the machine of the holder may have been given the same directory.
@@ -224,7 +229,8 @@ int Main(const std::vector<std::string>& args) {
   if (!path) return Report(given, Fail(path.error()));
   settings->mount.mount_point = *path;
   if (const Status adopted = AdoptLocks(&*settings); !adopted) return Report(given, adopted);
-  if (settings->action == kMount) return Report(given, MountAndServe(std::move(*settings)));
+  const std::string object = ObjectOf(*settings, given);
+  if (settings->action == kMount) return Report(object, MountAndServe(std::move(*settings)));
   if (settings->job) return Report(given, DetachJobMount(*path, settings->job_tag));
   const auto warning = Unmount(*path);
   if (!warning) return Report(given, Fail(warning.error()));

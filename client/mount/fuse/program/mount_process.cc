@@ -106,7 +106,9 @@ void MeasureMount(const mount::Counters& now, MetricsPage* page) {
 MountProcess::MountProcess(FileSystem& files, Identity identity, Settings settings)
     : env_(static_cast<PosixEnv&>(files.env())),
       settings_(std::move(settings)),
-      mount_(files, invalidator_, MountOptionsOf(settings_, &mount_id_claim_, &path_readers_, std::bind_front(&MountProcess::VolumeLost, this))),
+      mount_(files, invalidator_,
+             MountOptionsOf(settings_, &mount_id_claim_, &path_readers_,
+                            std::bind_front(&MountProcess::VolumeLost, this))),
       services_{env_, mount_, device_, users_, groups_, stats_, identity, [this] { ready_.Set(true); }},
       control_(env_, [this] { return device_.Connected(); }),
       http_(env_, [this](std::string path, const auto&) { return AnswerHttp(std::move(path)); }) {

@@ -119,11 +119,10 @@ Status CheckNotPinned(const Namespace& names, const proto::Caller& caller, const
   const bool hidden = paths.directory == kHiddenPath;
   if (const InodeId guard = guards.GuardThatPins(at.id); !hidden && guards.VolumeOf(guard) != nullptr) {
     const std::string name = NameOfVolume(names, guard);
-    return GuardRefusal(
-        ErrorDetail::kPinnedByGuard,
-        fmt::format("{} cannot be deleted, renamed or replaced, because the volume {} needs it", at.path.Quoted(),
-                    Quoted(name)),
-        "remove the volume: picket volume rm " + ShellWord(name));
+    return GuardRefusal(ErrorDetail::kPinnedByGuard,
+                        fmt::format("{} cannot be deleted, renamed or replaced, because the volume {} needs it",
+                                    at.path.Quoted(), Quoted(name)),
+                        "remove the volume: picket volume rm " + ShellWord(name));
   }
   const std::string clear = hidden ? "ask its owner to clear the guard"
                                    : "clear the guard first: picket guard clear " + ShellWord(paths.directory);
