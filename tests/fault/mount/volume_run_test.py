@@ -1,10 +1,11 @@
 """picket volume run: its exit codes, its standbys, and what ends a service and what does not."""
 
 import os
+import select
 import signal
 import time
 
-from harness import EXIT_CONFLICT, EXIT_FAILURE, EXIT_NOT_FOUND, EXIT_USAGE, eventually
+from harness import EXIT_CONFLICT, EXIT_FAILURE, EXIT_NOT_FOUND, EXIT_USAGE, end_of, eventually
 from mount.mount_case import EXIT_PERMISSION, main
 from mount.volume_case import EXIT_FENCED, Holder, VolumeTest
 from own_mounts import device_of
@@ -73,6 +74,15 @@ class Run(VolumeTest):
         self.assertEqual(holder.process.wait(60), EXIT_FAILURE)
         self.assertEqual(standby.begun()("open('f').read()"), "synced")
         self.assert_gone(holder)
+
+    def test_a_killed_mount_decides_the_exit_code_of_a_service_that_it_has_made_fail(self) -> None:
+        holder = self.hold()
+        with holder.unsupervised(), end_of(holder.mount.pid) as mount_end, end_of(holder.pid) as service_end:
+            os.kill(holder.mount.pid, signal.SIGKILL)
+            self.assertTrue(select.select([mount_end], [], [], 60)[0])
+            holder.start("os._exit(42)")
+            self.assertTrue(select.select([service_end], [], [], 60)[0])
+        self.assertEqual(holder.process.wait(60), EXIT_FAILURE)
 
     def test_a_holder_that_was_paused_finds_its_volume_stale(self) -> None:
         old = self.hold("--ttl", "1s")
