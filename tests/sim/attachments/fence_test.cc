@@ -215,13 +215,13 @@ TEST_F(AttachmentsInAGroup, AFailOverKeepsThemAndCountsAsARenewal) {
   world_.RunFor(10s);
   EXPECT_EQ(b.Lock(file), "held");
   const auto hello = b.Do(b.fs->master().channel().Hello(5s)).value();
-  EXPECT_THAT(
-      hello.features(),
-      testing::ElementsAre(proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS, proto::HelloResponse::CODING,
-                           proto::HelloResponse::LOCK_FENCE, proto::HelloResponse::OBJECTS,
-                           proto::HelloResponse::ROUTES, proto::HelloResponse::PUBLISH_AT_CLOSE,
-                           proto::HelloResponse::GUARDS, proto::HelloResponse::OUTSIDE_TOKENS,
-                           proto::HelloResponse::BUCKETS, proto::HelloResponse::PUBLIC_STATUS));
+  EXPECT_THAT(hello.features(),
+              testing::ElementsAre(proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS,
+                                   proto::HelloResponse::CODING, proto::HelloResponse::LOCK_FENCE,
+                                   proto::HelloResponse::OBJECTS, proto::HelloResponse::ROUTES,
+                                   proto::HelloResponse::VOLUMES, proto::HelloResponse::PUBLISH_AT_CLOSE,
+                                   proto::HelloResponse::GUARDS, proto::HelloResponse::OUTSIDE_TOKENS,
+                                   proto::HelloResponse::BUCKETS, proto::HelloResponse::PUBLIC_STATUS));
 
   world_.RunFor(TestMount::kSoft);
   EXPECT_EQ(b.Lock(file), "OK");

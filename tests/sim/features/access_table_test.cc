@@ -10,6 +10,7 @@
 
 #include "common/rpc/methods.h"
 #include "proto/attachments.pb.h"
+#include "proto/volumes.pb.h"
 #include "proto/whole_file.pb.h"
 #include "tests/sim/cluster/scene.h"
 
@@ -45,7 +46,19 @@ constexpr const char* kClusterSecretOnly = "NNNNNN";
 
 // What exists besides. Sessions are ann's: $S names one, $G its chunk and version, $M the chunk's members.
 // kMount: the request has an attachment of its user. kAnnsMount: $T is an attachment of ann, mounted at $D.
-enum class Given { kNothing, kNewFile, kOpenChunk, kLock, kSnapshot, kQuota, kReservation, kMount, kAnnsMount };
+// kVolume: $V is a volume of ann, whose directory and lock file have the modes of the column.
+enum class Given {
+  kNothing,
+  kNewFile,
+  kOpenChunk,
+  kLock,
+  kSnapshot,
+  kQuota,
+  kReservation,
+  kMount,
+  kAnnsMount,
+  kVolume
+};
 
 struct AccessRow {
   proto::Method method;
@@ -170,6 +183,14 @@ const AccessRow kAccessRows[] = {
     {proto::CHECK_SEQUENCER, "CheckSequencer", "text: 'picket1.x'", kAnybody},
     {proto::GUARD, "Guard", "action: GET path: '$D/secret'", kNeedsX},
     {proto::GUARD, "Guard", "action: SET path: '$D/sub' lock: '$D/secret'", kOwnerOnly},
+    {proto::VOLUME, "Volume", "action: GET name: '$V'", kNeedsX, Given::kVolume},
+    {proto::VOLUME, "Volume", "action: LIST", kNeedsX, Given::kVolume, "$V"},
+    {proto::VOLUME, "Volume", "action: CREATE name: 'new-$V' size: 1048576", kSuperuserOnly, Given::kVolume},
+    {proto::VOLUME, "Volume", "action: RESIZE name: '$V' size: 2097152", kOwnerOnly, Given::kVolume},
+    {proto::VOLUME, "Volume", "action: REMOVE name: '$V'", kOwnerOnly, Given::kVolume},
+    {proto::VOLUME, "Volume", "action: GRANT name: '$V' id: 'pod' host: 'node'", kNeedsW, Given::kVolume},
+    {proto::VOLUME, "Volume", "action: REVOKE name: '$V' id: 'pod'", kNeedsW, Given::kVolume},
+    {proto::ATTACH, "Attach", "volume { name: '$V' id: 'job' }", kNeedsW, Given::kVolume},
     {proto::BUCKET, "Bucket", "action: LIST path: '$D'", kNeedsR},
     {proto::BUCKET, "Bucket", "action: IS_PUBLIC path: '$D/sub'", kNeedsX},
     {proto::BUCKET, "Bucket", "action: GET path: '$D/sub'", kOwnerOnly},
@@ -290,6 +311,15 @@ class AccessTable : public Scene, public testing::WithParamInterface<proto::Meth
     for (const proto::Hop& hop : grant.chain()) values_['M'] += fmt::format(" sealed_servers: {}", hop.server());
   }
 
+  void ProvideVolume(const AccessColumn& column) {
+    values_['V'] = fmt::format("volume-{}-end", cells_);
+    Must<proto::VolumeResponse>(proto::VOLUME, "Volume", "action: CREATE name: '$V' size: 1048576", kAccessColumns[5]);
+    for (const auto& [path, mode] : {std::pair(Expand("/volumes/$V"), column.directory_mode),
+                                     std::pair(Expand("/volumes/$V/lock"), column.file_mode)}) {
+      ASSERT_TRUE(Do(fs_->SetOwner(path, "ann", "staff")) && Do(fs_->SetMode(path, mode)));
+    }
+  }
+
   void Provide(Given given, const AccessColumn& column) {
     const AccessColumn& ann = kAccessColumns[0];
     const AccessColumn& root = kAccessColumns[5];
@@ -311,6 +341,7 @@ class AccessTable : public Scene, public testing::WithParamInterface<proto::Meth
       Must<proto::QuotaResponse>(proto::QUOTA, "Quota", "action: SET path: '$D/sub' max_names: 99", root);
     }
     attachment_ = 0;
+    if (given == Given::kVolume) ProvideVolume(column);
     if (given == Given::kMount)
       attachment_ = Must<proto::AttachResponse>(proto::ATTACH, "Attach", "", column).attachment();
     if (given == Given::kAnnsMount) {

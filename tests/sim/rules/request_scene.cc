@@ -14,6 +14,7 @@
 #include "proto/quarantine.pb.h"
 #include "proto/snapshot.pb.h"
 #include "proto/trees.pb.h"
+#include "proto/volumes.pb.h"
 #include "tests/sim/security/secure_scene.h"
 #include "tests/support/test_duty.h"
 
@@ -163,6 +164,13 @@ void RequestScene::UncommittedFile() {
 void RequestScene::Attachment() {
   Note("inode", Ask<proto::NewNameResponse>(proto::MAKE_NODE, "path: '/f' mode: 0644").status().inode());
   Note("attachment", Ask<proto::AttachResponse>(proto::ATTACH, "root: '/'").attachment());
+}
+
+void RequestScene::FreeVolume() { Ask<proto::VolumeResponse>(proto::VOLUME, "action: CREATE name: 'v' size: 1048576"); }
+
+void RequestScene::HeldVolume() {
+  FreeVolume();
+  Ask<proto::AttachResponse>(proto::ATTACH, "volume { name: 'v' id: 'job' }");
 }
 
 void RequestScene::LostChunk() {

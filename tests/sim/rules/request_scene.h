@@ -28,6 +28,8 @@ class RequestScene : public Scene {
   void UncommittedSeal();
   void UncommittedFile();
   void Attachment();
+  void FreeVolume();
+  void HeldVolume();
   void LostChunk();
   void QuarantinedReplica();
   void ReplicaAhead();
