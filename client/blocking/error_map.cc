@@ -1,5 +1,7 @@
 #include "client/blocking/error_map.h"
 
+#include "client/core/lock_advice.h"
+
 namespace picket::client {
 namespace {
 
@@ -84,8 +86,7 @@ Error Public(const picket::Error& error) {
   out.cluster_full = error.detail == ErrorDetail::kClusterFull;
   out.guarded = error.detail == ErrorDetail::kGuarded;
   out.denied_by_mode = error.subdetail == ErrorDetail::kDeniedByMode;
-  const bool lock_helps = error.subdetail != ErrorDetail::kMirrorDestination && error.subdetail != ErrorDetail::kInVolume;
-  if (out.guarded && lock_helps) out.next_step += kLibraryAdvice;
+  if (LockWouldHelp(error)) out.next_step += kLibraryAdvice;
   return out;
 }
 

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <sstream>
 
+#include "client/blocking/security/credential_store.h"
 #include "common/base/printable.h"
 #include "common/env/posix/io_threads.h"
 #include "common/env/posix/process/config_file.h"
@@ -31,6 +32,15 @@ picket::Result<std::string> MasterFromFile(const Options& options) {
     return Fail(Code::kInvalidArgument, Printable(Abbreviated(file)) + " does not name a master: no key `master`");
   }
   return master;
+}
+
+// The masters that `picket login` has noted in the credentials that the caller names; "" if there are none.
+std::string MasterFromCredentials(const Options& options) {
+  const std::string directory = options.credentials.empty() ? Variable("PICKET_CREDENTIALS") : options.credentials;
+  std::string masters;
+  if (directory.empty()) return masters;
+  for (const Endpoint& at : MastersAtLogin(directory)) masters += (masters.empty() ? "" : ",") + at.ToString();
+  return masters;
 }
 
 }  // namespace
@@ -83,6 +93,7 @@ picket::Result<FileSystemOptions> ResolveSettings(const Options& options) {
     if (!from_file) return Fail(std::move(from_file).error());
     master = std::move(*from_file);
   }
+  if (master.empty()) master = MasterFromCredentials(options);
   if (master.empty()) {
     picket::Error error(Code::kInvalidArgument, "no master is named");
     error.next_step =

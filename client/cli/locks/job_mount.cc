@@ -17,6 +17,8 @@
 namespace picket::cli {
 namespace {
 
+constexpr int kQuietStopMs = 5000;  // a longer wait for the mount's last writes is reported
+
 std::vector<char*> NullTerminated(std::vector<std::string>& words) {
   std::vector<char*> pointers;
   pointers.reserve(words.size() + 1);
@@ -160,6 +162,11 @@ int JobMount::Stop(bool ended_early) {
   shield_.Lower();  // the supervisor may have been killed
   const bool was_ready = AwaitByte().has_value();
   shutdown(socket_.get(), SHUT_WR);
+  if (pollfd answer{.fd = socket_.get(), .events = POLLIN}; was_ready && poll(&answer, 1, kQuietStopMs) == 0) {
+    context_.Warn(directory_,
+                  "the command has ended, and the mount still waits for the cluster to store its writes; "
+                  "see: picket cluster status");
+  }
   const std::optional<char> outcome = was_ready ? AwaitByte() : std::nullopt;
   if (outcome == 'F') {
     AwaitExitStatus(process_);

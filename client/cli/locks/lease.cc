@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <future>
+#include <limits>
 
 #include "client/cli/locks/mounts.h"
 #include "client/cli/output/facts.h"
@@ -24,6 +25,9 @@ constexpr std::chrono::milliseconds kLook{500};  // between two looks of a wait
 std::string Seconds(int64_t ms) { return fmt::format("{:.1f} s", static_cast<double>(ms) / 1000.0); }
 
 std::string LeftText(int64_t ms) { return ms <= 0 ? fmt::format("expired {} ago", Seconds(-ms)) : Seconds(ms); }
+
+// The sessions of a volume's only writer end only with its attachment.
+bool IsUnlimited(const LeaseInfo& lease) { return lease.soft_limit_ms == std::numeric_limits<uint32_t>::max(); }
 
 std::string HolderText(const Output& out, const LeaseHolder& holder) {
   std::string text = holder.client;
@@ -63,7 +67,8 @@ void List(Context& context, Client& client, const std::string& under) {
   for (const LeaseInfo& lease : *leases) {
     std::string path = context.out.Name(lease.path);
     if (lease.pending) path += " (replaced at close)";
-    table.Add({ModeText(lease), TokenText(lease.generation), LeftText(lease.soft_left_ms), LeftText(lease.hard_left_ms),
+    const auto left = [&lease](int64_t ms) { return IsUnlimited(lease) ? "no limit" : LeftText(ms); };
+    table.Add({ModeText(lease), TokenText(lease.generation), left(lease.soft_left_ms), left(lease.hard_left_ms),
                lease.recovering ? fmt::format("recovery: {}", lease.phase) : HoldersText(context.out, lease),
                std::move(path)});
   }
@@ -93,6 +98,17 @@ void PrintRecovery(Output& out, const LeaseInfo& lease) {
   out.Write(table.Render(2));
 }
 
+void PrintLimits(Output& out, const LeaseInfo& lease) {
+  if (IsUnlimited(lease)) return out.Write("  no limits: the session lasts while its mount holds the volume\n");
+  out.Print("  soft limit {}: {}\n", Seconds(lease.soft_limit_ms),
+            lease.soft_left_ms <= 0
+                ? "expired, another writer may take over the file"
+                : fmt::format("another writer may take over the file in {}", Seconds(lease.soft_left_ms)));
+  out.Print("  hard limit {}: {}\n", Seconds(lease.hard_limit_ms),
+            lease.hard_left_ms <= 0 ? "expired, the master closes the file"
+                                    : fmt::format("the master closes the file in {}", Seconds(lease.hard_left_ms)));
+}
+
 void Show(Context& context, Client& client, const std::string& path) {
   const auto state = client.ShowLease(path);
   if (!state) return context.Fail(path, state.error());
@@ -118,12 +134,7 @@ void Show(Context& context, Client& client, const std::string& path) {
   for (const LeaseHolder& holder : lease.holders) {
     out.Print("  holder {}, renewed {} ago\n", HolderText(out, holder), Seconds(holder.renewed_ms_ago));
   }
-  out.Print("  soft limit {}: {}\n", Seconds(lease.soft_limit_ms),
-            lease.soft_left_ms <= 0 ? "expired, another writer may take over the file"
-                                    : fmt::format("another writer may take over the file in {}", Seconds(lease.soft_left_ms)));
-  out.Print("  hard limit {}: {}\n", Seconds(lease.hard_limit_ms),
-            lease.hard_left_ms <= 0 ? "expired, the master closes the file"
-                                    : fmt::format("the master closes the file in {}", Seconds(lease.hard_left_ms)));
+  PrintLimits(out, lease);
   if (lease.open_chunk != 0) out.Print("  open chunk {}\n", HexId(lease.open_chunk));
   for (const uint64_t chunk : lease.open_chunks) {
     if (chunk != lease.open_chunk) out.Print("  also open  {}\n", HexId(chunk));

@@ -83,8 +83,14 @@ Task<Status> WritableChunk::Recover(uint64_t durable) {
     file_.master->peers().NoteUnreachable(*blamed, env_.Now());
   }
   PICKET_CO_TRY(file_.Usable());
-  PICKET_LOG(env_, kWarning, "writing {}: chunk {} at version {} broke at {} bytes acknowledged: {}",
-             file_.options.path, ToHex(old->chunk().value), old->version().ToString(), old->acked(), cause.ToString());
+  if (cause.code == Code::kStaleVersion) {
+    PICKET_LOG(env_, kInfo, "writing {}: chunk {} has left version {}, as after a snapshot; asking for a new grant",
+               file_.options.path, ToHex(old->chunk().value), old->version().ToString());
+  } else {
+    PICKET_LOG(env_, kWarning, "writing {}: chunk {} at version {} broke at {} bytes acknowledged: {}",
+               file_.options.path, ToHex(old->chunk().value), old->version().ToString(), old->acked(),
+               cause.ToString());
+  }
   const auto least = [&] { return acked_lost_ ? std::min(durable, old->acked()) : old->acked(); };
   const PipelineRecovery::Writer writer{[this] { return MayRecover(); },
                                         [&](proto::GrantRequest* request) { request->set_acked_length(least()); }};

@@ -9,6 +9,7 @@
 #include "client/gateway/s3/bucket_settings.h"
 #include "client/gateway/s3/wire/lifecycle_xml.h"
 #include "client/gateway/s3/wire/text.h"
+#include "common/base/volume_paths.h"
 #include "common/rpc/lifecycle_rules.h"
 
 namespace picket::gateway::s3 {
@@ -19,6 +20,17 @@ constexpr std::string_view kMinimumSizeHeader = "x-amz-transition-default-minimu
 
 std::string_view MinimumSizeName(bool varies) {
   return varies ? "varies_by_storage_class" : "all_storage_classes_128K";
+}
+
+// The lock file lies beside the volume's data, and lasts as long.
+Task<bool> IsLockOfVolume(Call& call) {
+  const std::string path = call.bucket.PathOf(call.name.key);
+  const std::string prefix = VolumePath("");
+  if (!path.starts_with(prefix)) co_return false;
+  const std::string name = path.substr(prefix.size(), path.find('/', prefix.size()) - prefix.size());
+  if (path != fmt::format("{}/{}", VolumePath(name), kVolumeLockName)) co_return false;
+  const auto data = co_await call.fs.Stat(VolumeDataPath(name));
+  co_return data && data->in_volume();
 }
 
 }  // namespace
@@ -54,13 +66,14 @@ Task<S3Status> DeleteBucketLifecycle(Call& call) {
 }
 
 Task<> AddExpirationHeader(Call& call, const proto::FileStatus& status, std::string_view stored_tags) {
-  if (status.as_of() != 0) co_return;  // nothing expires in a snapshot
+  if (status.as_of() != 0 || status.in_volume()) co_return;  // nothing expires in a snapshot or a volume
   const auto settings = co_await CachedBucketRules(call.context, call.name.bucket);
   if (!settings) co_return;
   const int64_t arrived_ns = status.arrived_ns() != 0 ? status.arrived_ns() : status.ctime_ns();
   const auto date = ExpiryOfObject(
       (*settings)->lifecycle(), {call.name.key, std::max(status.mtime_ns(), arrived_ns), status.length(), stored_tags});
   if (!date || date->seconds > kLastExpiryDate) co_return;
+  if (co_await IsLockOfVolume(call)) co_return;
   call.http.AddHeader("x-amz-expiration", fmt::format(R"(expiry-date="{}", rule-id="{}")", HttpDate(date->seconds),
                                                       PercentEncoded(date->rule_id)));
 }

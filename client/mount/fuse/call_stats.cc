@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "client/core/lock_advice.h"
 #include "client/mount/types.h"
 #include "common/obs/log.h"
 
@@ -50,7 +51,7 @@ void CallStats::Failed(std::string_view operation, int error_number, const Error
   const LogLevel level = warn ? LogLevel::kWarning : LogLevel::kDebug;
   if (!env_.LogEnabled(level)) return;
   std::string cause = mount::RefusalOf(error) != 0 ? error.message : error.ToString();
-  if (error.detail == ErrorDetail::kGuarded) {
+  if (LockWouldHelp(error)) {
     cause += "; on a mount, use 'picket lock --mount DIRECTORY', or flock the lock file before opening files";
   }
   env_.Log(level, fmt::format("{} failed with {}: {}", operation, ErrnoName(error_number), cause));

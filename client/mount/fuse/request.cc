@@ -173,6 +173,8 @@ Task<Status> Request::ReplyAttributes(Result<mount::Attributes> attributes) {
 void Request::ReplyError(const Error& error) {
   int error_number = ErrnoOf(error);
   if (changes_ && error_number == EINTR) error_number = EIO;  // a hidden process may live on, and must not repeat it
+  // From fcntl(2), EACCES means that another process has the lock, so programs would wait for it.
+  if (error.subdetail == ErrorDetail::kInVolume && std::string_view(operation_) == "setlk") error_number = EPERM;
   fuse_reply_err(request_, error_number);
   services_.stats.Failed(operation_, error_number, error);
 }

@@ -42,6 +42,12 @@ Status CheckGuardPlaces(const Namespace& names, const proto::Caller& caller, con
   if (ExpiresByItself(at.path) || ExpiresByItself(lock.path)) {
     return invalid("it or its lock file is in the trash or in a multipart upload", "choose other paths");
   }
+  const InodeId in_the_way =
+      at.guard || !names.guards().IsPinned(at.id) ? at.guard : names.guards().GuardThatPins(at.id);
+  if (in_the_way && names.guards().VolumeOf(in_the_way) != nullptr) {
+    return invalid(at.guard ? "it is in a volume, which only its mount can change" : "it contains a volume",
+                   "guard a directory that neither contains a volume nor lies in one");
+  }
   if (at.guard) {
     return CannotGuard(at.guard == at.id ? Code::kAlreadyExists : Code::kInvalidArgument, at,
                        PathsOfGuard(names, caller, at.guard, at.path).Describe() + " already, and guards do not nest",

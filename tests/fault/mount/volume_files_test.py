@@ -5,7 +5,7 @@ import os
 from harness import EXIT_CONFLICT, EXIT_USAGE, MIB, eventually
 from mount.mount_case import EXIT_PERMISSION, Mount, main
 from mount.volume_case import VolumeTest
-from security.secure_case import SecureTest
+from security.secure_case import Person, SecureTest
 
 UNKNOWN_ID = 54321
 
@@ -58,8 +58,9 @@ class Grants(VolumeTest, SecureTest):
 
     def mount_granted(self, credentials: str, grant: str, code: int = 0) -> Mount:
         mount = self.mount_point()
-        self.stranger().run("volume", "mount", self.name, "--id", grant, str(mount.path),
-                            "-o", f"credentials={credentials},log={mount.log}", code=code)
+        host = Person(self.scratch)  # only the credentials name the master
+        host.run("volume", "mount", self.name, "--id", grant, str(mount.path),
+                 "-o", f"credentials={credentials},log={mount.log}", code=code)
         return mount if code else mount.adopt()
 
     def test_a_grant_moves_from_one_host_to_another(self) -> None:

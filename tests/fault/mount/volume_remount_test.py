@@ -34,7 +34,9 @@ class Remount(VolumeTest):
 
         self.assertEqual(successor.wait(60), 0)
         self.assertEqual((mount.adopt() / "f").read_text(), "closed")
-        mount.umount()
+
+        os.kill(mount.pid, signal.SIGKILL)
+        self.assertIn("even in closed files", self.cluster.ok("umount", str(mount.path)).err)
 
 
 if __name__ == "__main__":

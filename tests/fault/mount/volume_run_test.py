@@ -5,7 +5,7 @@ import select
 import signal
 import time
 
-from harness import EXIT_CONFLICT, EXIT_FAILURE, EXIT_NOT_FOUND, EXIT_USAGE, end_of, eventually
+from harness import EXIT_CONFLICT, EXIT_FAILURE, EXIT_NOT_FOUND, EXIT_USAGE, end_of, eventually, freeze
 from mount.mount_case import EXIT_PERMISSION, main
 from mount.volume_case import EXIT_FENCED, Holder, VolumeTest
 from own_mounts import device_of
@@ -53,6 +53,32 @@ class Run(VolumeTest):
             with self.subTest(words):
                 self.assertIn(self.cluster.run(*words).code, (EXIT_PERMISSION, EXIT_FENCED))
         self.assertEqual((holder("os.listdir()"), self.cluster.ok("cat", f"{self.stored}/f").out), (["f"], "mine"))
+
+    def test_others_are_told_that_it_is_a_volume(self) -> None:
+        holder = self.hold()
+        holder.store("f", "mine")
+        holder("os.write(f, b'more'), os.fsync(f)")
+        self.assertRegex(self.cluster.ok("lease", "ls", "--path", self.stored).out, "no limit +no limit")
+        self.assertIn("contains a volume",
+                      self.cluster.run("guard", "set", "--lock", f"{self.root}/l", "/volumes", code=EXIT_USAGE).err)
+        outside = self.mount_point().mount("--root", self.stored)
+        reader = self.program(outside.path)
+        self.assertEqual(reader.errno("fcntl.lockf(os.open('f', os.O_RDONLY), fcntl.LOCK_SH)"), "EPERM")
+        eventually(lambda: "picket volume run" in outside.log.read_text(), "the log says where to lock the file")
+        self.assertNotIn("picket lock", outside.log.read_text())
+
+    def test_a_long_wait_for_the_last_writes_is_reported(self) -> None:
+        holder = self.hold()
+        chunkserver, = (p["pid"] for name, p in self.cluster.processes().items() if name != "master")
+        freeze(chunkserver)
+        try:
+            holder("open('f', 'w').write('late')")
+            os.kill(holder.pid, signal.SIGKILL)
+            eventually(lambda: "still waits for the cluster" in holder.mount.log.read_text(), "run says why it stays")
+        finally:
+            os.kill(chunkserver, signal.SIGCONT)
+        holder.process.wait(60)
+        self.assertEqual(self.cluster.ok("cat", f"{self.stored}/f").out, "late")
 
     def test_a_standby_starts_after_a_stop_by_a_signal(self) -> None:
         holder = self.hold()

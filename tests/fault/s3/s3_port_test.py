@@ -202,6 +202,18 @@ class Plain(PortCase):
         with self.refused("InvalidArgument"):
             put("small")
 
+    def test_a_volume_neither_expires_nor_takes_a_lock(self) -> None:
+        self.cluster.ok("volume", "create", "kept", "--size", "1MiB")
+        self.s3.put_object(Bucket="volumes", Key="plain/lock")
+        rules = {"Rules": [{"Status": "Enabled", "Filter": {"Prefix": ""}, "Expiration": {"Days": 7}}]}
+        self.s3.put_bucket_lifecycle_configuration(Bucket="volumes", LifecycleConfiguration=rules)
+        eventually(lambda: "Expiration" in self.s3.head_object(Bucket="volumes", Key="plain/lock"), "the rule applies")
+        self.assertNotIn("Expiration", self.s3.head_object(Bucket="volumes", Key="kept/lock"))
+        refusal = self.send("PUT", self.url("put_object", "kept/data/f", Bucket="volumes"))
+        self.assertEqual(refusal.status, 403)
+        self.assertIn(b"picket volume run", refusal.content)
+        self.assertNotIn(b"inside that command", refusal.content)
+
     def test_a_page_needs_a_rule(self) -> None:
         url = self.url("put_object", "k")
         self.assertEqual((self.preflight(ORIGIN), self.send("PUT", url, origin=ORIGIN).status), (403, 403))

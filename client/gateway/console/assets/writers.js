@@ -32,12 +32,18 @@ function holdersCell({ holders }) {
   ];
 }
 
+// The sessions of a volume's only writer have this limit.
+const NO_LIMIT_MS = 2 ** 32 - 1;
+
 /**
  * A holder renews after a third of the soft limit, so one that is silent for two thirds is late.
  * @param {Message} lease
  */
 function leaseCells(lease) {
   const share = lease.soft_left_ms / lease.soft_limit_ms;
+  if (Number(lease.soft_limit_ms) === NO_LIMIT_MS) {
+    return [fileCell(lease), holdersCell(lease), token(lease.generation), badge("info", "in a volume"), "no limit"];
+  }
   const tone = share <= 0 ? "critical" : share < 1 / 3 ? "warning" : "ok";
   return [
     fileCell(lease), holdersCell(lease), token(lease.generation),
