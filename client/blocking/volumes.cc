@@ -76,8 +76,10 @@ Result<Volume> NameCalls::ResizeVolume(std::string_view name, uint64_t size) {
 }
 
 Result<std::optional<Volume>> NameCalls::RemoveVolume(std::string_view name) {
-  const auto response = CallVolume(proto::VolumeRequest::REMOVE, name);
-  if (!response) return std::unexpected(response.error());
+  if (const auto valid = CheckText("name", name); !valid) return PublicFailure(valid.error());
+  const auto response = Run<proto::VolumeResponse>(
+      kVolumesPath, [&](FileSystem& files) { return volumes::Remove(&files, std::string(name)); });
+  if (!response) return PublicFailure(response.error());
   if (response->volumes().empty() || response->volumes(0).state() != proto::VolumeInfo::REMOVED) return std::nullopt;
   return PublicVolume(response->volumes(0));
 }

@@ -83,6 +83,12 @@ Task<Result<proto::VolumeResponse>> CloneSnapshot(FileSystem* files, CloneSpec s
   const std::string id = "clone-" + ToString(files->id());
   auto filled = co_await Fill(files, spec, id);
   if (filled) co_return filled;
+  // The attachment may read nothing but that snapshot, so it is refused instead of being told that it is gone.
+  const auto snapshot = co_await files->Stat(VolumeDataPath(spec.source) + "/.snapshot/" + spec.snapshot);
+  if (!snapshot && snapshot.error().code == Code::kNotFound) {
+    const std::string cause = fmt::format("the snapshot {} was deleted during the clone", ShellWord(spec.snapshot));
+    filled = Fail(Error(Code::kNotFound, cause).WithNextStep("clone another snapshot"));
+  }
   // Another clone of that name may be under way, or may have finished.
   proto::VolumeRequest revoke = RequestOn(proto::VolumeRequest::REVOKE, spec.name);
   revoke.set_id(id);
@@ -122,6 +128,19 @@ Task<Result<proto::AttachResponse>> Attach(FileSystem* files, proto::AttachReque
     if (std::exchange(told, error.code) != error.code) PICKET_LOG(env, kWarning, "waiting: {}", error.message);
     if (!held) co_await env.Sleep(kPauseAfterOutage);
   }
+}
+
+Task<Result<proto::VolumeResponse>> Remove(FileSystem* files, std::string name) {
+  auto removed = co_await Call(files, RequestOn(proto::VolumeRequest::REMOVE, name));
+  if (removed || removed.error().detail != ErrorDetail::kVolumeHeld) co_return removed;
+  const auto held = co_await Call(files, RequestOn(proto::VolumeRequest::GET, name));
+  if (!held || held->volumes().empty() || held->volumes(0).state() != proto::VolumeInfo::CLONING) co_return removed;
+  for (const proto::VolumeInfo::Mount& filler : held->volumes(0).mounts()) {
+    proto::VolumeRequest revoke = RequestOn(proto::VolumeRequest::REVOKE, name);
+    revoke.set_id(filler.id());
+    PICKET_CO_TRY(co_await Call(files, std::move(revoke)));
+  }
+  co_return co_await Call(files, RequestOn(proto::VolumeRequest::REMOVE, name));
 }
 
 Task<Result<proto::VolumeResponse>> Clone(FileSystem* files, CloneSpec spec) {

@@ -143,10 +143,16 @@ struct VolumeCommand {
   client::Result<> Snapshot(Context& context, client::Client& client) const {
     const auto volume = client.GetVolume(words[0]);
     if (!volume) return std::unexpected(volume.error());
-    if (remove) return client.RemoveSnapshot(volume->path, words[1]);
+    // `picket snapshot create` can also take one of the directory above, which keeps the volume just as well.
+    const std::string top = VolumePath(volume->name);
+    if (remove) {
+      const auto removed = client.RemoveSnapshot(volume->path, words[1]);
+      const bool missing = !removed && removed.error().kind == client::ErrorKind::kNotFound;
+      return missing && client.RemoveSnapshot(top, words[1]) ? client::Result<>() : removed;
+    }
     client::Result<std::vector<client::Snapshot>> snapshots;
     if (list) {
-      snapshots = client.Snapshots(volume->path);
+      snapshots = client.Snapshots(top);
     } else if (auto taken = client.TakeSnapshot(volume->path, words.size() > 1 ? words[1] : "")) {
       snapshots->push_back(std::move(*taken));
     } else {

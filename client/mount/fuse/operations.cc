@@ -17,6 +17,9 @@ void Negotiate(void* context, fuse_conn_info* connection) {
   // ACL admits, and admit one whom an ACL excludes.
   if (services.identity != Identity::kMountUser) wanted |= FUSE_CAP_POSIX_ACL;
   if (services.mount.sole_writer()) wanted &= ~static_cast<unsigned>(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS);
+  // After an asynchronous direct write, the kernel keeps the old pages that were read meanwhile. Nothing else would
+  // drop them here.
+  if (services.mount.sole_writer()) wanted &= ~static_cast<unsigned>(FUSE_CAP_ASYNC_DIO);
   services.opens_directories =
       !services.mount.sole_writer() || (connection->capable & FUSE_CAP_NO_OPENDIR_SUPPORT) == 0;
   connection->want = wanted & connection->capable;

@@ -160,6 +160,7 @@ Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, co
   const auto xattrs = XattrsToRestore(names_, request.caller(), source, Entry());
   if (!xattrs) return Fail(xattrs.error());
   if (source.is_file()) PICKET_TRY(ReadPortion(source, 0, portion));
+  PICKET_TRY(QuotaLimits(names_).CheckSize(directory));
   PICKET_TRY(
       QuotaLimits(names_).CheckRoom(directory.id, {1, source.inode.stored_bytes() * source.inode.replication()}));
 
@@ -201,6 +202,7 @@ Result<EntryRestorer::Response> EntryRestorer::Extend(const Request& request, co
     return Fail(Error(Code::kConflict, at.path.Quoted() + " was changed while it was being restored")
                     .WithNextStep("begin the restore again"));
   }
+  PICKET_TRY(QuotaLimits(names_).CheckSize(*file));
   PICKET_TRY(QuotaLimits(names_).CheckRoom(file->id, {.bytes = portion->bytes * inode.replication()}));
 
   AddPortion(source, *portion, batch, &*file);

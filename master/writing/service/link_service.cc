@@ -191,7 +191,9 @@ Result<proto::StatFileSystemResponse> LinkService::SpaceAt(const proto::StatFile
   if (const auto volume = quotas.all().find(InodeId(entry->inode.volume())); volume != quotas.all().end()) {
     const uint64_t size = volume->second.max_size();
     space.set_total_bytes(size);
-    space.set_free_bytes(size - std::min(size, volume->second.size()));
+    const auto above = QuotaLimits(names_).FreeBytes(*entry);
+    if (!above) return Fail(above.error());
+    space.set_free_bytes(std::min(size - std::min(size, volume->second.size()), *above / replication));
     if (!space.has_max_names()) space.set_used_names(volume->second.names());
   }
   return space;

@@ -12,6 +12,7 @@
 #include "common/obs/log.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/metadata/namespace/snapshots/snapshot_diff.h"
 #include "master/metadata/namespace/snapshots/snapshot_limits.h"
 #include "master/metadata/store/keys.h"
@@ -225,7 +226,9 @@ Task<Status> SnapshotScheduler::Follow(const TaskContext& task, Key key, bool du
   const auto found = names_.PathOf(key.first);
   if (!found && found.error().code != Code::kNotFound) co_return Fail(found.error());
   const std::optional<Path> path = found.value_or(std::nullopt);
-  if (!path || !CheckOutsideTrash(*path)) {
+  const auto* const volume = names_.guards().VolumeOf(VolumeAt(names_, key.first).value_or(InodeId()));
+  const bool removed = volume != nullptr && volume->removed() && !PICKET_MUTANT(volume_ends_schedule);
+  if (!path || !CheckOutsideTrash(*path) || removed) {
     PICKET_CO_TRY(store_.CheckWritable());
     Batch batch;
     table().Remove(&batch, key);

@@ -13,6 +13,8 @@
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/events.h"
+#include "master/metadata/namespace/guards/volume_check.h"
+#include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/metadata/namespace/snapshots/snapshot_diff.h"
 #include "master/metadata/namespace/snapshots/snapshot_limits.h"
 #include "master/metadata/namespace/snapshots/snapshottable.h"
@@ -76,6 +78,12 @@ Status CheckNameIsFree(const Snapshots& snapshots, const record::Snapshot& wante
   return Fail(Error(Code::kAlreadyExists, fmt::format("there is a snapshot {} of {} or of something in its directory",
                                                       Quoted(wanted.name()), Quoted(path)))
                   .WithNextStep("choose another name"));
+}
+
+Status CheckRoomOfVolume(const Namespace& names, InodeId directory) {
+  const auto volume = VolumeAt(names, directory);
+  if (!volume) return Fail(volume.error());
+  return *volume ? QuotaLimits(names).CheckSnapshotOfVolume(*volume) : Status();
 }
 
 }  // namespace
@@ -149,6 +157,7 @@ Result<record::Snapshot> SnapshotService::Wanted(const proto::SnapshotRequest& r
   wanted.set_creator(IsSuperuser(names_.superusers(), request.caller()) ? "" : request.caller().user());
   PICKET_TRY(CheckNameIsFree(names_.snapshots(), wanted, request.path()));
   PICKET_TRY(CheckSnapshotRoom(names_, limit_, wanted.creator(), 1));
+  PICKET_TRY(CheckRoomOfVolume(names_, subject->directory.id));
   return wanted;
 }
 
@@ -171,6 +180,7 @@ Result<record::Snapshot> SnapshotService::WantedBySchedule(const ScheduleTable::
   wanted.set_scheduled(true);
   wanted.set_schedule(name);
   PICKET_TRY(CheckNameIsFree(snapshots, wanted, (*path)->ToString()));
+  PICKET_TRY(CheckRoomOfVolume(names_, directory));
   // Its room is reserved, unless release 0.4.0 has accepted more schedules than fit.
   if (snapshots.all().size() >= limit_ && snapshots.index().OfSchedule(directory, name).size() < schedule->keep()) {
     PICKET_TRY(CheckSnapshotRoom(names_, limit_, "", 1));

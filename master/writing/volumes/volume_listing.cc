@@ -8,6 +8,7 @@
 #include "common/base/printable.h"
 #include "common/base/volume_paths.h"
 #include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/quota/quota_limits.h"
 
 namespace picket {
 
@@ -26,7 +27,9 @@ Result<proto::VolumeInfo> VolumeListing::Describe(const Volume& volume) const {
     info.set_used(quota->second.size());
   }
   info.set_replication(data->inode.replication());
-  info.set_snapshots(static_cast<uint32_t>(names_.snapshots().index().Of(volume.id).all.size()));
+  const SnapshotIndex& snapshots = names_.snapshots().index();
+  info.set_snapshots(
+      static_cast<uint32_t>(snapshots.Of(volume.id).all.size() + snapshots.Of(volume.top.id).all.size()));
   for (const record::Guard::Volume::Grant& stored : volume.state().grants()) {
     proto::VolumeInfo::Grant& grant = *info.add_grants();
     grant.set_id(stored.id());
@@ -101,9 +104,14 @@ std::string VolumeListing::DescribeFull() const {
   const auto full = std::ranges::count_if(names_.guards().volumes(), [this](InodeId volume) {
     const auto quota = names_.quotas().all().find(volume);
     if (quota == names_.quotas().all().end() || names_.guards().VolumeOf(volume)->removed()) return false;
-    return quota->second.size() >= quota->second.max_size() - quota->second.max_size() / 20;
+    const uint64_t margin = quota->second.max_size() / 20;
+    if (quota->second.size() >= quota->second.max_size() - margin) return true;
+    const auto data = names_.Get(volume);
+    return data && QuotaLimits(names_).FreeBytes(*data).value_or(UINT64_MAX) <= margin;
   });
-  return full == 0 ? "" : fmt::format("{} {} at least 95% full", full, full == 1 ? "volume is" : "volumes are");
+  return full == 0 ? ""
+                   : fmt::format("{} {} at least 95% full, or near a quota above", full,
+                                 full == 1 ? "volume is" : "volumes are");
 }
 
 }  // namespace picket

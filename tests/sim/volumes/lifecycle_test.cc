@@ -205,6 +205,29 @@ TEST_F(VolumeLifecycle, AnInterruptedCloneIsUnusableUntilItIsRepeated) {
   ExpectCompleteCopy();
 }
 
+TEST_F(VolumeLifecycle, AKilledCloneCanBeRemoved) {
+  Fill();
+  Snapshot("CREATE", "s");
+  NewVolume("copy", "source_volume: 'v' source_snapshot: 's'");
+  const Actor killed = Attach(ann_, Claim("copy", "killed", "clones: true"));
+  EXPECT_EQ(Verdict(Do(volumes::Remove(&FilesOf({&me(), "ann"}), "copy"))), "ok");
+  EXPECT_THAT(Listed(ann_), ElementsAre("v"));
+  EXPECT_EQ(Renew(killed), "STALE_ATTACHMENT");
+  const Actor mount = Hold();
+  EXPECT_NE(Verdict(Do(volumes::Remove(&FilesOf({&me(), "ann"}), "v"))), "ok");
+  EXPECT_EQ(Renew(mount), "ok");
+}
+
+TEST_F(VolumeLifecycle, TheScheduleOfARemovedVolumeEnds) {
+  Must<proto::SNAPSHOT>(ann_, "action: SCHEDULE path: '/volumes/v/data' schedule { every_ms: 60000 keep: 100 }");
+  world_.RunFor(90s);
+  const uint32_t taken = Info().snapshots();
+  ASSERT_GT(taken, 0U);
+  ASSERT_EQ(Volume(ann_, "REMOVE", "v"), "ok");
+  world_.RunFor(10min);
+  EXPECT_EQ(Info().snapshots(), taken);
+}
+
 TEST_F(VolumeLifecycle, AnIncompleteCloneIsNoSource) {
   Fill();
   Snapshot("CREATE", "s");

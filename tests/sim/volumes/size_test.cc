@@ -105,6 +105,24 @@ TEST_F(VolumeSize, OrdinaryQuotasLeaveItAlone) {
   EXPECT_EQ(Info().size(), 4U << 20);
 }
 
+TEST_F(VolumeSize, AQuotaAboveRefusesSnapshotsInsteadOfOverwrites) {
+  Store("f", 100'000);
+  Must<proto::QUOTA>(admin_, "action: SET path: '/volumes' max_bytes: 303000");
+  world_.RunFor(1min);
+  EXPECT_EQ(Must<proto::STAT_FILE_SYSTEM>(mount_, "path: '/volumes/v/data'").free_bytes(), 1000U);
+  Snapshot("CREATE", "first");
+  Must<proto::TRUNCATE>(mount_, "path: '/volumes/v/data/f' length: 99999 holder: 8");
+  world_.RunFor(1min);
+  EXPECT_EQ(Must<proto::STAT_FILE_SYSTEM>(mount_, "path: '/volumes/v/data'").free_bytes(), 0U);
+  for (const char* path : {"/volumes/v", "/volumes/v/data"}) {
+    EXPECT_EQ(Try(admin_, proto::SNAPSHOT, fmt::format("action: CREATE path: '{}' name: 'more'", path)),
+              "QUOTA_EXCEEDED");
+  }
+  Snapshot("REMOVE", "first");
+  world_.RunFor(1min);
+  Snapshot("CREATE", "second");
+}
+
 TEST_F(VolumeSize, ItShrinksOnlyToWhatIsStored) {
   Store("f", 2 << 20);
   EXPECT_EQ(Volume(ann_, "RESIZE", "v", "size: 2097151"), "INVALID_ARGUMENT");
@@ -127,6 +145,8 @@ TEST_F(VolumeSize, TheMasterRefusesAMountThatIgnoresIt) {
   const std::string session =
       fmt::format("inode: {} generation: {} holder: 7", made.status().inode(), made.generation());
   EXPECT_EQ(Try(mount_, proto::ADD_CHUNK, session), "full");
+  EXPECT_EQ(Try(mount_, proto::RESTORE_ENTRY, fmt::format("source: '{}' path: '{}'", In(".snapshot/s/f"), In("g"))),
+            "full");
   Delete("f");
   EXPECT_EQ(Try(mount_, proto::ADD_CHUNK, session), "ok");
 }

@@ -4,6 +4,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
+#include "common/base/volume_paths.h"
 #include "master/metadata/namespace/access/access.h"
 
 namespace picket {
@@ -63,6 +64,16 @@ Status CheckVolumeWriter(const Namespace& names, const proto::Caller& caller, co
   if (file.inode.volume() == 0 || PICKET_MUTANT(volume_by_inode)) return {};
   PICKET_TRY(CheckVolumeReader(names, caller, file));
   return Fail(OnlyItsMountWrites(names, InodeId(file.inode.volume())));
+}
+
+Result<InodeId> VolumeAt(const Namespace& names, InodeId directory) {
+  if (names.guards().volumes().empty()) return InodeId();
+  const auto entry = names.Get(directory);
+  if (!entry) return Fail(entry.error());
+  if (entry->inode.volume() != 0) return InodeId(entry->inode.volume());
+  const auto data = names.Lookup(directory, std::string(kVolumeDataName));
+  if (!data) return Fail(data.error());
+  return *data && names.guards().VolumeOf((*data)->id) != nullptr ? (*data)->id : InodeId();
 }
 
 std::string NameOfVolume(const Namespace& names, InodeId volume) {

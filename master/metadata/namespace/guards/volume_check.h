@@ -18,6 +18,8 @@ Status CheckVolumeWriter(const Namespace& names, const proto::Caller& caller, co
 Error OutsideVolume(std::string_view what);
 // The directory /volumes/NAME of the volume that the entry is in.
 Result<Entry> TopOfVolume(const Namespace& names, const Entry& entry);
+// The volume that the directory is in, or whose /volumes/NAME it is. Null if there is none.
+Result<InodeId> VolumeAt(const Namespace& names, InodeId directory);
 // Empty if it cannot be read.
 std::string NameOfVolume(const Namespace& names, InodeId volume);
 // The refusal of a change that does not come from the volume's mount.

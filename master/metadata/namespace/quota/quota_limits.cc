@@ -23,6 +23,9 @@ constexpr std::string_view kCloseFiles =
 
 uint64_t Excess(uint64_t value, uint64_t over) { return value - std::min(value, over); }
 
+// See CheckSnapshotOfVolume.
+bool CopiesFreely(const Entry& file) { return file.inode.volume() != 0 && !PICKET_MUTANT(volume_copies_freely); }
+
 }  // namespace
 
 Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(InodeId id) const {
@@ -333,9 +336,10 @@ Status QuotaLimits::CheckWrite(const Entry& file, uint64_t min_bytes) const {
 Status QuotaLimits::CheckReopen(const Entry& file, uint64_t index) const {
   if (IsAdmitted(file, index)) return {};
   if (!HasAccepted(file)) return CheckRewrite(file);
-  const auto limits = LimitsOf(file.id);
+  auto limits = LimitsOf(file.id);
   if (!limits) return Fail(limits.error());
-  for (const Limit& limit : *limits) {
+  for (Limit& limit : *limits) {
+    if (CopiesFreely(file)) limit.usage.use.bytes = Excess(limit.usage.use.bytes, limit.usage.snapshots.bytes);
     const uint64_t used = limit.usage.use.bytes;
     const uint64_t open = limit.usage.adjustments.open_bytes;
     if (used <= limit.max.bytes) quotas_.ForgetLeastUse(limit.directory);
@@ -354,7 +358,7 @@ Status QuotaLimits::CheckCopyOnWrite(const Entry& file, uint64_t index) const {
 }
 
 Status QuotaLimits::AddCopyOnWrite(const Entry& file, uint64_t index, Retained* retained) const {
-  if (quotas_.all().empty()) return {};
+  if (quotas_.all().empty() || CopiesFreely(file)) return {};
   auto chain = quotas_.ChainOf(file.id);
   if (!chain) return Fail(chain.error());
   chain->use.insert(chain->use.end(), chain->trash.begin(), chain->trash.end());
@@ -379,7 +383,18 @@ Status QuotaLimits::CheckRetained(const Entry& file, const Retained& retained) c
   return {};
 }
 
+Status QuotaLimits::CheckSnapshotOfVolume(InodeId volume) const {
+  const auto limits = LimitsOf(volume);
+  if (!limits) return Fail(limits.error());
+  for (const Limit& limit : *limits) {
+    const bool exceeded = limit.usage.use.bytes > limit.max.bytes;
+    if (exceeded && !PICKET_MUTANT(volume_snapshot_needs_room)) return Fail(Exceeded(limit, false, 0));
+  }
+  return {};
+}
+
 Status QuotaLimits::CheckTruncation(const Entry& file, uint64_t length) const {
+  if (CopiesFreely(file)) return {};
   const auto limits = LimitsOf(file.id);
   if (!limits) return Fail(limits.error());
   const uint64_t index = length / file.inode.chunk_size();

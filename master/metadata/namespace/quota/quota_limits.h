@@ -52,6 +52,11 @@ class QuotaLimits {
   using Retained = std::map<InodeId, uint64_t>;  // bytes, by quota
   Status AddCopyOnWrite(const Entry& file, uint64_t index, Retained* retained) const;
   Status CheckRetained(const Entry& file, const Retained& retained) const;
+  // The mount of a volume keeps to its size, so this refuses only beyond kMaxOvercommitBytes.
+  Status CheckSize(const Entry& file) const;
+  // No quota refuses the copies that an overwrite in a volume needs, because a database cannot survive that. So these
+  // are bounded here: a volume gets no snapshot while a quota above it is exceeded.
+  Status CheckSnapshotOfVolume(InodeId volume) const;
   // The file's replication factor is raised to `goal`.
   Status CheckGoal(const Entry& file, uint32_t goal) const;
   Status CheckTruncation(const Entry& file, uint64_t length) const;
@@ -81,8 +86,6 @@ class QuotaLimits {
   Result<QuotaUse> FreedBy(const Limit& limit, const Entry* replaced) const;
   // What the file frees when it closes: nothing unless it is a pending overwrite.
   Result<QuotaUse> FreedByClose(const Limit& limit, const Entry& file) const;
-  // The mount of a volume keeps to its size, so this refuses only beyond kMaxOvercommitBytes.
-  Status CheckSize(const Entry& file) const;
   Error VolumeFull(InodeId volume) const;
   Status CheckWrite(const Entry& file, uint64_t min_bytes) const;
   Status Check(const Limit& limit, QuotaUse more, QuotaUse freed) const;
