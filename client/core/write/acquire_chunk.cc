@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/core/write/write_failure.h"
+#include "common/obs/log.h"
 
 namespace picket {
 namespace {
@@ -46,6 +47,7 @@ Task<Result<proto::WriteGrant>> AcquireChunk(SessionFile* file, WritePatience* p
   const Mono begun = env.Now();
   const bool shared = wanted.join_others != nullptr;
   PlacementPatience placement;
+  bool warned = false;
   // One ID for all attempts, because one that failed late may have made the chunk.
   const auto mutation = co_await file->master->NewMutation();
   while (true) {
@@ -73,6 +75,9 @@ Task<Result<proto::WriteGrant>> AcquireChunk(SessionFile* file, WritePatience* p
       }
       const bool waits = wanted.waits_for_servers && refusal.detail != ErrorDetail::kClusterFull;
       if (!waits && placement.Exhausted(refusal, asked, env.Now())) co_return grant;
+      if (waits && env.Now() - begun >= PlacementPatience::kLimit && !std::exchange(warned, true)) {
+        PICKET_LOG(env, kWarning, "writing {} waits for chunkservers: {}", file->options.path, refusal.ToString());
+      }
     }
     patience->NoteFailure(refusal);
     if (wanted.waits_for_servers) PICKET_CO_TRY(patience->CheckDisks());
