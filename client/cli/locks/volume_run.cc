@@ -78,7 +78,7 @@ int RunAt(Context& context, const VolumeRun& run, const std::string& directory) 
 
 }  // namespace
 
-int RunOnVolume(Context& context, VolumeRun run) {
+int RunOnVolume(Context& context, const VolumeRun& run) {
   const auto directory = MakeMountPoint(context, run.directory);
   if (!directory) return context.Finish();
   const int code = RunAt(context, run, *directory);

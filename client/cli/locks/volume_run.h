@@ -27,6 +27,6 @@ struct VolumeRun {
 
 // Waits for the volume, mounts it, and runs the command. Returns its exit code, or kExitFenced if the volume was lost.
 // REQUIRES: no other thread runs.
-int RunOnVolume(Context& context, VolumeRun run);
+int RunOnVolume(Context& context, const VolumeRun& run);
 
 }  // namespace picket::cli

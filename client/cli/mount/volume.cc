@@ -34,6 +34,7 @@ std::string StateOfVolume(const Volume& volume) {
 // Pairs of a holder and its ID.
 std::vector<std::pair<std::string, std::string>> HoldersOfVolume(const Volume& volume) {
   std::vector<std::pair<std::string, std::string>> holders;
+  holders.reserve(volume.mounts.size() + volume.grants.size());
   for (const client::VolumeMount& mount : volume.mounts) {
     holders.emplace_back(fmt::format("{} at {}:{}", mount.user, mount.address, mount.mount_point), mount.id);
   }
@@ -136,7 +137,8 @@ struct VolumeCommand {
       if (!page) return std::unexpected(page.error());
       std::ranges::copy_if(page->volumes, std::back_inserter(shown),
                            [this](const Volume& volume) { return all || volume.state != VolumeState::kRemoved; });
-      if ((cursor = page->next).empty()) return {};
+      cursor = page->next;
+      if (cursor.empty()) return {};
     }
   }
 
@@ -243,7 +245,7 @@ int RunVolume(Context& context, const std::vector<std::string>& args) {
 
   if (verb == "run") {
     run.name = command.words[0];
-    return RunOnVolume(context, std::move(run));
+    return RunOnVolume(context, run);
   }
   if (verb == "mount") {
     run.mount_options.push_back("grant=" + run.id);

@@ -13,7 +13,6 @@ int ErrnoOfDetail(ErrorDetail detail) {
     case ErrorDetail::kNotAFile:
       return EISDIR;
     case ErrorDetail::kClusterFull:
-      return ENOSPC;
     case ErrorDetail::kVolumeFull:
       return ENOSPC;
     case ErrorDetail::kNoXattr:

@@ -21,12 +21,12 @@ std::unexpected<Error> NoSuchVolume(std::string_view name) {
 
 }  // namespace
 
-const record::Guard::Volume::Grant* Volume::FindGrant(std::string_view grant_id) const {
+const record::Guard::Volume::Grant* FoundVolume::FindGrant(std::string_view grant_id) const {
   const auto found = std::ranges::find(state().grants(), grant_id, &record::Guard::Volume::Grant::id);
   return found == state().grants().end() ? nullptr : &*found;
 }
 
-Status Volume::CheckReady() const {
+Status FoundVolume::CheckReady() const {
   if (state().removed()) {
     return Fail(Error(Code::kNotFound, fmt::format("the volume {} was removed", Quoted(name)))
                     .WithNextStep("clone one of its snapshots: picket volume snapshot --ls " + ShellWord(name)));
@@ -57,7 +57,7 @@ Status CheckGrantText(std::string_view what, std::string_view text) {
           .WithNextStep(fmt::format("use 1 to {} ASCII characters, without spaces and commas", kMaxGrantTextBytes)));
 }
 
-Result<Volume> FindVolume(const Namespace& names, const proto::Caller* caller, std::string_view name) {
+Result<FoundVolume> FindVolume(const Namespace& names, const proto::Caller* caller, std::string_view name) {
   PICKET_TRY(CheckVolumeName(name));
   auto at = names.Resolve(caller, VolumeDataPath(name), Purpose::kExempt);
   if (!at) return Fail(at.error());
@@ -66,11 +66,11 @@ Result<Volume> FindVolume(const Namespace& names, const proto::Caller* caller, s
   if (!row) return Fail(row.error());
   auto lock = names.Get(names.guards().all().at(at->id).lock);
   if (!lock) return Fail(lock.error());
-  return Volume{std::string(name), at->id, std::move(at->directory).value_or(Entry()), std::move(*lock),
-                std::move(*row)};
+  return FoundVolume{std::string(name), at->id, std::move(at->directory).value_or(Entry()), std::move(*lock),
+                     std::move(*row)};
 }
 
-Status CheckOwnsVolume(const Namespace& names, const proto::Caller& caller, const Volume& volume,
+Status CheckOwnsVolume(const Namespace& names, const proto::Caller& caller, const FoundVolume& volume,
                        std::string_view what) {
   if (IsSuperuser(names.superusers(), caller) || volume.top.inode.owner() == caller.user()) return {};
   return Fail(Error(Code::kPermissionDenied, fmt::format("user {} does not own the volume {}, and may not {} it",
@@ -79,7 +79,7 @@ Status CheckOwnsVolume(const Namespace& names, const proto::Caller& caller, cons
                   .WithNextStep("ask its owner or a superuser"));
 }
 
-Status CheckMayHoldVolume(const Namespace& names, const proto::Caller& caller, const Volume& volume) {
+Status CheckMayHoldVolume(const Namespace& names, const proto::Caller& caller, const FoundVolume& volume) {
   if (IsSuperuser(names.superusers(), caller) || Allows(volume.lock.inode, caller, kMayWrite) ||
       PICKET_MUTANT(volume_lock_rights)) {
     return {};

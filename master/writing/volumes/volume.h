@@ -13,7 +13,7 @@ inline constexpr size_t kMaxVolumeNameBytes = 128;
 inline constexpr size_t kMaxGrantTextBytes = 256;  // of an ID and of a host
 
 // True until the next suspension.
-struct Volume {
+struct FoundVolume {
   std::string name;
   InodeId id;  // of its guarded directory
   Entry top;   // /volumes/NAME
@@ -31,12 +31,12 @@ Status CheckVolumeName(std::string_view name);
 Status CheckGrantText(std::string_view what, std::string_view text);
 
 // The caller must be able to enter /volumes/NAME, unless it is null. It also finds a volume that was removed.
-Result<Volume> FindVolume(const Namespace& names, const proto::Caller* caller, std::string_view name);
+Result<FoundVolume> FindVolume(const Namespace& names, const proto::Caller* caller, std::string_view name);
 
 // To resize or remove it. `what` completes "may not ...".
-Status CheckOwnsVolume(const Namespace& names, const proto::Caller& caller, const Volume& volume,
+Status CheckOwnsVolume(const Namespace& names, const proto::Caller& caller, const FoundVolume& volume,
                        std::string_view what);
 // To run on it, grant it and revoke it: the right to write its lock file.
-Status CheckMayHoldVolume(const Namespace& names, const proto::Caller& caller, const Volume& volume);
+Status CheckMayHoldVolume(const Namespace& names, const proto::Caller& caller, const FoundVolume& volume);
 
 }  // namespace picket

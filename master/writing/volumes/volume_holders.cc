@@ -15,17 +15,17 @@ namespace {
 
 constexpr uint32_t kVolumeRetryMs = 1;  // the master has waited already
 
-std::string HowToRevoke(const Volume& volume, const std::string& id) {
+std::string HowToRevoke(const FoundVolume& volume, const std::string& id) {
   return fmt::format("picket volume revoke {} --id {}", ShellWord(volume.name), ShellWord(id));
 }
 
 // The grant that keeps the claim out, or null.
-const record::Guard::Volume::Grant* GrantAgainst(const Volume& volume, const proto::VolumeClaim& claim) {
+const record::Guard::Volume::Grant* GrantAgainst(const FoundVolume& volume, const proto::VolumeClaim& claim) {
   if (claim.granted() || volume.state().grants().empty() || PICKET_MUTANT(grant_outlasts_mount)) return nullptr;
   return volume.state().shared() ? volume.FindGrant(claim.id()) : &volume.state().grants(0);
 }
 
-Error GrantedElsewhere(const Volume& volume, const record::Guard::Volume::Grant& grant) {
+Error GrantedElsewhere(const FoundVolume& volume, const record::Guard::Volume::Grant& grant) {
   return Error(Code::kLeaseConflict,
                fmt::format("the volume {} is granted to the host {}", Quoted(volume.name), Quoted(grant.host())))
       .WithDetail(ErrorDetail::kVolumeHeld)
@@ -42,12 +42,12 @@ Error BeingReleased(std::string_view name) {
   return ChangesHands(name, "has ended, and its files are being recovered");
 }
 
-Path PathOfLock(const Volume& volume) {
+Path PathOfLock(const FoundVolume& volume) {
   return Path().Child(std::string(kVolumesPath.substr(1))).Child(volume.name).Child(std::string(kVolumeLockName));
 }
 
 // Without TLS no host can be told from another.
-Status CheckGranted(const Volume* volume, const proto::VolumeClaim& claim, const record::Attachment& row) {
+Status CheckGranted(const FoundVolume* volume, const proto::VolumeClaim& claim, const record::Attachment& row) {
   const auto* const grant = volume != nullptr ? volume->FindGrant(claim.id()) : nullptr;
   const bool secure = row.role() != record::Attachment::PLAINTEXT;
   const bool host = row.role() == record::Attachment::HOST;
@@ -93,7 +93,7 @@ Task<Result<Response>> VolumeHolders::Await(const Request& request, proto::Metho
   }
 }
 
-Error VolumeHolders::HeldBy(const Volume& volume, const AttachmentTable::Attachment& holder) const {
+Error VolumeHolders::HeldBy(const FoundVolume& volume, const AttachmentTable::Attachment& holder) const {
   return Error(Code::kLeaseConflict,
                fmt::format("the volume {} is held by {}, whose mount was last heard {} s ago", Quoted(volume.name),
                            attachments_.DescribeHolderOf(volume.id), (env_.Now() - holder.renewed) / 1s))
@@ -101,7 +101,7 @@ Error VolumeHolders::HeldBy(const Volume& volume, const AttachmentTable::Attachm
       .WithNextStep("stop its service, or fence it: " + HowToRevoke(volume, holder.row.volume_id()));
 }
 
-Status VolumeHolders::CheckFree(const Volume& volume) const {
+Status VolumeHolders::CheckFree(const FoundVolume& volume) const {
   if (!volume.state().grants().empty()) return Fail(GrantedElsewhere(volume, volume.state().grants(0)));
   const std::vector<uint64_t> attached = attachments_.OfVolume(volume.id);
   for (const uint64_t id : attached) {
@@ -110,7 +110,7 @@ Status VolumeHolders::CheckFree(const Volume& volume) const {
   return attached.empty() ? Status() : Fail(BeingReleased(volume.name));
 }
 
-VolumeHolders::Obstacle VolumeHolders::Vacate(const Volume& volume, const Replaces& replaces, Batch* batch) {
+VolumeHolders::Obstacle VolumeHolders::Vacate(const FoundVolume& volume, const Replaces& replaces, Batch* batch) {
   Obstacle obstacle;
   for (const uint64_t id : attachments_.OfVolume(volume.id)) {
     const AttachmentTable::Attachment& holder = *attachments_.Find(id);
@@ -137,7 +137,7 @@ Task<Result<proto::AttachResponse>> VolumeHolders::Attach(proto::AttachRequest r
 }
 
 Result<bool> VolumeHolders::JudgeClaim(const proto::AttachRequest& request, const record::Attachment& row,
-                                       const Volume& volume, Batch* batch) const {
+                                       const FoundVolume& volume, Batch* batch) const {
   const proto::VolumeClaim& claim = request.volume();
   if (claim.has_token() && (claim.granted() || volume.state().shared())) {
     return Fail(Code::kInvalidArgument, "a token is neither for a grant nor for a shared volume");

@@ -30,7 +30,7 @@ class VolumeHolders {
   // Returns when the attachments with that ID have been released.
   Task<Result<proto::VolumeResponse>> Revoke(proto::VolumeRequest request, Mono deadline);
   // kLeaseConflict if it has a grant or an attachment, and kWaitingFor while the last one is being released.
-  Status CheckFree(const Volume& volume) const;
+  Status CheckFree(const FoundVolume& volume) const;
 
  private:
   static constexpr Nanos kLongestWait = 2s;  // of one request
@@ -48,13 +48,13 @@ class VolumeHolders {
   Result<Obstacle> TryAttach(const proto::AttachRequest& request, record::Attachment row, Batch* batch,
                              proto::AttachResponse* response);
   // Returns whether the claim has the newest outside token.
-  Result<bool> JudgeClaim(const proto::AttachRequest& request, const record::Attachment& row, const Volume& volume,
+  Result<bool> JudgeClaim(const proto::AttachRequest& request, const record::Attachment& row, const FoundVolume& volume,
                           Batch* batch) const;
   Result<Obstacle> TryGrant(const proto::VolumeRequest& request, Batch* batch);
   Result<proto::VolumeResponse> EndGrant(const proto::VolumeRequest& request, Batch* batch);
   // Ends the attachments that yield to the request.
-  Obstacle Vacate(const Volume& volume, const Replaces& replaces, Batch* batch);
-  Error HeldBy(const Volume& volume, const AttachmentTable::Attachment& holder) const;
+  Obstacle Vacate(const FoundVolume& volume, const Replaces& replaces, Batch* batch);
+  Error HeldBy(const FoundVolume& volume, const AttachmentTable::Attachment& holder) const;
   Mono EndOfWait(Mono deadline) const;
 
   Env& env_;

@@ -12,7 +12,7 @@
 
 namespace picket {
 
-Result<proto::VolumeInfo> VolumeListing::Describe(const Volume& volume) const {
+Result<proto::VolumeInfo> VolumeListing::Describe(const FoundVolume& volume) const {
   const auto data = names_.Get(volume.id);
   if (!data) return Fail(data.error());
   proto::VolumeInfo info;

@@ -27,7 +27,7 @@ class VolumeListing {
   static constexpr size_t kBytesPerPage = 128 << 10;
   static constexpr size_t kMaxListedMounts = 1024;  // of one shared volume
 
-  Result<proto::VolumeInfo> Describe(const Volume& volume) const;
+  Result<proto::VolumeInfo> Describe(const FoundVolume& volume) const;
 
   Env& env_;
   const Namespace& names_;

@@ -180,7 +180,7 @@ Status VolumeService::Create(const Request& request, Batch* batch) {
   return {};
 }
 
-Status VolumeService::Resize(const Request& request, const Volume& volume, Batch* batch) {
+Status VolumeService::Resize(const Request& request, const FoundVolume& volume, Batch* batch) {
   PICKET_TRY(CheckOwnsVolume(names_, request.caller(), volume, "resize"));
   PICKET_TRY(volume.CheckReady());
   PICKET_TRY(CheckVolumeSize(request.size()));
@@ -197,7 +197,7 @@ Status VolumeService::Resize(const Request& request, const Volume& volume, Batch
   return {};
 }
 
-Status VolumeService::FinishClone(const Request& request, Volume volume, Batch* batch) {
+Status VolumeService::FinishClone(const Request& request, FoundVolume volume, Batch* batch) {
   PICKET_TRY(CheckMayHoldVolume(names_, request.caller(), volume));
   PICKET_TRY(attachments_.Check(request.attachment()));
   const auto* const filler = attachments_.Find(request.attachment());
@@ -218,7 +218,7 @@ Status VolumeService::FinishClone(const Request& request, Volume volume, Batch* 
   return {};
 }
 
-Status VolumeService::Remove(const Request& request, Volume volume, Batch* batch) {
+Status VolumeService::Remove(const Request& request, FoundVolume volume, Batch* batch) {
   PICKET_TRY(CheckOwnsVolume(names_, request.caller(), volume, "remove"));
   if (!request.source_volume().empty() && volume.state().clone_of() == 0) {
     return Fail(Code::kConflict, fmt::format("the volume {} is no incomplete clone", Quoted(volume.name)));
@@ -232,7 +232,7 @@ Status VolumeService::Remove(const Request& request, Volume volume, Batch* batch
   return {};
 }
 
-Result<bool> VolumeService::Delete(Volume volume, Batch* batch) {
+Result<bool> VolumeService::Delete(FoundVolume volume, Batch* batch) {
   const auto path = Path::Parse(VolumePath(volume.name));
   if (!path) return Fail(path.error());
   if (const Status free = names_.CheckNoSnapshots(*path, volume.top); !free) {

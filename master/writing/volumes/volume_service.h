@@ -47,11 +47,11 @@ class VolumeService {
   // The revision of the snapshot that the request clones; 0 if it names none.
   Result<uint64_t> SourceOf(const Request& request) const;
   Status Create(const Request& request, Batch* batch);
-  Status Resize(const Request& request, const Volume& volume, Batch* batch);
-  Status Remove(const Request& request, Volume volume, Batch* batch);
-  Status FinishClone(const Request& request, Volume volume, Batch* batch);
+  Status Resize(const Request& request, const FoundVolume& volume, Batch* batch);
+  Status Remove(const Request& request, FoundVolume volume, Batch* batch);
+  Status FinishClone(const Request& request, FoundVolume volume, Batch* batch);
   // False, and no change, if it has snapshots.
-  Result<bool> Delete(Volume volume, Batch* batch);
+  Result<bool> Delete(FoundVolume volume, Batch* batch);
   StepResult DeleteRemoved(const TaskContext& task);
 
   Env& env_;

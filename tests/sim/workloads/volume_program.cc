@@ -8,7 +8,7 @@
 namespace picket::sim {
 namespace {
 
-const mount::Caller& Process() {
+const mount::Caller& TheProcess() {
   static const mount::Caller kCaller{.pid = 1};
   return kCaller;
 }
@@ -124,7 +124,7 @@ Task<> VolumeProgram::Write(Descriptor open) {
   const Buffer bytes = PatternBuffer(rng_.Next(), 0, size);
   file.Attempt({offset, std::string(bytes.view())});
   const Status written =
-      co_await mount().Write(Process(), open.handle, offset, bytes, {.append = append, .from_cache = mapped});
+      co_await mount().Write(TheProcess(), open.handle, offset, bytes, {.append = append, .from_cache = mapped});
   if (IsVolumeFull(written)) {
     file.Withdraw();
     CheckRefusal(file, offset + size);
@@ -138,7 +138,7 @@ Task<> VolumeProgram::Write(Descriptor open) {
 Task<> VolumeProgram::Truncate(Descriptor open, uint64_t length) {
   open.file->Attempt({.offset = length});
   for (; !ended_; co_await env().Sleep(1s)) {
-    const auto cut = co_await mount().SetAttributes(Process(), open.node,
+    const auto cut = co_await mount().SetAttributes(TheProcess(), open.node,
                                                     {.size = length, .mtime_now = true, .handle = open.handle});
     if (!Succeeded(cut, Excuse::kShortage)) continue;
     open.file->Accept();
@@ -153,7 +153,7 @@ Task<> VolumeProgram::Allocate(Descriptor open) {
   const uint64_t begin = rng_.Chance(0.6) ? 0 : rng_.Below(end);
   // A sync may store a part of the range, and a longer file keeps its length.
   file.Attempt({.offset = std::max(before, end)});
-  const Status allocated = co_await mount().Allocate(Process(), open.handle, begin, end - begin);
+  const Status allocated = co_await mount().Allocate(TheProcess(), open.handle, begin, end - begin);
   if (IsVolumeFull(allocated)) {
     file.Withdraw();
     co_return CheckRefusal(file, end);
@@ -165,14 +165,14 @@ Task<> VolumeProgram::Allocate(Descriptor open) {
 
 Task<> VolumeProgram::SetMode(Descriptor open) {
   const auto mode = static_cast<uint32_t>(0600 + rng_.Below(0100));
-  const auto set = co_await mount().SetAttributes(Process(), open.node, {.mode = mode});
+  const auto set = co_await mount().SetAttributes(TheProcess(), open.node, {.mode = mode});
   if (!Succeeded(set)) co_return;
   open.file->mode = mode;
   CheckAttributes("a file with a new mode", *open.file, *set);
 }
 
 Task<> VolumeProgram::Sync(Descriptor open) {
-  if (!Succeeded(co_await mount().Fsync(Process(), open.handle, /*data_only=*/rng_.Chance(0.5)))) co_return;
+  if (!Succeeded(co_await mount().Fsync(TheProcess(), open.handle, /*data_only=*/rng_.Chance(0.5)))) co_return;
   open.file->Sync();
   CheckPromise();
 }
@@ -200,15 +200,16 @@ Task<> VolumeProgram::ChangeName() {
   model().attempted = after;
   bool changed = false;
   if (unlinks) {
-    changed = Succeeded(co_await mount().Unlink(Process(), source->first, source->second));
+    changed = Succeeded(co_await mount().Unlink(TheProcess(), source->first, source->second));
   } else if (links) {
-    const auto linked = co_await mount().Link(Process(), entry->node, target->first, target->second);
+    const auto linked = co_await mount().Link(TheProcess(), entry->node, target->first, target->second);
     changed = Succeeded(linked, Excuse::kShortage);
     if (changed) host_.Remember(*linked);
   } else {
-    changed = Succeeded(co_await mount().Rename(Process(), source->first, source->second, target->first, target->second,
-                                                /*no_replace=*/false),
-                        Excuse::kShortage);
+    changed =
+        Succeeded(co_await mount().Rename(TheProcess(), source->first, source->second, target->first, target->second,
+                                          /*no_replace=*/false),
+                  Excuse::kShortage);
   }
   if (ended_) co_return;
   model().attempted.reset();
