@@ -280,8 +280,7 @@ Status Operations::AdmitCaller(RpcRequest& request) {
     }
   }
   proto::Caller* const caller = SetCallerHost(request);
-  if (caller == nullptr || (caller->attachment() == 0 && caller->volume() == 0)) return {};
-  return writing_.attachment_service.Admit(request, caller);
+  return caller == nullptr ? Status() : writing_.attachment_service.Admit(request, caller);
 }
 
 Task<> Operations::Measure(MetricsPage* page) {

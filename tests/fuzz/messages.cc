@@ -219,6 +219,7 @@ const std::vector<const FileDescriptor*>& Files() {
       proto::JoinClusterRequest::descriptor()->file(),
       proto::TakeOverRequest::descriptor()->file(),
       proto::WatchRequest::descriptor()->file(),
+      proto::VolumeRequest::descriptor()->file(),
       proto::GatewaysRequest::descriptor()->file(),
       proto::FailoverRequest::descriptor()->file(),
       proto::CertificateRequest::descriptor()->file(),

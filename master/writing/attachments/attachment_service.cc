@@ -66,7 +66,7 @@ Status AttachmentService::AdmitToVolume(const RpcRequest& request, proto::Caller
 
 Status AttachmentService::Admit(const RpcRequest& request, proto::Caller* caller) {
   const uint64_t attachment = caller->attachment();
-  if (request.method == proto::ATTACH && caller->volume() == 0) return {};
+  if ((attachment == 0 || request.method == proto::ATTACH) && caller->volume() == 0) return {};
   if (const auto* const known = attachments_.Find(attachment);
       caller->volume() != 0 || (known && known->row.volume())) {
     PICKET_TRY(AdmitToVolume(request, caller));
