@@ -100,6 +100,8 @@ def _compare_chunk(world, path, chunk, ids, logs, figures):
         digests[node.name] = found, spoilt
     good = {found for found, spoilt in digests.values() if not spoilt}
     figures["rotten_unnoticed"] += sum(1 for found, spoilt in digests.values() if spoilt and found not in good)
+    if None in good and any(now["id"] == chunk["id"] and "coding" in now for now in world.cluster.chunks(path)):
+        good.remove(None)  # it has been converted since it was listed, and its replicas are being deleted
     if len(good) > 1 or None in good:
         told = ", ".join(f"{name} {found[:12] if found else 'short'}" for name, (found, _) in sorted(digests.items()))
         version = f"{chunk['version'] >> 32}.{chunk['version'] & 0xffffffff}"
