@@ -177,6 +177,12 @@ Task<Status> Writes::ShrinkRefused(Caller caller, NodeRef node, uint64_t length)
          co_await fence_.ShouldInsist(session->client, cut.error())) {
     cut = co_await sessions_.Truncate(caller, node, length);
   }
+  // The close that would have stored a changed mode does not come.
+  if (cut && node->owned) {
+    do {
+      cut = co_await StoreAttributesInTurn(node);
+    } while (!cut && co_await fence_.ShouldInsist(session->client, cut.error()));
+  }
   if (cut) {
     fence_.DropSession(*node);
   } else {
