@@ -25,8 +25,6 @@ using client::LockOptions;
 using std::chrono::milliseconds;
 
 constexpr uint32_t kRenewMs = 500;     // a lock that the master has ended is noticed that soon
-constexpr int kExitNotExecutable = 126;
-constexpr int kExitNoCommand = 127;
 
 // Null: not taken, which has been reported, or *signal has come first.
 std::unique_ptr<Lock> Take(Context& context, Client& client, const std::string& path, const LockOptions& wanted,

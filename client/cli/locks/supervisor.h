@@ -16,6 +16,10 @@
 
 namespace picket::cli {
 
+// As in a shell.
+inline constexpr int kExitNotExecutable = 126;
+inline constexpr int kExitNoCommand = 127;
+
 class Supervisor {
  public:
   // Forks the process, which waits for Run. The error is an errno. REQUIRES: no other thread runs.

@@ -15,9 +15,6 @@
 namespace picket::cli {
 namespace {
 
-constexpr int kExitCannotExecute = 126;
-constexpr int kExitCommandNotFound = 127;
-
 std::string RandomHolderId() {
   std::random_device random;
   return fmt::format("run-{:08x}{:08x}", random(), random());
@@ -47,7 +44,7 @@ int RunAt(Context& context, const VolumeRun& run, const std::string& directory) 
   const auto supervisor = Supervisor::Start(run.command, signals, mount);
   if (!supervisor) {
     context.Fail(run.command[0], kExitFailure, std::strerror(supervisor.error()));
-    return kExitCannotExecute;
+    return kExitNotExecutable;
   }
   const std::string id = run.id.empty() ? RandomHolderId() : run.id;
   std::string options = fmt::format("soft_limit={}ms", run.ttl_ms);
@@ -66,7 +63,7 @@ int RunAt(Context& context, const VolumeRun& run, const std::string& directory) 
     if (stopped != 0) code = stopped;  // the command may have failed for that reason
     if (ending.start_error != 0) {
       context.Fail(run.command[0], kExitFailure, std::strerror(ending.start_error));
-      code = ending.start_error == ENOENT ? kExitCommandNotFound : kExitCannotExecute;
+      code = ending.start_error == ENOENT ? kExitNoCommand : kExitNotExecutable;
     }
   }
   // Otherwise the standby would wait for the lease. A given ID may be the standby's too.
