@@ -127,11 +127,14 @@ enum class ErrorDetail : uint8_t {
   kVolumeHeld = 91,       // kLeaseConflict: another mount or a grant has the volume (I1001)
   kNotGranted = 92,       // kPermissionDenied: the volume is not granted to that host with that ID (I1002)
   kVolumeFull = 93,       // kQuotaExceeded: the size of a volume does not allow it (I1005; ENOSPC)
+  kMountPointBusy = 99,   // kAlreadyExists: another job has its mount on that directory; never sent to a peer
   // These go into Error::subdetail.
   kExaminingLinks = 80,     // kInProgress: the master is examining hard links
   kMirrorDestination = 81,  // kGuarded: the guard is that of a mirror, whose lock no job should take
   kDeniedByMode = 82,       // kPermissionDenied: the mode and the ACL do not give the caller the right
   kInVolume = 83,           // kGuarded: the guard is that of a volume (I1000)
+  kDormantSettings = 150,   // kConflict: the request would drop the settings that a mirror has carried (I1052)
+  kNotDormant = 151,        // kConflict: the request is only for a mirror's copy, or one that changes its role (I1053)
 };
 
 struct Error {

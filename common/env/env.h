@@ -17,6 +17,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/base/ids.h"
 #include "common/env/buffer.h"
@@ -82,12 +83,18 @@ class WaiterHook {
   WaiterHook* next_ = nullptr;
 };
 
+// Responses that may not leave yet. Whoever owns this calls each of them when they may, and destroys it.
+using HeldResponses = std::vector<Fn>;
+
 // A request that pays for the executor's time. The tasks that start or wait while it runs are its own as long as it lives.
 class WorkOwner : public std::enable_shared_from_this<WorkOwner> {
  public:
   // Resumes one of those tasks, inside this call.
   virtual void Resume(Suspended task) = 0;
   virtual Task<> AwaitTurn() = 0;
+
+  // The request's response waits for each of these that still exists.
+  std::vector<std::weak_ptr<HeldResponses>> holds;
 
  protected:
   ~WorkOwner() = default;
@@ -164,6 +171,7 @@ class Env {
   virtual bool parked() const { return false; }
   // In a task of a WorkOwner: waits while other users' work is due first. Without contention it does not suspend.
   Task<> AwaitTurn();
+  WorkOwner* work_owner() const { return work_owner_; }
   // Sets the owner of what runs now, which may be null, and returns the previous one.
   WorkOwner* ExchangeWorkOwner(WorkOwner* owner) { return std::exchange(work_owner_, owner); }
 

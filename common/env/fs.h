@@ -47,6 +47,8 @@ class File {
   virtual bool IsCached(uint64_t /*offset*/, size_t /*size*/) { return false; }
   // Brings these bytes, at least one, into the cache. An error is left for their reader to meet.
   virtual Task<> Prefetch(uint64_t offset, size_t size);
+  // Whether the file has lost its last name, so that it ends when it is closed. Does not block.
+  virtual bool IsRemoved() { return false; }
 };
 
 enum class OpenMode {

@@ -43,6 +43,25 @@ std::string PeerIdentity::Uri() const {
   return uri;
 }
 
+std::string PeerIdentity::FingerprintUri() const {
+  return fmt::format("{}{}/{}", kIdentityScheme, cluster, fingerprint);
+}
+
+void PeerIdentity::SetFingerprint(const std::vector<std::string>& uris, std::string_view key_id) {
+  if (role != Role::kHost) return;
+  fingerprint = fmt::format("{}{}", kFingerprintPrefix, key_id);
+  const std::string own = fmt::format("{}{}/", kIdentityScheme, cluster);
+  for (const std::string& uri : uris) {
+    if (uri.starts_with(own) && IsFingerprint(uri.substr(own.size()))) fingerprint = uri.substr(own.size());
+  }
+}
+
+bool IsFingerprint(std::string_view text) {
+  constexpr size_t kDigits = 64;
+  return text.starts_with(kFingerprintPrefix) && text.size() == kFingerprintPrefix.size() + kDigits &&
+         text.find_first_not_of("0123456789abcdef", kFingerprintPrefix.size()) == std::string_view::npos;
+}
+
 std::optional<PeerIdentity> ParseIdentityUri(std::string_view uri) {
   const size_t role_at = uri.find('/', kIdentityScheme.size()) + 1;
   const size_t name_at = uri.find('/', role_at) + 1;

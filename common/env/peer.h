@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace picket {
 
@@ -30,9 +31,17 @@ struct PeerIdentity {
   int64_t expires_ns = 0;    // wall clock
   bool expired = false;      // at the handshake; the certificate is otherwise valid, and `role` is set
   std::string problem = {};  // kUnverified: "no certificate was presented", "its certificate is of another CA", …
+  // Of a host: "key/" and the SHA-256 in hex of the public key with which the machine enrolled. A renewal makes a new
+  // key, so the renewed certificate states it in a second URI.
+  std::string fingerprint = {};
 
   std::string Uri() const;
+  std::string FingerprintUri() const;
+  // Sets `fingerprint` from a certificate's URIs and the SHA-256 in hex of its own key. REQUIRES: role and cluster are set.
+  void SetFingerprint(const std::vector<std::string>& uris, std::string_view key_id);
 };
+inline constexpr std::string_view kFingerprintPrefix = "key/";  // no principal's name has a slash
+bool IsFingerprint(std::string_view text);
 // Role, cluster and name; nothing if it is not such a URI.
 std::optional<PeerIdentity> ParseIdentityUri(std::string_view uri);
 

@@ -49,6 +49,7 @@ struct MasterOptions {
   uint64_t max_uploads_per_user = 10'000;  // multipart uploads of the S3 interface
   Nanos upload_idle_limit = 7 * 24h;
   Nanos s3_expiry_day = 24h;
+  Nanos age_clock_day = 24h;  // only tests change it
 
   double safemode_threshold = 0.999;  // of the chunks that must exist, until which a start is not over
   Nanos safemode_extension = 30s;     // and so much longer

@@ -30,6 +30,7 @@
 #include "proto/metadata_backup.pb.h"
 #include "proto/metadata_scrub_record.pb.h"
 #include "proto/mirrors.pb.h"
+#include "proto/name_leases.pb.h"
 #include "proto/objects.pb.h"
 #include "proto/operations.pb.h"
 #include "proto/put.pb.h"
@@ -194,6 +195,7 @@ const std::vector<const FileDescriptor*>& Files() {
       proto::Error::descriptor()->file(),
       proto::RpcHeader::descriptor()->file(),
       proto::StatRequest::descriptor()->file(),
+      proto::NameLeaseRequest::descriptor()->file(),
       proto::HeartbeatRequest::descriptor()->file(),
       proto::SealRequest::descriptor()->file(),
       proto::PutChunkRequest::descriptor()->file(),

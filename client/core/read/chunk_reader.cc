@@ -117,9 +117,11 @@ Task<Result<proto::FileStatus>> ChunkReader::Open(std::string path, Mono deadlin
   co_return std::move(*opened.mutable_status());
 }
 
-Task<Result<proto::GetFileResponse>> ChunkReader::Locate(std::string path, uint64_t first_index, uint32_t limit) {
+Task<Result<proto::GetFileResponse>> ChunkReader::Locate(std::string path, uint64_t first_index, uint32_t limit,
+                                                         std::optional<proto::NameHolder> holder) {
   proto::GetFileRequest request = LocateRequest(InodeId(), first_index, limit);
   request.set_path(std::move(path));
+  if (holder) *request.mutable_caller()->mutable_name_holder() = *holder;
   auto found = co_await master_->Read<proto::GetFileResponse>(proto::GET_FILE, request, env_.Now() + master_patience_);
   if (found) Remember(*found);
   co_return found;

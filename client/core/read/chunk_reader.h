@@ -85,7 +85,8 @@ class ChunkReader {
 
   // These ask the master for a page of a file's chunks; where they are is remembered.
   Task<Result<proto::FileStatus>> Open(std::string path, Mono deadline, const proto::S3Origin* from_s3 = nullptr);
-  Task<Result<proto::GetFileResponse>> Locate(std::string path, uint64_t first_index, uint32_t limit);
+  Task<Result<proto::GetFileResponse>> Locate(std::string path, uint64_t first_index, uint32_t limit,
+                                              std::optional<proto::NameHolder> holder = {});
   Task<Result<proto::GetFileResponse>> Locate(FileView file, uint64_t first_index, uint32_t limit = kLocatePage);
   // Has every replica of the chunk verify itself.
   static Task<> VerifyReplicas(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index);

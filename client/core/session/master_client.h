@@ -53,6 +53,7 @@ class MasterClient {
   MasterChannel& channel() { return channel_; }
   PeerTable& peers() { return connection_->peers; }
   ClientId client() const { return client_; }
+  uint64_t newest_revision() const { return connection_->revision; }  // of all responses so far
   SpareReservation& spare() { return sequence_->spare; }
   // When the master last said that work for which a request waits is progressing.
   Mono progressed() const { return progressed_; }

@@ -55,7 +55,9 @@ inline constexpr std::string_view kUploadCounts = "V";  // user → rows in kUpl
 inline constexpr std::string_view kGuards = "F";       // directory → Guard
 inline constexpr std::string_view kMirrors = "R";      // directory, peer of a source → MirrorEnd (mirrors.proto)
 inline constexpr std::string_view kBuckets = "B";      // directory → BucketSettings (buckets.proto)
+inline constexpr std::string_view kDormant = "Z";      // directory, slot, page → DormantPage (mirrors.proto)
 inline constexpr std::string_view kSentOrders = "O";   // number → SentOrder
+inline constexpr std::string_view kRestoredCopies = "H";  // inode → RestoredCopies
 
 // In the table of counters: an operator adopted, and the next activation has this number.
 inline constexpr std::string_view kAdoptedEpoch = "adopted_epoch";
@@ -137,9 +139,13 @@ inline std::string YieldingTrash(int64_t trashed_at_ns, InodeId id) {
 }
 
 inline std::string Mirror(InodeId directory) { return internal::Key(kMirrors, directory.value); }  // also a prefix
+inline std::string DormantPage(InodeId directory, uint32_t slot, uint32_t page) {
+  return internal::Key(kDormant, directory.value, uint64_t{slot} << 32 | page);
+}
 inline std::string Bucket(InodeId directory) { return internal::Key(kBuckets, directory.value); }
 inline std::string Guard(InodeId directory) { return internal::Key(kGuards, directory.value); }
 inline std::string SentOrder(uint64_t number) { return internal::Key(kSentOrders, number); }
+inline std::string RestoredCopies(InodeId id) { return internal::Key(kRestoredCopies, id.value); }
 inline std::string Schedule(InodeId directory, std::string_view name) {
   return internal::Key(kSchedules, directory.value).append(name);
 }

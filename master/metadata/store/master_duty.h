@@ -29,6 +29,7 @@ enum class MasterDuty : uint8_t {
   kConversion,         // erasure coding
   kRestore,            // finishing a restore, with its adoption
   kGuards,             // arming
+  kNameLeases,         // the row that says that name leases may be out
   kMonitoring,         // stages nothing
   kTest,               // tests and benchmarks
 };

@@ -37,6 +37,7 @@
 
 namespace picket {
 
+class AgeClock;
 class MetaDatabase;
 namespace proto {
 class Caller;
@@ -48,6 +49,7 @@ struct BatchAuthor {
   proto::Method method = proto::METHOD_UNKNOWN;
   const proto::Caller* caller = nullptr;
   const google::protobuf::MessageLite* request = nullptr;  // of the method's type; a session's step names its session
+  WorkOwner* work = nullptr;                               // the request, if the batch is staged outside its own tasks
 };
 
 // Row changes that become durable together or not at all.
@@ -88,6 +90,7 @@ enum class BatchHook {
   kRetainedUsage,  // charges those images
   kSharedChunks,   // takes back the deletion of chunks that still have references, counting those images
   kEventLog,       // adds its counter
+  kAgeClock,       // adds its row now and then
   kObserver,       // changes nothing
 };
 
@@ -135,6 +138,8 @@ class MetaStore {
   Epoch epoch() const;
   // One row per activation, oldest first: what a chunkserver's mark is judged by (F12).
   const std::vector<record::Activation>& activations() const;
+  // The clock for everything that is deleted for its age.
+  AgeClock& age_clock() const;
   // The revision of the newest staged batch, and what the next one will get.
   uint64_t revision() const;
   uint64_t next_revision() const { return revision() + 1; }
@@ -170,6 +175,9 @@ class MetaStore {
   // `observer` gets each entry of the log when it has become durable. It replaces an earlier one.
   void OnDurable(std::function<void(JournalEntry)> observer);
   void AddHook(BatchHook position, std::function<void(Batch*)> hook);
+  // `observer` gets the key of each row that is read alone, and the prefix of each scan. An empty one ends that.
+  using ReadObserver = std::function<void(std::string_view key, bool is_prefix)>;
+  void ObserveReads(ReadObserver observer);
 
   // Reads see staged batches. kCorrupt / kIoError when the disk does.
   Result<std::optional<std::string>> Get(std::string_view key);

@@ -75,6 +75,8 @@ class AnswerTable {
     return in_flight_.contains({mutation.client(), mutation.sequence()});
   }
   Task<> WhileInProgress(proto::MutationId mutation);
+  // Whether the mutation is in progress, or may have been made.
+  bool HasBegun(const proto::MutationId& mutation);
   // Adds the answer's row to the batch that does the mutation, and drops rows below first_unacked.
   void Remember(Batch* batch, const proto::MutationId& mutation, proto::Method method, std::string response);
 

@@ -61,6 +61,7 @@ class Mutation {
     auto copy = std::make_shared<const Request>(request);
     auto job = std::make_shared<Mutation>(Mutation(*store_, *answers_, method_, *copy, deadline_));
     job->own_request_ = std::move(copy);
+    if (WorkOwner* const work = answers_->env_.work_owner()) job->work_ = work->weak_from_this();
     return job;
   }
 
@@ -142,7 +143,9 @@ class Mutation {
   Status CheckOrder() const { return IsOrdered() ? answers_->order()->Check(method_, *request_, *id_) : Status(); }
   Status CheckFencesAndGuards() const;
   Status CheckAll();
-  void Sign(Batch* batch) const { batch->author_ = {.method = method_, .caller = caller_, .request = request_}; }
+  void Sign(Batch* batch) const {
+    batch->author_ = {.method = method_, .caller = caller_, .request = request_, .work = work_.lock().get()};
+  }
   Status Stage(Batch&& batch) {
     const auto revision = store_->Stage(std::move(batch));
     if (!revision) return Fail(revision.error());
@@ -163,6 +166,7 @@ class Mutation {
   uint64_t staged_ = 0;  // the revision of its last batch
   AnswerTable::InFlight in_flight_;
   std::shared_ptr<const void> own_request_;
+  std::weak_ptr<WorkOwner> work_;  // of a job's request
 };
 
 }  // namespace picket
