@@ -42,6 +42,7 @@ cs::ReplicaStore::Options StoreOptions(Env& env, const ChunkserverOptions& o, co
   out.reserve_bytes = o.reserve_bytes;
   out.capacity_bytes = o.capacity_bytes;
   out.quarantined_for = o.quarantined_for;
+  out.self_encrypting = o.self_encrypting;
   return out;
 }
 
@@ -136,6 +137,7 @@ struct Chunkserver::Parts {
         metrics(state, store, registrar, heartbeat, server) {
     self.cluster = secret.cluster;
     self.server = dirs.open.front().identity().server;
+    changes.OnChanged([this](ChunkId chunk) { scrubber.Notice(chunk); });
     store.OnCorrected([this](const cs::Replica& replica) {
       const cs::ReplicaState now = replica.marks().state;
       if (now == cs::ReplicaState::kNone || now == cs::ReplicaState::kTombstone) {
@@ -277,6 +279,7 @@ void Chunkserver::Parts::JoinCluster(const ChunkserverOptions& o, Endpoint adver
   options.security_number = [this] { return credentials.number(); };
   options.learn_security = [this](const std::string& bytes) { credentials.Learn(bytes); };
   options.describe_disks = [this] { return disks.Describe(); };
+  options.add_damage = [this](proto::Space* space) { disks.AddDamage(scrubber.log(), space); };
   options.changes_since = [this](uint64_t session) { return standbys->ChangesSince(session); };
   const auto dirs = [this] {
     std::vector<std::string> paths;

@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/env/env.h"
 #include "common/identity/cluster_secret.h"
@@ -34,6 +35,7 @@ struct ChunkserverOptions {
   uint64_t clone_bytes_per_second = 64 << 20;
   // Other data directories of the same server, separated by commas: known from `dir` too, as long as that is there.
   std::string disks;
+  std::vector<std::string> self_encrypting = {};  // see ExamineDirectory
   Nanos scrub_period = 24h * 14;               // every replica is read again once in it; 0: never
   uint64_t scrub_bytes_per_second = 16 << 20;  // at most
   Nanos disk_patience = 45s;                   // after which a disk that hangs has failed

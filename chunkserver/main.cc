@@ -20,6 +20,7 @@
 #include "common/daemon/memory_budget.h"
 #include "common/env/posix/process/config_file.h"
 #include "common/env/posix/process/resource_limits.h"
+#include "common/identity/encryption_watch.h"
 #include "common/obs/log.h"
 #include "common/security/monitor_gate.h"
 
@@ -153,6 +154,7 @@ void Bind(Config* config, Settings* s) {
   config->List("disks", &s->disks,
                "Further data directories, on other disks, created by `picket disk add`.\n"
                "The server remembers them; listing them here lets it start even if `dir` has failed.");
+  BindSelfEncrypting(config, &o->self_encrypting);
   config->Duration("disk_patience", &o->disk_patience, 1s, 1h,
                    "A disk that hangs for this long is marked failed and its replicas are reported lost.\n"
                    "It should be longer than a busy disk needs, and shorter than the master's `dead_after`.");

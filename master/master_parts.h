@@ -13,6 +13,7 @@ namespace picket {
 struct Master::Base {
   Base(Env& env, const MasterOptions& o, DataDir d, ClusterSecret s)
       : audit(env, o.audit),
+        encryption(env, o.self_encrypting),
         dir(std::move(d)),
         secret(std::move(s)),
         store(env, MetaStore::Options{dir.Path(kMetadataDir), o.cache_bytes}),
@@ -26,6 +27,7 @@ struct Master::Base {
   }
 
   AuditLog audit;
+  EncryptionWatch encryption;
   DataDir dir;
   ClusterSecret secret;
   MetaStore store;
@@ -44,7 +46,9 @@ struct Master::Parts {
         upkeep(env, o, metadata, chunks, writing),
         operations(env, o,
                    {base.dir, base.audit, base.metadata_scrubber, base.security, base.authority, base.member.get()},
-                   metadata, chunks, writing, upkeep) {}
+                   metadata, chunks, writing, upkeep) {
+    operations.status.SetOwnEncryption(&base.encryption);
+  }
 
   Task<Status> Load() {
     PICKET_CO_TRY(operations.events.Load(metadata.issuer.For(MasterDuty::kStartUp)));  // before anything is staged

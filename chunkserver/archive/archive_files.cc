@@ -62,12 +62,13 @@ Task<Status> ArchiveFiles::MakeDirectory(DiskPtr disk) {
 }
 
 Task<Result<DiskPtr>> ArchiveFiles::DiskForNewFile(Listing files) {
-  if (!files.empty() && TakesArchive(*files.rbegin()->second)) co_return files.rbegin()->second;
+  const auto fits = [this](const Disk& disk) { return TakesArchive(disk) && !store_.LacksEncryption(disk); };
+  if (!files.empty() && fits(*files.rbegin()->second)) co_return files.rbegin()->second;
   DiskPtr best;
   for (const DiskPtr& disk : store_.disks()) {
-    if (TakesArchive(*disk) && (!best || disk->space.free_bytes > best->space.free_bytes)) best = disk;
+    if (fits(*disk) && (!best || disk->space.free_bytes > best->space.free_bytes)) best = disk;
   }
-  if (!best) co_return Fail(Code::kIoError, "no disk of this server can be written");
+  if (!best) co_return Fail(Code::kIoError, "no disk of this server can be written, or is encrypted as required");
   PICKET_CO_TRY(co_await MakeDirectory(best));
   co_return best;
 }
@@ -81,6 +82,7 @@ Task<Status> ArchiveFiles::Append(ArchiveName name, uint64_t offset, Buffer data
   if (is_new) chosen = co_await DiskForNewFile(std::move(files));
   if (!chosen) co_return Fail(chosen.error());
   const DiskPtr disk = *chosen;
+  if (store_.LacksEncryption(*disk)) co_return Fail(Code::kNoSpace, disk->dir + ": " + kLacksEncryption);
   const auto space = co_await env_.fs().Space(disk->dir);
   if (!space) co_return Fail(space.error());
   if (space->free_bytes < keep_free_ + data.size()) {

@@ -1,7 +1,11 @@
 #include "chunkserver/control/registrar.h"
 
+#include <fmt/format.h>
+
 #include "common/base/mutation.h"
+#include "common/base/printable.h"
 #include "common/base/replica_digest.h"
+#include "common/identity/shared_space.h"
 
 namespace picket::cs {
 
@@ -11,12 +15,27 @@ Task<proto::Space> Registrar::Space() {
   out.set_replica_count(totals.replicas);
   out.set_replica_bytes(totals.bytes);
   for (const DiskPtr& disk : std::vector(store_.disks())) {
+    co_await store_.Examine(disk);
     auto space = co_await MeasureDisk(&env_, disk);
     disk->space = space.value_or(SpaceInfo());
-    if (!space) continue;
-    out.set_total_bytes(out.total_bytes() + space->total_bytes);
-    out.set_free_bytes(out.free_bytes() + space->free_bytes - std::min(space->free_bytes, options_.reserve_bytes));
+    *out.add_encryption() = disk->storage.encryption;
+    proto::Space::Directory* const directory = out.add_directories();
+    directory->set_path(WithValidUtf8(disk->dir));
+    directory->set_file_system(disk->storage.file_system);
+    directory->set_total_bytes(disk->space.total_bytes);
+    const uint64_t free = store_.LacksEncryption(*disk) ? 0 : disk->space.free_bytes;
+    directory->set_free_bytes(free - std::min(free, options_.reserve_bytes));
+    if (const size_t removed = disk->puts->removed_segments(); removed > 0) {
+      directory->set_problem(fmt::format(
+          "{} of its files in puts/ were removed, and their replicas end with the process unless they can be copied",
+          removed));
+    }
   }
+  SharedSpace shared;
+  shared.Add(out.directories());
+  out.set_total_bytes(shared.total_bytes());
+  out.set_free_bytes(shared.free_bytes());
+  if (options_.add_damage) options_.add_damage(&out);
   if (const uint64_t capacity = options_.capacity_bytes; capacity > 0) {
     out.set_total_bytes(std::min(out.total_bytes(), capacity));
     out.set_free_bytes(std::min(out.free_bytes(), capacity - std::min(capacity, totals.bytes)));
@@ -37,6 +56,8 @@ Task<Result<MasterSession>> Registrar::Register() {
                          "the master at " + master_.endpoint().ToString() + " does not know this cluster's secret")
                        .WithNextStep("check the master's address, or copy the master's cluster secret here"));
   }
+
+  store_.RequireEncryption(challenge->requires_encryption());
 
   proto::RegisterCompleteRequest complete;
   complete.set_server(self_.server.value);
@@ -77,6 +98,7 @@ Task<Result<MasterSession>> Registrar::Register() {
   if (!PICKET_MUTANT(mark_before_report)) PICKET_CO_TRY(co_await state_.RaiseEpoch(epoch, timeline));
   state_.SeeRevision(epoch, registered->revision());
   verifier_.LearnClock(registered->wall_ns(), sent);
+  store_.ages().Learn(*registered, sent);
   if (registered->has_keys()) PICKET_CO_TRY(verifier_.Learn(registered->keys()));
   PICKET_CO_TRY(co_await ReportAll(registered->session(), options_.changes_since(registered->standby_session())));
   MasterSession session;

@@ -33,6 +33,7 @@ class Registrar {
     std::function<uint64_t()> security_number;
     std::function<void(const std::string&)> learn_security;
     std::function<proto::Space()> describe_disks;  // DiskKeeper::Describe
+    std::function<void(proto::Space*)> add_damage;  // DiskKeeper::AddDamage
     std::function<std::shared_ptr<const ChangeLog>(uint64_t)> changes_since;  // StandbyReports::ChangesSince
   };
   Registrar(Env& env, const Self& self, const ClusterSecret& secret, ServerState& state, ReplicaStore& store,

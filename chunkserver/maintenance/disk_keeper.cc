@@ -19,6 +19,8 @@ constexpr size_t kMaxDiskFaultBytes = 600;
 
 std::string StateOf(const std::string& dir) { return dir + "/" + kStateFile; }
 
+Task<> CheckNewestSegment(DiskPtr disk) { co_await disk->puts->CheckName(); }
+
 void ShowNoRoom(const Disk& disk, proto::DiskReport* report) {
   report->set_state(disk.no_room.empty() ? "serving" : disk.read_only ? "read-only" : "full");
   report->set_reason(disk.no_room);
@@ -125,6 +127,31 @@ proto::Space DiskKeeper::Describe() const {
   return space;
 }
 
+void DiskKeeper::AddDamage(const ScrubLog& log, proto::Space* space) const {
+  for (const auto& [path, row] : rows_) {
+    if (!row.disk || !row.dir || PICKET_MUTANT(damage_is_reported)) continue;
+    const int64_t since_ns = std::max(env_.WallNanos() - kDamageCountsFor.count(), row.dir->identity().created_ns);
+    proto::Space::Damage damage = log.DamageIn(path, since_ns);
+    if (damage.replicas() > 0) *space->add_damage() = std::move(damage);
+  }
+}
+
+Task<> DiskKeeper::Look() {
+  for (const DiskPtr& disk : std::vector(store_.disks())) {
+    const auto passes = [&] {
+      const auto row = rows_.find(disk->dir);
+      return !stopped_ && changed_ && row != rows_.end() && row->second.disk == disk &&
+             row->second.finding.fault == DiskFault::kNone;
+    };
+    for (const char* name : {kIdentityFile, "replicas"}) {
+      if (!passes()) break;
+      const bool exists = co_await env_.fs().Exists(disk->dir + "/" + name);
+      if (exists || !passes()) continue;
+      Note(disk->dir, {DiskFault::kGone, fmt::format("it has no {}: the disk was unmounted or wiped", name)});
+    }
+  }
+}
+
 void DiskKeeper::Note(const std::string& path, const DirectoryProbe::Finding& finding) {
   Row& row = rows_.at(path);
   const bool passed = finding.fault == DiskFault::kNone;
@@ -139,6 +166,7 @@ void DiskKeeper::Note(const std::string& path, const DirectoryProbe::Finding& fi
   const auto before = std::pair(row.finding.fault, StateOfServing(row));
   row.finding = finding;
   row.disk->fault = finding.why;
+  if (passed) env_.Spawn(CheckNewestSegment(row.disk));
   if (before != std::pair(finding.fault, StateOfServing(row))) {
     env_.Log(passed ? LogLevel::kInfo : LogLevel::kError,
              passed ? path + " passes its test again" : fmt::format("{} fails its test: {}", path, finding.why));
@@ -237,6 +265,7 @@ Task<Result<proto::ManageDisksResponse>> DiskKeeper::Manage(proto::ManageDisksRe
   if (done && r.action() == proto::ManageDisksRequest::ADD) done = co_await Add(r.path(), IfEmpty::kCreate);
   if (done && r.action() == proto::ManageDisksRequest::REMOVE) done = co_await Remove(r.path());
   if (!done) co_return Fail(BlameSelf(std::move(done).error(), gate_.self().server));
+  if (r.look()) co_await Look();
   co_return co_await List(r.brief());
 }
 
@@ -334,6 +363,8 @@ Task<proto::ManageDisksResponse> DiskKeeper::List(bool brief) {
     const DiskPtr disk = row == rows_.end() ? nullptr : row->second.disk;
     if (!disk || row->second.finding.fault == DiskFault::kHangs) continue;
     const DirectoryProbe::Finding finding = row->second.finding;
+    co_await store_.Examine(disk);
+    report.set_encryption(std::string(EncryptionName(disk->storage.encryption.kind())));
     auto space = co_await MeasureDisk(&env_, disk);
     if (!space) continue;
     ShowNoRoom(*disk, &report);
@@ -342,6 +373,11 @@ Task<proto::ManageDisksResponse> DiskKeeper::List(bool brief) {
     // The sum of lengths includes holes.
     report.set_replica_bytes(std::min(report.replica_bytes(), space->total_bytes - space->free_bytes));
     report.set_free_bytes(space->free_bytes - std::min(space->free_bytes, options_.reserve_bytes));
+    if (report.reason().empty() && store_.LacksEncryption(*disk)) {
+      report.set_state("unencrypted");
+      report.set_reason(kLacksEncryption);
+      report.set_free_bytes(0);
+    }
     if (report.reason().empty() && report.free_bytes() < options_.reserve_bytes) {
       report.set_reason("`reserve` (" + FormatSize(options_.reserve_bytes) + ") takes " +
                         (report.free_bytes() == 0 ? "all" : "most") + " of the free space");

@@ -24,6 +24,7 @@
 #include "chunkserver/fence/lease_holder.h"
 #include "chunkserver/fence/order_gate.h"
 #include "chunkserver/fence/token_verifier.h"
+#include "chunkserver/maintenance/scrub_log.h"
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
 #include "common/identity/cluster_secret.h"
@@ -59,9 +60,12 @@ class DiskKeeper {
   void Stop();
   // Only the fields `disks` and `disk_faults`.
   proto::Space Describe() const;
+  // Fills the field `damage`. A directory is not blamed for the one that had its path before.
+  void AddDamage(const ScrubLog& log, proto::Space* space) const;
   Task<Result<proto::ManageDisksResponse>> Manage(proto::ManageDisksRequest request, Mono deadline);
 
   static constexpr size_t kPage = 5000;  // chunks in an answer
+  static constexpr Nanos kDamageCountsFor = 24h * 30;
 
  private:
   struct Row {
@@ -78,6 +82,8 @@ class DiskKeeper {
   void StartProbe(const std::string& path);
   void Note(const std::string& path, const DirectoryProbe::Finding& finding);
   proto::Space::Disks StateOfServing(const Row& row) const;
+  // Notices a directory that is gone without waiting for its probe. Writes nothing.
+  Task<> Look();
   Task<> GiveUp(std::string path);
   Task<> TakeBack(std::string path);
   Task<> Restart();

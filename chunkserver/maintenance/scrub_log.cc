@@ -5,6 +5,7 @@
 
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
+#include "common/base/printable.h"
 
 namespace picket::cs {
 namespace {
@@ -59,7 +60,7 @@ record::Scrub::Finding* ScrubLog::FindOpen(ChunkId chunk) {
   return nullptr;
 }
 
-bool ScrubLog::Found(ChunkId chunk, std::string what, int64_t wall_ns) {
+bool ScrubLog::Found(ChunkId chunk, std::string what, int64_t wall_ns, const std::string& directory) {
   if (FindOpen(chunk) != nullptr) return false;
   auto* findings = record_.mutable_findings();
   if (findings->size() >= kMaxFindings) {
@@ -70,6 +71,7 @@ bool ScrubLog::Found(ChunkId chunk, std::string what, int64_t wall_ns) {
   finding->set_chunk(chunk.value);
   finding->set_found_ns(wall_ns);
   finding->set_what(std::move(what));
+  finding->set_directory(WithValidUtf8(directory));
   return true;
 }
 
@@ -111,6 +113,17 @@ void ScrubLog::Report(proto::ScrubStatus* status) const {
   if (status->corrupt() >= kMaxFindings) {
     status->mutable_state()->append("; more replicas may be corrupt than are counted here: see 'picket fsck /'");
   }
+}
+
+proto::Space::Damage ScrubLog::DamageIn(const std::string& directory, int64_t since_ns) const {
+  proto::Space::Damage damage;
+  damage.set_path(WithValidUtf8(directory));
+  for (const auto& finding : record_.findings()) {
+    if (finding.found_ns() < since_ns || finding.directory() != damage.path()) continue;
+    damage.set_replicas(damage.replicas() + 1);
+    damage.set_last_ns(finding.found_ns());
+  }
+  return damage;
 }
 
 uint64_t ScrubRate(uint64_t left, Nanos time_left, uint64_t limit) {

@@ -31,12 +31,14 @@ class ScrubLog {
   // Everything up to the chunk is read.
   void Passed(ChunkId chunk);
 
-  // False when it is known, and not healed yet.
-  bool Found(ChunkId chunk, std::string what, int64_t wall_ns);
+  // False when it is known, and not healed yet. `directory`: the data directory that is to blame, if any.
+  bool Found(ChunkId chunk, std::string what, int64_t wall_ns, const std::string& directory = "");
   void Healed(ChunkId chunk, std::string by, int64_t wall_ns);
   // Not healed, in the order of finding.
   std::vector<ChunkId> Open() const;
   void Report(proto::ScrubStatus* status) const;
+  // The findings in that directory since then, healed or not.
+  proto::Space::Damage DamageIn(const std::string& directory, int64_t since_ns) const;
 
   // The oldest that has healed goes first, then the oldest.
   static constexpr int kMaxFindings = 1000;

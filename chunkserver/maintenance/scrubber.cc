@@ -6,6 +6,11 @@
 #include "common/obs/log.h"
 
 namespace picket::cs {
+namespace {
+
+constexpr const char* kFoundByOthers = "not by scrubbing: by a reader, an order or a start";
+
+}  // namespace
 
 // ---- what is remembered ----------------------------------------------------------------------------
 
@@ -67,7 +72,8 @@ Task<> Scrubber::Look() {
     for (const ListedReplica& replica : store_.List(&after, kPage)) {
       ++replicas;
       if (replica.slot.state == ReplicaState::kCorrupt) {
-        Found(replica.slot.chunk, "not by scrubbing: by a reader, an order or a start");
+        // What only a start has found may be the work of a power cut, so no disk is blamed.
+        dirty_ = log_.Found(replica.slot.chunk, kFoundByOthers, env_.WallNanos()) || dirty_;
       } else if (!log_.under_way() || replica.slot.chunk.value > log_.now().after()) {
         left += replica.length;
       }
@@ -151,6 +157,7 @@ Task<> Scrubber::Step() {
   }
   if (good) co_return;
   Found(chunk, why);
+  changes_.Changed(chunk);
   co_await Save();
 }
 
@@ -182,15 +189,13 @@ Task<bool> Scrubber::ReadOn(const LockedReplica& locked, std::string* why) {
       co_return true;
     }
     *why = ready.error().message;
-    changes_.Changed(chunk);
     co_return false;
   }
   auto file = replica->file;
-  if (offset == 0 && state == ReplicaState::kSealed) {
+  if (offset == 0 && (state == ReplicaState::kSealed || state == ReplicaState::kOpen)) {
     if (const Status named = co_await file->CheckNames(); !named) {
       if (pass == now.pass_began_ns()) log_.Passed(chunk);
       *why = named.error().message;
-      changes_.Changed(chunk);
       co_return false;
     }
   }
@@ -208,7 +213,6 @@ Task<bool> Scrubber::ReadOn(const LockedReplica& locked, std::string* why) {
                       " do not match their checksums"
                 : "it cannot be read: " + good.error().message;
     co_await file->MarkCorrupt(*why);
-    changes_.Changed(chunk);
   }
   last_bytes_ = end - std::min(offset, end);
   left_ -= std::min(left_, last_bytes_);
@@ -234,7 +238,15 @@ Task<> Scrubber::Recheck(ReplicaPtr replica) {
 // ---- findings --------------------------------------------------------------------------------------
 
 void Scrubber::Found(ChunkId chunk, const std::string& why) {
-  dirty_ = log_.Found(chunk, why, env_.WallNanos()) || dirty_;
+  const ReplicaPtr replica = store_.Find(chunk);
+  dirty_ = log_.Found(chunk, why, env_.WallNanos(), replica && replica->disk ? replica->disk->dir : "") || dirty_;
+}
+
+void Scrubber::Notice(ChunkId chunk) {
+  const ReplicaPtr replica = store_.Find(chunk);
+  if (!replica || !replica->file || replica->file->slot().state != ReplicaState::kCorrupt) return;
+  Found(chunk, kFoundByOthers);
+  wake_.NotifyAll();
 }
 
 void Scrubber::CheckHealed() {

@@ -40,6 +40,9 @@ class Scrubber {
   // Reads everything from now on, at the full rate. Nothing when that is under way.
   void Now();
   proto::ScrubStatus Describe() const;
+  // For each replica that has changed. One that a reader finds corrupt may be repaired long before the next Look.
+  void Notice(ChunkId chunk);
+  const ScrubLog& log() const { return log_; }
 
   static constexpr uint64_t kStep = 1 << 20;
   static constexpr Nanos kLookEvery = 1min;   // at all replicas, and saves
@@ -69,6 +72,7 @@ class Scrubber {
   Task<bool> ReadOn(const LockedReplica& locked, std::string* why);
   // Reads a replica that is marked corrupt, all at once: nobody writes it.
   Task<> Recheck(ReplicaPtr replica);
+  // Counts against the replica's disk.
   void Found(ChunkId chunk, const std::string& why);
   std::string State() const;
 

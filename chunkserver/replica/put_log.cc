@@ -141,6 +141,7 @@ void PutLog::Pause(const Error& cause) {
 Task<Status> PutLog::MakeRoom(uint64_t size) {
   PICKET_CO_TRY(Serving());
   if (paused()) co_return Fail(pause_cause_);
+  if (current_ && current_->writing->IsRemoved() && !PICKET_MUTANT(put_avoids_removed)) Rescue(current_);
   if (current_ && current_->end > 0 && current_->end + size > limits_.segment_bytes) Roll();
   if (!current_) PICKET_CO_TRY(co_await Begin(false));
   co_return co_await Fill(size);
@@ -178,6 +179,10 @@ Task<Status> PutLog::Begin(bool from_spare) {
     PICKET_CO_TRY(co_await env_.fs().Rename(SparePath(), segment->path));
   }
   auto file = co_await env_.fs().Open(segment->path, from_spare ? OpenMode::kReadWrite : OpenMode::kCreateNew);
+  if (!file && file.error().code == Code::kNotFound) {
+    const Status made = co_await MakeDirectoryAgain();
+    if (made) file = co_await env_.fs().Open(segment->path, OpenMode::kCreateNew);
+  }
   if (!file) co_return Fail(file.error());
   segment->writing = std::move(*file);
   segment->file = segment->writing;
@@ -224,6 +229,7 @@ Task<Status> PutLog::End(SegmentPtr segment) {
     if (!gone && gone.error().code != Code::kNotFound) co_return gone;
     if (!PICKET_MUTANT(compact_unlink_sync)) PICKET_CO_TRY(co_await env_.fs().SyncDir(dir_));
     stale_segments_ -= segment->stale ? 1 : 0;
+    removed_.erase(segment->number);
     segments_.erase(segment->number);
     co_return Status();
   }

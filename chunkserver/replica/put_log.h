@@ -10,6 +10,7 @@
 //    it syncs the copies and then hides the originals with an end mark. A start discards one of two copies.
 // 3. An entry of a segment's index is durably marked as outdated before its record changes (I209).
 // 4. A chunk's last trace may go only if no record could take its place at the next start (MayForget).
+// 5. No record is added to a segment that somebody has removed. If it is open, compaction rescues it (I1061).
 // Every change of a file is made in a turn of `turns_`. Runs on the chunkserver's executor.
 #pragma once
 
@@ -87,6 +88,11 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   // changes, and erases one whose data has left.
   QuarantineIndex<PackedPtr>& quarantined() { return quarantined_; }
 
+  // Starts the rescue of the record's segment, or of the newest one, if it is open and its name is gone.
+  Task<> CheckName(PackedPtr packed = nullptr);
+  // Segments whose records would be lost with this process.
+  size_t removed_segments() const { return removed_.size(); }
+
   // While the disk lacks room, less garbage is worth a compaction.
   void SetTight(bool tight);
   struct Totals {
@@ -143,6 +149,9 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   Task<Status> Fill(uint64_t size);
   Task<Status> Begin(bool from_spare);
   void Roll();
+  void Rescue(const SegmentPtr& segment);
+  // Unless the disk has been unmounted or wiped.
+  Task<Status> MakeDirectoryAgain();
   // What follows the segment's `end` is in doubt, or has been copied: no record changes until it is hidden.
   void Cut(const SegmentPtr& segment);
   Task<Status> FinishCuts();
@@ -207,6 +216,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   std::map<uint64_t, SegmentPtr> segments_;
   SegmentPtr current_;
   std::deque<SegmentPtr> cuts_;
+  std::map<uint64_t, std::shared_ptr<File>> removed_;  // by segment; kept open until it is compacted
   QuarantineIndex<PackedPtr> quarantined_;
   std::map<PackedPtr, Slot> refuted_;  // only damage adds to it, and compaction removes from it
   size_t stale_segments_ = 0;

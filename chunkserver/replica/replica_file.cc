@@ -332,6 +332,7 @@ Task<Status> ReplicaFile::SyncUpTo(uint64_t length, uint64_t lineage, Where wher
                                                 " took over during the sync")
                        .WithNextStep("ask the master for a grant"));
   }
+  PICKET_CO_TRY(CheckNotRemoved());
   if (slot_.durable_length >= length && !pending()) co_return Status();
   if (where == Where::kAnywhere) {
     if (logged_length() >= length) co_return co_await SyncRedo();

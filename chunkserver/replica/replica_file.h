@@ -234,6 +234,7 @@ class ReplicaFile {
   // Re-reads these blocks and compares; false when one differs or is missing.
   Task<Result<bool>> VerifyBlocks(uint64_t first, uint64_t count);
   // Gives the replica up if one of its files has been deleted. An open file stays readable, which hides the loss.
+  // A record of the put log is rescued instead.
   Task<Status> CheckNames();
   // `size` bytes at `offset`, all of them below length(). kCorrupt when the file is shorter.
   Task<Result<Buffer>> Read(uint64_t offset, size_t size);
@@ -321,6 +322,8 @@ class ReplicaFile {
   Task<> RemoveRedo();
   Task<Result<Buffer>> ReadLocked(uint64_t offset, size_t size);
   Task<Status> SyncNow();
+  // Gives the replica up if one of its open files has been deleted: a sync of that would promise nothing (I1061).
+  Status CheckNotRemoved();
   // A durable slot makes a logged tail void, and its file goes, unless the caller has the next tail for it.
   enum class Tail { kEnds, kBeginsAgain };
   Task<Status> WriteSlot(std::shared_ptr<File> meta, Slot next, bool sync, Tail tail = Tail::kEnds);

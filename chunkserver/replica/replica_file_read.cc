@@ -2,6 +2,7 @@
 #include "chunkserver/disk/holes.h"
 #include "chunkserver/disk/step_budget.h"
 #include "chunkserver/disk/write_again.h"
+#include "chunkserver/replica/put_log.h"
 #include "chunkserver/replica/replica_file.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
@@ -217,7 +218,11 @@ Task<Result<bool>> ReplicaFile::VerifyBlocks(uint64_t first, uint64_t count) {
 
 Task<Status> ReplicaFile::CheckNames() {
   const auto ticket = co_await slot_lock_.Lock();
-  if (packed_) co_return Status();
+  if (packed_) {
+    const std::shared_ptr<PutLog> log = log_;
+    co_await log->CheckName(packed_);
+    co_return Status();
+  }
   for (const std::string& path : std::vector{DataPath(), MetaPath()}) {
     if (co_await env_.fs().Exists(path)) continue;
     co_return GiveUp("looking for its files", Error(Code::kNotFound, path + " has been deleted"));

@@ -36,6 +36,13 @@ Task<Status> ReplicaFile::SyncAtOnce(Slot tentative, Slot proven) {
   co_return Status();
 }
 
+Status ReplicaFile::CheckNotRemoved() {
+  if (!open_ || packed_ || PICKET_MUTANT(sync_checks_names)) return {};
+  const bool data = open_->data && open_->data->IsRemoved();
+  if (!data && !(open_->meta && open_->meta->IsRemoved())) return {};
+  return GiveUp("sync", Error(Code::kNotFound, (data ? DataPath() : MetaPath()) + " has been deleted"));
+}
+
 Task<Status> ReplicaFile::SyncNow() {
   if (packed_) co_return co_await WriteRecord(slot_);
   PICKET_CO_TRY(co_await Changeable());
@@ -62,6 +69,7 @@ Task<Status> ReplicaFile::Seal(Generation generation, bool sync) {
   PICKET_CO_TRY(Usable());
   if (packed_ && generation == slot_.sealed_generation) co_return co_await WriteRecord(slot_);
   PICKET_CO_TRY(co_await Changeable());
+  PICKET_CO_TRY(CheckNotRemoved());
   auto handles = open_;
   // Also when it has that length already: what was reserved of a chunk not filled goes back.
   if (loose_ && length_ < slot_.chunk_size) PICKET_CO_TRY(co_await handles->data->Truncate(length_));

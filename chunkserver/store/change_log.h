@@ -2,6 +2,7 @@
 // the number of chunks: only the present state is ever told.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <set>
 #include <utility>
@@ -25,12 +26,14 @@ class ChangeLog {
     removed_.Erase(chunk);
     changed_.Insert(chunk);
     for (const auto& copy : copies_) copy->Changed(chunk);
+    if (on_changed_) on_changed_(chunk);
   }
   void Removed(ChunkId chunk) {
     changed_.Erase(chunk);
     removed_.Insert(chunk);
     for (const auto& copy : copies_) copy->Removed(chunk);
   }
+  void OnChanged(std::function<void(ChunkId)> call) { on_changed_ = std::move(call); }
   // `copy` is told of every change from now on.
   void AddCopy(std::shared_ptr<ChangeLog> copy) { copies_.push_back(std::move(copy)); }
   void RemoveCopy(const std::shared_ptr<ChangeLog>& copy) { std::erase(copies_, copy); }
@@ -62,6 +65,7 @@ class ChangeLog {
   ChunkIds changed_;
   ChunkIds removed_;
   std::vector<std::shared_ptr<ChangeLog>> copies_;
+  std::function<void(ChunkId)> on_changed_;
 };
 
 }  // namespace picket::cs

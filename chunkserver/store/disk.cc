@@ -40,6 +40,15 @@ Task<Result<SpaceInfo>> MeasureDisk(Env* env, DiskPtr disk) {
   co_return volume->space;
 }
 
+Task<> ExamineDisk(Env* env, DiskPtr disk, std::vector<std::string> self_encrypting) {
+  if (env->Now() < disk->examined_again) co_return;
+  WrittenDirectory directory{"data directory", disk->dir, {"replicas", "puts", "quarantine", "archive"}};
+  auto examined = co_await ExamineDirectory(&env->fs(), std::move(directory), std::move(self_encrypting));
+  if (!examined) co_return;
+  disk->storage = std::move(*examined);
+  disk->examined_again = env->Now() + EncryptionWatch::kPeriod;
+}
+
 void NoteWriteFailure(Env* env, Disk* disk, const Error& error) {
   if (error.os_error != EDQUOT) return;
   disk->over_quota_until = env->Now() + kOverQuotaFor;

@@ -7,6 +7,7 @@
 #include "chunkserver/disk/dir_sync.h"
 #include "chunkserver/replica/put_log.h"
 #include "chunkserver/store/quarantine.h"
+#include "common/identity/encryption_watch.h"
 
 namespace picket::cs {
 
@@ -38,12 +39,19 @@ struct Disk {
   bool read_only = false;
   std::string fault;  // what its last test has found, if anything
   Mono over_quota_until{};
+
+  ExaminedDirectory storage;          // as of the last ExamineDisk
+  Mono examined_again = Mono::min();  // when
 };
 using DiskPtr = std::shared_ptr<Disk>;
+
+inline constexpr const char* kLacksEncryption = "it is not known to be encrypted, which the master requires";
 
 // The disk's space for new replicas. No byte counts as free while it is out of inodes, over its quota, read-only or
 // faulty; `no_room` says which, and each change of that is logged.
 Task<Result<SpaceInfo>> MeasureDisk(Env* env, DiskPtr disk);
+// Renews `storage` if it is older than EncryptionWatch::kPeriod.
+Task<> ExamineDisk(Env* env, DiskPtr disk, std::vector<std::string> self_encrypting);
 // A write to the disk failed. Free space does not show a user's or group's quota, so only such an error does.
 void NoteWriteFailure(Env* env, Disk* disk, const Error& error);
 

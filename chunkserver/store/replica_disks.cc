@@ -346,7 +346,7 @@ void ReplicaStore::Leave(const DiskPtr& disk) {
 }
 
 Task<> ReplicaStore::Lose(ReplicaPtr replica, Retirement retirement) {
-  retirement.wall_ns = env_.WallNanos();
+  retirement.wall_ns = ages_.Read().stamp_ns();
   co_await replica->file->Lose(retirement);
   Count(replica.get());
   replica->last_serial = 0;
@@ -362,6 +362,10 @@ Task<Status> ReplicaStore::CheckRoomInHoles(DiskPtr disk, uint64_t bytes) {
                                                      std::to_string(space->free_bytes) + " bytes of its reserve left")
                      .WithDetail(ErrorDetail::kClusterFull)
                      .WithNextStep("free some space, or add a server and run picket balance"));
+}
+
+bool ReplicaStore::LacksEncryption(const Disk& disk) const {
+  return requires_encryption_ && !IsEncrypted(disk.storage.encryption) && !PICKET_MUTANT(disk_needs_encryption);
 }
 
 Task<Result<DiskPtr>> ReplicaStore::RoomFor(uint64_t chunk_size) {
@@ -387,7 +391,7 @@ Task<Result<DiskPtr>> ReplicaStore::RoomFor(uint64_t chunk_size) {
       if (!space) disk->space_asked_again = Mono();
     }
     if (!space && disks.size() == 1) co_return Fail(space.error());
-    const uint64_t bytes = space ? space->free_bytes : 0;
+    const uint64_t bytes = space && !LacksEncryption(*disk) ? space->free_bytes : 0;
     most = std::max(most, bytes);
     free.push_back(bytes - std::min(bytes, options_.reserve_bytes));
   }
@@ -395,7 +399,8 @@ Task<Result<DiskPtr>> ReplicaStore::RoomFor(uint64_t chunk_size) {
   if (chosen) co_return disks[*chosen];
   std::string causes;
   for (const DiskPtr& disk : disks) {
-    if (!disk->no_room.empty()) causes += (causes.empty() ? "" : "; ") + disk->dir + ": " + disk->no_room;
+    const std::string cause = LacksEncryption(*disk) ? kLacksEncryption : disk->no_room;
+    if (!cause.empty()) causes += (causes.empty() ? "" : "; ") + disk->dir + ": " + cause;
   }
   if (!causes.empty()) {
     co_return Fail(Error(Code::kNoSpace, "no disk of this server has room (" + causes + ")")

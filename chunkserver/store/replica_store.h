@@ -25,6 +25,7 @@
 #include "chunkserver/disk/server_state.h"
 #include "chunkserver/replica/replica_file.h"
 #include "chunkserver/store/inventory.h"
+#include "chunkserver/store/master_ages.h"
 #include "chunkserver/store/quarantines.h"
 #include "chunkserver/store/replica_directory.h"
 #include "chunkserver/store/whole_replica.h"
@@ -62,6 +63,7 @@ class ReplicaStore {
     Nanos quarantined_for = 24h;
     size_t max_loaded = 400;
     PutLogLimits puts;
+    std::vector<std::string> self_encrypting;
   };
   ReplicaStore(Env& env, Options options);
 
@@ -94,6 +96,11 @@ class ReplicaStore {
   // The disk where a new replica may go, one with the space of a whole chunk beyond the reserve. kNoSpace,
   // also if it would exceed the capacity.
   Task<Result<DiskPtr>> RoomFor(uint64_t chunk_size);
+  // As the master says at each registration.
+  void RequireEncryption(bool required) { requires_encryption_ = required; }
+  // Such a disk takes no new replica or archive (I1064). What it has is served and changed as before.
+  bool LacksEncryption(const Disk& disk) const;
+  Task<> Examine(DiskPtr disk) { return ExamineDisk(&env_, std::move(disk), options_.self_encrypting); }
   // ErrorDetail::kClusterFull if writing so many bytes into holes would leave less than half of the disk's reserve.
   Task<Status> CheckRoomInHoles(DiskPtr disk, uint64_t bytes);
 
@@ -141,6 +148,7 @@ class ReplicaStore {
   // the marks are not below (FenceRestore).
   Task<Status> Restore(ReplicaPtr replica, std::string name, Quarantine::Meta meta, InstanceId instance);
   Quarantines& quarantine() { return quarantine_; }
+  MasterAges& ages() { return ages_; }
   // Removes an entry for good, under its chunk's lock. Returns its bytes; kNotFound.
   Task<Result<uint64_t>> Purge(std::string name);
 
@@ -238,12 +246,14 @@ class ReplicaStore {
   Env& env_;
   const Options options_;
   std::vector<DiskPtr> disks_;
+  MasterAges ages_{env_};
   Quarantines quarantine_;
   mutable ReplicaDirectory replicas_;
   mutable std::list<Replica*> loaded_;  // least recently used or counted first
   mutable Inventory inventory_;
   FairLimits limits_ = BackgroundLimits();
   ServerState* state_ = nullptr;  // from Open on
+  bool requires_encryption_ = false;
   std::function<void(const Replica&)> on_corrected_;
   std::map<std::string, std::weak_ptr<PutLog>> closed_logs_;  // of directories that have left; they may still be writing
 };

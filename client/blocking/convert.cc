@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "client/blocking/settings.h"
+#include "client/core/cluster_space.h"
 #include "common/base/ids.h"
 #include "common/env/net.h"
 
@@ -141,6 +142,10 @@ ClusterInfo Public(const proto::ClusterReportResponse& from, std::string master)
   to.chunks_missing = from.chunks_missing();
   to.chunks_misplaced = from.chunks_misplaced();
   to.chunks_counted = !from.counting();
+  const proto::ClusterSpace space = ClusterSpaceOf(from);
+  to.total_bytes = space.total_bytes();
+  to.free_bytes = space.free_bytes();
+  to.replica_bytes = space.replica_bytes();
   to.garbage_chunks = from.garbage_chunks();
   to.coded = client::Public(from.coded());
   for (const auto& server : from.servers()) to.servers.push_back(Public(server));

@@ -45,7 +45,8 @@ std::vector<DiskInfo> Public(const proto::DisksResponse& from) {
                      .total_bytes = disk.total_bytes(),
                      .free_bytes = disk.free_bytes(),
                      .replica_count = disk.replica_count(),
-                     .replica_bytes = disk.replica_bytes()});
+                     .replica_bytes = disk.replica_bytes(),
+                     .encryption = disk.encryption()});
   }
   return disks;
 }

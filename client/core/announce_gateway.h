@@ -7,12 +7,12 @@
 namespace picket {
 
 // Renews the entry, or removes it if `leaving`. The response has the list unless that is still at `known_version`.
+// `request` has what else the gateway reports.
 inline Task<Result<proto::GatewaysResponse>> AnnounceGateway(MasterClient& master, const proto::GatewayInfo& self,
                                                              uint64_t known_version, int64_t clock_offset_ms,
                                                              bool leaving, Mono deadline, const std::string& load = {},
                                                              uint64_t limits_digest = 0,
-                                                             const proto::S3Certificate* s3_certificate = nullptr) {
-  proto::GatewaysRequest request;
+                                                             proto::GatewaysRequest request = {}) {
   *request.mutable_self() = self;
   request.mutable_self()->set_takes_whole_mib(true);
   request.set_known_version(known_version);
@@ -21,7 +21,6 @@ inline Task<Result<proto::GatewaysResponse>> AnnounceGateway(MasterClient& maste
   request.set_leaving(leaving);
   request.set_load(load);
   request.set_limits_digest(limits_digest);
-  if (s3_certificate != nullptr) *request.mutable_s3_certificate() = *s3_certificate;
   return master.Read<proto::GatewaysResponse>(proto::GATEWAYS, request, deadline);
 }
 

@@ -133,6 +133,8 @@ Status Gateway::Start() {
   self.set_hadoop_off(options.secure() && options.hadoop_users.empty());
   self.set_sasl(options.secure());
   if (options.kerberos != nullptr) self.set_kerberos_principal(options.kerberos->principal().ToString());
+  context_.roster.WatchDirectory({"credentials directory", options.credentials});
+  context_.roster.WatchDirectory({"audit log", options.audit.path});
   context_.roster.Start(self, MemberOfEach(extra_contexts_, &Context::roster));
   context_.env.Spawn(ports_.ExpireLoop());
   context_.env.Spawn(context_.newest.PollEachSecond(&context_.env, &context_.client));
@@ -203,6 +205,7 @@ Task<> Gateway::Stop() {
 Result<std::string> Gateway::Health() const {
   if (stopping_) return Fail(Code::kUnavailable, "the gateway is stopping");
   PICKET_TRY(context_.roster.state());
+  PICKET_TRY(context_.roster.reach());
   PICKET_TRY(context_.admission.CheckInformed());
   return "serving";
 }

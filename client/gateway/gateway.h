@@ -32,7 +32,7 @@ class Gateway {
   void ReportS3Certificate(proto::S3Certificate report) { context_.roster.set_s3_certificate(std::move(report)); }
 
   Task<> Measure(MetricsPage* page);
-  // A short text if the master answers, else why not.
+  // A short text if the master answers and chunkservers can be reached, else why not.
   Result<std::string> Health() const;
   const proto::GatewayInfo& self() const { return context_.roster.self(); }
   // Of the first loop.

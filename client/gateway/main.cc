@@ -113,6 +113,7 @@ void Bind(Config* config, Settings* s) {
   config->List("hadoop_users", &o.hadoop_users,
                "With `hadoop_networks`: the users as whom anybody in those networks may act.");
   o.audit.Bind(config, "A file that gets one JSON line for each failed authentication. Empty: no audit log.");
+  BindSelfEncrypting(config, &o.self_encrypting);
   config->Bool("trash", &o.trash, "Whether deleted files go to Picket's trash. If false, they are deleted at once.");
   config->Bool("sync_on_close", &o.sync_on_close,
                "Whether the replicas of a block are synced when an HDFS client finishes it, like HDFS's "

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "client/core/cluster_space.h"
 #include "client/core/links.h"
 #include "client/hadoop/java_exception.h"
 #include "client/hadoop/reserved_paths.h"
@@ -182,14 +183,8 @@ Task<Result<bool>> RecoverLease(Actor& actor) {
 }
 
 Capacity CapacityOf(const proto::ClusterReportResponse& report) {
-  Capacity capacity;
-  for (const proto::ServerReport& server : report.servers()) {
-    if (server.state() == "dead") continue;
-    capacity.total += server.total_bytes();
-    capacity.used += server.replica_bytes();
-    capacity.remaining += server.free_bytes();
-  }
-  return capacity;
+  const proto::ClusterSpace space = ClusterSpaceOf(report);
+  return {.total = space.total_bytes(), .used = space.replica_bytes(), .remaining = space.free_bytes()};
 }
 
 }  // namespace picket::hadoop_rules

@@ -107,7 +107,7 @@ struct Capacity {
   uint64_t used = 0;
   uint64_t remaining = 0;
 };
-// Of the chunkservers that are not dead.
+// Of the live chunkservers in service.
 Capacity CapacityOf(const proto::ClusterReportResponse& report);
 
 }  // namespace picket::hadoop_rules

@@ -26,6 +26,14 @@ struct VolumeInfo {
   bool read_only = false;
 };
 
+enum class Encryption : uint8_t { kUnknown, kNone, kFscrypt, kLuks };
+
+struct StorageInfo {
+  uint64_t file_system = 0;  // equal for paths that share their free space, also between containers; 0: not known
+  Encryption encryption = Encryption::kUnknown;
+  bool locked = false;  // fscrypt lacks its key
+};
+
 // What each Fs is, too. Apart from it because few need it.
 class VolumeFs {
  public:
@@ -33,6 +41,8 @@ class VolumeFs {
   // The file system that `dir` is on.
   virtual Task<Result<std::unique_ptr<Volume>>> OpenVolume(std::string dir) = 0;
   virtual Task<Result<VolumeInfo>> InspectVolume(std::string dir) = 0;
+  // Where a file or directory is stored, or would be if it were created. Fails only for a resource shortage.
+  virtual Task<Result<StorageInfo>> InspectStorage(std::string path) = 0;
   // For how long the disk has been working on its oldest call for that directory. A wait in a queue does not count.
   virtual std::chrono::nanoseconds OldestCall(const std::string& dir) const = 0;
   // How many descriptors this process may have open, sockets included.
@@ -45,6 +55,10 @@ inline Task<Result<std::unique_ptr<Volume>>> OpenVolume(Fs* fs, std::string dir)
 
 inline Task<Result<VolumeInfo>> InspectVolume(Fs* fs, std::string dir) {
   return dynamic_cast<VolumeFs&>(*fs).InspectVolume(std::move(dir));
+}
+
+inline Task<Result<StorageInfo>> InspectStorage(Fs* fs, std::string path) {
+  return dynamic_cast<VolumeFs&>(*fs).InspectStorage(std::move(path));
 }
 
 inline std::chrono::nanoseconds OldestCall(Fs* fs, const std::string& dir) {

@@ -21,6 +21,7 @@ struct DirectoryProbe::State {
   static Task<> Run(std::shared_ptr<State> self);
   static Task<> CountHang(std::shared_ptr<State> self, uint64_t round);
   Task<Finding> Test();
+  Task<Finding> FindNeeded();
   Task<Result<std::string>> ReadPage(std::string path);
   Task<Status> WritePage(std::string path, std::string page);
   Finding Judge(Fault fault, const Error& error) const;
@@ -108,6 +109,26 @@ DirectoryProbe::Finding DirectoryProbe::State::Judge(Fault fault, const Error& e
   return {fault, fmt::format("it cannot be {}: {}", fault == Fault::kUnwritable ? "written" : "read", error.message)};
 }
 
+Task<DirectoryProbe::Finding> DirectoryProbe::State::FindNeeded() {
+  const std::string path = options.dir + "/" + options.needed;
+  const Finding lost{Fault::kGone, "it has lost " + options.needed};
+  if (options.open_files.empty() || PICKET_MUTANT(probe_finds_open_files)) {
+    const bool exists = co_await env.fs().Exists(path);
+    co_return exists ? Finding() : lost;
+  }
+  const std::string directory = EnclosingDirectory(path);
+  const auto names = co_await env.fs().List(directory);
+  if (!names) co_return names.error().code == Code::kNotFound ? lost : Judge(Fault::kUnreadable, names.error());
+  if (!std::ranges::binary_search(*names, path.substr(directory.size() + 1))) co_return lost;
+  for (const std::string& part : options.open_files) {
+    if (std::ranges::any_of(*names, [&part](const std::string& name) { return name.contains(part); })) continue;
+    // Not kGone, which is final: the server may replace that file by itself.
+    co_return Finding{Fault::kUnreadable,
+                      fmt::format("{}/*{}* has been removed, so a start would fail", directory, part)};
+  }
+  co_return Finding();
+}
+
 Task<DirectoryProbe::Finding> DirectoryProbe::State::Test() {
   const auto identity = co_await ReadPage(options.dir + "/picket.toml");
   if (!identity && identity.error().code != Code::kNotFound) co_return Judge(Fault::kUnreadable, identity.error());
@@ -117,8 +138,8 @@ Task<DirectoryProbe::Finding> DirectoryProbe::State::Test() {
       (*values)["server"].text != (options.server ? ToString(options.server) : "")) {
     co_return Finding{Fault::kGone, "its picket.toml is damaged or another server's"};
   }
-  const bool complete = co_await env.fs().Exists(options.dir + "/" + options.needed);
-  if (!complete) co_return Finding{Fault::kGone, "it has lost " + options.needed};
+  Finding incomplete = co_await FindNeeded();
+  if (incomplete.fault != Fault::kNone || incomplete.skipped) co_return incomplete;
 
   const std::string trial = options.dir + "/trial";
   if (!written.empty() && !PICKET_MUTANT(probe_notices_copy)) {

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/base/ids.h"
 #include "common/env/env.h"
@@ -39,6 +40,8 @@ class DirectoryProbe {
     std::string cluster;
     ServerId server;     // none for a master
     std::string needed;  // a name in the directory that must exist
+    // Beside `needed`, for each of these some name must contain it. They are files that the server keeps open.
+    std::vector<std::string> open_files = {};
   };
   using Report = std::function<void(const Finding&)>;
 

@@ -291,6 +291,15 @@ groups:
           remedy: Turn on time synchronisation on that machine and on the active master.
           action: Run `timedatectl status`.
 
+      - alert: PicketDeletionDelayed
+        expr: max by (job) (picket_check_failures{check="safe_clock"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The master's clock in {{ $labels.job }} differs from the safe clock, which delays deletion by age."
+          remedy: If the master's clock is wrong, set it right. If it is right, as after an outage or a restore, wait or run 'picket admin clock accept'.
+          action: Run `picket admin clock`.
+
       - alert: PicketBackupFailing
         expr: max by (job) (picket_check_failures{check="scheduled_backup"}) > 0
         for: 15m
@@ -354,6 +363,15 @@ groups:
           remedy: Start the chunkservers that are down, and free space on the full ones. Until then, back up the metadata.
           action: Run `picket admin backup ./picket-backup`.
 
+      - alert: PicketNotEncrypted
+        expr: max by (job) (picket_check_failures{check="encryption"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} directories of {{ $labels.job }} are not encrypted, or are locked.'
+          remedy: Replace each such disk by an encrypted one, or unlock it. If it encrypts by itself, name it in its server's self_encrypting.
+          action: Run `picket admin report`.
+
       - alert: PicketKeyNotSaved
         expr: max by (job) (picket_check_failures{check="saved_key"}) > 0
         for: 5m
@@ -414,7 +432,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: 'Expiry rules of {{ $labels.job }} are paused, or cannot be applied everywhere.'
-          remedy: The log of the master names what was skipped. If expiry is paused, check the clock and the rules.
+          remedy: The log of the master names what was skipped. If expiry is paused, check the rules.
           action: Run `journalctl -u picket-master`.
 
       - alert: PicketUserMirrorBehind
@@ -434,6 +452,15 @@ groups:
           summary: 'A volume of {{ $labels.job }} is nearly full, or its holder is silent.'
           remedy: Start the service of a silent volume on another machine, or revoke its grant. Resize a full volume.
           action: Run `picket volume ls`.
+
+      - alert: PicketDiskDamagesReplicas
+        expr: max by (job) (picket_check_failures{check="damaged_disks"}) > 0
+        for: 5m
+        labels: {severity: info}
+        annotations:
+          summary: '{{ $value }} disks of {{ $labels.job }} keep damaging their replicas.'
+          remedy: Look for errors of that disk in the kernel's log and for programs that change its files, and replace it.
+          action: Run `picket scrub status`.
 
       - alert: PicketDiskSlow
         expr: max by (job) (picket_check_failures{check="slow_disks"}) > 0

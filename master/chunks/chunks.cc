@@ -7,7 +7,9 @@
 namespace picket {
 
 Chunks::Chunks(Env& env, const MasterOptions& o, Metadata& m)
-    : servers(env, ServerTable::Options{o.suspect_after, o.dead_after}),
+    : servers(env, ServerTable::Options{.suspect_after = o.suspect_after,
+                                        .dead_after = o.dead_after,
+                                        .requires_encryption = o.requires_encryption}),
       duties(env, m.store, servers),
       leases(env, o.lease),
       keys(env, m.store, m.issuer.For(MasterDuty::kTokenKeys), servers, m.secret,

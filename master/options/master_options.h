@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "common/env/env.h"
 #include "common/obs/audit_log.h"
@@ -74,7 +75,9 @@ struct MasterOptions {
   Nanos token_max_lifetime = 24h * 7;
   int64_t max_tokens_per_user = 10'000;
 
-  Nanos write_probe_interval = 0s;  // 0: no probes; picket-master sets 30 s
+  Nanos write_probe_interval = 0s;                // 0: no probes; picket-master sets 30 s
+  bool requires_encryption = false;               // at rest, of all servers
+  std::vector<std::string> self_encrypting = {};  // see ExamineDirectory
   AuditOptions audit;
   BackupOptions backup;
   int64_t archive_copies = 0;            // chunkservers that keep the metadata archive; picket-master sets 3

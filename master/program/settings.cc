@@ -5,6 +5,7 @@
 
 #include "common/daemon/daemon.h"
 #include "common/daemon/memory_budget.h"
+#include "common/identity/encryption_watch.h"
 #include "common/obs/units.h"
 
 namespace picket {
@@ -48,6 +49,10 @@ void Bind(Config* config, MasterSettings* s) {
   config->Size("archive_log_size", &o.archive_log_size, 4096, uint64_t{1} << 40,
                "Such a copy is written anew when its log is larger than this, and larger than the metadata.");
   o.audit.Bind(config, "A file that gets one JSON line for each request, allowed or refused. Empty: no audit log.");
+  config->Word("encryption", &s->encryption, {"optional", "required"},
+               "Whether servers must write only to encrypted disks. If required, `picket cluster status` names each "
+               "other directory,\nand such a disk gets no new replica or metadata archive.");
+  BindSelfEncrypting(config, &o.self_encrypting);
   config->Integer("default_replication", &s->default_replication, 1, 16,
                   "The default replication factor of new files.");
   config->Integer("min_write_replicas", &s->min_write_replicas, 1, 16,

@@ -20,11 +20,13 @@ struct MasterSettings {
   int64_t coding_max_conversions = 16;
   int64_t coding_max_conversions_per_server = 2;
   Endpoint http;
+  std::string encryption = "optional";
   EtcdSettings etcd;
 
   MasterOptions ToOptions() const {
     MasterOptions out = options;
     out.superuser = OsUser();
+    out.requires_encryption = encryption == "required";
     out.group = etcd.Into(out.group);
     out.default_replication = static_cast<uint32_t>(default_replication);
     out.min_write_replicas = static_cast<uint32_t>(min_write_replicas);

@@ -12,11 +12,18 @@ namespace {
 
 void Print(Output& out, const std::vector<client::DiskInfo>& disks) {
   using enum Table::Align;
-  Table table({{"DIRECTORY"}, {"STATE"}, {"SIZE", kRight}, {"FREE", kRight}, {"REPLICAS", kRight}, {"USED", kRight},
+  Table table({{"DIRECTORY"},
+               {"STATE"},
+               {"SIZE", kRight},
+               {"FREE", kRight},
+               {"REPLICAS", kRight},
+               {"USED", kRight},
+               {"ENCRYPTION"},
                {"REASON"}});
   for (const client::DiskInfo& disk : disks) {
     table.Add({out.Name(disk.path), disk.state, HumanBytes(disk.total_bytes), HumanBytes(disk.free_bytes),
-               fmt::format("{}", disk.replica_count), HumanBytes(disk.replica_bytes), out.Name(disk.reason)});
+               fmt::format("{}", disk.replica_count), HumanBytes(disk.replica_bytes),
+               disk.encryption.empty() ? "-" : out.Name(disk.encryption), out.Name(disk.reason)});
   }
   out.Write(table.Render());
 }

@@ -11,6 +11,7 @@
 
 #include "client/cli/output/text.h"
 #include "common/base/text_input.h"
+#include "common/env/posix/disk/storage.h"
 #include "common/obs/toml.h"
 
 namespace picket::cli::setup {
@@ -80,6 +81,11 @@ DirectoryOwner OwnerOf(const std::string& directory) {
 }
 
 void CheckDataDirectory(Machine& machine, const std::string& directory, const std::string& role) {
+  if (!posix::CheckUnlocked(directory)) {
+    return machine.plan.Refuse(
+        kExitUnavailable, directory,
+        "is locked: it is encrypted, and the kernel lacks its key; unlock it with fscrypt unlock");
+  }
   const DirectoryOwner owner = OwnerOf(directory);
   CheckFileSystem(machine, directory, owner.role.empty());
   if (owner.role.empty()) {

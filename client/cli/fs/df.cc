@@ -1,5 +1,7 @@
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
@@ -33,17 +35,10 @@ int RunDf(Context& context, const std::vector<std::string>& args) {
     return context.Finish();
   }
   context.Succeed();
-  uint64_t total = 0;
-  uint64_t free = 0;
-  uint64_t used = 0;
-  int live = 0;
-  for (const client::ServerInfo& server : cluster->servers) {
-    if (server.state != "live") continue;
-    ++live;
-    total += server.total_bytes;
-    free += server.free_bytes;
-    used += server.replica_bytes;
-  }
+  const uint64_t total = cluster->total_bytes;
+  const uint64_t free = cluster->free_bytes;
+  const uint64_t used = cluster->replica_bytes;
+  const auto live = std::ranges::count(cluster->servers, "live", &client::ServerInfo::state);
   const std::string name = fmt::format("picket://{}", client->master());
   if (context.options.json) {
     context.out.PrintJson({{"filesystem", name},

@@ -59,15 +59,9 @@ std::string ServerSection(const ServerInfo& server, int64_t now_ms) {
 
 std::string DfsAdminReport(const client::ClusterInfo& cluster, bool safe_mode, const ReportGroups& groups,
                            int64_t now_ms) {
-  uint64_t total = 0;
-  uint64_t free = 0;
-  uint64_t used = 0;
-  for (const ServerInfo& server : cluster.servers) {
-    if (IsDead(server)) continue;
-    total += server.total_bytes;
-    free += server.free_bytes;
-    used += server.replica_bytes;
-  }
+  const uint64_t total = cluster.total_bytes;
+  const uint64_t free = cluster.free_bytes;
+  const uint64_t used = cluster.replica_bytes;
   std::string text = safe_mode ? "Safe mode is ON\n" : "";
   text += SizeLine("Configured Capacity", total);
   text += SizeLine("Present Capacity", used + free);

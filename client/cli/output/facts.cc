@@ -360,6 +360,7 @@ Json FactsOf(const client::DiskInfo& disk) {
       {"free_bytes", disk.free_bytes},
       {"replica_count", disk.replica_count},
       {"replica_bytes", disk.replica_bytes},
+      {"encryption", disk.encryption.empty() ? Json() : Json(disk.encryption)},
   };
 }
 

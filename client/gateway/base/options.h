@@ -66,6 +66,7 @@ struct Options {
   uint64_t memory_budget = uint64_t{4} << 30;
   Nanos idle_timeout = 8min;
   AuditOptions audit = {};
+  std::vector<std::string> self_encrypting = {};  // see ExamineDirectory
   Nanos operation_timeout = 90s;
   Nanos drain_timeout = 20s;      // systemd and Kubernetes kill a process 30 s after SIGTERM
   Nanos client_patience = 500ms;  // see WaitingClient

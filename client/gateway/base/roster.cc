@@ -36,7 +36,8 @@ Roster::Roster(Env& env, const Options& options, StreamPool* streams)
     : env_(env),
       patience_(options.operation_timeout),
       streams_(streams),
-      master_(env, options.master, ClientId(env.Random() | 2), kAnnounceEvery, AnnouncingUser(options)) {}
+      master_(env, options.master, ClientId(env.Random() | 2), kAnnounceEvery, AnnouncingUser(options)),
+      encryption_(env, options.self_encrypting) {}
 
 void Roster::Start(const proto::GatewayInfo& self, std::vector<Roster*> followers) {
   followers_ = std::move(followers);
@@ -56,8 +57,9 @@ void Roster::TellFollowers(bool list_changed) {
         follower->by_host_ = std::move(by_host);
       });
     }
-    follower->env_.Post([follower, state = state_, expected_until = expected_until_] {
+    follower->env_.Post([follower, state = state_, reach = reach_, expected_until = expected_until_] {
       follower->state_ = state;
+      follower->reach_ = reach;
       follower->expected_until_ = expected_until;
     });
   }
@@ -81,12 +83,29 @@ void Roster::Update(const proto::GatewaysResponse& response) {
   }
 }
 
+proto::GatewaysRequest Roster::Reports() const {
+  proto::GatewaysRequest reports;
+  if (s3_certificate_) *reports.mutable_s3_certificate() = *s3_certificate_;
+  *reports.mutable_encryption() = encryption_.Report();
+  probe_.Fill(&reports);
+  return reports;
+}
+
+void Roster::NoteReach(const std::string& cut_off) {
+  if (reach_ && !cut_off.empty()) PICKET_LOG(env_, kError, "this gateway is not ready: it {}", cut_off);
+  if (!reach_ && cut_off.empty()) PICKET_LOG(env_, kInfo, "this gateway is ready again");
+  reach_ = cut_off.empty() ? Status() : Fail(Code::kUnavailable, "this gateway " + cut_off);
+}
+
 Task<> Roster::AnnounceLoop() {
   for (bool first = true; !leaving_; first = false) {
     const Mono sent = env_.Now();
+    const proto::GatewaysRequest reports = Reports();
     const auto response = co_await AnnounceGateway(master_, self_, version_, clock_offset_ms_, /*leaving=*/false,
                                                    env_.Now() + 2 * kAnnounceEvery, EncodeLoad(streams_->Usage()),
-                                                   limits_digest_, s3_certificate_ ? &*s3_certificate_ : nullptr);
+                                                   limits_digest_, reports);
+    if (response && reports.has_test_servers_after()) probe_.Begin(*response, sent);
+    if (response) NoteReach(response->cut_off());
     if (response && response->has_user_limits()) {
       limits_digest_ = DigestOfLimits(response->user_limits());
       streams_->SetLimits(DecodeLimits(response->user_limits(), FairResource::kGateway));

@@ -9,7 +9,9 @@
 
 #include "client/core/session/master_client.h"
 #include "client/gateway/base/options.h"
+#include "client/gateway/base/server_probe.h"
 #include "client/gateway/base/stream_pool.h"
+#include "common/identity/encryption_watch.h"
 #include "proto/gateways.pb.h"
 
 namespace picket::gateway {
@@ -34,6 +36,8 @@ class Roster {
   Task<> Leave();
   // Whether the master answered the last announcement.
   const Status& state() const { return state_; }
+  // Whether it reaches enough chunkservers to be worth a load balancer's requests, as the master last judged.
+  const Status& reach() const { return reach_; }
   // Fails if the master has never answered, or not within operation_timeout: a request need not wait for it again.
   // Before it fails, it tries to reach the master for up to a second. Otherwise it does not suspend.
   Task<Status> CheckMasterAround();
@@ -41,6 +45,8 @@ class Roster {
   // It goes with each announcement.
   const std::optional<proto::S3Certificate>& s3_certificate() const { return s3_certificate_; }
   void set_s3_certificate(proto::S3Certificate report) { s3_certificate_ = std::move(report); }
+  // Likewise, how it is encrypted.
+  void WatchDirectory(WrittenDirectory directory) { encryption_.Add(std::move(directory)); }
 
   const proto::GatewayInfo& self() const { return self_; }
   size_t size() const { return all_.size(); }
@@ -58,6 +64,8 @@ class Roster {
 
  private:
   Task<> AnnounceLoop();
+  proto::GatewaysRequest Reports() const;
+  void NoteReach(const std::string& cut_off);
   void Update(const proto::GatewaysResponse& response);
   void TellFollowers(bool list_changed);
   // The gateways in a random rotation, with this one first if it is on the client's host.
@@ -67,6 +75,8 @@ class Roster {
   const Nanos patience_;
   StreamPool* const streams_;
   MasterClient master_;
+  EncryptionWatch encryption_;
+  ServerProbe probe_{env_};
   std::vector<Roster*> followers_;
   proto::GatewayInfo self_;
   std::optional<proto::S3Certificate> s3_certificate_;
@@ -76,6 +86,7 @@ class Roster {
   uint64_t limits_digest_ = 0;
   int64_t clock_offset_ms_ = 0;  // from the master, at the last announcement
   Status state_ = Fail(Code::kUnavailable, "starting");
+  Status reach_;
   Mono expected_until_;  // the master may just be restarting
   bool leaving_ = false;
 };

@@ -10,8 +10,8 @@ bool IsHealthCheck(const Request& request) {
 }
 
 S3Status AnswerHealthCheck(const Context& context, const Request& request, Reply& reply) {
-  const bool has_master = context.roster.state() && context.admission.CheckInformed();
-  return reply.SendEmpty(has_master || request.name.key == "health/live" ? 200 : 503);
+  const bool ready = context.roster.state() && context.roster.reach() && context.admission.CheckInformed();
+  return reply.SendEmpty(ready || request.name.key == "health/live" ? 200 : 503);
 }
 
 }  // namespace picket::gateway::s3

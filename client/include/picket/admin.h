@@ -77,6 +77,10 @@ struct ClusterInfo {
   CodingTotals coded = {};
   bool chunks_counted = true;     // false: the figures of chunks are not known yet
   uint64_t chunks_misplaced = 0;  // see FsckTotals
+  // Of the live servers in service. A file system that several of them share counts once.
+  uint64_t total_bytes = 0;
+  uint64_t free_bytes = 0;
+  uint64_t replica_bytes = 0;
 };
 
 // ---- safe mode -------------------------------------------------------------------------------------

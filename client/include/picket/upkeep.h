@@ -36,12 +36,13 @@ struct ScrubInfo {
 
 struct DiskInfo {
   std::string path;
-  std::string state;                // "serving", "full", "read-only", "failed"
+  std::string state;                // "serving", "full", "read-only", "unencrypted", "failed"
   std::string reason;               // why it is not serving
   uint64_t total_bytes = 0;
   uint64_t free_bytes = 0;
   uint64_t replica_count = 0;
   uint64_t replica_bytes = 0;
+  std::string encryption = {};  // "fscrypt", "luks", "declared", "none" or "unknown"; empty if it was not examined
 };
 enum class DiskAction { kList, kAdd, kRemove };
 

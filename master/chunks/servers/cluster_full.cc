@@ -20,7 +20,7 @@ std::optional<Error> ClusterFull(const ServerTable& servers, size_t needed, uint
     ++live;
     if (server.free_for_replicas() >= chunk_bytes) {
       ++fit;
-    } else if (server.no_room.empty() && server.space.total_bytes() > 0) {
+    } else if (server.no_room.empty() && !server.unencrypted && server.space.total_bytes() > 0) {
       ++full;
     }
   }

@@ -5,6 +5,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "common/rpc/client.h"
+#include "master/metadata/store/age_clock.h"
 
 namespace picket {
 
@@ -53,6 +54,7 @@ Result<proto::RegisterBeginResponse> Registration::Begin(const proto::RegisterBe
 
   proto::RegisterBeginResponse response;
   response.set_challenge(pending.challenge);
+  response.set_requires_encryption(servers_.requires_encryption());
   response.set_proof(MasterProof(secret_, pending.nonce, pending.challenge, server));
   response.mutable_epoch()->set_number(store_.epoch().number);
   response.mutable_epoch()->set_nonce(store_.epoch().nonce);
@@ -190,6 +192,7 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
   response.set_standby_session(standby_session_(id));
   response.set_heartbeat_ms(heartbeat_ms_);
   response.set_wall_ns(env_.WallNanos());
+  store_.age_clock().Read(response.mutable_ages());
   *response.mutable_keys() = keys_.Ring();
   for (const std::string& standby : serving_.standbys()) response.add_standbys(standby);
   return response;

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "common/base/mutation.h"
+#include "common/identity/encryption_watch.h"
 #include "common/obs/log.h"
 #include "common/rpc/congestion.h"
 
@@ -36,6 +37,10 @@ Server& ServerTable::Register(Server server) {
   Server& row = servers_[server.id];
   row = std::move(server);
   by_id_[row.id] = &row;
+  JudgeEncryption(&row);
+  for (auto& [id, other] : servers_) {
+    if (other.endpoint == row.endpoint && !PICKET_MUTANT(displaced_is_dead)) other.displaced = true;
+  }
   Contact(&row);
   changed_.NotifyAll();
   return row;
@@ -58,13 +63,14 @@ void ServerTable::Contact(Server* server) {
   const Mono now = env_.Now();
   if (now - last_contact_ >= options_.suspect_after && !PICKET_MUTANT(deaf_master)) hears_since_ = now;
   server->heard = last_contact_ = now;
+  server->displaced = false;
 }
 
 Nanos ServerTable::SilenceOf(const Server& server) const {
   // Revoking a server's certificate ends its session, and it counts as dead from then on.
-  // So does one that has reported the failure of its last disk.
+  // So does one that has reported the failure of its last disk, or whose address another has taken (I1060).
   const bool diskless = server.has_lost_all_disks() && !PICKET_MUTANT(diskless_is_dead);
-  if (server.session == 0 || diskless) return env_.Now() - server.heard + options_.dead_after;
+  if (server.session == 0 || diskless || server.displaced) return env_.Now() - server.heard + options_.dead_after;
   // Registrations that lead to nothing are no sign of life.
   const bool useless = server.cannot_report() && !PICKET_MUTANT(unreported_is_silent);
   return env_.Now() - std::max(useless ? server.unreported_since : server.heard, hears_since_);
@@ -139,8 +145,9 @@ std::vector<PlacementCandidate> ServerTable::Candidates() const {
   std::vector<PlacementCandidate> out;
   out.reserve(servers_.size());
   for (const auto& [id, s] : servers_) {
-    out.push_back(PlacementCandidate{id, s.rack, TakesReplicas(s), s.space.total_bytes(),
-                                     RoomOf(s), s.recent_creations, IsSlow(s), s.endpoint.host, s.no_room,
+    out.push_back(PlacementCandidate{id, s.rack, TakesReplicas(s), s.space.total_bytes(), RoomOf(s), s.recent_creations,
+                                     IsSlow(s), s.endpoint.host,
+                                     s.unencrypted ? "it has no encrypted disk, which is required" : s.no_room,
                                      writes_.Of(id) + s.recent_creations / kCreationsPerWrite, 0, s.takes_fragments});
   }
   return out;
@@ -165,10 +172,18 @@ ClusterLayout ServerTable::Layout() const {
   return {.servers = servers, .hosts = hosts.size(), .racks = racks.size()};
 }
 
+// A server of release 0.5.0 or older reports no encryption, and would not refuse a replica by itself (I1064).
+void ServerTable::JudgeEncryption(Server* server) const {
+  server->unencrypted = options_.requires_encryption && std::ranges::none_of(server->space.encryption(), IsEncrypted) &&
+                        !PICKET_MUTANT(server_needs_encryption);
+  if (server->unencrypted) server->space.set_free_bytes(0);
+}
+
 void ServerTable::Heard(Server* server, const proto::Space& space) {
   Contact(server);
   writes_.Expire(env_.Now());
   server->space = space;
+  JudgeEncryption(server);
   server->earlier_bytes_to_copy = std::exchange(server->bytes_to_copy, 0);
   server->bytes_to_delete = 0;
   server->recent_creations = server->recent_creations * 3 / 4;

@@ -72,6 +72,8 @@ struct Server {
 
   uint64_t archive_reserve = 0;
   bool unwritable = false;  // each of its disks has failed, hangs or is read-only (DiskService)
+  bool unencrypted = false;  // encryption is required, and it has reported no disk with it; its free space counts as 0
+  bool displaced = false;    // another server has registered at its address since it was last heard
   // Of the latest series of replicas that it did not create in time for a writer.
   Mono first_timeout = Mono::min();
   Mono last_timeout = Mono::min();
@@ -91,6 +93,7 @@ class ServerTable {
     Nanos suspect_after;
     Nanos dead_after;
     Nanos registration_grace = 10s;
+    bool requires_encryption = false;
   };
   ServerTable(Env& env, Options options)
       : env_(env),
@@ -135,6 +138,7 @@ class ServerTable {
   bool IsUp(ServerId id, Incarnation incarnation) const;
   // Live, and in service.
   size_t live_count() const;
+  bool requires_encryption() const { return options_.requires_encryption; }
 
   // Of a server that is not registered too. It gets no new replica unless it is in service.
   Duty DutyOf(ServerId id) const;
@@ -198,6 +202,7 @@ class ServerTable {
  private:
   Nanos SilenceOf(const Server& server) const;
   bool TakesReplicas(const Server& server) const;
+  void JudgeEncryption(Server* server) const;
 
   Env& env_;
   const Options options_;

@@ -4,6 +4,7 @@
 #include "common/obs/log.h"
 #include "common/rpc/congestion.h"
 #include "master/chunks/state/consent.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/meta_store.h"
 
 namespace picket {
@@ -124,6 +125,7 @@ proto::HeartbeatResponse HeartbeatService::Beat(Server* server, const proto::Hea
   response.set_security(serving_.SecurityFor(request.security()));
   serving_.SendUserLimits(request, &response);
   response.set_wall_ns(env_.WallNanos());
+  store_.age_clock().Read(response.mutable_ages());
   response.set_lease_ms(static_cast<uint32_t>(leases_.period() / 1ms));
   if (server->key_ring != keys_.ring_number()) *response.mutable_keys() = keys_.Ring();
   for (const std::string& standby : serving_.standbys()) response.add_standbys(standby);

@@ -9,7 +9,7 @@
 namespace picket {
 
 DirectoryProbe::Options MasterProbeOptions(std::string dir, std::string cluster) {
-  return {std::move(dir), std::move(cluster), ServerId(), "meta/CURRENT"};
+  return {std::move(dir), std::move(cluster), ServerId(), "meta/CURRENT", {".log", "MANIFEST-", "acknowledged"}};
 }
 
 std::optional<Error> MasterDirectoryProblem(const std::string& dir, const DirectoryProbe::Finding& finding) {

@@ -108,12 +108,40 @@ Status GatewayList::Announce(const proto::GatewaysRequest& request) {
   if (changed || !known.listed) version_ = 0;
   known = {.row = std::move(row), .heard = env_.Now(), .listed = true, .clock_offset_ms = request.clock_offset_ms()};
   if (request.load().size() <= kMaxLoadBytes) known.load = request.load();
+  TakeReports(request, &known);
   if (request.has_s3_certificate()) {
     constexpr size_t kMaxProblemBytes = 512;
     known.s3_certificate = request.s3_certificate();
     known.s3_certificate->set_problem(AbbreviatedMessage(request.s3_certificate().problem(), kMaxProblemBytes));
   }
   return {};
+}
+
+void GatewayList::TakeReports(const proto::GatewaysRequest& request, Known* gateway) {
+  constexpr int kMaxDirectories = 8;
+  for (const proto::DirectoryEncryption& directory : request.encryption()) {
+    if (gateway->encryption.size() == kMaxDirectories) break;
+    proto::DirectoryEncryption* const kept = gateway->encryption.Add();
+    kept->set_purpose(Abbreviated(directory.purpose()));
+    kept->set_path(Abbreviated(directory.path()));
+    kept->set_kind(directory.kind());
+    kept->set_locked(directory.locked());
+  }
+  if (!request.has_reach()) return;
+  const GatewayReach& reach = gateway->reach.emplace(GatewayReach::From(request.reach(), servers_));
+  if (reach.failures.empty()) return;
+  gateway->cut_off = reach.IsCutOff(!reach.ReachesMost() && std::ranges::any_of(gateways_, [](const auto& other) {
+    return other.second.listed && other.second.reach && other.second.reach->ReachesMost();
+  }));
+}
+
+void GatewayList::AnswerReports(const proto::GatewaysRequest& request, proto::GatewaysResponse* response) const {
+  const auto found = gateways_.find(GatewayAddress(request.self()));
+  if (found == gateways_.end()) return;
+  if (const Known& known = found->second; known.cut_off && known.reach) response->set_cut_off(known.reach->Describe());
+  if (request.has_test_servers_after()) {
+    ListTestServers(servers_, ServerId(request.test_servers_after()), env_.Now(), response);
+  }
 }
 
 Status GatewayList::MakeRoom() {
@@ -206,6 +234,7 @@ Task<Result<proto::GatewaysResponse>> GatewayList::Answer(proto::GatewaysRequest
   proto::GatewaysResponse response;
   response.set_version(version_);
   if (request.has_self()) serving_.SendUserLimits(request, &response);
+  if (request.has_self()) AnswerReports(request, &response);
   response.set_wall_ns(env_.WallNanos());
   response.set_revision(store_.durable_revision());
   response.set_ticket(changes_.IssueTicket());

@@ -6,12 +6,14 @@
 #include <optional>
 #include <set>
 
+#include "common/identity/encryption_watch.h"
 #include "common/rpc/server.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/change.h"
 #include "master/metadata/txn/duty_handle.h"
+#include "master/operations/admin/gateway_reach.h"
 #include "master/writing/files/file_layout.h"
 #include "proto/gateways.pb.h"
 
@@ -36,6 +38,9 @@ class GatewayList {
     int64_t clock_offset_ms = 0;
     std::string load = {};  // a ServerLoad
     std::optional<proto::S3Certificate> s3_certificate = {};
+    std::optional<GatewayReach> reach = {};  // nothing up to release 0.5.0, which reports no `encryption` either
+    bool cut_off = false;
+    EncryptionReports encryption = {};
   };
 
   GatewayList(Env& env, MetaStore& store, DutyHandle duty, Changes changes, const Serving& serving,
@@ -54,6 +59,8 @@ class GatewayList {
   Task<Result<proto::GatewaysResponse>> Answer(proto::GatewaysRequest request);
   Status Announce(const proto::GatewaysRequest& request);
   Status MakeRoom();
+  void TakeReports(const proto::GatewaysRequest& request, Known* gateway);
+  void AnswerReports(const proto::GatewaysRequest& request, proto::GatewaysResponse* response) const;
   void MarkDown(Known* gateway, proto::KnownGateway::State state, Nanos ago);
   Result<Endpoint> FindNamed(const std::string& name) const;
   Result<proto::ForgetGatewayResponse> Forget(const proto::ForgetGatewayRequest& request, Batch* batch);

@@ -8,6 +8,7 @@
 #include <tuple>
 
 #include "common/obs/log.h"
+#include "master/metadata/store/age_clock.h"
 
 namespace picket {
 
@@ -94,6 +95,7 @@ Task<> Archiver::Tell(ServerId id, bool routine) {
     request.mutable_directory()->set_timeline(in_.timeline());
     request.mutable_directory()->set_revision(least.value_or(0));
     request.set_complete(CurrentCopies() >= WantedCopies() && !AwaitsFormerServers());
+    if (const auto age = in_.store.age_clock().TimelineAge()) request.set_timeline_age_ns(age->count());
   }
   const Mono asked = in_.env.Now();
   const auto response = co_await in_.Write(id, std::move(request));
@@ -123,7 +125,7 @@ bool Archiver::MayKeep(ServerId id) const {
   if (server == nullptr || known == surveyed_.end() || known->second.capable != true) return false;
   const Duty duty = in_.servers.DutyOf(id);
   return in_.servers.LivenessOf(*server) != Liveness::kDead && duty != Duty::kLeaving && duty != Duty::kLetGo &&
-         server->space.disks() == proto::Space::DISKS_WORK;
+         server->space.disks() == proto::Space::DISKS_WORK && !server->unencrypted;
 }
 
 Archiver::Crowding Archiver::CrowdingOf(ServerId id, ServerId instead_of) const {
@@ -168,7 +170,7 @@ void Archiver::Choose() {
   const Mono now = in_.env.Now();
   for (const auto& [id, stream] : std::map(streams_)) {
     if (!MayKeep(id)) {
-      Drop(id, "it is dead, leaving or without a working disk");
+      Drop(id, "it is dead, leaving or without a disk that it may use");
       continue;
     }
     const auto other = BestOther(id);
@@ -235,6 +237,22 @@ bool Archiver::IsPossible() const {
                          }));
 }
 
+bool Archiver::HasNoRoom() const {
+  const auto is_full = [](const auto& entry) {
+    const std::optional<Error>& failure = entry.second->failure();
+    return failure && failure->code == Code::kNoSpace;
+  };
+  const auto could_take_it = [this](const auto& entry) {
+    const ServerId id = entry.first;
+    return !streams_.contains(id) && MayKeep(id) && in_.env.Now() >= entry.second.avoided_until &&
+           in_.servers.LivenessOf(id) == Liveness::kLive && in_.servers.DutyOf(id) == Duty::kInService &&
+           in_.servers.Find(id)->space.free_bytes() > 0;
+  };
+  const auto may_work = [](const auto& entry) { return !entry.second->failure(); };
+  return std::ranges::any_of(streams_, is_full) && std::ranges::none_of(streams_, may_work) &&
+         std::ranges::none_of(surveyed_, could_take_it);
+}
+
 Task<bool> Archiver::AwaitArchived(Nanos patience) {
   const uint64_t revision = recent_.end().revision;
   for (const Mono end = in_.env.Now() + patience; IsPossible();
@@ -252,6 +270,7 @@ Task<bool> Archiver::AwaitArchived(Nanos patience) {
       }
     }
     if (done > 0 && behind == 0) co_return true;
+    if (done + behind == 0 && HasNoRoom() && !PICKET_MUTANT(purge_without_room)) co_return true;
     if (behind + without_base == 0 || in_.env.Now() >= end) co_return false;
   }
   co_return true;

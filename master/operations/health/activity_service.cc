@@ -9,6 +9,7 @@
 #include "common/identity/server_proof.h"
 #include "common/rpc/methods.h"
 #include "common/rpc/user_load.h"
+#include "master/chunks/servers/cluster_space.h"
 #include "master/chunks/servers/named_server.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
@@ -118,12 +119,7 @@ void ActivityService::AddServer(proto::ServerReport report, bool all, proto::Act
   response->set_server_count(response->server_count() + 1);
   if (missed) response->set_missed_servers(response->missed_servers() + 1);
   if (duty != Duty::kInService) response->set_excused_servers(response->excused_servers() + 1);
-  if (live) {
-    response->set_live_servers(response->live_servers() + 1);
-    response->set_total_bytes(response->total_bytes() + report.total_bytes());
-    response->set_free_bytes(response->free_bytes() + report.free_bytes());
-    response->set_replica_bytes(response->replica_bytes() + report.replica_bytes());
-  }
+  if (live) response->set_live_servers(response->live_servers() + 1);
   if (!all && (!missed || response->missed_servers() > kMaxMissedNamed)) return;
   proto::ActivityResponse::Server& out = *response->add_servers();
   *out.mutable_report() = std::move(report);
@@ -135,6 +131,10 @@ void ActivityService::AddServer(proto::ServerReport report, bool all, proto::Act
 }
 
 void ActivityService::AddServers(bool all, proto::ActivityResponse* response) const {
+  const proto::ClusterSpace space = MeasureClusterSpace(in_.servers);
+  response->set_total_bytes(space.total_bytes());
+  response->set_free_bytes(space.free_bytes());
+  response->set_replica_bytes(space.replica_bytes());
   for (const auto& [id, server] : in_.servers.all()) {
     if (IsGone(in_.servers, server)) continue;
     AddServer(ReportOf(server, in_.servers.LivenessOf(server), in_.servers.DutyOf(id), env_.Now()), all, response);

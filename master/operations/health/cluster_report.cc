@@ -1,5 +1,6 @@
 #include "master/operations/health/cluster_report.h"
 
+#include "master/chunks/servers/cluster_space.h"
 #include "master/chunks/servers/named_server.h"
 #include "proto/repair.pb.h"
 namespace picket {
@@ -81,6 +82,7 @@ Task<Result<proto::ClusterReportResponse>> ClusterReport::Make(bool count_chunks
     counts = *counted;
   }
   proto::ClusterReportResponse report = Summarize(counts);
+  *report.mutable_space() = MeasureClusterSpace(servers_);
   for (const auto& [id, server] : servers_.all()) {
     if (IsGone(servers_, server)) continue;
     *report.add_servers() = ReportOf(server, servers_.LivenessOf(server), servers_.DutyOf(id), env_.Now());

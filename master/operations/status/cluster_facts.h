@@ -9,6 +9,7 @@
 #include "common/obs/background_tasks.h"
 #include "master/operations/archive/archive_status.h"
 #include "master/operations/health/chunk_census.h"
+#include "master/operations/status/encryption_survey.h"
 #include "proto/events.pb.h"
 #include "proto/gateways.pb.h"
 #include "proto/group.pb.h"
@@ -58,6 +59,7 @@ struct ClusterFacts {
   size_t failing_schedules = 0;
   std::string expiry_summary;
   std::vector<std::string> expiry_problems;
+  std::string deletion_delay;  // by the safe clock
   std::string suspended_locks;
   std::vector<std::string> volume_problems;
   size_t mirrors_behind = 0;  // of superusers
@@ -79,6 +81,8 @@ struct ClusterFacts {
   std::vector<std::string> scrub_problems;
   std::vector<std::string> disk_problems;
   std::vector<std::string> slow_disks;
+  std::vector<std::pair<std::string, proto::Space::Damage>> damage;  // with the name of the server
+  EncryptionSurvey encryption;
   // The missed servers that count as dead because their last disk has failed, each with its finding.
   std::map<ServerId, std::string> without_disk;
   size_t servers_in_service = 0;   // and live
@@ -95,7 +99,7 @@ struct ClusterFacts {
 
   std::map<std::string, std::string> unreachable;  // the error, by the name of the Peer
   size_t untested_ports = 0;
-  std::vector<std::string> ended_servers;  // not suspect yet, but they have just refused a connection
+  std::vector<std::string> ended_servers;  // not suspect yet, but no longer at their address; each with its finding
   size_t silent_servers = 0;               // they do not answer, but their replicas still count
   std::optional<size_t> probes_passed;     // servers; nothing if test writes are off
   std::vector<std::string> probe_failures;
@@ -108,6 +112,7 @@ struct ClusterFacts {
   std::vector<proto::GroupStatusResponse> standbys;    // their own answers
   uint64_t etcd_quota = 0;
   std::vector<proto::KnownGateway> gateways;
+  std::vector<std::string> gateway_problems;  // of running ones
   std::vector<Peer> peers;
   std::vector<Certificate> certificates;
   std::map<std::string, proto::S3Certificate> s3_certificates;  // by the name of the Peer

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "common/base/printable.h"
 #include "common/obs/units.h"
 
 namespace picket {
@@ -13,6 +14,7 @@ namespace {
 
 constexpr double kNearlyFullShare = 0.9;
 constexpr double kLittleHeadroomShare = 0.85;
+constexpr uint32_t kMuchDamage = 3;  // replicas; a good disk may have a bad sector now and then
 
 // A server is named by its ID, because its address may belong to its replacement by now.
 void JudgeMissedServers(const ClusterFacts& facts, CheckResults& results) {
@@ -28,10 +30,6 @@ void JudgeMissedServers(const ClusterFacts& facts, CheckResults& results) {
     const std::string address = Endpoint(hop.host(), static_cast<uint16_t>(hop.port())).ToString();
     std::string finding = fmt::format("chunkserver {} at {} is {}", id, address, missed.report().state());
     if (facts.successors.contains(ServerId(hop.server()))) {
-      if (missed.report().state() == "suspect") {  // the census still counts its replicas
-        results.Report("replication", fmt::format("chunkserver {} was replaced, so its replicas are gone", id),
-                       missed.report().replica_count());
-      }
       // There is nothing to do about it, unless its disk may have a chunk that is missing.
       if (facts.census && facts.census->chunks[proto::Health::MISSING] == 0) continue;
       finding += "; a new server has replaced it at that address";
@@ -47,7 +45,7 @@ void JudgeMissedServers(const ClusterFacts& facts, CheckResults& results) {
   for (const std::string& name : facts.vanished_servers) {
     results.Report("chunkservers", name + " does not answer, and has stopped sending heartbeats");
   }
-  for (const std::string& name : facts.ended_servers) results.Report("chunkservers", name + " refuses connections");
+  for (const std::string& finding : facts.ended_servers) results.Report("chunkservers", finding);
   if (results["chunkservers"].failures() == 0 && !facts.unreported_servers.empty()) {
     results["chunkservers"].set_remedy("Remove the cause that the server logs; it then reports by itself.");
     results["chunkservers"].set_command("journalctl -u 'picket-chunkserver*'");
@@ -70,6 +68,17 @@ void JudgeDisks(const ClusterFacts& facts, CheckResults& results) {
       "Mount or repair the disk; the server then uses it again by itself. For a new disk, run 'sudo picket cluster "
       "replace-disk' on its machine. If the server is gone for good, decommission it by its ID.");
   results["disks"].set_command("picket explain " + ToString(facts.without_disk.begin()->first));
+}
+
+void JudgeDamage(const ClusterFacts& facts, CheckResults& results) {
+  for (const auto& [server, damage] : facts.damage) {
+    if (damage.replicas() < kMuchDamage) continue;
+    const int64_t last_ns = std::clamp<int64_t>(damage.last_ns(), 0, std::max<int64_t>(facts.now_ns, 0));
+    results.Report(
+        "damaged_disks",
+        fmt::format("{} has found {} damaged replicas in {} within 30 days, the last {} ago", server, damage.replicas(),
+                    Printable(damage.path()), RoughDuration(Nanos(facts.now_ns - last_ns))));
+  }
 }
 
 void JudgeChunkservers(const ClusterFacts& facts, CheckResults& results) {
@@ -150,7 +159,7 @@ void JudgeRoomForWrites(const ClusterFacts& facts, CheckResults& results) {
 // More space would not help these servers, so the checks of the space leave them out.
 void JudgeUnwritableServers(const ClusterFacts& facts, CheckResults& results) {
   if (facts.unwritable_servers.empty() || facts.servers_with_room >= facts.default_replication) return;
-  if (results["disks"].failures() == 0) {
+  if (results["disks"].failures() == 0 && results["encryption"].failures() == 0) {
     for (const std::string& server : facts.unwritable_servers) results.Report("disks", "chunkserver " + server);
   }
   if (facts.servers_with_room >= facts.servers_for_a_write) return;
@@ -159,13 +168,17 @@ void JudgeUnwritableServers(const ClusterFacts& facts, CheckResults& results) {
       id, fmt::format("{} of {} in service can store a chunk, and a write needs {}; {}", facts.servers_with_room,
                       CountOf(facts.servers_in_service, "chunkserver", "chunkservers"), facts.servers_for_a_write,
                       fmt::join(facts.unwritable_servers, "; ")));
-  results[id].set_remedy("Make the disks of these servers writable again, or add chunkservers.");
+  results[id].set_remedy(results["encryption"].failures() > 0
+                             ? "Give these servers disks that are writable and encrypted, or add chunkservers."
+                             : "Make the disks of these servers writable again, or add chunkservers.");
 }
 
 }  // namespace
 
 void JudgeServers(const ClusterFacts& facts, CheckResults& results) {
   JudgeChunkservers(facts, results);
+  JudgeDamage(facts, results);
+  facts.encryption.Judge(results);
   JudgePorts(facts, results);
   JudgeSpace(facts, results);
   JudgeRoomForWrites(facts, results);

@@ -5,10 +5,13 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "common/base/printable.h"
 #include "common/obs/units.h"
 #include "common/security/pki.h"
 #include "common/security/sealed_keys.h"
+#include "master/chunks/servers/cluster_space.h"
 #include "master/chunks/servers/named_server.h"
+#include "master/metadata/store/age_clock.h"
 
 namespace picket {
 namespace {
@@ -30,6 +33,7 @@ void AddEtcdCertificate(const proto::GroupStatusResponse& master, ClusterFacts* 
 // A disk that cannot be written reports no free space. Empty if the server has some, or if a disk of it is merely full.
 std::string WhyUnwritable(const Server& server) {
   if (server.space.free_bytes() > 0 || PICKET_MUTANT(verdict_unwritable)) return "";
+  if (server.unencrypted) return "its disks, which are not known to be encrypted";
   if (server.space.disks() != proto::Space::DISKS_WORK) return server.space.disk_faults();
   return server.unwritable ? server.no_room : "";
 }
@@ -62,7 +66,12 @@ Task<Result<proto::ClusterStatusResponse>> StatusService::Serve(bool with_gatewa
 }
 
 Task<> StatusService::Measure(MetricsPage* page) {
-  const proto::ClusterStatusResponse status = JudgeCluster(co_await Gather());
+  const ClusterFacts facts = co_await Gather();
+  page->Gauge("picket_space_size_bytes", "Capacity of the live chunkservers in service; a shared disk counts once.",
+              static_cast<double>(facts.activity.total_bytes()));
+  page->Gauge("picket_space_free_bytes", "The part of picket_space_size_bytes that new replicas can use.",
+              static_cast<double>(facts.activity.free_bytes()));
+  const proto::ClusterStatusResponse status = JudgeCluster(facts);
   for (const proto::CheckResult& check : status.checks()) {
     page->Gauge("picket_check_failures", "Servers, chunks and so on that fail a check of 'picket cluster status'.",
                 static_cast<double>(check.failures()), {{"check", check.name()}});
@@ -160,6 +169,8 @@ Task<ClusterFacts> StatusService::Gather() {
   AddGroup(&facts);
   AddChunkservers(&facts);
   AddRoom(&facts);
+  AddDirectories(&facts);
+  AddEncryption(&facts);
   AddBackgroundWork(&facts);
   AddPorts(&facts);
   AddSilentServers(&facts);
@@ -190,11 +201,13 @@ void StatusService::AddSilentServers(ClusterFacts* facts) const {
     const Duty duty = in_.servers.DutyOf(id);
     if (duty == Duty::kLetGo || liveness == Liveness::kDead) continue;
     const std::string name = "chunkserver " + server.endpoint.ToString();
-    if (liveness == Liveness::kLive && (!roll_call_.HasEnded(server) || facts->unreachable.contains(name))) continue;
+    const std::string ended = roll_call_.WhyEnded(server);
+    if (liveness == Liveness::kLive && (ended.empty() || facts->unreachable.contains(name))) continue;
     ++facts->silent_servers;
     if (liveness == Liveness::kLive && duty != Duty::kMaintenance &&
         std::ranges::count(facts->vanished_servers, name) == 0) {
-      facts->ended_servers.push_back(fmt::format("chunkserver {} at {}", ToString(id), server.endpoint.ToString()));
+      facts->ended_servers.push_back(
+          fmt::format("chunkserver {} at {} {}", ToString(id), server.endpoint.ToString(), ended));
     }
   }
 }
@@ -255,6 +268,7 @@ void StatusService::AddMaster(ClusterFacts* facts) const {
   facts->failing_schedules = in_.failing_schedules();
   facts->expiry_summary = in_.expiry.Summary();
   facts->expiry_problems = in_.expiry.Problems();
+  facts->deletion_delay = in_.store.age_clock().DescribeDelay();
 }
 
 void StatusService::AddGroup(ClusterFacts* facts) const {
@@ -316,12 +330,12 @@ void StatusService::AddRoom(ClusterFacts* facts) const {
   constexpr size_t kMaxNamed = 5;
   facts->default_replication = in_.settings.default_replication;
   facts->default_chunk_size = in_.settings.default_chunk_size;
+  const auto unwritable = [](const Server& server) { return !WhyUnwritable(server).empty(); };
+  const uint64_t total = facts->activity.total_bytes();
+  facts->unwritable_bytes = total - std::min(total, MeasureClusterSpace(in_.servers, unwritable).total_bytes());
   for (const PlacementCandidate& candidate : in_.servers.Candidates()) {
     const Server& server = *in_.servers.Find(candidate.server);
     const std::string fault = WhyUnwritable(server);
-    if (!fault.empty() && in_.servers.LivenessOf(server) == Liveness::kLive) {
-      facts->unwritable_bytes += server.space.total_bytes();
-    }
     if (!candidate.live) continue;
     const std::string name = server.endpoint.ToString();
     if (candidate.free_bytes >= in_.settings.default_chunk_size) {
@@ -334,6 +348,42 @@ void StatusService::AddRoom(ClusterFacts* facts) const {
       facts->full_servers.push_back(fmt::format("{} has {}", name, DescribeFreeSpace(server)));
     }
   }
+}
+
+void StatusService::AddDirectories(ClusterFacts* facts) const {
+  for (const auto& [id, server] : in_.servers.all()) {
+    if (in_.servers.DutyOf(id) == Duty::kLetGo || in_.servers.LivenessOf(server) != Liveness::kLive) continue;
+    const std::string name = "chunkserver " + server.endpoint.ToString();
+    if (roll_call_.HasLostDisk(server)) facts->census_is_outdated = true;
+    for (const proto::Space::Damage& damage : server.space.damage()) facts->damage.emplace_back(name, damage);
+    for (const proto::Space::Directory& directory : server.space.directories()) {
+      if (directory.problem().empty()) continue;
+      facts->disk_problems.push_back(Printable(fmt::format("{}: {}: {}", name, directory.path(), directory.problem())));
+    }
+  }
+}
+
+void StatusService::AddEncryption(ClusterFacts* facts) const {
+  EncryptionSurvey survey(in_.servers.requires_encryption());
+  // Every master and chunkserver has a directory.
+  const auto add = [&survey](const std::string& server, const EncryptionReports& directories) {
+    directories.empty() ? survey.AddSilent(server) : survey.Add(server, directories);
+  };
+  if (own_encryption_ != nullptr) add("master " + facts->activity.cluster().address(), own_encryption_->Report());
+  for (const proto::GroupStatusResponse& standby : facts->standbys) {
+    if (standby.has_self()) add("master " + standby.self().address(), standby.encryption());
+  }
+  if (!facts->group.group().empty() && !facts->group.etcd_managed()) survey.NoteForeignEtcd();
+  for (const auto& [id, server] : in_.servers.all()) {
+    if (in_.servers.DutyOf(id) == Duty::kLetGo || in_.servers.LivenessOf(server) != Liveness::kLive) continue;
+    add("chunkserver " + server.endpoint.ToString(), server.space.encryption());
+  }
+  for (const auto& [address, gateway] : in_.gateways.all()) {
+    if (!gateway.listed) continue;
+    const std::string name = "gateway " + address.ToString();
+    gateway.reach ? survey.Add(name, gateway.encryption) : survey.AddSilent(name);
+  }
+  facts->encryption = std::move(survey);
 }
 
 void StatusService::AddBackgroundWork(ClusterFacts* facts) const {
@@ -358,6 +408,11 @@ void StatusService::AddGateways(ClusterFacts* facts) const {
     if (!gateway.listed) continue;
     facts->peers.push_back({"gateway " + address.ToString(), gateway.row.software(), gateway.clock_offset_ms});
     if (gateway.s3_certificate) facts->s3_certificates[facts->peers.back().name] = *gateway.s3_certificate;
+    if (!gateway.reach || gateway.reach->failures.empty()) continue;
+    // A chunkserver that the master cannot reach either is the finding of `ports`.
+    if (!gateway.cut_off && gateway.reach->failures.size() <= facts->unreachable.size()) continue;
+    facts->gateway_problems.push_back(fmt::format(
+        "{} {}{}", facts->peers.back().name, gateway.cut_off ? "is not ready: it " : "", gateway.reach->Describe()));
   }
 }
 

@@ -78,6 +78,7 @@ class StatusService {
 
   // Before server->Start.
   void Register(RpcServer* server);
+  void SetOwnEncryption(const EncryptionWatch* watch) { own_encryption_ = watch; }
   Task<> Measure(MetricsPage* page);
   void AddTasks(TaskRunner* tasks);
   void NoteRequest(const RpcRequest& request) { writers_.Note(request); }
@@ -94,6 +95,8 @@ class StatusService {
   void AddGroup(ClusterFacts* facts) const;
   void AddChunkservers(ClusterFacts* facts) const;
   void AddRoom(ClusterFacts* facts) const;
+  void AddDirectories(ClusterFacts* facts) const;
+  void AddEncryption(ClusterFacts* facts) const;
   void AddBackgroundWork(ClusterFacts* facts) const;
   void AddGateways(ClusterFacts* facts) const;
   void AddCertificates(ClusterFacts* facts) const;
@@ -103,9 +106,10 @@ class StatusService {
 
   Env& env_;
   const Sources in_;
+  const EncryptionWatch* own_encryption_ = nullptr;
   StandbyProbe standbys_;
   PortProbe ports_;
-  RollCall roll_call_{env_, in_.servers};
+  RollCall roll_call_{env_, in_.servers, in_.orders};
   WriteProbe writes_{env_,
                      {in_.servers, in_.serving, in_.secret, in_.orders, in_.keys, in_.settings.write_probe_interval,
                       in_.settings.heartbeat, in_.settings.default_chunk_size}};

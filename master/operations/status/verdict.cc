@@ -78,6 +78,11 @@ void JudgeGateways(const ClusterFacts& facts, CheckResults& results) {
   results["gateways"].set_summary(facts.gateways.empty()
                                       ? "the cluster has no gateway"
                                       : CountOf(running, "gateway is", "gateways are") + " running" + s3);
+  if (results["gateways"].failures() == 0 && !facts.gateway_problems.empty()) {
+    results["gateways"].set_remedy("Open the way from that gateway's machine to the chunkservers' ports.");
+    results["gateways"].set_command("picket admin report");
+  }
+  for (const std::string& problem : facts.gateway_problems) results.Report("gateways", problem);
 }
 
 // Returns how long the first of them lasts. ACME's clients renew when a third of the lifetime is left, so the notice is
@@ -209,6 +214,7 @@ void JudgeBackgroundWork(const ClusterFacts& facts, CheckResults& results) {
     tasks.set_command("journalctl -u 'picket-chunkserver*'");
   }
   for (const std::string& trouble : facts.server_task_troubles) results.Report("background_tasks", trouble);
+  results.Report("safe_clock", facts.deletion_delay);
   results["s3_expiry"].set_summary(facts.expiry_summary);
   for (const std::string& problem : facts.expiry_problems) results.Report("s3_expiry", problem);
   for (const std::string& problem : facts.scrub_problems) results.Report("scrub", problem);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "master/chunks/servers/cluster_space.h"
 #include "master/chunks/servers/server_table.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/events.h"
@@ -110,6 +111,7 @@ Result<proto::NewNameResponse> LinkService::MakeNode(const proto::MakeNodeReques
   NoteEvent(batch, EventOf(EventKind::kClose, file), at->path);
   proto::NewNameResponse response;
   *response.mutable_status() = files_.StatusOf(file);
+  PromiseAfterChange(grantor_, request.caller(), *batch, at->directory->id, at->path.name(), &response);
   return response;
 }
 
@@ -142,6 +144,7 @@ Result<proto::NewNameResponse> LinkService::Link(const proto::LinkRequest& reque
   *response.mutable_status() = files_.StatusOf(file);
   NoteEvent(batch, EventOf(EventKind::kCreate, file, flags), to.path);
   if (!response.status().open()) NoteEvent(batch, EventOf(EventKind::kClose, file), to.path);
+  PromiseAfterChange(grantor_, request.caller(), *batch, to.directory->id, to.path.name(), &response);
   return response;
 }
 
@@ -168,11 +171,9 @@ Result<proto::StatFileSystemResponse> LinkService::SpaceAt(const proto::StatFile
   proto::StatFileSystemResponse space;
   space.set_used_names(names_.inode_count());
   if (servers_ != nullptr) {
-    for (const auto& [id, server] : servers_->all()) {
-      if (servers_->LivenessOf(server) == Liveness::kDead || servers_->DutyOf(id) != Duty::kInService) continue;
-      space.set_total_bytes(space.total_bytes() + server.space.total_bytes());
-      space.set_free_bytes(space.free_bytes() + server.space.free_bytes());
-    }
+    const proto::ClusterSpace cluster = MeasureClusterSpace(*servers_);
+    space.set_total_bytes(cluster.total_bytes());
+    space.set_free_bytes(cluster.free_bytes());
   }
   const Quotas& quotas = names_.quotas();
   const auto covering = quotas.Covering(entry->id);

@@ -127,11 +127,21 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"healthy backup", [](ClusterFacts& f) { --f.backups.last_ns; }},
       {"healthy backup", [](ClusterFacts& f) { f.backups.last_ns = 0; }},
       {"degraded locks", [](ClusterFacts& f) { f.suspended_locks = "some"; }},
+      {"degraded safe_clock", [](ClusterFacts& f) { f.deletion_delay = "ahead"; }},
       {"healthy s3_expiry", [](ClusterFacts& f) { f.expiry_problems = {"paused"}; }},
       {"healthy snapshot_schedules", [](ClusterFacts& f) { f.failing_schedules = 1; }},
       {"degraded mirrors", [](ClusterFacts& f) { f.mirrors_behind = 1; }},
       {"healthy user_mirrors", [](ClusterFacts& f) { f.user_mirrors_behind = 1; }},
       {"healthy volumes", [](ClusterFacts& f) { f.volume_problems = {"full"}; }},
+      {"healthy", [](ClusterFacts& f) { f.damage.emplace_back().second.set_replicas(2); }},
+      {"healthy damaged_disks", [](ClusterFacts& f) { f.damage.emplace_back().second.set_replicas(3); }},
+      {"degraded gateways", [](ClusterFacts& f) { f.gateway_problems = {"cut off"}; }},
+      {"healthy", [](ClusterFacts& f) { f.encryption.AddSilent("gateway a:1"); }},
+      {"degraded encryption",
+       [](ClusterFacts& f) {
+         f.encryption = EncryptionSurvey(/*required=*/true);
+         f.encryption.AddSilent("gateway a:1");
+       }},
       {"healthy slow_disks", [](ClusterFacts& f) { f.slow_disks = {"slow"}; }},
       {"healthy takeovers",
        [](ClusterFacts& f) { f.group.mutable_takeover()->mutable_failures_ns()->Resize(3, f.now_ns); }},

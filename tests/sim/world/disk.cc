@@ -104,6 +104,9 @@ void SimDisk::Do(NameOp op) {
   node_.world().Mix(op.path);
   op.dirs.insert(Parent(op.path));
   if (!op.to.empty()) op.dirs.insert(Parent(op.to));
+  if (const auto lost = current_.find(op.kind == NameOp::Kind::kUnlink ? op.path : op.to); lost != current_.end()) {
+    lost->second->removed = true;
+  }
   Apply(&current_, op);
   journal_.push_back(std::move(op));
 }
@@ -139,6 +142,7 @@ Result<InodePtr> SimDisk::Open(const std::string& raw, OpenMode mode) {
   if (auto it = current_.find(path); it != current_.end()) {
     if (it->second->directory()) return Fail(Code::kIsDirectory, "open " + path + ": is a directory");
     if (mode == OpenMode::kCreateNew) return Fail(Code::kAlreadyExists, "open " + path + ": exists");
+    it->second->removed = false;  // a power loss can bring a name back
     return it->second;
   }
   if (IsRoot(path)) return Fail(Code::kIsDirectory, "open " + path + ": is a directory");

@@ -23,6 +23,7 @@
 #include "common/base/error.h"
 #include "common/base/rng.h"
 #include "common/env/env.h"
+#include "common/env/volume.h"
 #include "tests/sim/world/inode.h"
 
 namespace picket::sim {
@@ -60,6 +61,7 @@ class SimDisk {
   // May change at any time. Without one, operations take the times of Config and do not wait for each other.
   std::optional<Device> device;
   uint64_t foreign_bytes = 0;  // space that other programs use
+  std::map<std::string, StorageInfo> storage;  // by the longest prefix of a path; without one, not encrypted
 
   Result<InodePtr> Open(const std::string& path, OpenMode mode);
   Status Rename(const std::string& from, const std::string& to);

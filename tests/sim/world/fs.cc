@@ -181,6 +181,14 @@ Task<Result<VolumeInfo>> SimFs::InspectVolume(std::string dir) {
   co_return VolumeInfo{.space = *space, .free_inodes = node_.disk().faults.free_inodes};
 }
 
+Task<Result<StorageInfo>> SimFs::InspectStorage(std::string path) {
+  StorageInfo found{.encryption = Encryption::kNone};
+  for (const auto& [prefix, storage] : node_.disk().storage) {
+    if (path.starts_with(prefix)) found = storage;
+  }
+  co_return found;
+}
+
 class SimFs::Locked final : public FileLock {
  public:
   Locked(std::shared_ptr<std::set<std::string>> locks, std::string path)

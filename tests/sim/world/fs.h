@@ -32,6 +32,7 @@ class SimFs final : public Fs, public VolumeFs {
   Task<bool> Exists(std::string path) override;
   Task<Result<SpaceInfo>> Space(std::string dir) override;
   Task<Result<VolumeInfo>> InspectVolume(std::string dir) override;
+  Task<Result<StorageInfo>> InspectStorage(std::string path) override;
   Result<std::unique_ptr<FileLock>> Lock(std::string path) override;
   leveldb::Env* leveldb_env() override;
   Task<Result<std::unique_ptr<Volume>>> OpenVolume(std::string dir) override;
@@ -65,6 +66,7 @@ class SimFile final : public File {
   Task<Status> PunchHole(uint64_t offset, uint64_t size) override;
   Task<Status> AllocateRange(uint64_t offset, uint64_t size) override;
   void StartWriteback(uint64_t offset, uint64_t size) override;
+  bool IsRemoved() override { return inode_->removed; }
 
   Inode& inode() { return *inode_; }
 

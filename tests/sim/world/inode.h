@@ -26,6 +26,8 @@ class Inode {
 
   explicit Inode(bool directory) : directory_(directory) {}
 
+  bool removed = false;  // it has lost its name since it was last opened
+
   bool directory() const { return directory_; }
   uint64_t size() const { return size_; }
   uint64_t durable_size() const { return durable_size_; }

@@ -9,6 +9,7 @@ picket_test(unit_identity
   SOURCES cluster_secret_test.cc data_dir_test.cc token_signer_test.cc
   LINK picket_identity picket_sim)
 picket_test(unit_resource_limits SOURCES resource_limits_test.cc LINK picket_env_posix)
+picket_test(unit_storage SOURCES storage_test.cc LINK picket_env_posix)
 
 picket_executable(daemon_example COLD SOURCES daemon_example.cc LINK picket_daemon)
 add_test(NAME unit_daemon

@@ -54,6 +54,12 @@ PosixFile::PosixFile(DiskThreads& disks, Durations& syncs, UniqueFd fd, std::str
       handle_(std::make_shared<const Handle>(std::move(fd), std::move(path))),
       prefetcher_(disks.env(), workers_, std::shared_ptr<const UniqueFd>(handle_, &handle_->fd)) {}
 
+bool PosixFile::IsRemoved() {
+  struct statx st;
+  return ::statx(fd(), "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &st) == 0 &&
+         (st.stx_mask & STATX_NLINK) != 0 && st.stx_nlink == 0;
+}
+
 Task<Result<size_t>> PosixFile::ReadAt(uint64_t offset, Buffer into) {
   size_t done = 0;
   if (into.size() <= kInlineMax) {

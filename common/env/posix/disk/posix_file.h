@@ -30,6 +30,7 @@ class PosixFile final : public File {
   void StartWriteback(uint64_t offset, uint64_t size) override;
   bool IsCached(uint64_t offset, size_t size) override { return prefetcher_.IsReady(offset, size); }
   Task<> Prefetch(uint64_t offset, size_t size) override;
+  bool IsRemoved() override;
 
   int fd() const { return handle_->fd.get(); }
   Prefetcher& prefetcher() { return prefetcher_; }

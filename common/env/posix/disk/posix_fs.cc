@@ -17,6 +17,7 @@
 #include "common/env/posix/disk/database_env.h"
 #include "common/env/posix/disk/posix_file.h"
 #include "common/env/posix/disk/private_file.h"
+#include "common/env/posix/disk/storage.h"
 
 namespace picket::posix {
 namespace {
@@ -37,9 +38,18 @@ int OpenFlags(OpenMode mode) {
   return O_RDONLY;
 }
 
+// In a locked directory, creating a name fails with ENOKEY and using one with ENOENT.
+Error PathError(int error, std::string_view doing, const std::string& path) {
+  if (error == ENOENT || error == ENOKEY) {
+    const Status unlocked = CheckUnlocked(EnclosingDirectory(path));
+    if (!unlocked) return unlocked.error();
+  }
+  return ErrnoError(error, doing, path);
+}
+
 Result<UniqueFd> OpenFd(const std::string& path, int flags) {
   const int fd = RetryOnEintr([&] { return ::open(path.c_str(), flags | O_CLOEXEC, kFileMode); });
-  if (fd < 0) return Fail(ErrnoError(errno, "open", path));
+  if (fd < 0) return Fail(PathError(errno, "open", path));
   return UniqueFd(fd);
 }
 
@@ -70,10 +80,11 @@ Status MakeDirectory(const std::string& path) {
   const int error = errno;
   error_code ec;
   if (error == EEXIST && bfs::is_directory(path, ec)) return {};
-  return Fail(ErrnoError(error, "create directory", path));
+  return Fail(PathError(error, "create directory", path));
 }
 
 Result<std::vector<std::string>> ListDirectory(const std::string& dir) {
+  PICKET_TRY(CheckUnlocked(dir));
   std::vector<std::string> names;
   error_code ec;
   bfs::directory_iterator it(dir, ec);
@@ -170,7 +181,8 @@ Task<bool> PosixFs::Exists(std::string path) {
   return disks_.For(path).Run<bool>([path = std::move(path)] {
     // Any other error proves no absence: the caller must not go on to replace the file.
     struct stat st;
-    return ::stat(path.c_str(), &st) == 0 || (errno != ENOENT && errno != ENOTDIR && errno != ENAMETOOLONG);
+    if (::stat(path.c_str(), &st) == 0) return true;
+    return errno == ENOENT ? !CheckUnlocked(EnclosingDirectory(path)) : errno != ENOTDIR && errno != ENAMETOOLONG;
   });
 }
 
@@ -184,6 +196,10 @@ Task<Result<SpaceInfo>> PosixFs::Space(std::string dir) {
 
 Task<Result<VolumeInfo>> PosixFs::InspectVolume(std::string dir) {
   return disks_.For(dir).Run<Result<VolumeInfo>>([dir = std::move(dir)] { return StatVolume(dir); });
+}
+
+Task<Result<StorageInfo>> PosixFs::InspectStorage(std::string path) {
+  return disks_.For(path).Run<Result<StorageInfo>>([path = std::move(path)] { return InspectStorageOf(path); });
 }
 
 uint64_t PosixFs::OpenFileLimit() const {

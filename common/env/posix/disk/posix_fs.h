@@ -33,6 +33,7 @@ class PosixFs final : public Fs, public VolumeFs {
   leveldb::Env* leveldb_env() override;
   Task<Result<std::unique_ptr<Volume>>> OpenVolume(std::string dir) override;
   Task<Result<VolumeInfo>> InspectVolume(std::string dir) override;
+  Task<Result<StorageInfo>> InspectStorage(std::string path) override;
   Nanos OldestCall(const std::string& dir) const override { return disks_.For(dir).OldestCall(); }
   uint64_t OpenFileLimit() const override;
 

@@ -1,0 +1,44 @@
+#include "master/operations/status/encryption_survey.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "common/base/printable.h"
+
+namespace picket {
+
+void EncryptionSurvey::Add(const std::string& server, const EncryptionReports& directories) {
+  for (const proto::DirectoryEncryption& directory : directories) {
+    ++directories_[EncryptionName(directory.kind())];
+    if (!directory.locked() && (!required_ || IsEncrypted(directory))) continue;
+    std::string_view state = "is not encrypted";
+    if (directory.kind() != proto::DirectoryEncryption::NONE) state = "is on a disk whose encryption is unknown";
+    if (directory.locked()) state = "is locked";
+    Find(fmt::format("the {} {} of {} {}", Printable(directory.purpose()), Printable(directory.path()), server, state));
+  }
+}
+
+void EncryptionSurvey::AddSilent(const std::string& server) {
+  ++silent_;
+  if (required_) Find(server + " runs a release that does not report its encryption");
+}
+
+void EncryptionSurvey::Find(std::string finding) {
+  if (++failures_ <= kMaxFindingsPerCheck) findings_.push_back(std::move(finding));
+}
+
+void EncryptionSurvey::Judge(CheckResults& results) const {
+  for (const std::string& finding : findings_) results.Report("encryption", finding);
+  results["encryption"].set_failures(failures_);
+  std::string summary = required_ ? "required" : "not required";
+  std::string_view separator = "; directories: ";
+  for (const auto& [kind, count] : directories_) {
+    summary += fmt::format("{}{} {}", std::exchange(separator, ", "), count, kind);
+  }
+  if (silent_ > 0) summary += fmt::format("; {} too old to tell", CountOf(silent_, "server is", "servers are"));
+  if (foreign_etcd_) summary += "; the disks of your own etcd are not examined";
+  results["encryption"].set_summary(summary);
+}
+
+}  // namespace picket
