@@ -99,7 +99,7 @@ Task<Result<bool>> SetIds::IsSuperuser(Client client) {
 Task<Status> SetIds::BeforeSetting(NodeRef node, uint32_t mode) {
   if ((mode & kSetIdBits) == 0 || node->session() == nullptr || node->kept()) co_return Status();
   if (PICKET_MUTANT(mount_chmod_ends_session)) co_return Status();
-  co_return co_await writes_.Commit(std::move(node), /*close=*/true);
+  co_return co_await writes_.CommitForChange(std::move(node), /*close=*/true);
 }
 
 }  // namespace picket::mount

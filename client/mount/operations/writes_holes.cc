@@ -12,7 +12,7 @@ Task<Status> Writes::PunchHole(Caller caller, HandleRef handle, uint64_t begin, 
   const NodeRef node = handle->node.ref();
   handle->Authorize(&caller);
   // The master knows no chunks for buffered writes.
-  PICKET_CO_TRY(co_await Commit(node, /*close=*/false));
+  PICKET_CO_TRY(co_await CommitForChange(node, /*close=*/false));
   PICKET_CO_TRY(co_await Admit(caller, node, /*for_pages=*/false));
   const std::shared_ptr<Session> session = node->active->session;
   session->SetTime(env_.WallNanos());

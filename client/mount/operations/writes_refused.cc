@@ -100,7 +100,7 @@ Task<Status> Writes::StoreBelow(NodeRef top) {
     const Session* session = node->session();
     if (session == nullptr || session->uncommitted_bytes == 0 || node->kept() || !IsBelow(*node, *top)) continue;
     if (!PICKET_MUTANT(mount_rename_stores))
-      commits.push_back(Commit(node, /*close=*/node->owned && node->active->writers == 0));
+      commits.push_back(CommitForChange(node, /*close=*/node->owned && node->active->writers == 0));
   }
   for (const Status& stored : co_await WhenAll(&env_, std::move(commits))) PICKET_CO_TRY(stored);
   co_return Status();

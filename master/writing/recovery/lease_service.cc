@@ -156,7 +156,11 @@ Task<Result<proto::ShowLeaseResponse>> LeaseService::Show(proto::ShowLeaseReques
 Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLeaseRequest request, Mono deadline) {
   auto admission = co_await changes_.Admit<proto::RecoverLeaseResponse>(request, proto::RECOVER_LEASE);
   if (!admission) co_return Fail(admission.error());
-  const auto at = admission->answer ? names_.Resolve(nullptr, request.path(), Purpose::kLive) : CheckAccess(names_, request);
+  // A repeat changes nothing, so it needs only what SHOW_LEASE does.
+  const auto look = [&] {
+    return names_.Resolve(&request.caller(), request.path(), Purpose::kExempt, Reveals::kNothing);
+  };
+  const auto at = admission->answer ? look() : CheckAccess(names_, request);
   if (!at) co_return Fail(at.error());
   const std::optional<Entry>& present = at->target;
   auto targets = Targets(*at);
@@ -224,7 +228,7 @@ Task<Result<proto::RecoverLeaseResponse>> LeaseService::Recover(proto::RecoverLe
     const auto session = sessions_.Find(inode);
     return session && session->recovering;
   }));
-  if (const auto now = names_.Resolve(at->path)) *response.mutable_status() = files_.StatusOf(*now);
+  if (const auto now = TargetOf(look())) *response.mutable_status() = files_.StatusOf(*now);
   response.set_revision(store_.revision());
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return response;

@@ -64,7 +64,7 @@ class VolumeProgram {
     mount::NodeId node = 0;
     std::shared_ptr<VolumeFile> file;
   };
-  enum class Excuse : uint8_t { kNone, kShortage };  // a full cluster, or a master that takes no changes
+  enum class Excuse : uint8_t { kNone, kShortage };  // a full cluster
 
   // ---- volume_program.cc: changes
   Task<> Open(Descriptor* open);

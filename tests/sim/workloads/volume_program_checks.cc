@@ -69,7 +69,8 @@ void VolumeProgram::Judge(const Error& error, Excuse excuse) {
   if (IsFenced(error.code)) {
     ended_ = true;
     if (!fenced_by_) fenced_by_ = error;
-  } else if (excuse != Excuse::kShortage || !MayPass(error) || error.code == Code::kQuotaExceeded) {
+  } else if (excuse != Excuse::kShortage || !MayPass(error) || error.code == Code::kQuotaExceeded ||
+             error.code == Code::kSafeMode || error.code == Code::kReadOnly) {
     Report("mount-error", error.ToString());
   }
 }

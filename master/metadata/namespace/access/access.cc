@@ -430,7 +430,8 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::GetFileRequest
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::RecoverLeaseRequest& request) {
-  return Judge(names, request.caller()).AtTarget(request.path(), Purpose::kInPlace, &Judge::MayWrite);
+  const Judge judge(names, request.caller(), PICKET_MUTANT(recovery_of_kept) ? Reveals::kPaths : Reveals::kNothing);
+  return judge.AtTarget(request.path(), Purpose::kInPlace, &Judge::MayWrite);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::ListLeasesRequest& request) {
