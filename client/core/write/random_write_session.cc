@@ -61,7 +61,10 @@ Task<Status> RandomWriteSession::Reach(uint64_t offset) {
 Task<Status> RandomWriteSession::Open(uint64_t index) {
   if (chunks_.size() == kMaxOpen) PICKET_CO_TRY(co_await SealFirst(1));
   std::optional<proto::ChunkLocation> there = std::exchange(put_, std::nullopt);
-  if (!there || index != 0) {
+  if (index >= chunk_count_) {
+    chunk_count_ = index + 1;
+    there.reset();
+  } else if (!there || index != 0) {
     auto found = co_await file_.Locate(index, 1, file_.options.patience);
     if (!found) co_return Fail(std::move(found).error());
     const bool exists = found->chunks_size() > 0 && found->chunks(0).index() == index;

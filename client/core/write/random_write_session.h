@@ -89,6 +89,7 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
   SessionFile file_;
   const bool waits_for_servers_;
   uint64_t written_ = 0;
+  uint64_t chunk_count_ = file_.opened.status.chunk_count();  // no chunk from this index on has been asked for
   uint64_t position_ = 0;               // behind the last write
   std::list<RandomWriteChunk> chunks_;  // that are open, in the order of their last writes
   FifoLock turn_{env_};

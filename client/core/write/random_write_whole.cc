@@ -1,4 +1,5 @@
 // RandomWriteSession: the whole content of a small file in one PUT_CHUNK (docs/protocol/writes.md, "Small files").
+#include <algorithm>
 #include <utility>
 
 #include "client/core/write/put_chunk.h"
@@ -11,6 +12,7 @@ Task<Status> RandomWriteSession::Whole(Buffer content, bool close) {
   const auto reserved = co_await Reservation();
   PICKET_CO_TRY(file_.Usable());
   if (reserved) {
+    chunk_count_ = std::max<uint64_t>(chunk_count_, 1);
     auto put = puts_.Put({&*reserved, MakePacket(0, content), true, file_.master->client()});
     const auto committed = co_await file_.PutAndCommit(std::move(put), &*reserved, content.size(), true, close);
     if (!committed) co_return Fail(committed.error());
