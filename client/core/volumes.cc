@@ -48,6 +48,15 @@ Task<Status> ChangeSnapshot(FileSystem* files, proto::SnapshotRequest::Action ac
   co_return Status();
 }
 
+// The name is the same for a repetition, which thus completes what a killed clone has begun.
+std::string SnapshotForClone(const std::string& name) { return "for-clone-" + name; }
+
+Task<> RemoveSnapshotOfClone(FileSystem* files, CloneSpec spec) {
+  const Status removed = co_await ChangeSnapshot(files, proto::SnapshotRequest::REMOVE, spec);
+  if (removed || removed.error().code == Code::kNotFound) co_return;
+  PICKET_LOG(files->env(), kWarning, "the snapshot {} stays: {}", ShellWord(spec.snapshot), removed.error().ToString());
+}
+
 Task<Result<proto::VolumeResponse>> Fill(FileSystem* files, CloneSpec spec, std::string id) {
   proto::AttachRequest claim;
   claim.mutable_limits()->set_soft_ms(kCloneLeaseMs);
@@ -131,16 +140,22 @@ Task<Result<proto::AttachResponse>> Attach(FileSystem* files, proto::AttachReque
 }
 
 Task<Result<proto::VolumeResponse>> Remove(FileSystem* files, std::string name) {
+  const auto found = co_await Call(files, RequestOn(proto::VolumeRequest::GET, name));
   auto removed = co_await Call(files, RequestOn(proto::VolumeRequest::REMOVE, name));
-  if (removed || removed.error().detail != ErrorDetail::kVolumeHeld) co_return removed;
-  const auto held = co_await Call(files, RequestOn(proto::VolumeRequest::GET, name));
-  if (!held || held->volumes().empty() || held->volumes(0).state() != proto::VolumeInfo::CLONING) co_return removed;
-  for (const proto::VolumeInfo::Mount& filler : held->volumes(0).mounts()) {
-    proto::VolumeRequest revoke = RequestOn(proto::VolumeRequest::REVOKE, name);
-    revoke.set_id(filler.id());
-    PICKET_CO_TRY(co_await Call(files, std::move(revoke)));
+  if (!found || found->volumes().empty() || found->volumes(0).state() != proto::VolumeInfo::CLONING) co_return removed;
+  const proto::VolumeInfo& clone = found->volumes(0);
+  if (!removed && removed.error().detail == ErrorDetail::kVolumeHeld) {
+    for (const proto::VolumeInfo::Mount& filler : clone.mounts()) {
+      proto::VolumeRequest revoke = RequestOn(proto::VolumeRequest::REVOKE, name);
+      revoke.set_id(filler.id());
+      PICKET_CO_TRY(co_await Call(files, std::move(revoke)));
+    }
+    removed = co_await Call(files, RequestOn(proto::VolumeRequest::REMOVE, name));
   }
-  co_return co_await Call(files, RequestOn(proto::VolumeRequest::REMOVE, name));
+  if (removed && clone.source_snapshot() == SnapshotForClone(name)) {
+    co_await RemoveSnapshotOfClone(files, {.source = clone.source_volume(), .snapshot = clone.source_snapshot()});
+  }
+  co_return removed;
 }
 
 Task<Result<proto::VolumeResponse>> Clone(FileSystem* files, CloneSpec spec) {
@@ -153,8 +168,7 @@ Task<Result<proto::VolumeResponse>> Clone(FileSystem* files, CloneSpec spec) {
         Error(Code::kConflict, fmt::format("the volume {} was removed, or is not complete", ShellWord(spec.source)))
             .WithNextStep("name one of its snapshots"));
   }
-  // The name is the same for a repetition, which thus completes what a killed clone has begun.
-  spec.snapshot = "for-clone-" + spec.name;
+  spec.snapshot = SnapshotForClone(spec.name);
   const auto target = co_await Call(files, RequestOn(proto::VolumeRequest::GET, spec.name));
   if (!target && target.error().code != Code::kNotFound) co_return target;
   if (!target) std::ignore = co_await ChangeSnapshot(files, proto::SnapshotRequest::REMOVE, spec);
@@ -162,11 +176,7 @@ Task<Result<proto::VolumeResponse>> Clone(FileSystem* files, CloneSpec spec) {
   if (!taken && (!target || taken.error().code != Code::kAlreadyExists)) co_return Fail(taken.error());
   auto cloned = co_await CloneSnapshot(files, spec, source->volumes(0));
   if (!cloned && cloned.error().detail == ErrorDetail::kVolumeHeld) co_return cloned;
-  const Status removed = co_await ChangeSnapshot(files, proto::SnapshotRequest::REMOVE, spec);
-  if (!removed) {
-    PICKET_LOG(files->env(), kWarning, "the snapshot {} stays: {}", ShellWord(spec.snapshot),
-               removed.error().ToString());
-  }
+  co_await RemoveSnapshotOfClone(files, std::move(spec));
   co_return cloned;
 }
 

@@ -16,7 +16,7 @@ Task<Result<proto::VolumeResponse>> Call(FileSystem* files, proto::VolumeRequest
 // the time from which the lease counts.
 Task<Result<proto::AttachResponse>> Attach(FileSystem* files, proto::AttachRequest request, Nanos wait, Mono* asked);
 
-// An incomplete clone is taken from whoever fills it, who may have been killed.
+// An incomplete clone is taken from whoever fills it, who may have been killed. Its temporary snapshot goes too.
 Task<Result<proto::VolumeResponse>> Remove(FileSystem* files, std::string name);
 
 struct CloneSpec {

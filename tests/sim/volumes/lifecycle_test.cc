@@ -218,6 +218,16 @@ TEST_F(VolumeLifecycle, AKilledCloneCanBeRemoved) {
   EXPECT_EQ(Renew(mount), "ok");
 }
 
+TEST_F(VolumeLifecycle, RemovingAKilledCloneRemovesOnlyTheSnapshotThatItHasTaken) {
+  for (const char* snapshot : {"for-clone-copy", "kept"}) {
+    Snapshot("CREATE", snapshot);
+    NewVolume("copy", fmt::format("source_volume: 'v' source_snapshot: '{}'", snapshot));
+    Attach(ann_, Claim("copy", "killed", "clones: true"));
+    EXPECT_EQ(Verdict(Do(volumes::Remove(&FilesOf({&me(), "ann"}), "copy"))), "ok");
+    EXPECT_EQ(Info().snapshots(), snapshot == std::string("kept") ? 1U : 0U);
+  }
+}
+
 TEST_F(VolumeLifecycle, TheScheduleOfARemovedVolumeEnds) {
   Must<proto::SNAPSHOT>(ann_, "action: SCHEDULE path: '/volumes/v/data' schedule { every_ms: 60000 keep: 100 }");
   world_.RunFor(90s);
