@@ -179,6 +179,7 @@ Result<std::string> Issue(const Authority& issuer, const Subject& subject) {
   SetCommonName(certificate, subject.common_name);
   const AltNames names(GENERAL_NAMES_new());
   if (!subject.uri.empty()) AddName(names, GEN_URI, subject.uri);
+  if (!subject.fingerprint_uri.empty()) AddName(names, GEN_URI, subject.fingerprint_uri);
   for (const std::string& address : subject.addresses) {
     if (!IsAddress(address) && !IsWildcardName(address))
       return Invalid("'" + Printable(Abbreviated(address)) + "' is not a host name or an IP address");
@@ -194,6 +195,7 @@ Result<CertificateFacts> Inspect(std::string_view pem) {
   const Certificate certificate = ReadCertificate(Reading(pem));
   if (!certificate) return Invalid("it holds no certificate");
   CertificateFacts facts{.identity = {.role = Role::kUnverified}, .key_id = KeyId(certificate)};
+  std::vector<std::string> uris;
   const AltNames names(
       static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate.get(), NID_subject_alt_name, nullptr, nullptr)));
   for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
@@ -203,7 +205,9 @@ Result<CertificateFacts> Inspect(std::string_view pem) {
     const std::string_view text(reinterpret_cast<const char*>(ASN1_STRING_get0_data(uri)),
                                 static_cast<size_t>(ASN1_STRING_length(uri)));
     facts.identity = ParseIdentityUri(text).value_or(facts.identity);
+    uris.emplace_back(text);
   }
+  facts.identity.SetFingerprint(uris, facts.key_id);
   ASN1_INTEGER_get_uint64(&facts.identity.serial, X509_get0_serialNumber(certificate.get()));
   facts.issued_ns = WallNanosOf(X509_get0_notBefore(certificate.get())) + kBackdateSeconds * kNanosPerSecond;
   facts.identity.expires_ns = WallNanosOf(X509_get0_notAfter(certificate.get()));

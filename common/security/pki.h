@@ -36,6 +36,7 @@ struct Subject {
   uint64_t serial = 0;
   int64_t now_ns = 0;
   Nanos lifetime{};
+  std::string fingerprint_uri = {};  // PeerIdentity::FingerprintUri
 };
 // Usable by clients and by servers. kInvalidArgument for a key that is not P-256, or a malformed address.
 Result<std::string> Issue(const Authority& issuer, const Subject& subject);

@@ -124,7 +124,8 @@ Identity IdentityOf(const Credentials& credentials, const std::string& directory
           .master = credentials.masters,
           .principal = {std::string(RoleName(who.role)), who.name},
           .credentials = directory,
-          .certificate = {who.serial, who.expires_ns}};
+          .certificate = {who.serial, who.expires_ns},
+          .fingerprint = who.fingerprint};
 }
 
 picket::Result<Identity> Store(LoopThread* loop, Destination* to, const Credentials& credentials) {

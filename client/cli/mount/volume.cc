@@ -232,7 +232,7 @@ int RunVolume(Context& context, const std::vector<std::string>& args) {
       .Duration("--wait", run.wait_ms, "Give up after waiting this long for the volume (default: never)",
                 /*accepts_zero=*/true)
       .Number("--token", run.token, "The token of a leader elected elsewhere; a higher one takes the volume at once")
-      .Text("--to", command.host, "HOST", "The host that may mount it")
+      .Text("--to", command.host, "HOST", "The host that may mount it: its name, or the fingerprint that whoami prints")
       .Text("--id", run.id, "ID", "The name of the grant, or of the holder; a mount replaces the last one with that ID")
       .Texts("-o,--options", run.mount_options, "OPTION,...", "Such as write_buffer=1G; see: man picket-mount")
       .Flag("--foreground", command.foreground, "Keep running, and log to standard error")

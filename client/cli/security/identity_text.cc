@@ -52,6 +52,7 @@ void PrintIdentity(Context& context, const client::Identity& identity) {
     facts["mode"] = StringOrNull(identity.mode);
     facts["credentials"] = StringOrNull(identity.credentials);
     facts["certificate"] = certified ? CertificateAsJson(identity.certificate) : Json();
+    if (!identity.fingerprint.empty()) facts["fingerprint"] = identity.fingerprint;
     return context.out.PrintJson(facts);
   }
   Output& out = context.out;
@@ -72,6 +73,7 @@ void PrintIdentity(Context& context, const client::Identity& identity) {
     fact("Certificate",
          fmt::format("{}, until {}", identity.certificate.serial, ExpiryText(identity.certificate.expires_ns)));
   }
+  fact("Fingerprint", identity.fingerprint);
   out.Write(facts.Render(2));
 }
 

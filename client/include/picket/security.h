@@ -43,6 +43,7 @@ struct Identity {
   CertificateInfo certificate;  // with credentials
   std::string mode;             // as in SecurityStatus; empty if the master was not asked
   std::string warning;          // such as why the certificate could not be renewed
+  std::string fingerprint;      // of a host's key, for GrantVolume; a renewal of the certificate keeps it
 };
 
 // Who a Client with these options is, as the master sees it.

@@ -15,7 +15,7 @@ enum class VolumeState : uint8_t {
 
 struct VolumeGrant {
   std::string id;
-  std::string host;
+  std::string host;  // its name, or the fingerprint of one machine's key (Identity::fingerprint)
 };
 
 struct VolumeMount {
@@ -35,7 +35,7 @@ struct Volume {
   bool shared = false;
   std::string owner;
   uint64_t size = 0;         // in bytes of one replica, without snapshots
-  uint64_t used = 0;         // without the growth of the chunks that are being written
+  uint64_t used = 0;         // a mount reports its writes within about a second
   uint32_t replication = 0;  // 0: the default
   uint32_t snapshots = 0;
   std::vector<VolumeGrant> grants;

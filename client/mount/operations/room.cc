@@ -5,6 +5,7 @@
 #include "client/mount/state/fence.h"
 #include "common/base/mutation.h"
 #include "common/obs/units.h"
+#include "proto/attachments.pb.h"
 #include "proto/streams.pb.h"
 
 namespace picket::mount {
@@ -35,7 +36,12 @@ bool Room::Fits(const Session& session, Range write) {
 
 void Room::Charge(const std::shared_ptr<Session>& session, Range write) {
   if (!session->room) return;
+  const uint64_t owed = session->room->SizeDebt();
   session->room->Charge(write);
+  if (session->room->SizeDebt() > owed && !PICKET_MUTANT(volume_reports_debt)) {
+    grown_ = true;
+    if (!std::exchange(reporting_, true)) env_.Spawn(ReportSizeDebt(session->client));
+  }
   if (!session->renewing_room && env_.Now() - session->room_asked >= kValidFor) StartRenewal(session);
 }
 
@@ -104,13 +110,33 @@ Task<> Room::ReviewOthers(std::shared_ptr<Session> session, Range write) {
 
 Task<uint64_t> Room::UncountedSize() {
   co_await releases_.Settle();
+  co_return co_await RecountSizeDebt(kValidFor);
+}
+
+Task<> Room::ReportSizeDebt(Client client) {
+  proto::RenewAttachmentRequest told;
+  for (Mono told_at; grown_ || told.unsealed_bytes() > 0;) {
+    co_await env_.Sleep(kValidFor);
+    const bool grown = std::exchange(grown_, false);
+    const uint64_t debt = co_await RecountSizeDebt(kRepeatDebtEvery);
+    const bool due = debt > 0 && (grown || env_.Now() - told_at >= kRepeatDebtEvery);
+    if (debt == told.unsealed_bytes() && !due) continue;
+    told.set_unsealed_bytes(debt);
+    told_at = env_.Now();
+    const auto renewed = co_await client->Ask<proto::RenewResponse>(proto::RENEW_ATTACHMENT, told);
+    if (!renewed && !IsRetryable(renewed.error().code)) break;  // the attachment's own renewal notices a loss
+  }
+  reporting_ = false;
+}
+
+Task<uint64_t> Room::RecountSizeDebt(Nanos max_age) {
   std::vector<Task<Status>> questions;
   for (const NodeRef& node : nodes_.Active()) {
     const std::shared_ptr<Session>& session = node->active->session;
     if (!session || !session->room) continue;
     Settle(*session);
-    const bool old = session->writer->HasOpenChunk() && env_.Now() - session->room_asked >= kValidFor;
-    if (old || MayOweLess(*session)) questions.push_back(Ask(session, {}));
+    const bool old = session->writer->HasOpenChunk() && env_.Now() - session->room_asked >= max_age;
+    if (session->room->SizeDebt() > 0 && (old || MayOweLess(*session))) questions.push_back(Ask(session, {}));
   }
   co_await WhenAll(&env_, std::move(questions));
   uint64_t debt = 0;

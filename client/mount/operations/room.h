@@ -2,6 +2,7 @@
 //
 // The answer that opens a session brings the room. While a file is written, its account is renewed in the background.
 // A write waits for the master if it does not seem to fit, and briefly if it is the first after a pause.
+// In a volume, the master is told what the sessions owe, so that its figure of the usage includes open chunks.
 #pragma once
 
 #include <memory>
@@ -35,7 +36,8 @@ class Room {
   static constexpr Nanos kValidFor = 1s;
   static constexpr Nanos kRenewalWait = 200ms;  // an open chunk takes writes without a master
   static constexpr Nanos kReclaimPause = 100ms;
-  static constexpr int kMaxQuestions = 3;  // an answer is useless if the mount has sealed a chunk since
+  static constexpr Nanos kRepeatDebtEvery = 10s;  // a new master does not know it
+  static constexpr int kMaxQuestions = 3;         // an answer is useless if the mount has sealed a chunk since
 
   static void Settle(Session& session);
   Task<Status> Ask(std::shared_ptr<Session> session, Range write);
@@ -43,12 +45,18 @@ class Room {
   Task<> Renew(std::shared_ptr<Session> session);
   // The debts of other sessions may have been paid, or estimated too high.
   Task<> ReviewOthers(std::shared_ptr<Session> session, Range write);
+  // What the sessions owe to the volume's size. It asks anew for open chunks whose answer is older than `max_age`.
+  Task<uint64_t> RecountSizeDebt(Nanos max_age);
+  // Runs until the master has been told that nothing is owed.
+  Task<> ReportSizeDebt(Client client);
 
   Env& env_;
   NodeTable& nodes_;
   KeptReleases& releases_;
   QuotaRooms quotas_;
   Signal renewed_{env_};
+  bool reporting_ = false;
+  bool grown_ = false;  // since the last report
 };
 
 }  // namespace picket::mount

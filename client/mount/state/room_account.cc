@@ -168,6 +168,10 @@ bool RoomAccount::OwesTo(const QuotaRoom& quota) const {
          std::ranges::any_of(quotas_, [&](const auto& own) { return own.second.get() == &quota; });
 }
 
+uint64_t RoomAccount::SizeDebt() const {
+  return std::ranges::any_of(quotas_, [](const auto& own) { return own.second->size; }) ? debt_.size : 0;
+}
+
 bool RoomAccount::HasEstimates() const {
   return std::ranges::any_of(chunks_, [](const auto& entry) {
     const Chunk& chunk = entry.second;

@@ -60,6 +60,8 @@ class RoomAccount {
   void Learn(const proto::Room& room, const std::vector<uint64_t>& indexes, uint64_t revision);
 
   bool OwesTo(const QuotaRoom& quota) const;
+  // What it owes to the size of a volume; 0 outside one.
+  uint64_t SizeDebt() const;
   uint64_t dense_length() const { return dense_length_; }
   // An answer might lower its debt.
   bool HasEstimates() const;

@@ -62,7 +62,10 @@ class VolumeCalls(NamespaceCalls):
         return _volume(self._call(lambda native: native.clone_volume(source, name, options)))
 
     def grant_volume(self, name: str, *, host: str, id: str) -> Volume:
-        """Lets that host mount it with that ID, until `revoke_volume`. Raises LeaseHeldError if another has it."""
+        """Lets that host mount it with that ID, until `revoke_volume`. Raises LeaseHeldError if another has it.
+
+        `host` is a name, or the fingerprint of one machine's key, as `picket whoami` prints it there.
+        """
         _text(name=name, host=host, id=id)
         return _volume(self._call(lambda native: native.grant_volume(name, host, id)))
 

@@ -145,12 +145,16 @@ Status CertificateAuthority::CheckNames(const proto::Principal& principal) const
 
 Result<CertificateAuthority::Issued> CertificateAuthority::IssueBy(const proto::SecurityState::Authority& issuer,
                                                                    const proto::Principal& principal,
-                                                                   std::string public_key) {
+                                                                   std::string public_key, std::string fingerprint) {
   const auto authority = WithKey(issuer);
   if (!authority) return Fail(authority.error());
   last_serial_ = std::max(last_serial_, issuer.renewed_serial());  // which another master's clock may have set
   pki::Subject subject = SubjectFor(cluster(), principal);
   subject.public_key = std::move(public_key);
+  if (!fingerprint.empty()) {
+    subject.fingerprint_uri =
+        PeerIdentity{.cluster = cluster(), .fingerprint = std::move(fingerprint)}.FingerprintUri();
+  }
   subject.serial = NextSerial();
   subject.now_ns = env_.WallNanos();
   subject.lifetime = options_.lifetime;
@@ -173,11 +177,11 @@ Result<CertificateAuthority::Issued> CertificateAuthority::IssueBy(const proto::
 
 Result<CertificateAuthority::Issued> CertificateAuthority::Issue(const proto::SecurityState& state,
                                                                  const proto::Principal& principal,
-                                                                 std::string public_key) {
+                                                                 std::string public_key, std::string fingerprint) {
   const auto issuer = std::ranges::find(state.authorities(), SigningAuthority(state, RoleOf(principal.role())),
                                         &proto::SecurityState::Authority::id);
   if (issuer == state.authorities().end()) return Fail(Code::kUnsupported, "this cluster has no CA");
-  return IssueBy(*issuer, principal, std::move(public_key));
+  return IssueBy(*issuer, principal, std::move(public_key), std::move(fingerprint));
 }
 
 // A peer that knows only the old CA must be able to reach a master, because that is where it learns of the new one.

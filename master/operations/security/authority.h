@@ -87,8 +87,9 @@ class CertificateAuthority {
     proto::Principal::Certificate record;
   };
   // Signed by the CA that `state` names. kUnavailable if this master lacks its key; kInvalidArgument if the
-  // certificate would not verify.
-  Result<Issued> Issue(const proto::SecurityState& state, const proto::Principal& principal, std::string public_key);
+  // certificate would not verify. `fingerprint` is that of the certificate which it renews.
+  Result<Issued> Issue(const proto::SecurityState& state, const proto::Principal& principal, std::string public_key,
+                       std::string fingerprint = {});
   // Above that of every certificate issued so far, unless the clock was set back between two starts.
   uint64_t NextSerial();
   Nanos lifetime() const { return options_.lifetime; }
@@ -97,7 +98,7 @@ class CertificateAuthority {
 
  private:
   Result<Issued> IssueBy(const proto::SecurityState::Authority& issuer, const proto::Principal& principal,
-                         std::string public_key);
+                         std::string public_key, std::string fingerprint = {});
   const proto::SecurityState::Authority* OwnIssuer() const;
   Status RenewOwnCertificate(const proto::SecurityState::Authority& issuer);
   Status UpdateOwnCertificate();

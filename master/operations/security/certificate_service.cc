@@ -7,6 +7,7 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -129,7 +130,7 @@ Status CertificateService::RecordInvitation(const proto::Invitation& invitation,
     if (key == *own_key) continue;
     if (row.expires_ns() > env_.WallNanos()) {
       ++open;
-    } else if (++expired <= kRemovedAtOnce) {
+    } else if (store_.age_clock().Read().HasPassed(row.expires_ns()) && ++expired <= kRemovedAtOnce) {
       batch->Remove(key);
     }
   }
@@ -169,7 +170,9 @@ Task<Result<RpcReply>> CertificateService::Serve(RpcRequest raw) {
   if (raw.method == proto::ENROL && raw.identity != nullptr) principal = Invited(request, &batch);
   if (raw.method == proto::ENROL_BY_SECRET) principal = Chunkserver(request);
   if (!principal) co_return Fail(principal.error());
-  co_return co_await Certify(std::move(batch), std::move(*principal), request.public_key(), raw.method);
+  std::string fingerprint = raw.method == proto::RENEW_CERTIFICATE ? raw.identity->fingerprint : "";
+  co_return co_await Certify(std::move(batch), std::move(*principal), request.public_key(), raw.method,
+                             std::move(fingerprint));
 }
 
 Result<proto::Principal> CertificateService::Chunkserver(const proto::CertificateRequest& request) const {
@@ -236,7 +239,7 @@ Result<proto::Principal> CertificateService::Renewing(const PeerIdentity* peer,
 }
 
 Task<Result<RpcReply>> CertificateService::Certify(Batch batch, proto::Principal principal, std::string public_key,
-                                                   proto::Method method) {
+                                                   proto::Method method, std::string fingerprint) {
   PICKET_CO_TRY(CheckPrincipal(principal));
   const Role role = RoleOf(principal.role());
   // A host's new row and its revocation have been prepared, and would not cover this certificate.
@@ -247,11 +250,12 @@ Task<Result<RpcReply>> CertificateService::Certify(Batch batch, proto::Principal
     co_return Fail(Code::kQuotaExceeded,
                    fmt::format("this cluster has {} users and servers, which is its limit", Principals::kMax));
   }
-  const auto issued = authority_.Issue(view_.state(), principal, public_key);
+  const auto issued = authority_.Issue(view_.state(), principal, public_key, std::move(fingerprint));
   if (!issued) co_return Fail(issued.error());
   auto& certificates = *principal.mutable_certificates();
+  const AgeReading now = store_.age_clock().Read();
   certificates.erase(std::remove_if(certificates.begin(), certificates.end(),
-                                    [now = env_.WallNanos()](const auto& old) { return old.expires_ns() <= now; }),
+                                    [now](const auto& old) { return now.HasPassed(old.expires_ns()); }),
                      certificates.end());
   if (certificates.size() >= kCertificatesKept) {
     const auto renewed = std::ranges::find_if(certificates, &proto::Principal::Certificate::renewed);

@@ -35,7 +35,8 @@ class CertificateService {
   // Before server->Start.
   void Register(RpcServer* server);
   // Records the certificate with `principal`, commits that with `batch`, and returns the serialised response.
-  Task<Result<RpcReply>> Certify(Batch batch, proto::Principal principal, std::string public_key, proto::Method method);
+  Task<Result<RpcReply>> Certify(Batch batch, proto::Principal principal, std::string public_key, proto::Method method,
+                                 std::string fingerprint = {});
 
   // The masters' addresses; empty if unknown.
   std::string masters() const { return masters_(); }

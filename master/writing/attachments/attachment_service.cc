@@ -4,14 +4,12 @@
 
 #include <algorithm>
 
-#include "common/base/inode_watch.h"
 #include "common/base/mutation.h"
 #include "common/rpc/methods.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/guards/volume_check.h"
 #include "master/writing/files/session_access.h"
 #include "proto/quota.pb.h"
-#include "proto/watch.pb.h"
 
 namespace picket {
 namespace {
@@ -30,7 +28,6 @@ bool IsOperatorChange(const RpcRequest& request) {
 }
 
 bool MayComeFromVolume(const RpcRequest& request, const proto::Caller& caller) {
-  if (request.method == proto::WATCH) return request.As<proto::WatchRequest>().path() == kEveryInode;
   if (request.method == proto::DETACH) {
     const uint64_t named = request.As<proto::DetachRequest>().attachment();
     return named == 0 || named == caller.attachment();
@@ -43,8 +40,7 @@ bool MayComeFromVolume(const RpcRequest& request, const proto::Caller& caller) {
 void AttachmentService::Register(RpcServer* server) {
   server->HandleWhole<proto::ATTACH, proto::DETACH, proto::LIST_ATTACHMENTS>(
       [this](RpcRequest request) { return Serve(std::move(request)); });
-  server->Handle<proto::RENEW_ATTACHMENT>(
-      [this](const auto& request, Mono) { return Renew(request.caller().attachment()); });
+  server->Handle<proto::RENEW_ATTACHMENT>([this](auto request, Mono) { return Renew(std::move(request)); });
 }
 
 Status AttachmentService::AdmitToVolume(const RpcRequest& request, proto::Caller* caller) const {
@@ -87,6 +83,7 @@ Task<Result<RpcReply>> AttachmentService::Serve(RpcRequest request) {
     if (attach.has_volume()) {
       auto row = RowFor(attach, peer);
       if (!row) co_return Fail(row.error());
+      if (peer) row->set_fingerprint(peer->fingerprint);
       co_return AttachmentReply(
           co_await attach_to_volume_(std::move(attach), std::move(*row), request.deadline.answer_by()));
     }
@@ -220,9 +217,14 @@ Task<Result<proto::ListAttachmentsResponse>> AttachmentService::CountKeptFiles(
   co_return response;
 }
 
-Task<Result<proto::RenewResponse>> AttachmentService::Renew(uint64_t attachment) {
+Task<Result<proto::RenewResponse>> AttachmentService::Renew(proto::RenewAttachmentRequest request) {
+  const uint64_t attachment = request.caller().attachment();
   if (attachment == 0) co_return Fail(Code::kInvalidArgument, "the request names no attachment");
   const Status renewed = attachments_.Renew(attachment);
+  const auto quota = names_.quotas().all().find(InodeId(request.caller().volume()));
+  if (request.has_unsealed_bytes() && quota != names_.quotas().all().end() && attachments_.Find(attachment)) {
+    attachments_.NoteUnsealed(attachment, request.unsealed_bytes(), quota->second.size());
+  }
   proto::RenewResponse response;
   response.set_revision(store_.revision());
   PICKET_CO_TRY(co_await store_.ReadBarrier());

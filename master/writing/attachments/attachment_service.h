@@ -52,7 +52,7 @@ class AttachmentService {
                                        Batch* batch);
   proto::ListAttachmentsResponse List(const proto::ListAttachmentsRequest& request, const Peer& peer) const;
   Task<Result<proto::ListAttachmentsResponse>> CountKeptFiles(proto::ListAttachmentsResponse response);
-  Task<Result<proto::RenewResponse>> Renew(uint64_t attachment);
+  Task<Result<proto::RenewResponse>> Renew(proto::RenewAttachmentRequest request);
   // Whether the caller may see it and end it.
   bool Controls(const AttachmentTable::Attachment& attachment, const proto::Caller& caller, const Peer& peer) const;
 

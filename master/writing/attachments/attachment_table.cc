@@ -40,8 +40,15 @@ record::Attachment::Role AttachmentRoleOf(const PeerIdentity* peer) {
   return peer->role == Role::kHost ? record::Attachment::HOST : record::Attachment::USER;
 }
 
+bool HaveSameOwner(const record::Attachment& a, const record::Attachment& b) {
+  return a.role() == b.role() && a.principal() == b.principal() &&
+         (a.fingerprint() == b.fingerprint() || PICKET_MUTANT(key_owns_place));
+}
+
 // Without TLS nothing tells a mount that serves several users from several mounts.
 bool AttachmentTable::Attachment::Serves(const PeerIdentity* peer) const {
+  const bool other_key = !row.fingerprint().empty() && (peer == nullptr || peer->fingerprint != row.fingerprint());
+  if (other_key && !PICKET_MUTANT(attachment_key)) return false;
   return row.role() == AttachmentRoleOf(peer) && (peer == nullptr || peer->name == row.principal());
 }
 
@@ -108,6 +115,23 @@ bool AttachmentTable::NoteWanted(uint64_t id) {
   return reachable && (IsSilent(attachment) || PICKET_MUTANT(volume_needs_silence));
 }
 
+void AttachmentTable::NoteUnsealed(uint64_t id, uint64_t unsealed_bytes, uint64_t sealed_bytes) {
+  Attachment& attachment = all_.at(id);
+  attachment.unsealed_bytes = unsealed_bytes;
+  attachment.sealed_bytes = sealed_bytes;
+}
+
+uint64_t AttachmentTable::UnsealedOf(InodeId volume, const record::Quota& quota) const {
+  uint64_t bytes = 0;
+  for (const uint64_t id : OfVolume(volume)) {
+    const Attachment& mount = all_.at(id);
+    // What has been sealed since the report must not count twice.
+    const uint64_t sealed_since = quota.size() - std::min(quota.size(), mount.sealed_bytes);
+    bytes += std::min(mount.unsealed_bytes - std::min(mount.unsealed_bytes, sealed_since), quota.max_size() - bytes);
+  }
+  return bytes;
+}
+
 const AttachmentTable::Attachment* AttachmentTable::Find(uint64_t id) const {
   const auto found = all_.find(id);
   return found == all_.end() ? nullptr : &found->second;
@@ -131,7 +155,8 @@ Result<uint64_t> AttachmentTable::Add(Batch* batch, record::Attachment row) {
   for (const auto& [id, other] : all_) {
     if (other.row.role() != row.role() || other.row.principal() != row.principal()) continue;
     ++own;
-    if (!other.ended() && !row.mount_id().empty() && other.row.mount_id() == row.mount_id()) earlier = id;
+    const bool same_place = !row.mount_id().empty() && other.row.mount_id() == row.mount_id();
+    if (!other.ended() && same_place && HaveSameOwner(other.row, row)) earlier = id;
   }
   if (own >= kMaxOfPrincipal || all_.size() >= kMaxAttachments) {
     return Fail(

@@ -39,6 +39,9 @@ class AttachmentTable final : public AttachmentFence {
     Mono renewed;
     Mono wanted_since = {};  // by other claims of its volume, without a gap
     Mono wanted_last = {};
+    // The mount's last report of what its writes will add to its volume's usage, and the sealed usage at that time.
+    uint64_t unsealed_bytes = 0;
+    uint64_t sealed_bytes = 0;
 
     bool ended() const { return !row.end_reason().empty(); }
     Nanos soft_limit() const { return std::chrono::milliseconds(row.soft_limit_ms()); }
@@ -65,6 +68,10 @@ class AttachmentTable final : public AttachmentFence {
   std::string DescribeHolderOf(InodeId volume) const;
   // Somebody wants its volume now. True if it is silent, although it has had the time to reach this master.
   bool NoteWanted(uint64_t id);
+  // In memory only, because the mount repeats it. REQUIRES: it exists.
+  void NoteUnsealed(uint64_t id, uint64_t unsealed_bytes, uint64_t sealed_bytes);
+  // What the volume's mounts have accepted beyond its sealed usage. At most its size.
+  uint64_t UnsealedOf(InodeId volume, const record::Quota& quota) const;
 
   // Adds it, and ends an earlier one of the same principal and mount ID. kNoSpace beyond the limits.
   Result<uint64_t> Add(Batch* batch, record::Attachment row);
@@ -114,5 +121,7 @@ class AttachmentTable final : public AttachmentFence {
 };
 
 record::Attachment::Role AttachmentRoleOf(const PeerIdentity* peer);
+// Machines that share a host's name are told apart if their grants name their keys.
+bool HaveSameOwner(const record::Attachment& a, const record::Attachment& b);
 
 }  // namespace picket

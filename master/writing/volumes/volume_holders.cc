@@ -46,14 +46,33 @@ Path PathOfLock(const FoundVolume& volume) {
   return Path().Child(std::string(kVolumesPath.substr(1))).Child(volume.name).Child(std::string(kVolumeLockName));
 }
 
-// Without TLS no host can be told from another.
+// Without TLS no host can be told from another, and none proves a key.
+bool Admits(const record::Guard::Volume::Grant& grant, const record::Attachment& row) {
+  if (IsFingerprint(grant.host())) return grant.host() == row.fingerprint() || PICKET_MUTANT(grant_key_checked);
+  return row.role() == record::Attachment::PLAINTEXT ||
+         (row.role() == record::Attachment::HOST && grant.host() == row.principal());
+}
+
+Status CheckGrantee(const proto::VolumeRequest& request) {
+  PICKET_TRY(CheckGrantText("the name of a host", request.host()));
+  if (!request.host().contains('/')) return {};
+  if (!IsFingerprint(request.host())) {
+    return Fail(Error(Code::kInvalidArgument, Quoted(request.host()) + " is neither a host's name nor a fingerprint")
+                    .WithNextStep("copy the fingerprint that 'picket whoami' prints with the host's credentials"));
+  }
+  if (request.caller().verified()) return {};
+  return Fail(Error(Code::kInvalidArgument, "a volume can be granted to a key only over TLS")
+                  .WithNextStep("grant it to a host's name, or see 'picket admin security enable' and 'picket login'"));
+}
+
 Status CheckGranted(const FoundVolume* volume, const proto::VolumeClaim& claim, const record::Attachment& row) {
   const auto* const grant = volume != nullptr ? volume->FindGrant(claim.id()) : nullptr;
+  if (grant != nullptr && Admits(*grant, row)) return {};
+  if (volume != nullptr && PICKET_MUTANT(grant_checked)) return {};
   const bool secure = row.role() != record::Attachment::PLAINTEXT;
   const bool host = row.role() == record::Attachment::HOST;
-  if (grant != nullptr && (!secure || (host && grant->host() == row.principal()))) return {};
-  if (volume != nullptr && PICKET_MUTANT(grant_checked)) return {};
-  const std::string whom = secure ? fmt::format(" to the {} {}", host ? "host" : "user", Quoted(row.principal())) : "";
+  std::string whom = secure ? fmt::format(" to the {} {}", host ? "host" : "user", Quoted(row.principal())) : "";
+  if (!row.fingerprint().empty()) whom += " or to " + row.fingerprint();
   return Fail(Error(Code::kPermissionDenied, fmt::format("no volume {} is granted{} with the ID {}",
                                                          Quoted(claim.name()), whom, Quoted(claim.id())))
                   .WithDetail(ErrorDetail::kNotGranted)
@@ -173,13 +192,16 @@ Result<VolumeHolders::Obstacle> VolumeHolders::TryAttach(const proto::AttachRequ
   row.set_volume(volume->id.value);
   row.set_volume_id(claim.id());
   row.set_sole_writer(!volume->state().shared());
+  // Under a grant to its name, a host may log in anew while it has the mount.
+  const auto* const own_grant = claim.granted() ? volume->FindGrant(claim.id()) : nullptr;
+  if (own_grant == nullptr || !IsFingerprint(own_grant->host())) row.clear_fingerprint();
   const auto outranks = JudgeClaim(request, row, *volume, batch);
   if (!outranks) return Fail(outranks.error());
   if (const auto* const grant = GrantAgainst(*volume, claim)) return GrantedElsewhere(*volume, *grant);
 
   const auto replaces = [&](const record::Attachment& other) -> std::string {
     if (*outranks) return "its volume was taken with a newer outside token";
-    const bool own = other.role() == row.role() && other.principal() == row.principal();
+    const bool own = HaveSameOwner(other, row);
     const bool same_place = !row.mount_id().empty() && other.mount_id() == row.mount_id();
     const bool same_id = other.volume_id() == claim.id() && !PICKET_MUTANT(attach_ends_earlier);
     return (own && same_place) || ((own || claim.granted()) && same_id) ? "its volume was mounted again" : "";
@@ -207,7 +229,7 @@ Task<Result<proto::VolumeResponse>> VolumeHolders::Grant(proto::VolumeRequest re
 
 Result<VolumeHolders::Obstacle> VolumeHolders::TryGrant(const proto::VolumeRequest& request, Batch* batch) {
   PICKET_TRY(CheckGrantText("the ID of a grant", request.id()));
-  PICKET_TRY(CheckGrantText("the name of a host", request.host()));
+  PICKET_TRY(CheckGrantee(request));
   auto volume = FindVolume(names_, &request.caller(), request.name());
   if (!volume) return Fail(volume.error());
   PICKET_TRY(CheckMayHoldVolume(names_, request.caller(), *volume));

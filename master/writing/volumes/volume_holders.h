@@ -25,6 +25,7 @@ class VolumeHolders {
   VolumeHolders(Env& env, Changes changes, Namespace& names, AttachmentTable& attachments)
       : env_(env), changes_(changes), names_(names), attachments_(attachments) {}
 
+  // `row` has the connection's fingerprint, which it keeps only if its grant names that.
   Task<Result<proto::AttachResponse>> Attach(proto::AttachRequest request, record::Attachment row, Mono deadline);
   Task<Result<proto::VolumeResponse>> Grant(proto::VolumeRequest request, Mono deadline);
   // Returns when the attachments with that ID have been released.

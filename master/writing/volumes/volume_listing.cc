@@ -8,7 +8,9 @@
 #include "common/base/printable.h"
 #include "common/base/volume_paths.h"
 #include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
+#include "master/writing/files/directory_defaults.h"
 
 namespace picket {
 
@@ -24,9 +26,14 @@ Result<proto::VolumeInfo> VolumeListing::Describe(const FoundVolume& volume) con
   info.set_owner(volume.top.inode.owner());
   if (const auto quota = names_.quotas().all().find(volume.id); quota != names_.quotas().all().end()) {
     info.set_size(quota->second.max_size());
-    info.set_used(quota->second.size());
+    info.set_used(quota->second.size() + attachments_.UnsealedOf(volume.id, quota->second));
   }
   info.set_replication(data->inode.replication());
+  const auto source = names_.snapshots().all().find(volume.state().clone_of());
+  if (source != names_.snapshots().all().end()) {
+    info.set_source_volume(NameOfVolume(names_, InodeId(source->second.directory())));
+    info.set_source_snapshot(source->second.name());
+  }
   const SnapshotIndex& snapshots = names_.snapshots().index();
   info.set_snapshots(
       static_cast<uint32_t>(snapshots.Of(volume.id).all.size() + snapshots.Of(volume.top.id).all.size()));
@@ -100,15 +107,21 @@ std::string VolumeListing::DescribeSilent() const {
                      silent == 1 ? "mount of a volume is" : "mounts of volumes are");
 }
 
+bool VolumeListing::IsNearlyFull(InodeId volume) const {
+  const auto found = names_.quotas().all().find(volume);
+  if (found == names_.quotas().all().end() || names_.guards().VolumeOf(volume)->removed()) return false;
+  const record::Quota& quota = found->second;
+  const uint64_t margin = quota.max_size() / 20 + attachments_.UnsealedOf(volume, quota);
+  if (quota.size() + margin >= quota.max_size()) return true;
+  const auto data = names_.Get(volume);
+  const uint64_t above = data ? QuotaLimits(names_).FreeBytes(*data).value_or(UINT64_MAX) : UINT64_MAX;
+  if (above == UINT64_MAX) return false;
+  const auto policy = PolicyAt(names_, *data);
+  return policy && above / policy->replication.value_or(default_replication_) <= margin;
+}
+
 std::string VolumeListing::DescribeFull() const {
-  const auto full = std::ranges::count_if(names_.guards().volumes(), [this](InodeId volume) {
-    const auto quota = names_.quotas().all().find(volume);
-    if (quota == names_.quotas().all().end() || names_.guards().VolumeOf(volume)->removed()) return false;
-    const uint64_t margin = quota->second.max_size() / 20;
-    if (quota->second.size() >= quota->second.max_size() - margin) return true;
-    const auto data = names_.Get(volume);
-    return data && QuotaLimits(names_).FreeBytes(*data).value_or(UINT64_MAX) <= margin;
-  });
+  const auto full = std::ranges::count_if(names_.guards().volumes(), [this](InodeId id) { return IsNearlyFull(id); });
   return full == 0 ? ""
                    : fmt::format("{} {} at least 95% full, or near a quota above", full,
                                  full == 1 ? "volume is" : "volumes are");

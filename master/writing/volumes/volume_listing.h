@@ -11,8 +11,8 @@ namespace picket {
 
 class VolumeListing {
  public:
-  VolumeListing(Env& env, const Namespace& names, const AttachmentTable& attachments)
-      : env_(env), names_(names), attachments_(attachments) {}
+  VolumeListing(Env& env, const Namespace& names, const AttachmentTable& attachments, uint32_t default_replication)
+      : env_(env), names_(names), attachments_(attachments), default_replication_(default_replication) {}
 
   Result<proto::VolumeResponse> Get(const proto::VolumeRequest& request) const;
   // A page can be empty although more follow.
@@ -28,10 +28,12 @@ class VolumeListing {
   static constexpr size_t kMaxListedMounts = 1024;  // of one shared volume
 
   Result<proto::VolumeInfo> Describe(const FoundVolume& volume) const;
+  bool IsNearlyFull(InodeId volume) const;
 
   Env& env_;
   const Namespace& names_;
   const AttachmentTable& attachments_;
+  const uint32_t default_replication_;
 };
 
 }  // namespace picket

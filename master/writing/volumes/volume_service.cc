@@ -187,10 +187,11 @@ Status VolumeService::Resize(const Request& request, const FoundVolume& volume, 
   const auto data = names_.Get(volume.id);
   if (!data) return Fail(data.error());
   const record::Quota& quota = names_.quotas().all().at(volume.id);
-  if (request.size() < quota.size() && request.size() < quota.max_size()) {
+  const uint64_t used = quota.size() + attachments_.UnsealedOf(volume.id, quota);
+  if (request.size() < used && request.size() < quota.max_size()) {
     return Fail(Error(Code::kInvalidArgument,
                       fmt::format("the volume {} stores {}, which does not fit in {}", Quoted(volume.name),
-                                  FormatSizeRounded(quota.size()), FormatSizeRounded(request.size())))
+                                  FormatSizeRounded(used), FormatSizeRounded(request.size())))
                     .WithNextStep("delete files there first"));
   }
   names_.quotas().SetSize(batch, *data, request.size());

@@ -31,7 +31,7 @@ class VolumeService {
         purge_(purge),
         defaults_(defaults),
         holders_(env, changes, names, attachments),
-        listing_(env, names, attachments) {}
+        listing_(env, names, attachments, defaults.replication) {}
 
   void Register(RpcServer* server);
   void AddTasks(TaskRunner* tasks);

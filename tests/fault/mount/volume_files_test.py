@@ -1,6 +1,7 @@
 """Files in a volume: its size, several holders of a shared one, and grants to hosts that act for nobody."""
 
 import os
+from typing import Any
 
 from harness import EXIT_CONFLICT, EXIT_USAGE, MIB, eventually
 from mount.mount_case import EXIT_PERMISSION, Mount, main
@@ -20,6 +21,11 @@ class Files(VolumeTest):
         self.assertEqual(df(), [4 * MIB, 0, 4 * MIB])
         holder(f"(f := os.open('f', os.O_CREAT | os.O_RDWR)), [os.write(f, b'a' * {MIB}) for _ in range(3)]")
         self.assertEqual(df(), [4 * MIB, 3 * MIB, MIB])
+
+        def listed_while_open() -> bool:
+            holder("os.pwrite(f, b'a', 0)")
+            return bool(self.listed()["used"] == 3 * MIB)
+        eventually(listed_while_open, "ls counts the open chunk")
         self.assertEqual(holder.errno(f"os.posix_fallocate(f, 0, {5 * MIB})"), "ENOSPC")
         holder(f"os.posix_fallocate(f, 0, {4 * MIB})")
         self.assertEqual(holder.errno(f"os.pwrite(f, b'c', {4 * MIB})"), "ENOSPC")
@@ -52,7 +58,7 @@ class Files(VolumeTest):
         self.assertEqual(two.end(), 0)
 
 
-class Grants(VolumeTest, SecureTest):
+class NodesTest(VolumeTest, SecureTest):
     def node(self, name: str) -> str:
         return self.enrol(name, "--role=host", "--mount-only")
 
@@ -63,6 +69,40 @@ class Grants(VolumeTest, SecureTest):
                  "-o", f"credentials={credentials},log={mount.log}", code=code)
         return mount if code else mount.adopt()
 
+
+class Keys(NodesTest):
+    def test_a_grant_to_a_key_admits_one_machine_also_after_its_renewals(self) -> None:
+        def whoami(credentials: str) -> Any:
+            return self.stranger(PICKET_CREDENTIALS=credentials).ok("whoami", "--json").json
+        self.create()
+        granted, other = self.node("nodes"), self.node("nodes")
+        key = whoami(granted)["fingerprint"]
+        self.assertNotEqual(whoami(other)["fingerprint"], key)
+        self.one_line(self.cluster.run("volume", "grant", self.name, "--to", key[:-1], "--id", "pod", code=EXIT_USAGE),
+                      "nor a fingerprint")
+        self.cluster.ok("volume", "grant", self.name, "--to", key, "--id", "pod")
+        self.assertIn(key, self.cluster.ok("volume", "ls", self.name).out)
+        self.mount_granted(other, "pod", EXIT_PERMISSION)
+        mount = self.mount_granted(granted, "pod")
+
+        def all_have_renewed() -> bool:
+            whoami(granted), whoami(other)
+            return not self.cluster.ok("admin", "security", "status", "--json").json["authorities"][0]["holders"]
+        for _ in range(2):  # the second renewal finds the fingerprint in the certificate, and not in its key
+            serial = whoami(granted)["certificate"]["serial"]
+            self.cluster.ok("admin", "security", "rotate-ca")
+            eventually(all_have_renewed, "all have renewed")
+            self.assertNotEqual(whoami(granted)["certificate"]["serial"], serial)
+            (mount / serial).mkdir()
+            mount.umount()
+            self.cluster.ok("admin", "security", "retire-ca", "--force")
+            self.mount_granted(other, "pod", EXIT_PERMISSION)
+            mount = self.mount_granted(granted, "pod")
+        self.assertEqual(whoami(granted)["fingerprint"], key)
+        self.assertEqual(len(os.listdir(mount.path)), 2)
+
+
+class Grants(NodesTest):
     def test_a_grant_moves_from_one_host_to_another(self) -> None:
         self.create()
         first, second = self.node("first"), self.node("second")

@@ -147,6 +147,12 @@ TEST_F(VolumeGrants, ThereIsOnlyOneAndARepeatChangesNothing) {
   EXPECT_EQ(info.mounts(0).id(), "pod");
 }
 
+TEST_F(VolumeGrants, WithoutTlsItCannotNameAKey) {
+  NewVolume("w");
+  EXPECT_EQ(Grant("pod", "key/" + std::string(64, 'a'), "w"), "INVALID_ARGUMENT");
+  EXPECT_THAT(said_, testing::HasSubstr("only over TLS"));
+}
+
 TEST_F(VolumeGrants, ItOutlastsItsMountAndAnySilence) {
   Unmount(Attach(host_, Granted()));
   EXPECT_EQ(Try(ann_, proto::ATTACH, Claim("v", "job")), "held");

@@ -108,5 +108,59 @@ TEST_F(VolumeHosts, ARevokedHostLosesItsMountAndItsFilesAreClosed) {
   EXPECT_FALSE(Must<proto::STAT>(ann_, "path: '/volumes/v/data/open'").status().open());
 }
 
+// Two machines have certificates of the host "node1".
+class VolumeKeys : public VolumeHosts {
+ protected:
+  VolumeKeys() : first_(NewHost("node1", Key('a'))), second_(NewHost("node1", Key('b'))) {
+    NewVolume("k", "shared: true");
+    EXPECT_EQ(Grant("first", Key('a')), "ok");
+  }
+  static std::string Key(char digit) { return "key/" + std::string(64, digit); }
+  std::string Grant(const std::string& id, const std::string& to) {
+    return Volume(ann_, "GRANT", "k", fmt::format("id: '{}' host: '{}'", id, to));
+  }
+
+  Actor first_;
+  Actor second_;
+};
+
+TEST_F(VolumeKeys, OnlyTheNamedKeyAttaches) {
+  for (const Actor& other : {second_, node1_, node2_, admin_}) {
+    EXPECT_EQ(Try(other, proto::ATTACH, Granted("k", "first")), "not granted") << other.user;
+  }
+  EXPECT_EQ(Try(first_, proto::ATTACH, Granted("k", "first")), "ok");
+  EXPECT_EQ(Info("k").grants(0).host(), Key('a'));
+  for (const std::string& malformed : {Key('A'), Key('a') + "a", std::string("key/"), std::string("a/b")}) {
+    EXPECT_EQ(Grant("other", malformed), "INVALID_ARGUMENT") << malformed;
+  }
+}
+
+TEST_F(VolumeKeys, AnAttachmentServesOnlyTheKeyOfItsGrant) {
+  const Actor mount = Attach(first_, Granted("k", "first"));
+  Actor other = mount;
+  other.node = second_.node;
+  for (const bool failed_over : {false, true}) {
+    if (failed_over) Reboot(master());
+    if (failed_over) world_.RunFor(20s);
+    EXPECT_EQ(Try(other, proto::STAT, "path: '/volumes/k/data'"), "STALE_ATTACHMENT");
+    EXPECT_EQ(Try(other, proto::DETACH), "STALE_ATTACHMENT");
+    EXPECT_EQ(Renew(mount), "ok");
+  }
+}
+
+TEST_F(VolumeKeys, AnotherKeyEndsNoMountByStatingItsPlace) {
+  ASSERT_EQ(Grant("second", Key('b')), "ok");
+  const Actor mount = Attach(first_, Granted("k", "first") + "mount_id: 'place'");
+  Attach(second_, Granted("k", "second") + "mount_id: 'place'");
+  Attach(second_, Granted() + "mount_id: 'place'");
+  EXPECT_EQ(Renew(mount), "ok");
+}
+
+TEST_F(VolumeKeys, UnderAGrantToItsNameAHostMayLogInAnew) {
+  Actor mount = Attach(first_, Granted());
+  mount.node = second_.node;
+  EXPECT_EQ(Renew(mount), "ok");
+}
+
 }  // namespace
 }  // namespace picket::sim

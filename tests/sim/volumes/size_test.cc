@@ -1,5 +1,6 @@
 // The size of a volume counts the stored bytes of its live files once (I1005).
 #include "master/metadata/namespace/quota/quota_limits.h"
+#include "proto/cluster_status.pb.h"
 #include "proto/links.pb.h"
 #include "proto/quota.pb.h"
 #include "proto/snapshot.pb.h"
@@ -26,6 +27,13 @@ class VolumeSize : public VolumeScene {
     EXPECT_EQ(space.total_bytes(), info.size());
     EXPECT_EQ(space.free_bytes(), info.size() - std::min(info.size(), info.used()));
     return info.used();
+  }
+  bool IsReportedAsFull() {
+    world_.RunFor(1min);
+    return Must<proto::CLUSTER_STATUS>(admin_).ShortDebugString().contains("95% full");
+  }
+  void ReportUnsealed(uint64_t bytes) {
+    Must<proto::RENEW_ATTACHMENT>(mount_, fmt::format("unsealed_bytes: {}", bytes));
   }
 
   Actor mount_;
@@ -121,6 +129,29 @@ TEST_F(VolumeSize, AQuotaAboveRefusesSnapshotsInsteadOfOverwrites) {
   Snapshot("REMOVE", "first");
   world_.RunFor(1min);
   Snapshot("CREATE", "second");
+}
+
+TEST_F(VolumeSize, WhatItsMountReportsCountsUntilItIsSealed) {
+  ReportUnsealed(4'000'000);
+  ASSERT_EQ(Renew(mount_), "ok");
+  EXPECT_EQ(Info().used(), 4'000'000U);
+  EXPECT_TRUE(IsReportedAsFull());
+  EXPECT_EQ(Volume(ann_, "RESIZE", "v", "size: 2097152"), "INVALID_ARGUMENT");
+  Store("f", 1000);
+  EXPECT_EQ(Info().used(), 4'000'000U);
+  ReportUnsealed(UINT64_MAX);
+  EXPECT_EQ(Info().used(), Info().size() + 1000);
+  Unmount(mount_);
+  EXPECT_EQ(Info().used(), 1000U);
+  EXPECT_FALSE(IsReportedAsFull());
+}
+
+TEST_F(VolumeSize, TheStatusDividesTheRoomOfAQuotaByTheReplicas) {
+  const uint64_t margin = Info().size() / 20;
+  for (const uint64_t room : {3 * margin + 3, 3 * margin}) {
+    Must<proto::QUOTA>(admin_, fmt::format("action: SET path: '/volumes' max_bytes: {}", room));
+    EXPECT_EQ(IsReportedAsFull(), room == 3 * margin);
+  }
 }
 
 TEST_F(VolumeSize, ItShrinksOnlyToWhatIsStored) {

@@ -67,14 +67,17 @@ void VolumeScene::SecureGroup() {
   world_.RunFor(20s);
 }
 
-VolumeScene::Actor VolumeScene::NewActor(Role role, const std::string& name) {
+VolumeScene::Actor VolumeScene::NewActor(Role role, const std::string& name, const std::string& fingerprint) {
   Node& node = world_.AddNode(fmt::format("client{}", ++clients_));
-  if (secure_) node.identity = std::make_shared<PeerIdentity>(PeerIdentity{.role = role, .name = name});
+  const PeerIdentity identity{.role = role, .name = name, .fingerprint = fingerprint};
+  if (secure_) node.identity = std::make_shared<PeerIdentity>(identity);
   node.Start();
   return {.node = &node, .user = name};
 }
 
-VolumeScene::Actor VolumeScene::NewHost(const std::string& name) { return NewActor(Role::kHost, name); }
+VolumeScene::Actor VolumeScene::NewHost(const std::string& name, const std::string& fingerprint) {
+  return NewActor(Role::kHost, name, fingerprint);
+}
 
 std::string VolumeScene::VerdictOf(const Error& error) {
   if (error.detail == ErrorDetail::kOutsideVolume) return "outside";

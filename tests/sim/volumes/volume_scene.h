@@ -39,7 +39,7 @@ class VolumeScene : public Scene {
   void TearDown() override { ExpectConsistentRows(); }
 
   // On a secure group, "node1" and "node2" are hosts that may only mount, and act for nobody.
-  Actor NewHost(const std::string& name);
+  Actor NewHost(const std::string& name, const std::string& fingerprint = "");
 
   // "ok", the name of a volume's refusal, or else the code.
   static std::string VerdictOf(const Error& error);
@@ -116,7 +116,7 @@ class VolumeScene : public Scene {
   VolumeScene(Setup setup, std::shared_ptr<MetaStore*> store);
   static Cluster::Shape ShapeOf(Setup setup, const std::shared_ptr<MetaStore*>& store);
   void SecureGroup();
-  Actor NewActor(Role role, const std::string& name);
+  Actor NewActor(Role role, const std::string& name, const std::string& fingerprint = "");
 
   const bool secure_;
   const std::shared_ptr<MetaStore*> store_;

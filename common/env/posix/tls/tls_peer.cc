@@ -112,14 +112,16 @@ PeerIdentity VerifyMember(const TlsContext& context, X509_STORE_CTX* presented, 
 PeerIdentity ClaimedIdentity(X509* certificate) {
   PeerIdentity peer;
   int found = 0;
+  std::vector<std::string> uris;
   auto* const names =
       static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
   for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
     const GENERAL_NAME* const name = sk_GENERAL_NAME_value(names, i);
     if (name->type != GEN_URI) continue;
     const ASN1_STRING* const uri = name->d.uniformResourceIdentifier;
-    auto parsed = ParseIdentityUri(
-        {reinterpret_cast<const char*>(ASN1_STRING_get0_data(uri)), static_cast<size_t>(ASN1_STRING_length(uri))});
+    uris.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(uri)),
+                      static_cast<size_t>(ASN1_STRING_length(uri)));
+    auto parsed = ParseIdentityUri(uris.back());
     if (parsed && ++found == 1) peer = std::move(*parsed);
   }
   GENERAL_NAMES_free(names);
@@ -128,6 +130,7 @@ PeerIdentity ClaimedIdentity(X509* certificate) {
     return Unverified("");
   }
   peer.expires_ns = ExpiryOf(certificate);
+  peer.SetFingerprint(uris, PublicKeyId(certificate));
   return peer;
 }
 
