@@ -1,6 +1,7 @@
 """Mount beside mount for bench/peers: the same programs on Picket's mount and on that of MooseFS, with three replicas.
 
-Both run with their default options. A row that reads begins with a new mount, so the client has nothing cached.
+Both run with their default options, and Picket's has a PID namespace of its own, as in a container. A row that
+reads begins with a new mount, so the client has nothing cached.
 MooseFS answers fsync while the bytes are still in its servers' page cache. So for both stores, a synced row ends when
 the file system below the servers has been synced.
 In the rows mount_2ms_*, a relay adds 2 ms to each round trip between the mount and its master.
@@ -50,14 +51,14 @@ ROWS = (
     Row("mount_write_synced", "mounted-write", "large", 1.5, 1 / 0.6, synced=True),
     Row("mount_read", "mounted-read", "large", 1.5, 1 / 0.6, reads=True),
     Row("mount_read_random_4k", "mounted-read-random", "large", 1, operations=2000, reads=True),
-    Row("mount_small_write", "mounted-write-small", "small", 1, clients=8, operations=1000),
+    Row("mount_small_write", "mounted-write-small", "small", 1.2, clients=8, operations=1000),
     Row("mount_small_write_synced", "mounted-write-small", "small", 1, clients=8, operations=1000, synced=True),
-    Row("mount_small_read", "mounted-read-small", "small", 1, clients=8, operations=1000, reads=True),
-    Row("mount_ls_l", "ls", "small", 1, operations=1000, reads=True),
+    Row("mount_small_read", "mounted-read-small", "small", 1.2, clients=8, operations=1000, reads=True),
+    Row("mount_ls_l", "ls", "small", 1.2, operations=1000, reads=True),
     # MooseFS does not sync its metadata.
-    Row("mount_mkdir", "mounted-mkdir", "names", 0.7, operations=500),
-    Row("mount_untar", "tar", "untar", 0.7, operations=TREE_FILES),
-    Row("mount_git_clone", "git", "clone", 0.7, operations=TREE_FILES),
+    Row("mount_mkdir", "mounted-mkdir", "names", 0.5, operations=500),
+    Row("mount_untar", "tar", "untar", 1, operations=TREE_FILES),
+    Row("mount_git_clone", "git", "clone", 1, operations=TREE_FILES),
     Row("mount_2ms_small_read", "mounted-read-small", "small", 1, clients=8, operations=1000, reads=True, far=True),
     Row("mount_2ms_ls_l", "ls", "small", 1, operations=1000, reads=True, far=True),
     Row("mount_2ms_ls_lr_again", "ls-tree", "untar", 1, operations=TREE_FILES, reads=True, far=True, again=True),
@@ -68,19 +69,22 @@ ROWS = (
 class PicketMount(Store):
     far = False
 
-    def __init__(self, directory: pathlib.Path, cluster: Cluster) -> None:
+    def __init__(self, directory: pathlib.Path, cluster: Cluster, *options: str) -> None:
         super().__init__(directory)
-        self.cluster = cluster
+        self.cluster, self.options = cluster, options
         host, _, port = cluster.master.rpartition(":")
         self.far_master = f"{host}:{delay_relay.start(host, int(port), ROUND_TRIP_S)}"
-        cluster.run("mkdir", "/r3")
+        cluster.run("mkdir", "-p", "/r3")
         self.mount()
 
     def mount(self) -> None:
         # As mfsmount does by default, it serves all users, so the kernel checks permissions.
-        self.client = self.spawn("mount", PICKET, "--master", self.far_master if self.far else self.cluster.master,
-                                 "mount", "--foreground", "-o", "allow_other", self.mount_point)
+        self.client = self.spawn("mount", "unshare", "--pid", "--fork", "--kill-child", PICKET, "--master",
+                                 self.far_master if self.far else self.cluster.master, "mount", "--foreground",
+                                 "-o", ",".join(["allow_other", *self.options]), self.mount_point)
         self.eventually("the mount is there", lambda: self.is_mounted(self.mount_point))
+        children = pathlib.Path(f"/proc/{self.client.pid}/task/{self.client.pid}/children")
+        self.pids = [self.client.pid, *map(int, children.read_text().split())]
 
     def unmount(self) -> None:
         self.run(PICKET, "umount", self.mount_point)
@@ -153,6 +157,6 @@ class MooseFsMount(MooseFs):
         picket = PicketMount(self.directory / "picket", cluster)
 
         def ours() -> list[int]:
-            return [*cluster.pids, picket.client.pid]
+            return [*cluster.pids, *picket.pids]
         return [MountRuns(picket, ours, inputs, divisor),
                 MountRuns(self, lambda: sorted(set(processes()) - set(ours())), inputs, divisor)]

@@ -7,9 +7,9 @@
 #include "client/mount/operations/files.h"
 #include "client/mount/operations/metadata.h"
 #include "client/mount/operations/open_file_reports.h"
-#include "client/mount/operations/path_walks.h"
 #include "client/mount/operations/reads.h"
 #include "client/mount/state/interruptible.h"
+#include "client/mount/state/lock_holders.h"
 #include "client/mount/state/progress_watch.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
@@ -20,20 +20,13 @@ struct Mount::Parts {
   Parts(FileSystem client, KernelCache& kernel_cache, Options settings)
       : fs(std::move(client)), kernel(kernel_cache), options(std::move(settings)) {}
 
-  // For a call on a node, which the kernel has found by a path.
+  // For a call on a node that the kernel may have found by a path.
+  Caller ByPath(Caller caller) const {
+    caller.by_path = env.Now();
+    return caller;
+  }
   template <class T>
   Task<Result<T>> Run(const Caller& caller, Task<Result<T>> call, typename Interruptible<T>::Undo undo = {}) {
-    return RunInterruptibly(caller, NotingStale(caller.pid, std::move(call)), std::move(undo));
-  }
-  template <class T>
-  Task<Result<T>> NotingStale(uint32_t pid, Task<Result<T>> call) {
-    auto result = co_await std::move(call);
-    if (!result && IsFenced(result.error().code) && !PICKET_MUTANT(mount_proof_after_stale)) walks.NoteStale(pid);
-    co_return result;
-  }
-  template <class T>
-  Task<Result<T>> RunInterruptibly(const Caller& caller, Task<Result<T>> call,
-                                   typename Interruptible<T>::Undo undo = {}) {
     if (!root_found) call = AfterFindingRoot(caller.user, std::move(call));
     if (options.volume) call = WhileHolding(std::move(call));
     return Interruptible<T>::Run(env, caller.interrupt, std::move(call), std::move(undo));
@@ -59,7 +52,7 @@ struct Mount::Parts {
     auto result = co_await std::move(call);
     if (!interrupt->abandoned()) co_return result;
     for (Node::Name& name : changed) {
-      kernel.InvalidateEntry(name.parent, std::move(name.name));
+      kernel.InvalidateEntry(name.parent, std::move(name.name), nullptr);
       kernel.InvalidateNode(name.parent, 0, 0, nullptr);
     }
     if (node != 0) kernel.InvalidateNode(node, 0, 0, nullptr);
@@ -74,19 +67,14 @@ struct Mount::Parts {
   // For a change of the node's own attributes.
   template <class T>
   Task<Result<T>> RunAt(const Caller& caller, NodeId node, Task<Result<T>> call) {
-    return Run(caller, Uncaching(caller, AfterArriving(caller, node, std::move(call)), {}, node));
+    return Run(caller, Uncaching(caller, std::move(call), {}, node));
   }
-  template <class T>
-  Task<Result<T>> AfterArriving(Caller caller, NodeId node, Task<Result<T>> call) {
-    PICKET_CO_TRY(co_await walks.ArriveAt(std::move(caller), node));
-    co_return co_await std::move(call);
-  }
-  // The only way for a call to get its caller's locks. It begins when it is known whether the files that were closed
-  // under them are stored (I716). Writes does the same for the locks of a handle.
+  // For a change by path. It is the only way for a call to get its caller's locks, and begins when it is known whether
+  // the files that were closed under them are stored (I716). Writes does the same for the locks of a handle.
   template <class Part, class T, class... Parameters>
   Task<T> UnderLocks(Task<T> (Part::*change)(Caller, Parameters...), Part* part, Caller caller,
                      std::type_identity_t<Parameters>... arguments) {
-    caller = holders.WithLocks(std::move(caller));
+    caller = holders.WithLocks(ByPath(std::move(caller)));
     if (!caller.locks.empty()) co_await fence.AwaitReleased(caller.locks);
     PICKET_CO_TRY(CheckWanted(caller));
     co_return co_await (part->*change)(std::move(caller), std::move(arguments)...);
@@ -100,7 +88,7 @@ struct Mount::Parts {
   auto RunOnHandle(const Caller& caller, HandleId id, Start start) -> decltype(start(HandleRef())) {
     auto handle = handles.Get(id);
     if (!handle) return Failed<typename decltype(start(HandleRef()))::value_type>(std::move(handle).error());
-    return RunInterruptibly(caller, start(std::move(*handle)));
+    return Run(caller, start(std::move(*handle)));
   }
   // For a change of content through a handle.
   Task<Status> Changing(const Caller& caller, const HandleRef& handle, WriteFlags flags, Task<Status> change) {
@@ -137,10 +125,13 @@ struct Mount::Parts {
   bool finished = false;
   Signal finishing{env};
   Attachment attachment{fs, options, [this](const Error& cause) { fence.AttachmentLost(cause); }};
-  NodeTable nodes{env, kernel, options};
+  KnownAnswers answers{2 * std::min(options.max_nodes, UINT64_MAX / 2)};
+  NodeTable nodes{env, kernel, options, fs.master(), answers};
   Handles handles{nodes};
-  Fence fence{env, kernel, options, counters, attachment, nodes, handles};
-  MetadataCache cache{env, kernel, options, attachment, nodes};
+  LostNames lost_names{env, kernel, attachment, nodes, answers};
+  NameLease lease{env, kernel, options, attachment, nodes, answers, lost_names};
+  Fence fence{env, kernel, options, counters, attachment, nodes, handles, lease, lost_names};
+  MetadataCache cache{env, attachment, nodes, answers, lease};
   Revalidation revalidation{env, kernel, attachment, nodes, cache};
   KeptReleases releases{env, attachment, fence};
   Room room{env, nodes, releases};
@@ -152,12 +143,11 @@ struct Mount::Parts {
   LockHolders holders{options};
   GuardFlocks guards{env, attachment, nodes, handles, holders, fence, revalidation, writes};
   Locks locks{env, counters, attachment, nodes, fence, revalidation, writes, reports, guards};
-  Names names{env, options, attachment, nodes, fence, cache, revalidation, holders, releases};
+  Names names{env, options, attachment, nodes, fence, cache, lease, lost_names, revalidation, releases};
   SetIds set_ids{env, attachment, nodes, fence, revalidation, writes};
-  Files files{env,      options, attachment, nodes, handles, fence,  revalidation,
-              sessions, writes,  locks,      names, set_ids, reports};
+  Files files{env,      options, attachment, nodes, handles, fence,   revalidation,
+              sessions, writes,  locks,      names, set_ids, reports, lease};
   Directories directories{env, options, cache, nodes, handles};
-  PathWalks walks{env, options, attachment, nodes, cache, names, files, directories};
   Metadata metadata{env, attachment, nodes, handles, fence, cache, revalidation, writes, files, set_ids, room};
 };
 
@@ -177,6 +167,7 @@ Task<Status> Mount::Parts::FindRoot(FileSystem* client) {
   const uint64_t inode = root->inode();
   const bool in_snapshot = root->as_of() != 0;
   nodes.SetRoot(std::move(*root), attachment.sole_writer());
+  if (!in_snapshot && !attachment.sole_writer()) lease.Start(inode);
   if (!in_snapshot && !options.volume) co_await reports.KeepRoot(*client, inode);
   co_return Status();
 }
@@ -187,14 +178,12 @@ Task<Status> Mount::Start() {
   if (p.options.volume) {
     const Client client = p.attachment.As(nullptr);
     PICKET_CO_TRY(co_await p.FindRoot(client.get()));
-    p.cache.Start();
     if (!p.attachment.sole_writer()) p.env.Spawn(p.reports.Run());
     co_return Status();
   }
   const Status found = co_await p.FindRoot(&p.fs);
   // A host need not be allowed to act for the user who mounts. The first caller who may see the root finds it then.
   if (!found && !(p.options.several_users && found.error().code == Code::kPermissionDenied)) co_return found;
-  if (found) p.cache.Start();
   if (!p.options.read_only) PICKET_CO_TRY(co_await p.attachment.Ensure());
   p.env.Spawn(p.reports.Run());
   co_return Status();
@@ -202,6 +191,7 @@ Task<Status> Mount::Start() {
 
 Task<> Mount::Parts::Finish(Nanos timeout) {
   reports.Stop();
+  co_await lease.Stop();
   std::vector<Task<Status>> commits;
   for (const NodeRef& node : nodes.Active()) {
     if (!node->kept()) commits.push_back(writes.Commit(node, /*close=*/true));
@@ -259,7 +249,7 @@ Task<Result<Entry>> Mount::Parts::Lookup(Caller caller, NodeId parent, std::stri
   }
   close_groups.LookupBegan(parent, caller.pid);
   const Mono begun = env.Now();
-  auto entry = co_await walks.Lookup(caller, parent, std::move(name));
+  auto entry = co_await names.Lookup(ByPath(caller), parent, std::move(name));
   files.LookupEnded(caller.pid, begun, entry.has_value());
   if (!entry && IsFenced(entry.error().code)) files.NoteStale(caller.pid);
   co_return entry;
@@ -271,11 +261,15 @@ Task<Result<Entry>> Mount::Lookup(const Caller& caller, NodeId parent, std::stri
 
 std::optional<Entry> Mount::LookupAtOnce(uint32_t pid, NodeId parent, const std::string& name) {
   if (sole_writer() || volume_lost()) return std::nullopt;
-  auto entry = parts_->walks.LookupAtOnce(pid, parent, name);
+  auto entry = parts_->names.LookupAtOnce(parent, name);
   if (!entry) return entry;
   parts_->close_groups.LookupBegan(parent, pid);
   parts_->files.LookupEnded(pid, parts_->env.Now(), /*found=*/true);
   return entry;
+}
+
+void Mount::Deliver(std::span<Entry* const> entries, const std::function<void()>& reply) {
+  parts_->lease.Deliver(entries, reply);
 }
 
 Nanos Mount::MissingFor(NodeId parent, const std::string& name) const {
@@ -330,13 +324,12 @@ Task<Result<Entry>> Mount::Link(const Caller& caller, NodeId node, NodeId parent
 }
 
 Task<Status> Mount::Unlink(const Caller& caller, NodeId parent, std::string name) {
-  auto change = parts_->UnderLocks(&PathWalks::Unlink, &parts_->walks, caller, parent, name);
+  auto change = parts_->UnderLocks(&Names::Remove, &parts_->names, caller, parent, name, proto::REGULAR);
   return parts_->Run(caller, parts_->Uncaching(caller, std::move(change), {{parent, std::move(name)}}));
 }
 
 Task<Status> Mount::Rmdir(const Caller& caller, NodeId parent, std::string name) {
-  auto change =
-      parts_->UnderLocks(&Names::Remove, &parts_->names, caller, parent, name, proto::DIRECTORY, /*only_inode=*/0);
+  auto change = parts_->UnderLocks(&Names::Remove, &parts_->names, caller, parent, name, proto::DIRECTORY);
   return parts_->Run(caller, parts_->Uncaching(caller, std::move(change), {{parent, std::move(name)}}));
 }
 
@@ -365,7 +358,7 @@ Task<Result<Space>> Mount::StatFileSystem(const Caller& caller) {
 
 Task<Result<Created>> Mount::Parts::Create(Caller caller, NodeId parent, std::string name, NewNode made,
                                            OpenFlags flags) {
-  auto created = co_await walks.Create(caller, parent, std::move(name), made, flags);
+  auto created = co_await files.Create(caller, parent, std::move(name), made, flags);
   close_groups.Created(parent, caller.pid);
   co_return created;
 }
@@ -381,8 +374,8 @@ Task<Result<Created>> Mount::Create(const Caller& caller, NodeId parent, std::st
 }
 
 Task<Result<Opened>> Mount::Open(const Caller& caller, NodeId node, OpenFlags flags) {
-  auto open = flags.write || flags.truncate ? parts_->UnderLocks(&PathWalks::Open, &parts_->walks, caller, node, flags)
-                                            : parts_->walks.Open(caller, node, flags);
+  auto open = flags.write || flags.truncate ? parts_->UnderLocks(&Files::Open, &parts_->files, caller, node, flags)
+                                            : parts_->files.Open(parts_->ByPath(caller), node, flags);
   if (flags.truncate) open = parts_->Uncaching(caller, std::move(open), {}, node);
   return parts_->Run(caller, std::move(open),
                      [this](const Result<Opened>& opened) { parts_->env.Spawn(Release(opened->handle)); });
@@ -396,7 +389,7 @@ Task<Result<std::vector<Buffer>>> Mount::Read(Caller caller, HandleId handle, ui
 Task<Status> Mount::Parts::Write(Caller caller, HandleId id, uint64_t offset, Buffer bytes, WriteFlags flags) {
   const auto handle = handles.Get(id);
   if (!handle) co_return Fail(handle.error());
-  const Status written = co_await RunInterruptibly(
+  const Status written = co_await Run(
       caller, Changing(caller, *handle, flags, writes.Write(caller, *handle, offset, std::move(bytes), flags)));
   if (!written && !flags.from_cache && !(*handle)->direct_io) revalidation.DropRefusedWrite((*handle)->node.ref());
   co_return written;
@@ -449,7 +442,7 @@ Task<> Mount::Release(HandleId handle) { return parts_->files.Release(handle); }
 // ---- directories -----------------------------------------------------------------------------------
 
 Task<Result<HandleId>> Mount::OpenDirectory(const Caller& caller, NodeId node) {
-  return parts_->Run(caller, parts_->walks.OpenDirectory(caller, node),
+  return parts_->Run(caller, parts_->directories.Open(parts_->ByPath(caller), node),
                      [this](const Result<HandleId>& handle) { ReleaseDirectory(*handle); });
 }
 
@@ -464,7 +457,7 @@ Task<Result<std::vector<DirectoryEntry>>> Mount::ReadSharedDirectory(
   return parts_->Run(caller, parts_->directories.ReadShared(caller, node, offset, plus, std::move(fits)));
 }
 
-void Mount::ReleaseDirectory(HandleId handle) { parts_->walks.ReleaseDirectory(handle); }
+void Mount::ReleaseDirectory(HandleId handle) { parts_->directories.Release(handle); }
 
 // ---- extended attributes ---------------------------------------------------------------------------
 

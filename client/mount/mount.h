@@ -7,6 +7,7 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -45,8 +46,11 @@ class Mount {
 
   // ---- names and attributes
   Task<Result<Entry>> Lookup(const Caller& caller, NodeId parent, std::string name);
-  // The same for a thread that only examines a recently seen name. Nothing: call Lookup.
+  // The same for a recently seen name. Nothing: call Lookup.
   std::optional<Entry> LookupAtOnce(uint32_t pid, NodeId parent, const std::string& name);
+  // Raises the time for which the kernel may cache the names of entries that calls have returned. `reply` must give
+  // them to the kernel before it returns.
+  void Deliver(std::span<Entry* const> entries, const std::function<void()>& reply);
   // For how long the kernel may cache that the name is missing, after a lookup has said so.
   Nanos MissingFor(NodeId parent, const std::string& name) const;
   void Forget(NodeId node, uint64_t lookups);

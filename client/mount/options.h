@@ -13,30 +13,6 @@
 
 namespace picket::mount {
 
-// What a thread wants of the path that it is looking up.
-enum class Intent : uint8_t {
-  kProbe,        // only to examine it, as stat(2) and access(2) do
-  kReadLink,     // readlink(2)
-  kRead,         // to open it for reading only
-  kList,         // to open it as opendir(3) and fts(3) do
-  kOther,        // or it cannot be told
-  kNotYetKnown,  // the thread has not begun to wait
-};
-
-struct SystemCall {
-  SystemCall(Intent wanted = Intent::kOther, uint64_t hash = 0) : intent(wanted), id(hash) {}
-  bool operator==(const SystemCall&) const = default;
-
-  Intent intent;
-  uint64_t id;                       // equal for the lookups of one call; 0: they cannot be told from those of the next
-  bool relies_on_directory = false;  // chdir(2) or mkdir(2)
-  bool unlinks_entry = false;        // unlinkat(2) of a file, relative to a descriptor
-  // Of an open for writing with O_CREAT: where its path is in the thread's memory, and the descriptor that it begins
-  // at.
-  uint64_t created_path = 0;
-  int directory = 0;
-};
-
 // See proto::VolumeClaim.
 struct VolumeClaim {
   std::string name;
@@ -76,13 +52,6 @@ struct Options {
   std::function<uint32_t(uint32_t process)> parent_of = {};
   // Whether a process has a descriptor with that st_ino. Null: none has. It is called as seldom as `parent_of`.
   std::function<bool(uint32_t process, uint64_t inode)> has_open = {};
-  // The last name in the path of a thread's working directory. Null or empty: unknown.
-  std::function<std::string(uint32_t pid)> working_directory_of = {};
-  // Null: kOther. It is called for each lookup, while that is unanswered.
-  std::function<SystemCall(uint32_t pid)> intent_of = {};
-  // For a call with `created_path`: the names that the kernel looks up in this mount, unless one of them is a symbolic
-  // link. Null or empty: unknown.
-  std::function<Task<std::vector<std::string>>(uint32_t pid, SystemCall call)> names_of = {};
   // Returns a test of whether the process still exists, and not another with its ID. Null: no ID is used twice.
   std::function<std::function<bool()>(uint32_t process)> watch_process = {};
   // Of a process, or of the next one for 0. Null or nothing: unknown.

@@ -28,6 +28,12 @@ inline std::unexpected<Error> Refuse(std::errc reason, std::string message) {
 // The errno of such an error. 0: the error is the cluster's, and its code and detail decide.
 inline int RefusalOf(const Error& error) { return error.code == Code::kConflict ? error.os_error : 0; }
 
+// ESTALE, which makes the kernel walk the path again.
+inline std::unexpected<Error> Misdirected() {
+  return Fail(Error(Code::kStaleGeneration, "the path may have led through a name that another client has changed")
+                  .WithDetail(ErrorDetail::kNameMoved));
+}
+
 // Tells a call that its process has received a signal. Use it on the mount's executor only.
 class Interrupt {
  public:
@@ -73,6 +79,7 @@ struct Caller {
   uint32_t pid = 0;                           // of the thread, or kHiddenProcess; 0: the mount itself
   std::shared_ptr<Interrupt> interrupt = {};  // null: the call cannot be interrupted
   CarriedLocks locks = {};                    // set by the mount
+  std::optional<Mono> by_path = {};           // the same: when the call began, if a path may have led to its nodes
 };
 
 enum class Kind : uint8_t { kFile, kDirectory, kSymlink, kFifo, kSocket, kCharacterDevice, kBlockDevice };
@@ -99,7 +106,8 @@ struct Attributes {
 struct Entry {
   NodeId node = 0;
   Attributes attributes;
-  Nanos valid_for = {};  // how long the kernel may cache the name
+  Nanos valid_for = {};  // how long the kernel may cache the name; Mount::Deliver may raise it
+  uint64_t naming = 0;   // for that
 };
 
 struct AttributeChange {
@@ -184,7 +192,9 @@ class KernelCache {
   // reads and writes of the node to be answered first.
   virtual void InvalidateNode(NodeId node, int64_t offset, int64_t length, Fn done) = 0;
   // Drops the name even if it is in use: getcwd(3) then fails below it, and what is mounted there is detached.
-  virtual void InvalidateEntry(NodeId parent, std::string name) = 0;
+  // It may wait for a call in `parent`. Names are dropped in order. `done` is as above, and without it the name may
+  // stay.
+  virtual void InvalidateEntry(NodeId parent, std::string name, Fn done) = 0;
   // Drops the node's names unless they are in use. False: this kernel cannot do that.
   virtual bool Prune(NodeId node) = 0;
 };

@@ -5,6 +5,7 @@
 
 #include "client/mount/fuse/operations.h"
 #include "client/mount/fuse/request.h"
+#include "client/mount/fuse/set_group_id.h"
 
 namespace picket::fuse {
 namespace {
@@ -41,6 +42,7 @@ Task<Status> SetAttributes(Request* r, fuse_ino_t node, struct stat wanted, int 
     if (!group) co_return Fail(group.error());
     change.group = *group;
   }
+  PICKET_CO_TRY(co_await AddLossOfSetGroupId(r, node, &change));
   co_return co_await r->ReplyAttributes(co_await r->mount().SetAttributes(r->caller(), node, std::move(change)));
 }
 

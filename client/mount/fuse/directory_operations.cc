@@ -36,21 +36,37 @@ Task<Status> ReadDirectory(Request* r, fuse_ino_t node, mount::HandleId handle, 
     needed += AppendEntry(nullptr, nullptr, plus, name, {}, 0);
     return needed <= size;
   };
-  const auto entries = co_await (handle != 0 ? r->mount().ReadDirectory(r->caller(), handle, offset, plus, fits)
-                                             : r->mount().ReadSharedDirectory(r->caller(), node, offset, plus, fits));
+  auto entries = co_await (handle != 0 ? r->mount().ReadDirectory(r->caller(), handle, offset, plus, fits)
+                                       : r->mount().ReadSharedDirectory(r->caller(), node, offset, plus, fits));
   if (!entries) co_return Fail(entries.error());
-  std::string reply;
-  reply.reserve(size);
+  std::vector<fuse_entry_param> params;
+  std::vector<mount::Entry*> delivered;
   Status outcome;
-  for (const mount::DirectoryEntry& entry : *entries) {
-    const auto param = co_await r->ParamOf(entry.entry);
+  for (mount::DirectoryEntry& entry : *entries) {
+    auto param = CachedParamOf(r->services(), entry.entry);
     if (!param) {
-      outcome = Fail(param.error());
-      break;
+      const auto found = co_await r->ParamOf(entry.entry);
+      if (!found) {
+        outcome = Fail(found.error());
+        break;
+      }
+      param = *found;
     }
-    AppendEntry(r->raw(), &reply, plus, entry.name, *param, entry.next_offset);
+    params.push_back(*param);
+    delivered.push_back(&entry.entry);
   }
-  if (outcome && fuse_reply_buf(r->raw(), reply.data(), reply.size()) == 0) co_return outcome;
+  bool taken = false;
+  const auto reply = [&] {
+    std::string bytes;
+    bytes.reserve(size);
+    for (size_t i = 0; const mount::DirectoryEntry& entry : *entries) {
+      params[i].entry_timeout = SecondsOf(entry.entry.valid_for);
+      AppendEntry(r->raw(), &bytes, plus, entry.name, params[i++], entry.next_offset);
+    }
+    taken = fuse_reply_buf(r->raw(), bytes.data(), bytes.size()) == 0;
+  };
+  if (outcome) r->mount().Deliver(delivered, reply);
+  if (taken) co_return outcome;
   for (const mount::DirectoryEntry& entry : *entries) {
     if (entry.entry.node != 0) r->mount().Forget(entry.entry.node, 1);
   }

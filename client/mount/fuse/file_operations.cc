@@ -6,6 +6,7 @@
 
 #include "client/mount/fuse/operations.h"
 #include "client/mount/fuse/request.h"
+#include "client/mount/fuse/set_group_id.h"
 
 namespace picket::fuse {
 namespace {
@@ -37,7 +38,7 @@ Task<Status> Create(Request* r, fuse_ino_t parent, std::string name, mode_t mode
   if (!created) co_return Fail(created.error());
   const auto param = co_await r->ParamOf(created->entry);
   const fuse_file_info file = FileInfoOf(*r, created->opened);
-  if (param && fuse_reply_create(r->raw(), &*param, &file) == 0) co_return Status();
+  if (param && DeliverEntry(r->raw(), created->entry, *param, &file)) co_return Status();
   co_await r->mount().Release(file.fh);
   r->mount().Forget(created->entry.node, 1);
   if (!param) co_return Fail(param.error());
@@ -46,6 +47,7 @@ Task<Status> Create(Request* r, fuse_ino_t parent, std::string name, mode_t mode
 
 Task<Status> Open(Request* r, fuse_ino_t node, int flags) {
   if ((flags & O_TRUNC) != 0) r->MarkAsChange();
+  if ((flags & O_TRUNC) != 0) PICKET_CO_TRY(co_await ClearSetGroupIdOfOutsider(r, node));
   const auto opened = co_await r->mount().Open(r->caller(), node, OpenFlagsOf(flags));
   if (!opened) co_return Fail(opened.error());
   const fuse_file_info file = FileInfoOf(*r, *opened);

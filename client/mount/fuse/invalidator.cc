@@ -46,13 +46,17 @@ void Invalidator::InvalidateNode(mount::NodeId node, int64_t offset, int64_t len
   });
 }
 
-void Invalidator::InvalidateEntry(mount::NodeId parent, std::string name) {
-  if (queued_names_ >= kMaxQueuedNames) return;
+void Invalidator::InvalidateEntry(mount::NodeId parent, std::string name, Fn done) {
+  if (queued_names_ >= kMaxQueuedNames && !done) return;
   ++queued_names_;
-  name_thread_.Submit([this, session = device_.session(), parent, name = std::move(name)] {
-    if (!stopped_) fuse_lowlevel_notify_inval_entry(session, parent, name.c_str(), name.size());
-    env_.Post([this] { --queued_names_; });
-  });
+  name_thread_.Submit(
+      [this, session = device_.session(), parent, name = std::move(name), done = std::move(done)]() mutable {
+        if (!stopped_) fuse_lowlevel_notify_inval_entry(session, parent, name.c_str(), name.size());
+        env_.Post([this, done = std::move(done)]() mutable {
+          --queued_names_;
+          if (done) done();
+        });
+      });
 }
 
 bool Invalidator::Prune(mount::NodeId node) {

@@ -16,13 +16,13 @@ namespace picket::fuse {
 
 class Invalidator final : public mount::KernelCache {
  public:
-  // Further names are not sent. They expire within the cache timeout anyway.
+  // Further names that nobody waits for are not sent.
   static constexpr size_t kMaxQueuedNames = 65'536;
 
   Invalidator(PosixEnv& env, Device& device);
 
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
-  void InvalidateEntry(mount::NodeId parent, std::string name) override;
+  void InvalidateEntry(mount::NodeId parent, std::string name, Fn done) override;
   bool Prune(mount::NodeId node) override;
 
   // Sends no more, and waits for those under way until no data has moved for `timeout`: they may be writing back

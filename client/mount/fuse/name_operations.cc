@@ -24,15 +24,15 @@ mount::Kind KindOfMode(mode_t mode) {
   }
 }
 
-// The kernel asks for each name of each path, so the usual case needs no task. False: it has not replied.
+// The kernel asks for each name ten times a second, so the usual case needs no task. False: it has not replied.
 bool LookupAtOnce(fuse_req_t req, fuse_ino_t parent, const char* name) {
   const Services& services = ServicesOf(req);
   const Mono began = services.env.Now();
   const auto thread = static_cast<uint32_t>(fuse_req_ctx(req)->pid);
-  const auto entry = thread != 0 ? services.mount.LookupAtOnce(thread, parent, name) : std::nullopt;
+  const auto entry = services.mount.LookupAtOnce(thread != 0 ? thread : mount::kHiddenProcess, parent, name);
   if (!entry) return false;
   const auto param = CachedParamOf(services, *entry);
-  if (!param || fuse_reply_entry(req, &*param) != 0) services.mount.Forget(entry->node, 1);
+  if (!param || !DeliverEntry(req, *entry, *param)) services.mount.Forget(entry->node, 1);
   if (!param) return false;
   services.stats.AnsweredAtOnce("lookup", began);
   return true;
@@ -43,7 +43,7 @@ Task<Status> Lookup(Request* r, fuse_ino_t parent, std::string name) {
   auto entry = co_await r->mount().Lookup(r->caller(), parent, std::move(name));
   if (entry || entry.error().code != Code::kNotFound || missing_for == 0ns)
     co_return co_await r->ReplyEntry(std::move(entry));
-  const fuse_entry_param missing{.entry_timeout = std::chrono::duration<double>(missing_for).count()};
+  const fuse_entry_param missing{.entry_timeout = SecondsOf(missing_for)};
   fuse_reply_entry(r->raw(), &missing);
   co_return Status();
 }

@@ -1,11 +1,8 @@
 #include "client/mount/fuse/process_status.h"
 
 #include <fcntl.h>
-#include <sched.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
-#include <algorithm>
 #include <array>
 #include <charconv>
 #include <csignal>
@@ -50,80 +47,6 @@ uint64_t NumberAfter(std::string_view text, std::string_view label, int base) {
 // The kernel turns most other fatal signals into a SIGKILL for each thread.
 constexpr uint64_t kEndingSignals =
     1U << (SIGKILL - 1) | 1U << (SIGINT - 1) | 1U << (SIGTERM - 1) | 1U << (SIGHUP - 1) | 1U << (SIGQUIT - 1);
-
-constexpr std::array kProbingCalls = {
-#ifdef SYS_lstat
-    SYS_stat,       SYS_lstat,     SYS_access,
-#endif
-#ifdef SYS_newfstatat
-    SYS_newfstatat,
-#endif
-#ifdef SYS_faccessat2
-    SYS_faccessat2,
-#endif
-    SYS_statx,      SYS_faccessat, SYS_getxattr, SYS_lgetxattr, SYS_listxattr, SYS_llistxattr, SYS_statfs};
-
-mount::SystemCall CallOfOpen(int directory, uint64_t path, uint64_t flags, uint64_t id) {
-  if ((flags & O_PATH) != 0) return {};  // as for chdir
-  if ((flags & (O_CREAT | O_DIRECTORY)) == O_CREAT && (flags & O_ACCMODE) != O_RDONLY) {
-    mount::SystemCall call(mount::Intent::kOther, id);
-    call.created_path = path;
-    call.directory = directory;
-    return call;
-  }
-  if ((flags & (O_ACCMODE | O_CREAT | O_TRUNC)) != O_RDONLY) return {mount::Intent::kOther, id};
-  if ((flags & O_DIRECTORY) == 0) return {mount::Intent::kRead, id};
-  return {(flags & O_NONBLOCK) != 0 ? mount::Intent::kList : mount::Intent::kOther, id};
-}
-
-mount::SystemCall RelyingOnDirectory(mount::SystemCall call) {
-  call.relies_on_directory = true;
-  return call;
-}
-
-mount::SystemCall CallOfUnlinkAt(uint64_t directory, uint64_t flags, uint64_t id) {
-  mount::SystemCall call(mount::Intent::kOther, id);
-  call.unlinks_entry = static_cast<int>(directory) != AT_FDCWD && (flags & AT_REMOVEDIR) == 0;
-  return call;
-}
-
-// The line has the call's number, and in hexadecimal six arguments, the stack pointer and the program counter.
-mount::SystemCall ParseSystemCall(std::string_view line) {
-  std::array<uint64_t, 7> words{};
-  std::string_view rest = line;
-  for (uint64_t& word : words) {
-    const size_t start = rest.find(" 0x");
-    if (start == std::string_view::npos) return {};
-    rest.remove_prefix(start + 3);
-    word = NumberAfter(rest, "", 16);
-  }
-  // A 32-bit program has other numbers, and a worker of io_uring has no stack pointer.
-  if (words.back() <= UINT32_MAX) return {};
-  const auto number = static_cast<int>(NumberAfter(line, "", 10));
-  const uint64_t id = std::hash<std::string_view>()(line);
-  switch (number) {
-#ifdef SYS_open
-    case SYS_open:
-      return CallOfOpen(AT_FDCWD, words[0], words[1], id);
-    case SYS_readlink:
-#endif
-    case SYS_readlinkat:
-      return {mount::Intent::kReadLink, id};
-    case SYS_openat:
-      return CallOfOpen(static_cast<int>(words[0]), words[1], words[2], id);
-    case SYS_unlinkat:
-      return CallOfUnlinkAt(words[0], words[2], id);
-    case SYS_chdir:  // the next one may have the same arguments, and begin where this one ends
-      return RelyingOnDirectory({});
-#ifdef SYS_mkdir
-    case SYS_mkdir:
-#endif
-    case SYS_mkdirat:
-      return RelyingOnDirectory({mount::Intent::kOther, id});
-    default:
-      return {std::ranges::count(kProbingCalls, number) > 0 ? mount::Intent::kProbe : mount::Intent::kOther, id};
-  }
-}
 
 // Empty if it cannot be read.
 std::string ReadProcFile(const std::string& path) {
@@ -191,43 +114,6 @@ std::function<bool()> WatchProcess(uint32_t process) {
   const std::string path = "/proc/" + std::to_string(process);
   const auto directory = std::make_shared<posix::UniqueFd>(::open(path.c_str(), O_PATH | O_CLOEXEC));
   return [directory] { return ::faccessat(directory->get(), "status", F_OK, 0) == 0; };
-}
-
-std::string ReadWorkingDirectoryName(uint32_t thread) {
-  constexpr std::string_view kDeleted = " (deleted)";
-  std::error_code ignored;
-  std::string name = std::filesystem::read_symlink("/proc/" + std::to_string(thread) + "/cwd", ignored).filename();
-  if (name.ends_with(kDeleted)) name.resize(name.size() - kDeleted.size());
-  return name;
-}
-
-bool MayReadIntents() {
-  const std::string release = ReadProcFile("/proc/sys/kernel/osrelease");
-  const std::pair version(NumberAfter(release, "", 10), NumberAfter(release, ".", 10));
-  const uint64_t yama = NumberAfter(ReadProcFile("/proc/sys/kernel/yama/ptrace_scope"), "", 10);
-  return ProcIsOwn() && version >= std::pair<uint64_t, uint64_t>(5, 7) && yama <= (::geteuid() == 0 ? 2U : 0U);
-}
-
-std::string_view IntentReader::ReadLine(uint32_t thread) {
-  OpenFile& file = files_[thread % files_.size()];
-  // The file of a thread that has ended cannot be read, even if its ID is in use again.
-  ssize_t got = file.thread == thread ? ::pread(file.fd.get(), line_.data(), line_.size(), 0) : -1;
-  if (got < 0) {
-    const std::string path = "/proc/" + std::to_string(thread) + "/syscall";
-    file = {thread, posix::UniqueFd(::open(path.c_str(), O_RDONLY | O_CLOEXEC))};
-    got = ::pread(file.fd.get(), line_.data(), line_.size(), 0);
-  }
-  return {line_.data(), static_cast<size_t>(std::max<ssize_t>(got, 0))};
-}
-
-mount::SystemCall IntentReader::Read(uint32_t thread) {
-  constexpr int kAttempts = 4;
-  for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    // On another processor it is about to sleep. Otherwise its request has made this thread take its processor.
-    if (attempt >= kAttempts / 2) ::sched_yield();
-    if (const std::string_view line = ReadLine(thread); !line.starts_with("running")) return ParseSystemCall(line);
-  }
-  return mount::Intent::kNotYetKnown;
 }
 
 }  // namespace picket::fuse

@@ -4,13 +4,11 @@
 // does not.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <vector>
 
 #include "client/mount/options.h"
-#include "common/env/posix/fd.h"
 
 namespace picket::fuse {
 
@@ -33,30 +31,5 @@ std::optional<mount::Birth> ReadBirth(uint32_t process);
 bool HasInodeOpen(uint32_t process, uint64_t inode);
 // See Options::watch_process.
 std::function<bool()> WatchProcess(uint32_t process);
-// Empty if it cannot be read. The kernel asks no file system for it.
-std::string ReadWorkingDirectoryName(uint32_t thread);
-
-// False before Linux 5.7, where execve(2) holds that lock during its lookups too, and if Yama would refuse and log each
-// attempt.
-bool MayReadIntents();
-
-// Keeps the files of recent threads open, because opening one costs several times as much as reading it.
-class IntentReader {
- public:
-  // By the thread's system call. REQUIRES: MayReadIntents, and the thread's lookup is unanswered.
-  mount::SystemCall Read(uint32_t thread);
-
- private:
-  struct OpenFile {
-    uint32_t thread = 0;
-    posix::UniqueFd fd;
-  };
-
-  // Empty if it cannot be read. Valid until the next call.
-  std::string_view ReadLine(uint32_t thread);
-
-  std::array<OpenFile, 32> files_;
-  std::array<char, 256> line_{};
-};
 
 }  // namespace picket::fuse

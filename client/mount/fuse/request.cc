@@ -2,6 +2,8 @@
 
 #include <sys/sysmacros.h>
 
+#include <array>
+
 #include "client/mount/fuse/errno_of.h"
 #include "client/mount/fuse/process_status.h"
 #include "common/env/posix/process/os_user.h"
@@ -38,8 +40,6 @@ timespec TimespecOf(int64_t ns) {
   return {.tv_sec = ns / kSecond - (borrow ? 1 : 0), .tv_nsec = ns % kSecond + (borrow ? kSecond : 0)};
 }
 
-double SecondsOf(Nanos duration) { return std::chrono::duration<double>(duration).count(); }
-
 struct stat StatWithIds(const Services& services, const mount::Attributes& attributes, uint32_t owner, uint32_t group) {
   struct stat status = {};
   status.st_ino = attributes.inode;
@@ -63,10 +63,7 @@ struct stat StatWithIds(const Services& services, const mount::Attributes& attri
 }
 
 fuse_entry_param ParamWithStat(const mount::Entry& entry, const struct stat& status) {
-  return {.ino = entry.node,
-          .attr = status,
-          .attr_timeout = SecondsOf(entry.attributes.valid_for),
-          .entry_timeout = SecondsOf(entry.valid_for)};
+  return {.ino = entry.node, .attr = status, .attr_timeout = SecondsOf(entry.attributes.valid_for)};
 }
 
 }  // namespace
@@ -76,6 +73,15 @@ std::optional<fuse_entry_param> CachedParamOf(const Services& services, const mo
   const auto group = services.groups.CachedIdOf(entry.attributes.group, kNobody);
   if (!owner || !group) return std::nullopt;
   return ParamWithStat(entry, StatWithIds(services, entry.attributes, *owner, *group));
+}
+
+bool DeliverEntry(fuse_req_t request, mount::Entry entry, fuse_entry_param param, const fuse_file_info* file) {
+  bool taken = false;
+  ServicesOf(request).mount.Deliver(std::array{&entry}, [&] {
+    param.entry_timeout = SecondsOf(entry.valid_for);
+    taken = (file != nullptr ? fuse_reply_create(request, &param, file) : fuse_reply_entry(request, &param)) == 0;
+  });
+  return taken;
 }
 
 Request::Request(fuse_req_t request, std::string_view operation)
@@ -157,7 +163,7 @@ Task<Status> Request::ReplyEntry(Result<mount::Entry> entry) {
   if (!entry) co_return Fail(std::move(entry).error());
   const auto param = co_await ParamOf(*entry);
   // The kernel never forgets a lookup that did not reach it.
-  if (!param || fuse_reply_entry(request_, &*param) != 0) mount().Forget(entry->node, 1);
+  if (!param || !DeliverEntry(request_, *entry, *param)) mount().Forget(entry->node, 1);
   if (!param) co_return Fail(param.error());
   co_return Status();
 }

@@ -40,6 +40,9 @@ struct Services {
 
 // Nothing if the owner or the group must be looked up first.
 std::optional<fuse_entry_param> CachedParamOf(const Services& services, const mount::Entry& entry);
+// Replies with the entry, and with `file` as to a creation. False if the kernel has not taken the reply.
+bool DeliverEntry(fuse_req_t request, mount::Entry entry, fuse_entry_param param, const fuse_file_info* file = nullptr);
+inline double SecondsOf(Nanos duration) { return std::chrono::duration<double>(duration).count(); }
 
 class Request {
  public:

@@ -1,12 +1,10 @@
 // Extended attributes. The cluster stores those of the namespaces `user` and `trusted`, and ACLs.
 #include <sys/xattr.h>
 
-#include <algorithm>
-
 #include "client/mount/fuse/acl_xattr.h"
 #include "client/mount/fuse/operations.h"
-#include "client/mount/fuse/process_status.h"
 #include "client/mount/fuse/request.h"
+#include "client/mount/fuse/set_group_id.h"
 
 namespace picket::fuse {
 namespace {
@@ -48,30 +46,11 @@ Task<Status> GetAcl(Request* r, fuse_ino_t node, bool defaults, size_t room) {
   co_return ReplySized(r, co_await EncodeAcl(std::move(*acl), defaults, &services.users, &services.groups), room);
 }
 
-// Setting an ACL clears the set-group-ID bit unless the caller is root or in the file's group. The kernel leaves that
-// to the file system, and the master does not judge the users of a volume.
-Task<Status> ClearSetGroupIdOfOutsider(Request* r, fuse_ino_t node) {
-  const fuse_ctx caller = *fuse_req_ctx(r->raw());
-  if (caller.uid == 0) co_return Status();
-  const auto file = co_await r->mount().GetAttributes(r->caller(), node);
-  if (!file) co_return Fail(file.error());
-  if ((file->mode & S_ISGID) == 0) co_return Status();
-  std::vector<uint32_t> groups = ReadProcessStatus(r->caller().pid).groups;
-  groups.push_back(caller.gid);
-  if (std::ranges::any_of(groups, [&](uint32_t id) { return std::to_string(id) == file->group; })) co_return Status();
-  const mount::AttributeChange change{.mode = file->mode & ~static_cast<uint32_t>(S_ISGID)};
-  const auto changed = co_await r->mount().SetAttributes(r->caller(), node, change);
-  if (!changed) co_return Fail(changed.error());
-  co_return Status();
-}
-
 Task<Status> SetAcl(Request* r, fuse_ino_t node, bool defaults, std::string value) {
   r->MarkAsChange();
   const auto acl = co_await DecodeAcl(std::move(value), defaults, &r->services().users, &r->services().groups);
   if (!acl) co_return Fail(acl.error());
-  if (r->services().identity == Identity::kNumbers && !defaults && !acl->entries().empty()) {
-    PICKET_CO_TRY(co_await ClearSetGroupIdOfOutsider(r, node));
-  }
+  if (!defaults && !acl->entries().empty()) PICKET_CO_TRY(co_await ClearSetGroupIdOfOutsider(r, node));
   co_return r->Reply(co_await r->mount().SetAcl(r->caller(), node, defaults, *acl));
 }
 

@@ -8,11 +8,11 @@
 
 namespace picket::mount {
 
-Task<Result<HandleId>> Directories::Open(Caller caller, NodeId id, proto::Route* route, bool may_defer) {
+Task<Result<HandleId>> Directories::Open(Caller caller, NodeId id) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   const auto listing = std::make_shared<Listing>(*node, Caller{.user = caller.user, .pid = caller.pid});
-  const Status loaded = co_await Load(listing, "", kFirstPageEntries, route, may_defer);
+  const Status loaded = co_await Load(listing, "", kFirstPageEntries, caller.by_path);
   if (!loaded) co_return FailOfNode(loaded.error());
   const HandleId handle = handles_.NewId();
   open_[handle] = listing;
@@ -26,12 +26,11 @@ int Directories::Listing::IndexAfter(const std::string& name) const {
   return static_cast<int>(next - entries.begin());
 }
 
-Task<Status> Directories::Load(ListingRef listing, std::string after, uint32_t limit, proto::Route* route,
-                               bool may_defer) {
+Task<Status> Directories::Load(ListingRef listing, std::string after, uint32_t limit, std::optional<Mono> by_path) {
   const uint64_t entry_changes = listing->node->entry_changes;
   Answer<proto::ListResponse> answer{{}, env_.Now()};
   if (!listing->node->removed) {
-    answer = co_await cache_.List(listing->opener, listing->node, after, limit, route, may_defer);
+    answer = co_await cache_.List({.user = listing->opener.user, .by_path = by_path}, listing->node, after, limit);
   }
   Result<proto::ListResponse>& page = answer.value;
   if (!page) co_return Fail(std::move(page).error());
@@ -168,7 +167,8 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::ReadFrom(Caller caller, L
     const proto::FileStatus& status = listing->entries[index];
     const std::string& name = status.name();
     if (!fits(name)) break;
-    Entry entry = enters ? nodes_.EntryOf(*parent, *nodes_.Enter(parent, name, status, listing->as_of))
+    Entry entry = enters ? cache_.EntryOf(listing->opener.user, *parent, name,
+                                          *nodes_.Enter(parent, name, status, listing->as_of))
                          : Entry{.attributes = AttributesOf(status, NodeTable::KeyOf(*parent, name, status))};
     offset = listing->offsets->Add(offset, *std::exchange(previous, &name), name);
     entries.push_back({name, offset, std::move(entry)});

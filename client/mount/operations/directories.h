@@ -24,8 +24,7 @@ class Directories {
   Directories(Env& env, const Options& options, MetadataCache& cache, NodeTable& nodes, Handles& handles)
       : env_(env), options_(options), cache_(cache), nodes_(nodes), handles_(handles) {}
 
-  // See MetadataCache::List for the route.
-  Task<Result<HandleId>> Open(Caller caller, NodeId node, proto::Route* route, bool may_defer);
+  Task<Result<HandleId>> Open(Caller caller, NodeId node);
   Task<Result<std::vector<DirectoryEntry>>> Read(Caller caller, HandleId id, uint64_t offset, bool plus, Fits fits);
   // The same without a handle.
   Task<Result<std::vector<DirectoryEntry>>> ReadShared(Caller caller, NodeId id, uint64_t offset, bool plus, Fits fits);
@@ -57,8 +56,7 @@ class Directories {
   };
   using ListingRef = std::shared_ptr<Listing>;
 
-  Task<Status> Load(ListingRef listing, std::string after, uint32_t limit, proto::Route* route = nullptr,
-                    bool may_defer = false);
+  Task<Status> Load(ListingRef listing, std::string after, uint32_t limit, std::optional<Mono> by_path = {});
   // Makes the page follow that name.
   Task<Status> Reach(Caller caller, ListingRef listing, std::string name);
   // The name after which the listing goes on at `offset`. Nothing: that is beyond its end.

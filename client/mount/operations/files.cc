@@ -51,50 +51,39 @@ Task<Result<Created>> Files::Create(Caller caller, NodeId parent_id, std::string
   }
 }
 
-Task<Result<Created>> Files::CreateUnconfirmed(Caller caller, NodeId parent_id, std::string name, NewNode made,
-                                               OpenFlags flags, proto::Route route) {
-  if (caller.pid != kHiddenProcess) told_stale_.erase(caller.pid);
-  if (const auto parent = names_.ParentToChange(caller, parent_id, name)) {
-    auto created = co_await CreateNew(caller, *parent, std::move(name), made, flags, std::move(route));
-    if (created) co_return created;
-  }
-  if (const auto parent = nodes_.Get(parent_id)) (*parent)->being_filled = false;
-  NoteStale(caller.pid);
-  co_return Fail(Error(Code::kStaleGeneration, "the path must be looked up before the file is created")
-                     .WithDetail(ErrorDetail::kNameMoved));
-}
-
-Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::string name, NewNode made, OpenFlags flags,
-                                       proto::Route route) {
+Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::string name, NewNode made, OpenFlags flags) {
   auto request = names_.NewRequest<proto::CreateRequest>(caller, *parent, name, made);
   request.set_replication(options_.replication);
   request.set_reserve(flags.write);
   request.set_checks_room(true);
-  if (!route.path().empty() && !PICKET_MUTANT(mount_create_route)) *request.mutable_route() = std::move(route);
   if (flags.exclusive) request.mutable_conditions()->set_if_absent(true);  // a hidden file may have reserved the name
   *request.mutable_limits() = sessions_.limits();
   if (parent->owned) co_await writes_.LimitSessions();
+  const auto question = co_await names_.BeginAddition(caller, parent);
+  if (!question) co_return Fail(question.error());
+  question->Stamp(request.mutable_caller());
   Client client;
   auto answer = co_await sessions_.Create(caller, std::move(request), &client);
-  if (!answer) co_return Fail(std::move(answer).error());
-  parent->being_filled = true;
-  const NodeTable::Use node(nodes_, names_.Added(parent, name, answer->status(), answer->revision()));
+  const auto added = names_.Added(caller, *question, name, answer);
+  if (!added) co_return Fail(added.error());
+  const NodeTable::Use node(nodes_, *added);
   if (attachment_.Holds(client) && node->session() == nullptr) {
     if (Status begun = sessions_.Begin(node.ref(), client, OpenedSession::Of(std::move(*answer))); !begun) {
       nodes_.Forget(node->id, 1);
       co_return Fail(std::move(begun).error());
     }
     node->cached = node->content();
-    if (attachment_.confirms_routes() && caller.pid != kHiddenProcess) node->session()->creator = caller.pid;
+    if (attachment_.confirms_routes()) node->session()->creator = caller.pid;
     writes_.CloseIfIdle(node.ref());
   }
-  co_return Created{nodes_.EntryOf(*parent, *node), AddHandle(caller, node.ref(), flags)};
+  co_return Created{names_.EntryOf(caller, *parent, name, *node), AddHandle(caller, node.ref(), flags)};
 }
 
 Task<Result<Created>> Files::OpenExisting(Caller caller, NodeId parent, std::string name, OpenFlags flags) {
   auto entry = co_await names_.Lookup(caller, parent, std::move(name));
   if (!entry) co_return Fail(std::move(entry).error());
-  const NodeRef node = *nodes_.Get(entry->node);
+  const NodeRef node = nodes_.Get(entry->node).value_or(nullptr);
+  if (!node) co_return Misdirected();
   Result<Opened> opened = Stale("the name leads to a special file");
   if (entry->attributes.kind == Kind::kFile) {
     opened = co_await OpenNode(caller, node, flags, /*looked_up=*/true);
@@ -128,7 +117,7 @@ void Files::NoteStale(uint32_t pid) {
   told_stale_[pid] = {env_.Now()};
 }
 
-// Unless the kernel caches names, each walk has looked its names up itself, and it is safe to take it for the last.
+// Without `cache_names`, each walk has passed only current names, and it is safe to take it for the last.
 bool Files::MayBeLastWalk(uint32_t pid) const {
   const auto told = told_stale_.find(pid);
   if (told == told_stale_.end()) return false;
@@ -137,7 +126,7 @@ bool Files::MayBeLastWalk(uint32_t pid) const {
   return pid != kHiddenProcess || age < kHiddenRepeatedWithin;
 }
 
-Task<Result<Opened>> Files::Open(Caller caller, NodeId id, OpenFlags flags, std::optional<FileAnswer> answer) {
+Task<Result<Opened>> Files::Open(Caller caller, NodeId id, OpenFlags flags) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   const bool repeated = MayBeLastWalk(caller.pid);
@@ -145,7 +134,7 @@ Task<Result<Opened>> Files::Open(Caller caller, NodeId id, OpenFlags flags, std:
   const bool shared = caller.pid == kHiddenProcess && !options_.cache_names;
   if (!shared) told_stale_.erase(caller.pid);
   if (flags.execute) caller.user = attachment_.Executing(caller.user);
-  auto opened = co_await OpenNode(caller, *node, flags, repeated, answer);
+  auto opened = co_await OpenNode(caller, *node, flags, repeated);
   if (opened || !IsFenced(opened.error().code)) co_return opened;
   if (!repeated) NoteStale(caller.pid);
   if (!repeated || flags.execute || !co_await HasVanished(caller, *node, opened.error())) co_return opened;
@@ -156,7 +145,8 @@ Task<Result<Opened>> Files::Open(Caller caller, NodeId id, OpenFlags flags, std:
 }
 
 Task<bool> Files::HasVanished(Caller caller, NodeRef node, Error error) {
-  if (error.code != Code::kStaleGeneration || node->in_snapshot() || PICKET_MUTANT(mount_opens_vanished)) {
+  if (error.code != Code::kStaleGeneration || error.detail == ErrorDetail::kNameMoved || node->in_snapshot() ||
+      PICKET_MUTANT(mount_opens_vanished)) {
     co_return false;
   }
   if (!fence_.CheckProcess(caller) || (!caller.locks.empty() && !fence_.CheckJob(caller))) co_return false;
@@ -167,15 +157,14 @@ Task<bool> Files::HasVanished(Caller caller, NodeRef node, Error error) {
   co_return !exists && exists.error().code == Code::kNotFound;
 }
 
-Task<Result<Opened>> Files::OpenNode(Caller caller, NodeRef node, OpenFlags flags, bool looked_up,
-                                     std::optional<FileAnswer> answer) {
+Task<Result<Opened>> Files::OpenNode(Caller caller, NodeRef node, OpenFlags flags, bool looked_up) {
   if (flags.write) PICKET_CO_TRY(fence_.CheckWritable(*node));
   if (flags.write) PICKET_CO_TRY(fence_.CheckJob(caller));
   if (flags.truncate) PICKET_CO_TRY(fence_.MayChange(caller, *node));
   const NodeTable::Use use(nodes_, node);
   co_await names_.AwaitRemovals(node);
   ++node->active->opening;
-  auto opened = co_await Prepare(std::move(caller), node, flags, looked_up, answer);
+  auto opened = co_await Prepare(std::move(caller), node, flags, looked_up);
   --node->active->opening;
   if (opened) co_return opened;
   co_await names_.ReleaseIfUnused(node);
@@ -184,20 +173,15 @@ Task<Result<Opened>> Files::OpenNode(Caller caller, NodeRef node, OpenFlags flag
   co_return FailOfNode(std::move(opened).error());
 }
 
-Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags, bool looked_up,
-                                    std::optional<FileAnswer> answer) {
+Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags, bool looked_up) {
   // Whatever ended a dead node, ESTALE makes the kernel look up a new one.
   if (!co_await fence_.Confirm(node)) co_return Stale("the node is dead");
   if (node->owned) co_return co_await OpenOwned(std::move(caller), std::move(node), flags);
   (void)co_await writes_.StoreAttributes(node);
   if (flags.write) co_await reports_.ReportOpening(caller.user, node);
   const bool by_name = !looked_up && node->names.size() == 1 && node->name_count() == 1;
-  Result<uint64_t> revision;
-  if (answer && env_.Now() - answer->received < kOpenedWithin && RightsToOpen(flags) == kReadRight && !node->removed) {
-    revision = answer->revision;
-  } else {
-    revision = co_await Ask(caller, node, flags, by_name);
-  }
+  Result<uint64_t> revision = co_await Ask(caller, node, flags, by_name);
+  if (!revision && revision.error().detail == ErrorDetail::kNameMoved) co_return Fail(revision.error());
   // The file had the name during this call, and the kernel will not try again.
   if (!revision && IsFenced(revision.error().code) && looked_up && !PICKET_MUTANT(mount_opens_replaced)) {
     if (auto replaced = co_await AskForReplaced(caller, node, flags)) {
@@ -234,23 +218,27 @@ Task<Result<Opened>> Files::OpenOwned(Caller caller, NodeRef node, OpenFlags fla
   co_return opened;
 }
 
-Task<Result<proto::GetFileResponse>> Files::AskAt(Caller caller, std::string path, bool locate) {
+Task<Result<proto::GetFileResponse>> Files::AskAt(Caller caller, NodeRef node, std::string path, bool locate) {
   const Client client = attachment_.As(caller.user);
-  if (locate) {
-    while (true) {
-      auto file = co_await client->chunks()->Locate(path, 0, ChunkReader::kLocatePage);
-      if (file || !IsTransient(file.error()) || !CheckWanted(caller)) co_return file;
-      co_await env_.Sleep(100ms);
-    }
-  }
   proto::StatRequest request;
-  request.set_path(std::move(path));
-  auto answer = co_await client->Ask<proto::StatResponse>(proto::STAT, request);
-  if (!answer) co_return Fail(std::move(answer).error());
-  proto::GetFileResponse file;
-  file.set_revision(answer->revision());
-  file.mutable_status()->Swap(answer->mutable_status());
-  co_return file;
+  request.set_path(path);
+  while (true) {
+    PICKET_CO_TRY(co_await lease_.Admit(caller.by_path, node));
+    const uint64_t holder = lease_.Stamp(caller, request.mutable_caller());
+    Result<proto::GetFileResponse> file;
+    if (locate) {
+      const auto sent = holder != 0 ? std::optional(request.caller().name_holder()) : std::nullopt;
+      file = co_await client->chunks()->Locate(path, 0, ChunkReader::kLocatePage, sent);
+    } else if (auto answer = co_await client->Ask<proto::StatResponse>(proto::STAT, request)) {
+      file->set_revision(answer->revision());
+      file->mutable_status()->Swap(answer->mutable_status());
+    } else {
+      file = Fail(std::move(answer).error());
+    }
+    if (!file && lease_.WasRefused(holder, file.error())) continue;
+    if (file || !locate || !IsTransient(file.error()) || !CheckWanted(caller)) co_return file;
+    co_await env_.Sleep(100ms);
+  }
 }
 
 Task<Result<uint64_t>> Files::Ask(Caller caller, NodeRef node, OpenFlags flags, bool by_name) {
@@ -258,12 +246,13 @@ Task<Result<uint64_t>> Files::Ask(Caller caller, NodeRef node, OpenFlags flags, 
   const NodeRef parent = nodes_.Get(name.parent).value_or(nullptr);
   const bool locate = flags.read && !flags.execute && !flags.truncate;
   const Mono asked = env_.Now();
-  auto file = co_await AskAt(caller, parent ? parent->PathOf(name.name) : node->Path(), locate);
+  auto file = co_await AskAt(caller, node, parent ? parent->PathOf(name.name) : node->Path(), locate);
   const bool replaced =
       file ? file->status().inode() != node->key.first || file->status().as_of() != node->status.as_of()
            : file.error().code == Code::kNotFound || file.error().detail == ErrorDetail::kSpecialFile;
   if (replaced) {
-    if (parent && nodes_.Child(*parent, name.name) == node) nodes_.DropName(*parent, name.name);
+    if (parent) names_.NoteReplaced(*parent, name.name, node);
+    if (!parent) nodes_.Expire(*node);
     co_return Stale("the name no longer leads to this file");
   }
   if (!file) co_return Fail(std::move(file).error());

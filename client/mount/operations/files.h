@@ -10,17 +10,11 @@
 
 namespace picket::mount {
 
-// A lookup has located the file for reading, as the user who now opens it.
-struct FileAnswer {
-  uint64_t revision = 0;
-  Mono received;
-};
-
 class Files {
  public:
   Files(Env& env, const Options& options, Attachment& attachment, NodeTable& nodes, Handles& handles, Fence& fence,
         Revalidation& revalidation, Sessions& sessions, Writes& writes, Locks& locks, Names& names, SetIds& set_ids,
-        OpenFileReports& reports)
+        OpenFileReports& reports, NameLease& lease)
       : env_(env),
         options_(options),
         attachment_(attachment),
@@ -33,14 +27,11 @@ class Files {
         locks_(locks),
         names_(names),
         set_ids_(set_ids),
-        reports_(reports) {}
+        reports_(reports),
+        lease_(lease) {}
 
   Task<Result<Created>> Create(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags);
-  // The same if the master has confirmed neither the route nor that the name is free (I751). Whatever it refuses, the
-  // error is ESTALE, so that the kernel looks the path up properly.
-  Task<Result<Created>> CreateUnconfirmed(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags,
-                                          proto::Route route);
-  Task<Result<Opened>> Open(Caller caller, NodeId node, OpenFlags flags, std::optional<FileAnswer> answer);
+  Task<Result<Opened>> Open(Caller caller, NodeId node, OpenFlags flags);
   Task<Status> Flush(HandleRef handle, uint64_t lock_owner);
   Task<Status> Fsync(Caller caller, HandleRef handle, bool data_only);
   Task<> Release(HandleId id);
@@ -50,29 +41,25 @@ class Files {
   void NoteStale(uint32_t pid);
   // Whether that may be so. ESTALE would then reach the program (I947).
   bool MayBeLastWalk(uint32_t pid) const;
-  Task<Result<proto::GetFileResponse>> AskAt(Caller caller, std::string path, bool locate);
 
  private:
   static constexpr size_t kMaxToldStale = 1024;
   static constexpr Nanos kRepeatedWithin = 1s;  // only with cache_names
   static constexpr Nanos kHiddenRepeatedWithin = 10s;
   static constexpr Nanos kLookupRepeatedWithin = 100ms;
-  static constexpr Nanos kOpenedWithin = 100ms;  // of its lookup
 
   struct ToldStale {
     Mono when;
     bool name_missing = false;  // at the latest lookup, which ended at `when`
   };
 
-  Task<Result<Created>> CreateNew(Caller caller, NodeRef parent, std::string name, NewNode made, OpenFlags flags,
-                                  proto::Route route = {});
+  Task<Result<Created>> CreateNew(Caller caller, NodeRef parent, std::string name, NewNode made, OpenFlags flags);
   Task<Result<Created>> OpenExisting(Caller caller, NodeId parent, std::string name, OpenFlags flags);
   // `looked_up`: the kernel has just looked the name up, and will not do so again.
-  Task<Result<Opened>> OpenNode(Caller caller, NodeRef node, OpenFlags flags, bool looked_up,
-                                std::optional<FileAnswer> answer = {});
-  Task<Result<Opened>> Prepare(Caller caller, NodeRef node, OpenFlags flags, bool looked_up,
-                               std::optional<FileAnswer> answer);
+  Task<Result<Opened>> OpenNode(Caller caller, NodeRef node, OpenFlags flags, bool looked_up);
+  Task<Result<Opened>> Prepare(Caller caller, NodeRef node, OpenFlags flags, bool looked_up);
   Task<Result<Opened>> OpenOwned(Caller caller, NodeRef node, OpenFlags flags);
+  Task<Result<proto::GetFileResponse>> AskAt(Caller caller, NodeRef node, std::string path, bool locate);
   // Gets the status as that user, and checks the rights. Returns the master's revision.
   Task<Result<uint64_t>> Ask(Caller caller, NodeRef node, OpenFlags flags, bool by_name);
   // The same for a file that has just lost its name. Nothing if that is not possible.
@@ -94,6 +81,7 @@ class Files {
   Names& names_;
   SetIds& set_ids_;
   OpenFileReports& reports_;
+  NameLease& lease_;
   // Threads whose open got ESTALE. The kernel repeats an open only once.
   std::map<uint32_t, ToldStale> told_stale_;
 };

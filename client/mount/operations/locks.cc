@@ -116,7 +116,6 @@ Task<Result<bool>> Locks::TakeGuard(Caller caller, HandleRef handle, FileLock lo
   if (!*guard || !attachment_.Holds((*guard)->client)) co_return false;
   NoteHeld(caller, *handle, lock, /*flock=*/true).guard = *guard;
   if (previous && previous->owner != lock.owner) node->active->locks.erase(*previous);
-  nodes_.cache_period().NoteOwnChange();
   // The last holder may have used any interface.
   if (!PICKET_MUTANT(mount_guard_catches_up)) co_await CatchUp(caller, env_.Now());
   if (!CheckWanted(caller) || handle->released) {

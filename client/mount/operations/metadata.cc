@@ -84,7 +84,7 @@ Task<Result<Attributes>> Metadata::Get(Caller caller, NodeId id) {
   if (!found) co_return Fail(found.error());
   const NodeRef& node = *found;
   const bool expired = env_.Now() >= node->valid_until && !PICKET_MUTANT(mount_attributes_expire);
-  if ((expired || node->written_elsewhere()) && (!node->removed || node->kept())) {
+  if ((expired || node->written_elsewhere()) && (!node->removed || node->kept()) && !node->pruned) {
     const Status fetched = co_await revalidation_.Renew(caller, node);
     // fstat(2) needs no rights.
     const bool open = node->active && node->active->handles > 0;
@@ -207,7 +207,7 @@ Task<Status> Metadata::Access(Caller caller, NodeId id, uint32_t rights) {
   if (!node) co_return Fail(node.error());
   if ((rights & kWriteRight) != 0) PICKET_CO_TRY(fence_.CheckWritable(**node));
   (void)co_await writes_.StoreAttributes(*node);
-  Status allowed = co_await cache_.Access(caller, *node, rights);
+  Status allowed = co_await cache_.Access(caller.user, *node, rights);
   // The file has been replaced. The kernel would look the name up again only once, and that file may be gone too.
   if (!allowed && allowed.error().code == Code::kNotFound && !(*node)->names.empty()) {
     const Node::Name name = (*node)->names.back();
@@ -334,6 +334,7 @@ Task<Status> Metadata::SetAcl(Caller caller, NodeId id, bool defaults, proto::Ac
   if (!answer) co_return FailOfNode(std::move(answer).error());
   nodes_.Update(**node, std::move(*answer->mutable_status()), asked);
   if ((*node)->owned) nodes_.Expire(**node);
+  if ((*node)->is_directory() && !defaults) cache_.RightsChanged((*node)->status.mod_revision());
   co_await revalidation_.Invalidate(id, -1, 0);  // the kernel has the old mode
   co_return Status();
 }

@@ -75,7 +75,7 @@ Task<> Names::AwaitRemovals(NodeRef node) {
   while (node->removals > 0) co_await removal_ended_.Wait();
 }
 
-Task<Result<Entry>> Names::Lookup(Caller caller, NodeId parent_id, std::string name, proto::Route route) {
+Task<Result<Entry>> Names::Lookup(Caller caller, NodeId parent_id, std::string name) {
   const auto parent = nodes_.Get(parent_id);
   if (!parent) co_return Fail(parent.error());
   if (!IsUtf8(name)) co_return Fail(Code::kNotFound, "no name is invalid UTF-8");
@@ -86,16 +86,29 @@ Task<Result<Entry>> Names::Lookup(Caller caller, NodeId parent_id, std::string n
   }
   const NodeRef before = nodes_.Child(**parent, name);
   const uint64_t changes = (*parent)->entry_changes;
-  auto answer = co_await cache_.AskName(caller.user, *parent, name, std::move(route));
+  auto answer = co_await cache_.Name(caller, *parent, name);
   if (!answer.value && answer.value.error().detail == ErrorDetail::kNameMoved) co_return Fail(answer.value.error());
   // The kernel does not lock the directory for this. An answer must not undo what this mount has done to the name.
   if ((*parent)->entry_changes != changes && nodes_.Child(**parent, name) != before) {
     co_return co_await Lookup(std::move(caller), parent_id, std::move(name));
   }
-  co_return co_await Enter(std::move(caller), *parent, std::move(name), std::move(answer));
+  co_return co_await Found(std::move(caller), *parent, std::move(name), std::move(answer));
 }
 
-Task<Result<Entry>> Names::Enter(Caller caller, NodeRef parent, std::string name, Answer<proto::FileStatus> answer) {
+std::optional<Entry> Names::LookupAtOnce(NodeId parent_id, const std::string& name) {
+  const NodeRef parent = nodes_.Get(parent_id).value_or(nullptr);
+  const NodeRef node = parent ? nodes_.RecentChild(*parent, name) : nullptr;
+  if (!node || !lease_.Use()) return std::nullopt;
+  return nodes_.Revisit(*node);
+}
+
+void Names::NoteReplaced(Node& parent, const std::string& name, const NodeRef& node) {
+  if (nodes_.Child(parent, name) != node) return;
+  nodes_.DropName(parent, name);
+  cache_.Forget(parent, name);
+}
+
+Task<Result<Entry>> Names::Found(Caller caller, NodeRef parent, std::string name, Answer<proto::FileStatus> answer) {
   auto& [status, as_of] = answer;
   if (!status) {
     if (status.error().code == Code::kNotFound) nodes_.DropName(*parent, name);
@@ -107,12 +120,14 @@ Task<Result<Entry>> Names::Enter(Caller caller, NodeRef parent, std::string name
     }
     ++known->lookups;
     nodes_.Expire(*known);
+    known->named_under.reset();
     co_return nodes_.EntryOf(*parent, *known);
   }
   if (const NodeRef known = nodes_.OfInode(status->inode())) std::ignore = fence_.Check(known);
   const NodeRef node = nodes_.Enter(parent, name, std::move(*status), as_of);
   if (node->written_elsewhere()) co_await revalidation_.Measure(caller.user, node);
-  co_return nodes_.EntryOf(*parent, *node);
+  if (node->invalidations_below > 0) co_await lost_names_.AwaitInvalidationsBelow(node);
+  co_return EntryOf(caller, *parent, name, *node);
 }
 
 Result<NodeRef> Names::ParentToChange(const Caller& caller, NodeId parent_id, const std::string& name) const {
@@ -123,10 +138,34 @@ Result<NodeRef> Names::ParentToChange(const Caller& caller, NodeId parent_id, co
   return parent;
 }
 
-NodeRef Names::Added(const NodeRef& parent, const std::string& name, proto::FileStatus status, uint64_t revision) {
-  nodes_.EntriesChanged(*parent, revision, status.type() == proto::DIRECTORY ? 1 : 0);
-  cache_.NoteAdded(*parent, name, revision);
-  return nodes_.Enter(parent, name, std::move(status), env_.Now());
+Task<Result<Names::Question>> Names::BeginAddition(Caller caller, NodeRef parent) {
+  if (parent->pruned) {
+    const NewNode made{.kind = Kind::kDirectory, .mode = parent->status.mode()};
+    auto request = NewRequest<proto::MkdirRequest>(caller, *parent->pruned->parent, parent->pruned->name, made);
+    request.set_parents(true);
+    PICKET_CO_TRY(co_await fence_.Change<proto::MkdirResponse>(caller, nullptr, proto::MKDIR, std::move(request)));
+  }
+  co_return cache_.Begin(std::move(parent));
+}
+
+NodeRef Names::Enter(const Caller& caller, const Question& question, const std::string& name,
+                     const proto::FileStatus& status, uint64_t revision, const proto::Promises& granted) {
+  const NodeRef& parent = question.directory;
+  cache_.NoteChange(caller.user, question, name, &status, revision, granted);
+  nodes_.EntriesChanged(*parent, revision, status.type() == proto::DIRECTORY ? 1 : 0, granted, question.asked);
+  return nodes_.Enter(parent, name, status, env_.Now());
+}
+
+template <class Response, class Request>
+Task<Result<Entry>> Names::Add(Caller caller, NodeRef parent, std::string name, proto::Method method, Request request) {
+  const auto question = co_await BeginAddition(caller, parent);
+  if (!question) co_return Fail(question.error());
+  question->Stamp(request.mutable_caller());
+  const auto node =
+      Added(caller, *question, name, co_await fence_.Change<Response>(caller, nullptr, method, std::move(request)));
+  if (!node) co_return Fail(node.error());
+  (*node)->complete = (*node)->owned && (*node)->is_directory();
+  co_return EntryOf(caller, *parent, name, **node);
 }
 
 Task<Result<Entry>> Names::Mknod(Caller caller, NodeId parent_id, std::string name, NewNode made, std::string target) {
@@ -143,35 +182,16 @@ Task<Result<Entry>> Names::Mknod(Caller caller, NodeId parent_id, std::string na
       special.set_device_minor(made.device_minor);
     }
   }
-  auto answer = co_await fence_.Change<proto::NewNameResponse>(caller, nullptr, proto::MAKE_NODE, std::move(request));
-  if (!answer) co_return Fail(std::move(answer).error());
-  co_return nodes_.EntryOf(**parent, *Added(*parent, name, std::move(*answer->mutable_status()), answer->revision()));
+  co_return co_await Add<proto::NewNameResponse>(std::move(caller), *parent, std::move(name), proto::MAKE_NODE,
+                                                 std::move(request));
 }
 
 Task<Result<Entry>> Names::Mkdir(Caller caller, NodeId parent_id, std::string name, NewNode made) {
   const auto parent = ParentToChange(caller, parent_id, name);
   if (!parent) co_return Fail(parent.error());
-  const uint64_t position = cache_.position();
-  auto answer = co_await fence_.Change<proto::MkdirResponse>(
-      caller, nullptr, proto::MKDIR, NewRequest<proto::MkdirRequest>(caller, **parent, name, made));
-  if (!answer) co_return Fail(std::move(answer).error());
-  cache_.NoteMade(caller.user, *answer, position);
-  const NodeRef directory = Added(*parent, name, std::move(*answer->mutable_status()), answer->revision());
-  directory->being_filled = true;
-  directory->complete = directory->owned;
-  co_return nodes_.EntryOf(**parent, *directory);
-}
-
-Task<> Names::KeepFromPruning(Caller caller, NodeRef parent, std::string name) {
-  const NodeRef node = nodes_.Child(*parent, name);
-  if (!node || !node->status.implicit() || node->kept_from_pruning || !fence_.CheckWritable(*node)) co_return;
-  auto request = NewRequest<proto::MkdirRequest>(caller, *parent, name, {});
-  request.set_parents(true);
-  request.mutable_conditions()->set_if_revision(node->status.create_revision());
-  caller = holders_.WithLocks(std::move(caller));
-  // A master that takes no changes must not keep anybody out of a directory.
-  const auto kept = co_await fence_.Change<proto::MkdirResponse>(caller, nullptr, proto::MKDIR, std::move(request));
-  node->kept_from_pruning = kept.has_value();
+  auto request = NewRequest<proto::MkdirRequest>(caller, **parent, name, made);
+  co_return co_await Add<proto::MkdirResponse>(std::move(caller), *parent, std::move(name), proto::MKDIR,
+                                               std::move(request));
 }
 
 Task<Result<Entry>> Names::Link(Caller caller, NodeId node_id, NodeId parent_id, std::string name) {
@@ -185,17 +205,20 @@ Task<Result<Entry>> Names::Link(Caller caller, NodeId node_id, NodeId parent_id,
   proto::LinkRequest request;
   request.set_existing((*node)->Path());
   request.set_path((*parent)->PathOf(name));
-  auto answer = co_await fence_.Change<proto::NewNameResponse>(caller, *node, proto::LINK, std::move(request));
-  if (!answer) co_return Fail(std::move(answer).error());
-  if ((*node)->owned) {
+  const auto question = co_await BeginAddition(caller, *parent);
+  if (!question) co_return Fail(question.error());
+  question->Stamp(request.mutable_caller());
+  const auto answer = co_await fence_.Change<proto::NewNameResponse>(caller, *node, proto::LINK, std::move(request));
+  if (answer && (*node)->owned) {
     (*node)->status.set_link_count((*node)->name_count() + 1);
     nodes_.Expire(**node);
   }
-  co_return nodes_.EntryOf(**parent, *Added(*parent, name, std::move(*answer->mutable_status()), answer->revision()));
+  const auto linked = Added(caller, *question, name, answer);
+  if (!linked) co_return Fail(linked.error());
+  co_return EntryOf(caller, **parent, name, **linked);
 }
 
-Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, proto::FileType type,
-                           uint64_t only_inode) {
+Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, proto::FileType type) {
   const auto parent = ParentToChange(caller, parent_id, name);
   if (!parent) co_return Fail(parent.error());
   NameCountTurn counting;
@@ -204,21 +227,21 @@ Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, pr
   proto::DeleteRequest request;
   request.set_path((*parent)->PathOf(name));
   request.set_only_type(type);
-  if (!PICKET_MUTANT(mount_unlink_checks)) request.set_only_inode(only_inode);
   request.set_ignore_upload_prefixes(type == proto::DIRECTORY);
   request.set_skip_trash(!options_.trash || type == proto::DIRECTORY);
   request.set_user(attachment_.NameOf(caller.user));
   request.set_keep(removal.keeps());
+  const Question question = cache_.Begin(*parent);
+  question.Stamp(request.mutable_caller());
   Client client;
   const auto answer = co_await fence_.Change<proto::DeleteResponse>(caller, nullptr, proto::DELETE, request, &client);
-  if (!answer && only_inode != 0 && RefusalOf(answer.error()) == 0) {
-    const Code code = answer.error().code;
-    if (code == Code::kConflict || code == Code::kNotFound)
-      co_return Fail(Error(Code::kStaleGeneration, "the name no longer leads to the listed file")
-                         .WithDetail(ErrorDetail::kNameMoved));
+  if (!answer) {
+    if (answer.error().code != Code::kNotEmpty) cache_.Forget(**parent, name);
+    co_return Fail(answer.error());
   }
-  if (!answer) co_return Fail(answer.error());
-  nodes_.EntriesChanged(**parent, answer->revision(), type == proto::DIRECTORY ? -1 : 0);
+  cache_.NoteChange(caller.user, question, name, nullptr, answer->revision(), answer->promises());
+  nodes_.EntriesChanged(**parent, answer->revision(), type == proto::DIRECTORY ? -1 : 0, answer->promises(),
+                        question.asked);
   nodes_.NoteRemoved(**parent, name);
   counting.turn.Release();
   co_await Removed(removal.node(), removal.keeps(), answer->kept_inode(), client);
@@ -231,6 +254,8 @@ Task<Status> Names::Rename(Caller caller, NodeId parent_id, std::string name, No
   if (!from) co_return Fail(from.error());
   const auto to = ParentToChange(caller, new_parent_id, new_name);
   if (!to) co_return Fail(to.error());
+  const auto target = co_await BeginAddition(caller, *to);
+  if (!target) co_return Fail(target.error());
   NameCountTurn counting;
   if (!no_replace) co_await HoldNameCount(&nodes_, nodes_.Child(**to, new_name), /*from_names=*/2, &counting);
   const NodeRef moved = nodes_.Child(**from, name);
@@ -241,23 +266,46 @@ Task<Status> Names::Rename(Caller caller, NodeId parent_id, std::string name, No
   request.set_overwrite(!no_replace);
   request.set_replace_empty_directory(!no_replace);
   request.set_keep_replaced(removal.keeps());
+  const Question source = cache_.Begin(*from);
+  if (source.ticket.period != 0) target->Stamp(request.mutable_caller());
   Client client;
   const auto answer = co_await fence_.Change<proto::RenameResponse>(caller, nullptr, proto::RENAME, request, &client);
-  if (!answer) co_return Fail(answer.error());
-  if (moved && moved == removal.node()) co_return Status();  // two names of one file
+  if (!answer || (moved && moved == removal.node())) {  // or two names of one file
+    cache_.Forget(**from, name);
+    cache_.Forget(**to, new_name);
+    co_return answer ? Status() : Fail(answer.error());
+  }
+  NoteRenamed(caller, source, name, *target, new_name, *answer, moved);
   const int left = moved && moved->is_directory() ? 1 : 0;
   const int entered = removal.node() ? 0 : left;
-  nodes_.EntriesChanged(**from, answer->revision(), *from == *to ? entered - left : -left);
-  nodes_.EntriesChanged(**to, answer->revision(), entered);
-  nodes_.DropName(**from, name);
-  nodes_.DropName(**to, new_name);
-  if (moved && !moved->failure) {
-    nodes_.AddName(**to, new_name, *moved);
-    nodes_.Expire(*moved);
-  }
+  nodes_.EntriesChanged(**from, answer->revision(), *from == *to ? entered - left : -left, answer->promises(),
+                        source.asked);
+  nodes_.EntriesChanged(**to, answer->revision(), entered, answer->promises(), source.asked);
   counting.turn.Release();
   co_await Removed(removal.node(), removal.keeps(), answer->kept_inode(), client);
+  if (moved) co_await lease_.Carry(moved);
   co_return Status();
+}
+
+void Names::NoteRenamed(const Caller& caller, const Question& from, const std::string& name, const Question& to,
+                        const std::string& new_name, const proto::RenameResponse& answer, const NodeRef& moved) {
+  const auto& changed = answer.promises().changed();
+  const bool told = moved && !changed.empty() && changed.rbegin()->inode() == moved->key.first;
+  if (moved && (!told || moved->owned)) nodes_.Expire(*moved);
+  if (told) {
+    cache_.NoteMoved(caller.user, from, name, *changed.rbegin(), answer.revision());
+    cache_.NoteChange(caller.user, to, new_name, &*changed.rbegin(), answer.revision(), answer.promises());
+    nodes_.Update(*moved, *changed.rbegin(), from.asked);
+  } else {
+    cache_.Forget(*from.directory, name);
+    cache_.Forget(*to.directory, new_name);
+  }
+  if (moved && moved->is_directory() && from.directory != to.directory) cache_.RightsChanged(answer.revision());
+  nodes_.DropName(*from.directory, name);
+  nodes_.DropName(*to.directory, new_name);
+  if (!moved || moved->failure) return;
+  nodes_.AddName(*to.directory, new_name, *moved);
+  cache_.NoteName(caller.user, *to.directory, new_name, *moved);
 }
 
 Task<> Names::Removed(NodeRef node, bool asked_to_keep, uint64_t kept_inode, Client client) {

@@ -4,7 +4,6 @@
 #include <string>
 
 #include "client/mount/state/kept_releases.h"
-#include "client/mount/state/lock_holders.h"
 #include "client/mount/state/revalidation.h"
 #include "proto/links.pb.h"
 
@@ -15,29 +14,28 @@ Status CheckEntryName(const std::string& name);
 
 class Names {
  public:
+  using Question = MetadataCache::Question;
+
   Names(Env& env, const Options& options, Attachment& attachment, NodeTable& nodes, Fence& fence, MetadataCache& cache,
-        Revalidation& revalidation, const LockHolders& holders, KeptReleases& releases)
+        NameLease& lease, LostNames& lost_names, Revalidation& revalidation, KeptReleases& releases)
       : env_(env),
         options_(options),
         attachment_(attachment),
         nodes_(nodes),
         fence_(fence),
         cache_(cache),
+        lease_(lease),
+        lost_names_(lost_names),
         revalidation_(revalidation),
-        holders_(holders),
         releases_(releases) {}
 
-  // Asks the master, which also confirms the route to the parent.
-  Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name, proto::Route route = {});
-  // Completes a lookup that has its answer.
-  Task<Result<Entry>> Enter(Caller caller, NodeRef parent, std::string name, Answer<proto::FileStatus> answer);
+  Task<Result<Entry>> Lookup(Caller caller, NodeId parent, std::string name);
+  // Nothing unless the name is promised, and has been looked up a moment ago.
+  std::optional<Entry> LookupAtOnce(NodeId parent, const std::string& name);
   Task<Result<Entry>> Mknod(Caller caller, NodeId parent, std::string name, NewNode made, std::string target);
   Task<Result<Entry>> Mkdir(Caller caller, NodeId parent, std::string name, NewNode made);
-  // If that name is a directory which S3 would remove with its last object, asks the master to keep it.
-  Task<> KeepFromPruning(Caller caller, NodeRef parent, std::string name);
   Task<Result<Entry>> Link(Caller caller, NodeId node, NodeId parent, std::string name);
-  // With `only_inode`, ESTALE if the name leads to another one.
-  Task<Status> Remove(Caller caller, NodeId parent, std::string name, proto::FileType type, uint64_t only_inode = 0);
+  Task<Status> Remove(Caller caller, NodeId parent, std::string name, proto::FileType type);
   Task<Status> Rename(Caller caller, NodeId parent, std::string name, NodeId new_parent, std::string new_name,
                       bool no_replace);
 
@@ -56,8 +54,21 @@ class Names {
     request.set_group(numeric ? caller.user->group : call.group);
     return request;
   }
-  // Enters what the master has just created.
-  NodeRef Added(const NodeRef& parent, const std::string& name, proto::FileStatus status, uint64_t revision);
+  // Before a request that adds a name. A directory that was pruned is made again.
+  Task<Result<Question>> BeginAddition(Caller caller, NodeRef parent);
+  // After it. Returns the node of what the master has created.
+  template <class Response>
+  Result<NodeRef> Added(const Caller& caller, const Question& question, const std::string& name,
+                        const Result<Response>& answer) {
+    if (answer) return Enter(caller, question, name, answer->status(), answer->revision(), answer->promises());
+    cache_.Forget(*question.directory, name);
+    return Fail(answer.error());
+  }
+  Entry EntryOf(const Caller& caller, const Node& parent, const std::string& name, Node& node) {
+    return cache_.EntryOf(caller.user, parent, name, node);
+  }
+  // The master has shown that the name no longer leads to the node.
+  void NoteReplaced(Node& parent, const std::string& name, const NodeRef& node);
 
   // Returns when no call is removing a name of the node. One that began before an open does not keep the file.
   Task<> AwaitRemovals(NodeRef node);
@@ -66,6 +77,14 @@ class Names {
 
  private:
   class Removal;
+  Task<Result<Entry>> Found(Caller caller, NodeRef parent, std::string name, Answer<proto::FileStatus> answer);
+  NodeRef Enter(const Caller& caller, const Question& question, const std::string& name,
+                const proto::FileStatus& status, uint64_t revision, const proto::Promises& granted);
+  template <class Response, class Request>
+  Task<Result<Entry>> Add(Caller caller, NodeRef parent, std::string name, proto::Method method, Request request);
+  // Applies the answer to the known answers and to `moved`, which may be null.
+  void NoteRenamed(const Caller& caller, const Question& from, const std::string& name, const Question& to,
+                   const std::string& new_name, const proto::RenameResponse& answer, const NodeRef& moved);
   // The name no longer leads to `node`, which may be null.
   Task<> Removed(NodeRef node, bool asked_to_keep, uint64_t kept_inode, Client client);
 
@@ -75,8 +94,9 @@ class Names {
   NodeTable& nodes_;
   Fence& fence_;
   MetadataCache& cache_;
+  NameLease& lease_;
+  LostNames& lost_names_;
   Revalidation& revalidation_;
-  const LockHolders& holders_;
   KeptReleases& releases_;
   Signal removal_ended_{env_};
 };

@@ -357,8 +357,12 @@ Task<Status> Writes::StoreTime(NodeRef node, std::shared_ptr<Session> session, i
 Task<Status> Writes::StoreAttributes(NodeRef node) {
   if (node->session() == nullptr || !node->session()->attributes) co_return Status();
   const NodeTable::Use use(nodes_, node);
-  const auto turn = co_await node->active->session_turn.Lock();
-  co_return co_await StoreAttributesInTurn(node);
+  while (true) {
+    auto turn = co_await node->active->session_turn.Lock();
+    const Status stored = co_await StoreAttributesInTurn(node);
+    turn.Release();
+    if (stored || !co_await OutwaitsReadOnly(node, stored.error())) co_return stored;
+  }
 }
 
 // As at a close, they yield to another client's later change of the owner, mode or ACL.
@@ -377,7 +381,6 @@ Task<Status> Writes::StoreAttributesInTurn(NodeRef node) {
     if (wanted.has_mode() && !outdated) request.set_mode(wanted.mode());
     if (wanted.has_atime_ns()) request.set_atime_ns(wanted.atime_ns());
     status = co_await session->client->SetAttributes(std::move(request));
-    nodes_.cache_period().NoteOwnChange();
   }
   if (!status) co_return FailOfNode(std::move(status).error());
   session->attributes.reset();
@@ -392,6 +395,20 @@ Task<Status> Writes::Commit(NodeRef node, bool close) {
   PICKET_CO_TRY(co_await fence_.Confirm(node));
   const auto turn = co_await node->active->session_turn.Lock();
   co_return co_await CommitInTurn(node, close);
+}
+
+// A database would take a master that is read-only for a while for a broken disk.
+Task<bool> Writes::OutwaitsReadOnly(NodeRef node, Error cause) {
+  if (!node->owned || node->failure || !IsReadOnlyForNow(cause) || PICKET_MUTANT(volume_change_waits)) co_return false;
+  co_await env_.Sleep(kRetryPeriod);
+  co_return true;
+}
+
+Task<Status> Writes::CommitForChange(NodeRef node, bool close) {
+  while (true) {
+    const Status committed = co_await Commit(node, close);
+    if (committed || !co_await OutwaitsReadOnly(node, committed.error())) co_return committed;
+  }
 }
 
 Task<> Writes::PublishSynced(std::shared_ptr<Session> session, bool urgent) {
@@ -494,7 +511,6 @@ Task<Status> Writes::CommitSession(NodeRef node, std::shared_ptr<Session> sessio
   if (session->mtime_ns == 0) {
     // A close takes 0 for the present time.
     auto status = co_await session->client->SetTime(node->Path(), 0);
-    nodes_.cache_period().NoteOwnChange();
     if (status) nodes_.Update(*node, std::move(*status), asked);
   }
   co_return Status();
@@ -532,6 +548,14 @@ Task<Status> Writes::TruncateInTurn(Caller caller, NodeRef node, uint64_t length
 }
 
 Task<Status> Writes::Truncate(Caller caller, NodeRef node, uint64_t length, bool only_grow) {
+  while (true) {
+    const Status cut = co_await TruncateOnce(caller, node, length, only_grow);
+    if (cut || !co_await OutwaitsReadOnly(node, cut.error())) co_return cut;
+    PICKET_CO_TRY(CheckWanted(caller));
+  }
+}
+
+Task<Status> Writes::TruncateOnce(Caller caller, NodeRef node, uint64_t length, bool only_grow) {
   PICKET_CO_TRY(CheckFileEnd(length, 0));
   co_await fence_.AwaitReleased(caller.locks);
   const NodeTable::Use use(nodes_, node);
@@ -551,6 +575,14 @@ Task<Status> Writes::Truncate(Caller caller, NodeRef node, uint64_t length, bool
 }
 
 Task<Status> Writes::Empty(Caller caller, NodeRef node) {
+  while (true) {
+    const Status emptied = co_await EmptyOnce(caller, node);
+    if (emptied || !co_await OutwaitsReadOnly(node, emptied.error())) co_return emptied;
+    PICKET_CO_TRY(CheckWanted(caller));
+  }
+}
+
+Task<Status> Writes::EmptyOnce(Caller caller, NodeRef node) {
   PICKET_CO_TRY(co_await fence_.Confirm(node));
   const auto turn = co_await node->active->session_turn.Lock();
   PICKET_CO_TRY(fence_.Check(node));

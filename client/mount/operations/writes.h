@@ -34,6 +34,8 @@ class Writes {
   // Makes all writes durable. With `close` it also ends the session, so that other clients can write.
   // After a refusal the session stays, and the commit is repeated in the background.
   Task<Status> Commit(NodeRef node, bool close);
+  // The same for a call that goes on to change the file. The sole writer waits while the master takes no changes.
+  Task<Status> CommitForChange(NodeRef node, bool close);
   // fsync(2). With `data_only` the modification time is stored a moment later.
   Task<Status> Sync(NodeRef node, bool data_only);
   // With `only_grow`, a file that is long enough stays as it is.
@@ -68,6 +70,10 @@ class Writes {
   static constexpr Nanos kRetryPeriod = 1s;
   static constexpr Nanos kIdleSessionTimeout = 1s;
 
+  // Whether a call that has failed is to be repeated, which it is after a pause. REQUIRES: it holds no turn.
+  Task<bool> OutwaitsReadOnly(NodeRef node, Error cause);
+  Task<Status> TruncateOnce(Caller caller, NodeRef node, uint64_t length, bool only_grow);
+  Task<Status> EmptyOnce(Caller caller, NodeRef node);
   // Returns when the node has a session with room in its buffer.
   Task<Status> Admit(Caller caller, NodeRef node, bool for_pages);
   // Has others give up their memory. False if that cannot help, because the cluster refuses all that they hold.

@@ -1,4 +1,4 @@
-// For how long names and attributes may be cached.
+// For how long attributes may be cached, and names with `cache_names`.
 //
 // A mount cannot make every kernel drop a name without harm (I398). So when it takes over a lock from another mount, it
 // waits until what is cached has expired. It then caches nothing for a while, so that the next turn need not wait.
@@ -25,10 +25,6 @@ class CachePeriod {
     if (expired > env_.Now()) co_await env_.Sleep(expired - env_.Now());
   }
 
-  // The master has answered a change or a lock of this mount. No known answer may hide it, or what preceded it.
-  void NoteOwnChange() { last_own_change_ = env_.Now(); }
-  Mono last_own_change() const { return last_own_change_; }
-
  private:
   static constexpr Nanos kSuspension = 10s;
   static constexpr Nanos kKernelSlack = 30ms;  // it counts in ticks, and from when it gets the answer
@@ -39,7 +35,6 @@ class CachePeriod {
   const Nanos timeout_;
   Mono suspended_since_;
   Mono suspended_until_;
-  Mono last_own_change_;
 };
 
 }  // namespace picket::mount

@@ -10,8 +10,6 @@
 namespace picket::mount {
 namespace {
 
-bool IsReadOnlyForNow(const Error& error) { return error.code == Code::kSafeMode || error.code == Code::kReadOnly; }
-
 bool HoldsSomething(const Node& node) {
   return node.active && (node.active->session || node.active->kept_by || !node.active->locks.empty());
 }
@@ -22,7 +20,8 @@ Task<Status> RecoverIfOpen(Client client, uint64_t inode, uint64_t generation, b
   const auto status = co_await client->Stat(PathAt(inode));
   if (!status) co_return status.error().code == Code::kNotFound ? Status() : Fail(status.error());
   if (!status->open() || status->generation() != generation) co_return Status();
-  if (!known) {
+  const bool kept = status->has_link_count() && status->link_count() == 0;  // it is no lock, and has no lease to show
+  if (!known && !kept) {
     const auto shown = co_await client->ShowLease(PathAt(inode));
     if (!shown) co_return Fail(shown.error());
     if (shown->lease().generation() != generation || shown->lease().lock()) co_return Status();

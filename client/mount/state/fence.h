@@ -20,6 +20,7 @@
 #include "client/core/write/write_failure.h"
 #include "client/mount/state/handles.h"
 #include "client/mount/state/interruptible.h"
+#include "client/mount/state/name_lease.h"
 
 namespace picket::mount {
 
@@ -27,6 +28,10 @@ inline std::unexpected<Error> Stale(std::string message) { return Fail(Code::kSt
 
 // The answer says nothing about the request, so a new one may succeed.
 inline bool IsTransient(const Error& error) { return IsRetryable(error.code) && error.code != Code::kSafeMode; }
+
+inline bool IsReadOnlyForNow(const Error& error) {
+  return error.code == Code::kSafeMode || error.code == Code::kReadOnly;
+}
 
 // For a call about a node itself: if its file is gone, the error is ESTALE as in NFS.
 inline std::unexpected<Error> FailOfNode(Error error) {
@@ -37,14 +42,16 @@ inline std::unexpected<Error> FailOfNode(Error error) {
 class Fence {
  public:
   Fence(Env& env, KernelCache& kernel, const Options& options, Counters& counters, Attachment& attachment,
-        NodeTable& nodes, const Handles& handles)
+        NodeTable& nodes, const Handles& handles, NameLease& lease, LostNames& lost_names)
       : env_(env),
         kernel_(kernel),
         options_(options),
         counters_(counters),
         attachment_(attachment),
         nodes_(nodes),
-        handles_(handles) {}
+        handles_(handles),
+        lease_(lease),
+        lost_names_(lost_names) {}
 
   void Kill(const NodeRef& node, Error cause);
   // The node's writer has failed. Its session ends, and the node dies.
@@ -82,14 +89,21 @@ class Fence {
     const auto process = std::make_shared<CallingProcess>(caller);
     while (true) {
       if (attachment_.id() == 0) PICKET_CO_TRY(co_await attachment_.Ensure());
+      PICKET_CO_TRY(co_await lease_.Admit(caller.by_path, subject));
       if (subject) PICKET_CO_TRY(Check(subject));
       PICKET_CO_TRY(CheckProcess(caller));
       const Client client = attachment_.For(caller);
       if (!attachment_.Holds(client)) continue;
       if constexpr (requires { request.holder(); }) request.set_holder(client->id().value);
+      const uint64_t holder = lease_.Stamp(caller, request.mutable_caller());
+      std::optional<LostNames::OwnRemoval> removal;
+      if (method == proto::DELETE || method == proto::RENAME) removal.emplace(lost_names_);
       auto answer = co_await client->Change<Response>(method, request).OnBehalfOf(process.get());
       if (!answer && answer.error().code == Code::kOvertaken && process->HasLeft()) co_return Interrupted();
-      nodes_.cache_period().NoteOwnChange();
+      if (!answer && lease_.WasRefused(holder, answer.error())) continue;
+      // A duplicate of the request may be executed after safe mode, and the master would recall nothing for it.
+      const bool applies_itself = request.caller().name_holder().period() != 0;
+      if (!answer && answer.error().code == Code::kSafeMode && applies_itself) lease_.Abandon(holder);
       if (used != nullptr) *used = client;
       if (answer || !co_await ShouldRepeat(client, answer.error(), process.get())) co_return answer;
     }
@@ -142,6 +156,8 @@ class Fence {
   Attachment& attachment_;
   NodeTable& nodes_;
   const Handles& handles_;
+  NameLease& lease_;
+  LostNames& lost_names_;
   std::optional<Error> volume_lost_;
   std::multimap<HandleId, LostLock> lost_locks_;
   // Processes and files that /proc has shown to be unrelated. A process inherits nothing later, but its ID is reused.

@@ -35,6 +35,7 @@ struct Handle {
   void Authorize(Caller* caller) const {
     caller->user = user;
     caller->locks = locks;
+    caller->by_path.reset();
   }
 };
 

@@ -21,15 +21,7 @@ KnownAnswers::Record* KnownAnswers::Find(const UserRef& user, uint64_t inode) {
   const auto found = records_.find(KeyOf(user, inode));
   if (found == records_.end()) return nullptr;
   Record& record = found->second;
-  if (record.serial < cleared_at_) {
-    Erase(found);
-    return nullptr;
-  }
-  if (std::exchange(record.rights_era, rights_era_) != rights_era_) {
-    record.allowed = 0;
-    if (record.directory) record.directory->missing.clear();
-    Recount(record);
-  }
+  if (std::exchange(record.rights_era, rights_era_) != rights_era_) record.allowed = 0;
   by_use_.splice(by_use_.end(), by_use_, record.use);
   return &record;
 }
@@ -40,62 +32,57 @@ KnownAnswers::Record* KnownAnswers::FindAllowed(const UserRef& user, uint64_t in
 }
 
 bool KnownAnswers::Allows(const UserRef& user, uint64_t inode, uint32_t rights) {
-  return FindAllowed(user, inode, rights) != nullptr;
+  const Record* const record = FindAllowed(user, inode, rights);
+  return record != nullptr && record->HasStatus();
 }
 
-std::optional<proto::FileStatus> KnownAnswers::StatusOf(const UserRef& user, const std::string& name,
-                                                        const Name& target) {
-  const Record* const record = Find(user, target.inode);
-  if (record == nullptr || record->status_serial == 0 || record->status_serial != target.status_serial) {
-    return std::nullopt;
-  }
+std::optional<proto::FileStatus> KnownAnswers::StatusOf(const UserRef& user, uint64_t inode, const std::string& name) {
+  const Record* const record = Find(user, inode);
   proto::FileStatus status;
-  if (!status.ParseFromString(record->status)) return std::nullopt;
+  if (record == nullptr || !record->HasStatus() || !status.ParseFromString(record->status)) return std::nullopt;
   status.set_name(name);
   return status;
 }
 
 std::optional<proto::FileStatus> KnownAnswers::FindStatus(const UserRef& user, uint64_t inode) {
-  const Record* const record = FindAllowed(user, inode, kReachOnly);
-  if (record == nullptr) return std::nullopt;
-  return StatusOf(user, "", {inode, record->status_serial});
+  return FindAllowed(user, inode, kReachOnly) != nullptr ? StatusOf(user, inode, "") : std::nullopt;
+}
+
+const KnownAnswers::Name* KnownAnswers::FindName(const UserRef& user, uint64_t directory, const std::string& name) {
+  const Record* const record = FindAllowed(user, directory, kExecuteRight);
+  if (record == nullptr || !record->directory) return nullptr;
+  const auto found = record->directory->names.find(name);
+  return found != record->directory->names.end() && IsHeld(found->second.promise) ? &found->second : nullptr;
 }
 
 std::optional<proto::FileStatus> KnownAnswers::FindEntry(const UserRef& user, uint64_t directory,
                                                          const std::string& name) {
-  const Record* const record = FindAllowed(user, directory, kExecuteRight);
-  if (record == nullptr || !record->directory) return std::nullopt;
-  const auto target = record->directory->names.find(name);
-  if (target == record->directory->names.end()) return std::nullopt;
-  return StatusOf(user, name, target->second);
+  const Name* const target = FindName(user, directory, name);
+  return target != nullptr ? StatusOf(user, target->inode, name) : std::nullopt;
 }
 
-bool KnownAnswers::HasSubdirectory(const UserRef& user, uint64_t directory, const std::string& name, uint64_t inode) {
-  const Record* const parent = FindAllowed(user, directory, kExecuteRight);
-  const Record* const child = Find(user, inode);
-  if (parent == nullptr || !parent->directory || child == nullptr) return false;
-  const auto target = parent->directory->names.find(name);
-  if (target == parent->directory->names.end() || target->second.inode != inode) return false;
-  // Since then, a deletion would have erased the child's record, and a rename would have begun a new era.
-  const uint64_t seen = target->second.status_serial;
-  return seen > child->serial && (seen > rights_era_ || seen == child->status_serial);
+PromiseRef KnownAnswers::PromiseOn(const UserRef& user, uint64_t directory, const std::string& name, uint64_t inode) {
+  const Name* const target = FindName(user, directory, name);
+  return target != nullptr && target->inode == inode ? target->promise : nullptr;
 }
 
 bool KnownAnswers::IsMissing(const UserRef& user, uint64_t directory, const std::string& name) {
-  const Record* const record = Find(user, directory);
-  return record != nullptr && record->directory && record->directory->missing.contains(name);
+  const Record* const record = FindAllowed(user, directory, kExecuteRight);
+  if (record == nullptr || !record->directory) return false;
+  const Directory& known = *record->directory;
+  return IsHeld(known.entries) && !known.names.contains(name) && (known.Lists(name) || known.missing.contains(name));
 }
 
 std::optional<proto::ListResponse> KnownAnswers::FindPage(const UserRef& user, uint64_t directory,
                                                           const std::string& after, int limit) {
   const Record* const record = FindAllowed(user, directory, kReadRight);
-  if (record == nullptr || !record->directory) return std::nullopt;
+  if (record == nullptr || !record->directory || !IsHeld(record->directory->entries)) return std::nullopt;
   const Directory& known = *record->directory;
   const auto end = known.listed_to_end ? known.names.end() : known.names.upper_bound(std::max(after, known.listed_to));
   proto::ListResponse page;
   auto next = known.names.upper_bound(after);
   for (; next != end && page.entries_size() < limit; ++next) {
-    auto status = StatusOf(user, next->first, next->second);
+    auto status = StatusOf(user, next->second.inode, next->first);
     if (!status) return std::nullopt;
     *page.add_entries() = std::move(*status);
   }
@@ -106,11 +93,17 @@ std::optional<proto::ListResponse> KnownAnswers::FindPage(const UserRef& user, u
 
 // ---- keeping ---------------------------------------------------------------------------------------
 
+void KnownAnswers::Directory::Rely(const PromiseRef& promise) {
+  if (std::exchange(entries, promise) == promise) return;
+  listed_to.clear();
+  listed_to_end = false;
+  missing.clear();
+}
+
 KnownAnswers::Record& KnownAnswers::Add(const UserRef& user, uint64_t inode) {
   if (Record* const known = Find(user, inode)) return *known;
   Record& record = records_[KeyOf(user, inode)];
   record.user = user;
-  record.serial = ++serial_;
   record.rights_era = rights_era_;
   record.use = by_use_.insert(by_use_.end(), KeyOf(user, inode));
   Recount(record);
@@ -123,59 +116,85 @@ KnownAnswers::Record& KnownAnswers::AddDirectory(const UserRef& user, uint64_t i
   return record;
 }
 
-KnownAnswers::Record& KnownAnswers::AddStatus(const UserRef& user, const proto::FileStatus& status) {
-  Record& record = Add(user, status.inode());
-  // An open file grows without any change at the master.
-  if (status.open()) {
-    record.status_serial = 0;
-    return record;
-  }
-  record.status = status.SerializeAsString();
-  // A file that is found under its new name before any poll must not keep the old one.
-  const bool changed = std::exchange(record.mod_revision, status.mod_revision()) != status.mod_revision();
-  if (changed || record.status_serial == 0) record.status_serial = ++serial_;
-  return record;
+void KnownAnswers::Allow(Record& record, uint32_t rights, uint64_t revision) const {
+  if (revision >= rights_revision_) record.allowed |= 1U << rights;
 }
 
-void KnownAnswers::KeepStatus(const UserRef& user, const proto::FileStatus& status) {
-  AddStatus(user, status).allowed |= 1U << kReachOnly;
+void KnownAnswers::SetStatus(Record& record, const proto::FileStatus& status, uint64_t revision) const {
+  const bool changed = std::exchange(record.mod_revision, status.mod_revision()) != status.mod_revision();
+  // The loss of a right to a directory is reported by itself.
+  if (changed && status.type() != proto::DIRECTORY) record.allowed &= 1U << kReachOnly;
+  record.revision = revision;
+  record.status.clear();
+  if (!changed_.ChangedAfter(status.inode(), revision) || PICKET_MUTANT(mount_status_overtaken)) {
+    status.AppendToString(&record.status);
+  }
+}
+
+void KnownAnswers::AddStatus(const UserRef& user, const proto::FileStatus& status, uint64_t revision,
+                             const PromiseRef& promise) {
+  if (!promise) return;
+  Record& record = Add(user, status.inode());
+  if (record.HasStatus() && record.revision > revision) return;
+  record.promise = promise;
+  record.gaps = promise->gaps;
+  SetStatus(record, status, revision);
+  Allow(record, kReachOnly, revision);
+}
+
+void KnownAnswers::KeepStatus(const UserRef& user, const proto::FileStatus& status, uint64_t revision,
+                              const PromiseRef& promise) {
+  AddStatus(user, status, revision, promise);
   Trim();
 }
 
 void KnownAnswers::KeepEntry(const UserRef& user, uint64_t directory, const std::string& name,
-                             const proto::FileStatus& status) {
-  Record& child = AddStatus(user, status);
-  child.allowed |= 1U << kReachOnly;
+                             const proto::FileStatus& status, uint64_t revision, const Promises::Grant& grant) {
+  const PromiseRef promise = grant.On(name, status);
+  if (!promise) return ForgetName(directory, name);
+  AddStatus(user, status, revision, promise);
   Record& parent = AddDirectory(user, directory);
-  parent.allowed |= 1U << kExecuteRight;
-  parent.directory->names[name] = {status.inode(), child.status_serial};
+  Allow(parent, kExecuteRight, revision);
+  parent.directory->Rely(grant.entries());
+  parent.directory->names[name] = {.inode = status.inode(), .promise = promise};
   parent.directory->missing.erase(name);
   Recount(parent);
   Trim();
 }
 
 // It grants no right, because the answer is the same if the directory is in another user's trash.
-void KnownAnswers::KeepMissing(const UserRef& user, uint64_t directory, const std::string& name) {
+void KnownAnswers::KeepMissing(const UserRef& user, uint64_t directory, const std::string& name,
+                               const PromiseRef& entries) {
+  if (!entries) return ForgetName(directory, name);
   Record& parent = AddDirectory(user, directory);
-  if (parent.directory->names.erase(name) > 0) parent.directory->ForgetListing();
-  parent.directory->missing.insert(name);
+  Directory& known = *parent.directory;
+  if (known.names.erase(name) > 0) known.Rely(nullptr);
+  known.Rely(entries);
+  if (!known.Lists(name)) known.missing.insert(name);
   Recount(parent);
   Trim();
 }
 
 void KnownAnswers::KeepPage(const UserRef& user, uint64_t directory, const std::string& after,
-                            const proto::ListResponse& page) {
+                            const proto::ListResponse& page, const Promises::Grant& grant) {
   if (page.is_file() || (page.more() && page.entries().empty())) return;
   Record& parent = AddDirectory(user, directory);
-  parent.allowed |= 1U << kReadRight;
   Directory& known = *parent.directory;
+  known.Rely(grant.entries());
   const std::string& last = page.entries().empty() ? after : page.entries().rbegin()->name();
   known.names.erase(known.names.upper_bound(after), page.more() ? known.names.upper_bound(last) : known.names.end());
+  bool promised = known.entries != nullptr;
   for (const proto::FileStatus& status : page.entries()) {
-    known.names[status.name()] = {status.inode(), AddStatus(user, status).status_serial};
+    const PromiseRef promise = grant.On(status.name(), status);
+    if (!promise) continue;
+    promised = true;
+    AddStatus(user, status, page.revision(), promise);
+    known.names[status.name()] = {.inode = status.inode(), .promise = promise};
     known.missing.erase(status.name());
   }
-  if (after <= known.listed_to) {
+  Allow(parent, kReadRight, page.revision());
+  if (promised) Allow(parent, kExecuteRight, page.revision());  // a promise needs that right
+  if (known.entries && after <= known.listed_to) {
     known.listed_to = std::max(known.listed_to, last);
     known.listed_to_end = known.listed_to_end || !page.more();
   }
@@ -183,27 +202,54 @@ void KnownAnswers::KeepPage(const UserRef& user, uint64_t directory, const std::
   Trim();
 }
 
-void KnownAnswers::KeepRights(const UserRef& user, uint64_t inode, uint32_t rights) {
-  Add(user, inode).allowed |= 1U << rights;
-  Trim();
+void KnownAnswers::KeepRights(const UserRef& user, uint64_t inode, uint32_t rights, uint64_t revision) {
+  Record* const record = Find(user, inode);
+  if (record != nullptr && record->HasStatus() && record->mod_revision <= revision) Allow(*record, rights, revision);
 }
 
-// ---- dropping --------------------------------------------------------------------------------------
+// ---- changing and dropping -------------------------------------------------------------------------
 
-void KnownAnswers::InodeChanged(uint64_t inode, bool deleted) {
-  for (auto at = records_.lower_bound({inode, nullptr}); at != records_.end() && at->first.first == inode;) {
-    Record& record = at->second;
-    if (deleted || !record.directory) {
-      at = Erase(at);
-      continue;
-    }
-    // The rights to a directory change only with RightsChanged, and each of its names with its own inode.
-    record.status_serial = 0;
-    record.directory->missing.clear();
-    record.directory->ForgetListing();
-    Recount(record);
-    ++at;
+template <class Visit>
+void KnownAnswers::ForEachUser(uint64_t inode, Visit visit) {
+  for (auto at = records_.lower_bound({inode, nullptr}); at != records_.end() && at->first.first == inode; ++at) {
+    visit(at->second);
   }
+}
+
+void KnownAnswers::ForgetName(uint64_t directory, const std::string& name, const UserRef& user,
+                              const PromiseRef& entries) {
+  ForEachUser(directory, [&](Record& record) {
+    if (!record.directory) return;
+    record.directory->names.erase(name);
+    record.directory->Rely(record.user == user ? entries : nullptr);
+    Recount(record);
+  });
+}
+
+void KnownAnswers::Update(const proto::FileStatus& status) {
+  changed_.Note(status.inode(), status.mod_revision());
+  ForEachUser(status.inode(), [&](Record& record) {
+    const bool known = record.status.empty() ? record.mod_revision > status.mod_revision()
+                                             : record.mod_revision >= status.mod_revision();
+    if (!known && record.IsReported()) SetStatus(record, status, status.mod_revision());
+  });
+}
+
+void KnownAnswers::InodeChanged(uint64_t inode, uint64_t revision) {
+  changed_.Note(inode, revision);
+  ForEachUser(inode, [revision](Record& record) {
+    if (record.revision < revision) record.status.clear();
+  });
+}
+
+void KnownAnswers::ForgetStatus(uint64_t inode, uint64_t revision) {
+  changed_.Note(inode, revision);
+  ForEachUser(inode, [](Record& record) { record.promise.reset(); });
+}
+
+void KnownAnswers::RightsChanged(uint64_t revision) {
+  ++rights_era_;
+  rights_revision_ = std::max(rights_revision_, revision);
 }
 
 void KnownAnswers::Recount(Record& record) {
@@ -212,14 +258,13 @@ void KnownAnswers::Recount(Record& record) {
   items_ = items_ + items - std::exchange(record.items, items);
 }
 
-KnownAnswers::Records::iterator KnownAnswers::Erase(Records::iterator record) {
-  items_ -= record->second.items;
-  by_use_.erase(record->second.use);
-  return records_.erase(record);
-}
-
 void KnownAnswers::Trim() {
-  while (items_ > max_items_) Erase(records_.find(by_use_.front()));
+  while (items_ > max_items_) {
+    const auto oldest = records_.find(by_use_.front());
+    items_ -= oldest->second.items;
+    by_use_.pop_front();
+    records_.erase(oldest);
+  }
 }
 
 }  // namespace picket::mount

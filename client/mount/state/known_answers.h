@@ -1,7 +1,7 @@
 // What the master has answered about names, attributes, listings and rights. Pure.
 //
-// An answer is found only for the user who got it (I482). It goes when its inode is reported as changed, so
-// ChangeStream knows up to when it is true. Beyond the bound, the records that were used longest ago go too.
+// An answer is found only for the user who got it (I482), and only while the promise that came with it is held. A
+// status also goes when its inode is reported as changed. Beyond the bound, the records that were used longest ago go.
 #pragma once
 
 #include <list>
@@ -12,6 +12,7 @@
 #include <string>
 
 #include "client/mount/state/attachment.h"
+#include "client/mount/state/promises.h"
 
 namespace picket::mount {
 
@@ -26,54 +27,70 @@ class KnownAnswers {
 
   std::optional<proto::FileStatus> FindStatus(const UserRef& user, uint64_t inode);
   std::optional<proto::FileStatus> FindEntry(const UserRef& user, uint64_t directory, const std::string& name);
-  // Unlike FindEntry, it outlasts changes of the subdirectory's own entries.
-  bool HasSubdirectory(const UserRef& user, uint64_t directory, const std::string& name, uint64_t inode);
+  // Null unless the name is known to lead to that inode.
+  PromiseRef PromiseOn(const UserRef& user, uint64_t directory, const std::string& name, uint64_t inode);
   bool IsMissing(const UserRef& user, uint64_t directory, const std::string& name);
   std::optional<proto::ListResponse> FindPage(const UserRef& user, uint64_t directory, const std::string& after,
                                               int limit);
   bool Allows(const UserRef& user, uint64_t inode, uint32_t rights);
 
-  void KeepStatus(const UserRef& user, const proto::FileStatus& status);
-  void KeepEntry(const UserRef& user, uint64_t directory, const std::string& name, const proto::FileStatus& status);
-  void KeepMissing(const UserRef& user, uint64_t directory, const std::string& name);
-  void KeepPage(const UserRef& user, uint64_t directory, const std::string& after, const proto::ListResponse& page);
-  void KeepRights(const UserRef& user, uint64_t inode, uint32_t rights);
+  // `revision`: the answer lacks no change up to it.
+  void KeepStatus(const UserRef& user, const proto::FileStatus& status, uint64_t revision, const PromiseRef& promise);
+  void KeepEntry(const UserRef& user, uint64_t directory, const std::string& name, const proto::FileStatus& status,
+                 uint64_t revision, const Promises::Grant& grant);
+  void KeepMissing(const UserRef& user, uint64_t directory, const std::string& name, const PromiseRef& entries);
+  void KeepPage(const UserRef& user, uint64_t directory, const std::string& after, const proto::ListResponse& page,
+                const Promises::Grant& grant);
+  void KeepRights(const UserRef& user, uint64_t inode, uint32_t rights, uint64_t revision);
 
-  void InodeChanged(uint64_t inode, bool deleted);
+  // Forgets the name. Only the listing of `user` outlasts that, if it is under `entries`, and the caller must then
+  // keep the name or its absence anew.
+  void ForgetName(uint64_t directory, const std::string& name, const UserRef& user = {},
+                  const PromiseRef& entries = {});
+  // Takes a status from any answer.
+  void Update(const proto::FileStatus& status);
+  // Forgets a status from before that revision.
+  void InodeChanged(uint64_t inode, uint64_t revision);
+  // The same if the promise of that status may no longer concern the inode.
+  void ForgetStatus(uint64_t inode, uint64_t revision);
+  // No status from before that revision is taken from now on.
+  void NoteGap(uint64_t revision) { changed_.NoteAll(revision); }
   // Names and attributes stay, but are found again only after the master has let the user into their directory.
-  void RightsChanged() { rights_era_ = ++serial_; }
-  void Clear() { cleared_at_ = ++serial_; }
+  void RightsChanged(uint64_t revision);
 
  private:
   using Key = std::pair<uint64_t, const User*>;
 
-  // An inode's row lists its names (I323), so a name holds for as long as the status that came with it.
   struct Name {
     uint64_t inode = 0;
-    uint64_t status_serial = 0;
+    PromiseRef promise;
   };
   struct Directory {
     std::map<std::string, Name> names;
+    // The rest is true while this is held.
+    PromiseRef entries;
     std::string listed_to;  // `names` has all up to this one
     bool listed_to_end = false;
     std::set<std::string> missing;
 
-    void ForgetListing() {
-      listed_to.clear();
-      listed_to_end = false;
-    }
+    bool Lists(const std::string& name) const { return listed_to_end || name <= listed_to; }
+    void Rely(const PromiseRef& promise);
   };
   struct Record {
-    UserRef user;  // keeps the address in the key from being used again
-    uint64_t serial = 0;
-    std::string status;          // serialized, which takes a quarter of the memory
-    uint64_t status_serial = 0;  // 0: there is no status
-    uint64_t mod_revision = 0;   // of the status
-    uint64_t rights_era = 0;     // of `allowed` and Directory::missing
-    uint32_t allowed = 0;        // bit N: the master has granted the rights N; bit 0: the user can reach the inode
+    UserRef user;               // keeps the address in the key from being used again
+    std::string status;         // serialized, which takes a quarter of the memory; empty: there is none
+    uint64_t revision = 0;      // of the answer that had it
+    uint64_t mod_revision = 0;  // of the status
+    PromiseRef promise;         // for which the master reports the inode's changes
+    uint64_t gaps = 0;          // of that
+    uint64_t rights_era = 0;    // of `allowed`
+    uint32_t allowed = 0;       // bit N: the master has granted the rights N; bit 0: the user can reach the inode
     uint64_t items = 0;
     std::unique_ptr<Directory> directory;
     std::list<Key>::iterator use;
+
+    bool IsReported() const { return IsHeld(promise) && promise->gaps == gaps; }
+    bool HasStatus() const { return !status.empty() && IsReported(); }
   };
   using Records = std::map<Key, Record>;
 
@@ -81,19 +98,23 @@ class KnownAnswers {
   // Null if there is none.
   Record* Find(const UserRef& user, uint64_t inode);
   Record* FindAllowed(const UserRef& user, uint64_t inode, uint32_t rights);
-  std::optional<proto::FileStatus> StatusOf(const UserRef& user, const std::string& name, const Name& target);
+  const Name* FindName(const UserRef& user, uint64_t directory, const std::string& name);
+  std::optional<proto::FileStatus> StatusOf(const UserRef& user, uint64_t inode, const std::string& name);
+  template <class Visit>
+  void ForEachUser(uint64_t inode, Visit visit);
   Record& Add(const UserRef& user, uint64_t inode);
   Record& AddDirectory(const UserRef& user, uint64_t inode);
-  Record& AddStatus(const UserRef& user, const proto::FileStatus& status);
+  void AddStatus(const UserRef& user, const proto::FileStatus& status, uint64_t revision, const PromiseRef& promise);
+  void SetStatus(Record& record, const proto::FileStatus& status, uint64_t revision) const;
+  void Allow(Record& record, uint32_t rights, uint64_t revision) const;
   void Recount(Record& record);
-  Records::iterator Erase(Records::iterator record);
   void Trim();
 
   const uint64_t max_items_;
   uint64_t items_ = 0;
-  uint64_t serial_ = 0;
-  uint64_t cleared_at_ = 0;  // older records are erased when they are met, so that no step frees them all
   uint64_t rights_era_ = 0;
+  uint64_t rights_revision_ = 0;  // an earlier answer proves no right
+  LatestChanges changed_;         // revisions, by inode
   Records records_;
   std::list<Key> by_use_;  // the latest last
 };

@@ -1,168 +1,230 @@
 #include "client/mount/state/metadata_cache.h"
 
+#include <algorithm>
+
+#include "common/base/mutation.h"
+
 namespace picket::mount {
 namespace {
 
-bool IsLiveName(const Node& parent, const std::string& name) {
-  return !parent.in_snapshot() && name != kSnapshotDirectory;
-}
+bool IsCached(const Node& node) { return !node.in_snapshot() && !node.pruned && !node.owned; }
 
-template <class Response, class Request>
-Task<Result<Response>> AskAlong(Client client, proto::Method method, Request request, proto::Route route) {
-  if (!route.path().empty()) *request.mutable_route() = std::move(route);
-  auto response = co_await client->Ask<Response>(method, request);
-  if (!response && response.error().detail == ErrorDetail::kNameMoved) response.error().code = Code::kStaleGeneration;
-  co_return response;
-}
-
-Task<Result<proto::FileStatus>> StatAlong(Client client, std::string path, proto::Route route) {
-  proto::StatRequest request;
-  request.set_path(std::move(path));
-  auto response =
-      co_await AskAlong<proto::StatResponse>(std::move(client), proto::STAT, std::move(request), std::move(route));
-  if (!response) co_return Fail(std::move(response).error());
-  co_return std::move(*response->mutable_status());
+bool IsCachedName(const Node& parent, const std::string& name) {
+  return IsCached(parent) && name != kSnapshotDirectory;
 }
 
 }  // namespace
 
 template <class T, class Find>
-Task<std::optional<Answer<T>>> MetadataCache::Proven(Caller caller, Find find) {
+Task<std::optional<Answer<T>>> MetadataCache::Known(Find find) {
+  const bool leased = lease_.Use();
   auto found = find();
-  if (!found) co_return std::nullopt;
-  if (const Mono needed = stream_.NeededBy(caller.pid); stream_.proven() < needed) {
-    if (!co_await stream_.CatchUp(caller.user, needed)) co_return std::nullopt;
-    found = find();
-    if (!found) co_return std::nullopt;
+  if (found && !leased) found = co_await lease_.Obtain() ? find() : std::nullopt;
+  const bool fresh = env_.Now() < nodes_.cache_period().ValidUntil(lease_.noticed());
+  if (!found || (!fresh && !PICKET_MUTANT(mount_proof_expires))) co_return std::nullopt;
+  co_return Answer<T>{std::move(*found), lease_.noticed()};
+}
+
+MetadataCache::Question MetadataCache::Begin(NodeRef directory) {
+  Question question{.ticket = lease_.Issue(), .entry_changes = directory->entry_changes, .asked = env_.Now()};
+  if (!IsCached(*directory)) question.ticket.period = 0;
+  question.directory = std::move(directory);
+  return question;
+}
+
+bool MetadataCache::MayKeep(const Question& question) const {
+  return question.ticket.period != 0 && question.directory->entry_changes == question.entry_changes;
+}
+
+template <class Response, class Request>
+Task<Result<Response>> MetadataCache::Ask(Caller caller, proto::Method method, Request request, Question* question) {
+  while (true) {
+    PICKET_CO_TRY(co_await lease_.Admit(caller.by_path, question->directory));
+    *question = Begin(question->directory);
+    question->Stamp(request.mutable_caller());
+    const uint64_t holder = lease_.Stamp(caller, request.mutable_caller());
+    const Client client = attachment_.As(caller.user);
+    auto response = co_await client->Ask<Response>(method, request);
+    if (response || !lease_.WasRefused(holder, response.error())) co_return response;
   }
-  co_return Answer<T>{std::move(*found), stream_.proven()};
 }
 
-bool MetadataCache::IsWorthPolling(const Node& node) const {
-  const bool changed_here = env_.Now() < node.void_until && stream_.proven() + options_.cache_timeout < node.void_until;
-  return !node.in_snapshot() && !changed_here;
+bool MetadataCache::IsWrittenElsewhere(const proto::FileStatus& status) const {
+  if (!status.open()) return false;
+  const NodeRef node = nodes_.OfInode(status.inode());
+  return !node || node->session() == nullptr || node->own_generation != status.generation();
 }
 
-Task<std::optional<Answer<proto::FileStatus>>> MetadataCache::FindName(Caller caller, NodeRef parent,
-                                                                       std::string name) {
-  if (!IsLiveName(*parent, name)) co_return std::nullopt;
+// ---- names -----------------------------------------------------------------------------------------
+
+Task<Answer<proto::FileStatus>> MetadataCache::Name(Caller caller, NodeRef parent, std::string name) {
+  if (!IsCachedName(*parent, name)) co_return co_await AskName(std::move(caller), std::move(parent), std::move(name));
+  auto known = co_await KnownName(caller.user, parent, name);
+  if (!known && parent->misses >= kMissesBeforeListing && lease_.Use() &&
+      (parent->listed == Mono() || env_.Now() >= parent->listed + kListingPause)) {
+    co_await AskPage(caller, parent, "", kEntriesAfterMisses);
+    known = co_await KnownName(caller.user, parent, name);
+  }
+  if (!known) co_return co_await AskName(std::move(caller), std::move(parent), std::move(name));
+  if (const Status admitted = co_await lease_.Admit(caller.by_path, parent); !admitted) {
+    known->value = Fail(admitted.error());
+  }
+  co_return std::move(*known);
+}
+
+Task<std::optional<Answer<proto::FileStatus>>> MetadataCache::KnownName(UserRef user, NodeRef parent,
+                                                                        std::string name) {
   const uint64_t directory = parent->key.first;
   const auto find = [&]() -> std::optional<Result<proto::FileStatus>> {
-    if (auto status = answers_.FindEntry(caller.user, directory, name)) return std::move(*status);
-    if (!IsWorthPolling(*parent) || !answers_.IsMissing(caller.user, directory, name)) return std::nullopt;
+    auto status = answers_.FindEntry(user, directory, name);
+    if (status && !IsWrittenElsewhere(*status)) return std::move(*status);
+    if (!answers_.IsMissing(user, directory, name)) return std::nullopt;
     return Result<proto::FileStatus>(Fail(Code::kNotFound, "the name does not exist"));
   };
-  co_return co_await Proven<proto::FileStatus>(caller, find);
+  co_return co_await Known<proto::FileStatus>(find);
 }
 
-Task<bool> MetadataCache::ProvesDirectory(UserRef user, NodeRef parent, std::string name, uint64_t inode, Mono needed) {
-  const auto known = [&] { return answers_.HasSubdirectory(user, parent->key.first, name, inode); };
-  if (!IsLiveName(*parent, name) || !known()) co_return false;
-  const bool current = co_await stream_.CatchUp(user, needed);
-  co_return current&& known();
-}
-
-bool MetadataCache::ProvesMissing(const UserRef& user, const Node& parent, const std::string& name, Mono needed) {
-  return IsLiveName(parent, name) && stream_.proven() >= needed &&
-         stream_.new_directories().Lacks(user, parent.key.first, name);
-}
-
-void MetadataCache::NoteMade(const UserRef& user, const proto::MkdirResponse& made, uint64_t position) {
-  const bool may_enter = (made.status().mode() & 0100) != 0;
-  if (may_enter && stream_.Covers(user, position))
-    stream_.new_directories().Made(user, made.status().inode(), made.revision());
-}
-
-Task<Status> MetadataCache::Confirm(UserRef user, proto::Route route) {
-  PICKET_CO_TRY(co_await StatAlong(attachment_.As(user), route.path(), route));
-  co_return Status();
-}
-
-Task<Answer<proto::FileStatus>> MetadataCache::AskName(UserRef user, NodeRef parent, std::string name,
-                                                       proto::Route route) {
-  const Mono asked = env_.Now();
-  const uint64_t position = stream_.position();
-  auto status = co_await StatAlong(attachment_.As(user), parent->PathOf(name), std::move(route));
-  const bool answered = status || status.error().code == Code::kNotFound;
-  if (answered && IsLiveName(*parent, name) && stream_.Covers(user, position)) {
-    if (status) {
-      answers_.KeepEntry(user, parent->key.first, name, *status);
-    } else {
-      answers_.KeepMissing(user, parent->key.first, name);
+Task<Answer<proto::FileStatus>> MetadataCache::AskName(Caller caller, NodeRef parent, std::string name) {
+  const uint64_t directory = parent->key.first;
+  proto::StatRequest request;
+  request.set_path(parent->PathOf(name));
+  Question question{.directory = parent};
+  auto response = co_await Ask<proto::StatResponse>(caller, proto::STAT, request, &question);
+  // The recall has found no node, so nothing else would tell the kernel of a directory's move.
+  for (int attempt = 0; attempt < kMaxOvertaken && response && response->status().type() == proto::DIRECTORY &&
+                        lease_.promises().IsOvertaken(question.ticket, directory, name);
+       ++attempt) {
+    response = co_await Ask<proto::StatResponse>(caller, proto::STAT, request, &question);
+  }
+  const bool keeps = IsCachedName(*parent, name) && MayKeep(question);
+  if (!response) {
+    if (keeps && response.error().code == Code::kNotFound) {
+      ++parent->misses;
+      answers_.KeepMissing(caller.user, directory, name, lease_.promises().EntriesSince(question.ticket, directory));
     }
+    co_return Answer<proto::FileStatus>{Fail(std::move(response).error()), question.asked};
   }
-  co_return Answer<proto::FileStatus>{std::move(status), asked};
+  if (keeps) {
+    answers_.KeepEntry(caller.user, directory, name, response->status(), response->revision(),
+                       lease_.promises().Accept(question.ticket, directory, response->promises()));
+  }
+  co_return Answer<proto::FileStatus>{std::move(*response->mutable_status()), question.asked};
 }
 
-Task<Answer<proto::FileStatus>> MetadataCache::Stat(Caller caller, NodeRef node) {
-  if (IsWorthPolling(*node) && !node->status.open()) {
-    const auto find = [&] { return answers_.FindStatus(caller.user, node->key.first); };
-    if (auto known = co_await Proven<proto::FileStatus>(caller, find)) co_return std::move(*known);
-  }
-  co_return co_await AskStat(caller.user, node);
+void MetadataCache::NoteName(const UserRef& user, const Node& parent, const std::string& name, Node& node) {
+  const bool named = IsCachedName(parent, name) && !node.names.empty() && node.names.back().parent == parent.id &&
+                     node.names.back().name == name;
+  node.named_by = user;
+  node.named_under = named && node.invalidations_below == 0
+                         ? answers_.PromiseOn(user, parent.key.first, name, node.key.first)
+                         : nullptr;
+}
+
+void MetadataCache::NoteChange(const UserRef& user, const Question& question, const std::string& name,
+                               const proto::FileStatus* status, uint64_t revision, const proto::Promises& granted) {
+  const uint64_t directory = question.directory->key.first;
+  if (PICKET_MUTANT(mount_applies_own_changes)) return;
+  if (!MayKeep(question)) return answers_.ForgetName(directory, name);
+  const Promises::Grant grant = lease_.promises().Accept(question.ticket, directory, granted);
+  answers_.ForgetName(directory, name, user, grant.entries());
+  if (status == nullptr) return answers_.KeepMissing(user, directory, name, grant.entries());
+  answers_.KeepEntry(user, directory, name, *status, revision, grant);
+  if (!granted.new_entries()) return;
+  proto::Promises inside;
+  inside.set_entries(true);
+  proto::ListResponse empty;
+  empty.set_revision(revision);
+  constexpr uint32_t kOwnerMayList = 0500;
+  if ((status->mode() & kOwnerMayList) != kOwnerMayList) return;
+  answers_.KeepPage(user, status->inode(), "", empty,
+                    lease_.promises().Accept(question.ticket, status->inode(), inside));
+}
+
+void MetadataCache::NoteMoved(const UserRef& user, const Question& question, const std::string& name,
+                              const proto::FileStatus& status, uint64_t revision) {
+  const uint64_t directory = question.directory->key.first;
+  const PromiseRef entries = MayKeep(question) ? lease_.promises().EntriesSince(question.ticket, directory) : nullptr;
+  answers_.ForgetStatus(status.inode(), revision);
+  answers_.ForgetName(directory, name, user, entries);
+  answers_.KeepMissing(user, directory, name, entries);
+}
+
+// ---- attributes, listings and rights ---------------------------------------------------------------
+
+Task<Answer<proto::FileStatus>> MetadataCache::Stat(UserRef user, NodeRef node) {
+  // An fstat(2) now and then costs less than the lease.
+  const bool fresh = env_.Now() < nodes_.cache_period().ValidUntil(lease_.noticed());
+  auto known = IsCached(*node) && fresh ? answers_.FindStatus(user, node->key.first) : std::nullopt;
+  if (known && !IsWrittenElsewhere(*known)) co_return Answer<proto::FileStatus>{std::move(*known), lease_.noticed()};
+  co_return co_await AskStat(std::move(user), std::move(node));
 }
 
 Task<Answer<proto::FileStatus>> MetadataCache::AskStat(UserRef user, NodeRef node) {
-  const Client client = attachment_.As(user);
-  const Mono asked = env_.Now();
-  const uint64_t position = stream_.position();
-  auto status = co_await client->Stat(node->Path());
-  if (status && !node->in_snapshot() && stream_.Covers(user, position)) answers_.KeepStatus(user, *status);
-  co_return Answer<proto::FileStatus>{std::move(status), asked};
+  proto::StatRequest request;
+  request.set_path(node->Path());
+  Question question{.directory = node};
+  auto response = co_await Ask<proto::StatResponse>({.user = user}, proto::STAT, std::move(request), &question);
+  if (!response) co_return Answer<proto::FileStatus>{Fail(std::move(response).error()), question.asked};
+  if (question.ticket.period != 0 && node->is_directory()) {
+    answers_.KeepStatus(user, response->status(), response->revision(),
+                        lease_.promises().Accept(question.ticket, node->key.first, response->promises()).entries());
+  }
+  co_return Answer<proto::FileStatus>{std::move(*response->mutable_status()), question.asked};
 }
 
 Task<Answer<proto::ListResponse>> MetadataCache::List(Caller caller, NodeRef directory, std::string after,
-                                                      uint32_t limit, proto::Route* route, bool may_defer) {
-  const uint64_t inode = directory->key.first;
-  // Whoever lists a directory again expects news, so one poll serves one listing of it.
-  if (after.empty() && directory->listed >= stream_.proven()) stream_.Restart(caller.pid);
-  std::optional<Answer<proto::ListResponse>> answer;
-  if (IsWorthPolling(*directory) && (route == nullptr || route->path().empty() || may_defer)) {
-    const auto entries = static_cast<int>(limit != 0 ? limit : kPageEntries);
-    const auto find = [&] { return answers_.FindPage(caller.user, inode, after, entries); };
-    answer = co_await Proven<proto::ListResponse>(caller, find);
+                                                      uint32_t limit) {
+  const auto find = [&] {
+    auto page = answers_.FindPage(caller.user, directory->key.first, after,
+                                  static_cast<int>(limit != 0 ? limit : kPageEntries));
+    const auto grows = [this](const proto::FileStatus& status) { return IsWrittenElsewhere(status); };
+    if (page && std::ranges::any_of(page->entries(), grows)) page.reset();
+    return page;
+  };
+  std::optional<Answer<proto::ListResponse>> known;
+  if (IsCached(*directory)) known = co_await Known<proto::ListResponse>(find);
+  if (!known) co_return co_await AskPage(std::move(caller), std::move(directory), std::move(after), limit);
+  if (const Status admitted = co_await lease_.Admit(caller.by_path, directory); !admitted) {
+    known->value = Fail(admitted.error());
   }
-  if (!answer) {
-    const Client client = attachment_.As(caller.user);
-    const Mono asked = env_.Now();
-    const uint64_t position = stream_.position();
-    proto::ListRequest request;
-    request.set_path(directory->Path());
-    request.set_start_after(after);
-    request.set_limit(limit);
-    const bool foreign_prefix =
-        directory->status.implicit() && directory->status.owner() != attachment_.NameOf(caller.user);
-    request.set_ignore_upload_prefixes(foreign_prefix);
-    proto::Route sent;
-    if (route != nullptr) sent.Swap(route);
-    auto page = co_await AskAlong<proto::ListResponse>(client, proto::LIST, std::move(request), std::move(sent));
-    // Whether it counts as empty depends on what lies further down, which no poll reports for this directory.
-    const bool may_hide = page && foreign_prefix && std::ranges::all_of(page->entries(), &proto::FileStatus::implicit);
-    const bool keeps = page && !may_hide && !directory->in_snapshot() && stream_.Covers(caller.user, position);
-    if (keeps) answers_.KeepPage(caller.user, inode, after, *page);
-    answer.emplace(std::move(page), asked);
-  }
-  directory->listed = env_.Now();
-  directory->listed_by = caller.pid;
-  co_return std::move(*answer);
+  co_return std::move(*known);
 }
 
-Task<Status> MetadataCache::Access(Caller caller, NodeRef node, uint32_t rights) {
+Task<Answer<proto::ListResponse>> MetadataCache::AskPage(Caller caller, NodeRef directory, std::string after,
+                                                         uint32_t limit) {
+  const uint64_t inode = directory->key.first;
+  proto::ListRequest request;
+  request.set_path(directory->Path());
+  request.set_start_after(after);
+  request.set_limit(limit);
+  const bool foreign_prefix =
+      directory->status.implicit() && directory->status.owner() != attachment_.NameOf(caller.user);
+  request.set_ignore_upload_prefixes(foreign_prefix);
+  directory->misses = 0;
+  directory->listed = env_.Now();
+  Question question{.directory = directory};
+  auto page = co_await Ask<proto::ListResponse>(caller, proto::LIST, std::move(request), &question);
+  if (!page && directory->pruned && page.error().code == Code::kNotFound) page = proto::ListResponse();
+  // Whether it counts as empty depends on what lies further down, which no promise on this directory covers.
+  const bool may_hide = page && foreign_prefix && std::ranges::all_of(page->entries(), &proto::FileStatus::implicit);
+  if (page && !may_hide && MayKeep(question)) {
+    answers_.KeepPage(caller.user, inode, after, *page,
+                      lease_.promises().Accept(question.ticket, inode, page->promises()));
+  }
+  co_return Answer<proto::ListResponse>{std::move(page), question.asked};
+}
+
+Task<Status> MetadataCache::Access(UserRef user, NodeRef node, uint32_t rights) {
   const uint64_t inode = node->key.first;
   // The master refuses other values.
-  if (!node->in_snapshot() && rights <= (kReadRight | kWriteRight | kExecuteRight)) {
-    const auto find = [&] {
-      return answers_.Allows(caller.user, inode, rights) ? std::optional(Status()) : std::nullopt;
-    };
-    if (co_await Proven<void>(caller, find)) co_return Status();
-  }
-  const Client client = attachment_.As(caller.user);
-  const uint64_t position = stream_.position();
+  const bool cached = IsCached(*node) && rights <= (kReadRight | kWriteRight | kExecuteRight);
+  const auto find = [&] { return answers_.Allows(user, inode, rights) ? std::optional(Status()) : std::nullopt; };
+  if (cached && co_await Known<void>(find)) co_return Status();
+  const Client client = attachment_.As(user);
+  const uint64_t revision = client->master().newest_revision();
   const Status allowed = co_await client->Access(node->Path(), rights);
-  if (allowed && !node->in_snapshot() && stream_.Covers(caller.user, position)) {
-    answers_.KeepRights(caller.user, inode, rights);
-  }
-  co_return allowed;
+  if (allowed && cached) answers_.KeepRights(user, inode, rights, revision);
+  co_return !allowed && node->pruned && allowed.error().code == Code::kNotFound ? Status() : allowed;
 }
 
 }  // namespace picket::mount

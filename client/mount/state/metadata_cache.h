@@ -1,10 +1,10 @@
-// Answers questions about names, attributes and rights: from the known answers if the change stream proves them, and
-// otherwise from the master (docs/protocol/mount.md, I481, I482). What is in a snapshot is always asked for.
+// Answers questions about names, attributes and rights: from the known answers under the name lease, and otherwise
+// from the master (docs/protocol/mount.md, I481, I482). What is in a snapshot is always asked for.
 #pragma once
 
 #include <string>
 
-#include "client/mount/state/change_stream.h"
+#include "client/mount/state/name_lease.h"
 
 namespace picket::mount {
 
@@ -16,59 +16,74 @@ struct Answer {
 
 class MetadataCache {
  public:
-  MetadataCache(Env& env, KernelCache& kernel, const Options& options, Attachment& attachment, NodeTable& nodes)
-      : env_(env),
-        options_(options),
-        attachment_(attachment),
-        answers_(2 * std::min(options.max_nodes, UINT64_MAX / 2)),
-        stream_(env, kernel, options, attachment, nodes, answers_) {}
+  // The state before a request about the entries of a directory.
+  struct Question {
+    NodeRef directory;
+    Ticket ticket;  // without a period if the answer cannot be kept
+    uint64_t entry_changes = 0;
+    Mono asked;
 
-  void Start() { stream_.Begin(nullptr); }
+    // Asks for promises. A change of names must then be given to NoteChange, whatever its outcome.
+    void Stamp(proto::Caller* sent) const { sent->mutable_name_holder()->set_period(ticket.period); }
+  };
 
-  // Never asks for the name.
-  Task<std::optional<Answer<proto::FileStatus>>> FindName(Caller caller, NodeRef parent, std::string name);
-  // Whether a poll from `needed` or later proves that the name leads to that directory.
-  Task<bool> ProvesDirectory(UserRef user, NodeRef parent, std::string name, uint64_t inode, Mono needed);
-  // Whether such a poll has proven that a directory which this mount has made lacks the name. It sends none.
-  bool ProvesMissing(const UserRef& user, const Node& parent, const std::string& name, Mono needed);
-  // These always ask. A route may be empty. If it no longer holds, the error is ESTALE with kNameMoved.
-  Task<Answer<proto::FileStatus>> AskName(UserRef user, NodeRef parent, std::string name, proto::Route route);
-  Task<Status> Confirm(UserRef user, proto::Route route);
+  MetadataCache(Env& env, Attachment& attachment, NodeTable& nodes, KnownAnswers& answers, NameLease& lease)
+      : env_(env), attachment_(attachment), nodes_(nodes), answers_(answers), lease_(lease) {}
 
-  Task<Answer<proto::FileStatus>> Stat(Caller caller, NodeRef node);
+  Task<Answer<proto::FileStatus>> Name(Caller caller, NodeRef parent, std::string name);
+  Task<Answer<proto::FileStatus>> Stat(UserRef user, NodeRef node);
   // The same, always from the master.
   Task<Answer<proto::FileStatus>> AskStat(UserRef user, NodeRef node);
-  // `limit` 0: a page of the usual size. `route` may be null, and is cleared once the master has confirmed it. Only
-  // with `may_defer` can a known answer leave it unconfirmed.
-  Task<Answer<proto::ListResponse>> List(Caller caller, NodeRef directory, std::string after, uint32_t limit,
-                                         proto::Route* route, bool may_defer);
-  Task<Status> Access(Caller caller, NodeRef node, uint32_t rights);
+  // `limit` 0: a page of the usual size.
+  Task<Answer<proto::ListResponse>> List(Caller caller, NodeRef directory, std::string after, uint32_t limit);
+  Task<Status> Access(UserRef user, NodeRef node, uint32_t rights);
 
-  // This mount has made a directory, by a request that it sent at that position.
-  void NoteMade(const UserRef& user, const proto::MkdirResponse& made, uint64_t position);
-  uint64_t position() const { return stream_.position(); }
-  void NoteAdded(const Node& parent, const std::string& name, uint64_t revision) {
-    stream_.new_directories().Added(parent.key.first, name, revision);
+  // The node has been entered under that name. Notes the promise on it, if there is one.
+  void NoteName(const UserRef& user, const Node& parent, const std::string& name, Node& node);
+  // The same for the kernel.
+  Entry EntryOf(const UserRef& user, const Node& parent, const std::string& name, Node& node) {
+    NoteName(user, parent, name, node);
+    return nodes_.EntryOf(parent, node);
   }
 
-  // The thread's next use of a known answer needs a new poll.
-  void ExpectNews(uint32_t pid) { stream_.Restart(pid); }
-  Mono NeededBy(uint32_t pid) { return stream_.NeededBy(pid); }
+  Question Begin(NodeRef directory);
+  // This mount has given the name to `status`, or with null has removed it. Call it before NodeTable::EntriesChanged.
+  void NoteChange(const UserRef& user, const Question& question, const std::string& name,
+                  const proto::FileStatus* status, uint64_t revision, const proto::Promises& granted);
+  // The same for the old name of what it has renamed.
+  void NoteMoved(const UserRef& user, const Question& question, const std::string& name,
+                 const proto::FileStatus& status, uint64_t revision);
+  // The name may not lead where it was known to.
+  void Forget(const Node& parent, const std::string& name) { answers_.ForgetName(parent.key.first, name); }
+  // This mount may have taken a right to a directory away.
+  void RightsChanged(uint64_t revision) { answers_.RightsChanged(revision); }
 
  private:
   static constexpr uint32_t kPageEntries = 1000;
+  // A program that looks for missing names usually looks for more.
+  static constexpr uint32_t kMissesBeforeListing = 2;
+  static constexpr uint32_t kEntriesAfterMisses = 256;
+  static constexpr Nanos kListingPause = 10s;
+  static constexpr int kMaxOvertaken = 3;
 
-  // What `find` returns once the stream has caught up. It is called before that too, so that a miss costs no poll.
+  // What `find` returns under the lease. It is called before that is obtained too, so that a miss waits for nothing.
   template <class T, class Find>
-  Task<std::optional<Answer<T>>> Proven(Caller caller, Find find);
-  // Whether a poll may prove what is known of the node. It would not after a change by this mount.
-  bool IsWorthPolling(const Node& node) const;
+  Task<std::optional<Answer<T>>> Known(Find find);
+  Task<std::optional<Answer<proto::FileStatus>>> KnownName(UserRef user, NodeRef parent, std::string name);
+  Task<Answer<proto::FileStatus>> AskName(Caller caller, NodeRef parent, std::string name);
+  Task<Answer<proto::ListResponse>> AskPage(Caller caller, NodeRef directory, std::string after, uint32_t limit);
+  // `question` is about the last attempt.
+  template <class Response, class Request>
+  Task<Result<Response>> Ask(Caller caller, proto::Method method, Request request, Question* question);
+  // An open file grows without any change at the master.
+  bool IsWrittenElsewhere(const proto::FileStatus& status) const;
+  bool MayKeep(const Question& question) const;
 
   Env& env_;
-  const Options& options_;
   Attachment& attachment_;
-  KnownAnswers answers_;
-  ChangeStream stream_;
+  NodeTable& nodes_;
+  KnownAnswers& answers_;
+  NameLease& lease_;
 };
 
 }  // namespace picket::mount

@@ -67,7 +67,10 @@ std::string Node::Describe() const {
          std::to_string(key.first) + ")";
 }
 
-std::string Node::Path() const { return in_snapshot() ? snapshot_path : PathAt(key.first); }
+std::string Node::Path() const {
+  if (pruned) return pruned->parent->PathOf(pruned->name);
+  return in_snapshot() ? snapshot_path : PathAt(key.first);
+}
 
 std::string Node::PathOf(std::string_view name) const { return Path().append("/").append(name); }
 
@@ -81,7 +84,7 @@ void Node::Update(proto::FileStatus fresh, Mono until) {
   }
   if (fresh.name().empty()) fresh.mutable_name()->swap(*status.mutable_name());  // it was asked for by inode
   status = std::move(fresh);
-  if (until > void_until) valid_until = until;
+  if (until > void_until) valid_until = std::max(valid_until, until);
 }
 
 uint64_t InodeNumber(const Node::Key& key) {

@@ -14,6 +14,7 @@
 #include "client/mount/state/attachment.h"
 #include "client/mount/state/extents.h"
 #include "client/mount/state/listing_offsets.h"
+#include "client/mount/state/promises.h"
 #include "client/mount/state/range_set.h"
 #include "client/mount/state/room_account.h"
 
@@ -132,6 +133,10 @@ struct Node {
     std::string name;
     bool operator==(const Name&) const = default;
   };
+  struct Pruned {
+    std::shared_ptr<Node> parent;
+    std::string name;
+  };
   // The inode, and the revision of its snapshot: 0 for the present, kSnapshotList for a directory's ".snapshot".
   using Key = std::pair<uint64_t, uint64_t>;
   static constexpr uint64_t kSnapshotList = UINT64_MAX;
@@ -142,13 +147,22 @@ struct Node {
   uint64_t lookups = 0;
   std::vector<Name> names;                                            // as last seen, the latest last
   std::unique_ptr<std::unordered_map<std::string, NodeId>> children;  // the inverse of `names`
-  uint64_t entry_changes = 0;  // of a directory: counts this mount's changes of its entries
-  Mono listed;                 // when a page of it was last read
-  uint32_t listed_by = 0;      // by which thread
-  bool kept_from_pruning = false;
-  bool being_filled = false;  // this mount has made it or a file in it, and no creation has failed since
-  Mono name_valid_until;      // for calls that only examine it
+  uint64_t entry_changes = 0;  // of a directory: counts the known changes of its entries
+  Mono listed;                 // when the master was last asked for a page of it
+  uint32_t misses = 0;         // lookups since then that have asked for a missing name
+  // An implicit directory that has gone with its last object is addressed by its path, and made again for a new entry.
+  std::unique_ptr<Pruned> pruned;
   std::list<NodeId>::iterator use;
+
+  // About the latest name (name_lease.h).
+  uint64_t naming = 0;  // counts the changes of `names`
+  UserRef named_by;
+  PromiseRef named_under;
+  Mono name_valid_until;             // the master's answer to one user serves all until then
+  Mono kernel_until;                 // the kernel may use it without a lookup
+  Mono used_until;                   // a call may begin that has passed it as a cached name
+  Mono misdirected_until;            // calls that have begun earlier fail; the maximum: the node is retired
+  uint32_t invalidations_below = 0;  // of a moved directory, that have not returned
 
   proto::FileStatus status;
   Mono valid_until;                      // of `status`

@@ -12,6 +12,11 @@ bool SearchDependsOnMaster(const proto::FileStatus& directory) {
   return directory.extended_acl() || (directory.mode() >> 3 & 1) != (directory.mode() & 1);
 }
 
+bool MayTakeRights(const proto::FileStatus& before, const proto::FileStatus& after) {
+  return (before.mode() & ~after.mode() & 0777) != 0 || before.owner() != after.owner() ||
+         before.group() != after.group();
+}
+
 }  // namespace
 
 void NodeTable::SetRoot(proto::FileStatus status, bool sole_writer) {
@@ -29,8 +34,10 @@ NodeRef NodeTable::Find(NodeId id) const {
 }
 
 Result<NodeRef> NodeTable::Get(NodeId id) const {
-  if (NodeRef node = Find(id)) return node;
-  return Fail(Code::kStaleGeneration, "node " + std::to_string(id) + " has been forgotten");
+  NodeRef node = Find(id);
+  if (!node) return Fail(Code::kStaleGeneration, "node " + std::to_string(id) + " has been forgotten");
+  if (node->misdirected_until == Mono::max()) return Misdirected();
+  return node;
 }
 
 NodeRef NodeTable::OfInode(uint64_t inode) const {
@@ -46,8 +53,10 @@ NodeRef NodeTable::Child(const Node& parent, const std::string& name) const {
 
 NodeRef NodeTable::RecentChild(const Node& parent, const std::string& name) const {
   NodeRef node = Child(parent, name);
-  return node && env_.Now() < node->name_valid_until && node->names.back() == Node::Name{parent.id, name} ? node
-                                                                                                          : nullptr;
+  if (!node || !IsHeld(node->named_under) || node->written_elsewhere()) return nullptr;
+  const Node::Name& latest = node->names.back();
+  const bool valid = env_.Now() < std::min(node->name_valid_until, node->valid_until);
+  return valid && latest.parent == parent.id && latest.name == name ? node : nullptr;
 }
 
 Node::Key NodeTable::KeyOf(const Node& parent, const std::string& name, const proto::FileStatus& status) {
@@ -93,8 +102,21 @@ Mono NodeTable::ValidUntil(const Node& node, Mono asked) const {
   return asked > last_forgotten_ || PICKET_MUTANT(volume_forgotten_node) ? asked + kForever : node.valid_until;
 }
 
+void NodeTable::Update(Node& node, proto::FileStatus status, Mono asked) const {
+  if (node.pruned) return;  // the status is that of another directory
+  const bool newer = status.mod_revision() > node.status.mod_revision();
+  node.changed_here = node.changed_here || newer;
+  if (!node.owned && !node.in_snapshot()) {
+    if (newer && node.is_directory() && MayTakeRights(node.status, status))
+      answers_.RightsChanged(status.mod_revision());
+    if (newer && !PICKET_MUTANT(mount_applies_own_status)) answers_.Update(status);
+  }
+  node.Update(std::move(status), ValidUntil(node, asked));
+}
+
 void NodeTable::Expire(Node& node) const {
   if (!node.owned) {
+    answers_.ForgetStatus(node.key.first, master_.newest_revision());
     node.valid_until = Mono();
     node.void_until = env_.Now() + options_.cache_timeout;
     return;
@@ -104,8 +126,11 @@ void NodeTable::Expire(Node& node) const {
   if (Session* const session = node.session()) session->ctime_ns = node.status.ctime_ns();
 }
 
-void NodeTable::EntriesChanged(Node& directory, uint64_t revision, int subdirectories) const {
+void NodeTable::EntriesChanged(Node& directory, uint64_t revision, int subdirectories, const proto::Promises& granted,
+                               Mono asked) const {
   ++directory.entry_changes;
+  const auto changed = std::ranges::find(granted.changed(), directory.key.first, &proto::FileStatus::inode);
+  if (changed != granted.changed().end()) return Update(directory, *changed, asked);
   Expire(directory);
   if (!directory.owned) return;
   proto::FileStatus& status = directory.status;
@@ -132,7 +157,8 @@ void NodeTable::NoteRemoved(Node& parent, const std::string& name) {
 }
 
 Entry NodeTable::EntryOf(const Node& parent, Node& node) const {
-  const bool shared = options_.several_users && SearchDependsOnMaster(parent.status);
+  const bool shared =
+      options_.several_users && SearchDependsOnMaster(parent.status) && !PICKET_MUTANT(mount_search_by_master);
   node.name_valid_until = shared ? Mono() : node.valid_until;
   return Report(node);
 }
@@ -144,8 +170,7 @@ Entry NodeTable::Revisit(Node& node) {
 }
 
 Entry NodeTable::Report(Node& node) const {
-  Entry entry{.node = node.id, .attributes = ReportAttributes(node, env_.Now())};
-  // The kernel would use a cached name for every call, and tell the mount nothing of chdir(2) or O_PATH (I610).
+  Entry entry{.node = node.id, .attributes = ReportAttributes(node, env_.Now()), .naming = node.naming};
   if (options_.cache_names || PICKET_MUTANT(mount_moved_names)) {
     entry.valid_for = std::max(node.name_valid_until - env_.Now(), Nanos(0));
   }
@@ -168,7 +193,7 @@ void NodeTable::EvictOne() {
   prunes_ = kernel_.Prune(node->id);
   // The mount cannot tell whether a directory is in use. An older kernel forgets them when it is short of memory.
   if (prunes_ || (node->is_directory() && !PICKET_MUTANT(mount_keeps_directories))) return;
-  for (const Node::Name& name : node->names) kernel_.InvalidateEntry(name.parent, name.name);
+  for (const Node::Name& name : node->names) kernel_.InvalidateEntry(name.parent, name.name, nullptr);
 }
 
 void NodeTable::AddName(Node& parent, const std::string& name, Node& node) {
@@ -185,12 +210,16 @@ void NodeTable::AddName(Node& parent, const std::string& name, Node& node) {
     if (const NodeRef other = Find(oldest.parent)) DropName(*other, oldest.name);
   }
   node.names.push_back(std::move(added));
+  node.named_under.reset();
+  ++node.naming;
 }
 
 void NodeTable::DropName(Node& parent, const std::string& name) {
   if (const NodeRef node = Child(parent, name)) {
     std::erase(node->names, Node::Name{parent.id, name});
     if (!node->names.empty()) node->name_valid_until = Mono();  // the others may be older
+    node->named_under.reset();
+    ++node->naming;
   }
   if (parent.children && parent.children->erase(name) > 0 && parent.children->empty()) parent.children.reset();
 }
@@ -198,6 +227,7 @@ void NodeTable::DropName(Node& parent, const std::string& name) {
 void NodeTable::Retire(Node& node) {
   const auto it = by_key_.find(node.key);
   if (it != by_key_.end() && it->second == node.id) by_key_.erase(it);
+  node.named_under.reset();
   for (const Node::Name& name : std::exchange(node.names, {})) {
     const NodeRef parent = Find(name.parent);
     if (!parent) continue;
@@ -235,6 +265,16 @@ std::vector<NodeId> NodeTable::Ids() const {
   ids.insert(ids.end(), by_use_[0].begin(), by_use_[0].end());
   std::ranges::partition(ids, [](NodeId id) { return id == kRootNode; });
   return ids;
+}
+
+std::vector<NodeRef> NodeTable::Select(const std::function<bool(const Node&)>& wanted) const {
+  std::vector<NodeRef> selected;
+  for (const size_t kind : {1, 0}) {
+    for (const NodeId id : by_use_[kind]) {
+      if (NodeRef node = Find(id); wanted(*node)) selected.push_back(std::move(node));
+    }
+  }
+  return selected;
 }
 
 NodeTable::Use::Use(NodeTable& table, NodeRef node) : table_(table), node_(std::move(node)) {

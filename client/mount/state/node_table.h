@@ -5,28 +5,32 @@
 #pragma once
 
 #include <array>
+#include <functional>
 #include <list>
 #include <map>
 #include <set>
 #include <unordered_map>
 
 #include "client/mount/state/cache_period.h"
+#include "client/mount/state/known_answers.h"
 #include "client/mount/state/node.h"
 
 namespace picket::mount {
 
 class NodeTable {
  public:
-  NodeTable(Env& env, KernelCache& kernel, const Options& options) : env_(env), kernel_(kernel), options_(options) {}
+  // `master` tells the newest revision. What changes a node's status also changes that in `answers`.
+  NodeTable(Env& env, KernelCache& kernel, const Options& options, const MasterClient& master, KnownAnswers& answers)
+      : env_(env), kernel_(kernel), options_(options), master_(master), answers_(answers) {}
 
   // With `sole_writer`, all nodes outside snapshots are Node::owned.
   void SetRoot(proto::FileStatus status, bool sole_writer);
-  // ESTALE if there is none.
+  // ESTALE if there is none, or if it is retired because an outdated name may have led to it.
   Result<NodeRef> Get(NodeId id) const;
   // These return null if there is none. They never return a dead node.
   NodeRef OfInode(uint64_t inode) const;
   NodeRef Child(const Node& parent, const std::string& name) const;
-  // The same, if the master has given it that name within the cache's timeout.
+  // The same, if that name is promised, and the master has allowed its lookup within the cache's timeout.
   NodeRef RecentChild(const Node& parent, const std::string& name) const;
 
   // The node of a directory entry whose status was asked for at `asked`. It counts one lookup.
@@ -38,14 +42,13 @@ class NodeTable {
   static Node::Key KeyOf(const Node& parent, const std::string& name, const proto::FileStatus& status);
 
   // Takes a status that was asked for at `asked`.
-  void Update(Node& node, proto::FileStatus status, Mono asked) const {
-    node.changed_here = node.changed_here || status.mod_revision() > node.status.mod_revision();
-    node.Update(std::move(status), ValidUntil(node, asked));
-  }
+  void Update(Node& node, proto::FileStatus status, Mono asked) const;
   // This mount has changed the node without learning its new status.
   void Expire(Node& node) const;
-  // The same for a change of a directory's entries, at that revision, by which it has gained `subdirectories`.
-  void EntriesChanged(Node& directory, uint64_t revision, int subdirectories) const;
+  // The same for a change of a directory's entries, at that revision, by which it has gained `subdirectories`. Its new
+  // status may be in `granted`, which was asked for at `asked`.
+  void EntriesChanged(Node& directory, uint64_t revision, int subdirectories, const proto::Promises& granted,
+                      Mono asked) const;
   // What an owned directory knows of the name: its node, or null if it is missing. Nothing: ask the master.
   std::optional<NodeRef> OwnChild(const Node& parent, const std::string& name) const;
   // This mount has removed the name. A database looks for its journal again before each transaction.
@@ -74,6 +77,8 @@ class NodeTable {
   std::vector<NodeRef> Active() const;
   // Of all nodes: the root, the other directories, and then the files.
   std::vector<NodeId> Ids() const;
+  // Directories first, and each kind in the order of its last use.
+  std::vector<NodeRef> Select(const std::function<bool(const Node&)>& wanted) const;
   CachePeriod& cache_period() { return cache_period_; }
   size_t size() const { return nodes_.size(); }
 
@@ -94,6 +99,8 @@ class NodeTable {
   Env& env_;
   KernelCache& kernel_;
   const Options& options_;
+  const MasterClient& master_;
+  KnownAnswers& answers_;
   CachePeriod cache_period_{env_, options_.cache_timeout};
   bool sole_writer_ = false;
   static constexpr size_t kMaxRemovedNames = 1024;

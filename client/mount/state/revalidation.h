@@ -15,7 +15,7 @@ class Revalidation {
   Task<Status> Fetch(const UserRef& user, const NodeRef& node) { return Adopt(user, node, cache_.AskStat(user, node)); }
   // The same, but a known answer will do.
   Task<Status> Renew(const Caller& caller, const NodeRef& node) {
-    return Adopt(caller.user, node, cache_.Stat(caller, node));
+    return Adopt(caller.user, node, cache_.Stat(caller.user, node));
   }
   // Also finds a file that was removed, during its read grace. It needs the right to read.
   Task<Result<proto::GetFileResponse>> AskByInode(UserRef user, NodeRef node);

@@ -113,6 +113,16 @@ class Run(unittest.TestCase):
         self.assertEqual({result["name"].removesuffix("_cpu") for result in results if result["missed"] is not None},
                          {"grow_ftruncate", "grow_fallocate", "far_write"})
 
+    @unittest.skipUnless(os.geteuid() == 0 and os.path.exists("/dev/fuse"), "it needs root and FUSE")
+    def test_the_rows_of_name_leases_run(self):
+        if subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc", "true"]).returncode != 0:
+            self.skipTest("unshare cannot create namespaces")
+        built = {"PICKET_BUILD_DIR": str(pathlib.Path(MASTER_PROGRAM).parent.parent)}
+        done = subprocess.run([sys.executable, BENCH / "names", "--dir=.", "--tiny", "--rounds=1", "--json=figures"],
+                              cwd=self.dir, env=os.environ | built, capture_output=True, text=True)
+        self.assertEqual((done.returncode, os.listdir(self.dir)), (0, ["figures"]), done.stderr)
+        self.assertEqual(set(json.loads((self.dir / "figures").read_text())["ratios"]), {"stat_again", "put", "rename"})
+
     def test_what_is_wrong_is_said_before_anything_is_measured(self):
         for wrong in ("--json=nowhere/figures", "--chart=.", "--rounds=0", "--dir=nowhere", "--only=nothing", "--soak=0",
                       "--soak=nan", "--etcd-members=2", "--previous=.", "--chunks=0", "--only=soak"):

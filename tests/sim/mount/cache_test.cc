@@ -1,10 +1,10 @@
-// What a mount answers without asking the master, and that no such answer hides a change (I480 to I483).
+// What a mount answers without asking the master, and that no such answer hides a change (I481, I482).
 #include <fmt/format.h>
 
 #include "client/core/acl.h"
 #include "proto/links.pb.h"
+#include "proto/name_leases.pb.h"
 #include "proto/snapshot.pb.h"
-#include "proto/watch.pb.h"
 #include "tests/sim/mount/mount_scene.h"
 
 namespace picket::sim {
@@ -14,20 +14,16 @@ using mount::kRootNode;
 
 class MountCache : public MountScene {
  protected:
-  // Any other thread opens what it looks up.
-  static constexpr uint32_t kProber = 0;
-
   MountCache() {
     EXPECT_TRUE(Do(fs_->Mkdir("/m/d", false, 0777)) && Do(fs_->Mkdir("/m/d/e", false, 0777)));
     Write("/m/d/f", "first");
     Write("/m/d/e/g", "first");
     MountB({});
-    for (const auto method : {proto::STAT, proto::LIST, proto::ACCESS, proto::WATCH}) Capture(method);
+    for (const auto method : {proto::STAT, proto::LIST, proto::ACCESS, proto::NAME_LEASE}) Capture(method);
   }
 
-  // Its change stream has begun on return.
+  // It has a holder on return.
   void MountB(mount::Options options) {
-    options.intent_of = [](uint32_t pid) { return pid == kProber ? mount::Intent::kProbe : mount::Intent::kOther; };
     Mount(b_, std::move(options));
     Must(b_, b_->Resolve({}, "d"));
     world_.RunFor(2s);
@@ -78,7 +74,7 @@ class MountCache : public MountScene {
   size_t Questions() {
     return TakeCaptured(proto::STAT).size() + TakeCaptured(proto::LIST).size() + TakeCaptured(proto::ACCESS).size();
   }
-  size_t Polls() { return TakeCaptured(proto::WATCH).size(); }
+  size_t Polls() { return TakeCaptured(proto::NAME_LEASE).size(); }
 
   // A second after each change, `b` must show the same as a mount that caches nothing.
   void ExpectEveryChangeToShow() {
@@ -133,7 +129,7 @@ class MountCache : public MountScene {
   }
 };
 
-TEST_F(MountCache, RepeatedWorkCostsOnePollAndAnIdleMountNone) {
+TEST_F(MountCache, RepeatedWorkCostsOnePollWhateverChangesElsewhere) {
   for (int i = 0; i < 300; ++i) ASSERT_TRUE(Do(fs_->Mkdir(fmt::format("/m/d/e/{}", i), false, 0755)));
   const auto work = [this] {
     std::string text = Listing(b_, "d/e");
@@ -144,12 +140,17 @@ TEST_F(MountCache, RepeatedWorkCostsOnePollAndAnIdleMountNone) {
   world_.RunFor(2s);
   work();
   EXPECT_GT(Questions() + Polls(), 0U);
-  Write("/elsewhere", "x");
+  for (int i = 0; i < 300; ++i) {
+    ASSERT_TRUE(Do(fs_->Mkdir(fmt::format("/{}", i), false, 0755)) && Do(fs_->SetMode(fmt::format("/{}", i), 0700)));
+  }
+  world_.RunFor(5s);
+  Polls();
   world_.RunFor(10min);
-  EXPECT_EQ(Questions() + Polls(), 0U);
+  EXPECT_EQ(Questions(), 0U);
+  EXPECT_LE(Polls(), 61U);
   EXPECT_EQ(work(), first);
   EXPECT_EQ(Questions(), 0U);
-  EXPECT_EQ(Polls(), 1U);
+  EXPECT_LE(Polls(), 2U);  // one gets the lease, and the next waits
 }
 
 TEST_F(MountCache, EveryChangeShowsWithinASecond) { ExpectEveryChangeToShow(); }
@@ -159,100 +160,121 @@ TEST_F(MountCache, TheBoundChangesNoResult) {
   ExpectEveryChangeToShow();
 }
 
-TEST_F(MountCache, AMasterWithoutTheWatchLeavesTheExpiry) {
-  AlterRequests<proto::WatchRequest>(proto::WATCH, [](auto& request, Message&) { request.set_path("at:?"); });
-  const Nanos begun = world_.now();
-  ExpectEveryChangeToShow();
-  EXPECT_LE(Polls(), static_cast<size_t>(1 + (world_.now() - begun) / 10s));
-}
-
-TEST_F(MountCache, ALateStreamProvesNothing) {
-  EXPECT_EQ(Look("d"), "777");
-  LoseRequests(proto::WATCH, "", SIZE_MAX);
-  for (const uint32_t mode : {0775, 0755}) {
-    ASSERT_TRUE(Do(fs_->SetMode("/m/d", mode)));
-    world_.RunFor(1s);
-    const Nanos begun = world_.now();
-    EXPECT_EQ(Look("d"), fmt::format("{:o}", mode));
-    EXPECT_LT(world_.now() - begun, mode == 0775 ? 1100ms : 100ms);
-  }
-  NothingIsLostAnyMore();
-  world_.RunFor(1min);
-  EXPECT_EQ(Look("d"), "755");
-  world_.RunFor(2s);
+TEST_F(MountCache, AMasterWithoutLeasesIsAskedForEachName) {
+  AlterAnswers<proto::NameLeaseResponse>(proto::NAME_LEASE, [](auto& answer, Message&) { answer.Clear(); });
+  MountB({});
   Questions();
-  EXPECT_EQ(Look("d"), "755");
-  EXPECT_EQ(Questions(), 0U);
+  for (int i = 0; i < 3; ++i) Must(b_, b_->Resolve({}, "d/e/g"));
+  EXPECT_EQ(Questions(), 9U);
+  ExpectEveryChangeToShow();
 }
 
-TEST_F(MountCache, NothingOutlastsAGapInTheStream) {
-  Write("/m/other", "x");
-  for (const uint32_t mode : {0775, 0755}) {
-    EXPECT_NE(Look("d") + Look("other"), "");
+TEST_F(MountCache, AShortTimeoutBoundsTheAgeOfAttributes) {
+  MountB({.cache_timeout = 20ms});
+  for (uint32_t mode = 0700; mode < 0710; ++mode) {
     ASSERT_TRUE(Do(fs_->SetMode("/m/d", mode)));
-    if (mode == 0775) Reboot(master());
-    // More changes than the master keeps.
-    for (int i = 0; mode == 0755 && i < 2100; ++i) ASSERT_TRUE(Do(fs_->Mkdir(fmt::format("/{}", i), false, 0755)));
-    for (const char* name : {"other", "other", "d"}) {
-      world_.RunFor(2s);
-      EXPECT_EQ(Look(name), fmt::format("{:o}", Do(fs_->Stat(std::string("/m/") + name))->mode()));
-    }
+    world_.RunFor(21ms);
+    EXPECT_EQ(Look("d"), fmt::format("{:o}", mode));
   }
 }
 
-TEST_F(MountCache, AnAnswerThatAPollHasOvertakenIsNotKept) {
-  EXPECT_EQ(Look("d"), "777");
-  ASSERT_TRUE(Do(fs_->Mkdir("/m/late", false, 0777)));
-  const proto::FileStatus old = Do(fs_->Stat("/m/late")).value();
+TEST_F(MountCache, MoreChangesThanThePollListsAreNotMissed) {
+  constexpr int kFiles = 300;
+  for (int i = 0; i < kFiles; ++i) Write(fmt::format("/m/d/e/{}", i), "");
+  const std::string before = Listing(b_, "d/e");
+  world_.RunFor(3s);
+  Polls();
+  world_.RunUntil([this] { return Polls() > 0; }, 11s);  // the next poll is answered after all of them
+  for (int i = 0; i < kFiles; ++i) ASSERT_TRUE(Do(fs_->SetMode(fmt::format("/m/d/e/{}", i), 0604)));
+  world_.RunFor(1s);
+  Mount(a_, {.cache_timeout = 0s});
+  EXPECT_EQ(Listing(b_, "d/e"), Listing(a_, "d/e"));
+  EXPECT_NE(Listing(b_, "d/e"), before);
+}
+
+TEST_F(MountCache, NoAnswerOutlastsItsMaster) {
+  Write("/m/other", "x");
+  EXPECT_NE(Look("d") + Look("other"), "");
+  b_.node.Pause();
+  ASSERT_TRUE(Do(fs_->SetMode("/m/d", 0775)));
+  Reboot(master());
+  b_.node.Resume();
+  for (const char* name : {"other", "other", "d"}) {
+    world_.RunFor(2s);
+    EXPECT_EQ(Look(name), fmt::format("{:o}", Do(fs_->Stat(std::string("/m/") + name))->mode()));
+  }
+}
+
+TEST_F(MountCache, AStatusThatANoticeHasOvertakenIsNotKept) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/m/d/e/late", false, 0777)));
+  const mount::NodeId parent = Must(b_, b_->Resolve({}, "d/e"));
+  proto::StatRequest request;
+  request.set_path("/m/d/e/late");
+  const auto old = Do(fs_->Ask<proto::StatResponse>(proto::STAT, request)).value();
   // The repeated request gets the answer to the first, as if that had been delayed.
   LoseAnswers(proto::STAT, "");
-  const auto late = Begin(b_, b_.mount().Lookup({}, kRootNode, "late"));
+  const auto late = Begin(b_, b_.mount().Lookup({}, parent, "late"));
   world_.RunFor(1s);
-  ASSERT_TRUE(Do(fs_->SetMode("/m/late", 0700)));
-  EXPECT_EQ(Look("d"), "777");
-  AlterAnswers<proto::StatResponse>(proto::STAT, [&old](auto& answer, Message&) { *answer.mutable_status() = old; });
+  ASSERT_TRUE(Do(fs_->SetMode("/m/d/e/late", 0777 | 01000)));
+  AlterAnswers<proto::StatResponse>(proto::STAT, [&old](auto& answer, Message&) {
+    *answer.mutable_status() = old.status();
+    answer.set_revision(old.revision());
+  });
   ASSERT_EQ(Await(late).value().attributes.mode, 0777U);
   NothingIsLostAnyMore();
   world_.RunFor(1s);
-  EXPECT_EQ(Look("late"), "700");
+  EXPECT_EQ(Look("late", {}, parent), "1777");
 }
 
 TEST_F(MountCache, ItsOwnChangesShowAtOnce) {
-  Write("/m/f", "x");
-  for (int i = 0; i < 3; ++i) {
-    world_.RunFor(2s);
-    EXPECT_NE(Look("f"), "NOT_FOUND");
-  }
-  Must(b_, b_.mount().Unlink({}, kRootNode, "f"));
-  EXPECT_EQ(Look("f"), "NOT_FOUND");
+  Write("/m/d/e/f", "x");
+  world_.RunFor(11s);
+  const mount::NodeId parent = Must(b_, b_->Resolve({}, "d/e"));
+  const auto listing = [&] { return Listing(b_, "d/e"); };
+  const auto modes = [&] { return Look("f", {}, parent) + " " + Look("h", {}, parent); };
+  EXPECT_EQ(listing(), "f:644 g:644 ");
+  ASSERT_TRUE(Do(fs_->SetOwner("/m/d/e/f", "ann", "")));
+  world_.RunFor(1s);
+  EXPECT_EQ(listing(), "f:644 g:644 ");
+  Questions();
+  Must(b_, b_.mount().SetAttributes({}, Must(b_, b_->Resolve({}, "d/e/f")), {.mode = 0600}));
+  EXPECT_EQ(listing(), "f:600 g:644 ");
+  Must(b_, b_.mount().Rename({}, parent, "f", parent, "h", false));
+  EXPECT_EQ(modes() + " " + listing(), "NOT_FOUND 600 g:644 h:600 ");
+  Must(b_, b_.mount().Unlink({}, parent, "h"));
+  Must(b_, b_.mount().Mkdir({}, parent, "f", {.mode = 0750}));
+  EXPECT_EQ(modes() + " " + listing() + Listing(b_, "d/e/f"), "750 NOT_FOUND f:750 g:644 ");
+  EXPECT_EQ(Questions(), 0U);
 }
 
-TEST_F(MountCache, ANewThreadAndARepeatedListingSeeChangesAtOnce) {
-  for (int i = 0; i < 2; ++i) EXPECT_EQ(Listing(b_, "d/e"), Listing(a_, "d/e"));
+TEST_F(MountCache, AfterTwoMissesOneListingAnswersAllOthers) {
+  const mount::NodeId parent = Must(b_, b_->Resolve({}, "d/e"));
+  Questions();
+  for (int i = 0; i < 50; ++i) EXPECT_EQ(Look(std::to_string(i), {}, parent), "NOT_FOUND");
+  EXPECT_EQ(Look("g", {}, parent), "644");
+  EXPECT_EQ(Questions(), 3U);
+}
+
+TEST_F(MountCache, AListingShowsAChangeOfNamesAtOnce) {
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(Listing(b_, "d/e"), "g:644 ");
   ASSERT_TRUE(Do(fs_->Remove("/m/d/e/g", false, true)));
   EXPECT_EQ(Listing(b_, "d/e"), "");
-  ASSERT_TRUE(Do(fs_->SetMode("/m/d/e", 0700)));
-  EXPECT_EQ(Listing(b_, "d/e", {.pid = 5}), "PERMISSION_DENIED");
-  EXPECT_NE(Listing(b_, "d"), "");
-  ASSERT_TRUE(Do(fs_->Rename("/m/d/e", "/m/e", false)));
-  Must(b_, b_.mount().Access({}, kRootNode, 4));
-  ASSERT_TRUE(Do(fs_->SetMode("/m", 0711)));
-  EXPECT_EQ(Try(b_, b_.mount().Access({.pid = 6}, kRootNode, 4)), "PERMISSION_DENIED");
+  Write("/m/d/e/h", "");
+  EXPECT_EQ(Listing(b_, "d/e"), "h:644 ");
 }
 
-TEST_F(MountCache, APollDropsTheKernelsAttributes) {
+TEST_F(MountCache, ANoticeDropsTheKernelsAttributes) {
+  MountB({.cache_timeout = 1min});
   const File file = Open(b_, "d/f", kRead);
   EXPECT_EQ(Must(b_, b_->Read(file, 0, 100)), "first");
   ASSERT_TRUE(Do(fs_->SetMode("/m/d/f", 0666)));
   Put(a_, "d/f", "longer than before");
-  for (const uint32_t pid : {5, 6}) Must(b_, b_.mount().Access({.pid = pid}, kRootNode, 4));
-  world_.RunFor(1ms);  // the kernel is told in the background
+  world_.RunFor(600ms);
   EXPECT_EQ(Must(b_, b_->Read(file, 0, 100)), "longer than before");
 }
 
 TEST_F(MountCache, AnOpenFindsAFileThatWasMissingAMomentAgo) {
-  const mount::Caller opener{.pid = 7};
-  for (const mount::Caller& caller : {mount::Caller(), opener, opener}) EXPECT_EQ(Look("f", caller), "NOT_FOUND");
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Look("f"), "NOT_FOUND");
   Questions();
   EXPECT_EQ(Look("f"), "NOT_FOUND");
   EXPECT_EQ(Questions(), 0U);
@@ -263,7 +285,7 @@ TEST_F(MountCache, AnOpenFindsAFileThatWasMissingAMomentAgo) {
 TEST_F(MountCache, AnOpenFindsAFileInADirectoryThatWasJustReplaced) {
   EXPECT_EQ(Get(b_, "d/e/g"), "first");
   world_.RunFor(2s);
-  EXPECT_EQ(Get(b_, "d/f"), "first");  // the same thread now has a recent poll
+  EXPECT_EQ(Get(b_, "d/f"), "first");
   ASSERT_TRUE(Do(fs_->Rename("/m/d/e", "/m/d/old", false)) && Do(fs_->Mkdir("/m/d/e", false, 0777)));
   Write("/m/d/e/g", "second");
   EXPECT_EQ(Get(b_, "d/e/g"), "second");
@@ -294,6 +316,11 @@ TEST_F(MountCache, NoUserGetsAnothersAnswers) {
     EXPECT_THAT(tries(bob), testing::Each(testing::Ne("PERMISSION_DENIED")));
     EXPECT_THAT(tries(eve), testing::Each("PERMISSION_DENIED"));
   }
+  // The kernel would judge by its own groups.
+  Must(b_, b_->Resolve(bob, "d/f"));
+  EXPECT_GT(b_->TimeOf(kRootNode, "d"), 0ns);
+  EXPECT_EQ(b_->TimeOf(directory, "f"), 0ns);
+  EXPECT_FALSE(b_.mount().LookupAtOnce(kPid, directory, "f"));
 }
 
 }  // namespace

@@ -1,229 +1,333 @@
-// No cached name directs an open or a change, and the cache still saves requests (I483, I610 to I613).
+// No name that another client has changed directs an open or a change (I481, I610, I1085 to I1088).
 #include <fmt/format.h>
 
 #include "client/core/bucket.h"
-#include "common/base/inode_path.h"
+#include "proto/name_leases.pb.h"
 #include "tests/sim/mount/mount_scene.h"
 
 namespace picket::sim {
 namespace {
 
-using mount::Intent;
+using mount::kRootNode;
 using mount::NodeId;
 
 class MountMovedNames : public MountScene {
  protected:
-  static constexpr std::array kCounted{proto::STAT, proto::LIST, proto::WATCH, proto::GET_FILE};
+  static constexpr std::array kCounted{proto::STAT, proto::LIST, proto::GET_FILE};
 
   MountMovedNames() {
     MakeTree("old");
-    MountB();
-    for (const auto method : kCounted) Capture(method);
-  }
-  void MountB() {
-    Mount(b_, {.process_of = [](uint32_t pid) { return pid; },
-               .working_directory_of = [this](uint32_t) { return working_directory_; },
-               .intent_of = [this](uint32_t) { return call_; }});
     world_.RunFor(2s);
+    for (const auto method : kCounted) Capture(method);
   }
   void MakeTree(const std::string& content) {
     for (const char* path : {"/m/a", "/m/a/b", "/m/a/b/c"}) EXPECT_TRUE(Do(fs_->Mkdir(path, true, 0777)));
-    EXPECT_TRUE(Do(fs_->WriteFile("/m/a/b/c/f", Buffer::Copy(content), {})));
+    EXPECT_TRUE(Do(fs_->WriteFile("/m/a/b/c/f", Buffer::Copy(content), {.overwrite = true, .mode = 0666})));
+  }
+  // Returns how long the rename took.
+  Nanos Move(const std::string& path) {
+    const Nanos begun = world_.now();
+    EXPECT_TRUE(Do(fs_->Rename("/m/" + path, fmt::format("/m/moved{}", ++moves_), false)));
+    return world_.now() - begun;
   }
   void Replace(const std::string& path, const std::string& content = "new") {
-    EXPECT_TRUE(Do(fs_->Rename("/m/" + path, fmt::format("/m/moved{}", ++moves_), false)));
+    Move(path);
     MakeTree(content);
   }
 
-  // Begins a system call.
-  mount::Caller Call(Intent intent) {
-    call_ = {intent, call_.id + 1};
-    return thread_;
+  NodeId Walk(const std::string& path) { return Must(b_, b_->Resolve(thread_, path)); }
+  // On return the mount has a lease, and the kernel has each name of the path anew.
+  NodeId Cache(const std::string& path) {
+    Walk(path);
+    world_.RunFor(150ms);
+    return Walk(path);
   }
-  NodeId Walk(Intent intent, const std::string& path) { return Must(b_, b_->Resolve(Call(intent), path)); }
-  std::string Read() { return Must(b_, b_->ReadFile(Call(Intent::kRead), "a/b/c/f")); }
-  Result<mount::HandleId> OpenDirectory(const std::string& path) {
-    return On(b_, b_.mount().OpenDirectory(thread_, Walk(Intent::kList, path)));
+  std::string Read() { return Must(b_, b_->ReadFile(thread_, "a/b/c/f")); }
+  uint64_t InodeAt(const std::string& path) {
+    const auto node = On(b_, b_->Resolve(thread_, path));
+    return node ? Must(b_, b_.mount().GetAttributes(thread_, *node)).inode : 0;
   }
-  void List(std::initializer_list<const char*> paths) {
-    for (const char* path : paths) b_.mount().ReleaseDirectory(OpenDirectory(path).value());
+  uint64_t StoredInode(const std::string& path) {
+    return Do(fs_->Stat("/m/" + path)).value_or(proto::FileStatus()).inode();
   }
-  uint64_t InodeOf(NodeId node) { return Must(b_, b_.mount().GetAttributes(thread_, node)).inode; }
   size_t Requests() {
     size_t count = 0;
     for (const auto method : kCounted) count += TakeCaptured(method).size();
     return count;
   }
+  void CutPolls() {
+    LoseRequests(proto::NAME_LEASE, "", SIZE_MAX);
+    LoseAnswers(proto::NAME_LEASE, "", SIZE_MAX);
+  }
+  // The mount goes on taking its lease for live, as it does if its machine's clocks stand still.
+  void StopClocks(const std::string& cached) {
+    AlterAnswers<proto::NameLeaseResponse>(proto::NAME_LEASE, [](auto& answer, Message&) {
+      if (answer.lease_ms() > 0) answer.set_lease_ms(60'000);
+    });
+    Mount(b_, {.cache_timeout = 1min});
+    world_.RunFor(1s);
+    Cache(cached);
+    CutPolls();
+  }
 
-  static constexpr uint32_t kChild = 71;
-  std::string working_directory_;
   const mount::Caller thread_{.pid = 70};
-  mount::SystemCall call_;
   int moves_ = 0;
 };
 
-TEST_F(MountMovedNames, AChangeFindsWhatHasTheNameNow) {
+TEST_F(MountMovedNames, AWalkFindsWhatHasTheNameNow) {
   for (const std::string moved : {"a", "a/b", "a/b/c", "a/b/c/f"}) {
     for (const std::string how : {"rename", "trash", "delete"}) {
-      for (int i = 0; i < 3; ++i) Walk(Intent::kOther, "a/b/c/f");
+      world_.RunFor(11s);
+      Cache("a/b/c/f");
       if (how == "rename") {
-        Replace(moved);
+        Move(moved);
       } else {
         ASSERT_TRUE(Do(fs_->Remove("/m/" + moved, true, how == "delete")));
-        MakeTree("new");
       }
-      for (const std::string path : {"a/b/c", "a/b/c/f"}) {
-        EXPECT_EQ(InodeOf(Walk(Intent::kOther, path)), Do(fs_->Stat("/m/" + path))->inode()) << how << " " << moved;
-      }
+      EXPECT_EQ(InodeAt("a/b/c/f"), 0U) << how << " " << moved;
+      MakeTree("new");
+      EXPECT_EQ(InodeAt("a/b/c/f"), StoredInode("a/b/c/f")) << how << " " << moved;
     }
   }
 }
 
-TEST_F(MountMovedNames, AnOpenFindsWhatHasTheNameNow) {
-  for (const char* moved : {"a", "a/b", "a/b/c", "a/b/c/f"}) {
-    Read();
-    Replace(moved, moved);
-    EXPECT_EQ(Read(), moved);
-  }
-  List({"a/b"});
-  Walk(Intent::kList, "a/b");  // the thread now has a recent poll
-  Replace("a");
-  EXPECT_EQ(Outcome(OpenDirectory("a/b")), "ESTALE");
-}
-
-TEST_F(MountMovedNames, AMasterThatIgnoresRoutesIsNotReliedOn) {
-  AlterAnswers<proto::HelloResponse>(proto::HELLO, [](auto& hello, Message&) {
-    std::ranges::replace(*hello.mutable_features(), proto::HelloResponse::ROUTES, proto::HelloResponse::NO_FEATURE);
-  });
-  AlterRequests<proto::StatRequest>(proto::STAT, [](auto& request, Message&) { request.clear_route(); });
-  MountB();
-  Read();
-  Replace("a");
-  EXPECT_EQ(Read(), "new");
-}
-
-TEST_F(MountMovedNames, TheKernelsSecondLookupIsRefusedTooButAWorkingDirectoryIsNot) {
-  Read();
-  Replace("a");
-  const NodeId old = Walk(Intent::kRead, "a/b/c");
-  for (int i = 0; i < 2; ++i) EXPECT_EQ(Try(b_, b_.mount().Lookup(thread_, old, "f")), "ESTALE");
-  for (const Intent intent : {Intent::kRead, Intent::kOther}) Must(b_, b_.mount().Lookup(Call(intent), old, "f"));
-  Must(b_, b_.mount().Unlink(thread_, old, "f"));
-  EXPECT_FALSE(Do(fs_->Stat("/m/moved1/b/c/f")));
-  EXPECT_EQ(Read(), "new");
-}
-
-TEST_F(MountMovedNames, ARouteTellsNothingAboutAClosedDirectory) {
-  proto::StatRequest request;
-  request.set_path("/m");
-  request.mutable_route()->set_path(PathAt(Do(fs_->Stat("/m"))->inode(), "a/b"));
-  request.mutable_route()->set_inode(Do(fs_->Stat("/m/a/b"))->inode());
-  FileSystem eve = fs_->As({.user = "eve", .group = "eve"});
-  EXPECT_EQ(Outcome(Do(eve.Ask<proto::StatResponse>(proto::STAT, request))), "ok");
-  ASSERT_TRUE(Do(fs_->SetMode("/m/a", 0700)));
-  EXPECT_EQ(Outcome(Do(eve.Ask<proto::StatResponse>(proto::STAT, request))), "CONFLICT");
-}
-
-TEST_F(MountMovedNames, TheDepthOfAPathCostsNoRequests) {
-  Read();
-  List({"a", "a/b", "a/b/c"});
+TEST_F(MountMovedNames, TheKernelHasANameFor100MillisecondsAndTheDepthOfAPathCostsNoRequests) {
+  Cache("a/b/c/f");
+  EXPECT_THAT(b_->TimeOf(kRootNode, "a"), testing::AllOf(testing::Gt(90ms), testing::Le(100ms)));
   Requests();
-  Walk(Intent::kProbe, "a/b/c/f");
+  for (int i = 0; i < 30; ++i) Cache("a/b/c/f");
   EXPECT_EQ(Requests(), 0U);
   Read();
   EXPECT_EQ(Requests(), 1U);
-  Must(b_, b_.mount().Mkdir(thread_, Walk(Intent::kOther, "a/b/c"), "made", {.mode = 0755}));
-  Walk(Intent::kOther, "a/b/c");
-  EXPECT_EQ(Requests(), 2U);
 }
 
-TEST_F(MountMovedNames, ATraversalChangesNothingInADirectoryThatHadLostItsName) {
-  List({"a", "a/b", "a/b/c", "a", "a/b"});
-  Replace("a/b/c");
-  Requests();
-  const NodeId old = Walk(Intent::kList, "a/b/c");
-  Must(b_, b_.mount().OpenDirectory(thread_, old));
-  EXPECT_EQ(Requests(), 0U);
-  for (const Intent intent : {Intent::kRead, Intent::kOther}) {
-    EXPECT_EQ(Try(b_, b_.mount().Lookup(Call(intent), old, "f")), "ESTALE");
+TEST_F(MountMovedNames, ARecallIsConfirmedAtOnceOrWhenTheKernelsNamesHaveExpired) {
+  Cache("a/b/c/f");
+  EXPECT_LT(Move("a/b/c/f"), 150ms);
+  MakeTree("new");
+  world_.RunFor(11s);
+  Cache("a/b");
+  EXPECT_LT(Move("a"), 30ms);
+  for (const char* moved : {"a", "a/b/c/f"}) {
+    MakeTree("new");
+    world_.RunFor(11s);
+    b_->invalidations_wait = true;
+    Cache("a/b/c/f");
+    EXPECT_LT(Move(moved), 150ms);
+    EXPECT_EQ(InodeAt("a/b/c/f"), 0U) << moved;
   }
-  EXPECT_EQ(Try(b_, b_.mount().SetAttributes(thread_, old, {.atime_now = true, .mtime_now = true})), "ESTALE");
-  Must(b_, b_.mount().Lookup({.pid = 8}, old, "f"));
 }
 
-TEST_F(MountMovedNames, NorDoesItsChildAfterItHasEnteredAndClosedThatDirectory) {
-  List({"a", "a/b", "a/b/c", "a", "a/b"});
-  Replace("a/b/c");
-  const NodeId old = Walk(Intent::kList, "a/b/c");
-  working_directory_ = "c";
-  b_.mount().ReleaseDirectory(Must(b_, b_.mount().OpenDirectory(thread_, old)));
-  EXPECT_EQ(Try(b_, b_.mount().Lookup(Call(Intent::kOther), old, "f")), "ESTALE");
-  EXPECT_EQ(Try(b_, b_.mount().Lookup({.pid = kChild}, old, "f")), "ESTALE");
+TEST_F(MountMovedNames, AnIdleMountDelaysNobodyAndRenewsBeforeItsNextUse) {
+  Cache("a/b/c/f");
+  world_.RunFor(3s);
+  b_.node.Pause();
+  EXPECT_LT(Move("a"), 30ms);
+  CutPolls();
+  b_.node.Resume();
+  EXPECT_EQ(InodeAt("a"), 0U);
 }
 
-TEST_F(MountMovedNames, ADescriptorThatATraversalKeepsOutlastsARename) {
-  List({"a", "a/b", "a/b/c", "a", "a/b"});
-  const NodeId kept = Walk(Intent::kList, "a/b/c");
-  Must(b_, b_.mount().OpenDirectory(thread_, kept));
-  world_.RunFor(1s);
-  Replace("a");
-  Must(b_, b_.mount().Lookup(Call(Intent::kOther), kept, "f"));
-}
-
-TEST_F(MountMovedNames, OnlyAProbeIsAnsweredAtOnce) {
-  Read();
-  for (const Intent intent : {Intent::kProbe, Intent::kReadLink, Intent::kRead, Intent::kList, Intent::kOther}) {
-    EXPECT_EQ(b_.mount().LookupAtOnce(Call(intent).pid, mount::kRootNode, "a").has_value(), intent == Intent::kProbe);
+TEST_F(MountMovedNames, AMountThatIsCutOffUsesNoNameBeyondItsLease) {
+  Cache("a/b/c/f");
+  world_.RunFor(5ms);
+  CutPolls();
+  b_->invalidations_wait = true;
+  const Nanos begun = world_.now();
+  const auto rename = Spawn(fs_->Rename("/m/a", "/m/moved", false));
+  // A thread that walks the path all the time keeps the kernel's names as long as it may.
+  while (!rename->value && b_.mount().LookupAtOnce(kPid, kRootNode, "a")) {
+    b_->Remember(kRootNode, "a", *b_.mount().LookupAtOnce(kPid, kRootNode, "a"));
+    world_.RunFor(1ms);
   }
-  world_.RunFor(1s);
-  EXPECT_FALSE(b_.mount().LookupAtOnce(Call(Intent::kProbe).pid, mount::kRootNode, "a"));
+  ASSERT_TRUE(Await(rename));
+  EXPECT_LE(world_.now() - begun, 1s);
+  EXPECT_EQ(b_->TimeOf(kRootNode, "a"), 0ns);
+  EXPECT_EQ(InodeAt("a"), 0U);
 }
 
-TEST_F(MountMovedNames, TheUnlinkOfAListedFileChecksItsNameItself) {
-  Read();
-  const NodeId directory = Walk(Intent::kOther, "a/b/c");
-  List({"a/b/c"});
-  Replace("a/b/c/f");
-  Requests();
-  Call(Intent::kOther);
-  call_.unlinks_entry = true;
-  for (const bool repeated : {false, true}) {
-    Must(b_, b_.mount().Lookup(thread_, directory, "f"));
-    ASSERT_EQ(Try(b_, b_.mount().Unlink(thread_, directory, "f")), repeated ? "ok" : "ESTALE");
-    EXPECT_EQ(Requests(), repeated ? 1U : 0U);
+TEST_F(MountMovedNames, ALeaseThatIsAskedBackIsReturnedWhenTheKernelsNamesHaveExpired) {
+  Cache("a");
+  std::optional<Nanos> left;
+  AlterAnswers<proto::NameLeaseResponse>(proto::NAME_LEASE, [](auto& answer, Message&) { answer.set_lease_ms(0); });
+  AlterRequests<proto::NameLeaseRequest>(proto::NAME_LEASE, [&](auto& request, Message& message) {
+    const bool returns = &message.from == &b_.node && request.wish() == proto::NameLeaseRequest::RETURN;
+    if (returns && !left) left = b_->TimeOf(kRootNode, "a");
+  });
+  for (int i = 0; i < 200 && !left; ++i) {
+    if (const auto entry = b_.mount().LookupAtOnce(kPid, kRootNode, "a")) b_->Remember(kRootNode, "a", *entry);
+    world_.RunFor(5ms);
   }
-  EXPECT_EQ(Stored("moved1"), "old");
+  NothingIsLostAnyMore();
+  EXPECT_EQ(left, 0ns);
 }
 
-TEST_F(MountMovedNames, APollProvesANameMissingInANewDirectoryUntilAnotherClientChangesThat) {
-  const NodeId made = Must(b_, b_.mount().Mkdir(thread_, mount::kRootNode, "new", {.mode = 0777})).node;
-  const auto look = [&](const std::string& name) { return Try(b_, b_->Resolve(Call(Intent::kOther), "new/" + name)); };
-  for (int i = 0; i < 2; ++i) Walk(Intent::kOther, "new");  // the first poll reports its creation
-  for (const char* name : {"first", "second"}) {
+TEST_F(MountMovedNames, AFileInABusyDirectoryGetsNoTimeInTheKernel) {
+  const NodeId directory = Cache("a/b/c");
+  Cache("a/b/c/f");
+  for (int i = 0; i < 40; ++i) {
+    MakeTree(std::to_string(i));
+    EXPECT_EQ(InodeAt("a/b/c/f"), StoredInode("a/b/c/f"));
+    EXPECT_EQ(b_->TimeOf(directory, "f"), 0ns);
     Requests();
-    EXPECT_EQ(look(name), "NOT_FOUND");
-    EXPECT_EQ(Requests(), 1U);
-    b_.mount().Forget(Must(b_, b_.mount().Mknod(thread_, made, name, {.mode = 0644})).node, 1);
-    EXPECT_EQ(look(name), "ok");
+    Walk("a/b/c/f");
+    EXPECT_EQ(Requests(), 0U);
+    // The master ends a brief promise without a recall.
+    for (int pause = 0; pause < i % 8; ++pause) {
+      Cache("a/b");
+      world_.RunFor(100ms);
+    }
   }
-  ASSERT_TRUE(Do(fs_->Mkdir("/m/new/foreign", false, 0777)));
-  Must(b_, b_.mount().Mknod(thread_, made, "third", {.mode = 0644}));
-  EXPECT_EQ(look("foreign"), "ok");
 }
 
-TEST_F(MountMovedNames, S3DoesNotPruneADirectoryThatSomebodyReliesOn) {
-  Bucket bucket(fs_.get(), "/m");
-  const std::vector<std::string> names{"entered", "made", "listed"};
-  for (const std::string& name : names) ASSERT_TRUE(Do(bucket.Put({name + "/k"}, Buffer::Copy("x"), {})));
-  call_.relies_on_directory = true;
-  Must(b_, b_->Resolve(thread_, "entered"));
-  ASSERT_TRUE(Do(fs_->Mkdir("/m/made", true, 0755)));
-  List({"listed"});
-  for (const std::string& name : names) {
-    ASSERT_TRUE(Do(bucket.Delete(name + "/k", true)));
-    EXPECT_EQ(Do(fs_->Stat("/m/" + name)).has_value(), name != "listed") << name;
-    EXPECT_FALSE(Do(bucket.Head(name + "/"))) << name;
+TEST_F(MountMovedNames, AnAnswerThatARecallHasOvertakenIsNotKept) {
+  const NodeId directory = Cache("a/b/c");
+  std::optional<proto::StatResponse> first;
+  AlterAnswers<proto::StatResponse>(proto::STAT, [&first](auto& answer, Message& message) {
+    if (first) {
+      answer = *first;
+      return;
+    }
+    first = answer;
+    message.PutOff();
+    message.header.mutable_error()->set_retry_after_ms(400);
+  });
+  const auto late = Begin(b_, b_.mount().Lookup(thread_, directory, "f"));
+  world_.RunUntil([&first] { return first.has_value(); }, 1s);
+  Move("a/b/c/f");
+  ASSERT_TRUE(Await(late));
+  NothingIsLostAnyMore();
+  EXPECT_EQ(InodeAt("a/b/c/f"), 0U);
+}
+
+TEST_F(MountMovedNames, ItsOwnRenameCarriesTheKernelsTimeUnderAPromise) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/m/to", false, 0777)));
+  const NodeId to = Cache("to");
+  const NodeId from = Cache("a/b/c");
+  Cache("a/b/c/f");
+  const Nanos expiry = world_.now() + b_->TimeOf(from, "f");
+  ASSERT_GT(expiry, world_.now() + 90ms);
+  b_->invalidations_wait = true;
+  Must(b_, b_.mount().Rename(thread_, from, "f", to, "g", false));
+  EXPECT_LT(world_.now(), expiry);
+  Move("to/g");
+  EXPECT_GE(world_.now(), expiry);
+}
+
+TEST_F(MountMovedNames, AWorkingDirectoryFollowsARenameAndLosesItsOldPath) {
+  for (const Nanos idle : {0s, 1min + 0s}) {
+    const NodeId working = Cache("a/b/c");
+    b_->in_use = {working};
+    b_->broke_one_in_use = false;
+    world_.RunFor(idle);
+    Replace("a");
+    EXPECT_TRUE(b_->broke_one_in_use);
+    Must(b_, b_.mount().Unlink(thread_, working, "f"));
+    EXPECT_EQ(StoredInode(fmt::format("moved{}/b/c/f", moves_)), 0U);
+    EXPECT_EQ(Read(), "new");
   }
+}
+
+TEST_F(MountMovedNames, ANewMasterTellsWhichDirectoriesHaveMoved) {
+  const NodeId working = Cache("a/b/c");
+  b_->in_use = {working};
+  world_.RunFor(3s);
+  Reboot(master());
+  world_.RunFor(5s);
+  EXPECT_FALSE(b_->broke_one_in_use);
+  b_.node.Pause();
+  Reboot(master());
+  Replace("a");
+  b_.node.Resume();
+  world_.RunFor(5s);
+  EXPECT_TRUE(b_->broke_one_in_use);
+  Must(b_, b_.mount().Unlink(thread_, working, "f"));
+}
+
+TEST_F(MountMovedNames, AfterStoppedClocksNothingIsDoneByTheOldName) {
+  for (const std::string call : {"unlink", "overwrite", "chmod", "chdir"}) {
+    NothingIsLostAnyMore();
+    StopClocks("a/b/c/f");
+    const uint64_t old = StoredInode("a/b/c/f");
+    Replace("a");
+    const NodeId directory = Walk("a/b/c");
+    const NodeId file = Walk("a/b/c/f");
+    ASSERT_EQ(Must(b_, b_.mount().GetAttributes(thread_, file)).inode, old);
+    if (call == "chdir") world_.RunFor(1s);
+    const std::string outcome =
+        call == "overwrite" ? Try(b_, b_.mount().Open(thread_, file, {.write = true, .truncate = true}))
+        : call == "chmod"   ? Try(b_, b_.mount().SetAttributes(thread_, file, {.atime_now = true, .mtime_now = true}))
+                            : Try(b_, b_.mount().Unlink(thread_, directory, "f"));
+    EXPECT_EQ(outcome, "ESTALE") << call;
+    EXPECT_EQ(Try(b_, b_.mount().Mkdir(thread_, directory, "late", {.mode = 0777})), "ESTALE") << call;
+    EXPECT_EQ(InodeAt("a/b/c/f"), StoredInode("a/b/c/f")) << call;
+    EXPECT_EQ(Do(fs_->Stat(fmt::format("/m/moved{}/b/c/f", moves_))).value().length(), 3U) << call;
+  }
+}
+
+TEST_F(MountMovedNames, AfterStoppedClocksAnOldSymbolicLinkLeadsNowhere) {
+  Must(a_, a_.mount().Symlink({}, kRootNode, "link", "a/b/c"));
+  StopClocks("link");
+  ASSERT_TRUE(Do(fs_->Remove("/m/link", false, true)));
+  EXPECT_EQ(Must(b_, b_.mount().ReadLink(thread_, Walk("link"))), "a/b/c");
+  EXPECT_EQ(Try(b_, b_->Resolve(thread_, "a/b/c")), "ESTALE");
+  EXPECT_EQ(InodeAt("link"), 0U);
+  EXPECT_EQ(Read(), "old");
+}
+
+TEST_F(MountMovedNames, ALostHolderFailsNoCallIfItsNamesHold) {
+  StopClocks("a/b/c/f");
+  const File file = Open(b_, "a/b/c/f", kBoth);
+  ASSERT_TRUE(Do(fs_->Mkdir("/m/a/b/c/other", false, 0777)));
+  Must(b_, b_.mount().Mkdir(thread_, Walk("a/b/c"), "own", {.mode = 0777}));
+  Must(b_, b_->Write(file, 0, "new"));
+  Must(b_, b_->Close(file));
+  EXPECT_NE(InodeAt("a/b/c/other"), 0U);
+}
+
+TEST_F(MountMovedNames, AnOpenFileGoesOnBelowARetiredDirectory) {
+  StopClocks("a/b/c/f");
+  const File file = Open(b_, "a/b/c/f", kBoth);
+  Move("a");
+  EXPECT_EQ(Try(b_, b_.mount().Mkdir(thread_, Walk("a/b/c"), "own", {.mode = 0777})), "ESTALE");
+  Must(b_, b_->Write(file, 0, "new"));
+  Must(b_, b_.mount().SetAttributes(thread_, file.node, {.atime_now = true, .mtime_now = true}));
+  Must(b_, b_->Close(file));
+  EXPECT_EQ(Stored("moved1/b/c/f"), "new");
+}
+
+TEST_F(MountMovedNames, ItsOwnRenameDuringAFailOverIsNoLostName) {
+  const NodeId directory = Cache("a/b");
+  const NodeId moved = Cache("a/b/c");
+  LoseAnswers(proto::RENAME, "");
+  const auto rename = Begin(b_, b_.mount().Rename(thread_, directory, "c", directory, "d", false));
+  world_.RunFor(50ms);
+  Reboot(master());
+  EXPECT_EQ(Outcome(Await(rename)), "ok");
+  Must(b_, b_.mount().Unlink(thread_, moved, "f"));
+}
+
+TEST_F(MountMovedNames, APrunedWorkingDirectoryIsEmptyAndComesBackWithANewEntry) {
+  Bucket bucket(fs_.get(), "/m");
+  for (const char* key : {"entered/deep/k", "made/k"}) ASSERT_TRUE(Do(bucket.Put({key}, Buffer::Copy("x"), {})));
+  const NodeId working = Cache("entered/deep");
+  ASSERT_TRUE(Do(fs_->Mkdir("/m/made", true, 0755)));
+  for (const char* key : {"entered/deep/k", "made/k"}) ASSERT_TRUE(Do(bucket.Delete(key, true)));
+  EXPECT_NE(StoredInode("made"), 0U);
+  EXPECT_EQ(StoredInode("entered") + InodeAt("entered"), 0U);
+  const auto names = [&] {
+    const mount::HandleId handle = Must(b_, b_.mount().OpenDirectory(thread_, working));
+    const auto all = [](const std::string&) { return true; };
+    return Must(b_, b_.mount().ReadDirectory(thread_, handle, 2, true, all)).size();
+  };
+  world_.RunFor(2s);
+  Must(b_, b_.mount().GetAttributes(thread_, working));
+  EXPECT_EQ(names(), 0U);
+  Must(b_, b_.mount().Mknod(thread_, working, "own", {.mode = 0644}));
+  EXPECT_EQ(InodeAt("entered/deep/own"), StoredInode("entered/deep/own"));
+  Must(b_, b_.mount().Mknod(thread_, working, "second", {.mode = 0644}));
+  EXPECT_NE(InodeAt("entered/deep/second"), 0U);
+  EXPECT_EQ(names(), 2U);
 }
 
 }  // namespace

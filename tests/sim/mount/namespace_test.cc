@@ -174,7 +174,6 @@ TEST_F(MountNames, BuffersStayWithinTheirBounds) {
 }
 
 TEST_F(MountNames, ASmallFileTakesFewRequests) {
-  Mount(a_, {.intent_of = [](uint32_t) { return mount::Intent::kRead; }});  // the only known name is looked up by Get
   world_.RunFor(1s);
   std::vector<std::string> sent;
   world_.AddSendObserver([&sent, this](Node& from, Node&, uint64_t, const Frame& frame) {
@@ -182,6 +181,7 @@ TEST_F(MountNames, ASmallFileTakesFewRequests) {
     if (&from != &a_.node || !header.ParseFromString(frame.header)) return;
     const proto::Method method = header.method();
     if (method == proto::HELLO || method == proto::RENEW_ATTACHMENT || method == proto::OPEN_FILE_REPORT) return;
+    if (method == proto::NAME_LEASE) return;
     sent.push_back(proto::Method_Name(method));
   });
   Put(a_, "f", Pattern(1, 50'000));

@@ -1,6 +1,8 @@
 // A mount's known answers on a secure group of masters: changes of users, and fail-overs (I480, I481).
 #include <fmt/format.h>
 
+#include "common/base/inode_watch.h"
+#include "proto/watch.pb.h"
 #include "tests/sim/security/secure_scene.h"
 #include "tests/sim/workloads/mounted_host.h"
 
@@ -17,7 +19,7 @@ class SecureMountCache : public SecureScene {
     node_.identity = std::make_shared<PeerIdentity>(PeerIdentity{.role = Role::kUser, .name = "ann"});
     node_.Start([this](Env& env) {
       const FileSystem fs(env, {.master = cluster_.master_endpoint(), .user = "ann", .group = "anns"});
-      const mount::Options options{.root = "/m", .intent_of = [](uint32_t) { return mount::Intent::kProbe; }};
+      const mount::Options options{.root = "/m"};
       return std::make_unique<Running<MountedHost>>(env, fs, options);
     });
     EXPECT_EQ(Said(RunTask(world_, node_, mount().Start(), 1min).value()), "");
@@ -37,8 +39,13 @@ class SecureMountCache : public SecureScene {
 TEST_F(SecureMountCache, AUserWhoLeavesAGroupLosesItsAnswers) {
   const auto request = FromText<proto::SecurityAdminRequest>(
       "action: MODIFY principal { role: USER name: 'ann' } change { remove_groups: 'staff' }");
+  const auto watch = [this](const std::string& cursor) {
+    return Do(admin_, admin_.fs->Watch({.path = std::string(kEveryInode), .cursor = cursor})).value();
+  };
+  const std::string cursor = watch("").cursor();
   ASSERT_EQ(Said(Ask<proto::SecurityAdminResponse>(admin_, proto::SECURITY_ADMIN, request)), "");
   EXPECT_EQ(ModeASecondLater("f"), kDenied);
+  EXPECT_EQ(watch(cursor).events_size(), 1);  // for older mounts
 }
 
 TEST_F(SecureMountCache, AUsersOwnMountGetsNoContentForTheRightX) {
@@ -56,7 +63,7 @@ TEST_F(SecureMountCache, AFailOverHidesNoChange) {
   for (int i = 0; i < 2; ++i) EXPECT_EQ(ModeASecondLater("g"), "644");
   EXPECT_EQ(ModeASecondLater("f"), "640");
 
-  // The new master's stream serves as well.
+  // The new master's notices serve as well.
   ASSERT_EQ(Said(Do(admin_, admin_.fs->SetMode("/m/f", 0600))), "");
   EXPECT_EQ(ModeASecondLater("f"), "600");
 }

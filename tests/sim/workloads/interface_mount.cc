@@ -5,12 +5,11 @@
 namespace picket::sim::interfaces {
 
 MountCalls::MountCalls(Env& env, const FileSystemOptions& options)
-    : fs_(env, options), mount_(fs_, *this, MountOptions()) {}
+    : fs_(env, options), mount_(fs_, *this, {.soft_limit_ms = 4'000, .hard_limit_ms = 30'000, .busy_timeout = 2s}) {}
 
-mount::Options MountCalls::MountOptions() {
-  return {.soft_limit_ms = 4'000, .hard_limit_ms = 30'000, .busy_timeout = 2s, .intent_of = [this](uint32_t pid) {
-            return mount::SystemCall(readers_.contains(pid) ? mount::Intent::kRead : mount::Intent::kOther, pid);
-          }};
+void MountCalls::InvalidateEntry(mount::NodeId parent, std::string name, Fn done) {
+  names_.erase({parent, std::move(name)});
+  if (done) fs_.env().Post(std::move(done));
 }
 
 void MountCalls::InvalidateNode(mount::NodeId, int64_t, int64_t, Fn done) {
@@ -22,8 +21,10 @@ bool MountCalls::Prune(mount::NodeId node) {
   return true;
 }
 
-void MountCalls::Remember(const Place& place, const mount::Entry& entry) {
-  names_[place] = {entry.node, entry.attributes.kind == mount::Kind::kSymlink, fs_.env().Now() + entry.valid_for};
+void MountCalls::Remember(const Place& place, mount::Entry entry) {
+  mount_.Deliver(std::array{&entry}, [&] {
+    names_[place] = {entry.node, entry.attributes.kind == mount::Kind::kSymlink, fs_.env().Now() + entry.valid_for};
+  });
 }
 
 Task<Result<mount::NodeId>> MountCalls::Find(Walk* walk, Place place) {
@@ -55,13 +56,11 @@ Task<Result<MountCalls::Place>> MountCalls::PlaceOf(Walk* walk, std::string path
 
 Task<Result<int>> MountCalls::Call(StepCall call) {
   Walk walk{.caller = {.pid = ++last_pid_}};
-  if (call.step.reads()) readers_.insert(walk.caller.pid);
   Result<int> done = co_await CallOnce(&walk, call);
   if (!done && !walk.opened && (IsFenced(done.error().code) || mount::RefusalOf(done.error()) == ESTALE)) {
     walk.revalidates = true;
     done = co_await CallOnce(&walk, call);
   }
-  readers_.erase(walk.caller.pid);
   if (!done && walk.opened) co_return Fail(Code::kConflict, "after the open: " + done.error().ToString());
   co_return done;
 }

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 
 #include "client/mount/mount.h"
@@ -35,11 +34,10 @@ class MountCalls final : mount::KernelCache {
   };
 
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
-  void InvalidateEntry(mount::NodeId parent, std::string name) override { names_.erase({parent, std::move(name)}); }
+  void InvalidateEntry(mount::NodeId parent, std::string name, Fn done) override;
   bool Prune(mount::NodeId node) override;
 
-  mount::Options MountOptions();
-  void Remember(const Place& place, const mount::Entry& entry);
+  void Remember(const Place& place, mount::Entry entry);
   Task<Result<mount::NodeId>> Find(Walk* walk, Place place);
   Task<Result<Place>> PlaceOf(Walk* walk, std::string path);
   Task<Result<int>> CallOnce(Walk* walk, StepCall call);
@@ -49,7 +47,6 @@ class MountCalls final : mount::KernelCache {
 
   FileSystem fs_;
   std::map<Place, CachedName> names_;
-  std::set<uint32_t> readers_;  // the processes that are opening a file for reading
   uint32_t last_pid_ = 0;
   mount::Mount mount_;
 };

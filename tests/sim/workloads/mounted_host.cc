@@ -1,6 +1,7 @@
 #include "tests/sim/workloads/mounted_host.h"
 
 #include <algorithm>
+#include <array>
 
 namespace picket::sim {
 
@@ -19,12 +20,20 @@ void MountedHost::Take(mount::NodeId node, const mount::Attributes& attributes) 
 void MountedHost::Remember(mount::NodeId parent, const std::string& name, const mount::Entry& entry) {
   Name& known = names_[{parent, name}];
   if (known.node != entry.node) known = {entry.node};
-  known.valid_until = env_.Now() + entry.valid_for;
+  mount::Entry given = entry;
+  mount_.Deliver(std::array{&given}, [&] { known.valid_until = env_.Now() + given.valid_for; });
   ++known.lookups;
   Take(entry.node, entry.attributes);
 }
 
-void MountedHost::InvalidateEntry(mount::NodeId parent, std::string name) {
+Nanos MountedHost::TimeOf(mount::NodeId parent, const std::string& name) const {
+  const auto known = names_.find({parent, name});
+  return known == names_.end() ? 0ns : std::max<Nanos>(known->second.valid_until - env_.Now(), 0ns);
+}
+
+void MountedHost::InvalidateEntry(mount::NodeId parent, std::string name, Fn done) {
+  if (invalidations_wait) return;
+  if (done) env_.Post(std::move(done));
   const auto known = names_.extract({parent, std::move(name)});
   if (!known) return;
   broke_one_in_use = broke_one_in_use || in_use.contains(known.mapped().node);
@@ -34,7 +43,7 @@ void MountedHost::InvalidateEntry(mount::NodeId parent, std::string name) {
 bool MountedHost::Prune(mount::NodeId node) {
   const auto known = std::ranges::find(names_, node, [](const auto& name) { return name.second.node; });
   if (prunes && known != names_.end() && !in_use.contains(node))
-    InvalidateEntry(known->first.first, known->first.second);
+    InvalidateEntry(known->first.first, known->first.second, nullptr);
   return prunes;
 }
 

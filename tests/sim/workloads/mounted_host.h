@@ -46,9 +46,13 @@ class MountedHost final : mount::KernelCache {
   // Takes an entry that the mount has returned.
   void Remember(mount::NodeId parent, const std::string& name, const mount::Entry& entry);
 
+  // For how much longer the kernel would use the name without a lookup.
+  Nanos TimeOf(mount::NodeId parent, const std::string& name) const;
+
   bool prunes = true;                   // as Linux from 6.18 on
   std::set<mount::NodeId> in_use = {};  // as working directories or mount points
   bool broke_one_in_use = false;
+  bool invalidations_wait = false;  // for good, as behind a change in each directory
 
  private:
   struct Page {
@@ -69,7 +73,7 @@ class MountedHost final : mount::KernelCache {
   };
 
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
-  void InvalidateEntry(mount::NodeId parent, std::string name) override;
+  void InvalidateEntry(mount::NodeId parent, std::string name, Fn done) override;
   bool Prune(mount::NodeId node) override;
   Task<> DropPages(mount::NodeId node, uint64_t begin, uint64_t end, Fn done);
   Task<> WriteBack(mount::NodeId node);

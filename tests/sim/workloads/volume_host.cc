@@ -30,7 +30,8 @@ void VolumeHost::InvalidateNode(mount::NodeId node, int64_t /*offset*/, int64_t 
   if (done) env_.Post(std::move(done));
 }
 
-void VolumeHost::InvalidateEntry(mount::NodeId parent, std::string name) {
+void VolumeHost::InvalidateEntry(mount::NodeId parent, std::string name, Fn done) {
+  if (done) env_.Post(std::move(done));
   dropped_names.emplace(parent, std::move(name));
 }
 

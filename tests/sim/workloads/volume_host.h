@@ -47,7 +47,7 @@ class VolumeHost final : mount::KernelCache {
   };
 
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
-  void InvalidateEntry(mount::NodeId parent, std::string name) override;
+  void InvalidateEntry(mount::NodeId parent, std::string name, Fn done) override;
   bool Prune(mount::NodeId /*node*/) override { return true; }
   Task<Result<mount::Entry>> LookupIn(mount::NodeId parent, std::string name);
 

@@ -33,6 +33,7 @@ bool TryClaim(int directory) {
 Error InUseByAnotherJob() {
   return Error(Code::kAlreadyExists,
                "is in use by another job of picket lock --mount or picket volume run, which is running or paused")
+      .WithDetail(ErrorDetail::kMountPointBusy)
       .WithNextStep("use another directory, or try again when that job has ended");
 }
 

@@ -121,40 +121,42 @@ Result<Identity> IdentityFor(const Settings& settings, const CredentialKeeper* k
   std::_Exit(Report(ObjectOf(settings, settings.mount.mount_point), outcome));
 }
 
-// A standby on the machine of the holder may have been given the same directory.
-Result<posix::UniqueFd> AwaitMountPoint(Settings* settings) {
-  constexpr int kPollMs = 200;
+// Repeats `attempt` while the job of a volume may wait, and takes that time off its wait for the volume.
+template <class Attempt>
+auto AwaitForVolume(Settings* settings, const std::string& notice, int pause_ms, bool (*may_pass)(const Error&),
+                    Attempt attempt) {
   const auto begun = std::chrono::steady_clock::now();
   std::optional<mount::VolumeClaim>& volume = settings->mount.volume;
   for (bool told = false;; told = true) {
-    auto bare = PrepareMountPoint(settings->mount.mount_point, settings->nonempty, settings->job_tag);
+    auto result = attempt();
     const Nanos waited = std::chrono::steady_clock::now() - begun;
-    if (!volume || !settings->job) return bare;
-    if (bare) volume->wait = std::max(volume->wait - waited, Nanos(0));
-    if (bare || waited >= volume->wait || bare.error().message != InUseByAnotherJob().message) return bare;
-    if (!told) Say("waiting: " + settings->mount.mount_point, bare.error().message);
-    if (pollfd job{.fd = STDIN_FILENO, .events = POLLIN}; ::poll(&job, 1, kPollMs) == 1) return bare;
+    if (!volume || !settings->job) return result;
+    if (result) volume->wait = std::max(volume->wait - waited, Nanos(0));
+    if (result || waited >= volume->wait || !may_pass(result.error())) return result;
+    if (!told) Say(notice, result.error().message);
+    if (pollfd job{.fd = STDIN_FILENO, .events = POLLIN}; ::poll(&job, 1, pause_ms) == 1) return result;
   }
 }
 
-// A service that waits for its volume also waits for the master.
+// A standby on the machine of the holder may have been given the same directory.
+Result<posix::UniqueFd> AwaitMountPoint(Settings* settings) {
+  constexpr int kPollMs = 200;
+  const auto is_busy = [](const Error& error) { return error.detail == ErrorDetail::kMountPointBusy; };
+  return AwaitForVolume(settings, "waiting: " + settings->mount.mount_point, kPollMs, is_busy, [settings] {
+    return PrepareMountPoint(settings->mount.mount_point, settings->nonempty, settings->job_tag);
+  });
+}
+
 auto AwaitMaster(Settings* settings) {
   constexpr int kPauseMs = 1000;
-  const auto begun = std::chrono::steady_clock::now();
-  std::optional<mount::VolumeClaim>& volume = settings->mount.volume;
-  for (bool told = false;; told = true) {
-    auto client = client::StartClient({.master = settings->masters,
-                                       .config_file = settings->config,
-                                       .credentials = settings->credentials,
-                                       .encrypt = settings->encrypt},
-                                      client::Contact::kMaster);
-    const Nanos waited = std::chrono::steady_clock::now() - begun;
-    if (!volume || !settings->job) return client;
-    if (client) volume->wait = std::max(volume->wait - waited, Nanos(0));
-    if (client || waited >= volume->wait || !IsRetryable(client.error().code)) return client;
-    if (!told) Say("waiting for the master", client.error().message);
-    if (pollfd job{.fd = STDIN_FILENO, .events = POLLIN}; ::poll(&job, 1, kPauseMs) == 1) return client;
-  }
+  const auto is_away = [](const Error& error) { return IsRetryable(error.code); };
+  return AwaitForVolume(settings, "waiting for the master", kPauseMs, is_away, [settings] {
+    return client::StartClient({.master = settings->masters,
+                                .config_file = settings->config,
+                                .credentials = settings->credentials,
+                                .encrypt = settings->encrypt},
+                               client::Contact::kMaster);
+  });
 }
 
 Status MountAndServe(Settings settings) {

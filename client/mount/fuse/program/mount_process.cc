@@ -5,7 +5,6 @@
 
 #include <fstream>
 
-#include "client/mount/fuse/created_path.h"
 #include "client/mount/fuse/operations.h"
 #include "client/mount/fuse/process_status.h"
 #include "client/mount/fuse/program/mount_point.h"
@@ -45,7 +44,7 @@ std::string StoppingName(const Settings& settings) {
   return fmt::format("stopping-{}-{:08x}", ::getuid(), Crc32c(settings.source + " " + settings.volume.id));
 }
 
-mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim, posix::WorkerPool* path_readers,
+mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim,
                               std::function<void(const Error&)> on_volume_lost) {
   mount::Options options = settings.mount;
   // A predecessor that was unmounted lazily still has the claim, and must be allowed to finish.
@@ -56,14 +55,9 @@ mount::Options MountOptionsOf(const Settings& settings, posix::UniqueFd* claim, 
   options.process_of = [](uint32_t thread) { return ReadProcessStatus(thread).process; };
   options.parent_of = [](uint32_t process) { return ReadProcessStatus(process).parent; };
   options.has_open = HasInodeOpen;
-  options.working_directory_of = ReadWorkingDirectoryName;
   options.watch_process = WatchProcess;
   options.birth_of = ReadBirth;
   options.on_volume_lost = std::move(on_volume_lost);
-  if (MayReadIntents()) options.intent_of = std::bind_front(&IntentReader::Read, std::make_shared<IntentReader>());
-  options.names_of = [path_readers, point = settings.mount.mount_point](uint32_t thread, mount::SystemCall call) {
-    return path_readers->Run<std::vector<std::string>>([=] { return ReadCreatedPath(thread, call, point); });
-  };
   return options;
 }
 
@@ -107,8 +101,7 @@ MountProcess::MountProcess(FileSystem& files, Identity identity, Settings settin
     : env_(static_cast<PosixEnv&>(files.env())),
       settings_(std::move(settings)),
       mount_(files, invalidator_,
-             MountOptionsOf(settings_, &mount_id_claim_, &path_readers_,
-                            std::bind_front(&MountProcess::VolumeLost, this))),
+             MountOptionsOf(settings_, &mount_id_claim_, std::bind_front(&MountProcess::VolumeLost, this))),
       services_{env_, mount_, device_, users_, groups_, stats_, identity, [this] { ready_.Set(true); }},
       control_(env_, [this] { return device_.Connected(); }),
       http_(env_, [this](std::string path, const auto&) { return AnswerHttp(std::move(path)); }) {

@@ -40,7 +40,6 @@ class MountProcess {
   posix::UniqueFd mount_id_claim_;
   Device device_{env_};
   Invalidator invalidator_{env_, device_};
-  posix::WorkerPool path_readers_{env_, env_.loop(), "paths", 4};
   mount::Mount mount_;
   AccountMap users_{env_, AccountMap::Database::kUsers};
   AccountMap groups_{env_, AccountMap::Database::kGroups};

@@ -1,0 +1,62 @@
+#include "client/mount/fuse/set_group_id.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "client/mount/fuse/process_status.h"
+
+namespace picket::fuse {
+namespace {
+
+constexpr uint32_t kSetUserIdBit = S_ISUID;
+constexpr uint32_t kSetGroupIdBit = S_ISGID;
+
+bool IsUnprivilegedInVolume(const Request& r) {
+  return r.services().identity == Identity::kNumbers && fuse_req_ctx(r.raw())->uid != 0;
+}
+
+bool LosesSetGroupId(const Request& r, const mount::Attributes& file) {
+  if ((file.mode & kSetGroupIdBit) == 0) return false;
+  std::vector<uint32_t> groups = ReadProcessStatus(r.caller().pid).groups;
+  groups.push_back(fuse_req_ctx(r.raw())->gid);
+  return std::ranges::none_of(groups, [&file](uint32_t id) { return std::to_string(id) == file.group; });
+}
+
+// chown(2) with two IDs of -1 sends an empty change too, and the kernel lets everybody do that.
+bool OutsiderMayWrite(const Request& r, fuse_ino_t node, const mount::Attributes& file) {
+  if (file.owner == std::to_string(fuse_req_ctx(r.raw())->uid) || (file.mode & S_IWOTH) != 0) return true;
+  return (file.mode & S_IWGRP) != 0 && !r.mount().LacksAcl(node);
+}
+
+}  // namespace
+
+Task<Status> ClearSetGroupIdOfOutsider(Request* r, fuse_ino_t node) {
+  if (!IsUnprivilegedInVolume(*r)) co_return Status();
+  const auto file = co_await r->mount().GetAttributes(r->caller(), node);
+  if (!file) co_return Fail(file.error());
+  if (!LosesSetGroupId(*r, *file)) co_return Status();
+  const mount::AttributeChange change{.mode = file->mode & ~kSetGroupIdBit};
+  const auto changed = co_await r->mount().SetAttributes(r->caller(), node, change);
+  if (!changed) co_return Fail(changed.error());
+  co_return Status();
+}
+
+Task<Status> AddLossOfSetGroupId(Request* r, fuse_ino_t node, mount::AttributeChange* change) {
+  const bool sets_time = change->atime_ns || change->mtime_ns || change->atime_now || change->mtime_now;
+  const bool always_clears = change->size || change->owner || change->group;
+  const bool keeps_bit = (change->mode.value_or(kSetGroupIdBit) & kSetGroupIdBit) != 0;
+  if (!IsUnprivilegedInVolume(*r) || !keeps_bit || (sets_time && !always_clears)) co_return Status();
+  const auto file = co_await r->mount().GetAttributes(r->caller(), node);
+  if (!file) co_return Fail(file.error());
+  const uint32_t mode = change->mode.value_or(file->mode);
+  // The kernel has judged a chmod(2). Before a write it takes away the set-user-ID bit, or else changes nothing.
+  const bool before_write =
+      change->mode ? mode != file->mode && (mode | kSetUserIdBit) == file->mode : OutsiderMayWrite(*r, node, *file);
+  if (file->kind != mount::Kind::kDirectory && (always_clears || before_write) && LosesSetGroupId(*r, *file)) {
+    change->mode = mode & ~kSetGroupIdBit;
+  }
+  co_return Status();
+}
+
+}  // namespace picket::fuse

@@ -1,0 +1,280 @@
+#include "client/mount/state/name_lease.h"
+
+#include <algorithm>
+
+#include "common/base/mutation.h"
+#include "proto/name_leases.pb.h"
+
+namespace picket::mount {
+namespace {
+
+constexpr Nanos kStopTimeout = 1s;
+
+Nanos Milliseconds(uint32_t count) { return std::chrono::milliseconds(count); }
+
+bool IsUnknownHolder(const Error& error) {
+  return error.code == Code::kConflict && error.detail == ErrorDetail::kNameMoved;
+}
+
+}  // namespace
+
+void NameLease::Start(uint64_t root) {
+  root_ = root;
+  Restart();
+}
+
+Task<> NameLease::Stop() {
+  proto::NameLeaseRequest request;
+  request.set_holder(promises_.holder());
+  request.set_sequence(++sequence_);
+  request.set_wish(proto::NameLeaseRequest::END);
+  ++turn_;
+  parked_ = checking_ = false;
+  until_ = Mono();
+  promises_.SetHolder(0);
+  news_.NotifyAll();
+  if (request.holder() == 0) co_return;
+  // Otherwise the next change would wait for the lease.
+  const Client client = attachment_.As(nullptr);
+  std::ignore =
+      co_await client->master().Read<proto::NameLeaseResponse>(proto::NAME_LEASE, request, env_.Now() + kStopTimeout);
+}
+
+// ---- using names -----------------------------------------------------------------------------------
+
+bool NameLease::Wanted() const {
+  return options_.cache_timeout > 0ns && last_use_ != Mono() && env_.Now() < last_use_ + kIdleAfter &&
+         env_.Now() >= paused_until_;
+}
+
+bool NameLease::Use() {
+  last_use_ = env_.Now();
+  if (parked_ && Wanted()) Restart();
+  return last_use_ < until_ || PICKET_MUTANT(mount_needs_lease);
+}
+
+Task<bool> NameLease::Obtain() {
+  while (!Use()) {
+    const Nanos left = asked_ + kLongestWait - env_.Now();
+    if (promises_.holder() == 0 || !Wanted() || left <= 0ns) co_return false;
+    co_await news_.WaitFor(left);
+  }
+  co_return true;
+}
+
+// The kernel starts an entry's time when it has the reply, and this process may be paused before it writes that.
+void NameLease::Deliver(std::span<Entry* const> entries, const std::function<void()>& reply) {
+  const Mono now = env_.Now();
+  const Mono end =
+      PICKET_MUTANT(mount_kernel_time) ? now + kKernelTime : std::min(now + kKernelTime, until_ - kKernelSlack);
+  std::vector<std::tuple<NodeRef, PromiseRef, Nanos>> given;
+  for (Entry* const entry : entries) {
+    NodeRef node = entry->node != 0 ? nodes_.Get(entry->node).value_or(nullptr) : nullptr;
+    if (!node || node->naming != entry->naming || !IsHeld(node->named_under) || now >= until_) continue;
+    const bool brief = node->named_under->period != 0;
+    const Nanos time = brief ? 0ns : std::max<Nanos>(std::min(end, node->name_valid_until) - now, 0ns);
+    entry->valid_for = std::max(entry->valid_for, time);
+    given.emplace_back(node, node->named_under, time);
+  }
+  reply();
+  if (given.empty()) return;
+  last_use_ = env_.Now();
+  for (const auto& [node, promise, time] : given) {
+    const Mono expired = last_use_ + time + kKernelSlack;
+    node->used_until = std::max(node->used_until, expired);
+    used_until_ = std::max(used_until_, expired);
+    if (time == 0ns) continue;
+    node->kernel_until = std::max(node->kernel_until, expired);
+    promise->kernel_until = std::max(promise->kernel_until, expired);
+  }
+}
+
+Task<> NameLease::Carry(NodeRef node) {
+  if (PICKET_MUTANT(mount_rename_carries)) co_return;
+  if (IsHeld(node->named_under)) {
+    node->named_under->kernel_until = std::max(node->named_under->kernel_until, node->kernel_until);
+  } else if (node->kernel_until > env_.Now()) {
+    co_await env_.Sleep(node->kernel_until - env_.Now());
+  }
+}
+
+// ---- the fence -------------------------------------------------------------------------------------
+
+Task<Status> NameLease::Admit(std::optional<Mono> by_path, NodeRef subject) {
+  if (!by_path) co_return Status();
+  while (checking_) co_await news_.Wait();
+  const Mono doubted = std::max(misdirected_until_, subject ? subject->misdirected_until : Mono());
+  if (*by_path >= doubted || PICKET_MUTANT(mount_refuses_misdirected)) co_return Status();
+  co_return Misdirected();
+}
+
+uint64_t NameLease::Stamp(const Caller& caller, proto::Caller* sent) const {
+  proto::NameHolder& holder = *sent->mutable_name_holder();
+  holder.set_id(promises_.holder());
+  holder.set_fenced(caller.by_path.has_value());
+  if (holder.id() == 0 || (!holder.fenced() && holder.period() == 0)) sent->clear_name_holder();
+  return sent->name_holder().id();
+}
+
+bool NameLease::WasRefused(uint64_t holder, const Error& error) {
+  if (holder == 0 || !IsUnknownHolder(error)) return false;
+  Lose(holder);
+  return true;
+}
+
+void NameLease::Abandon(uint64_t holder) {
+  if (holder == 0 || holder != promises_.holder()) return;
+  paused_until_ = env_.Now() + kPauseWithoutHolder;
+  Lose(holder);
+}
+
+void NameLease::Lose(uint64_t holder) {
+  if (holder != promises_.holder()) return;
+  promises_.SetHolder(0);
+  until_ = Mono();
+  checking_ = true;
+  Restart();
+  news_.NotifyAll();
+}
+
+// The machine's clocks may have stood still since the last poll, while the master gave those names away.
+Task<> NameLease::CheckUsedNames() {
+  if (used_until_ > env_.Now()) co_await env_.Sleep(used_until_ - env_.Now());
+  std::vector<NodeRef> used;
+  if (used_until_ > answered_) used = nodes_.Select([this](const Node& node) { return node.used_until > answered_; });
+  const std::vector<NodeRef> lost = co_await lost_.Check(used, {});
+  if (!lost.empty() && lost_.RetireMisdirected(used, lost, used_until_)) misdirected_until_ = used_until_;
+  checking_ = false;
+  news_.NotifyAll();
+}
+
+// Any of them may be a working directory, whose old path getcwd(3) must not give.
+Task<> NameLease::PresentDirectories() {
+  presents_again_ = !PICKET_MUTANT(mount_presents_directories);
+  if (std::exchange(presenting_, true)) co_return;
+  while (std::exchange(presents_again_, false) && promises_.holder() != 0) {
+    proto::NameHolder holder;
+    holder.set_id(promises_.holder());
+    holder.set_period(Period());
+    co_await lost_.Check(nodes_.Select([](const Node& node) { return node.is_directory(); }), holder);
+  }
+  presenting_ = false;
+}
+
+// ---- the poll --------------------------------------------------------------------------------------
+
+void NameLease::Restart() {
+  parked_ = false;
+  asked_ = env_.Now();
+  env_.Spawn(Run(++turn_));
+}
+
+Task<> NameLease::Run(uint64_t turn) {
+  if (checking_) co_await CheckUsedNames();
+  while (turn == turn_) co_await (promises_.holder() == 0 ? Register(turn) : Poll(turn));
+}
+
+Task<> NameLease::Register(uint64_t turn) {
+  if (env_.Now() < paused_until_) co_return co_await env_.Sleep(paused_until_ - env_.Now());
+  proto::NameLeaseRequest request;
+  const bool wanted = Wanted();
+  request.set_sequence(++sequence_);
+  request.set_wish(wanted ? proto::NameLeaseRequest::RENEW : proto::NameLeaseRequest::RETURN);
+  request.set_root(root_);
+  const Client client = attachment_.As(nullptr);
+  const Mono sent = env_.Now();
+  const auto response = co_await client->Ask<proto::NameLeaseResponse>(proto::NAME_LEASE, request);
+  if (turn != turn_) co_return;
+  if (!response || response->holder() == 0) {
+    // A master of release 0.5.0 or older gives none.
+    paused_until_ = env_.Now() + kPauseWithoutHolder;
+    co_return;
+  }
+  promises_.SetHolder(response->holder());
+  answers_.RightsChanged(0);
+  Renew(*response, sent, wanted);
+  env_.Spawn(PresentDirectories());
+}
+
+Task<> NameLease::Poll(uint64_t turn) {
+  const bool wanted = Wanted();
+  if (!wanted) until_ = Mono();
+  if (!wanted && used_until_ > env_.Now() && !PICKET_MUTANT(mount_returns_unused)) {
+    co_return co_await env_.Sleep(used_until_ - env_.Now());
+  }
+  const Mono sent = env_.Now();
+  const Nanos period = std::clamp(options_.cache_timeout / 2, kShortestPoll, kPeriod);
+  const Nanos left = until_ > sent + kRenewalMargin ? until_ - sent - kRenewalMargin : 0ns;
+  proto::NameLeaseRequest request;
+  request.set_holder(promises_.holder());
+  request.set_sequence(++sequence_);
+  request.set_wish(wanted ? proto::NameLeaseRequest::RENEW : proto::NameLeaseRequest::RETURN);
+  request.set_cursor(cursor_);
+  request.set_wait_ms(static_cast<uint32_t>((wanted ? std::min(period, left) : kIdlePoll) / 1ms));
+  request.set_first_period(promises_.EndPeriods(Period() - 1, sent));
+  request.set_root(root_);
+  parked_ = !wanted;
+  asked_ = sent;
+  const Client client = attachment_.As(nullptr);
+  const auto response = co_await client->Ask<proto::NameLeaseResponse>(proto::NAME_LEASE, request);
+  if (turn != turn_) co_return;
+  parked_ = false;
+  if (!response) {
+    if (WasRefused(request.holder(), response.error())) co_return;
+    paused_until_ = env_.Now() + kPauseAfterRefusal;
+    news_.NotifyAll();
+    co_return co_await env_.Sleep(kPauseAfterRefusal);
+  }
+
+  const auto pending = std::make_shared<size_t>();
+  Mono expired;  // of the names under the recalled promises that the kernel is not told to drop
+  for (const proto::NameRecall& recall : response->recalls()) {
+    const PromiseRef promise = promises_.Recall(recall.directory(), recall.name());
+    if (!lost_.Apply(recall, response->revision(), pending) && promise)
+      expired = std::max(expired, promise->kernel_until);
+  }
+  if (response->moves_lost()) env_.Spawn(PresentDirectories());
+  ApplyNotices(*response);
+  Renew(*response, sent, wanted);
+  // The next poll confirms the recalls (I1086). An invalidation may wait for a change that waits for another mount.
+  if (!wanted || PICKET_MUTANT(mount_confirms_when_unused)) co_return;
+  co_await lost_.AwaitInvalidations(pending, env_.Now() + kKernelTime + kKernelSlack);
+  if (expired > env_.Now()) co_await env_.Sleep(expired - env_.Now());
+}
+
+void NameLease::ApplyNotices(const proto::NameLeaseResponse& response) {
+  if (response.rights_changed()) answers_.RightsChanged(response.revision());
+  for (const uint64_t directory : response.changed_directories()) {
+    if (PICKET_MUTANT(mount_notices_gap)) break;
+    promises_.NoteGap(directory);
+    answers_.NoteGap(response.revision());
+    answers_.InodeChanged(directory, response.revision());
+  }
+  for (const proto::NameLeaseResponse::Change& change : response.changes()) {
+    if (PICKET_MUTANT(mount_notices_changes)) break;
+    answers_.InodeChanged(change.inode(), change.revision());
+    // The attributes of a file that has lost its name are left to expire, or a stat that has found it would fail.
+    const NodeRef node = nodes_.OfInode(change.inode());
+    if (!node || node->names.empty() || node->session() != nullptr) continue;
+    if (node->status.mod_revision() >= change.revision()) continue;
+    if (std::exchange(node->valid_until, Mono()) > env_.Now()) kernel_.InvalidateNode(node->id, -1, 0, nullptr);
+  }
+}
+
+void NameLease::Renew(const proto::NameLeaseResponse& response, Mono sent, bool wanted) {
+  // The master's clock may run faster.
+  const auto shortened = [](Nanos time) { return time - time / 100; };
+  cursor_ = response.cursor();
+  answered_ = sent;
+  noticed_ = std::min(sent + shortened(Milliseconds(response.held_ms())), env_.Now());
+  asked_ = env_.Now();
+  if (wanted && response.lease_ms() == 0) {
+    until_ = Mono();
+    paused_until_ = env_.Now() + kPauseAfterRefusal;
+  } else if (wanted) {
+    until_ = std::max(until_, noticed_ + shortened(Milliseconds(response.lease_ms())));
+  }
+  news_.NotifyAll();
+}
+
+}  // namespace picket::mount
