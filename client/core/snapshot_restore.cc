@@ -6,6 +6,8 @@
 #include <optional>
 
 #include "client/core/links.h"
+#include "client/core/restore_needs.h"
+#include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/env/sync.h"
 #include "proto/snapshot.pb.h"
@@ -35,14 +37,26 @@ class TreeRestore {
       co_return Fail(Error(Code::kAlreadyExists, fmt::format("'{}' exists", Printable(top.target)))
                          .WithNextStep("restore it elsewhere (--to), or move what differs to the trash (--overwrite)"));
     }
-    PICKET_CO_TRY(co_await (IsTree(top.shown) ? RestoreTree(top, /*is_top=*/true) : RestoreName(top)));
-    co_return std::move(summary_);
+    if (top.present) replaced_ = top.target;
+    if (Status possible = co_await CheckAll(top); !possible) {
+      possible.error().message += " (nothing was changed)";
+      co_return Fail(possible.error());
+    }
+    Status done;
+    if (limited_ && IsKeptTree(top)) done = co_await ClearTree(top, /*is_top=*/true);
+    if (done && limited_ && IsKeptTree(top)) done = co_await FindPresent(&top);
+    if (done) done = co_await (IsTree(top.shown) ? RestoreTree(top, /*is_top=*/true) : RestoreName(top));
+    if (done) co_return std::move(summary_);
+    if (done.error().code == Code::kQuotaExceeded) done.error().next_step = kRoomForRestore;
+    co_return Fail(done.error());
   }
 
  private:
   static constexpr size_t kAtOnce = 32;
   static constexpr size_t kMaxFailuresKept = 100;
   static constexpr uint32_t kPageSize = 256;
+  static constexpr int kMaxWaitsForRoom = 300;
+  static constexpr Nanos kWaitForRoom = 200ms;
   using Response = proto::RestoreEntryResponse;
 
   struct Item {
@@ -50,9 +64,14 @@ class TreeRestore {
     std::string target;
     proto::FileStatus shown = {};
     std::optional<proto::FileStatus> present = {};
+    std::string missing_above = {};  // the topmost directory above it that is yet to be created
 
     Item Child(const proto::FileStatus& entry) const {
-      return {source + "/" + entry.name(), (target == "/" ? target : target + "/") + entry.name(), entry};
+      return {source + "/" + entry.name(),
+              (target == "/" ? target : target + "/") + entry.name(),
+              entry,
+              {},
+              missing_above.empty() && !IsKeptTree(*this) ? target : missing_above};
     }
     bool unchanged() const {
       return present && present->inode() == shown.inode() && present->mod_revision() == shown.mod_revision() &&
@@ -71,6 +90,16 @@ class TreeRestore {
   };
 
   static bool IsTree(const proto::FileStatus& status) { return status.type() == proto::DIRECTORY; }
+  static bool IsKeptTree(const Item& item) { return IsTree(item.shown) && item.present && IsTree(*item.present); }
+  // These concern one entry, and the others are still restored.
+  static bool SparesOthers(const Error& error) {
+    return error.code == Code::kPermissionDenied || error.code == Code::kConflict || error.code == Code::kAlreadyExists;
+  }
+  // Of the errors of a check, all but the caller's lack of rights for one entry.
+  static bool StopsAll(const Error& error) {
+    return error.code != Code::kPermissionDenied || error.detail == ErrorDetail::kGuarded ||
+           error.detail == ErrorDetail::kPinnedByGuard;
+  }
   uint64_t changes() const { return summary_.restored + summary_.trashed + summary_.failed; }
 
   Task<Status> FindPresent(Item* item) {
@@ -90,6 +119,97 @@ class TreeRestore {
     if (response || response.error().code != Code::kUnsupported) co_return response;
     co_return Fail(Error(Code::kUnsupported, "this master cannot restore from a snapshot")
                        .WithNextStep("upgrade the master, or copy the files out of the snapshot"));
+  }
+
+  // ---- the check
+
+  proto::RestoreEntryRequest CheckOf(const Item& item, bool removal) const {
+    proto::RestoreEntryRequest request;
+    request.set_path(item.missing_above.empty() ? item.target : item.missing_above);
+    request.set_as_of(as_of_);
+    request.mutable_check()->set_replaced(replaced_);
+    if (!removal) request.mutable_check()->set_source(item.source);
+    return request;
+  }
+
+  Task<Result<Response>> Ask(proto::RestoreEntryRequest check) {
+    co_return co_await files_.Ask<Response>(proto::RESTORE_ENTRY, check);
+  }
+
+  // Fails only for what would stop the restore, or leave a rollback half done.
+  Task<Status> CheckEntry(Item item, bool removal) {
+    const proto::RestoreEntryRequest check = CheckOf(item, removal);
+    const auto checked = co_await Ask(check);
+    if (checked) {
+      limited_ = limited_ || checked->limited();
+      needs_.Add(check, *checked);
+      co_return Status();
+    }
+    Error error = checked.error();
+    const bool has_snapshots = error.code == Code::kConflict;
+    if (!StopsAll(error)) co_return Status();
+    // The master advises to remove the snapshots, or to move the directory to a place where it is in the way again.
+    if (has_snapshots && item.present) error.next_step = "move that directory out of the tree (picket mv)";
+    co_return Fail(std::move(error));
+  }
+
+  Task<Status> CheckItem(Item item) {
+    if (!IsTree(item.shown) && item.shown.link_count() > 1 && !item.present) {
+      const auto [known, first] = names_left_.try_emplace(item.shown.inode(), item.shown.link_count());
+      if (--known->second == 0) names_left_.erase(known);
+      if (!first) co_return Status();
+    }
+    if (!item.unchanged()) PICKET_CO_TRY(co_await CheckEntry(item, /*removal=*/false));
+    if (!IsTree(item.shown) || (!IsKeptTree(item) && !limited_)) co_return Status();
+    if (IsKeptTree(item)) PICKET_CO_TRY(co_await ForEachEntry(item, Pass::kCheckRemovals));
+    co_return co_await ForEachEntry(item, Pass::kCheck);
+  }
+
+  Task<Status> CheckAll(Item top) {
+    // A master of release 0.5.0 refuses every check. Any other error comes again with the first change.
+    const auto first = co_await Ask(CheckOf(top, /*removal=*/false));
+    if (!first && IsRetryable(first.error().code)) co_return Fail(first.error());
+    checks_ = first.has_value() && !PICKET_MUTANT(restore_checks_first);
+    if (!checks_) co_return Status();
+    limited_ = first->limited();
+    PICKET_CO_TRY(co_await CheckItem(top));
+    for (int waits = 0; needs_.Unsettled() != nullptr && waits < kMaxWaitsForRoom; ++waits) {
+      co_await files_.env().Sleep(kWaitForRoom);
+      const auto again = co_await Ask(*needs_.Unsettled());
+      if (!again) co_return Fail(again.error());
+      needs_.Update(*again);
+    }
+    co_return needs_.Check();
+  }
+
+  // Whether the entry that is there can stay. It fails if that could not be replaced.
+  Task<Result<bool>> IsUnchanged(Item item) {
+    if (item.unchanged()) co_return true;
+    if (!item.present || !checks_) co_return false;
+    const auto checked = co_await Ask(CheckOf(item, /*removal=*/false));
+    if (!checked) co_return Fail(checked.error());
+    co_return checked->unchanged();
+  }
+
+  // ---- the changes
+
+  Task<Status> ClearTree(Item item, bool is_top) {
+    if (NeedsPreparing(item, is_top)) PICKET_CO_TRY(co_await Send(item.source, item.target, /*filling=*/true));
+    PICKET_CO_TRY(co_await ForEachEntry(item, Pass::kClearAdded));
+    co_return co_await ForEachEntry(item, Pass::kClear);
+  }
+
+  Task<Status> ClearItem(Item item) {
+    if (IsKeptTree(item)) co_return co_await ClearTree(std::move(item), /*is_top=*/false);
+    const auto unchanged = co_await IsUnchanged(item);
+    if (!unchanged) co_return Fail(unchanged.error());
+    if (*unchanged || !item.present) co_return Status();
+    co_return co_await MoveToTrash(item.target, item.present->inode());
+  }
+
+  // The master judges the top before anything in it is moved.
+  static bool NeedsPreparing(const Item& item, bool is_top) {
+    return is_top || !item.unchanged() || (item.shown.mode() & 0700) != 0700;
   }
 
   Task<Status> MoveToTrash(std::string path, uint64_t inode) {
@@ -131,8 +251,14 @@ class TreeRestore {
       ++summary_.restored;
       co_return Status();
     }
-    Result<uint64_t> inode = item.shown.inode();
-    if (!item.unchanged()) {
+    const auto unchanged = co_await IsUnchanged(item);
+    if (!unchanged) co_return Fail(unchanged.error());
+    Result<uint64_t> inode = item.present ? item.present->inode() : 0;
+    if (!*unchanged) {
+      if (item.present && limited_) {
+        PICKET_CO_TRY(co_await MoveToTrash(item.target, item.present->inode()));
+        item.present.reset();
+      }
       inode = co_await RestoreFile(item);
       if (!inode) co_return Fail(inode.error());
       ++summary_.restored;
@@ -145,8 +271,7 @@ class TreeRestore {
     const bool exists = item.present && IsTree(*item.present);
     if (item.present && !exists) PICKET_CO_TRY(co_await MoveToTrash(item.target, item.present->inode()));
     const uint64_t before = changes();
-    // The master judges the top before anything in it is moved.
-    const bool prepares = is_top || !item.unchanged() || (item.shown.mode() & 0700) != 0700;
+    const bool prepares = NeedsPreparing(item, is_top);
     if (prepares) PICKET_CO_TRY(co_await Send(item.source, item.target, /*filling=*/true));
     if (!exists) ++summary_.restored;
     if (exists) PICKET_CO_TRY(co_await ForEachEntry(item, Pass::kRemove));
@@ -158,12 +283,16 @@ class TreeRestore {
     co_return Status();
   }
 
-  enum class Pass : uint8_t { kRemove, kCreate, kReplace };
+  enum class Pass : uint8_t { kCheckRemovals, kCheck, kClearAdded, kClear, kRemove, kCreate, kReplace };
+  // The others list the snapshot.
+  static bool ListsPresent(Pass pass) {
+    return pass == Pass::kCheckRemovals || pass == Pass::kClearAdded || pass == Pass::kRemove;
+  }
 
   Task<Status> ForEachEntry(Item directory, Pass pass) {
     for (std::string after;;) {
       const auto page =
-          co_await files_.List(pass == Pass::kRemove ? directory.target : directory.source, after, kPageSize);
+          co_await files_.List(ListsPresent(pass) ? directory.target : directory.source, after, kPageSize);
       if (!page) co_return Fail(page.error());
       if (page->is_file()) co_return Fail(Code::kConflict, "a file has taken the place of the directory");
       std::vector<Item> independent;
@@ -171,7 +300,7 @@ class TreeRestore {
         after = entry.name();
         Item child = directory.Child(entry);
         if (child.target == "/.Trash") continue;
-        if (pass != Pass::kRemove && (IsTree(entry) || entry.link_count() > 1)) {
+        if (!ListsPresent(pass) && (IsTree(entry) || entry.link_count() > 1)) {
           co_await Visit(std::move(child), pass);
         } else {
           independent.push_back(std::move(child));
@@ -184,7 +313,7 @@ class TreeRestore {
   }
 
   // `item.shown` is the present entry here.
-  Task<Status> RemoveIfAdded(Item item) {
+  Task<Status> RemoveIfAdded(Item item, bool only_check) {
     const auto shown = co_await files_.Stat(item.source);
     if (shown) co_return Status();
     if (shown.error().code != Code::kNotFound) co_return Fail(shown.error());
@@ -192,31 +321,46 @@ class TreeRestore {
     const auto directory = co_await files_.Stat(item.source.substr(0, item.source.rfind('/')));
     if (!directory) co_return Fail(directory.error());
     if (directory->as_of() != as_of_) co_return Fail(Code::kNotFound, "the snapshot has been replaced");
+    item.present = item.shown;
+    if (only_check) co_return co_await CheckEntry(std::move(item), /*removal=*/true);
     co_return co_await MoveToTrash(item.target, item.shown.inode());
+  }
+
+  Task<Status> Treat(Item item, Pass pass) {
+    if (ListsPresent(pass)) co_return co_await RemoveIfAdded(std::move(item), pass == Pass::kCheckRemovals);
+    if (pass != Pass::kCreate && item.missing_above.empty()) PICKET_CO_TRY(co_await FindPresent(&item));
+    if (pass == Pass::kCheck) co_return co_await CheckItem(std::move(item));
+    if (pass == Pass::kClear) co_return co_await ClearItem(std::move(item));
+    if (IsTree(item.shown)) co_return co_await RestoreTree(std::move(item), /*is_top=*/false);
+    co_return co_await RestoreName(std::move(item));
   }
 
   Task<> Visit(Item item, Pass pass) {
     if (!going_) co_return;
-    Status done;
-    if (pass == Pass::kReplace) done = co_await FindPresent(&item);
-    if (pass == Pass::kRemove) {
-      done = co_await RemoveIfAdded(item);
-    } else if (done) {
-      done = co_await (IsTree(item.shown) ? RestoreTree(item, /*is_top=*/false) : RestoreName(item));
-    }
+    const bool checks = pass == Pass::kCheck || pass == Pass::kCheckRemovals;
+    if (!checks) item.missing_above.clear();
+    const Status done = co_await Treat(item, pass);
     if (done || !going_) co_return;
-    const Code code = done.error().code;
-    if (code != Code::kPermissionDenied && code != Code::kConflict && code != Code::kAlreadyExists) {
+    const Error& error = done.error();
+    if (checks) {
+      // A directory that cannot be listed fails alone, later.
+      if (StopsAll(error)) going_ = done;
+    } else if (!SparesOthers(error)) {
       going_ = done;
       going_.error().message += " (the restore is incomplete, and can be repeated with --overwrite)";
-    } else if (++summary_.failed <= kMaxFailuresKept) {
-      summary_.failures.emplace_back(item.target, done.error());
+    } else if (pass != Pass::kClear && pass != Pass::kClearAdded && ++summary_.failed <= kMaxFailuresKept) {
+      summary_.failures.emplace_back(item.target, error);
     }
   }
 
   FileSystem& files_;
   uint64_t as_of_ = 0;
-  std::map<uint64_t, LinkedFile> linked_;  // by the inode in the snapshot
+  std::string replaced_;  // the target, if it exists
+  bool checks_ = false;   // the master answers them
+  bool limited_ = false;  // by a quota, somewhere in the tree
+  RestoreNeeds needs_;
+  std::map<uint64_t, uint32_t> names_left_;  // of the files with several names that the check has met
+  std::map<uint64_t, LinkedFile> linked_;    // by the inode in the snapshot
   RestoreSummary summary_;
   Status going_;  // the error that ends it
 };

@@ -13,6 +13,7 @@
 #include "master/tools/group_tools.h"
 #include "master/tools/join_tools.h"
 #include "master/tools/move_tool.h"
+#include "master/tools/successor_tool.h"
 
 namespace picket {
 
@@ -41,6 +42,10 @@ struct GroupTools {
     join.Text("token", &token,
               "With --join: a file that identifies this machine when the command is repeated. It is created if it is "
               "missing.");
+    check.Text("dir", &dir, "The directory of a master, which may run.");
+    check.Required();
+    check.Addresses("master", &masters, "The addresses of other masters, separated by commas.", kMasterPort);
+    check.Required();
     init_etcd.Text("dir", &dir, "The directory of a master that uses TLS.");
     init_etcd.Required();
     init_etcd.Bool("anew", &anew, "Replace an etcd that has lost its quorum for good. Its data are kept.");
@@ -108,6 +113,12 @@ struct GroupTools {
     spec->tools.push_back({"group join", "Create a further member's directory from a running group, and exit", &join,
                            [this](Env& env) { return Join(&env); }, [this] { return CheckJoin(); },
                            "--dir /var/lib/picket/master --master master1 --secret cluster.secret"});
+    spec->tools.push_back({"group check",
+                           "Ask other masters whether they have replaced this one, and exit",
+                           &check,
+                           [this](Env& env) { return CheckForSuccessor(&env, dir, masters); },
+                           {},
+                           "--dir /var/lib/picket/master --master master1"});
     spec->tools.push_back({"group dissolve", "End the group, make this member a single master, and exit", &dissolve,
                            [this](Env& env) { return DissolveGroup(&env, dir, etcd.ForTool(), accept_loss); }, load,
                            "--dir /var/lib/picket/master --etcd etcd1:2379"});
@@ -129,6 +140,7 @@ struct GroupTools {
   Config create;
   Config join;
   Config dissolve;
+  Config check;
   Config init_etcd;
 };
 

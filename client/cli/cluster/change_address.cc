@@ -14,6 +14,7 @@
 #include "client/cli/cluster/disks.h"
 #include "client/cli/cluster/local_servers.h"
 #include "client/cli/cluster/network.h"
+#include "client/cli/cluster/old_master.h"
 #include "client/cli/cluster/roles.h"
 #include "client/cli/cluster/setup_steps.h"
 #include "common/base/text_input.h"
@@ -40,13 +41,15 @@ class ServerMove {
 
   const Endpoint& to() const { return to_; }
 
-  // `masters` are added to the list of a chunkserver or a gateway.
-  DevResult<> Plan(const std::string& masters) {
+  bool moves() const { return from_ != to_; }
+
+  // `masters` are added to the list of a chunkserver or a gateway, and `replaced` leaves it.
+  DevResult<> Plan(const std::string& masters, const Endpoint& replaced) {
     if (IsLoopbackHost(to_.host) && !IsLoopbackHost(from_.host)) {
       return DevFail(kExitUsage, to_.host, "other machines cannot reach a loopback address; correct --address");
     }
     std::map<std::string, std::string> settings = MovedAddresses();
-    if (role_ != "master") PICKET_SETUP_TRY(AddMasters(masters, &settings));
+    if (role_ != "master") PICKET_SETUP_TRY(AddMasters(masters, replaced, &settings));
     const std::string path = server_.config_path();
     const auto text = WithSettings(FileText(path), settings, path);
     if (!text) return std::unexpected(text.error());
@@ -94,12 +97,14 @@ class ServerMove {
     return settings;
   }
 
-  DevResult<> AddMasters(const std::string& masters, std::map<std::string, std::string>* settings) const {
+  DevResult<> AddMasters(const std::string& masters, const Endpoint& replaced,
+                         std::map<std::string, std::string>* settings) const {
     const std::string listed = fmt::format("{}", fmt::join(server_.Values("master"), ","));
     const auto present = ParseMasterList(listed, client::kDefaultMasterPort);
     if (!present) return FailWith(client::Public(present.error()));
     std::string merged;
     for (Endpoint at : present->all()) {
+      if (at == replaced && !masters.empty()) continue;
       if (at.host == from_.host) at.host = to_.host;
       merged = MergeMasters(merged, at.ToString());
     }
@@ -219,6 +224,29 @@ class ServerMove {
   std::shared_ptr<bool> some_untold_ = std::make_shared<bool>(false);
 };
 
+// Takes the master out of the roles if it must not be started. Returns its address if it has been replaced.
+DevResult<Endpoint> LeaveOutOldMaster(Machine& machine, const std::string& named) {
+  std::vector<std::string>& roles = machine.options.roles;
+  if (roles.front() != "master") return Endpoint();
+  const MasterStanding standing = CheckLocalMaster(machine, named);
+  if (standing.kind == MasterStanding::Kind::kReplaced) {
+    const std::string text = fmt::format("has been replaced: {}; {}", standing.cause, AdviceForOldMaster(machine));
+    if (roles.size() == 1) return DevFail(kExitConflict, "this machine's master", text);
+    machine.plan.Warn("this machine's master", text);
+    roles.erase(roles.begin());
+    return standing.address;
+  }
+  const bool stopped = !ServerSetup(machine, "master").service().IsRunning();
+  if (standing.kind == MasterStanding::Kind::kUnknown && !named.empty() && stopped &&
+      !ServerMove(machine, "master").moves()) {
+    const std::string text = "stays stopped, because it may have been replaced: " + standing.cause;
+    if (roles.size() == 1) return DevFail(kExitUnavailable, "this machine's master", text);
+    machine.plan.Warn("this machine's master", text);
+    roles.erase(roles.begin());
+  }
+  return Endpoint();
+}
+
 DevResult<> PlanAddressChange(Context& context, Machine& machine) {
   SetupOptions& options = machine.options;
   const Host& host = machine.host;
@@ -239,9 +267,11 @@ DevResult<> PlanAddressChange(Context& context, Machine& machine) {
     masters = named->ToString();
   }
   machine.cluster_id = local.cluster_id;
+  const auto replaced = LeaveOutOldMaster(machine, masters);
+  if (!replaced) return std::unexpected(replaced.error());
   for (const std::string& role : options.roles) {
     ServerMove move(machine, role);
-    PICKET_SETUP_TRY(move.Plan(masters));
+    PICKET_SETUP_TRY(move.Plan(masters, *replaced));
     const ServerSetup server(machine, role);
     if (role == "master") {
       masters = MergeMasters(masters, move.to().ToString());

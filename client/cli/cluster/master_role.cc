@@ -7,6 +7,7 @@
 
 #include "client/cli/cluster/disks.h"
 #include "client/cli/cluster/network.h"
+#include "client/cli/cluster/old_master.h"
 #include "client/cli/cluster/restore_steps.h"
 #include "client/cli/cluster/roles.h"
 #include "client/cli/launch/etcd_program.h"
@@ -58,6 +59,7 @@ class MasterSetup {
                   "holds a cluster without TLS; run picket admin security enable first, or after a restore put the "
                   "CA's key at security/authority.pem");
     }
+    if (!is_new) CheckNotReplaced();
     PlanGroupOfOne();
     if (is_new || PathExists(first_credentials())) PlanLogin();
     return server_;
@@ -101,6 +103,7 @@ class MasterSetup {
     if (offer && !offer->etcd_managed) server_.Set("etcd", fmt::format("{}", fmt::join(offer->etcd, ",")));
     CheckDataDirectory(machine_, dir_, "master");
     if (offer) CheckNotOfOtherGroup(offer->group_id);
+    if (!offer && !OwnerOf(dir_).role.empty()) CheckNotReplaced(machine_.masters);
     CheckEtcd();
     const bool joined = server_.is_configured() && !OwnerOf(dir_).role.empty() &&
                         (!manages_etcd() || PathExists(etcd_.environment_file));
@@ -136,6 +139,14 @@ class MasterSetup {
   // Not the default of `init`, where the operator of a master that was set up by hand may keep credentials.
   std::string first_credentials() const { return dir_ + "/first-login"; }
   std::string etcd_data() const { return etcd_.Variable("ETCD_DATA_DIR"); }
+
+  void CheckNotReplaced(const std::string& named = "") const {
+    const MasterStanding standing = CheckLocalMaster(machine_, named);
+    if (standing.kind != MasterStanding::Kind::kReplaced) return;
+    machine_.plan.Refuse(
+        kExitConflict, dir_,
+        fmt::format("holds a master that has been replaced: {}; {}", standing.cause, AdviceForOldMaster(machine_)));
+  }
 
   // As that of a master from before a restore, which must not be started again.
   void CheckNotOfOtherGroup(const std::string& group) const {

@@ -13,6 +13,7 @@
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/metadata/namespace/upload_directories.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 #include "master/metadata/txn/load_rows.h"
 
@@ -76,7 +77,7 @@ Namespace::Namespace(Env& env, MetaStore& store, Superusers superusers)
       superusers_(std::move(superusers)),
       quotas_(env, store, *this),
       snapshots_(env, store),
-      retained_(env, store, quotas_, snapshots_),
+      retained_(env, store, *this, quotas_, snapshots_),
       guards_(store) {
   store_.OnFailure([this] {
     if (auto loaded = LoadCount(); !loaded) PICKET_LOG(env_, kError, "inodes: {}", loaded.error().ToString());
@@ -308,8 +309,9 @@ Result<Namespace::Renamed> Namespace::Rename(Batch* batch, Resolved old_place, R
 void Namespace::PutInode(Batch* batch, Entry* entry, bool keep_ctime) const {
   if (!entry->stays_implicit && !PICKET_MUTANT(s3_implicit_cleared)) entry->inode.clear_implicit();
   entry->inode.set_mod_revision(store_.next_revision());
-  const bool arrives = entry->inode.arrived_ns() == kArrivesWithNextChange;
-  entry->inode.set_arrived_ns(arrives ? env_.WallNanos() : ArrivalOf(entry->inode));
+  // An upload is idle from its last change.
+  const bool arrives = entry->inode.arrived_ns() == kArrivesWithNextChange || IsUploadDirectory(*entry);
+  entry->inode.set_arrived_ns(arrives ? store_.age_clock().Read().stamp_ns() : ArrivalOf(entry->inode));
   if (!keep_ctime && !entry->keeps_ctime && !PICKET_MUTANT(ctime_advances)) entry->inode.set_ctime_ns(env_.WallNanos());
   PutUnchanged(batch, *entry);
 }
@@ -349,6 +351,7 @@ void Namespace::RemoveInode(Batch* batch, InodeId id) {
 void Namespace::Link(Batch* batch, InodeId parent, std::string_view name, Entry* entry) const {
   PICKET_CHECK(entry->inode.parent() == 0);
   entry->inode.clear_arrived_ns();  // the new ctime stands for it until the next change
+  if (store_.age_clock().IsWallBehind()) entry->inode.set_arrived_ns(kArrivesWithNextChange);
   entry->inode.clear_ctime_ns();
   entry->inode.set_parent(parent.value);
   entry->inode.set_name(std::string(name));
@@ -368,7 +371,8 @@ void Namespace::Unlink(Batch* batch, Entry* entry) const {
 
 void Namespace::Touch(Batch* batch, Entry* directory, int subdirectories) const {
   record::Inode& inode = directory->inode;
-  if (inode.has_subdirectories()) inode.set_subdirectories(inode.subdirectories() + static_cast<uint32_t>(subdirectories));
+  if (inode.has_subdirectories())
+    inode.set_subdirectories(inode.subdirectories() + static_cast<uint32_t>(subdirectories));
   inode.set_mtime_ns(env_.WallNanos());
   PutInode(batch, directory);
 }

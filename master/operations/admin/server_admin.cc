@@ -23,9 +23,10 @@ using Request = proto::ServerAdminRequest;
 namespace {
 constexpr Nanos kCountPatience = 5s;  // with a new count of the chunks
 constexpr Nanos kCountPoll = 100ms;
-constexpr Nanos kCountAge = 10min;    // at most, where a count takes longer than that patience
+constexpr Nanos kCountAge = 10min;  // at most, where a count takes longer than that patience
 constexpr Nanos kSnapshotPathPatience = 200ms;
 constexpr Nanos kReplacedLook = 5s;
+constexpr Nanos kRoomPatience = 10s;    // for a purge of the quarantines
 constexpr Nanos kReplacedRetry = 1min;  // each attempt counts the chunks
 constexpr Nanos kRepairPatience = 24h;  // some chunks may never reach their goal
 // Repair looks at the chunk of each location that is dropped, and must keep up.
@@ -265,9 +266,13 @@ Result<proto::ServerAdminResponse> ServerAdmin::Change(const Request& request, B
   auto kind = proto::ServerDuty::IN_SERVICE;
   int64_t until_ns = 0;
   switch (request.action()) {
-    case Request::RECOMMISSION: break;
-    case Request::FORGET: return Forget(*server, batch);
-    case Request::DECOMMISSION: kind = proto::ServerDuty::DECOMMISSIONING; break;
+    case Request::RECOMMISSION:
+      break;
+    case Request::FORGET:
+      return Forget(*server, batch);
+    case Request::DECOMMISSION:
+      kind = proto::ServerDuty::DECOMMISSIONING;
+      break;
     case Request::MAINTAIN:
       if (request.maintenance_ms() == 0 || request.maintenance_ms() > kMaxMaintenanceMs) {
         return Fail(Code::kInvalidArgument, "the maintenance period must be between 1 ms and 30 days");
@@ -341,10 +346,12 @@ proto::ServerAdminResponse::State ServerAdmin::Describe(ServerId id) const {
   out.set_duty(std::string(DutyName(duty)));
   out.set_since_ns(row.since_ns());
   out.set_until_ns(row.until_ns());
-  out.set_may_stop(duty == Duty::kLetGo || (duty == Duty::kMaintenance && progress != nullptr && progress->chunks == 0));
+  out.set_may_stop(duty == Duty::kLetGo ||
+                   (duty == Duty::kMaintenance && progress != nullptr && progress->chunks == 0));
   out.set_progress(ProgressOf(duty, progress));
   if (progress == nullptr || duty == Duty::kLetGo) return out;
-  if (const size_t remaining = duty == Duty::kLeaving ? CountRemaining() : SIZE_MAX; progress->highest_goal > remaining) {
+  if (const size_t remaining = duty == Duty::kLeaving ? CountRemaining() : SIZE_MAX;
+      progress->highest_goal > remaining) {
     out.set_too_few_servers(true);
     out.set_progress(
         fmt::format("{}; decommissioning cannot finish: files have a replication factor of {}, and {} other "
@@ -357,6 +364,12 @@ proto::ServerAdminResponse::State ServerAdmin::Describe(ServerId id) const {
         fmt::format("{}; decommissioning cannot finish: erasure-coded files have {} fragments, and {} other "
                     "chunkservers remain. Start another chunkserver, {}, or cancel (picket server recommission {})",
                     out.progress(), progress->most_fragments, remaining, CodingRemedies(*progress), ToString(id)));
+  } else if (env_.Now() - progress->no_room_since.value_or(env_.Now()) >= kRoomPatience) {
+    out.set_too_few_servers(true);
+    out.set_progress(
+        fmt::format("{}; this cannot finish: no other chunkserver has room for them. Free some space, start "
+                    "another chunkserver, or cancel (picket server recommission {})",
+                    out.progress(), ToString(id)));
   }
   out.set_held_count(progress->chunks);
   out.set_held_bytes(progress->bytes);

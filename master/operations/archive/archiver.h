@@ -5,6 +5,7 @@
 // 2. An archive server is replaced if it is dead, is leaving, keeps failing, or shares a host or rack with another one
 //    or a host with a master, while a better server exists.
 // 3. Commits never wait for the archive. Only the purge of the quarantine and a clean stop do (I452).
+// 4. They do not wait while no server has room for the archive, because only a purge could make that room (I1042).
 // Runs on the master's executor.
 #pragma once
 
@@ -38,7 +39,7 @@ class Archiver {
   bool enabled() const { return copies_ > 0; }
   void AddTasks(TaskRunner* tasks);
   // Whether every working archive server, and at least one, has all that is durable now, within `patience`. Also true
-  // if there cannot be an archive.
+  // if there cannot be an archive, or there is no room for it.
   Task<bool> AwaitArchived(Nanos patience);
   // Writes that server's copy anew, if it has one. A chunkserver cannot verify the encrypted files.
   void Renew(ServerId server);
@@ -77,6 +78,7 @@ class Archiver {
   size_t CurrentCopies() const;
   size_t WantedCopies() const;
   bool IsPossible() const;
+  bool HasNoRoom() const;
   StepResult FollowProgress();
   StepResult Step();
   Task<> DropAll();

@@ -30,19 +30,24 @@ void SnapshotSweeper::AddTasks(TaskRunner* tasks) {
 StepResult SnapshotSweeper::Advance(const TaskContext& task) {
   const auto swept = co_await Sweep(task);
   if (!swept) co_return Fail(swept.error());
-  if (displaced_.busy()) co_return NextStep::Pause(0ns);
+  if (displaced_.busy() || restored_.busy()) co_return NextStep::Pause(0ns);
   co_return *swept ? NextStep::More() : NextStep::Idle();
 }
 
 Task<Result<bool>> SnapshotSweeper::Sweep(const TaskContext& task) {
   if (displaced_.busy()) co_await store_.Preload([this] { displaced_.TouchRows(); });
   PICKET_CO_TRY(displaced_.Step());
+  if (restored_.busy()) {
+    co_await env_.Sleep(0ns);  // each has a whole step's rows
+    PICKET_CO_TRY(restored_.Step());
+  }
   const std::string mark = keys::Counter(keys::kSnapshotSweep);
   auto asked = store_.Get(mark);
   if (!asked) co_return Fail(asked.error());
   if (!*asked && !retained_.recount_due()) co_return false;
   retained_.BeginRecount();
   pass_began_ = env_.Now();
+  if (restored_.copies().any()) PICKET_CO_TRY(co_await RecountRestored(task));
   std::string after;
   int steps_in_place = 0;
   for (bool more = true; more;) {
@@ -66,6 +71,9 @@ Task<Result<bool>> SnapshotSweeper::Sweep(const TaskContext& task) {
     task.NoteProgress();
     PICKET_CO_TRY(displaced_.Step());
     co_await env_.Sleep(Nanos(0));
+    if (!restored_.busy()) continue;
+    PICKET_CO_TRY(restored_.Step());
+    co_await env_.Sleep(Nanos(0));
   }
   if (!*asked) co_return true;
   auto now = store_.Get(mark);
@@ -76,6 +84,24 @@ Task<Result<bool>> SnapshotSweeper::Sweep(const TaskContext& task) {
   auto committed = co_await task.duty().Commit(std::move(batch));
   if (!committed) co_return Fail(committed.error());
   co_return true;
+}
+
+Task<Status> SnapshotSweeper::RecountRestored(const TaskContext& task) {
+  for (bool more = true; more; co_await env_.Sleep(0ns)) {
+    if (store_.ReadsAreSlow()) co_await store_.ReadWithoutWaiting([this] { restored_.TouchRows(); });
+    co_await env_.Sleep(0ns);
+    for (; !task.MayGoOn(); task.NoteProgress()) co_await env_.Sleep(TaskRunner::kRecheckInterval);
+    Batch batch;
+    const auto stepped = restored_.Recount(&batch);
+    if (!stepped) co_return Fail(stepped.error());
+    more = *stepped;
+    if (!batch.empty()) PICKET_CO_TRY(co_await task.duty().CommitPaced(std::move(batch)));
+    ++steps_;
+    task.NoteProgress();
+    co_await env_.Sleep(0ns);
+    PICKET_CO_TRY(displaced_.Step());
+  }
+  co_return Status();
 }
 
 Result<BackgroundTasks::Backlog> SnapshotSweeper::MeasureBacklog() const {

@@ -4,8 +4,9 @@
 // 1. Bounded steps, each one durable batch. A removal leaves a mark that stays until all images have been looked at
 //    after it: a crash anywhere means that they are looked at again.
 // 2. Whether an image is needed is judged in the batch that removes it, by the snapshots that there are then.
-// 3. The same pass recounts what the remaining images retain (retained_usage.h).
-// 4. Between its steps, and when there is no pass, it takes those of DisplacedUsage.
+// 3. The same pass recounts what the remaining images retain (retained_usage.h), after what restored copies share
+//    with them (restored_usage.h).
+// 4. Between its steps, and when there is no pass, it takes those of DisplacedUsage and RestoredUsage.
 // 5. It also lowers the replication factors that the removed snapshots kept (snapshot_replication.h).
 // Runs on the master's executor.
 #pragma once
@@ -30,6 +31,7 @@ class SnapshotSweeper {
         snapshots_(names.snapshots()),
         retained_(names.retained()),
         displaced_(names.quotas().displaced()),
+        restored_(names.quotas().restored()),
         chunks_(chunks),
         goals_(goals),
         attention_(attention) {}
@@ -43,6 +45,7 @@ class SnapshotSweeper {
   static constexpr size_t kStep = 128;  // images looked at between two turns; fewer if there are many snapshots
 
  private:
+  Task<Status> RecountRestored(const TaskContext& task);
   // One page of them behind `after`, which moves on; false: it was the last one. The images of one row are
   // never split between pages.
   Task<Result<bool>> Step(const TaskContext& task, std::string* after);
@@ -62,6 +65,7 @@ class SnapshotSweeper {
   Snapshots& snapshots_;
   RetainedUsage& retained_;
   DisplacedUsage& displaced_;
+  RestoredUsage& restored_;
   ChunkTable& chunks_;
   GoalChanges& goals_;
   Attention& attention_;

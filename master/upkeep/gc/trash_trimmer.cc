@@ -103,8 +103,13 @@ Result<bool> TrashTrimmer::IsOverfull(InodeId quota) const {
   const record::Quota& stored = quotas_.all().at(quota);
   const auto usage = quotas_.UsageOf(quota);
   if (!usage) return Fail(usage.error());
-  const auto displaced = quotas_.displaced().Of(quota);
+  // A usage that is too high must not cost any trash.
+  if (quotas_.restored().IsIncomplete()) return Fail(Code::kWaitingFor, "restored files are being counted");
+  auto displaced = quotas_.displaced().Of(quota);
   if (!displaced) return Fail(displaced.error());
+  const auto restored = quotas_.restored().TrashOf(quota);
+  if (!restored) return Fail(restored.error());
+  if (!PICKET_MUTANT(trash_restored_spared)) *displaced += *restored;
   QuotaUse total = usage->use;
   if (!PICKET_MUTANT(trash_spared)) total -= usage->adjustments.unfinished;
   // Trash that a snapshot shows is in the usage already.

@@ -8,6 +8,7 @@
 #include "common/obs/log.h"
 #include "master/metadata/store/keys.h"
 #include "master/upkeep/replication/departure_plan.h"
+#include "master/upkeep/replication/repair_room.h"
 
 namespace picket {
 namespace {
@@ -94,6 +95,10 @@ Task<Status> Departures::Tick(const TaskContext& task) {
     if (duty.since_ns() != counted->duty_since) continue;  // decided anew meanwhile
     const Progress* before = ProgressOf(id);
     changed_ = changed_ || before == nullptr || before->chunks != counted->chunks;
+    if (counted->chunks > 0 && counted->without_room == counted->held.size()) {
+      const bool as_before = before != nullptr && before->chunks == counted->chunks;
+      counted->no_room_since = as_before ? before->no_room_since.value_or(env_.Now()) : env_.Now();
+    }
     progress_[id] = *counted;
     if (DutyOf(duty) == Duty::kLeaving && counted->chunks == 0)
       PICKET_CO_TRY(co_await LetGo(task, id, std::move(*counted)));
@@ -135,6 +140,7 @@ void Departures::Look(ServerId server, ChunkId chunk, const std::optional<record
   if (progress->held.size() >= kMaxHeld) return;
   RepairPlan plan = PlanRepair(facts);
   if (plan.step == RepairPlan::Step::kBlocked) reason = std::move(plan.reason);
+  if (plan.step == RepairPlan::Step::kBlocked && LacksRoom(facts, plan.priority)) ++progress->without_room;
   progress->held.push_back(Held{chunk, std::move(reason)});
 }
 
@@ -147,7 +153,8 @@ Task<Result<Departures::Progress>> Departures::Count(ServerId server) {
   const bool all = known == nullptr || !known->reported || servers_.LivenessOf(*known) != Liveness::kLive;
   ChunkId after;
   for (bool more = true; more;) {
-    co_await (all ? view_.table().PreloadScan(after, kStep) : view_.table().Preload(locations_.NextOf(server, after, kStep)));
+    co_await (all ? view_.table().PreloadScan(after, kStep)
+                  : view_.table().Preload(locations_.NextOf(server, after, kStep)));
     std::vector<std::pair<ChunkId, std::optional<record::Chunk>>> rows;
     if (all) {
       auto scanned = view_.Records(after, kStep);

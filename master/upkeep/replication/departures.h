@@ -44,12 +44,14 @@ class Departures {
   struct Progress {
     uint64_t chunks = 0;
     uint64_t bytes = 0;
-    uint64_t open = 0;       // of them, unsealed
-    uint32_t highest_goal = 0;  // of the sealed ones that are replicated
-    uint32_t most_fragments = 0;  // of the coded ones
-    std::vector<Held> held;  // the first kMaxHeld
-    uint64_t session = 0;    // of the server, at the begin; 0: not registered
-    int64_t duty_since = 0;  // the duty that it was counted for
+    uint64_t open = 0;                  // of them, unsealed
+    uint32_t highest_goal = 0;          // of the sealed ones that are replicated
+    uint32_t most_fragments = 0;        // of the coded ones
+    std::vector<Held> held;             // the first kMaxHeld
+    size_t without_room = 0;            // of those, the ones whose copy no server has room for
+    std::optional<Mono> no_room_since;  // that has been true of all, and none has been copied
+    uint64_t session = 0;               // of the server, at the begin; 0: not registered
+    int64_t duty_since = 0;             // the duty that it was counted for
   };
 
   Departures(Env& env, MetaStore& store, const RepairView& view, const LocationMap& locations,
@@ -62,9 +64,9 @@ class Departures {
   // Of the last whole walk for its present duty; null: there is none yet.
   const Progress* ProgressOf(ServerId server) const;
 
-  static constexpr size_t kStep = 256;      // chunks looked at between two turns of the executor
+  static constexpr size_t kStep = 256;  // chunks looked at between two turns of the executor
   static constexpr size_t kMaxHeld = 100;
-  static constexpr int kPauses = 4;         // between two walks, as long as the last took, that many times
+  static constexpr int kPauses = 4;  // between two walks, as long as the last took, that many times
   // After walks that counted the same as the ones before, the pause is at least this for each chunk that they read.
   static constexpr Nanos kRestPerChunk = 500us;
   static constexpr Nanos kLongestRest = 30min;

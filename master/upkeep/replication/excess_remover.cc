@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <utility>
 #include <vector>
 
 #include "common/base/mutation.h"
@@ -13,6 +14,14 @@ void ExcessRemover::Note(ChunkId chunk, bool whole_of_coded) {
   const Nanos settle = whole_of_coded ? std::min(options_.settle, kSettleWhole) : options_.settle;
   if (due_.size() < kMaxNoted) due_.try_emplace(chunk, env_.Now() + settle);
 }
+
+void ExcessRemover::Hurry(ChunkId chunk) {
+  if (PICKET_MUTANT(excess_blocks_repair)) return;
+  if (due_.size() >= kMaxNoted && !due_.contains(chunk)) due_.erase(std::prev(due_.end()));
+  due_[chunk] = env_.Now();
+}
+
+void ExcessRemover::HurryAll() { hurry_all_ = !PICKET_MUTANT(excess_takes_room); }
 
 BackgroundTasks::Backlog ExcessRemover::MeasureBacklog() const {
   const auto is_due = [this](const auto& entry) { return entry.second <= env_.Now(); };
@@ -29,13 +38,14 @@ void ExcessRemover::AddTasks(TaskRunner* tasks) {
 }
 
 StepResult ExcessRemover::Pass(const TaskContext& task) {
+  const bool all = std::exchange(hurry_all_, false);
   for (ChunkId after;;) {
     std::vector<ChunkId> due;
     size_t looked = 0;
     auto it = due_.upper_bound(after);
     for (; it != due_.end() && looked < kStep && due.size() < view_.PlansPerStep(); ++it, ++looked) {
       after = it->first;
-      if (env_.Now() >= it->second || PICKET_MUTANT(excess_settles)) due.push_back(it->first);
+      if (all || env_.Now() >= it->second || PICKET_MUTANT(excess_settles)) due.push_back(it->first);
     }
     const bool more = it != due_.end();
     for (ChunkId chunk : due) {

@@ -1,15 +1,15 @@
 // Takes away replicas that a chunk has beyond its goal: its server came back after others were copied, or its goal
 // was lowered (design §5).
 //
-// 1. A chunk must have had too many for `settle`: servers come and go.
+// 1. A chunk must have had too many for `settle`: servers come and go. That wait ends for a copy that keeps a
+//    lacking fragment from its only target, and for all while a repair lacks room (I1044).
 // 2. Right before the order leaves the plan is made again, from what is true then: the goal is met without the
 //    victim by replicas whose live servers reported them in their present session, no attempt is under way, and no
 //    other replica of the chunk is being deleted.
 //    The whole replicas of a coded chunk wait only for kSettleWhole, and go together, each after its own check.
 // 3. Never while the master may not delete: in safe mode, or when its history is lost.
-// 4. If fewer than three replicas are to stay, one of them is read in full first: the victim may be the only intact one.
-// Which one goes is the plan's matter (repair_plan.h).
-// Runs on the master's executor.
+// 4. If fewer than three replicas are to stay, one of them is read in full first: the victim may be the only intact
+// one. Which one goes is the plan's matter (repair_plan.h). Runs on the master's executor.
 #pragma once
 
 #include <functional>
@@ -47,6 +47,10 @@ class ExcessRemover {
   // A look at the chunk found one too many; or found none.
   void Note(ChunkId chunk, bool whole_of_coded = false);
   void Forget(ChunkId chunk) { due_.erase(chunk); }
+  // The chunk's removal is due now.
+  void Hurry(ChunkId chunk);
+  // All removals are due, in the next pass.
+  void HurryAll();
   void AddTasks(TaskRunner* tasks);
 
   // The chunks whose removal is due, among the first kStep.
@@ -55,7 +59,7 @@ class ExcessRemover {
 
   static constexpr size_t kMaxNoted = 100'000;  // the pass finds the others again
   static constexpr size_t kStep = 256;
-  static constexpr size_t kMaxAtOnce = 8;  // whole replicas of one chunk
+  static constexpr size_t kMaxAtOnce = 8;         // whole replicas of one chunk
   static constexpr uint32_t kUnverifiedFrom = 3;  // the replication factor: a salvage repairs scattered damage
   static constexpr size_t kMaxVerified = 8;       // chunks at once
   // Longer than a heartbeat, in which a server would report a new fragment that it has lost already.
@@ -85,6 +89,7 @@ class ExcessRemover {
   Signal verified_;
   std::map<ChunkId, Mono> due_;  // when each has had too many for long enough
   uint64_t removed_ = 0;
+  bool hurry_all_ = false;
   uint64_t looked_at_ = 0;  // chunks that were due
 };
 

@@ -12,6 +12,7 @@
 #include "common/base/mutation.h"
 #include "common/base/rng.h"
 #include "master/upkeep/replication/fragment_standing.h"
+#include "master/upkeep/replication/repair_room.h"
 #include "master/upkeep/replication/salvage_plan.h"
 
 namespace picket {
@@ -33,8 +34,10 @@ class FragmentPlanner {
     if (!IsAtRest(chunk_.record)) return {};
     const std::vector<uint32_t> lacking = standing_.Lacking();
     // A second copy of one fragment may take up the only server that could hold a lacking one.
-    const auto removal = JudgeExcess();
-    if (removal && (lacking.empty() || standing_.BestTargets(lacking[0]).servers.empty())) return *removal;
+    if (auto removal = JudgeExcess()) {
+      removal->blocks_repair = !lacking.empty() && standing_.BestTargets(lacking[0]).servers.empty();
+      if (lacking.empty() || removal->blocks_repair) return *removal;
+    }
     if (!lacking.empty()) return JudgeLack(lacking);
     const auto misplaced = standing_.complete() && !AnyLeaves() ? standing_.FindMisplaced() : std::nullopt;
     if (!misplaced) return {};
@@ -166,8 +169,9 @@ class FragmentPlanner {
 
   std::string WhyNoTarget(uint32_t index, const FragmentStanding::Targets& targets) const {
     if (targets.servers.empty()) {
-      return fmt::format("{} of {} fragments, and no server without one can take fragment {}: add a chunkserver",
-                         redundancy().Count(&Redundancy::in_service), redundancy().goal(), index);
+      return fmt::format("{} of {} fragments, and no server without one can take fragment {}: add a chunkserver{}",
+                         redundancy().Count(&Redundancy::in_service), redundancy().goal(), index,
+                         LacksRoom(chunk_, RepairPriority::kBelowGoal) ? ", or free some space" : "");
     }
     const bool rack = targets.crowding.overfills_rack && !standing_.PresentCrowding(index)->overfills_rack;
     return fmt::format(

@@ -39,15 +39,15 @@ constexpr size_t ItemsOfPlan(size_t servers) { return servers / 32; }
 
 struct RepairServer : ServerAvailability {
   std::string rack;
-  std::string host;       // of its advertised address
-  bool unseen = false;    // it has not registered with this master: nobody knows what it has
+  std::string host;     // of its advertised address
+  bool unseen = false;  // it has not registered with this master: nobody knows what it has
   uint64_t total_bytes = 0;
   uint64_t free_bytes = 0;
   uint64_t replica_bytes = 0;
   uint32_t recent_creations = 0;
   size_t copies_out = 0;  // under way from it
   size_t copies_in = 0;
-  size_t large_out = 0;   // those of them with more than one block
+  size_t large_out = 0;  // those of them with more than one block
   size_t large_in = 0;
   bool takes_fragments = false;
   uint64_t headroom_bytes = 0;  // of free_bytes, which copies leave free (repair_room.h)
@@ -106,13 +106,14 @@ struct RepairPlan {
   ServerId target;
   bool in_place = false;  // the target's own replica, which counts for nothing, goes to quarantine for it
   ServerId victim;
+  bool blocks_repair = false;     // of kRemove: a lacking fragment has no target but the victim's server
   uint64_t bytes_per_second = 0;  // of kClone, at most; 0: as always
-  std::string reason;     // of kWait and kBlocked
-  size_t survivable_losses = 0;  // of kClone, kWait and kBlocked
-  ChunkId fragment;              // not 0: the step is about this fragment of the chunk
-  uint32_t index = 0;            // of that fragment
-  std::vector<ServerId> inputs;  // not empty: it is rebuilt from these, of which `source` is the first
-  uint64_t salvage = 0;          // not 0: it is salvaged from the inputs, and this is their SalvageKey
+  std::string reason;             // of kWait and kBlocked
+  size_t survivable_losses = 0;   // of kClone, kWait and kBlocked
+  ChunkId fragment;               // not 0: the step is about this fragment of the chunk
+  uint32_t index = 0;             // of that fragment
+  std::vector<ServerId> inputs;   // not empty: it is rebuilt from these, of which `source` is the first
+  uint64_t salvage = 0;           // not 0: it is salvaged from the inputs, and this is their SalvageKey
 };
 
 // The step, without choosing source and target: kClone means that some are to be chosen.

@@ -37,6 +37,14 @@ RoomNeed RoomForRepair(const RepairServers& servers, size_t min_write_replicas, 
   return {min_write_replicas, bytes + headroom};
 }
 
+bool LacksRoom(const RepairCase& chunk, RepairPriority priority) {
+  return std::ranges::any_of(chunk.servers, [&](const auto& server) {
+    return server.second.is_there() && server.second.in_service() &&
+           RoomForCopy(server.second, priority) < chunk.record.length() &&
+           std::ranges::count(chunk.replicas, server.first, &JudgedReplica::server) == 0;
+  });
+}
+
 std::string DescribeNoRoom(const RepairServers& servers, uint64_t bytes, RepairPriority priority) {
   std::vector<PlacementCandidate> unfit;
   for (const auto& [id, server] : servers) {

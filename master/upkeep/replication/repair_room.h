@@ -31,6 +31,9 @@ double FillOf(const RepairServer& server);
 // when a write's number of servers have room for the copy.
 RoomNeed RoomForRepair(const RepairServers& servers, size_t min_write_replicas, uint64_t bytes);
 
+// Whether a server that has no copy of the chunk would be a target, if it had more room.
+bool LacksRoom(const RepairCase& chunk, RepairPriority priority);
+
 // As DescribeUnfit, for a copy of that size and priority.
 std::string DescribeNoRoom(const RepairServers& servers, uint64_t bytes, RepairPriority priority);
 

@@ -257,6 +257,7 @@ void Repairer::LookAt(ChunkId chunk, const record::Chunk& record, const RepairSe
   if (plan.step != Step::kRemove) excess_.Forget(chunk);
   if (plan.step == Step::kNothing || plan.step == Step::kRemove) {
     if (plan.step == Step::kRemove) excess_.Note(chunk, /*whole_of_coded=*/record.has_coding() && !plan.fragment);
+    if (plan.blocks_repair) excess_.Hurry(chunk);
     return queue_.Remove(chunk);
   }
   const RepairUrgency urgency{blocks_client, plan.priority, view_.IsInTrash(chunk, record), plan.survivable_losses};
@@ -318,6 +319,7 @@ Status Repairer::StartCopiesOf(std::span<const ChunkId> candidates) {
         break;
       case RepairPlan::Step::kBlocked:
         servers_.room_demand().Note(RoomForRepair(servers, rules.min_write_replicas, record.length()));
+        if (LacksRoom(RepairCase{record, replicas, servers, rules}, plan.priority)) excess_.HurryAll();
         queue_.Block(chunk, std::move(plan.reason), env_.Now() + RetryBlockedAfter(replicas));
         break;
       case RepairPlan::Step::kNothing:
@@ -370,8 +372,8 @@ void Repairer::OnEnd(const Clone& clone, Result<proto::CloneReplicaResponse> ans
     if (failed == clone.facts.target) servers_.NoteRefusal(failed, ended.error().code);
     PICKET_LOG(env_, kWarning, "{}chunk {} was not {} from {} to {}: {}",
                clone.facts.fragment ? "fragment " + std::to_string(clone.facts.index) + " of " : "",
-               ToString(clone.chunk), clone.facts.inputs.empty() ? "copied" : "rebuilt",
-               ToString(clone.facts.source), ToString(clone.facts.target), ended.error().ToString());
+               ToString(clone.chunk), clone.facts.inputs.empty() ? "copied" : "rebuilt", ToString(clone.facts.source),
+               ToString(clone.facts.target), ended.error().ToString());
     const uint32_t failures = queue_.Contains(clone.chunk) ? queue_.failures(clone.chunk) : 0;
     queue_.Retry(clone.chunk, env_.Now() + std::min(kMaxBackoff, kFirstBackoff * (1u << std::min(failures, 6u))),
                  failed);

@@ -98,6 +98,13 @@ void EntryRestorer::Register(RpcServer* server) {
 }
 
 Task<Result<EntryRestorer::Response>> EntryRestorer::Serve(Request request, Mono deadline) {
+  if (request.has_check()) {
+    PICKET_CO_TRY(changes_.AdmitRepeatable(request, proto::RESTORE_ENTRY));
+    auto checked = Check(request);
+    if (checked) checked->set_revision(names_.store().revision());
+    PICKET_CO_TRY(co_await names_.store().ReadBarrier());
+    co_return checked;
+  }
   Portion portion;
   auto response = co_await changes_.Run<Request, Response>(
       std::move(request), proto::RESTORE_ENTRY,
@@ -108,8 +115,8 @@ Task<Result<EntryRestorer::Response>> EntryRestorer::Serve(Request request, Mono
   co_return response;  // the client asks again
 }
 
-Result<Entry> EntryRestorer::SourceOf(const Request& request) const {
-  const auto at = names_.Resolve(&request.caller(), request.source(), Purpose::kRead);
+Result<Entry> EntryRestorer::SourceOf(const Request& request, const std::string& path) const {
+  const auto at = names_.Resolve(&request.caller(), path, Purpose::kRead);
   auto source = TargetOf(at);
   if (!source) return source;
   if (source->as_of == kNow) return Fail(Code::kInvalidArgument, at->path.Quoted() + " is not in a snapshot");
@@ -135,17 +142,16 @@ Result<EntryRestorer::Response> EntryRestorer::Restore(const Request& request, B
   const auto at = names_.Resolve(&request.caller(), request.path(), Purpose::kInPlace);
   if (!at) return Fail(at.error());
   PICKET_TRY(CheckOutsideTrash(at->path));
-  const auto source = SourceOf(request);
+  const auto source = SourceOf(request, request.source());
   if (!source) return Fail(source.error());
   if (request.version() != 0) return Extend(request, *source, *at, batch, portion);
   const Entry* const present = at->target_or_null();
-  if (present == nullptr) return Create(request, *source, batch, portion);
+  if (present == nullptr) return Create(request, *source, *at, batch, portion);
   if (present->is_directory() && source->is_directory()) return ResetDirectory(request, *source, *at, batch);
   return Fail(Code::kAlreadyExists, at->path.Quoted() + " exists");
 }
 
-Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, const Entry& source, Batch* batch,
-                                                      Portion* portion) {
+Result<Entry> EntryRestorer::CheckCreation(const Request& request, const Entry& source) const {
   proto::MakeNodeRequest creation;
   creation.set_path(request.path());
   creation.set_owner(request.caller().user());
@@ -156,18 +162,49 @@ Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, co
   if (Status parent = at->CheckParent(); !parent) {
     return Fail(std::move(parent.error()).WithNextStep("restore or create that directory, or choose another target"));
   }
-  Entry directory = std::move(at->directory).value_or(Entry());
+  return std::move(at->directory).value_or(Entry());
+}
+
+Result<RestoredCopies::Family> EntryRestorer::FamilyToJoin(const RestoredCopies::Family& family) const {
+  if (family.members.size() < RestoredCopies::kMaxMembers) return family;
+  return names_.quotas().restored().copies().Pruned(family);
+}
+
+QuotaLimits::Restoration EntryRestorer::RestorationOf(const Entry& source, const Portion& portion) {
+  QuotaLimits::Restoration restoration{.source = &source, .names = 1, .replication = source.inode.replication()};
+  for (const CheckedChunk& chunk : portion.chunks) {
+    restoration.chunks.push_back({chunk.row.record.index(), chunk.row.id, chunk.row.record.length()});
+  }
+  restoration.later_bytes = source.inode.stored_bytes() - std::min(source.inode.stored_bytes(), portion.bytes);
+  restoration.is_left_out = [](InodeId) -> Result<bool> { return false; };
+  return restoration;
+}
+
+Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, const Entry& source, const Resolved& at,
+                                                      Batch* batch, Portion* portion) {
+  auto parent = CheckCreation(request, source);
+  if (!parent) return Fail(parent.error());
+  Entry& directory = *parent;
   const auto xattrs = XattrsToRestore(names_, request.caller(), source, Entry());
   if (!xattrs) return Fail(xattrs.error());
   if (source.is_file()) PICKET_TRY(ReadPortion(source, 0, portion));
   PICKET_TRY(QuotaLimits(names_).CheckSize(directory));
-  PICKET_TRY(
-      QuotaLimits(names_).CheckRoom(directory.id, {1, source.inode.stored_bytes() * source.inode.replication()}));
+  RestoredCopies& copies = names_.quotas().restored().copies();
+  const auto family = copies.FamilyOf(source.id);
+  auto joined = family ? FamilyToJoin(*family) : family;
+  if (!joined) return Fail(joined.error());
+  QuotaLimits::Restoration restoration = RestorationOf(source, *portion);
+  restoration.joins = joined->members.size() < RestoredCopies::kMaxMembers;
+  PICKET_TRY(QuotaLimits(names_).CheckRestoration(directory.id, restoration));
 
   // Nothing can fail from here on.
   Response response;
   Entry entry = names_.NewInode(batch, source.inode.type(), {});
   entry.inode.set_volume(directory.inode.volume());
+  if (restoration.joins) {
+    joined->members.push_back(entry.id);
+    copies.Store(batch, *family, std::move(*joined));
+  }
   response.set_reassigned(CopyShownAttributes(names_, request, source, directory.inode.group(), &entry.inode));
   CopyShownSettings(source.inode, IsSuperuser(names_.superusers(), request.caller()), &entry.inode);
   PutXattrs(batch, *xattrs, &entry);
@@ -179,10 +216,10 @@ Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, co
   }
   directory.stays_implicit = true;  // bringing an object back must not turn its prefix into a key
   names_.Touch(batch, &directory, entry.is_directory() ? 1 : 0);
-  names_.Link(batch, directory.id, at->path.name(), &entry);
+  names_.Link(batch, directory.id, at.path.name(), &entry);
   if (entry.inode.has_coding()) IndexCodingPolicies(batch);
-  NoteEvent(batch, EventOf(EventKind::kCreate, entry), at->path);
-  if (entry.is_file() && portion->last) NoteEvent(batch, EventOf(EventKind::kClose, entry), at->path);
+  NoteEvent(batch, EventOf(EventKind::kCreate, entry), at.path);
+  if (entry.is_file() && portion->last) NoteEvent(batch, EventOf(EventKind::kClose, entry), at.path);
   response.set_incomplete(!portion->last);
   *response.mutable_status() = ToFileStatus(entry, false);
   return response;
@@ -203,7 +240,14 @@ Result<EntryRestorer::Response> EntryRestorer::Extend(const Request& request, co
                     .WithNextStep("begin the restore again"));
   }
   PICKET_TRY(QuotaLimits(names_).CheckSize(*file));
-  PICKET_TRY(QuotaLimits(names_).CheckRoom(file->id, {.bytes = portion->bytes * inode.replication()}));
+  const auto family = names_.quotas().restored().copies().FamilyOf(source.id);
+  if (!family) return Fail(family.error());
+  QuotaLimits::Restoration restoration = RestorationOf(source, *portion);
+  restoration.names = restoration.later_bytes = 0;
+  restoration.replication = inode.replication();
+  restoration.joins =
+      std::ranges::count(family->members, file->id) != 0 && inode.replication() <= source.inode.replication();
+  PICKET_TRY(QuotaLimits(names_).CheckRestoration(file->id, restoration));
 
   AddPortion(source, *portion, batch, &*file);
   names_.PutInode(batch, &*file);

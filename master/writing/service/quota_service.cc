@@ -54,7 +54,8 @@ void QuotaService::Register(RpcServer* server) {
 
 Result<proto::QuotaInfo> QuotaService::Describe(std::string path, InodeId directory, bool* settled) const {
   const auto usage = names_.quotas().UsageOf(directory);
-  if (!usage || usage->shrinking || names_.retained().recount_due() || names_.quotas().displaced().busy()) {
+  if (!usage || usage->shrinking || names_.retained().recount_due() || names_.quotas().displaced().busy() ||
+      names_.quotas().restored().busy()) {
     *settled = false;
   }
   if (!usage) return Fail(usage.error());
@@ -102,10 +103,9 @@ Task<Result<std::map<std::string, InodeId>>> QuotaService::Find(proto::Caller ca
       if (!*directory || !((*directory)->IsWithin(path) || path.IsWithin(**directory))) continue;
       if (!IsVisible(names_, caller, **directory, path)) continue;
       if (found.size() == kListed) {
-        co_return Fail(
-            Error(Code::kInvalidArgument,
-                  fmt::format("there are more than {} quotas at and below {}", kListed, path.Quoted()))
-                .WithNextStep("ask for a directory below it"));
+        co_return Fail(Error(Code::kInvalidArgument,
+                             fmt::format("there are more than {} quotas at and below {}", kListed, path.Quoted()))
+                           .WithNextStep("ask for a directory below it"));
       }
       found[(*directory)->ToString()] = quota->first;
     }

@@ -11,9 +11,7 @@
 #include "master/metadata/store/keys.h"
 
 namespace picket {
-namespace {
 
-// A file has not left a place where it still has a further name, although it is not charged there.
 Status ErasePlacesOfOtherNames(const Namespace& names, InodeId id, std::set<InodeId>* places) {
   if (places->empty()) return {};
   const auto entry = names.Get(id);
@@ -31,8 +29,6 @@ Status ErasePlacesOfOtherNames(const Namespace& names, InodeId id, std::set<Inod
   }
   return {};
 }
-
-}  // namespace
 
 Result<QuotaUse> DisplacedUsage::Of(InodeId quota) {
   PICKET_TRY(Refresh());
@@ -65,6 +61,9 @@ Result<uint64_t> DisplacedUsage::ExtraReplicaBytes(InodeId file, uint32_t from, 
 
 Result<bool> DisplacedUsage::MayCount(InodeId id) const {
   if (const auto part = parts_.lower_bound({id, kName}); part != parts_.end() && part->first.first == id) return true;
+  const auto original = names_.quotas().restored().copies().OriginalOf(id);
+  if (!original) return Fail(original.error());
+  if (*original) return true;
   const auto inode = store_.GetAs<record::Inode>(keys::Inode(id));
   if (!inode) return Fail(inode.error());
   if (!*inode || (*inode)->type() != kFileInode) return false;
@@ -215,6 +214,7 @@ Status DisplacedUsage::ExaminePage(InodeId id, Work* work, size_t* done) {
 
 Status DisplacedUsage::Examine(Item item) {
   const auto [id, position] = item;
+  PICKET_TRY(names_.quotas().restored().Examine(id, position));
   const std::string key = position == kName ? keys::Inode(id) : keys::FileChunk(id, position - 1);
   const auto row = store_.Get(key);
   if (!row) return Fail(row.error());

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +22,9 @@
 namespace picket {
 
 class Namespace;
+
+// A file has not left a place where it still has a further name, although it is not charged there.
+Status ErasePlacesOfOtherNames(const Namespace& names, InodeId id, std::set<InodeId>* places);
 
 class DisplacedUsage {
  public:
@@ -80,7 +84,7 @@ class DisplacedUsage {
   Status ExaminePage(InodeId id, Work* work, size_t* done);
   Status Examine(Item item);
   Status ExamineExtraReplicas(Item item, uint32_t file_factor, uint64_t length);
-  // Whether the inode is displaced, or a file that has extra replicas or had them.
+  // Whether the inode is displaced, has restored copies, or is a file that has extra replicas or had them.
   Result<bool> MayCount(InodeId id) const;
   void Add(Item item, const Charge& charge, QuotaUse use, uint32_t extra_replica);
   void Forget(Item item);

@@ -269,6 +269,7 @@ Status QuotaLimits::CheckMove(const Entry& moved, InodeId to, const Entry* repla
     more += tree->use;
     QuotaUse counted = *freed;
     PICKET_TRY(AddSnapshots(moved, *tree, limit.directory, &more, &counted));
+    PICKET_TRY(AddRestored(moved, *tree, limit.directory, &more, &counted));
     PICKET_TRY(CheckWithOpen(limit, more, counted, tree->open_bytes));
   }
   return {};

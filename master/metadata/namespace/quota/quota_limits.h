@@ -15,7 +15,9 @@
 #include <vector>
 
 #include "master/metadata/namespace/namespace.h"
+#include "master/metadata/namespace/quota/family_in_quota.h"
 #include "proto/client_master.pb.h"
+#include "proto/snapshot.pb.h"
 
 namespace picket {
 
@@ -31,6 +33,29 @@ class QuotaLimits {
   Status CheckRoomForAll(InodeId directory, const std::map<InodeId, uint64_t>& bytes_from) const;
   // A tree moves into the directory `to`, or below `new_directories` that are created in it.
   Status CheckMove(const Entry& moved, InodeId to, const Entry* replaced, uint64_t new_directories) const;
+
+  // What one request restores of an entry in a snapshot.
+  struct Restoration {
+    struct Chunk {
+      uint64_t index = 0;
+      ChunkId id;
+      uint64_t length = 0;
+    };
+    const Entry* source = nullptr;
+    uint64_t names = 0;
+    uint32_t replication = 0;
+    std::vector<Chunk> chunks = {};
+    uint64_t later_bytes = 0;   // of the chunks that further requests bring
+    uint64_t copied_bytes = 0;  // of chunks that cannot be shared
+    bool joins = true;          // the copy is a member of the source's family (restored_copies.h)
+    FamilyInQuota::IsLeftOut is_left_out = {};
+  };
+  // `at` is the directory of a new entry, or the incomplete file.
+  Status CheckRestoration(InodeId at, const Restoration& restoration) const;
+  // Reports the same instead of refusing it.
+  Status AddNeeds(InodeId at, const Restoration& restoration, proto::RestoreEntryResponse* response) const;
+  Result<bool> IsLimited(InodeId at) const;
+
   // One more pending overwrite begins in the directory.
   Status CheckOverwrite(InodeId directory) const;
 
@@ -83,6 +108,10 @@ class QuotaLimits {
   // Adds what snapshots in the tree show to `more`, and what the quota counts of the tree already to `counted`.
   Status AddSnapshots(const Entry& top, const Quotas::Tree& tree, InodeId quota, QuotaUse* more,
                       QuotaUse* counted) const;
+  // The same for the credit of restored copies.
+  Status AddRestored(const Entry& top, const Quotas::Tree& tree, InodeId quota, QuotaUse* more,
+                     QuotaUse* counted) const;
+  Result<QuotaUse> GrowthBy(const Restoration& restoration, InodeId quota) const;
   Result<QuotaUse> FreedBy(const Limit& limit, const Entry* replaced) const;
   // What the file frees when it closes: nothing unless it is a pending overwrite.
   Result<QuotaUse> FreedByClose(const Limit& limit, const Entry& file) const;

@@ -40,6 +40,7 @@ Quotas::Quotas(Env& env, MetaStore& store, const Namespace& names)
       names_(names),
       adjustments_(store, names),
       displaced_(store, names, *this),
+      restored_(store, names, *this),
       trash_due_(env),
       account_wanted_(env) {
   store_.AddHook(BatchHook::kQuotas, [this](Batch* batch) { Account(batch); });
@@ -70,6 +71,7 @@ Task<Status> Quotas::Load() {
 
 void Quotas::ForgetDerived() {
   adjustments_.Invalidate();
+  restored_.Forget();
   NoteNewLayout();
   admitted_.clear();
   unreleased_.clear();
@@ -82,7 +84,8 @@ Status Quotas::LoadPage(std::string* after, Table* loaded) {
   if (!rows) return Fail(rows.error());
   for (const MetaRow& row : *rows) {
     if (!(*loaded)[InodeId(keys::LastNumber(row.key))].ParseFromString(row.value)) {
-      return Fail(Code::kCorrupt, fmt::format("the quota of directory {} does not parse", ToHex(keys::LastNumber(row.key))));
+      return Fail(Code::kCorrupt,
+                  fmt::format("the quota of directory {} does not parse", ToHex(keys::LastNumber(row.key))));
     }
   }
   *after = rows->size() == kLoadedAtOnce ? rows->back().key : "";
@@ -96,7 +99,8 @@ std::string Quotas::TrashOf(InodeId quota) { return keys::internal::Key(keys::kQ
 
 bool Quotas::IsPlace(InodeId directory) const {
   return quotas_.contains(directory) || names_.snapshots().HasAny(directory) ||
-         names_.retained().table().Mentions(directory) || displaced_.table().Mentions(directory);
+         names_.retained().table().Mentions(directory) || displaced_.table().Mentions(directory) ||
+         restored_.Mentions(directory);
 }
 
 Result<std::optional<Quotas::Tally>> Quotas::Below(InodeId directory, size_t limit,
@@ -228,7 +232,8 @@ Status Quotas::SetCharged(InodeId id, Change* change) const {
 void Quotas::IndexTrash(Batch* batch, InodeId id, const Change& change) {
   const auto key_of = [id](const std::optional<record::Inode>& inode) {
     if (!inode || !inode->released() || inode->charged() == 0) return std::string();
-    return keys::internal::Key(TrashOf(InodeId(inode->charged())), static_cast<uint64_t>(inode->trashed_at_ns()), id.value);
+    return keys::internal::Key(TrashOf(InodeId(inode->charged())), static_cast<uint64_t>(inode->trashed_at_ns()),
+                               id.value);
   };
   if (const std::string before = key_of(change.before), after = key_of(change.after); before != after) {
     if (!before.empty()) batch->Remove(before);
@@ -300,7 +305,8 @@ Result<Quotas::Tally> Quotas::ContentOf(InodeId id, const record::Inode& directo
 
 // An open file may yet be refused and abandoned, so it takes room from the trash only when it is closed.
 Status Quotas::NoteGrowth(InodeId id, const Change& change, const Chain& left, const Chain& entered) {
-  const bool grew = !change.before || change.open == false || ChargeOf(*change.after).bytes > ChargeOf(*change.before).bytes;
+  const bool grew =
+      !change.before || change.open == false || ChargeOf(*change.after).bytes > ChargeOf(*change.before).bytes;
   const auto note = [&](const std::vector<InodeId>& quotas, bool even_if_open) -> Status {
     for (const InodeId quota : quotas) {
       if (quotas_.at(quota).trash_names() == 0) continue;
@@ -353,7 +359,8 @@ Status Quotas::CountChange(InodeId id, Changed* changed, std::map<InodeId, Tally
   change.counted = true;
   if (!change.after) return {};
   for (const InodeId quota : left->use) {
-    if (!names_.snapshots().all().empty() && std::ranges::count(entered->use, quota) == 0) displaced_.Hold(quota, before);
+    if (!names_.snapshots().all().empty() && std::ranges::count(entered->use, quota) == 0)
+      displaced_.Hold(quota, before);
   }
   return NoteGrowth(id, change, *left, *entered);
 }
@@ -420,6 +427,12 @@ void Quotas::SetSize(Batch* batch, const Entry& directory, uint64_t max_size) {
   batch->Put(keys::Quota(directory.id), quota);
 }
 
+void Quotas::ClearSize(Batch* batch, InodeId directory) {
+  record::Quota& quota = quotas_.at(directory);
+  quota.clear_max_size();
+  batch->Put(keys::Quota(directory), quota);
+}
+
 void Quotas::RemoveAccount(Batch* batch, InodeId directory) {
   quotas_.erase(directory);
   adjustments_.NoteRemoved(directory);
@@ -431,7 +444,8 @@ void Quotas::RemoveAccount(Batch* batch, InodeId directory) {
 Status Quotas::CheckKnown(InodeId quota) const {
   // Only the first step is taken here, because one request may ask many times.
   if (!catching_up_ && !adjustments_.IsKnown(quota)) PICKET_TRY(adjustments_.Step());
-  if (adjustments_.IsKnown(quota) && names_.retained().table().IsKnown() && displaced_.table().IsKnown()) return {};
+  const bool summed = names_.retained().table().IsKnown() && displaced_.table().IsKnown() && restored_.SumsAreKnown();
+  if (adjustments_.IsKnown(quota) && summed) return {};
   if (!std::exchange(catching_up_, true)) env_.Spawn(CatchUp());
   Error error(Code::kWaitingFor, "open files and snapshots are being counted for a quota");
   error.retry_after_ms = kCountRetryMs;
@@ -447,6 +461,8 @@ Task<> Quotas::CatchUp() const {
       stepped = names_.retained().table().Step();
     } else if (!displaced_.table().IsKnown()) {
       stepped = displaced_.table().Step();
+    } else if (!restored_.SumsAreKnown()) {
+      stepped = restored_.StepSums();
     } else if (adjustments_.busy()) {
       stepped = adjustments_.Step();
     } else {
@@ -476,12 +492,17 @@ Result<Quotas::Usage> Quotas::UsageOf(InodeId quota) const {
   auto retained = names_.retained().table().Of(quota);
   if (!retained) return Fail(retained.error());
   Usage usage{{stored.names(), stored.bytes()}, *adjustments, *retained += *displaced};
+  const bool has_snapshots = usage.snapshots != Use();
+  const auto credit = restored_.CreditOf(quota);
+  if (!credit) return Fail(credit.error());
+  usage.snapshots -= {std::min(credit->names, usage.snapshots.names), std::min(credit->bytes, usage.snapshots.bytes)};
   usage.use += usage.snapshots;
   usage.use -= adjustments->overwrites;
   const auto releasing = MayRelease(quota);
   if (!releasing) return Fail(releasing.error());
   usage.shrinking = adjustments->purging > 0 || (usage.snapshots != Use() && names_.retained().MayShrink()) ||
-                    (*displaced != Use() && displaced_.busy()) || *releasing;
+                    (*displaced != Use() && displaced_.busy()) || *releasing ||
+                    (has_snapshots && restored_.IsIncomplete());
   return usage;
 }
 
@@ -500,6 +521,7 @@ Result<Quotas::Tree> Quotas::TreeOf(const Entry& top) const {
       return {};
     }
     displaced_.AddShares(entry.id, &tree.displaced);
+    tree.inodes.push_back(entry.id);
     const auto open_bytes = entry.is_file() ? OpenBytesOf(entry.id, entry.inode) : 0;
     if (!open_bytes) return Fail(open_bytes.error());
     tree.open_bytes += *open_bytes;
@@ -521,7 +543,8 @@ bool Quotas::EvictOverwrites(InodeId quota) const {
 }
 
 void Quotas::Admit(InodeId id, const record::Inode& inode, uint64_t free_bytes) {
-  admitted_[id] = {(inode.length() + inode.chunk_size() - 1) / inode.chunk_size() + 1, ChargeOf(inode).bytes, free_bytes};
+  admitted_[id] = {(inode.length() + inode.chunk_size() - 1) / inode.chunk_size() + 1, ChargeOf(inode).bytes,
+                   free_bytes};
   if (!quotas_.empty()) adjustments_.NoteChanged(id);
 }
 

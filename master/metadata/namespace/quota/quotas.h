@@ -3,12 +3,13 @@
 // 1. The use of a quota is the sum over every inode that counts to it: one name each, and of a file its stored bytes
 //    times its goal. An inode counts to the quotas of all directories above its first name (I325), a directory to its
 //    own too.
-// 2. A tree in the trash is *released*: it counts as trash of the quotas that it was under (`charged`), and not as their
+// 2. A tree in the trash is *released*: it counts as trash of the quotas that it was under (`charged`), and not as
+// their
 //    use (I260). A deleted file counts nowhere. A deleted directory counts until it has been taken apart.
 // 3. Use changes in the very batch that changes the inodes: the store shows each batch to Account before it is staged.
 //    So whatever writes an inode row, now or later, is counted.
 // 4. The usage that is enforced and reported (UsageOf) is that sum, plus what snapshots retain or show elsewhere,
-//    less pending overwrites. quota_limits.h checks changes against it.
+//    less pending overwrites and what restored copies share with snapshots. quota_limits.h checks changes against it.
 // A quota without limits is an account: what is left when the limits go, and what lets a large tree move in one step
 // (account_keeper.h). Runs on the master's executor.
 #pragma once
@@ -30,6 +31,7 @@
 #include "master/metadata/namespace/ancestors.h"
 #include "master/metadata/namespace/quota/displaced_usage.h"
 #include "master/metadata/namespace/quota/quota_adjustments.h"
+#include "master/metadata/namespace/quota/restored_usage.h"
 #include "master/metadata/store/meta_store.h"
 #include "proto/records.pb.h"
 
@@ -98,6 +100,7 @@ class Quotas {
     return adjustments_.OpenBytesOfFile(id, inode);
   }
   DisplacedUsage& displaced() const { return displaced_; }
+  RestoredUsage& restored() const { return restored_; }
 
   // Trashed trees that still count as use, because they are too large to be counted at once.
   const std::set<InodeId>& unreleased() const { return unreleased_; }
@@ -130,8 +133,8 @@ class Quotas {
   };
   Admitted AdmittedOf(InodeId id, const record::Inode& inode) const;
 
-  // For a quota that is far exceeded: the least of the `used_bytes` that these calls have given for it, since its limits
-  // were set or ForgetLeastUse was called. Not stored.
+  // For a quota that is far exceeded: the least of the `used_bytes` that these calls have given for it, since its
+  // limits were set or ForgetLeastUse was called. Not stored.
   uint64_t NoteLeastUse(InodeId quota, uint64_t used_bytes) const {
     uint64_t& least = least_use_.try_emplace(quota, used_bytes).first->second;
     return least = std::min(least, used_bytes);
@@ -144,6 +147,7 @@ class Quotas {
     uint64_t open_bytes = 0;
     ChargeTable::Rows displaced;  // its share of DisplacedUsage, except below directories with a quota
     bool has_places = false;      // a row of a ChargeTable may name a directory in it
+    std::vector<InodeId> inodes;  // except those at and below directories with a quota
   };
   // kWaitingFor while a large tree is being given an account.
   Result<Tree> TreeOf(const Entry& top) const;
@@ -158,6 +162,8 @@ class Quotas {
 
   // The size of a volume. REQUIRES: the directory has a quota, or this batch creates it.
   void SetSize(Batch* batch, const Entry& directory, uint64_t max_size);
+  // REQUIRES: the directory has a quota.
+  void ClearSize(Batch* batch, InodeId directory);
   // REQUIRES: it has no limits, and nothing but its entries counts to it.
   void RemoveAccount(Batch* batch, InodeId directory);
   static bool HasLimits(const record::Quota& quota) { return quota.has_max_names() || quota.has_max_bytes(); }
@@ -240,6 +246,7 @@ class Quotas {
   Table quotas_;
   mutable QuotaAdjustments adjustments_;
   mutable DisplacedUsage displaced_;
+  mutable RestoredUsage restored_;
   struct Shortcuts {
     std::map<uint64_t, uint64_t> in_store;
     std::map<uint64_t, uint64_t> in_batch;

@@ -7,6 +7,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/metadata/namespace/namespace.h"
+#include "master/metadata/namespace/quota/family_in_quota.h"
 #include "master/metadata/namespace/snapshots/snapshot_replication.h"
 #include "master/metadata/store/keys.h"
 
@@ -17,8 +18,8 @@ constexpr size_t kMaxChunksExamined = 1024;  // of one file, for one check
 
 }  // namespace
 
-RetainedUsage::RetainedUsage(Env& env, MetaStore& store, Quotas& quotas, Snapshots& snapshots)
-    : env_(env), store_(store), quotas_(quotas), snapshots_(snapshots), table_(quotas) {
+RetainedUsage::RetainedUsage(Env& env, MetaStore& store, const Namespace& names, Quotas& quotas, Snapshots& snapshots)
+    : env_(env), store_(store), names_(names), quotas_(quotas), snapshots_(snapshots), table_(quotas) {
   store_.AddHook(BatchHook::kRetainedUsage, [this](Batch* batch) { Account(batch); });
   store_.OnUndone(keys::Counter(keys::kRetained), "usage of snapshots", [this](std::string_view key) -> Status {
     const auto row = store_.Get(key);
@@ -142,17 +143,24 @@ Result<QuotaUse> RetainedUsage::FreedBy(InodeId id, const record::Inode& inode, 
   const auto shown =
       inode.type() == kFileInode ? IsShownIn(keys::Inode(id), quota) : snapshots_.Shows(keys::Inode(id), 0, kNoEnd);
   if (!shown) return Fail(shown.error());
-  if (!*shown) return Quotas::ChargeOf(inode);
+  const auto others = FamilyInQuota::Beside(names_, id, quota);
+  if (!others) return Fail(others.error());
+  if (!*shown && !others->any_shown()) return Quotas::ChargeOf(inode);
   const auto bytes = UnretainedBytes(id, std::nullopt, quota);
   if (!bytes) return Fail(bytes.error());
-  return QuotaUse{.bytes = std::min(*bytes, Quotas::ChargeOf(inode).bytes)};
+  return QuotaUse{others->has_live_member() ? 1U : 0U, std::min(*bytes, Quotas::ChargeOf(inode).bytes)};
 }
 
 Result<uint64_t> RetainedUsage::UnretainedBytes(InodeId file, std::optional<uint64_t> index, InodeId quota) const {
   const auto places = UnshownPlaces(file, index ? keys::FileChunk(file, *index) : "", quota);
   if (!places) return Fail(places.error());
+  const auto others = FamilyInQuota::Beside(names_, file, quota);
+  if (!others) return Fail(others.error());
   uint64_t sum = 0;
   for (const MetaRow& place : *places) {
+    const auto kept = others->MayKeepChunk(keys::LastNumber(place.key), ChunkId(keys::DecodeU64(place.value)));
+    if (!kept) return Fail(kept.error());
+    if (*kept) continue;
     const auto bytes = BytesOf(place.value);
     if (!bytes) return Fail(bytes.error());
     sum += *bytes;
@@ -162,11 +170,16 @@ Result<uint64_t> RetainedUsage::UnretainedBytes(InodeId file, std::optional<uint
 
 Result<uint64_t> RetainedUsage::RetainedByChange(InodeId file, uint64_t index, InodeId quota) const {
   const std::string key = keys::FileChunk(file, index);
-  const auto shown = IsShownIn(key, quota);
-  if (!shown) return Fail(shown.error());
   const auto place = store_.Get(key);
   if (!place) return Fail(place.error());
-  if (!*shown || !*place) return 0;
+  if (!*place) return 0;
+  auto shown = IsShownIn(key, quota);
+  if (shown && !*shown) {
+    const auto others = FamilyInQuota::Beside(names_, file, quota);
+    shown = others ? others->MayKeepChunk(index, ChunkId(keys::DecodeU64(**place))) : Fail(others.error());
+  }
+  if (!shown) return Fail(shown.error());
+  if (!*shown) return 0;
   const auto chunk = store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(**place))));
   if (!chunk) return Fail(chunk.error());
   const auto inode = store_.GetAs<record::Inode>(keys::Inode(file));
@@ -180,6 +193,10 @@ Result<uint64_t> RetainedUsage::RetainedByChange(InodeId file, uint64_t index, I
 
 void RetainedUsage::Account(Batch* batch) {
   if (quotas_.all().empty() || snapshots_.all().empty() || PICKET_MUTANT(quota_snapshots)) return;
+  if (const Status noted = quotas_.restored().NoteBatch(*batch); !noted) {
+    PICKET_LOG(env_, kError, "the usage of restored files will be recounted: {}", noted.error().ToString());
+    RequestRecount();
+  }
   std::set<std::string> leaving;
   for (const Batch::Row& row : batch->rows()) {
     if (!row.value && row.key.starts_with(keys::kInodes)) {
@@ -245,6 +262,7 @@ bool RetainedUsage::MayShrink() const {
 void RetainedUsage::BeginRecount() {
   requested_ = false;
   recount_ = Progress();
+  quotas_.restored().BeginRecount();
   // A snapshot of the root shows the trash, which counts to no quota otherwise. No image points to it.
   if (!quotas_.all().contains(kRootInode) || !snapshots_.HasAny(kRootInode)) return;
   const auto trash = store_.GetAs<record::Dentry>(keys::Dentry(kRootInode, kTrashName));
@@ -286,6 +304,7 @@ void RetainedUsage::FinishRecount(Batch* batch) {
   if (!recount_) return;  // Load has asked for another one
   Table counted = std::move(recount_->table);
   recount_.reset();
+  quotas_.restored().FinishRecount();
   for (const auto& [charge, use] : all()) counted.try_emplace(charge);
   std::erase_if(counted, [this](const auto& row) { return table_.UseOf(row.first) == row.second; });
   if (counted.size() > ChargeTable::kRowsPerStep) table_.ForgetSums();

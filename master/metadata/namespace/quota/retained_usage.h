@@ -24,7 +24,7 @@ class RetainedUsage {
  public:
   using Table = ChargeTable::Rows;
 
-  RetainedUsage(Env& env, MetaStore& store, Quotas& quotas, Snapshots& snapshots);
+  RetainedUsage(Env& env, MetaStore& store, const Namespace& names, Quotas& quotas, Snapshots& snapshots);
   // After those of `quotas` and `snapshots`.
   Task<Status> Load();
 
@@ -37,6 +37,9 @@ class RetainedUsage {
   Result<std::set<InodeId>> PlacesOf(std::string_view key) const;
   // The same for the snapshots of the revisions from `from` to below `until`.
   Result<std::set<InodeId>> PlacesOf(std::string_view key, uint64_t from, uint64_t until) const;
+  // Whether a snapshot shows the present row at a place that the quota covers.
+  Result<bool> IsShownIn(std::string_view key, InodeId quota) const;
+  Result<bool> Covers(InodeId quota, Result<std::set<InodeId>> places) const;
   // The stored bytes of the file, of one replica, that count towards `quota` because snapshots show them there. For a
   // large file this is an upper bound.
   Result<uint64_t> ShownBytes(InodeId file, uint64_t stored_bytes, InodeId quota) const;
@@ -71,9 +74,6 @@ class RetainedUsage {
   Status KeepRow(std::string_view key, const std::string& value);
   void Account(Batch* batch);
   Status AccountRow(const std::string& key, Table* added);
-  // Whether a snapshot shows the present row at a place that the quota covers.
-  Result<bool> IsShownIn(std::string_view key, InodeId quota) const;
-  Result<bool> Covers(InodeId quota, Result<std::set<InodeId>> places) const;
   // The revision of the newest snapshot that shows the file at such a place; 0 if none does.
   Result<uint64_t> NewestShowing(InodeId file, InodeId quota) const;
   // Of the file's first rows in keys::kFileChunks after that key, those that no snapshot shows there.
@@ -84,6 +84,7 @@ class RetainedUsage {
 
   Env& env_;
   MetaStore& store_;
+  const Namespace& names_;
   Quotas& quotas_;
   Snapshots& snapshots_;
   ChargeTable table_;
