@@ -58,8 +58,10 @@ Task<Result<proto::WriteArchiveResponse>> ArchiveService::Update(const proto::Wr
   if (request->complete()) {
     const uint64_t timeline = request->header().timeline();
     const bool listed = std::ranges::count(directory.servers(), gate_.self().server.value, &proto::Hop::server) > 0;
-    // A timeline's number is the time at which it began.
-    const bool expired = Nanos(env_.WallNanos() - static_cast<int64_t>(timeline)) >= quarantined_for_;
+    // A master up to release 0.5.0 does not tell the age. A timeline's number is the time at which it began.
+    const bool expired = request->has_timeline_age_ns() && !PICKET_MUTANT(archive_timeline_age)
+                             ? Nanos(request->timeline_age_ns()) >= quarantined_for_
+                             : static_cast<int64_t>(timeline) <= ages_.Read().CutoffNs(quarantined_for_);
     co_await RemoveIf([=](const ArchiveName& name) { return name.timeline < timeline ? expired : !listed; });
   }
   co_await files_.Describe(response.mutable_files());

@@ -26,6 +26,7 @@ class ArchiveService {
       : env_(env),
         gate_(gate),
         state_(state),
+        ages_(store.ages()),
         files_(env, store, options.reserve_bytes),
         quarantined_for_(options.quarantined_for),
         turn_(env) {}
@@ -43,6 +44,7 @@ class ArchiveService {
   Env& env_;
   OrderGate& gate_;
   const ServerState& state_;
+  const MasterAges& ages_;
   ArchiveFiles files_;
   const Nanos quarantined_for_;
   FifoLock turn_;

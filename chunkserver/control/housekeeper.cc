@@ -70,6 +70,7 @@ void Housekeeper::Offer(proto::HeartbeatRequest* beat) {
 void Housekeeper::Accept(const proto::HeartbeatRequest& beat, const proto::HeartbeatResponse& answer, Mono sent) {
   const Epoch epoch{answer.epoch().number(), answer.epoch().nonce()};
   if (epoch != state_.mark().epoch) return;
+  store_.ages().Learn(answer, sent);
 
   // Only what this beat offered: nothing else was judged.
   const std::set<uint64_t> forget(answer.forget().begin(), answer.forget().end());

@@ -244,7 +244,7 @@ void Quarantine::Note(QuarantineId id, int64_t since_ns, uint64_t bytes) {
   if (puts_->quarantined().Find(id) == nullptr) with_files_.Add({{since_ns, id}, bytes});
 }
 
-Task<Status> Quarantine::Look() {
+Task<Status> Quarantine::Look(AgeReading now) {
   const auto files = co_await env_.fs().List(dir_);
   if (!files) co_return Fail(files.error());
   StepPacer pacer(env_, kItemsPerStep);
@@ -262,14 +262,14 @@ Task<Status> Quarantine::Look() {
       PICKET_LOG(env_, kWarning, "{}/{} cannot be restored: its {} file is missing, damaged or unreadable", dir_, name,
                  entry->slot ? "data" : "meta");
     }
-    Note(IdOf(name), entry->slot ? entry->slot->deleted_ns : env_.WallNanos(), entry->bytes + kMetaBytes);
+    Note(IdOf(name), entry->slot ? entry->slot->deleted_ns : now.stamp_ns(), entry->bytes + kMetaBytes);
   }
   looked_ = true;
   co_return Status();
 }
 
-std::vector<Leaver> Quarantine::Offer(uint64_t lacking_bytes, size_t limit) {
-  const int64_t expired_ns = env_.WallNanos() - kept_for_.count();
+std::vector<Leaver> Quarantine::Offer(AgeReading now, uint64_t lacking_bytes, size_t limit) {
+  const int64_t expired_ns = now.CutoffNs(kept_for_);
   const int64_t until_ns = lacking_bytes == 0 ? expired_ns : INT64_MAX;
   std::vector<QuarantineEntry> oldest;
   with_files_.AppendOldest(offered_, until_ns, limit, &oldest);

@@ -18,6 +18,7 @@
 #include "chunkserver/replica/put_log.h"
 #include "chunkserver/replica/quarantine_index.h"
 #include "chunkserver/replica/replica_file.h"
+#include "common/env/age_reading.h"
 
 namespace picket::cs {
 
@@ -86,9 +87,9 @@ class Quarantine {
   Task<Result<uint64_t>> Remove(std::string name);
 
   // Learns of entries that this process has not made. One that does not say since when it is here waits from now on.
-  Task<Status> Look();
+  Task<Status> Look(AgeReading now);
   // At most `limit`, from where the last offer ended: what the master keeps holds up nothing behind it.
-  std::vector<Leaver> Offer(uint64_t lacking_bytes, size_t limit);
+  std::vector<Leaver> Offer(AgeReading now, uint64_t lacking_bytes, size_t limit);
   // Of all entries that this process knows.
   uint64_t total_bytes() const { return with_files_.total_bytes() + puts_->quarantined().total_bytes(); }
   // Either of its files is there, or was when it was last seen.

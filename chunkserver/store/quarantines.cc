@@ -68,7 +68,7 @@ Task<Result<uint64_t>> Quarantines::Remove(std::string name) {
 Task<Status> Quarantines::Look() {
   Status all;
   for (const DiskPtr& disk : std::vector(disks_)) {
-    if (Status one = co_await disk->quarantine.Look(); !one) all = std::move(one);
+    if (Status one = co_await disk->quarantine.Look(ages_.Read()); !one) all = std::move(one);
   }
   co_return all;
 }
@@ -96,7 +96,7 @@ std::vector<Leaver> Quarantines::Offer(size_t limit) {
     const uint64_t share = disk->read_only ? 0 : std::min(over_capacity, disk->quarantine.total_bytes());
     over_capacity -= share;
     lacking = std::max(lacking, share);
-    std::ranges::move(disk->quarantine.Offer(lacking, std::max<size_t>(limit / disks_.size(), 1)),
+    std::ranges::move(disk->quarantine.Offer(ages_.Read(), lacking, std::max<size_t>(limit / disks_.size(), 1)),
                       std::back_inserter(out));
   }
   return out;

@@ -7,6 +7,7 @@
 
 #include "chunkserver/store/disk.h"
 #include "chunkserver/store/inventory.h"
+#include "chunkserver/store/master_ages.h"
 
 namespace picket::cs {
 
@@ -33,9 +34,10 @@ class Quarantines {
 
  private:
   friend class ReplicaStore;
-  Quarantines(Env& env, const std::vector<DiskPtr>& disks, const Inventory& inventory, uint64_t reserve_bytes,
-              uint64_t capacity_bytes)
+  Quarantines(Env& env, const MasterAges& ages, const std::vector<DiskPtr>& disks, const Inventory& inventory,
+              uint64_t reserve_bytes, uint64_t capacity_bytes)
       : env_(env),
+        ages_(ages),
         disks_(disks),
         inventory_(inventory),
         reserve_bytes_(reserve_bytes),
@@ -45,6 +47,7 @@ class Quarantines {
   uint64_t BytesOverCapacity() const;
 
   Env& env_;
+  const MasterAges& ages_;
   const std::vector<DiskPtr>& disks_;  // the store's
   const Inventory& inventory_;         // likewise
   const uint64_t reserve_bytes_;

@@ -182,7 +182,7 @@ Task<> ReplicaStore::Displace(DiskPtr disk, PackedPtr packed) {
   if (slot.state != ReplicaState::kTombstone) {
     slot.state = ReplicaState::kTombstone;
     slot.sequence += 2;
-    slot.deleted_ns = env_.WallNanos();
+    slot.deleted_ns = ages_.Read().stamp_ns();
     slot.retired = Retired::kReplaced;
   }
   co_await disk->puts->Release(packed, flags, std::move(slot));

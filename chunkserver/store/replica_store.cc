@@ -34,7 +34,7 @@ ReplicaStore::ReplicaStore(Env& env, Options options)
     : env_(env),
       options_(std::move(options)),
       disks_{std::make_shared<Disk>(env, options_.dir, options_.cluster, options_.quarantined_for, options_.puts)},
-      quarantine_(env, disks_, inventory_, options_.reserve_bytes, options_.capacity_bytes),
+      quarantine_(env, ages_, disks_, inventory_, options_.reserve_bytes, options_.capacity_bytes),
       replicas_(env, options_.cluster, [this](Replica* replica) { Count(replica); }) {}
 
 Task<Status> ReplicaStore::Init(Env* env, std::string dir) {
@@ -170,7 +170,7 @@ void ReplicaStore::Made(Replica* replica, std::shared_ptr<ReplicaFile> file, Dis
 
 Task<Status> ReplicaStore::Delete(ReplicaPtr replica, Retirement retirement) {
   PICKET_CO_TRY(co_await Trust(replica));
-  retirement.wall_ns = env_.WallNanos();
+  retirement.wall_ns = ages_.Read().stamp_ns();
   auto file = replica->file;
   const PackedPtr packed = file->packed();
   const bool kept = retirement.why != Retired::kUnfinished && !packed;  // in files

@@ -72,6 +72,8 @@ std::vector<Result<std::string>> Client::ReadRanges(const std::vector<FileRange>
 
 Result<> Client::Access(std::string_view, uint32_t) { return NotOverridden("does not check access"); }
 
+Result<ClockStatus> Client::SafeClock(ClockAction) { return NotOverridden("has no safe clock"); }
+
 Result<> Client::RenameSnapshot(std::string_view, std::string_view, std::string_view) {
   return NotOverridden("does not rename snapshots");
 }

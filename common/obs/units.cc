@@ -177,6 +177,17 @@ Result<Nanos> ParseDuration(std::string_view text) {
   return Nanos(static_cast<int64_t>(total));
 }
 
+std::string FormatDurationRounded(Nanos duration) {
+  const auto in_units = [duration](Nanos large, char large_name, Nanos small, char small_name) {
+    const Nanos rounded = (duration + small / 2) / small * small;
+    const std::string text = fmt::format("{}{}", rounded / large, large_name);
+    return rounded % large == 0ns ? text : fmt::format("{} {}{}", text, rounded % large / small, small_name);
+  };
+  if (duration >= 24h - 30s) return in_units(24h, 'd', 1h, 'h');
+  if (duration >= 1h - 500ms) return in_units(1h, 'h', 1min, 'm');
+  return duration >= 1min - 500ms ? in_units(1min, 'm', 1s, 's') : fmt::format("{}s", (duration + 500ms) / 1s);
+}
+
 std::string FormatDuration(Nanos duration) {
   if (duration == Nanos(0)) return "0s";
   // No weeks: earlier releases cannot read them.

@@ -25,5 +25,7 @@ std::string FormatSizeRounded(uint64_t bytes);
 Result<Nanos> ParseDuration(std::string_view text);
 // Exact, in the largest unit up to days that divides: "60s" is "1m".
 std::string FormatDuration(Nanos duration);
+// For people, in the two largest units at most: "4d", "23h 10m", "45s".
+std::string FormatDurationRounded(Nanos duration);
 
 }  // namespace picket

@@ -1,5 +1,6 @@
 #include "master/metadata/metadata.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace picket {
@@ -10,6 +11,7 @@ Metadata::Metadata(Env& env, const MasterOptions& o, MetaStore& meta_store, cons
       secret(cluster_secret),
       issuer(store),
       tasks(env, store, issuer, serving, o.before_task_step),
+      clock_keeper(env, store, {.day = o.age_clock_day, .first_day = std::max<Nanos>(30s, 4 * o.heartbeat)}),
       room(env, store, serving, MetadataRoom::Options{std::move(dir), o.disk_reserve}),
       answers(env, store),
       changes(store, answers, serving),
@@ -20,7 +22,13 @@ void Metadata::Connect(const MetadataUpcalls* upcalls) {
   answers.SetGate([upcalls](proto::Method method) { return upcalls->MayChange(method); });
 }
 
+Task<Status> Metadata::Load() {
+  PICKET_CO_TRY(clock_keeper.Load());
+  co_return co_await names.Open(issuer.For(MasterDuty::kStartUp));
+}
+
 void Metadata::AddTasks() {
+  clock_keeper.AddTasks(&tasks);
   tasks.Add({.name = "retry cache expiry",
              .effect = TaskEffect::kKeepsRecords,
              .duty = MasterDuty::kRetryCache,

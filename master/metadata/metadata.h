@@ -7,6 +7,7 @@
 #include "common/identity/cluster_secret.h"
 #include "master/metadata/events/fencing_log.h"
 #include "master/metadata/namespace/namespace.h"
+#include "master/metadata/tasks/age_clock_keeper.h"
 #include "master/metadata/tasks/task_runner.h"
 #include "master/metadata/txn/answer_table.h"
 #include "master/metadata/txn/change.h"
@@ -34,7 +35,7 @@ class Metadata {
   // Before Load.
   void Connect(const MetadataUpcalls* upcalls);
   // After the store is opened.
-  Task<Status> Load() { return names.Open(issuer.For(MasterDuty::kStartUp)); }
+  Task<Status> Load();
   void AddTasks();
 
   MetaStore& store;
@@ -42,6 +43,7 @@ class Metadata {
   const DutyIssuer issuer;
   Serving serving;
   TaskRunner tasks;
+  AgeClockKeeper clock_keeper;
   MetadataRoom room;
   AnswerTable answers;
   Changes changes;

@@ -8,6 +8,7 @@ import bans
 import layers
 import origins
 import shapes
+import wall_clock
 from source import Source
 
 _CODE = (".h", ".cc")
@@ -32,6 +33,7 @@ def lint(read, paths):
         yield from layers.check(source, exists)
         yield from layers.check_folders(source, exists)
         yield from bans.check(source)
+        yield from wall_clock.check(source)
         yield from origins.check(source)
         yield from shapes.check_lambda_coroutines(source)
         yield from shapes.check_awaited_ranges(source)

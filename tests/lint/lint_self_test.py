@@ -90,6 +90,10 @@ BAD = [
     ("common/env/x.h", "#include <boost/asio.hpp>", "world"),
     ("common/base/x.h", "#include <filesystem>", "world"),
     # bans
+    ("master/writing/files/trash.cc", "if (env_.WallNanos() - since > limit) Purge();", "wall-clock"),
+    ("chunkserver/store/x.cc", "auto now = env->WallNanos();", "wall-clock"),
+    ("master/x.cc", "auto now = store_.age_clock().wall_ns();", "wall-clock"),
+    ("master/main.cc", "Admit(env_.WallNanos()); Purge(env_.WallNanos());", "wall-clock"),
     ("master/x.cc", "auto t = std::chrono::steady_clock::now();", "clock"),
     ("master/x.cc", "auto t = std::chrono::system_clock::now();", "clock"),
     ("master/x.cc", "auto t = time(nullptr);", "clock"),

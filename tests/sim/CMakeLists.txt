@@ -73,9 +73,21 @@ picket_test(sim_guards SOURCES ${guards_sources} ${guards_tests} cluster/scene.c
 sim_sources(volumes volumes)
 picket_test(sim_volumes SOURCES ${volumes_sources} ${volumes_tests} cluster/scene.cc security/scene.cc LINK picket_sim_cluster)
 
+# What the status learns of disks and gateways.
+sim_sources(status status)
+picket_test(sim_status SOURCES ${status_tests} cluster/scene.cc LINK picket_sim_cluster)
+
+# The master's side of name leases.
+sim_sources(names names)
+picket_test(sim_names SOURCES ${names_tests} ${volumes_sources} cluster/scene.cc security/scene.cc LINK picket_sim_cluster)
+
 # The queue of a lock, and outside tokens.
 sim_sources(locks locks)
 picket_test(sim_locks SOURCES ${locks_sources} ${locks_tests} cluster/scene.cc LINK picket_sim_cluster)
+
+# Deletion by age under wrong clocks.
+sim_sources(clocks clocks)
+picket_test(sim_clocks SOURCES ${clocks_tests} cluster/scene.cc LINK picket_sim_cluster)
 
 sim_sources(disaster disaster snapshots)
 picket_test(sim_disaster SOURCES ${disaster_tests} cluster/scene.cc LINK picket_sim_cluster)

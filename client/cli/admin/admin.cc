@@ -6,6 +6,7 @@
 #include "client/cli/admin/events.h"
 #include "client/cli/admin/masters.h"
 #include "client/cli/admin/new_file_group.h"
+#include "client/cli/admin/safe_clock.h"
 #include "client/cli/admin/top.h"
 #include "client/cli/output/coding_text.h"
 #include "client/cli/output/facts.h"
@@ -132,6 +133,7 @@ void Decide(Context& context, client::Client& client, bool discard, bool dry_run
 const char* AdminForceHelp(const std::vector<std::string>& args) {
   for (const std::string& word : args) {
     if (word == "require") return "Proceed even if this locks out clients and servers that have no certificate";
+    if (word == "accept") return "Proceed even if most hosts do not confirm the master's clock";
     if (word == "retire-ca") return "Proceed even if this locks out users and servers that still depend on the old CA";
   }
   return "Replace an older backup in the directory";
@@ -188,6 +190,7 @@ int RunAdmin(Context& context, const std::vector<std::string>& args) {
     return RunSecurity(context, security);
   }
   if (verb == "new-file-group") return RunNewFileGroup(context, words.size() > 1 ? words[1] : "get");
+  if (verb == "clock") return RunSafeClock(context, words.size() > 1 ? words[1] : "show", force);
   if (verb == "repair") return RunRepair(context);
   if (verb == "backup") {
     if (words.size() < 2)

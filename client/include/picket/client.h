@@ -32,6 +32,7 @@
 #include "picket/mirrors.h"
 #include "picket/records.h"
 #include "picket/replacing.h"
+#include "picket/safe_clock.h"
 #include "picket/snapshots.h"
 #include "picket/status.h"
 #include "picket/upkeep.h"
@@ -322,6 +323,9 @@ class Client {
   }
   // Returns the cluster's setting, after changing it if a value is given (superusers only).
   virtual Result<NewFileGroup> NewFileGroupRule(std::optional<NewFileGroup> = {}) { return std::unexpected(internal::NoAcls()); }
+  // The clock by which the cluster deletes what is old. Accepting is for superusers, and is durable on return.
+  // kUnsupported from a master up to release 0.5.0.
+  virtual Result<ClockStatus> SafeClock(ClockAction action = ClockAction::kShow);
 
   // These three answer kUnsupported if the master is older than release 0.3.0, except that a new mark is ignored.
   virtual Result<> RenameSnapshot(std::string_view path, std::string_view name, std::string_view new_name);

@@ -35,6 +35,13 @@ py::object WithoutGil(Function function) {
   return ToPython::Return(Interruptibly([&](ReleasedGil&) { return function(); }));
 }
 
+// The latest time that has certainly come.
+py::object SafeTime(client::Client& self) {
+  return WithoutGil([&self] {
+    return self.SafeClock().transform([](const auto& clock) { return std::min(clock.master_ns, clock.safe_ns); });
+  });
+}
+
 // For a call whose handle holds a lease. After a pending signal, Python would drop the handle without calling `undo`.
 template <class Return, class Options, class Undo>
 auto Acquiring(Return (client::Client::*method)(std::string_view, const Options&), Undo undo) {
@@ -226,6 +233,7 @@ void DefineClient(py::module_& module) {
       .def("update", Update)
       .def("stat", Blocking(&Client::Stat))
       .def("can_publish_at_close", Blocking(&Client::CanPublishAtClose))
+      .def("safe_time_ns", SafeTime)
       .def("check_write_file", Blocking(&Client::CheckWriteFile))
       .def("stat_many", Blocking(&Client::StatMany))
       .def("list_page", Blocking(&Client::List))

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 
 from ._upload import TEMPORARY_PREFIX, is_temporary
 from .client import Client
+from .errors import UnsupportedError
 from .values import FileStatus
 
 DEFAULT_AGE_SECONDS = 7 * 86400
@@ -21,10 +22,19 @@ def _temporary_files(client: Client, directory: str) -> Iterator[FileStatus]:
             yield entry
 
 
-def remove_older(client: Client, directory: str, time_ns: int) -> list[str]:
+def _safe_time_ns(client: Client, otherwise_ns: int) -> int:
+    try:
+        return client._call(lambda native: native.safe_time_ns())
+    except UnsupportedError:  # a master up to release 0.5.0
+        return otherwise_ns
+
+
+def remove_older(client: Client, directory: str, now_ns: int, age_ns: int) -> list[str]:
+    """The cluster's safe clock must confirm the age, because `now_ns` may be from a wrong one."""
     removed = []
     for entry in _temporary_files(client, directory):
-        if entry.mtime_ns < time_ns:
+        due_ns = entry.mtime_ns + age_ns
+        if due_ns < now_ns and (age_ns == 0 or due_ns < _safe_time_ns(client, now_ns)):
             with contextlib.suppress(FileNotFoundError):
                 client.remove(entry.path, skip_trash=True)
                 removed.append(entry.path)
@@ -35,7 +45,7 @@ def remove_beside(published: Iterable[tuple[Client, FileStatus]]) -> None:
     """Measures the age from files that a commit has just published, because this machine's clock may be wrong."""
     for (client, directory), file in {(each, posixpath.dirname(file.path)): file for each, file in published}.items():
         try:
-            remove_older(client, directory, file.mtime_ns - DEFAULT_AGE_SECONDS * 10**9)
+            remove_older(client, directory, file.mtime_ns, DEFAULT_AGE_SECONDS * 10**9)
         except (ConnectionError, TimeoutError):
             return  # the others would wait as long
         except OSError:

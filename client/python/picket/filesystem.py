@@ -182,9 +182,9 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
         """
         if not older_than >= 0:
             raise ValueError(f"older_than is {older_than}; it must be 0 or more seconds")
-        limit = time.time_ns() - round(older_than * 1e9)
+        now_ns, age_ns = time.time_ns(), round(older_than * 1e9)
         return [removed for directory, _, _ in self.walk(path, on_error="raise")
-                for removed in _abandoned.remove_older(self.client, directory, limit)]
+                for removed in _abandoned.remove_older(self.client, directory, now_ns, age_ns)]
 
     def invalidate_cache(self, path: str | None = None) -> None:
         """Nothing is cached."""

@@ -53,9 +53,9 @@ std::string FormatManifest(const BackupManifest& m, const ClusterSecret& secret)
   std::string text = fmt::format(
       "# A backup of the metadata of a Picket cluster: `picket-master restore --from` takes its directory.\n"
       "format = {}\ncluster = {}\nbackup = \"{}\"\nepoch = {}\nepoch_nonce = \"{}\"\nrevision = {}\ninodes = {}\n"
-      "rows = {}\nbytes = {}\ncrc = {}\nmade_ns = {}\n",
+      "rows = {}\nbytes = {}\ncrc = {}\nmade_ns = {}\nrunning_ns = {}\n",
       kFormat, TomlQuote(m.cluster), ToHex(m.backup), m.epoch.number, ToHex(m.epoch.nonce), m.revision, m.inodes, m.rows,
-      m.bytes, m.crc, m.made_ns);
+      m.bytes, m.crc, m.made_ns, m.running_ns);
   const std::string proof = Proof(text, secret);
   return text.append(kProofKey).append(TomlQuote(proof)).append("\n");
 }
@@ -81,6 +81,7 @@ Result<BackupManifest> ParseManifest(std::string_view text, const ClusterSecret&
       !Take(*values, "proof", &proof)) {
     return damaged();
   }
+  if (!Take(*values, "running_ns", &m.running_ns)) m.running_ns = m.made_ns;
   if (m.cluster != secret.cluster) {
     return Fail(Error(Code::kWrongCluster, fmt::format("{} is of cluster {}, the secret of {}", where, m.cluster,
                                                        secret.cluster))

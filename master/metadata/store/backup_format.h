@@ -30,6 +30,7 @@ struct BackupManifest {
   uint64_t bytes = 0;       // of all pages
   uint32_t crc = 0;         // of the last page, and so of all
   int64_t made_ns = 0;      // wall clock
+  int64_t running_ns = 0;   // the same moment in the running time of the AgeClock; made_ns before format 9
 };
 std::string FormatManifest(const BackupManifest& manifest, const ClusterSecret& secret);
 // kCorrupt: not a manifest. kUnsupported: of a newer format. kWrongCluster: another cluster's, or not signed with that

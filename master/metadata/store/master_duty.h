@@ -30,6 +30,7 @@ enum class MasterDuty : uint8_t {
   kRestore,            // finishing a restore, with its adoption
   kGuards,             // arming
   kNameLeases,         // the row that says that name leases may be out
+  kAgeClock,           // saving it
   kMonitoring,         // stages nothing
   kTest,               // tests and benchmarks
 };

@@ -4,12 +4,14 @@
 
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 
 #include "common/base/mutation.h"
 #include "common/base/utc_time.h"
 #include "common/obs/log.h"
 #include "common/obs/units.h"
 #include "common/security/credentials.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/backup_format.h"
 
 namespace picket {
@@ -66,6 +68,7 @@ Task<bool> HasLaterRevision(Fs* fs, std::string backup, std::string than, const 
 
 void BackupSchedule::AddTasks(TaskRunner* tasks) {
   if (status_.options.dir.empty()) return;
+  began_ns_ = RunningNs();
   tasks->Add({.name = "the backup schedule",
               .effect = TaskEffect::kObserves,
               .interval = LookInterval(),
@@ -95,9 +98,13 @@ StepResult BackupSchedule::Step() {
   co_return NextStep::Pause(retry_);
 }
 
+int64_t BackupSchedule::RunningNs() const {
+  const AgeClock& clock = source_.store().age_clock();
+  return PICKET_MUTANT(backup_by_running_time) ? clock.wall_ns() : clock.running_ns();
+}
+
 Nanos BackupSchedule::TimeUntilDue() const {
-  if (status_.last_success_ns == 0) return 0ns;
-  return Nanos(status_.last_success_ns - env_.WallNanos()) + status_.options.interval;
+  return newest_ns_ ? Nanos(*newest_ns_ - RunningNs()) + status_.options.interval : 0ns;
 }
 
 Task<Status> BackupSchedule::TakeIfDue() {
@@ -109,6 +116,7 @@ Task<Status> BackupSchedule::TakeIfDue() {
   // Backups of outdated metadata must not replace better ones.
   PICKET_CO_TRY(serving_.Check());
   const int64_t now_ns = env_.WallNanos();
+  const int64_t running_ns = RunningNs();
   const std::string backup =
       fmt::format("{}/{}-{}", status_.options.dir, secret_.cluster, FormatUtc(now_ns, "%Y%m%dT%H%M%SZ"));
   if (co_await fs.Exists(backup)) co_return Status();  // the next second has another name
@@ -121,6 +129,7 @@ Task<Status> BackupSchedule::TakeIfDue() {
     if (!PICKET_MUTANT(backup_before_retention)) co_return written;
   }
   status_.last_success_ns = now_ns;
+  newest_ns_ = running_ns;
   PICKET_LOG(env_, kInfo, "the metadata are backed up in {}", backup);
   for (size_t i = 0; i + static_cast<size_t>(status_.options.keep) <= complete->size(); ++i) {
     if (co_await HasLaterRevision(&fs, (*complete)[i], backup, &secret_)) {
@@ -139,8 +148,7 @@ Task<Result<std::vector<std::string>>> BackupSchedule::Scan() {
   const auto names = co_await env_.fs().List(status_.options.dir);
   if (!names) co_return Fail(names.error());
   const std::string prefix = secret_.cluster + "-";
-  std::vector<std::string> complete;
-  int64_t newest_ns = 0;
+  std::vector<std::tuple<int64_t, uint64_t, int64_t, std::string>> found;  // running time, revision, wall clock, path
   for (const std::string& name : *names) {
     if (!name.starts_with(prefix) || !IsBackupTime(name.substr(prefix.size()))) continue;
     const std::string backup = status_.options.dir + "/" + name;
@@ -149,12 +157,20 @@ Task<Result<std::vector<std::string>>> BackupSchedule::Scan() {
       [[maybe_unused]] const Status deleted = co_await DeleteBackup(&env_.fs(), backup);  // it hinders no new one
       continue;
     }
-    // One from a clock that was ahead would otherwise stop the schedule until that time.
-    if (!manifest || manifest->made_ns > env_.WallNanos()) continue;
-    complete.push_back(backup);
-    newest_ns = std::max(newest_ns, manifest->made_ns);
+    if (!manifest) continue;
+    // A crash or a restore sets the running time back.
+    const int64_t latest_ns = manifest->epoch == source_.store().epoch() ? RunningNs() : began_ns_;
+    found.emplace_back(std::min(manifest->running_ns, latest_ns), manifest->revision, manifest->made_ns, backup);
   }
-  status_.last_success_ns = newest_ns;
+  std::ranges::sort(found);
+  newest_ns_.reset();
+  status_.last_success_ns = 0;
+  std::vector<std::string> complete;
+  for (auto& [running_ns, revision, made_ns, backup] : found) {
+    newest_ns_ = running_ns;
+    status_.last_success_ns = made_ns;
+    complete.push_back(std::move(backup));
+  }
   co_return complete;
 }
 

@@ -1,9 +1,11 @@
 // Takes metadata backups into a local directory, and deletes old ones.
 //
 // The directory is the schedule's only state: a backup exists once its manifest does. An old one is deleted only after
-// a new one is durable (I296). Runs on the active master's executor.
+// a new one is durable (I296). Intervals and the order of backups go by the running time (I1079).
+// Runs on the active master's executor.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,6 +35,7 @@ class BackupSchedule {
   void Measure(MetricsPage* page) const;
 
  private:
+  int64_t RunningNs() const;
   Nanos TimeUntilDue() const;
   Task<Status> TakeIfDue();
   // Returns this cluster's complete backups, the oldest first, and deletes its unfinished ones.
@@ -48,7 +51,9 @@ class BackupSchedule {
   const ClusterSecret& secret_;
   const uint64_t leave_free_bytes_;
   BackupStatus status_;
-  Nanos retry_{};  // the pause after the last failure
+  int64_t began_ns_ = 0;              // the running time at which this master became active
+  std::optional<int64_t> newest_ns_;  // and that of the newest backup
+  Nanos retry_{};                     // the pause after the last failure
 };
 
 }  // namespace picket

@@ -11,6 +11,7 @@
 #include "common/obs/log.h"
 #include "master/metadata/database/meta_database.h"
 #include "master/metadata/namespace/access/access.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/backup_format.h"
 #include "master/metadata/store/keys.h"
 
@@ -114,6 +115,7 @@ Result<std::shared_ptr<BackupService::Backup>> BackupService::Find(const proto::
   backup->manifest.backup = request.backup();
   backup->manifest.epoch = store_.epoch();
   backup->manifest.made_ns = env_.WallNanos();
+  backup->manifest.running_ns = store_.age_clock().running_ns();
   backups_[request.backup()] = backup;
   if (!std::exchange(watching_, true)) env_.Spawn(WatchIdle());
   return backup;

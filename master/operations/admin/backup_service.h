@@ -40,6 +40,7 @@ class BackupService {
   int64_t last_served_ns() const { return last_served_ns_; }
   // Releases the tables that the backup holds.
   void Forget(uint64_t backup) { backups_.erase(backup); }
+  const MetaStore& store() const { return store_; }
   size_t under_way() const { return CountWithoutArchive(); }
 
   static constexpr size_t kPiece = 256 << 10;     // bytes read at a time, about: …

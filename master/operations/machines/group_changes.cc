@@ -248,7 +248,7 @@ Task<Status> GroupChanges::RecordRemoval(std::string address) {
   revocation->set_role(proto::Principal::MASTER);
   revocation->set_name(address);
   revocation->set_last_serial(authority_.NextSerial());
-  revocation->set_forget_ns(env_.WallNanos() + (authority_.lifetime() + 24h).count());
+  revocation->set_forget_ns(principals_.ReadAges().stamp_ns() + (authority_.lifetime() + 24h).count());
   Batch batch;
   PICKET_CO_TRY(invitations_.ClosePlacesOf(address, &batch));
   co_return co_await Commit(std::move(*membership), std::move(batch), std::move(state));

@@ -108,7 +108,7 @@ Status MachineInvitations::Create(const proto::MachineAdminRequest& request, con
   for (const Row& old : *rows) {
     if (CheckOpen(old, *timeline)) {
       ++open;
-    } else if (rows->size() == kMax || old.expires_ns() <= env_.WallNanos()) {
+    } else if (rows->size() == kMax || principals_.ReadAges().HasPassed(old.expires_ns())) {
       batch->Remove(MachineInvitationKey(old.id()));
     }
   }

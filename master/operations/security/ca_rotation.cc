@@ -263,7 +263,7 @@ Task<Status> CaRotation::Retire(bool force) {
     std::vector<std::string> who = MastersSilentSince(Mono());
     // While the old CA signs for servers, they only wait for the clients.
     const auto servers = servers_on_old ? std::vector<std::string>() : Holders(old.id(), Among::kServers);
-    std::string remedy = RemedyForClients(principals_, old.id(), env_.WallNanos());
+    std::string remedy = RemedyForClients(principals_, old.id(), principals_.ReadAges().passed_ns());
     if (!who.empty() || !servers.empty()) remedy += "; start the servers that are down";
     AppendNames(&who, clients);
     AppendNames(&who, servers);
@@ -312,7 +312,7 @@ std::vector<std::string> CaRotation::Holders(const std::string& authority, Among
     bool holds = false;
     bool unlisted = false;
     for (const auto& certificate : principal.certificates()) {
-      if (!AwaitsRenewal(certificate, key.first, authority, env_.WallNanos())) continue;
+      if (!AwaitsRenewal(certificate, key.first, authority, principals_.ReadAges().passed_ns())) continue;
       if (certificate.serial() >= below_serial) continue;
       holds = true;
       unlisted = unlisted || StandsForUnlisted(certificate);

@@ -12,6 +12,7 @@
 #include "common/identity/sequencer_text.h"
 #include "common/security/access_key.h"
 #include "common/security/hadoop_token.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -127,14 +128,14 @@ Task<Status> DelegationTable::RemoveSalts(std::function<bool(const std::string& 
   co_return Status();
 }
 
-Status DelegationTable::CheckInForce(const proto::DelegationToken& token) {
+Status DelegationTable::CheckInForce(const proto::DelegationToken& token, int64_t now_ms) {
   const auto salt = CurrentSalt(token.owner());
   if (!salt) return Fail(salt.error());
   if (salt->key_id() != token.key_id() && !PICKET_MUTANT(delegation_salt)) {
     return Fail(InvalidToken(fmt::format("delegation token {} was cancelled with all of its owner's", token.number())));
   }
   const bool expires = kind_ == Kind::kTokens || token.expires_ms() != 0;
-  if (expires && NowMs() >= token.expires_ms() && !PICKET_MUTANT(delegation_expiry)) {
+  if (expires && now_ms >= token.expires_ms() && !PICKET_MUTANT(delegation_expiry)) {
     return Fail(InvalidToken(fmt::format("delegation token {} has expired", token.number())));
   }
   return token.lock_paths().empty() || PICKET_MUTANT(credential_ends_with_lock) ? Status() : CheckLocksHeld(token);
@@ -174,7 +175,7 @@ Result<proto::DelegationToken> DelegationTable::Find(const std::string& owner, u
   auto row = store_.GetAs<proto::DelegationToken>(TokenRowKey(kind_, owner, number));
   if (!row) return Fail(row.error());
   if (!*row) return Fail(UnknownToken(number));
-  PICKET_TRY(CheckInForce(**row));
+  PICKET_TRY(CheckInForce(**row, NowMs()));
   return std::move(**row);
 }
 
@@ -280,13 +281,18 @@ Result<DelegationTable::Page> DelegationTable::ReadPage(const std::string& owner
   if (!rows) return Fail(rows.error());
   constexpr size_t kMaxPageBytes = 512 << 10;  // the paths of locks can be long
   size_t bytes = 0;
+  const int64_t passed_ms = store_.age_clock().Read().passed_ns() / 1'000'000;
   Page page;
   for (const MetaRow& row : *rows) {
     proto::DelegationToken token;
     if (!token.ParseFromString(row.value)) return Fail(Code::kCorrupt, "a token's row in the metadata does not parse");
-    const Status in_force = CheckInForce(token);
+    const Status in_force = CheckInForce(token, NowMs());
     if (!in_force && in_force.error().detail != ErrorDetail::kInvalidToken) return Fail(in_force.error());
-    (in_force ? page.in_force : page.ended).push_back(std::move(token));
+    if (in_force) {
+      page.in_force.push_back(std::move(token));
+    } else if (!CheckInForce(token, passed_ms) || PICKET_MUTANT(credential_removal_waits)) {
+      page.ended.push_back(std::move(token));
+    }
     bytes += row.value.size();
     if (bytes < kMaxPageBytes) continue;
     page.cursor = row.key.substr(prefix.size());

@@ -65,8 +65,8 @@ class DelegationTable {
 
   struct Page {
     std::vector<proto::DelegationToken> in_force;
-    std::vector<proto::DelegationToken> ended;
-    std::string cursor;  // empty after the last page
+    std::vector<proto::DelegationToken> ended;  // without those that only the wall clock takes for expired (I1082)
+    std::string cursor;                         // empty after the last page
   };
   // By owner and number. An empty `owner` selects all.
   Result<Page> ReadPage(const std::string& owner, const std::string& cursor);
@@ -75,7 +75,7 @@ class DelegationTable {
   // Its key ID is 0 if the user has none.
   Result<proto::UserSalt> CurrentSalt(const std::string& user);
   Result<proto::DelegationToken> Find(const std::string& owner, uint32_t number);
-  Status CheckInForce(const proto::DelegationToken& token);
+  Status CheckInForce(const proto::DelegationToken& token, int64_t now_ms);
   Status CheckLocksHeld(const proto::DelegationToken& token);
   // Removes ended fenced tokens if the owner is at the limit, and counts them off `salt`.
   Status MakeRoom(Batch* batch, const std::string& owner, int64_t limit, proto::UserSalt* salt);

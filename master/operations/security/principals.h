@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/security/security_view.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/meta_store.h"
 #include "master/metadata/txn/duty_handle.h"
 
@@ -38,6 +39,8 @@ class Principals {
   const std::map<Key, proto::Principal>& all() const { return all_; }
   // As it is staged.
   const proto::SecurityState& state() const { return state_; }
+  // For forgetting certificates and revocations. They are refused by the wall clock.
+  AgeReading ReadAges() const { return store_.age_clock().Read(); }
 
   // Stages `batch` with these rows. Returns its revision. Revoking or promoting a user ends the user's tokens.
   Result<uint64_t> Stage(Batch batch, const std::vector<proto::Principal>& principals,

@@ -7,6 +7,7 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/operations/security/delegation_table.h"
 #include "master/operations/security/impersonation.h"
 #include "master/operations/security/security_admin.h"
@@ -267,7 +268,8 @@ Task<Status> SecurityAdmin::Revoke(Request request) {
   revocation.set_name(principal.name());
   revocation.set_first_serial(request.serial());
   revocation.set_last_serial(whole ? authority_.NextSerial() : request.serial());
-  int64_t last_expiry = env_.WallNanos() + authority_.lifetime().count();
+  const AgeReading now = store_.age_clock().Read();
+  int64_t last_expiry = now.stamp_ns() + authority_.lifetime().count();
   auto& certificates = *principal.mutable_certificates();
   for (const auto& certificate : certificates) {
     last_expiry = std::max(last_expiry, certificate.expires_ns());
@@ -304,11 +306,10 @@ Task<Status> SecurityAdmin::Revoke(Request request) {
 
   proto::SecurityState state = principals_.state();
   auto& revoked = *state.mutable_revoked();
-  revoked.erase(std::remove_if(revoked.begin(), revoked.end(),
-                               [now = env_.WallNanos()](const auto& old) {
-                                 return old.forget_ns() != 0 && old.forget_ns() < now;
-                               }),
-                revoked.end());
+  revoked.erase(
+      std::remove_if(revoked.begin(), revoked.end(),
+                     [now](const auto& old) { return old.forget_ns() != 0 && now.HasPassed(old.forget_ns()); }),
+      revoked.end());
   if (revoked.size() >= kMaxRevocations) {
     co_return Fail(
         Error(Code::kQuotaExceeded, fmt::format("{} revocations are in force, which is the limit", revoked.size()))

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/obs/log.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -59,7 +60,7 @@ Status EventLog::Load(DutyHandle duty) {
 }
 
 Result<bool> EventLog::TrimSome(DutyHandle duty) {
-  const int64_t expired_ns = env_.WallNanos() - options_.retention.count();
+  const int64_t expired_ns = store_.age_clock().Read().CutoffNs(options_.retention);
   if (bytes_ == 0 || (bytes_ <= options_.retention_bytes && oldest_ns_ > expired_ns)) return false;
   Batch batch;
   uint64_t last = compacted_;

@@ -48,7 +48,7 @@ Result<Entry> RangeLockService::LockableFile(const Request& request) const {
   PICKET_TRY(CheckVolumeWriter(names_, caller, *file));
   // Other mounts may still have it open.
   if (file->inode.readable_until_ns() != 0 && !Namespace::IsLinked(file->inode) &&
-      ReadGrace(env_, names_).MayRead(caller, *file)) {
+      ReadGrace(names_).MayRead(caller, *file)) {
     return file;
   }
   if (file->id != kRootInode && Namespace::IsDetached(file->inode)) {

@@ -19,7 +19,7 @@ void OpenFileReports::Register(RpcServer* server) {
 }
 
 Status OpenFileReports::Prolong(Entry holder, Nanos period) {
-  const int64_t now = env_.WallNanos();
+  const int64_t now = ReadGrace(names_).NowNs();
   if (holder.inode.readable_until_ns() >= now + (period * 3 / 4).count() || PICKET_MUTANT(grace_prolonged)) return {};
   // The Reclaimer waits for another report before it goes on.
   if (!TakesChanges()) return {};
@@ -58,7 +58,7 @@ Task<Result<proto::OpenFileReportResponse>> OpenFileReports::Take(proto::OpenFil
   if (!report.from_reader()) purge_.NoteMount();
   in_use_.NoteReport(report.caller().attachment());
   const Nanos period = report.from_reader() ? std::max(purge_.read_grace(), kMinReaderGrace) : ReadGrace::kProlongedTo;
-  const ReadGrace grace(env_, names_);
+  const ReadGrace grace(names_);
   std::set<InodeId> ordinary;
   proto::OpenFileReportResponse response;
   StepPacer pacer(env_, [&ordinary] { ordinary.clear(); });  // they may have been deleted meanwhile

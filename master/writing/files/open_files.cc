@@ -63,7 +63,7 @@ Result<Resolved> OpenFiles::OrInGrace(Result<Resolved> at, const proto::Caller& 
   const auto by_inode = at ? std::nullopt : ParseInodePath(path, kAtPathPrefix);
   if (!by_inode || !by_inode->below.empty() || at.error().code != Code::kNotFound) return at;
   auto file = names_.Get(InodeId(by_inode->inode));
-  if (!file || !file->is_file() || !ReadGrace(env_, names_).MayRead(caller, *file)) return at;
+  if (!file || !file->is_file() || !ReadGrace(names_).MayRead(caller, *file)) return at;
   file->anonymous = true;
   return Resolved{.path = Path().Child(PathAt(by_inode->inode)), .depth = 1, .id = file->id, .target = std::move(*file)};
 }

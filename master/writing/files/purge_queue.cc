@@ -22,7 +22,7 @@ void PurgeQueue::AddForGood(Batch* batch, Entry entry, std::string_view reason) 
 
 void PurgeQueue::AddChild(Batch* batch, Entry child, const Entry& directory) {
   child.inode.clear_readable_until_ns();  // only the grace of its directory counts now
-  const Nanos left(directory.inode.readable_until_ns() - env_.WallNanos());
+  const Nanos left(directory.inode.readable_until_ns() - grace_.NowNs());
   Queue(batch, std::move(child), directory.id, std::max(left, mount_grace()), {});
 }
 

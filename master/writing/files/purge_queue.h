@@ -16,7 +16,7 @@ namespace picket {
 class PurgeQueue {
  public:
   PurgeQueue(Env& env, Namespace& names, SessionTable& sessions, Nanos read_grace = {})
-      : env_(env), names_(names), sessions_(sessions), grace_(env, names), read_grace_(read_grace), added_(env) {}
+      : env_(env), names_(names), sessions_(sessions), grace_(names), read_grace_(read_grace), added_(env) {}
 
   // While the cluster has mounts, every removed file stays for this long, so that they can report it as open.
   static constexpr Nanos kMountGrace = 10s;

@@ -6,6 +6,7 @@
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/acl.h"
 #include "master/metadata/namespace/guards/volume_check.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -14,10 +15,12 @@ std::string ReadGrace::RowOf(const Entry& file) {
   return keys::internal::Key(keys::kGrace, static_cast<uint64_t>(file.inode.readable_until_ns()), file.id.value);
 }
 
+int64_t ReadGrace::NowNs() const { return names_.store().age_clock().running_ns(); }
+
 // That of a deleted file ends when the Reclaimer says so. After an outage it first waits for the mounts' reports.
 bool ReadGrace::IsRunning(const Entry& entry) const {
   const int64_t until = entry.inode.readable_until_ns();
-  return until > env_.WallNanos() || (until != 0 && entry.is_file() && Namespace::IsDetached(entry.inode));
+  return until > NowNs() || (until != 0 && entry.is_file() && Namespace::IsDetached(entry.inode));
 }
 
 std::optional<Entry> ReadGrace::HolderOf(Entry file, std::set<InodeId>* ordinary) const {
@@ -67,7 +70,7 @@ record::Inode ReadGrace::Begin(const Entry& entry, InodeId directory, Nanos peri
     acl_bytes += above.acl().ByteSizeLong();
     if (acl_bytes > kMaxAclBytes) FlattenAcl(&above);
   }
-  origin->record.set_readable_until_ns(env_.WallNanos() + period.count());
+  origin->record.set_readable_until_ns(NowNs() + period.count());
   return std::move(origin->record);
 }
 

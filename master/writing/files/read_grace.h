@@ -13,7 +13,10 @@ namespace picket {
 
 class ReadGrace {
  public:
-  ReadGrace(Env& env, const Namespace& names) : env_(env), names_(names) {}
+  explicit ReadGrace(const Namespace& names) : names_(names) {}
+
+  // On the scale of `readable_until_ns`, which is the running time of the AgeClock.
+  int64_t NowNs() const;
 
   // Begins the grace of an entry that is removed from `directory`. The result has only the fields to merge into its
   // inode, and none if the entry gets no grace.
@@ -39,7 +42,6 @@ class ReadGrace {
   // The directories above the entry, or those that were before it or one of them was removed. Nothing if unknown.
   std::optional<Origin> OriginOf(Entry entry, InodeId directory) const;
 
-  Env& env_;
   const Namespace& names_;
 };
 

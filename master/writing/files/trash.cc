@@ -10,6 +10,7 @@
 #include "common/obs/log.h"
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/tree_rows.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 #include "master/writing/files/directory_defaults.h"
 #include "master/writing/files/trashed_parents.h"
@@ -90,9 +91,10 @@ Result<Path> Trash::Move(Batch* batch, Resolved from, std::string_view user, boo
   names_.Unlink(batch, &entry);
   entry.inode.set_trashed(true);
   entry.inode.set_released(true);  // Quotas takes this back for a tree that is too large to count now
-  entry.inode.set_trashed_at_ns(env_.WallNanos());
+  entry.inode.set_trashed_at_ns(store_.age_clock().Read().stamp_ns());
   const bool parents_recorded = std::cmp_equal(entry.inode.trashed_parents_size() + 1, from.path.names().size());
-  if (parents_recorded) entry.inode.set_readable_until_ns(env_.WallNanos() + purge_.read_grace().count());
+  const int64_t readable_until_ns = store_.age_clock().running_ns() + purge_.read_grace().count();
+  if (parents_recorded) entry.inode.set_readable_until_ns(readable_until_ns);
   if (defaults->trash_retention_ms.source) {
     entry.inode.set_trash_expires_ns(entry.inode.trashed_at_ns() +
                                      static_cast<int64_t>(defaults->trash_retention_ms.value) * 1'000'000);
@@ -158,8 +160,9 @@ void Trash::TouchExpired(std::string_view index, int64_t until_ns) const {
 StepResult Trash::Step(const TaskContext& task) {
   if (store_.ReadsAreSlow()) {
     co_await store_.ReadWithoutWaiting([this] {
-      TouchExpired(keys::kOwnTrash, env_.WallNanos());
-      TouchExpired(keys::kTrash, env_.WallNanos() - (static_cast<int64_t>(options_.retention_ms) * 1'000'000));
+      const AgeReading now = store_.age_clock().Read();
+      TouchExpired(keys::kOwnTrash, now.passed_ns());
+      TouchExpired(keys::kTrash, now.CutoffNs(std::chrono::milliseconds(options_.retention_ms)));
     });
     co_await env_.Sleep(0ns);
     PICKET_CO_TRY(task.MayGoOn());
@@ -200,7 +203,7 @@ Status Trash::CollectExpired(std::string_view index, int64_t until_ns, std::vect
 }
 
 Task<Result<size_t>> Trash::ExpireSome(DutyHandle duty) {
-  const int64_t now_ns = env_.WallNanos();
+  const int64_t now_ns = store_.age_clock().Read().passed_ns();
   Batch batch;
   size_t count = 0;
   std::vector<Entry> expired;  // handed over when nothing can fail any more
@@ -229,7 +232,7 @@ Result<BackgroundTasks::Backlog> Trash::MeasureBacklog() const {
       if (static_cast<int64_t>(keys::NumberBeforeLast(key)) < until_ns) ++left;
     });
   };
-  const int64_t overdue_ns = env_.WallNanos() - (2 * kExpiryPeriod).count();
+  const int64_t overdue_ns = store_.age_clock().Read().CutoffNs(2 * kExpiryPeriod);
   PICKET_TRY(count_before(keys::kOwnTrash, overdue_ns));
   PICKET_TRY(count_before(keys::kTrash, overdue_ns - (static_cast<int64_t>(options_.retention_ms) * 1'000'000)));
   return BackgroundTasks::Backlog{left, "trash entries", expired_, env_.Now(), "", left > 0};

@@ -1,7 +1,7 @@
 // Where deleted names go for three days: /.Trash/<user>/<name>.<inode>. Moving one back is a rename.
 //
-// A trashed root bears the path it had and trashed_at, and has a row in the trash index, ordered by that time (wall
-// clock), by which the expiry finds it. Where a directory above it said for how long (directory_defaults.h), it bears
+// A trashed root bears the path it had and trashed_at, and has a row in the trash index, ordered by that time (see
+// AgeClock), by which the expiry finds it. Where a directory above it said for how long (directory_defaults.h), it bears
 // the time when that is over, and its row is in an index of those. Only Move puts something in here; everything else
 // under /.Trash may be looked at, moved out, or deleted for good.
 #pragma once

@@ -28,7 +28,7 @@ ObjectExpiry::ObjectExpiry(Env& env, const Namespace& names, const SessionTable&
       files_(files),
       audit_(audit),
       interval_(std::min<Nanos>(day / 10, 1min)),
-      clock_(env, store_, day),
+      clock_(store_.age_clock(), day),
       sources_{names, sessions, locks, in_use, purge, clock_} {}
 
 void ObjectExpiry::AddTasks(TaskRunner* tasks) {
@@ -42,7 +42,7 @@ void ObjectExpiry::AddTasks(TaskRunner* tasks) {
 }
 
 StepResult ObjectExpiry::Step(const TaskContext& task) {
-  if (!searched_ || env_.Now() - *searched_ >= interval_) PICKET_CO_TRY(co_await FindBuckets(task));
+  if (!searched_ || env_.Now() - *searched_ >= interval_) PICKET_CO_TRY(co_await FindBuckets());
   if (IsPaused() || unfinished_.empty()) co_return NextStep::Idle();
   if (!in_use_.IsComplete()) co_return NextStep::Pause(kAwaitReportsPause);
   const auto next = unfinished_.upper_bound(last_turn_);
@@ -53,9 +53,8 @@ StepResult ObjectExpiry::Step(const TaskContext& task) {
   co_return NextStep::Pause(kExpiryPausePerPage + kExpiryPausePerEntry * static_cast<int64_t>(*entries));
 }
 
-Task<Status> ObjectExpiry::FindBuckets(const TaskContext& task) {
+Task<Status> ObjectExpiry::FindBuckets() {
   std::set<InodeId> found;
-  int64_t last_set_ns = 0;
   for (std::string after;;) {
     Result<std::vector<MetaRow>> rows;
     co_await store_.ReadWithoutWaiting([&] { rows = store_.Scan(keys::kBuckets, after, kSettingsRowsPerTurn); });
@@ -67,7 +66,6 @@ Task<Status> ObjectExpiry::FindBuckets(const TaskContext& task) {
       const InodeId bucket(keys::LastNumber(row.key));
       found.insert(bucket);
       BeginWalkIfDue(bucket, settings.lifecycle().revision());
-      last_set_ns = std::max(last_set_ns, settings.lifecycle().set_ns());
     }
     if (rows->size() < kSettingsRowsPerTurn) break;
     after = rows->back().key;
@@ -76,11 +74,6 @@ Task<Status> ObjectExpiry::FindBuckets(const TaskContext& task) {
   std::erase_if(walks_, [&found](const auto& walk) { return !found.contains(walk.first); });
   std::erase_if(unfinished_, [&found](InodeId bucket) { return !found.contains(bucket); });
   in_use_.SetTracking(!found.empty());
-  if (!found.empty()) {
-    if (!searched_) PICKET_CO_TRY(co_await clock_.Load(last_set_ns));
-    PICKET_CO_TRY(task.MayGoOn());
-    PICKET_CO_TRY(clock_.Save(task.duty()));
-  }
   searched_ = env_.Now();
   co_return Status();
 }

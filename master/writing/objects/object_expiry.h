@@ -44,7 +44,7 @@ class ObjectExpiry {
     void MovePast(const ExpiryJudge::Page& page);
   };
 
-  Task<Status> FindBuckets(const TaskContext& task);
+  Task<Status> FindBuckets();
   void BeginWalkIfDue(InodeId bucket, uint64_t rules_revision);
   StepResult Step(const TaskContext& task);
   // Handles one page, and returns the number of its entries.
@@ -62,7 +62,7 @@ class ObjectExpiry {
   FileService& files_;
   DeletionAudit& audit_;
   const Nanos interval_;  // between two searches for buckets
-  ExpiryClock clock_;
+  const ExpiryClock clock_;
   const ExpiryJudge::Sources sources_;
   std::optional<Mono> searched_;
   std::string pause_;

@@ -11,6 +11,7 @@
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/quota/quota_limits.h"
 #include "master/metadata/namespace/request_rules.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/writing/files/file_limits.h"
 #include "master/writing/files/session_access.h"
 #include "master/writing/objects/key_listing.h"
@@ -158,7 +159,7 @@ Result<proto::UploadResponse> ObjectService::Begin(const proto::UploadRequest& r
   StoredUpload upload{.key = UploadTable::KeyOf(at->path, id), .of_owner = *count};
   upload.row.set_directory(directory.id.value);
   upload.row.set_owner(request.owner());
-  upload.row.set_started_ns(env_.WallNanos());
+  upload.row.set_started_ns(store_.age_clock().Read().stamp_ns());
   upload.row.set_bucket_depth(bucket_depth);
   UploadTable::AddRow(batch, upload);
   return UploadResponseOf(upload, bucket_depth);

@@ -4,6 +4,7 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -42,7 +43,9 @@ Status UploadExpiry::Examine(DutyHandle duty, std::string key) {
   if (!*found) return {};
   const StoredUpload& upload = **found;
   const bool exists = !upload.path.is_root();
-  const bool active = Nanos(env_.WallNanos() - upload.directory.inode.ctime_ns()) < idle_limit_ ||
+  const record::Inode& inode = upload.directory.inode;  // in format 8, only its ctime shows the last change
+  const int64_t changed_ns = std::max(inode.ctime_ns(), Namespace::ArrivalOf(inode));
+  const bool active = changed_ns > store_.age_clock().Read().CutoffNs(idle_limit_) ||
                       sessions_.HasPendingIn(upload.directory.id, InodeId());
   // No listing shows an upload whose directory has moved, so nobody could abort it.
   if (exists && active && !UploadTable::HasMoved(upload) && !PICKET_MUTANT(s3_upload_active)) return {};

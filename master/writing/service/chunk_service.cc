@@ -206,7 +206,7 @@ Task<Result<proto::GetFileResponse>> ChunkService::GetFile(proto::GetFileRequest
   }
   if (!file && request.path().empty() && request.as_of() == kNow && request.ended_generation() == 0) {
     auto removed = names_.Get(InodeId(request.inode()));
-    if (removed && removed->is_file() && ReadGrace(env_, names_).MayRead(caller, *removed)) file = std::move(removed);
+    if (removed && removed->is_file() && ReadGrace(names_).MayRead(caller, *removed)) file = std::move(removed);
   }
   if (file && file->is_directory()) {
     file = Fail(Code::kIsDirectory, Quoted(request.path()) + " is a directory");

@@ -15,6 +15,7 @@
 #include "master/metadata/namespace/guards/volume_check.h"
 #include "master/metadata/namespace/snapshots/snapshot_diff.h"
 #include "master/metadata/namespace/snapshots/snapshot_limits.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 #include "master/writing/files/file_limits.h"
 
@@ -190,8 +191,11 @@ StepResult SnapshotScheduler::Step(const TaskContext& task) {
 bool SnapshotScheduler::IsDue(const Key& key, const record::SnapshotSchedule& schedule) const {
   const SnapshotIndex::Revisions& made = SnapshotsOf(key);
   if (made.empty()) return true;
-  // After the clock was set back, the newest seems to be in the future.
-  const Nanos age(env_.WallNanos() - names_.snapshots().all().at(*made.rbegin()).made_at_ns());
+  const record::Snapshot& newest = names_.snapshots().all().at(*made.rbegin());
+  const AgeClock& clock = store_.age_clock();
+  // One of format 8 has only the wall clock's time, which may seem to be in the future.
+  const int64_t made_ns = newest.made_at_running_ns() != 0 ? newest.made_at_running_ns() : newest.made_at_ns();
+  const Nanos age((PICKET_MUTANT(schedule_by_running_time) ? clock.wall_ns() : clock.running_ns()) - made_ns);
   return std::chrono::abs(age) >= schedule.every_ms() * 1ms;
 }
 

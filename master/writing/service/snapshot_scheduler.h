@@ -1,6 +1,7 @@
 // Takes and removes the snapshots of directories that have a schedule.
 //
-// 1. A snapshot is due when the newest one of the schedule is older than the interval, so there is no other state.
+// 1. A snapshot is due when the newest one of the schedule is an interval of running time old (I1079), so there
+//    is no other state.
 // 2. An old one is removed only after a new one exists, and only if the schedule has made it.
 // 3. They count towards the limit of the directory's owner (snapshot_limits.h).
 // 4. Changing a schedule removes no snapshot unless that is asked for: they leave the schedule instead (I803).

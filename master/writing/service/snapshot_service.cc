@@ -18,6 +18,7 @@
 #include "master/metadata/namespace/snapshots/snapshot_diff.h"
 #include "master/metadata/namespace/snapshots/snapshot_limits.h"
 #include "master/metadata/namespace/snapshots/snapshottable.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/writing/files/file_limits.h"
 #include "master/writing/service/open_service.h"
 
@@ -177,6 +178,7 @@ Result<record::Snapshot> SnapshotService::WantedBySchedule(const ScheduleTable::
   wanted.set_name("auto-" + name + (name.empty() ? "" : "-") + NameFrom(wanted.made_at_ns()).substr(1));
   wanted.set_directory(directory.value);
   wanted.set_creator(entry->inode.owner() == names_.superusers().user ? "" : entry->inode.owner());
+  wanted.set_made_at_running_ns(store_.age_clock().running_ns());
   wanted.set_scheduled(true);
   wanted.set_schedule(name);
   PICKET_TRY(CheckNameIsFree(snapshots, wanted, (*path)->ToString()));

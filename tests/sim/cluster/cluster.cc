@@ -219,6 +219,7 @@ void Cluster::Boot(Node* node) {
     options.master = master_endpoint();
     options.rack = fmt::format("rack-{}", RackOf(i));
     options.capacity_bytes = shape_.capacity_bytes;
+    options.quarantined_for = shape_.quarantined_for;
     node->Start([options](Env& env) { return std::make_unique<RoleProcess<Chunkserver>>(env, options); });
   }
   for (size_t i = 0; i < clients_.size(); ++i) {

@@ -44,6 +44,7 @@ class Cluster {
     size_t masters = 1;         // more than one: a group on a simulated etcd
     bool form_group = true;     // false: m0 starts as a single master, and the other masters stay off
     uint64_t capacity_bytes = 0;  // of each chunkserver; 0: its whole disk
+    Nanos quarantined_for = ChunkserverOptions().quarantined_for;
   };
   static constexpr uint16_t kMasterPort = 7400;
   static constexpr uint16_t kChunkserverPort = 7500;

@@ -78,6 +78,9 @@ void Cluster::Apply(const Fault& f) {
     case FaultKind::kPause:
       node->Pause();
       return Until(f.lasts, node, [node] { node->Resume(); });
+    case FaultKind::kFreeze:
+      node->PauseWithClockAt(node->Now());
+      return Until(f.lasts, node, [node] { node->Resume(); });
     case FaultKind::kCut:
     case FaultKind::kSplit: {
       world_.Cut(*node, *peer);
@@ -134,6 +137,7 @@ void Cluster::Apply(const Fault& f) {
     case FaultKind::kClockDrift:
       return node->SetDrift(f.argument);
     case FaultKind::kWallJump:
+      if (f.lasts > 0ns) world_.After(f.lasts, [node, by = f.argument] { node->JumpWall(std::chrono::seconds(-by)); });
       return node->JumpWall(std::chrono::seconds(f.argument));
     case FaultKind::kLoss:
       world_.mutable_config().loss = static_cast<double>(f.argument) / 1000;

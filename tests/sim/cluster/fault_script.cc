@@ -12,12 +12,12 @@
 namespace picket::sim {
 namespace {
 
-constexpr std::array<std::string_view, 29> kNames = {
+constexpr std::array<std::string_view, 30> kNames = {
     "kill",        "power",        "power-at",    "pause",     "cut",     "split",       "isolate",   "reset", "slow-disk",
     "read-errors", "write-errors", "sync-errors", "disk-full", "bit-rot", "clock-drift", "wall-jump", "loss",
     "decommission", "maintenance", "late-requests", "hung-disk",
     "failover", "etcd-cut", "etcd-election", "etcd-down", "etcd-flaky", "etcd-quota",
-    "dead-disk", "scatter"};
+    "dead-disk", "scatter", "freeze"};
 
 Nanos Seconds(double s) { return Nanos(static_cast<int64_t>(std::llround(s * 1e9))); }
 double ToSeconds(Nanos t) { return static_cast<double>(t.count()) * 1e-9; }
@@ -79,6 +79,17 @@ class Budget {
   const size_t away_;
   std::map<std::string, Nanos> until_;
 };
+
+// With short days, chunkservers jump by half a day more than masters: most clocks that are wrong alike are believed.
+void DrawJump(Rng& rng, Nanos day, Fault* f) {
+  if (day == 0ns) {
+    f->argument = rng.Range(-86'400, 86'400);
+    f->lasts = 0ns;
+    return;
+  }
+  const Nanos size = rng.Range(1, 4) * day + (f->node.starts_with('m') ? 0ns : day / 2);
+  f->argument = (rng.Chance(0.5) ? size : -size) / 1s;
+}
 
 // For a plan that names no kinds. A long outage of the damaged server may become the death of its disk, which keeps to
 // the budget, and blocks may rot.
@@ -204,7 +215,7 @@ std::vector<Fault> DrawFaults(Rng rng, const FaultPlan& plan) {
       case FaultKind::kDiskFull: break;
       case FaultKind::kBitRot: f.node = damaged; f.argument = rng.Range(0, 1 << 30); f.lasts = Nanos(0); break;
       case FaultKind::kClockDrift: f.argument = rng.Range(-200'000, 200'000); f.lasts = Nanos(0); break;
-      case FaultKind::kWallJump: f.argument = rng.Range(-86'400, 86'400); f.lasts = Nanos(0); break;
+      case FaultKind::kWallJump: DrawJump(rng, plan.day, &f); break;
       case FaultKind::kLoss: f.node.clear(); f.argument = rng.Range(1, 100); break;
       case FaultKind::kDecommission:
       case FaultKind::kMaintenance:
@@ -219,6 +230,7 @@ std::vector<Fault> DrawFaults(Rng rng, const FaultPlan& plan) {
       case FaultKind::kEtcdFlaky: f.node.clear(); f.argument = rng.Range(5, 70); break;
       case FaultKind::kEtcdElection:
       case FaultKind::kEtcdQuota: f.node.clear(); f.lasts /= 2; break;
+      case FaultKind::kFreeze: f.node = "c" + std::to_string(rng.Below(plan.clients)); break;
       case FaultKind::kDeadDisk: f.node = damaged; break;
       case FaultKind::kScatter: f.node.clear(); f.argument = rng.Range(0, 1 << 30); f.lasts = Nanos(0); break;
     }

@@ -29,7 +29,7 @@ enum class FaultKind : uint8_t {
   kDiskFull,
   kBitRot,        // one bit of a replica's data, chosen by argument
   kClockDrift,    // argument ppb fast (signed)
-  kWallJump,      // argument seconds (signed)
+  kWallJump,      // argument seconds (signed); if it lasts, the clock is set right afterwards
   kLoss,          // the whole network loses argument of 1000 packets
   kDecommission,  // an operator takes the chunkserver out of service; and back when it is over
   kMaintenance,   // the same, for a while in which it is not missed
@@ -45,6 +45,8 @@ enum class FaultKind : uint8_t {
   // These hit chunkservers.
   kDeadDisk,      // every operation of the server's only disk fails, and its process goes on
   kScatter,       // a different block rots in each replica or fragment of a chunk (scattered_files.h)
+  // This hits clients.
+  kFreeze,        // a pause in which the machine's monotonic clock stands still
 };
 
 // Names of nodes that are resolved when the fault begins: the master that holds the seat, and the two after it.
@@ -85,6 +87,7 @@ struct FaultPlan {
   int64_t master_percent = 20;          // of all that hit a machine; the others hit chunkservers
   int64_t client_percent = 10;
   size_t away = 0;                      // chunkservers that are harmed at one time, at most; 0: any number
+  Nanos day{};                          // not 0: wall clocks jump by up to four such days, and are set right again
 };
 // The budget keeps the run satisfiable: `away`, and only one chunkserver's disk is ever damaged (errors, rot), since
 // nothing but other replicas can make up for that.

@@ -118,7 +118,7 @@ Status RestoreFrom(World& world, Cluster& cluster, const Node& survivor, const H
 }  // namespace
 
 bool OutlastsFaults(std::string_view check) {
-  return check == "first_backup" || check == "clocks" || check == "gateways";
+  return check == "first_backup" || check == "clocks" || check == "safe_clock" || check == "gateways";
 }
 
 std::vector<std::string> ArchiveBasesOn(Node& node) {

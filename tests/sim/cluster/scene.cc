@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/rpc/methods.h"
+#include "proto/operations.pb.h"
 #include "tests/sim/world/net.h"
 
 namespace picket::sim {
@@ -29,6 +30,15 @@ Scene::~Scene() {
   writer_.reset();
   fs_.reset();
   world_.ShutDown();
+}
+
+void Scene::SkipTime(Nanos by) {
+  for (Node* node : cluster_.masters()) node->JumpWall(by);
+  for (Node* node : cluster_.servers()) node->JumpWall(by);
+  proto::AgeClockRequest request;
+  request.set_action(proto::AgeClockRequest::ACCEPT);
+  request.set_force(true);
+  EXPECT_TRUE(Do(fs_->Change<proto::AgeClockResponse>(proto::AGE_CLOCK, request)));
 }
 
 size_t Scene::IndexOf(ServerId id) const {

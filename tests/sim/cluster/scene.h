@@ -89,6 +89,8 @@ class Scene : public testing::Test {
   void Away(size_t server, Nanos lasts);
   // Up again at once, and every server registered.
   void Reboot(Node& node, Node::Death death = Node::Death::kProcess);
+  // Everything becomes that much older: all servers' clocks jump, and the safe clock follows.
+  void SkipTime(Nanos by);
   // The writer's connections break: it asks the master for a grant.
   void BreakConnections(Node& node);
   // A set without `left_out`, whose answer to the grant is lost although it raised its mark.

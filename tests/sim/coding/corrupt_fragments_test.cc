@@ -54,7 +54,7 @@ TEST_P(CorruptFragments, AreReportedAsCorruptAndNeverDeleted) {
   EXPECT_THAT(bytes.error().next_step, HasSubstr("another copy"));
 
   world_.RunFor(2min);
-  for (Node* node : cluster_.servers()) node->JumpWall(25h);
+  SkipTime(25h);
   world_.RunFor(11min);
   for (uint32_t fragment = 0; fragment < kRs32.fragments(); ++fragment) {
     Quarantine(holders_[fragment], proto::QuarantineRequest::PURGE);

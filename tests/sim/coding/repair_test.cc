@@ -251,7 +251,7 @@ TEST_F(FragmentsOnEveryServer, QuarantineKeepsWholeReplicasWhileAFragmentIsLost)
   const auto refused = Quarantine(whole, proto::QuarantineRequest::PURGE).entries().at(0);
   EXPECT_THAT(refused.refused(), HasSubstr("4 of 5 fragments"));
   EXPECT_FALSE(refused.last_hope());
-  server(whole).JumpWall(25h);
+  SkipTime(25h);
   world_.RunFor(11min);
   EXPECT_EQ(Quarantined(whole), 1U);
   Revive(lost);

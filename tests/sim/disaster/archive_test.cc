@@ -238,6 +238,22 @@ TEST_F(Archive, AReplacedMasterCannotWriteToItAndItsTimelineStays) {
   for (const auto& [one, log] : old_logs) EXPECT_FALSE(s(one).disk().Exists(log));
 }
 
+TEST_F(Archive, AnEarlierTimelineStaysAlthoughTheRestoreHadAWrongClock) {
+  quarantined_for_ = 3min;
+  StartCluster();
+  const size_t server = ArchiveServers().front();
+  const std::string old_log = ArchiveFiles(server, ".log").back();
+  LoseMasters();
+  m(2).JumpWall(-96h);
+  ASSERT_TRUE(TryRestore(FromArchive()));
+  m(2).JumpWall(96h);
+  StartMaster(2);
+  world_.RunFor(150s);
+  EXPECT_TRUE(s(server).disk().Exists(old_log));
+  world_.RunFor(3min);
+  EXPECT_FALSE(s(server).disk().Exists(old_log));
+}
+
 TEST_F(Archive, WithACaTheSecretAloneDoesNotOpenIt) {
   const pki::Authority ca = pki::NewAuthority("test", me_->WallNanos());
   const ArchiveName file{.timeline = 1, .epoch = 2, .number = 3};

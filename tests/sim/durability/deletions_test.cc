@@ -156,7 +156,7 @@ TEST_F(Deletions, TheLastHopeStaysInQuarantine) {
   list.set_server(cluster_.server_id(victim).value);
   Away(last, 1h);
   world_.RunFor(2min);
-  server(victim).JumpWall(25h);
+  SkipTime(25h);
   world_.RunFor(11min);
   EXPECT_EQ(Do(fs_->admin().Quarantine(list))->entries_size(), 1);
   Reboot(server(last));

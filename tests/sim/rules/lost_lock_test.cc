@@ -78,6 +78,7 @@ const std::vector<FencedSample>& FencedSamples() {
       {ADOPT, &S::ReplicaAhead, "discard: true"},
       {MEND_CHUNK, &S::LostChunk, "chunk: $chunk source: $source"},
       {NEW_FILE_GROUP, &S::Nothing, "from_directory: true"},
+      {AGE_CLOCK, &S::Nothing, "action: ACCEPT force: true"},
       {SAFE_MODE, &S::Nothing, "action: ENTER"},
       {SERVER_ADMIN, &S::Nothing, "action: MAINTAIN server: '$hex_server' maintenance_ms: 60000"},
       {FORGET_GATEWAY, &S::StoppedGateway, "address: 'gateway:1'"},

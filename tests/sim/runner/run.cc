@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "tests/sim/checkers/coding_checker.h"
+#include "tests/sim/cluster/age_checker.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/convergence.h"
 #include "tests/sim/cluster/health_drill.h"
@@ -112,6 +113,15 @@ void AddHiddenFault(World& world, const Cluster& cluster) {
   }
 }
 
+bool IsCalm(const Plan& plan) {
+  const Settings& s = plan.settings;
+  const auto kills_client = [](const Fault& f) {
+    return (f.kind == FaultKind::kKill || f.kind == FaultKind::kPower) && f.node.starts_with('c');
+  };
+  return s.tail_percent + s.loss_per_mille + s.corrupt_per_mille + s.buggify_percent == 0 && s.latency_us <= 1000 &&
+         s.disk_us <= 500 && s.sync_us <= 2000 && std::ranges::all_of(plan.faults, kills_client);
+}
+
 void Drive(World& world, Cluster& cluster, Workload& workload, VerdictChecker& verdict, ScatteredFiles& scattered,
            const Plan& plan, const std::set<size_t>& skip) {
   const std::vector<Fault>& faults = plan.faults;
@@ -156,6 +166,7 @@ void Drive(World& world, Cluster& cluster, Workload& workload, VerdictChecker& v
     return world.Fail("stuck", "the final reading does not end");
   }
   scattered.Verify();
+  if (plan.settings.day_s > 0) return;  // files and snapshots keep coming and going
   Converge(world, cluster, plan.settings.settle_percent);
   if (world.failed()) return;
   cluster.CheckDisks();
@@ -181,6 +192,8 @@ RunResult Run(const Plan& plan, const RunOptions& options) {
   Cluster::Shape shape = ToShape(plan.settings);
   shape.gateways = std::ranges::count(plan.work, kGatewayWorkload) + std::ranges::count(plan.work, kInterfaceWorkload) > 0;
   shape.prepare = options.prepare;
+  std::unique_ptr<Workload> workload;
+  shape.master.on_store = [&workload](MetaStore& store) { workload->StoreOpened(&store); };
   CodingChecker coding(&world);
   world.AddObserver([&coding](Node&, const ProtocolEvent& event) { coding.OnEvent(event); });
   Cluster cluster(world, shape);
@@ -188,12 +201,16 @@ RunResult Run(const Plan& plan, const RunOptions& options) {
                                   .clients = shape.clients,
                                   .chunk_size = std::bit_floor(static_cast<uint64_t>(plan.settings.chunk_mib)) << 20,
                                   .harm = &cluster.harm(),
-                                  .gateways = cluster.gateway_hosts()};
-  std::unique_ptr<Workload> workload = MakeWorkload(plan.work, surroundings);
+                                  .gateways = cluster.gateway_hosts(),
+                                  .calm = IsCalm(plan)};
+  workload = MakeWorkload(plan.work, surroundings);
   ScatteredFiles scattered(world, cluster);
   std::optional<VerdictChecker> verdict;
+  std::optional<AgeChecker> ages;
   cluster.Start();
+  if (!world.failed() && plan.settings.day_s > 0) ages.emplace(world, cluster);
   if (!world.failed()) Drive(world, cluster, *workload, verdict.emplace(world, cluster), scattered, plan, options.skip);
+  if (!world.failed() && ages) ages->AwaitDeaths();
 
   if (world.failed()) cluster.NoteReplicas();
   result.hash = world.hash();
@@ -206,6 +223,7 @@ RunResult Run(const Plan& plan, const RunOptions& options) {
   if (const uint64_t batches = cluster.guard_checker().guarded_batches()) {
     result.summary += fmt::format(" guarded-batches={}", batches);
   }
+  if (ages) result.summary += ages->Summary();
   if (scattered.damaged() > 0) result.summary += fmt::format(" scattered={}", scattered.damaged());
   if (coding.conversions() > 0) result.summary += fmt::format(" conversions={}", coding.conversions());
   if (const MasterGroup* group = cluster.group()) result.summary += fmt::format(" terms={}", group->checker().terms());

@@ -104,6 +104,7 @@ std::vector<std::string> DrawWork(const Scenario& scenario, uint64_t seed, Rng r
   std::erase(all, kCodingWorkload);
   std::erase(all, kRoomWorkload);
   std::erase(all, kVolumeWorkload);
+  std::erase(all, kRenameWorkload);
   if (!scenario.work.empty()) {
     std::vector<std::string> work = scenario.work;
     const std::string& more = all[seed % all.size()];
@@ -144,6 +145,17 @@ void DrawShortages(Rng rng, const FaultPlan& plan, std::vector<Fault>* faults) {
     }
     at += lasts;
   }
+}
+
+// Leaves no fault, or only the deaths of clients, so that waits can be checked.
+void MakeCalm(bool with_deaths, Plan* plan) {
+  Settings& s = plan->settings;
+  s.tail_percent = s.loss_per_mille = s.corrupt_per_mille = s.late_percent = s.buggify_percent = 0;
+  s.latency_us = std::min<int64_t>(s.latency_us, 1000);
+  s.disk_us = std::min<int64_t>(s.disk_us, 500);
+  s.sync_us = std::min<int64_t>(s.sync_us, 2000);
+  std::erase_if(plan->faults, [&](const Fault& f) { return !with_deaths || f.kind != FaultKind::kFreeze; });
+  for (Fault& f : plan->faults) f.kind = f.at.count() / 1'000'000 % 2 == 0 ? FaultKind::kKill : FaultKind::kPower;
 }
 
 }  // namespace
@@ -201,8 +213,10 @@ Plan Draw(const Scenario& scenario, uint64_t seed) {
                          .longest = std::chrono::seconds(s.longest_s),
                          .master_percent = s.master_percent,
                          .client_percent = s.client_percent,
-                         .away = static_cast<size_t>(s.away)};
+                         .away = static_cast<size_t>(s.away),
+                         .day = std::chrono::seconds(s.day_s)};
   plan.faults = DrawFaults(streams.Stream("faults"), faults);
+  if (std::ranges::count(plan.work, kRenameWorkload) > 0 && seed % 4 == 0) MakeCalm(seed % 8 == 0, &plan);
   // Shortages stop the holder of a volume, so half of its runs have none.
   if (room || (volumes && seed % 2 == 0)) DrawShortages(streams.Stream("shortages"), faults, &plan.faults);
   if (s.late_percent > 0) DrawLate(streams.Stream("late requests"), faults, s.late_percent, &plan.faults);

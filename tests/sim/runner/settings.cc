@@ -4,10 +4,12 @@
 #include <array>
 #include <bit>
 
+#include "tests/sim/cluster/age_checker.h"
+
 namespace picket::sim {
 namespace {
 
-constexpr std::array<SettingRow, 24> kRows = {{
+constexpr std::array<SettingRow, 25> kRows = {{
     {"seconds", &Settings::seconds, {60, 60}, {1, 100'000}, "virtual seconds with faults"},
     {"servers", &Settings::servers, {3, 6}, {1, 20}, "chunkservers"},
     {"clients", &Settings::clients, {1, 3}, {1, 10}, "machines that work"},
@@ -32,6 +34,7 @@ constexpr std::array<SettingRow, 24> kRows = {{
     {"masters", &Settings::masters, {1, 1}, {1, 5}, "more than one: a group on a simulated etcd"},
     {"trim-kib", &Settings::trim_kib, {0, 0}, {0, 1 << 20}, "a group trims so often, and waits 3 s for a silent member; 0: defaults"},
     {"strict-reads", &Settings::strict_reads, {0, 0}, {0, 1}, "1: a group confirms every response with etcd"},
+    {"day-s", &Settings::day_s, {0, 0}, {0, 3'600}, "not 0: days are so short, and the deletion by age is checked"},
 }};
 
 int64_t DrawOne(Rng rng, SettingRange range) {
@@ -95,6 +98,7 @@ Cluster::Shape ToShape(const Settings& s) {
   shape.master.hard_limit = 360s * s.settle_percent / 100;
   shape.masters = static_cast<size_t>(s.masters);
   shape.master.group.strict_reads = s.strict_reads != 0;
+  if (s.day_s > 0) AgeChecker::ShortenDays(std::chrono::seconds(s.day_s), &shape);
   if (s.trim_kib > 0) {
     shape.master.group.trim_bytes = static_cast<uint64_t>(s.trim_kib) << 10;
     shape.master.group.member_patience = 3s;

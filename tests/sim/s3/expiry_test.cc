@@ -306,22 +306,16 @@ TEST_F(ExpiryRules, SafeModeStopsAWalkAndTheNextMasterFinishesIt) {
   EXPECT_FALSE(HasPath("d"));
 }
 
-TEST_F(ExpiryRules, AJumpOfTheClockPausesThemAlsoForTheNextMaster) {
+TEST_F(ExpiryRules, AJumpOfTheClockNeitherHastensNorPausesThem) {
   Must(PutEmpty("k"));
-  Must(SetRules({"days: 9"}));
-  world_.RunFor(5s);
+  Must(SetRules({"days: 3"}));
   master().JumpWall(1h);
-  world_.RunFor(5s);
+  world_.RunFor(kDay);
   Reboot(master());
-  ExpectPauseAndThenExpiry("has jumped");
-}
-
-TEST_F(ExpiryRules, AMasterThatStartsWithAnotherTimePausesThem) {
-  Must(PutEmpty("k"));
-  Must(SetRules({"days: 9"}));
-  master().JumpWall(1h);
-  Reboot(master());
-  ExpectPauseAndThenExpiry("has jumped");
+  world_.RunFor(2 * kDay - 10s);
+  EXPECT_EQ(Keys(), Names{"k"});
+  world_.RunFor(3 * kDay);
+  EXPECT_EQ(Keys(), Names{});
 }
 
 // The last step of every restore.

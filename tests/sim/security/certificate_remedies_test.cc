@@ -4,6 +4,7 @@
 #include <string>
 
 #include "proto/metadata_backup.pb.h"
+#include "proto/operations.pb.h"
 #include "tests/sim/cluster/remedy_watch.h"
 #include "tests/sim/security/certificates_scene.h"
 
@@ -37,6 +38,8 @@ TEST_F(CertificateRemedies, ForARetiredMonitor) {
     server->Resume();
   }
   world_.RunFor(15s);
+  const auto accept = FromText<proto::AgeClockRequest>("action: ACCEPT force: true mutation { client: 1 sequence: 1 }");
+  ASSERT_EQ(Said(Call<proto::AgeClockResponse>(*admin_, proto::AGE_CLOCK, accept)), "");
   BackUp();
   EXPECT_THAT(watch_.AwaitFailure("certificates"), testing::HasSubstr("revoke a retired holder"));
   ASSERT_EQ(Said(Admin("action: REVOKE " + monitor)), "");

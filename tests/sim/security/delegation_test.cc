@@ -9,6 +9,7 @@
 #include "client/core/metadata_backup.h"
 #include "common/base/printable.h"
 #include "master/operations/security/delegation_table.h"
+#include "proto/operations.pb.h"
 #include "tests/sim/security/secure_scene.h"
 
 namespace picket::sim {
@@ -140,6 +141,15 @@ TEST_F(Delegation, ATokenLastsUntilItsExpiryAndIsRenewedUpToItsMaximum) {
   }
 }
 
+TEST_F(Delegation, AClockThatIsAheadRefusesATokenButDoesNotRemoveIt) {
+  const HadoopToken token = Issue(ann_);
+  cluster_.master().JumpWall(25h);
+  world_.RunFor(70s);  // a purge
+  EXPECT_TRUE(Ended(token));
+  cluster_.master().JumpWall(-25h);
+  EXPECT_TRUE(Valid(token));
+}
+
 TEST_F(Delegation, EveryByteOfAnIdentifierCounts) {
   const HadoopToken token = Issue(ann_, "bob");
   for (size_t i = 0; i < token.identifier.size(); ++i) {
@@ -254,6 +264,8 @@ TEST_F(Delegation, TokensAreLimitedListedInPagesAndPurged) {
   EXPECT_EQ(Said(Call(ann_, "action: CANCEL number: 2")), "");
   EXPECT_EQ(fill(), 1U);
   cluster_.master().JumpWall(25h);
+  const auto accept = FromText<proto::AgeClockRequest>("action: ACCEPT force: true");
+  ASSERT_TRUE(Do(admin_, admin_.fs->Change<proto::AgeClockResponse>(proto::AGE_CLOCK, accept)));
   world_.RunFor(70s);
   EXPECT_EQ(Call(admin_, "all_users: true").value().cursor(), "") << "the rows are gone";
   EXPECT_EQ(fill(), 509U);

@@ -63,14 +63,15 @@ TEST_F(GraceInAGroup, ReadersGoOnUntilItEnds) {
   EXPECT_FALSE(AskServer(bob_, proto::READ, ReadOf(chunk))) << "the replica is gone";
 }
 
-TEST_F(Grace, EndsAlthoughTheClockWasSetBack) {
+TEST_F(Grace, IgnoresTheWallClock) {
   const uint64_t inode = FileIn("/all/d");
   cluster_.master().JumpWall(6h);
   ASSERT_TRUE(Do(ann_, ann_.fs->WriteFile("/all/d/f", Buffer(), {.overwrite = true})));
-  cluster_.master().JumpWall(-6h);
-  world_.RunFor(4min);
+  cluster_.master().JumpWall(6h);
+  world_.RunFor(30s);
   EXPECT_TRUE(GetByInode(ann_, inode));
-  world_.RunFor(4min);
+  cluster_.master().JumpWall(-12h);
+  world_.RunFor(7min);
   EXPECT_FALSE(GetByInode(ann_, inode));
 }
 

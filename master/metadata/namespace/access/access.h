@@ -55,6 +55,7 @@ class MakeNodeRequest;
 class MetadataBackupRequest;
 class MendChunkRequest;
 class MkdirManyRequest;
+class AgeClockRequest;
 class NewFileGroupRequest;
 class QuarantineRequest;
 class QuotaRequest;
@@ -121,6 +122,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::ExplainRequest
 // Looking needs what listing does; giving a file up is deleting it.
 Result<Resolved> CheckAccess(const Namespace& names, const proto::FsckRequest& request);
 // Operators' calls.
+Status CheckAccess(const Namespace& names, const proto::AgeClockRequest& request);  // of ACCEPT
 Status CheckAccess(const Namespace& names, const proto::NewFileGroupRequest& request);
 Status CheckAccess(const Namespace& names, const proto::SafeModeRequest& request);
 Status CheckAccess(const Namespace& names, const proto::QuarantineRequest& request);

@@ -32,6 +32,10 @@ Status Superuser(const Namespace& names, const proto::Caller& caller, std::strin
 
 }  // namespace
 
+Status CheckAccess(const Namespace& names, const proto::AgeClockRequest& request) {
+  return Superuser(names, request.caller(), "set the safe clock");
+}
+
 Status CheckAccess(const Namespace& names, const proto::NewFileGroupRequest& request) {
   return Superuser(names, request.caller(), "change the rule for the group of new files");
 }

@@ -150,7 +150,7 @@ TEST_F(TrashTest, AGraceRowFlattensTheAclsThatDoNotFit) {
     m.names.PutInode(&batch, &directory);
   }
   ASSERT_TRUE(TestDuty::Of(m.store).Stage(std::move(batch)));
-  const record::Inode row = ReadGrace(node, m.names).Begin(at("/a/b/c"), at("/a/b").id, 1min);
+  const record::Inode row = ReadGrace(m.names).Begin(at("/a/b/c"), at("/a/b").id, 1min);
   ASSERT_EQ(row.trashed_parents_size(), 2);
   EXPECT_TRUE(row.trashed_parents(0).has_acl());
   EXPECT_FALSE(row.trashed_parents(1).has_acl());

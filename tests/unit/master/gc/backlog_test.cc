@@ -47,8 +47,10 @@ TEST_F(TaskBacklogs, OfTheTrashCountsOnlyWhatIsOverdue) {
   Put("/f");
   ASSERT_TRUE(Delete("/f"));
   node.JumpWall(72h + 1min);
+  half().store.age_clock().Accept();
   EXPECT_EQ(half().trash.MeasureBacklog().value().left, 0U);
   node.JumpWall(2min);
+  half().store.age_clock().Accept();
   const BackgroundTasks::Backlog waiting = half().trash.MeasureBacklog().value();
   EXPECT_EQ(waiting.left, 1U);
   EXPECT_TRUE(waiting.behind);

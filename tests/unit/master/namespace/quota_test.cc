@@ -202,6 +202,7 @@ TEST_F(QuotaTest, AQuotaExpiresTogetherWithItsTrash) {
   ASSERT_TRUE(Delete("/q/inner"));
   EXPECT_EQ(Use("/q").in_trash().names(), 2u);
   node.JumpWall(73h);
+  half().store.age_clock().Accept();
   world.RunFor(2min);
   EXPECT_EQ(Use("/q").in_trash().names(), 0u);
   CheckMetadata(half());

@@ -168,7 +168,10 @@ TEST_F(AnswerTableTest, ManyAnswersAreAcknowledgedAtOnce) {
 
 TEST_F(AnswerTableTest, TheSweepForgetsIdleClients) {
   for (uint64_t c = 1; c <= 20; ++c) Do(Id(c, 1), "a");
-  node.JumpWall(Nanos(AnswerTable::kKeepNanos));
+  node.JumpWall(Nanos(AnswerTable::kKeepNanos) + 1s);
+  ASSERT_TRUE(*sim::RunTask(world, node, answers().Sweep(TestDuty::Of(half().store))));
+  EXPECT_GT(Rows(1), 0u) << "the wall clock alone ages nothing";
+  half().store.age_clock().Accept();
   Do(Id(3, 2), "b");
   world.RunFor(1s);
   ASSERT_TRUE(*sim::RunTask(world, node, answers().Sweep(TestDuty::Of(half().store))));

@@ -1,0 +1,34 @@
+// The library's call for AGE_CLOCK.
+#include "client/blocking/error_map.h"
+#include "client/blocking/name_calls.h"
+#include "proto/operations.pb.h"
+
+namespace picket::client {
+namespace {
+
+Task<picket::Result<proto::AgeClockResponse>> CallAgeClock(FileSystem* files, ClockAction action) {
+  const bool accepts = action != ClockAction::kShow;
+  proto::AgeClockRequest request;
+  request.set_action(accepts ? proto::AgeClockRequest::ACCEPT : proto::AgeClockRequest::SHOW);
+  request.set_force(action == ClockAction::kForceAccept);
+  auto response = co_await files->ChangeIf<proto::AgeClockResponse>(accepts, proto::AGE_CLOCK, request);
+  if (response || response.error().code != Code::kUnsupported) co_return response;
+  co_return Fail(picket::Error(Code::kUnsupported, "this master has no safe clock").WithNextStep("upgrade it"));
+}
+
+}  // namespace
+
+Result<ClockStatus> NameCalls::SafeClock(ClockAction action) {
+  const auto response = loop_->Run<picket::Result<proto::AgeClockResponse>>(
+      [action](FileSystem& files) { return CallAgeClock(&files, action); });
+  if (!response) return PublicFailure(response.error());
+  ClockStatus status{.master_ns = response->wall_ns(),
+                     .safe_ns = response->safe_ns(),
+                     .hosts = response->hosts(),
+                     .agreeing_hosts = response->agreeing_hosts(),
+                     .moved_ns = response->moved_ns()};
+  if (response->has_accepted_in_ms()) status.accepted_in_ms = response->accepted_in_ms();
+  return status;
+}
+
+}  // namespace picket::client

@@ -1,0 +1,86 @@
+"""Real servers whose wall clocks jump, and `picket admin clock`."""
+
+import pathlib
+import re
+import time
+import unittest
+from typing import Any
+
+from harness import EXIT_CONFLICT, PICKET, Cluster, ClusterTest, eventually, main
+from torture.faults import clock
+
+FOUR_DAYS_MS = 4 * 86_400_000
+TRASH_SWEEP_SECONDS = 65
+
+
+class ClusterWithClock(Cluster):
+    """The processes that start while `clock_file` is set take their wall clock from it."""
+
+    clock_file: pathlib.Path | None = None
+
+    @property
+    def environment(self) -> dict[str, str]:
+        if self.clock_file is None:
+            return dict(super().environment)
+        return {**super().environment, "LD_PRELOAD": clock.library(), "FAKETIME_TIMESTAMP_FILE": str(self.clock_file),
+                "FAKETIME_CACHE_DURATION": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1",
+                "FAKETIME_FORCE_MONOTONIC_FIX": "0"}
+
+
+@unittest.skipUnless(clock.library(), "libfaketime is not installed")
+class SafeClock(ClusterTest):
+    each = True
+    cluster_class = ClusterWithClock
+
+    def setUp(self) -> None:
+        if re.search(rb"__[at]san_init", pathlib.Path(PICKET).read_bytes()):
+            self.skipTest("libfaketime and the sanitizer cannot initialise together")
+        super().setUp()
+        self.clock_file = pathlib.Path(self.cluster.home, "clock")
+        self.cluster.ok("put", "-", "/file", stdin=b"content")
+        self.cluster.ok("rm", "/file")
+
+    def set_clock(self, offset: str) -> None:
+        draft = self.clock_file.with_suffix(".new")
+        draft.write_text(offset)
+        draft.replace(self.clock_file)
+
+    def restart_with_clock(self, names: list[str], offset: str) -> None:
+        self.set_clock(offset)
+        for name in names:
+            self.cluster.kill(name)
+        self.cluster.clock_file = self.clock_file
+        self.cluster.up()
+        self.cluster.clock_file = None
+
+    def clocks(self, *words: str) -> dict[str, Any]:
+        return dict(self.cluster.ok("admin", "clock", *words, "--json").json)
+
+    def warning(self) -> str:
+        checks = self.cluster.run("cluster", "status", "--json").json["checks"]
+        return "".join(finding for check in checks if check["name"] == "safe_clock" for finding in check["findings"])
+
+    def test_a_master_that_is_ahead_leaves_the_trash_alone(self) -> None:
+        self.restart_with_clock([name for name in self.cluster.processes() if name.startswith("master")], "+0")
+        self.set_clock("+4d")
+        eventually(lambda: "set right" in self.warning(), "the status names the master's clock")
+        self.assertIn("4d ahead of the safe clock", self.warning())
+        self.one_line(self.cluster.run("admin", "clock", "accept", code=EXIT_CONFLICT), "hosts agree", "--force")
+        time.sleep(TRASH_SWEEP_SECONDS)
+        self.set_clock("+0")
+        eventually(lambda: not self.warning(), "the warning ends")
+        self.cluster.ok("trash", "restore", "/file")
+        self.assertEqual(self.cluster.ok("cat", "/file").out, "content")
+
+    def test_after_an_outage_an_operator_accepts_the_time(self) -> None:
+        self.restart_with_clock(list(self.cluster.processes()), "+4d")
+        eventually(lambda: "it resumes in " in self.warning(), "the status says when deletion resumes")
+        self.assertIn("picket admin clock accept", self.cluster.ok("admin", "clock").out)
+        self.assertAlmostEqual(self.clocks()["difference_ms"], FOUR_DAYS_MS, delta=120_000)
+        self.assertAlmostEqual(self.clocks("accept")["moved_ms"], FOUR_DAYS_MS, delta=120_000)
+        self.assertIsNone(self.clocks()["accepted_in_ms"])
+        self.assertEqual(self.warning(), "")
+
+
+if __name__ == "__main__":
+    main()
