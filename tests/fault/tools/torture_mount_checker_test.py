@@ -77,6 +77,27 @@ class Checker(unittest.TestCase):
     def test_a_quota_that_never_fills(self):
         self.assertEqual(self.filled([7 << 20, 7], [7 << 20, 7]), {"quota-exceeded"})
 
+    def used(self, inode, after, **more):
+        """Inode 7 loses its name, and a use begins so long after the answer."""
+        self.add("m", "replace", 101, [], path="/name", result={"inodes": [7]}, **more)
+        self.add("m", "use_name", 102, [], path="/name", args={"how": "chmod"},
+                 result={"inode": inode, "begun": self.now + after})
+        return self.found(self.first)
+
+    def test_a_use_of_the_old_inode_after_the_rename(self):
+        self.assertEqual(self.used(7, after=0.01), {"old-name"})
+
+    def test_a_use_during_the_rename_or_of_the_new_inode(self):
+        self.assertEqual(self.used(7, after=-0.01), set())
+        self.assertEqual(self.used(8, after=0.01), set())
+
+    def test_a_rename_without_an_answer_demands_nothing(self):
+        self.assertEqual(self.used(7, after=0.01, outcome="unknown", code="ENOTCONN"), set())
+
+    def test_a_working_directory_that_keeps_its_path(self):
+        self.add("m", "old_getcwd", 102, [], path="/name")
+        self.assertEqual(self.found(self.first), {"old-getcwd"})
+
     def test_an_error_without_a_fault(self):
         self.events.clear()
         self.update(1, self.first, outcome="unknown", code="EIO")

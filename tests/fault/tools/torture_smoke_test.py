@@ -135,6 +135,8 @@ class Smoke(TortureCase):
         report = json.loads(done.stdout)
         self.assertGreater(report["mounts"]["operations"]["update"]["ok"], 2)
         self.assertGreater(report["mounts"]["operations"]["fill"]["ok"], 0)
+        self.assertGreater(report["mounts"]["operations"]["replace"]["ok"], 2)
+        self.assertGreater(report["mounts"]["operations"]["use_name"]["ok"], 2)
         self.assertGreater(report["mounts"]["operations"]["read_counter"]["ok"], 0)
         self.assertTrue(report["faults"])
         self.nothing_left()

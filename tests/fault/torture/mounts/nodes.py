@@ -1,4 +1,4 @@
-"""The mounts of a run, each with one client."""
+"""The mounts of a run, each with two clients."""
 
 from __future__ import annotations
 
@@ -9,8 +9,11 @@ import sys
 from typing import Any
 
 from ..node import Node
+from . import renames
 from .filling import QUOTA_BYTES
 from .worker import LIMITED, ROOT
+
+FIRST_RENAMER = 100  # above the IDs of the other clients
 
 
 def missing(program: str | None) -> str:
@@ -29,9 +32,16 @@ class Mounts:
         self._cluster = cluster
         self._environment = environment
         self.nodes = [self._mount(f"mount{number}") for number in range(1, count + 1)]
-        self.clients = [self._client(f"m{number}", f"m{number}", number, "--mount", self._directory(node.name))
+        picket = ("--picket", cluster.programs["picket"])
+        self.clients = [self._client(f"m{number}", f"m{number}", "worker", number, *picket,
+                                     "--mount", self._directory(node.name))
                         for number, node in enumerate(self.nodes, 1)]
-        self.finals = [self._client("m-final", "final", 0)] if count else []
+        self._renamers = range(FIRST_RENAMER + 1, FIRST_RENAMER + 1 + count)
+        for number, (node, own) in enumerate(zip(self.nodes, self._renamers), 1):
+            others = (str(other) for other in self._renamers if other != own)
+            self.clients.append(self._client(f"m{number}r", f"m{number}r", "renames", own,
+                                             "--mount", self._directory(node.name), "--others", *others))
+        self.finals = [self._client("m-final", "final", "worker", 0, *picket)] if count else []
 
     def _directory(self, name: str) -> str:
         return str(self._cluster.path("mounts", name))
@@ -42,13 +52,13 @@ class Mounts:
         node: Node = self._cluster.make_node(name, "mount", argv, self._environment)
         return node
 
-    def _client(self, name: str, history_name: str, number: int, *more: str) -> Node:
+    def _client(self, name: str, history_name: str, module: str, number: int, *more: str) -> Node:
         os.makedirs(self._cluster.path("history", "mounts"), exist_ok=True)
         history = self._cluster.path("history", "mounts", f"{history_name}.jsonl")
         package = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
         node = self._cluster.make_node(name, "mount-client", [
-            sys.executable, "-B", "-m", "torture.mounts.worker", "--history", history, "--id", str(number),
-            "--seed", str(self._cluster.options.seed), "--picket", self._cluster.programs["picket"], *more],
+            sys.executable, "-B", "-m", f"torture.mounts.{module}", "--history", history, "--id", str(number),
+            "--seed", str(self._cluster.options.seed), *more],
             {"PYTHONPATH": package, **self._environment})
         node.workload = "mount"
         node.history = history
@@ -56,7 +66,8 @@ class Mounts:
 
     def start(self) -> None:
         if self.nodes:
-            self._cluster.picket("mkdir", "-p", LIMITED)
+            self._cluster.picket("mkdir", "-p", LIMITED, *(os.path.dirname(renames.name_of(own, kind))
+                                                           for own in self._renamers for kind in renames.WEIGHTS))
             self._cluster.picket("quota", "set", "--bytes", str(QUOTA_BYTES), LIMITED)
         for node in self.nodes:
             node.start()
