@@ -24,6 +24,7 @@
 #include "tests/model/features/guard_model.h"
 #include "tests/model/features/holder_model.h"
 #include "tests/model/features/lock_model.h"
+#include "tests/model/features/name_model.h"
 #include "tests/model/features/object_model.h"
 #include "tests/model/features/order_model.h"
 #include "tests/model/features/packing_model.h"
@@ -74,6 +75,7 @@ std::optional<SearchResult> Run(const std::string& model, const std::vector<std:
   if (model == "packing") return RunSmall<PackingModel, PackingRules>(kPackingRules, assignments, kPackingBounds);
   if (model == "suspension") return RunSmall<SuspensionModel, SuspensionRules>(kSuspensionRules, assignments);
   if (model == "attachments") return RunSmall<AttachmentModel, AttachmentRules>(kAttachmentRules, assignments);
+  if (model == "names") return RunSmall<NameModel, NameRules>(kNameRules, assignments, kNameBounds);
   if (model == "locks") return RunSmall<LockModel, LockRules>(kLockRules, assignments);
   if (model == "guards") return RunSmall<GuardModel, GuardRules>(kGuardRules, assignments);
   if (model == "holders") return RunSmall<HolderModel, HolderRules>(kHolderRules, assignments);
@@ -149,6 +151,7 @@ std::vector<std::string> NeverTakenOut(const std::vector<Line>& lines) {
   add("packing", std::span(kPackingRules));
   add("suspension", std::span(kSuspensionRules));
   add("attachments", std::span(kAttachmentRules));
+  add("names", std::span(kNameRules));
   add("locks", std::span(kLockRules));
   add("guards", std::span(kGuardRules));
   add("holders", std::span(kHolderRules));
@@ -233,7 +236,7 @@ int main(int argc, char** argv) {
   CLI::App* run = app.add_subcommand("run", "one configuration");
   run->add_option("MODEL", model,
                   "chunk, puts, packing, sharing, suspension, records, sessions, streams, "
-                  "attachments, locks, guards, holders, volumes, tokens, queue, order, objects, publish, "
+                  "attachments, names, locks, guards, holders, volumes, tokens, queue, order, objects, publish, "
                   "coding, group, restore, archive, refusals, reads or watch")
       ->required();
   run->add_option("FIELDS", assignments, "key=value");
