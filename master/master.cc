@@ -3,6 +3,7 @@
 #include "common/base/check.h"
 #include "common/base/mutation.h"
 #include "master/master_parts.h"
+#include "master/operations/group/etcd_files.h"
 #include "master/start_checks.h"
 #include "master/tools/member_copy.h"
 
@@ -12,6 +13,19 @@ namespace {
 Task<> FlushThen(AuditLog* audit, std::function<void()> next) {
   co_await audit->Flush();
   next();
+}
+
+Task<> WatchDirectories(Env* env, const MasterOptions* options, EncryptionWatch* watch) {
+  watch->Add({"metadata directory", options->dir, {std::string(kMetadataDir), std::string(kSecurityDir), "etcd"}});
+  watch->Add({"backup directory", options->backup.dir});
+  watch->Add({"audit log", options->audit.path});
+  if (!options->group.etcd_managed) co_return;
+  const auto etcd = co_await ReadEtcdSettings(env, EtcdFiles(options->dir));
+  if (etcd && !etcd->data_dir.empty()) {
+    watch->Add({"etcd directory", etcd->data_dir});
+  } else {
+    watch->AddUnknown("etcd directory named in", EtcdFiles(options->dir).environment);
+  }
 }
 
 }  // namespace
@@ -47,6 +61,7 @@ Task<Status> Master::Start() {
   base_ = std::make_unique<Base>(env_, options_, std::move(*dir), std::move(*secret));
   PICKET_CO_TRY(co_await base_->audit.Open());
   PICKET_CO_TRY(co_await base_->authority.Open());
+  co_await WatchDirectories(&env_, &options_, &base_->encryption);
   co_return co_await (*group ? StartMember(**group) : StartAlone(*expected));
 }
 
@@ -85,6 +100,7 @@ Task<Status> Master::StartMember(GroupFile group) {
   if (b.audit.enabled()) member.restart = [this] { env_.Spawn(FlushThen(&base_->audit, options_.restart)); };
   member.authority = &b.authority;
   member.scrubber = &b.metadata_scrubber;
+  member.encryption = &b.encryption;
   member.begin_term = [this] { return BeginTerm(); };
   member.fetch_copy = [this](MasterList from, proto::MemberCopyRequest request) {
     return FetchMemberCopy(&env_, base_->secret, std::move(from), std::move(request), base_->dir.path());
@@ -119,6 +135,7 @@ void Master::Stop() {
 }
 
 Task<> Master::Leave() {
+  if (active()) co_await parts_->operations.name_lease_service.Leave();
   if (active() && parts_->operations.archiver.enabled() && !PICKET_MUTANT(archive_drained)) {
     if (base_->member == nullptr) Stop();  // a successor would archive what is committed from now on
     (void)co_await parts_->operations.AwaitArchived();

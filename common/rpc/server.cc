@@ -34,6 +34,13 @@ Responder::~Responder() {
 }
 
 void Responder::Reply(Result<RpcReply> reply) {
+  while (work_ != nullptr && !work_->holds.empty()) {
+    const std::shared_ptr<HeldResponses> hold = work_->holds.back().lock();
+    work_->holds.pop_back();
+    if (hold == nullptr) continue;
+    hold->emplace_back([held = std::move(*this), reply = std::move(reply)]() mutable { held.Reply(std::move(reply)); });
+    return;
+  }
   const auto conn = conn_.lock();
   if (!conn || conn->closed || conn->guard == nullptr || !conn->guard->Holds(method_)) return ReplyInTurn(std::move(reply));
   conn->guard->Hold([held = std::move(*this), reply = std::move(reply)]() mutable { held.ReplyInTurn(std::move(reply)); });

@@ -41,6 +41,11 @@ SecurityAdmin::Options SecurityOptions(Member* member) {
   return out;
 }
 
+std::function<Mono()> TenureEndOf(const Member* member) {
+  if (member == nullptr) return {};
+  return [member] { return member->TenureEnd(); };
+}
+
 ClusterFacts::Backups BackupFacts(const BackupStatus& scheduled, const BackupService& manual) {
   return {std::max(scheduled.last_success_ns, manual.last_served_ns()),
           scheduled.options.dir.empty() ? 0ns : scheduled.options.interval, scheduled.failure};
@@ -74,8 +79,12 @@ Operations::Operations(Env& env, const MasterOptions& o, const Process& process,
                  {o.token_renew_interval, o.token_max_lifetime, o.max_tokens_per_user}),
       machines(env, m.store, m.secret, process.authority, principals, certificates, security_admin, c.known,
                process.member),
+      name_leases(env, m.store),
+      name_observer(env, m.store, name_leases),
+      name_grants(m.names, w.files, name_leases, name_observer),
+      name_lease_service(env, m, name_leases, TenureEndOf(process.member)),
       events(env, m.store, EventLog::Options{o.watch_retention, o.watch_retention_size}),
-      watches(env, m.store, m.names, events),
+      watches(env, m.store, m.names, events, name_leases.held()),
       unadopted(env, m.store, m.serving, c.chunks, c.locations, c.servers, c.view),
       health(c.view, c.servers, c.locations, c.known, u.repair_view, u.repairer, u.clones, unadopted,
              {env, m.store, m.names, w.sessions, c.chunks, c.servers,
@@ -171,6 +180,7 @@ Operations::Operations(Env& env, const MasterOptions& o, const Process& process,
   m.Connect(this);
   c.Connect(this);
   w.Connect(this);
+  w.file_service.SetNameGrantor(&name_grants);
   if (process.audit.enabled()) w.deletion_audit.SetLog(&process.audit);
   quarantine.SetArchiveBarrier([this] { return AwaitArchived(); });
   report.AddNote([this] { return restore.Describe(); });
@@ -189,25 +199,29 @@ Task<Status> Operations::Load() {
 
 Task<Status> Operations::Begin() {
   PICKET_CO_TRY(co_await security_admin.Begin());
+  PICKET_CO_TRY(name_lease_service.Begin());
   co_await chunks_.registration.history().Start();
   if (process_.member == nullptr) {
     RegisterSingleMaster(env_, &server, metadata_.store, metadata_.secret);
   } else {
     const HotLocations::TermTables tables{metadata_.store, chunks_.servers, chunks_.known, chunks_.locations};
     process_.member->Attach({server, metadata_.serving, writing_.sessions, metadata_.names, backups,
-                             writing_.chunk_service, tables, &chunks_.fragment_locator});
+                             writing_.chunk_service, tables, &chunks_.fragment_locator,
+                             [this] { return name_lease_service.EndLeases(); }});
   }
   co_return Status();
 }
 
 void Operations::Register() {
   watches.Register(&server);
+  name_lease_service.Register(&server);
   gateways.Register(&server);
   report.Register(&server);
   status.Register(&server);
   activity.Register(&server);
   top_users.Register(&server);
   user_limits.Register(&server);
+  clocks.Register(&server);
   repair_service.Register(&server);
   server_admin.Register(&server);
   quarantine.Register(&server);
@@ -232,7 +246,7 @@ Status Operations::Serve(const MasterOptions& o) {
   server.SetGate([this](const RpcRequest& request) { return AdmitPeer(request); },
                  [this](RpcRequest& request) { return AdmitCaller(request); });
   if (process_.audit.enabled()) server.SetRecorder(AuditRequests(&process_.audit, &metadata_.names));
-  server.SetPreloader(PreloadRequests(&metadata_.names, &metadata_.answers));
+  server.SetPreloader(MakePreloader());
   server.ShareMemory(o.memory_budget, UserOfRequest);
   server.ShareLoop(&scheduler);
   PICKET_TRY(server.Start(o.listen));
@@ -243,17 +257,26 @@ Status Operations::Serve(const MasterOptions& o) {
   return {};
 }
 
+RpcServer::Preloader Operations::MakePreloader() {
+  return [this, preload = PreloadRequests(&metadata_.names, &metadata_.answers)](const RpcRequest& request) {
+    const Nanos wait = name_lease_service.StartWait();
+    return wait > 0ns && UserOfRequest(request) ? std::optional(env_.Sleep(wait)) : preload(request);
+  };
+}
+
 void Operations::AddTasks(TaskRunner* tasks) {
   security_admin.AddTasks(tasks);
   delegation.AddTasks(tasks);
   machines.AddTasks(tasks);
   events.AddTasks(tasks);
+  name_lease_service.AddTasks(tasks);
   gateways.AddTasks(tasks);
   disks.AddTasks(tasks);
   backup_schedule.AddTasks(tasks);
   archiver.AddTasks(tasks);
   restore.AddTasks(tasks);
   backlogs.AddTasks(tasks);
+  clocks.AddTasks(tasks);
   status.AddTasks(tasks);
   server_admin.AddTasks(tasks, &chunks_.locations);
 }
@@ -280,7 +303,9 @@ Status Operations::AdmitCaller(RpcRequest& request) {
     }
   }
   proto::Caller* const caller = SetCallerHost(request);
-  return caller == nullptr ? Status() : writing_.attachment_service.Admit(request, caller);
+  if (caller == nullptr) return {};
+  PICKET_TRY(writing_.attachment_service.Admit(request, caller));
+  return caller->has_name_holder() ? name_lease_service.Admit(request, caller, ClaimsOf(request).mutation) : Status();
 }
 
 Task<> Operations::Measure(MetricsPage* page) {
@@ -289,6 +314,7 @@ Task<> Operations::Measure(MetricsPage* page) {
   backup_schedule.Measure(page);
   archiver.Measure(page);
   writing_.attachment_service.Measure(page);
+  name_leases.Measure(page);
   co_await metrics.Measure(page);
   co_await status.Measure(page);
 }

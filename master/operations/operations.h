@@ -12,6 +12,7 @@
 #include "master/metadata/tasks/metadata_scrubber.h"
 #include "master/operations/admin/backup_schedule.h"
 #include "master/operations/admin/backup_service.h"
+#include "master/operations/admin/clock_service.h"
 #include "master/operations/admin/disk_service.h"
 #include "master/operations/admin/gateway_list.h"
 #include "master/operations/admin/mend_service.h"
@@ -51,6 +52,8 @@
 #include "master/operations/status/status_service.h"
 #include "master/operations/status/top_users.h"
 #include "master/operations/watch/event_log.h"
+#include "master/operations/watch/name_grants.h"
+#include "master/operations/watch/name_lease_service.h"
 #include "master/operations/watch/watch_service.h"
 #include "master/upkeep/upkeep.h"
 
@@ -96,6 +99,7 @@ class Operations final : MetadataUpcalls, ChunksUpcalls, WritingUpcalls {
   // The two gates of every request: before it is parsed, and after.
   Status AdmitPeer(const RpcRequest& request);
   Status AdmitCaller(RpcRequest& request);
+  RpcServer::Preloader MakePreloader();
   proto::GroupStatusResponse GroupStatus() const;
   std::set<std::string> MasterHosts() const;
   Result<ArchiveKey> CurrentArchiveKey();
@@ -117,7 +121,11 @@ class Operations final : MetadataUpcalls, ChunksUpcalls, WritingUpcalls {
   SecurityAdmin security_admin;
   DelegationService delegation;
   MachineService machines;
-  // Watches.
+  // Watches and name leases.
+  NameLeases name_leases;
+  NameObserver name_observer;
+  NameGrants name_grants;
+  NameLeaseService name_lease_service;
   EventLog events;
   WatchService watches;
   // Health.
@@ -158,6 +166,7 @@ class Operations final : MetadataUpcalls, ChunksUpcalls, WritingUpcalls {
   CallerGate callers;
   // Status.
   ActivityService activity;
+  ClockService clocks{metadata_, chunks_.servers, chunks_.known, activity, advertised_};
   TopUsersService top_users;
   BacklogSampler backlogs;
   StatusService status;

@@ -18,7 +18,7 @@ namespace {
 constexpr std::array kNotPreloaded{proto::RENEW,         proto::RENEW_HOLDER,     proto::RENEW_ATTACHMENT,
                                    proto::REFRESH_TOKEN, proto::OPEN_FILE_REPORT, proto::STAT,
                                    proto::STAT_MANY,     proto::ACCESS,           proto::LIST,
-                                   proto::LIST_KEYS,     proto::GET_FILE};
+                                   proto::LIST_KEYS,     proto::GET_FILE,         proto::NAME_LEASE};
 constexpr auto kPathFields = std::to_array<std::string_view>(
     {"path", "paths", "from", "to", "source", "sources", "target", "existing", "under", "directory"});
 

@@ -257,6 +257,7 @@ Task<Status> MetaStore::Persist() {
 Epoch MetaStore::epoch() const { return impl_->epoch; }
 std::optional<Nanos> MetaStore::DiskSlowness() const { return impl_->commit_times.Slowness(impl_->env.Now()); }
 const std::vector<record::Activation>& MetaStore::activations() const { return impl_->activations; }
+AgeClock& MetaStore::age_clock() const { return impl_->age_clock; }
 uint64_t MetaStore::revision() const { return impl_->staged; }
 uint64_t MetaStore::durable_revision() const { return impl_->durable; }
 bool MetaStore::failed() const { return impl_->failure && !impl_->out_of_room; }
@@ -269,6 +270,7 @@ void MetaStore::AdoptAt(Batch* batch, uint32_t epoch) {
 void MetaStore::AddHook(BatchHook position, std::function<void(Batch*)> hook) {
   impl_->hooks.emplace(position, std::move(hook));
 }
+void MetaStore::ObserveReads(ReadObserver observer) { impl_->read_observer = std::move(observer); }
 void MetaStore::OnDurable(std::function<void(JournalEntry)> observer) { impl_->on_durable = std::move(observer); }
 void MetaStore::OnFailure(Fn fn) { impl_->on_failure.push_back(std::move(fn)); }
 
@@ -310,6 +312,7 @@ Result<std::optional<std::string_view>> MetaStore::View(std::string_view key) {
   PICKET_TRY(CheckReadable());
   ++rows_touched;
   if (m.TracksReads()) m.NoteRead(key);
+  if (m.read_observer) m.read_observer(key, /*is_prefix=*/false);
   if (const auto known = m.InMemory(key)) return *known;
   const auto row = m.ReadRow(key);
   if (!row) return Fail(row.error());
@@ -356,6 +359,7 @@ Result<std::vector<MetaRow>> MetaStore::Scan(std::string_view prefix, std::strin
 
 Status MetaStore::Scan(std::string_view prefix, std::string_view start_after, size_t limit, const Visitor& visit) {
   PICKET_TRY(CheckReadable());
+  if (impl_->read_observer) impl_->read_observer(prefix, /*is_prefix=*/true);
   const std::string from = start_after < prefix ? std::string(prefix) : std::string(start_after) + '\0';
   std::optional<Impl::Lookup> unloaded;
   if (impl_->probe != nullptr) {
@@ -468,7 +472,7 @@ Result<uint64_t> MetaStore::Stage(Batch&& batch) {
   CommitGroup& group = m.pending.back();
   group.last_revision = ++m.staged;
   rows_touched += batch.rows().size();
-  if (!batch.events().empty()) batch.events().AppendTo(&group, m.env.WallNanos());
+  if (!batch.events().empty()) batch.events().AppendTo(&group, m.age_clock.Read().stamp_ns());
   for (auto& [key, value] : std::move(batch).TakeRows()) {
     if (!IsReadSeldom(key)) m.Note(key, value);
     if (Impl::ConcernsAllReads(key)) group.concerns_all_reads = true;

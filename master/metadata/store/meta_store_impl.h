@@ -8,6 +8,7 @@
 #include "common/env/one_shot.h"
 #include "common/env/sync.h"
 #include "common/obs/slow_disk.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/empty_ranges.h"
 #include "master/metadata/store/meta_log.h"
 #include "master/metadata/store/meta_store.h"
@@ -94,6 +95,7 @@ struct MetaStore::Impl {
   std::shared_ptr<MetaDatabase> database;  // null only while it is opened again
   Epoch epoch;
   std::vector<record::Activation> activations;
+  AgeClock age_clock{env};
   uint64_t staged = 0;   // revision of the newest staged batch
   uint64_t durable = 0;  // and of the newest durable one
   MetaLog log;
@@ -108,6 +110,7 @@ struct MetaStore::Impl {
   std::map<std::string, std::set<std::string>> undone;  // the keys for OnUndone, by its prefix
   std::function<void(JournalEntry)> on_durable;
   std::multimap<BatchHook, std::function<void(Batch*)>> hooks;
+  ReadObserver read_observer;
   bool committing = false;
   std::deque<CommitGroup> pending;                        // bounded by the callers, each of which waits for its batch
   RowCache rows;                                          // as the newest staged batch leaves them

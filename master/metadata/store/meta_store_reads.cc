@@ -19,7 +19,7 @@ constexpr auto kTrackedByRow = [] {
        {kAnswers,   kShares,   kChunks,     kDentries, kFileChunks,    kGarbage,     kImages,
         kInodes,    kEvents,   kUnsynced,   kPurge,    kQuotas,        kGoalChanges, kSessions,
         kTrash,     kOwnTrash, kLockDelays, kXattrs,   kDeletedChunks, kKeptFiles,   kRangeLocks,
-        kLockMarks, kGrace,    kQuotaTrash, kUploads,  kUploadCounts,  kSentOrders,  kYieldingTrash}) {
+        kLockMarks, kGrace,    kQuotaTrash, kUploads,  kUploadCounts, kRestoredCopies,  kSentOrders,  kYieldingTrash}) {
     tracked[static_cast<uint8_t>(table.front())] = true;
   }
   return tracked;
@@ -45,6 +45,7 @@ void MetaStore::Impl::NoteRead(std::string_view key) {
 }
 
 void MetaStore::NoteRangeRead(std::string_view prefix) {
+  if (impl_->read_observer) impl_->read_observer(prefix, /*is_prefix=*/true);
   for (const CommitGroup& group : std::views::reverse(impl_->pending)) {
     if (group.last_revision <= impl_->met || PICKET_MUTANT(read_awaits_pages)) break;
     const auto first = group.rows.lower_bound(prefix);

@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "common/rpc/error_proto.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -84,6 +85,12 @@ void AnswerTable::TouchRows(const proto::MutationId& mutation) {
 
 Task<> AnswerTable::WhileInProgress(proto::MutationId mutation) {
   while (InProgress(mutation)) co_await done_.Wait();
+}
+
+bool AnswerTable::HasBegun(const proto::MutationId& mutation) {
+  if (InProgress(mutation) || Seen(mutation).refused.contains(mutation.sequence())) return true;
+  const auto answer = store_.View(keys::Answer(mutation.client(), mutation.sequence()));
+  return !answer || answer->has_value();
 }
 
 Task<Result<AnswerTable::Admission>> AnswerTable::Admit(proto::MutationId mutation, proto::Method method) {
@@ -163,7 +170,7 @@ void AnswerTable::Remember(Batch* batch, const proto::MutationId& mutation, prot
   record::Answer answer;
   answer.set_method(method);
   answer.set_body(std::move(response));
-  answer.set_wall_ns(env_.WallNanos());
+  answer.set_wall_ns(store_.age_clock().Read().stamp_ns());
   batch->Put(keys::Answer(client, sequence), answer);
   if (IsOfGateway(mutation)) return ForgetOldest(batch, mutation);
   if (mark == old_mark) return;
@@ -227,7 +234,7 @@ void AnswerTable::KeepUnwritten(const proto::MutationId& mutation, Result<std::s
 }
 
 Task<Status> AnswerTable::Sweep(DutyHandle duty) {
-  const int64_t oldest = env_.WallNanos() - kKeepNanos;
+  const int64_t oldest = store_.age_clock().Read().CutoffNs(Nanos(kKeepNanos));
   for (std::string after;;) {
     Batch batch;
     const auto ended = SweepStep(oldest, &after, &batch);

@@ -19,6 +19,7 @@
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
 #include "proto/security.pb.h"
+#include "proto/snapshot.pb.h"
 #include "proto/trees.pb.h"
 
 namespace picket {
@@ -197,6 +198,7 @@ class AuditRecord final : public RequestRecord {
     if (method_ == proto::BUCKET)
       routine_ = request.As<proto::BucketRequest>().action() == proto::BucketRequest::GET_RULES;
     if (method_ == proto::METADATA_BACKUP) routine_ = request.As<proto::MetadataBackupRequest>().offset() > 0;
+    if (method_ == proto::RESTORE_ENTRY) routine_ = request.As<proto::RestoreEntryRequest>().has_check();
     // An object exists only once it is closed. Its inode connects that line with the one that has its path.
     if (method_ == proto::CREATE) begins_object_ = request.As<proto::CreateRequest>().has_from_s3();
     const auto is_plain = [](const auto& close) { return !close.has_content_tag() && !close.has_closing(); };
@@ -324,6 +326,7 @@ bool IsRoutine(proto::Method method) {
     case proto::PUBLISH_LENGTH:
     case proto::RENEW_HOLDER:
     case proto::RENEW_ATTACHMENT:
+    case proto::NAME_LEASE:
     case proto::OPEN_FILE_REPORT:
     case proto::LOCK_RANGE:
     case proto::TEST_LOCK:

@@ -48,6 +48,7 @@ bool HasScopedKey(const proto::Caller& caller) {
 // A host's attachment is its own, and serves all of its users.
 bool IsAboutOwnAttachment(const RpcRequest& request, const proto::Caller& client) {
   if (client.volume() != 0) return true;  // the attachment is the credential
+  if (request.method == proto::NAME_LEASE) return true;
   // Without a grant, the right to take a volume is that of a user.
   if (request.method == proto::ATTACH && request.As<proto::AttachRequest>().has_volume()) {
     return request.As<proto::AttachRequest>().volume().granted();
@@ -109,6 +110,7 @@ Status CallerGate::Admit(RpcRequest& request) {
   if (!caller) return Fail(caller.error());
   if (PICKET_MUTANT(caller_replaced)) return {};
   caller->set_attachment(claims.caller->attachment());
+  if (claims.caller->has_name_holder()) *caller->mutable_name_holder() = claims.caller->name_holder();
   // AttachmentService::Admit checks this claim, and keeps the request in that volume.
   caller->set_volume(claims.caller->volume());
   if (caller->volume() != 0) caller->set_superuser(true);

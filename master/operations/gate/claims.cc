@@ -26,6 +26,7 @@
 #include "proto/many_names.pb.h"
 #include "proto/metadata_backup.pb.h"
 #include "proto/mirrors.pb.h"
+#include "proto/name_leases.pb.h"
 #include "proto/objects.pb.h"
 #include "proto/operations.pb.h"
 #include "proto/quarantine.pb.h"
@@ -132,6 +133,7 @@ std::optional<std::string_view> UserOfRequest(const RpcRequest& request) {
     case proto::RENEW:
     case proto::RENEW_HOLDER:
     case proto::RENEW_ATTACHMENT:
+    case proto::NAME_LEASE:
     case proto::REFRESH_TOKEN:
     case proto::OPEN_FILE_REPORT:
     case proto::GATEWAYS:

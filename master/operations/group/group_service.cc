@@ -23,6 +23,7 @@ proto::HelloResponse MasterHello(const ClusterSecret& secret, Epoch epoch) {
   response.add_features(proto::HelloResponse::OUTSIDE_TOKENS);
   response.add_features(proto::HelloResponse::BUCKETS);
   response.add_features(proto::HelloResponse::PUBLIC_STATUS);
+  response.add_features(proto::HelloResponse::NAME_LEASES);
   return response;
 }
 

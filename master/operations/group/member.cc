@@ -278,6 +278,7 @@ Task<> Member::Lead() {
   env_.Log(planned ? LogLevel::kInfo : LogLevel::kError, "this master's term is over: " + reason.message);
   if (active_) active_->serving.SetLapsed(true);
   if (reason.code != Code::kStaleEpoch && reason.code != Code::kHistoryLost) {
+    if (active_ && !PICKET_MUTANT(name_resign_waits)) co_await active_->end_name_leases();
     const std::string successor = successor_ ? *successor_ : roster_.BestStandby().value_or("");
     co_await term_->Resign(successor);
     if (!successor.empty()) (void)co_await election_.Ask(successor, /*look_now=*/true);

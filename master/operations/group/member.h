@@ -11,6 +11,7 @@
 #include <string>
 
 #include "common/identity/directory_probe.h"
+#include "common/identity/encryption_watch.h"
 #include "common/obs/metrics.h"
 #include "common/rpc/server.h"
 #include "common/security/peer_gate.h"
@@ -51,6 +52,7 @@ class Member {
     std::function<Task<Result<std::vector<std::string>>>(MasterList, proto::MemberCopyRequest)> fetch_log = {};
     CertificateAuthority* authority = nullptr;
     const MetadataScrubber* scrubber = nullptr;
+    const EncryptionWatch* encryption = nullptr;
   };
   // What the member needs of its term.
   struct Active {
@@ -62,6 +64,7 @@ class Member {
     ChunkService& chunks;
     HotLocations::TermTables tables;
     FragmentLocator* fragments = nullptr;
+    std::function<Task<>()> end_name_leases;  // NameLeaseService::EndLeases
   };
 
   Member(Env& env, MetaStore& store, const ClusterSecret& secret, SecurityView& security, Options options);
@@ -86,6 +89,8 @@ class Member {
   Error ResignForRemoval();
 
   Status CheckActive() const;
+  // REQUIRES: a term.
+  Mono TenureEnd() const { return term_->tenure_end(); }
   void NoteClientRequest() { reachability_.NoteClientRequest(); }
   EtcdMonitor& etcd() { return etcd_; }
   const MemberRoster& roster() const { return roster_; }
@@ -117,7 +122,9 @@ class Member {
   void RegisterTerm(const Active& active);
   proto::HelloResponse Hello() const;
   Task<> AwaitActive(Nanos wait, Responder responder);
-  Result<proto::FailoverResponse> Failover(const Namespace& names, const proto::FailoverRequest& request);
+  // This master's own address if there is nothing to do.
+  Result<std::string> ChooseSuccessor(const Namespace& names, const proto::FailoverRequest& request) const;
+  Task<> Failover(Active active, proto::FailoverRequest request, Responder responder);
   Task<Result<proto::MetadataBackupResponse>> Copy(BackupService* backups, proto::MemberCopyRequest request);
   uint64_t JournalRevision() const;
 

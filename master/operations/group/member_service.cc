@@ -34,8 +34,9 @@ void Member::Register(RpcServer* server) {
 }
 
 void Member::RegisterTerm(const Active& active) {
-  active.server.HandleAtOnce<proto::FAILOVER>(
-      [this, &names = active.names](const auto& request) { return Failover(names, request); });
+  active.server.HandleOrdered<proto::FAILOVER>([this, active](const RpcRequest& raw, Responder responder) {
+    env_.Spawn(Failover(active, std::move(raw.As<proto::FailoverRequest>()), std::move(responder)));
+  });
   active.server.Handle<proto::MEMBER_COPY>(
       [this, backups = &active.backups](auto request, Mono) { return Copy(backups, std::move(request)); });
 }
@@ -99,6 +100,7 @@ proto::GroupStatusResponse Member::GroupStatus() const {
   etcd_.Describe(&status);
   status.set_scrub_failure(Printable(options_.scrubber->Describe()));
   status.set_scrub_delay(options_.scrubber->DescribeDelay());
+  if (options_.encryption != nullptr) *status.mutable_encryption() = options_.encryption->Report();
   for (const auto& trouble : options_.authority->health().Troubles()) status.add_task_troubles(Printable(trouble.text));
   for (const std::string& warning : journal_.endpoints().warnings()) status.add_warnings(warning);
   if (elected_ && term_->slowness())
@@ -131,12 +133,10 @@ proto::GroupStatusResponse Member::GroupStatus() const {
   return status;
 }
 
-Result<proto::FailoverResponse> Member::Failover(const Namespace& names, const proto::FailoverRequest& request) {
+Result<std::string> Member::ChooseSuccessor(const Namespace& names, const proto::FailoverRequest& request) const {
   PICKET_TRY(CheckAccess(names, request));
-  proto::FailoverResponse response;
-  response.set_successor(options_.address);
   if (request.to() == options_.address || (request.epoch() != 0 && request.epoch() < term_->epoch().number))
-    return response;
+    return options_.address;
   const std::string to = request.to().empty() ? roster_.BestStandby().value_or("") : request.to();
   const auto member = roster_.others().find(to);
   const char* const step = "see 'picket admin masters'";
@@ -151,12 +151,30 @@ Result<proto::FailoverResponse> Member::Failover(const Namespace& names, const p
     return Fail(
         Error(Code::kConflict, fmt::format("the master at {} cannot take over: {}", to, why)).WithNextStep(step));
   }
-  successor_ = to;
-  const std::string reason = fmt::format("it has resigned in favour of {} at the request of user '{}'", to,
-                                         Printable(Abbreviated(request.caller().user())));
-  term_->End(Error(Code::kNotActive, reason).WithHolder(to));
-  response.set_successor(to);
-  return response;
+  return to;
+}
+
+Task<> Member::Failover(Active active, proto::FailoverRequest request, Responder responder) {
+  auto to = ChooseSuccessor(active.names, request);
+  // Mounts can return their leases only while this master serves.
+  if (to && *to != options_.address && !PICKET_MUTANT(name_leases_asked_back)) {
+    co_await active.end_name_leases();
+    const Status tenure = term_->CheckTenure();
+    to = tenure ? ChooseSuccessor(active.names, request) : Fail(tenure.error());
+  }
+  Result<proto::FailoverResponse> response;
+  if (to) {
+    response->set_successor(*to);
+  } else {
+    response = Fail(to.error());
+  }
+  if (to && *to != options_.address) {
+    successor_ = *to;
+    const std::string reason = fmt::format("it has resigned in favour of {} at the request of user '{}'", *to,
+                                           Printable(Abbreviated(request.caller().user())));
+    term_->End(Error(Code::kNotActive, reason).WithHolder(*to));
+  }
+  responder.Reply(response);
 }
 
 Task<Result<proto::MetadataBackupResponse>> Member::Copy(BackupService* backups, proto::MemberCopyRequest request) {

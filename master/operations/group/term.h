@@ -56,6 +56,7 @@ class Term final : public Journal, public ReplyGuard {
   uint64_t appended_bytes() const { return appended_bytes_; }
   const Durations& appends() const { return appends_; }
   uint64_t lapses() const { return lapses_; }
+  Mono tenure_end() const { return ended_ ? Mono::min() : tenure_end_; }
 
   Task<Status> Append(const JournalEntry* entry) override;
   Status CheckTenure() const override;

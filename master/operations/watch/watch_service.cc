@@ -156,6 +156,7 @@ Task<Result<proto::WatchResponse>> WatchService::Watch(proto::WatchRequest reque
     const uint64_t failures = failures_;
     std::optional<ParkedWatches::Watch> parked;
     const Status read = Step(request, &position, &response, &parked);
+    for (const proto::WatchEvent& event : response.events()) held_.NoteTold(event.revision());
     if (!PICKET_MUTANT(watch_durable)) PICKET_CO_TRY(co_await store_.ReadBarrier());
     PICKET_CO_TRY(read);
     if (!response.events().empty() || env_.Now() >= until) co_return response;

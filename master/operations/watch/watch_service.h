@@ -7,6 +7,7 @@
 #include "common/rpc/server.h"
 #include "master/metadata/namespace/namespace.h"
 #include "master/operations/watch/event_log.h"
+#include "master/operations/watch/held_changes.h"
 #include "master/operations/watch/inode_log.h"
 #include "master/operations/watch/parked_watches.h"
 
@@ -20,8 +21,8 @@ struct WatchPosition;
 
 class WatchService {
  public:
-  WatchService(Env& env, MetaStore& store, const Namespace& names, EventLog& log)
-      : env_(env), store_(store), names_(names), log_(log), inodes_(store), parked_(env, store) {
+  WatchService(Env& env, MetaStore& store, const Namespace& names, EventLog& log, HeldChanges& held)
+      : env_(env), store_(store), names_(names), log_(log), held_(held), inodes_(store), parked_(env, store) {
     store_.OnFailure([this] { ++failures_; });
   }
 
@@ -43,6 +44,7 @@ class WatchService {
   MetaStore& store_;
   const Namespace& names_;
   EventLog& log_;
+  HeldChanges& held_;
   InodeLog inodes_;
   ParkedWatches parked_;
   uint64_t failures_ = 0;  // of the store, which then uses its undone revisions again

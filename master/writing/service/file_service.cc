@@ -290,6 +290,7 @@ Result<proto::MkdirResponse> FileService::Mkdir(const proto::MkdirRequest& reque
   if (!made) return Fail(made.error());
   proto::MkdirResponse response;
   *response.mutable_status() = files_.StatusOf(*made);
+  PromiseAfterChange(grantor_, request.caller(), *batch, Namespace::ParentId(made->inode), made->inode.name(), &response);
   return response;
 }
 
@@ -349,17 +350,23 @@ Result<proto::RenameResponse> FileService::Rename(const proto::RenameRequest& re
       parent.clear_coding();
     }
   }
+  const NameGrantor::Name old_name{from.directory ? from.directory->id : InodeId(), std::string(from.path.name())};
   auto renamed = names_.Rename(batch, std::move(from), std::move(to), request.overwrite(),
                                request.replace_empty_directory(), *parents);
   if (!renamed) return Fail(renamed.error());
   if (!parents->empty()) IndexCodingPolicies(batch);
   trash_.Restored(batch, &renamed->entry);
   proto::RenameResponse response;
-  if (!renamed->replaced) return response;
-  const InodeId grace_in = Namespace::ParentId(renamed->entry.inode);
-  if (request.keep_replaced()) response.set_kept_inode(Keep(batch, request.caller(), &*renamed->replaced, grace_in));
-  if (response.kept_inode() == 0) {
-    purge_.AddFrom(batch, std::move(*renamed->replaced), grace_in, "it was replaced by a rename");
+  const InodeId directory = Namespace::ParentId(renamed->entry.inode);
+  if (renamed->replaced) {
+    if (request.keep_replaced()) response.set_kept_inode(Keep(batch, request.caller(), &*renamed->replaced, directory));
+    if (response.kept_inode() == 0) {
+      purge_.AddFrom(batch, std::move(*renamed->replaced), directory, "it was replaced by a rename");
+    }
+  }
+  if (GrantsTo(request.caller())) {
+    *response.mutable_promises() =
+        grantor_->ForChange(request.caller(), *batch, {directory, renamed->entry.inode.name()}, old_name);
   }
   return response;
 }
@@ -384,7 +391,11 @@ Result<proto::DeleteResponse> FileService::Delete(const proto::DeleteRequest& re
                     .WithTokens(request.only_inode(), entry->id.value));
   }
   PICKET_TRY(CheckType(*at, request.only_type()));
-  return RulesOfRequest(request).prunes ? DeleteObject(request, &*at, batch) : DeleteEntry(request, &*at, batch);
+  if (RulesOfRequest(request).prunes) return DeleteObject(request, &*at, batch);
+  const NameGrantor::Name name{Namespace::ParentId(entry->inode), entry->inode.name()};
+  auto response = DeleteEntry(request, &*at, batch);
+  if (response) PromiseAfterChange(grantor_, request.caller(), *batch, name.directory, name.name, &*response);
+  return response;
 }
 
 Result<proto::DeleteResponse> FileService::DeleteEntry(const proto::DeleteRequest& request, Resolved* at, Batch* batch) {
@@ -492,8 +503,11 @@ Status FileService::AppendStatus(const proto::StatRequest& request, const Result
 
 Result<std::string> FileService::Stat(const proto::StatRequest& request) {
   std::string status;
-  PICKET_TRY(AppendStatus(request, CheckAccess(names_, request), proto::StatResponse::kStatusFieldNumber, &status));
-  return Serialized(proto::StatResponse(), std::move(status));
+  const auto at = CheckAccess(names_, request);
+  PICKET_TRY(AppendStatus(request, at, proto::StatResponse::kStatusFieldNumber, &status));
+  proto::StatResponse response;
+  if (GrantsTo(request.caller())) *response.mutable_promises() = grantor_->ForLookup(request.caller(), *at);
+  return Serialized(std::move(response), std::move(status));
 }
 
 Result<std::string> FileService::StatMany(const proto::StatManyRequest& request) {
@@ -509,6 +523,10 @@ Result<std::string> FileService::StatMany(const proto::StatManyRequest& request)
     auto at = CheckStat(names_, request.caller(), path, last.first, last.second);
     outcome.clear();
     Status found = AppendStatus(plain, at, proto::NameOutcome::kStatusFieldNumber, &outcome);
+    if (found && GrantsTo(request.caller())) {
+      const proto::Promises promises = grantor_->ForLookup(request.caller(), *at);
+      AppendField(proto::NameOutcome::kPromisesFieldNumber, promises.SerializeAsString(), &outcome);
+    }
     if (at && at->is_shortcut()) last = {std::move(*at), path};
     if (store_.has_missed()) continue;
     if (!found && IsRetryable(found.error().code)) return Fail(std::move(found).error());
@@ -550,6 +568,7 @@ Result<std::string> FileService::List(const proto::ListRequest& request) {
                                         proto::ListResponse::kEntriesFieldNumber, &entries);
     if (!more) return Fail(more.error());
     response.set_more(*more);
+    if (GrantsTo(request.caller())) *response.mutable_promises() = grantor_->ForListing(request.caller(), *entry, entries);
     return Serialized(std::move(response), std::move(entries));
   }
   return ListOf(names_.List(*entry, request.start_after(), limit + 1), limit);

@@ -49,6 +49,7 @@ class FileService {
 
   // Before server->Start. Registers the calls of LinkService too.
   void Register(RpcServer* server);
+  void SetNameGrantor(NameGrantor* grantor) { links_.SetNameGrantor(grantor_ = grantor); }
 
   // Checks the request, except for its fences, and adds the deletion to the batch.
   Result<proto::DeleteResponse> Delete(const proto::DeleteRequest& request, Batch* batch);
@@ -118,6 +119,7 @@ class FileService {
   Result<std::string> StatMany(const proto::StatManyRequest& request);
   // The status of what the path names, as that field of a message.
   Status AppendStatus(const proto::StatRequest& request, const Result<Resolved>& at, int number, std::string* message);
+  bool GrantsTo(const proto::Caller& caller) const { return grantor_ != nullptr && NameGrantor::IsAskedBy(caller); }
   Result<std::string> Access(const proto::AccessRequest& request);
   Result<std::string> List(const proto::ListRequest& request);
   bool MayLookEmpty(const proto::ListRequest& request) const;
@@ -158,6 +160,7 @@ class FileService {
   RemovalWatch removals_;
   Options options_;
   LinkService links_;
+  NameGrantor* grantor_ = nullptr;
 };
 
 }  // namespace picket

@@ -82,6 +82,8 @@ Result<proto::CreateResponse> FileService::Create(const proto::CreateRequest& re
   if (!created) return Fail(created.error());
   proto::CreateResponse response;
   *response.mutable_status() = files_.StatusOf(created->entry);
+  const record::Inode& made = created->entry.inode;
+  PromiseAfterChange(grantor_, request.caller(), *batch, Namespace::ParentId(made), made.name(), &response);
   response.set_generation(created->session.generation.value);
   if (request.publish_at_close()) *response.mutable_name_state() = NameStateOf(*at, store_.next_revision());
   response.set_mode(created->session.mode);

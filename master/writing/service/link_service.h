@@ -7,6 +7,7 @@
 #include "master/metadata/txn/change.h"
 #include "master/writing/files/file_layout.h"
 #include "master/writing/files/kept_files.h"
+#include "master/writing/files/name_grantor.h"
 #include "master/writing/files/open_files.h"
 #include "proto/attachments.pb.h"
 #include "proto/links.pb.h"
@@ -31,6 +32,7 @@ class LinkService {
 
   // Before server->Start.
   void Register(RpcServer* server);
+  void SetNameGrantor(NameGrantor* grantor) { grantor_ = grantor; }
 
  private:
   Result<proto::NewNameResponse> MakeNode(const proto::MakeNodeRequest& request, Batch* batch);
@@ -47,6 +49,7 @@ class LinkService {
   const KeptFiles kept_;
   const FileLayout defaults_;
   const ServerTable* servers_;
+  NameGrantor* grantor_ = nullptr;
 };
 
 }  // namespace picket

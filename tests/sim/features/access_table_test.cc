@@ -166,6 +166,7 @@ const AccessRow kAccessRows[] = {
     {proto::RELEASE, "Release", "$S", kOwnerOnly, Given::kLock},
     {proto::RENEW, "Renew", "holder: 7 sessions { inode: $I }", kOwnerOnly, Given::kLock},
 
+    {proto::NAME_LEASE, "NameLease", "wish: RETURN", kAnybody},
     {proto::ATTACH, "Attach", "", kAnybody},
     {proto::RENEW_ATTACHMENT, "RenewAttachment", "", kAnybody, Given::kMount},
     {proto::DETACH, "Detach", "", kAnybody, Given::kMount},
@@ -227,6 +228,8 @@ const AccessRow kAccessRows[] = {
     {proto::USER_LIMIT, "UserLimit", "limit { user: 'eve' weight: 2 }", kSuperuserOnly},
     {proto::REPAIR_STATUS, "RepairStatus", "", kAnybody},
     {proto::NEW_FILE_GROUP, "NewFileGroup", "", kAnybody},
+    {proto::AGE_CLOCK, "AgeClock", "", kAnybody},
+    {proto::AGE_CLOCK, "AgeClock", "action: ACCEPT force: true", kSuperuserOnly},
     {proto::NEW_FILE_GROUP, "NewFileGroup", "from_directory: true", kSuperuserOnly},
     {proto::SAFE_MODE, "SafeMode", "action: GET", kAnybody},
     {proto::SAFE_MODE, "SafeMode", "action: ENTER", kSuperuserOnly},

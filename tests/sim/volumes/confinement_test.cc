@@ -2,8 +2,10 @@
 #include <map>
 #include <set>
 
+#include "common/rpc/error_proto.h"
 #include "master/metadata/store/keys.h"
 #include "proto/links.pb.h"
+#include "proto/many_names.pb.h"
 #include "proto/snapshot.pb.h"
 #include "proto/trees.pb.h"
 #include "tests/sim/volumes/volume_scene.h"
@@ -30,6 +32,8 @@ const std::vector<ConfinedSample>& ConfinedSamples() {
       {STAT, "path: '$D/missing'"},
       {STAT, "path: '$F/below'"},
       {STAT, "path: '$P'"},
+      {STAT_MANY, "paths: '$F' paths: '$D/missing' paths: '$P'", false},
+      {NAME_LEASE, "root: $H wish: RETURN", false},
       {ACCESS, "path: '$F' rights: 4"},
       {LIST, "path: '$D'"},
       {LIST, "path: '$D/.snapshot'"},
@@ -80,7 +84,6 @@ const std::vector<ConfinedSample>& ConfinedSamples() {
       {RENAME, "from: '$V/own' to: '$D' into_directory: true"},
       {DELETE, "path: '$F' skip_trash: true"},
       {DELETE, "path: '$D' recursive: true"},
-      {WATCH, "path: '$D'"},
       {DETACH, "attachment: $T"},
   };
   return kSamples;
@@ -171,6 +174,9 @@ class Confinement : public VolumeScene, public testing::WithParamInterface<bool>
           EXPECT_TRUE(report.ParseFromString(reply->body) && report.changed().empty());
         } else if (proto::RenewResponse renewal; sample.method == proto::RENEW) {
           EXPECT_TRUE(renewal.ParseFromString(reply->body) && renewal.lost_inodes_size() == 1);
+        } else if (proto::ManyNamesResponse many; sample.method == proto::STAT_MANY) {
+          EXPECT_TRUE(many.ParseFromString(reply->body) && many.outcomes_size() == 3);
+          for (const auto& outcome : many.outcomes()) EXPECT_EQ(VerdictOf(FromProto(outcome.error())), "outside");
         }
       }
     }
@@ -226,7 +232,6 @@ TEST_P(Confinement, AnotherVolumeOfTheSameHostIsOutOfReach) {
 TEST_P(Confinement, NoSampleIsRefusedInsideTheVolume) {
   const Values values = Furnish(mount_, "/volumes/v/data/d").front();
   for (const ConfinedSample& sample : ConfinedSamples()) {
-    if (sample.method == proto::WATCH) continue;  // a mount watches only all inodes
     const std::string text = Expand(sample.request, values);
     EXPECT_NE(CodeOf(Send(mount_, sample.method, text)), Code::kPermissionDenied) << text << ": " << said_;
   }
@@ -306,12 +311,12 @@ TEST_P(Confinement, NothingLeavesForTheTrash) {
 
 TEST_P(Confinement, AMountThatHasEndedReadsNothing) {
   const uint64_t file = InodeOf("/volumes/v/data/own");
-  ASSERT_EQ(Try(mount_, proto::WATCH, "path: 'at:*'"), "ok");
+  ASSERT_EQ(Try(mount_, proto::NAME_LEASE), "ok");
   ASSERT_EQ(Volume(ann_, "REVOKE", "v", "id: 'pod'"), "ok");
   EXPECT_EQ(Try(mount_, proto::STAT, "path: '/volumes/v/data/own'"), "STALE_ATTACHMENT");
   EXPECT_THAT(said_, HasSubstr("revoked by user 'ann'"));
   EXPECT_EQ(Try(mount_, proto::GET_FILE, fmt::format("inode: {}", file)), "STALE_ATTACHMENT");
-  EXPECT_EQ(Try(mount_, proto::WATCH, "path: 'at:*'"), "STALE_ATTACHMENT");
+  EXPECT_EQ(Try(mount_, proto::NAME_LEASE), "STALE_ATTACHMENT");
 }
 
 }  // namespace

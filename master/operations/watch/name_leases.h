@@ -1,0 +1,164 @@
+// The mounts that cache names: their leases, promises and recalls (docs/protocol/namespace.md, "Name leases").
+//
+// I1021  A recalled promise stands until its holder has confirmed that, has returned its lease, or is forgotten.
+// I1023  A lease ends at most kLease after the oldest change that waits for it. If one waits then, its holder is
+//        forgotten. Nothing else forgets a holder whose lease is running.
+// All of it is only in memory. Runs on the master's executor.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "common/env/peer.h"
+#include "common/env/sync.h"
+#include "master/operations/watch/attribute_notices.h"
+#include "master/operations/watch/busy_directories.h"
+#include "master/operations/watch/held_changes.h"
+#include "master/operations/watch/name_promises.h"
+#include "master/operations/watch/wait_charges.h"
+
+namespace picket {
+
+class MetricsPage;
+
+class NameLeases {
+ public:
+  // With the round trip and the sync, a change that waits for a dead mount still takes less than a second.
+  static constexpr Nanos kLease = 950ms;
+  static constexpr Nanos kForgetSilentAfter = 1min;
+  static constexpr size_t kMaxPromises = 1'000'000;
+  static constexpr size_t kMaxPromisesOfHolder = 16'384;
+  static constexpr size_t kMaxHolders = 16'384;
+  static constexpr size_t kMaxHoldersOfAccount = 1024;
+  // Unconfirmed recalls. From the first number on, a poll is answered and only what ends a promise is added. From the
+  // second on, the holder gets no promises. The third counts like a change that waits.
+  static constexpr size_t kManyRecalls = 256;
+  static constexpr size_t kRecallsThatStopGrants = 4096;
+  static constexpr size_t kMaxRecalls = 32'768;
+
+  // Who may use a holder's ID.
+  struct Owner {
+    Role role = Role::kPlaintext;
+    std::string principal;
+    uint64_t volume = 0;
+    bool operator==(const Owner&) const = default;
+  };
+  struct Account {
+    WaitCharges charges;
+    size_t holders = 0;
+  };
+  struct Recall {
+    InodeId directory;
+    std::string name = {};  // empty: the entries
+    InodeId inode = {};     // what has lost its name
+    bool pruned = false;
+    uint64_t number = 0;
+  };
+  struct Wait {
+    uint64_t recall = 0;
+    Mono since;
+    HeldChanges::Id change = 0;  // 0: none
+    bool charged = false;
+  };
+  struct Holder {
+    explicit Holder(Env& env) : woken(env) {}
+
+    uint64_t id = 0;
+    Owner owner;
+    Account* account = nullptr;  // null once it is forgotten
+    Mono heard;
+    uint64_t sequence = 0;  // of its latest poll
+    Signal woken;
+
+    std::optional<Mono> lease_end;  // unset: returned
+    Mono renew_at;
+    uint64_t first_period = 0;
+
+    uint64_t cursor = 0;  // the number of the latest recall or notice
+    uint64_t confirmed = 0;
+    uint64_t urgent = 0;  // the latest that ends a poll
+    uint64_t moves_lost = 0;
+    std::deque<Recall> recalls;
+    std::deque<Wait> waits;
+    std::optional<ScopedTimer> lapse;  // at `lease_end`, while there are waits
+    AttributeNotices notices;
+    std::vector<InodeId> root_and_above;
+
+    bool HasNews() const { return urgent > confirmed || recalls.size() >= kManyRecalls; }
+  };
+
+  NameLeases(Env& env, MetaStore& store) : env_(env), held_(env, store) {}
+  NameLeases(const NameLeases&) = delete;
+
+  // ---- holders
+  // `account` is the principal with its address. kQuotaExceeded if there are too many.
+  Result<std::shared_ptr<Holder>> Add(Owner owner, const std::string& account);
+  std::shared_ptr<Holder> Find(uint64_t id) const;
+  void Forget(Holder& holder);
+  void SetRoot(Holder& holder, std::vector<InodeId> root_and_above);
+  const std::map<uint64_t, std::shared_ptr<Holder>>& holders() const { return holders_; }
+  // Those that may know a directory's name without a promise, and so learn of all moves and lost rights.
+  const std::set<uint64_t>& unsure() const { return unsure_; }
+  // Appends those whose root is at or below the directory.
+  void AddHoldersBelow(InodeId directory, std::vector<uint64_t>* holders) const;
+  // Forgets silent holders, and makes the others keep to their shares.
+  void Sweep();
+
+  // ---- leases
+  bool IsBanned(const Holder& holder) const;
+  // To kLease from now, or as far as `limit` and the waiting changes allow.
+  void Prolong(Holder& holder, Mono limit);
+  void Return(Holder& holder);
+  void Confirm(Holder& holder, uint64_t cursor, uint64_t first_period);
+  Mono LastLeaseEnd() const;
+
+  // ---- promises; each returns whether it has granted one
+  bool PromiseEntries(Holder& holder, InodeId directory);
+  // `needed`: the holder's kernel has the name already, so no limit refuses it.
+  bool PromiseName(Holder& holder, InodeId directory, std::string_view name, bool is_directory, uint64_t period,
+                   bool needed = false);
+  NamePromises& promises() { return promises_; }
+  BusyDirectories& busy() { return busy_; }
+  HeldChanges& held() { return held_; }
+
+  // ---- for a batch that is about to be staged
+  // Recalls the holder's promise on what `recall` names. Afterwards the batch must be passed to AwaitRecalls.
+  void Break(Holder& holder, Recall recall);
+  // Tells an unsure holder of a directory that has lost its name.
+  void TellOfMove(Holder& holder, Recall recall);
+  // Holds the batch for each of these that has a running lease, and forgets those whose lease has run out.
+  void AwaitRecalls(const Batch& batch, const std::set<uint64_t>& holders);
+  // Starts to forget a holder that lets too much pile up. `holder` may be destroyed.
+  void LimitBacklog(Holder& holder);
+
+  void Measure(MetricsPage* page) const;
+
+ private:
+  bool MayGrant(const Holder& holder) const;
+  size_t Share() const;
+  void KeepToShare(Holder& holder, size_t most_recalls);
+  void AddRecall(Holder& holder, Recall recall, NamePromises::Row* promise);
+  void EndWaits(Holder& holder, uint64_t cursor);
+  void WatchLapse(Holder& holder);
+  void Lapse(Holder& holder);
+
+  Env& env_;
+  HeldChanges held_;
+  NamePromises promises_;
+  BusyDirectories busy_;
+  std::map<std::string, Account> accounts_;
+  std::map<uint64_t, std::shared_ptr<Holder>> holders_;
+  std::set<uint64_t> unsure_;
+  std::set<std::pair<InodeId, uint64_t>> below_;  // each holder's root_and_above
+  uint64_t recalls_ = 0;
+  uint64_t lapses_ = 0;
+  uint64_t bans_ = 0;
+};
+
+}  // namespace picket

@@ -1,0 +1,39 @@
+// How long the mounts of one principal and address have made others wait lately (I1028). Pure.
+#pragma once
+
+#include <algorithm>
+
+#include "common/env/env.h"
+
+namespace picket {
+
+class WaitCharges {
+ public:
+  static constexpr Nanos kFreeWait = 20ms;
+  static constexpr Nanos kAllowance = 3s;
+  static constexpr Nanos kPeriod = 1min;  // of the allowance, and of a ban
+
+  // Time during which several changes have waited counts once. Returns whether this begins a ban.
+  bool Charge(Mono since, Mono now) {
+    const Mono from = std::max(since + kFreeWait, charged_until_);
+    if (now <= from || IsBanned(now)) return false;
+    if (now >= period_end_) {
+      period_end_ = now + kPeriod;
+      charged_ = {};
+    }
+    charged_ += now - from;
+    charged_until_ = now;
+    if (charged_ < kAllowance) return false;
+    period_end_ = now + kPeriod;
+    return true;
+  }
+  bool IsBanned(Mono now) const { return charged_ >= kAllowance && now < period_end_; }
+  bool IsClear(Mono now) const { return now >= period_end_; }
+
+ private:
+  Nanos charged_{};
+  Mono charged_until_ = Mono::min();
+  Mono period_end_ = Mono::min();
+};
+
+}  // namespace picket

@@ -1,0 +1,41 @@
+// What the handlers of names ask of the name leases, which are built after them. Each call belongs into the step that
+// has read or changed the names, after the caller's rights were checked. Runs on the master's executor.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "master/metadata/namespace/namespace.h"
+
+namespace picket {
+
+class NameGrantor {
+ public:
+  struct Name {
+    InodeId directory;
+    std::string name;
+  };
+
+  virtual ~NameGrantor() = default;
+
+  static bool IsAskedBy(const proto::Caller& caller) { return caller.name_holder().period() != 0; }
+
+  // REQUIRES: the target exists.
+  virtual proto::Promises ForLookup(const proto::Caller& caller, const Resolved& at) = 0;
+  // `page` is a serialised ListResponse.
+  virtual proto::Promises ForListing(const proto::Caller& caller, const Entry& directory, std::string_view page) = 0;
+  // For a complete batch that is staged next. It adds or removes `name`, and in a rename removes `from`.
+  virtual proto::Promises ForChange(const proto::Caller& caller, const Batch& batch, const Name& name,
+                                    const std::optional<Name>& from) = 0;
+};
+
+// `grantor` may be null.
+template <class Response>
+void PromiseAfterChange(NameGrantor* grantor, const proto::Caller& caller, const Batch& batch, InodeId directory,
+                        std::string_view name, Response* response) {
+  if (grantor == nullptr || !NameGrantor::IsAskedBy(caller)) return;
+  *response->mutable_promises() = grantor->ForChange(caller, batch, {directory, std::string(name)}, std::nullopt);
+}
+
+}  // namespace picket
