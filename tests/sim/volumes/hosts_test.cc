@@ -93,6 +93,16 @@ TEST_F(VolumeHosts, ItsTokensOpenNoOtherChunk) {
   EXPECT_NE(AskServer(node1_, read), "ok");
 }
 
+TEST_F(VolumeHosts, ARepeatedRecoveryShowsNoFileOutside) {
+  const Actor mount = Attach(node1_, Granted());
+  Put(mount, "/volumes/v/data/f", "own");
+  Put(bob_, "/out/f", "secret");
+  const std::string same = " mutation { client: 77 sequence: 1 }";
+  EXPECT_EQ(Try(mount, proto::RECOVER_LEASE, "path: '/volumes/v/data/f'" + same), "ok");
+  EXPECT_EQ(Try(mount, proto::RECOVER_LEASE, "path: '/volumes/v/data/f'" + same), "ok");
+  EXPECT_EQ(Try(mount, proto::RECOVER_LEASE, "path: '/out/f'" + same), "outside");
+}
+
 TEST_F(VolumeHosts, ASessionOutlastsTheScansForUnknownUsers) {
   const Actor mount = Attach(node1_, Granted());
   const Session session = BeginFile(mount, "/volumes/v/data/open");
