@@ -16,6 +16,9 @@ class Together final : public Workload {
     for (auto& part : parts_) all.push_back(Part(part.get(), env, fs, client));
     (void)co_await WhenAll<bool>(env, std::move(all));
   }
+  void StoreOpened(MetaStore* store) override {
+    for (auto& part : parts_) part->StoreOpened(store);
+  }
   void ProcessEnded(size_t client) override {
     for (auto& part : parts_) part->ProcessEnded(client);
   }

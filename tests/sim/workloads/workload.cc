@@ -9,7 +9,7 @@ namespace picket::sim {
 namespace {
 
 using Maker = std::unique_ptr<Workload> (*)(const Surroundings&);
-constexpr std::array<std::pair<std::string_view, Maker>, 15> kAll = {{
+constexpr std::array<std::pair<std::string_view, Maker>, 16> kAll = {{
     {"write_read", MakeWriteRead},
     {"namespace_mix", MakeNamespaceMix},
     {"contest", MakeContest},
@@ -25,6 +25,7 @@ constexpr std::array<std::pair<std::string_view, Maker>, 15> kAll = {{
     {kGuardWorkload, MakeGuardedJobs},
     {kRoomWorkload, MakeRoom},
     {kVolumeWorkload, MakeVolumes},
+    {kRenameWorkload, MakeRenames},
 }};
 
 }  // namespace

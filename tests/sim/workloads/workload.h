@@ -14,6 +14,10 @@
 #include "tests/sim/world/node.h"
 #include "tests/sim/world/world.h"
 
+namespace picket {
+class MetaStore;
+}  // namespace picket
+
 namespace picket::sim {
 
 // The chunkservers that have lost something for good, so far.
@@ -36,6 +40,7 @@ struct Surroundings {
   uint64_t chunk_size = 1 << 20;
   const Harm* harm = nullptr;
   std::vector<std::string> gateways = {};  // their hosts
+  bool calm = false;                       // the network and the disks are fast, and no fault but the death of a client comes
 };
 
 class Workload {
@@ -44,6 +49,8 @@ class Workload {
   // The work of client number `client`, from now to the end of its process; ends soon after Stop.
   // `fs` lives as long as the process.
   virtual Task<> Work(Env* env, FileSystem* fs, size_t client) = 0;
+  // A master has opened its metadata.
+  virtual void StoreOpened(MetaStore* /*store*/) {}
   // The client's process is ending. Its tasks are gone, and `fs` still lives.
   virtual void ProcessEnded(size_t /*client*/) {}
   // Operations under way end, no new ones begin.
@@ -71,6 +78,7 @@ std::unique_ptr<Workload> MakeGatewayStreams(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeMounts(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeRoom(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeVolumes(const Surroundings& surroundings);
+std::unique_ptr<Workload> MakeRenames(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeFencedJobs(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeGuardedJobs(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeInterfaces(const Surroundings& surroundings);
@@ -85,6 +93,8 @@ inline constexpr std::string_view kMountWorkload = "mounts";
 inline constexpr std::string_view kRoomWorkload = "room";
 // It has the same needs, and runs only where it is named.
 inline constexpr std::string_view kVolumeWorkload = "volumes";
+// The same holds for this one. Every fourth seed of it is calm.
+inline constexpr std::string_view kRenameWorkload = "renames";
 // Its short locks are made for faults of clients and masters, and it runs only where it is named.
 inline constexpr std::string_view kJobWorkload = "fenced_jobs";
 // The same holds for this one.

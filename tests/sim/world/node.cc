@@ -57,7 +57,8 @@ void Node::Die(Death death) {
   world_.Mix(uint64_t{index_} ^ (death == Death::kPower ? 0xdead'0000ull : 0xdead'1111ull));
   net_->OnCrash(death == Death::kPower);
   fs_->OnCrash();
-  alive_ = paused_ = parked_ = false;
+  alive_ = paused_ = parked_ = clock_stands_ = false;
+  clock_stopped_at_.reset();
   condemned_.reset();
   ++incarnation_;
 
@@ -100,11 +101,25 @@ void Node::Pause() {
   paused_ = true;
 }
 
+void Node::PauseWithClockAt(Mono time) {
+  if (!alive_) return;
+  Pause();
+  world_.Note(this, LogLevel::kInfo, "its clock stops");
+  clock_stopped_at_ = time;
+  clock_stands_ = true;
+}
+
 void Node::Resume() {
   if (!paused_) return;
   world_.Note(this, LogLevel::kInfo, "resumes");
   world_.Mix(uint64_t{index_} ^ 0xbb00ull);
   paused_ = false;
+  if (clock_stands_) {
+    local_base_ = Now().time_since_epoch();
+    world_base_ = world_.now();
+    clock_stands_ = false;
+    for (auto& [id, timer] : timers_) Arm(id, timer.when);
+  }
   ReleaseHeld();
 }
 

@@ -81,6 +81,10 @@ class Node final : public Env {
   // SIGSTOP and SIGCONT: tasks and timers wait; the kernel goes on taking bytes.
   void Pause();
   void Resume();
+  // Pause, during which the monotonic clock stays at that time, as in a virtual machine. REQUIRES: it is not past.
+  void PauseWithClockAt(Mono time);
+  // The latest such time of this incarnation.
+  std::optional<Mono> clock_stopped_at() const { return clock_stopped_at_; }
   // One of its tasks is on the stack.
   bool running() const { return running_; }
   // Parks the running step for a read (env.h). The step ends at once, and the time passes afterwards.
@@ -95,7 +99,7 @@ class Node final : public Env {
   // Env.
   void Post(Fn fn) override;
   bool parked() const override { return parked_; }
-  Mono Now() override { return Mono(ToLocal(world_.now())); }
+  Mono Now() override { return clock_stands_ ? clock_stopped_at_.value_or(Mono()) : Mono(ToLocal(world_.now())); }
   int64_t WallNanos() override;
   uint64_t Random() override { return rng_.Next(); }
   std::string RandomBytes(size_t n) override;
@@ -158,6 +162,8 @@ class Node final : public Env {
   Nanos world_base_{};
   Nanos local_base_{};
   Nanos wall_offset_{};
+  std::optional<Mono> clock_stopped_at_;
+  bool clock_stands_ = false;
 
   std::map<TimerId, Timer> timers_;
   TimerId next_timer_ = 1;

@@ -33,7 +33,7 @@ def _check_old_names(history: History, violations: Violations) -> None:
         if not earlier or history.restored_between(earlier.begin, use.answered):
             continue
         if (late := use.result["begun"] - earlier.answered) > 0:
-            violations.add("old-name", use.path, f"a {use.args['how']} that began {late:.3f} s after the rename had "
+            violations.add("old-name", use.path, f"the {use.args['how']} that began {late:.3f} s after the rename had "
                                                  f"returned reached the old inode: {use}", earlier, use)
     for old in history.of("old_getcwd"):
         violations.add("old-getcwd", old.path, f"a working directory has kept its old path: {old}", old)
