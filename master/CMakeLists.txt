@@ -20,7 +20,7 @@ list(REMOVE_ITEM master_sources ${etcd_sources})
 picket_library(picket_master
   SOURCES ${master_sources}
   COLD_FOLDERS . options metadata chunks writing upkeep operations tools
-    writing/recovery writing/guards writing/volumes upkeep/coding upkeep/gc operations/admin operations/archive operations/disaster
+    writing/recovery writing/guards writing/volumes writing/mirrors upkeep/coding upkeep/gc operations/admin operations/archive operations/disaster
     operations/group operations/health operations/machines operations/security operations/status operations/watch
   LINK picket_audit picket_etcd picket_env picket_rpc picket_rpc_metrics picket_proto picket_identity picket_security picket_peer_gate leveldb::leveldb fmt::fmt)
 

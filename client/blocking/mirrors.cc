@@ -2,8 +2,10 @@
 #include <utility>
 
 #include "client/blocking/error_map.h"
+#include "client/blocking/mirror_calls.h"
 #include "client/blocking/name_calls.h"
-#include "proto/mirrors.pb.h"
+#include "client/core/coding_calls.h"
+#include "proto/quota.pb.h"
 
 namespace picket::client {
 namespace {
@@ -17,13 +19,60 @@ picket::Error TooOldForMirrors(const std::string& what) {
 }
 
 Task<picket::Result<proto::MirrorResponse>> CallMirror(FileSystem* files, proto::MirrorRequest request) {
-  const bool changes = request.action() != proto::MirrorRequest::LIST;
+  const bool changes = request.action() != proto::MirrorRequest::LIST &&
+                       request.action() != proto::MirrorRequest::LIST_SETTINGS &&
+                       request.action() != proto::MirrorRequest::GET_DORMANT;
   auto response = co_await files->ChangeIf<proto::MirrorResponse>(changes, proto::MIRROR, request);
-  if (response || response.error().code != Code::kUnsupported) co_return response;
+  if (response || response.error().code != Code::kUnsupported || request.action() > proto::MirrorRequest::FORGET) {
+    co_return response;
+  }
   co_return Fail(TooOldForMirrors("keep records of mirrors"));
 }
 
+template <class Response, class Make>
+Result<Response> RunOnLoopOf(Client& client, const std::string& path, Make make) {
+  if (const auto valid = CheckText("path", path); !valid) return PublicFailure(valid.error());
+  auto response = dynamic_cast<NameCalls&>(client).client_loop().Run<picket::Result<Response>>(std::move(make));
+  if (!response) return PublicFailure(response.error());
+  return std::move(*response);
+}
+
 }  // namespace
+
+Result<proto::MirrorResponse> CallMaster(Client& client, const proto::MirrorRequest& request) {
+  return RunOnLoopOf<proto::MirrorResponse>(client, request.path(),
+                                            [&](FileSystem& files) { return CallMirror(&files, request); });
+}
+
+Result<proto::XattrResponse> CallMaster(Client& client, const proto::XattrRequest& request) {
+  return RunOnLoopOf<proto::XattrResponse>(client, request.path(),
+                                           [&](FileSystem& files) { return files.Xattr(request); });
+}
+
+Result<proto::GuardResponse> CallMaster(Client& client, const proto::GuardRequest& request) {
+  return RunOnLoopOf<proto::GuardResponse>(client, request.path(),
+                                           [&](FileSystem& files) { return files.Guard(request); });
+}
+
+Result<> SetWireAcl(Client& client, const std::string& path, const proto::Acl& acl) {
+  return OutcomeOf(client.ChangeAcl(path, AclChange::kSet, PublicAcl(acl)));
+}
+
+Result<> SetWireCoding(Client& client, const std::string& path, const std::optional<proto::CodingPolicy>& policy) {
+  const auto set = [&](FileSystem& files) { return SetCodingPolicy(&files, path, policy); };
+  return OutcomeOf(RunOnLoopOf<proto::CodingResponse>(client, path, set));
+}
+
+Result<uint32_t> DefaultReplication(Client& client, const std::string& path) {
+  proto::QuotaRequest request;
+  request.set_path(path);
+  const auto list = [&](FileSystem& files) {
+    return files.ChangeIf<proto::QuotaResponse>(false, proto::QUOTA, request);
+  };
+  const auto response = RunOnLoopOf<proto::QuotaResponse>(client, path, list);
+  if (!response) return std::unexpected(response.error());
+  return response->default_replication();
+}
 
 Result<std::vector<MirrorEnd>> NameCalls::ListMirrors(std::string_view path) {
   proto::MirrorRequest request;

@@ -19,6 +19,7 @@ namespace picket::client {
 class NameCalls : public Client {
  public:
   explicit NameCalls(std::shared_ptr<ClientLoop> loop) : loop_(std::move(loop)) {}
+  ClientLoop& client_loop() const { return *loop_; }
 
   Result<ListPage> List(std::string_view path, std::string_view start_after, uint32_t limit) final;
   Result<> ForEachEntry(std::string_view path, const std::function<void(FileStatus&&)>& visit) final;
@@ -47,6 +48,7 @@ class NameCalls : public Client {
   Result<FileStatus> ChangeAcl(std::string_view path, AclChange change, const std::vector<AclEntry>& entries,
                                const Conditions& conditions) final;
   Result<NewFileGroup> NewFileGroupRule(std::optional<NewFileGroup> rule) final;
+  Result<ClockStatus> SafeClock(ClockAction action) final;
   Result<WatchPage> Watch(std::string_view path, const WatchOptions& options) final;
   Result<FileStatus> MakeNode(std::string_view path, const SpecialFile& special, const NodeOptions& options) final;
   Result<FileStatus> Link(std::string_view existing, std::string_view path, bool overwrite) final;

@@ -111,8 +111,8 @@ Writing::Writing(Env& env, const MasterOptions& o, Metadata& m, Chunks& c, const
       snapshots(env, m.store, m.changes, m.names, sessions, recover, o.max_snapshots, &suspender),
       snapshot_scheduler(env, m.store, m.changes, m.names, snapshots),
       entry_restorer(m.changes, m.names, sessions, c.chunks, goals, CopyOnWrite(&copier)),
-      chunk_service(env, m.store, m.changes, m.names, sessions, c.chunks, c.view, add_chunk, granter, standing,
-                    commit_seal, &copier, &c.keys),
+      chunk_service(m.store, m.changes, m.names, sessions, c.chunks, c.view, add_chunk, granter, standing, commit_seal,
+                    &copier, &c.keys),
       tokens(m.store, m.names, sessions, c.chunks, giver, c.keys),
       lease_service(env, m.store, m.changes, m.names, sessions, files, recoverer),
       streams(env, m.store, m.changes, m.names, sessions, files, c.chunks, c.view, reserved, recoverer,
@@ -125,7 +125,9 @@ Writing::Writing(Env& env, const MasterOptions& o, Metadata& m, Chunks& c, const
       attachment_reaper(env, m.names, sessions, recoverer, attachments, range_locks, held_locks,
                         KeptFiles(m.store, m.names, purge),
                         [this](const record::Attachment& row) { return upcalls_->ReasonToDetach(row); }),
-      volumes(env, m.changes, m.names, attachments, purge, {o.default_replication, o.default_chunk_size}) {
+      volumes(env, m.changes, m.names, attachments, purge, {o.default_replication, o.default_chunk_size}),
+      dormant_settings(env, m.changes, m.names, sessions, volumes.holders(), c.servers) {
+  mirrors.ServeSettingsWith(std::bind_front(&DormantSettings::Serve, &dormant_settings));
   attachment_service.SetVolumes(std::bind_front(&VolumeHolders::Attach, &volumes.holders()));
   files.SetReplaceGuard(&replace_guard);
   chunk_service.set_read_grace(purge.configured_grace());

@@ -29,6 +29,7 @@
 #include "master/writing/leases/grant.h"
 #include "master/writing/leases/lease_giver.h"
 #include "master/writing/leases/standing_grant.h"
+#include "master/writing/mirrors/dormant_settings.h"
 #include "master/writing/objects/object_expiry.h"
 #include "master/writing/objects/object_service.h"
 #include "master/writing/objects/upload_expiry.h"
@@ -148,6 +149,7 @@ class Writing {
   OpenFileReports open_file_reports;
   AttachmentReaper attachment_reaper;
   VolumeService volumes;
+  DormantSettings dormant_settings;
 };
 
 }  // namespace picket

@@ -105,7 +105,7 @@ FOLDERS = {
     "master/": "options metadata chunks writing upkeep operations tools".split(),
     "master/metadata/": "database store txn tasks events namespace".split(),
     "master/chunks/": "servers state fragments".split(),
-    "master/writing/": "files leases write recovery attachments service guards objects volumes".split(),
+    "master/writing/": "files leases write recovery attachments service guards objects volumes mirrors".split(),
     "master/upkeep/": "gc replication coding".split(),
     "master/operations/": "health watch security gate admin archive disaster status audit etcd group machines".split(),
     "chunkserver/": "disk fence replica store coding data control archive maintenance".split(),
@@ -113,7 +113,7 @@ FOLDERS = {
     "client/gateway/": "base auth http hadoop hdfs webhdfs s3 console".split(),
     "client/cli/": "output shell engine transfer fs security admin hdfs launch locks dev mirror mount cluster demo".split(),
     "client/cli/engine/": "copy tree sync".split(),
-    "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding s3 disaster snapshots rules locks guards volumes ageing".split(),
+    "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding s3 disaster snapshots rules locks guards volumes clocks status names ageing".split(),
 }
 
 # The gateway's folders that a front end for any protocol builds on. FOLDERS keeps hadoop/ and what follows out of them.

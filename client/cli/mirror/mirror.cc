@@ -134,10 +134,10 @@ int RunMirrorVerb(Context& context, const MirrorCommand& command, const std::vec
                                     lock.empty() ? "" : ResolvePath(lock, client.user())};
   client::Result<> done;
   if (verb == "promote") {
-    done = PromoteMirror(context, client, directory);
+    done = PromoteMirror(context, *side, directory);
   } else {
-    if (verb == "demote") done = DemoteMirror(client, directory, command.force);
-    if (verb == "forget") done = ForgetMirrors(client, directory.path);
+    if (verb == "demote") done = DemoteMirror(context, *side, directory, command.force);
+    if (verb == "forget") done = ForgetMirrors(context, *side, directory.path);
     if (done) done = ShowMirrors(context, client, directory.path);
   }
   if (!done) context.Fail(directory.path, done.error());

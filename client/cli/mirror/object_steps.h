@@ -1,15 +1,34 @@
-// Gives a mirror's copies the ETags and checksums of their sources, and keeps mere prefixes from becoming S3 keys.
+// Gives a mirror's copies what their inodes have besides content and attributes: ETags, checksums, the mark of a mere
+// prefix, replication factors, the defaults and coding policies of directories, and the ACL public-read.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "client/cli/engine/copy/plan.h"
 
 namespace picket::cli {
 
+struct EntryRules {
+  bool settings = false;  // both masters can carry them
+  // The copy is to be as the source is stored, which is its own snapshot. The rest is ignored then.
+  bool as_stored = false;
+  uint32_t max_replication = UINT32_MAX;
+  uint32_t replication = 0;  // not 0: that of every file
+  // A promoted source gives new files no more replicas than it has servers. They get the destination's default, at
+  // least.
+  uint32_t source_servers = 0;
+  uint32_t default_replication = 0;
+  std::string base = {};  // the content of the source's snapshot of the last round; empty: there is none
+};
+
+// `present`: the target may have a state already.
+client::Result<> CopyEntryState(Context& context, client::Client& from, client::Client& to, const EntryRules& rules,
+                                const std::string& source, const std::string& target, bool directory, bool present);
+
 // For steps that finish files and directories, and that copy the tree `source` to `target`. Does nothing if one of the
 // masters is too old.
-void AddObjectSteps(client::Client& from, client::Client& to, const std::string& source, const std::string& target,
-                    PlanSteps* steps);
+void AddObjectSteps(Context& context, client::Client& from, client::Client& to, const EntryRules& rules,
+                    const std::string& source, const std::string& target, PlanSteps* steps);
 
 }  // namespace picket::cli

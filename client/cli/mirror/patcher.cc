@@ -1,5 +1,7 @@
 #include "client/cli/mirror/patcher.h"
 
+#include <algorithm>
+
 #include "client/cli/engine/tree/stored_writes.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
@@ -91,7 +93,12 @@ std::optional<Patcher::Patch> Patcher::PatchFrom(const std::string& name, const 
 
 client::Result<client::FileStatus> Patcher::Clone(const Patch& patch, const PlannedItem& file,
                                                   const std::string& path) const {
-  const auto restored = to_.RestoreSnapshot(patch.earlier, path);
+  auto restored = to_.RestoreSnapshot(patch.earlier, path);
+  // A quota counts two live copies twice. The last round's snapshot has the one that is being replaced.
+  if (!restored && restored.error().code == "QUOTA_EXCEEDED" && file.existing &&
+      to_.Remove(file.target, {.skip_trash = true})) {
+    restored = to_.RestoreSnapshot(patch.earlier, path);
+  }
   if (!restored) return std::unexpected(restored.error());
   if (!restored->failures.empty()) return std::unexpected(restored->failures.front().error);
   // Those who could read the earlier file may not be meant to read this one.
@@ -118,8 +125,9 @@ client::Result<client::FileStatus> Patcher::Write(const Patch& patch, Progress& 
       .read = [&reader](uint64_t offset, void* into, size_t size) { return (*reader)->ReadAt(offset, into, size); },
       .check_unchanged = [] { return client::Result<>(); }};  // it is in a snapshot
   copy = WriteInto(context_, to_, progress, source, path, {.if_revision = copy->create_revision});
-  const uint32_t replication =
-      context_.options.replication != 0 ? context_.options.replication : (*reader)->status().replication;
+  const uint32_t replication = context_.options.replication != 0
+                                   ? context_.options.replication
+                                   : std::min((*reader)->status().replication, trees_.max_replication);
   if (copy && copy->replication < replication) copy = to_.SetReplication(path, replication);
   return copy ? to_.SetTimes(path, file.mtime_ns) : copy;
 }

@@ -21,6 +21,7 @@ class Patcher {
     std::string snapshot;     // the content that is being copied
     std::string source_base;  // the content of the last round, in each cluster
     std::string target_base;
+    uint32_t max_replication = UINT32_MAX;  // of the destination
   };
 
   // `changes` lead from the base to the snapshot.

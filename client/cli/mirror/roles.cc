@@ -3,14 +3,20 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "client/cli/mirror/destination.h"
+#include "client/cli/mirror/object_steps.h"
+#include "client/cli/mirror/role_change.h"
 #include "client/cli/mirror/round.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
+#include "client/cli/shell/remote_path.h"
+#include "picket/protection.h"
 
 namespace picket::cli {
 namespace {
@@ -70,43 +76,195 @@ client::Result<> AdmitMirrors(client::Client& client, const std::string& lock) {
   return {};
 }
 
-client::Result<> UndoUnfinishedRound(client::Client& client, MirrorDestination& destination,
-                                     const client::Snapshot& last) {
+bool IsRefusal(const client::Error& error) {
+  using Kind = client::ErrorKind;
+  return error.kind != Kind::kUnavailable && error.kind != Kind::kTimeout && error.kind != Kind::kInternal &&
+         error.code != "STALE_LOCK";
+}
+
+// Takes the lock with a token, which ends a running round and keeps every mirror out until AdmitMirrors.
+client::Result<> UnderMirrorLock(const ClusterSide& side, const std::string& lock,
+                                 const std::function<client::Result<>(const ClusterSide&)>& work) {
+  // After the reset, the token wins over an earlier promotion too, and is not refused because of a restore.
+  if (const auto reset = side.client->ResetLockMark(lock, 1); !reset) return std::unexpected(reset.error());
+  constexpr uint32_t kWaitForWritersMs = 60'000;
+  const auto held = side.client->TakeLock(lock, {.wait_ms = kWaitForWritersMs, .token = 2});
+  if (!held) return std::unexpected(held.error());
+  const auto fenced = side.client->UnderLock((*held)->sequencer());
+  auto done = fenced ? work({fenced->get(), side.options}) : std::unexpected(fenced.error());
+  std::ignore = (*held)->Release();  // otherwise it runs out
+  return done;
+}
+
+client::Result<> ReportPromotion(client::Client& client, const std::string& path, const std::string& lock) {
+  proto::MirrorRequest request = MirrorRequestFor(proto::MirrorRequest::PROMOTE, path, lock);
+  request.set_wakes(true);
+  const auto told = CallMaster(client, request);
+  // A full table must not stop a fail-over.
+  return told || told.error().kind == client::ErrorKind::kNoSpace ? client::Result<>() : std::unexpected(told.error());
+}
+
+// A restore makes new inodes, which lack what is only for a mirror's copy.
+client::Result<> RestoreEntrySettings(Context& context, const ClusterSide& side, const client::Snapshot& last) {
+  const auto changes = client::ExactSnapshotDiff(side.options, last.path, last.name, "");
+  if (!changes) return std::unexpected(changes.error());
+  std::vector<std::pair<std::string, bool>> pending;  // a name, and whether all below it is new
+  for (const client::SnapshotChange& change : *changes) {
+    if (change.kind == client::SnapshotChange::Kind::kDeleted) continue;
+    const bool renamed = change.kind == client::SnapshotChange::Kind::kRenamed;
+    pending.emplace_back(renamed ? change.target : change.path, change.kind != client::SnapshotChange::Kind::kModified);
+  }
+  while (!pending.empty()) {
+    const auto [name, whole] = std::move(pending.back());
+    pending.pop_back();
+    const std::string source = PathInTree(last.content, name);
+    const auto shown = side.client->Stat(source);
+    if (!shown && shown.error().kind != client::ErrorKind::kNotFound) return std::unexpected(shown.error());
+    if (!shown || shown->special.kind != client::SpecialKind::kNone) continue;
+    const bool directory = shown->type == client::FileType::kDirectory;
+    auto done = CopyEntryState(context, *side.client, *side.client, {.settings = true, .as_stored = true}, source,
+                               PathInTree(last.path, name), directory, /*present=*/true);
+    if (done && directory && whole) {
+      done = side.client->ForEachEntry(source, [&](const client::FileStatus& entry) {
+        pending.emplace_back(JoinPath(name, BaseName(entry.path)), true);
+      });
+    }
+    if (!done) return done;
+  }
+  return {};
+}
+
+client::Result<> UndoUnfinishedRound(Context& context, const ClusterSide& side, MirrorDestination& destination,
+                                     const client::Snapshot& last, bool dormant) {
   if (auto kept = destination.KeepInterrupted(/*limited=*/false); !kept) return kept;
-  const auto restored = client.RestoreSnapshot(last.content, last.path, /*overwrite=*/true);
-  if (!restored) return std::unexpected(restored.error());
-  if (restored->failures.empty()) return destination.EndRound();
-  client::Error error = restored->failures.front().error;
-  error.message = fmt::format("{} cannot be brought back to the last complete round ({} in all): {}",
-                              restored->failures.front().path, restored->failed, error.message);
-  error.next_step += fmt::format("{}repeat this command, or use the directory as it is after 'picket mirror forget {}'",
-                                 error.next_step.empty() ? "" : "; ", ShellQuoted(last.path));
+  const auto restored = side.client->RestoreSnapshot(last.content, last.path, /*overwrite=*/true);
+  if (restored && restored->failures.empty()) {
+    const auto done = dormant ? RestoreEntrySettings(context, side, last) : client::Result<>();
+    return done ? destination.EndRound() : done;
+  }
+  client::Error error = restored ? restored->failures.front().error : restored.error();
+  error.message = fmt::format("{} cannot be brought back to the last complete round: {}",
+                              restored ? restored->failures.front().path : "it", error.message);
+  if (error.code == "QUOTA_EXCEEDED") error.next_step = "have a superuser raise that quota with 'picket quota set'";
+  error.next_step += fmt::format("{}repeat this command. Keep {}, which has that round and can be read meanwhile",
+                                 error.next_step.empty() ? "" : "; then ", last.content);
   return std::unexpected(std::move(error));
 }
 
-client::Result<> PromoteUnderLock(Context& context, client::Client& client, const std::string& path,
-                                  const std::string& lock) {
-  MirrorDestination destination(context, client, path, lock, "");
-  auto done = destination.Load();
-  if (!done) return done;
-  const auto last = LastCompleteRound(client, path, lock);
-  if (!last) return std::unexpected(last.error());
-  done = client.ReportMirror(client::MirrorEvent::kPromoted, {.path = path, .lock = lock});
-  if (!done && done.error().kind != client::ErrorKind::kNoSpace) return done;  // a full table must not stop a fail-over
-  const bool unfinished = !destination.unfinished_round().empty();
-  done = unfinished ? UndoUnfinishedRound(client, destination, *last) : client::Result<>();
-  if (done) done = destination.ClearRoundGuard();
-  if (done) done = ClearGuardOfMirror(client, path, lock);
-  if (!done) return done;
+void PrintPromoted(Context& context, const std::string& path, const std::optional<client::Snapshot>& last,
+                   bool rolled_back, const TreeSettings& settings) {
   if (context.options.json) {
-    context.out.PrintJson(
-        {{"path", path}, {"snapshot", last->name}, {"content", last->content}, {"rolled_back", unfinished}});
-  } else {
-    context.out.Print("{} is writable, and its mirror is fenced. The last complete round ended at {}{}.\n",
-                      context.out.Name(path), UtcTime(last->made_at_ns, "%F %T UTC"),
-                      unfinished ? "; the files of an unfinished one are in the trash" : "");
+    Json in_force = Json::array();
+    for (const proto::TreeSetting& setting : settings) {
+      in_force.push_back({{"path", PathInTree(path, setting.path())}, {"setting", DescribeSetting(setting, path)}});
+    }
+    return context.out.PrintJson({{"path", path},
+                                  {"snapshot", last ? last->name : ""},
+                                  {"content", last ? last->content : ""},
+                                  {"rolled_back", rolled_back},
+                                  {"settings", std::move(in_force)}});
   }
-  return {};
+  context.out.Print("{} is writable, and its mirror is fenced.", context.out.Name(path));
+  if (last) {
+    context.out.Print(" The last complete round ended at {}{}.", UtcTime(last->made_at_ns, "%F %T UTC"),
+                      rolled_back ? "; the files of an unfinished one are in the trash" : "");
+  }
+  context.out.Write("\n");
+  for (const proto::TreeSetting& setting : settings) {
+    const proto::CarriedLock& lock = setting.has_volume() ? setting.volume().lock() : setting.guard();
+    context.out.Print("In force at {}: {}{}\n", context.out.Name(PathInTree(path, setting.path())),
+                      context.out.Name(DescribeSetting(setting, path)),
+                      lock.has_mark() ? fmt::format(", and the mark {}", lock.mark()) : "");
+  }
+}
+
+class Promotion {
+ public:
+  Promotion(Context& context, std::string path, std::string lock)
+      : context_(context), path_(std::move(path)), lock_(std::move(lock)) {}
+
+  // Reads the state, and fails unless there is something to promote.
+  client::Result<> Load(client::Client& client) {
+    const auto record = FindDestinationRecord(client, path_);
+    auto dormant = record ? LoadDormant(client, path_) : std::unexpected(record.error());
+    if (!dormant) return std::unexpected(dormant.error());
+    dormant_ = std::move(*dormant);
+    promoted_ = record->value_or(client::MirrorEnd()).promoted;
+    const auto last = LastCompleteRound(client, path_, lock_);
+    last_ = last ? std::optional(*last) : std::nullopt;
+    if (last || last.error().kind != client::ErrorKind::kNotFound) return OutcomeOf(last);
+    // A demoted source, or a copy whose mirror was forgotten, needs no round to get its settings.
+    const bool untouched = ReadMirrorNote(client, lock_, kRoundNote).value_or("?").empty();
+    return untouched && dormant_.version && (dormant_.own() || !*record) ? client::Result<>()
+                                                                         : std::unexpected(last.error());
+  }
+  const DormantState& dormant() const { return dormant_; }
+  bool promoted() const { return promoted_; }
+
+  client::Result<> RunLocked(const ClusterSide& side) {
+    client::Client& client = *side.client;
+    MirrorDestination destination(context_, client, path_, lock_, "");
+    auto done = destination.Load();
+    if (done) done = Load(client);
+    if (!done) return done;
+    if (!dormant_.version && !promoted_) {
+      context_.Warn(path_,
+                    "not carried: guards and other settings, since a program of release 0.5.0 or older took "
+                    "part in its rounds; set them again");
+    }
+    const bool unfinished = !destination.unfinished_round().empty();
+    if (unfinished && last_)
+      done = UndoUnfinishedRound(context_, side, destination, *last_, dormant_.version.has_value());
+    RoleChange change(context_, side, path_, lock_, dormant_);
+    if (done) done = change.BeginWaking();
+    if (!done) return done;
+    promoted_ = true;
+    done = ReportPromotion(client, path_, lock_);
+    if (done) done = destination.KeepGuard();  // the next step ends it
+    client::Result<TreeSettings> settings;
+    if (!done) return done;
+    if (dormant_.version) settings = change.Wake(/*only_guards=*/false);
+    done = settings ? ClearGuardOfMirror(client, path_, lock_) : std::unexpected(settings.error());
+    if (done) PrintPromoted(context_, path_, last_, unfinished, *settings);
+    return done;
+  }
+
+ private:
+  Context& context_;
+  const std::string path_;
+  const std::string lock_;
+  DormantState dormant_;
+  std::optional<client::Snapshot> last_;
+  bool promoted_ = false;
+};
+
+// Without a promotion, only guards and marks come into force, unless the settings are the directory's own.
+client::Result<> WakeForgotten(Context& context, const ClusterSide& side, const std::string& path,
+                               const std::string& lock, const DormantState& before) {
+  const auto guards = [](const proto::TreeSetting& setting) { return setting.has_guard() || setting.has_mark(); };
+  const auto wake = [&](const ClusterSide& locked) -> client::Result<> {
+    const auto dormant = LoadDormant(*locked.client, path);
+    if (!dormant) return std::unexpected(dormant.error());
+    RoleChange change(context, locked, path, lock, *dormant);
+    const auto begun = change.BeginWaking();
+    return begun ? OutcomeOf(change.Wake(/*only_guards=*/!dormant->own())) : begun;
+  };
+  client::Result<> done;
+  if (before.own() || std::ranges::any_of(before.settings, guards)) {
+    DormantState needed = before;
+    if (!before.own()) std::erase_if(needed.settings, std::not_fn(guards));
+    done = PrepareWaking(context, *side.client, path, needed);
+    if (done) done = UnderMirrorLock(side, lock, wake);
+    if (done) done = AdmitMirrors(*side.client, lock);
+  }
+  const auto rest =
+      std::ranges::count_if(before.settings, [&](const auto& one) { return !guards(one) && !one.has_omitted(); });
+  if (done && !before.own() && (rest > 0 || before.has_public_objects)) {
+    context.Warn(path, fmt::format("its source's quotas, schedules, volumes, bucket settings and public objects stay "
+                                   "dormant; 'picket mirror promote {}' puts them in force",
+                                   ShellQuoted(path)));
+  }
+  return done;
 }
 
 const char* StateOfMirror(const client::MirrorEnd& end) {
@@ -118,10 +276,12 @@ const char* StateOfMirror(const client::MirrorEnd& end) {
 
 }  // namespace
 
-client::Result<> PromoteMirror(Context& context, client::Client& client, const MirroredDirectory& directory) {
+client::Result<> PromoteMirror(Context& context, const ClusterSide& side, const MirroredDirectory& directory) {
+  client::Client& client = *side.client;
   const auto lock = LockOfMirror(client, directory);
   if (!lock) return std::unexpected(lock.error());
-  if (const auto last = LastCompleteRound(client, directory.path, *lock); !last) return std::unexpected(last.error());
+  Promotion promotion(context, directory.path, *lock);
+  if (auto loaded = promotion.Load(client); !loaded) return loaded;
   if (auto file = client.Stat(*lock); !file) {
     if (file.error().kind == client::ErrorKind::kNotFound) {
       file.error().next_step =
@@ -129,38 +289,60 @@ client::Result<> PromoteMirror(Context& context, client::Client& client, const M
     }
     return std::unexpected(file.error());
   }
-  // After the reset, the token wins over an earlier promotion too, and is not refused because of a restore.
-  if (const auto reset = client.ResetLockMark(*lock, 1); !reset) return std::unexpected(reset.error());
-  constexpr uint32_t kWaitForWritersMs = 60'000;
-  const auto held = client.TakeLock(*lock, {.wait_ms = kWaitForWritersMs, .token = 2});
-  if (!held) return std::unexpected(held.error());
-  const auto fenced = client.UnderLock((*held)->sequencer());
-  auto promoted = fenced ? PromoteUnderLock(context, **fenced, directory.path, *lock) : std::unexpected(fenced.error());
-  std::ignore = (*held)->Release();  // otherwise it runs out
-  return promoted;
+  if (auto prepared = PrepareWaking(context, client, directory.path, promotion.dormant()); !prepared) return prepared;
+  auto done = UnderMirrorLock(side, *lock, std::bind_front(&Promotion::RunLocked, &promotion));
+  // It is still a copy, so its mirror may go on.
+  if (!done && IsRefusal(done.error()) && !promotion.promoted()) std::ignore = AdmitMirrors(client, *lock);
+  return done;
 }
 
-client::Result<> DemoteMirror(client::Client& client, const MirroredDirectory& directory, bool force) {
+client::Result<> DemoteMirror(Context& context, const ClusterSide& side, const MirroredDirectory& directory,
+                              bool force) {
+  client::Client& client = *side.client;
+  const std::string& path = directory.path;
   const auto lock = LockOfMirror(client, directory);
-  if (!lock) return std::unexpected(lock.error());
-  if (const auto guard = client.SetGuard(directory.path, *lock, force); !guard) return std::unexpected(guard.error());
-  const auto admitted = AdmitMirrors(client, *lock);
-  return admitted ? client.ReportMirror(client::MirrorEvent::kDemoted, {.path = directory.path, .lock = *lock})
-                  : admitted;
+  const auto dormant = lock ? LoadDormant(client, path) : std::unexpected(lock.error());
+  const auto guard = dormant ? client.GetGuard(path) : std::unexpected(dormant.error());
+  const auto record = guard ? FindDestinationRecord(client, path) : std::unexpected(guard.error());
+  if (!record) return std::unexpected(record.error());
+  const client::Guard present = guard->value_or(client::Guard());
+  const bool is_copy = present.path == path && present.lock == *lock && !dormant->changing;
+  client::Result<> done;
+  if (!dormant->supported || is_copy) {
+    done = OutcomeOf(client.SetGuard(path, *lock, force));
+  } else {
+    done = OutcomeOf(client.Mkdir(ParentPath(*lock), /*parents=*/true));
+    if (!done) return done;
+    done = UnderMirrorLock(side, *lock, [&](const ClusterSide& locked) -> client::Result<> {
+      auto state = LoadDormant(*locked.client, path);
+      if (!state) return std::unexpected(state.error());
+      return RoleChange(context, locked, path, *lock, std::move(*state)).Sleep(force);
+    });
+    if (!done && IsRefusal(done.error()) && !record->value_or(client::MirrorEnd()).promoted) {
+      std::ignore = AdmitMirrors(client, *lock);
+    }
+  }
+  if (done) done = AdmitMirrors(client, *lock);
+  return done ? client.ReportMirror(client::MirrorEvent::kDemoted, {.path = path, .lock = *lock}) : done;
 }
 
-client::Result<> ForgetMirrors(client::Client& client, const std::string& path) {
+client::Result<> ForgetMirrors(Context& context, const ClusterSide& side, const std::string& path) {
+  client::Client& client = *side.client;
   const auto record = FindDestinationRecord(client, path);
-  if (!record) return std::unexpected(record.error());
-  const std::string lock = *record && !(*record)->lock.empty() ? (*record)->lock : DefaultMirrorLock(path);
-  auto done = ClearGuardOfMirror(client, path, lock);
+  const auto dormant = record ? LoadDormant(client, path) : std::unexpected(record.error());
+  if (!dormant) return std::unexpected(dormant.error());
+  const client::MirrorEnd end = record->value_or(client::MirrorEnd());
+  const std::string lock = end.lock.empty() ? DefaultMirrorLock(path) : end.lock;
+  auto done = WakeForgotten(context, side, path, lock, *dormant);
+  if (done) done = ClearGuardOfMirror(client, path, lock);
   if (done && !ReadMirrorNote(client, lock, kRoundNote).value_or("").empty())
     done = client.RemoveXattr(lock, kRoundNote);
-  if (done && *record && (*record)->promoted) done = AdmitMirrors(client, lock);
+  if (done && end.promoted) done = AdmitMirrors(client, lock);
   if (done) done = client.ReportMirror(client::MirrorEvent::kForgotten, {.path = path});
   // A mirror that is started again by mistake still finds the promotion.
-  if (done && *record && (*record)->promoted) done = client.ReportMirror(client::MirrorEvent::kPromoted, **record);
-  return done;
+  if (!done || !end.promoted) return done;
+  return dormant->version ? ReportPromotion(client, path, lock)
+                          : client.ReportMirror(client::MirrorEvent::kPromoted, end);
 }
 
 client::Result<> ShowMirrors(Context& context, client::Client& client, const std::string& path) {

@@ -7,7 +7,7 @@
 
 #include <string>
 
-#include "client/cli/shell/context.h"
+#include "client/cli/shell/cluster_pair.h"
 
 namespace picket::cli {
 
@@ -16,10 +16,11 @@ struct MirroredDirectory {
   std::string lock;  // empty: the one that its mirror has used
 };
 
-client::Result<> PromoteMirror(Context& context, client::Client& client, const MirroredDirectory& directory);
+client::Result<> PromoteMirror(Context& context, const ClusterSide& side, const MirroredDirectory& directory);
 // `force` fences those who have files open there.
-client::Result<> DemoteMirror(client::Client& client, const MirroredDirectory& directory, bool force);
-client::Result<> ForgetMirrors(client::Client& client, const std::string& path);
+client::Result<> DemoteMirror(Context& context, const ClusterSide& side, const MirroredDirectory& directory,
+                              bool force);
+client::Result<> ForgetMirrors(Context& context, const ClusterSide& side, const std::string& path);
 client::Result<> ShowMirrors(Context& context, client::Client& client, const std::string& path);
 
 }  // namespace picket::cli

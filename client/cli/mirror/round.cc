@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/cli/engine/sync/tree_sync.h"
+#include "client/cli/mirror/carrier.h"
 #include "client/cli/mirror/destination.h"
 #include "client/cli/mirror/local_claim.h"
 #include "client/cli/mirror/object_steps.h"
@@ -213,13 +214,16 @@ class MirrorRound {
     const std::string there = There(options_.target);
     if (!Check(There(options_.lock), destination.Load())) return std::nullopt;
     if (!FindBase(source) || !Check(options_.source, CheckSourceIsComplete())) return std::nullopt;
+    SettingsCarrier carrier(context_, *source_.client, *target_.client, options_, There(""));
+    if (!Check(there, carrier.Load())) return std::nullopt;
+    const bool full = options_.full || carrier.needs_full_round(base_);
     const bool resumed = destination.unfinished_round() == RoundMark();
     auto unexpected = UnexpectedChanges(resumed || options_.overwrite);
     if (!Check(there, unexpected)) return std::nullopt;
     const auto damaged = DamagedFiles();
     if (!Check(there, damaged)) return std::nullopt;
     const int64_t begun = MirrorClock();
-    bool idle = !base_.empty() && unexpected->empty() && damaged->empty() && !options_.full;
+    bool idle = !base_.empty() && unexpected->empty() && damaged->empty() && !full;
     if (idle) {
       const auto any = client::ExactSnapshotDiff(source_.options, options_.source, base_, "", /*only_first=*/true);
       if (!Check(options_.source, any)) return std::nullopt;
@@ -228,6 +232,7 @@ class MirrorRound {
     if (idle) {
       if (wants_lasting_guard() && !(Check(there, Guard(destination)) && Check(there, destination.KeepGuard())))
         return std::nullopt;
+      if (!Check(there, carrier.Update(base_))) return std::nullopt;
       return Finish({base_, false, begun}, destination);
     }
     // The names of one pair sort by age, whatever the clock does.
@@ -238,7 +243,10 @@ class MirrorRound {
     if (!Check(options_.source, snapshot) || !Check(there, Begin(destination, resumed, &*unexpected)))
       return std::nullopt;
     unexpected->insert(unexpected->end(), damaged->begin(), damaged->end());
-    if (!Copy(*snapshot, *unexpected)) return std::nullopt;
+    if (!Check(there, carrier.Begin(name)) || !Copy(*snapshot, *unexpected, carrier.rules(), full) ||
+        !Check(there, carrier.Store(name))) {
+      return std::nullopt;
+    }
     const auto copy = target_.client->TakeSnapshot(options_.target, name);
     if (!Check(there, copy)) return std::nullopt;
     const client::Xattr identity{kBaseNote, BaseMark(name, snapshot->made_at_ns, copy->made_at_ns)};
@@ -367,12 +375,13 @@ class MirrorRound {
                                    ShellQuoted(options_.target), base_)));
   }
 
-  bool Copy(const client::Snapshot& snapshot, const std::vector<client::SnapshotChange>& unexpected) {
+  bool Copy(const client::Snapshot& snapshot, const std::vector<client::SnapshotChange>& unexpected, EntryRules rules,
+            bool full) {
     client::Result<std::vector<client::SnapshotChange>> changes;
     if (!base_.empty()) changes = client::ExactSnapshotDiff(source_.options, options_.source, base_, snapshot.name);
     if (!Check(options_.source, changes)) return false;
     PathSet paths;
-    if (base_.empty() || options_.full) {
+    if (base_.empty()) {
       paths.Add("", /*whole=*/true);
     } else if (unexpected.empty()) {
       paths = RepeatRenames(*target_.client, options_.target, *changes);
@@ -380,18 +389,21 @@ class MirrorRound {
       AddChangedPaths(*changes, &paths);
       AddChangedPaths(unexpected, &paths);
     }
+    if (full) paths.Add("", /*whole=*/true);
+    if (!base_.empty()) rules.base = ContentOf(options_.source, base_);
     SyncOptions sync;
+    sync.max_replication = rules.max_replication;
     sync.checksum = sync.remove = sync.preserve = sync.archive = sync.exact = true;
     sync.threads = options_.threads;
     sync.bytes_per_second = options_.bytes_per_second;
     sync.only = &paths;
-    Patcher patcher(
-        context_, *source_.client, *target_.client,
-        {options_.source, snapshot.content, ContentOf(options_.source, base_), ContentOf(options_.target, base_)},
-        *changes);
+    Patcher patcher(context_, *source_.client, *target_.client,
+                    {options_.source, snapshot.content, ContentOf(options_.source, base_),
+                     ContentOf(options_.target, base_), rules.max_replication},
+                    *changes);
     sync.extend_steps = [&](PlanSteps* steps) {
       if (!base_.empty()) patcher.Extend(steps);
-      AddObjectSteps(*source_.client, *target_.client, snapshot.content, options_.target, steps);
+      AddObjectSteps(context_, *source_.client, *target_.client, rules, snapshot.content, options_.target, steps);
     };
     const SyncOutcome outcome = SyncTrees(context_, {source_, target_}, sync, snapshot.content, options_.target);
     // Only the whole tree shows the other names of a file.

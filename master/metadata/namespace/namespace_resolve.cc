@@ -245,7 +245,7 @@ Status Namespace::FollowNames(const proto::Caller* caller, Purpose purpose, Reso
     at->blocked = ++at->depth < names.size() && type != kDirectoryInode;
     if (!at->blocked) at->id = in_snapshot ? at->target->id : InodeId(dentry.inode());
     if (!at->trail.empty()) at->trail.push_back(at->id);
-    if (finds_guard && guards_.HasGuard(at->id)) {
+    if (finds_guard && (!at->guard || PICKET_MUTANT(guard_outermost)) && guards_.HasGuard(at->id)) {
       at->guard = at->id;
       at->guard_depth = at->depth;
     }

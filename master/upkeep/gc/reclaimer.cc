@@ -5,12 +5,14 @@
 #include "common/base/rows_touched.h"
 #include "common/env/cache_misses.h"
 #include "common/obs/log.h"
+#include "master/metadata/namespace/guards/dormancy.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
 namespace {
 constexpr Nanos kPauseAfterError = 10s;
-constexpr Nanos kClockCheck = 1min;  // the wall clock may jump
+constexpr Nanos kGraceOverdueAfter = 2min;
 // Deletions that follow each other are taken apart together: a look at the queue passes all that was deleted from it
 // lately, since LevelDB keeps that for a while, and each step is a sync.
 constexpr Nanos kGatherFor = 200ms;
@@ -72,7 +74,7 @@ StepResult Reclaimer::Advance(const TaskContext& task) {
   // Without the pause, each deletion that came during the commit would get a step of its own.
   if (*stepped) co_return caught_up_ ? NextStep::Pause(kGatherFor) : NextStep::More();
   idle_ = true;
-  co_return *next_expiry ? NextStep::Idle(std::min(**next_expiry, kClockCheck)) : NextStep::Idle();
+  co_return *next_expiry ? NextStep::Idle(**next_expiry) : NextStep::Idle();
 }
 
 Result<std::optional<Nanos>> Reclaimer::QueueExpired(const TaskContext& task) {
@@ -85,10 +87,11 @@ Result<std::optional<Nanos>> Reclaimer::QueueExpired(const TaskContext& task) {
   std::optional<Nanos> next;
   Batch batch;
   std::vector<Entry> expired;
-  // A grace with far more than this left began before the clock was set back, and begins again.
+  const int64_t now_ns = store_.age_clock().running_ns();
+  // A grace with far more than this left is from a wrong clock in format 8, or from another setting. It begins again.
   const Nanos longest = std::max(purge_.read_grace(), ReadGrace::kProlongedTo);
   for (const MetaRow& row : *rows) {
-    const Nanos left(static_cast<int64_t>(keys::NumberBeforeLast(row.key)) - env_.WallNanos());
+    const Nanos left(static_cast<int64_t>(keys::NumberBeforeLast(row.key)) - now_ns);
     const bool too_late = left / 2 > longest;
     if (left > 0s && !too_late && !all) {
       next = std::min(left, next.value_or(left));
@@ -98,17 +101,17 @@ Result<std::optional<Nanos>> Reclaimer::QueueExpired(const TaskContext& task) {
     if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
     batch.Remove(row.key);
     if (file && too_late && !all) {
-      file->inode.set_readable_until_ns(env_.WallNanos() + longest.count());
+      file->inode.set_readable_until_ns(now_ns + longest.count());
       names_.PutUnchanged(&batch, *file);
     }
-    if (file && !all && file->inode.readable_until_ns() > env_.WallNanos()) {  // it has been prolonged
+    if (file && !all && file->inode.readable_until_ns() > now_ns) {  // it has been prolonged
       batch.Put(ReadGrace::RowOf(*file), std::string());
       next = 0s;
     } else if (file) {
       expired.push_back(std::move(*file));
     }
   }
-  // Only a full step leaves a hint, so that no row stays behind it when the clock has been set back.
+  // Only a full step leaves a hint, so that no row of a shorter grace stays behind it.
   grace_after_ = expired.size() == kMaxPartsPerStep ? rows->back().key : "";
   for (Entry& file : expired) purge_.AddUnreadable(&batch, std::move(file));
   if (!batch.empty()) PICKET_TRY(task.duty().Stage(std::move(batch)));
@@ -194,7 +197,7 @@ void Reclaimer::MoveHints(const Part& part) {
 }
 
 Result<BackgroundTasks::Backlog> Reclaimer::MeasureBacklog() const {
-  const int64_t overdue_ns = env_.WallNanos() - (2 * kClockCheck).count();
+  const int64_t overdue_ns = store_.age_clock().running_ns() - kGraceOverdueAfter.count();
   uint64_t left = 0;
   const MetaStore::Visitor count_queued = [&left](std::string_view, std::string_view) { ++left; };
   const MetaStore::Visitor count_overdue = [&left, overdue_ns](std::string_view key, std::string_view) {
@@ -234,6 +237,7 @@ void Reclaimer::Take(Batch* batch, Part part) {
   sessions_.Forget(batch, part.entry.id);
   if (part.entry.inode.has_xattrs()) batch->Remove(keys::Xattrs(part.entry.id));
   if (part.entry.inode.has_bucket_settings()) batch->Remove(keys::Bucket(part.entry.id));
+  if (part.entry.inode.has_dormancy()) EndDormancy(batch, &part.entry);
   names_.RemoveInode(batch, part.entry.id);
   batch->Remove(keys::Purge(part.entry.id));
 }

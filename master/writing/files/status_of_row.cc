@@ -51,6 +51,8 @@ constexpr int NumberInStatus(int number_in_row) {
     case From::kReliedOnFieldNumber:
     case From::kArrivedNsFieldNumber:
     case From::kClosedToOthersFieldNumber:
+    case From::kSourceReplicationFieldNumber:
+    case From::kGivenReplicationFieldNumber:
     case From::kBucketOwnerFieldNumber:
     case From::kHasXattrsFieldNumber: return kNotShown;
     default: return kRare;

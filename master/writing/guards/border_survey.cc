@@ -245,7 +245,9 @@ Result<bool> BorderSurvey::HasNameBeyond(Entry file) {
 std::optional<BorderSurvey::Side> BorderSurvey::KnownSideOf(InodeId directory) const {
   if (!directory || directory == goal_.top || directory == goal_.guard) return Side::kSame;
   if (directory == kRootInode) return goal_.guard ? Side::kOther : Side::kSame;
-  if (names_.guards().HasGuard(directory)) return Side::kOther;
+  if (names_.guards().HasGuard(directory)) {
+    return goal_.guard && names_.guards().IsAtOrBelow(directory, goal_.guard) ? Side::kSame : Side::kOther;
+  }
   const auto known = sides_.find(directory);
   return known == sides_.end() ? std::nullopt : std::optional(known->second);
 }

@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/base/object_names.h"
 #include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/guards/dormancy.h"
 #include "master/metadata/namespace/guards/guard_check.h"
 #include "master/writing/files/trash.h"
 
@@ -34,7 +35,16 @@ Status CheckGuardOwner(const Namespace& names, const proto::Caller& caller, cons
                      "ask its owner or a superuser");
 }
 
-Status CheckGuardPlaces(const Namespace& names, const proto::Caller& caller, const Resolved& at, const Resolved& lock) {
+Status CheckLockPlace(const Resolved& at, const Resolved& lock) {
+  if (!lock.guard && !lock.path.IsWithin(at.path)) return {};
+  return CannotGuard(Code::kInvalidArgument, at,
+                     fmt::format("the lock file {} would lie in a guarded directory", lock.path.Quoted()),
+                     "choose a lock file outside all guarded directories");
+}
+
+// `covers`: the directory may have guards, at and below it.
+Status CheckGuardPlaces(const Namespace& names, const proto::Caller& caller, const Resolved& at, const Resolved& lock,
+                        bool covers = false) {
   const auto invalid = [&at](std::string_view why, std::string next_step) {
     return CannotGuard(Code::kInvalidArgument, at, why, std::move(next_step));
   };
@@ -42,6 +52,7 @@ Status CheckGuardPlaces(const Namespace& names, const proto::Caller& caller, con
   if (ExpiresByItself(at.path) || ExpiresByItself(lock.path)) {
     return invalid("it or its lock file is in the trash or in a multipart upload", "choose other paths");
   }
+  if (covers && (!at.guard || at.guard == at.id)) return CheckLockPlace(at, lock);
   const InodeId in_the_way =
       at.guard || !names.guards().IsPinned(at.id) ? at.guard : names.guards().GuardThatPins(at.id);
   if (in_the_way && names.guards().VolumeOf(in_the_way) != nullptr) {
@@ -56,11 +67,77 @@ Status CheckGuardPlaces(const Namespace& names, const proto::Caller& caller, con
   if (names.guards().IsPinned(at.id)) {
     const GuardPaths inner = PathsOfGuard(names, caller, names.guards().GuardThatPins(at.id), at.path);
     return invalid(fmt::format("it contains a guard or the lock file of one ({})", inner.Describe()),
-                   "clear that guard first");
+                   "clear that guard first, or for a mirror's destination run 'picket mirror demote'");
   }
-  if (!lock.guard && !lock.path.IsWithin(at.path)) return {};
-  return invalid(fmt::format("the lock file {} would lie in a guarded directory", lock.path.Quoted()),
-                 "choose a lock file outside all guarded directories");
+  return CheckLockPlace(at, lock);
+}
+
+// What a mirror's guard may cover: guards that lie wholly in its tree, and can become dormant.
+Status CheckCoveredGuards(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
+  const GuardTable& guards = names.guards();
+  if (!guards.IsPinned(at.id)) return {};
+  for (const auto& [directory, guard] : guards.all()) {
+    const bool inside = guards.IsAtOrBelow(directory, at.id);
+    if (!inside && !guards.IsAtOrBelow(guard.lock, at.id)) continue;
+    const auto entry = names.Get(directory);
+    if (!entry) return Fail(entry.error());
+    const auto refuse = [&](std::string_view why, std::string next_step) {
+      return CannotGuard(Code::kInvalidArgument, at,
+                         fmt::format("{} ({})", why, PathsOfGuard(names, caller, directory, at.path).Describe()),
+                         std::move(next_step));
+    };
+    if (!inside) return refuse("it contains the lock file of a guard outside it", "clear that guard first");
+    if (HasMirrorGuard(names, *entry))
+      return refuse("it contains the copy of another mirror", "forget that mirror first");
+    if (guard.volume && (guard.volume->removed() || guard.volume->clone_of() != 0)) {
+      return refuse("it has a removed volume or an incomplete clone", "see 'picket volume ls --all', and delete it");
+    }
+    if (guard.volume && (directory == at.id || !IsSuperuser(names.superusers(), caller))) {
+      return refuse("it is or contains a volume", "have a superuser run 'picket mirror demote'");
+    }
+  }
+  return {};
+}
+
+// The place as it will be without the mirror's guard.
+Result<Resolved> WithoutMirrorGuard(const Namespace& names, InodeId copy, Resolved at) {
+  if (at.guard != copy) return at;
+  at.guard = InodeId();
+  const Entry* const last = at.target ? at.target_or_null() : at.directory ? &*at.directory : nullptr;
+  for (InodeId id = last != nullptr ? last->id : copy; id != copy;) {
+    if (names.guards().HasGuard(id)) at.guard = id;
+    const auto entry = names.Get(id);
+    if (!entry) return Fail(entry.error());
+    id = Namespace::ParentId(entry->inode);
+  }
+  return at;
+}
+
+// A failed arming removes the guard, so one that replaces another must not fail. It cannot find a crossing link.
+Status CheckReplacement(const Namespace& names, const SessionTable& sessions, const proto::GuardRequest& request,
+                        const Resolved& at) {
+  if (request.force() || !sessions.Find(names.guards().all().at(at.id).lock)) return {};
+  return CannotGuard(Code::kLeaseConflict, at,
+                     PathsOfGuard(names, request.caller(), at.id, at.path).Describe() + ", which somebody holds",
+                     "stop that job, or fence it with --force");
+}
+
+Status CheckPlacesInCopy(const Namespace& names, const SessionTable& sessions, const proto::GuardRequest& request,
+                         const Resolved& at, const Resolved& lock) {
+  const proto::Caller& caller = request.caller();
+  const auto copy = ChangingCopyOf(names, caller, at);
+  if (!copy) return Fail(copy.error());
+  if (copy->id == at.id) {
+    if (lock.id.value != copy->inode.dormancy().lock()) return Fail(NotDormant(at.path, " with that lock"));
+    PICKET_TRY(CheckGuardPlaces(names, caller, at, lock, /*covers=*/true));
+    PICKET_TRY(CheckCoveredGuards(names, caller, at));
+    return at.guard == at.id ? CheckReplacement(names, sessions, request, at) : Status();
+  }
+  if (!HasMirrorGuard(names, *copy)) return Fail(NotDormant(at.path, " that has its mirror's guard"));
+  const auto directory = WithoutMirrorGuard(names, copy->id, at);
+  const auto file = WithoutMirrorGuard(names, copy->id, lock);
+  if (!directory || !file) return Fail(directory ? file.error() : directory.error());
+  return CheckGuardPlaces(names, caller, *directory, *file);
 }
 
 Status CheckGuardLimits(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
@@ -114,6 +191,24 @@ Status NoteGuardChain(const Namespace& names, InodeId id, google::protobuf::Repe
 
 }  // namespace
 
+Result<record::Guard> NewGuardRow(const Namespace& names, const proto::Caller& caller, InodeId directory,
+                                  InodeId lock) {
+  record::Guard row;
+  PICKET_TRY(NoteGuardChain(names, directory, row.mutable_directory_chain()));
+  PICKET_TRY(NoteGuardChain(names, lock, row.mutable_lock_chain()));
+  row.set_set_by(caller.user());
+  return row;
+}
+
+Result<record::Guard> PlanSuccessor(const Namespace& names, const SessionTable& sessions, const proto::Caller& caller,
+                                    const Resolved& at, const std::string& lock_path) {
+  const auto lock = names.Resolve(&caller, lock_path, Purpose::kExempt);
+  if (!lock) return Fail(lock.error());
+  PICKET_TRY(CheckGuardPlaces(names, caller, at, *lock, /*covers=*/true));
+  PICKET_TRY(CheckGuardLock(names, sessions, caller, at, *lock));
+  return NewGuardRow(names, caller, at.id, lock->id);
+}
+
 Result<GuardPlan> PlanGuard(const Namespace& names, const SessionTable& sessions, const proto::GuardRequest& request) {
   const proto::Caller& caller = request.caller();
   const auto at = names.Resolve(&caller, request.path(), Purpose::kExempt);
@@ -122,18 +217,17 @@ Result<GuardPlan> PlanGuard(const Namespace& names, const SessionTable& sessions
   const auto lock = names.Resolve(&caller, request.lock(), Purpose::kExempt);
   if (!lock) return Fail(lock.error());
   GuardPlan plan{*at->target_or_null(), lock->id, {}};
-  if (at->guard == at->id && names.guards().all().at(at->id).lock == lock->id) {
-    auto present = names.guards().RowOf(at->id);
-    if (!present) return Fail(present.error());
-    plan.row = std::move(*present);
-    return plan;
+  plan.is_new = !names.guards().HasGuard(at->id) || names.guards().all().at(at->id).lock != lock->id;
+  if (plan.is_new) {
+    PICKET_TRY(request.changes_role() ? CheckPlacesInCopy(names, sessions, request, *at, *lock)
+                                      : CheckGuardPlaces(names, caller, *at, *lock));
+    PICKET_TRY(CheckGuardLimits(names, caller, *at));
+    PICKET_TRY(CheckGuardLock(names, sessions, caller, *at, *lock));
   }
-  PICKET_TRY(CheckGuardPlaces(names, caller, *at, *lock));
-  PICKET_TRY(CheckGuardLimits(names, caller, *at));
-  PICKET_TRY(CheckGuardLock(names, sessions, caller, *at, *lock));
-  PICKET_TRY(NoteGuardChain(names, at->id, plan.row.mutable_directory_chain()));
-  PICKET_TRY(NoteGuardChain(names, lock->id, plan.row.mutable_lock_chain()));
-  plan.row.set_set_by(caller.user());
+  auto row = plan.is_new ? NewGuardRow(names, caller, at->id, lock->id) : names.guards().RowOf(at->id);
+  if (!row) return Fail(row.error());
+  plan.row = std::move(*row);
+  if (plan.is_new && names.guards().HasGuard(at->id)) plan.row.set_force(true);  // see CheckReplacement
   return plan;
 }
 

@@ -10,10 +10,17 @@ namespace picket {
 struct GuardPlan {
   Entry directory;
   InodeId lock;
-  record::Guard row;  // the present one, if the directory has this guard already
+  record::Guard row;  // the present one, unless it is new
+  bool is_new = true;
 };
 
 // A missing lock file is reported after everything else, so that a client creates it only for a guard that can be set.
 Result<GuardPlan> PlanGuard(const Namespace& names, const SessionTable& sessions, const proto::GuardRequest& request);
+
+// The guard that is to take the place of the mirror's, on the top of a copy.
+Result<record::Guard> PlanSuccessor(const Namespace& names, const SessionTable& sessions, const proto::Caller& caller,
+                                    const Resolved& at, const std::string& lock_path);
+// A row with only its chains and `set_by`.
+Result<record::Guard> NewGuardRow(const Namespace& names, const proto::Caller& caller, InodeId directory, InodeId lock);
 
 }  // namespace picket

@@ -7,6 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
+#include "master/metadata/namespace/guards/dormancy.h"
 #include "master/metadata/namespace/guards/guard_check.h"
 #include "master/metadata/namespace/guards/volume_check.h"
 #include "master/writing/files/lock_marks.h"
@@ -21,6 +22,21 @@ void AddLockMark(const LockMarks::Info& mark, proto::GuardResponse* response) {
   info.set_path(mark.path);
   info.set_token(mark.token);
   info.set_suspended(mark.suspended);
+}
+
+// A mirror without a lasting guard clears it after each round, under its lock.
+Status CheckDropsNoGuards(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
+  const Entry& directory = *at.target_or_null();
+  if (!HasMirrorGuard(names, directory) || DormantVersionOf(names, directory).guards() == 0) return {};
+  if (CheckNamesLock(names, caller, at.id) || PICKET_MUTANT(dormant_guards_kept)) return {};
+  return Fail(WouldDropSettings(at.path, "clearing its guard"));
+}
+
+Result<std::optional<LockMarks::Info>> FindMarkAsHigh(const Namespace& names, const proto::GuardRequest& request) {
+  const auto at = names.Resolve(&request.caller(), request.path(), Purpose::kExempt);
+  auto found = at ? LockMarks(names).Find(at->path) : Fail(at.error());
+  if (found && found->value_or(LockMarks::Info()).token < request.mark()) return std::nullopt;
+  return found;
 }
 
 }  // namespace
@@ -86,7 +102,9 @@ Result<proto::GuardResponse> GuardService::Change(const proto::GuardRequest& req
     return proto::GuardResponse();
   }
   const auto token = request.has_mark() ? std::optional(request.mark()) : std::nullopt;
-  const auto reset = LockMarks(names_).Reset(batch, request.caller(), request.path(), token);
+  Result<std::optional<LockMarks::Info>> reset;
+  if (request.changes_role() && !PICKET_MUTANT(carried_mark_raises)) reset = FindMarkAsHigh(names_, request);
+  if (reset && !*reset) reset = LockMarks(names_).Reset(batch, request.caller(), request.path(), token);
   if (!reset) return Fail(reset.error());
   proto::GuardResponse response;
   if (const auto& former = *reset) AddLockMark(*former, &response);
@@ -98,7 +116,7 @@ Result<proto::GuardResponse> GuardService::Set(const proto::GuardRequest& reques
   if (!plan) return Fail(plan.error());
   const InodeId directory = plan->directory.id;
   if (request.force()) plan->row.set_force(true);
-  if (!names_.guards().HasGuard(directory)) {
+  if (plan->is_new) {
     plan->row.set_set_at_ns(env_.WallNanos());
     PICKET_TRY(arming_.Begin(batch, request, {directory, directory, plan->lock}, plan->row));
     // S3 must not remove it with its last object.
@@ -133,6 +151,7 @@ Result<proto::GuardResponse> GuardService::Clear(const proto::GuardRequest& requ
                       .WithNextStep("to delete it with its files: picket volume rm " +
                                     ShellWord(NameOfVolume(names_, at->id))));
     }
+    PICKET_TRY(CheckDropsNoGuards(names_, caller, *at));
     auto former = GuardListing(names_, sessions_, caller).ResponseWith(at->id, at->path);
     if (former) names_.guards().Remove(batch, at->id);
     return former;

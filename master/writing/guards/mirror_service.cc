@@ -7,9 +7,11 @@
 #include <set>
 #include <utility>
 
+#include "common/base/mutation.h"
 #include "common/env/step_pacer.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/dormancy.h"
 #include "master/metadata/store/keys.h"
 #include "master/writing/files/trash.h"
 
@@ -126,6 +128,7 @@ Task<Result<proto::MirrorResponse>> MirrorService::Serve(MirrorRequest request) 
   if (!MirrorRequest::Action_IsValid(request.action())) {
     co_return Fail(Code::kUnsupported, "this master does not know that action on a mirror");
   }
+  if (request.action() >= MirrorRequest::LIST_SETTINGS) co_return co_await settings_(std::move(request));
   if (request.action() != MirrorRequest::LIST) {
     auto obsolete = co_await FindObsolete(request);
     if (!obsolete) co_return Fail(obsolete.error());
@@ -178,12 +181,38 @@ Result<proto::MirrorResponse> MirrorService::Change(const Keys& obsolete, const 
   }
   const auto rows = Load(keys::Mirror(directory.id));
   if (!rows) return Fail(rows.error());
+  PICKET_TRY(FollowRole(request, *at, batch));
   if (request.action() == MirrorRequest::FORGET) {
     for (const Row& row : *rows) batch->Remove(row.key);
   } else {
     PICKET_TRY(Record(request, directory.id, *rows, obsolete, batch));
   }
   return proto::MirrorResponse();
+}
+
+Status MirrorService::FollowRole(const MirrorRequest& request, const Resolved& at, Batch* batch) const {
+  Entry copy = *at.target_or_null();
+  if (!copy.inode.has_dormancy()) return {};
+  const proto::DormantVersion version = DormantVersionOf(names_, copy);
+  record::Dormancy& state = *copy.inode.mutable_dormancy();
+  if (request.action() == MirrorRequest::SUCCEED && state.has_next()) {
+    // From now on they outlast their snapshot.
+    if (version.round() != state.next().round()) return {};
+    *state.mutable_current() = version;
+    state.clear_next();
+  } else if (request.action() == MirrorRequest::PROMOTE && !request.wakes()) {
+    if (version.settings() > 0 && !PICKET_MUTANT(promotion_wakes)) {
+      return Fail(WouldDropSettings(at.path, "a promotion by this client"));
+    }
+    EndDormancy(batch, &copy);
+  } else if (request.action() == MirrorRequest::FORGET && version.settings() == 0 &&
+             (version.own() || !state.has_public_objects())) {
+    EndDormancy(batch, &copy);
+  } else {
+    return {};
+  }
+  names_.PutUnchanged(batch, copy);
+  return {};
 }
 
 Status MirrorService::Record(const MirrorRequest& request, InodeId directory, const std::vector<Row>& rows,

@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "common/rpc/server.h"
@@ -26,6 +27,9 @@ class MirrorService {
 
   MirrorService(Env& env, Changes changes, Namespace& names) : env_(env), changes_(changes), names_(names) {}
   void Register(RpcServer* server);
+  // For the actions from LIST_SETTINGS on.
+  using Handler = std::function<Task<Result<proto::MirrorResponse>>(proto::MirrorRequest)>;
+  void ServeSettingsWith(Handler handler) { settings_ = std::move(handler); }
 
   // The mirrors that are late, or whose last round has failed.
   struct Behind {
@@ -56,6 +60,8 @@ class MirrorService {
   // The records of deleted directories, if the request would add a record.
   Task<Result<Keys>> FindObsolete(proto::MirrorRequest request) const;
   Result<proto::MirrorResponse> Change(const Keys& obsolete, const proto::MirrorRequest& request, Batch* batch);
+  // Keeps the dormant settings in step with the record.
+  Status FollowRole(const proto::MirrorRequest& request, const Resolved& at, Batch* batch) const;
   Status Record(const proto::MirrorRequest& request, InodeId directory, const std::vector<Row>& rows,
                 const Keys& obsolete, Batch* batch);
   // Removes the obsolete records. kQuotaExceeded.
@@ -64,6 +70,7 @@ class MirrorService {
   Env& env_;
   const Changes changes_;
   Namespace& names_;
+  Handler settings_;
 };
 
 }  // namespace picket

@@ -20,12 +20,11 @@ namespace picket {
 
 class ChunkService {
  public:
-  ChunkService(Env& env, MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
+  ChunkService(MetaStore& store, Changes changes, Namespace& names, SessionTable& sessions,
                ChunkTable& chunks, ChunkView& view, AddChunk& add, Granter& granter,
                StandingGrants& standing, CommitSeal& seal, ChunkCopier* copier = nullptr,
                const TokenKeys* keys = nullptr)
-      : env_(env),
-        store_(store),
+      : store_(store),
         changes_(changes),
         names_(names),
         sessions_(sessions),
@@ -55,7 +54,6 @@ class ChunkService {
   static constexpr uint32_t kChunksPage = 1000;
 
  private:
-  Env& env_;
   MetaStore& store_;
   const Changes changes_;
   Namespace& names_;

@@ -15,6 +15,7 @@
 #include "master/metadata/namespace/events.h"
 #include "master/metadata/namespace/public_access.h"
 #include "master/metadata/store/keys.h"
+#include "master/writing/service/entry_settings.h"
 #include "master/writing/service/object_attributes.h"
 
 namespace picket {
@@ -47,6 +48,18 @@ proto::ObjectState ObjectStateOf(const Entry& entry) {
     state.mutable_content_tag()->set_etag(DerivedETag(entry.id.value, entry.inode.mod_revision(), entry.inode.length()));
   }
   return state;
+}
+
+Status AddEntrySettings(const Namespace& names, const proto::XattrRequest& request, const Entry& entry,
+                        proto::XattrResponse* response) {
+  *response->mutable_settings() = SettingsOfEntry(entry);
+  if (request.earlier().empty()) return {};
+  const auto snapshot = TargetOf(names.Resolve(&request.caller(), request.earlier(), Purpose::kRead));
+  const auto earlier = snapshot ? names.Get(entry.id, snapshot->as_of) : snapshot;
+  if (!earlier) return earlier.error().code == Code::kNotFound ? Status() : Fail(earlier.error());
+  // An inode that a snapshot does not show reads as it became later.
+  if (entry.inode.create_revision() <= earlier->as_of) *response->mutable_earlier() = SettingsOfEntry(*earlier);
+  return {};
 }
 
 // Earlier releases stored an attribute of that name like any other.
@@ -122,6 +135,7 @@ Result<proto::XattrResponse> XattrService::Get(const proto::XattrRequest& reques
   proto::XattrResponse response;
   response.set_knows_must_exist(true);
   if (request.has_object()) *response.mutable_object() = ObjectStateOf(*at->target);
+  if (request.has_settings()) PICKET_TRY(AddEntrySettings(names_, request, *at->target, &response));
   for (auto& xattr : *present->mutable_xattrs()) {
     if (!name.empty() && xattr.name() != name) continue;
     if (!CheckXattrUser(names_, request.caller(), at->path, xattr.name())) continue;
@@ -138,15 +152,17 @@ Result<proto::XattrResponse> XattrService::SetObject(const proto::XattrRequest& 
   if (!at) return Fail(at.error());
   PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
   Entry& entry = *at->target;
+  const std::string before = entry.inode.SerializeAsString();
   if (entry.is_directory()) {
     // S3 removes an implicit directory with its last key, which a guard does not allow.
     const bool implicit = request.object().implicit() && entry.id != kRootInode && !names_.guards().IsPinned(entry.id);
-    if (implicit == entry.inode.implicit()) return proto::XattrResponse();
     entry.stays_implicit = true;
-    entry.inode.set_implicit(implicit);
-    if (implicit) entry.inode.clear_public_read();
-    entry.inode.clear_ownership_changed();
-    entry.inode.clear_relied_on();
+    if (implicit != entry.inode.implicit()) {
+      entry.inode.set_implicit(implicit);
+      if (implicit) entry.inode.clear_public_read();
+      entry.inode.clear_ownership_changed();
+      entry.inode.clear_relied_on();
+    }
   } else {
     PICKET_TRY(CheckContentTag(request.object().content_tag()));
     // Its writer could change the content without removing the tag (I571).
@@ -160,9 +176,15 @@ Result<proto::XattrResponse> XattrService::SetObject(const proto::XattrRequest& 
       entry.inode.set_closed_to_others(request.object().closed_to_others() && !OthersMayRead(entry.inode));
     }
   }
+  proto::XattrResponse response;
+  if (request.has_settings()) {
+    PICKET_TRY(SetEntrySettings(names_, request.settings(), at->path, batch, &entry));
+    *response.mutable_settings() = SettingsOfEntry(entry);
+  }
+  if (entry.is_directory() && entry.inode.SerializeAsString() == before) return response;
   names_.PutInode(batch, &entry);
   NoteEventAtEachName(names_, batch, EventOf(EventKind::kAttributes, entry, kEventMtime), entry, at->path);
-  return proto::XattrResponse();
+  return response;
 }
 
 Result<proto::XattrResponse> XattrService::ChangePublic(const proto::XattrRequest& request, Resolved* at, Batch* batch) {

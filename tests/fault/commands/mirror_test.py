@@ -10,6 +10,7 @@ from typing import Any
 
 from harness import (EXIT_CONFLICT, EXIT_USAGE, MIB, Cluster, ClusterTest, Result, background, eventually, freeze,
                      main)
+from security.secure_case import Person
 from tree_state import hard_links, stored_nodes, write_sparse
 
 EXIT_PERMISSION, EXIT_FENCED = 4, 5
@@ -111,6 +112,28 @@ class TwoClusters(ClusterTest):
         self.one_line(self.remote.run("rm", f"{self.top}/d/f", code=EXIT_FENCED), "picket mirror promote")
         self.remote.ok("mirror", "forget", self.top)
         self.remote.ok("rm", f"{self.top}/d/f")
+
+    def test_an_ordinary_users_mirror_carries_her_guards_and_gains_no_rights(self) -> None:
+        ann, home = Person(self.scratch), f"{self.top}/ann"
+        ann.ok("login", stdin=self.cluster.ok("user", "add", "ann").raw)
+        for command in ("mkdir @", "chown ann @", "touch @.shared", "chmod 666 @.shared"):
+            self.cluster.ok(*command.replace("@", home).split())
+        for command in ("mkdir -p @/a/own @/a/shared", "guard set --lock @/a/lock @/a/own", "mirror @/a @/b",
+                        "mirror promote @/b", "mirror demote @/a", "mirror @/b @/a", "mirror promote @/a"):
+            ann.ok(*command.replace("@", home).split())
+        for name in "ab":
+            ann.run("touch", f"{home}/{name}/own/f", code=EXIT_FENCED)
+        ann.ok("guard", "set", "--lock", f"{home}.shared", f"{home}/a/shared")
+        self.cluster.ok("guard", "reset", "--token=9", f"{home}.shared")
+        self.cluster.ok("quota", "set", "--names=99", f"{home}/a")
+        ann.ok("mirror", f"{home}/a", f"{home}/c")
+        self.cluster.ok("guard", "reset", "--token=3", f"{home}.shared")
+        self.cluster.ok("quota", "set", "--names=20", f"{home}/c")
+        self.assertIn("have a superuser", ann.run("mirror", "promote", f"{home}/c", code=EXIT_CONFLICT).err)
+        self.assertRegex(self.cluster.ok("mirror", "promote", f"{home}/c").err,
+                         r"(?s)not carried: its mark.*not carried: the quota")
+        self.cluster.ok("lock", "--token=4", f"{home}.shared", "--", "true")
+        ann.run("touch", f"{home}/c/shared/f", code=EXIT_FENCED)
 
     def test_a_path_that_only_looks_remote_or_local_is_refused(self) -> None:
         for target in ("127.0.0.1:/data", "localhost:/data", "localhost:data", "[::1]:7400:/data", "./disk"):

@@ -23,6 +23,11 @@ bool IsBoundTo(const record::Session& session, uint64_t lock) {
   return bound(session.holder()) && std::ranges::all_of(session.others(), bound, &record::Holder::client);
 }
 
+bool IsChangingCopy(uint64_t directory, MetadataRows* rows) {
+  const auto inode = rows->Guard(directory) ? rows->Inode(directory) : std::nullopt;
+  return inode && inode->dormancy().changing() && inode->dormancy().lock() == rows->LockOf(directory);
+}
+
 // The check of one batch.
 class BatchCheck {
  public:
@@ -43,6 +48,9 @@ class BatchCheck {
   void CheckSession(uint64_t file);
   void CheckSoleWriter(uint64_t attachment);
   bool DeletesVolume(uint64_t guard);
+  bool ChangesRole(uint64_t guard);
+  void CheckDormancy(uint64_t id, const record::Dormancy& old, const record::Dormancy& now);
+  void CheckShapes();
   void CheckPaths();
 
   World* world_;
@@ -99,6 +107,23 @@ bool BatchCheck::DeletesVolume(uint64_t guard) {
   return author_.method == proto::VOLUME || before_.Guard(guard).value_or(record::Guard()).volume().removed();
 }
 
+bool BatchCheck::ChangesRole(uint64_t guard) {
+  const uint64_t copy = before_.PlaceOf(guard).guard;
+  const record::Dormancy state = before_.Inode(copy).value_or(record::Inode()).dormancy();
+  if (!HoldsLock(author_.caller, state.lock(), &before_)) return false;
+  if (copy != guard) return before_.IsVolume(guard) && IsChangingCopy(copy, &before_);
+  return (author_.method == proto::MIRROR && before_.LockOf(guard) == state.lock()) || IsChangingCopy(guard, &after_);
+}
+
+void BatchCheck::CheckDormancy(uint64_t id, const record::Dormancy& old, const record::Dormancy& now) {
+  if (old.lock() == now.lock() && old.changing() == now.changing()) return;
+  if (HoldsLock(author_.caller, now.lock() != 0 ? now.lock() : old.lock(), &before_)) return;
+  // Forgetting or promoting a copy that has no dormant settings needs no lock.
+  const bool may_be_empty = old.current().settings() == 0 || (old.has_next() && old.next().settings() == 0);
+  if (now.lock() == 0 && author_.method == proto::MIRROR && may_be_empty) return;
+  Report("dormancy-no-lock", "the role of " + before_.PlaceOf(id).path + " changes");
+}
+
 // A sole writer begins only when all that its predecessors had is gone (I1001).
 void BatchCheck::CheckSoleWriter(uint64_t attachment) {
   const auto row = after_.Row<record::Attachment>(keys::Attachment(attachment));
@@ -124,16 +149,24 @@ void BatchCheck::CheckGuard(uint64_t directory) {
   if (const auto old = before_.Guard(directory); old && !old->arming()) {
     const bool cleared = !after_.Guard(directory) && author_.method == proto::GUARD && !old->has_volume();
     const bool kept = IsArmed(directory) && before_.LockOf(directory) == after_.LockOf(directory);
-    if (!cleared && !kept) Report("guard-lost", "the guard of " + place.path + " ends or changes");
+    if (!cleared && !kept && !ChangesRole(directory)) {
+      Report("guard-lost", "the guard of " + place.path + " ends or changes");
+    }
   }
-  if (!IsArmed(directory)) return;
-  CheckLinks(directory, true);
+  if (IsArmed(directory)) CheckLinks(directory, true);
+  if (IsArmed(directory) || IsChangingCopy(directory, &before_)) CheckShapes();
+}
+
+void BatchCheck::CheckShapes() {
+  const auto is_covered = [this](const MetadataRows::Place& place) {
+    return place.guard != 0 && !IsChangingCopy(place.guard, &after_);
+  };
   for (const std::string& key : after_.Keys(keys::kGuards)) {
     const uint64_t guard = FirstNumberOf(key);
     const record::Inode inode = after_.Inode(guard).value_or(record::Inode());
     const MetadataRows::Place& lock = after_.PlaceOf(after_.LockOf(guard));
     const MetadataRows::Place& above = after_.PlaceOf(inode.parent());
-    if (inode.implicit() || !above.live || above.guard != 0 || !lock.live || lock.guard != 0) {
+    if (inode.implicit() || !above.live || is_covered(above) || !lock.live || is_covered(lock)) {
       Report("guard-shape", fmt::format("{} is guarded by {}", after_.PlaceOf(guard).path, lock.path));
     }
   }
@@ -153,6 +186,7 @@ void BatchCheck::CheckInode(uint64_t id) {
   const auto inode = after_.Inode(id);
   const bool moved =
       old && old->parent() != 0 && (!inode || old->parent() != inode->parent() || old->name() != inode->name());
+  if (old && inode) CheckDormancy(id, old->dormancy(), inode->dormancy());
   moves_ = moves_ || moved;
   if (moved || (inode && !inode->other_names().empty())) CheckLinks(id, moved && after_.PlaceOf(id).live);
 }

@@ -10,8 +10,10 @@
 //   guard-lost         an armed guard ends or changes without a GUARD request
 //   guard-mark-fell    so does a lock's outside mark
 //   volume-two-holders a sole writer attaches to a volume that has another attachment
+//   dormancy-no-lock   a directory becomes dormant, or changes its role, without its mirror's lock
 //
-// In a volume, the holder's attachment stands for the lock.
+// In a volume, the holder's attachment stands for the lock. While a mirror's copy changes its role, its mirror's guard
+// may have others below it, and the holder of that lock may end it, or exchange it with another.
 #pragma once
 
 #include <cstdint>

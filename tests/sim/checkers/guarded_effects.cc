@@ -28,6 +28,7 @@ record::Inode WithoutExemptFields(record::Inode inode) {
   inode.clear_relied_on();
   inode.clear_mod_revision();
   inode.clear_ctime_ns();
+  inode.clear_dormancy();  // GuardChecker has its own rule
   if (inode.has_publication()) inode.mutable_publication()->clear_replication();
   // Directory entries show these changes.
   inode.clear_parent();
@@ -89,18 +90,15 @@ void AddEffectsOnInode(const std::string& key, MetadataRows* before, MetadataRow
   }
 }
 
-bool IsHeldLockOf(uint64_t guard, const proto::Sequencer& sequencer, MetadataRows* rows) {
-  if (sequencer.inode() != rows->LockOf(guard) || sequencer.mode() != proto::EXCLUSIVE) return false;
+bool IsHeldLock(uint64_t lock, const proto::Sequencer& sequencer, MetadataRows* rows) {
+  if (sequencer.inode() != lock || sequencer.mode() != proto::EXCLUSIVE) return false;
   const auto held = rows->HeldLock(sequencer.inode());
   return held && held->generation() == sequencer.generation() && held->holder() == sequencer.holder();
 }
 
 bool CallerHolds(uint64_t guard, const proto::Caller* caller, MetadataRows* rows) {
   if (rows->IsVolume(guard)) return caller != nullptr && rows->HoldsVolume(caller->attachment(), guard);
-  return caller != nullptr && std::ranges::any_of(caller->sequencers(), [&](const std::string& text) {
-           const auto sequencer = ParseSequencer(text);
-           return sequencer && IsHeldLockOf(guard, *sequencer, rows);
-         });
+  return HoldsLock(caller, rows->LockOf(guard), rows);
 }
 
 // A session from before the guard may go on until the guard is armed.
@@ -108,7 +106,9 @@ bool SessionHolds(uint64_t guard, uint64_t file, MetadataRows* rows) {
   const auto session = rows->Session(file);
   if (!session) return false;
   if (rows->IsVolume(guard)) return rows->HoldsVolume(session->attachment(), guard);
-  const auto held = [&](const record::SessionLock& under) { return IsHeldLockOf(guard, under.lock(), rows); };
+  const auto held = [&](const record::SessionLock& under) {
+    return IsHeldLock(rows->LockOf(guard), under.lock(), rows);
+  };
   return rows->Guard(guard).value_or(record::Guard()).arming() || std::ranges::any_of(session->locks(), held);
 }
 
@@ -159,6 +159,13 @@ std::string_view NameOf(GuardedEffect::Kind kind) {
   constexpr std::array kNames = {"a new name", "a former name",  "an attribute", "the content",
                                  "the time",   "the chunk list", "the session"};
   return kNames.at(std::to_underlying(kind));
+}
+
+bool HoldsLock(const proto::Caller* caller, uint64_t lock, MetadataRows* rows) {
+  return caller != nullptr && std::ranges::any_of(caller->sequencers(), [&](const std::string& text) {
+           const auto sequencer = ParseSequencer(text);
+           return sequencer && IsHeldLock(lock, *sequencer, rows);
+         });
 }
 
 std::vector<GuardedEffect> GuardedEffectsOf(MetadataRows* before, MetadataRows* after) {

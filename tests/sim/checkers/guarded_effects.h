@@ -23,4 +23,7 @@ std::vector<GuardedEffect> GuardedEffectsOf(MetadataRows* before, MetadataRows* 
 bool IsAllowed(const GuardedEffect& effect, const std::vector<GuardedEffect>& all, const BatchAuthor& author,
                MetadataRows* before);
 
+// Whether the caller, if any, names the held, exclusive lock of that file.
+bool HoldsLock(const proto::Caller* caller, uint64_t lock, MetadataRows* rows);
+
 }  // namespace picket::sim

@@ -39,12 +39,12 @@ const MetadataRows::Place& MetadataRows::PlaceOf(uint64_t id) {
     place.path += "/" + inode->name();
     place.live = place.live && place.path != "/.Trash";
   }
-  if (Guard(id)) place.guard = id;
+  if (place.guard == 0 && Guard(id)) place.guard = id;
   return places_[id] = std::move(place);
 }
 
 std::set<uint64_t> MetadataRows::GuardsOf(uint64_t id, const record::Inode& inode) {
-  if (Guard(id)) return {id};
+  if (Guard(id)) return {PlaceOf(id).guard};
   std::vector<uint64_t> directories = {inode.parent(), inode.replaces()};
   for (const auto& name : inode.other_names()) directories.push_back(name.parent());
   std::set<uint64_t> guards;

@@ -40,7 +40,7 @@ class MetadataRows {
 
   struct Place {
     bool live = false;   // below the root, and outside the trash
-    uint64_t guard = 0;  // the nearest guarded directory at or above it
+    uint64_t guard = 0;  // the outermost guarded directory at or above it
     std::string path;
   };
   // Of a directory, or of a file's first name.

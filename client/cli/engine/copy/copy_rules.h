@@ -20,9 +20,10 @@ struct CopyRules {
   bool keep_existing = true;
   // Optional: where a target is after PlanSteps::files_done. nullopt: it is gone.
   std::function<std::optional<std::string>(const std::string& target)> final_path = {};
-  bool sparse = false;               // runs of zeros become holes in local files
-  std::string writer_id = {};        // of files that are streamed into the store
-  client::Client* source = nullptr;  // of a copy within the store, unless that is the destination's client
+  bool sparse = false;                    // runs of zeros become holes in local files
+  std::string writer_id = {};             // of files that are streamed into the store
+  client::Client* source = nullptr;       // of a copy within the store, unless that is the destination's client
+  uint32_t max_replication = UINT32_MAX;  // for a factor that such a copy takes from its source
 };
 
 // The mode of a new copy without -p, before the umask.

@@ -257,7 +257,8 @@ class TreeSync {
                           .final_path = [this](const std::string& path) { return removals_.FinalPath(path); },
                           .sparse = options_.archive,
                           .writer_id = options_.archive ? SyncWriterId() : "",
-                          .source = &from_};
+                          .source = &from_,
+                          .max_replication = options_.max_replication};
     if (download_) return GetSteps(context_, client_, {.replace = true, .rules = rules}, options_.threads);
     const client::CreateOptions create{
         .overwrite = true, .replication = context_.options.replication, .chunk_size = context_.options.chunk_size};

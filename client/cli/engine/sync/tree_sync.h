@@ -30,6 +30,7 @@ struct SyncOptions {
   // For a mirror, within the store.
   bool exact = false;  // also ACLs and extended attributes, of every entry that is visited
   const PathSet* only = nullptr;
+  uint32_t max_replication = UINT32_MAX;
   std::function<void(PlanSteps*)> extend_steps = {};
 };
 

@@ -60,8 +60,8 @@ Result<std::vector<client::CreateOptions>> OptionsOfCopies(const Context& contex
   return all;
 }
 
-client::CreateOptions WithLayoutOf(const FileStatus& source, client::CreateOptions create) {
-  if (create.replication == 0) create.replication = source.replication;
+client::CreateOptions WithLayoutOf(const FileStatus& source, const CopyRules& rules, client::CreateOptions create) {
+  if (create.replication == 0) create.replication = std::min(source.replication, rules.max_replication);
   if (create.chunk_size == 0) create.chunk_size = source.chunk_size;
   create.expected_bytes = source.length;
   return create;
@@ -105,7 +105,8 @@ BatchResults CopyBatch(Context& context, Client& client, const StoreCopyOptions&
   for (size_t i = 0; i < rest.size(); ++i) {
     if (!contents[i]) continue;
     if (Result<client::FileContent>& content = *contents[i]; content) {
-      batch.Add(i, {rest[i]->target, std::move(content->bytes), WithLayoutOf(content->status, rest_creates[i])});
+      batch.Add(i, {rest[i]->target, std::move(content->bytes),
+                    WithLayoutOf(content->status, options.rules, rest_creates[i])});
     } else {
       batch.Fail(i, OfSource(rest[i]->source, content.error()));
     }
@@ -147,7 +148,7 @@ Result<FileStatus> CopyFile(Context& context, Client& client, const StoreCopyOpt
   auto reader = from.Open(file.source);
   if (!reader) return std::unexpected(OfSource(file.source, reader.error()));
   const FileStatus& status = (*reader)->status();
-  const client::CreateOptions create = WithLayoutOf(status, wanted);
+  const client::CreateOptions create = WithLayoutOf(status, options.rules, wanted);
   if (file.sparse && !status.open) return CopySparse(context, from, client, progress, **reader, path, create);
   WarnIfOpen(context, status);
   uint64_t copied = 0;

@@ -10,6 +10,7 @@
 #include "common/base/object_names.h"
 #include "master/metadata/namespace/bucket_settings.h"
 #include "master/metadata/namespace/buckets.h"
+#include "master/metadata/namespace/guards/dormancy.h"
 
 namespace picket {
 namespace {
@@ -109,7 +110,9 @@ Status CallerScope::CheckRead(std::string_view path, const Entry* target) const 
   const std::string key = KeyOf(path, is_directory).value_or("");
   // As in S3, those who may list a key learn that it is missing.
   const bool missing = target == nullptr || target->is_directory() != is_directory || target->inode.implicit();
-  return Require(IsPublicObject(*settings, key, target) || (missing && IsPublicListing(*settings, key)), "read");
+  const auto object = target != nullptr ? WithoutDormantAcl(names_, *target) : Entry();
+  if (!object) return Fail(object.error());
+  return Require(IsPublicObject(*settings, key, &*object) || (missing && IsPublicListing(*settings, key)), "read");
 }
 
 Status CallerScope::CheckWrite(std::string_view path, bool is_directory, bool replaces) const {
@@ -153,7 +156,9 @@ Status CallerScope::CheckRemovedFile(const Entry& file) const {
   const auto settings = SettingsOfBucket(names_.store(), *bucket);
   if (!settings) return Fail(settings.error());
   const bool by_policy = !settings->policy().keys().empty() && !file.inode.closed_to_others();
-  const bool reads = anonymous() ? file.inode.public_read() || by_policy : rights().may_read();
+  const auto object = WithoutDormantAcl(names_, file);
+  if (!object) return Fail(object.error());
+  const bool reads = anonymous() ? object->inode.public_read() || by_policy : rights().may_read();
   for (Result<Entry> above = file; reads && above; above = names_.ParentOf(*above)) {
     if (std::ranges::count(above->inode.trashed_parents(), bucket->id, Namespace::ParentId) > 0) return {};
   }

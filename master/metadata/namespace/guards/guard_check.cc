@@ -10,6 +10,7 @@
 #include "common/base/shell_word.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
+#include "master/metadata/namespace/guards/dormancy.h"
 #include "master/metadata/namespace/guards/volume_check.h"
 #include "master/metadata/store/keys.h"
 #include "proto/mirrors.pb.h"
@@ -25,7 +26,7 @@ std::unexpected<Error> GuardRefusal(ErrorDetail detail, std::string message, std
 
 // `passed`: directories above which earlier calls have found no guard.
 Result<InodeId> FindGuardAbove(const Namespace& names, InodeId id, std::set<InodeId>* passed) {
-  // Guards do not nest and contain no lock files, so there is none above a pinned inode.
+  // Above a pinned inode, the table knows the way.
   while (id && !names.guards().IsPinned(id) && passed->insert(id).second) {
     if (const LinkPaths::Chain* const prepared = names.link_paths().Find(id)) {
       const auto pinned =
@@ -37,7 +38,7 @@ Result<InodeId> FindGuardAbove(const Namespace& names, InodeId id, std::set<Inod
     if (!directory && directory.error().code != Code::kNotFound) return Fail(directory.error());
     id = directory ? Namespace::ParentId(directory->inode) : InodeId();
   }
-  return names.guards().HasGuard(id) ? id : InodeId();
+  return names.guards().IsPinned(id) ? names.guards().GuardAtOrAbove(id) : InodeId();
 }
 
 }  // namespace
@@ -91,7 +92,9 @@ Status CheckNamesLock(const Namespace& names, const proto::Caller& caller, Inode
   if (PICKET_MUTANT(guard_checked)) return {};
   const GuardPaths paths = PathsOfGuard(names, caller, guard, given);
   const auto mirror = names.store().GetAs<proto::MirrorEnd>(keys::Mirror(guard)).value_or(std::nullopt);
-  if (mirror && !mirror->promoted() && mirror->lock() == paths.lock) {
+  const auto directory = names.Get(guard);
+  if ((mirror && !mirror->promoted() && mirror->lock() == paths.lock) ||
+      (directory && HasMirrorGuard(names, *directory))) {
     auto refusal =
         GuardRefusal(ErrorDetail::kGuarded, paths.Describe() + ", because it is the destination of a mirror",
                      "change the source, or fail over with: picket mirror promote " + ShellWord(paths.directory));

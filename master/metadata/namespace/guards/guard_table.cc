@@ -81,6 +81,14 @@ bool GuardTable::IsAtOrBelow(InodeId id, InodeId top) const {
   return id == top;
 }
 
+InodeId GuardTable::GuardAtOrAbove(InodeId id) const {
+  InodeId outermost;
+  for (; id; id = pins_.at(id.value).parent) {
+    if (HasGuard(id)) outermost = id;
+  }
+  return outermost;
+}
+
 void GuardTable::Put(Batch* batch, const record::Guard& row) {
   batch->Put(keys::Guard(GuardedDirectoryOf(row)), row);
   Keep(row);
@@ -107,6 +115,7 @@ void GuardTable::Erase(InodeId directory) {
   const auto erased = guards_.extract(directory);
   if (erased.empty()) return;
   const Guard& guard = erased.mapped();
+  pins_.at(directory.value).role = Role::kAncestor;  // of guards below it, if it stays pinned
   UnpinChain(directory);
   UnpinChain(guard.lock);
   towards_guards_.erase({guard.lock, directory});

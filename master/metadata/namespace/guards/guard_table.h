@@ -78,6 +78,9 @@ class GuardTable {
   // The directory of one of the guards that pin the inode. REQUIRES, for both: IsPinned.
   InodeId GuardThatPins(InodeId id) const;
   bool IsAtOrBelow(InodeId id, InodeId top) const;
+  // The guard that decides at a pinned inode; 0 if there is none. That is the outermost: while a mirror's copy changes
+  // its role, the mirror's guard has others below it (I1051).
+  InodeId GuardAtOrAbove(InodeId id) const;
 
   // Adds or replaces a guard. The caller stages the batch. REQUIRES: the row keeps I673.
   void Put(Batch* batch, const record::Guard& row);

@@ -1,0 +1,139 @@
+#include "client/cli/mirror/carrier.h"
+
+#include <fmt/format.h>
+
+#include "client/cli/mirror/carried_locks.h"
+#include "client/cli/mirror/destination.h"
+#include "client/cli/output/text.h"
+#include "client/cli/shell/remote_path.h"
+#include "common/base/volume_paths.h"
+
+namespace picket::cli {
+namespace {
+
+using proto::TreeSetting;
+
+std::unexpected<client::Error> RoleIsChanging(std::string_view side, const std::string& path) {
+  return std::unexpected(client::Error{
+      .kind = client::ErrorKind::kConflict,
+      .code = "CONFLICT",
+      .message = fmt::format("a promotion or a demotion of the {} was not finished", side),
+      .next_step = fmt::format("run 'picket mirror promote {0}' or 'picket mirror demote {0}' in its cluster",
+                               ShellQuoted(path))});
+}
+
+}  // namespace
+
+client::Result<> SettingsCarrier::Load() {
+  auto source = LoadDormant(source_, options_.source);
+  auto target = source ? LoadDormant(target_, options_.target) : source;
+  if (!target) return std::unexpected(target.error());
+  at_source_ = std::move(*source);
+  at_target_ = std::move(*target);
+  if (at_source_.changing) return RoleIsChanging("source", options_.source);
+  if (at_target_.changing) return RoleIsChanging("destination", options_.target);
+  rules_.settings = at_source_.supported && at_target_.supported;
+  rules_.replication = context_.options.replication;
+  return rules_.settings ? LoadRules() : client::Result<>();
+}
+
+client::Result<> SettingsCarrier::LoadRules() {
+  rules_.max_replication = at_target_.max_replication;
+  if (at_source_.max_replication >= at_target_.max_replication) return {};
+  const auto record = FindDestinationRecord(source_, options_.source);
+  if (!record) return std::unexpected(record.error());
+  if (!*record) return {};
+  const auto usual = DefaultReplication(target_, options_.target);
+  if (!usual) return std::unexpected(usual.error());
+  rules_.source_servers = at_source_.max_replication;
+  rules_.default_replication = *usual;
+  return {};
+}
+
+bool SettingsCarrier::needs_full_round(const std::string& base) const {
+  // A demoted directory has its own settings. Otherwise, a mirror of release 0.5.0 may have run since.
+  if (!rules_.settings || at_target_.own()) return false;
+  const proto::DormantVersion version = at_target_.version.value_or(proto::DormantVersion());
+  return version.round() != base || version.max_replication() != rules_.max_replication;
+}
+
+client::Result<> SettingsCarrier::List(const std::string& snapshot) {
+  const auto live = ListSettings(source_, options_.source, snapshot);
+  if (!live) return std::unexpected(live.error());
+  // The source may be a copy itself. Guards that it has in force are newer than those.
+  TreeSettings guards;
+  for (const TreeSetting& setting : *live) {
+    if (setting.has_guard() || setting.has_volume()) guards.push_back(setting);
+  }
+  settings_ = MergeSettings(guards, MergeSettings(at_source_.settings, *live));
+  return {};
+}
+
+client::Result<> SettingsCarrier::FollowVolumes() {
+  for (const TreeSetting& setting : SettingsNotIn(settings_, at_target_.settings)) {
+    if (!setting.has_volume()) continue;
+    const std::string data = PathInTree(options_.target, setting.path());
+    if (VolumeNameOf(data).empty() || !at_target_.superuser) {
+      context_.Warn(site_ + data, fmt::format("a promotion will leave it a plain directory, since a volume needs a "
+                                              "superuser's mirror to {}",
+                                              VolumeDataPath("NAME")));
+      continue;
+    }
+    // Only the directory above a volume keeps readers out.
+    const auto& parents = setting.volume().lock().parents();
+    if (!setting.path().empty() || parents.empty()) continue;
+    if (auto set = SetCarriedPermissions(context_, target_, ParentPath(data), *parents.rbegin()); !set) return set;
+  }
+  return {};
+}
+
+void SettingsCarrier::NameWhatIsLost() const {
+  for (const TreeSetting& setting : SettingsNotIn(settings_, at_target_.settings)) {
+    if (setting.has_omitted())
+      context_.Warn(PathInTree(options_.source, setting.path()), "not carried: " + setting.omitted());
+  }
+  if (!at_target_.own()) return;
+  for (const TreeSetting& setting : SettingsNotIn(MergeSettings(settings_, at_target_.settings), settings_)) {
+    if (setting.has_mark() || setting.has_snapshottable()) continue;  // they have stayed in force
+    context_.Warn(site_ + PathInTree(options_.target, setting.path()),
+                  fmt::format("it loses {}, which the source lacks there", DescribeSetting(setting, options_.target)));
+  }
+}
+
+client::Result<> SettingsCarrier::Begin(const std::string& snapshot) {
+  if (!rules_.settings) {
+    context_.Warn(at_source_.supported ? site_ + options_.target : options_.source,
+                  "not carried: guards and other settings, since its master is of release 0.5.0 or older");
+    return {};
+  }
+  auto done = List(snapshot);
+  if (done) done = FollowVolumes();
+  if (!done || at_target_.version) return done;
+  const auto made =
+      CallMaster(target_, MirrorRequestFor(proto::MirrorRequest::SET_CHANGING, options_.target, options_.lock));
+  return made ? client::Result<>() : std::unexpected(made.error());
+}
+
+client::Result<> SettingsCarrier::Store(const std::string& snapshot) {
+  if (!rules_.settings) return {};
+  NameWhatIsLost();
+  proto::DormantVersion version;
+  version.set_round(snapshot);
+  version.set_max_replication(rules_.max_replication);
+  version.set_of_superuser(true);  // which the master checks
+  if (at_source_.version && at_source_.count() > 0 && !at_source_.version->of_superuser()) {
+    version.set_of_superuser(false);
+    version.set_user(at_source_.version->user());
+  }
+  return StoreDormant(target_, options_.target, options_.lock, at_target_, settings_, std::move(version));
+}
+
+client::Result<> SettingsCarrier::Update(const std::string& base) {
+  if (!rules_.settings) return {};
+  if (auto begun = Begin(base); !begun) return begun;
+  const bool same = !at_target_.own() && settings_.size() == at_target_.settings.size() &&
+                    SettingsNotIn(settings_, at_target_.settings).empty();
+  return same ? client::Result<>() : Store(base);
+}
+
+}  // namespace picket::cli
