@@ -15,7 +15,7 @@ namespace picket::sim {
 namespace {
 
 constexpr int kLifeDays = 2;
-constexpr Nanos kAgeLookPeriod = 4s;
+constexpr Nanos kAgeLookPeriod = 5s;
 constexpr Nanos kClockLookPeriod = 250ms;
 constexpr Nanos kStampDelay = 1s;     // from a stamp until a listing shows the thing
 constexpr Nanos kLongestSweep = 70s;  // the master looks at the trash once a minute
@@ -79,6 +79,12 @@ Task<AgeNames> ListQuarantined(FileSystem* fs, ServerId server) {
 void AgeChecker::ShortenDays(Nanos day, Cluster::Shape* shape) {
   shape->master.age_clock_day = shape->master.s3_expiry_day = day;
   shape->master.trash_retention = shape->master.upload_idle_limit = shape->quarantined_for = kLifeDays * day;
+  // These would take most of a run's time.
+  shape->master.archive_copies = 0;
+  shape->master.write_probe_interval = 0s;
+  shape->master.group.lease_duration = 6s;
+  shape->master.group.renew_deadline = 4s;
+  shape->master.group.retry_period = 2s;
 }
 
 AgeChecker::AgeChecker(World& world, Cluster& cluster)

@@ -230,7 +230,10 @@ std::vector<Fault> DrawFaults(Rng rng, const FaultPlan& plan) {
       case FaultKind::kEtcdFlaky: f.node.clear(); f.argument = rng.Range(5, 70); break;
       case FaultKind::kEtcdElection:
       case FaultKind::kEtcdQuota: f.node.clear(); f.lasts /= 2; break;
-      case FaultKind::kFreeze: f.node = "c" + std::to_string(rng.Below(plan.clients)); break;
+      case FaultKind::kFreeze:
+        f.node = "c" + std::to_string(rng.Below(plan.clients));
+        f.argument = rng.Chance(0.3) ? 0 : rng.Range(1, 400);
+        break;
       case FaultKind::kDeadDisk: f.node = damaged; break;
       case FaultKind::kScatter: f.node.clear(); f.argument = rng.Range(0, 1 << 30); f.lasts = Nanos(0); break;
     }

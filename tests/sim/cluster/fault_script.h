@@ -46,7 +46,7 @@ enum class FaultKind : uint8_t {
   kDeadDisk,      // every operation of the server's only disk fails, and its process goes on
   kScatter,       // a different block rots in each replica or fragment of a chunk (scattered_files.h)
   // This hits clients.
-  kFreeze,        // a pause in which the machine's monotonic clock stands still
+  kFreeze,        // a pause in which the machine's monotonic clock stands still; argument: ms until packets come again
 };
 
 // Names of nodes that are resolved when the fault begins: the master that holds the seat, and the two after it.

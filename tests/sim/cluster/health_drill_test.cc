@@ -135,12 +135,14 @@ TEST_F(TriedHealth, ADiskTooSlowForWritesIsNoBrokenLink) {
 }
 
 TEST_F(TriedHealth, ProbesLeaveNoTrace) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/d", false, 0755)));  // the master saves its safe clock a minute after a change
   const uint64_t revision = Do(fs_->Report()).value().revision();
   Capture(proto::WRITE_PACKET);
-  world_.RunFor(1min);
+  world_.RunFor(55s);
+  EXPECT_EQ(Do(fs_->Report()).value().revision(), revision);
+  world_.RunFor(5s);
   EXPECT_EQ(TakeCaptured(proto::WRITE_PACKET).size(), 12U);
   EXPECT_EQ(ProbeFiles(), 0U);
-  EXPECT_EQ(Do(fs_->Report()).value().revision(), revision);
 }
 
 TEST_F(TriedHealth, AbandonedProbeChunksAreHiddenAndRemoved) {

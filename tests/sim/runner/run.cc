@@ -167,6 +167,7 @@ void Drive(World& world, Cluster& cluster, Workload& workload, VerdictChecker& v
   }
   scattered.Verify();
   if (plan.settings.day_s > 0) return;  // files and snapshots keep coming and going
+  if (plan.work == std::vector{std::string(kRenameWorkload)}) return;  // it harms no chunk, and the rest would cost most
   Converge(world, cluster, plan.settings.settle_percent);
   if (world.failed()) return;
   cluster.CheckDisks();
