@@ -2,12 +2,31 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "chunkserver/disk/data_dirs.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/base/replica_digest.h"
 #include "common/identity/shared_space.h"
 
 namespace picket::cs {
+namespace {
+
+std::string WhatARestartWouldLose(const Disk& disk, const std::vector<DiskPtr>& all) {
+  if (!disk.fault.empty()) return "";  // which says more
+  if (const size_t removed = disk.puts->removed_segments(); removed > 0) {
+    return fmt::format("{} of its files in puts/ were removed, and their replicas end with the process unless they "
+                       "can be copied", removed);
+  }
+  if (std::ranges::none_of(all, &Disk::has_state)) {
+    return fmt::format("{} was removed, so the server cannot start again; decommission it while it runs", kStateFile);
+  }
+  if (disk.has_secret) return "";
+  return fmt::format("{} was removed, which a start needs; copy it from another chunkserver", kSecretFile);
+}
+
+}  // namespace
 
 Task<proto::Space> Registrar::Space() {
   proto::Space out;
@@ -22,14 +41,10 @@ Task<proto::Space> Registrar::Space() {
     proto::Space::Directory* const directory = out.add_directories();
     directory->set_path(WithValidUtf8(disk->dir));
     directory->set_file_system(disk->storage.file_system);
-    directory->set_total_bytes(disk->space.total_bytes);
-    const uint64_t free = store_.LacksEncryption(*disk) ? 0 : disk->space.free_bytes;
+    const auto [total, free] = store_.LacksEncryption(*disk) ? SpaceInfo() : disk->space;
+    directory->set_total_bytes(total);
     directory->set_free_bytes(free - std::min(free, options_.reserve_bytes));
-    if (const size_t removed = disk->puts->removed_segments(); removed > 0) {
-      directory->set_problem(fmt::format(
-          "{} of its files in puts/ were removed, and their replicas end with the process unless they can be copied",
-          removed));
-    }
+    directory->set_problem(WhatARestartWouldLose(*disk, store_.disks()));
   }
   SharedSpace shared;
   shared.Add(out.directories());

@@ -198,6 +198,7 @@ Task<bool> Scrubber::ReadOn(const LockedReplica& locked, std::string* why) {
       *why = named.error().message;
       co_return false;
     }
+    if (file->UnloadIfReplaced()) co_return true;
   }
   const uint64_t length = file->length();
   const uint64_t end = std::min(offset + kStep, length);

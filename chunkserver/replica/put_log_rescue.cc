@@ -12,8 +12,10 @@ Task<> PutLog::CheckName(PackedPtr packed) {
   if (packed) segment = packed->segment == nullptr ? nullptr : packed->segment->shared_from_this();
   if (!segment || removed_.contains(segment->number) || PICKET_MUTANT(put_checks_names)) co_return;
   const bool exists = co_await env_.fs().Exists(segment->path);
+  const std::shared_ptr<File> file = segment->file.lock();
+  if (exists && !(file && file->IsRemoved())) co_return;
   // Compaction removes only an empty segment.
-  if (!exists && !closed_ && (segment->end > 0 || segment == current_)) Rescue(segment);
+  if (!closed_ && (segment->end > 0 || segment == current_)) Rescue(segment);
 }
 
 void PutLog::Rescue(const SegmentPtr& segment) {

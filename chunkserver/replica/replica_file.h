@@ -236,6 +236,8 @@ class ReplicaFile {
   // Gives the replica up if one of its files has been deleted. An open file stays readable, which hides the loss.
   // A record of the put log is rescued instead.
   Task<Status> CheckNames();
+  // Unloads a sealed replica whose open files have been replaced by others, so that the next Load reads those.
+  bool UnloadIfReplaced();
   // `size` bytes at `offset`, all of them below length(). kCorrupt when the file is shorter.
   Task<Result<Buffer>> Read(uint64_t offset, size_t size);
   // The same bytes for a response: a Slice, or a copy if there are holes, whose zeros need not be sent. REQUIRES: sealed.
@@ -324,6 +326,7 @@ class ReplicaFile {
   Task<Status> SyncNow();
   // Gives the replica up if one of its open files has been deleted: a sync of that would promise nothing (I1061).
   Status CheckNotRemoved();
+  bool HasRemovedFile() const;
   // A durable slot makes a logged tail void, and its file goes, unless the caller has the next tail for it.
   enum class Tail { kEnds, kBeginsAgain };
   Task<Status> WriteSlot(std::shared_ptr<File> meta, Slot next, bool sync, Tail tail = Tail::kEnds);

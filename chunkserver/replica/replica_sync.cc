@@ -36,11 +36,19 @@ Task<Status> ReplicaFile::SyncAtOnce(Slot tentative, Slot proven) {
   co_return Status();
 }
 
+bool ReplicaFile::HasRemovedFile() const {
+  return open_ && ((open_->data && open_->data->IsRemoved()) || (open_->meta && open_->meta->IsRemoved()));
+}
+
 Status ReplicaFile::CheckNotRemoved() {
-  if (!open_ || packed_ || PICKET_MUTANT(sync_checks_names)) return {};
-  const bool data = open_->data && open_->data->IsRemoved();
-  if (!data && !(open_->meta && open_->meta->IsRemoved())) return {};
-  return GiveUp("sync", Error(Code::kNotFound, (data ? DataPath() : MetaPath()) + " has been deleted"));
+  if (!HasRemovedFile() || PICKET_MUTANT(sync_checks_names)) return {};
+  return GiveUp("sync", Error(Code::kNotFound, DataPath() + " or its meta file has been deleted"));
+}
+
+bool ReplicaFile::UnloadIfReplaced() {
+  if (slot_.state != ReplicaState::kSealed || !CanUnload() || !HasRemovedFile()) return false;
+  Unload();
+  return true;
 }
 
 Task<Status> ReplicaFile::SyncNow() {

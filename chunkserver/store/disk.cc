@@ -2,6 +2,7 @@
 
 #include <cerrno>
 
+#include "chunkserver/disk/data_dirs.h"
 #include "common/base/mutation.h"
 #include "common/env/volume.h"
 #include "common/obs/log.h"
@@ -47,6 +48,8 @@ Task<> ExamineDisk(Env* env, DiskPtr disk, std::vector<std::string> self_encrypt
   if (!examined) co_return;
   disk->storage = std::move(*examined);
   disk->examined_again = env->Now() + EncryptionWatch::kPeriod;
+  disk->has_secret = co_await env->fs().Exists(disk->dir + "/" + kSecretFile);
+  disk->has_state = co_await env->fs().Exists(disk->dir + "/" + kStateFile);
 }
 
 void NoteWriteFailure(Env* env, Disk* disk, const Error& error) {

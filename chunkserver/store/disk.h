@@ -42,6 +42,8 @@ struct Disk {
 
   ExaminedDirectory storage;          // as of the last ExamineDisk
   Mono examined_again = Mono::min();  // when
+  bool has_secret = true;
+  bool has_state = true;
 };
 using DiskPtr = std::shared_ptr<Disk>;
 
@@ -50,7 +52,7 @@ inline constexpr const char* kLacksEncryption = "it is not known to be encrypted
 // The disk's space for new replicas. No byte counts as free while it is out of inodes, over its quota, read-only or
 // faulty; `no_room` says which, and each change of that is logged.
 Task<Result<SpaceInfo>> MeasureDisk(Env* env, DiskPtr disk);
-// Renews `storage` if it is older than EncryptionWatch::kPeriod.
+// Renews `storage`, `has_secret` and `has_state` if they are older than EncryptionWatch::kPeriod.
 Task<> ExamineDisk(Env* env, DiskPtr disk, std::vector<std::string> self_encrypting);
 // A write to the disk failed. Free space does not show a user's or group's quota, so only such an error does.
 void NoteWriteFailure(Env* env, Disk* disk, const Error& error);

@@ -102,6 +102,11 @@ Liveness ServerTable::LivenessOf(ServerId id) const {
   return server == nullptr ? Liveness::kDead : LivenessOf(*server);
 }
 
+bool ServerTable::IsOnlyDisplaced(const Server& server) const {
+  return server.displaced && server.session != 0 && !server.has_lost_all_disks() &&
+         env_.Now() - server.heard < options_.dead_after;
+}
+
 bool ServerTable::DeadFor(const Server& server, Nanos time) const {
   return SilenceOf(server) >= options_.dead_after + time;
 }

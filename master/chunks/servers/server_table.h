@@ -132,6 +132,8 @@ class ServerTable {
   bool IsOverdue(const Server& server) const { return SilenceOf(server) >= options_.suspect_after; }
   // Who has not registered by now will not come: that long after this master began to hear anybody.
   bool AbsentAreDead() const { return env_.Now() - hears_since_ >= options_.dead_after; }
+  // It counts as dead only because another server has taken its address, and not yet for its silence.
+  bool IsOnlyDisplaced(const Server& server) const;
   // Dead for at least that long.
   bool DeadFor(const Server& server, Nanos time) const;
   // Registered, and not dead, with that incarnation.

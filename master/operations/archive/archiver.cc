@@ -301,7 +301,10 @@ ArchiveStatus Archiver::Describe() const {
   }
   if (!current.empty()) status.summary = fmt::format("the metadata archive is on {}", fmt::join(current, ", "));
   if (current.size() < WantedCopies() && (damaged || in_.env.Now() - complete_at_ >= kMaxLag)) {
-    if (troubles.empty()) troubles.emplace_back("the other chunkservers are full, or their disks fail");
+    if (troubles.empty()) {
+      troubles.push_back(fmt::format("the other chunkservers are full, or their disks fail{}",
+                                     in_.servers.requires_encryption() ? " or are not encrypted" : ""));
+    }
     status.problem = fmt::format("{} of {} copies of the metadata archive are up to date; {}", current.size(),
                                  WantedCopies(), fmt::join(troubles, "; "));
   }

@@ -284,7 +284,8 @@ class Options(DfsTest):
     def test_dfsadmin_report(self) -> None:
         report = self.cluster.ok("dfsadmin", "-report").out
         servers = self.cluster.report()["servers"]
-        self.assertTrue(report.startswith(f"Configured Capacity: {sum(s['total_bytes'] for s in servers)} ("), report)
+        # The servers share one disk.
+        self.assertTrue(report.startswith(f"Configured Capacity: {servers[0]['total_bytes']} ("), report)
         self.assertEqual(re.findall(r"^Name: (.*)", report, re.M), [server["address"] for server in servers])
         self.assertEqual(re.findall(r"^.* datanodes .*", report, re.M), ["Live datanodes (2):"])
         self.assertIn("\tMissing blocks: 0\n", report)

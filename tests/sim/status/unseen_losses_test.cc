@@ -125,10 +125,27 @@ TEST_F(UnseenLosses, ASegmentThatCannotBeRescuedIsNamed) {
 TEST_F(UnseenLosses, AnOpenReplicaWhoseFileIsRemovedIsNotSealed) {
   const ChunkId chunk = OpenFile(1000);
   ASSERT_TRUE(server(1).disk().Unlink(FileOf(chunk, "data")));
-  Write(1000, 1000);
   ASSERT_TRUE(Close());
   EXPECT_FALSE(Counted(Chunk(), 1) && !server(1).disk().Exists(FileOf(chunk, "data")));
-  ExpectFile(2000);
+  ExpectFile(1000);
+}
+
+TEST_F(UnseenLosses, AScrubReadsTheFileThatHasReplacedAnOpenOne) {
+  const ChunkId chunk = ClosedFile(1000);
+  SimDisk& disk = server(0).disk();
+  ASSERT_TRUE(disk.Open("/empty", OpenMode::kCreateNew));
+  ASSERT_TRUE(disk.Rename("/empty", FileOf(chunk, "data")));
+  Scrub();
+  world_.RunFor(5min);
+  EXPECT_EQ(Bytes(0, chunk), Bytes(1, chunk));
+}
+
+TEST_F(UnseenLosses, FilesThatOnlyAStartNeedsAreMissed) {
+  ASSERT_TRUE(server(0).disk().Unlink("/picket/server_state"));
+  ASSERT_TRUE(server(1).disk().Unlink("/picket/cluster-secret.toml"));
+  world_.RunFor(20s);
+  EXPECT_THAT(Findings("disks"), HasSubstr(server(0).host() + ":7500: /picket: server_state was removed"));
+  EXPECT_THAT(Findings("disks"), HasSubstr(server(1).host() + ":7500: /picket: cluster-secret.toml was removed"));
 }
 
 TEST_F(UnseenLosses, ALogThatIsRemovedUnderTheMasterIsNamed) {
