@@ -147,6 +147,12 @@ void NameJudge::CheckWait(Nanos begun, Nanos took) {
   in_.world->Fail("name-slow", fmt::format("a change has taken {} ms", took / 1ms));
 }
 
+Nanos NameJudge::MomentWhenCalm() const {
+  const Nanos moment = 3 * kWaitForLiving;
+  const bool after_death = !deaths_.empty() && in_.world->now() < deaths_.back() + kBlindFor + kWaitForDead + moment;
+  return after_death ? moment + kWaitForDead : moment;
+}
+
 bool NameJudge::HasOldPath(const Machine& machine, const NameKernel::Place& place, Nanos age, bool report) const {
   const EntryHistory::Observer observer{.machine = machine.number, .since = in_.world->now() - age};
   const std::vector<NameKernel::Step> path = NameKernel::PathOf(place);

@@ -36,6 +36,8 @@ class NameJudge {
   void CheckWait(Nanos begun, Nanos took);
   // Whether getcwd(3) gives a path whose end was known so long ago.
   bool HasOldPath(const Machine& machine, const NameKernel::Place& place, Nanos age, bool report) const;
+  // How long getcwd(3) may give an old path in a calm run. An invalidation may wait for changes, and they for mounts.
+  Nanos MomentWhenCalm() const;
   void MountStarts(const Machine& machine) { mounts_[machine.node->index()] = {}; }
   void MountDied() { deaths_.push_back(in_.world->now()); }
   // When the mount has been in contact with the master for a while.

@@ -31,13 +31,14 @@ class Renames final : public Workload {
   static constexpr size_t kMaxSuspects = 16;
   static constexpr size_t kRecentPaths = 6;
   static constexpr uint64_t kMaxSteps = 4000;
-  static constexpr Nanos kCalmMoment = 1500ms;  // an invalidation may wait for a change that waits for a dead mount
+  static constexpr Nanos kCalmMoment = 1500ms;
   static constexpr Nanos kMomentAfterFaults = 15s;
 
   struct Host {
     NameJudge::Machine machine;
     std::unique_ptr<NameKernel> kernel;
-    std::string path = "";                       // the last one from the root that it has used
+    std::string path = "";                       // the last one from the root that it has found
+    std::string doomed = "";                     // that one when its clock stopped
     std::list<NameKernel::Place> suspects = {};  // working directories that were left with an old path
   };
   struct Program {
@@ -56,7 +57,7 @@ class Renames final : public Workload {
   Task<> RunNative(Env* env, FileSystem* fs);
   Task<> ChangeBehindStoppedClocks(Env* env, FileSystem* fs);
   Task<std::optional<EntryHistory::Key>> Resolve(FileSystem* fs, std::string path);
-  Task<> ChangeNatively(FileSystem* fs, EntryHistory::Key key);
+  Task<> ChangeNatively(FileSystem* fs, EntryHistory::Key key, bool renames = false);
   Task<Result<uint64_t>> MakeNatively(FileSystem* fs, EntryHistory::Key key);
   Task<> Compare(FileSystem* fs, uint64_t directory);
 
@@ -129,6 +130,8 @@ std::string Renames::PathToChange() {
 // ---- mounts ----------------------------------------------------------------------------------------
 
 Task<> Renames::Work(Env* env, FileSystem* fs, size_t client) {
+  // A rename stores what was written first, which waits while the chunkservers register with a new group.
+  if (in_.calm && root_ == 0) co_await env->Sleep(2s);
   while (!stopping() && root_ == 0) {
     if (const auto made = co_await fs->Mkdir(std::string(kDirectory), true, 0755)) root_ = made->inode();
     co_await env->Sleep(10ms);
@@ -171,7 +174,7 @@ Task<> Renames::RunProgram(Host* host) {
   Program program{.host = host, .pid = ++last_pid_, .directory = host->kernel->Root(root_)};
   while (Goes()) {
     co_await Act(&program);
-    judge_.HasOldPath(host->machine, program.directory, kCalmMoment, /*report=*/in_.calm);
+    judge_.HasOldPath(host->machine, program.directory, judge_.MomentWhenCalm(), /*report=*/in_.calm);
     if (rng_.Chance(0.005)) host->kernel->Shrink();
     // After the longest pause the mount may have returned its lease.
     const int64_t pause_ms = rng_.Chance(0.02) ? 2500 : rng_.Chance(0.3) ? 5 : 120;
@@ -183,7 +186,6 @@ Task<> Renames::RunProgram(Host* host) {
 Task<Result<SystemCall>> Renames::Make(Program* program, SystemCall call) {
   Host& host = *program->host;
   call.caller.pid = program->pid;
-  if (call.path.starts_with('/') && call.path.size() > 1) host.path = call.path;
   if (!call.from.dentry) call.from = call.path.starts_with('/') ? host.kernel->Root(root_) : program->directory;
   call.mode = SomeMode();
   call.writes =
@@ -191,7 +193,9 @@ Task<Result<SystemCall>> Renames::Make(Program* program, SystemCall call) {
   const Mono begun = host.machine.node->Now();
   const Status outcome = co_await host.kernel->Run(&call);
   judge_.CheckCall(host.machine, call, begun, outcome, names_);
+  if (!outcome && call.path == program->path && rng_.Chance(0.3)) program->path = "/";
   if (!outcome) co_return Fail(outcome.error());
+  if (call.path.starts_with('/') && call.path.size() > 1) host.path = call.path;
   co_return call;
 }
 
@@ -209,14 +213,16 @@ Task<> Renames::Act(Program* program) {
     recent_.push_back(program->path);
     if (recent_.size() > kRecentPaths) recent_.pop_front();
   }
+  // The first calls after a stop of the clock are the ones that can go astray.
+  Node& node = *program->host->machine.node;
+  const bool blind = NameJudge::IsBlind(node, node.Now());
+  const bool bold = blind && rng_.Chance(0.5);
+  if (blind && !program->host->doomed.empty()) program->path = program->host->doomed;
   const std::string path = rng_.Chance(0.25) ? SomePath(NameKernel::InodeOf(program->directory)) : program->path;
   const size_t slash = path.rfind('/');
   const std::string directory = KindOf(path) == 'd' && rng_.Chance(0.5) ? path
                                 : slash == std::string::npos            ? ""
                                                                         : path.substr(0, std::max<size_t>(slash, 1));
-  // The first calls after a stop of the clock are the ones that can go astray.
-  Node& node = *program->host->machine.node;
-  const bool bold = NameJudge::IsBlind(node, node.Now()) && rng_.Chance(0.4);
   if (!bold && !rng_.Chance(change_share_)) {
     const NameKernel::Verb verb = std::array{NameKernel::Verb::kStat, NameKernel::Verb::kStat, NameKernel::Verb::kStat,
                                              NameKernel::Verb::kStat, NameKernel::Verb::kStat, NameKernel::Verb::kRead,
@@ -296,11 +302,11 @@ Task<> Renames::ChangeBehindStoppedClocks(Env* env, FileSystem* fs) {
       return node.paused() && node.clock_stopped_at() == node.Now() && !host.second.path.empty();
     });
     if (stopped == hosts_.end()) continue;
-    std::string path = std::exchange(stopped->second.path, "");
+    std::string path = stopped->second.doomed = std::exchange(stopped->second.path, "");
     while (path.rfind('/') > 0 && rng_.Chance(0.6)) path.resize(path.rfind('/'));
     auto key = co_await Resolve(fs, path);
     if (!key) key = co_await Resolve(fs, path.substr(0, path.find('/', 1)));
-    if (key) co_await ChangeNatively(fs, *key);
+    if (key) co_await ChangeNatively(fs, *key, /*renames=*/key->name[0] == 'd' || rng_.Chance(0.5));
   }
 }
 
@@ -338,8 +344,8 @@ Task<Result<uint64_t>> Renames::MakeNatively(FileSystem* fs, EntryHistory::Key k
   co_return made->status().inode();
 }
 
-Task<> Renames::ChangeNatively(FileSystem* fs, EntryHistory::Key key) {
-  const uint64_t pick = rng_.Below(20);
+Task<> Renames::ChangeNatively(FileSystem* fs, EntryHistory::Key key, bool renames) {
+  const uint64_t pick = renames ? 0 : rng_.Below(20);
   std::optional<EntryHistory::Key> to;
   if (pick < 9) {
     to = rng_.Chance(0.6) ? EntryHistory::Key{key.directory, NameLike(key.name[0])}
