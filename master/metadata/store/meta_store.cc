@@ -270,7 +270,6 @@ void MetaStore::AdoptAt(Batch* batch, uint32_t epoch) {
 void MetaStore::AddHook(BatchHook position, std::function<void(Batch*)> hook) {
   impl_->hooks.emplace(position, std::move(hook));
 }
-void MetaStore::ObserveReads(ReadObserver observer) { impl_->read_observer = std::move(observer); }
 void MetaStore::OnDurable(std::function<void(JournalEntry)> observer) { impl_->on_durable = std::move(observer); }
 void MetaStore::OnFailure(Fn fn) { impl_->on_failure.push_back(std::move(fn)); }
 
@@ -287,13 +286,6 @@ void MetaStore::Impl::NoteUndone(const std::string& key) {
   for (auto& [prefix, keys] : undone) {
     if (key.starts_with(prefix)) keys.insert(key);
   }
-}
-
-Status MetaStore::CheckReadable() const {
-  const Impl& m = *impl_;
-  if (m.damage) return Fail(*m.damage);
-  if (m.database == nullptr) return Fail(Code::kUnavailable, "the metadata is being opened again");
-  return {};
 }
 
 std::optional<RowCache::Value> MetaStore::Impl::InMemory(std::string_view key) const {

@@ -1,4 +1,4 @@
-// Which staged changes the answer to a read must wait for (I723).
+// Whether reads are answered, and which staged changes the answer must wait for (I723).
 #include <algorithm>
 #include <array>
 #include <ranges>
@@ -51,6 +51,15 @@ void MetaStore::NoteRangeRead(std::string_view prefix) {
     const auto first = group.rows.lower_bound(prefix);
     if (first != group.rows.end() && first->first.starts_with(prefix)) impl_->met = group.last_revision;
   }
+}
+
+void MetaStore::ObserveReads(ReadObserver observer) { impl_->read_observer = std::move(observer); }
+
+Status MetaStore::CheckReadable() const {
+  const Impl& m = *impl_;
+  if (m.damage) return Fail(*m.damage);
+  if (m.database == nullptr) return Fail(Code::kUnavailable, "the metadata is being opened again");
+  return {};
 }
 
 uint64_t MetaStore::read_revision() const { return std::min(impl_->met, impl_->staged); }

@@ -173,7 +173,7 @@ void NameLeases::KeepToShare(Holder& holder, size_t most_recalls) {
     NamePromises::Row* const row = promises_.Excess(holder.id, share);
     if (row == nullptr) break;
     if (row->second.names_directory) unsure_.insert(holder.id);
-    AddRecall(holder, {.directory = InodeId(std::get<0>(row->first)), .name = std::get<1>(row->first)}, row);
+    AddRecall(holder, {.directory = InodeId(row->first.directory), .name = row->first.name}, row);
   }
   if (holder.HasNews()) holder.woken.NotifyAll();
 }

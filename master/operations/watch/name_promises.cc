@@ -5,13 +5,13 @@
 namespace picket {
 
 NamePromises::Promise& NamePromises::Grant(const KeyView& key, Kind kind) {
-  Ages& ages = ages_[std::get<2>(key)];
+  Ages& ages = ages_[key.holder];
   std::list<Row*>& list = ages.at(static_cast<size_t>(kind));
   auto row = rows_.lower_bound(key);
-  if (row != rows_.end() && row->first == key) {
+  if (row != rows_.end() && !Order()(key, row->first)) {
     list.splice(list.end(), ages.at(ListOf(row->second)), row->second.place);
   } else {
-    row = rows_.emplace_hint(row, Key(key), Promise());
+    row = rows_.emplace_hint(row, Key{key.directory, std::string(key.name), key.holder}, Promise());
     row->second.place = list.insert(list.end(), &*row);
   }
   row->second.kind = kind;
@@ -26,7 +26,7 @@ NamePromises::Row* NamePromises::Find(const KeyView& key) {
 }
 
 void NamePromises::AddHolders(InodeId directory, std::string_view name, std::vector<uint64_t>* holders) const {
-  for (auto row = rows_.lower_bound(KeyView(directory.value, name, 0)); row != rows_.end(); ++row) {
+  for (auto row = rows_.lower_bound(KeyView{directory.value, name, 0}); row != rows_.end(); ++row) {
     const auto& [its_directory, its_name, holder] = row->first;
     if (its_directory != directory.value || its_name != name) break;
     holders->push_back(holder);
@@ -36,13 +36,13 @@ void NamePromises::AddHolders(InodeId directory, std::string_view name, std::vec
 void NamePromises::MarkRecalled(Row* row, uint64_t recall) {
   Promise& promise = row->second;
   if (promise.recall != 0) return;
-  Ages& ages = ages_.at(std::get<2>(row->first));
+  Ages& ages = ages_.at(row->first.holder);
   ages[kRecalled].splice(ages[kRecalled].end(), ages.at(ListOf(promise)), promise.place);
   promise.recall = recall;
 }
 
 void NamePromises::Erase(Row* row) {
-  ages_.at(std::get<2>(row->first)).at(ListOf(row->second)).erase(row->second.place);
+  ages_.at(row->first.holder).at(ListOf(row->second)).erase(row->second.place);
   rows_.erase(rows_.find(row->first));
 }
 

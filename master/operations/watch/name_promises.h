@@ -8,7 +8,6 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <tuple>
 #include <vector>
 
 #include "common/base/ids.h"
@@ -18,9 +17,14 @@ namespace picket {
 class NamePromises {
  public:
   enum class Kind : uint8_t { kEntries, kBrief, kLasting };
-  // Directory, name and holder. The name of an entries promise is empty.
-  using Key = std::tuple<uint64_t, std::string, uint64_t>;
-  using KeyView = std::tuple<uint64_t, std::string_view, uint64_t>;
+  template <class Text>
+  struct KeyOf {
+    uint64_t directory = 0;
+    Text name;  // empty for an entries promise
+    uint64_t holder = 0;
+  };
+  using Key = KeyOf<std::string>;
+  using KeyView = KeyOf<std::string_view>;
   struct Promise;
   using Row = std::pair<const Key, Promise>;
   struct Promise {
@@ -51,11 +55,21 @@ class NamePromises {
   static constexpr size_t kRecalled = 3;
   using Ages = std::array<std::list<Row*>, kRecalled + 1>;  // by kind, and then the recalled ones; oldest first
 
+  // Each batch looks several keys up, and most comparisons end at the directory.
+  struct Order {
+    using is_transparent = void;
+    bool operator()(const auto& a, const auto& b) const {
+      if (a.directory != b.directory) return a.directory < b.directory;
+      const int order = std::string_view(a.name).compare(b.name);
+      return order != 0 ? order < 0 : a.holder < b.holder;
+    }
+  };
+
   static size_t ListOf(const Promise& promise) {
     return promise.recall != 0 ? kRecalled : static_cast<size_t>(promise.kind);
   }
 
-  std::map<Key, Promise, std::less<>> rows_;
+  std::map<Key, Promise, Order> rows_;
   std::map<uint64_t, Ages> ages_;  // by holder
 };
 

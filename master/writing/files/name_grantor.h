@@ -33,9 +33,10 @@ class NameGrantor {
 // `grantor` may be null.
 template <class Response>
 void PromiseAfterChange(NameGrantor* grantor, const proto::Caller& caller, const Batch& batch, InodeId directory,
-                        std::string_view name, Response* response) {
+                        std::string_view name, Response* response,
+                        const std::optional<NameGrantor::Name>& from = std::nullopt) {
   if (grantor == nullptr || !NameGrantor::IsAskedBy(caller)) return;
-  *response->mutable_promises() = grantor->ForChange(caller, batch, {directory, std::string(name)}, std::nullopt);
+  *response->mutable_promises() = grantor->ForChange(caller, batch, {directory, std::string(name)}, from);
 }
 
 }  // namespace picket

@@ -364,10 +364,7 @@ Result<proto::RenameResponse> FileService::Rename(const proto::RenameRequest& re
       purge_.AddFrom(batch, std::move(*renamed->replaced), directory, "it was replaced by a rename");
     }
   }
-  if (GrantsTo(request.caller())) {
-    *response.mutable_promises() =
-        grantor_->ForChange(request.caller(), *batch, {directory, renamed->entry.inode.name()}, old_name);
-  }
+  PromiseAfterChange(grantor_, request.caller(), *batch, directory, renamed->entry.inode.name(), &response, old_name);
   return response;
 }
 

@@ -306,7 +306,7 @@ TEST_F(NameRecalls, ManyNamesGetPromisesInOneRequest) {
 
 TEST_F(NameRecalls, APrunedDirectoryIsMarked) {
   const std::string object = "from_s3 { bucket_depth: 2 } path: '/out/d/prefix/object'";
-  Must<proto::MKDIR>(admin_, "parents: true mode: 0777 " + object);
+  Must<proto::MKDIR>(admin_, "parents: true mode: 0755 " + object);
   LookUp(mount_, In("prefix"));
   ASSERT_EQ(After(kAtOnce, Begin(admin_, proto::DELETE, "skip_trash: true " + object)), "waits");
   const proto::NameLeaseResponse told = Poll(mount_);
