@@ -35,6 +35,8 @@ constexpr auto kLoggedFields = std::to_array<std::string_view>({
     "outside_token", "mark",
     // Volumes.
     "volume", "size", "shared", "source_volume", "source_snapshot",
+    // Mirrors.
+    "snapshot", "earlier", "setting", "changing", "stays_dormant",
     // S3.
     "key_scope", "canned_acl",
 });

@@ -1,7 +1,7 @@
 """Says what a mirror does with everything that the master stores of a tree, and fails when something is added.
 
-Whoever adds a field or a table decides here whether it is carried, lies dormant, or is named in docs/operations/trees.md
-as not carried. EntrySettings and TreeSetting are the messages that carry it.
+Whoever adds a field or a table decides here whether it is carried, lies dormant, or is named as not carried
+in docs/operations/trees.md. EntrySettings and TreeSetting are the messages that carry it.
 """
 
 import os
@@ -32,15 +32,16 @@ FIELDS = {
                             "state": "names bytes gone above trash_names trash_bytes size"},
     "records.proto SnapshotSchedule": {"dormant": "every_ms keep", "state": "user"},
     "buckets.proto BucketSettings": {"dormant": "cors lifecycle policy public_listing"},
-    "lifecycle.proto Lifecycle": {"dormant": "rules minimum_size_varies user groups", "state": "revision set_ns parent"},
+    "lifecycle.proto Lifecycle": {"dormant": "rules minimum_size_varies user groups",
+                                  "state": "revision set_ns parent"},
 }
 KEYS = {
     "carried": "kInodes kDentries kXattrs kFileChunks kCodingPolicies",
     "dormant": "kGuards kLockMarks kBuckets kQuotas kSchedules kSnapshottable kDormant",
     "named": "kSnapshots kTrash kOwnTrash kUploads kSecurity kNewFileGroup kUserLimits kMirrors kSessions kRangeLocks",
     "state": "kAnswers kShares kChunks kActivations kGarbage kImages kEvents kTokenKeys kLog kUnsynced kCounters "
-             "kServerDuties kPurge kGoalChanges kKnownServers kLockDelays kAttachments kDeletedChunks kKeptFiles kGrace "
-             "kGateways kQuotaTrash kYieldingTrash kUploadCounts kSentOrders kRestoredCopies kAdoptedEpoch "
+             "kServerDuties kPurge kGoalChanges kKnownServers kLockDelays kAttachments kDeletedChunks kKeptFiles "
+             "kGrace kGateways kQuotaTrash kYieldingTrash kUploadCounts kSentOrders kRestoredCopies kAdoptedEpoch "
              "kAdoptedTimeline kRestoredTimeline kRestore kManualSafeMode kEverCoded kSnapshotSweep kLockMarkCount "
              "kLocksResumed kRetained",
 }

@@ -48,7 +48,7 @@ def settings_of(site: Cluster, top: str) -> dict[str, Any]:
 
 
 def killed_after(site: Cluster, requests: int, *command: str) -> bool:
-    """Runs the command through a relay, and kills it once the master has answered so many times. False: it succeeded."""
+    """Runs the command through a relay, and kills it at that answer of the master. False: it succeeded before."""
     host, _, port = site.status()["master"].rpartition(":")
     with contextlib.ExitStack() as stack:
         relay = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
@@ -167,7 +167,8 @@ class TwoSites(ClusterTest):
     def test_buckets_are_neither_public_nor_expire_in_a_copy(self) -> None:
         first, second, top = self.cluster, self.second, self.top
         policy = json.dumps({"Version": "2012-10-17", "Statement": [
-            {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject", "Resource": f"arn:aws:s3:::{top[1:]}/www/*"}]})
+            {"Effect": "Allow", "Principal": "*", "Action": "s3:GetObject",
+             "Resource": f"arn:aws:s3:::{top[1:]}/www/*"}]})
         s3 = s3_of(first)
         s3.request("PUT", f"{top}/www/page", b"page")
         s3.request("PUT", f"{top}/logo", b"logo", headers={"x-amz-acl": "public-read"})
@@ -214,8 +215,8 @@ class TwoSites(ClusterTest):
 
         def mirrored(*changes: str) -> None:
             self.do(self.cluster, *changes, "mirror @ @.copy")
-            for command in (["stat", "%r", "@/out/report"], ["attr", "show", "@/out"]):
-                source, target = (self.cluster.ok(*(word.replace("@", top) for word in command)).out.replace(top, "").split()
+            for command in ("stat %r @/out/report", "attr show @/out"):
+                source, target = (self.cluster.ok(*command.replace("@", top).split()).out.replace(top, "").split()
                                   for top in (self.top, copy))
                 self.assertEqual(target, source, changes)
 

@@ -3,7 +3,7 @@
 from harness import EXIT_CONFLICT, Cluster, main
 from mount.volume_case import EXIT_FENCED, VolumeTest
 
-FILL = "echo first >f && ln f hard && ln -s f soft && mkfifo pipe && mkdir -p d/e && cp f d/e/program && chmod 4755 d/e/program"
+FILL = "echo first >f && ln f hard && ln -s f soft && mkfifo pipe && mkdir -p d/e && install -m 4755 f d/e/program"
 SHOW = "find . -printf '%p %y %m %n %U %G %l\\n' | sort && cat f"
 
 
@@ -18,6 +18,10 @@ class MirroredVolume(VolumeTest):
     def on(self, site: Cluster, script: str) -> str:
         return str(site.ok("volume", "run", self.name, "--", "sh", "-c", f'cd "$PICKET_VOLUME" && {script}').out)
 
+    def sizes(self, site: Cluster) -> tuple[int, int]:
+        volume, = site.ok("volume", "ls", self.name, "--json").json["volumes"]
+        return volume["size"], volume["used"]
+
     def there_and_back(self, top: str) -> None:
         first, second = self.cluster, self.second
         here, there = (f"picket://{site.status()['master']}{top}" for site in (first, second))
@@ -26,14 +30,13 @@ class MirroredVolume(VolumeTest):
         content = self.on(first, f"{FILL} && {SHOW}")
         first.ok("volume", "grant", self.name, "--to=node", "--id=pod")
         self.assertIn("not carried: the volume's grants", first.ok("mirror", here, there).err)
-        self.assertEqual(second.ok("stat", "%a", f"/volumes/{self.name}", f"{self.stored}/d/e/program").out, "750\n755\n")
+        modes = second.ok("stat", "%a", f"/volumes/{self.name}", f"{self.stored}/d/e/program").out
+        self.assertEqual((modes, " 4755 " in content), ("750\n755\n", True))
         self.assertNotEqual(second.run("volume", "ls", self.name).code, 0)
 
         second.ok("mirror", "promote", top)
         self.assertEqual(self.on(second, SHOW), content)
-        sizes = [[site.ok("volume", "ls", self.name, "--json").json["volumes"][0][key] for key in ("size", "used")]
-                 for site in (first, second)]
-        self.assertEqual(sizes[1], sizes[0])
+        self.assertEqual(self.sizes(second), self.sizes(first))
         second.run("touch", f"{self.stored}/outside", code=EXIT_FENCED)
         content = self.on(second, f"echo second >>f && rm soft && mv d moved && {SHOW}")
 
@@ -49,7 +52,7 @@ class MirroredVolume(VolumeTest):
         first.ok("mirror", here, there)
         second.ok("mirror", "promote", top)
         self.assertEqual(self.on(second, SHOW), content)
-        self.assertEqual(*(site.ok("volume", "ls", self.name, "--json").json["volumes"][0]["used"] for site in (first, second)))
+        self.assertEqual(self.sizes(second), self.sizes(first))
 
     def test_its_directory(self) -> None:
         self.there_and_back(f"/volumes/{self.name}")
