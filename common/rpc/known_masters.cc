@@ -47,6 +47,18 @@ Task<Status> MakeDirectoriesAbove(Fs* fs, std::string path, int levels) {
   co_return co_await fs->SyncDir(EnclosingDirectory(directory));
 }
 
+// For a full disk, where the file's own block is the only room. A crash can tear a list that spans several sectors,
+// which then counts as none; the old list would not lead to the master either.
+Task<Status> OverwriteMasterSet(Fs* fs, std::string path, std::string text) {
+  const auto file = co_await fs->Open(path, OpenMode::kReadWrite);
+  if (!file) co_return Fail(file.error());
+  const auto size = co_await (*file)->Size();
+  if (!size) co_return Fail(size.error());
+  text.resize(std::max<uint64_t>(text.size(), std::min(*size, kMaxMasterSetBytes)), '\n');
+  PICKET_CO_TRY(co_await (*file)->WriteAt(0, Buffer::Copy(text)));
+  co_return co_await (*file)->Sync();
+}
+
 }  // namespace
 
 std::optional<MasterSet> MasterSet::Parse(std::string_view text) {
@@ -157,13 +169,15 @@ Task<Status> KnownMasters::SaveTo(std::string path, MasterSet set) {
   PICKET_CO_TRY(co_await MakeDirectoriesAbove(&fs, path, options_.missing_directories));
   const std::string temporary = path + "." + ToHex(env_.Random());
   const auto file = co_await fs.Open(temporary, OpenMode::kCreateNew);
-  if (!file) co_return Fail(file.error());
-  Status saved = co_await (*file)->WriteAt(0, Buffer::Copy(set.Format()));
+  Status saved = file ? Status() : Fail(file.error());
+  if (saved) saved = co_await (*file)->WriteAt(0, Buffer::Copy(set.Format()));
   if (saved) saved = co_await (*file)->Sync();
   if (saved) saved = co_await fs.Rename(temporary, path);
   if (saved) co_return co_await fs.SyncDir(EnclosingDirectory(path));
   [[maybe_unused]] const Status removed = co_await fs.Unlink(temporary);
-  co_return saved;
+  if (saved.error().code != Code::kNoSpace) co_return saved;
+  const Status overwritten = co_await OverwriteMasterSet(&fs, path, set.Format());
+  co_return overwritten ? overwritten : saved;
 }
 
 Task<> KnownMasters::Flush() {

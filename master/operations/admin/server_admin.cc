@@ -142,7 +142,9 @@ Status ServerAdmin::CheckUnambiguous(ServerId server, const std::string& name) c
 
 bool ServerAdmin::IsDead(ServerId id) const {
   const Server* server = servers_.Find(id);
-  return server == nullptr ? servers_.AbsentAreDead() : servers_.LivenessOf(*server) == Liveness::kDead;
+  if (server == nullptr) return servers_.AbsentAreDead();
+  // An operator may still mean a server that has just been replaced by its address, so it stays listed (I434).
+  return servers_.LivenessOf(*server) == Liveness::kDead && !servers_.IsOnlyDisplaced(*server);
 }
 
 void ServerAdmin::AddTasks(TaskRunner* tasks, LocationMap* locations) {

@@ -118,7 +118,9 @@ class Procedures(unittest.TestCase):
         self.assertEqual(self.site.s3().request("GET", "/data/pub/by-acl").body, b"x")
 
     def await_healthy_files(self, section: Section, machine: Machine) -> None:
-        eventually(lambda: section.run(machine, "picket fsck /", code=None).code == EXIT_OK, "the files are healthy")
+        with contextlib.suppress(AssertionError):
+            eventually(lambda: section.run(machine, "picket fsck /", code=None).code == EXIT_OK, "it is healthy", 40)
+        section.run(machine, "picket fsck /")
 
     def test_00_the_cluster_has_every_setting(self) -> None:
         self.assertEqual(unused_settings(self.expected), [])
@@ -226,6 +228,9 @@ class Procedures(unittest.TestCase):
         self.assert_all_is_kept()
 
     def test_22_disks_are_replaced(self) -> None:
+        self.site.empty_disks()
+        self.picket.ok("put", "--replication=1", "-", "/spare/single", stdin=b"one replica")
+        self.prepare_disks()
         holder = next(one for one in self.picket.chunks("/spare/single")[0]["replicas"] if one["counted"])
         machine = next(one for one in self.site.chunkservers if holder["address"] == f"{one.address}:7401")
         words = {"10.0.0.16": machine.address, "10.0.0.14": machine.address}
@@ -258,10 +263,6 @@ class Procedures(unittest.TestCase):
                        "the server counts as gone")
             page.run(self.here, "picket fsck --delete-corrupt --gone", code=None)
             page.run(self.here, "picket expunge")
-        self.forget(path)
-
-    def forget(self, path: str) -> None:
-        type(self).expected = {key: value for key, value in self.expected.items() if key[0] != path}
 
     def test_23_full_disks(self) -> None:
         self.site.fill_disks()
@@ -277,7 +278,7 @@ class Procedures(unittest.TestCase):
             eventually(lambda: self.picket.run("put", "-", "/spare/new", stdin=small).code == EXIT_OK, "a file fits")
             page.run(self.here, "picket quarantine purge")
         self.site.empty_disks()
-        self.forget("/spare/large")
+        type(self).expected = {key: value for key, value in self.expected.items() if key[0] != "/spare/large"}
         self.picket.ok("rm", "-skipTrash", "/spare/new")
         self.assert_all_is_kept()
 
@@ -549,7 +550,6 @@ class ProceduresOnFullDisks(Procedures):
         self.assertNotEqual(refused.code, EXIT_OK, refused)
         self.assertRegex(refused.out + refused.err, "full|room|space")
         self.site.empty_disks()
-        eventually(lambda: all(server["free_bytes"] for server in self.picket.report()["servers"]), "there is room")
         step(EXIT_OK)
 
     def test_32_all_masters_are_lost(self) -> None:

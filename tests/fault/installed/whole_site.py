@@ -92,6 +92,8 @@ class WholeSite:
     def empty_disks(self) -> None:
         for disk in self.disks:
             (disk / "other").unlink(missing_ok=True)
+        eventually(lambda: all(one["free_bytes"] for one in self.picket.report()["servers"] if one["state"] == "live"),
+                   "the master knows of the room")
 
     def point_client_at(self, machine: Machine) -> None:
         file = pathlib.Path(self.picket.home, ".config/picket/client.toml")
@@ -174,7 +176,6 @@ class WholeSite:
         self.add_bucket_settings()
         self.add_guards()
         self.put("/spare/large", 12 * MIB)
-        self.picket.ok("put", "--replication=1", "-", "/spare/single", stdin=b"one replica")
         self.picket.ok("attr", "wait", "/data/reports/cold")
         self.picket.ok("snapshot", "create", "/data/notes", "one-file")
         self.add_quotas()

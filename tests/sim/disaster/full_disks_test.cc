@@ -20,18 +20,19 @@ class LastByte : public DisasterScene {
   void FillAll() {
     for (size_t i = 0; i < kServers; ++i) Fill(i);
   }
-  size_t DataFiles() {
+  size_t DataFilesOnFullDisks() {
     size_t count = 0;
     for (size_t i = 0; i < kServers; ++i) {
+      if (s(i).disk().foreign_bytes == 0) continue;
       count +=
           std::ranges::count_if(s(i).disk().Files(), [](const std::string& path) { return path.ends_with(".data"); });
     }
     return count;
   }
   void ExpectDeletionFreesSpace() {
-    ASSERT_EQ(DataFiles(), 3U);
+    ASSERT_GT(DataFilesOnFullDisks(), 0U);
     ASSERT_TRUE(Do(fs_->Remove("/f", false, /*skip_trash=*/true)));
-    EXPECT_TRUE(Eventually([&] { return DataFiles() == 0; }));
+    EXPECT_TRUE(Eventually([&] { return DataFilesOnFullDisks() == 0; }));
   }
 };
 

@@ -41,16 +41,13 @@ Result<RestoredCopies::Family> RestoredCopies::FamilyOf(InodeId id) const {
 }
 
 Result<RestoredCopies::Family> RestoredCopies::Pruned(Family family) const {
-  bool any_shown = false;
   for (const InodeId member : std::exchange(family.members, {})) {
     const auto shown = names_.snapshots().Shows(keys::Inode(member), 0, kNoEnd);
     if (!shown) return Fail(shown.error());
     const auto row = store_.View(keys::Inode(member));
     if (!row) return Fail(row.error());
     if (*shown || row->has_value()) family.members.push_back(member);
-    any_shown = any_shown || *shown;
   }
-  if (!any_shown) family.members.clear();
   return family;
 }
 

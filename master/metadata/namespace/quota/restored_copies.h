@@ -2,7 +2,7 @@
 //
 // 1. An inode and all that were restored from it, or from those, are a *family*. It is named after the first one, the
 //    original, also when that is gone.
-// 2. A member stays while it exists or a snapshot shows it. A family ends when no snapshot shows any member.
+// 2. A member stays while it exists or a snapshot shows it. A family ends when one member is left.
 // Runs on the master's executor.
 #pragma once
 

@@ -343,7 +343,8 @@ Result<RestoredUsage::Item> RestoredUsage::After(Item item) const {
   }
   const auto family = copies_.FamilyOf(original);
   if (!family) return Fail(family.error());
-  if (original && family->original == original && !names_.quotas().all().empty()) {
+  // A snapshot shows a chunk only where it shows its file.
+  if (family->original == original && parts_.contains({original, 0})) {
     for (const InodeId member : family->members) {
       const auto own = NextPositionOf(store_, member, position);
       if (!own) return Fail(own.error());
