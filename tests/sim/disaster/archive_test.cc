@@ -30,11 +30,12 @@ class Archive : public DisasterScene {
     }
     return count;
   }
-  // Only the archive fails on these servers.
-  void BlockArchive(size_t server, bool blocked) {
-    SimDisk& disk = s(server).disk();
-    disk.foreign_bytes = 0;
-    if (blocked) disk.foreign_bytes = disk.Space().free_bytes - (16 * kMiB);
+  // No write reaches the archive.
+  void BlockArchive(bool blocked) {
+    world_.SetTap([blocked](Node&, Node&, Frame& frame) {
+      proto::RpcHeader header;
+      return !blocked || !header.ParseFromString(frame.header) || header.method() != proto::WRITE_ARCHIVE;
+    });
   }
   uint64_t Bytes(size_t server) {
     uint64_t bytes = 0;
@@ -168,12 +169,12 @@ TEST_F(Archive, NothingLeavesQuarantineBeforeItsDeletionIsArchived) {
   StartCluster();
   Put("/f", kMiB + 1);  // too large for the put log
   world_.RunFor(1s);
-  for (size_t i = 0; i < kServers; ++i) BlockArchive(i, true);
+  BlockArchive(true);
   ASSERT_TRUE(Do(fs_->Remove("/f", false, /*skip_trash=*/true)));
   world_.RunFor(1min);
   ASSERT_EQ(Quarantined(), 3U);
   EXPECT_THAT(Findings(), HasSubstr("archive: 0 of 3 copies"));
-  for (size_t i = 0; i < kServers; ++i) BlockArchive(i, false);
+  BlockArchive(false);
   EXPECT_TRUE(Eventually([&] { return Quarantined() == 0; }));
   ExpectHealthy();
 }

@@ -128,12 +128,14 @@ TEST_F(TrashTest, DeleteInsideTheTrashAndSkipTrashAreForGood) {
 }
 
 TEST_F(TrashTest, TheTrashExpiresAfterThreeDays) {
+  half().metadata.clock_keeper.AddTasks(&half().metadata.tasks);
+  half().metadata.tasks.Start([](const TaskRow& task) { return task.duty == MasterDuty::kAgeClock; });
   AddChunk(InodeId(Put("/f")), true);
   auto deleted = Delete("/f");
   world.RunFor(std::chrono::hours(71));
   EXPECT_TRUE(Exists(deleted->trash_path()));
   Restart();
-  world.RunFor(std::chrono::hours(1) + 2min);
+  world.RunFor(std::chrono::hours(1) + 3min);  // the restart has cost up to a minute
   EXPECT_FALSE(Exists(deleted->trash_path()));
   WaitForReclaim();
   EXPECT_EQ(half().chunks.Garbage(ChunkId(), 10)->size(), 1u);
