@@ -179,8 +179,7 @@ Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags
   if (node->owned) co_return co_await OpenOwned(std::move(caller), std::move(node), flags);
   (void)co_await writes_.StoreAttributes(node);
   if (flags.write) co_await reports_.ReportOpening(caller.user, node);
-  const bool by_name = !looked_up && node->names.size() == 1 && node->name_count() == 1;
-  Result<uint64_t> revision = co_await Ask(caller, node, flags, by_name);
+  Result<uint64_t> revision = co_await Ask(caller, node, flags, /*by_name=*/!looked_up);
   if (!revision && revision.error().detail == ErrorDetail::kNameMoved) co_return Fail(revision.error());
   // The file had the name during this call, and the kernel will not try again.
   if (!revision && IsFenced(revision.error().code) && looked_up && !PICKET_MUTANT(mount_opens_replaced)) {
@@ -242,7 +241,7 @@ Task<Result<proto::GetFileResponse>> Files::AskAt(Caller caller, NodeRef node, s
 }
 
 Task<Result<uint64_t>> Files::Ask(Caller caller, NodeRef node, OpenFlags flags, bool by_name) {
-  const Node::Name name = by_name ? node->names.back() : Node::Name();
+  const Node::Name name = by_name && node->OnlyName() != nullptr ? *node->OnlyName() : Node::Name();
   const NodeRef parent = nodes_.Get(name.parent).value_or(nullptr);
   const bool locate = flags.read && !flags.execute && !flags.truncate;
   const Mono asked = env_.Now();

@@ -209,8 +209,9 @@ Task<Status> Metadata::Access(Caller caller, NodeId id, uint32_t rights) {
   (void)co_await writes_.StoreAttributes(*node);
   Status allowed = co_await cache_.Access(caller.user, *node, rights);
   // The file has been replaced. The kernel would look the name up again only once, and that file may be gone too.
-  if (!allowed && allowed.error().code == Code::kNotFound && !(*node)->names.empty()) {
-    const Node::Name name = (*node)->names.back();
+  const Node::Name* const last = (*node)->names.empty() ? (*node)->lost_name.get() : &(*node)->names.back();
+  if (!allowed && allowed.error().code == Code::kNotFound && last != nullptr) {
+    const Node::Name name = *last;
     if (const auto parent = nodes_.Get(name.parent)) {
       const Client client = attachment_.As(caller.user);
       allowed = co_await client->Access((*parent)->PathOf(name.name), rights);

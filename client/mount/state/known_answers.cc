@@ -91,6 +91,13 @@ std::optional<proto::ListResponse> KnownAnswers::FindPage(const UserRef& user, u
   return page;
 }
 
+std::optional<std::string> KnownAnswers::ListedTo(const UserRef& user, uint64_t directory, size_t limit) {
+  const Record* const record = FindAllowed(user, directory, kReadRight);
+  if (record == nullptr || !record->directory || !IsHeld(record->directory->entries)) return "";
+  const Directory& known = *record->directory;
+  return known.listed_to_end || known.names.size() > limit ? std::nullopt : std::optional(known.listed_to);
+}
+
 // ---- keeping ---------------------------------------------------------------------------------------
 
 void KnownAnswers::Directory::Rely(const PromiseRef& promise) {

@@ -32,6 +32,8 @@ class KnownAnswers {
   bool IsMissing(const UserRef& user, uint64_t directory, const std::string& name);
   std::optional<proto::ListResponse> FindPage(const UserRef& user, uint64_t directory, const std::string& after,
                                               int limit);
+  // The name up to which the directory is known. Nothing if it is known to its end, or has over `limit` known names.
+  std::optional<std::string> ListedTo(const UserRef& user, uint64_t directory, size_t limit);
   bool Allows(const UserRef& user, uint64_t inode, uint32_t rights);
 
   // `revision`: the answer lacks no change up to it.

@@ -49,7 +49,6 @@ std::vector<NodeRef> LostNames::DirectoriesBelow(const Node& top) const {
   add_children(top);
   // NOLINTNEXTLINE(modernize-loop-convert): the loop makes the vector longer
   for (size_t i = 0; i < found.size(); ++i) add_children(*found[i]);
-  std::ranges::reverse(found);
   return found;
 }
 
@@ -69,12 +68,36 @@ void LostNames::Drop(const NodeRef& node, const std::vector<Node::Name>& names, 
   }
   for (const Node::Name& name : names) {
     if (const auto parent = nodes_.Get(name.parent)) nodes_.DropName(**parent, name.name);
+    node->lost_name = std::make_unique<Node::Name>(name);
     invalidate(name, nullptr);
   }
 }
 
+bool LostNames::HasPath(NodeRef node) const {
+  for (size_t steps = 0; node && steps < nodes_.size(); ++steps) {
+    if (node->id == kRootNode) return true;
+    if (node->pruned) {
+      node = node->pruned->parent;
+    } else {
+      node = node->names.empty() ? nullptr : nodes_.Get(node->names.back().parent).value_or(nullptr);
+    }
+  }
+  return false;
+}
+
+void LostNames::Delivered(const NodeRef& node) {
+  if (!node->is_directory() || node->owned || node->names.empty() || HasPath(node)) return;
+  if (PICKET_MUTANT(mount_invalidates_delivered)) return;
+  kernel_.InvalidateEntry(node->names.back().parent, node->names.back().name, [] {});
+}
+
 Task<> LostNames::AwaitInvalidations(Pending pending, Mono end) {
-  while (*pending > 0 && env_.Now() < end) co_await news_.WaitFor(end - env_.Now());
+  const Mono latest = env_.Now() + kLongestProgress;
+  for (size_t before = SIZE_MAX; *pending > 0 && (env_.Now() < end || (*pending < before && env_.Now() < latest));) {
+    before = *pending;
+    const Mono next = env_.Now() < end ? std::min(end, env_.Now() + kProgressPeriod) : env_.Now() + kProgressPeriod;
+    while (*pending > 0 && env_.Now() < next) co_await news_.WaitFor(next - env_.Now());
+  }
 }
 
 Task<> LostNames::AwaitInvalidationsBelow(NodeRef directory) {
@@ -90,6 +113,7 @@ Task<std::vector<NodeRef>> LostNames::Check(std::vector<NodeRef> nodes, proto::N
     std::map<std::string, std::vector<Claim>> by_user;
     for (size_t count = 0; count < kNamesPerRequest && next < nodes.size(); ++next) {
       const NodeRef& node = nodes[next];
+      if (node->names.empty() && !HasPath(node)) Drop(node, {}, std::make_shared<size_t>());
       for (const Node::Name& name : node->names) {
         const auto parent = nodes_.Get(name.parent);
         if (!parent || node->in_snapshot()) continue;
@@ -129,6 +153,7 @@ Task<size_t> LostNames::CheckSome(UserRef user, std::span<const Claim> claims, p
     const proto::NameOutcome* const outcome = answered ? &answer->outcomes(static_cast<int>(i)) : nullptr;
     if (i > 0 && outcome != nullptr && !outcome->has_status() && !outcome->has_error()) co_return i;
     const bool holds = outcome != nullptr && outcome->status().inode() == claim.node->key.first;
+    if (!holds && claim.node->names.empty() && !HasPath(claim.node)) Drop(claim.node, {}, pending);
     if (holds || std::ranges::count(claim.node->names, claim.name) == 0) continue;
     if (const auto parent = nodes_.Get(claim.name.parent)) ++(*parent)->entry_changes;
     Drop(claim.node, {claim.name}, pending);
@@ -145,7 +170,7 @@ bool LostNames::IsAtOrBelow(NodeRef node, const std::set<NodeId>& tops) const {
   return false;
 }
 
-bool LostNames::RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono used_until) {
+bool LostNames::RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono now) {
   std::set<NodeId> tops;
   bool symlink = false;  // which may have led anywhere
   bool directory = false;
@@ -157,7 +182,7 @@ bool LostNames::RetireMisdirected(const std::vector<NodeRef>& used, const std::v
   std::vector<NodeRef> misdirected = used;
   if (!symlink) std::erase_if(misdirected, [&](const NodeRef& node) { return !IsAtOrBelow(node, tops); });
   for (const NodeRef& node : misdirected) {
-    node->misdirected_until = used_until;
+    node->misdirected_until = now;
     if (node->active || PICKET_MUTANT(mount_retires_misdirected)) continue;
     node->misdirected_until = Mono::max();
     for (const Node::Name& name : node->names) kernel_.InvalidateEntry(name.parent, name.name, nullptr);

@@ -24,18 +24,22 @@ class LostNames {
 
   // Returns whether it has told the kernel to drop the name of a name promise.
   bool Apply(const proto::NameRecall& recall, uint64_t revision, const Pending& pending);
-  // Returns when none is pending, or at `end`.
+  // Returns when none is pending, or after `end` once none has returned for a moment.
   Task<> AwaitInvalidations(Pending pending, Mono end);
   // For the lookup of a directory by its new name. An invalidation below it would otherwise undo that of a
   // subdirectory.
   Task<> AwaitInvalidationsBelow(NodeRef directory);
+
+  // The kernel has been given the node. If that is a directory below one whose name is gone, it would have the old
+  // path.
+  void Delivered(const NodeRef& node);
 
   // Asks the master whether the nodes still have their names, and drops those that they do not. With a `holder`, the
   // master promises the others. Returns the nodes that have lost one.
   Task<std::vector<NodeRef>> Check(std::vector<NodeRef> nodes, proto::NameHolder holder);
   // The kernel may have found `used` after `lost` had lost their names. Retires those of them that it may have found by
   // such a name, except open files (I1087). Returns whether the nodes of any call are in doubt.
-  bool RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono used_until);
+  bool RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono now);
 
   // Marks a request of this mount that may remove a name, until its answer is applied. Check waits for it.
   class OwnRemoval {
@@ -57,6 +61,8 @@ class LostNames {
  private:
   static constexpr size_t kNamesPerRequest = 64;
   static constexpr Nanos kLongestInvalidation = 1s;
+  static constexpr Nanos kProgressPeriod = 20ms;
+  static constexpr Nanos kLongestProgress = 300ms;  // the lease is not renewed meanwhile
   static constexpr Nanos kRetryDelay = 500ms;
 
   struct Claim {
@@ -66,11 +72,12 @@ class LostNames {
   };
 
   void Drop(const NodeRef& node, const std::vector<Node::Name>& names, const Pending& pending);
-  // The directories below it, each before its parent.
+  // The directories below it, each after its parent: the kernel then drops the unused ones by whole subtrees.
   std::vector<NodeRef> DirectoriesBelow(const Node& top) const;
   // Returns for how many of the first claims the master has answered, which is at least one.
   Task<size_t> CheckSome(UserRef user, std::span<const Claim> claims, proto::NameHolder holder,
                          std::vector<NodeRef>* lost);
+  bool HasPath(NodeRef node) const;
   bool IsAtOrBelow(NodeRef node, const std::set<NodeId>& tops) const;
 
   Env& env_;

@@ -60,9 +60,7 @@ bool MetadataCache::IsWrittenElsewhere(const proto::FileStatus& status) const {
 Task<Answer<proto::FileStatus>> MetadataCache::Name(Caller caller, NodeRef parent, std::string name) {
   if (!IsCachedName(*parent, name)) co_return co_await AskName(std::move(caller), std::move(parent), std::move(name));
   auto known = co_await KnownName(caller.user, parent, name);
-  if (!known && parent->misses >= kMissesBeforeListing && lease_.Use() &&
-      (parent->listed == Mono() || env_.Now() >= parent->listed + kListingPause)) {
-    co_await AskPage(caller, parent, "", kEntriesAfterMisses);
+  if (!known && parent->asked_lookups >= kLookupsBeforeListing && co_await ListAhead(caller, parent)) {
     known = co_await KnownName(caller.user, parent, name);
   }
   if (!known) co_return co_await AskName(std::move(caller), std::move(parent), std::move(name));
@@ -70,6 +68,14 @@ Task<Answer<proto::FileStatus>> MetadataCache::Name(Caller caller, NodeRef paren
     known->value = Fail(admitted.error());
   }
   co_return std::move(*known);
+}
+
+Task<bool> MetadataCache::ListAhead(Caller caller, NodeRef directory) {
+  const auto after = answers_.ListedTo(caller.user, directory->key.first, kMaxEntriesAhead);
+  if (!after || !lease_.Use()) co_return false;
+  if (after->empty() && directory->listed != Mono() && env_.Now() < directory->listed + kListingPause) co_return false;
+  co_await AskPage(std::move(caller), std::move(directory), *after, after->empty() ? kFirstEntriesAhead : 0);
+  co_return true;
 }
 
 Task<std::optional<Answer<proto::FileStatus>>> MetadataCache::KnownName(UserRef user, NodeRef parent,
@@ -99,12 +105,13 @@ Task<Answer<proto::FileStatus>> MetadataCache::AskName(Caller caller, NodeRef pa
   const bool keeps = IsCachedName(*parent, name) && MayKeep(question);
   if (!response) {
     if (keeps && response.error().code == Code::kNotFound) {
-      ++parent->misses;
+      parent->asked_lookups += kLookupsPerMiss;
       answers_.KeepMissing(caller.user, directory, name, lease_.promises().EntriesSince(question.ticket, directory));
     }
     co_return Answer<proto::FileStatus>{Fail(std::move(response).error()), question.asked};
   }
   if (keeps) {
+    ++parent->asked_lookups;
     answers_.KeepEntry(caller.user, directory, name, response->status(), response->revision(),
                        lease_.promises().Accept(question.ticket, directory, response->promises()));
   }
@@ -200,7 +207,7 @@ Task<Answer<proto::ListResponse>> MetadataCache::AskPage(Caller caller, NodeRef 
   const bool foreign_prefix =
       directory->status.implicit() && directory->status.owner() != attachment_.NameOf(caller.user);
   request.set_ignore_upload_prefixes(foreign_prefix);
-  directory->misses = 0;
+  directory->asked_lookups = 0;
   directory->listed = env_.Now();
   Question question{.directory = directory};
   auto page = co_await Ask<proto::ListResponse>(caller, proto::LIST, std::move(request), &question);

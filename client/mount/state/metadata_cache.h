@@ -60,16 +60,20 @@ class MetadataCache {
 
  private:
   static constexpr uint32_t kPageEntries = 1000;
-  // A program that looks for missing names usually looks for more.
-  static constexpr uint32_t kMissesBeforeListing = 2;
-  static constexpr uint32_t kEntriesAfterMisses = 256;
-  static constexpr Nanos kListingPause = 10s;
+  // A program that asks for several names of a directory usually goes on, so the mount then lists the next page.
+  static constexpr uint32_t kLookupsBeforeListing = 8;
+  static constexpr uint32_t kLookupsPerMiss = 4;
+  static constexpr uint32_t kFirstEntriesAhead = 256;
+  static constexpr size_t kMaxEntriesAhead = 4096;
+  static constexpr Nanos kListingPause = 10s;  // before it begins again, as in a busy directory
   static constexpr int kMaxOvertaken = 3;
 
   // What `find` returns under the lease. It is called before that is obtained too, so that a miss waits for nothing.
   template <class T, class Find>
   Task<std::optional<Answer<T>>> Known(Find find);
   Task<std::optional<Answer<proto::FileStatus>>> KnownName(UserRef user, NodeRef parent, std::string name);
+  // Returns whether it has listed a page.
+  Task<bool> ListAhead(Caller caller, NodeRef directory);
   Task<Answer<proto::FileStatus>> AskName(Caller caller, NodeRef parent, std::string name);
   Task<Answer<proto::ListResponse>> AskPage(Caller caller, NodeRef directory, std::string after, uint32_t limit);
   // `question` is about the last attempt.

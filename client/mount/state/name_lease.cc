@@ -72,11 +72,16 @@ void NameLease::Deliver(std::span<Entry* const> entries, const std::function<voi
     NodeRef node = entry->node != 0 ? nodes_.Get(entry->node).value_or(nullptr) : nullptr;
     if (!node || node->naming != entry->naming || !IsHeld(node->named_under) || now >= until_) continue;
     const bool brief = node->named_under->period != 0;
-    const Nanos time = brief ? 0ns : std::max<Nanos>(std::min(end, node->name_valid_until) - now, 0ns);
+    const Nanos time =
+        brief || now < deaf_until_ ? 0ns : std::max<Nanos>(std::min(end, node->name_valid_until) - now, 0ns);
     entry->valid_for = std::max(entry->valid_for, time);
     given.emplace_back(node, node->named_under, time);
   }
   reply();
+  for (const Entry* const entry : entries) {
+    if (entry->node == 0 || entry->attributes.kind != Kind::kDirectory) continue;
+    if (const auto node = nodes_.Get(entry->node)) lost_.Delivered(*node);
+  }
   if (given.empty()) return;
   last_use_ = env_.Now();
   for (const auto& [node, promise, time] : given) {
@@ -142,8 +147,10 @@ Task<> NameLease::CheckUsedNames() {
   if (used_until_ > env_.Now()) co_await env_.Sleep(used_until_ - env_.Now());
   std::vector<NodeRef> used;
   if (used_until_ > answered_) used = nodes_.Select([this](const Node& node) { return node.used_until > answered_; });
-  const std::vector<NodeRef> lost = co_await lost_.Check(used, {});
-  if (!lost.empty() && lost_.RetireMisdirected(used, lost, used_until_)) misdirected_until_ = used_until_;
+  std::vector<NodeRef> lost = std::exchange(unconfirmed_, {});
+  if (PICKET_MUTANT(mount_doubts_unconfirmed)) lost.clear();
+  for (NodeRef& node : co_await lost_.Check(used, {})) lost.push_back(std::move(node));
+  if (!lost.empty() && lost_.RetireMisdirected(used, lost, env_.Now())) misdirected_until_ = env_.Now();
   checking_ = false;
   news_.NotifyAll();
 }
@@ -228,7 +235,10 @@ Task<> NameLease::Poll(uint64_t turn) {
 
   const auto pending = std::make_shared<size_t>();
   Mono expired;  // of the names under the recalled promises that the kernel is not told to drop
+  unconfirmed_.clear();
   for (const proto::NameRecall& recall : response->recalls()) {
+    NodeRef named = recall.pruned() ? nullptr : nodes_.OfInode(recall.inode());
+    if (named && named->used_until > sent) unconfirmed_.push_back(std::move(named));
     const PromiseRef promise = promises_.Recall(recall.directory(), recall.name());
     if (!lost_.Apply(recall, response->revision(), pending) && promise)
       expired = std::max(expired, promise->kernel_until);
@@ -238,8 +248,11 @@ Task<> NameLease::Poll(uint64_t turn) {
   Renew(*response, sent, wanted);
   // The next poll confirms the recalls (I1086). An invalidation may wait for a change that waits for another mount.
   if (!wanted || PICKET_MUTANT(mount_confirms_when_unused)) co_return;
-  co_await lost_.AwaitInvalidations(pending, env_.Now() + kKernelTime + kKernelSlack);
+  const Mono heard = env_.Now();
+  if (!PICKET_MUTANT(mount_no_time_while_deaf)) deaf_until_ = used_until_;
+  co_await lost_.AwaitInvalidations(pending, std::max(used_until_, heard + kKernelSlack));
   if (expired > env_.Now()) co_await env_.Sleep(expired - env_.Now());
+  deaf_until_ = env_.Now() + std::min(env_.Now() - heard, kRoundTrip);
 }
 
 void NameLease::ApplyNotices(const proto::NameLeaseResponse& response) {

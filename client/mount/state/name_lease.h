@@ -65,6 +65,7 @@ class NameLease {
   static constexpr Nanos kPeriod = 500ms;  // of brief promises, and of polls
   static constexpr Nanos kShortestPoll = 100ms;
   static constexpr Nanos kRenewalMargin = 400ms;
+  static constexpr Nanos kRoundTrip = 10ms;
   static constexpr Nanos kIdleAfter = 1s;
   static constexpr Nanos kIdlePoll = 10s;
   static constexpr Nanos kLongestWait = 1s;  // for a renewal
@@ -92,6 +93,7 @@ class NameLease {
   KnownAnswers& answers_;
   LostNames& lost_;
   Promises promises_;
+  std::vector<NodeRef> unconfirmed_;  // in use when the last response recalled their names
   const Mono started_ = env_.Now();
   uint64_t root_ = 0;
   uint64_t turn_ = 0;
@@ -108,6 +110,7 @@ class NameLease {
   Mono answered_;           // when the last poll that has had an answer was sent
   Mono paused_until_;       // it does not ask for a lease, or for a holder
   Mono used_until_;         // the kernel may use a name until then
+  Mono deaf_until_;         // it may not hear of a recall until then, so the kernel gets no time for names
   Mono misdirected_until_;  // a call that has begun earlier may have come by an outdated name
   Signal news_{env_};
 };

@@ -149,13 +149,14 @@ struct Node {
   std::unique_ptr<std::unordered_map<std::string, NodeId>> children;  // the inverse of `names`
   uint64_t entry_changes = 0;  // of a directory: counts the known changes of its entries
   Mono listed;                 // when the master was last asked for a page of it
-  uint32_t misses = 0;         // lookups since then that have asked for a missing name
+  uint32_t asked_lookups = 0;  // since then
   // An implicit directory that has gone with its last object is addressed by its path, and made again for a new entry.
   std::unique_ptr<Pruned> pruned;
   std::list<NodeId>::iterator use;
 
   // About the latest name (name_lease.h).
-  uint64_t naming = 0;  // counts the changes of `names`
+  uint64_t naming = 0;              // counts the changes of `names`
+  std::unique_ptr<Name> lost_name;  // to another client, but a call that has passed it may be yet to come
   UserRef named_by;
   PromiseRef named_under;
   Mono name_valid_until;             // the master's answer to one user serves all until then
@@ -203,6 +204,12 @@ struct Node {
   bool PagesAreCurrent() const { return PagesMissNothing() && dropped_writes == refused_writes; }
   // The same, except that they may still hold the bytes of a refused write.
   bool PagesMissNothing() const { return owned || (!written_elsewhere() && cached == content()); }
+
+  // The name by which the kernel has found it. Null if it has none or several.
+  const Name* OnlyName() const {
+    if (names.empty()) return lost_name.get();
+    return names.size() == 1 && name_count() == 1 ? &names.back() : nullptr;
+  }
 
   std::string Describe() const;  // for messages
   std::string Path() const;

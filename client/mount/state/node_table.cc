@@ -87,7 +87,8 @@ NodeRef NodeTable::Enter(const NodeRef& parent, const std::string& name, proto::
     // Two for one, because the kernel keeps those that are in use.
     for (int i = 0; i < 2 && nodes_.size() >= options_.max_nodes; ++i) EvictOne();
     node = Add(key, std::move(status));
-    node->valid_until = ValidUntil(*node, asked);
+    const bool may_lack_change = !node->owned && asked <= last_forgotten_ && !PICKET_MUTANT(mount_forgotten_node);
+    node->valid_until = may_lack_change ? Mono() : ValidUntil(*node, asked);
   }
   if (key.second != 0) node->snapshot_path = parent->PathOf(name);
   ++node->lookups;
@@ -210,6 +211,7 @@ void NodeTable::AddName(Node& parent, const std::string& name, Node& node) {
     if (const NodeRef other = Find(oldest.parent)) DropName(*other, oldest.name);
   }
   node.names.push_back(std::move(added));
+  node.lost_name.reset();
   node.named_under.reset();
   ++node.naming;
 }
@@ -247,7 +249,7 @@ void NodeTable::Forget(NodeId id, uint64_t lookups) {
 
 void NodeTable::Collect(const NodeRef& node) {
   if (node->lookups > 0 || node->active || !nodes_.contains(node->id)) return;
-  if (node->owned && node->changed_here && !node->removed) last_forgotten_ = env_.Now();
+  if (node->changed_here && !node->removed) last_forgotten_ = env_.Now();
   Retire(*node);
   ByUse(*node).erase(node->use);
   nodes_.erase(node->id);

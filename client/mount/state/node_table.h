@@ -105,7 +105,7 @@ class NodeTable {
   bool sole_writer_ = false;
   static constexpr size_t kMaxRemovedNames = 1024;
   std::set<std::pair<NodeId, std::string>> removed_names_;  // of owned directories that are not complete
-  Mono last_forgotten_;  // of an owned node that had changed: an answer to an earlier request may lack that change
+  Mono last_forgotten_;  // of a node that had changed: an answer to an earlier request may lack that change
   bool prunes_ = true;   // see KernelCache::Prune
   NodeId next_id_ = kRootNode;
   std::unordered_map<NodeId, NodeRef> nodes_;

@@ -55,7 +55,8 @@ bool Admits(const record::Guard::Volume::Grant& grant, const record::Attachment&
 
 Status CheckGrantee(const proto::VolumeRequest& request) {
   PICKET_TRY(CheckGrantText("the name of a host", request.host()));
-  if (!request.host().contains('/')) return {};
+  const bool lacks_prefix = IsFingerprint(std::string(kFingerprintPrefix) + request.host());
+  if (!request.host().contains('/') && !lacks_prefix) return {};
   if (!IsFingerprint(request.host())) {
     return Fail(Error(Code::kInvalidArgument, Quoted(request.host()) + " is neither a host's name nor a fingerprint")
                     .WithNextStep("copy the fingerprint that 'picket whoami' prints with the host's credentials"));

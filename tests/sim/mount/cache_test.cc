@@ -147,7 +147,7 @@ TEST_F(MountCache, RepeatedWorkCostsOnePollWhateverChangesElsewhere) {
   Polls();
   world_.RunFor(10min);
   EXPECT_EQ(Questions(), 0U);
-  EXPECT_LE(Polls(), 61U);
+  EXPECT_LE(Polls(), 2 * 61U);  // of both mounts
   EXPECT_EQ(work(), first);
   EXPECT_EQ(Questions(), 0U);
   EXPECT_LE(Polls(), 2U);  // one gets the lease, and the next waits
@@ -181,15 +181,14 @@ TEST_F(MountCache, AShortTimeoutBoundsTheAgeOfAttributes) {
 TEST_F(MountCache, MoreChangesThanThePollListsAreNotMissed) {
   constexpr int kFiles = 300;
   for (int i = 0; i < kFiles; ++i) Write(fmt::format("/m/d/e/{}", i), "");
-  const std::string before = Listing(b_, "d/e");
+  const mount::NodeId parent = Must(b_, b_->Resolve({}, "d/e"));
+  EXPECT_NE(Listing(b_, "d/e"), "");
   world_.RunFor(3s);
-  Polls();
-  world_.RunUntil([this] { return Polls() > 0; }, 11s);  // the next poll is answered after all of them
+  b_.node.Pause();
   for (int i = 0; i < kFiles; ++i) ASSERT_TRUE(Do(fs_->SetMode(fmt::format("/m/d/e/{}", i), 0604)));
+  b_.node.Resume();
   world_.RunFor(1s);
-  Mount(a_, {.cache_timeout = 0s});
-  EXPECT_EQ(Listing(b_, "d/e"), Listing(a_, "d/e"));
-  EXPECT_NE(Listing(b_, "d/e"), before);
+  EXPECT_EQ(Look(std::to_string(kFiles - 1), {}, parent), "604");
 }
 
 TEST_F(MountCache, NoAnswerOutlastsItsMaster) {
@@ -253,6 +252,15 @@ TEST_F(MountCache, AfterTwoMissesOneListingAnswersAllOthers) {
   for (int i = 0; i < 50; ++i) EXPECT_EQ(Look(std::to_string(i), {}, parent), "NOT_FOUND");
   EXPECT_EQ(Look("g", {}, parent), "644");
   EXPECT_EQ(Questions(), 3U);
+}
+
+TEST_F(MountCache, ManyLookupsInOneDirectoryTakeFewRequests) {
+  constexpr int kNames = 600;
+  for (int i = 0; i < kNames; ++i) ASSERT_TRUE(Do(fs_->Mkdir(fmt::format("/m/d/e/{}", i), false, 0755)));
+  const mount::NodeId parent = Must(b_, b_->Resolve({}, "d/e"));
+  Questions();
+  for (int i = 0; i < kNames; ++i) EXPECT_EQ(Look(std::to_string(i), {}, parent), "755");
+  EXPECT_LE(Questions(), 18U);
 }
 
 TEST_F(MountCache, AListingShowsAChangeOfNamesAtOnce) {

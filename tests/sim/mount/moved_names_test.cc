@@ -119,12 +119,12 @@ TEST_F(MountMovedNames, ARecallIsConfirmedAtOnceOrWhenTheKernelsNamesHaveExpired
 }
 
 TEST_F(MountMovedNames, AnIdleMountDelaysNobodyAndRenewsBeforeItsNextUse) {
+  Mount(b_, {.cache_timeout = 1min});
+  world_.RunFor(1s);
   Cache("a/b/c/f");
   world_.RunFor(3s);
-  b_.node.Pause();
-  EXPECT_LT(Move("a"), 30ms);
   CutPolls();
-  b_.node.Resume();
+  EXPECT_LT(Move("a"), 30ms);
   EXPECT_EQ(InodeAt("a"), 0U);
 }
 
@@ -182,8 +182,8 @@ TEST_F(MountMovedNames, AFileInABusyDirectoryGetsNoTimeInTheKernel) {
 
 TEST_F(MountMovedNames, AnAnswerThatARecallHasOvertakenIsNotKept) {
   const NodeId directory = Cache("a/b/c");
-  std::optional<proto::StatResponse> first;
-  AlterAnswers<proto::StatResponse>(proto::STAT, [&first](auto& answer, Message& message) {
+  std::optional<proto::ListResponse> first;
+  AlterAnswers<proto::ListResponse>(proto::LIST, [&first](auto& answer, Message& message) {
     if (first) {
       answer = *first;
       return;
@@ -192,12 +192,12 @@ TEST_F(MountMovedNames, AnAnswerThatARecallHasOvertakenIsNotKept) {
     message.PutOff();
     message.header.mutable_error()->set_retry_after_ms(400);
   });
-  const auto late = Begin(b_, b_.mount().Lookup(thread_, directory, "f"));
+  const auto late = Begin(b_, b_.mount().OpenDirectory(thread_, directory));
   world_.RunUntil([&first] { return first.has_value(); }, 1s);
-  Move("a/b/c/f");
+  ASSERT_TRUE(Do(fs_->Mkdir("/m/a/b/c/new", false, 0777)));
   ASSERT_TRUE(Await(late));
   NothingIsLostAnyMore();
-  EXPECT_EQ(InodeAt("a/b/c/f"), 0U);
+  EXPECT_NE(InodeAt("a/b/c/new"), 0U);
 }
 
 TEST_F(MountMovedNames, ItsOwnRenameCarriesTheKernelsTimeUnderAPromise) {
@@ -207,10 +207,9 @@ TEST_F(MountMovedNames, ItsOwnRenameCarriesTheKernelsTimeUnderAPromise) {
   Cache("a/b/c/f");
   const Nanos expiry = world_.now() + b_->TimeOf(from, "f");
   ASSERT_GT(expiry, world_.now() + 90ms);
-  b_->invalidations_wait = true;
   Must(b_, b_.mount().Rename(thread_, from, "f", to, "g", false));
   EXPECT_LT(world_.now(), expiry);
-  Move("to/g");
+  ASSERT_TRUE(Do(fs_->Mkdir("/m/to/other", false, 0777)));  // after which no promise covers the file
   EXPECT_GE(world_.now(), expiry);
 }
 
@@ -253,6 +252,7 @@ TEST_F(MountMovedNames, AfterStoppedClocksNothingIsDoneByTheOldName) {
     const NodeId directory = Walk("a/b/c");
     const NodeId file = Walk("a/b/c/f");
     ASSERT_EQ(Must(b_, b_.mount().GetAttributes(thread_, file)).inode, old);
+    b_->in_use = {directory, file};
     if (call == "chdir") world_.RunFor(1s);
     const std::string outcome =
         call == "overwrite" ? Try(b_, b_.mount().Open(thread_, file, {.write = true, .truncate = true}))

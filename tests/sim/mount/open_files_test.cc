@@ -150,6 +150,7 @@ TEST_F(MountOpenFiles, ANewFileThatIsDeletedRightAfterItsLookupStillOpens) {
   for (const Machine* opener : {&a_, &b_}) {
     const File created = Open(a_, "f", kWrite);
     const mount::NodeId node = Must(*opener, (*opener)->Resolve({}, "f", /*again=*/true));
+    (*opener)->in_use = {node};
     ASSERT_TRUE(Do(fs_->Remove("/m/f", false, true)));
     Must(a_, a_->Close(created));
     world_.RunFor(1s);
@@ -166,6 +167,7 @@ TEST_F(MountOpenFiles, ARepeatedOpenSurvivesANameThatGoesAndComesBack) {
   const mount::Caller thread{.pid = 200};
   Put(a_, "f", "1");
   const mount::NodeId first = Must(b_, b_->Resolve({}, "f"));
+  b_->in_use = {first};
   Must(a_, a_->Unlink({}, "f"));
   EXPECT_EQ(Try(b_, b_.mount().Open(thread, first, kRead)), "ESTALE");
   EXPECT_EQ(Try(b_, b_.mount().Lookup(thread, kRootNode, "f")), "NOT_FOUND");
@@ -201,9 +203,11 @@ TEST_F(MountOpenFiles, AFileThatIsReplacedAfterEachLookupStillOpens) {
   };
   publish("1");
   const mount::NodeId first = Must(b_, b_->Resolve({}, "latest"));
+  b_->in_use = {first};
   publish("2");
   EXPECT_EQ(Try(b_, b_.mount().Open({.pid = kPid}, first, kRead)), "ESTALE") << "the kernel looks the name up again";
   const mount::NodeId second = Must(b_, b_->Resolve({}, "latest", /*again=*/true));
+  b_->in_use = {second};
   publish("3");
   EXPECT_EQ(Try(b_, b_.mount().Access({}, second, 4)), "ok");
   EXPECT_EQ(Must(b_, b_.mount().GetXattr({}, second, "user.a")), "2");

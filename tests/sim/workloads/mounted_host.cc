@@ -36,7 +36,10 @@ void MountedHost::InvalidateEntry(mount::NodeId parent, std::string name, Fn don
   if (done) env_.Post(std::move(done));
   const auto known = names_.extract({parent, std::move(name)});
   if (!known) return;
-  broke_one_in_use = broke_one_in_use || in_use.contains(known.mapped().node);
+  if (in_use.contains(known.mapped().node)) {
+    broke_one_in_use = true;
+    return;
+  }
   env_.Post([this, dropped = known.mapped()] { mount_.Forget(dropped.node, dropped.lookups); });
 }
 
