@@ -306,6 +306,7 @@ void Names::NoteRenamed(const Caller& caller, const Question& from, const std::s
   if (!moved || moved->failure) return;
   nodes_.AddName(*to.directory, new_name, *moved);
   cache_.NoteName(caller.user, *to.directory, new_name, *moved);
+  lost_names_.Renamed(moved);
 }
 
 Task<> Names::Removed(NodeRef node, bool asked_to_keep, uint64_t kept_inode, Client client) {

@@ -91,6 +91,12 @@ void LostNames::Delivered(const NodeRef& node) {
   kernel_.InvalidateEntry(node->names.back().parent, node->names.back().name, [] {});
 }
 
+void LostNames::Renamed(const NodeRef& node) {
+  if (!node->is_directory() || node->owned || HasPath(node)) return;
+  Drop(node, {}, std::make_shared<size_t>());
+  Delivered(node);
+}
+
 Task<> LostNames::AwaitInvalidations(Pending pending, Mono end) {
   const Mono latest = env_.Now() + kLongestProgress;
   for (size_t before = SIZE_MAX; *pending > 0 && (env_.Now() < end || (*pending < before && env_.Now() < latest));) {

@@ -33,6 +33,8 @@ class LostNames {
   // The kernel has been given the node. If that is a directory below one whose name is gone, it would have the old
   // path.
   void Delivered(const NodeRef& node);
+  // The same for a node that this mount has renamed, with the directories below it.
+  void Renamed(const NodeRef& node);
 
   // Asks the master whether the nodes still have their names, and drops those that they do not. With a `holder`, the
   // master promises the others. Returns the nodes that have lost one.

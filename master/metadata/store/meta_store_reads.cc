@@ -16,10 +16,10 @@ constexpr auto kTrackedByRow = [] {
   using namespace keys;
   std::array<bool, 256> tracked{};
   for (const std::string_view table :
-       {kAnswers,   kShares,   kChunks,     kDentries, kFileChunks,    kGarbage,     kImages,
-        kInodes,    kEvents,   kUnsynced,   kPurge,    kQuotas,        kGoalChanges, kSessions,
-        kTrash,     kOwnTrash, kLockDelays, kXattrs,   kDeletedChunks, kKeptFiles,   kRangeLocks,
-        kLockMarks, kGrace,    kQuotaTrash, kUploads,  kUploadCounts, kRestoredCopies,  kSentOrders,  kYieldingTrash}) {
+       {kAnswers,    kShares,       kChunks,         kDentries,   kFileChunks,   kGarbage,   kImages, kInodes,
+        kEvents,     kUnsynced,     kPurge,          kQuotas,     kGoalChanges,  kSessions,  kTrash,  kOwnTrash,
+        kLockDelays, kXattrs,       kDeletedChunks,  kKeptFiles,  kRangeLocks,   kLockMarks, kGrace,  kQuotaTrash,
+        kUploads,    kUploadCounts, kRestoredCopies, kSentOrders, kYieldingTrash}) {
     tracked[static_cast<uint8_t>(table.front())] = true;
   }
   return tracked;

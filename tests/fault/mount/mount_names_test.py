@@ -87,7 +87,8 @@ class Names(MountTest):
         objects = sum(path.is_file() for path in (origin / ".git/objects").rglob("*"))
         for name in "unpacked", "made":
             (mount / name).mkdir()
-        self.assert_requests(2.6 * FILES, "untar", lambda: self.command("tar", "-xf", archive, "-C", mount / "unpacked"))
+        self.assert_requests(2.6 * FILES, "untar",
+                             lambda: self.command("tar", "-xf", archive, "-C", mount / "unpacked"))
         self.assert_requests(100, "mkdir", lambda: [(mount / f"made/{number}").mkdir() for number in range(100)])
         self.assert_requests(3.5 * FILES, "clone by URL",
                              lambda: self.command(*GIT, "clone", f"file://{origin}", mount / "fetched"))

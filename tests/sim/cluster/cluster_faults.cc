@@ -81,7 +81,8 @@ void Cluster::Apply(const Fault& f) {
     case FaultKind::kFreeze:
       node->PauseWithClockAt(node->Now());
       if (f.argument > 0) {
-        Apply({.at = f.at, .kind = FaultKind::kIsolate, .node = f.node, .peer = "", .lasts = f.lasts + f.argument * 1ms});
+        Apply(
+            {.at = f.at, .kind = FaultKind::kIsolate, .node = f.node, .peer = "", .lasts = f.lasts + f.argument * 1ms});
       }
       return Until(f.lasts, node, [node] { node->Resume(); });
     case FaultKind::kCut:

@@ -246,6 +246,18 @@ TEST_F(MountCache, ItsOwnChangesShowAtOnce) {
   EXPECT_EQ(Questions(), 0U);
 }
 
+TEST_F(MountCache, AnOpenDirectoryHidesNoOwnChangeOfAForgottenFile) {
+  ASSERT_TRUE(Do(fs_->SetOwner("/m/d/e/g", "ann", "")));
+  const mount::NodeId parent = Must(b_, b_->Resolve({}, "d/e"));
+  const mount::HandleId handle = Must(b_, b_.mount().OpenDirectory({}, parent));
+  const mount::NodeId file = Must(b_, b_.mount().Lookup({}, parent, "g")).node;
+  Must(b_, b_.mount().SetAttributes({}, file, {.mode = 0600}));
+  b_.mount().Forget(file, 1);
+  const auto all = [](const std::string&) { return true; };
+  const mount::Entry listed = Must(b_, b_.mount().ReadDirectory({}, handle, 2, true, all)).at(0).entry;
+  EXPECT_EQ(Must(b_, b_.mount().GetAttributes({}, listed.node)).mode, 0600U);
+}
+
 TEST_F(MountCache, AfterTwoMissesOneListingAnswersAllOthers) {
   const mount::NodeId parent = Must(b_, b_->Resolve({}, "d/e"));
   Questions();

@@ -227,6 +227,21 @@ TEST_F(MountMovedNames, AWorkingDirectoryFollowsARenameAndLosesItsOldPath) {
   }
 }
 
+TEST_F(MountMovedNames, WhatIsEnteredOrMovedBelowAMovedDirectoryGetsNoOldPath) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/m/own/below", true, 0777)));
+  const NodeId working = Cache("a");
+  const NodeId below = Cache("own/below");
+  b_->in_use = {working};
+  Move("a");
+  const mount::Entry entered = Must(b_, b_.mount().Lookup(thread_, working, "b"));
+  b_->in_use = {entered.node, below};
+  b_->broke_one_in_use = false;
+  b_->Remember(working, "b", entered);
+  EXPECT_TRUE(std::exchange(b_->broke_one_in_use, false));
+  Must(b_, b_.mount().Rename(thread_, kRootNode, "own", working, "own", false));
+  EXPECT_TRUE(b_->broke_one_in_use);
+}
+
 TEST_F(MountMovedNames, ANewMasterTellsWhichDirectoriesHaveMoved) {
   const NodeId working = Cache("a/b/c");
   b_->in_use = {working};

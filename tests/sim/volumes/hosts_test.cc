@@ -140,7 +140,8 @@ TEST_F(VolumeKeys, OnlyTheNamedKeyAttaches) {
   }
   EXPECT_EQ(Try(first_, proto::ATTACH, Granted("k", "first")), "ok");
   EXPECT_EQ(Info("k").grants(0).host(), Key('a'));
-  for (const std::string& malformed : {Key('A'), Key('a') + "a", std::string("key/"), std::string("a/b")}) {
+  for (const std::string& malformed :
+       {Key('A'), Key('a') + "a", std::string(64, 'a'), std::string("key/"), std::string("a/b")}) {
     EXPECT_EQ(Grant("other", malformed), "INVALID_ARGUMENT") << malformed;
   }
 }

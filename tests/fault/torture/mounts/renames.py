@@ -58,7 +58,10 @@ def replace(history: History, mount: str, path: str, kind: str, rng: random.Rand
         time.sleep(rng.uniform(0, 0.1))
         os.rename(made, name)
     for old in sorted(set(os.listdir(parent)) - {"name"})[:-OLD_ONES_KEPT]:
-        (shutil.rmtree if kind == "directory" else os.unlink)(f"{parent}/{old}")
+        if kind == "directory":
+            shutil.rmtree(f"{parent}/{old}")
+        else:
+            os.unlink(f"{parent}/{old}")
 
 
 def keep_replacing(history: History, worker: int, mount: str, rng: random.Random, stopping: threading.Event) -> None:
@@ -98,7 +101,8 @@ class User:
     def use(self, path: str, kind: str, how: str) -> None:
         file = self._mount + path + ("/file" if kind == "directory" else "")
         begun = time.monotonic()
-        descriptor = os.open(file, {"read": os.O_RDONLY, "overwrite": os.O_WRONLY | os.O_TRUNC, "chmod": os.O_PATH}[how])
+        flags = {"read": os.O_RDONLY, "overwrite": os.O_WRONLY | os.O_TRUNC, "chmod": os.O_PATH}[how]
+        descriptor = os.open(file, flags)
         try:
             if how == "chmod":
                 os.chmod(f"/proc/self/fd/{descriptor}", 0o644)
