@@ -196,8 +196,14 @@ class Procedures(unittest.TestCase):
 
     # Chunkservers.
 
+    def holder_of(self, path: str) -> tuple[Machine, str]:
+        """With the ID of its chunkserver."""
+        replica = next(one for one in self.picket.chunks(path)[0]["replicas"] if one["counted"])
+        machine = next(one for one in self.site.chunkservers if replica["address"] == f"{one.address}:7401")
+        return machine, replica["server"]
+
     def test_20_chunkservers_restart_and_die(self) -> None:
-        machine = self.site.chunkservers[1]
+        machine = self.holder_of("/data/reports/cold/coded")[0]  # its fragment needs a copy meanwhile
         with self.section("servers.md", "Rolling restart", {"10.0.0.13": machine.address}) as page:
             self.with_room(lambda code: page.run(self.here, "picket server maintenance", code=code))
             page.run(machine, "systemctl restart")
@@ -231,8 +237,7 @@ class Procedures(unittest.TestCase):
         self.site.empty_disks()
         self.picket.ok("put", "--replication=1", "-", "/spare/single", stdin=b"one replica")
         self.prepare_disks()
-        holder = next(one for one in self.picket.chunks("/spare/single")[0]["replicas"] if one["counted"])
-        machine = next(one for one in self.site.chunkservers if holder["address"] == f"{one.address}:7401")
+        machine, server = self.holder_of("/spare/single")
         words = {"10.0.0.16": machine.address, "10.0.0.14": machine.address}
         with self.section("servers.md", "Replace a disk", words) as page:
             systemctl(machine, ["stop", "picket-chunkserver@disk1"])
@@ -240,7 +245,7 @@ class Procedures(unittest.TestCase):
             page.pass_over("the next command has it", "sudo picket cluster replace-disk")
             page.run(machine, "picket cluster invite chunkserver |")
             page.pass_over("it is for a cluster without security", "picket-chunkserver init")
-            self.give_up("/spare/single", holder["server"])
+            self.give_up("/spare/single", server)
             self.await_healthy_files(page, self.here)
             # Now it gets a second disk, and that is replaced.
             for first in (True, False):
