@@ -137,7 +137,7 @@ Result<std::string> Member::ChooseSuccessor(const Namespace& names, const proto:
   PICKET_TRY(CheckAccess(names, request));
   if (request.to() == options_.address || (request.epoch() != 0 && request.epoch() < term_->epoch().number))
     return options_.address;
-  const std::string to = request.to().empty() ? roster_.BestStandby().value_or("") : request.to();
+  std::string to = request.to().empty() ? roster_.BestStandby().value_or("") : request.to();
   const auto member = roster_.others().find(to);
   const char* const step = "see 'picket admin masters'";
   if (to.empty()) return Fail(Error(Code::kConflict, "no standby is ready to take over").WithNextStep(step));

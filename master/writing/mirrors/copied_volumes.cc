@@ -17,7 +17,7 @@ namespace picket {
 namespace {
 
 Result<std::string> VolumeNameAt(const Resolved& at) {
-  const std::string name(at.path.Parent().name());
+  std::string name(at.path.Parent().name());
   if (at.target && at.target->is_directory() && CheckVolumeName(name) && at.path.Absolute() == VolumeDataPath(name)) {
     return name;
   }

@@ -7,6 +7,7 @@ import unittest
 from typing import Any
 
 from harness import EXIT_CONFLICT, PICKET, Cluster, ClusterTest, eventually, main
+from security.secure_case import SecureCluster
 from torture.faults import clock
 
 FOUR_DAYS_MS = 4 * 86_400_000
@@ -27,8 +28,12 @@ class ClusterWithClock(Cluster):
                 "FAKETIME_FORCE_MONOTONIC_FIX": "0"}
 
 
+class SecureClusterWithClock(ClusterWithClock, SecureCluster):
+    pass
+
+
 @unittest.skipUnless(clock.library(), "libfaketime is not installed")
-class SafeClock(ClusterTest):
+class ClockTest(ClusterTest):
     each = True
     cluster_class = ClusterWithClock
 
@@ -60,6 +65,8 @@ class SafeClock(ClusterTest):
         checks = self.cluster.run("cluster", "status", "--json").json["checks"]
         return "".join(finding for check in checks if check["name"] == "safe_clock" for finding in check["findings"])
 
+
+class SafeClock(ClockTest):
     def test_a_master_that_is_ahead_leaves_the_trash_alone(self) -> None:
         self.restart_with_clock([name for name in self.cluster.processes() if name.startswith("master")], "+0")
         self.set_clock("+4d")
@@ -80,6 +87,17 @@ class SafeClock(ClusterTest):
         self.assertAlmostEqual(self.clocks("accept")["moved_ms"], FOUR_DAYS_MS, delta=120_000)
         self.assertIsNone(self.clocks()["accepted_in_ms"])
         self.assertEqual(self.warning(), "")
+
+
+class Certificates(ClockTest):
+    cluster_class = SecureClusterWithClock
+
+    def test_a_master_replaces_the_one_that_it_has_issued_while_it_was_ahead(self) -> None:
+        self.restart_with_clock([name for name in self.cluster.processes() if name.startswith("master")], "+0")
+        self.set_clock("+60d")
+        eventually(lambda: "not valid yet" in self.cluster.run("ls", "/", code=None).err, "it has a new certificate")
+        self.set_clock("+0")
+        eventually(lambda: self.cluster.run("ls", "/", code=None).code == 0, "clients are served again")
 
 
 if __name__ == "__main__":

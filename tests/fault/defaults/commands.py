@@ -147,6 +147,8 @@ class CurlWebHdfs(Commands):
 class Mount(Commands):
     """GNU's file utilities on a mount that each round makes anew."""
 
+    caches_names = True
+
     def __init__(self, cleanups: contextlib.ExitStack, environment: dict[str, str], directory: pathlib.Path) -> None:
         super().__init__(cleanups, environment)
         self._directory = directory

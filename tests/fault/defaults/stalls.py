@@ -37,6 +37,7 @@ class Client(abc.ABC):
     """Each method but `begin_stream` sets `requested` as soon as its first request is on its way."""
 
     uses_gateway = False
+    caches_names = False  # so it may list its own files while the master is stalled
 
     def __init__(self) -> None:
         self.requested = threading.Event()
@@ -165,6 +166,8 @@ class StallTest(ClusterTest):
             raise self.failures[name]
         needed = {(role, step) for role, stalls in ROUNDS.items() for step in stalls
                   if role != "gateway" or self.clients[name].uses_gateway}
+        if self.clients[name].caches_names:
+            needed.remove(("master", "list"))
         self.assertEqual(needed - {ONE_OF_THREE} - self.held[name], set(), "these steps ended before their stall did")
         left = self.cluster.ok("ls", "--json", *(f"{BUCKET}/{name}-{role}" for role in ROUNDS)).json["entries"]
         self.assertEqual(left, [])

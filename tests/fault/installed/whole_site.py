@@ -125,7 +125,7 @@ class WholeSite:
         ok("s3", "bucket", "create", "data", "--owner=ann")
         ok("mkdir", "/data/reports", "/data/reports/cold", "/data/out", "/data/locks", "/data/home", "/spare")
         ok("attr", "set", "--coding=rs-2-1", "--coding-after=0s", "/data/reports/cold")
-        ok("attr", "set", "--replication=2", "--chunk-size=2MiB", "--trash=2d", "/data/home")
+        ok(*"attr set --replication=2 --chunk-size=2MiB --trash=2d /data/home".split())
         for path, size in {"reports/cold/coded": 2 * MIB, "reports/large": MIB + KIB, "reports/small": 100,
                            "notes": 100, "home/own": 300 * KIB, "out/result": 100}.items():
             self.put(f"/data/{path}", size)

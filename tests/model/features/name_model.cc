@@ -69,7 +69,10 @@ NameModel::Step NameModel::Tick(State s, bool for_mount) const {
   CountDown(&s.start_wait);
   CountDown(&h.lease);
   bool overdue = false;
-  for (uint8_t& patience : h.patience) overdue = (patience != 0 && --patience == 0) || overdue;
+  for (uint8_t& patience : h.patience) {
+    overdue = overdue || patience == 1;
+    CountDown(&patience);
+  }
   if (ChangeWaits(h) && (h.lease == 0 || (overdue && rules_.name_lapse_at_end == 0))) {
     Lapse(&h);
   } else if (overdue) {

@@ -216,12 +216,12 @@ TEST_F(AttachmentsInAGroup, AFailOverKeepsThemAndCountsAsARenewal) {
   EXPECT_EQ(b.Lock(file), "held");
   const auto hello = b.Do(b.fs->master().channel().Hello(5s)).value();
   EXPECT_THAT(hello.features(),
-              testing::ElementsAre(proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS,
-                                   proto::HelloResponse::CODING, proto::HelloResponse::LOCK_FENCE,
-                                   proto::HelloResponse::OBJECTS, proto::HelloResponse::ROUTES,
-                                   proto::HelloResponse::VOLUMES, proto::HelloResponse::PUBLISH_AT_CLOSE,
-                                   proto::HelloResponse::GUARDS, proto::HelloResponse::OUTSIDE_TOKENS,
-                                   proto::HelloResponse::BUCKETS, proto::HelloResponse::PUBLIC_STATUS));
+              testing::ElementsAre(
+                  proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS, proto::HelloResponse::CODING,
+                  proto::HelloResponse::LOCK_FENCE, proto::HelloResponse::OBJECTS, proto::HelloResponse::ROUTES,
+                  proto::HelloResponse::VOLUMES, proto::HelloResponse::PUBLISH_AT_CLOSE, proto::HelloResponse::GUARDS,
+                  proto::HelloResponse::OUTSIDE_TOKENS, proto::HelloResponse::BUCKETS,
+                  proto::HelloResponse::PUBLIC_STATUS, proto::HelloResponse::NAME_LEASES));
 
   world_.RunFor(TestMount::kSoft);
   EXPECT_EQ(b.Lock(file), "OK");

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <span>
 
 #include "master/metadata/store/keys.h"
 #include "master/metadata/store/meta_store.h"
@@ -116,7 +117,7 @@ std::string EntryHistory::Describe(const Key& key) const {
   const auto known = versions_.find(key);
   if (known == versions_.end()) return text + " missing";
   const std::vector<Version>& versions = known->second;
-  for (const Version& version : std::views::drop(versions, versions.size() - std::min(versions.size(), kShown))) {
+  for (const Version& version : std::span(versions).last(std::min(versions.size(), kShown))) {
     text += fmt::format(" [{:x} from {:.3f}", version.value, seconds(version.staged));
     for (const auto& [machine, time] : version.ended) text += fmt::format(", c{} told {:.3f}", machine, seconds(time));
     if (version.read_over) text += fmt::format(", read over {:.3f}", seconds(*version.read_over));

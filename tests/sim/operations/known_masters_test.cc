@@ -90,8 +90,14 @@ TEST_F(MasterLists, ADamagedFileAndAFullDiskStopNothing) {
   RestartClient();
   me().disk().faults.full = true;
   EXPECT_TRUE(Exists("/"));
-  EXPECT_EQ(Stored(), MasterSet());
+  EXPECT_EQ(Stored().masters, AllMasters()) << "in the file's own block";
   EXPECT_THAT(me().disk().Files(), testing::ElementsAre(kFile));
+  me().disk().faults.full = false;
+  ASSERT_TRUE(Do(me().fs().Unlink(kFile)));
+  RestartClient();
+  me().disk().faults.full = true;
+  EXPECT_TRUE(Exists("/"));
+  EXPECT_THAT(me().disk().Files(), testing::IsEmpty());
   me().disk().faults.full = false;
   world_.RunFor(80s);
   EXPECT_EQ(Stored().masters, AllMasters());

@@ -154,7 +154,7 @@ TEST_F(ChunkTest, FewReportsAreUnderWayAtOnce) {
     complete.set_server(server);
     complete.set_incarnation(1);
     complete.set_host("node-9");
-    complete.set_port(1);
+    complete.set_port(static_cast<uint32_t>(server));
     complete.set_proof(
         ChunkserverProof(fleet.secret, challenge->challenge(), begin.nonce(), ServerId(server), Incarnation(1)));
     auto registered = Call<proto::RegisterCompleteResponse>(proto::REGISTER_COMPLETE, complete);
