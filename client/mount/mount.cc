@@ -79,6 +79,18 @@ struct Mount::Parts {
     PICKET_CO_TRY(CheckWanted(caller));
     co_return co_await (part->*change)(std::move(caller), std::move(arguments)...);
   }
+  // For the questions that the kernel asks before it enters a directory.
+  template <class T>
+  Task<Result<T>> Examining(NodeId id, Task<Result<T>> call) {
+    NodeRef node = nodes.Get(id).value_or(nullptr);
+    if (!node || node->own_invalidations == 0) return call;
+    return After(lost_names.AwaitOwnInvalidation(std::move(node)), std::move(call));
+  }
+  template <class T>
+  static Task<Result<T>> After(Task<> first, Task<Result<T>> call) {
+    co_await std::move(first);
+    co_return co_await std::move(call);
+  }
   Task<Status> FindRoot(FileSystem* client);
   Task<Result<Entry>> RunForEntry(const Caller& caller, Task<Result<Entry>> call) {
     return Run(caller, std::move(call), [this](const Result<Entry>& entry) { nodes.Forget(entry->node, 1); });
@@ -280,7 +292,7 @@ Nanos Mount::MissingFor(NodeId parent, const std::string& name) const {
 void Mount::Forget(NodeId node, uint64_t lookups) { parts_->nodes.Forget(node, lookups); }
 
 Task<Result<Attributes>> Mount::GetAttributes(const Caller& caller, NodeId node) {
-  return parts_->Run(caller, parts_->metadata.Get(caller, node));
+  return parts_->Run(caller, parts_->Examining(node, parts_->metadata.Get(caller, node)));
 }
 
 Task<Result<Attributes>> Mount::SetAttributes(const Caller& caller, NodeId node, AttributeChange change) {
@@ -289,7 +301,7 @@ Task<Result<Attributes>> Mount::SetAttributes(const Caller& caller, NodeId node,
 }
 
 Task<Status> Mount::Access(const Caller& caller, NodeId node, uint32_t rights) {
-  return parts_->Run(caller, parts_->metadata.Access(caller, node, rights));
+  return parts_->Run(caller, parts_->Examining(node, parts_->metadata.Access(caller, node, rights)));
 }
 
 Task<Result<std::string>> Mount::ReadLink(const Caller& caller, NodeId node) {

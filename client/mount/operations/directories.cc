@@ -167,9 +167,12 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::ReadFrom(Caller caller, L
     const proto::FileStatus& status = listing->entries[index];
     const std::string& name = status.name();
     if (!fits(name)) break;
-    Entry entry = enters ? cache_.EntryOf(listing->opener.user, *parent, name,
-                                          *nodes_.Enter(parent, name, status, listing->as_of))
-                         : Entry{.attributes = AttributesOf(status, NodeTable::KeyOf(*parent, name, status))};
+    // The kernel may fail to move a directory to its new name, and would repeat only a lookup.
+    const NodeRef known = status.type() == proto::DIRECTORY ? nodes_.OfInode(status.inode()) : nullptr;
+    const bool moved = known && !known->owned && !parent->in_snapshot() && known != nodes_.Child(*parent, name);
+    Entry entry = enters && !moved ? cache_.EntryOf(listing->opener.user, *parent, name,
+                                                    *nodes_.Enter(parent, name, status, listing->as_of))
+                                   : Entry{.attributes = AttributesOf(status, NodeTable::KeyOf(*parent, name, status))};
     offset = listing->offsets->Add(offset, *std::exchange(previous, &name), name);
     entries.push_back({name, offset, std::move(entry)});
   }

@@ -9,6 +9,18 @@
 #include "proto/name_leases.pb.h"
 
 namespace picket::mount {
+namespace {
+
+// The kernel holds back a call on an inode until the one before it has been answered.
+constexpr Nanos kQueuedCallsFor = 100ms;
+
+bool IsOpen(const Node& node) {
+  const Activity* const active = node.active.get();
+  return active != nullptr &&
+         (active->handles > 0 || active->opening > 0 || active->session || active->kept_by || !active->locks.empty());
+}
+
+}  // namespace
 
 // ---- recalls ---------------------------------------------------------------------------------------
 
@@ -73,26 +85,23 @@ void LostNames::Drop(const NodeRef& node, const std::vector<Node::Name>& names, 
   }
 }
 
-bool LostNames::HasPath(NodeRef node) const {
-  for (size_t steps = 0; node && steps < nodes_.size(); ++steps) {
-    if (node->id == kRootNode) return true;
-    if (node->pruned) {
-      node = node->pruned->parent;
-    } else {
-      node = node->names.empty() ? nullptr : nodes_.Get(node->names.back().parent).value_or(nullptr);
-    }
-  }
-  return false;
+void LostNames::Delivered(const NodeRef& node) {
+  if (!node->is_directory() || node->owned || node->names.empty() || nodes_.HasPath(*node)) return;
+  if (PICKET_MUTANT(mount_invalidates_delivered)) return;
+  ++node->own_invalidations;
+  kernel_.InvalidateEntry(node->names.back().parent, node->names.back().name, [this, node] {
+    --node->own_invalidations;
+    news_.NotifyAll();
+  });
 }
 
-void LostNames::Delivered(const NodeRef& node) {
-  if (!node->is_directory() || node->owned || node->names.empty() || HasPath(node)) return;
-  if (PICKET_MUTANT(mount_invalidates_delivered)) return;
-  kernel_.InvalidateEntry(node->names.back().parent, node->names.back().name, [] {});
+Task<> LostNames::AwaitOwnInvalidation(NodeRef directory) {
+  const Mono end = env_.Now() + kLongestInvalidation;
+  while (directory->own_invalidations > 0 && env_.Now() < end) co_await news_.WaitFor(end - env_.Now());
 }
 
 void LostNames::Renamed(const NodeRef& node) {
-  if (!node->is_directory() || node->owned || HasPath(node)) return;
+  if (!node->is_directory() || node->owned || nodes_.HasPath(*node)) return;
   Drop(node, {}, std::make_shared<size_t>());
   Delivered(node);
 }
@@ -119,7 +128,7 @@ Task<std::vector<NodeRef>> LostNames::Check(std::vector<NodeRef> nodes, proto::N
     std::map<std::string, std::vector<Claim>> by_user;
     for (size_t count = 0; count < kNamesPerRequest && next < nodes.size(); ++next) {
       const NodeRef& node = nodes[next];
-      if (node->names.empty() && !HasPath(node)) Drop(node, {}, std::make_shared<size_t>());
+      if (node->names.empty() && !nodes_.HasPath(*node)) Drop(node, {}, std::make_shared<size_t>());
       for (const Node::Name& name : node->names) {
         const auto parent = nodes_.Get(name.parent);
         if (!parent || node->in_snapshot()) continue;
@@ -159,7 +168,7 @@ Task<size_t> LostNames::CheckSome(UserRef user, std::span<const Claim> claims, p
     const proto::NameOutcome* const outcome = answered ? &answer->outcomes(static_cast<int>(i)) : nullptr;
     if (i > 0 && outcome != nullptr && !outcome->has_status() && !outcome->has_error()) co_return i;
     const bool holds = outcome != nullptr && outcome->status().inode() == claim.node->key.first;
-    if (!holds && claim.node->names.empty() && !HasPath(claim.node)) Drop(claim.node, {}, pending);
+    if (!holds && claim.node->names.empty() && !nodes_.HasPath(*claim.node)) Drop(claim.node, {}, pending);
     if (holds || std::ranges::count(claim.node->names, claim.name) == 0) continue;
     if (const auto parent = nodes_.Get(claim.name.parent)) ++(*parent)->entry_changes;
     Drop(claim.node, {claim.name}, pending);
@@ -188,8 +197,8 @@ bool LostNames::RetireMisdirected(const std::vector<NodeRef>& used, const std::v
   std::vector<NodeRef> misdirected = used;
   if (!symlink) std::erase_if(misdirected, [&](const NodeRef& node) { return !IsAtOrBelow(node, tops); });
   for (const NodeRef& node : misdirected) {
-    node->misdirected_until = now;
-    if (node->active || PICKET_MUTANT(mount_retires_misdirected)) continue;
+    node->misdirected_until = now + kQueuedCallsFor;
+    if (IsOpen(*node) || PICKET_MUTANT(mount_retires_misdirected)) continue;
     node->misdirected_until = Mono::max();
     for (const Node::Name& name : node->names) kernel_.InvalidateEntry(name.parent, name.name, nullptr);
     nodes_.Retire(*node);

@@ -33,6 +33,9 @@ class LostNames {
   // The kernel has been given the node. If that is a directory below one whose name is gone, it would have the old
   // path.
   void Delivered(const NodeRef& node);
+  // Returns when the kernel has dropped that name again. chdir(2) asks for the directory's rights, and must wait for
+  // it.
+  Task<> AwaitOwnInvalidation(NodeRef directory);
   // The same for a node that this mount has renamed, with the directories below it.
   void Renamed(const NodeRef& node);
 
@@ -79,7 +82,6 @@ class LostNames {
   // Returns for how many of the first claims the master has answered, which is at least one.
   Task<size_t> CheckSome(UserRef user, std::span<const Claim> claims, proto::NameHolder holder,
                          std::vector<NodeRef>* lost);
-  bool HasPath(NodeRef node) const;
   bool IsAtOrBelow(NodeRef node, const std::set<NodeId>& tops) const;
 
   Env& env_;

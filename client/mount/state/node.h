@@ -164,6 +164,7 @@ struct Node {
   Mono used_until;                   // a call may begin that has passed it as a cached name
   Mono misdirected_until;            // calls that have begun earlier fail; the maximum: the node is retired
   uint32_t invalidations_below = 0;  // of a moved directory, that have not returned
+  uint32_t own_invalidations = 0;    // the same for the name of a directory below it
 
   proto::FileStatus status;
   Mono valid_until;                      // of `status`

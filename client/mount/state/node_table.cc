@@ -59,6 +59,19 @@ NodeRef NodeTable::RecentChild(const Node& parent, const std::string& name) cons
   return valid && latest.parent == parent.id && latest.name == name ? node : nullptr;
 }
 
+bool NodeTable::HasPath(const Node& node) const {
+  const Node* at = &node;
+  for (size_t steps = 0; at != nullptr && steps < nodes_.size(); ++steps) {
+    if (at->id == kRootNode) return true;
+    if (at->pruned) {
+      at = at->pruned->parent.get();
+    } else {
+      at = at->names.empty() ? nullptr : Find(at->names.back().parent).get();
+    }
+  }
+  return false;
+}
+
 Node::Key NodeTable::KeyOf(const Node& parent, const std::string& name, const proto::FileStatus& status) {
   const bool lists_snapshots = !parent.in_snapshot() && name == kSnapshotDirectory;
   return {status.inode(), lists_snapshots ? Node::kSnapshotList : status.as_of()};
@@ -176,6 +189,8 @@ Entry NodeTable::Report(Node& node) const {
     entry.valid_for = std::max(node.name_valid_until - env_.Now(), Nanos(0));
   }
   if (node.owned) entry.valid_for = kForever;
+  // So that chdir(2) asks the mount (LostNames::Delivered).
+  if (node.is_directory() && !node.owned && !HasPath(node)) entry.attributes.valid_for = Nanos(0);
   // A listing has only the sealed length of an open file.
   if (node.written_elsewhere()) entry.attributes.valid_for = Nanos(0);
   return entry;

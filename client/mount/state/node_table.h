@@ -33,6 +33,9 @@ class NodeTable {
   // The same, if that name is promised, and the master has allowed its lookup within the cache's timeout.
   NodeRef RecentChild(const Node& parent, const std::string& name) const;
 
+  // Whether known names lead to it from the root.
+  bool HasPath(const Node& node) const;
+
   // The node of a directory entry whose status was asked for at `asked`. It counts one lookup.
   NodeRef Enter(const NodeRef& parent, const std::string& name, proto::FileStatus status, Mono asked);
   Entry EntryOf(const Node& parent, Node& node) const;

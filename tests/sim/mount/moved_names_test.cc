@@ -306,6 +306,7 @@ TEST_F(MountMovedNames, AnOpenFileGoesOnBelowARetiredDirectory) {
   Move("a");
   EXPECT_EQ(Try(b_, b_.mount().Mkdir(thread_, Walk("a/b/c"), "own", {.mode = 0777})), "ESTALE");
   Must(b_, b_->Write(file, 0, "new"));
+  world_.RunFor(100ms);
   Must(b_, b_.mount().SetAttributes(thread_, file.node, {.atime_now = true, .mtime_now = true}));
   Must(b_, b_->Close(file));
   EXPECT_EQ(Stored("moved1/b/c/f"), "new");

@@ -224,6 +224,13 @@ Task<Status> NameKernel::Refresh(SystemCall* call, InodeRef inode) {
   co_return Status();
 }
 
+Task<Status> NameKernel::Enter(mount::Caller caller, Place place) {
+  SystemCall call;
+  call.caller = std::move(caller);
+  if (traits_.checks_permissions) co_return co_await Refresh(&call, place.dentry->inode);
+  co_return co_await mount_.Access(call.caller, place.dentry->inode->node, 1);
+}
+
 // ---- lookups ---------------------------------------------------------------------------------------
 
 // It holds no lock, so the entry may have another name when the answer comes.

@@ -99,6 +99,8 @@ class NameKernel final : mount::KernelCache {
   // REQUIRES: the mount has started.
   Place Root(uint64_t inode);
   static uint64_t InodeOf(const Place& place);
+  // fchdir(2), which checks the right to search.
+  Task<Status> Enter(mount::Caller caller, Place place);
   Task<Status> Run(SystemCall* call);
   // The names in the result of getcwd(3). None if it fails.
   static std::vector<Step> PathOf(const Place& place);

@@ -53,7 +53,7 @@ class Renames final : public Workload {
   Task<> Act(Program* program);
   Task<Result<SystemCall>> Make(Program* program, SystemCall call);
   Task<> RemoveTree(Program* program, NameKernel::Place from, std::string path, size_t depth);
-  void ChangeDirectory(Program* program, NameKernel::Place place);
+  Task<> ChangeDirectory(Program* program, NameKernel::Place place);
   Task<> RunNative(Env* env, FileSystem* fs);
   Task<> ChangeBehindStoppedClocks(Env* env, FileSystem* fs);
   Task<std::optional<EntryHistory::Key>> Resolve(FileSystem* fs, std::string path);
@@ -199,8 +199,9 @@ Task<Result<SystemCall>> Renames::Make(Program* program, SystemCall call) {
   co_return call;
 }
 
-void Renames::ChangeDirectory(Program* program, NameKernel::Place place) {
+Task<> Renames::ChangeDirectory(Program* program, NameKernel::Place place) {
   Host& host = *program->host;
+  if (!co_await host.kernel->Enter({.pid = program->pid}, place)) co_return;
   std::swap(program->directory, place);
   if (host.suspects.size() < kMaxSuspects && judge_.HasOldPath(host.machine, place, 0ns, /*report=*/false)) {
     host.suspects.push_back(std::move(place));
@@ -230,7 +231,7 @@ Task<> Renames::Act(Program* program) {
     const bool of_directory = verb == NameKernel::Verb::kList || verb == NameKernel::Verb::kReach;
     auto made = co_await Make(program, {.verb = verb, .path = of_directory ? directory : path});
     if (made && verb == NameKernel::Verb::kReach && rng_.Chance(0.5))
-      ChangeDirectory(program, std::move(made->reached));
+      co_await ChangeDirectory(program, std::move(made->reached));
     co_return;
   }
   const char kind = KindOf(path);
@@ -250,7 +251,7 @@ Task<> Renames::Act(Program* program) {
   } else if (pick < 17) {
     auto entered = co_await Make(program, {.verb = NameKernel::Verb::kReach, .path = directory});
     if (!entered) co_return;
-    ChangeDirectory(program, std::move(entered->reached));
+    co_await ChangeDirectory(program, std::move(entered->reached));
     if (rng_.Chance(0.5)) co_await Make(program, {.verb = NameKernel::Verb::kOverwrite, .path = NameLike('f')});
   } else if (pick < 18) {
     co_await Make(program, {.verb = NameKernel::Verb::kLink, .path = path, .other = PathLike(path)});
