@@ -37,7 +37,8 @@ struct PeerIdentity {
 
   std::string Uri() const;
   std::string FingerprintUri() const;
-  // Sets `fingerprint` from a certificate's URIs and the SHA-256 in hex of its own key. REQUIRES: role and cluster are set.
+  // Sets `fingerprint` from a certificate's URIs and the SHA-256 in hex of its own key. REQUIRES: role and cluster are
+  // set.
   void SetFingerprint(const std::vector<std::string>& uris, std::string_view key_id);
 };
 inline constexpr std::string_view kFingerprintPrefix = "key/";  // no principal's name has a slash
