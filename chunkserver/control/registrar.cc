@@ -34,8 +34,10 @@ Task<proto::Space> Registrar::Space() {
   out.set_replica_count(totals.replicas);
   out.set_replica_bytes(totals.bytes);
   for (const DiskPtr& disk : std::vector(store_.disks())) {
-    co_await store_.Examine(disk);
+    const Mono begun = env_.Now();
     auto space = co_await MeasureDisk(&env_, disk);
+    // Further calls in a row would make a slow disk seem to hang, and so hold back the heartbeats.
+    if (env_.Now() - begun < 1s || disk->examined_again == Mono::min()) co_await store_.Examine(disk);
     disk->space = space.value_or(SpaceInfo());
     *out.add_encryption() = disk->storage.encryption;
     proto::Space::Directory* const directory = out.add_directories();

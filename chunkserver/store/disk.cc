@@ -41,23 +41,15 @@ Task<Result<SpaceInfo>> MeasureDisk(Env* env, DiskPtr disk) {
   co_return volume->space;
 }
 
-static Task<> ExamineNow(Env* env, DiskPtr disk, std::vector<std::string> self_encrypting) {
-  WrittenDirectory directory{"data directory", disk->dir, {"replicas", "puts", "quarantine", "archive"}};
-  auto examined = co_await ExamineDirectory(&env->fs(), std::move(directory), std::move(self_encrypting));
-  if (examined) {
-    disk->storage = std::move(*examined);
-    disk->has_secret = co_await env->fs().Exists(disk->dir + "/" + kSecretFile);
-    disk->has_state = co_await env->fs().Exists(disk->dir + "/" + kStateFile);
-  }
-  disk->examined_again = env->Now() + (examined ? EncryptionWatch::kPeriod : 0s);
-}
-
-// Only the first one is waited for. Its calls in a row would make a slow disk seem to hang.
 Task<> ExamineDisk(Env* env, DiskPtr disk, std::vector<std::string> self_encrypting) {
   if (env->Now() < disk->examined_again) co_return;
-  if (disk->examined_again == Mono::min()) co_return co_await ExamineNow(env, disk, std::move(self_encrypting));
-  disk->examined_again = Mono::max();
-  env->Spawn(ExamineNow(env, disk, std::move(self_encrypting)));
+  WrittenDirectory directory{"data directory", disk->dir, {"replicas", "puts", "quarantine", "archive"}};
+  auto examined = co_await ExamineDirectory(&env->fs(), std::move(directory), std::move(self_encrypting));
+  if (!examined) co_return;
+  disk->storage = std::move(*examined);
+  disk->examined_again = env->Now() + EncryptionWatch::kPeriod;
+  disk->has_secret = co_await env->fs().Exists(disk->dir + "/" + kSecretFile);
+  disk->has_state = co_await env->fs().Exists(disk->dir + "/" + kStateFile);
 }
 
 void NoteWriteFailure(Env* env, Disk* disk, const Error& error) {

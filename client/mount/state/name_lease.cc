@@ -249,7 +249,7 @@ Task<> NameLease::Poll(uint64_t turn) {
   // The next poll confirms the recalls (I1086). An invalidation may wait for a change that waits for another mount.
   if (!wanted || PICKET_MUTANT(mount_confirms_when_unused)) co_return;
   const Mono heard = env_.Now();
-  if (!PICKET_MUTANT(mount_no_time_while_deaf)) deaf_until_ = used_until_;
+  deaf_until_ = used_until_;
   co_await lost_.AwaitInvalidations(pending, std::max(used_until_, heard + kKernelSlack));
   if (expired > env_.Now()) co_await env_.Sleep(expired - env_.Now());
   deaf_until_ = env_.Now() + std::min(env_.Now() - heard, kRoundTrip);

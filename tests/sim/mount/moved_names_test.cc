@@ -290,6 +290,14 @@ TEST_F(MountMovedNames, AfterStoppedClocksAnOldSymbolicLinkLeadsNowhere) {
   EXPECT_EQ(Read(), "old");
 }
 
+TEST_F(MountMovedNames, ARecallThatWasNeverConfirmedCountsAsALostName) {
+  const NodeId directory = Cache("a/b/c");
+  b_->in_use = {directory};
+  LoseRequests(proto::NAME_LEASE, "", SIZE_MAX);
+  Move("a");
+  EXPECT_EQ(Try(b_, b_.mount().Unlink(thread_, directory, "f")), "ESTALE");
+}
+
 TEST_F(MountMovedNames, ALostHolderFailsNoCallIfItsNamesHold) {
   StopClocks("a/b/c/f");
   const File file = Open(b_, "a/b/c/f", kBoth);
