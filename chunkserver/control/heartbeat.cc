@@ -68,6 +68,7 @@ Task<> Heartbeat::Run() {
       failures = 0;
       complaint_.clear();
       registered_ = true;
+      clock_offset_ms_ = session->clock_offset_ms;
       LearnStandbys(session->standbys);
       PICKET_LOG(env_, kInfo, "registered with master {} (epoch {})", master_.endpoint().ToString(),
                  state_.mark().epoch.number);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "chunkserver/disk/data_dirs.h"
+#include "common/base/clock_offset.h"
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/base/replica_digest.h"
@@ -108,6 +109,8 @@ Task<Result<MasterSession>> Registrar::Register() {
     co_return Fail(std::move(registered).error());
   }
 
+  MasterSession session;
+  session.clock_offset_ms = ClockOffsetMs(env_.WallNanos(), env_.Now() - sent, registered->wall_ns());
   options_.learn_security(registered->security());
   const Epoch epoch{registered->epoch().number(), registered->epoch().nonce()};
   // A master that has accepted the mark continues its timeline, even if it runs release 0.2.0 and names none.
@@ -118,7 +121,6 @@ Task<Result<MasterSession>> Registrar::Register() {
   store_.ages().Learn(*registered, sent);
   if (registered->has_keys()) PICKET_CO_TRY(verifier_.Learn(registered->keys()));
   PICKET_CO_TRY(co_await ReportAll(registered->session(), options_.changes_since(registered->standby_session())));
-  MasterSession session;
   session.number = registered->session();
   session.standbys.assign(registered->standbys().begin(), registered->standbys().end());
   if (registered->heartbeat_ms() > 0) session.heartbeat = std::chrono::milliseconds(registered->heartbeat_ms());

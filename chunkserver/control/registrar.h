@@ -20,6 +20,7 @@ struct MasterSession {
   uint64_t number = 0;
   Nanos heartbeat = 3s;
   std::vector<std::string> standbys;
+  int64_t clock_offset_ms = 0;  // from that master
 };
 
 class Registrar {

@@ -10,6 +10,7 @@ namespace picket::cs {
 namespace {
 
 constexpr Nanos kCertificateLook = 1s;
+constexpr Nanos kRenewalPause = 1min;  // by a clock that is far ahead, even a new certificate is due
 
 std::string SecurityDirOf(const std::string& dir) { return dir + "/" + std::string(kSecurityDir); }
 
@@ -91,7 +92,7 @@ bool SecurityKeeper::NeedsCertificate() const {
   const auto& authorities = view_.state().authorities();
   const auto signing = std::ranges::find(authorities, view_.state().signing(), &proto::SecurityState::Authority::id);
   if (signing == authorities.end()) return false;
-  return !credentials_ || credentials_->IsDue(env_.WallNanos()) ||
+  return !credentials_ || (credentials_->IsDue(env_.WallNanos()) && env_.Now() >= next_renewal_) ||
          credentials_->facts.identity.serial < signing->renewed_serial() ||
          !pki::IsIssuedBy(credentials_->tls.identity, signing->certificate()) ||
          (pki::IsAddress(options_.host) && !pki::Names(credentials_->tls.identity, options_.host));
@@ -109,6 +110,8 @@ Task<Status> SecurityKeeper::Step() {
     if (enrolment) {
       PICKET_LOG(env_, kInfo, "this server has certificate {}", enrolment->credentials.facts.identity.serial);
       credentials_ = std::move(enrolment->credentials);
+      const Nanos lifetime(credentials_->facts.identity.expires_ns - credentials_->facts.issued_ns);
+      next_renewal_ = env_.Now() + std::min(lifetime / 4, kRenewalPause);
       unsaved_ = true;
       Learn(enrolment->response.state().SerializeAsString());  // an expired certificate got no heartbeat's answer
       certified = Apply();

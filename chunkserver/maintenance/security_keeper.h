@@ -56,6 +56,7 @@ class SecurityKeeper {
   Options options_;
   std::optional<Credentials> credentials_;
   AppliedCredentials applied_;
+  Mono next_renewal_{};  // at the earliest
   uint64_t number_ = 0;
   bool unsaved_ = true;
   std::vector<std::string> saved_in_;

@@ -4,6 +4,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/base/utc_time.h"
 
 namespace picket {
 namespace {
@@ -72,16 +73,22 @@ Status PeerGate::AdmitPlaintext(proto::Method method) const {
 
 Status PeerGate::CheckExpiry(const PeerIdentity& peer, const MethodRule& rule) {
   if (PICKET_MUTANT(certificate_expiry)) return {};
-  if (const int64_t now = env_.WallNanos(); ExpiredSinceHandshake(peer, now)) {
+  const int64_t now = env_.WallNanos();
+  if (ExpiredSinceHandshake(peer, now)) {
     // The peer has probably renewed its certificate since, and only a new handshake can show that.
     server_.CloseConnectionsOf([now](const PeerIdentity& other) { return ExpiredSinceHandshake(other, now); });
     return Fail(Code::kConnectionLost, "the connection has outlived its certificate");
   }
   const bool renews = peer.role == Role::kChunkserver || peer.role == Role::kHost;
   if (!peer.expired || (renews && rule.Has(MethodRule::kWhenExpired))) return {};
-  return RefusePeer(
-      fmt::format("certificate {} of {} '{}' has expired", peer.serial, RoleName(peer.role), Printable(peer.name)),
-      renews ? "wait until it has been renewed, and check the clocks" : kLogIn);
+  const char* const self = kind_ == ServerKind::kMaster ? "master" : "chunkserver";
+  const bool by_itself = renews || peer.role == Role::kMaster;
+  return Fail(Error(Code::kPermissionDenied,
+                    fmt::format("certificate {} of {} '{}' has expired by the {}'s clock, which shows {} UTC",
+                                peer.serial, RoleName(peer.role), Printable(peer.name), self, FormatUtc(now, "%F %R")))
+                  .WithDetail(ErrorDetail{75})
+                  .WithNextStep(fmt::format("if that time is wrong, set the clock right; otherwise {}",
+                                            by_itself ? "wait until the certificate has been renewed" : kLogIn)));
 }
 
 }  // namespace picket

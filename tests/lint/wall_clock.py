@@ -15,7 +15,7 @@ _USE = re.compile(r"\bWallNanos\s*\(|lock(?:\(\))?\.wall_ns\s*\(")
 # Each folder is followed by its files, with their numbers of uses.
 _REVIEWED = """
 chunkserver/ main.cc:1
-chunkserver/control/ heartbeat.cc:1
+chunkserver/control/ heartbeat.cc:1 registrar.cc:1
 chunkserver/disk/ server_state.cc:1
 chunkserver/maintenance/ disk_keeper.cc:1 probe_service.cc:1 scrubber.cc:11 security_keeper.cc:2
 chunkserver/store/ master_ages.h:1
@@ -38,7 +38,7 @@ master/operations/disaster/ adopt_service.cc:1 database_filler.cc:1
 master/operations/group/ etcd_files.cc:1 group_service.cc:1 member.cc:1 member_service.cc:1 term.cc:1
 master/operations/health/ activity_service.cc:1 coding_view.cc:1 event_service.cc:1
 master/operations/machines/ machine_invitations.cc:2 machine_service.cc:2
-master/operations/security/ authority.cc:9 ca_rotation.cc:6 certificate_service.cc:3 delegation_table.h:1
+master/operations/security/ authority.cc:8 ca_rotation.cc:6 certificate_service.cc:3 delegation_table.h:1
   security_users.cc:4
 master/operations/status/ standby_probe.cc:1 status_service.cc:1
 master/tools/ group_tools.cc:1 join_tools.cc:1 restore_cluster.cc:1 security_tools.cc:2

@@ -4,7 +4,9 @@ namespace picket {
 
 WriteFailure JudgeWriteFailure(const Error& error, ServerId primary, bool repeated) {
   const ServerId named(error.server);
-  if (IsDiskFailure(error.code)) return {WriteVerdict::kBlame, named ? named : primary};
+  // If the certificate has really expired, the master refuses the next grant. Otherwise that server's clock is wrong.
+  const bool expired = error.detail == ErrorDetail{75};
+  if (IsDiskFailure(error.code) || expired) return {WriteVerdict::kBlame, named ? named : primary};
   switch (error.code) {
     case Code::kCorrupt:
       if (!named && !repeated) return {WriteVerdict::kAskAgain, {}};

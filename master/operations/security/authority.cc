@@ -214,9 +214,7 @@ Status CertificateAuthority::RenewOwnCertificate(const proto::SecurityState::Aut
 Status CertificateAuthority::UpdateOwnCertificate() {
   const proto::SecurityState::Authority* const issuer = OwnIssuer();
   if (issuer == nullptr) return CheckKeys();
-  // One that was issued while the clock was ahead would keep everybody out.
-  const bool premature = own_ && own_->facts.issued_ns > env_.WallNanos() + Nanos(1min).count();
-  const bool due = !own_ || own_issuer_ != issuer->id() || own_->IsDue(env_.WallNanos()) || premature ||
+  const bool due = !own_ || own_issuer_ != issuer->id() || own_->IsDue(env_.WallNanos()) ||
                    own_->facts.identity.serial < issuer->renewed_serial();
   Status renewed = due ? RenewOwnCertificate(*issuer) : Status();
   if (!own_) return renewed;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
@@ -294,13 +295,16 @@ proto::WhoAmIResponse CertificateService::WhoAmI(const PeerIdentity* peer) const
     *response.mutable_principal() = *known;
   response.mutable_principal()->set_role(ToProto(peer->role));
   response.mutable_principal()->set_name(peer->name);
-  // A serial is the time of issue.
-  const auto issued_ns = static_cast<int64_t>(std::min<uint64_t>(peer->serial, INT64_MAX));
+  const int64_t now_ns = env_.WallNanos();
+  // A serial is the time of issue, except that serials stay high after the clock was ahead.
+  const int64_t issued_ns = std::cmp_less_equal(peer->serial, now_ns)
+                                ? static_cast<int64_t>(peer->serial)
+                                : peer->expires_ns - authority_.lifetime().count();
   const bool ca_renewed = std::ranges::any_of(view_.state().authorities(), [peer](const auto& authority) {
     return authority.id() == peer->issuer && peer->serial < authority.renewed_serial();
   });
   response.set_renew(ca_renewed || peer->issuer != SigningAuthority(view_.state(), peer->role) ||
-                     env_.WallNanos() >= issued_ns + (peer->expires_ns - issued_ns) / 2);
+                     now_ns >= issued_ns + (peer->expires_ns - issued_ns) / 2);
   if (peer->role == Role::kHost) *response.mutable_state() = view_.state();
   return response;
 }

@@ -114,6 +114,7 @@ struct ClusterFacts {
   std::vector<proto::KnownGateway> gateways;
   std::vector<std::string> gateway_problems;  // of running ones
   std::vector<Peer> peers;
+  std::vector<std::string> wrong_clocks;  // of absent chunkservers
   std::vector<Certificate> certificates;
   std::map<std::string, proto::S3Certificate> s3_certificates;  // by the name of the Peer
   std::optional<int64_t> ca_expires_ns;                         // of the CA that lasts longest

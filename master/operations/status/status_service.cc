@@ -47,6 +47,15 @@ std::string DescribeFreeSpace(const Server& server) {
   return server.no_room.empty() ? text : fmt::format("{} ({})", text, server.no_room);
 }
 
+std::vector<Endpoint> MissedServers(const proto::ActivityResponse& activity) {
+  std::vector<Endpoint> missed;
+  for (const auto& server : activity.servers()) {
+    const proto::Hop& hop = server.report().hop();
+    missed.push_back({hop.host(), static_cast<uint16_t>(hop.port())});
+  }
+  return missed;
+}
+
 bool IsRunningStandby(const proto::GroupStatusResponse& group, const proto::GroupStatusResponse::Member& member) {
   return member.role() == "standby" && member.address() != group.self().address();
 }
@@ -180,6 +189,9 @@ Task<ClusterFacts> StatusService::Gather() {
   facts.writer_failures = writers_.Findings();
   AddGateways(&facts);
   AddCertificates(&facts);
+  if (in_.principals.state().mode() != proto::SecurityState::OFF) {
+    facts.wrong_clocks = co_await clocks_.Examine(MissedServers(facts.activity));
+  }
   co_return facts;
 }
 

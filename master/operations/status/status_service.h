@@ -13,6 +13,7 @@
 #include "master/operations/admin/scrub_service.h"
 #include "master/operations/health/activity_service.h"
 #include "master/operations/security/principals.h"
+#include "master/operations/status/clock_probe.h"
 #include "master/operations/status/port_probe.h"
 #include "master/operations/status/roll_call.h"
 #include "master/operations/status/standby_probe.h"
@@ -109,6 +110,7 @@ class StatusService {
   const EncryptionWatch* own_encryption_ = nullptr;
   StandbyProbe standbys_;
   PortProbe ports_;
+  ClockProbe clocks_{env_};
   RollCall roll_call_{env_, in_.servers, in_.orders};
   WriteProbe writes_{env_,
                      {in_.servers, in_.serving, in_.secret, in_.orders, in_.keys, in_.settings.write_probe_interval,

@@ -145,6 +145,7 @@ void JudgePeers(const ClusterFacts& facts, CheckResults& results) {
                    fmt::format("{} runs {}, and the active master runs {}", peer.name,
                                peer.software.empty() ? "an earlier release" : peer.software, master.software()));
   }
+  for (const std::string& finding : facts.wrong_clocks) results.Report("clocks", finding);
   if (results["clocks"].failures() == 0) {
     results["clocks"].set_summary(fmt::format("the clocks agree within {} s", kMaxClockOffsetMs / 1000));
   }

@@ -70,7 +70,10 @@ TEST_F(TlsIdentityTest, AClientOfAnotherCluster) { ExpectUnverified(ca_.Identity
 TEST_F(TlsIdentityTest, AClientWithoutAUri) {
   ExpectUnverified(ca_.Identity({.role = Role::kUnverified}), "no Picket identity");
 }
-TEST_F(TlsIdentityTest, AClientFromTheFuture) { ExpectUnverified(ca_.Identity({.age = -48h}), "not valid yet"); }
+TEST_F(TlsIdentityTest, AClientFromTheFuture) {
+  EXPECT_EQ(Seen(ca_.Identity({.age = -48h})).Uri(), "picket://c1/user/n");
+  ExpectUnverified(TestCa().Identity({.age = -48h}), "another CA");
+}
 TEST_F(TlsIdentityTest, AClientSignedByALeaf) { ExpectUnverified(SignedByALeaf(), "not a CA"); }
 
 TEST_F(TlsIdentityTest, AnExpiredClientKeepsItsRoleOnlyIfAllElseIsValid) {

@@ -1,6 +1,7 @@
 """Real servers whose wall clocks jump, and `picket admin clock`."""
 
 import pathlib
+import random
 import re
 import time
 import unittest
@@ -61,9 +62,9 @@ class ClockTest(ClusterTest):
     def clocks(self, *words: str) -> dict[str, Any]:
         return dict(self.cluster.ok("admin", "clock", *words, "--json").json)
 
-    def warning(self) -> str:
+    def warning(self, name: str = "safe_clock") -> str:
         checks = self.cluster.run("cluster", "status", "--json").json["checks"]
-        return "".join(finding for check in checks if check["name"] == "safe_clock" for finding in check["findings"])
+        return "".join(finding for check in checks if check["name"] == name for finding in check["findings"])
 
 
 class SafeClock(ClockTest):
@@ -92,12 +93,41 @@ class SafeClock(ClockTest):
 class Certificates(ClockTest):
     cluster_class = SecureClusterWithClock
 
-    def test_a_master_replaces_the_one_that_it_has_issued_while_it_was_ahead(self) -> None:
+    def store(self) -> None:
+        for size in (100, 6 << 20):
+            content = random.randbytes(size)
+            self.cluster.ok("put", "-f", "-", "/stored", stdin=content)
+            self.assertEqual(self.cluster.ok("cat", "/stored").raw, content)
+
+    def test_one_that_was_issued_while_the_master_was_ahead_works(self) -> None:
+        def renewed() -> bool:
+            self.cluster.ok("ls", "/")
+            return identity.read_bytes() != first
+
         self.restart_with_clock([name for name in self.cluster.processes() if name.startswith("master")], "+0")
+        identity = next(pathlib.Path(self.cluster.home).glob(".config/picket/credentials/*/identity.pem"))
+        first = identity.read_bytes()
         self.set_clock("+60d")
-        eventually(lambda: "not valid yet" in self.cluster.run("ls", "/", code=None).err, "it has a new certificate")
+        eventually(renewed, "the user has a new certificate")
         self.set_clock("+0")
-        eventually(lambda: self.cluster.run("ls", "/", code=None).code == 0, "clients are served again")
+        eventually(lambda: not self.warning(), "the master's clock is right")
+        self.store()
+
+    def test_a_chunkserver_that_is_behind_serves_and_is_named(self) -> None:
+        self.restart_with_clock(["chunkserver-1"], "-2h")
+        self.store()
+        eventually(lambda: "behind that of master" in self.warning("clocks"), "the status names its clock")
+        self.assertEqual(self.warning("replication"), "")
+
+    def test_a_chunkserver_that_is_far_ahead_is_avoided_and_named(self) -> None:
+        self.restart_with_clock(["chunkserver-1"], "+0")
+        self.set_clock("+100d")
+        for _ in range(5):
+            self.store()
+            time.sleep(0.5)
+        eventually(lambda: "so far ahead" in self.warning("clocks"), "the status names its clock")
+        self.set_clock("+0")
+        eventually(lambda: not self.warning("clocks") + self.warning("chunkservers"), "it is back")
 
 
 if __name__ == "__main__":

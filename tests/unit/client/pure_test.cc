@@ -94,6 +94,13 @@ TEST_P(WriteFailureTest, Verdict) {
   EXPECT_EQ(failure.blamed.value, row.blamed) << CodeName(row.code);
 }
 
+TEST(WriteBlame, OnlyARefusalThatDependsOnTheServersClockIsThatServersFault) {
+  Error refusal(Code::kPermissionDenied, "");
+  EXPECT_EQ(JudgeWriteFailure(refusal, ServerId(1), false).verdict, WriteVerdict::kFinal);
+  refusal.detail = ErrorDetail{75};
+  EXPECT_EQ(JudgeWriteFailure(refusal, ServerId(1), false).blamed, ServerId(1));
+}
+
 TEST(WritePatienceTest, TheErrorOfADiskExplainsWhatComesAfterIt) {
   sim::World world({}, 1);
   sim::Node& node = world.AddNode("client");

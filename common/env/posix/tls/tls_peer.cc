@@ -42,6 +42,13 @@ int TolerateExpiredLeaf(int valid, X509_STORE_CTX* check) {
   return 1;
 }
 
+// The cluster's CA dates nothing ahead, so a certificate from the future shows only that a clock is or was wrong. To
+// refuse it would lock its holder out for as long as the master's clock was ahead (I1160).
+int TolerateWrongClock(int valid, X509_STORE_CTX* check) {
+  if (valid != 1 && X509_STORE_CTX_get_error(check) == X509_V_ERR_CERT_NOT_YET_VALID) return 1;
+  return TolerateExpiredLeaf(valid, check);
+}
+
 std::string ChainProblem(int error, const std::string& host) {
   switch (error) {
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
@@ -87,7 +94,7 @@ PeerIdentity VerifyChain(const TlsContext& context, X509_STORE_CTX* presented, i
     return Unverified(ChainProblem(X509_V_ERR_HOSTNAME_MISMATCH, host));
   }
   X509_STORE_CTX_set_app_data(check.get(), &peer);
-  X509_STORE_CTX_set_verify_cb(check.get(), TolerateExpiredLeaf);
+  X509_STORE_CTX_set_verify_cb(check.get(), host.empty() ? TolerateWrongClock : TolerateExpiredLeaf);
   if (X509_verify_cert(check.get()) != 1 && !PICKET_MUTANT(tls_chain)) {
     return Unverified(ChainProblem(X509_STORE_CTX_get_error(check.get()), host));
   }
