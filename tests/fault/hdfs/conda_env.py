@@ -104,6 +104,8 @@ S3_TOOLS = Environment("conda-s3", "MinIO, nginx and DuckDB's S3 client", (
     "--no-pyc", "minio-server=2025.01.20.14.49.07", "minio-client=2025.08.13.08.35.41", "nginx=1.31.1",
     "duckdb-extension-httpfs=1.5.1"))
 ACTIONLINT = Environment("conda-actionlint", "actionlint", ("actionlint=1.7.12",))
+KUBERNETES = Environment("conda-kubernetes", "Kubernetes and Helm", (
+    "kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "kubernetes-helm=3.19.0", "coredns=1.8.4"))
 
 
 def skip_reason() -> str:
@@ -177,7 +179,7 @@ def spark_home() -> pathlib.Path:
 def main() -> None:
     if shutil.which("micromamba"):
         wanted = [] if os.environ.get("PICKET_CONDA_ENV") else [CLIENTS]
-        wanted += [OLD_HADOOP, DELTA, DATA_TOOLS, S3_TOOLS, ACTIONLINT]
+        wanted += [OLD_HADOOP, DELTA, DATA_TOOLS, S3_TOOLS, ACTIONLINT, KUBERNETES]
         try:
             with cache_lock():
                 for environment in wanted:

@@ -10,7 +10,8 @@ import unittest
 
 MODULE = pathlib.Path(__file__).resolve().parents[1] / "hdfs/conda_env.py"
 COMMAND = "`python3 -B tests/fault/hdfs/conda_env.py`"
-OTHERS = ["conda-hadoop-3.3", "conda-delta", "conda-data", "conda-s3", "conda-actionlint"]  # those after the first
+# Those after the first.
+OTHERS = ["conda-hadoop-3.3", "conda-delta", "conda-data", "conda-s3", "conda-actionlint", "conda-kubernetes"]
 # Its first $FAILURES calls fail after they have made the directory, as an interrupted installation does.
 MICROMAMBA = """#!/bin/sh
 PATH=/usr/bin:/bin
