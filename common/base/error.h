@@ -123,6 +123,7 @@ enum class ErrorDetail : uint8_t {
   kOutsideScope = 72,     // kPermissionDenied: the scope of the caller's access key does not allow it
   kNotPublic = 73,        // kPermissionDenied: an anonymous caller asks for what is not public
   kTlsHandshake = 74,     // of a connect: the TLS handshake failed; the message is "what, with the address: cause"
+  kCertificateExpired = 75,  // kPermissionDenied: by the clock of the server that refuses
   kOutsideVolume = 90,    // kPermissionDenied: the mount of a volume asks for something else (I1003)
   kVolumeHeld = 91,       // kLeaseConflict: another mount or a grant has the volume (I1001)
   kNotGranted = 92,       // kPermissionDenied: the volume is not granted to that host with that ID (I1002)

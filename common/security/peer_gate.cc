@@ -86,7 +86,7 @@ Status PeerGate::CheckExpiry(const PeerIdentity& peer, const MethodRule& rule) {
   return Fail(Error(Code::kPermissionDenied,
                     fmt::format("certificate {} of {} '{}' has expired by the {}'s clock, which shows {} UTC",
                                 peer.serial, RoleName(peer.role), Printable(peer.name), self, FormatUtc(now, "%F %R")))
-                  .WithDetail(ErrorDetail{75})
+                  .WithDetail(ErrorDetail::kCertificateExpired)
                   .WithNextStep(fmt::format("if that time is wrong, set the clock right; otherwise {}",
                                             by_itself ? "wait until the certificate has been renewed" : kLogIn)));
 }

@@ -5,7 +5,7 @@ namespace picket {
 WriteFailure JudgeWriteFailure(const Error& error, ServerId primary, bool repeated) {
   const ServerId named(error.server);
   // If the certificate has really expired, the master refuses the next grant. Otherwise that server's clock is wrong.
-  const bool expired = error.detail == ErrorDetail{75};
+  const bool expired = error.detail == ErrorDetail::kCertificateExpired;
   if (IsDiskFailure(error.code) || expired) return {WriteVerdict::kBlame, named ? named : primary};
   switch (error.code) {
     case Code::kCorrupt:

@@ -32,7 +32,7 @@ Task<> ClockProbe::Greet(Endpoint server) {
   Channel channel(env_, server);
   const proto::HelloRequest request;
   const auto hello = co_await channel.Call<proto::HelloResponse>(proto::HELLO, request, kTimeout);
-  const bool expired = !hello && hello.error().detail == ErrorDetail{75};
+  const bool expired = !hello && hello.error().detail == ErrorDetail::kCertificateExpired;
   answers_[server.ToString()] = {expired ? hello.error().message : "", env_.Now() + kFreshFor};
   answered_.NotifyAll();
 }

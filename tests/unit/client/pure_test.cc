@@ -97,7 +97,7 @@ TEST_P(WriteFailureTest, Verdict) {
 TEST(WriteBlame, OnlyARefusalThatDependsOnTheServersClockIsThatServersFault) {
   Error refusal(Code::kPermissionDenied, "");
   EXPECT_EQ(JudgeWriteFailure(refusal, ServerId(1), false).verdict, WriteVerdict::kFinal);
-  refusal.detail = ErrorDetail{75};
+  refusal.detail = ErrorDetail::kCertificateExpired;
   EXPECT_EQ(JudgeWriteFailure(refusal, ServerId(1), false).blamed, ServerId(1));
 }
 
