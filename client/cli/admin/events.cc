@@ -48,7 +48,7 @@ void PrintFencingEvent(Context& context, const proto::FencingEvent& event) {
     return;
   }
   std::string who = event.holder() == 0 ? "master" : HexId(event.holder());
-  if (!event.user().empty()) who = fmt::format("{}/{}", event.user(), who);
+  if (!event.user().empty()) who = event.holder() == 0 ? event.user() : fmt::format("{}/{}", event.user(), who);
   std::string what = event.detail();
   if (event.count() > 1) what += fmt::format(" ({} times)", event.count());
   if (event.inode() != 0) {

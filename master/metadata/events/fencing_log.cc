@@ -12,9 +12,22 @@ const FencingEvent* FencingLog::Ring::LatestOf(InodeId inode, ClientId holder, F
   return found == end ? nullptr : &*found;
 }
 
+// A job that runs without its lock is refused for every file, which must not displace the other events.
+bool FencingLog::IsRepeatedGuardRefusal(const FencingEvent& event) const {
+  if (event.kind != FencingEvent::Kind::kRefusal || event.token != 0 || !event.inode) return false;
+  const auto same = [&event](const FencingEvent& earlier) {
+    return earlier.inode == event.inode && earlier.user == event.user && earlier.detail == event.detail &&
+           std::chrono::abs(Nanos(event.time_ns - earlier.time_ns)) < kRepeatWindow;
+  };
+  const auto& events = incidents_.events;
+  return std::any_of(events.rbegin(), events.rbegin() + static_cast<ptrdiff_t>(std::min(events.size(), kMaxSearched)),
+                     same);
+}
+
 void FencingLog::Add(FencingEvent event, Nanos age) {
-  event.sequence = ++last_sequence_;
   event.time_ns = env_.WallNanos() - age.count();
+  if (IsRepeatedGuardRefusal(event)) return;
+  event.sequence = ++last_sequence_;
   if (event.kind == FencingEvent::Kind::kRefusal && event.holder) {
     const FencingEvent* earlier = incidents_.LatestOf(event.inode, event.holder, FencingEvent::Kind::kTakeover);
     if (earlier == nullptr) earlier = grants_.LatestOf(event.inode, event.holder, FencingEvent::Kind::kGrant);

@@ -39,6 +39,7 @@ class FencingLog {
   static constexpr size_t kMaxGrants = 4096;
   static constexpr size_t kMaxIncidents = 4096;  // takeovers and refusals
   static constexpr size_t kMaxSearched = 256;    // of each buffer, for an earlier event of a holder
+  static constexpr Nanos kRepeatWindow = 10s;    // in which a guard's refusals of one user are one event
 
   explicit FencingLog(Env& env) : env_(env) {}
 
@@ -68,6 +69,8 @@ class FencingLog {
 
     const FencingEvent* LatestOf(InodeId inode, ClientId holder, FencingEvent::Kind kind) const;
   };
+
+  bool IsRepeatedGuardRefusal(const FencingEvent& event) const;
 
   Env& env_;
   Ring grants_;

@@ -318,13 +318,13 @@ bool SessionTable::Leave(Batch* batch, InodeId inode, ClientId holder, bool dela
   return true;
 }
 
-SessionTable::Session SessionTable::BeginRecovery(Batch* batch, InodeId inode, std::string reason) {
+SessionTable::Session SessionTable::BeginRecovery(Batch* batch, InodeId inode, std::string reason, bool by_holder) {
   auto it = sessions_.find(inode);
   PICKET_CHECK(it != sessions_.end());
   Session session = it->second;
   EndSilentAttachment(batch, session);
   session.generation = NewGeneration(inode);
-  NoteEnd(inode, reason, session.generation);
+  NoteEnd(inode, reason, session.generation, by_holder);
   if (!session.recovering) session.stalled_holder = session.holder();
   session.recovering = true;
   session.reason = std::move(reason);
@@ -423,10 +423,11 @@ void SessionTable::Drop(Batch* batch, InodeId inode, bool delayed) {
   batch->Remove(keys::Session(inode));
 }
 
-void SessionTable::NoteEnd(InodeId inode, std::string reason, Generation successor) {
+void SessionTable::NoteEnd(InodeId inode, std::string reason, Generation successor, bool by_holder) {
   const auto it = sessions_.find(inode);
   if (it == sessions_.end() || it->second.recovering) return;
   for (const Holder& holder : it->second.holders) {
+    if (by_holder) break;
     Record({.kind = FencingEvent::Kind::kTakeover,
             .token = it->second.generation.value,
             .mark = successor.value,

@@ -150,7 +150,8 @@ class SessionTable {
   // Of a lock that was not released: `delayed` begins its lock-delay, also when others still share it.
   bool Leave(Batch* batch, InodeId inode, ClientId holder, bool delayed = false);
   // The master takes the session over, under a new generation; again at each repeat. REQUIRES: open.
-  Session BeginRecovery(Batch* batch, InodeId inode, std::string reason);
+  // `by_holder`: the holder has asked for it, so the fencing log gets no takeover.
+  Session BeginRecovery(Batch* batch, InodeId inode, std::string reason, bool by_holder = false);
   // A new generation for the same holder. If a chunk is open, this begins a recovery with that holder as the successor.
   // The caller stores the generation in the inode. REQUIRES: open, exclusive, not recovering.
   Session TakeOver(Batch* batch, InodeId inode, std::string reason);
@@ -174,7 +175,7 @@ class SessionTable {
 
   // Before a Drop that its holder has not asked for: remembers why, if a session is open.
   // `successor`: the generation that replaces the session's, if that is known.
-  void NoteEnd(InodeId inode, std::string reason, Generation successor = {});
+  void NoteEnd(InodeId inode, std::string reason, Generation successor = {}, bool by_holder = false);
   // Adds the event to the fencing log, with the user and writer id of its holder if that has a session on the file.
   void Record(FencingEvent event) const;
   EndReasons& ends() { return ends_; }

@@ -11,9 +11,15 @@
 
 namespace picket {
 
-GuardBorder::GuardBorder(Env& env, AnswerTable& answers, Namespace& names, const LockFence& locks,
-                         const AttachmentTable& attachments, BorderWatch& watch)
-    : env_(env), names_(names), locks_(locks), attachments_(attachments), watch_(watch), begun_(env) {
+GuardBorder::GuardBorder(Env& env, AnswerTable& answers, Namespace& names, const SessionTable& sessions,
+                         const LockFence& locks, const AttachmentTable& attachments, BorderWatch& watch)
+    : env_(env),
+      names_(names),
+      sessions_(sessions),
+      locks_(locks),
+      attachments_(attachments),
+      watch_(watch),
+      begun_(env) {
   answers.SetGuards(this);
   names.guards().SetWriters(this);
 }
@@ -30,6 +36,15 @@ bool GuardBorder::NamesLock(const proto::Caller& caller, InodeId lock) const {
   return std::ranges::any_of(locks_.LocksOf(caller), [lock](const proto::Sequencer& named) {
     return named.inode() == lock.value && (named.mode() == proto::EXCLUSIVE || PICKET_MUTANT(guard_exclusive));
   });
+}
+
+void GuardBorder::NoteRefusal(const proto::Caller& caller, InodeId guard) const {
+  const bool volume = names_.guards().VolumeOf(guard) != nullptr;
+  sessions_.Record({.kind = FencingEvent::Kind::kRefusal,
+                    .inode = guard,
+                    .detail = volume ? "PERMISSION_DENIED: a change from outside the volume's mount"
+                                     : "PERMISSION_DENIED: a change without the guard's lock",
+                    .user = caller.user()});
 }
 
 Status GuardBorder::Check(proto::Method method, const google::protobuf::MessageLite& request,

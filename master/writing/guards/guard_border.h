@@ -19,11 +19,12 @@ class GuardBorder final : public GuardedWriters, public GuardFence {
   static constexpr Nanos kKeepSurvey = 30s;  // after the last attempt
 
   // Registers itself with `answers` and `names`.
-  GuardBorder(Env& env, AnswerTable& answers, Namespace& names, const LockFence& locks,
+  GuardBorder(Env& env, AnswerTable& answers, Namespace& names, const SessionTable& sessions, const LockFence& locks,
               const AttachmentTable& attachments, BorderWatch& watch);
   void AddTasks(TaskRunner* tasks);
 
   bool NamesLock(const proto::Caller& caller, InodeId lock) const override;
+  void NoteRefusal(const proto::Caller& caller, InodeId guard) const override;
   Status CheckAttached(const proto::Caller& caller) const override { return attachments_.Check(caller.attachment()); }
   std::string HolderOfVolume(InodeId volume) const override { return attachments_.DescribeHolderOf(volume); }
   Status CheckMove(const proto::Caller& caller, const Resolved& from, const Resolved& to) override;
@@ -40,6 +41,7 @@ class GuardBorder final : public GuardedWriters, public GuardFence {
 
   Env& env_;
   const Namespace& names_;
+  const SessionTable& sessions_;
   const LockFence& locks_;
   const AttachmentTable& attachments_;
   BorderWatch& watch_;

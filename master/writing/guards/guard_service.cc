@@ -49,7 +49,7 @@ GuardService::GuardService(Env& env, Changes changes, AnswerTable& answers, Name
       names_(names),
       sessions_(sessions),
       watch_(names, sessions),
-      border_(env, answers, names, locks, attachments, watch_),
+      border_(env, answers, names, sessions, locks, attachments, watch_),
       arming_(env, names, recoverer, watch_) {}
 
 void GuardService::Register(RpcServer* server) {

@@ -109,7 +109,10 @@ Result<proto::BucketResponse> BucketService::List(const Request& request) const 
   if (entries->size() == kNamesPerPage) response.set_next(entries->back().inode.name());
   for (const Entry& entry : *entries) {
     if (!entry.is_directory() || entry.inode.name().starts_with('.')) continue;
-    if (entry.inode.owner() != caller.user() && !CheckListing(names_, caller, entry)) continue;
+    if (entry.inode.owner() != caller.user() && !CheckListing(names_, caller, entry)) {
+      response.set_hidden(response.hidden() + 1);
+      continue;
+    }
     const auto settings = SettingsOfBucket(names_.store(), entry);
     if (!settings) return Fail(settings.error());
     proto::BucketSummary& summary = *response.add_buckets();

@@ -285,7 +285,8 @@ Task<Result<Recoverer::Begun>> Recoverer::Fence(std::shared_ptr<Job> job) {
   job->phase = "fencing";
   const bool fresh = !session->recovering || !PICKET_MUTANT(recovery_fresh_generation);
   const Generation generation =
-      fresh ? sessions_.BeginRecovery(&batch, inode, job->ask.reason).generation : session->generation;
+      fresh ? sessions_.BeginRecovery(&batch, inode, job->ask.reason, job->ask.by_holder).generation
+            : session->generation;
   entry->inode.set_generation(generation.value);
   for (Target& target : *targets) {
     if (stopped(target)) continue;

@@ -87,6 +87,7 @@ class Recoverer {
     Fenced fenced;
     // Of the request that asks (Mutation::ForJob). The writer is not fenced if that has lost its own right by then.
     std::shared_ptr<Mutation> mutation;
+    bool by_holder = false;  // as for SessionTable::BeginRecovery
   };
   // Returns the closed file when it is closed (and `then` is committed, if this call began the job); a file
   // without a session is success. kWaitingFor at the deadline, naming servers and reasons; kNotFound: the file

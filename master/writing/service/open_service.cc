@@ -489,6 +489,7 @@ Task<Result<proto::ReleaseResponse>> OpenService::Release(proto::ReleaseRequest 
   Recoverer::Ask ask;
   ask.inode = step->entry->id;
   ask.reason = std::move(step->recover);
+  ask.by_holder = true;
   ask.deadline = deadline;
   // The release is done when nobody can write under it any more; the answer waits for the end.
   ask.fenced = [answer, job = mutation.ForJob(request)](Batch* batch, const Entry&) {

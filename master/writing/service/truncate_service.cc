@@ -66,8 +66,8 @@ Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest
   SessionTable::Spec own = spec;
   own.inode = step.entry.id;
   sessions_.Open(batch, own);
-  const SessionTable::Session fenced =
-      sessions_.BeginRecovery(batch, step.entry.id, fmt::format("it is cut to {} bytes", request.length()));
+  const SessionTable::Session fenced = sessions_.BeginRecovery(
+      batch, step.entry.id, fmt::format("it is cut to {} bytes", request.length()), /*by_holder=*/true);
   inode.set_generation(fenced.generation.value);
   inode.set_truncate_to(request.length());
   if (request.length() > inode.length()) {

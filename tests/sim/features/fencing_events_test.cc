@@ -4,6 +4,7 @@
 #include "master/metadata/events/fencing_log.h"
 #include "master/metadata/events/traffic_history.h"
 #include "proto/events.pb.h"
+#include "proto/guards.pb.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace picket::sim {
@@ -81,6 +82,36 @@ TEST_F(FencingEvents, AnOrderOfThePreviousMasterIsReportedToTheNewOne) {
   EXPECT_EQ(refusal.subject(), Recorded::EPOCH);
   EXPECT_EQ(refusal.mark(), OfKind(Recorded::TAKEOVER, *fs_).at(0).mark());
   EXPECT_LT(refusal.token(), refusal.mark());
+}
+
+TEST_F(FencingEvents, OrdinaryWorkIsNoTakeover) {
+  ClosedFile(100);
+  ASSERT_TRUE(Do(fs_->Truncate("/f", 50, {})));
+  const auto appender = Do(fs_->AppendRecords("/records", {.create = true})).value();
+  ASSERT_TRUE(Do(appender->Append(Buffer::Copy("record"), true)));
+  ASSERT_TRUE(Do(appender->Close()));
+  EXPECT_TRUE(OfKind(Recorded::TAKEOVER, *fs_).empty());
+  EXPECT_EQ(OfKind(Recorded::GRANT, *fs_).at(0).subject(), Recorded::EPOCH);
+}
+
+TEST_F(FencingEvents, AGuardsRefusalsOfOneUserAreOneEventForAWhile) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/out", true, 0777)));
+  ClosedFile(0);
+  proto::GuardRequest guard;
+  guard.set_action(proto::GuardRequest::SET);
+  guard.set_path("/out");
+  guard.set_lock("/f");
+  ASSERT_TRUE(Do(fs_->Guard(guard)));
+  const auto ann = ClientOf("ann");
+  for (const char* path : {"/out/a", "/out/b"}) ASSERT_FALSE(Do(ann->Mkdir(path, false, 0777)));
+  const std::vector<Recorded> refusals = OfKind(Recorded::REFUSAL, *fs_);
+  ASSERT_EQ(refusals.size(), 1U);
+  EXPECT_EQ(refusals[0].path(), "/out");
+  EXPECT_EQ(refusals[0].user(), "ann");
+  ASSERT_FALSE(Do(fs_->Mkdir("/out/a", false, 0777)));
+  world_.RunFor(FencingLog::kRepeatWindow);
+  ASSERT_FALSE(Do(ann->Mkdir("/out/a", false, 0777)));
+  EXPECT_EQ(OfKind(Recorded::REFUSAL, *fs_).size(), 3U);
 }
 
 TEST_F(FencingEvents, AUserSeesVisibleFilesAndOwnEventsOnly) {

@@ -86,10 +86,13 @@ Status CheckNamesLock(const Namespace& names, const proto::Caller& caller, Inode
   const GuardedWriters* const writers = names.guards().writers();
   if (names.guards().VolumeOf(guard) != nullptr) {
     const bool holds = caller.volume() == guard.value || PICKET_MUTANT(volume_by_attachment);
-    return holds ? Status() : Fail(OnlyItsMountWrites(names, guard));
+    if (holds) return {};
+    if (writers != nullptr) writers->NoteRefusal(caller, guard);
+    return Fail(OnlyItsMountWrites(names, guard));
   }
   if (writers != nullptr && writers->NamesLock(caller, names.guards().all().at(guard).lock)) return {};
   if (PICKET_MUTANT(guard_checked)) return {};
+  if (writers != nullptr) writers->NoteRefusal(caller, guard);
   const GuardPaths paths = PathsOfGuard(names, caller, guard, given);
   const auto mirror = names.store().GetAs<proto::MirrorEnd>(keys::Mirror(guard)).value_or(std::nullopt);
   const auto directory = names.Get(guard);

@@ -29,6 +29,8 @@ class GuardedWriters {
 
   // Whether the caller names an exclusive sequencer of that file. Its Mutation checks that it is genuine and held.
   virtual bool NamesLock(const proto::Caller& caller, InodeId lock) const = 0;
+  // For the fencing log.
+  virtual void NoteRefusal(const proto::Caller& caller, InodeId guard) const = 0;
   // kStaleAttachment if the caller's attachment has ended.
   virtual Status CheckAttached(const proto::Caller& caller) const = 0;
   // For people. Empty if no mount holds the volume.
