@@ -123,6 +123,17 @@ Result<Step> StatMany(Client& client, const WorkloadOptions& options) {
 Result<Step> Rename(Client& client, const WorkloadOptions& options) {
   return Step{[&](uint32_t number) { return client.Rename(Name(options, number), Name(options, number, "renamed")); }};
 }
+// Each file in turn, and back in the next pass. A file stays with one caller.
+Result<Step> RenameAgain(Client& client, const WorkloadOptions& options) {
+  if (options.files == 0 || options.files % options.clients != 0) {
+    return std::unexpected(client::Error{.message = "--files must be a multiple of --clients"});
+  }
+  return Step{[&](uint32_t number) {
+    const std::string plain = Name(options, number % options.files);
+    const std::string renamed = Name(options, number % options.files, "renamed");
+    return number / options.files % 2 == 0 ? client.Rename(renamed, plain) : client.Rename(plain, renamed);
+  }};
+}
 Result<Step> Remove(Client& client, const WorkloadOptions& options) {
   return Step{[&](uint32_t number) {
     return Dropped(client.Remove(Name(options, number, "renamed"), /*recursive=*/false, /*skip_trash=*/true));
@@ -258,6 +269,7 @@ std::map<std::string, Workload> SmallWorkloads() {
           {"stat", Repeated(Stat)},
           {"stat-many", Repeated(StatMany)},
           {"rename", Repeated(Rename)},
+          {"rename-again", Repeated(RenameAgain)},
           {"remove", Repeated(Remove)},
           {"list", List},
           {"write-small", Repeated(WriteSmall)},

@@ -121,7 +121,9 @@ class Run(unittest.TestCase):
         done = subprocess.run([sys.executable, BENCH / "names", "--dir=.", "--tiny", "--rounds=1", "--json=figures"],
                               cwd=self.dir, env=os.environ | built, capture_output=True, text=True)
         self.assertEqual((done.returncode, os.listdir(self.dir)), (0, ["figures"]), done.stderr)
-        self.assertEqual(set(json.loads((self.dir / "figures").read_text())["ratios"]), {"stat_again", "put", "rename"})
+        self.assertEqual(set(json.loads((self.dir / "figures").read_text())["figures"]),
+                         {"stat_again", "put", "rename", "rename_steady", "rename_ls_l", "first_wait_ms",
+                          "first_wait_ls_l_ms"})
 
     def test_what_is_wrong_is_said_before_anything_is_measured(self):
         for wrong in ("--json=nowhere/figures", "--chart=.", "--rounds=0", "--dir=nowhere", "--only=nothing", "--soak=0",
