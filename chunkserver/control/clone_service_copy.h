@@ -40,10 +40,10 @@ struct CloneService::Copy final : ProgressSink {
   AttemptId attempt() const { return AttemptId(order.header().attempt()); }
   CopyKind kind() const { return KindOfCopy(order, build.get()); }
   bool stores() const { return !build || build->stores(); }
-  // The repair of a small file, which the put log takes in one piece.
+  // The repair of a small file, which comes in one frame and goes to the put log.
   bool FitsRecord() const {
     const bool plain = !build && !salvager && order.of_chunk() == 0 && order.inode() != kFragmentInode.value;
-    return plain && order.length() > 0 && order.length() <= kMaxPutData && order.length() < order.chunk_size();
+    return plain && order.length() > 0 && order.length() <= kMaxFramePayload && order.length() < order.chunk_size();
   }
   uint64_t FrameSize(uint64_t at) const {
     if (salvager) return salvager->StepSize(chunk(), at);

@@ -88,6 +88,7 @@ Task<Result<MasterSession>> Registrar::Register() {
   complete.set_security(options_.security_number());
   complete.set_takes_fragments(true);
   complete.set_takes_whole_mib(true);
+  complete.set_takes_large_puts(options_.takes_large_puts);
   // The mark as it was: the master judges by it whether its metadata is the newest (F12).
   const EpochMark mark = state_.mark();
   complete.mutable_mark()->mutable_epoch()->set_number(mark.epoch.number);

@@ -30,6 +30,7 @@ class Registrar {
     std::string rack;
     uint64_t reserve_bytes = 0;  // not offered
     uint64_t capacity_bytes = 0;  // at most this is offered to replicas; 0: no limit
+    bool takes_large_puts = false;
     // The number of the SecurityState here, and where another one from the master goes.
     std::function<uint64_t()> security_number;
     std::function<void(const std::string&)> learn_security;

@@ -11,12 +11,15 @@
 #include "chunkserver/fence/blame.h"
 #include "common/base/mutation.h"
 #include "common/base/piece_crcs.h"
+#include "common/rpc/hop.h"
 #include "common/rpc/put_call.h"
 
 namespace picket::cs {
 namespace {
 
-// An admitted put that just misses a group of the log waits for two. This reports the end of the first as progress.
+static_assert(kMaxPutPayload <= kMaxPutData);
+
+// An admitted put may wait for a few groups of the log before its own. This reports the end of each as progress.
 struct GroupWatch : std::enable_shared_from_this<GroupWatch> {
   GroupWatch(Env& e, std::shared_ptr<PutLog> l, ProgressReport p) : env(e), log(std::move(l)), progress(std::move(p)) {}
 
@@ -25,7 +28,7 @@ struct GroupWatch : std::enable_shared_from_this<GroupWatch> {
       const auto self = weak.lock();
       if (!self) return;
       const uint64_t now = self->log->totals().bytes;
-      if (std::exchange(self->bytes, now).value_or(now) != now) return self->progress();
+      if (std::exchange(self->bytes, now).value_or(now) != now) self->progress();
       self->LookLater();
     });
   }
@@ -53,6 +56,7 @@ Task<Result<RpcReply>> PutService::Put(RpcRequest rpc) {
   }
   const auto contents = Contents(request, bytes);
   if (!contents) co_return Fail(contents.error());
+  if (bytes.size() > kMaxFramePayload) env_.Reached("large_put");
   for (proto::PutChunkRequest& chunk : *request.mutable_chunks()) {
     chunk.clear_target_incarnation();
     chunk.clear_others();
@@ -226,8 +230,7 @@ Task<PutService::Answer> PutService::PutLocked(ReplicaPtr replica, const proto::
 
 Task<PutService::Answers> PutService::PutOther(proto::PutChunksRequest* request, Buffer bytes, const proto::Hop* hop,
                                                const RpcRequest* rpc) {
-  const auto channel = channels_.Get(Endpoint(hop->host(), static_cast<uint16_t>(hop->port())),
-                                     AccountOf(request->chunks(0).token()), bytes.size());
+  const auto channel = channels_.Get(EndpointOf(*hop), AccountOf(request->chunks(0).token()), bytes.size());
   request->set_target_incarnation(hop->incarnation());  // CallPut has serialised it before the next hop sets its own
   auto answers = co_await CallPut(channel.get(), *request, std::move(bytes),
                                   NextHopTime(rpc->deadline.Left(env_.Now())), rpc->deadline.progress);

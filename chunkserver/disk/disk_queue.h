@@ -52,7 +52,7 @@ class DiskQueue : public std::enable_shared_from_this<DiskQueue> {
   // A request's width is one place, or a part of one if many such requests share their syncs.
   static constexpr uint32_t kPlace = 1024;
   static constexpr uint32_t WidthOfPut(uint64_t bytes) {
-    return static_cast<uint32_t>(std::min<uint64_t>(1 + (bytes >> 11U), kPlace));
+    return static_cast<uint32_t>(std::min<uint64_t>(1 + (bytes >> 11U), kPlace - 1));
   }
   // A slow disk has a place for each of its worker threads. A fast one has more, so that those never run dry.
   static constexpr uint32_t kSlowPlaces = 4;

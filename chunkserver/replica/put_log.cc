@@ -371,6 +371,7 @@ void PutLog::Set(Packed* packed, PutRecord record) {
   const uint64_t before = packed->needed();
   const bool listed = before > 0 && Unlist(packed);
   packed->SetRecord(record);
+  NoteRecordSize(record.size);
   if (listed && record.quarantined()) quarantined_.Add(packed);
   if (packed->segment == nullptr) return;
   packed->segment->needed = packed->segment->needed - before + packed->needed();

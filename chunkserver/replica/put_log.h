@@ -112,6 +112,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   static constexpr size_t kMaxTransfer = 1 << 20;  // in one read or write
   static constexpr uint64_t kFillAhead = 1 << 20;  // zeros: a sync of bytes within the file has no new length to write
   static constexpr size_t kLargeWrite = 512 << 10;  // so many bytes are neither copied nor preceded by zeros
+  static constexpr uint64_t kUsualRecordBytes = 1 << 20;  // the spare file grows only when a record is larger
   static constexpr Nanos kTidyEvery = 1s;
   static constexpr Nanos kQuietFor = 10s;  // before a compaction, because deletions come in runs
   static constexpr Nanos kRetryAfter = 30s;
@@ -196,6 +197,8 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   Task<bool> TidyOnce();
   Task<Status> Finish(SegmentPtr segment);
   Task<> MakeSpare();
+  // Has the spare file grow, if compaction could not move a record of this size within it.
+  void NoteRecordSize(uint64_t size);
   bool Due(const Segment& segment) const;
   Task<Status> Compact(SegmentPtr segment);
   Task<Status> CompactStep(SegmentPtr segment);
@@ -221,6 +224,7 @@ class PutLog : public std::enable_shared_from_this<PutLog> {
   std::map<PackedPtr, Slot> refuted_;  // only damage adds to it, and compaction removes from it
   size_t stale_segments_ = 0;
   uint64_t compacted_ = 0;
+  uint64_t largest_record_ = kUsualRecordBytes;  // a bound
   uint64_t failed_segment_ = 0;
   std::optional<Error> failure_;
   bool resumed_ = false;

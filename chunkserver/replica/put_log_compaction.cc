@@ -98,8 +98,15 @@ Task<> PutLog::MakeSpare() {
   if (closed_) co_return;
   auto file = co_await env_.fs().Open(SparePath(), OpenMode::kCreate);
   if (!file) co_return;
-  const Status reserved = co_await (*file)->AllocateRange(0, 2 * (limits_.step_bytes + kBlockSize) + kMaxPutData);
+  const Status reserved = co_await (*file)->AllocateRange(0, 2 * (limits_.step_bytes + kBlockSize) + largest_record_);
   has_spare_ = reserved.has_value();
+}
+
+void PutLog::NoteRecordSize(uint64_t size) {
+  if (size <= largest_record_ || PICKET_MUTANT(compact_spare_grows)) return;
+  largest_record_ = kMaxPutData;
+  has_spare_ = false;
+  Wake();
 }
 
 Task<Status> PutLog::Compact(SegmentPtr segment) {

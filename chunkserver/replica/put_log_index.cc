@@ -71,6 +71,7 @@ Task<Status> PutLog::LoadIndex(SegmentPtr segment, File* file, uint64_t size) {
     if (!record.valid()) co_return Fail(Code::kCorrupt, "it is damaged");
     record.SetDurable();
     packed->SetRecord(record);
+    NoteRecordSize(record.size);
     end = packed->at + PutExtent(kPutHeadSize, record.size);
     needed += packed->needed();
   }

@@ -20,7 +20,7 @@
 namespace picket::cs {
 
 inline constexpr size_t kPutAlign = 512;
-inline constexpr uint64_t kMaxPutData = 1 << 20;
+inline constexpr uint64_t kMaxPutData = 4 << 20;  // 1 MiB up to format 7
 
 inline constexpr size_t kPutHeadSize = 48 + kSlotFieldBytes;  // within one sector: a power cut leaves it old or new
 

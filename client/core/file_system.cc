@@ -256,6 +256,7 @@ Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(std::string path, C
 
 Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(proto::CreateRequest request, bool sync, ServerId failed) {
   WriteSessionOptions how{.path = request.path(), .sync = sync, .mtime_ns = request.mtime_ns(), .failed = failed};
+  how.expected_bytes = request.expected_bytes();
   auto created = co_await Change<proto::CreateResponse>(proto::CREATE, std::move(request));
   if (!created) co_return Fail(std::move(created).error());
   co_return Writer(OpenedSession::Of(std::move(*created)), std::move(how));

@@ -50,7 +50,7 @@ Task<> WriteOneOfMany(FileSystem* files, ChunkPuts* puts, size_t index, Result<W
                       const FileSystem::TakeWritten* take) {
   if (!file) co_return (*take)(index, Fail(file.error()), {});
   // A larger file is streamed, which limits its bytes in flight.
-  const auto admitted = co_await puts->Admit(std::min<uint64_t>(file->bytes.size(), kMaxPacketSize));
+  const auto admitted = co_await puts->Admit(std::min<uint64_t>(file->bytes.size(), kMaxPutPayload));
   if (!*reachable) {
     puts->Ended(admitted, /*written=*/false);
     co_return (*take)(index, Fail(reachable->error()), {});
@@ -151,7 +151,7 @@ Task<Result<proto::FileStatus>> FileSystem::WriteRequested(proto::CreateRequest 
   if (UsesPublishing(request) && !request.has_from_s3()) PICKET_CO_TRY(co_await RequirePublishing());
   request.set_expected_bytes(bytes.size());
   std::optional<ServerId> failed;
-  if (!bytes.empty() && bytes.size() <= kMaxPacketSize && request.writer_id().empty()) {
+  if (puts_->WorthReserving(bytes.size()) && request.writer_id().empty()) {
     const auto writing = master_->spare().Enter();
     auto put = co_await PutWhole(request, bytes, sync, &failed, warnings);
     if (!put) co_return Fail(std::move(put).error());
@@ -175,8 +175,10 @@ Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::Creat
   puts_->NameUnreachable(&create);
   SpareReservation& spare = master_->spare();
   auto place = SpareReservation::PlaceOf(create);
-  const bool in_a_row = spare.Continues(place, env_.Now()) && create.unreachable().empty();
-  auto kept = spare.Take(place, env_.Now());
+  // A spare stands only long enough for one packet.
+  const bool small = bytes.size() <= kMaxPacketSize;
+  const bool in_a_row = small && spare.Continues(place, env_.Now()) && create.unreachable().empty();
+  auto kept = small ? spare.Take(place, env_.Now()) : std::nullopt;
   const bool uses_spare = in_a_row && kept;
   Result<proto::ReserveFileResponse> answer;
   if (uses_spare) {
@@ -190,7 +192,11 @@ Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::Creat
   // A master of release 0.2.0 offers the failed server again.
   if (*failed && std::ranges::count(reserved.chain(), (*failed)->value, &proto::Hop::server) > 0) co_return std::nullopt;
   const uint64_t length = bytes.size();
-  auto sealed = co_await puts_->Put({&reserved, MakePacket(0, bytes), sync, id()});
+  if (length > PutLimit(reserved)) {
+    puts_->NoteUnusedReservation();
+    co_return std::nullopt;
+  }
+  auto sealed = co_await puts_->Put({&reserved, WholeChunk(bytes), sync, id()});
   if (!sealed) {
     const bool again = puts_->NoteFailure(reserved, sealed.error()) && !*failed;
     // A spare may be of an earlier master or incarnation, for which no server is to blame.
@@ -213,7 +219,7 @@ Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::Creat
     co_return std::nullopt;
   }
   TraceAcknowledged(&env_, reserved, length);
-  spare.Keep(std::move(place), std::move(*committed->mutable_reserved()), env_.Now());
+  if (small) spare.Keep(std::move(place), std::move(*committed->mutable_reserved()), env_.Now());
   if (answer->missing_replicas() > 0 && warnings != nullptr) {
     *warnings = ReplicationWarnings(reserved.chain_size(), reserved.chain_size() + answer->missing_replicas());
   }

@@ -18,7 +18,7 @@ namespace picket {
 
 // What this release writes; docs/upgrading.md says what each number added.
 inline constexpr uint32_t kMasterFormat = 9;
-inline constexpr uint32_t kChunkserverFormat = 7;
+inline constexpr uint32_t kChunkserverFormat = 8;
 constexpr uint32_t DataDirFormat(std::string_view role) {
   return role == "master" ? kMasterFormat : kChunkserverFormat;
 }

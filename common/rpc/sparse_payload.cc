@@ -9,19 +9,22 @@
 namespace picket {
 namespace {
 
-size_t OmittedBytes(uint64_t parts) { return static_cast<size_t>(std::popcount(parts)) * kSparsePartBytes; }
+size_t PartBytes(size_t payload) { return payload > kMaxFramePayload ? kLargeSparsePartBytes : kSparsePartBytes; }
 
-uint64_t PartAt(size_t offset) { return uint64_t{1} << (offset / kSparsePartBytes); }
+size_t OmittedBytes(uint64_t parts, size_t part) { return static_cast<size_t>(std::popcount(parts)) * part; }
+
+uint64_t PartAt(size_t offset, size_t part) { return uint64_t{1} << (offset / part); }
 
 }  // namespace
 
 uint64_t ZeroParts(std::string_view payload) {
   constexpr size_t kWorthwhileShare = 16;
+  const size_t part = PartBytes(payload.size());
   uint64_t parts = 0;
-  for (size_t at = 0; at + kSparsePartBytes <= payload.size(); at += kSparsePartBytes) {
-    if (IsAllZeros(payload.substr(at, kSparsePartBytes))) parts |= PartAt(at);
+  for (size_t at = 0; at + part <= payload.size(); at += part) {
+    if (IsAllZeros(payload.substr(at, part))) parts |= PartAt(at, part);
   }
-  return OmittedBytes(parts) * kWorthwhileShare >= payload.size() ? parts : 0;
+  return OmittedBytes(parts, part) * kWorthwhileShare >= payload.size() ? parts : 0;
 }
 
 void OmitZeros(Env& env, proto::RpcHeader* header, Payload* payload) {
@@ -29,11 +32,12 @@ void OmitZeros(Env& env, proto::RpcHeader* header, Payload* payload) {
   const Buffer whole = payload->buffer();
   const uint64_t parts = ZeroParts(whole.view());
   if (parts == 0) return;
-  const Buffer rest = env.Allocate(whole.size() - OmittedBytes(parts));
-  for (size_t at = 0, kept = 0; at < whole.size(); at += kSparsePartBytes) {
-    if ((parts & PartAt(at)) != 0) continue;
-    std::memcpy(rest.data() + kept, whole.data() + at, std::min(kSparsePartBytes, whole.size() - at));
-    kept += kSparsePartBytes;
+  const size_t part = PartBytes(whole.size());
+  const Buffer rest = env.Allocate(whole.size() - OmittedBytes(parts, part));
+  for (size_t at = 0, kept = 0; at < whole.size(); at += part) {
+    if ((parts & PartAt(at, part)) != 0) continue;
+    std::memcpy(rest.data() + kept, whole.data() + at, std::min(part, whole.size() - at));
+    kept += part;
   }
   header->set_zero_parts(parts);
   header->set_payload_size(static_cast<uint32_t>(whole.size()));
@@ -45,15 +49,16 @@ bool RestoreZeros(Env& env, const proto::RpcHeader& header, Payload* payload) {
   if (parts == 0) return true;
   const Buffer rest = payload->buffer();
   const size_t size = header.payload_size();
-  if (size > kMaxFramePayload || size != rest.size() + OmittedBytes(parts)) return false;
-  if (static_cast<size_t>(std::bit_width(parts)) > size / kSparsePartBytes) return false;
+  const size_t part = PartBytes(size);
+  if (size > kMaxPutPayload || size != rest.size() + OmittedBytes(parts, part)) return false;
+  if (static_cast<size_t>(std::bit_width(parts)) > size / part) return false;
   const Buffer whole = env.Allocate(size);
-  for (size_t at = 0, taken = 0; at < size; at += kSparsePartBytes) {
-    if ((parts & PartAt(at)) != 0) {
-      std::memset(whole.data() + at, 0, kSparsePartBytes);
+  for (size_t at = 0, taken = 0; at < size; at += part) {
+    if ((parts & PartAt(at, part)) != 0) {
+      std::memset(whole.data() + at, 0, part);
     } else {
-      std::memcpy(whole.data() + at, rest.data() + taken, std::min(kSparsePartBytes, size - at));
-      taken += kSparsePartBytes;
+      std::memcpy(whole.data() + at, rest.data() + taken, std::min(part, size - at));
+      taken += part;
     }
   }
   *payload = whole;

@@ -15,10 +15,11 @@
 namespace picket {
 
 inline constexpr size_t kSparsePartBytes = 16 << 10;
-static_assert(kMaxFramePayload / kSparsePartBytes <= 64);
+inline constexpr size_t kLargeSparsePartBytes = 64 << 10;  // of a payload above kMaxFramePayload
+static_assert(kMaxFramePayload / kSparsePartBytes <= 64 && kMaxPutPayload / kLargeSparsePartBytes <= 64);
 
 // One bit for each part that is to be left out. None, if they are too few to pay for copying the rest.
-// REQUIRES: at most kMaxFramePayload bytes.
+// REQUIRES: at most kMaxPutPayload bytes.
 uint64_t ZeroParts(std::string_view payload);
 
 // Removes those parts from `payload`, and lists them in `header`.

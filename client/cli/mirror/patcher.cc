@@ -1,6 +1,7 @@
 #include "client/cli/mirror/patcher.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "client/cli/engine/tree/stored_writes.h"
 #include "client/cli/shell/interrupt.h"
@@ -34,6 +35,19 @@ void Patcher::Extend(PlanSteps* steps) {
     if (Interrupted() || IsHopeless(written.error())) return client::Result<uint64_t>(std::unexpect, written.error());
     context_.Note(file.target + " is sent whole: " + written.error().ToString());
     return whole(progress, file);
+  };
+  // A file that can be patched is left for copy_file.
+  steps->copy_batch = [this, whole = std::move(steps->copy_batch)](Progress& progress, const Items& files) {
+    Items batch;
+    std::ranges::copy_if(files, std::back_inserter(batch), [this](const PlannedItem* file) {
+      return file->length <= kSmallFileBytes || !Find(file->source);
+    });
+    BatchResults copied = batch.empty() ? BatchResults() : whole(progress, batch);
+    BatchResults results(files.size());
+    for (size_t i = 0, next = 0; next < batch.size(); ++i) {
+      if (files[i] == batch[next]) results[i] = std::move(copied[next++]);
+    }
+    return results;
   };
 }
 

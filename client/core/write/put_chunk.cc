@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "client/core/write/write_patience.h"
+#include "common/base/check.h"
+#include "common/base/piece_crcs.h"
 #include "common/rpc/hop.h"
 #include "common/rpc/put_call.h"
 #include "common/rpc/retry.h"
@@ -84,6 +86,16 @@ Task<Result<proto::PutChunksResponse>> PutTogether(Env* env, SpareChannels* spar
 
 }  // namespace
 
+uint64_t PutLimit(const proto::WriteGrant& reserved) {
+  return std::clamp<uint64_t>(reserved.max_put_bytes(), kMaxPacketSize, kMaxPutPayload);
+}
+
+Packet WholeChunk(Buffer bytes) {
+  PICKET_CHECK(!bytes.empty() && bytes.size() <= kMaxPutPayload);
+  std::vector<uint32_t> crcs = PieceCrcs(0, bytes.view());
+  return {0, std::move(bytes), std::move(crcs)};
+}
+
 Task<Result<proto::SealResponse>> PutChunk(Env* env, std::shared_ptr<SpareChannels> spares, proto::WriteGrant reserved,
                                            Packet content, bool sync) {
   const ReservedPut put{&reserved, std::move(content), sync};
@@ -129,6 +141,15 @@ void ChunkPuts::NameUnreachable(proto::CreateRequest* request) {
     hop->set_server(server.value);
     hop->set_incarnation(incarnation);
   }
+}
+
+bool ChunkPuts::WorthReserving(uint64_t bytes) const {
+  return bytes > 0 && bytes <= (env_.Now() < only_small_until_ ? kMaxPacketSize : kMaxPutPayload);
+}
+
+void ChunkPuts::NoteUnusedReservation() {
+  constexpr Nanos kAskAgainAfter = 10min;
+  only_small_until_ = env_.Now() + kAskAgainAfter;
 }
 
 Task<std::vector<Result<proto::SealResponse>>> ChunkPuts::Send(Route, std::vector<ReservedPut> puts) {

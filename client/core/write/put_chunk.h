@@ -17,6 +17,11 @@ namespace picket {
 // Silence costs that long, and then the writer goes the ordinary way: it has every byte still.
 inline constexpr Nanos kPutTimeout = 10s;
 
+// The most that can be put under this reservation.
+uint64_t PutLimit(const proto::WriteGrant& reserved);
+// The content of a put, which unlike other packets may have up to kMaxPutPayload bytes. REQUIRES: at least one.
+Packet WholeChunk(Buffer bytes);
+
 // `content` is sealed on every member on return, and durable if `sync`; it belongs to no file yet. On any failure some
 // may have it: they are orphans then.
 Task<Result<proto::SealResponse>> PutChunk(Env* env, std::shared_ptr<SpareChannels> spares, proto::WriteGrant reserved,
@@ -47,6 +52,11 @@ class ChunkPuts {
   bool NoteFailure(const proto::WriteGrant& reserved, const Error& error);
   void NameUnreachable(proto::CreateRequest* request);
 
+  // Whether a file of this size should ask for a reservation. A master of release 0.5.0 grants one for any size, and
+  // then counts it as a backlog although it is too small to be used.
+  bool WorthReserving(uint64_t bytes) const;
+  void NoteUnusedReservation();
+
  private:
   // User and sync; servers and their incarnations.
   using Route = std::pair<std::pair<ClientId, bool>, std::vector<std::pair<uint64_t, uint64_t>>>;
@@ -57,6 +67,7 @@ class ChunkPuts {
   PeerTable& peers_;
   SendWindow window_{1s};
   Signal room_{env_};
+  Mono only_small_until_ = Mono::min();
   bool served_ = true;  // PUT_CHUNKS, which a chunkserver of release 0.1.0 does not know
   Batcher<Route, ReservedPut, Result<proto::SealResponse>> batches_{env_, std::bind_front(&ChunkPuts::Send, this)};
 };

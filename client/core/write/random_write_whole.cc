@@ -11,9 +11,9 @@ namespace picket {
 Task<Status> RandomWriteSession::Whole(Buffer content, bool close) {
   const auto reserved = co_await Reservation();
   PICKET_CO_TRY(file_.Usable());
-  if (reserved) {
+  if (reserved && content.size() <= PutLimit(*reserved)) {
     chunk_count_ = std::max<uint64_t>(chunk_count_, 1);
-    auto put = puts_.Put({&*reserved, MakePacket(0, content), true, file_.master->client()});
+    auto put = puts_.Put({&*reserved, WholeChunk(content), true, file_.master->client()});
     const auto committed = co_await file_.PutAndCommit(std::move(put), &*reserved, content.size(), true, close);
     if (!committed) co_return Fail(committed.error());
     if (*committed) {

@@ -46,7 +46,7 @@ class RandomWriter {
   // Flush, seal, and close at the master.
   Task<Result<proto::FileStatus>> Close();
   // WriteAt(0), and then Close or Sync, with one PUT_CHUNK if possible.
-  // REQUIRES: the file is empty, nothing was written, and `content` has 1 to kMaxPacketSize bytes.
+  // REQUIRES: the file is empty, nothing was written, and `content` has 1 to kMaxPutPayload bytes.
   Task<Status> WriteWhole(Buffer content, bool close);
   // Does what the destructor does. A call in progress fails, and sends no further bytes.
   void Abandon();

@@ -50,6 +50,7 @@ struct WriteSessionOptions {
   ClientId adopted_for = {};
   std::string preferred_host = {};  // for the first replica of new chunks
   bool resumable = false;           // see RandomWriter
+  uint64_t expected_bytes = 0;      // of a new file, if the caller knows
 };
 
 struct SessionFile {

@@ -50,7 +50,7 @@ Status WriteSession::Usable() const {
 
 bool WriteSession::QueueHasRoom() const {
   const size_t window = stream_ ? stream_->window() : kMaxQueued;
-  if (queue_.size() >= (congested_ ? 1 : window)) return false;
+  if (queue_.size() >= (congested_ && !holding() ? 1 : window)) return false;
   return !reserve_ || reserve_(queue_.size() + 1) > queue_.size();
 }
 
@@ -60,6 +60,10 @@ void WriteSession::CutPartial(std::vector<uint32_t> crcs) {
   const uint64_t offset = PacketStart() % chunk_size_;
   Packet packet = crcs.empty() ? MakePacket(offset, std::move(data)) : Packet{offset, std::move(data), std::move(crcs)};
   queue_.push_back({PacketStart() / chunk_size_, std::move(packet)});
+  if (holding()) {
+    hold_until_ = env_.Now() + kHoldFor;
+    held_several_ = queue_.size() > 1;
+  }
   news_->NotifyAll();
   partial_ = Buffer();
   partial_size_ = 0;
@@ -81,6 +85,9 @@ Task<Status> WriteSession::Take(std::shared_ptr<WriteSession> self, Buffer data)
     std::vector<uint32_t> crcs;
     if (size == room && self->env_.WorthAThread(size)) {
       crcs = co_await ComputePieceCrcs(&self->env_, self->PacketStart() % self->chunk_size_, data.Slice(0, size));
+    }
+    if (self->holding() && (self->written_ + size > self->hold_bytes_ || (fills && !self->QueueHasRoom()))) {
+      self->StopHolding();
     }
     if (fills) {
       PICKET_CO_TRY(co_await Await(self, [](const WriteSession& s, uint64_t) { return s.QueueHasRoom(); }, 0));

@@ -7,9 +7,9 @@
 //    no empty tail, and an append that wrote nothing leaves the sealed last chunk as it is.
 // 3. While a full chunk is sealed, the caller goes on filling the queue.
 // 4. A failure is final and the first one stands. Only D18 names a server as failed.
-// 5. A new file that is closed with everything in one packet is put whole, if its chunk was reserved: nothing is sent
-//    before. When that fails, nothing has happened. An adopted session does the same at its first flush, because an
-//    HDFS client flushes before it closes.
+// 5. A new file that is closed within the limit of its reservation is put whole: nothing is sent before. Full packets
+//    wait for that only while further ones follow. When the put fails, nothing has happened. An adopted session does
+//    the same at its first flush, because an HDFS client flushes before it closes.
 // 6. Only one packet is unacknowledged while the chunkservers are congested (docs/protocol/writes.md, "Congestion").
 // Runs on one executor. Its tasks keep it alive; Detach lets them end.
 #pragma once
@@ -39,6 +39,7 @@ class RandomWriteChunk;
 class WriteSession : public std::enable_shared_from_this<WriteSession> {
  public:
   static constexpr size_t kMaxQueued = WriteWindow::kMin;  // packets not yet acknowledged, without a stream
+  static constexpr Nanos kHoldFor = 1s;                    // after the last full packet of a file that may be put
 
   WriteSession(Env& env, std::shared_ptr<MasterClient> master, std::shared_ptr<SessionKeeper> keeper,
                OpenedSession opened, WriteSessionOptions options);
@@ -68,6 +69,8 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   uint64_t flushed() const { return written_ <= begin_ ? begin_ : told_; }
   uint64_t durable() const { return written_ <= begin_ && synced_ >= written_ ? begin_ : std::min(synced_, told_); }
   bool flushing() const { return TellWanted(); }
+  // Nothing is sent yet, because the file may still turn out small enough for one put.
+  bool holding() const { return may_put_ && hold_bytes_ > 0 && !closing_ && !TellWanted(); }
   bool closed() const { return file_.closed.has_value(); }
   const std::optional<Error>& error() const { return file_.error; }
   Signal& news() { return *news_; }
@@ -116,7 +119,11 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   void Sealed(const proto::WriteGrant& grant, uint64_t length, bool durable);
 
   // ---- a small file (write_session_put.cc)
+  uint64_t BytesToHold() const;
+  void StopHolding();
   bool MayPut() const;
+  // All of the queue in one buffer.
+  Packet JoinQueue();
   Task<Status> Put();
 
   // ---- a sync that reaches back (write_session_sync.cc)
@@ -166,6 +173,9 @@ class WriteSession : public std::enable_shared_from_this<WriteSession> {
   uint64_t unsynced_from_ = 0;  // the chunks in [from, to) may have been sealed without a sync
   uint64_t unsynced_to_ = 0;
   bool may_put_ = false;        // its reserved chunk was not tried yet
+  uint64_t hold_bytes_ = BytesToHold();  // 0: full packets are sent at once
+  Mono hold_until_;
+  bool held_several_ = false;   // so the queue may be longer than congestion allows
   bool closing_ = false;
   IdleWatch idle_{file_, std::bind_front(&WriteSession::CurrentChunk, this),
                   std::bind_front(&WriteSession::RecoverIdle, this)};

@@ -19,6 +19,9 @@ Task<> WriteSession::Move(std::shared_ptr<WriteSession> self) {
       // No acknowledgement ends this failure, and the next one must get the full patience.
       if (unasked) self->chunk_.Progressed();
       if (!done && !self->postponed_ && !self->file_.ended()) co_await self->Failed(step, std::move(done).error());
+    } else if (self->holding() && !self->queue_.empty()) {
+      (void)co_await self->news_->WaitFor(self->hold_until_ - self->env_.Now());
+      if (self->env_.Now() >= self->hold_until_) self->StopHolding();
     } else {
       co_await self->news_->Wait();
     }
@@ -50,6 +53,7 @@ WriteSession::Step WriteSession::NextStep() const {
   if (!stream_) {
     // A chunk that is about to be reopened is synced with its new bytes.
     if (SyncWanted() && HasUnsynced() && (queue_.empty() || unsynced_from_ < index_)) return Step::kSyncSealed;
+    if (holding()) return Step::kWait;
     if (!queue_.empty()) return MayPut() ? Step::kPut : Step::kBegin;
     if (!rewrites_.empty()) return Step::kOverwrite;
     return closing_ ? Step::kFinish : Step::kWait;
@@ -57,7 +61,8 @@ WriteSession::Step WriteSession::NextStep() const {
   if (stream_->expired() && stream_->in_flight() > 0) return Step::kWait;
   if (stream_->broken()) return postponed_ && IsIdle() ? Step::kWait : Step::kRecover;
   const bool all_sent = sent_ == queue_.size() || queue_[sent_].index != index_;
-  if (!all_sent) return stream_->room() ? Step::kSend : Step::kWait;
+  const bool one_at_a_time = congested_ && held_several_;
+  if (!all_sent) return stream_->room() && !(one_at_a_time && sent_ > 0) ? Step::kSend : Step::kWait;
   const bool drained = stream_->in_flight() == 0;
   if (drained && (ChunkFull() || ((closing_ || !rewrites_.empty()) && queue_.empty()))) return Step::kSeal;
   if (SyncWanted()) {
@@ -135,6 +140,7 @@ Status WriteSession::Rewind() {
 
 // A new chunk at the end of the file, or the last one opened again, with all its bytes.
 Task<Status> WriteSession::BeginChunk() {
+  may_put_ = false;
   WantedChunk wanted{.index = index_, .waits_out_safe_mode = true};
   if (reopen_) wanted.reopen = ReopenRequest(*reopen_, "append");
   PICKET_CO_TRY(co_await chunk_.Begin(std::move(wanted)));

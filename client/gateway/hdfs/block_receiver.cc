@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <deque>
+#include <utility>
 
 #include "client/core/write/write_failure.h"
 #include "client/gateway/hdfs/block_forwarder.h"
@@ -21,11 +23,18 @@ constexpr int kMaxTargets = 64;
 constexpr Nanos kAckHeartbeatEvery = 10s;
 
 // Nothing in a packet says that the client waits for it. It probably does if the packet is short or its window is
-// nearly full (Java's is 80 packets, Go's 5); otherwise the gateway waits a moment for more, to send full packets on.
+// nearly full (Java's is 80 packets, hdfs-native's 100, Go's 5); otherwise the gateway waits a moment for more, to send
+// full packets on.
 constexpr size_t kShortPacketBytes = 60 << 10;
-constexpr size_t kJavaWindow = 72;
+constexpr size_t kLargeWindow = 72;
 constexpr size_t kOtherWindow = 4;
 constexpr Nanos kFlushAfterIdle = 5ms;
+// The first flush ends a file's chance of being put whole, so it waits longer after a run of full packets.
+constexpr Nanos kFirstFlushAfterIdle = 100ms;
+
+size_t WindowOf(const std::string& client) {
+  return IsJavaClient(client) || IsHdfsNativeClient(client) ? kLargeWindow : kOtherWindow;
+}
 
 class BlockReceiver {
  public:
@@ -36,7 +45,7 @@ class BlockReceiver {
         stream_(stream),
         request_(request),
         writer_(std::move(writer)),
-        window_(IsJavaClient(request.header().client()) ? kJavaWindow : kOtherWindow) {}
+        window_(WindowOf(request.header().client())) {}
   ~BlockReceiver() {
     if (!error_) writer_->Leave();
   }
@@ -71,6 +80,8 @@ class BlockReceiver {
   std::deque<Unacknowledged> unacknowledged_;
   Mono last_input_;
   Mono last_ack_;
+  size_t last_packet_bytes_ = 0;
+  bool shrunk_ = false;  // that packet is smaller than the one before
   bool client_waits_ = false;
   bool writing_ = false;  // a packet waits for room in the session
   bool ended_ = false;
@@ -114,7 +125,9 @@ Nanos BlockReceiver::FlushIfIdle() {
   if (session_->flushing() || session_->flushed() >= session_->end()) return kAckHeartbeatEvery;
   if (writer_->busy()) return kFlushAfterIdle;
   const Nanos idle = env_.Now() - last_input_;
-  if (!client_waits_ && idle < kFlushAfterIdle) return kFlushAfterIdle - idle;
+  const bool in_a_run = session_->holding() && unacknowledged_.size() > 1 && !shrunk_;
+  const Nanos patience = in_a_run ? kFirstFlushAfterIdle : kFlushAfterIdle;
+  if (!client_waits_ && idle < patience) return std::min(patience - idle, kFlushAfterIdle);
   session_->BeginFlush(false);
   return kAckHeartbeatEvery;
 }
@@ -148,6 +161,7 @@ Task<Status> BlockReceiver::Take(const hadoop::PacketHeader& header, Buffer data
   const uint64_t begin = request_.header().base().block().id() + static_cast<uint64_t>(header.offset());
   const uint64_t end = begin + data.size();
   const bool is_short = data.size() < kShortPacketBytes;
+  shrunk_ = data.size() < std::exchange(last_packet_bytes_, data.size());
   if (unacknowledged_.empty()) last_ack_ = env_.Now();
   writing_ = true;
   if (writer_->busy()) session_->news().NotifyAll();  // to send heartbeats during the wait

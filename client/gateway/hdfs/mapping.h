@@ -40,6 +40,9 @@ ClientId HolderOf(const std::string& user, const std::string& client_name);
 inline bool IsJavaClient(const std::string& client_name) { return client_name.starts_with("DFSClient_"); }
 // colinmarc/hdfs, which rclone and hdfs-cli use.
 inline bool IsGoClient(const std::string& client_name) { return client_name.starts_with("go-hdfs-"); }
+inline bool IsHdfsNativeClient(const std::string& client_name) {
+  return client_name.starts_with("hdfs_native_client-");
+}
 // Equal for a call and its retries at any gateway.
 proto::MutationId MutationOf(const hadoop::RequestHeader& header, const std::string& user, std::string_view request);
 

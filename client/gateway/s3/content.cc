@@ -4,7 +4,7 @@
 
 #include <cstring>
 
-#include "client/core/session/packet.h"
+#include "client/gateway/base/whole_upload.h"
 #include "common/base/hex.h"
 
 namespace picket::gateway::s3 {
@@ -48,10 +48,13 @@ Task<S3Result<proto::FileStatus>> WriteAndPublish(FileWriter& writer, ContentSou
 
 Task<S3Result<proto::FileStatus>> StoreBySize(Call& call, ObjectWrite write, ContentSource& source) {
   if (call.name.is_directory()) co_return co_await StoreDirectory(call, std::move(write), source);
-  if (source.length && *source.length <= kMaxPacketSize) co_return co_await StoreSmall(call, std::move(write), source);
+  ReserveBuffers reserve = call.context.FurtherBuffers();
+  if (source.length && ReserveWholeFile(reserve, *source.length)) {
+    co_return co_await StoreSmall(call, std::move(write), source);
+  }
   write.expected_bytes = source.length.value_or(0);
   S3_CO_ASSIGN(writer, co_await call.bucket.Create(std::move(write)));
-  writer->set_reserve(call.context.FurtherBuffers());
+  writer->set_reserve(std::move(reserve));
   auto published = co_await WriteAndPublish(*writer, source);
   if (!published) {
     // If this fails too, the master abandons the file when its lease expires.

@@ -4,7 +4,7 @@
 
 #include <cstring>
 
-#include "client/core/session/packet.h"
+#include "client/gateway/base/whole_upload.h"
 #include "client/gateway/hadoop/rules.h"
 #include "client/gateway/http/byte_range.h"
 #include "client/gateway/http/client_origin.h"
@@ -211,7 +211,8 @@ Task<Status> CopyBody(WebCall& call, FileWriter* writer) {
 Task<Result<proto::FileStatus>> Upload(WebCall& call, CreateFileOptions options) {
   FileSystem& fs = call.actor.fs;
   const std::optional<uint64_t> length = call.http.request().length;
-  if (length && *length <= kMaxPacketSize) {
+  const ReserveBuffers reserve = call.actor.context.FurtherBuffers();
+  if (length && ReserveWholeFile(reserve, *length)) {
     const Buffer content = call.actor.context.env.Allocate(*length);
     for (size_t filled = 0; filled < *length;) {
       const auto piece = co_await call.http.ReadBody();

@@ -132,7 +132,7 @@ class Client {
   virtual ~Client() = default;
 
   virtual Result<std::unique_ptr<Writer>> Create(std::string_view path, const CreateOptions& options) = 0;
-  // Create, Write and Close in one call: the quickest way to a small file. Up to 1 MiB are
+  // Create, Write and Close in one call: the quickest way to a small file. Up to 4 MiB are
   // stored first, and the file appears with them; where that cannot be (a server fails, a directory is to be made, there
   // is a writer_id), it is open for a while as any other, and abandoned after a failure. When the master was not heard
   // from, the file may have been made, as with any change. `warnings` gets those of a Writer.

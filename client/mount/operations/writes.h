@@ -90,7 +90,11 @@ class Writes {
   // Takes a write that AdmitWrite has just admitted.
   void Accept(const NodeRef& node, uint64_t offset, Buffer bytes);
   static bool IsSmall(const Session& session) {
-    if (!session.untouched || session.length > Extents::kPacketBytes) return false;
+    if (!session.untouched) return false;
+    if (session.length > Extents::kPacketBytes) {
+      return session.pending.bytes() == session.length &&
+             session.length <= std::min<uint64_t>(kMaxPutPayload, session.writer->status().chunk_size());
+    }
     return session.length == 0 || session.Buffers(session.length - 1, session.length);
   }
   static bool ShouldDrain(const Session& session);

@@ -13,7 +13,7 @@ from ._connection import Handle
 from ._draft import AppendedDraft, Draft, StreamedDraft
 from ._iterators import CheckedIterator
 from ._namespace import NamespaceCalls, status_or_error
-from ._upload import SMALL_FILE_BYTES, Upload
+from ._upload import SMALL_FILE_BYTES, WHOLE_FILE_BYTES, Upload
 from .errors import InvalidArgumentError, PicketError, checked, translate, warn
 from .reader import Reader
 from .records import RecordAppender, iterate_records
@@ -118,7 +118,7 @@ class ContentCalls(NamespaceCalls):
     def write_bytes(self, path: Path, data: Bytes, *, overwrite: bool = True, parents: bool = False,
                     if_version: int | None = None) -> None:
         """Creates or replaces a file, which is durable on return. The options are those of `open`."""
-        if memoryview(data).nbytes > SMALL_FILE_BYTES:
+        if memoryview(data).nbytes > WHOLE_FILE_BYTES:
             with self.open(path, "wb" if overwrite else "xb", parents=parents, if_version=if_version) as file:
                 file.write(data)
             return

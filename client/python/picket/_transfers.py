@@ -6,7 +6,7 @@ import glob
 import os
 import posixpath
 import stat
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, TypeVar
 
 from fsspec import AbstractFileSystem
@@ -15,7 +15,7 @@ from fsspec.implementations.local import LocalFileSystem
 
 from . import _patterns
 from ._arguments import Bytes
-from ._upload import SMALL_FILE_BYTES
+from ._upload import SMALL_FILE_BYTES, WHOLE_FILE_BYTES
 from .client import Client
 from .errors import InvalidArgumentError, PicketError
 from .values import FileStatus
@@ -23,11 +23,26 @@ from .values import FileStatus
 T = TypeVar("T")
 Pairs = list[tuple[str, str]]
 
-BATCH_FILES = 128  # of up to SMALL_FILE_BYTES each
+BATCH_FILES = 128
+BATCH_BYTES = BATCH_FILES * SMALL_FILE_BYTES  # of content in memory
 
 
 def batches(items: Sequence[T]) -> Iterator[Sequence[T]]:
     return (items[start:start + BATCH_FILES] for start in range(0, len(items), BATCH_FILES))
+
+
+def write_batches(items: Sequence[T], size_of: Callable[[T], int]) -> Iterator[Sequence[T]]:
+    """Each has at most BATCH_FILES items, and BATCH_BYTES in those that are written whole."""
+    start = total = 0
+    for index, item in enumerate(items):
+        size = size_of(item)
+        size = size if size <= WHOLE_FILE_BYTES else 0
+        if index - start == BATCH_FILES or total + size > BATCH_BYTES:
+            yield items[start:index]
+            start, total = index, 0
+        total += size
+    if items:
+        yield items[start:]
 
 
 class _Recorder:
@@ -141,9 +156,16 @@ def read(client: Client, ranges: Sequence[tuple[str, int | None, int | None]]) -
     return results
 
 
+def _local_size(path: str) -> int:
+    try:
+        return os.path.getsize(path)
+    except OSError:
+        return 0  # its turn raises the error
+
+
 def _read_if_small(path: str) -> bytes | None:
     status = os.stat(path)
-    if not stat.S_ISREG(status.st_mode) or status.st_size > SMALL_FILE_BYTES:
+    if not stat.S_ISREG(status.st_mode) or status.st_size > WHOLE_FILE_BYTES:
         return None
     with open(path, "rb", buffering=0) as file:
         return file.readall()
@@ -154,7 +176,7 @@ def put(filesystem: Any, pairs: Pairs, callback: Any, options: dict[str, Any]) -
     singly = options or filesystem._intrans
     directories: set[str] = set()
     callback.set_size(len(sources))
-    for batch in batches(list(sources)):
+    for batch in write_batches(list(sources), lambda target: _local_size(sources[target])):
         small: dict[str, Bytes] = {}
         for target in batch:
             if not singly and (data := _read_if_small(sources[target])) is not None:

@@ -19,7 +19,8 @@ from ._old_masters import NameState, status_if_exists
 from .errors import FencedError, PicketError, make_error, translate, warn_of_loss
 from .values import FileStatus
 
-SMALL_FILE_BYTES = 1 << 20  # up to this size, a file is sent in one request
+SMALL_FILE_BYTES = 1 << 20  # up to this size, a file is kept in memory, and read in one request
+WHOLE_FILE_BYTES = 4 << 20  # up to this size, content that is at hand is sent in one request
 TEMPORARY_PREFIX = ".picket-"
 _NO_SPACE = memoryview(b"")
 _numbers = itertools.count()

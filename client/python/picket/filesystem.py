@@ -26,7 +26,7 @@ from ._arguments import Bytes
 from ._connection import inherited_sequencers
 from ._fsspec_files import CachedReader, CompressedDraft
 from ._transactions import StagedFile, Transaction
-from ._upload import SMALL_FILE_BYTES, is_temporary, temporary_name
+from ._upload import SMALL_FILE_BYTES, WHOLE_FILE_BYTES, is_temporary, temporary_name
 from .client import Client
 from .errors import make_error
 from .values import FileStatus
@@ -442,8 +442,8 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
             return
         directories: set[str] = set()
         files = {self._path(name): data for name, data in path.items()}
-        for batch in _transfers.batches(list(files)):
-            small = {name: files[name] for name in batch if memoryview(files[name]).nbytes <= SMALL_FILE_BYTES}
+        for batch in _transfers.write_batches(list(files), lambda name: memoryview(files[name]).nbytes):
+            small = {name: files[name] for name in batch if memoryview(files[name]).nbytes <= WHOLE_FILE_BYTES}
             _transfers.write_small(self.client, small, directories)
             for name in batch:
                 if name not in small:

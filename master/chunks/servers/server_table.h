@@ -62,6 +62,7 @@ struct Server {
   std::optional<uint64_t> security = {};  // the number of its SecurityState; nothing: a release without TLS
   bool takes_fragments = false;  // its release knows erasure coding
   bool takes_whole_mib = false;  // and chunk sizes that are not powers of two
+  bool takes_large_puts = false;  // of up to kMaxPutPayload
   bool must_report = false;      // the master has dropped some of its replicas, so it has to register again
   bool forgotten = false;  // by an operator, until it registers again: it has no name, and is in no list
   Mono unreported_since = {};  // unless `reported`: the first of the registrations that have brought no whole report

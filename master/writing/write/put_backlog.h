@@ -48,7 +48,7 @@ class PutBacklog {
     uint64_t kib_ms = 0;  // may wrap around; differences stay exact
   };
   // The size is the client's claim.
-  static uint64_t KiB(const Put& put) { return std::clamp<uint64_t>(put.bytes >> 10, 4, 1024); }
+  static uint64_t KiB(const Put& put) { return std::clamp<uint64_t>(put.bytes >> 10, 4, 4096); }
   static uint64_t Milliseconds(Mono time) { return static_cast<uint64_t>((time - Mono()) / 1ms); }
 
   std::map<ServerId, Sums> servers_;

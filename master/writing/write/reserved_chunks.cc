@@ -1,5 +1,6 @@
 #include "master/writing/write/reserved_chunks.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -20,7 +21,9 @@ bool ReservedChunks::Stands(const Reserved& reserved) const {
     return server != nullptr && servers_.CongestionOf(*server) > 0ns;
   };
   const Nanos age = env_.Now() - reserved.whole->reserved;
-  if (age >= kWholeStands && (age >= kLongest || std::ranges::none_of(reserved.record.members(), congested))) {
+  const uint64_t mebibytes = std::max<uint64_t>((reserved.whole->bytes + kMaxFramePayload - 1) / kMaxFramePayload, 1);
+  const Nanos usual = kWholeStands * static_cast<int64_t>(mebibytes);
+  if (age >= usual && (age >= kLongest || std::ranges::none_of(reserved.record.members(), congested))) {
     reserved.expired = true;
   }
   return !reserved.expired;
@@ -69,6 +72,7 @@ std::optional<proto::WriteGrant> ReservedChunks::ReserveWhole(Namespace* names, 
   const std::vector<ServerId>& members = last->members;
   const size_t room = request.expected_bytes() > 0 ? kMostForWhole : kMostForWhole / 2;
   if (members.empty() || reserved_.size() >= room) return std::nullopt;
+  if (request.expected_bytes() > PutLimit(layout, members)) return std::nullopt;
   const InodeId inode = names->NewId();
   auto grant = Keep({ChunkId(), inode, sessions_.NewGeneration(inode), ClientId(request.holder()), user}, layout, members,
                     PutBacklog::Put{request.expected_bytes(), env_.Now()});
@@ -106,6 +110,15 @@ std::vector<ServerId> ReservedChunks::MembersOfWhole(FileLayout layout, const pr
   return members;
 }
 
+uint64_t ReservedChunks::PutLimit(FileLayout layout, const std::vector<ServerId>& members) const {
+  // A congested server gets one packet at a time from each writer.
+  const bool large = std::ranges::all_of(members, [this](ServerId id) {
+    const Server& server = *servers_.Find(id);
+    return (server.takes_large_puts || PICKET_MUTANT(large_put_members)) && servers_.CongestionOf(server) == 0ns;
+  });
+  return large ? std::min<uint64_t>(layout.chunk_size, kMaxPutPayload) : kMaxFramePayload;
+}
+
 proto::WriteGrant ReservedChunks::Keep(ChunkWriter writer, FileLayout layout, const std::vector<ServerId>& members,
                                        std::optional<PutBacklog::Put> whole) {
   writer.chunk = chunks_.NewId();
@@ -126,6 +139,7 @@ proto::WriteGrant ReservedChunks::Keep(ChunkWriter writer, FileLayout layout, co
   }
   TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, writer.chunk, record);
   proto::WriteGrant grant = giver_.ToGrant(writer, record, 0);
+  grant.set_max_put_bytes(static_cast<uint32_t>(PutLimit(layout, members)));
   reserved_.emplace(writer.chunk, Reserved{writer, std::move(record), whole});
   return grant;
 }

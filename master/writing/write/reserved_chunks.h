@@ -3,7 +3,7 @@
 //
 // 1. A reservation stands as long as the write session that it was made for: whoever takes the file over, and the next
 //    master, know of none. So what is put late can never get into a file. One for a whole file (whole_files.h) has no
-//    session: it stands for kWholeStands, longer while a member is congested, and until it is taken.
+//    session: it stands for kWholeStands for each MiB, longer while a member is congested, and until it is taken.
 // 2. While it stands, the chunk's replicas are no orphans.
 // 3. There are hardly more than those that stand: each new one has kLookedAt others looked at.
 // Runs on the master's executor.
@@ -75,6 +75,8 @@ class ReservedChunks {
   // None when too few are fit.
   std::vector<ServerId> Members(FileLayout layout, const std::string& preferred_host = "") const;
   std::vector<ServerId> MembersOfWhole(FileLayout layout, const proto::CreateRequest& request) const;
+  // The most that a writer may put on these servers (I1230).
+  uint64_t PutLimit(FileLayout layout, const std::vector<ServerId>& members) const;
   proto::WriteGrant Keep(ChunkWriter writer, FileLayout layout, const std::vector<ServerId>& members,
                          std::optional<PutBacklog::Put> whole);
   std::map<ChunkId, Reserved>::iterator Forget(std::map<ChunkId, Reserved>::iterator it);

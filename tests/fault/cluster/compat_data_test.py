@@ -105,7 +105,7 @@ class ReleasedData(unittest.TestCase):
             self.cluster.start(name, self.programs)
         self.cluster.wait_until_serving()
         for name in self.manifest["chunkservers"]:
-            self.assertIn("format = 7\n", (self.directory / name / "picket.toml").read_text())
+            self.assertIn("format = 8\n", (self.directory / name / "picket.toml").read_text())
 
     def exits(self, code: int, *words: str) -> None:
         done = self.cluster.attempt(*words)
@@ -373,6 +373,19 @@ class FourthRelease(SinceFourthRelease):
 
 class FifthRelease(SinceFourthRelease):
     release = "0f9bdb2e"
+
+    def test_its_put_log_takes_a_larger_record_and_keeps_the_old_ones(self) -> None:
+        self.check_cluster()
+        content = bytes(range(1, 256)) * 16_000
+        (self.directory / "large").write_bytes(content)
+        self.cluster.run("put", "--chunk-size=4M", str(self.directory / "large"), "/large")
+        self.files["/large"] = digest(content)
+        for name in self.manifest["chunkservers"]:
+            self.cluster.stop(name)
+        self.start_chunkservers()
+        chunk, = self.cluster.json("chunk", "show", "/large")["chunks"]
+        self.assertEqual(list(self.directory.glob(f"*/replicas/{chunk['id']}.*")), [])
+        self.check_content()
 
     def check_locks(self) -> None:
         """A file that was to appear at its close still reserves its name, and never appears."""

@@ -254,7 +254,7 @@ class Sweep(ClusterTest):
         master = self.cluster.processes()["master"]["address"]
         self.cluster.kill(name)
         identity = root / "picket.toml"
-        identity.write_text(identity.read_text().replace("format = 7", "format = 3"))
+        identity.write_text(identity.read_text().replace("format = 8", "format = 3"))
         state = (root / "server_state").read_bytes()
         (root / "server_state").write_bytes(b"")
         (root / "LOCK").unlink()
@@ -268,7 +268,7 @@ class Sweep(ClusterTest):
         # A disk without room for a new file is converted all the same.
         with self.started(root, "open */picket.toml.tmp enospc", master) as port:
             self.assertIsNotNone(port, self.log())
-        self.assertIn("format = 7", identity.read_text())
+        self.assertIn("format = 8", identity.read_text())
         self.assertIn("replicas is missing", self.log())
 
     def test_after_a_clean_stop(self) -> None:

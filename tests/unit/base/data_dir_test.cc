@@ -150,10 +150,10 @@ TEST_F(DataDirTest, OpenRefusesAnotherRoles) {
 
 TEST_F(DataDirTest, OpenRefusesANewerFormatWhateverElseItHolds) {
   ASSERT_TRUE(Run(node.fs().MakeDir("/d")));
-  Write("/d/picket.toml", "format = 8\nrole = [\"changed\"]\n");
+  Write("/d/picket.toml", "format = 9\nrole = [\"changed\"]\n");
   auto dir = Open("/d");
   ASSERT_FALSE(dir);
-  ExpectError(dir.error(), Code::kUnsupported, "has format 8, this release reads formats up to 7", "newer release");
+  ExpectError(dir.error(), Code::kUnsupported, "has format 9, this release reads formats up to 8", "newer release");
 }
 
 TEST_F(DataDirTest, OpenMarksAnOlderFormatAsThePresentOne) {

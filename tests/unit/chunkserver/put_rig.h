@@ -38,7 +38,7 @@ inline Task<Status> Put(Rig* rig, Fates* fates, uint64_t n, size_t size, bool sy
   WholeReplica whole;
   whole.slot = rig->NewSlot();
   whole.slot.instance = InstanceId(n);
-  if (size > whole.slot.chunk_size) whole.slot.chunk_size *= 2;
+  while (size > whole.slot.chunk_size) whole.slot.chunk_size *= 2;
   whole.data = Buffer::Copy(fate.content);
   whole.crcs = BlocksOf(fate.content);
   whole.sync = sync;

@@ -43,6 +43,29 @@ TEST_F(SparsePayloadTest, OneOtherByteKeepsItsPart) {
   }
 }
 
+TEST_F(SparsePayloadTest, ALargePutHasLargerParts) {
+  std::string bytes(kMaxPutPayload - 1, '\0');
+  bytes[kMaxFramePayload] = 'x';
+  proto::RpcHeader header;
+  Payload payload(Buffer::Copy(bytes));
+  OmitZeros(client_node, &header, &payload);
+  EXPECT_EQ(payload.size(), 2 * kLargeSparsePartBytes - 1);
+  ASSERT_TRUE(RestoreZeros(client_node, header, &payload));
+  EXPECT_TRUE(payload.buffer().view() == bytes);
+}
+
+TEST_F(SparsePayloadTest, OnlyAPutMayGrowBeyondAPacket) {
+  proto::RpcHeader header;
+  header.set_method(proto::WRITE_PACKET);
+  header.set_timeout_ms(1000);
+  header.set_zero_parts(UINT64_MAX);
+  header.set_payload_size(kMaxPutPayload);
+  const auto conn = RawConnect();
+  conn->Send(Frame(header.SerializeAsString(), Payload()));
+  EXPECT_FALSE(Run(client_node, conn->Recv()));
+  EXPECT_EQ(server().handled, 0);
+}
+
 TEST_F(SparsePayloadTest, AnOlderClientGetsEveryByte) {
   const auto conn = RawConnect();
   conn->Send(RequestFrame(1, proto::WRITE_PACKET, "", 1000, Buffer::Zeros(kMaxFramePayload)));

@@ -189,7 +189,7 @@ class Copier {
         links_.push_back({std::move(item)});
         continue;
       }
-      const bool small = steps_.copy_batch && !item.sparse && item.length <= progress_.Piece(kSmallFileBytes);
+      const bool small = steps_.copy_batch && !item.sparse && item.length <= progress_.Piece(steps_.small_file_bytes);
       if (!small) Queue(&batch);
       batch.bytes += item.length;
       batch.files.push_back({std::move(item)});

@@ -71,6 +71,7 @@ Walk WithoutCollisions(const std::vector<std::string>& targets, Walk walk);
 bool FitConditions(Context& context, const client::Conditions& conditions, const Walk& walk);
 
 inline constexpr uint64_t kSmallFileBytes = (1 << 20) - 1;
+inline constexpr uint64_t kWholeFileBytes = 4 << 20;  // the most that the cluster stores with one put
 inline constexpr uint32_t kDefaultWorkers = 4;
 
 // For each file, how many bytes were copied. Nothing: it was left for copy_file.
@@ -86,6 +87,7 @@ struct PlanSteps {
   // Optional: copies up to `batch_files` small files together.
   std::function<BatchResults(Progress&, const Items&)> copy_batch = {};
   size_t batch_files = client::Client::kFilesInFlight;
+  uint64_t small_file_bytes = kSmallFileBytes;
   // Creates a special file or a hard link. It runs once every directory and file is there, so that no path of the copy
   // can lead through a symbolic link that the copy has created (I360).
   std::function<client::Result<>(const PlannedItem&)> make_link = {};

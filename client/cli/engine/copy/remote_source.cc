@@ -74,8 +74,12 @@ client::Result<std::vector<ByteRange>> StoredRanges(client::Client& client, cons
 std::vector<std::optional<client::Result<client::FileContent>>> ReadUnchanged(client::Client& client,
                                                                               const Items& files) {
   std::vector<std::string> paths;
-  for (const PlannedItem* file : files) paths.push_back(file->source);
-  auto contents = client.ReadFiles(paths, kSmallFileBytes);
+  uint64_t max_bytes = kSmallFileBytes;
+  for (const PlannedItem* file : files) {
+    paths.push_back(file->source);
+    max_bytes = std::max(max_bytes, file->length);
+  }
+  auto contents = client.ReadFiles(paths, max_bytes);
   std::vector<std::optional<client::Result<client::FileContent>>> results(files.size());
   std::vector<size_t> read;
   paths.clear();

@@ -175,6 +175,7 @@ PlanSteps CpSteps(Context& context, Client& client, const StoreCopyOptions& opti
       return CopyFile(context, client, options, progress, file, path, creates->front());
     });
   };
+  steps.small_file_bytes = kWholeFileBytes;
   steps.copy_batch = [&context, &client, options](Progress& progress, const Items& files) {
     const auto plain = [&client](const PlannedItem* file) { return !ReplacesOwnReadOnlyFile(client, *file); };
     Items batch;

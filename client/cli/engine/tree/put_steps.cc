@@ -100,6 +100,7 @@ PlanSteps PutSteps(Context& context, client::Client& client, const UploadOptions
   steps.copy_file = [&context, &client, options](Progress& progress, const PlannedItem& file) {
     return PutFile(context, client, options, progress, file);
   };
+  steps.small_file_bytes = kWholeFileBytes;
   steps.copy_batch = [&context, &client, options](Progress& progress, const Items& files) {
     return PutBatch(context, client, options, progress, files);
   };

@@ -96,6 +96,19 @@ TEST_F(LargeRecord, SurvivesCompactionAndAStartFromTheIndex) {
   EXPECT_TRUE(FilesIn(&rig_, "replicas").empty());
 }
 
+TEST_F(LargeRecord, TheLargestIsCompactedOnAFullDisk) {
+  rig_.world.RunFor(2 * PutLog::kTidyEvery);  // the spare file has its usual size
+  ASSERT_TRUE(*rig_.Run(Put(&rig_, &fates_, 4, kMaxPutData)));
+  ASSERT_TRUE(*rig_.Run(Put(&rig_, &fates_, 5, kMaxPutData)));
+  rig_.world.RunFor(2 * PutLog::kTidyEvery);
+  rig_.node.disk().foreign_bytes = rig_.node.disk().Space().free_bytes;
+  ASSERT_TRUE(*rig_.Run(Erase(&rig_, &fates_, 4, 5)));
+  rig_.world.RunFor(5min);
+  EXPECT_EQ(rig_.store->disks().front()->puts->totals().garbage, 0U);
+  Restart();
+  Check(&rig_, fates_, true);
+}
+
 // A quarter of this disk is less than a chunk.
 TEST_F(LargeRecord, ASmallDiskPurgesThemUntilAChunkFits) {
   constexpr uint64_t kDefaultChunk = 64 << 20;
