@@ -9,6 +9,14 @@ namespace picket::cli {
 namespace {
 
 constexpr Subcommand kSubcommands[] = {
+    {"mirror", "status", "[OPTIONS] [DIRECTORY]", "List the mirrors from and to the directories of a tree",
+     "mirror status /data"},
+    {"mirror", "promote", "[OPTIONS] DIRECTORY", "Make a copy writable, put its settings in force and fence its mirror",
+     "mirror promote picket://10.1.0.1/data"},
+    {"mirror", "demote", "[OPTIONS] DIRECTORY", "Make a directory read-only, so that a mirror may copy to it",
+     "mirror demote --force /data"},
+    {"mirror", "forget", "[OPTIONS] DIRECTORY", "Remove the guard and the status of a mirror that has ended",
+     "mirror forget /data"},
     {"records", "append", "[OPTIONS] PATH [FILE]", "Append records from a local file or standard input",
      "records append /logs/events events.txt", "--sync --writer-id"},
     {"records", "cat", "[OPTIONS] PATH...", "Print the records of files", "records cat /logs/events", "--raw"},
