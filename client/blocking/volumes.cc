@@ -89,7 +89,7 @@ Result<Volume> NameCalls::CloneVolume(std::string_view source, std::string_view 
   for (const std::string_view text : {source, name, std::string_view(options.snapshot)}) {
     if (const auto valid = CheckText("name", text); !valid) return PublicFailure(valid.error());
   }
-  const volumes::CloneSpec spec{std::string(source), options.snapshot, std::string(name), options.size};
+  const volumes::CloneSpec spec{std::string(source), options.snapshot, std::string(name), options.size, options.shared};
   auto response =
       Run<proto::VolumeResponse>(kVolumesPath, [&](FileSystem& files) { return volumes::Clone(&files, spec); });
   if (!response) return PublicFailure(response.error());

@@ -84,7 +84,7 @@ Task<Result<proto::VolumeResponse>> Fill(FileSystem* files, CloneSpec spec, std:
 Task<Result<proto::VolumeResponse>> CloneSnapshot(FileSystem* files, CloneSpec spec, proto::VolumeInfo source) {
   proto::VolumeRequest create = RequestOn(proto::VolumeRequest::CREATE, spec.name);
   create.set_size(spec.size != 0 ? spec.size : source.size());
-  create.set_shared(source.shared());
+  create.set_shared(spec.shared.value_or(source.shared()));
   create.set_replication(source.replication());
   create.set_source_volume(spec.source);
   create.set_source_snapshot(spec.snapshot);

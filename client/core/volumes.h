@@ -23,7 +23,8 @@ struct CloneSpec {
   std::string source;
   std::string snapshot;  // empty: a temporary one is taken
   std::string name;
-  uint64_t size = 0;  // 0: that of the source
+  uint64_t size = 0;                // 0: that of the source
+  std::optional<bool> shared = {};  // not set: as the source
 };
 
 // The new volume shares its chunks with the snapshot, and can be used only when this has succeeded. After a failure it

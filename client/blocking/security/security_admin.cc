@@ -179,6 +179,10 @@ Result<std::string> Invite(const Options& options, std::string_view role, std::s
   return InvitationOf(Administer(options, RequestAbout(AdminRequest::INVITE, principal, false)));
 }
 
+Result<std::string> InviteMany(const Options& options, std::string_view host) {
+  return InvitationOf(Administer(options, RequestAbout(AdminRequest::INVITE_MANY, {"host", std::string(host)}, false)));
+}
+
 Result<std::vector<Principal>> ListPrincipals(const Options& options) {
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());

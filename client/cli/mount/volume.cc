@@ -89,6 +89,7 @@ struct VolumeCommand {
   std::optional<uint64_t> size;
   uint32_t replication = 0;
   bool shared = false;
+  bool exclusive = false;
   bool all = false;
   bool list = false;
   bool remove = false;
@@ -113,6 +114,7 @@ struct VolumeCommand {
     if (verb == "mount" && words.size() < 2) return "the DIRECTORY to mount on is missing";
     if ((verb == "create" || verb == "resize") && !size) return "--size SIZE is required, such as --size 10GiB";
     if (verb == "clone" && size == 0U) return "--size: a volume has at least 1 MiB";
+    if (shared && exclusive) return "give --shared or --exclusive, not both";
     if (verb == "grant" && host.empty()) return "--to HOST is required";
     if ((verb == "grant" || verb == "revoke" || verb == "mount") && run.id.empty()) return "--id ID is required";
     if (run.id.contains(',')) return "--id: an ID has no comma";
@@ -198,8 +200,9 @@ struct VolumeCommand {
     if (verb == "snapshot") return Snapshot(context, client);
     if (verb == "clone") {
       const size_t at = std::min(name.find('@'), name.size());
-      return Show(client.CloneVolume(name.substr(0, at), words[1],
-                                     {name.substr(std::min(at + 1, name.size())), size.value_or(0)}));
+      const client::VolumeCloneOptions options{name.substr(std::min(at + 1, name.size())), size.value_or(0),
+                                               shared || exclusive ? std::optional(shared) : std::nullopt};
+      return Show(client.CloneVolume(name.substr(0, at), words[1], options));
     }
     const auto stays = client.RemoveVolume(name);
     if (!stays) return std::unexpected(stays.error());
@@ -221,6 +224,7 @@ int RunVolume(Context& context, const std::vector<std::string>& args) {
   Arguments arguments(context);
   arguments.Bytes("--size", command.size, "The most that it stores, not counting replicas and snapshots")
       .Flag("--shared", command.shared, "Let several mounts hold it at once")
+      .Flag("--exclusive", command.exclusive, "Let one mount hold the clone at a time, although its source is shared")
       .Number("--replication", command.replication, 1, 16, "The replication factor of its files")
       .Flag("--all", command.all, "Also list removed volumes that still have snapshots")
       .Flag("--ls", command.list, "List its snapshots")

@@ -78,7 +78,7 @@ void PrintIdentity(Context& context, const client::Identity& identity) {
 }
 
 void PrintInvitation(Context& context, const std::string& role, const std::string& name,
-                     const client::Result<std::string>& invitation, std::string_view command) {
+                     const client::Result<std::string>& invitation, std::string_view command, std::string_view works) {
   if (!invitation) return context.Fail("", invitation.error());
   if (context.options.json) {
     return context.out.PrintJson({{"name", StringOrNull(name)}, {"role", role}, {"invitation", *invitation}});
@@ -87,7 +87,7 @@ void PrintInvitation(Context& context, const std::string& role, const std::strin
   if (!context.out.is_terminal()) return;
   context.out.Flush();
   context.diagnostics.Line(
-      fmt::format("This invitation is a secret. It works once, within 24 hours, as the input of: {}", command));
+      fmt::format("This invitation is a secret. It works {}, as the input of: {}", works, command));
 }
 
 }  // namespace picket::cli

@@ -14,6 +14,7 @@ std::string ExpiryText(int64_t expires_ns);
 void PrintIdentity(Context& context, const client::Identity& identity);
 // The invitation alone goes to standard output, so that it can be piped. `command` is what accepts it.
 void PrintInvitation(Context& context, const std::string& role, const std::string& name,
-                     const client::Result<std::string>& invitation, std::string_view command);
+                     const client::Result<std::string>& invitation, std::string_view command,
+                     std::string_view works = "once, within 24 hours");
 
 }  // namespace picket::cli

@@ -29,6 +29,7 @@ struct UserOptions {
   bool no_proxy = false;
   bool no_imported = false;
   bool no_mount_only = false;
+  bool reusable = false;
 };
 
 // Replaces the option's values by their elements. False if one is empty.
@@ -51,6 +52,11 @@ std::string UserOptionsMistake(const std::string& verb, const UserOptions& optio
   }
   if (who.role != "host" && (who.mount_only || options.no_mount_only)) {
     return "--mount-only and --no-mount-only go with --role host";
+  }
+  const bool may_do_more = verb == "add" && !(who.mount_only && who.acts_for.empty() && who.names.empty());
+  if (options.reusable && (who.role != "host" || may_do_more)) {
+    return "--reusable is for a host that only mounts volumes: --role host --mount-only, without --acts-for and "
+           "--names";
   }
   if (who.mount_only && options.no_mount_only) return "give --mount-only or --no-mount-only, not both";
   if (who.role == "monitor" && (who.superuser || !who.acts_for.empty())) {
@@ -174,6 +180,16 @@ void InviteSelf(Context& context) {
   PrintInvitation(context, "user", name, client::Invite(context.ClientOptions(), "user", name), "picket login");
 }
 
+void InviteMany(Context& context, const std::string& verb, const UserOptions& options) {
+  const std::string& name = options.who.name;
+  if (verb == "add") {
+    const auto added = client::AddPrincipal(context.ClientOptions(), options.who, options.change.force);
+    if (!added) return context.Fail("", added.error());
+  }
+  PrintInvitation(context, "host", name, client::InviteMany(context.ClientOptions(), name), "picket login --out DIR",
+                  "on any number of machines");
+}
+
 void RevokePrincipal(Context& context, const std::string& role, const std::string& name, uint64_t serial = 0,
                      bool force = false, bool keep_tokens = false) {
   const auto done = client::Revoke(context.ClientOptions(), role, name, serial, force, keep_tokens);
@@ -209,6 +225,7 @@ int RunUser(Context& context, const std::vector<std::string>& args) {
       .Texts("--names", who.names, "HOSTS", "With --role host: the host names and IP addresses in its certificate")
       .Flag("--mount-only", who.mount_only, "With --role host: it may mount for its users, but not be a gateway")
       .Flag("--no-mount-only", options.no_mount_only, "Undo --mount-only")
+      .Flag("--reusable", options.reusable, "Invite any number of machines that only mount volumes, without expiry")
       .Flag("--imported", who.imported, "Let picket user import update and revoke the user")
       .Flag("--no-imported", options.no_imported, "Make picket user import leave the user alone")
       .Texts("--serial", options.serials, "N", "Revoke only this certificate")
@@ -259,6 +276,8 @@ int RunUser(Context& context, const std::vector<std::string>& args) {
     RevokePrincipal(context, who.role, who.name, serial, change.force, change.keep_tokens);
   } else if (verb == "modify") {
     ModifyUser(context, options);
+  } else if (options.reusable) {
+    InviteMany(context, verb, options);
   } else if (verb == "add") {
     PrintInvitation(context, who.role, who.name, client::AddPrincipal(context.ClientOptions(), who, change.force),
                     login);

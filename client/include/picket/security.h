@@ -70,6 +70,9 @@ Result<std::string> Logout(const Options& options = {}, std::string_view cluster
 Result<std::string> AddPrincipal(const Options& options, const Principal& principal, bool force = false);
 // A further invitation for an existing principal. Ordinary users may invite themselves, for another machine.
 Result<std::string> Invite(const Options& options, std::string_view role, std::string_view name);
+// An invitation for any number of machines, each of which gets its own fingerprint. The host must be mount_only and act
+// for nobody. It has no expiry, and ends with the next such invitation or any revocation of that host.
+Result<std::string> InviteMany(const Options& options, std::string_view host);
 Result<std::vector<Principal>> ListPrincipals(const Options& options = {});
 // Revokes the principal, or with a serial only that certificate of it. Revoking a user ends the user's delegation
 // tokens, and revoking a host or its certificate ends those of all its users.

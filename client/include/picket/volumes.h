@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -54,8 +55,9 @@ struct VolumeOptions {
 };
 
 struct VolumeCloneOptions {
-  std::string snapshot = {};  // empty: the present state
-  uint64_t size = 0;          // 0: that of the source
+  std::string snapshot = {};        // empty: the present state
+  uint64_t size = 0;                // 0: that of the source
+  std::optional<bool> shared = {};  // not set: as the source
 };
 
 }  // namespace picket::client

@@ -290,8 +290,9 @@ Task<Status> MachineService::RedeemForServer(JoinRequest request, Invitation* ro
     changed.push_back(std::move(*gateway));
   }
   Batch batch;
-  const int64_t expires_ns = std::min(row->expires_ns(), env_.WallNanos() + kRedeemedInvitationLifetime.count());
-  PICKET_CO_TRY(certificates_.RecordInvitation(*invitation, expires_ns, /*self_made=*/false, &batch));
+  proto::InvitationRow terms;
+  terms.set_expires_ns(std::min(row->expires_ns(), env_.WallNanos() + kRedeemedInvitationLifetime.count()));
+  PICKET_CO_TRY(certificates_.RecordInvitation(*invitation, std::move(terms), &batch));
   MachineInvitations::Put(*row, &batch);
   response->set_invitation(FormatInvitation(*invitation));
   co_return co_await security_.Commit(std::move(batch), std::move(changed), std::nullopt);

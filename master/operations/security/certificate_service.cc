@@ -84,6 +84,15 @@ Status CheckTypedAddresses(const proto::Principal& principal) {
   return {};
 }
 
+Status CheckMayShareInvitation(const proto::Principal& principal) {
+  const bool only_mounts = principal.mount_only() && principal.acts_for().empty() && principal.addresses().empty();
+  if (only_mounts || PICKET_MUTANT(reusable_invitation_powerless)) return {};
+  return Fail(Error(Code::kPermissionDenied, fmt::format("a reusable invitation is only for a host that acts for "
+                                                         "nobody and only mounts volumes, and '{}' may do more",
+                                                         Printable(principal.name())))
+                  .WithNextStep("add such a host: picket user add NAME --role host --mount-only --reusable"));
+}
+
 Result<std::string> InvitationKeyFor(MetaStore& store, const std::string& secret) {
   const auto timeline = store.Get(keys::Counter(keys::kRestoredTimeline));
   if (!timeline) return Fail(timeline.error());
@@ -118,7 +127,7 @@ Result<proto::Invitation> CertificateService::BlankInvitation() const {
   return invitation;
 }
 
-Status CertificateService::RecordInvitation(const proto::Invitation& invitation, int64_t expires_ns, bool self_made,
+Status CertificateService::RecordInvitation(const proto::Invitation& invitation, proto::InvitationRow terms,
                                             Batch* batch) const {
   const auto own_key = InvitationKeyFor(store_, invitation.secret());
   if (!own_key) return Fail(own_key.error());
@@ -129,7 +138,9 @@ Status CertificateService::RecordInvitation(const proto::Invitation& invitation,
   size_t expired = 0;
   for (const auto& [key, row] : *rows) {
     if (key == *own_key) continue;
-    if (row.expires_ns() > env_.WallNanos()) {
+    if (terms.reusable() && row.reusable() && row.name() == invitation.name()) {
+      batch->Remove(key);
+    } else if (row.expires_ns() > env_.WallNanos()) {
       ++open;
     } else if (store_.age_clock().Read().HasPassed(row.expires_ns()) && ++expired <= kRemovedAtOnce) {
       batch->Remove(key);
@@ -140,12 +151,9 @@ Status CertificateService::RecordInvitation(const proto::Invitation& invitation,
         Error(Code::kQuotaExceeded, fmt::format("{} invitations were made in the last day, which is the limit", open))
             .WithNextStep("wait until some have expired"));
   }
-  proto::InvitationRow row;
-  row.set_role(invitation.role());
-  row.set_name(invitation.name());
-  row.set_self_made(self_made);
-  row.set_expires_ns(expires_ns);
-  batch->Put(*own_key, row);
+  terms.set_role(invitation.role());
+  terms.set_name(invitation.name());
+  batch->Put(*own_key, terms);
   return {};
 }
 
@@ -197,7 +205,7 @@ Result<proto::Principal> CertificateService::Invited(const proto::CertificateReq
     return Fail(Uninvited("this invitation has expired or has been withdrawn"));
   }
   const bool repeated = !row.used_by().empty() && row.used_by() == request.public_key();
-  if (!row.used_by().empty() && !repeated && !PICKET_MUTANT(invitation_once))
+  if (!row.used_by().empty() && !repeated && !row.reusable() && !PICKET_MUTANT(invitation_once))
     return Fail(Uninvited("this invitation has already been used"));
   if (row.role() == proto::Principal::CHUNKSERVER) {
     const bool taken = principals_.Find(Role::kChunkserver, request.name()) != nullptr;
@@ -215,6 +223,7 @@ Result<proto::Principal> CertificateService::Invited(const proto::CertificateReq
   const proto::Principal* const principal = principals_.Find(RoleOf(row.role()), row.name());
   if (principal == nullptr || principal->revoked())
     return Fail(Uninvited("'" + Printable(row.name()) + "' has been revoked"));
+  if (row.reusable()) PICKET_TRY(CheckMayShareInvitation(*principal));
   return *principal;
 }
 

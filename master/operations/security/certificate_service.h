@@ -14,6 +14,8 @@ Status CheckTypedAddresses(const proto::Principal& principal);
 // The key of the invitation with this secret. It changes with a restore, after which the rows cannot tell which
 // invitations have been used or withdrawn.
 Result<std::string> InvitationKeyFor(MetaStore& store, const std::string& secret);
+// I1250. Only a host whose certificate reaches nothing but its granted volumes may have a reusable invitation.
+Status CheckMayShareInvitation(const proto::Principal& principal);
 // The rows of invitations, by key.
 Result<std::vector<std::pair<std::string, proto::InvitationRow>>> ReadInvitations(MetaStore& store);
 
@@ -42,8 +44,8 @@ class CertificateService {
   std::string masters() const { return masters_(); }
   // With what its holder needs to find and to trust the masters.
   Result<proto::Invitation> BlankInvitation() const;
-  // Puts the invitation's row into `batch`, and removes the expired ones.
-  Status RecordInvitation(const proto::Invitation& invitation, int64_t expires_ns, bool self_made, Batch* batch) const;
+  // Puts `terms` into `batch` as the invitation's row. Removes the expired ones, and a reusable one that it replaces.
+  Status RecordInvitation(const proto::Invitation& invitation, proto::InvitationRow terms, Batch* batch) const;
   const ClusterSecret& secret() const { return secret_; }
 
  private:

@@ -211,6 +211,7 @@ Task<Status> SecurityAdmin::Act(Request request, const PeerIdentity* caller, Res
       co_return Status();
     case Request::ADD:
     case Request::INVITE:
+    case Request::INVITE_MANY:
       // A standby that has only just started must be in the invitation too.
       if (options_.refresh_masters) co_await options_.refresh_masters();
       co_return co_await Invite(request, InvitesSelf(request, caller), response);

@@ -221,6 +221,8 @@ Task<Status> SecurityAdmin::Invite(Request request, bool self_made, Response* re
   } else {
     PICKET_CO_TRY(CheckActive(known, wanted));
   }
+  const bool reusable = request.action() == Request::INVITE_MANY;
+  if (reusable) PICKET_CO_TRY(CheckMayShareInvitation(known != nullptr ? *known : wanted));
 
   auto invitation = certificates_.BlankInvitation();
   if (!invitation) co_return Fail(invitation.error());
@@ -243,8 +245,11 @@ Task<Status> SecurityAdmin::Invite(Request request, bool self_made, Response* re
     }
   }
   Batch batch;
-  const int64_t expires_ns = env_.WallNanos() + kInvitationLifetime.count();
-  PICKET_CO_TRY(certificates_.RecordInvitation(*invitation, expires_ns, self_made, &batch));
+  proto::InvitationRow row;
+  row.set_expires_ns(reusable ? INT64_MAX : env_.WallNanos() + kInvitationLifetime.count());
+  row.set_self_made(self_made);
+  row.set_reusable(reusable);
+  PICKET_CO_TRY(certificates_.RecordInvitation(*invitation, std::move(row), &batch));
   if (!chunkserver && request.action() == Request::ADD)
     PICKET_CO_TRY(co_await PrepareAttributes(wanted, request.keep_tokens()));
   PICKET_CO_TRY(co_await Commit(std::move(batch), changed, std::nullopt));
@@ -283,8 +288,8 @@ Task<Status> SecurityAdmin::Revoke(Request request) {
   Batch batch;
   for (const auto& [key, row] : *rows) {
     // A used one would give the revoked key another certificate, and so would one that its holder has made.
-    const bool withdrawn =
-        whole || !row.used_by().empty() || (row.self_made() && !PICKET_MUTANT(self_invitation_withdrawn));
+    const bool withdrawn = whole || !row.used_by().empty() || row.reusable() ||
+                           (row.self_made() && !PICKET_MUTANT(self_invitation_withdrawn));
     if (withdrawn && row.role() == principal.role() && row.name() == principal.name()) batch.Remove(key);
   }
   if (whole) {

@@ -61,6 +61,35 @@ TEST_F(Certificates, AnInvitationWorksOnceAndForADay) {
   EXPECT_THAT(Said(Accept(late)), HasSubstr("expired"));
 }
 
+TEST_F(Certificates, AReusableInvitationGivesEachMachineItsOwnKeyUntilItIsReplacedOrRevoked) {
+  Secure();
+  const std::string nodes = "principal { role: HOST name: 'nodes' mount_only: true }";
+  const auto invite = [&] {
+    return ParseInvitation(Admin("action: INVITE_MANY " + nodes).value().invitation()).value();
+  };
+  ASSERT_EQ(Said(Admin("action: ADD " + nodes)), "");
+  const proto::Invitation first = invite();
+  const PeerIdentity one = Accept(first).value().credentials.facts.identity;
+  cluster_.master().Restart(Node::Death::kPower);
+  cluster_.master().JumpWall(25h);
+  EXPECT_NE(Accept(first).value().credentials.facts.identity.fingerprint, one.fingerprint);
+  const proto::Invitation second = invite();
+  EXPECT_THAT(Said(Accept(first)), HasSubstr("withdrawn"));
+  ASSERT_EQ(Said(Admin("action: REVOKE serial: " + std::to_string(one.serial) + " " + nodes)), "");
+  EXPECT_THAT(Said(Accept(second)), HasSubstr("withdrawn"));
+}
+
+TEST_F(Certificates, AReusableInvitationIsOnlyForAHostThatActsForNobody) {
+  Secure();
+  const std::string nodes = "principal { role: HOST name: 'nodes' mount_only: true }";
+  EXPECT_THAT(Said(Admin("action: INVITE_MANY principal { role: USER name: 'admin' }")), HasSubstr("may do more"));
+  ASSERT_EQ(Said(Admin("action: ADD " + nodes)), "");
+  const auto invitation = ParseInvitation(Admin("action: INVITE_MANY " + nodes).value().invitation());
+  ASSERT_EQ(Said(Admin("action: MODIFY change { acts_for { names: '*' } } " + nodes)), "");
+  EXPECT_THAT(Said(Accept(invitation.value())), HasSubstr("may do more"));
+  EXPECT_THAT(Said(Admin("action: INVITE_MANY " + nodes)), HasSubstr("may do more"));
+}
+
 TEST_F(Certificates, OnlyASuperuserWithACertificateManagesUsers) {
   Secure();
   const std::string add = "action: ADD principal { role: USER name: 'eve' superuser: true }";
