@@ -16,6 +16,7 @@
 #include "master/metadata/database/acknowledged_file.h"
 #include "master/metadata/database/deferred_env.h"
 #include "master/metadata/database/leveldb_support.h"
+#include "master/metadata/database/needed_files.h"
 #include "master/metadata/database/range_compactor.h"
 #include "master/metadata/database/recovery_files.h"
 #include "master/metadata/database/table_sums.h"
@@ -95,10 +96,12 @@ Status CheckTablesAtOpen(TableSums* sums, const std::map<uint64_t, uint64_t>& ta
 
 struct MetaDatabase::Impl {
   Impl(leveldb::Env* env, std::string d, const std::vector<std::string>& names)
-      : dir(std::move(d)), files(env, dir, names), sums(&files, dir), acknowledged_file(&files, dir) {}
+      : dir(std::move(d)), files(env, dir, names), needed(&files, dir, names), sums(&needed, dir),
+        acknowledged_file(&files, dir) {}
   ~Impl() { files.CancelCompactions(); }
   const std::string dir;
   DeferredEnv files;
+  NeededFiles needed;
   TableSums sums;
   AcknowledgedFile acknowledged_file;
   std::optional<uint64_t> acknowledged;
@@ -235,6 +238,8 @@ void MetaDatabase::Write::Put(std::string_view key, std::string_view value) { ba
 void MetaDatabase::Write::Remove(std::string_view key) { batch_->Delete(AsSlice(key)); }
 size_t MetaDatabase::Write::size() const { return batch_->ApproximateSize(); }
 void MetaDatabase::Write::Clear() { batch_->Clear(); }
+
+Status MetaDatabase::CheckFiles() { return persisted() ? impl_->needed.Check() : Status(); }
 
 Status MetaDatabase::Commit(const Write& write, bool sync) {
   leveldb::WriteOptions options;

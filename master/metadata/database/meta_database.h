@@ -98,6 +98,8 @@ class MetaDatabase {
     friend class MetaDatabase;
     std::unique_ptr<leveldb::WriteBatch> batch_;
   };
+  // kReadOnly if a start would not find what is committed now (needed_files.h).
+  Status CheckFiles();
   // kNoSpace, kUnavailable (no file descriptors or memory): nothing of it is on the disk, nor will be, and what was there
   // before is whole: it can be opened again.
   Status Commit(const Write& write, bool sync);

@@ -404,7 +404,7 @@ Status MetaStore::CheckStageable() const {
   if (m.damage) return Fail(*m.damage);
   if (!m.failure) return {};
   Error error(Code::kReadOnly, "the metadata store refuses changes since a write failed: " + m.cause);
-  return Fail(std::move(error).WithNextStep(m.out_of_room ? m.remedy : "restart the master when its disk is well"));
+  return Fail(std::move(error).WithNextStep(m.remedy.empty() ? "restart the master when its disk is well" : m.remedy));
 }
 
 void MetaStore::SetFull(std::optional<Error> refusal) {
@@ -434,6 +434,7 @@ Task<Status> MetaStore::OpenAgain() {
   PICKET_CO_TRY(co_await m.PersistDatabase());  // if it fails, reads are served until the next attempt
   m.failure.reset();
   m.out_of_room = false;
+  m.remedy.clear();
   for (Fn& fn : m.on_failure) fn();
   for (auto& [prefix, keys] : m.undone) keys.clear();
   co_return Status();
@@ -512,9 +513,10 @@ Task<Result<uint64_t>> MetaStore::CommitPaced(Batch batch) {
 Task<Status> MetaStore::Impl::Write(std::shared_ptr<Writing> writing, uint64_t revision) {
   writing->database = database;
   const LogPosition end = log.position();
-  Fn write = [writing, revision] {
+  Fn write = [writing, revision, only_copy = journal == nullptr] {
     MetaDatabase& db = *writing->database;
-    writing->status = db.Commit(writing->write, /*sync=*/!PICKET_MUTANT(meta_sync_before_answer));
+    writing->status = only_copy && !PICKET_MUTANT(commit_needs_files) ? db.CheckFiles() : Status();
+    if (writing->status) writing->status = db.Commit(writing->write, /*sync=*/!PICKET_MUTANT(meta_sync_before_answer));
     if (writing->status && db.persisted()) writing->recorded = db.RecordAcknowledged(revision, /*sync=*/false);
   };
   const Mono begun = env.Now();
@@ -566,17 +568,18 @@ void MetaStore::Impl::WakeDurable() {
 }
 
 // Whether the failed write reached the disk shows at the next start; until then nothing may build on it. One that had no
-// room did not: that is all that is lacking.
+// room did not: that is all that is lacking. Neither did one that a missing file kept from beginning.
 void MetaStore::Impl::Failed(Error error) {
   out_of_room = error.code == Code::kNoSpace || error.code == Code::kUnavailable;
-  remedy = error.next_step + ": it goes on by itself then";
-  PICKET_LOG(env, kError, "{}; the metadata store refuses changes {}", error.message,
-             out_of_room ? "for now; " + remedy : std::string("from now on"));
+  const bool not_written = out_of_room || error.code == Code::kReadOnly;
+  remedy = not_written ? error.next_step + (out_of_room ? ": it goes on by itself then" : "") : "";
+  PICKET_LOG(env, kError, "{}; the metadata store refuses changes {}{}", error.message,
+             out_of_room ? "for now" : "from now on", not_written ? "; " + remedy : "");
   cause = error.message;
   if (error.code == Code::kCorrupt) {
     damage = std::move(error).WithNextStep("restore the metadata from a backup: picket-master restore");
   }
-  Error lost = out_of_room ? Error(Code::kReadOnly, "the change is not made: " + cause).WithNextStep(remedy)
+  Error lost = not_written ? Error(Code::kReadOnly, "the change is not made: " + cause).WithNextStep(remedy)
                            : Error(Code::kUnavailable, "whether the change is durable is unknown: " + cause)
                                  .WithNextStep("restart the master when its disk is well; then check whether the change was made");
   failure = std::move(lost);

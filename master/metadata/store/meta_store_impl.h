@@ -101,7 +101,7 @@ struct MetaStore::Impl {
   MetaLog log;
   std::optional<Error> failure;  // what waiters get
   std::string cause;
-  std::string remedy;            // the next step that goes with `failure` while out_of_room
+  std::string remedy;            // the next step that goes with `failure`; empty: a restart
   bool recording_fails = false;  // of acknowledged revisions
   bool out_of_room = false;      // then room is all that it takes to go on
   std::optional<Error> full;     // what is to be begun is refused with it
