@@ -79,15 +79,21 @@ Task<Status> ArchiveFiles::Append(ArchiveName name, uint64_t offset, Buffer data
   const bool is_new = found == files.end();
   if (is_new && offset != 0) co_return NotInArchive(name);
   Result<DiskPtr> chosen = is_new ? DiskPtr() : found->second;
-  if (is_new) chosen = co_await DiskForNewFile(std::move(files));
+  if (is_new) chosen = co_await DiskForNewFile(files);
   if (!chosen) co_return Fail(chosen.error());
   const DiskPtr disk = *chosen;
   if (store_.LacksEncryption(*disk)) co_return Fail(Code::kNoSpace, disk->dir + ": " + kLacksEncryption);
-  const auto space = co_await env_.fs().Space(disk->dir);
-  if (!space) co_return Fail(space.error());
-  if (space->free_bytes < keep_free_ + data.size()) {
-    co_return Fail(Code::kNoSpace, fmt::format("{} has only {} bytes free", disk->dir, space->free_bytes));
+  ArchiveRoom::Write write{disk->dir, ArchivePath(*disk, name), name.kind == ArchiveName::Kind::kLog, data.size(), ""};
+  for (const auto& [other, its_disk] : files) {
+    if (other.kind == ArchiveName::Kind::kLog) write.newest_log = ArchivePath(*its_disk, other);
   }
+  PICKET_CO_TRY(co_await room_.Begin(write));
+  const Status written = co_await Write(name, disk, offset, std::move(data));
+  co_await room_.End(std::move(write), written);
+  co_return written;
+}
+
+Task<Status> ArchiveFiles::Write(ArchiveName name, DiskPtr disk, uint64_t offset, Buffer data) {
   const auto file = co_await env_.fs().Open(ArchivePath(*disk, name), OpenMode::kCreate);
   if (!file) co_return Fail(file.error());
   const auto size = co_await (*file)->Size();

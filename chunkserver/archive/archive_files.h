@@ -1,13 +1,14 @@
 // The files in `archive/` of the server's disks. Their content is opaque here.
 //
 // 1. A new file goes to the disk of the newest one while that disk works, so that a failed disk takes all or nothing.
-// 2. Nothing is remembered between calls, so a file that has vanished is noticed.
+// 2. No listing is remembered between calls, so a file that has vanished is noticed.
 // Runs on the chunkserver's executor. The caller allows one change at a time.
 #pragma once
 
 #include <map>
 #include <string>
 
+#include "chunkserver/archive/archive_room.h"
 #include "chunkserver/store/replica_store.h"
 #include "common/identity/archive_name.h"
 #include "proto/archive.pb.h"
@@ -20,7 +21,7 @@ class ArchiveFiles {
 
   // The archive may use three quarters of `reserve_bytes`, which replicas leave free.
   ArchiveFiles(Env& env, ReplicaStore& store, uint64_t reserve_bytes)
-      : env_(env), store_(store), keep_free_(reserve_bytes / 4) {}
+      : env_(env), store_(store), room_(env.fs(), reserve_bytes) {}
 
   Task<Listing> List();
   Task<> Describe(google::protobuf::RepeatedPtrField<proto::ArchiveFile>* out);
@@ -38,12 +39,13 @@ class ArchiveFiles {
 
  private:
   Task<Result<DiskPtr>> DiskForNewFile(Listing files);
+  Task<Status> Write(ArchiveName name, DiskPtr disk, uint64_t offset, Buffer data);
   // Creates nothing where the disk has been unmounted or wiped.
   Task<Status> MakeDirectory(DiskPtr disk);
 
   Env& env_;
   ReplicaStore& store_;
-  const uint64_t keep_free_;
+  ArchiveRoom room_;
 };
 
 }  // namespace picket::cs

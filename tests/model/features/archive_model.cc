@@ -30,18 +30,27 @@ void ArchiveModel::Successors(const State& state, std::vector<Step>* out) const 
   };
   const bool writes = admitted || rules_.fenced == 0;
   const uint8_t sendable = rules_.committed_only != 0 ? state.committed : state.staged;
-  order(writes && state.archived < sendable, "archives an entry", [](State& s) { ++s.archived; });
-  order(writes && !state.writes_base, "begins a base", [this](State& s) {
+  step(!state.full && !state.purged, "other software", "fills the disk", [](State& s) { s.full = true; });
+  order(writes && state.has_room() && state.archived < sendable, "archives an entry", [](State& s) {
+    ++s.archived;
+    s.has_spare = !s.full;
+  });
+  order(writes && !state.full && !state.writes_base, "begins a base", [this](State& s) {
     s.writes_base = true;
     s.has_base = s.has_base && rules_.base_stays != 0;
   });
-  order(writes && state.writes_base, "completes the base", [](State& s) {
+  order(writes && !state.full && state.writes_base, "completes the base", [](State& s) {
     s.writes_base = false;
     s.has_base = true;
   });
-  const uint8_t known = rules_.purge_after_archive != 0 ? state.archived : state.committed;
-  order(admitted && !state.purged && known >= 1 && state.restored_epoch == 0, "lets the replica be purged",
-        [](State& s) { s.purged = true; });
+  // An entry before the deletion may have used the spare room up.
+  step(state.full && state.has_spare, "an earlier entry", "uses the spare room", [](State& s) { s.has_spare = false; });
+  order(admitted && !state.purged && MayPurge(state) && state.restored_epoch == 0, "lets the replica be purged",
+        [](State& s) {
+          s.purged = true;
+          s.purged_without_room = !s.has_room();
+          s.full = false;
+        });
   step(state.restored_epoch == 0 && state.has_base, "the operator", "restores", [this](State& s) {
     s.restored_epoch = s.mark + (rules_.epoch_leaps != 0 ? kEpochs : 1);
     s.restored_revision = s.archived;
@@ -50,13 +59,26 @@ void ArchiveModel::Successors(const State& state, std::vector<Step>* out) const 
        [](State& s) { s.mark = s.restored_epoch; });
 }
 
+bool ArchiveModel::MayPurge(const State& state) const {
+  const bool without_room = rules_.spare_used_first != 0 ? !state.has_room() : state.full;
+  const bool waits = rules_.purge_after_archive != 0 && (rules_.purge_without_room == 0 || !without_room);
+  return (waits ? state.archived : state.committed) >= 1;
+}
+
+std::string ArchiveModel::CheckQuiet(const State& state) const {
+  const bool stuck = state.committed >= 1 && !state.purged && !state.has_room() && !MayPurge(state);
+  return stuck ? "I1042: the purge waits for the archive, which waits for the room that the purge would make" : "";
+}
+
 std::string ArchiveModel::Check(const State& before, const Step& step) {
   const State& s = step.next;
   if (s.archived > s.committed) return "I450: the archive has an entry that is not committed";
   if (!s.has_base) return "I450: the archive has no complete base";
   if (s.epoch < before.mark && s.archived != before.archived) return "I451: a replaced master writes to the archive";
   if (s.restored_epoch == 0) return "";
-  if (s.purged && s.restored_revision == 0) return "I452: the restored metadata need a replica that was purged";
+  if (s.purged && !s.purged_without_room && s.restored_revision == 0) {
+    return "I452: the restored metadata need a replica that was purged";
+  }
   return s.restored_epoch <= s.epoch ? "I455: the restored master repeats an epoch" : "";
 }
 

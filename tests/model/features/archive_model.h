@@ -1,7 +1,8 @@
-// The metadata archive on one chunkserver, and a restore from it (I450 to I452, I455).
+// The metadata archive on one chunkserver, and a restore from it (I450 to I452, I455, I1042).
 //
 // Revision 1 deletes a file, whose replica then goes to quarantine and is purged. The first master commits revisions,
 // archives them, writes new bases, and may begin epochs that no chunkserver sees. It is not stopped by the restore.
+// Other software may fill the disk. The archive then has spare room for one entry, and only a purge makes more.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +20,8 @@ struct ArchiveRules {
   int fenced = 1;               // the chunkserver refuses an epoch below its mark
   int purge_after_archive = 1;  // the deletion is archived before the replica is purged
   int epoch_leaps = 1;          // the restored master's epoch is far above the marks
+  int purge_without_room = 1;   // the purge does not wait for an archive that has no room
+  int spare_used_first = 1;     // a full disk alone is no reason for that
 };
 
 inline constexpr Field<ArchiveRules> kArchiveRules[] = {
@@ -27,6 +30,8 @@ inline constexpr Field<ArchiveRules> kArchiveRules[] = {
     {"fenced", &ArchiveRules::fenced},
     {"purge_after_archive", &ArchiveRules::purge_after_archive},
     {"epoch_leaps", &ArchiveRules::epoch_leaps},
+    {"purge_without_room", &ArchiveRules::purge_without_room},
+    {"spare_used_first", &ArchiveRules::spare_used_first},
 };
 
 struct ArchiveState {
@@ -38,9 +43,13 @@ struct ArchiveState {
   bool writes_base = false;
   uint8_t archived = 0;
   bool purged = false;
+  bool full = false;
+  bool has_spare = true;
+  bool purged_without_room = false;
   uint8_t restored_epoch = 0;  // 0: there has been no restore
   uint8_t restored_revision = 0;
 
+  bool has_room() const { return !full || has_spare; }
   uint64_t Hash() const { return HashBytes(*this); }
 };
 
@@ -53,10 +62,12 @@ class ArchiveModel {
   static State Initial() { return {}; }
   void Successors(const State& state, std::vector<Step>* out) const;
   static std::string Check(const State& before, const Step& step);
-  static std::string CheckQuiet(const State& /*state*/) { return {}; }
+  std::string CheckQuiet(const State& state) const;
   static std::string Describe(const State& state);
 
  private:
+  bool MayPurge(const State& state) const;
+
   ArchiveRules rules_;
 };
 

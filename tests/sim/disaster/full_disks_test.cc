@@ -1,4 +1,4 @@
-// Deletions on disks that other software has filled (I1042).
+// The archive and deletions on disks that other software has filled (I1042, I1131).
 #include <string>
 
 #include "tests/sim/disaster/disaster_scene.h"
@@ -9,6 +9,7 @@ namespace {
 class LastByte : public DisasterScene {
  protected:
   static constexpr size_t kSize = kMiB + 1;  // too large for the put log
+  static constexpr size_t kDirectories = 40;
 
   LastByte() {
     options_.read_grace = 0s;
@@ -19,6 +20,30 @@ class LastByte : public DisasterScene {
   void Fill(size_t server) { s(server).disk().foreign_bytes += s(server).disk().Space().free_bytes; }
   void FillAll() {
     for (size_t i = 0; i < kServers; ++i) Fill(i);
+  }
+  // As if the archive had used its spare room up.
+  void FillWithSpareRoom(size_t server) {
+    for (const std::string& path : ArchiveFiles(server, ".log")) {
+      const auto segment = s(server).disk().Open(path, OpenMode::kReadWrite).value();
+      ASSERT_TRUE(s(server).disk().Truncate(*segment, segment->size()));
+    }
+    Fill(server);
+  }
+  void FillAllAndSpareRoom() {
+    for (size_t i = 0; i < kServers; ++i) FillWithSpareRoom(i);
+    MakeDirectories("/unarchived");
+    ASSERT_TRUE(Eventually([this] { return Findings().contains("archive: 0 of"); })) << Findings();
+  }
+  // Their entries need many blocks.
+  void MakeDirectories(const std::string& top) {
+    for (size_t i = 0; i < kDirectories; ++i) MakeDirectory(top + "/" + std::string(200, 'a') + std::to_string(i));
+  }
+  // Other software takes whatever becomes free.
+  void KeepFull(Nanos time) {
+    for (; time > 0s; time -= 1s) {
+      FillAll();
+      world_.RunFor(1s);
+    }
   }
   size_t DataFilesOnFullDisks() {
     size_t count = 0;
@@ -36,16 +61,35 @@ class LastByte : public DisasterScene {
   }
 };
 
-TEST_F(LastByte, ADeletionFreesSpaceAlthoughTheArchiveHasNone) {
+TEST_F(LastByte, TheArchiveGoesOnInItsSpareRoom) {
   FillAll();
+  MakeDirectories("/first");
+  KeepFull(30s);
+  EXPECT_THAT(Findings(), testing::Not(testing::HasSubstr("archive:")));
+  // The spare room moves to the next segment.
+  Kill(m(0));
+  for (size_t i = 0; i < kServers; ++i) StartServer(i);
+  StartMaster(0);
+  KeepFull(1min);
+  MakeDirectories("/second");
+  KeepFull(5s);
+  Restore(FromArchive());
+  EXPECT_EQ(Names("/first").size(), kDirectories);
+  EXPECT_EQ(Names("/second").size(), kDirectories);
+  // The restored master's base is small enough for it.
+  KeepFull(30s);
+  EXPECT_THAT(Findings(), testing::Not(testing::HasSubstr("archive:")));
+}
+
+TEST_F(LastByte, ADeletionFreesSpaceAlthoughTheArchiveHasNone) {
+  FillAllAndSpareRoom();
   ExpectDeletionFreesSpace();
   for (size_t i = 0; i < kServers; ++i) s(i).disk().foreign_bytes = 0;
   ExpectHealthy();
 }
 
 TEST_F(LastByte, AlsoAfterEverythingHasRestarted) {
-  FillAll();
-  MakeDirectory("/not-archived");
+  FillAllAndSpareRoom();
   Kill(m(0));
   for (size_t i = 0; i < kServers; ++i) StartServer(i);
   StartMaster(0);
@@ -55,7 +99,8 @@ TEST_F(LastByte, AlsoAfterEverythingHasRestarted) {
 
 TEST_F(LastByte, ThePurgeWaitsWhileAnotherServerCanTakeTheArchive) {
   const size_t spare = ArchiveServers(/*wanted=*/false).front();
-  for (const size_t server : ArchiveServers()) Fill(server);
+  for (const size_t server : ArchiveServers()) FillWithSpareRoom(server);
+  MakeDirectories("/unarchived");
   ExpectDeletionFreesSpace();
   LoseMasters();
   Restore(FromArchive(spare));
