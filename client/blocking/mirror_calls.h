@@ -20,6 +20,7 @@ Result<> OutcomeOf(const Result<T>& result) {
 Result<proto::MirrorResponse> CallMaster(Client& client, const proto::MirrorRequest& request);
 Result<proto::XattrResponse> CallMaster(Client& client, const proto::XattrRequest& request);
 Result<proto::GuardResponse> CallMaster(Client& client, const proto::GuardRequest& request);
+Result<proto::SummaryResponse> CallMaster(Client& client, const proto::SummaryRequest& request);
 
 Result<> SetWireAcl(Client& client, const std::string& path, const proto::Acl& acl);
 // Without a policy, the directory inherits again.

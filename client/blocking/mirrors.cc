@@ -54,6 +54,11 @@ Result<proto::GuardResponse> CallMaster(Client& client, const proto::GuardReques
                                            [&](FileSystem& files) { return files.Guard(request); });
 }
 
+Result<proto::SummaryResponse> CallMaster(Client& client, const proto::SummaryRequest& request) {
+  const auto ask = [&](FileSystem& files) { return files.Ask<proto::SummaryResponse>(proto::SUMMARY, request); };
+  return RunOnLoopOf<proto::SummaryResponse>(client, request.path(), ask);
+}
+
 Result<> SetWireAcl(Client& client, const std::string& path, const proto::Acl& acl) {
   return OutcomeOf(client.ChangeAcl(path, AclChange::kSet, PublicAcl(acl)));
 }

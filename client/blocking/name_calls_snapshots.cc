@@ -69,6 +69,8 @@ Result<SnapshotRestore> NameCalls::RestoreSnapshot(std::string_view source, std:
   if (!done) return PublicFailure(done.error());
   SnapshotRestore summary{done->restored, done->trashed, done->reassigned, done->failed, {}};
   for (const auto& [path, error] : done->failures) summary.failures.push_back({path, Public(error)});
+  summary.omitted = done->omitted;
+  for (const auto& [path, setting] : done->omissions) summary.omissions.push_back({path, setting});
   return summary;
 }
 

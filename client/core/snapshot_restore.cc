@@ -218,6 +218,13 @@ class TreeRestore {
     co_return Status();
   }
 
+  void NoteShortfalls(const Item& item, const Response& restored) {
+    if (restored.reassigned()) ++summary_.reassigned;
+    for (const std::string& setting : restored.omitted()) {
+      if (++summary_.omitted <= kMaxFailuresKept) summary_.omissions.emplace_back(item.target, setting);
+    }
+  }
+
   // Returns the new inode.
   Task<Result<uint64_t>> RestoreFile(Item item) {
     const bool direct = !item.present && item.shown.chunk_count() <= Response::CHUNKS_PER_REQUEST;
@@ -229,7 +236,7 @@ class TreeRestore {
     }
     if (!made) co_return Fail(made.error());
     const InodeId inode(made->status().inode());
-    if (made->reassigned()) ++summary_.reassigned;
+    NoteShortfalls(item, *made);
     if (direct) co_return inode.value;
     while (made && made->incomplete()) made = co_await Send(item.source, path, false, made->status().mod_revision());
     Status placed = made ? Status() : Fail(made.error());
@@ -279,7 +286,7 @@ class TreeRestore {
     if (!prepares && changes() == before) co_return Status();
     const auto finished = co_await Send(item.source, item.target, /*filling=*/false);
     if (!finished) co_return Fail(finished.error());
-    if (finished->reassigned()) ++summary_.reassigned;
+    NoteShortfalls(item, *finished);
     co_return Status();
   }
 

@@ -21,6 +21,8 @@ struct RestoreSummary {
   uint64_t reassigned = 0;
   uint64_t failed = 0;
   std::vector<std::pair<std::string, Error>> failures;
+  uint64_t omitted = 0;
+  std::vector<std::pair<std::string, std::string>> omissions;
 };
 
 // It goes on after a lack of rights or a conflict below the top. Any other error ends it.

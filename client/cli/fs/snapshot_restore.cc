@@ -39,12 +39,17 @@ void ReportRestore(Context& context, const std::string& target, const client::Sn
                  fmt::format("the former owner or group of {} of the entries, which only a superuser can restore",
                              done.reassigned));
   }
+  for (const auto& omission : done.omissions) context.Warn(omission.path, "not restored: " + omission.setting);
+  if (done.omitted > done.omissions.size()) {
+    context.Warn(target, fmt::format("not restored: {} more such settings", done.omitted - done.omissions.size()));
+  }
   if (context.options.json) {
     context.out.PrintJson({{"path", target},
                            {"restored", done.restored},
                            {"trashed", done.trashed},
                            {"reassigned", done.reassigned},
-                           {"failed", done.failed}});
+                           {"failed", done.failed},
+                           {"omitted", done.omitted}});
   } else {
     context.out.Print("{}: {} restored, {} moved to the trash, {} failed\n", context.out.Name(target), done.restored,
                       done.trashed, done.failed);

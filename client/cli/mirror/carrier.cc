@@ -2,11 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "client/cli/mirror/carried_locks.h"
 #include "client/cli/mirror/destination.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/remote_path.h"
 #include "common/base/volume_paths.h"
+#include "common/obs/units.h"
 
 namespace picket::cli {
 namespace {
@@ -39,14 +42,64 @@ client::Result<> SettingsCarrier::Load() {
 
 client::Result<> SettingsCarrier::LoadRules() {
   rules_.max_replication = at_target_.max_replication;
+  rules_.top = options_.target;
+  const auto usual = DefaultReplication(target_, options_.target);
+  const auto above = usual ? target_.GetPolicy(ParentPath(options_.target)) : std::unexpected(usual.error());
+  if (!above) return std::unexpected(above.error());
+  const auto inherited = above->defaults.find("replication");
+  if ((inherited != above->defaults.end() ? inherited->second.value : *usual) > rules_.max_replication) {
+    rules_.local_replication = rules_.max_replication;
+  }
   if (at_source_.max_replication >= at_target_.max_replication) return {};
   const auto record = FindDestinationRecord(source_, options_.source);
   if (!record) return std::unexpected(record.error());
   if (!*record) return {};
-  const auto usual = DefaultReplication(target_, options_.target);
-  if (!usual) return std::unexpected(usual.error());
   rules_.source_servers = at_source_.max_replication;
   rules_.default_replication = *usual;
+  return {};
+}
+
+client::Result<uint64_t> SettingsCarrier::UsageAtTarget(const std::string& directory) const {
+  proto::SummaryRequest request;
+  request.set_path(directory);
+  request.set_as_charged(directory == "/");  // without the trash
+  request.set_with_factors(true);
+  const auto summary = CallMaster(source_, request);
+  if (!summary && summary.error().kind != client::ErrorKind::kNotFound) return std::unexpected(summary.error());
+  uint64_t bytes = 0;
+  for (const auto& part : (summary ? *summary : proto::SummaryResponse::default_instance()).factors()) {
+    bytes +=
+        part.stored_bytes() * rules_.GivenFactor(rules_.WantedFactor(part.source_replication(), part.replication()));
+  }
+  return bytes;
+}
+
+client::Result<> SettingsCarrier::CheckQuotas() const {
+  if (rules_.source_servers == 0) return {};
+  const auto live = ListSettings(source_, options_.source, "");
+  if (!live) return std::unexpected(live.error());
+  const bool refuses = !at_source_.version && (at_target_.own() || !at_target_.version) && at_source_.superuser;
+  for (const TreeSetting& setting : MergeSettings(at_source_.settings, *live)) {
+    if (!setting.quota().has_max_bytes()) continue;
+    const std::string directory = PathInTree(options_.source, setting.path());
+    const auto needed = UsageAtTarget(directory);
+    if (!needed) return std::unexpected(needed.error());
+    if (*needed <= setting.quota().max_bytes()) continue;
+    const std::string problem =
+        fmt::format("with the destination's replicas, the files of {} will need {}, but its quota is {}", directory,
+                    FormatSizeRounded(*needed), FormatSizeRounded(setting.quota().max_bytes()));
+    const std::string remedy =
+        fmt::format("delete files, or run 'picket quota set --bytes {} {}' {}", *needed,
+                    ShellQuoted(at_source_.version ? PathInTree(options_.target, setting.path()) : directory),
+                    at_source_.version ? "at the destination after its promotion" : "at the source");
+    if (refuses) {
+      return std::unexpected(client::Error{.kind = client::ErrorKind::kNoSpace,
+                                           .code = "QUOTA_EXCEEDED",
+                                           .message = problem + " (nothing was changed)",
+                                           .next_step = remedy});
+    }
+    context_.Warn(directory, fmt::format("{}; {}", problem, remedy));
+  }
   return {};
 }
 

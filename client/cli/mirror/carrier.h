@@ -24,6 +24,10 @@ class SettingsCarrier {
   bool needs_full_round(const std::string& base) const;
   const EntryRules& rules() const { return rules_; }
 
+  // Before any change. Files get more replicas when they return from a smaller site, so they may not fit their quota.
+  // That refuses the first round of a fail-back, if the quota can still be raised, and is a warning otherwise.
+  client::Result<> CheckQuotas() const;
+
   // Before the round's first change: lists the settings for its snapshot, and makes the destination dormant.
   client::Result<> Begin(const std::string& snapshot);
   // Before the destination's snapshot is taken. They count once it exists (I1054).
@@ -33,6 +37,8 @@ class SettingsCarrier {
 
  private:
   client::Result<> LoadRules();
+  // What the live files of a directory of the source will count in a quota at the destination.
+  client::Result<uint64_t> UsageAtTarget(const std::string& directory) const;
   client::Result<> List(const std::string& snapshot);
   client::Result<> FollowVolumes();
   void NameWhatIsLost() const;

@@ -13,6 +13,7 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
+#include "client/cli/shell/subcommands.h"
 #include "client/cli/shell/uri.h"
 #include "common/base/printable.h"
 #include "common/env/posix/process/config_file.h"
@@ -121,6 +122,27 @@ std::string MirrorPathMistake(const std::string& path, bool is_target) {
       ShellQuoted(path));
 }
 
+void AddLockOption(Arguments& arguments, MirrorCommand* command) {
+  arguments.Text("--lock", command->round.lock, "LOCK",
+                 "The path of the lock at the destination (default: .NAME.mirror beside it)");
+}
+
+void AddForceOption(Arguments& arguments, MirrorCommand* command) {
+  arguments.Flag("--force", command->force, "For demote: fence the writers that have files open");
+}
+
+// One parser reads rounds and subcommands alike, so its help would show the options of rounds.
+int PrintHelpOfVerb(Context& context, const std::string& verb) {
+  MirrorCommand command;
+  std::vector<std::string> words;
+  Arguments arguments(context);
+  if (verb == "promote" || verb == "demote") AddLockOption(arguments, &command);
+  if (verb == "demote") AddForceOption(arguments, &command);
+  arguments.Text("--target-credentials", command.credentials.target, "DIR",
+                 "For the directory's cluster (default: those of picket login)");
+  return arguments.Words(words, 1).Parse({verb, "--help"}).value_or(kExitOk);
+}
+
 int RunMirrorVerb(Context& context, const MirrorCommand& command, const std::vector<std::string>& words) {
   const std::string& verb = words.front();
   if (words.size() == 1 && verb != "status") return context.UsageError(verb + ": the directory is missing");
@@ -138,7 +160,13 @@ int RunMirrorVerb(Context& context, const MirrorCommand& command, const std::vec
   } else {
     if (verb == "demote") done = DemoteMirror(context, *side, directory, command.force);
     if (verb == "forget") done = ForgetMirrors(context, *side, directory.path);
-    if (done) done = ShowMirrors(context, client, directory.path);
+    if (done && verb == "demote" && !context.options.json) {
+      context.out.Print(
+          "{} is read-only, and a mirror may copy to it. 'picket mirror promote' makes it writable again.\n",
+          context.out.Name(directory.path));
+    } else if (done) {
+      done = ShowMirrors(context, client, directory.path);
+    }
   }
   if (!done) context.Fail(directory.path, done.error());
   return context.Finish();
@@ -177,6 +205,9 @@ int RunMirrorRound(Context& context, Context& round, MirrorCommand* command, int
 }  // namespace
 
 int RunMirror(Context& context, const std::vector<std::string>& args) {
+  if (FindSubcommand("mirror", args) != nullptr && std::ranges::count(args, "--help") > 0) {
+    return PrintHelpOfVerb(context, args.front());
+  }
   MirrorCommand command;
   std::vector<std::string> paths;
   RateOption rate;
@@ -194,13 +225,12 @@ int RunMirror(Context& context, const std::vector<std::string>& args) {
       .Flag("--no-guard", no_guard, "Guard a new destination only during rounds")
       .Duration("--max-lag", command.round.max_lag_ms,
                 "The status warns of an older copy (default: 3 intervals and 30s)")
-      .Flag("--force", command.force, "For demote: fence the writers that have files open")
       .Number("--keep", command.round.keep, 1, 400, "Keep N snapshots at the destination (default: 2)")
-      .Text("--lock", command.round.lock, "LOCK",
-            "The path of the lock at the destination (default: .NAME.mirror beside it)")
       .Text("--metrics-file", command.metrics_file, "FILE", "Write the lag to this local file, for Prometheus")
       .Number("-t,--threads", command.round.threads, 1, 64,
               "Copy up to N large files, or batches of small ones, at once (default: 4)");
+  AddLockOption(arguments, &command);
+  AddForceOption(arguments, &command);
   command.credentials.AddTo(arguments);
   arguments.Positionals("paths", paths, 1, 2,
                         "Source and destination, or status, promote, demote or forget and a directory; "
@@ -209,7 +239,7 @@ int RunMirror(Context& context, const std::vector<std::string>& args) {
   if (auto code = arguments.Parse(args)) return *code;
   if (auto code = rate.Take(context, &command.round.bytes_per_second)) return *code;
   const std::string& verb = paths.front();
-  const bool has_verb = verb == "status" || verb == "promote" || verb == "demote" || verb == "forget";
+  const bool has_verb = FindSubcommand("mirror", {verb}) != nullptr;
   if (!has_verb && paths.size() == 1)
     return context.UsageError("too few arguments; expected: a source and a destination");
   for (const std::string& path : paths) {

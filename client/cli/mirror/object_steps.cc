@@ -13,6 +13,7 @@ namespace {
 using proto::EntrySettings;
 
 uint32_t FactorOf(const EntrySettings& settings) {
+  if (settings.local_replication()) return 0;
   return settings.replication() != 0 ? settings.replication() : settings.actual_replication();
 }
 
@@ -40,7 +41,9 @@ class EntryCopy {
     const uint32_t factor = FactorOf(source_.settings());
     const bool is_minimum = !directory && source_.settings().replication() == 0 && factor == rules_.source_servers;
     if (rules_.settings && !rules_.as_stored) {
-      request_.mutable_settings()->set_replication(is_minimum ? std::max(factor, rules_.default_replication) : factor);
+      request_.mutable_settings()->set_replication(
+          directory ? factor : rules_.WantedFactor(source_.settings().replication(), factor));
+      request_.mutable_settings()->clear_local_replication();
     }
     const auto copy = CallMaster(to_, request_);
     if (!copy) return std::unexpected(copy.error());
@@ -70,7 +73,7 @@ class EntryCopy {
   }
 
   client::Result<> SetFactor(const EntrySettings& copy) {
-    const uint32_t factor = rules_.replication != 0 && !rules_.as_stored ? rules_.replication : GivenFactor();
+    const uint32_t factor = rules_.as_stored ? GivenFactor() : rules_.GivenFactor(request_.settings().replication());
     if (factor == copy.actual_replication()) return {};
     changed_ = true;
     return OutcomeOf(to_.SetReplication(request_.path(), factor));
@@ -79,7 +82,13 @@ class EntryCopy {
   client::Result<> SetDefaults(const EntrySettings& copy) {
     client::DirectoryDefaults defaults;
     const bool has_factor = GivenFactor() != 0 || rules_.as_stored || FactorOf(source_.earlier()) != 0;
-    if (has_factor && GivenFactor() != copy.actual_replication()) defaults.replication = GivenFactor();
+    uint32_t factor = has_factor ? GivenFactor() : FactorOf(copy);
+    if (factor == 0 && request_.path() == rules_.top && rules_.local_replication != 0) {
+      factor = rules_.local_replication;
+      request_.mutable_settings()->set_local_replication(true);
+    }
+    if (factor != copy.actual_replication()) defaults.replication = factor;
+    changed_ = changed_ || (request_.settings().local_replication() && !copy.local_replication());
     if (Follows(copy, +[](const EntrySettings& settings) { return settings.chunk_size(); })) {
       defaults.chunk_size = source_.settings().chunk_size();
     }
@@ -110,6 +119,15 @@ class EntryCopy {
 };
 
 }  // namespace
+
+uint32_t EntryRules::WantedFactor(uint32_t noted, uint32_t actual) const {
+  if (noted != 0) return noted;
+  return actual == source_servers ? std::max(actual, default_replication) : actual;
+}
+
+uint32_t EntryRules::GivenFactor(uint32_t wanted) const {
+  return replication != 0 ? replication : std::min(wanted, max_replication);
+}
 
 client::Result<> CopyEntryState(Context& context, client::Client& from, client::Client& to, const EntryRules& rules,
                                 const std::string& source, const std::string& target, bool directory, bool present) {

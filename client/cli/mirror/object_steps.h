@@ -19,7 +19,16 @@ struct EntryRules {
   // least.
   uint32_t source_servers = 0;
   uint32_t default_replication = 0;
+  // Not 0: the destination has only so many servers, fewer than its default factor. This becomes the default of the
+  // copy's top, so that new files fit after a promotion. It is not carried any further.
+  uint32_t local_replication = 0;
+  std::string top = {};   // of the copy
   std::string base = {};  // the content of the source's snapshot of the last round; empty: there is none
+
+  // The factor that a file's copy is to remember. `noted` is the one that the file remembers itself, or 0.
+  uint32_t WantedFactor(uint32_t noted, uint32_t actual) const;
+  // The one that it gets.
+  uint32_t GivenFactor(uint32_t wanted) const;
 };
 
 // `present`: the target may have a state already.

@@ -354,7 +354,7 @@ client::Result<> ShowMirrors(Context& context, client::Client& client, const std
   Table table({{"DIRECTORY"}, {"MIRRORED"}, {"STATE"}, {"COMPLETE AS OF"}, {"MAX LAG"}, {"FAILURE"}});
   for (const client::MirrorEnd& end : *ends) {
     table.Add({context.out.Name(end.path),
-               end.peer.empty() ? "-" : (end.is_source ? "to " : "from ") + Escaped(end.peer), StateOfMirror(end),
+               end.peer.empty() ? "not yet" : (end.is_source ? "to " : "from ") + Escaped(end.peer), StateOfMirror(end),
                end.as_of_ns == 0 ? "-" : LocalTime(end.as_of_ns, "%F %T"),
                end.max_lag_ms == 0 ? "-" : DurationText(end.max_lag_ms / 1000), Escaped(end.failure)});
     entries.push_back({{"path", end.path},

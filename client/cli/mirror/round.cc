@@ -215,7 +215,7 @@ class MirrorRound {
     if (!Check(There(options_.lock), destination.Load())) return std::nullopt;
     if (!FindBase(source) || !Check(options_.source, CheckSourceIsComplete())) return std::nullopt;
     SettingsCarrier carrier(context_, *source_.client, *target_.client, options_, There(""));
-    if (!Check(there, carrier.Load())) return std::nullopt;
+    if (!Check(there, carrier.Load()) || !Check(options_.source, carrier.CheckQuotas())) return std::nullopt;
     const bool full = options_.full || carrier.needs_full_round(base_);
     const bool resumed = destination.unfinished_round() == RoundMark();
     auto unexpected = UnexpectedChanges(resumed || options_.overwrite);

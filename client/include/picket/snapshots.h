@@ -41,6 +41,13 @@ struct SnapshotRestore {
   uint64_t reassigned = 0;  // only a superuser could have given them their former owner or group
   uint64_t failed = 0;
   std::vector<Failure> failures;  // the first 100
+  // A setting that an entry had and did not get back, such as a quota or public reading.
+  struct Omission {
+    std::string path;
+    std::string setting;  // for people
+  };
+  uint64_t omitted = 0;
+  std::vector<Omission> omissions = {};  // the first 100
 };
 
 }  // namespace picket::client

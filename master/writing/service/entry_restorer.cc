@@ -15,6 +15,7 @@
 #include "master/writing/files/coding_policy.h"
 #include "master/writing/files/file_limits.h"
 #include "master/writing/service/object_attributes.h"
+#include "master/writing/service/omitted_settings.h"
 #include "master/writing/write/shared_chunks.h"
 #include "proto/links.pb.h"
 
@@ -221,6 +222,7 @@ Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, co
   NoteEvent(batch, EventOf(EventKind::kCreate, entry), at.path);
   if (entry.is_file() && portion->last) NoteEvent(batch, EventOf(EventKind::kClose, entry), at.path);
   response.set_incomplete(!portion->last);
+  for (std::string& setting : OmittedSettings(names_, source, entry)) response.add_omitted(std::move(setting));
   *response.mutable_status() = ToFileStatus(entry, false);
   return response;
 }
@@ -291,6 +293,7 @@ Result<EntryRestorer::Response> EntryRestorer::ResetDirectory(const Request& req
                     .WithDetail(ErrorDetail::kNotOwner)
                     .WithNextStep("ask its owner or a superuser, or choose another target"));
   }
+  for (std::string& setting : OmittedSettings(names_, source, *directory)) response.add_omitted(std::move(setting));
   *response.mutable_status() = ToFileStatus(*directory, false);
   return response;
 }

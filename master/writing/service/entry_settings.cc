@@ -6,11 +6,23 @@
 #include "master/writing/files/file_limits.h"
 
 namespace picket {
+namespace {
+
+bool HasLocalReplication(const record::Inode& inode) {
+  return inode.replication() != 0 && inode.replication() == inode.given_replication() &&
+         inode.source_replication() == 0;
+}
+
+}  // namespace
+
+uint32_t SourceReplicationOf(const record::Inode& inode) {
+  return inode.replication() == inode.given_replication() ? inode.source_replication() : 0;
+}
 
 proto::EntrySettings SettingsOfEntry(const Entry& entry) {
   const record::Inode& inode = entry.inode;
   proto::EntrySettings settings;
-  if (inode.replication() == inode.given_replication()) settings.set_replication(inode.source_replication());
+  settings.set_replication(SourceReplicationOf(inode));
   settings.set_actual_replication(inode.replication());
   settings.set_public_read(inode.public_read());
   if (inode.has_atime_ns()) settings.set_atime_ns(inode.atime_ns());
@@ -18,6 +30,7 @@ proto::EntrySettings SettingsOfEntry(const Entry& entry) {
     settings.set_set_id(inode.volume() != 0 ? inode.mode() & (kSetUserId | kSetGroupId) : inode.dormant_set_id());
     return settings;
   }
+  settings.set_local_replication(HasLocalReplication(inode));
   settings.set_bucket_owner(inode.bucket_owner());
   settings.set_ownership_changed(inode.ownership_changed());
   settings.set_relied_on(inode.relied_on());
@@ -39,8 +52,9 @@ Status SetEntrySettings(const Namespace& names, const proto::EntrySettings& sett
   std::optional<Entry>& copy = *found;
   if (!copy && !PICKET_MUTANT(settings_only_dormant)) return Fail(NotDormant(path, ""));
   record::Inode& inode = entry->inode;
+  const bool local = entry->is_directory() && (settings.local_replication() || HasLocalReplication(inode));
   inode.set_source_replication(settings.replication());
-  inode.set_given_replication(settings.replication() != 0 ? inode.replication() : 0);
+  inode.set_given_replication(settings.replication() != 0 || local ? inode.replication() : 0);
   inode.set_public_read(settings.public_read() && !inode.implicit());
   inode.clear_atime_ns();
   if (settings.has_atime_ns()) inode.set_atime_ns(settings.atime_ns());

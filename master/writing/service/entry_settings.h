@@ -6,6 +6,8 @@
 
 namespace picket {
 
+// Of a mirror's copy whose factor has not been changed since; otherwise 0.
+uint32_t SourceReplicationOf(const record::Inode& inode);
 proto::EntrySettings SettingsOfEntry(const Entry& entry);
 // Changes the entry only in memory. kNotDormant outside a mirror's copy, where they would act at once (I1050).
 Status SetEntrySettings(const Namespace& names, const proto::EntrySettings& settings, const Path& path, Batch* batch,

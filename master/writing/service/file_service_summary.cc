@@ -10,9 +10,24 @@
 #include "master/metadata/namespace/upload_directories.h"
 #include "master/writing/files/coding_policy.h"
 #include "master/writing/files/coding_totals.h"
+#include "master/writing/service/entry_settings.h"
 #include "master/writing/service/file_service.h"
 
 namespace picket {
+namespace {
+
+void AddToFactors(const record::Inode& file, proto::SummaryResponse* sum) {
+  const uint32_t source = SourceReplicationOf(file);
+  const auto known = std::ranges::find_if(*sum->mutable_factors(), [&](const auto& factor) {
+    return factor.replication() == file.replication() && factor.source_replication() == source;
+  });
+  proto::SummaryResponse::Factor& factor = known != sum->mutable_factors()->end() ? *known : *sum->add_factors();
+  factor.set_replication(file.replication());
+  factor.set_source_replication(source);
+  factor.set_stored_bytes(factor.stored_bytes() + file.stored_bytes());
+}
+
+}  // namespace
 
 // Depth first, a page of a directory at a time; what is moved while it runs may be counted twice or not.
 Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest request, Deadline deadline) {
@@ -59,6 +74,7 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
       to.set_bytes(to.bytes() + entry.inode.length());
       to.set_stored_bytes(to.stored_bytes() + entry.inode.stored_bytes());
       to.set_bytes_with_replicas(to.bytes_with_replicas() + entry.inode.stored_bytes() * entry.inode.replication());
+      if (request.with_factors()) AddToFactors(entry.inode, &to);
       if (*any_coded && MayHaveCodedChunks(entry.inode)) large_file.emplace(entry, to.mutable_coded());
       return;
     }

@@ -165,6 +165,10 @@ Result<QuotaService::Setting> QuotaService::TrySet(const proto::QuotaRequest& re
   if (request.has_max_names()) max_names = request.max_names();
   if (request.has_max_bytes()) max_bytes = request.max_bytes();
   quotas.Set(batch, directory->id, directory->inode, **below, max_names, max_bytes);
+  record::Inode::NotedQuota& noted = *setting.directory.inode.mutable_noted_quota() = {};
+  if (max_names) noted.set_max_names(*max_names);
+  if (max_bytes) noted.set_max_bytes(*max_bytes);
+  names_.PutUnchanged(batch, setting.directory);
   names_.retained().RequestRecount();
   // The quota exists in memory by now, so a failed read must not keep the batch from being staged.
   const record::Quota& stored = quotas.all().at(directory->id);

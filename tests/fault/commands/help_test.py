@@ -79,6 +79,7 @@ class Help(unittest.TestCase):
     def test_a_subcommand_shows_only_its_own_options(self) -> None:
         for name, options in {"admin": "", "admin report": "", "admin backup": "--force", "trash ls": "--user",
                               "admin safemode wait": "--timeout", "trash restore": "--user --to --within",
+                              "mirror promote": "--lock --target-credentials",
                               "dev down": "--dir", "server maintenance": "--wait --for --timeout"}.items():
             self.assertEqual(terms(self.pages[tuple(name.split())], "Options"), options.split(), name)
 

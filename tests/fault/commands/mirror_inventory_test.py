@@ -23,7 +23,7 @@ FIELDS = {
                  "trashed_at_ns stored_bytes swap_if_revision swap_if_version swap_if_absent truncate_to trashed_from "
                  "trash_expires_ns charged trashed_parents released trash_yields readable_until_ns kept_for "
                  "subdirectories times_locked bucket_depth publication content_changed mtime_changed "
-                 "write_clears_set_id dormancy given_replication"},
+                 "write_clears_set_id dormancy given_replication noted_quota"},
     "records.proto Guard": {"dormant": "directory_chain lock_chain volume", "named": "set_by set_at_ns",
                             "state": "arming force"},
     "records.proto Volume": {"dormant": "shared", "named": "grants clone_of removed"},

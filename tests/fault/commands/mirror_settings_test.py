@@ -13,7 +13,8 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
-from harness import EXIT_CONFLICT, MIB, PICKET, Cluster, ClusterTest, Result, background, eventually, main
+from harness import (EXIT_CONFLICT, EXIT_FAILURE, MIB, PICKET, Cluster, ClusterTest, Result, background, eventually,
+                     main)
 from torture.s3.client import Client
 
 EXIT_FENCED = 5
@@ -84,8 +85,7 @@ class TwoSites(ClusterTest):
     @classmethod
     def setUpClass(cls) -> None:
         super().setUpClass()
-        cls.second = Cluster(f"{cls.scratch}/second", 1, gateways=1, master_default_replication="1",
-                             master_min_write_replicas="1", **SHORT_DAY)
+        cls.second = Cluster(f"{cls.scratch}/second", 1, gateways=1, **SHORT_DAY)
         cls.addClassCleanup(cls.second.destroy)
         cls.second.up()
 
@@ -209,6 +209,48 @@ class TwoSites(ClusterTest):
         self.fail_back()
         self.assertEqual([self.factor(first, name) for name in ("one", "two", "out/report", "new")], [1, 2, 3, 3])
         self.assertEqual(first.ok("attr", "show", f"{self.top}/d").out, attributes)
+
+    def test_new_files_fit_a_promoted_site_whose_default_is_too_high(self) -> None:
+        first, second = self.cluster, self.second
+        attributes = first.ok("attr", "show", self.top).out
+        self.mirror()
+        for name in ("new", "newer"):
+            self.do(second, "mirror promote @")
+            self.assertEqual(second.ok("put", "-", f"{self.top}/{name}", stdin=b"content").err, "")
+            self.assertEqual((self.factor(second, name), second.report()["chunks_under_goal"]), (1, 0))
+            self.fail_back()
+            self.assertEqual((self.factor(first, name), first.ok("attr", "show", self.top).out), (3, attributes))
+
+    def test_a_fail_back_that_exceeds_a_quota_says_so_first(self) -> None:
+        first, second = self.cluster, self.second
+        first.ok("put", "--replication=1", "-", f"{self.top}/out/single", stdin=bytes(range(256)) * 4096)
+        self.do(first, "quota set --bytes 5MiB @/out")
+        self.mirror()
+        self.do(second, "mirror promote @")
+        second.ok("put", "-", f"{self.top}/out/new", stdin=os.urandom(2 * MIB))
+        self.do(first, "touch @/late")
+        self.assertIn("is read-only", first.ok("mirror", "demote", self.top).out)
+        before = [first.ok(*command, self.top).out for command in (["ls", "-R"], ["snapshot", "ls"])]
+        remedy = f"picket quota set --bytes {7 * MIB + 3 * len('content')} {self.top}/out"
+        self.one_line(self.mirror("--overwrite", back=True, code=EXIT_FAILURE), "nothing was changed", remedy)
+        self.assertEqual([first.ok(*command, self.top).out for command in (["ls", "-R"], ["snapshot", "ls"])], before)
+        second.ok(*remedy.split()[1:])
+        self.assertNotIn("quota", self.mirror("--overwrite", back=True).err.replace(self.top, ""))
+        self.do(second, "put - @/out/more")
+        self.assertIn("picket quota set", self.mirror(back=True).err)
+        self.do(second, "mirror demote @")
+        self.assertIn("after its promotion", self.mirror(back=True).err)
+
+    def test_a_restore_from_a_snapshot_names_the_settings_that_it_leaves_out(self) -> None:
+        first, top = self.cluster, self.top
+        s3_of(first).request("PUT", f"{top}/out/logo", b"logo", headers={"x-amz-acl": "public-read"})
+        self.do(first, "quota set --names 9 --bytes 1GiB @/out", "snapshot create @ s")
+        self.assertEqual(first.ok("snapshot", "restore", "--overwrite", top, "s").err, "")
+        self.do(first, "rm -r -skipTrash @/out")
+        restored = first.ok("snapshot", "restore", "--json", f"{top}/out", "s")
+        self.assertIn(f"{top}/out/logo: warning: not restored: public reading", restored.err)
+        self.assertRegex(restored.err, f"{top}/out: warning: not restored: its quota.*set --names 9 --bytes 1GiB")
+        self.assertEqual((restored.json["omitted"], is_public(first, f"{top}/out/logo")), (2, False))
 
     def test_changed_factors_and_defaults_follow(self) -> None:
         copy = f"{self.top}.copy"

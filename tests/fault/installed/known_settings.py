@@ -42,7 +42,8 @@ MESSAGES = {
         "stored_bytes swap_if_revision swap_if_version swap_if_absent truncate_to trashed_from trash_expires_ns "
         "charged has_xattrs trashed_parents released trash_yields readable_until_ns ctime_ns other_names kept_for "
         "subdirectories times_locked arrived_ns bucket_depth publication content_changed mtime_changed "
-        "ownership_changed write_clears_set_id relied_on dormancy source_replication given_replication dormant_set_id",
+        "ownership_changed write_clears_set_id relied_on dormancy source_replication given_replication dormant_set_id "
+        "noted_quota",
         unset="bucket_owner"),
     "Xattrs": Fields("xattrs", ""),
     "Quota": Fields("max_names max_bytes max_size", "names bytes gone above trash_names trash_bytes size"),

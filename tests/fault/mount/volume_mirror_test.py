@@ -33,6 +33,7 @@ class MirroredVolume(VolumeTest):
         modes = second.ok("stat", "%a", f"/volumes/{self.name}", f"{self.stored}/d/e/program").out
         self.assertEqual((modes, " 4755 " in content), ("750\n755\n", True))
         self.assertNotEqual(second.run("volume", "ls", self.name).code, 0)
+        self.assertIn(f"picket mirror promote {top}'", second.run("volume", "run", self.name, "--", "true").err)
 
         second.ok("mirror", "promote", top)
         self.assertEqual(self.on(second, SHOW), content)
