@@ -100,6 +100,7 @@ void DiskKeeper::StartProbe(const std::string& path) {
   if (stopped_) return;
   Row& row = rows_.at(path);
   row.finding = {};
+  row.locked = false;
   row.probe = std::make_unique<DirectoryProbe>(
       env_, DirectoryProbe::Options{path, gate_.self().cluster, gate_.self().server, "replicas"},
       [this, path](const DirectoryProbe::Finding& finding) { Note(path, finding); });
@@ -122,6 +123,15 @@ proto::Space DiskKeeper::Describe() const {
     if (!why.empty()) faults += fmt::format("{}{}: {}", faults.empty() ? "" : "; ", path, why);
   }
   proto::Space space;
+  for (const auto& [path, row] : rows_) {
+    // Registrar::Space has the disks that serve, unless all have failed.
+    if (!row.locked || (row.disk && best != proto::Space::DISKS_FAILED)) continue;
+    proto::DirectoryEncryption* const locked = space.add_encryption();
+    locked->set_purpose("data directory");
+    locked->set_path(WithValidUtf8(path));
+    locked->set_kind(proto::DirectoryEncryption::FSCRYPT);
+    locked->set_locked(true);
+  }
   space.set_disks(best);
   space.set_disk_faults(WithValidUtf8(Abbreviated(faults, kMaxDiskFaultBytes)));
   return space;
@@ -155,6 +165,7 @@ Task<> DiskKeeper::Look() {
 void DiskKeeper::Note(const std::string& path, const DirectoryProbe::Finding& finding) {
   Row& row = rows_.at(path);
   const bool passed = finding.fault == DiskFault::kNone;
+  row.locked = finding.locked && !PICKET_MUTANT(locked_disk_named);
   if (!row.disk) {
     row.passes = passed ? row.passes + 1 : 0;
     if (row.passes < row.passes_needed || PICKET_MUTANT(disk_taken_back)) return;

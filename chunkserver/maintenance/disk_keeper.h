@@ -74,6 +74,7 @@ class DiskKeeper {
     std::string failed;          // why
     std::unique_ptr<DirectoryProbe> probe;
     DirectoryProbe::Finding finding;  // the latest
+    bool locked = false;              // by fscrypt, at the latest test
     uint32_t passes = 0;              // tests in a row, while it does not serve
     uint32_t passes_needed = 3;       // to be taken back; doubles with each attempt
   };

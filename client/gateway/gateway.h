@@ -35,6 +35,7 @@ class Gateway {
   // A short text if the master answers and chunkservers can be reached, else why not.
   Result<std::string> Health() const;
   const proto::GatewayInfo& self() const { return context_.roster.self(); }
+  const Roster& roster() const { return context_.roster; }
   // Of the first loop.
   const Counters& counters() const { return context_.counters; }
 

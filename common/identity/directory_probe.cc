@@ -53,6 +53,11 @@ Task<> DirectoryProbe::State::Run(std::shared_ptr<State> self) {
     self->env.Spawn(CountHang(self, self->rounds_ended));
     Finding finding = co_await self->Test();
     if (finding.fault != Fault::kNone && !self->stopped) finding = co_await self->Test();
+    if (finding.fault != Fault::kNone && !self->stopped) {
+      const auto storage = co_await InspectStorage(&self->env.fs(), self->options.dir);
+      finding.locked = storage && storage->locked;
+      if (finding.locked) finding.why = "it is locked: it is encrypted, and the kernel lacks its key";
+    }
     ++self->rounds_ended;
     if (finding.fault != Fault::kNone) self->kept.reset();
     if (self->stopped) co_return;

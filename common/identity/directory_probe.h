@@ -34,6 +34,7 @@ class DirectoryProbe {
     std::string why = {};  // "it cannot be written: ..."
     Nanos hung_for{};      // without the time during which the process was paused
     bool skipped = false;  // no fault, but nothing was written either: space, descriptors or memory were lacking
+    bool locked = false;   // the fault is that fscrypt lacks the key
   };
   struct Options {
     std::string dir;

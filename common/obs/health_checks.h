@@ -122,8 +122,11 @@ inline constexpr auto kAll = std::to_array<Definition>({
      "picket mirror status"},
     {"locks", kWarning, "PicketLocksSuspended",
      "Give each lock of an outside leader its present token with 'picket guard reset --token', and then run 'picket "
-     "guard resume'.",
+     "guard resume'. For the lock of a promoted mirror, such as .NAME.mirror, repeat 'picket mirror promote' instead.",
      "picket guard marks /"},
+    {"damaged_disks", kWarning, "PicketDiskDamagesReplicas",
+     "Look for errors of that disk in the kernel's log and for programs that change its files, and replace it.",
+     "picket scrub status"},
     {"first_backup", kWarning, "PicketNoBackup",
      "Back up the metadata to another machine, and set backup_dir for scheduled backups.",
      "picket admin backup ./picket-backup"},
@@ -140,9 +143,6 @@ inline constexpr auto kAll = std::to_array<Definition>({
     {"volumes", kInfo, "PicketVolumeNeedsAttention",
      "Start the service of a silent volume on another machine, or revoke its grant. Resize a full volume.",
      "picket volume ls"},
-    {"damaged_disks", kInfo, "PicketDiskDamagesReplicas",
-     "Look for errors of that disk in the kernel's log and for programs that change its files, and replace it.",
-     "picket scrub status"},
     {"slow_disks", kInfo, "PicketDiskSlow",
      "Look for errors of that disk in the kernel's log, and replace it. If "
      "other programs use it, move them elsewhere.",

@@ -396,8 +396,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A restore has suspended locks of {{ $labels.job }}.
-          remedy: Give each lock of an outside leader its present token with 'picket guard reset --token', and then run 'picket guard resume'.
+          remedy: Give each lock of an outside leader its present token with 'picket guard reset --token', and then run 'picket guard resume'. For the lock of a promoted mirror, such as .NAME.mirror, repeat 'picket mirror promote' instead.
           action: Run `picket guard marks /`.
+
+      - alert: PicketDiskDamagesReplicas
+        expr: max by (job) (picket_check_failures{check="damaged_disks"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} disks of {{ $labels.job }} keep damaging their replicas.'
+          remedy: Look for errors of that disk in the kernel's log and for programs that change its files, and replace it.
+          action: Run `picket scrub status`.
 
       - alert: PicketNoBackup
         expr: max by (job) (picket_check_failures{check="first_backup"}) > 0
@@ -452,15 +461,6 @@ groups:
           summary: 'A volume of {{ $labels.job }} is nearly full, or its holder is silent.'
           remedy: Start the service of a silent volume on another machine, or revoke its grant. Resize a full volume.
           action: Run `picket volume ls`.
-
-      - alert: PicketDiskDamagesReplicas
-        expr: max by (job) (picket_check_failures{check="damaged_disks"}) > 0
-        for: 5m
-        labels: {severity: info}
-        annotations:
-          summary: '{{ $value }} disks of {{ $labels.job }} keep damaging their replicas.'
-          remedy: Look for errors of that disk in the kernel's log and for programs that change its files, and replace it.
-          action: Run `picket scrub status`.
 
       - alert: PicketDiskSlow
         expr: max by (job) (picket_check_failures{check="slow_disks"}) > 0

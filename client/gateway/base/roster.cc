@@ -77,7 +77,7 @@ void Roster::Update(const proto::GatewaysResponse& response) {
     }
   }
   by_host_.clear();
-  for (size_t i = 0; i < all_.size(); ++i) {
+  for (size_t i = reach_ ? 0 : 1; i < all_.size(); ++i) {
     by_host_.emplace(all_[i].host(), i);
     if (all_[i].ip() != all_[i].host()) by_host_.emplace(all_[i].ip(), i);
   }
@@ -155,7 +155,7 @@ std::vector<const proto::GatewayInfo*> Roster::Nearest(const std::string& client
   order.reserve(all_.size());
   const size_t first = all_.size() > 1 ? env_.Random() % all_.size() : 0;
   for (size_t i = 0; i < all_.size(); ++i) order.push_back(&all_[(first + i) % all_.size()]);
-  if (leaving_ && order.size() > 1) std::erase(order, &all_.front());
+  if ((leaving_ || !reach_) && order.size() > 1) std::erase(order, &all_.front());
   const bool on_this_host = client_ip == self_.ip() || client_ip.starts_with("127.") || client_ip == "::1";
   const auto local = std::ranges::find_if(order, [&](const proto::GatewayInfo* gateway) {
     return on_this_host ? gateway == &all_.front() : gateway->ip() == client_ip;

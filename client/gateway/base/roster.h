@@ -37,6 +37,7 @@ class Roster {
   // Whether the master answered the last announcement.
   const Status& state() const { return state_; }
   // Whether it reaches enough chunkservers to be worth a load balancer's requests, as the master last judged.
+  // If not, clients are sent to the other gateways, if there are any.
   const Status& reach() const { return reach_; }
   // Fails if the master has never answered, or not within operation_timeout: a request need not wait for it again.
   // Before it fails, it tries to reach the master for up to a second. Otherwise it does not suspend.

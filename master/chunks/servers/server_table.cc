@@ -179,7 +179,8 @@ ClusterLayout ServerTable::Layout() const {
 
 // A server of release 0.5.0 or older reports no encryption, and would not refuse a replica by itself (I1064).
 void ServerTable::JudgeEncryption(Server* server) const {
-  server->unencrypted = options_.requires_encryption && std::ranges::none_of(server->space.encryption(), IsEncrypted) &&
+  const auto usable = [](const auto& directory) { return IsEncrypted(directory) && !directory.locked(); };
+  server->unencrypted = options_.requires_encryption && std::ranges::none_of(server->space.encryption(), usable) &&
                         !PICKET_MUTANT(server_needs_encryption);
   if (server->unencrypted) server->space.set_free_bytes(0);
 }
@@ -187,6 +188,8 @@ void ServerTable::JudgeEncryption(Server* server) const {
 void ServerTable::Heard(Server* server, const proto::Space& space) {
   Contact(server);
   writes_.Expire(env_.Now());
+  // A disk that refused a replica because it was full has got room.
+  if (space.free_bytes() / 2 > server->space.free_bytes() && !PICKET_MUTANT(room_ends_refusal)) server->refused.reset();
   server->space = space;
   JudgeEncryption(server);
   server->earlier_bytes_to_copy = std::exchange(server->bytes_to_copy, 0);

@@ -106,9 +106,11 @@ Status GatewayList::Announce(const proto::GatewaysRequest& request) {
   const bool changed = known.row.SerializeAsString() != row.SerializeAsString();
   if (changed) unsaved_.insert(key);
   if (changed || !known.listed) version_ = 0;
+  const bool was_cut_off = known.cut_off;
   known = {.row = std::move(row), .heard = env_.Now(), .listed = true, .clock_offset_ms = request.clock_offset_ms()};
   if (request.load().size() <= kMaxLoadBytes) known.load = request.load();
   TakeReports(request, &known);
+  if (known.cut_off != was_cut_off) version_ = 0;
   if (request.has_s3_certificate()) {
     constexpr size_t kMaxProblemBytes = 512;
     known.s3_certificate = request.s3_certificate();
@@ -244,7 +246,10 @@ Task<Result<proto::GatewaysResponse>> GatewayList::Answer(proto::GatewaysRequest
   *response.mutable_groups() = request.caller().groups();
   if (request.defaults_only() || request.known_version() == version_) co_return response;
   for (const auto& [key, known] : gateways_) {
-    if (known.listed) *response.add_gateways() = known.row.info();
+    // The other gateways would offer it to their clients as a DataNode.
+    const bool hidden = known.cut_off && request.has_self() && key != GatewayAddress(request.self()) &&
+                        !PICKET_MUTANT(cut_off_not_offered);
+    if (known.listed && !hidden) *response.add_gateways() = known.row.info();
   }
   co_return response;
 }

@@ -387,8 +387,11 @@ void StatusService::AddEncryption(ClusterFacts* facts) const {
   }
   if (!facts->group.group().empty() && !facts->group.etcd_managed()) survey.NoteForeignEtcd();
   for (const auto& [id, server] : in_.servers.all()) {
-    if (in_.servers.DutyOf(id) == Duty::kLetGo || in_.servers.LivenessOf(server) != Liveness::kLive) continue;
-    add("chunkserver " + server.endpoint.ToString(), server.space.encryption());
+    if (in_.servers.DutyOf(id) == Duty::kLetGo) continue;
+    const std::string name = "chunkserver " + server.endpoint.ToString();
+    if (in_.servers.LivenessOf(server) == Liveness::kLive) add(name, server.space.encryption());
+    // One whose last disk is locked counts as dead.
+    if (facts->without_disk.contains(id)) survey.Add(name, server.space.encryption());
   }
   for (const auto& [address, gateway] : in_.gateways.all()) {
     if (!gateway.listed) continue;

@@ -69,6 +69,10 @@ class EncryptionAtRest(unittest.TestCase):
     def disks(self, cluster: Cluster, server: str) -> dict[str, Any]:
         return {disk["path"]: disk for disk in cluster.ok("disk", "ls", server, "--json").json["disks"]}
 
+    def is_named_as_locked(self, cluster: Cluster, directory: str) -> bool:
+        findings = self.check(cluster, "encryption")["findings"]
+        return any(directory in one and one.endswith("is locked") for one in findings)
+
     def image_has_secret(self) -> bool:
         subprocess.run(["sync", "--file-system", str(self.disk)], check=True)
         with self.image.open("rb") as file:
@@ -130,9 +134,25 @@ class EncryptionAtRest(unittest.TestCase):
 
         self.shell("fscrypt lock /srv/disk1/encrypted || true")  # it reports that files are still open
         eventually(lambda: "is locked" in (self.disks(cluster, server)[second]["reason"] or ""), "the lock is noticed")
+        eventually(lambda: self.is_named_as_locked(cluster, second), "the status names it")
         self.unlock()
         cluster.ok("disk", "add", server, second)
         self.assertEqual(cluster.ok("cat", "/0").raw, SECRET)
+
+    def test_directories_that_are_locked_in_use_are_named(self) -> None:
+        cluster = self.start(self.encrypted, 1, master_default_replication="1", master_min_write_replicas="1")
+        directories = [cluster.data_dir(name) for name in ("master", "chunkserver-1")]
+        client = Cluster(str(self.scratch / "client"))  # whose configuration is not locked
+        master = f"--master={cluster.status()['master']}"
+
+        def locked() -> list[bool]:
+            checks = client.run(master, "cluster", "status", "--json").json["checks"]
+            findings = next(check["findings"] for check in checks if check["name"] == "encryption")
+            return [any(path in one and one.endswith("is locked") for one in findings) for path in directories]
+
+        self.addCleanup(self.unlock)
+        self.shell("fscrypt lock /srv/disk1/encrypted || true")
+        eventually(lambda: all(locked()), "both are named")
 
     def test_a_declared_disk_is_shown_as_declared(self) -> None:
         cluster = self.start(self.disk, 1, master_default_replication="1", master_min_write_replicas="1",

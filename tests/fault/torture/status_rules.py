@@ -9,8 +9,8 @@ LEVELS = ("servers", "hosts", "racks")
 CHUNK_CHECKS = {"chunks_readable", "replication", "last_replica", "repair", "open_chunks", "placement"}
 SERVER_CHECKS = {"chunkservers", "disks"}
 WRITE_CHECKS = {"any_chunkserver", "write_replicas", "space_left"}
-# No backup is taken, clocks stay wrong after a jump, and the machine's own disk may be nearly full.
-EXCUSED_CHECKS = {"first_backup", "clocks", "space", "metadata_space"}
+# No backup is taken, clocks stay wrong after a jump, damage is remembered, and the machine's disk may be nearly full.
+EXCUSED_CHECKS = {"first_backup", "clocks", "damaged_disks", "space", "metadata_space"}
 SERVERS_FOR_A_WRITE = 2
 FALSE_HEALTHY = "false-healthy"
 FALSE_ALARM = "false-alarm"

@@ -118,7 +118,8 @@ Status RestoreFrom(World& world, Cluster& cluster, const Node& survivor, const H
 }  // namespace
 
 bool OutlastsFaults(std::string_view check) {
-  return check == "first_backup" || check == "clocks" || check == "safe_clock" || check == "gateways";
+  return check == "first_backup" || check == "clocks" || check == "safe_clock" || check == "gateways" ||
+         check == "damaged_disks";
 }
 
 std::vector<std::string> ArchiveBasesOn(Node& node) {

@@ -134,7 +134,7 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"healthy user_mirrors", [](ClusterFacts& f) { f.user_mirrors_behind = 1; }},
       {"healthy volumes", [](ClusterFacts& f) { f.volume_problems = {"full"}; }},
       {"healthy", [](ClusterFacts& f) { f.damage.emplace_back().second.set_replicas(2); }},
-      {"healthy damaged_disks", [](ClusterFacts& f) { f.damage.emplace_back().second.set_replicas(3); }},
+      {"degraded damaged_disks", [](ClusterFacts& f) { f.damage.emplace_back().second.set_replicas(3); }},
       {"degraded gateways", [](ClusterFacts& f) { f.gateway_problems = {"cut off"}; }},
       {"healthy", [](ClusterFacts& f) { f.encryption.AddSilent("gateway a:1"); }},
       {"degraded encryption",

@@ -101,6 +101,14 @@ TEST_F(RequiredEncryption, EverythingThatAServerWritesIsExamined) {
   EXPECT_EQ(CheckIn(Ask(), "encryption").summary(), "required; directories: 1 declared, 2 luks, 4 none");
 }
 
+TEST_F(RequiredEncryption, ADiskThatIsLockedInUseIsNamedAlthoughItsServerCountsAsDead) {
+  server(0).disk().storage["/"] = {.encryption = Encryption::kFscrypt, .locked = true};
+  server(0).disk().faults.fail_reads = true;
+  world_.RunFor(2min);
+  EXPECT_THAT(Findings("disks"), HasSubstr("has no working disk: /picket: it is locked"));
+  EXPECT_THAT(Findings("encryption"), HasSubstr("/picket of chunkserver " + server(0).host() + ":7500 is locked"));
+}
+
 class EncryptionOfAGroup : public StatusScene {
  protected:
   EncryptionOfAGroup() : StatusScene({.chunkservers = 3, .clients = 0, .masters = 2}) {}

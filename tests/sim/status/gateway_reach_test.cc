@@ -34,6 +34,23 @@ TEST_F(GatewayReadiness, OneThatReachesNoServerIsNotReadyAndIsNamed) {
   EXPECT_EQ(Findings("gateways"), "");
 }
 
+TEST_F(GatewayReadiness, OneThatIsNotReadyIsNotOfferedAsADataNode) {
+  // The client is on the first gateway's host, which it would otherwise get first.
+  const auto offered_by = [this](Node& node) {
+    const gateway::Roster& roster = dynamic_cast<Running<gateway::Gateway>&>(*node.process()).object.roster();
+    std::set<std::string> hosts;
+    for (const auto& one : roster.ForWrite(first_.host(), 3, {}, {})) hosts.insert(one.gateway->host());
+    for (const auto& one : roster.ForRead(first_.host(), nullptr)) hosts.insert(one.gateway->host());
+    return hosts;
+  };
+  Cut(first_, {0, 1, 2});
+  world_.RunFor(50s);
+  for (Node* node : {&first_, &second_}) EXPECT_THAT(offered_by(*node), testing::ElementsAre(second_.host()));
+  world_.HealAll();
+  world_.RunFor(15s);
+  for (Node* node : {&first_, &second_}) EXPECT_EQ(offered_by(*node).size(), 2U);
+}
+
 TEST_F(GatewayReadiness, OneServerThatNoGatewayReachesIsOnlyNamed) {
   Cut(first_, {1});
   Cut(second_, {1});

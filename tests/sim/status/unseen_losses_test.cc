@@ -157,6 +157,38 @@ TEST_F(UnseenLosses, ALogThatIsRemovedUnderTheMasterIsNamed) {
   EXPECT_THAT(Findings("metadata_writable"), HasSubstr("/picket/meta/*.log* has been removed"));
 }
 
+// The parameter is a part of the names that are removed.
+class RemovedMetadata : public UnseenLosses, public testing::WithParamInterface<const char*> {};
+
+TEST_P(RemovedMetadata, EndsTheAcknowledgingAtOnce) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/kept", false, 0755)));
+  Reboot(master());  // which writes a table
+  size_t removed = 0;
+  for (const std::string& path : master().disk().Files()) {
+    if (path.starts_with("/picket/meta/") && path.contains(GetParam())) removed += master().disk().Unlink(path) ? 1 : 0;
+  }
+  ASSERT_GT(removed, 0U);
+  for (const char* path : {"/lost", "/lost-too"}) {
+    const auto refused = Do(fs_->Mkdir(path, false, 0755));
+    ASSERT_EQ(CodeOf(refused), Code::kReadOnly);
+    EXPECT_THAT(refused.error().next_step, HasSubstr("'picket admin backup DIR' before you stop the master"));
+    EXPECT_EQ(CodeOf(Do(fs_->Stat(path))), Code::kNotFound);
+  }
+  EXPECT_THAT(Findings("metadata_writable"), HasSubstr("was removed"));
+  EXPECT_TRUE(Do(fs_->Stat("/kept")));
+}
+
+INSTANTIATE_TEST_SUITE_P(Files, RemovedMetadata, testing::Values(".log", "MANIFEST", "CURRENT", ".ldb"));
+
+TEST_F(UnseenLosses, RoomOnFullDisksShowsAtTheNextHeartbeat) {
+  for (Node* node : cluster_.servers()) node->disk().foreign_bytes = node->disk().Space().free_bytes;
+  EXPECT_FALSE(Do(fs_->WriteFile("/refused", PatternBuffer(1, 0, 4 << 20), {})));
+  EXPECT_NE(Findings("space_left"), "");
+  for (Node* node : cluster_.servers()) node->disk().foreign_bytes = 0;
+  world_.RunFor(2 * cluster_.master_options().heartbeat);
+  EXPECT_EQ(Findings("space_left") + Findings("any_chunkserver") + Findings("write_replicas") + Findings("disks"), "");
+}
+
 TEST_F(UnseenLosses, ADiskThatKeepsDamagingReplicasIsNamedAfterTheirRepair) {
   const ChunkId chunk = ClosedFile(1 << 20);
   for (int round = 0; round < 3; ++round) {
