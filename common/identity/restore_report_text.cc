@@ -10,9 +10,10 @@ namespace {
 
 std::string DescribeRestoredChunks(const proto::RestoreReport& report) {
   std::string text = fmt::format(
-      "Open files and locks that were ended: {}\nChunks that had changed since, and were adopted: {}\n"
-      "Chunks that came back from quarantine: {}\n",
-      report.ended_sessions(), report.adopted_chunks(), report.unquarantined_chunks());
+      "Open files and locks that were ended: {} of that revision, and all later ones\n"
+      "Mounts and holders of volumes that were ended: {} of that revision, and all later ones\n"
+      "Chunks that had changed since, and were adopted: {}\nChunks that came back from quarantine: {}\n",
+      report.ended_sessions(), report.ended_mounts(), report.adopted_chunks(), report.unquarantined_chunks());
   for (const std::string& path : report.reverted_files()) text += fmt::format("  in {}\n", Printable(path));
   if (!report.reverted_files().empty()) {
     text += "  These files were deleted or changed later, and have their earlier content";

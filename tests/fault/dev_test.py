@@ -131,6 +131,11 @@ class Life(ClusterTest):
         result = self.cluster.run("dev", "up", "--set", "master.leese=5s")
         self.assertNotEqual(result.code, EXIT_OK)
         self.one_line(result, "master", "leese", "lease")
+        self.cluster.ok("dev", "up")  # it was not stored
+        for setting, cause in (("master.heartbeat=banana", "banana"), ("gateway.trsh=false", "trsh")):
+            self.one_line(self.cluster.run("dev", "up", "--set", setting, code=1), cause, "nothing was stored")
+        self.cluster.ok("dev", "down")
+        self.cluster.ok("dev", "up")
 
 
 class Directories(unittest.TestCase):

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <set>
+#include <utility>
 
 #include "client/cli/dev/etcd.h"
 #include "client/cli/dev/registration_watch.h"
@@ -73,10 +74,15 @@ DevResult<> Cluster::Up(const UpOptions& options) {
                    "this cluster was made without --secure; picket dev down and picket dev wipe, or choose another --dir");
   }
   state->secure = state->secure || options.secure;
+  const auto earlier_settings = state->settings;
   for (const auto& [role, settings] : options.settings) {
     for (const auto& [key, value] : settings) state->settings[role][key] = value;
   }
   if (auto possible = CheckGroup(options, *state); !possible) return possible;
+  for (const auto& [role, settings] : options.settings) {
+    const bool starts_one = role == "gateway" && options.gateways > state->gateways();
+    if (auto valid = starts_one ? DevResult<>() : CheckSettings(*state, role); !valid) return valid;
+  }
   state->Grow(options.chunkservers != 0 ? options.chunkservers : present > 0 ? present : kDefaultChunkservers);
   if (options.gateways) {
     // Checked before the state is saved, or every later `up` would fail too.
@@ -91,8 +97,39 @@ DevResult<> Cluster::Up(const UpOptions& options) {
   if (auto saved = SaveState(layout_, *state); !saved) return saved;
   if (auto written = WriteConfigs(*state); !written) return written;
   auto started = StartAll(&*state, options.wait_at_most);
-  if (!started && !started.error().goes_on) StopStarted(*state, &started.error());
+  if (started || started.error().goes_on) return started;
+  StopStarted(*state, &started.error());
+  // They may be the cause, and would make every later `up` fail too.
+  if (std::exchange(state->settings, earlier_settings) != earlier_settings && SaveState(layout_, *state) &&
+      WriteConfigs(*state)) {
+    started.error().text += "; the values of --set were not stored";
+  }
   return started;
+}
+
+DevResult<> Cluster::CheckSettings(const State& state, const std::string& role) const {
+  const auto runs = [&](const Member& one) {
+    return one.role == role && StatusOf(one).run == MemberStatus::Run::kRunning;
+  };
+  const auto running = std::ranges::find_if(state.members, runs);
+  // The files of a secure server do not exist before its first start.
+  const bool no_gateway = role == "gateway" && state.gateways() == 0 && !state.secure;
+  const auto program = FindServerProgram(role);
+  if (!program || (running == state.members.end() && !no_gateway)) return {};
+  const std::string file = layout_.config("trial");
+  const std::string log = layout_.log("trial");
+  const auto written = WriteFile(file, ServerConfig(layout_, state, no_gateway ? Member{role, role} : *running));
+  const auto status = written ? RunProcess(*program, {"--check-config", "--config", file}, log)
+                              : std::unexpected(written.error());
+  std::string cause = LastLine(log);
+  unlink(file.c_str());
+  unlink(log.c_str());
+  if (!status) return std::unexpected(status.error());
+  if (*status == 0) return {};
+  if (const size_t at = cause.find(file); at != std::string::npos) {
+    cause.erase(0, cause.find(' ', at + file.size()) + 1);
+  }
+  return DevFail(kExitFailure, "the settings of the " + role, cause + "; nothing was stored");
 }
 
 DevResult<> Cluster::StartAll(State* state, std::chrono::milliseconds wait_at_most) {

@@ -76,6 +76,8 @@ class Cluster {
   DevResult<> MakeDirectory();
   DevResult<> ChoosePorts(State* state);
   DevResult<> WriteConfigs(const State& state);
+  // Has a server's program judge new settings that no start would try now.
+  DevResult<> CheckSettings(const State& state, const std::string& role) const;
   DevResult<> InitDirectory(const State& state, const Member& member);
   bool HasDirectory(const Member& member) const;
   // Runs the member's program with `args`, after removing what an interrupted attempt left.

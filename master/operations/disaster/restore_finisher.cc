@@ -45,7 +45,10 @@ Task<Status> RestoreFinisher::Load() {
 
 Task<Status> RestoreFinisher::FenceThePast() {
   Batch batch;
-  for (const auto& [id, attachment] : in_.attachments.all()) in_.attachments.End(&batch, id, kRestoredReason);
+  for (const auto& [id, attachment] : in_.attachments.all()) {
+    if (!attachment.ended()) report_.set_ended_mounts(report_.ended_mounts() + 1);
+    in_.attachments.End(&batch, id, kRestoredReason);
+  }
   for (auto page = in_.sessions.List(InodeId(), kRestoreSessionPage);
        !page.empty() && !PICKET_MUTANT(restore_ends_sessions);
        page = in_.sessions.List(page.back().inode, kRestoreSessionPage)) {

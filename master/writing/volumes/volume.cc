@@ -9,14 +9,22 @@
 #include "common/base/shell_word.h"
 #include "common/base/volume_paths.h"
 #include "master/metadata/namespace/access/access.h"
+#include "master/metadata/namespace/guards/dormancy.h"
 
 namespace picket {
 namespace {
 
 bool IsLetterOrDigit(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9'); }
 
-std::unexpected<Error> NoSuchVolume(std::string_view name) {
-  return Fail(Error(Code::kNotFound, "there is no volume " + Quoted(name)).WithNextStep("see 'picket volume ls'"));
+std::unexpected<Error> NoSuchVolume(const Namespace& names, std::string_view name, const Entry* data) {
+  const auto copy = data != nullptr ? DormantCopyOf(names, *data).value_or(std::nullopt) : std::nullopt;
+  const auto top = copy ? names.PathOf(copy->id).value_or(std::nullopt) : std::nullopt;
+  if (!top) {
+    return Fail(Error(Code::kNotFound, "there is no volume " + Quoted(name)).WithNextStep("see 'picket volume ls'"));
+  }
+  return Fail(Error(Code::kNotFound, fmt::format("there is no volume {} here, but only a mirror's copy", Quoted(name)))
+                  .WithNextStep(fmt::format("use the mirror's source, or fail over with 'picket mirror promote {}'",
+                                            ShellWord(top->ToString()))));
 }
 
 }  // namespace
@@ -61,7 +69,7 @@ Result<FoundVolume> FindVolume(const Namespace& names, const proto::Caller* call
   PICKET_TRY(CheckVolumeName(name));
   auto at = names.Resolve(caller, VolumeDataPath(name), Purpose::kExempt);
   if (!at) return Fail(at.error());
-  if (names.guards().VolumeOf(at->id) == nullptr) return NoSuchVolume(name);
+  if (names.guards().VolumeOf(at->id) == nullptr) return NoSuchVolume(names, name, at->target_or_null());
   auto row = names.guards().RowOf(at->id);
   if (!row) return Fail(row.error());
   auto lock = names.Get(names.guards().all().at(at->id).lock);
