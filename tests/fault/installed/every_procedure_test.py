@@ -15,12 +15,15 @@ import tempfile
 import time
 import unittest
 from collections.abc import Callable
+from typing import Any
 
 import known_settings
 import own_mounts
 from cluster_setup_test import Machine
 from group.group_case import require_etcd
-from harness import EXIT_CONFLICT, EXIT_CORRUPT, EXIT_OK, MIB, PICKET, Result, background, eventually, main
+from harness import (EXIT_CONFLICT, EXIT_CORRUPT, EXIT_FAILURE, EXIT_OK, MIB, PICKET, Result, background, eventually,
+                     main)
+from own_etcd import QUOTA, OwnEtcd
 from runbook import Section, commands_in, sections, start_unit, systemctl
 from side_by_side import side_by_side
 from stored_state import State, differences, mirrored, read_state, unused_settings
@@ -38,20 +41,18 @@ LOCK = "/data/locks/out"
 
 # The sections with commands that this file does not follow, and why.
 NO_STEPS = "it describes, or refers to another section"
-OWN_ETCD = "it is for a cluster that is set up by hand: tests/fault/group"
 NOT_FOLLOWED = {
     "disasters.md": {"Other ways to run it": "Local in disaster_test.py"},
     "servers.md": {"A failed disk": NO_STEPS, "Damaged files on a chunkserver": NO_STEPS, "Disks under load": NO_STEPS,
-                   "A slow cluster": NO_STEPS, "Add or remove a disk": "'Replace a disk' has its commands"},
+                   "A slow cluster": NO_STEPS, "Add or remove a disk": "'Replace a disk' has its commands",
+                   "Clients on the same machine": NO_STEPS},
     "master.md": {"Scheduled backups": NO_STEPS, "The master's disk is full or failing": NO_STEPS,
                   "The master refuses to start": NO_STEPS, "How the masters are found": NO_STEPS,
                   "The safe clock": "it needs a wrong clock"},
     "files.md": {"A copy fails": NO_STEPS, "Snapshots": NO_STEPS},
     "failover.md": {"Check the group": NO_STEPS, "Add a master": NO_STEPS, "The etcd that Picket manages": NO_STEPS,
                     "Versions": NO_STEPS, "The active master cannot be reached": NO_STEPS,
-                    "All members are lost": NO_STEPS, "Without `picket cluster`": OWN_ETCD,
-                    "2. Create the group": OWN_ETCD, "3. Join the other members": OWN_ETCD,
-                    "etcd is empty or older": OWN_ETCD, "TLS": OWN_ETCD,
+                    "All members are lost": NO_STEPS,
                     "Most masters have new addresses": "AllMasters in machine_changes_test.py"},
 }
 
@@ -472,20 +473,192 @@ class Procedures(unittest.TestCase):
         report = page.run(self.here, "picket admin report", code=None).out
         return "HISTORY_LOST" in report or report.count(" live ") == len(self.site.chunkservers)
 
+    # Groups that are set up by hand.
+
+    def set_in_master_toml(self, machine: Machine, **settings: str | None) -> None:
+        file = machine.root / "etc/picket/master.toml"
+        lines = [line for line in file.read_text().splitlines() if line.partition(" =")[0] not in settings]
+        file.write_text("\n".join([*lines, *(f'{key} = "{value}"' for key, value in settings.items() if value), ""]))
+
+    def copy_master_toml(self, machine: Machine) -> None:
+        """With that machine's address and paths."""
+        text = (self.here.root / "etc/picket/master.toml").read_text().replace(str(self.here.root), str(machine.root))
+        (machine.root / "etc/picket").mkdir(parents=True, exist_ok=True)
+        (machine.root / "etc/picket/master.toml").write_text(
+            text.replace(f"{self.here.address}:", f"{machine.address}:"))
+
+    def listed_masters(self) -> list[dict[str, Any]]:
+        listed = self.picket.run("admin", "masters", "--json")
+        return list(listed.json["masters"]) if listed.out else []
+
+    def await_masters(self, count: int) -> None:
+        wanted = ["active", *["standby"] * (count - 1)]
+        eventually(lambda: sorted(one["role"] for one in self.listed_masters() if not one["problem"]) == wanted,
+                   f"{count} masters take part")
+
+    def start_own_etcd(self, machines: list[Machine], words: dict[str, str]) -> OwnEtcd:
+        with self.section("failover.md", "TLS", words) as page:
+            page.run_text(self.here, page.blocks()[0])
+            for machine in machines:
+                (machine.root / "etc/picket").mkdir(parents=True, exist_ok=True)
+                for file in self.here.root.glob("etcd-*.pem") if machine is not self.here else ():
+                    shutil.copy(file, machine.root)
+                for command in page.commands:
+                    page.run(machine, command)
+        etcd = OwnEtcd(machines)
+        etcd.start_empty(machines, "first")
+        return etcd
+
+    def join_by_hand(self, machine: Machine, active: Machine) -> None:
+        directory = active.root / "var/lib/picket/master"
+        copies = [shutil.copy(directory / name, machine.root) for name in ("cluster.secret", "security/authority.pem")]
+        (machine.root / "var/lib/picket").mkdir(parents=True, exist_ok=True)
+        with self.section("failover.md", "3. Join the other members", {"10.0.0.1": active.address}) as page:
+            page.run(machine, "picket-master group join")
+        for copy in copies:
+            os.unlink(copy)
+        self.copy_master_toml(machine)
+        start_unit(machine, "picket-master")
+
+    def etcd_flags(self, etcd: OwnEtcd) -> str:
+        return (f"--etcd {etcd.endpoints} --etcd-ca /etc/picket/etcd-ca.pem "
+                "--etcd-identity /etc/picket/etcd-identity.pem")
+
+    def free_full_etcd(self, etcd: OwnEtcd) -> None:
+        etcd.fill("foreign")
+        with self.section("failover.md", "etcd is at its quota") as page:
+            page.environment = etcd.environment(etcd.machines)
+            self.assertEqual(etcd.etcdctl(etcd.machines, "del", "foreign").stdout, b"1\n")
+            revisions = re.findall(r"\d+", page.run(self.here, "etcdctl endpoint status").out)
+            page.run(self.here, "etcdctl compaction", words={"REVISION": max(revisions, key=int)})
+            page.run(self.here, "etcdctl defrag")
+            page.run(self.here, "etcdctl alarm disarm")
+        self.await_masters(len(etcd.machines))
+        self.assert_all_is_kept()
+
+    def take_back_separate_member(self, etcd: OwnEtcd) -> None:
+        *others, apart = etcd.machines
+        etcd.start_empty([apart], "apart")
+        self.picket.ok("touch", "/spare/meanwhile")
+        with self.section("failover.md", "A member forms a separate cluster") as page:
+            page.environment = etcd.environment(others)
+            etcd.wipe(apart)
+            page.run(self.here, "etcdctl member remove", etcd.id_of(apart))
+            add = f"etcdctl member add {apart.address} --peer-urls {etcd.peer_url(apart)}"
+            # etcd takes a new member only when the others have been connected for some seconds.
+            printed = eventually(lambda: page.run_text(self.here, add, code=None).out, "etcd adds the member")
+            etcd.start(apart, dict(re.findall(r'^(ETCD_\w+)="(.*)"$', printed, re.M)))
+        self.site.await_passing("etcd", "standbys")
+        self.picket.ok("rm", "-skipTrash", "/spare/meanwhile")
+
+    def replace_empty_etcd(self, etcd: OwnEtcd) -> None:
+        etcd.start_empty(etcd.machines, "second")
+        eventually(lambda: sum("HISTORY_LOST" in (one["problem"] or "") for one in self.listed_masters()) == 3,
+                   "the masters notice it")
+        address = max(self.listed_masters(), key=lambda master: master["applied"])["address"].partition(":")[0]
+        best, *others = sorted(etcd.machines, key=lambda machine: machine.address != address)
+        for machine in etcd.machines:
+            systemctl(machine, ["stop", "picket-master"])
+        words = {"DIR": f"{best.root}/var/lib/picket/master"}
+        with self.section("failover.md", "etcd is empty or older", words) as page:
+            page.run(best, "picket-master group create --anew", self.etcd_flags(etcd))
+            start_unit(best, "picket-master")
+            self.await_masters(1)
+            for machine in others:
+                self.move_away(machine, "master")
+                self.join_by_hand(machine, best)
+            self.await_masters(len(etcd.machines))
+            self.assertNotIn("HISTORY_LOST", page.run(self.here, "picket admin report").out)
+        self.site.await_passing("chunkservers")
+        self.resume_locks()
+        self.assert_all_is_kept()
+
+    def test_36_a_group_on_an_own_etcd(self) -> None:
+        machines = [self.here, self.new_machine(), self.new_machine()]
+        words = {f"10.0.0.{number}": machine.address for number, machine in enumerate(machines, 1)}
+        etcd, files = self.start_own_etcd(machines, words), self.here.root / "etc/picket"
+        self.back_up()
+        systemctl(self.here, ["stop", "picket-master"])
+        with self.section("failover.md", "2. Create the group", words) as page:
+            page.run(self.here, "picket-master group create")
+        self.set_in_master_toml(self.here, etcd=etcd.endpoints, etcd_ca=f"{files}/etcd-ca.pem",
+                                etcd_identity=f"{files}/etcd-identity.pem", etcd_quota=f"{QUOTA}B")
+        start_unit(self.here, "picket-master")
+        self.await_masters(1)
+        for machine in machines[1:]:
+            self.join_by_hand(machine, self.here)
+        self.await_masters(len(machines))
+        self.picket.ok("admin", "failover")
+        self.free_full_etcd(etcd)
+        self.take_back_separate_member(etcd)
+        self.replace_empty_etcd(etcd)
+
+        for machine in machines:
+            systemctl(machine, ["stop", "picket-master"])
+        with self.section("failover.md", "Return to a single master",
+                          {"DIR": f"{self.here.root}/var/lib/picket/master"}) as page:
+            page.run(self.here, "picket-master group dissolve", self.etcd_flags(etcd))
+        self.set_in_master_toml(self.here, etcd=None, etcd_ca=None, etcd_identity=None, etcd_quota=None)
+        for machine in machines:
+            etcd.wipe(machine)
+        start_unit(self.here, "picket-master")
+        self.site.await_passing("chunkservers")
+        self.resume_locks()
+        self.assert_all_is_kept()
+
+    def test_37_a_group_without_picket_cluster(self) -> None:
+        machines = [self.here, self.new_machine(), self.new_machine()]
+        with self.section("failover.md", "Without `picket cluster`") as page:
+            def run(machine: Machine, start: str, stdin: bytes = b"", without: str = "") -> None:
+                state = machine.root / "var/lib/picket"
+                state.mkdir(parents=True, exist_ok=True)
+                page.run_text(machine, page.find(start).replace(without, ""), stdin=stdin, words={
+                    "DIR": f"{state}/master", "HOST": machine.address, "DATA": f"{state}/etcd",
+                    "FILE": f"{machine.root}/token"})
+
+            systemctl(self.here, ["stop", "picket-master"])
+            run(self.here, "picket-master group init-etcd")
+            start_unit(self.here, "picket-etcd")
+            run(self.here, "picket-master group create")
+            start_unit(self.here, "picket-master")
+            self.await_masters(1)
+            for count, machine in enumerate(machines[1:], 2):
+                run(machine, "picket-master group join", self.site.invite("master"))
+                self.copy_master_toml(machine)
+                systemctl(machine, ["start", "picket-etcd", "picket-master"])
+                self.await_masters(count)
+            self.site.await_passing("standbys", "etcd", "failover")
+
+            moved = machines[-1]
+            page.words = {"OLD": moved.address, "NEW": self.new_machine().address}
+            moved.address = page.words["NEW"]
+            systemctl(moved, ["stop", "picket-master", "picket-etcd"])
+            run(moved, "picket-master move")
+            start_unit(moved, "picket-etcd")
+            run(moved, "picket-master move", without=" --prepare")
+            self.copy_master_toml(moved)
+            start_unit(moved, "picket-master")
+        self.site.masters = machines
+        self.await_masters(len(machines))
+        self.site.await_passing("standbys", "etcd", "failover")
+        self.assert_all_is_kept()
+
     # The second site.
 
     def start_second_site(self) -> Machine:
-        """It has one machine."""
+        """It has one machine, and the default replication factor of three."""
         machine = self.site.machine(101)
-        machine.run("create", machine.disk(), *self.site.options("master", "chunkserver"),
-                    "--set=master.default_replication=1", "--set=master.min_write_replicas=1")
+        machine.run("create", machine.disk(), *self.site.options("master", "chunkserver"))
         self.picket.ok(f"--master={machine.address}", "mkdir", "/volumes")
         return machine
 
-    def follow_for_each_mirror(self, page: Section, start: str, machine: Machine) -> None:
-        for top in MIRRORED:
-            remote = {f"picket://{site}/data": f"picket://{page.words[site]}{top}" for site in ("10.0.0.1", "10.1.0.1")}
-            page.run(machine, start, words={"/data": top, **remote})
+    def follow_for_mirror(self, page: Section, start: str, machine: Machine, top: str, code: int = EXIT_OK,
+                          words: dict[str, str] | None = None) -> Result:
+        remote = {f"picket://{site}/data": f"picket://{page.words[site]}{top}" for site in ("10.0.0.1", "10.1.0.1")}
+        return page.run(machine, start, words={"/data": top, **remote, **(words or {})}, code=code)
+
+    def follow_for_each_mirror(self, page: Section, start: str, machine: Machine) -> list[Result]:
+        return [self.follow_for_mirror(page, start, machine, top) for top in MIRRORED]
 
     def run_mirror_service(self, sites: dict[str, str]) -> None:
         """Until its first round has ended."""
@@ -508,6 +681,26 @@ class Procedures(unittest.TestCase):
             page.run(self.here, "picket cluster status", code=None)
             self.assertNotIn("mirrors", self.site.failing())
 
+    def fail_back(self, page: Section, second: Machine) -> None:
+        demote, overwrite, *swap, restore, remove, resume = commands_in(page.text)
+        self.follow_for_each_mirror(page, demote, self.here)
+        before = read_state(self.picket)
+        refusal = self.follow_for_mirror(page, overwrite, self.here, "/data", EXIT_FAILURE).err
+        self.assertIn("picket quota set --bytes", refusal)
+        self.assertEqual(differences(before, read_state(self.picket)), [])
+        self.picket.ok(f"--master={second.address}", "rm", "-skipTrash", "/data/fits-only-here")
+        rounds = self.follow_for_each_mirror(page, overwrite, self.here)
+        for command in swap:
+            self.follow_for_each_mirror(page, command, self.here)
+        for top, files, done in zip(MIRRORED, ("/data", "/volumes/db/data"), rounds):
+            words = {"SNAPSHOT": re.findall(r"overwritten-[\w.-]*\w", done.err)[0],
+                     "/data/unmirrored": f"{files}/unmirrored"}
+            self.follow_for_mirror(page, restore, self.here, top, words=words)
+            self.assertEqual(self.picket.ok("cat", "/rescued").out, "late\n")
+            self.picket.ok("rm", "-skipTrash", "/rescued")
+            self.follow_for_mirror(page, remove, self.here, top, words=words)
+        self.follow_for_each_mirror(page, resume, self.here)
+
     def test_40_the_site_is_lost_and_comes_back(self) -> None:
         second = self.start_second_site()
         words = {"10.0.0.1": self.here.address, "10.1.0.1": second.address}
@@ -515,6 +708,10 @@ class Procedures(unittest.TestCase):
             page.pass_over("creating the second site has done that", "picket login")
             self.follow_for_each_mirror(page, "picket mirror /data", self.here)
         self.run_mirror_service(words)
+        self.site.empty_disks()
+        self.picket.ok("put", "-", "/data/unmirrored", stdin=b"late\n")
+        self.site.in_volume('echo late >"$PICKET_VOLUME/unmirrored"')
+        self.prepare_disks()
         machines = list({*self.site.masters, *self.site.chunkservers})
         units = {machine: list(machine.pids()) for machine in machines}
         for machine in machines:
@@ -530,6 +727,8 @@ class Procedures(unittest.TestCase):
         self.picket.run("touch", "/data/out/intruder", code=EXIT_FENCED)
         self.assertEqual(self.site.in_volume('cat "$PICKET_VOLUME/table"'), "rows\n")
         self.picket.ok("touch", "/data/new-work")
+        self.site.put("/data/fits-only-here", MIB)
+        self.assertEqual(self.site.failing().keys() & {"replication", "repair"}, set())
 
         for machine in machines:
             for unit in units[machine]:
@@ -537,10 +736,7 @@ class Procedures(unittest.TestCase):
         self.site.point_client_at(self.here)
         self.site.await_passing("chunkservers", "replication")
         with self.section("disasters.md", "Fail back", words) as page:
-            page.pass_over("the first site had no later changes", "picket snapshot restore")
-            for command in commands_in(page.text):
-                if command.startswith("picket mirror"):
-                    self.follow_for_each_mirror(page, command, self.here)
+            self.fail_back(page, second)
         self.picket.ok("rm", "/data/new-work")
         self.assert_all_is_kept()
 
@@ -556,16 +752,6 @@ class ProceduresOnFullDisks(Procedures):
         self.assertRegex(refused.out + refused.err, "full|room|space")
         self.site.empty_disks()
         step(EXIT_OK)
-
-    def test_32_all_masters_are_lost(self) -> None:
-        # The archive is behind, unless a purge has made room for it.
-        backup = self.back_up()
-        self.lose_masters()
-        page = self.section("disasters.md", "All masters are lost", {"10.0.0.11": self.site.chunkservers[0].address})
-        attempt = page.run(self.new_machine(), "sudo picket cluster restore", code=None)
-        self.assertTrue(attempt.code == EXIT_OK or "give a newer backup with --from" in attempt.err, attempt)
-        self.restore_elsewhere(f"--from {backup}")
-        self.assert_all_is_kept()
 
 
 class Completeness(unittest.TestCase):

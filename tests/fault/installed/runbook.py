@@ -14,7 +14,8 @@ from group.group_case import ETCD
 from harness import CHUNKSERVER_PROGRAM, GATEWAY_PROGRAM, MASTER_PROGRAM, PICKET, Result, eventually
 
 PAGES = pathlib.Path(os.environ["PICKET_SOURCE_DIR"], "docs/operations")
-PROGRAMS = ("picket ", "picket-master ", "sudo ", "systemctl ", "runuser ", "curl ", "install ", "picket-chunkserver ")
+PROGRAMS = ("picket ", "picket-master ", "sudo ", "systemctl ", "runuser ", "curl ", "install ", "picket-chunkserver ",
+            "etcdctl ")
 UNITS = {"picket-master": (MASTER_PROGRAM, "master"), "picket-gateway": (GATEWAY_PROGRAM, "gateway"),
          "picket-chunkserver@disk1": (CHUNKSERVER_PROGRAM, "chunkserver-disk1")}
 COMMAND_SECONDS = 90
@@ -46,12 +47,19 @@ def start_unit(machine: Machine, unit: str) -> None:
         command, environment = [ETCD], dict(re.findall(r"^(\w+)=(.*)$", settings, re.M))
     else:
         command = [UNITS[unit][0], "--config", f"{machine.root}/etc/picket/{UNITS[unit][1]}.toml"]
+    spawn(machine, unit, command, environment)
+
+
+def spawn(machine: Machine, unit: str, command: list[str], environment: Mapping[str, str]) -> None:
+    for directory in ("var/log/picket", "run/picket"):
+        (machine.root / directory).mkdir(parents=True, exist_ok=True)
     log = shlex.quote(f"{machine.root}/var/log/picket/{unit}.log")
     pid = int(subprocess.check_output(["sh", "-c", f'"$@" </dev/null >>{log} 2>&1 & echo $!', "sh", *command],
                                       env=environment, timeout=COMMAND_SECONDS))
     started = int(pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19])
-    file = machine.root / f"run/picket/{unit}.pid"
-    file.write_text(json.dumps({**json.loads(file.read_text()), "pid": pid, "start_ticks": started}))
+    boot = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+    (machine.root / f"run/picket/{unit}.pid").write_text(
+        json.dumps({"pid": pid, "start_ticks": started, "boot_id": boot}))
 
 
 def systemctl(machine: Machine, words: list[str]) -> None:
@@ -74,6 +82,7 @@ class Section:
         self.text = sections(page)[heading]
         self.commands = commands_in(self.text)
         self.words = dict(words)
+        self.environment: dict[str, str] = {}
         self.left = set(self.commands)
 
     def __enter__(self) -> "Section":
@@ -97,14 +106,22 @@ class Section:
     def run(self, machine: Machine, start: str, more: str = "", *, words: Mapping[str, str] | None = None,
             stdin: bytes = b"", code: int | None = 0) -> Result:
         """`more` is what the text around the command says to add."""
-        line = self.translate(machine, f"{self.find(start)} {more}", {**self.words, **(words or {})})
+        return self.run_text(machine, f"{self.find(start)} {more}", words=words, stdin=stdin, code=code)
+
+    def blocks(self) -> list[str]:
+        return re.findall(r"```\w*\n(.*?)```", self.text, re.S)
+
+    def run_text(self, machine: Machine, text: str, *, words: Mapping[str, str] | None = None, stdin: bytes = b"",
+                 code: int | None = 0) -> Result:
+        """For a whole block, or a command that the section gives in pieces."""
+        line = self.translate(machine, text, {**self.words, **(words or {})})
         if line.startswith("systemctl "):
             systemctl(machine, line.split()[1:])
             line = "true"
         path = os.pathsep.join([os.path.dirname(PICKET), os.path.dirname(MASTER_PROGRAM), os.environ["PATH"]])
         with subprocess.Popen(["bash", "-euo", "pipefail", "-c", line], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, env={**machine.picket.environment, "PATH": path},
-                              cwd=machine.root) as process:
+                              stderr=subprocess.PIPE, cwd=machine.root,
+                              env={**machine.picket.environment, **self.environment, "PATH": path}) as process:
             try:
                 result = Result(process, *process.communicate(stdin, timeout=COMMAND_SECONDS))
             except subprocess.TimeoutExpired as late:
@@ -115,7 +132,7 @@ class Section:
 
     @staticmethod
     def translate(machine: Machine, line: str, words: Mapping[str, str]) -> str:
-        line = re.sub(r"ssh \S+ |sudo |runuser -u picket -- |-o picket -g picket ", "", line)
+        line = re.sub(r"ssh \S+ |sudo |runuser -u picket -- |-o (picket|etcd) |-g picket ", "", line)
         line = re.sub(r"(?<= )/(var/lib|etc|srv)/", rf"{machine.root}/\1/", line)
         if words:
             names = "|".join(map(re.escape, sorted(words, key=len, reverse=True)))
