@@ -58,6 +58,8 @@ _EXEMPT = {
     ("common/obs/toml.cc", "exception"),
     ("master/metadata/database/deferred_env.cc", "thread"),
     ("master/metadata/database/deferred_env.h", "thread"),
+    ("master/metadata/database/needed_files.cc", "thread"),
+    ("master/metadata/database/needed_files.h", "thread"),
     ("master/metadata/database/range_compactor.cc", "thread"),
     ("master/metadata/database/range_compactor.h", "thread"),
     ("master/metadata/database/removed_runs.cc", "thread"),

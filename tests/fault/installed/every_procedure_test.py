@@ -15,29 +15,22 @@ import tempfile
 import time
 import unittest
 from collections.abc import Callable
-from typing import Any
 
 import known_settings
 import own_mounts
 from cluster_setup_test import Machine
 from group.group_case import require_etcd
+from groups_by_hand import GroupsByHand
 from harness import (EXIT_CONFLICT, EXIT_CORRUPT, EXIT_FAILURE, EXIT_OK, MIB, PICKET, Result, background, eventually,
                      main)
-from own_etcd import QUOTA, OwnEtcd
+from procedure_case import EXIT_FENCED, LOCK
 from runbook import Section, commands_in, sections, start_unit, systemctl
 from side_by_side import side_by_side
-from stored_state import State, differences, mirrored, read_state, unused_settings
-from whole_site import MARKS, WholeSite, as_leader
+from stored_state import differences, mirrored, read_state, unused_settings
+from whole_site import MARKS, as_leader
 
-EXIT_FENCED = 5
 ARCHIVE_LAG_S = 1
-# Short waits and small disks. The lease is longer, so that a busy machine causes no fail-over.
-SETTINGS = {role: [f"--set={role}.{setting}" for setting in settings.split()] for role, settings in {
-    "master": "heartbeat=500ms suspect_after=4s dead_after=6s repair_grace=1s safemode_extension=0s "
-              "coding_interval=500ms default_chunk_size=2MiB lease_duration=4s",
-    "chunkserver": "reserve=4MiB"}.items()}
 MIRRORED = ("/data", "/volumes/db")
-LOCK = "/data/locks/out"
 
 # The sections with commands that this file does not follow, and why.
 NO_STEPS = "it describes, or refers to another section"
@@ -57,67 +50,7 @@ NOT_FOLLOWED = {
 }
 
 
-class Procedures(unittest.TestCase):
-    site: WholeSite
-    expected: State
-    next_machine = 5
-    unfinished = ""  # the procedure that has failed
-
-    @classmethod
-    def setUpClass(cls) -> None:
-        cleanup = cls.enterClassContext(contextlib.ExitStack())
-        scratch = pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="picket-fault-")))
-        cls.site = WholeSite(scratch, SETTINGS, cleanup)
-        cls.site.start()
-        cls.site.add_everything()
-        for directory in ("safe", "nas"):
-            (scratch / directory).mkdir()
-        with cls.section("disasters.md", "Keep the keys") as keys:
-            keys.run(cls.site.masters[0], "sudo cp")
-            keys.run(cls.site.masters[0], "picket admin security confirm-key")
-            keys.pass_over("SavedKeys in disaster_test.py rotates the CA", "picket-master new-ca",
-                           "picket cluster status")
-        schedules = cls.section("disasters.md", "Files were deleted")
-        for name in ("hourly", "daily"):
-            schedules.run(cls.site.masters[0], f"picket snapshot schedule /data --name {name}")
-        eventually(lambda: cls.site.picket.ok("snapshot", "ls", "/data").out.count(" auto-") == 2, "both have begun")
-        cls.site.picket.ok("snapshot", "create", "/data", "monday")
-        cls.expected = read_state(cls.site.picket)
-
-    @classmethod
-    def section(cls, page: str, heading: str, words: dict[str, str] | None = None) -> Section:
-        return Section(page, heading, {"/mnt": str(cls.site.scratch), **(words or {})})
-
-    def run(self, result: unittest.TestResult | None = None) -> unittest.TestResult | None:
-        assert result
-        before, begun = len(result.failures + result.errors), time.monotonic()
-        super().run(result)
-        print(f"{self.id()}: {time.monotonic() - begun:.0f} s", file=sys.stderr)
-        if len(result.failures + result.errors) > before and not self.unfinished:
-            type(self).unfinished = self.id()
-            print(self.site.ends_of_logs(), file=sys.stderr)
-        return result
-
-    def setUp(self) -> None:
-        self.assertFalse(self.unfinished, "the cluster is in an unknown state")
-        self.picket, self.here = self.site.picket, self.site.masters[0]
-        self.prepare_disks()
-
-    def prepare_disks(self) -> None:
-        """Called before each procedure."""
-
-    def new_machine(self) -> Machine:
-        type(self).next_machine += 1
-        return self.site.machine(self.next_machine - 1)
-
-    def assert_all_is_kept(self) -> None:
-        self.assertEqual(differences(self.expected, read_state(self.picket)), [])
-        self.picket.run("touch", "/data/out/intruder", code=EXIT_FENCED)
-        self.picket.run(*as_leader(LOCK, MARKS[LOCK] - 1), "true", code=EXIT_FENCED)
-        self.picket.ok(*as_leader(LOCK, MARKS[LOCK]), "true")
-        self.assertEqual(self.site.in_volume('cat "$PICKET_VOLUME/table"'), "rows\n")
-        self.assertEqual(self.site.s3().request("GET", "/data/pub/by-acl").body, b"x")
-
+class Procedures(GroupsByHand):
     def await_healthy_files(self, section: Section, machine: Machine) -> None:
         with contextlib.suppress(AssertionError):
             eventually(lambda: section.run(machine, "picket fsck /", code=None).code == EXIT_OK, "it is healthy", 40)
@@ -295,23 +228,6 @@ class Procedures(unittest.TestCase):
             machine.run("join", *self.site.options("master"), stdin=invitation)
         self.site.await_passing("standbys", "etcd", "failover")
 
-    def move_away(self, machine: Machine, *names: str) -> None:
-        for name in names:
-            shutil.move(machine.root / "var/lib/picket" / name, tempfile.mkdtemp(dir=machine.root))
-
-    def resume_locks(self) -> None:
-        self.picket.run(*as_leader(LOCK, 99), "true", code=EXIT_FENCED)
-        with self.section("disasters.md", "Guards and marks after a restore") as page:
-            self.assertIn("/data/out", page.run(self.here, "picket guard ls").out)
-            marks = page.run(self.here, "picket guard marks").out
-            for lock, token in MARKS.items():
-                self.assertIn(lock, marks)
-                page.run(self.here, "picket guard reset --token", words={"N": str(token), "LOCK": lock})
-            self.assertIn("common", page.run(self.here, "picket volume ls").out)
-            page.run(self.here, "picket guard resume")
-            page.pass_over("they only name the causes", "picket cluster restore", "picket admin adopt")
-            page.pass_over("each lock here uses tokens", "picket guard reset LOCK")
-
     def test_30_a_fail_over_and_a_new_member(self) -> None:
         with self.section("failover.md", "Planned fail-over") as page:
             page.run(self.here, "picket admin failover")
@@ -395,13 +311,6 @@ class Procedures(unittest.TestCase):
         self.restore_elsewhere()
         self.assert_all_is_kept()
 
-    def back_up(self) -> str:
-        shutil.rmtree(self.site.scratch / "nas")
-        (self.site.scratch / "nas").mkdir()
-        with self.section("master.md", "Back up the metadata") as page:
-            page.run(self.here, "picket admin backup")
-        return str(next((self.site.scratch / "nas").iterdir()))
-
     def test_33_a_backup_undoes_a_deletion(self) -> None:
         backup = self.back_up()
         self.picket.ok("snapshot", "rm", "/data", "monday")
@@ -473,175 +382,11 @@ class Procedures(unittest.TestCase):
         report = page.run(self.here, "picket admin report", code=None).out
         return "HISTORY_LOST" in report or report.count(" live ") == len(self.site.chunkservers)
 
-    # Groups that are set up by hand.
-
-    def set_in_master_toml(self, machine: Machine, **settings: str | None) -> None:
-        file = machine.root / "etc/picket/master.toml"
-        lines = [line for line in file.read_text().splitlines() if line.partition(" =")[0] not in settings]
-        file.write_text("\n".join([*lines, *(f'{key} = "{value}"' for key, value in settings.items() if value), ""]))
-
-    def copy_master_toml(self, machine: Machine) -> None:
-        """With that machine's address and paths."""
-        text = (self.here.root / "etc/picket/master.toml").read_text().replace(str(self.here.root), str(machine.root))
-        (machine.root / "etc/picket").mkdir(parents=True, exist_ok=True)
-        (machine.root / "etc/picket/master.toml").write_text(
-            text.replace(f"{self.here.address}:", f"{machine.address}:"))
-
-    def listed_masters(self) -> list[dict[str, Any]]:
-        listed = self.picket.run("admin", "masters", "--json")
-        return list(listed.json["masters"]) if listed.out else []
-
-    def await_masters(self, count: int) -> None:
-        wanted = ["active", *["standby"] * (count - 1)]
-        eventually(lambda: sorted(one["role"] for one in self.listed_masters() if not one["problem"]) == wanted,
-                   f"{count} masters take part")
-
-    def start_own_etcd(self, machines: list[Machine], words: dict[str, str]) -> OwnEtcd:
-        with self.section("failover.md", "TLS", words) as page:
-            page.run_text(self.here, page.blocks()[0])
-            for machine in machines:
-                (machine.root / "etc/picket").mkdir(parents=True, exist_ok=True)
-                for file in self.here.root.glob("etcd-*.pem") if machine is not self.here else ():
-                    shutil.copy(file, machine.root)
-                for command in page.commands:
-                    page.run(machine, command)
-        etcd = OwnEtcd(machines)
-        etcd.start_empty(machines, "first")
-        return etcd
-
-    def join_by_hand(self, machine: Machine, active: Machine) -> None:
-        directory = active.root / "var/lib/picket/master"
-        copies = [shutil.copy(directory / name, machine.root) for name in ("cluster.secret", "security/authority.pem")]
-        (machine.root / "var/lib/picket").mkdir(parents=True, exist_ok=True)
-        with self.section("failover.md", "3. Join the other members", {"10.0.0.1": active.address}) as page:
-            page.run(machine, "picket-master group join")
-        for copy in copies:
-            os.unlink(copy)
-        self.copy_master_toml(machine)
-        start_unit(machine, "picket-master")
-
-    def etcd_flags(self, etcd: OwnEtcd) -> str:
-        return (f"--etcd {etcd.endpoints} --etcd-ca /etc/picket/etcd-ca.pem "
-                "--etcd-identity /etc/picket/etcd-identity.pem")
-
-    def free_full_etcd(self, etcd: OwnEtcd) -> None:
-        etcd.fill("foreign")
-        with self.section("failover.md", "etcd is at its quota") as page:
-            page.environment = etcd.environment(etcd.machines)
-            self.assertEqual(etcd.etcdctl(etcd.machines, "del", "foreign").stdout, b"1\n")
-            revisions = re.findall(r"\d+", page.run(self.here, "etcdctl endpoint status").out)
-            page.run(self.here, "etcdctl compaction", words={"REVISION": max(revisions, key=int)})
-            page.run(self.here, "etcdctl defrag")
-            page.run(self.here, "etcdctl alarm disarm")
-        self.await_masters(len(etcd.machines))
-        self.assert_all_is_kept()
-
-    def take_back_separate_member(self, etcd: OwnEtcd) -> None:
-        *others, apart = etcd.machines
-        etcd.start_empty([apart], "apart")
-        self.picket.ok("touch", "/spare/meanwhile")
-        with self.section("failover.md", "A member forms a separate cluster") as page:
-            page.environment = etcd.environment(others)
-            etcd.wipe(apart)
-            page.run(self.here, "etcdctl member remove", etcd.id_of(apart))
-            add = f"etcdctl member add {apart.address} --peer-urls {etcd.peer_url(apart)}"
-            # etcd takes a new member only when the others have been connected for some seconds.
-            printed = eventually(lambda: page.run_text(self.here, add, code=None).out, "etcd adds the member")
-            etcd.start(apart, dict(re.findall(r'^(ETCD_\w+)="(.*)"$', printed, re.M)))
-        self.site.await_passing("etcd", "standbys")
-        self.picket.ok("rm", "-skipTrash", "/spare/meanwhile")
-
-    def replace_empty_etcd(self, etcd: OwnEtcd) -> None:
-        etcd.start_empty(etcd.machines, "second")
-        eventually(lambda: sum("HISTORY_LOST" in (one["problem"] or "") for one in self.listed_masters()) == 3,
-                   "the masters notice it")
-        address = max(self.listed_masters(), key=lambda master: master["applied"])["address"].partition(":")[0]
-        best, *others = sorted(etcd.machines, key=lambda machine: machine.address != address)
-        for machine in etcd.machines:
-            systemctl(machine, ["stop", "picket-master"])
-        words = {"DIR": f"{best.root}/var/lib/picket/master"}
-        with self.section("failover.md", "etcd is empty or older", words) as page:
-            page.run(best, "picket-master group create --anew", self.etcd_flags(etcd))
-            start_unit(best, "picket-master")
-            self.await_masters(1)
-            for machine in others:
-                self.move_away(machine, "master")
-                self.join_by_hand(machine, best)
-            self.await_masters(len(etcd.machines))
-            self.assertNotIn("HISTORY_LOST", page.run(self.here, "picket admin report").out)
-        self.site.await_passing("chunkservers")
-        self.resume_locks()
-        self.assert_all_is_kept()
-
     def test_36_a_group_on_an_own_etcd(self) -> None:
-        machines = [self.here, self.new_machine(), self.new_machine()]
-        words = {f"10.0.0.{number}": machine.address for number, machine in enumerate(machines, 1)}
-        etcd, files = self.start_own_etcd(machines, words), self.here.root / "etc/picket"
-        self.back_up()
-        systemctl(self.here, ["stop", "picket-master"])
-        with self.section("failover.md", "2. Create the group", words) as page:
-            page.run(self.here, "picket-master group create")
-        self.set_in_master_toml(self.here, etcd=etcd.endpoints, etcd_ca=f"{files}/etcd-ca.pem",
-                                etcd_identity=f"{files}/etcd-identity.pem", etcd_quota=f"{QUOTA}B")
-        start_unit(self.here, "picket-master")
-        self.await_masters(1)
-        for machine in machines[1:]:
-            self.join_by_hand(machine, self.here)
-        self.await_masters(len(machines))
-        self.picket.ok("admin", "failover")
-        self.free_full_etcd(etcd)
-        self.take_back_separate_member(etcd)
-        self.replace_empty_etcd(etcd)
-
-        for machine in machines:
-            systemctl(machine, ["stop", "picket-master"])
-        with self.section("failover.md", "Return to a single master",
-                          {"DIR": f"{self.here.root}/var/lib/picket/master"}) as page:
-            page.run(self.here, "picket-master group dissolve", self.etcd_flags(etcd))
-        self.set_in_master_toml(self.here, etcd=None, etcd_ca=None, etcd_identity=None, etcd_quota=None)
-        for machine in machines:
-            etcd.wipe(machine)
-        start_unit(self.here, "picket-master")
-        self.site.await_passing("chunkservers")
-        self.resume_locks()
-        self.assert_all_is_kept()
+        self.follow_own_etcd()
 
     def test_37_a_group_without_picket_cluster(self) -> None:
-        machines = [self.here, self.new_machine(), self.new_machine()]
-        with self.section("failover.md", "Without `picket cluster`") as page:
-            def run(machine: Machine, start: str, stdin: bytes = b"", without: str = "") -> None:
-                state = machine.root / "var/lib/picket"
-                state.mkdir(parents=True, exist_ok=True)
-                page.run_text(machine, page.find(start).replace(without, ""), stdin=stdin, words={
-                    "DIR": f"{state}/master", "HOST": machine.address, "DATA": f"{state}/etcd",
-                    "FILE": f"{machine.root}/token"})
-
-            systemctl(self.here, ["stop", "picket-master"])
-            run(self.here, "picket-master group init-etcd")
-            start_unit(self.here, "picket-etcd")
-            run(self.here, "picket-master group create")
-            start_unit(self.here, "picket-master")
-            self.await_masters(1)
-            for count, machine in enumerate(machines[1:], 2):
-                run(machine, "picket-master group join", self.site.invite("master"))
-                self.copy_master_toml(machine)
-                systemctl(machine, ["start", "picket-etcd", "picket-master"])
-                self.await_masters(count)
-            self.site.await_passing("standbys", "etcd", "failover")
-
-            moved = machines[-1]
-            page.words = {"OLD": moved.address, "NEW": self.new_machine().address}
-            moved.address = page.words["NEW"]
-            systemctl(moved, ["stop", "picket-master", "picket-etcd"])
-            run(moved, "picket-master move")
-            start_unit(moved, "picket-etcd")
-            run(moved, "picket-master move", without=" --prepare")
-            self.copy_master_toml(moved)
-            start_unit(moved, "picket-master")
-        self.site.masters = machines
-        self.await_masters(len(machines))
-        self.site.await_passing("standbys", "etcd", "failover")
-        self.assert_all_is_kept()
+        self.follow_managed_etcd()
 
     # The second site.
 
@@ -756,7 +501,7 @@ class ProceduresOnFullDisks(Procedures):
 
 class Completeness(unittest.TestCase):
     def test_every_section_with_commands_is_followed_or_listed(self) -> None:
-        source = pathlib.Path(__file__).read_text()
+        source = "".join(file.read_text() for file in pathlib.Path(__file__).parent.glob("*.py"))
         for page, listed in NOT_FOLLOWED.items():
             followed = set(re.findall(rf'section\("{page}", "([^"]+)"', source))
             with_commands = {heading for heading, text in sections(page).items() if commands_in(text)}
