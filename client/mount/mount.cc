@@ -67,7 +67,15 @@ struct Mount::Parts {
   // For a change of the node's own attributes.
   template <class T>
   Task<Result<T>> RunAt(const Caller& caller, NodeId node, Task<Result<T>> call) {
+    if (NodeRef known = nodes.Get(node).value_or(nullptr); known && known->pruned) {
+      call = AfterReviving(caller, std::move(known), std::move(call));
+    }
     return Run(caller, Uncaching(caller, std::move(call), {}, node));
+  }
+  template <class T>
+  Task<Result<T>> AfterReviving(Caller caller, NodeRef directory, Task<Result<T>> call) {
+    PICKET_CO_TRY(co_await UnderLocks(&Names::Revive, &names, std::move(caller), std::move(directory)));
+    co_return co_await std::move(call);
   }
   // For a change by path. It is the only way for a call to get its caller's locks, and begins when it is known whether
   // the files that were closed under them are stored (I716). Writes does the same for the locks of a handle.
@@ -107,6 +115,10 @@ struct Mount::Parts {
     if (handle->flags.vanished) return Failed<Status>(Stale("the file has been deleted").error());
     return set_ids.Change(caller, handle, flags, std::move(change));
   }
+  template <class T>
+  static Task<Result<T>> Known(T value) {
+    co_return value;
+  }
   template <class R>
   static Task<R> Failed(Error error) {
     co_return Fail(std::move(error));
@@ -140,8 +152,10 @@ struct Mount::Parts {
   KnownAnswers answers{2 * std::min(options.max_nodes, UINT64_MAX / 2)};
   NodeTable nodes{env, kernel, options, fs.master(), answers};
   Handles handles{nodes};
-  LostNames lost_names{env, kernel, attachment, nodes, answers};
-  NameLease lease{env, kernel, options, attachment, nodes, answers, lost_names};
+  Promises promises;
+  DirectoryMover mover{env, kernel, attachment, nodes, promises};
+  LostNames lost_names{env, kernel, attachment, nodes, answers, mover};
+  NameLease lease{env, kernel, options, attachment, nodes, answers, promises, lost_names};
   Fence fence{env, kernel, options, counters, attachment, nodes, handles, lease, lost_names};
   MetadataCache cache{env, attachment, nodes, answers, lease};
   Revalidation revalidation{env, kernel, attachment, nodes, cache};
@@ -203,8 +217,8 @@ Task<Status> Mount::Start() {
 
 Task<> Mount::Parts::Finish(Nanos timeout) {
   reports.Stop();
-  co_await lease.Stop();
   std::vector<Task<Status>> commits;
+  commits.push_back(lease.Stop());
   for (const NodeRef& node : nodes.Active()) {
     if (!node->kept()) commits.push_back(writes.Commit(node, /*close=*/true));
   }
@@ -253,6 +267,9 @@ Counters Mount::counters() const {
 // ---- names and attributes --------------------------------------------------------------------------
 
 Task<Result<Entry>> Mount::Parts::Lookup(Caller caller, NodeId parent, std::string name) {
+  if (kernel.IsVisitor(caller.pid)) {
+    if (auto entry = mover.Lookup(parent, name)) co_return std::move(*entry);
+  }
   if (attachment.sole_writer()) {
     auto entry = co_await names.Lookup(caller, parent, name);
     // The kernel caches every listing, and snapshots come and go without this mount.
@@ -263,6 +280,7 @@ Task<Result<Entry>> Mount::Parts::Lookup(Caller caller, NodeId parent, std::stri
   const Mono begun = env.Now();
   auto entry = co_await names.Lookup(ByPath(caller), parent, std::move(name));
   files.LookupEnded(caller.pid, begun, entry.has_value());
+  lease.LookupEnded(caller.pid, begun);
   if (!entry && IsFenced(entry.error().code)) files.NoteStale(caller.pid);
   co_return entry;
 }
@@ -273,6 +291,7 @@ Task<Result<Entry>> Mount::Lookup(const Caller& caller, NodeId parent, std::stri
 
 std::optional<Entry> Mount::LookupAtOnce(uint32_t pid, NodeId parent, const std::string& name) {
   if (sole_writer() || volume_lost()) return std::nullopt;
+  if (parts_->kernel.IsVisitor(pid)) return parts_->mover.Lookup(parent, name);
   auto entry = parts_->names.LookupAtOnce(parent, name);
   if (!entry) return entry;
   parts_->close_groups.LookupBegan(parent, pid);
@@ -292,6 +311,9 @@ Nanos Mount::MissingFor(NodeId parent, const std::string& name) const {
 void Mount::Forget(NodeId node, uint64_t lookups) { parts_->nodes.Forget(node, lookups); }
 
 Task<Result<Attributes>> Mount::GetAttributes(const Caller& caller, NodeId node) {
+  if (parts_->kernel.IsVisitor(caller.pid)) {
+    if (auto attributes = parts_->mover.GetAttributes(node)) return Parts::Known(std::move(*attributes));
+  }
   return parts_->Run(caller, parts_->Examining(node, parts_->metadata.Get(caller, node)));
 }
 
@@ -499,7 +521,7 @@ Task<Result<proto::Acl>> Mount::GetAcl(const Caller& caller, NodeId node) {
 
 bool Mount::LacksAcl(NodeId node) const {
   const auto known = parts_->nodes.Get(node);
-  return known && !(*known)->status.extended_acl();
+  return known ? !(*known)->status.extended_acl() : node == DirectoryMover::kLimbo;
 }
 
 Task<Status> Mount::SetAcl(const Caller& caller, NodeId node, bool defaults, const proto::Acl& entries) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -197,6 +198,20 @@ class KernelCache {
   virtual void InvalidateEntry(NodeId parent, std::string name, Fn done) = 0;
   // Drops the node's names unless they are in use. False: this kernel cannot do that.
   virtual bool Prune(NodeId node) = 0;
+
+  enum class Visited : uint8_t {
+    kReached,
+    kBusy,     // another try may succeed
+    kRefused,  // the mount cannot reach its own files, or that path
+  };
+  // Has a thread walk a path from the mount's root, which should lead to that st_ino. The kernel moves a directory that
+  // it knows to where a lookup finds it. It may wait for calls in the directories. `done` runs on the executor.
+  // REQUIRES: the visit before it is done.
+  virtual void Visit(std::string /*path*/, uint64_t /*inode*/, std::function<void(Visited)> done) {
+    done(Visited::kRefused);
+  }
+  // Whether Caller::pid is that thread.
+  virtual bool IsVisitor(uint32_t /*pid*/) const { return false; }
 };
 
 struct Counters {

@@ -32,7 +32,8 @@ Invalidator::Invalidator(PosixEnv& env, Device& device)
     : env_(env),
       device_(device),
       page_threads_(env, env.loop(), "inval-pages", kPageThreads),
-      name_thread_(env, env.loop(), "inval-names", 1) {}
+      name_thread_(env, env.loop(), "inval-names", 1),
+      visit_thread_(env, env.loop(), "visit", 1) {}
 
 // Failures are ignored: they mean that the kernel has nothing cached.
 void Invalidator::InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) {
@@ -68,6 +69,17 @@ bool Invalidator::Prune(mount::NodeId node) {
     env_.Post([this] { --queued_names_; });
   });
   return true;
+}
+
+void Invalidator::Visit(std::string path, uint64_t inode, std::function<void(Visited)> done) {
+  ++queued_names_;
+  visit_thread_.Submit([this, place = place_, path = std::move(path), inode, done = std::move(done)]() mutable {
+    const Visited outcome = stopped_ ? Visited::kRefused : VisitOwnFile(place, path, inode, &visitor_);
+    env_.Post([this, outcome, done = std::move(done)] {
+      --queued_names_;
+      done(outcome);
+    });
+  });
 }
 
 Task<> Invalidator::Stop(Nanos timeout) {

@@ -2,13 +2,14 @@
 //
 // A notification waits for locks that the kernel holds during requests, so it is never sent from the loop that answers
 // them. Names and pages have separate threads: a name waits for its directory, which a call that waits for pages may
-// hold.
+// hold. Visits have a third, because they go on while an invalidation waits.
 #pragma once
 
 #include <optional>
 #include <string>
 
 #include "client/mount/fuse/device.h"
+#include "client/mount/fuse/own_files.h"
 #include "client/mount/types.h"
 #include "common/env/posix/posix_env.h"
 
@@ -24,6 +25,10 @@ class Invalidator final : public mount::KernelCache {
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
   void InvalidateEntry(mount::NodeId parent, std::string name, Fn done) override;
   bool Prune(mount::NodeId node) override;
+  void Visit(std::string path, uint64_t inode, std::function<void(Visited)> done) override;
+  bool IsVisitor(uint32_t pid) const override { return pid != 0 && pid == visitor_; }
+  // Until then, visits are refused.
+  void SetPlace(MountPlace place) { place_ = std::move(place); }
 
   // Sends no more, and waits for those under way until no data has moved for `timeout`: they may be writing back
   // dirty pages. Requests must still be answered meanwhile.
@@ -34,6 +39,9 @@ class Invalidator final : public mount::KernelCache {
   Device& device_;
   posix::WorkerPool page_threads_;
   posix::WorkerPool name_thread_;
+  MountPlace place_;
+  std::atomic<uint32_t> visitor_ = 0;
+  posix::WorkerPool visit_thread_;
   size_t queued_nodes_ = 0;
   size_t queued_names_ = 0;
   std::optional<bool> prunes_;

@@ -73,7 +73,7 @@ Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::strin
       co_return Fail(std::move(begun).error());
     }
     node->cached = node->content();
-    if (attachment_.confirms_routes()) node->session()->creator = caller.pid;
+    if (attachment_.has_closing_attributes()) node->session()->creator = caller.pid;
     writes_.CloseIfIdle(node.ref());
   }
   co_return Created{names_.EntryOf(caller, *parent, name, *node), AddHandle(caller, node.ref(), flags)};
@@ -222,7 +222,7 @@ Task<Result<proto::GetFileResponse>> Files::AskAt(Caller caller, NodeRef node, s
   proto::StatRequest request;
   request.set_path(path);
   while (true) {
-    PICKET_CO_TRY(co_await lease_.Admit(caller.by_path, node));
+    PICKET_CO_TRY(co_await lease_.AdmitAct(caller, node));
     const uint64_t holder = lease_.Stamp(caller, request.mutable_caller());
     Result<proto::GetFileResponse> file;
     if (locate) {

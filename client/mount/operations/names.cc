@@ -25,10 +25,6 @@ proto::SpecialFile::Kind SpecialKindOf(Kind kind) {
   }
 }
 
-bool IsInUse(const Node& node) {
-  return node.active && (node.active->handles > 0 || node.active->opening > 0 || node.active->session);
-}
-
 // The sole writer counts a file's names itself. An answer to its session must not cross such a change, or the change
 // would be counted twice or not at all.
 struct NameCountTurn {
@@ -68,7 +64,7 @@ class Names::Removal {
  private:
   Names& names_;
   const NodeRef node_;
-  const bool keeps_ = node_ && IsInUse(*node_) && !PICKET_MUTANT(mount_keeps_open_files);
+  const bool keeps_ = node_ && node_->in_use() && !PICKET_MUTANT(mount_keeps_open_files);
 };
 
 Task<> Names::AwaitRemovals(NodeRef node) {
@@ -111,7 +107,11 @@ void Names::NoteReplaced(Node& parent, const std::string& name, const NodeRef& n
 Task<Result<Entry>> Names::Found(Caller caller, NodeRef parent, std::string name, Answer<proto::FileStatus> answer) {
   auto& [status, as_of] = answer;
   if (!status) {
-    if (status.error().code == Code::kNotFound) nodes_.DropName(*parent, name);
+    if (status.error().code == Code::kNotFound) {
+      nodes_.DropName(*parent, name);
+      const NodeRef pruned = nodes_.PrunedChild(*parent, name);
+      if (pruned && pruned->pruned->in_use) co_return nodes_.Revisit(*pruned);
+    }
     // Linux 6.1 takes any failure for the end of the name: it would detach the mounts below a directory, and break
     // getcwd(3) there for all users. So a known directory is returned without validity, and the next call is refused.
     const NodeRef known = nodes_.Child(*parent, name);
@@ -138,13 +138,25 @@ Result<NodeRef> Names::ParentToChange(const Caller& caller, NodeId parent_id, co
   return parent;
 }
 
-Task<Result<Names::Question>> Names::BeginAddition(Caller caller, NodeRef parent) {
-  if (parent->pruned) {
-    const NewNode made{.kind = Kind::kDirectory, .mode = parent->status.mode()};
-    auto request = NewRequest<proto::MkdirRequest>(caller, *parent->pruned->parent, parent->pruned->name, made);
-    request.set_parents(true);
-    PICKET_CO_TRY(co_await fence_.Change<proto::MkdirResponse>(caller, nullptr, proto::MKDIR, std::move(request)));
+Task<Status> Names::Revive(Caller caller, NodeRef directory) {
+  std::vector<Node::Pruned> path;  // from the top down
+  for (const Node* at = directory.get(); at->pruned; at = at->pruned->parent.get())
+    path.insert(path.begin(), *at->pruned);
+  if (path.empty()) co_return Status();
+  PICKET_CO_TRY(fence_.MayChange(caller, *directory));
+  const NewNode made{.kind = Kind::kDirectory, .mode = directory->status.mode()};
+  auto request = NewRequest<proto::MkdirRequest>(caller, *path.back().parent, path.back().name, made);
+  request.set_parents(true);
+  PICKET_CO_TRY(co_await fence_.Change<proto::MkdirResponse>(caller, nullptr, proto::MKDIR, std::move(request)));
+  // The lookups give the nodes their new inodes.
+  for (const Node::Pruned& step : path) {
+    if (const auto entry = co_await Lookup(caller, step.parent->id, step.name)) nodes_.Forget(entry->node, 1);
   }
+  co_return Status();
+}
+
+Task<Result<Names::Question>> Names::BeginAddition(Caller caller, NodeRef parent) {
+  if (parent->pruned) PICKET_CO_TRY(co_await Revive(std::move(caller), parent));
   co_return cache_.Begin(std::move(parent));
 }
 

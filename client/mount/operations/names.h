@@ -54,7 +54,9 @@ class Names {
     request.set_group(numeric ? caller.user->group : call.group);
     return request;
   }
-  // Before a request that adds a name. A directory that was pruned is made again.
+  // Makes the directory again if it was pruned.
+  Task<Status> Revive(Caller caller, NodeRef directory);
+  // Before a request that adds a name. It does the same.
   Task<Result<Question>> BeginAddition(Caller caller, NodeRef parent);
   // After it. Returns the node of what the master has created.
   template <class Response>

@@ -29,13 +29,13 @@ Task<Status> Attachment::Connect() {
   if (const auto& claim = options_.volume) {
     const Status connected = co_await fs_.Connect();
     if (!connected && (claim->wait == 0ns || !IsRetryable(connected.error().code))) co_return connected;
-    confirms_routes_ = true;
+    has_closing_attributes_ = true;
     co_return co_await Ensure();
   }
   PICKET_CO_TRY(co_await fs_.Connect());
   const auto hello = co_await fs_.Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
   if (!hello) co_return Fail(hello.error());
-  confirms_routes_ = std::ranges::count(hello->features(), proto::HelloResponse::ROUTES) > 0;
+  has_closing_attributes_ = std::ranges::count(hello->features(), proto::HelloResponse::ROUTES) > 0;
   for (const auto feature : {proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS}) {
     if (std::ranges::count(hello->features(), feature) > 0) continue;
     co_return Fail(Error(Code::kUnsupported,

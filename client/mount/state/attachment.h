@@ -56,7 +56,8 @@ class Attachment {
   bool in_volume() const { return options_.volume.has_value(); }
   // The volume is not shared, so nobody else changes it for as long as this attachment lasts.
   bool sole_writer() const { return sole_writer_; }
-  bool confirms_routes() const { return confirms_routes_; }  // the master has the feature ROUTES
+  // The master stores attributes with a file's close. That came with its feature ROUTES.
+  bool has_closing_attributes() const { return has_closing_attributes_; }
   const std::string& NameOf(const UserRef& user) const { return user ? user->name : fs_.call().user; }
 
  private:
@@ -76,7 +77,7 @@ class Attachment {
   uint64_t id_ = 0;
   uint64_t volume_ = 0;
   bool sole_writer_ = false;
-  bool confirms_routes_ = false;
+  bool has_closing_attributes_ = false;
   bool detached_ = false;  // for good
   Mono valid_until_;
   Signal changed_{env_};

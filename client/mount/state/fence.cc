@@ -10,10 +10,6 @@
 namespace picket::mount {
 namespace {
 
-bool HoldsSomething(const Node& node) {
-  return node.active && (node.active->session || node.active->kept_by || !node.active->locks.empty());
-}
-
 // Has the master end the file's session of that generation, if it still has it. One that the mount does not know
 // may be the lock of a guard, which stays.
 Task<Status> RecoverIfOpen(Client client, uint64_t inode, uint64_t generation, bool known) {
@@ -110,7 +106,7 @@ void Fence::LoseVolume(const Error& cause) {
   // Without the attributes of a directory, the kernel uses no name in it.
   for (const NodeId node : nodes_.Ids()) kernel_.InvalidateNode(node, 0, 0, nullptr);
   for (const NodeRef& node : nodes_.Active()) {
-    if (HoldsSomething(*node)) Kill(node, *volume_lost_);
+    if (node->holds_something()) Kill(node, *volume_lost_);
   }
   env_.Spawn(GiveUpVolume());
   if (options_.on_volume_lost) options_.on_volume_lost(*volume_lost_);
@@ -132,7 +128,7 @@ void Fence::AttachmentLost(const Error& cause) {
   if (attachment_.in_volume()) return LoseVolume(cause);
   std::set<std::string> lock_users;
   for (const NodeRef& node : nodes_.Active()) {
-    if (!HoldsSomething(*node)) continue;
+    if (!node->holds_something()) continue;
     const NodeTable::Use use(nodes_, node);
     Activity& active = *node->active;
     if (!active.locks.empty()) --counters_.locked_files;
@@ -160,7 +156,7 @@ Status Fence::Check(const NodeRef& node) {
 }
 
 Task<Status> Fence::Confirm(NodeRef node) {
-  if (attachment_.InDoubt() && HoldsSomething(*node) && !PICKET_MUTANT(mount_confirms_lease)) {
+  if (attachment_.InDoubt() && node->holds_something() && !PICKET_MUTANT(mount_confirms_lease)) {
     co_await attachment_.Confirm();
   }
   co_return Check(node);

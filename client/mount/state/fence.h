@@ -89,7 +89,7 @@ class Fence {
     const auto process = std::make_shared<CallingProcess>(caller);
     while (true) {
       if (attachment_.id() == 0) PICKET_CO_TRY(co_await attachment_.Ensure());
-      PICKET_CO_TRY(co_await lease_.Admit(caller.by_path, subject));
+      PICKET_CO_TRY(co_await lease_.AdmitAct(caller, subject));
       if (subject) PICKET_CO_TRY(Check(subject));
       PICKET_CO_TRY(CheckProcess(caller));
       const Client client = attachment_.For(caller);
@@ -98,6 +98,7 @@ class Fence {
       const uint64_t holder = lease_.Stamp(caller, request.mutable_caller());
       std::optional<LostNames::OwnRemoval> removal;
       if (method == proto::DELETE || method == proto::RENAME) removal.emplace(lost_names_);
+      const LostNames::Waiting waiting = lease_.Waits();
       auto answer = co_await client->Change<Response>(method, request).OnBehalfOf(process.get());
       if (!answer && answer.error().code == Code::kOvertaken && process->HasLeft()) co_return Interrupted();
       if (!answer && lease_.WasRefused(holder, answer.error())) continue;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/env/one_shot.h"
 #include "proto/many_names.pb.h"
 #include "proto/name_leases.pb.h"
 
@@ -13,12 +14,6 @@ namespace {
 
 // The kernel holds back a call on an inode until the one before it has been answered.
 constexpr Nanos kQueuedCallsFor = 100ms;
-
-bool IsOpen(const Node& node) {
-  const Activity* const active = node.active.get();
-  return active != nullptr &&
-         (active->handles > 0 || active->opening > 0 || active->session || active->kept_by || !active->locks.empty());
-}
 
 }  // namespace
 
@@ -37,14 +32,113 @@ bool LostNames::Apply(const proto::NameRecall& recall, uint64_t revision, const 
     return recalled.name.empty() ? name.parent != recalled.parent : name != recalled;
   });
   if (recall.pruned() && parent && !names.empty() && !PICKET_MUTANT(mount_keeps_pruned)) {
-    node->pruned = std::make_unique<Node::Pruned>(parent, names.back().name);
-    nodes_.DropName(*parent, names.back().name);
+    nodes_.NotePruned(parent, names.back().name, *node);
+    env_.Spawn(FindOutIfUsed(node));
     return false;
   }
-  if (node->is_directory()) answers_.RightsChanged(revision);
-  Drop(node, names, pending);
+  if (node->is_directory()) {
+    answers_.RightsChanged(revision);
+    node->removed = !recall.moved();
+  }
+  if (recall.moved() && !PICKET_MUTANT(mount_follows_moves)) {
+    Follow(node, names, pending);
+  } else {
+    Drop(node, names, pending);
+  }
   return std::ranges::count(names, recalled) > 0;
 }
+
+// Programs such as git look their working directory up by its path, so one that is in use must be found.
+Task<> LostNames::FindOutIfUsed(NodeRef pruned) {
+  co_await env_.Sleep(kPruneStep);
+  if (!pruned->pruned || !kernel_.Prune(pruned->id)) co_return;
+  co_await env_.Sleep(kPruneStep);
+  if (pruned->pruned) pruned->pruned->in_use = true;
+}
+
+void LostNames::TakeNames(Node& node, const std::vector<Node::Name>& names) {
+  for (const Node::Name& name : names) {
+    if (const auto parent = nodes_.Get(name.parent)) nodes_.DropName(**parent, name.name);
+    node.lost_name = std::make_unique<Node::Name>(name);
+  }
+}
+
+// ---- directories that have moved -------------------------------------------------------------------
+
+void LostNames::Follow(const NodeRef& directory, const std::vector<Node::Name>& names, const Pending& pending) {
+  Move& move = moves_[directory->id];
+  move.old_names.insert(move.old_names.end(), names.begin(), names.end());
+  move.pending.push_back(pending);
+  ++move.recalls;
+  ++*pending;
+  TakeNames(*directory, names);
+  directory->moving = true;
+  if (move.recalls == 1) env_.Spawn(RunMove(directory));
+}
+
+Task<> LostNames::RunMove(NodeRef directory) {
+  using enum DirectoryMover::Outcome;
+  Move& move = moves_.at(directory->id);
+  const Mono begun = env_.Now();
+  const ScopedTimer late(env_, kInvalidateAfter, [this, directory] { InvalidateUnmoved(directory); });
+  auto outcome = kBusy;
+  for (size_t settled = 0; outcome == kBusy && env_.Now() < begun + kLongestMove;) {
+    const uint64_t recalls = move.recalls;
+    outcome = co_await mover_.Move(directory);
+    // A lookup of the old name may have been answered before the recall, and move it back when its thread runs.
+    if ((outcome == kMoved || outcome == kInLimbo) && settled < move.old_names.size()) {
+      while (settled < move.old_names.size()) co_await AwaitLookupsIn(move.old_names[settled++].parent);
+      if (recalls == move.recalls) outcome = co_await mover_.MoveAgain(directory);
+    }
+    if (recalls != move.recalls) {
+      outcome = kBusy;
+    } else if (outcome == kBusy || outcome == kInLimboForNow) {
+      if (std::exchange(outcome, kBusy) == kInLimboForNow) EndPending(move);
+      co_await env_.Sleep(std::clamp<Nanos>((env_.Now() - begun) / 4, 1ms, kRetryDelay));
+    }
+  }
+  directory->moving = false;
+  const NodeId parent = directory->names.empty() ? 0 : directory->names.back().parent;
+  const auto is_elsewhere = [parent](const Node::Name& old) { return old.parent != parent; };
+  if (outcome != kGone && std::ranges::any_of(move.old_names, is_elsewhere)) ++changed_parents_;
+  if (outcome == kInLimbo) {
+    Drop(directory, std::vector(directory->names), std::make_shared<size_t>());
+  } else if (outcome != kMoved) {
+    InvalidateUnmoved(directory);
+  }
+  EndPending(move);
+  moves_.erase(directory->id);
+}
+
+Task<> LostNames::AwaitMoves(Mono end) {
+  while (HasMoves() && env_.Now() < end) co_await news_.WaitFor(end - env_.Now());
+}
+
+// An invalidation takes the directory's lock, even for a name that no entry has.
+Task<> LostNames::AwaitLookupsIn(NodeId directory) {
+  const auto done = std::make_shared<OneShot<>>(env_);
+  kernel_.InvalidateEntry(directory, "\xff", [done] { done->Set(); });
+  co_await done->Wait();
+}
+
+void LostNames::InvalidateUnmoved(const NodeRef& directory) {
+  Move& move = moves_.at(directory->id);
+  directory->moving = false;
+  std::vector<Node::Name> names = directory->names;
+  for (const Node::Name& name : move.old_names) {
+    const auto parent = nodes_.Get(name.parent);
+    if (parent && !nodes_.Child(**parent, name.name)) names.push_back(name);
+  }
+  Drop(directory, names, move.pending.empty() ? std::make_shared<size_t>() : move.pending.back());
+  EndPending(move);
+}
+
+void LostNames::EndPending(Move& move) {
+  for (const Pending& pending : std::exchange(move.pending, {})) --*pending;
+  news_.NotifyAll();
+}
+
+// ---- invalidations ---------------------------------------------------------------------------------
 
 std::vector<NodeRef> LostNames::DirectoriesBelow(const Node& top) const {
   std::vector<NodeRef> found;
@@ -78,11 +172,8 @@ void LostNames::Drop(const NodeRef& node, const std::vector<Node::Name>& names, 
   if (!PICKET_MUTANT(mount_invalidates_below)) {
     for (const NodeRef& below : DirectoriesBelow(*node)) invalidate(below->names.back(), node);
   }
-  for (const Node::Name& name : names) {
-    if (const auto parent = nodes_.Get(name.parent)) nodes_.DropName(**parent, name.name);
-    node->lost_name = std::make_unique<Node::Name>(name);
-    invalidate(name, nullptr);
-  }
+  TakeNames(*node, names);
+  for (const Node::Name& name : names) invalidate(name, nullptr);
 }
 
 void LostNames::Delivered(const NodeRef& node) {
@@ -95,32 +186,38 @@ void LostNames::Delivered(const NodeRef& node) {
   });
 }
 
-Task<> LostNames::AwaitOwnInvalidation(NodeRef directory) {
-  const Mono end = env_.Now() + kLongestInvalidation;
-  while (directory->own_invalidations > 0 && env_.Now() < end) co_await news_.WaitFor(end - env_.Now());
-}
-
 void LostNames::Renamed(const NodeRef& node) {
-  if (!node->is_directory() || node->owned || nodes_.HasPath(*node)) return;
+  if (!node->is_directory() || node->owned) return;
+  mover_.NoteOwnRename();
+  if (nodes_.HasPath(*node)) return;
   Drop(node, {}, std::make_shared<size_t>());
   Delivered(node);
 }
 
-Task<> LostNames::AwaitInvalidations(Pending pending, Mono end) {
+Task<> LostNames::AwaitNone(NodeRef directory, uint32_t Node::* invalidations) {
+  const Mono end = env_.Now() + kLongestInvalidation;
+  while ((*directory).*invalidations > 0 && env_.Now() < end) co_await news_.WaitFor(end - env_.Now());
+}
+
+Task<> LostNames::AwaitKernel(Pending pending, Mono end) {
   const Mono latest = env_.Now() + kLongestProgress;
-  for (size_t before = SIZE_MAX; *pending > 0 && (env_.Now() < end || (*pending < before && env_.Now() < latest));) {
+  const auto advances = [&](size_t before) {
+    const bool call_waits = !waiting_.empty() && *waiting_.begin() + kProgressPeriod <= env_.Now();
+    return *pending < before || (!moves_.empty() && !call_waits);
+  };
+  for (size_t before = SIZE_MAX; *pending > 0 && (env_.Now() < end || (env_.Now() < latest && advances(before)));) {
     before = *pending;
     const Mono next = env_.Now() < end ? std::min(end, env_.Now() + kProgressPeriod) : env_.Now() + kProgressPeriod;
     while (*pending > 0 && env_.Now() < next) co_await news_.WaitFor(next - env_.Now());
   }
 }
 
-Task<> LostNames::AwaitInvalidationsBelow(NodeRef directory) {
-  const Mono end = env_.Now() + kLongestInvalidation;
-  while (directory->invalidations_below > 0 && env_.Now() < end) co_await news_.WaitFor(end - env_.Now());
-}
-
 // ---- after promises were lost ----------------------------------------------------------------------
+
+void LostNames::Lose(const NodeRef& node, const std::vector<Node::Name>& names, bool follows) {
+  const auto pending = std::make_shared<size_t>();
+  follows && node->is_directory() && !node->in_snapshot() ? Follow(node, names, pending) : Drop(node, names, pending);
+}
 
 Task<std::vector<NodeRef>> LostNames::Check(std::vector<NodeRef> nodes, proto::NameHolder holder) {
   std::vector<NodeRef> lost;
@@ -128,7 +225,7 @@ Task<std::vector<NodeRef>> LostNames::Check(std::vector<NodeRef> nodes, proto::N
     std::map<std::string, std::vector<Claim>> by_user;
     for (size_t count = 0; count < kNamesPerRequest && next < nodes.size(); ++next) {
       const NodeRef& node = nodes[next];
-      if (node->names.empty() && !nodes_.HasPath(*node)) Drop(node, {}, std::make_shared<size_t>());
+      if (node->names.empty() && !nodes_.HasPath(*node)) Lose(node, {}, holder.id() != 0);
       for (const Node::Name& name : node->names) {
         const auto parent = nodes_.Get(name.parent);
         if (!parent || node->in_snapshot()) continue;
@@ -161,28 +258,19 @@ Task<size_t> LostNames::CheckSome(UserRef user, std::span<const Claim> claims, p
   for (const uint64_t last = last_removal_; !own_removals_.empty() && *own_removals_.begin() <= last;) {
     co_await news_.Wait();
   }
-  const auto pending = std::make_shared<size_t>();
   for (size_t i = 0; i < claims.size(); ++i) {
     const Claim& claim = claims[i];
     const bool answered = answer && std::cmp_less(i, answer->outcomes_size());
     const proto::NameOutcome* const outcome = answered ? &answer->outcomes(static_cast<int>(i)) : nullptr;
     if (i > 0 && outcome != nullptr && !outcome->has_status() && !outcome->has_error()) co_return i;
     const bool holds = outcome != nullptr && outcome->status().inode() == claim.node->key.first;
-    if (!holds && claim.node->names.empty() && !nodes_.HasPath(*claim.node)) Drop(claim.node, {}, pending);
+    if (!holds && claim.node->names.empty() && !nodes_.HasPath(*claim.node)) Lose(claim.node, {}, holder.id() != 0);
     if (holds || std::ranges::count(claim.node->names, claim.name) == 0) continue;
     if (const auto parent = nodes_.Get(claim.name.parent)) ++(*parent)->entry_changes;
-    Drop(claim.node, {claim.name}, pending);
+    Lose(claim.node, {claim.name}, holder.id() != 0);
     lost->push_back(claim.node);
   }
   co_return claims.size();
-}
-
-bool LostNames::IsAtOrBelow(NodeRef node, const std::set<NodeId>& tops) const {
-  for (size_t steps = 0; node && steps < nodes_.size(); ++steps) {
-    if (tops.contains(node->id)) return true;
-    node = node->names.empty() ? nullptr : nodes_.Get(node->names.back().parent).value_or(nullptr);
-  }
-  return false;
 }
 
 bool LostNames::RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono now) {
@@ -195,10 +283,13 @@ bool LostNames::RetireMisdirected(const std::vector<NodeRef>& used, const std::v
     directory = directory || node->is_directory();
   }
   std::vector<NodeRef> misdirected = used;
-  if (!symlink) std::erase_if(misdirected, [&](const NodeRef& node) { return !IsAtOrBelow(node, tops); });
+  const auto is_top = [&tops](const Node& node) { return tops.contains(node.id); };
+  if (!symlink) {
+    std::erase_if(misdirected, [&](const NodeRef& node) { return nodes_.FindAtOrAbove(*node, is_top) == nullptr; });
+  }
   for (const NodeRef& node : misdirected) {
     node->misdirected_until = now + kQueuedCallsFor;
-    if (IsOpen(*node) || PICKET_MUTANT(mount_retires_misdirected)) continue;
+    if (node->in_use() || node->holds_something() || PICKET_MUTANT(mount_retires_misdirected)) continue;
     node->misdirected_until = Mono::max();
     for (const Node::Name& name : node->names) kernel_.InvalidateEntry(name.parent, name.name, nullptr);
     nodes_.Retire(*node);

@@ -23,7 +23,7 @@ void NameLease::Start(uint64_t root) {
   Restart();
 }
 
-Task<> NameLease::Stop() {
+Task<Status> NameLease::Stop() {
   proto::NameLeaseRequest request;
   request.set_holder(promises_.holder());
   request.set_sequence(++sequence_);
@@ -33,11 +33,12 @@ Task<> NameLease::Stop() {
   until_ = Mono();
   promises_.SetHolder(0);
   news_.NotifyAll();
-  if (request.holder() == 0) co_return;
+  if (request.holder() == 0) co_return Status();
   // Otherwise the next change would wait for the lease.
   const Client client = attachment_.As(nullptr);
-  std::ignore =
+  const auto ended =
       co_await client->master().Read<proto::NameLeaseResponse>(proto::NAME_LEASE, request, env_.Now() + kStopTimeout);
+  co_return ended ? Status() : Fail(ended.error());
 }
 
 // ---- using names -----------------------------------------------------------------------------------
@@ -54,6 +55,7 @@ bool NameLease::Use() {
 }
 
 Task<bool> NameLease::Obtain() {
+  const LostNames::Waiting waiting = Waits();
   while (!Use()) {
     const Nanos left = asked_ + kLongestWait - env_.Now();
     if (promises_.holder() == 0 || !Wanted() || left <= 0ns) co_return false;
@@ -72,8 +74,9 @@ void NameLease::Deliver(std::span<Entry* const> entries, const std::function<voi
     NodeRef node = entry->node != 0 ? nodes_.Get(entry->node).value_or(nullptr) : nullptr;
     if (!node || node->naming != entry->naming || !IsHeld(node->named_under) || now >= until_) continue;
     const bool brief = node->named_under->period != 0;
-    const Nanos time =
-        brief || now < deaf_until_ ? 0ns : std::max<Nanos>(std::min(end, node->name_valid_until) - now, 0ns);
+    const Nanos time = brief || now < std::max(deaf_until_, uncached_until_)
+                           ? 0ns
+                           : std::max<Nanos>(std::min(end, node->name_valid_until) - now, 0ns);
     entry->valid_for = std::max(entry->valid_for, time);
     given.emplace_back(node, node->named_under, time);
   }
@@ -107,10 +110,30 @@ Task<> NameLease::Carry(NodeRef node) {
 
 Task<Status> NameLease::Admit(std::optional<Mono> by_path, NodeRef subject) {
   if (!by_path) co_return Status();
-  while (checking_) co_await news_.Wait();
-  const Mono doubted = std::max(misdirected_until_, subject ? subject->misdirected_until : Mono());
-  if (*by_path >= doubted || PICKET_MUTANT(mount_refuses_misdirected)) co_return Status();
+  while (true) {
+    while (checking_) co_await news_.Wait();
+    const Mono doubted = std::max(misdirected_until_, subject ? subject->misdirected_until : Mono());
+    if (*by_path < doubted && !PICKET_MUTANT(mount_refuses_misdirected)) co_return Misdirected();
+    if (catching_up_until_ <= env_.Now()) break;
+    co_await news_.WaitFor(catching_up_until_ - env_.Now());
+  }
+  EndCatchUp();
+  co_return Status();
+}
+
+// Refusing the lookup would not do: the kernel would drop that name, and ask for it again in the same directory.
+Task<Status> NameLease::AdmitAct(const Caller& caller, NodeRef subject) {
+  PICKET_CO_TRY(co_await Admit(caller.by_path, std::move(subject)));
+  if (!caller.by_path || PICKET_MUTANT(mount_refuses_misplaced)) co_return Status();
+  const auto thread = misplaced_threads_.find(caller.pid);
+  const bool has_looked_up = thread != misplaced_threads_.end() && *caller.by_path < thread->second;
+  if (!has_looked_up && *caller.by_path >= misplaced_until_) co_return Status();
+  if (caller.pid != kHiddenProcess) misplaced_threads_.erase(caller.pid);
   co_return Misdirected();
+}
+
+void NameLease::LookupEnded(uint32_t pid, Mono begun) {
+  if (begun < misplaced_until_) misplaced_threads_[pid] = env_.Now() + kRestOfCall;
 }
 
 uint64_t NameLease::Stamp(const Caller& caller, proto::Caller* sent) const {
@@ -138,6 +161,7 @@ void NameLease::Lose(uint64_t holder) {
   promises_.SetHolder(0);
   until_ = Mono();
   checking_ = true;
+  if (catching_up_until_ == Mono()) changed_parents_ = lost_.changed_parents();
   Restart();
   news_.NotifyAll();
 }
@@ -151,6 +175,8 @@ Task<> NameLease::CheckUsedNames() {
   if (PICKET_MUTANT(mount_doubts_unconfirmed)) lost.clear();
   for (NodeRef& node : co_await lost_.Check(used, {})) lost.push_back(std::move(node));
   if (!lost.empty() && lost_.RetireMisdirected(used, lost, env_.Now())) misdirected_until_ = env_.Now();
+  has_lost_directory_ = has_lost_directory_ || std::ranges::any_of(lost, &Node::is_directory);
+  if (env_.Now() >= paused_until_) catching_up_until_ = env_.Now() + kLongestCatchUp;
   checking_ = false;
   news_.NotifyAll();
 }
@@ -166,6 +192,23 @@ Task<> NameLease::PresentDirectories() {
     co_await lost_.Check(nodes_.Select([](const Node& node) { return node.is_directory(); }), holder);
   }
   presenting_ = false;
+}
+
+Task<> NameLease::CatchUp() {
+  if (presenting_) co_return co_await PresentDirectories();
+  co_await PresentDirectories();
+  co_await lost_.AwaitMoves(catching_up_until_);
+  if (promises_.holder() != 0) EndCatchUp();
+}
+
+// A call that waits may hold the lock that a move needs. It gets ESTALE, and so does the kernel's second attempt.
+void NameLease::EndCatchUp() {
+  if (std::exchange(catching_up_until_, Mono()) == Mono()) return;
+  if (std::exchange(has_lost_directory_, false) || lost_.HasMoves() || lost_.changed_parents() != changed_parents_) {
+    misplaced_until_ = env_.Now() + (lost_.HasMoves() ? kRestOfCall : 0ns);
+    std::erase_if(misplaced_threads_, [this](const auto& thread) { return thread.second < env_.Now(); });
+  }
+  news_.NotifyAll();
 }
 
 // ---- the poll --------------------------------------------------------------------------------------
@@ -195,12 +238,13 @@ Task<> NameLease::Register(uint64_t turn) {
   if (!response || response->holder() == 0) {
     // A master of release 0.5.0 or older gives none.
     paused_until_ = env_.Now() + kPauseWithoutHolder;
+    EndCatchUp();
     co_return;
   }
   promises_.SetHolder(response->holder());
   answers_.RightsChanged(0);
   Renew(*response, sent, wanted);
-  env_.Spawn(PresentDirectories());
+  env_.Spawn(CatchUp());
 }
 
 Task<> NameLease::Poll(uint64_t turn) {
@@ -238,19 +282,23 @@ Task<> NameLease::Poll(uint64_t turn) {
   unconfirmed_.clear();
   for (const proto::NameRecall& recall : response->recalls()) {
     NodeRef named = recall.pruned() ? nullptr : nodes_.OfInode(recall.inode());
+    // The invalidation of a file's expired name is not awaited. It may wait for a listing that waits for this recall.
+    const bool has_expired =
+        named && !named->is_directory() && named->kernel_until <= env_.Now() && !options_.cache_names;
     if (named && named->used_until > sent) unconfirmed_.push_back(std::move(named));
     const PromiseRef promise = promises_.Recall(recall.directory(), recall.name());
-    if (!lost_.Apply(recall, response->revision(), pending) && promise)
+    if (!lost_.Apply(recall, response->revision(), has_expired ? std::make_shared<size_t>() : pending) && promise)
       expired = std::max(expired, promise->kernel_until);
   }
   if (response->moves_lost()) env_.Spawn(PresentDirectories());
   ApplyNotices(*response);
   Renew(*response, sent, wanted);
   // The next poll confirms the recalls (I1086). An invalidation may wait for a change that waits for another mount.
-  if (!wanted || PICKET_MUTANT(mount_confirms_when_unused)) co_return;
+  const bool awaited = wanted || std::ranges::any_of(response->recalls(), &proto::NameRecall::moved);
+  if (!awaited || PICKET_MUTANT(mount_confirms_when_unused)) co_return;
   const Mono heard = env_.Now();
-  deaf_until_ = used_until_;
-  co_await lost_.AwaitInvalidations(pending, std::max(used_until_, heard + kKernelSlack));
+  if (!PICKET_MUTANT(mount_waits_do_not_add)) deaf_until_ = used_until_;
+  co_await lost_.AwaitKernel(pending, std::max(used_until_, heard + kKernelSlack));
   if (expired > env_.Now()) co_await env_.Sleep(expired - env_.Now());
   deaf_until_ = env_.Now() + std::min(env_.Now() - heard, kRoundTrip);
 }
@@ -279,6 +327,7 @@ void NameLease::Renew(const proto::NameLeaseResponse& response, Mono sent, bool 
   const auto shortened = [](Nanos time) { return time - time / 100; };
   cursor_ = response.cursor();
   answered_ = sent;
+  uncached_until_ = env_.Now() + Milliseconds(response.uncached_ms());
   noticed_ = std::min(sent + shortened(Milliseconds(response.held_ms())), env_.Now());
   asked_ = env_.Now();
   if (wanted && response.lease_ms() == 0) {

@@ -2,7 +2,8 @@
 //
 // One long poll renews it, brings the master's recalls and notices, and confirms the recalls of the poll before. A
 // mount that uses no name returns the lease, and keeps its promises. If the master forgets the holder, calls that the
-// kernel has directed by a path wait until the names that were used last have been checked.
+// kernel has directed by a path wait until the names that were used last have been checked, and the kernel has
+// moved the directories that it should.
 #pragma once
 
 #include <functional>
@@ -23,19 +24,20 @@ class NameLease {
   static constexpr Nanos kKernelSlack = 30ms;  // it counts in ticks
 
   NameLease(Env& env, KernelCache& kernel, const Options& options, Attachment& attachment, NodeTable& nodes,
-            KnownAnswers& answers, LostNames& lost)
+            KnownAnswers& answers, Promises& promises, LostNames& lost)
       : env_(env),
         kernel_(kernel),
         options_(options),
         attachment_(attachment),
         nodes_(nodes),
         answers_(answers),
+        promises_(promises),
         lost_(lost) {}
 
   // `root` is the inode of the mount's root.
   void Start(uint64_t root);
   // REQUIRES: the kernel no longer uses the mount.
-  Task<> Stop();
+  Task<Status> Stop();
 
   // Whether a cached name may be used now (I481). It counts as a use, which keeps the lease.
   bool Use();
@@ -54,8 +56,14 @@ class NameLease {
   // For each request of a call. ESTALE if an outdated name may have led the kernel to `subject`, which may be null, or
   // to any other node of the call (I1087). Nothing may wait between this and Stamp.
   Task<Status> Admit(std::optional<Mono> by_path, NodeRef subject);
+  // The same for an open or a change. ESTALE also if its thread may have followed ".." to an old parent (I1103).
+  Task<Status> AdmitAct(const Caller& caller, NodeRef subject);
+  // The thread's lookup, which began at that time, is about to be answered.
+  void LookupEnded(uint32_t pid, Mono begun);
   // Completes the holder of a request, and returns its ID. The request may have a period.
   uint64_t Stamp(const Caller& caller, proto::Caller* sent) const;
+  // To be kept while that request is out.
+  LostNames::Waiting Waits() const { return LostNames::Waiting(lost_); }
   // Whether the master has refused a request with that stamp for its holder. The request is then to be repeated.
   bool WasRefused(uint64_t holder, const Error& error);
   // Gives up a holder under which a change may yet be made that this mount would not learn of.
@@ -71,6 +79,8 @@ class NameLease {
   static constexpr Nanos kLongestWait = 1s;  // for a renewal
   static constexpr Nanos kPauseAfterRefusal = 1s;
   static constexpr Nanos kPauseWithoutHolder = 10s;
+  static constexpr Nanos kLongestCatchUp = 1s;
+  static constexpr Nanos kRestOfCall = 200ms;  // from a lookup to the open or change of the same system call
 
   uint64_t Period() const { return 1 + static_cast<uint64_t>((env_.Now() - started_) / kPeriod); }
   bool Wanted() const;
@@ -82,6 +92,8 @@ class NameLease {
   Task<> Poll(uint64_t turn);
   Task<> CheckUsedNames();
   Task<> PresentDirectories();
+  Task<> CatchUp();
+  void EndCatchUp();
   void ApplyNotices(const proto::NameLeaseResponse& response);
   void Renew(const proto::NameLeaseResponse& response, Mono sent, bool wanted);
 
@@ -91,8 +103,8 @@ class NameLease {
   Attachment& attachment_;
   NodeTable& nodes_;
   KnownAnswers& answers_;
+  Promises& promises_;
   LostNames& lost_;
-  Promises promises_;
   std::vector<NodeRef> unconfirmed_;  // in use when the last response recalled their names
   const Mono started_ = env_.Now();
   uint64_t root_ = 0;
@@ -106,12 +118,18 @@ class NameLease {
   Mono until_;  // the end of the lease
   Mono noticed_;
   Mono last_use_;
-  Mono asked_;              // for the lease, last
-  Mono answered_;           // when the last poll that has had an answer was sent
-  Mono paused_until_;       // it does not ask for a lease, or for a holder
-  Mono used_until_;         // the kernel may use a name until then
-  Mono deaf_until_;         // it may not hear of a recall until then, so the kernel gets no time for names
-  Mono misdirected_until_;  // a call that has begun earlier may have come by an outdated name
+  Mono asked_;                       // for the lease, last
+  Mono answered_;                    // when the last poll that has had an answer was sent
+  Mono paused_until_;                // it does not ask for a lease, or for a holder
+  Mono used_until_;                  // the kernel may use a name until then
+  Mono deaf_until_;                  // it may not hear of a recall until then, so the kernel gets no time for names
+  Mono uncached_until_;              // the same, because further waits for the kernel would cost the mount its promises
+  Mono misdirected_until_;           // a call that has begun earlier may have come by an outdated name
+  Mono catching_up_until_;           // calls wait for CatchUp, at most until then
+  bool has_lost_directory_ = false;  // as CheckUsedNames has found
+  uint64_t changed_parents_ = 0;     // LostNames' count when the holder was lost
+  Mono misplaced_until_;             // a call that has begun earlier may have come by an outdated ".."
+  std::map<uint32_t, Mono> misplaced_threads_;  // that have made such a lookup, and until when that counts
   Signal news_{env_};
 };
 

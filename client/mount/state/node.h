@@ -136,6 +136,7 @@ struct Node {
   struct Pruned {
     std::shared_ptr<Node> parent;
     std::string name;
+    bool in_use = false;  // the kernel has kept it although it was asked not to
   };
   // The inode, and the revision of its snapshot: 0 for the present, kSnapshotList for a directory's ".snapshot".
   using Key = std::pair<uint64_t, uint64_t>;
@@ -150,7 +151,7 @@ struct Node {
   uint64_t entry_changes = 0;  // of a directory: counts the known changes of its entries
   Mono listed;                 // when the master was last asked for a page of it
   uint32_t asked_lookups = 0;  // since then
-  // An implicit directory that has gone with its last object is addressed by its path, and made again for a new entry.
+  // An implicit directory that has gone with its last object is addressed by its path, and made again for a change.
   std::unique_ptr<Pruned> pruned;
   std::list<NodeId>::iterator use;
 
@@ -165,6 +166,7 @@ struct Node {
   Mono misdirected_until;            // calls that have begun earlier fail; the maximum: the node is retired
   uint32_t invalidations_below = 0;  // of a moved directory, that have not returned
   uint32_t own_invalidations = 0;    // the same for the name of a directory below it
+  bool moving = false;               // the kernel is about to learn the directory's new place
 
   proto::FileStatus status;
   Mono valid_until;                      // of `status`
@@ -178,7 +180,7 @@ struct Node {
   uint64_t dropped_writes = 0;           // those of them before the last invalidation
   uint64_t content_changes = 0;          // read-ahead from before a change is void
   uint64_t locations_from = 0;           // chunk locations from an earlier revision are void
-  bool removed = false;                  // this mount has removed its last name
+  bool removed = false;                  // this mount has removed its last name, or anybody the directory
   int removals = 0;                      // calls in progress that may do so
 
   // This mount is the sole writer of the node's volume, so what it knows stays true (I1008).
@@ -198,6 +200,8 @@ struct Node {
   uint32_t name_count() const { return is_directory() ? 1 : std::max(status.link_count(), 1U); }
   Session* session() const { return active ? active->session.get() : nullptr; }
   bool kept() const { return active && active->kept_by; }
+  bool in_use() const { return active && (active->handles > 0 || active->opening > 0 || active->session); }
+  bool holds_something() const { return active && (active->session || active->kept_by || !active->locks.empty()); }
   bool written_elsewhere() const { return !owned && status.open() && status.generation() != own_generation; }
   uint64_t length() const;
   ContentVersion content() const;

@@ -59,17 +59,22 @@ NodeRef NodeTable::RecentChild(const Node& parent, const std::string& name) cons
   return valid && latest.parent == parent.id && latest.name == name ? node : nullptr;
 }
 
-bool NodeTable::HasPath(const Node& node) const {
-  const Node* at = &node;
-  for (size_t steps = 0; at != nullptr && steps < nodes_.size(); ++steps) {
-    if (at->id == kRootNode) return true;
-    if (at->pruned) {
-      at = at->pruned->parent.get();
-    } else {
-      at = at->names.empty() ? nullptr : Find(at->names.back().parent).get();
-    }
+NodeRef NodeTable::PrunedChild(const Node& parent, const std::string& name) const {
+  if (pruned_.empty()) return nullptr;
+  const auto it = pruned_.find({parent.id, name});
+  return it == pruned_.end() ? nullptr : Find(it->second);
+}
+
+void NodeTable::NotePruned(const NodeRef& parent, const std::string& name, Node& node) {
+  node.pruned = std::make_unique<Node::Pruned>(parent, name);
+  pruned_[{parent->id, name}] = node.id;
+  DropName(*parent, name);
+}
+
+void NodeTable::ForgetPruned(const Node& node) {
+  if (node.pruned && PrunedChild(*node.pruned->parent, node.pruned->name).get() == &node) {
+    pruned_.erase({node.pruned->parent->id, node.pruned->name});
   }
-  return false;
 }
 
 Node::Key NodeTable::KeyOf(const Node& parent, const std::string& name, const proto::FileStatus& status) {
@@ -93,6 +98,12 @@ NodeRef NodeTable::Enter(const NodeRef& parent, const std::string& name, proto::
   const Node::Key key = KeyOf(*parent, name, status);
   const auto known = by_key_.find(key);
   NodeRef node = known == by_key_.end() ? nullptr : Find(known->second);
+  if (!node && key.second == 0 && status.type() == proto::DIRECTORY && (node = PrunedChild(*parent, name))) {
+    Retire(*node);
+    node->pruned.reset();
+    node->key = key;
+    by_key_[key] = node->id;
+  }
   if (node) {
     if (!node->owned || env_.Now() >= node->valid_until) Update(*node, std::move(status), asked);
     node->removed = node->kept();
@@ -244,6 +255,7 @@ void NodeTable::DropName(Node& parent, const std::string& name) {
 void NodeTable::Retire(Node& node) {
   const auto it = by_key_.find(node.key);
   if (it != by_key_.end() && it->second == node.id) by_key_.erase(it);
+  ForgetPruned(node);
   node.named_under.reset();
   for (const Node::Name& name : std::exchange(node.names, {})) {
     const NodeRef parent = Find(name.parent);
@@ -305,7 +317,7 @@ NodeTable::Use::Use(NodeTable& table, NodeRef node) : table_(table), node_(std::
 NodeTable::Use::~Use() {
   if (!node_) return;
   Activity& active = *node_->active;
-  if (--active.users > 0 || active.session || active.kept_by || !active.locks.empty()) return;
+  if (--active.users > 0 || node_->holds_something()) return;
   node_->active.reset();
   table_.active_.erase(node_->id);
   table_.Collect(node_);

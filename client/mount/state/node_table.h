@@ -33,8 +33,23 @@ class NodeTable {
   // The same, if that name is promised, and the master has allowed its lookup within the cache's timeout.
   NodeRef RecentChild(const Node& parent, const std::string& name) const;
 
-  // Whether known names lead to it from the root.
-  bool HasPath(const Node& node) const;
+  // The directory that had this name until it was pruned, or null.
+  NodeRef PrunedChild(const Node& parent, const std::string& name) const;
+
+  // The first that is `wanted` among the node and the directories above it, as far as names are known. Null: none.
+  template <class Wanted>
+  const Node* FindAtOrAbove(const Node& node, Wanted wanted) const {
+    const Node* at = &node;
+    for (size_t steps = 0; at != nullptr && steps < nodes_.size(); ++steps) {  // outdated names can form a cycle
+      if (wanted(*at)) return at;
+      at = at->pruned ? at->pruned->parent.get() : at->names.empty() ? nullptr : Find(at->names.back().parent).get();
+    }
+    return nullptr;
+  }
+  // Whether known names lead to it from the root, or from a directory that is moving.
+  bool HasPath(const Node& node) const {
+    return FindAtOrAbove(node, [](const Node& at) { return at.id == kRootNode || at.moving; }) != nullptr;
+  }
 
   // The node of a directory entry whose status was asked for at `asked`. It counts one lookup.
   NodeRef Enter(const NodeRef& parent, const std::string& name, proto::FileStatus status, Mono asked);
@@ -59,6 +74,8 @@ class NodeTable {
 
   void AddName(Node& parent, const std::string& name, Node& node);
   void DropName(Node& parent, const std::string& name);
+  // The implicit directory has gone. Its node will stand for the next directory of that name.
+  void NotePruned(const NodeRef& parent, const std::string& name, Node& node);
   // Later lookups of its inode get a new node.
   void Retire(Node& node);
 
@@ -94,6 +111,7 @@ class NodeTable {
   Mono ValidUntil(const Node& node, Mono asked) const;
   Entry Report(Node& node) const;
   NodeRef Add(const Node::Key& key, proto::FileStatus status);
+  void ForgetPruned(const Node& node);
   std::list<NodeId>& ByUse(const Node& node) { return by_use_[node.is_directory() ? 1 : 0]; }
   void Touch(Node& node);
   void EvictOne();
@@ -113,7 +131,8 @@ class NodeTable {
   NodeId next_id_ = kRootNode;
   std::unordered_map<NodeId, NodeRef> nodes_;
   std::unordered_map<Node::Key, NodeId, KeyHash> by_key_;
-  std::array<std::list<NodeId>, 2> by_use_;  // files and directories, the latest last
+  std::map<std::pair<NodeId, std::string>, NodeId> pruned_;  // by their last names
+  std::array<std::list<NodeId>, 2> by_use_;                  // files and directories, the latest last
   std::map<NodeId, NodeRef> active_;
 };
 

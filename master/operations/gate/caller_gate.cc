@@ -18,6 +18,7 @@
 #include "proto/attachments.pb.h"
 #include "proto/gateways.pb.h"
 #include "proto/machines.pb.h"
+#include "proto/name_leases.pb.h"
 
 namespace picket {
 namespace {
@@ -48,7 +49,9 @@ bool HasScopedKey(const proto::Caller& caller) {
 // A host's attachment is its own, and serves all of its users.
 bool IsAboutOwnAttachment(const RpcRequest& request, const proto::Caller& client) {
   if (client.volume() != 0) return true;  // the attachment is the credential
-  if (request.method == proto::NAME_LEASE) return true;
+  if (request.method == proto::NAME_LEASE) {
+    return request.As<proto::NameLeaseRequest>().wish() != proto::NameLeaseRequest::LOCATE;
+  }
   // Without a grant, the right to take a volume is that of a user.
   if (request.method == proto::ATTACH && request.As<proto::AttachRequest>().has_volume()) {
     return request.As<proto::AttachRequest>().volume().granted();

@@ -7,6 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "master/metadata/store/keys.h"
+#include "master/operations/watch/name_places.h"
 #include "proto/name_leases.pb.h"
 
 namespace picket {
@@ -162,6 +163,11 @@ Task<Result<RpcReply>> NameLeaseService::Poll(RpcRequest raw) {
   const auto found = HolderOf(raw);
   if (!found) co_return Fail(found.error());
   const std::shared_ptr<Holder>& holder = *found;
+  if (request.wish() == proto::NameLeaseRequest::LOCATE) {
+    const auto place = LocateDirectory(names_, request, &leases_, holder.get());
+    if (!place) co_return Fail(place.error());
+    co_return RpcReply(place->SerializeAsString(), Payload());
+  }
   proto::NameLeaseResponse response;
   response.set_holder(holder->id);
   response.set_cursor(request.cursor());
@@ -218,9 +224,11 @@ proto::NameLeaseResponse NameLeaseService::Respond(Holder& holder, const proto::
     out->set_name(recall.name);
     out->set_inode(recall.inode.value);
     out->set_pruned(recall.pruned);
+    out->set_moved(recall.moved);
   }
   response.set_moves_lost(holder.moves_lost != 0);
   response.set_revision(store_.revision());
+  response.set_uncached_ms(static_cast<uint32_t>(holder.account->charges.WarnedFor(env_.Now()) / 1ms));
   holder.notices.AddTo(&response);
   if (response.rights_changed()) {
     leases_.SetRoot(holder, {});  // a directory above it may have moved

@@ -51,8 +51,9 @@ void NameLeases::Forget(Holder& holder) {
 
 void NameLeases::Lapse(Holder& holder) {
   ++lapses_;
-  if (PICKET_MUTANT(name_lapse_forgets)) return Return(holder);
-  Forget(holder);
+  if (!PICKET_MUTANT(name_lapse_forgets)) return Forget(holder);
+  EndWaits(holder, holder.cursor);
+  Return(holder);
 }
 
 void NameLeases::SetRoot(Holder& holder, std::vector<InodeId> root_and_above) {
@@ -99,7 +100,9 @@ void NameLeases::Prolong(Holder& holder, Mono limit) {
 void NameLeases::Return(Holder& holder) {
   holder.lease_end.reset();
   promises_.EraseRecalled(holder.id);
-  EndWaits(holder, holder.cursor);
+  const auto move = std::ranges::find_if(holder.waits, &Wait::for_move);
+  EndWaits(holder, move == holder.waits.end() ? holder.cursor : move->recall - 1);
+  WatchLapse(holder);
 }
 
 void NameLeases::Confirm(Holder& holder, uint64_t cursor, uint64_t first_period) {
@@ -127,8 +130,9 @@ void NameLeases::EndWaits(Holder& holder, uint64_t cursor) {
 }
 
 void NameLeases::WatchLapse(Holder& holder) {
-  if (holder.waits.empty() || !holder.lease_end) return;
-  holder.lapse.emplace(env_, *holder.lease_end - env_.Now(), [this, id = holder.id] {
+  if (holder.waits.empty()) return;
+  const Mono end = holder.lease_end.value_or(holder.waits.front().since + kLease);
+  holder.lapse.emplace(env_, end - env_.Now(), [this, id = holder.id] {
     if (const auto lapsed = Find(id)) Lapse(*lapsed);
   });
 }
@@ -189,6 +193,7 @@ void NameLeases::AddRecall(Holder& holder, Recall recall, NamePromises::Row* pro
 }
 
 void NameLeases::Break(Holder& holder, Recall recall) {
+  holder.hears_of_move = holder.hears_of_move || recall.moved;
   NamePromises::Row* const row = promises_.Find({recall.directory.value, recall.name, holder.id});
   const bool is_first = row != nullptr && row->second.recall == 0;
   if (is_first || holder.recalls.size() < kManyRecalls) AddRecall(holder, std::move(recall), row);
@@ -197,6 +202,7 @@ void NameLeases::Break(Holder& holder, Recall recall) {
 }
 
 void NameLeases::TellOfMove(Holder& holder, Recall recall) {
+  holder.hears_of_move = holder.hears_of_move || recall.moved;
   if (holder.recalls.size() < kManyRecalls) {
     AddRecall(holder, std::move(recall), nullptr);
   } else {
@@ -212,14 +218,20 @@ void NameLeases::AwaitRecalls(const Batch& batch, const std::set<uint64_t>& hold
   size_t awaited = 0;
   for (const uint64_t id : holders) {
     const std::shared_ptr<Holder> holder = Find(id);
-    if (!holder->lease_end) {
+    // The kernel answers getcwd(3) and follows ".." by itself, with or without a lease.
+    const bool for_move =
+        std::exchange(holder->hears_of_move, false) && !IsBanned(*holder) && !PICKET_MUTANT(name_move_waits);
+    if (!holder->lease_end && !for_move) {
       LimitBacklog(*holder);
-    } else if (*holder->lease_end <= now) {
+    } else if (holder->lease_end && *holder->lease_end <= now) {
       Lapse(*holder);
     } else {
       ++awaited;
-      holder->waits.push_back(
-          {.recall = holder->recalls.back().number, .since = now, .change = held_.next_id(), .charged = is_request});
+      holder->waits.push_back({.recall = holder->recalls.back().number,
+                               .since = now,
+                               .change = held_.next_id(),
+                               .charged = is_request,
+                               .for_move = for_move});
       if (!holder->lapse) WatchLapse(*holder);
     }
   }

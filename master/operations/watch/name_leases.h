@@ -3,6 +3,7 @@
 // I1021  A recalled promise stands until its holder has confirmed that, has returned its lease, or is forgotten.
 // I1023  A lease ends at most kLease after the oldest change that waits for it. If one waits then, its holder is
 //        forgotten. Nothing else forgets a holder whose lease is running.
+// I1100  The move of a directory also waits for a holder that has returned its lease, as if it had got one then.
 // All of it is only in memory. Runs on the master's executor.
 #pragma once
 
@@ -58,6 +59,7 @@ class NameLeases {
     std::string name = {};  // empty: the entries
     InodeId inode = {};     // what has lost its name
     bool pruned = false;
+    bool moved = false;  // a directory that has another name now
     uint64_t number = 0;
   };
   struct Wait {
@@ -65,6 +67,7 @@ class NameLeases {
     Mono since;
     HeldChanges::Id change = 0;  // 0: none
     bool charged = false;
+    bool for_move = false;  // returning the lease does not end it
   };
   struct Holder {
     explicit Holder(Env& env) : woken(env) {}
@@ -84,9 +87,10 @@ class NameLeases {
     uint64_t confirmed = 0;
     uint64_t urgent = 0;  // the latest that ends a poll
     uint64_t moves_lost = 0;
+    bool hears_of_move = false;  // in the batch that is about to be staged
     std::deque<Recall> recalls;
     std::deque<Wait> waits;
-    std::optional<ScopedTimer> lapse;  // at `lease_end`, while there are waits
+    std::optional<ScopedTimer> lapse;  // while there are waits: at the end of the lease, or of the first one's patience
     AttributeNotices notices;
     std::vector<InodeId> root_and_above;
 
@@ -130,9 +134,10 @@ class NameLeases {
   // ---- for a batch that is about to be staged
   // Recalls the holder's promise on what `recall` names. Afterwards the batch must be passed to AwaitRecalls.
   void Break(Holder& holder, Recall recall);
-  // Tells an unsure holder of a directory that has lost its name.
+  // Tells an unsure holder of a directory that has lost its name. If that has moved, AwaitRecalls must follow.
   void TellOfMove(Holder& holder, Recall recall);
-  // Holds the batch for each of these that has a running lease, and forgets those whose lease has run out.
+  // Holds the batch for each of these that has a running lease or hears of a move, and forgets those whose lease has
+  // run out.
   void AwaitRecalls(const Batch& batch, const std::set<uint64_t>& holders);
   // Starts to forget a holder that lets too much pile up. `holder` may be destroyed.
   void LimitBacklog(Holder& holder);

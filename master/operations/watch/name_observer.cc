@@ -1,6 +1,7 @@
 #include "master/operations/watch/name_observer.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -29,6 +30,13 @@ bool TakesRights(const record::Inode& before, const record::Inode& after) {
 
 bool ParseInode(std::string_view row, record::Inode* inode) {
   return inode->ParseFromArray(row.data(), static_cast<int>(row.size()));
+}
+
+bool StaysLinked(const Batch& batch, InodeId id) {
+  const auto rows = std::views::reverse(batch.rows());
+  const auto row = std::ranges::find(rows, keys::Inode(id), &Batch::Row::key);
+  record::Inode inode;
+  return row == rows.end() || (row->value && ParseInode(*row->value, &inode) && Namespace::IsLinked(inode));
 }
 
 void SortUnique(std::vector<uint64_t>* holders) {
@@ -94,6 +102,7 @@ void NameObserver::ObserveEntry(const std::string& key, Pass* pass) {
   const bool was_directory = before.type() == kDirectoryInode;
   NameLeases::Recall recall{.directory = directory, .inode = InodeId(before.inode())};
   recall.pruned = was_directory && WasPruned(pass->batch.events().bytes(), recall.inode);
+  recall.moved = was_directory && StaysLinked(pass->batch, recall.inode);
   if (was_directory) TellUnsure(recall, holders_, own, pass);
   for (size_t i = 0; i < holders_.size(); ++i) {
     if (i == of_entries) recall.name = name;
@@ -113,6 +122,7 @@ void NameObserver::TellUnsure(const NameLeases::Recall& move, const std::vector<
     const bool is_told = std::ranges::find(told, id) != told.end() && holder.recalls.size() < NameLeases::kManyRecalls;
     if (id == own || is_told || !may_know) continue;
     leases_.TellOfMove(holder, move);
+    if (move.moved) pass->recalled.insert(id);
     pass->notified.insert(id);
   }
 }

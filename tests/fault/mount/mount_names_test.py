@@ -1,4 +1,4 @@
-"""Cached names on a mount that has a PID namespace of its own, as in a container: its requests, and getcwd."""
+"""Cached names on a mount that has a PID namespace of its own, as in a container: its requests, getcwd and parents."""
 
 import os
 import pathlib
@@ -10,9 +10,10 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable
+from typing import Any
 
 from harness import PICKET, background, eventually
-from mount.mount_case import QUICK, Mount, MountTest, main, metrics
+from mount.mount_case import QUICK, Mount, MountTest, Program, as_user, main, metrics
 
 FILES = 200
 GIT = ("git", "-c", "user.name=test", "-c", "user.email=test@picket.invalid", "-c", "gc.auto=0")
@@ -109,15 +110,86 @@ class Names(MountTest):
             self.command(*GIT, "clone", "--template=", origin, there / "project")
             (there / "project/src/part0/lib/f0").write_text("a day's work")
             os.kill(here.pid, signal.SIGCONT)
-            if paused:
-                eventually(lambda shell=shell: shell.errno("os.getcwd()"), "the mount has caught up")
-            self.assertEqual(shell.errno("os.getcwd()"), "ENOENT")
-            self.assertNotEqual(shell("os.system('git checkout .')"), 0)
+            self.await_path(shell, here / f"old-{paused}/src/part0")
+            shell("open('lib/f0', 'w').write('experiment')")
+            self.assertEqual(shell("os.system('git checkout -q .')"), 0)
             self.assertEqual((there / "project/src/part0/lib/f0").read_text(), "a day's work")
-            self.assertEqual(shell("os.listdir('lib')"), ["f0"])
-            os.stat(here / f"old-{paused}/src/part0")
-            self.assertEqual(shell("os.getcwd()"), str(here / f"old-{paused}/src/part0"))
+            self.assertEqual((there / f"old-{paused}/src/part0/lib/f0").read_text(), "committed 0\n")
             shutil.rmtree(there / "project")
+
+    def await_path(self, shell: Program, path: pathlib.Path | None) -> None:
+        """getcwd sends the mount no request. A rename waits for the mount only for a limited time."""
+        def has_path() -> bool:
+            shell.start("os.getcwd()")
+            return bool(shell.outcome() == ({"value": str(path)} if path else {"errno": "ENOENT"}))
+        eventually(has_path, f"getcwd gives {path}")
+
+    def check_parents(self, here: Mount, **user: Any) -> None:
+        def run(*words: str) -> None:
+            self.cluster.ok(*(word.replace("@", self.root) for word in words))
+
+        run("mkdir", "-p", "@/old/top/inner", "@/new/er", f"{self.root}-outside")
+        run("touch", "@/who", "@/old/who", "@/new/er/who")
+        run("chmod", "777", "@/old", "@/new/er", "@/old/top/inner")
+        top, inner = self.program(here / "old/top", **user), self.program(here / "old/top/inner", **user)
+        run("mv", "@/old/top", "@/new/er/top")
+        self.await_path(inner, here / "new/er/top/inner")
+        top("os.unlink('../who')")
+        self.assertEqual(top(f"os.listdir('..'), os.listdir('{here / 'old'}')"), [["top"], ["who"]])
+
+        run("mv", "@/old", "@/new/er/top/old")
+        self.assertEqual(top("os.listdir('old')"), ["who"])
+        run("mv", "@/new", "@/newer")
+        self.await_path(top, here / "newer/er/top")
+
+        run("mv", "@/newer/er/top", f"{self.root}-outside/top")
+        for shell in inner, top:
+            self.await_path(shell, None)
+        for path in "../who", "../../who", "../../../who":
+            self.assertEqual(top.errno(f"os.unlink('{path}')"), "EIO")
+        inner("os.mkdir('made')")
+        self.assertEqual(inner("os.listdir('../inner')"), ["made"])
+
+        run("mv", f"{self.root}-outside/top", "@/back")
+        top(f"os.stat('{here / 'back'}')")
+        self.assertEqual(top("os.getcwd(), sorted(os.listdir('..'))"), [str(here / "back"), ["back", "newer", "who"]])
+
+    def test_the_parent_follows_a_move_or_is_out_of_reach(self) -> None:
+        self.check_parents(self.mount())
+
+    def test_the_parent_in_a_pid_namespace(self) -> None:
+        self.check_parents(self.mount_apart(), **as_user("nobody"))
+
+    def test_the_parent_on_the_mount_of_an_ordinary_user(self) -> None:
+        if not shutil.which("fusermount3"):
+            self.skipTest("not installed: fusermount3")
+        picket, mount = self.install() / "picket", self.mount_point()
+        shutil.chown(mount.path, "nobody")
+        self.command(picket, "mount", "--root", self.root, mount.path, **as_user("nobody"),
+                     env={"PICKET_MASTER": self.cluster.status()["master"], "PATH": "/usr/bin:/bin"})
+        self.check_parents(mount.adopt(), **as_user("nobody"))
+
+    def test_a_call_that_waits_for_a_paused_mount_spares_the_old_parent(self) -> None:
+        for number, here in enumerate((self.mount(), self.mount_apart())):
+            top = f"{self.root}/{number}"
+            self.cluster.ok("mkdir", "-p", f"{top}/old/work", f"{top}/new")
+            self.cluster.ok("touch", f"{top}/old/who", f"{top}/new/who")
+            shell = self.program(here / f"{number}/old/work")
+            time.sleep(1.5)
+            with here.stopped():
+                self.cluster.ok("mv", f"{top}/old/work", f"{top}/new/work")
+                shell.start("os.unlink('../who')")
+                time.sleep(0.3)  # for the call to begin; it must be safe at any time
+            self.assertIn(shell.outcome(), [{"value": None}, {"errno": "ESTALE"}, {"errno": "EIO"}])
+            self.cluster.ok("stat", f"{top}/old/who")
+
+    def test_a_removed_working_directory_is_empty(self) -> None:
+        here, there = self.mount_apart(), self.mount()
+        (there / "gone").mkdir()
+        shell = self.program(here / "gone")
+        (there / "gone").rmdir()
+        self.await_path(shell, None)
+        self.assertEqual(shell("os.listdir('.'), os.listdir('..'), os.stat('.').st_nlink"), [[], [], 0])
 
 
 if __name__ == "__main__":

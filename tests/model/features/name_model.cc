@@ -51,6 +51,12 @@ bool MayRecall(const NameState& s) { return s.at_master.issued < NameState::kMax
 
 }  // namespace
 
+void NameModel::ReturnLease(State::Holder* h) const {
+  if (!waits_for_idle_ || !ChangeWaits(*h)) return ReturnNameLease(h);
+  h->returned = true;
+  h->lease = 0;
+}
+
 void NameModel::Lapse(State::Holder* h) const {
   if (rules_.name_lapse_forgets == 0) return ReturnNameLease(h);
   *h = {};
@@ -73,7 +79,7 @@ NameModel::Step NameModel::Tick(State s, bool for_mount) const {
     overdue = overdue || patience == 1;
     CountDown(&patience);
   }
-  if (ChangeWaits(h) && (h.lease == 0 || (overdue && rules_.name_lapse_at_end == 0))) {
+  if (ChangeWaits(h) && (h.returned ? overdue : h.lease == 0 || (overdue && rules_.name_lapse_at_end == 0))) {
     Lapse(&h);
   } else if (overdue) {
     violation = "I1023: a change waits for longer than a lease";
@@ -92,7 +98,7 @@ NameModel::Step NameModel::Tick(State s, bool for_mount) const {
 NameState::Answer NameModel::Grant(State* s) const {
   State::Holder& h = s->at_master;
   h.promised = true;
-  h.brief = h.busy && rules_.name_busy_is_brief != 0;
+  h.brief = h.busy && rules_.name_busy_is_brief != 0 && rules_.directory == 0;
   h.period = h.brief ? s->period : 0;
   if (rules_.name_new_promise_stays != 0) h.promise_recall = 0;
   return {.version = s->version,
@@ -107,22 +113,22 @@ void NameModel::ChangeSteps(const State& s, std::vector<Step>* out) const {
   if (s.version <= rules_.renames && MayRecall(s)) {
     Step step{{"another client", 0, "renames, and the master commits that"}, s};
     State::Holder& h = step.next.at_master;
-    if (h.busy && s.entry == s.version && h.promise_recall == 0 && KnowsHolder(s, s.holder)) {
+    if (rules_.directory == 0 && h.busy && s.entry == s.version && h.promise_recall == 0 && KnowsHolder(s, s.holder)) {
       step.violation = "I1024: a change in a busy directory must wait for the kernel again";
     }
     const uint8_t version = ++step.next.version;
     if (h.promised) {
       Recall(&h);
       h.busy = true;
-      if (!h.returned) {
+      if (!h.returned || waits_for_idle_) {
         h.recall_of[version] = h.issued;
         h.patience[version] = kNameLeaseTicks;
-        if (h.lease == 0) Lapse(&h);
+        if (!h.returned && h.lease == 0) Lapse(&h);
       }
     }
     out->push_back(step);
   }
-  if (s.version < rules_.renames && MayAsk(s)) {
+  if (s.version < rules_.renames && MayAsk(s) && rules_.directory == 0) {
     State next = s;
     ++next.version;
     next.answer = Grant(&next);
@@ -157,7 +163,7 @@ void NameModel::Confirm(State::Holder* h, const State::Poll& poll) const {
   SettleRecalls(h, poll.confirmed);
   h->first_period = std::max(h->first_period, poll.first_period);
   if (h->brief && h->promise_recall == 0 && h->period < h->first_period) EndNamePromise(h);
-  if (poll.returns) ReturnNameLease(h);
+  if (poll.returns) ReturnLease(h);
 }
 
 NameState NameModel::Serve(State s, const State::Poll& poll, bool late) const {
@@ -201,7 +207,8 @@ void NameModel::MasterSteps(const State& s, std::vector<Step>* out) const {
     next.late_is_overtaken = false;
     out->push_back({{"the master", 0, "gets a late poll"}, next});
   }
-  if (h.promised && h.promise_recall == 0 && MayRecall(s)) {
+  // The holder of a directory's name would be told of all moves from then on, which comes to the same as the promise.
+  if (h.promised && h.promise_recall == 0 && MayRecall(s) && rules_.directory == 0) {
     State next = s;
     Recall(&next.at_master);
     out->push_back({{"the master", 0, "recalls an old promise"}, next});
@@ -264,6 +271,7 @@ NameState NameModel::ApplyPollAnswer(State s) const {
   s.lease = std::max<uint8_t>(s.lease, answer.lease > age ? answer.lease - age : 0);
   if (answer.issued <= s.received) return s;
   s.received = answer.issued;
+  s.moving = s.place != 0 && rules_.name_follows_move != 0;
   s.entry_recalled = s.entry != 0;
   if (rules_.name_recalls_first != 0) DropCachedName(&s);
   return s;
@@ -312,7 +320,7 @@ void NameModel::MountSteps(const State& s, std::vector<Step>* out) const {
     DropKernelEntry(&next);
     out->push_back({{"the kernel", 0, "drops the entry"}, next});
   }
-  if (s.confirmed < s.received && (!s.entry_recalled || rules_.name_confirm_waits == 0)) {
+  if (s.confirmed < s.received && !s.moving && (!s.entry_recalled || rules_.name_confirm_waits == 0)) {
     State next = s;
     next.confirmed = s.received;
     if (rules_.name_recalls_first == 0) DropCachedName(&next);
@@ -353,6 +361,20 @@ void NameModel::CallSteps(const State& s, std::vector<Step>* out) const {
   }
 }
 
+// The mount's question, its answer and the visit are one step, since a recall that comes between them repeats them.
+void NameModel::PlaceSteps(const State& s, std::vector<Step>* out) const {
+  if (KnowsHolder(s, s.holder) && (s.place == 0 || s.moving || s.place_holder != s.holder)) {
+    State next = s;
+    next.place = Grant(&next).version;
+    next.place_holder = s.holder;
+    next.moving = false;
+    out->push_back({{"the mount", 0, "asks where the directory is, and the kernel puts it there"}, next});
+  }
+  if (KnowsHolder(s, s.place_holder) && s.place < s.acknowledged) {
+    out->push_back({{"a call", 0, "follows \"..\""}, s, "I1100: a directory has its old place after its move"});
+  }
+}
+
 void NameModel::Successors(const State& s, std::vector<Step>* out) const {
   out->push_back(Tick(s, /*for_mount=*/true));
   if (rules_.stopped_clocks != 0) out->push_back(Tick(s, /*for_mount=*/false));
@@ -367,6 +389,7 @@ void NameModel::Successors(const State& s, std::vector<Step>* out) const {
   PollSteps(s, out);
   MountSteps(s, out);
   CallSteps(s, out);
+  if (rules_.directory != 0) PlaceSteps(s, out);
 }
 
 std::string NameModel::Describe(const State& s) const {

@@ -1,9 +1,10 @@
-// Name leases (I1020 to I1027): one name, which other clients and the mount itself rename, a mount with its kernel's
-// cache, and a master that restarts, fails over or resigns. Each rename gives the name a new version.
+// Name leases (I1020 to I1027, I1100): one name, which other clients and the mount itself rename, a mount with its
+// kernel's cache, and a master that restarts, fails over or resigns. Each rename gives the name a new version.
 //
 // Time passes in ticks, whether or not the mount takes a step, so it can be paused anywhere. With `stopped_clocks` it
 // also passes without the mount's and the kernel's timers. Messages are lost or arbitrarily late. Mounts do not affect
 // each other, so one stands for all. One promise stands for both kinds, and a poll is not parked.
+// With `directory`, the kernel has the name's directory in use, at a place that only the mount's visit changes.
 #pragma once
 
 #include <array>
@@ -42,8 +43,11 @@ struct NameRules {
   int name_row_first = 1;      // ... of which a row tells that is written before the first grant
   int name_within_tenure = 1;  // a group's master gives no lease beyond its tenure, so its successor need not wait
   int name_resign_waits = 1;   // ... and resigns only when its leases are over
+  int name_move_waits = 1;     // the move of a directory also waits for a holder that has returned its lease
+  int name_follows_move = 1;   // ... which confirms it when the kernel has moved the directory
 
   int group = 0;
+  int directory = 0;
   int stopped_clocks = 0;
   int renames = 2;
   int restarts = 0;
@@ -74,9 +78,12 @@ inline constexpr Field<NameRules> kNameRules[] = {
     {"name_row_first", &NameRules::name_row_first},
     {"name_within_tenure", &NameRules::name_within_tenure},
     {"name_resign_waits", &NameRules::name_resign_waits},
+    {"name_move_waits", &NameRules::name_move_waits},
+    {"name_follows_move", &NameRules::name_follows_move},
 };
 inline constexpr Field<NameRules> kNameBounds[] = {
     {"group", &NameRules::group},
+    {"directory", &NameRules::directory},
     {"stopped_clocks", &NameRules::stopped_clocks},
     {"renames", &NameRules::renames},
     {"restarts", &NameRules::restarts},
@@ -155,6 +162,9 @@ struct NameState {
   bool entry_recalled = false;
   bool entry_retired = false;  // its node is
   bool clock_has_stopped = false;
+  uint8_t place = 0;         // the version of the directory's place in the kernel
+  uint8_t place_holder = 0;  // to which that was promised
+  bool moving = false;
 
   Misled misled = Misled::kNone;
   uint8_t misled_holder = 0;  // what its request states
@@ -175,6 +185,7 @@ class NameModel {
   std::string Describe(const State& state) const;
 
  private:
+  void ReturnLease(State::Holder* holder) const;
   void Lapse(State::Holder* holder) const;
   void Recall(State::Holder* holder) const;
   Step Tick(State state, bool for_mount) const;
@@ -190,8 +201,10 @@ class NameModel {
   void PollSteps(const State& state, std::vector<Step>* out) const;
   void MountSteps(const State& state, std::vector<Step>* out) const;
   void CallSteps(const State& state, std::vector<Step>* out) const;
+  void PlaceSteps(const State& state, std::vector<Step>* out) const;
 
   const NameRules rules_;
+  const bool waits_for_idle_ = rules_.directory != 0 && rules_.name_move_waits != 0;
 };
 
 }  // namespace picket::model

@@ -1,4 +1,4 @@
-// No name that another client has changed directs an open or a change (I481, I610, I1085 to I1088).
+// No name that another client has changed directs an open or a change (I481, I610, I1085 to I1088, I1102).
 #include <fmt/format.h>
 
 #include "client/core/bucket.h"
@@ -55,6 +55,11 @@ class MountMovedNames : public MountScene {
     for (const auto method : kCounted) count += TakeCaptured(method).size();
     return count;
   }
+  size_t CountEntries(NodeId directory) {
+    const mount::HandleId handle = Must(b_, b_.mount().OpenDirectory(thread_, directory));
+    const auto all = [](const std::string&) { return true; };
+    return Must(b_, b_.mount().ReadDirectory(thread_, handle, 2, true, all)).size();
+  }
   void CutPolls() {
     LoseRequests(proto::NAME_LEASE, "", SIZE_MAX);
     LoseAnswers(proto::NAME_LEASE, "", SIZE_MAX);
@@ -108,14 +113,31 @@ TEST_F(MountMovedNames, ARecallIsConfirmedAtOnceOrWhenTheKernelsNamesHaveExpired
   world_.RunFor(11s);
   Cache("a/b");
   EXPECT_LT(Move("a"), 30ms);
-  for (const char* moved : {"a", "a/b/c/f"}) {
+  for (const std::string moved : {"a", "a/b/c/f"}) {
     MakeTree("new");
     world_.RunFor(11s);
     b_->invalidations_wait = true;
     Cache("a/b/c/f");
-    EXPECT_LT(Move(moved), 150ms);
+    // The mount cannot tell a visit that waits for good from a slow one, unless a call waits as well.
+    EXPECT_LT(Move(moved), moved == "a" ? 330ms : 150ms);
     EXPECT_EQ(InodeAt("a/b/c/f"), 0U) << moved;
   }
+}
+
+TEST_F(MountMovedNames, TheWaitsForTwoRecallsDoNotAddUp) {
+  const NodeId directory = Cache("a/b/c");
+  Cache("a/b/c/f");
+  b_->invalidations_wait = true;
+  const auto first = Spawn(fs_->Mkdir("/m/a/new", false, 0777));
+  world_.RunFor(20ms);
+  const Nanos begun = world_.now();
+  const auto second = Spawn(fs_->Mkdir("/m/a/b/c/new", false, 0777));
+  // A thread walks the second path all the time.
+  for (; !second->value && world_.now() < begun + 1s; world_.RunFor(1ms)) {
+    if (const auto entry = b_.mount().LookupAtOnce(kPid, directory, "f")) b_->Remember(directory, "f", *entry);
+  }
+  EXPECT_TRUE(Await(first) && Await(second));
+  EXPECT_LT(world_.now() - begun, 150ms);
 }
 
 TEST_F(MountMovedNames, AnIdleMountDelaysNobodyAndRenewsBeforeItsNextUse) {
@@ -124,8 +146,8 @@ TEST_F(MountMovedNames, AnIdleMountDelaysNobodyAndRenewsBeforeItsNextUse) {
   Cache("a/b/c/f");
   world_.RunFor(3s);
   CutPolls();
-  EXPECT_LT(Move("a"), 30ms);
-  EXPECT_EQ(InodeAt("a"), 0U);
+  EXPECT_LT(Move("a/b/c/f"), 30ms);
+  EXPECT_EQ(InodeAt("a/b/c/f"), 0U);
 }
 
 TEST_F(MountMovedNames, AMountThatIsCutOffUsesNoNameBeyondItsLease) {
@@ -213,7 +235,93 @@ TEST_F(MountMovedNames, ItsOwnRenameCarriesTheKernelsTimeUnderAPromise) {
   EXPECT_GE(world_.now(), expiry);
 }
 
+TEST_F(MountMovedNames, TheKernelHasMovedADirectoryWhenItsRenameReturns) {
+  const NodeId working = Cache("a/b/c");
+  b_->in_use = {working};
+  std::string path = "/a";
+  int round = 0;
+  for (const Nanos idle : {0s, 0s, 20s, 20s}) {
+    world_.RunFor(idle);
+    const std::string parent = fmt::format("/new{}/er", ++round);
+    ASSERT_TRUE(Do(fs_->Mkdir("/m" + parent, true, 0777)));
+    const Nanos begun = world_.now();
+    ASSERT_TRUE(Do(fs_->Rename("/m" + path, "/m" + parent + "/a", false)));
+    EXPECT_LT(world_.now() - begun, 30ms);
+    path = parent + "/a";
+    EXPECT_EQ(b_->PathOf(working), path + "/b/c");
+  }
+  // It has looked none of these names up.
+  ASSERT_TRUE(Do(fs_->Rename("/m/new4", "/m/last", false)));
+  EXPECT_EQ(b_->PathOf(working), "/last/er/a/b/c");
+  EXPECT_FALSE(b_->broke_one_in_use);
+}
+
+TEST_F(MountMovedNames, ADirectoryThatCannotBeReachedLeavesItsOldParent) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/outside", false, 0777)));
+  const NodeId working = Cache("a/b");
+  const NodeId below = Cache("a/b/c");
+  b_->in_use = {working, below};
+  ASSERT_TRUE(Do(fs_->Rename("/m/a/b", "/outside/b", false)));
+  EXPECT_THAT(b_->PathOf(working), testing::StartsWith("/(moved)"));
+  EXPECT_EQ(b_->PathOf(below), "?");
+  Must(b_, b_.mount().Unlink(thread_, below, "f"));
+}
+
+TEST_F(MountMovedNames, ADirectoryThatTheKernelCannotMoveYetLosesItsOldPathAndMovesLater) {
+  const NodeId working = Cache("a");
+  b_->in_use = {working};
+  b_->visits_end = mount::KernelCache::Visited::kBusy;
+  EXPECT_LT(Move("a"), 330ms);
+  world_.RunFor(1s);
+  EXPECT_EQ(b_->PathOf(working), "?");
+  b_->visits_end.reset();
+  world_.RunFor(1s);
+  EXPECT_EQ(b_->PathOf(working), "/moved1");
+}
+
+TEST_F(MountMovedNames, WhenMovesWereLostItAsksForAllItsDirectories) {
+  const NodeId working = Cache("a/b/c");
+  b_->in_use = {working};
+  AlterAnswers<proto::NameLeaseResponse>(proto::NAME_LEASE, [](auto& answer, Message&) {
+    answer.set_moves_lost(answer.recalls_size() > 0);
+    answer.clear_recalls();
+  });
+  Move("a");
+  world_.RunFor(50ms);
+  EXPECT_EQ(b_->PathOf(working), "/moved1/b/c");
+}
+
+TEST_F(MountMovedNames, ACallThatHasWaitedForAPausedMountWalksAgainIfADirectoryHasAnotherParent) {
+  ASSERT_TRUE(Do(fs_->WriteFile("/m/a/who", Buffer::Copy("x"), {})));
+  const NodeId parent = Cache("a");
+  const NodeId working = Cache("a/b");
+  b_->in_use = {working};
+  for (const auto& [from, to, outcome] : {std::tuple("/a/b", "/a/c", "ok"), std::tuple("/a/c", "/c", "ESTALE")}) {
+    world_.RunFor(3s);
+    b_.node.Pause();
+    ASSERT_TRUE(Do(fs_->Rename(std::string("/m") + from, std::string("/m") + to, false)));
+    const auto lookup = Begin(b_, b_.mount().Lookup(thread_, parent, "who"));
+    b_.node.Resume();
+    ASSERT_TRUE(Await(lookup));
+    EXPECT_EQ(b_->PathOf(working), to);
+    EXPECT_EQ(Try(b_, b_.mount().Mkdir({.pid = 80}, working, outcome, {.mode = 0777})), "ok");
+    EXPECT_EQ(Try(b_, b_.mount().Mkdir(thread_, parent, "made", {.mode = 0777})), outcome);
+  }
+  Must(b_, b_.mount().Mkdir(thread_, kRootNode, "made", {.mode = 0777}));
+}
+
+TEST_F(MountMovedNames, ARemovedWorkingDirectoryIsEmpty) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/m/empty", false, 0777)));
+  const NodeId working = Cache("empty");
+  b_->in_use = {working};
+  ASSERT_TRUE(Do(fs_->Remove("/m/empty", false, true)));
+  world_.RunFor(2s);
+  EXPECT_EQ(CountEntries(working), 0U);
+  EXPECT_EQ(Must(b_, b_.mount().GetAttributes(thread_, working)).links, 0U);
+}
+
 TEST_F(MountMovedNames, AWorkingDirectoryFollowsARenameAndLosesItsOldPath) {
+  b_->visits_end = mount::KernelCache::Visited::kRefused;
   for (const Nanos idle : {0s, 1min + 0s}) {
     const NodeId working = Cache("a/b/c");
     b_->in_use = {working};
@@ -228,6 +336,7 @@ TEST_F(MountMovedNames, AWorkingDirectoryFollowsARenameAndLosesItsOldPath) {
 }
 
 TEST_F(MountMovedNames, WhatIsEnteredOrMovedBelowAMovedDirectoryGetsNoOldPath) {
+  b_->visits_end = mount::KernelCache::Visited::kRefused;
   ASSERT_TRUE(Do(fs_->Mkdir("/m/own/below", true, 0777)));
   const NodeId working = Cache("a");
   const NodeId below = Cache("own/below");
@@ -254,7 +363,7 @@ TEST_F(MountMovedNames, ANewMasterTellsWhichDirectoriesHaveMoved) {
   Replace("a");
   b_.node.Resume();
   world_.RunFor(5s);
-  EXPECT_TRUE(b_->broke_one_in_use);
+  EXPECT_EQ(b_->PathOf(working), "/moved1/b/c");
   Must(b_, b_.mount().Unlink(thread_, working, "f"));
 }
 
@@ -335,23 +444,35 @@ TEST_F(MountMovedNames, APrunedWorkingDirectoryIsEmptyAndComesBackWithANewEntry)
   Bucket bucket(fs_.get(), "/m");
   for (const char* key : {"entered/deep/k", "made/k"}) ASSERT_TRUE(Do(bucket.Put({key}, Buffer::Copy("x"), {})));
   const NodeId working = Cache("entered/deep");
+  b_->in_use = {Walk("entered"), working};
   ASSERT_TRUE(Do(fs_->Mkdir("/m/made", true, 0755)));
   for (const char* key : {"entered/deep/k", "made/k"}) ASSERT_TRUE(Do(bucket.Delete(key, true)));
   EXPECT_NE(StoredInode("made"), 0U);
   EXPECT_EQ(StoredInode("entered") + InodeAt("entered"), 0U);
-  const auto names = [&] {
-    const mount::HandleId handle = Must(b_, b_.mount().OpenDirectory(thread_, working));
-    const auto all = [](const std::string&) { return true; };
-    return Must(b_, b_.mount().ReadDirectory(thread_, handle, 2, true, all)).size();
-  };
   world_.RunFor(2s);
   Must(b_, b_.mount().GetAttributes(thread_, working));
-  EXPECT_EQ(names(), 0U);
+  EXPECT_EQ(CountEntries(working), 0U);
   Must(b_, b_.mount().Mknod(thread_, working, "own", {.mode = 0644}));
   EXPECT_EQ(InodeAt("entered/deep/own"), StoredInode("entered/deep/own"));
   Must(b_, b_.mount().Mknod(thread_, working, "second", {.mode = 0644}));
   EXPECT_NE(InodeAt("entered/deep/second"), 0U);
-  EXPECT_EQ(names(), 2U);
+  EXPECT_EQ(CountEntries(working), 2U);
+}
+
+TEST_F(MountMovedNames, APrunedDirectoryKeepsItsPathOnlyIfItIsInUseAndComesBackWithANewMode) {
+  Bucket bucket(fs_.get(), "/m");
+  for (const char* key : {"entered/k", "seen/k"}) ASSERT_TRUE(Do(bucket.Put({key}, Buffer::Copy("x"), {})));
+  Cache("seen");
+  const NodeId working = Cache("entered");
+  b_->in_use = {working};
+  for (const char* key : {"entered/k", "seen/k"}) ASSERT_TRUE(Do(bucket.Delete(key, true)));
+  world_.RunFor(1s);
+  EXPECT_EQ(InodeAt("seen"), 0U);
+  EXPECT_EQ(Walk("entered"), working);
+  EXPECT_EQ(Must(b_, b_.mount().SetAttributes(thread_, working, {.mode = 0750})).mode, 0750U);
+  EXPECT_EQ(Do(fs_->Stat("/m/entered")).value().mode(), 0750U);
+  EXPECT_EQ(Walk("entered"), working);
+  EXPECT_EQ(InodeAt("entered"), StoredInode("entered"));
 }
 
 }  // namespace

@@ -208,7 +208,8 @@ TEST_F(NameRecalls, NobodyWaitsForAReturnedLease) {
   LookUp(mount_, In("sub"));
   const Pending idle = Begin(ann_, proto::NAME_LEASE, PollText(mount_, "wish: RETURN wait_ms: 10000"));
   ASSERT_EQ(After(3s, idle), "waits");
-  EXPECT_EQ(After(kAtOnce, Rename("sub", "moved")), "ok");
+  EXPECT_EQ(After(kAtOnce, Rename("f", "moved")), "ok");
+  EXPECT_EQ(After(kAtOnce, Begin(admin_, proto::DELETE, "skip_trash: true path: " + In("sub"))), "ok");
   EXPECT_EQ(After(kAtOnce, idle), "ok");
   const proto::NameLeaseResponse renewed = Poll(mount_);
   EXPECT_GT(renewed.lease_ms(), 800U);

@@ -16,11 +16,6 @@ void MountCalls::InvalidateNode(mount::NodeId, int64_t, int64_t, Fn done) {
   if (done) fs_.env().Post(std::move(done));
 }
 
-bool MountCalls::Prune(mount::NodeId node) {
-  std::erase_if(names_, [node](const auto& name) { return name.second.node == node; });
-  return true;
-}
-
 void MountCalls::Remember(const Place& place, mount::Entry entry) {
   mount_.Deliver(std::array{&entry}, [&] {
     names_[place] = {entry.node, entry.attributes.kind == mount::Kind::kSymlink, fs_.env().Now() + entry.valid_for};

@@ -35,7 +35,7 @@ class MountCalls final : mount::KernelCache {
 
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
   void InvalidateEntry(mount::NodeId parent, std::string name, Fn done) override;
-  bool Prune(mount::NodeId node) override;
+  bool Prune(mount::NodeId /*node*/) override { return false; }  // it forgets no node
 
   void Remember(const Place& place, mount::Entry entry);
   Task<Result<mount::NodeId>> Find(Walk* walk, Place place);

@@ -20,6 +20,14 @@ void MountedHost::Take(mount::NodeId node, const mount::Attributes& attributes) 
 void MountedHost::Remember(mount::NodeId parent, const std::string& name, const mount::Entry& entry) {
   Name& known = names_[{parent, name}];
   if (known.node != entry.node) known = {entry.node};
+  const auto is_old_name = [&](const auto& other) {
+    return &other.second != &known && other.second.node == entry.node;
+  };
+  if (const auto old = std::ranges::find_if(names_, is_old_name);
+      old != names_.end() && entry.attributes.kind == mount::Kind::kDirectory) {
+    known.lookups += old->second.lookups;
+    names_.erase(old);
+  }
   mount::Entry given = entry;
   mount_.Deliver(std::array{&given}, [&] { known.valid_until = env_.Now() + given.valid_for; });
   ++known.lookups;
@@ -29,6 +37,23 @@ void MountedHost::Remember(mount::NodeId parent, const std::string& name, const 
 Nanos MountedHost::TimeOf(mount::NodeId parent, const std::string& name) const {
   const auto known = names_.find({parent, name});
   return known == names_.end() ? 0ns : std::max<Nanos>(known->second.valid_until - env_.Now(), 0ns);
+}
+
+std::string MountedHost::PathOf(mount::NodeId directory) const {
+  if (directory == mount::kRootNode) return "";
+  const auto known = std::ranges::find(names_, directory, [](const auto& name) { return name.second.node; });
+  return known == names_.end() ? "?" : PathOf(known->first.first) + "/" + known->first.second;
+}
+
+void MountedHost::Visit(std::string path, uint64_t /*inode*/, std::function<void(Visited)> done) {
+  if (invalidations_wait) return;
+  if (visits_end) return done(*visits_end);
+  env_.Spawn(RunVisit(std::move(path), std::move(done)));
+}
+
+Task<> MountedHost::RunVisit(std::string path, std::function<void(Visited)> done) {
+  const auto node = co_await Resolve({.pid = kVisitor}, std::move(path), /*again=*/true);
+  done(node ? Visited::kReached : Visited::kBusy);
 }
 
 void MountedHost::InvalidateEntry(mount::NodeId parent, std::string name, Fn done) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -48,13 +49,18 @@ class MountedHost final : mount::KernelCache {
 
   // For how much longer the kernel would use the name without a lookup.
   Nanos TimeOf(mount::NodeId parent, const std::string& name) const;
+  // Where the kernel has a directory, as getcwd(3) would give it. "?" stands for a name that it has dropped.
+  std::string PathOf(mount::NodeId directory) const;
 
   bool prunes = true;                   // as Linux from 6.18 on
   std::set<mount::NodeId> in_use = {};  // as working directories or mount points
   bool broke_one_in_use = false;
-  bool invalidations_wait = false;  // for good, as behind a change in each directory
+  bool invalidations_wait = false;    // for good, as behind a change in each directory
+  std::optional<Visited> visits_end;  // if set, each of them ends so, and does nothing
 
  private:
+  static constexpr uint32_t kVisitor = 1'000'000;
+
   struct Page {
     std::string bytes;  // kPageBytes of them
     bool dirty = false;
@@ -75,6 +81,9 @@ class MountedHost final : mount::KernelCache {
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
   void InvalidateEntry(mount::NodeId parent, std::string name, Fn done) override;
   bool Prune(mount::NodeId node) override;
+  void Visit(std::string path, uint64_t inode, std::function<void(Visited)> done) override;
+  bool IsVisitor(uint32_t pid) const override { return pid == kVisitor; }
+  Task<> RunVisit(std::string path, std::function<void(Visited)> done);
   Task<> DropPages(mount::NodeId node, uint64_t begin, uint64_t end, Fn done);
   Task<> WriteBack(mount::NodeId node);
   Task<Status> Fill(File file, uint64_t first_page, uint64_t end_page);

@@ -139,9 +139,14 @@ void NameJudge::CheckRefusals(const Machine& machine) {
 
 void NameJudge::CheckWait(Nanos begun, Nanos took) {
   if (!in_.calm) return;
-  // The lease of a dead mount is over by then, so it cannot delay a later change.
-  const bool meets_dead =
+  // The lease of a dead mount is over by then, so it cannot delay a later change, except for one move (I1100).
+  bool meets_dead =
       std::ranges::any_of(deaths_, [&](Nanos death) { return begun + took > death && begun < death + kBlindFor; });
+  if (!meets_dead && took > kWaitForLiving && unnoticed_deaths_ > 0) {
+    --unnoticed_deaths_;
+    deaths_.push_back(begun);
+    meets_dead = true;
+  }
   if (!meets_dead) longest_wait_ = std::max(longest_wait_, took);
   if (took <= (meets_dead ? kWaitForDead : kWaitForLiving)) return;
   in_.world->Fail("name-slow", fmt::format("a change has taken {} ms", took / 1ms));
@@ -155,12 +160,19 @@ Nanos NameJudge::MomentWhenCalm() const {
 
 bool NameJudge::HasOldPath(const Machine& machine, const NameKernel::Place& place, Nanos age, bool report) const {
   const EntryHistory::Observer observer{.machine = machine.number, .since = in_.world->now() - age};
-  const std::vector<NameKernel::Step> path = NameKernel::PathOf(place);
+  std::vector<NameKernel::Step> path = NameKernel::PathOf(place);
+  const bool has_path = !path.empty();
+  if (!has_path && !machine.detached) {
+    path = NameKernel::ParentsOf(place);
+    // As on Linux, a deleted directory keeps its parent.
+    std::erase_if(path, [this](const NameKernel::Step& step) { return history_->MayBeDeleted(step.inode); });
+  }
   const auto old = std::ranges::find_if(
       path, [&](const NameKernel::Step& step) { return !history_->Allows(step.key, step.inode, observer); });
   if (old != path.end() && report) {
-    in_.world->Fail("name-getcwd", fmt::format("c{}: the path of {:x} has {:x}, but {}", machine.number,
-                                               NameKernel::InodeOf(place), old->inode, history_->Describe(old->key)));
+    in_.world->Fail(has_path ? "name-getcwd" : "name-parent",
+                    fmt::format("c{}: the path of {:x} has {:x}, but {}", machine.number, NameKernel::InodeOf(place),
+                                old->inode, history_->Describe(old->key)));
   }
   return old != path.end();
 }

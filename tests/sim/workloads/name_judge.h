@@ -5,6 +5,7 @@
 //   name-own-change    a call has missed a change of its own mount
 //   name-attributes    a mode is older than the cache's timeout
 //   name-getcwd        a working directory keeps its old path
+//   name-parent        ".." leads from it to a directory that it has left
 //   name-estale        ESTALE, although nothing was deleted and the mount has kept its holder
 //   name-slow          in a calm run, a change has waited for too long
 //   name-error         any error that races do not explain
@@ -25,6 +26,7 @@ class NameJudge {
     size_t number = 0;
     Node* node = nullptr;
     Nanos cache_timeout{};
+    bool detached = false;  // its mount can do nothing about ".."
   };
 
   NameJudge(const Surroundings& surroundings, EntryHistory* history);
@@ -34,12 +36,15 @@ class NameJudge {
   void CheckCall(const Machine& machine, const NameKernel::SystemCall& call, Mono begun, const Status& outcome,
                  const std::vector<std::string>& names);
   void CheckWait(Nanos begun, Nanos took);
-  // Whether getcwd(3) gives a path whose end was known so long ago.
+  // Whether getcwd(3) or ".." goes by a name whose end was known so long ago.
   bool HasOldPath(const Machine& machine, const NameKernel::Place& place, Nanos age, bool report) const;
   // How long getcwd(3) may give an old path in a calm run. An invalidation may wait for changes, and they for mounts.
   Nanos MomentWhenCalm() const;
   void MountStarts(const Machine& machine) { mounts_[machine.node->index()] = {}; }
-  void MountDied() { deaths_.push_back(in_.world->now()); }
+  void MountDied() {
+    deaths_.push_back(in_.world->now());
+    ++unnoticed_deaths_;
+  }
   // When the mount has been in contact with the master for a while.
   void CheckRefusals(const Machine& machine);
   std::string Summary() const;
@@ -61,6 +66,7 @@ class NameJudge {
   EntryHistory* history_;
   std::map<uint32_t, Holders> mounts_;  // by node
   std::vector<Nanos> deaths_;
+  size_t unnoticed_deaths_ = 0;  // of mounts that may yet delay the move of a directory
   Nanos longest_wait_{};
   uint64_t calls_ = 0;
   uint64_t changes_ = 0;

@@ -29,8 +29,12 @@ uint64_t NameKernel::InodeOf(const Place& place) { return place.dentry->inode->a
 
 // Only the working directory itself must still be hashed.
 std::vector<NameKernel::Step> NameKernel::PathOf(const Place& place) {
+  return place.dentry->hashed ? ParentsOf(place) : std::vector<Step>();
+}
+
+std::vector<NameKernel::Step> NameKernel::ParentsOf(const Place& place) {
   std::vector<Step> path;
-  for (const Dentry* at = place.dentry.get(); place.dentry->hashed && at->parent; at = at->parent.get()) {
+  for (const Dentry* at = place.dentry.get(); at->parent && !at->parent->inode->bad; at = at->parent.get()) {
     path.push_back({Last{at->parent, at->name}.key(), at->inode->attributes.inode});
   }
   return path;
@@ -97,6 +101,18 @@ Task<> NameKernel::RunInvalidations() {
     SendForgets();
     if (next.done) node_.Post(std::move(next.done));
   }
+}
+
+void NameKernel::Visit(std::string path, uint64_t inode, std::function<void(Visited)> done) {
+  node_.Spawn(RunVisit(std::move(path), inode, std::move(done)));
+}
+
+Task<> NameKernel::RunVisit(std::string path, uint64_t inode, std::function<void(Visited)> done) {
+  co_await node_.Sleep(rng_.Range(20, rng_.Chance(0.05) ? 5000 : 200) * 1us);
+  if (traits_.detached || !root_) co_return done(Visited::kRefused);
+  SystemCall call{.caller = {.pid = kVisitor}};
+  const auto found = co_await Walk(&call, root_, std::move(path), /*follow=*/false, 0);
+  done(found && (*found)->inode->attributes.inode == inode ? Visited::kReached : Visited::kBusy);
 }
 
 // ---- entries ---------------------------------------------------------------------------------------
@@ -182,6 +198,9 @@ void NameKernel::TakeAttributes(Inode& inode, const mount::Attributes& attribute
 
 NameKernel::InodeRef NameKernel::Take(const mount::Entry& entry, uint64_t version) {
   InodeRef& inode = inodes_[entry.node];
+  if (inode && entry.node != mount::kRootNode && inode->attributes.kind != entry.attributes.kind) {
+    std::exchange(inode, nullptr)->bad = true;
+  }
   if (!inode) inode = std::make_shared<Inode>(entry.node, std::make_shared<Lock>(node_));
   ++inode->lookups;
   TakeAttributes(*inode, entry.attributes, version);
@@ -244,7 +263,7 @@ Task<NameKernel::DentryRef> NameKernel::Revalidate(SystemCall* call, Last last, 
     if (auto asked = co_await mount_.Lookup(call->caller, parent, last.name)) entry = std::move(*asked);
   }
   if (entry) co_await Deliver({&*entry});
-  if (entry && entry->node == dentry->inode->node) {
+  if (entry && entry->node == dentry->inode->node && entry->attributes.kind == dentry->inode->attributes.kind) {
     Take(*entry, version);
     dentry->valid_until = node_.Now() + entry->valid_for;
     co_return dentry;

@@ -6,6 +6,7 @@
 //   and the old name works meanwhile. Invalidations are made one at a time, in order.
 // * A rename carries the entry's time to the new name, and a directory that is found elsewhere is moved there.
 // * A working directory or an O_PATH descriptor costs no request, and the targets of symbolic links are cached.
+// * An inode that a lookup finds with another type is bad: no walk passes it.
 // * A call is repeated once after ESTALE, with every name revalidated.
 #pragma once
 
@@ -91,6 +92,7 @@ class NameKernel final : mount::KernelCache {
     bool checks_permissions = false;  // default_permissions
     double late_replies = 0;          // the chance that the mount waits before it delivers an entry
     double stalls = 0;                // the chance that the machine stands still just before the mount writes one
+    bool detached = false;            // the mount cannot reach its own files
   };
 
   NameKernel(Node& node, size_t machine, const FileSystem& fs, mount::Options options, Traits traits, Rng rng,
@@ -104,6 +106,8 @@ class NameKernel final : mount::KernelCache {
   Task<Status> Run(SystemCall* call);
   // The names in the result of getcwd(3). None if it fails.
   static std::vector<Step> PathOf(const Place& place);
+  // The names by which ".." leads upwards, until it fails.
+  static std::vector<Step> ParentsOf(const Place& place);
   // As under memory pressure.
   void Shrink();
 
@@ -141,6 +145,7 @@ class NameKernel final : mount::KernelCache {
     std::string target = {};
     std::weak_ptr<Dentry> alias = {};  // of a directory
     bool dead = false;                 // a directory that this kernel has removed
+    bool bad = false;
   };
   using InodeRef = std::shared_ptr<Inode>;
   struct Dentry {
@@ -162,11 +167,15 @@ class NameKernel final : mount::KernelCache {
     Fn done;
   };
   class Change;
+  static constexpr uint32_t kVisitor = 1'000'000;
 
   // ---- the caches (name_kernel.cc)
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
   void InvalidateEntry(mount::NodeId parent, std::string name, Fn done) override;
   bool Prune(mount::NodeId node) override;
+  void Visit(std::string path, uint64_t inode, std::function<void(Visited)> done) override;
+  bool IsVisitor(uint32_t pid) const override { return pid == kVisitor; }
+  Task<> RunVisit(std::string path, uint64_t inode, std::function<void(Visited)> done);
   Task<> RunInvalidations();
   DentryRef Cached(const Last& last) const;
   void Unhash(Dentry& dentry);

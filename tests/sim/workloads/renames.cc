@@ -161,9 +161,10 @@ Task<Renames::Host*> Renames::StartMount(Node* node, FileSystem* fs, size_t clie
   const NameKernel::Traits traits{.prunes = rng_.Chance(0.5),
                                   .checks_permissions = options.several_users,
                                   .late_replies = !in_.calm && rng_.Chance(0.3) ? 0.01 : 0,
-                                  .stalls = !in_.calm && rng_.Chance(0.3) ? 0.01 : 0};
+                                  .stalls = !in_.calm && rng_.Chance(0.3) ? 0.01 : 0,
+                                  .detached = rng_.Chance(0.15)};
   Host& host = hosts_[client] = {
-      .machine = {client, node, options.cache_timeout},
+      .machine = {client, node, options.cache_timeout, traits.detached},
       .kernel = std::make_unique<NameKernel>(*node, client, *fs, options, traits, Rng(rng_.Next()), &history_)};
   judge_.MountStarts(host.machine);
   while (!stopping() && !co_await host.kernel->mount().Start()) co_await node->Sleep(100ms);

@@ -151,6 +151,7 @@ Task<> MountProcess::AwaitPredecessor() {
 Task<> MountProcess::AcceptControl() {
   const auto entry = FindMount(settings_.mount.mount_point);
   if (!entry) co_return;
+  invalidator_.SetPlace({settings_.mount.mount_point, entry->device});
   // The last mount with this device number may not have noticed its end yet.
   for (int attempt = 0; attempt < kListenAttempts; ++attempt) {
     if (control_.Listen(entry->device)) co_return;

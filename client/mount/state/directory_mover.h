@@ -1,0 +1,73 @@
+// Moves a directory in the kernel's tree after another client has renamed it (I1102).
+//
+// The kernel answers getcwd(3) and follows ".." by itself, and moves a directory only when a lookup finds it elsewhere.
+// So a thread of the mount, the visitor, walks the new path. Its requests are answered from the nodes alone: the master
+// would hold them until the recall is confirmed.
+//
+// A directory whose place cannot be shown is moved into a made-up one, the limbo. A lookup then gives that another
+// type, upon which the kernel fails every walk through it with EIO (fuse_make_bad), and so ".." leads nowhere.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/mount/state/node_table.h"
+
+namespace picket::mount {
+
+class DirectoryMover {
+ public:
+  static constexpr NodeId kLimbo = UINT64_MAX - 1;
+  enum class Outcome : uint8_t {
+    kMoved,
+    kInLimbo,
+    kInLimboForNow,  // the master has not answered
+    kGone,           // it has been deleted, so it stays where it was
+    kBusy,           // another try may succeed
+    kRefused,        // the mount cannot reach its own files
+  };
+
+  DirectoryMover(Env& env, KernelCache& kernel, Attachment& attachment, NodeTable& nodes, const Promises& promises)
+      : env_(env), kernel_(kernel), attachment_(attachment), nodes_(nodes), promises_(promises) {}
+
+  // Asks the master where the directory is, gives it that name, and moves it there.
+  Task<Outcome> Move(NodeRef directory);
+  // Moves it to the name that it has, or without one into the limbo.
+  Task<Outcome> MoveAgain(NodeRef directory);
+  // This mount has renamed a directory, which an answer that is on its way may not show.
+  void NoteOwnRename() { ++own_renames_; }
+
+  // For the visitor. Nothing: answer it as any other caller.
+  std::optional<Entry> Lookup(NodeId parent, const std::string& name);
+  std::optional<Attributes> GetAttributes(NodeId id) const;
+
+ private:
+  static constexpr Nanos kLocateTimeout = 500ms;
+
+  // The nodes that have got a name which the kernel has not seen yet.
+  struct Named {
+    std::vector<NodeRef> known;
+    std::vector<NodeId> made;  // with one lookup each
+  };
+
+  // Returns kMoved if the directory has its name now.
+  Task<Outcome> Locate(NodeRef directory, Named* named);
+  Task<Outcome> Place(NodeRef directory);
+  Task<Outcome> Hide(NodeRef directory);
+  Task<KernelCache::Visited> Visit(std::string path, uint64_t inode);
+  Attributes LimboAttributes() const;
+
+  Env& env_;
+  KernelCache& kernel_;
+  Attachment& attachment_;
+  NodeTable& nodes_;
+  const Promises& promises_;
+  FifoLock turn_{env_};
+  uint64_t own_renames_ = 0;
+  // What the visitor finds.
+  NodeRef in_limbo_;
+  std::optional<Kind> limbo_;
+};
+
+}  // namespace picket::mount
