@@ -1,5 +1,6 @@
 #include "chunkserver/data/read_service.h"
 
+#include "chunkserver/data/exact_range.h"
 #include "chunkserver/disk/step_budget.h"
 #include "chunkserver/fence/blame.h"
 #include "common/base/crc32c.h"
@@ -51,20 +52,27 @@ Task<Result<RpcReply>> ReadService::ReadCoded(const RpcRequest* request, Error r
 Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
   const auto& r = request.As<proto::ReadRequest>();
   if (r.salvage()) co_return co_await salvage_.Read(&r, request.deadline);
+  auto reply = co_await ReadBlocks(&request);
+  if (!reply || !r.exact_range()) co_return reply;
+  co_return co_await CutToExactRange(&env_, &r, std::move(*reply));
+}
+
+Task<Result<RpcReply>> ReadService::ReadBlocks(const RpcRequest* request) {
+  const auto& r = request->As<proto::ReadRequest>();
   const Expected expected = ExpectedBy(r);
   if (expected == Expected::kFragment) {
-    auto own = co_await coded_.ReadNamed(&r, request.deadline.progress);
+    auto own = co_await coded_.ReadNamed(&r, request->deadline.progress);
     if (!own) co_return Fail(Blame(std::move(own).error()));
     if (*own) co_return std::move(**own);
   }
-  LockedReplica l = co_await store_.LockedInTurn(ChunkId(r.chunk()), {AccountOf(r.token()), request.deadline.progress},
+  LockedReplica l = co_await store_.LockedInTurn(ChunkId(r.chunk()), {AccountOf(r.token()), request->deadline.progress},
                                                  RangeOfRead(r));
-  if (l.turn.waited() && request.deadline.Abandoned(env_.Now())) co_return Fail(Blame(CallerLeftQueue()));
+  if (l.turn.waited() && request->deadline.Abandoned(env_.Now())) co_return Fail(Blame(CallerLeftQueue()));
   if (Status judged = FenceRead(l.marks, self_, ReadableFrom(l), Version(r.version())); !judged) {
     if (!MayBeCoded(expected, judged.error())) co_return Fail(Blame(std::move(judged).error()));
     l.ticket.Release();
     l.turn.Release();
-    co_return co_await ReadCoded(&request, std::move(judged).error());
+    co_return co_await ReadCoded(request, std::move(judged).error());
   }
   if (Status ready = co_await Use(l.replica); !ready) co_return Fail(Blame(std::move(ready).error()));
   auto file = l.replica->file;
@@ -90,6 +98,10 @@ Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
   for (uint64_t block = begin / kBlockSize; block < BlocksIn(end); ++block) {
     response.add_block_crcs(file->BlockCrc(block));
   }
+  std::shared_ptr<File> descriptor;
+  if (r.wants_descriptor() && (sealed || PICKET_MUTANT(descriptor_of_sealed))) {
+    descriptor = co_await descriptors_.Issue(request, l.replica, &response);
+  }
   Payload payload;
   if (sealed && end - begin > kCopiedMax) {
     auto held = co_await file->ReadToSend(begin, end - begin);
@@ -106,7 +118,9 @@ Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
     response.set_block_crcs(response.block_crcs_size() - 1, tail_crc);
     payload = std::move(*bytes);
   }
-  co_return RpcReply(response.SerializeAsString(), std::move(payload));
+  RpcReply reply(response.SerializeAsString(), std::move(payload));
+  reply.file = std::move(descriptor);
+  co_return reply;
 }
 
 Task<Result<Payload>> ReadService::ReadCopy(ReplicaPtr replica, uint64_t begin, uint64_t end, uint32_t* tail_crc) {

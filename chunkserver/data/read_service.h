@@ -13,6 +13,7 @@
 
 #include "chunkserver/coding/coded_reader.h"
 #include "chunkserver/coding/salvage/salvage_reader.h"
+#include "chunkserver/data/descriptor_issuer.h"
 #include "chunkserver/data/traffic_meter.h"
 #include "chunkserver/store/change_log.h"
 #include "chunkserver/store/replica_store.h"
@@ -24,8 +25,15 @@ namespace picket::cs {
 class ReadService {
  public:
   ReadService(Env& env, const Self& self, ReplicaStore& store, ChangeLog& changes, TrafficMeter& traffic,
-              CodedReader& coded, SalvageReader& salvage)
-      : env_(env), self_(self), store_(store), changes_(changes), traffic_(traffic), coded_(coded), salvage_(salvage) {}
+              CodedReader& coded, SalvageReader& salvage, DescriptorIssuer& descriptors)
+      : env_(env),
+        self_(self),
+        store_(store),
+        changes_(changes),
+        traffic_(traffic),
+        coded_(coded),
+        salvage_(salvage),
+        descriptors_(descriptors) {}
 
   Task<Result<RpcReply>> Read(RpcRequest request);
   Task<Result<RpcReply>> ReadReplica(RpcRequest request);
@@ -35,6 +43,7 @@ class ReadService {
 
  private:
   // `request` outlives the task.
+  Task<Result<RpcReply>> ReadBlocks(const RpcRequest* request);
   Task<Result<RpcReply>> ReadCoded(const RpcRequest* request, Error refusal);
   Task<Result<RpcReply>> ReadUnverified(const proto::ReadReplicaRequest* request);
   Task<Result<proto::VerifyReplicaResponse>> VerifyStored(proto::VerifyReplicaRequest request, Mono deadline);
@@ -50,6 +59,7 @@ class ReadService {
   TrafficMeter& traffic_;
   CodedReader& coded_;
   SalvageReader& salvage_;
+  DescriptorIssuer& descriptors_;
 };
 
 }  // namespace picket::cs

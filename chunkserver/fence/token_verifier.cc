@@ -55,7 +55,7 @@ Status TokenVerifier::Verify(const proto::WriteToken& t) {
 
 Status TokenVerifier::Verify(const proto::ReadToken& t, Mono now) {
   PICKET_TRY(VerifySignature(&read_tokens_, {t.chunk(), static_cast<uint64_t>(t.expires_ns()), 0, 0, 0, 0, t.key()}, t));
-  const Nanos left = Nanos(t.expires_ns() - clock_.first) - (now - clock_.second);
+  const Nanos left = TimeLeft(t, now);
   // A token that was issued before the master's clock was set back would otherwise last that much longer.
   const bool too_long = left > 2 * kReadTokenLifetime && !PICKET_MUTANT(read_token_ahead);
   if ((left > 0ns || PICKET_MUTANT(read_token_expiry)) && !too_long) return {};

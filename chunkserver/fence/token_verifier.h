@@ -44,6 +44,10 @@ class TokenVerifier {
   Status Verify(const proto::WriteToken& token);
   Status Verify(const proto::ReadToken& token, Mono now);
   Status Verify(const proto::Sequencer& sequencer);
+  // Until it expires; negative afterwards.
+  Nanos TimeLeft(const proto::ReadToken& token, Mono now) const {
+    return Nanos(token.expires_ns() - clock_.first) - (now - clock_.second);
+  }
 
   // ---- servers
   // The proof for `receiver` that this server forwards.

@@ -345,6 +345,8 @@ Task<Status> ReplicaFile::SyncUpTo(uint64_t length, uint64_t lineage, Where wher
 
 Task<Status> ReplicaFile::Mark(Marking m, uint64_t length, uint32_t tail_crc) {
   PICKET_CHECK(m.version >= slot_.version && m.generation >= slot_.generation);
+  // Readers that hold a descriptor stop using it (I1205).
+  if (slot_.state == ReplicaState::kSealed && open_->data && !PICKET_MUTANT(reopen_touches)) co_await open_->data->Touch();
   const bool cut = length < length_;
   Slot next = slot_;
   const bool of_seal = slot_.state == ReplicaState::kSealed || slot_.state == ReplicaState::kRecovering;

@@ -227,6 +227,8 @@ Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
   }
   with_files_.Erase(IdOf(name));
   if (!size) size = (co_await SizeOf(dir_ + "/" + name + ".data")).value_or(0);
+  std::unique_ptr<File> data;
+  if (!packed) data = (co_await env_.fs().Open(dir_ + "/" + name + ".data", OpenMode::kReadWrite)).value_or(nullptr);
   // Before format 5 a packed one may have had files too.
   bool any = false;
   for (const char* part : {".data", ".meta"}) {
@@ -237,6 +239,9 @@ Task<Result<uint64_t>> Quarantine::Remove(std::string name) {
   if (!any && packed) co_return *size;
   if (!any) co_return Fail(Code::kNotFound, name + " is not in quarantine");
   PICKET_CO_TRY(co_await DirSync::Run(names_));
+  // A stopped reader's descriptor would keep the space (I1206). Only now, so that no crash leaves an empty entry, and
+  // an operator's hard link keeps its bytes.
+  if (data && data->IsRemoved() && !PICKET_MUTANT(purge_truncates)) std::ignore = co_await data->Truncate(0);
   co_return *size;
 }
 

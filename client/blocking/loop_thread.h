@@ -118,6 +118,8 @@ class LoopThread : public std::enable_shared_from_this<LoopThread> {
   picket::Error Refusal() const;
 
   bool forked() const { return process_ != ForkDepth(); }
+  // Any thread. False once calls are refused.
+  bool serves() const { return !forked() && !stopping_; }
   using Started = picket::Result<std::shared_ptr<LoopThread>>;
   // How a forked child gets a loop with the same settings. Before this one is shared.
   void set_restart(std::function<Started()> restart) { restart_ = std::move(restart); }

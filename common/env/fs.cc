@@ -14,6 +14,8 @@ Task<Status> File::PunchHole(uint64_t offset, uint64_t size) {
 
 Task<> File::Prefetch(uint64_t, size_t) { co_return; }
 
+Task<> File::Touch() { co_return; }
+
 Task<Status> File::AllocateRange(uint64_t /*offset*/, uint64_t /*size*/) { co_return Status(); }
 
 std::string EnclosingDirectory(const std::string& path) {

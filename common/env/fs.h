@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,12 @@ class Env;
 }
 
 namespace picket {
+
+enum class CacheRead : uint8_t {
+  kDone,
+  kMiss,    // it needs the disk
+  kFailed,  // the file ends too early, cannot be read, or cannot be read without the risk of blocking
+};
 
 // An open file. Operations on one file may overlap; the caller orders them where order matters.
 // Errors: kIoError, kNoSpace. A failed Sync is final: what was written since the last good one may
@@ -49,6 +56,13 @@ class File {
   virtual Task<> Prefetch(uint64_t offset, size_t size);
   // Whether the file has lost its last name, so that it ends when it is closed. Does not block.
   virtual bool IsRemoved() { return false; }
+  // Fills all of `into` from the page cache. Does not block. Thread-safe.
+  virtual CacheRead ReadCached(uint64_t /*offset*/, std::span<std::byte> /*into*/) { return CacheRead::kFailed; }
+  // A number that all descriptors of the file show alike. Touch changes it, and other changes of the file may. Does not
+  // block. Thread-safe.
+  virtual uint64_t ChangeStamp() { return 0; }
+  // Sets the modification time. Not durable; a failure is ignored.
+  virtual Task<> Touch();
 };
 
 enum class OpenMode {

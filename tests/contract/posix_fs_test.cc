@@ -1,5 +1,6 @@
 // What only the production file system promises: permissions, descriptors, errno.
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -9,6 +10,7 @@
 #include <optional>
 #include <thread>
 
+#include "common/env/posix/disk/passed_file.h"
 #include "common/env/posix/disk/posix_file.h"
 #include "common/env/posix/fd.h"
 #include "common/env/posix/posix_env.h"
@@ -46,6 +48,41 @@ TEST_F(PosixFsTest, FilesAreTheirOwnersOnly) {
   const mode_t before = ::umask(0);
   RunTask(Modes(&fixture_.env(0), fixture_.dir(0)));
   ::umask(before);
+}
+
+std::shared_ptr<File> AsIfPassed(const std::string& path) {
+  return posix::AdoptPassedFile(posix::UniqueFd(::open(path.c_str(), O_RDONLY | O_CLOEXEC)));
+}
+
+Task<> TouchesShow(Env* env, std::string path) {
+  const auto own = (co_await env->fs().Open(path, OpenMode::kCreateNew)).value();
+  const std::shared_ptr<File> passed = AsIfPassed(path);
+  for (int i = 0; i < 20; ++i) {  // several fall into one tick of the kernel's clock
+    const uint64_t stamp = own->ChangeStamp();
+    EXPECT_EQ(passed->ChangeStamp(), stamp);
+    co_await own->Touch();
+    EXPECT_NE(passed->ChangeStamp(), stamp);
+  }
+}
+TEST_F(PosixFsTest, APassedFileShowsEveryTouch) { RunTask(TouchesShow(&fixture_.env(0), fixture_.dir(0) + "/f")); }
+
+TEST_F(PosixFsTest, APassedFileIsNotReadBeyondItsEnd) {
+  const std::string path = fixture_.dir(0) + "/f";
+  std::ofstream(path) << "content";
+  EXPECT_EQ(AsIfPassed(path)->ReadCached(4, Buffer::Allocate(4).span()), CacheRead::kFailed);
+}
+
+TEST_F(PosixFsTest, PassedFilesLeaveThreeQuartersOfTheDescriptors) {
+  rlimit before{};
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &before), 0);
+  const rlimit low{.rlim_cur = 200, .rlim_max = before.rlim_max};
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &low), 0);
+  std::vector<std::shared_ptr<File>> files(60);
+  for (auto& file : files) file = AsIfPassed("/dev/null");
+  EXPECT_EQ(std::ranges::count(files, nullptr), 10);
+  files.clear();
+  EXPECT_NE(AsIfPassed("/dev/null"), nullptr);
+  ::setrlimit(RLIMIT_NOFILE, &before);
 }
 
 Task<> ReserveThenTruncate(Env* env, std::string dir) {

@@ -17,6 +17,14 @@ picket::Error WithPathOfCodedFile(picket::Error error, const std::string& path) 
   return error;
 }
 
+Task<picket::Result<std::vector<Buffer>>> ReadOnLoop(FileReader* file, std::shared_ptr<DirectReads> direct,
+                                                     uint64_t offset, size_t size) {
+  auto pieces = co_await file->ReadPieces(offset, size);
+  const uint64_t index = direct->IndexOf(offset);
+  direct->Set(index, file->LocalReplicaOf(index));
+  co_return pieces;
+}
+
 }  // namespace
 
 BlockingReader::BlockingReader(std::shared_ptr<ClientLoop> loop, std::unique_ptr<FileReader> file, std::string path)
@@ -67,8 +75,13 @@ Result<size_t> BlockingReader::ReadPiecesAt(uint64_t offset, size_t size,
                                             const std::function<void(std::string_view)>& take) {
   size_t done = 0;
   while (done < size) {
+    if (const Buffer bytes = direct_->Read(*loop_->thread(), offset + done, size - done); !bytes.empty()) {
+      take(bytes.view());
+      done += bytes.size();
+      continue;
+    }
     const size_t part = std::min(size - done, kReadAtPart);
-    const auto pieces = Run<std::vector<Buffer>>([&] { return file_->ReadPieces(offset + done, part); });
+    const auto pieces = Run<std::vector<Buffer>>([&] { return ReadOnLoop(file_.get(), direct_, offset + done, part); });
     if (!pieces) return PublicFailure(WithPathOfCodedFile(pieces.error(), status_.path));
     const size_t end = done + part;
     for (const Buffer& piece : *pieces) {

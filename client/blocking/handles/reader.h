@@ -5,6 +5,7 @@
 #include <string>
 
 #include "client/blocking/client_loop.h"
+#include "client/blocking/handles/direct_reads.h"
 #include "picket/client.h"
 
 namespace picket::client {
@@ -43,6 +44,7 @@ class BlockingReader final : public Reader {
   const std::shared_ptr<ClientLoop> loop_;
   std::shared_ptr<FileReader> file_;
   const FileStatus status_;
+  const std::shared_ptr<DirectReads> direct_ = std::make_shared<DirectReads>(status_.chunk_size, status_.length);
   Buffer piece_;           // of the sequential position, what has not been given out yet
   Buffer given_;           // by Next
   std::optional<Mono> fetched_at_;

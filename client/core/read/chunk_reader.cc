@@ -217,6 +217,10 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
       if (last && IsRetryable(place.error().code)) co_return Fail(self->Nobody(*last));
       co_return Fail(std::move(place).error());
     }
+    if (auto local = self->shared_->descriptors.Find(self->user_, *place); local && local->Covers(offset, size, env.Now())) {
+      auto bytes = co_await self->ReadLocally(std::move(local), place->chunk, offset, size);
+      if (bytes) co_return std::move(*bytes);
+    }
     if (!give_up) give_up = deadline = env.Now() + kGiveUpAfter;
     auto race = std::make_shared<Race>(env);
     race->place = std::move(*place);
@@ -265,7 +269,7 @@ Result<ChunkBytes> ChunkReader::Judge(const Race& race, ServerId from, Result<Rp
   }
   ChunkBytes bytes{std::move(*data), answer.readable_length(), answer.sealed()};
   bytes.from = from;
-  if (race.offset == answer.offset()) {
+  if (race.offset == answer.offset() && !answer.has_range_crc()) {
     const auto first = answer.block_crcs().begin();
     bytes.crcs.assign(first, first + static_cast<ptrdiff_t>(bytes.data.size() / kBlockSize));
   }

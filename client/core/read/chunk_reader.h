@@ -7,6 +7,7 @@
 // server that answers probes is waited for longer. The error then names the chunk, the version and what each server said.
 // Of a coded chunk, the server that stores the piece is the best replica, and the other holders are the next ones.
 // If damage is why none served, a server is asked to salvage the range from the intact blocks of all copies.
+// A replica on this machine that is read often is read through a descriptor, as far as it is cached and intact.
 // Shared by the readers of one user.
 #pragma once
 
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "client/core/read/coded_chunk.h"
+#include "client/core/read/descriptor_cache.h"
 #include "client/core/read/race_policy.h"
 #include "client/core/read/read_reports.h"
 #include "client/core/session/location_cache.h"
@@ -34,6 +36,7 @@ struct ChunkBytes {
   // If the read began at a block boundary: the verified CRC32C of each whole block of `data`.
   std::vector<uint32_t> crcs = {};
   ServerId from = {};
+  bool by_descriptor = false;  // nothing had to be waited for, so reading ahead gains little
 };
 
 // What is left of a range of a damaged chunk.
@@ -50,16 +53,18 @@ class ChunkReader {
   static constexpr Nanos kTrustCacheFor = 4s;   // silence at remembered places: ask where it is now
   static constexpr Nanos kRefreshDegradedEvery = 5s;  // the locations, while pieces are being decoded
   static constexpr uint32_t kLocatePage = 64;  // chunks
+  static constexpr uint64_t kMaxExactRange = 16 << 10;  // longer reads move whole blocks
   static constexpr const char* kNextStepIfCorrupt =
       "put the file again from another copy, or mend it with 'picket chunk mend'; 'picket get --salvage' reads what is "
       "left; a server that is down may have a good replica";
 
   // What the ChunkReaders of all users of a client share.
   struct Shared {
-    explicit Shared(Env& env) : channels(env), reports(std::make_shared<ReadReports>(env)) {}
+    explicit Shared(Env& env) : channels(env), descriptors(env), reports(std::make_shared<ReadReports>(env)) {}
     proto::GetFileResponse opened;  // its memory serves every Open
     LocationCache cache;
     ChannelPool channels;
+    DescriptorCache descriptors;
     const std::shared_ptr<ReadReports> reports;
     Mono next_refresh;
     int hedge_debt = 0;  // how many reads it takes until the budget of hedges is full again
@@ -92,6 +97,8 @@ class ChunkReader {
   static Task<> VerifyReplicas(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index);
   // Servers that have failed lately are marked as a last choice.
   std::optional<ChunkPlace> Cached(FileView file, uint64_t index);
+  // What Read would try first, or null. Whoever keeps it must keep only a weak pointer, which expires when it is closed.
+  std::shared_ptr<const LocalReplica> LocalReplicaOf(FileView file, uint64_t index);
   // Forgets where the chunk is, unless the master said so at `revision` or later.
   void ForgetOlder(FileView file, uint64_t index, uint64_t revision) { cache_.ForgetOlder(user_, file, index, revision); }
 
@@ -146,6 +153,10 @@ class ChunkReader {
   static Task<Result<ChunkPlace>> Find(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index, Mono deadline,
                                        bool* cached);
   static Task<> Refresh(std::shared_ptr<ChunkReader> self, FileView file, uint64_t index);
+  // Nothing if a server must be asked (chunk_reader_local.cc). REQUIRES: the replica covers the range.
+  Task<std::optional<ChunkBytes>> ReadLocally(std::shared_ptr<const LocalReplica> replica, ChunkId chunk,
+                                              uint64_t offset, uint64_t size);
+
   // ---- one attempt at the known replicas (chunk_reader_race.cc)
   std::vector<ReplicaPlace> Order(const Race& race) const;
   std::vector<ReplicaPlace> OrderForCoded(const Race& race) const;

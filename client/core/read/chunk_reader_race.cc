@@ -63,9 +63,11 @@ std::vector<ReplicaPlace> ChunkReader::Order(const Race& race) const {
   const auto avoided = std::ranges::find_if(
       order, [&](const ReplicaPlace& replica) { return replica.last_choice || peers_.Failed(replica.server, now); });
   const auto to_front = [&](auto replica) { std::rotate(order.begin(), replica, replica + 1); };
-  if (race.place.sealed && !local_host_.empty()) {
-    const auto local = std::find_if(order.begin(), avoided,
-                                    [&](const ReplicaPlace& replica) { return replica.endpoint.host == local_host_; });
+  const auto has_socket = [&](const ReplicaPlace& replica) { return env_.net().HasLocalSocket(replica.endpoint); };
+  if (race.place.sealed) {
+    const auto local = std::find_if(order.begin(), avoided, [&](const ReplicaPlace& replica) {
+      return has_socket(replica) || (!local_host_.empty() && replica.endpoint.host == local_host_);
+    });
     if (local != avoided) to_front(local);
   }
   for (const ServerId slow : peers_.Slow(race.place.replicas, race.large(), now)) {
@@ -73,7 +75,11 @@ std::vector<ReplicaPlace> ChunkReader::Order(const Race& race) const {
     if (at != avoided && !PICKET_MUTANT(client_read_slow_last)) std::rotate(at, at + 1, avoided);
   }
   if (race.place.sealed && race.large() && avoided != order.begin() && !PICKET_MUTANT(client_read_spread)) {
-    const auto expected = [&](const ReplicaPlace& replica) { return peers_.Expected(replica.server, now); };
+    // A local server that is merely busy is still cheaper than the network.
+    const bool stays_local = has_socket(order.front());
+    const auto expected = [&](const ReplicaPlace& replica) {
+      return stays_local && !has_socket(replica) ? Nanos::max() : peers_.Expected(replica.server, now);
+    };
     const auto soonest = std::ranges::min_element(order.begin(), avoided, {}, expected);
     if (expected(*soonest) + peer_policy::kWorthChanging <= expected(order.front())) to_front(soonest);
   }
@@ -175,11 +181,18 @@ proto::ReadRequest ChunkReader::RequestFor(const Race& race, const ReplicaPlace&
 }
 
 Task<> ChunkReader::Ask(std::shared_ptr<ChunkReader> self, std::shared_ptr<Race> race, ReplicaPlace replica) {
-  const proto::ReadRequest request = self->RequestFor(*race, replica);
+  proto::ReadRequest request = self->RequestFor(*race, replica);
   const Mono asked_at = self->env_.Now();
   auto channel = self->channels_.Get(replica.endpoint, race->lane);
+  const bool whole_chunk = race->place.sealed && race->offset == 0 && race->size >= race->place.length;
+  request.set_exact_range(race->size > 0 && race->size <= kMaxExactRange && !whole_chunk);
+  // Over TCP, somebody in the middle could relay the request into the socket, and would get the descriptor.
+  DescriptorCache& descriptors = self->shared_->descriptors;
+  request.set_wants_descriptor(channel->on_local_socket() &&
+                               descriptors.CountRead(self->user_, race->place, race->offset, race->size));
   auto reply = co_await channel->Call(proto::READ, request.SerializeAsString(), Payload(), kBusyServerTimeout,
                                       {race, replica.server.value});
+  if (reply && request.wants_descriptor()) descriptors.Keep(self->user_, race->place, replica.server, *reply, asked_at);
   std::vector<uint32_t> crcs;
   if (reply && self->env_.WorthAThread(reply->payload.size())) {
     crcs = co_await ComputePieceCrcs(&self->env_, 0, reply->payload.buffer());

@@ -37,6 +37,10 @@ class FileReader {
   void Seek(uint64_t offset);
   // Readable bytes now; asks the master and a replica while the file is being written.
   Task<Result<uint64_t>> Length();
+  // See ChunkReader::LocalReplicaOf.
+  std::shared_ptr<const LocalReplica> LocalReplicaOf(uint64_t index) const {
+    return chunks_->LocalReplicaOf(FileView(status_), index);
+  }
   // As at Open.
   const proto::FileStatus& status() const { return status_; }
 

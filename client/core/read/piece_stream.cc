@@ -71,6 +71,9 @@ void PieceStream::RequestPiece() {
 
 void PieceStream::PopPiece() {
   const Nanos latency = ahead_.front()->latency;
+  const auto& bytes = ahead_.front()->bytes;
+  // With a small window, the buffers stay in the processor's cache.
+  if (bytes && *bytes && (*bytes)->by_descriptor) window_ = 1;
   ahead_.pop_front();
   if (++taken_ <= kTrialPieces) trial_latency_ += latency / kTrialPieces;
   slow_path_ = latency >= peer_policy::kWorthChanging;

@@ -5,6 +5,7 @@
 
 #include "client/core/read/chunk_reader.h"
 #include "client/mount/state/interruptible.h"
+#include "common/base/block.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 
@@ -106,6 +107,7 @@ Task<Result<std::vector<Buffer>>> Reads::Stored(HandleRef handle, uint64_t begin
         // The lost block may lie in a part of the piece that nobody has asked for.
         if (piece->bytes->error().code != Code::kCorrupt) co_return Fail(piece->bytes->error());
       } else {
+        handle->run.by_descriptor = (*piece->bytes)->by_descriptor;
         pieces.push_back((*piece->bytes)->data.Slice(at - piece->range.begin, std::min(end, piece->range.end) - at));
         continue;
       }
@@ -113,6 +115,7 @@ Task<Result<std::vector<Buffer>>> Reads::Stored(HandleRef handle, uint64_t begin
     const uint64_t size = PieceStream::PieceEnd(at, end, handle->node->status.chunk_size()) - at;
     auto bytes = co_await ReadPiece(handle->user, handle->node.ref(), at, size, 0);
     if (!bytes) co_return Fail(std::move(bytes).error());
+    handle->run.by_descriptor = bytes->by_descriptor;
     pieces.push_back(PadHole(env_, std::move(bytes->data), size));
   }
   co_return pieces;
@@ -141,8 +144,10 @@ void Reads::StartReadAhead(Handle& handle, uint64_t begin, uint64_t end) {
   // The kernel sends several requests of a sequential reader at once, and skips the pages that it has.
   const bool buffered = changes == run.content_changes && PieceAhead(handle, begin) != nullptr;
   const bool sequential = buffered || begin == run.end;
+  // Whole blocks come through a descriptor as cheaply when they are asked for, and are then in the processor's cache.
+  const bool direct = run.by_descriptor && end - begin >= kBlockSize;
   run = {.end = sequential ? std::max(run.end, end) : end,
-         .bytes = sequential ? run.bytes + (end - begin) : 0,
+         .bytes = sequential && !direct ? run.bytes + (end - begin) : 0,
          .content_changes = changes,
          .last_read = env_.Now()};
   if (!buffered) handle.ahead.reset();

@@ -16,6 +16,7 @@ struct ReadRun {
   uint64_t bytes = 0;
   uint64_t content_changes = 0;  // the node's, at the last read
   Mono last_read;
+  bool by_descriptor = false;  // the last bytes came that way
 };
 
 struct Handle {

@@ -76,6 +76,11 @@ Cluster::Cluster(World& world, Shape shape)
   for (size_t i = 0; i < shape.chunkservers; ++i) servers_.push_back(&world_.AddNode(fmt::format("s{}", i)));
   for (size_t i = 0; i < shape.clients; ++i) clients_.push_back(&world_.AddNode(fmt::format("c{}", i)));
   observer_ = &world_.AddNode("observer");
+  if (shape.local) {
+    for (Node* server : servers_) server->machine = server;
+    for (size_t i = 0; i < clients_.size(); ++i) clients_[i]->machine = servers_[i % servers_.size()];
+    observer_->machine = servers_.back();
+  }
   for (size_t i = 0; i < world_.node_count(); ++i) machines_[static_cast<uint32_t>(i)].node = &world_.node(i);
   world_.AddObserver([this](Node& node, const ProtocolEvent& event) { OnEvent(node, event); });
   world_.AddDeathObserver([this](Node& node, bool power) {
@@ -220,6 +225,7 @@ void Cluster::Boot(Node* node) {
     options.rack = fmt::format("rack-{}", RackOf(i));
     options.capacity_bytes = shape_.capacity_bytes;
     options.quarantined_for = shape_.quarantined_for;
+    options.local_reads = local_reads_;
     node->Start([options](Env& env) { return std::make_unique<RoleProcess<Chunkserver>>(env, options); });
   }
   for (size_t i = 0; i < clients_.size(); ++i) {

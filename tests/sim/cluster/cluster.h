@@ -45,6 +45,7 @@ class Cluster {
     bool form_group = true;     // false: m0 starts as a single master, and the other masters stay off
     uint64_t capacity_bytes = 0;  // of each chunkserver; 0: its whole disk
     Nanos quarantined_for = ChunkserverOptions().quarantined_for;
+    bool local = false;  // the clients and the observer run on the chunkservers' machines
   };
   static constexpr uint16_t kMasterPort = 7400;
   static constexpr uint16_t kChunkserverPort = 7500;
@@ -97,6 +98,8 @@ class Cluster {
   const GuardChecker& guard_checker() const { return guard_checker_; }
 
   const MasterOptions& master_options() const { return shape_.master; }
+  // For the chunkservers' later starts.
+  void set_local_reads(std::string who) { local_reads_ = std::move(who); }
   // The operator has asked to take the server out of service, and does not know it to be back.
   bool MayBeOutOfService(size_t i) const { return operator_->MayBeOut(ids_[i]); }
 
@@ -148,6 +151,7 @@ class Cluster {
 
   World& world_;
   const Shape shape_;
+  std::string local_reads_ = ChunkserverOptions().local_reads;
   std::vector<Node*> masters_;
   std::unique_ptr<MasterGroup> group_;
   std::vector<Node*> servers_;

@@ -480,6 +480,31 @@ TEST_F(SecureCodedReads, ATokenOpensOnlyTheFragmentsOfItsChunk) {
   EXPECT_EQ(CodeOf(Send(proto::READ, holders_[0], request)), Code::kPermissionDenied);
 }
 
+class LocalCodedReads : public CodedReads {
+ protected:
+  LocalCodedReads() : CodedReads(LocalServers()) {}
+  static Cluster::Shape LocalServers() {
+    Cluster::Shape shape = Servers(5);
+    shape.local = true;
+    return shape;
+  }
+};
+
+TEST_F(LocalCodedReads, AFragmentGivesAnExactRangeAndNoDescriptor) {
+  Prepare();
+  me().machine = &server(holders_[0]);
+  Channel channel(me(), {me().machine->host(), Cluster::kChunkserverPort, cluster_.server_id(holders_[0])});
+  for (const uint64_t offset : {uint64_t{70'000}, (2 * kMiB) + 70'000}) {  // its own piece, and another holder's
+    proto::ReadRequest request = NamedRequest(0, offset);
+    request.set_exact_range(true);
+    request.set_wants_descriptor(true);
+    const RpcReply reply = Do(channel.Call(proto::READ, request.SerializeAsString(), Payload(), 30s)).value();
+    EXPECT_TRUE(channel.on_local_socket());
+    EXPECT_EQ(reply.file, nullptr);
+    EXPECT_EQ(reply.payload.buffer().view(), PatternBuffer(1, offset, 1000).view());
+  }
+}
+
 TEST_F(CodedReads, AFragmentCannotBeReadByItsOwnId) {
   Prepare();
   proto::ReadRequest request = OldRequest(chunk_, 0);

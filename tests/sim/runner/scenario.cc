@@ -105,6 +105,7 @@ std::vector<std::string> DrawWork(const Scenario& scenario, uint64_t seed, Rng r
   std::erase(all, kRoomWorkload);
   std::erase(all, kVolumeWorkload);
   std::erase(all, kRenameWorkload);
+  std::erase(all, kRereadWorkload);
   if (!scenario.work.empty()) {
     std::vector<std::string> work = scenario.work;
     const std::string& more = all[seed % all.size()];

@@ -9,7 +9,7 @@
 namespace picket::sim {
 namespace {
 
-constexpr std::array<SettingRow, 25> kRows = {{
+constexpr std::array<SettingRow, 26> kRows = {{
     {"seconds", &Settings::seconds, {60, 60}, {1, 100'000}, "virtual seconds with faults"},
     {"servers", &Settings::servers, {3, 6}, {1, 20}, "chunkservers"},
     {"clients", &Settings::clients, {1, 3}, {1, 10}, "machines that work"},
@@ -35,6 +35,7 @@ constexpr std::array<SettingRow, 25> kRows = {{
     {"trim-kib", &Settings::trim_kib, {0, 0}, {0, 1 << 20}, "a group trims so often, and waits 3 s for a silent member; 0: defaults"},
     {"strict-reads", &Settings::strict_reads, {0, 0}, {0, 1}, "1: a group confirms every response with etcd"},
     {"day-s", &Settings::day_s, {0, 0}, {0, 3'600}, "not 0: days are so short, and the deletion by age is checked"},
+    {"local", &Settings::local, {0, 0}, {0, 1}, "1: the clients run on the chunkservers' machines"},
 }};
 
 int64_t DrawOne(Rng rng, SettingRange range) {
@@ -82,6 +83,7 @@ Cluster::Shape ToShape(const Settings& s) {
   Cluster::Shape shape;
   shape.chunkservers = static_cast<size_t>(s.servers);
   shape.clients = static_cast<size_t>(s.clients);
+  shape.local = s.local != 0;
   shape.master.lease = std::chrono::seconds(s.lease_s);
   shape.master.dead_after = std::chrono::seconds(s.dead_after_s);
   // Short enough that a run sees their ends: copies are made and given up, sessions of the dead are recovered, what

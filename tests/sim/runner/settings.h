@@ -41,6 +41,7 @@ struct Settings {
   int64_t trim_kib = 0;
   int64_t strict_reads = 0;
   int64_t day_s = 0;
+  int64_t local = 0;
   bool operator==(const Settings&) const = default;
 };
 

@@ -28,5 +28,9 @@ TEST(SecureWorkloads, ThroughGateways) {
   ExpectSecureRunsPass("work gateway_streams\nclients 2..4\nlate-percent 0\n", Role::kHost);
 }
 
+TEST(SecureWorkloads, OfHostsOnTheServersMachines) {
+  ExpectSecureRunsPass("work rereads\nlocal 1\nseconds 20\nservers 3\nclients 2\nlate-percent 0\n", Role::kHost);
+}
+
 }  // namespace
 }  // namespace picket::sim

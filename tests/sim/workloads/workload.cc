@@ -9,7 +9,7 @@ namespace picket::sim {
 namespace {
 
 using Maker = std::unique_ptr<Workload> (*)(const Surroundings&);
-constexpr std::array<std::pair<std::string_view, Maker>, 16> kAll = {{
+constexpr std::array<std::pair<std::string_view, Maker>, 17> kAll = {{
     {"write_read", MakeWriteRead},
     {"namespace_mix", MakeNamespaceMix},
     {"contest", MakeContest},
@@ -26,6 +26,7 @@ constexpr std::array<std::pair<std::string_view, Maker>, 16> kAll = {{
     {kRoomWorkload, MakeRoom},
     {kVolumeWorkload, MakeVolumes},
     {kRenameWorkload, MakeRenames},
+    {kRereadWorkload, MakeRereads},
 }};
 
 }  // namespace

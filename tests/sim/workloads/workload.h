@@ -79,6 +79,7 @@ std::unique_ptr<Workload> MakeMounts(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeRoom(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeVolumes(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeRenames(const Surroundings& surroundings);
+std::unique_ptr<Workload> MakeRereads(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeFencedJobs(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeGuardedJobs(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeInterfaces(const Surroundings& surroundings);
@@ -95,6 +96,8 @@ inline constexpr std::string_view kRoomWorkload = "room";
 inline constexpr std::string_view kVolumeWorkload = "volumes";
 // The same holds for this one. Every fourth seed of it is calm.
 inline constexpr std::string_view kRenameWorkload = "renames";
+// It is made for clients on the chunkservers' machines, and runs only where it is named.
+inline constexpr std::string_view kRereadWorkload = "rereads";
 // Its short locks are made for faults of clients and masters, and it runs only where it is named.
 inline constexpr std::string_view kJobWorkload = "fenced_jobs";
 // The same holds for this one.

@@ -37,7 +37,10 @@ bool IsRoot(const std::string& path) { return path == "." || path == "/"; }
 
 }  // namespace
 
-SimDisk::SimDisk(Node& node) : node_(node), rng_(node.world().Stream("disk " + std::to_string(node.index()))) {}
+SimDisk::SimDisk(Node& node)
+    : node_(node),
+      rng_(node.world().Stream("disk " + std::to_string(node.index()))),
+      miss_rng_(node.world().Stream("cache " + std::to_string(node.index()))) {}
 
 Status SimDisk::Enter(bool change, bool broken, std::string_view what) {
   if (node_.dying()) return Fail(Code::kIoError, fmt::format("{}: the machine is going down", what));

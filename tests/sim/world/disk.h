@@ -61,6 +61,7 @@ class SimDisk {
   // May change at any time. Without one, operations take the times of Config and do not wait for each other.
   std::optional<Device> device;
   uint64_t foreign_bytes = 0;  // space that other programs use
+  double miss_chance = 0.02;   // of a read through a passed descriptor
   std::map<std::string, StorageInfo> storage;  // by the longest prefix of a path; without one, not encrypted
 
   Result<InodePtr> Open(const std::string& path, OpenMode mode);
@@ -100,6 +101,7 @@ class SimDisk {
   // Caches it. Returns how long the caller waits, who has waited `already` for earlier reads at this same moment.
   Nanos ReadCold(const InodePtr& inode, uint64_t offset, Nanos already);
   uint64_t cold_reads() const { return cold_reads_; }
+  bool MissesCache() { return miss_rng_.Chance(miss_chance); }
 
   // For checkers and faults; no time, no errors.
   InodePtr Find(const std::string& path) const;
@@ -142,6 +144,7 @@ class SimDisk {
 
   Node& node_;
   Rng rng_;
+  Rng miss_rng_;
   Names current_;
   Names durable_;
   std::vector<NameOp> journal_;

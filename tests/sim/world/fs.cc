@@ -108,6 +108,34 @@ Task<Result<uint64_t>> SimFile::Size() {
 
 void SimFile::StartWriteback(uint64_t offset, uint64_t size) { node_.disk().StartWriteback(*inode_, offset, size); }
 
+CacheRead SimFile::ReadCached(uint64_t offset, std::span<std::byte> into) {
+  return node_.disk().Read(*inode_, offset, into).value_or(0) == into.size() ? CacheRead::kDone : CacheRead::kFailed;
+}
+
+Task<> SimFile::Touch() {
+  ++inode_->touches;
+  co_return;
+}
+
+class SimFile::Passed final : public SimFile {
+ public:
+  explicit Passed(const SimFile& of) : SimFile(of.node_, of.inode_, of.writable_) {
+    // As if the replica were always reopened just after the reader has looked.
+    if (node_.Buggify("change_stamp_is_late")) late_stamp_ = inode_->touches;
+  }
+  CacheRead ReadCached(uint64_t offset, std::span<std::byte> into) override {
+    if (node_.disk().MissesCache()) return CacheRead::kMiss;
+    if (node_.alive()) return SimFile::ReadCached(offset, into);
+    return node_.powered() && inode_->Read(offset, into) == into.size() ? CacheRead::kDone : CacheRead::kFailed;
+  }
+  uint64_t ChangeStamp() override { return late_stamp_.value_or(inode_->touches); }
+
+ private:
+  std::optional<uint64_t> late_stamp_;
+};
+
+std::shared_ptr<File> SimFile::Pass() const { return std::make_shared<Passed>(*this); }
+
 // ---- SimFs ---------------------------------------------------------------------------------------
 
 SimFs::SimFs(Node& node) : node_(node), leveldb_(std::make_unique<SimLevelDbEnv>(node)) {}

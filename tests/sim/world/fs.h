@@ -54,7 +54,7 @@ class SimFs final : public Fs, public VolumeFs {
   std::unique_ptr<SimLevelDbEnv> leveldb_;
 };
 
-class SimFile final : public File {
+class SimFile : public File {
  public:
   SimFile(Node& node, InodePtr inode, bool writable) : node_(node), inode_(std::move(inode)), writable_(writable) {}
   Task<Result<size_t>> ReadAt(uint64_t offset, Buffer into) override;
@@ -67,10 +67,18 @@ class SimFile final : public File {
   Task<Status> AllocateRange(uint64_t offset, uint64_t size) override;
   void StartWriteback(uint64_t offset, uint64_t size) override;
   bool IsRemoved() override { return inode_->removed; }
+  // Like sendfile, it takes no time and never misses.
+  CacheRead ReadCached(uint64_t offset, std::span<std::byte> into) override;
+  uint64_t ChangeStamp() override { return inode_->touches; }
+  Task<> Touch() override;
+
+  // What another process gets when this file is passed to it. It outlives this process, and misses the cache at random.
+  std::shared_ptr<File> Pass() const;
 
   Inode& inode() { return *inode_; }
 
  private:
+  class Passed;
   Node& node_;
   const InodePtr inode_;
   const bool writable_;

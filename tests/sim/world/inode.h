@@ -27,6 +27,7 @@ class Inode {
   explicit Inode(bool directory) : directory_(directory) {}
 
   bool removed = false;  // it has lost its name since it was last opened
+  uint64_t touches = 0;  // its File::ChangeStamp, which nothing else changes here
 
   bool directory() const { return directory_; }
   uint64_t size() const { return size_; }

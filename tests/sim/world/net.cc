@@ -28,12 +28,15 @@ Socket::Socket(Node& node, uint64_t id, std::string peer_name)
       incarnation_(node.incarnation()),
       peer_name_(std::move(peer_name)) {}
 
-void Socket::Join(const std::shared_ptr<Socket>& a, const std::shared_ptr<Socket>& b, Node& node_a, Node& node_b) {
+void Socket::Join(const std::shared_ptr<Socket>& a, const std::shared_ptr<Socket>& b, Node& node_a, Node& node_b,
+                  bool local) {
   a->peer_ = b;
   b->peer_ = a;
   a->connection_ = b->connection_ = ++a->world_.connections_;
   a->peer_node_ = &node_b;
   b->peer_node_ = &node_a;
+  a->local_ = b->local_ = b->passes_files_ = local;
+  if (local) return;
   a->OpenFlow();
   b->OpenFlow();
 }
@@ -97,7 +100,7 @@ void Socket::WakeDrained() {
 
 bool Socket::Send(Frame frame) {
   if (!usable() || end_seen_ || node_.dying()) return false;
-  PICKET_CHECK(frame.header.size() <= kMaxFrameHeader && frame.payload.size() <= kMaxFramePayload);
+  PICKET_CHECK(frame.header.size() <= kMaxFrameHeader && frame.payload.size() <= kMaxPutPayload);
   Nanos disk_time{};
   if (const FileSlice* slice = frame.payload.file()) {
     if (node_.disk().device) disk_time = node_.disk().QueueAccess(slice->size);
@@ -110,6 +113,7 @@ bool Socket::Send(Frame frame) {
     }
     frame.payload = Payload(std::move(*bytes));
   }
+  if (frame.file) frame.file = passes_files_ ? dynamic_cast<const SimFile&>(*frame.file).Pass() : nullptr;
   for (const auto& observer : world_.send_observers_) observer(node_, *peer_node_, connection_, frame);
   const size_t size = frame.header.size() + frame.payload.size();
   if (!flow_) {
@@ -436,6 +440,18 @@ Result<std::unique_ptr<Listener>> SimNet::Listen(Endpoint at) {
   return std::unique_ptr<Listener>(new SimListener(node_, *this, port));
 }
 
+Result<std::unique_ptr<Listener>> SimNet::ListenLocally(const Endpoint& advertised) {
+  if (node_.machine != &node_) return Net::ListenLocally(advertised);
+  local_server_ = advertised.server;
+  return std::make_unique<SimListener>(node_, *this, kLocalSocket);
+}
+
+bool SimNet::HasLocalSocket(const Endpoint& server) {
+  if (node_.machine == nullptr || node_.machine->dying() || !server.server) return false;
+  const SimNet& net = node_.machine->sim_net();
+  return net.local_server_ == server.server && net.listeners_.contains(kLocalSocket);
+}
+
 Task<Result<std::unique_ptr<FrameConn>>> SimNet::Connect(Endpoint to, Nanos timeout) {
   World& world = node_.world();
   Node* const peer = world.FindHost(to.host);
@@ -458,9 +474,10 @@ Task<Result<std::unique_ptr<FrameConn>>> SimNet::Connect(Endpoint to, Nanos time
     retry *= 2;
   }
   SimListener* listener = nullptr;
+  const bool local = peer == node_.machine && HasLocalSocket(to);
   if (peer->alive() && !peer->dying()) {
-    auto it = peer->sim_net().listeners_.find(to.port);
-    if (it != peer->sim_net().listeners_.end()) listener = it->second;
+    auto it = peer->sim_net().listeners_.find(local ? kLocalSocket : to.port);
+    if (it != peer->sim_net().listeners_.end() && (local || to.port != kLocalSocket)) listener = it->second;
   }
   if (listener == nullptr) {
     co_await node_.Sleep(Latency(world));
@@ -470,7 +487,7 @@ Task<Result<std::unique_ptr<FrameConn>>> SimNet::Connect(Endpoint to, Nanos time
   }
   auto here = MakeSocket(to.ToString());
   auto there = peer->sim_net().MakeSocket(node_.host() + ":" + std::to_string(kFirstEphemeralPort + here->id() % 20000));
-  Socket::Join(here, there, node_, *peer);
+  Socket::Join(here, there, node_, *peer, local);
   listener->Offer(std::make_unique<SimConn>(*peer, std::move(there), node_.identity));
   std::unique_ptr<FrameConn> conn =
       std::make_unique<SimConn>(node_, std::move(here), node_.identity ? peer->identity : nullptr);

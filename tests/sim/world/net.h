@@ -8,6 +8,7 @@
 // 3. A receiver that does not read stalls its sender at socket_buffer_bytes.
 // 4. Over links of finite bandwidth (links.h) a frame arrives gradually, and closing loses the frames that the
 //    kernel's send buffer had no room for.
+// 5. A connection to the local socket of Node::machine uses no link, and carries files from the server to the client.
 #pragma once
 
 #include <deque>
@@ -31,7 +32,8 @@ class Socket : public std::enable_shared_from_this<Socket> {
  public:
   Socket(Node& node, uint64_t id, std::string peer_name);
 
-  static void Join(const std::shared_ptr<Socket>& a, const std::shared_ptr<Socket>& b, Node& node_a, Node& node_b);
+  static void Join(const std::shared_ptr<Socket>& a, const std::shared_ptr<Socket>& b, Node& node_a, Node& node_b,
+                   bool local);
 
   bool Send(Frame frame);
   void CloseByOwner();
@@ -85,6 +87,8 @@ class Socket : public std::enable_shared_from_this<Socket> {
   std::weak_ptr<Socket> peer_;
   Node* peer_node_ = nullptr;
   uint64_t connection_ = 0;  // the same at both ends
+  bool local_ = false;
+  bool passes_files_ = false;
 
   std::deque<Sent> wire_;
   size_t queued_bytes_ = 0;
@@ -127,6 +131,7 @@ class SimConn final : public FrameConn, public PayloadRelay {
   bool PeerClosed() const override { return socket_->fin_received_ || socket_->broken_ || socket_->closed_; }
   bool PeerClosedAtOnce() const override { return socket_->closed_at_once_ && !socket_->broken_ && !socket_->closed_; }
   bool Local() const override { return socket_->peer_node_ == &node_; }
+  bool OnLocalSocket() const override { return socket_->local_; }
   Task<> Drained(size_t limit) override;
   Task<Result<Frame>> Recv() override;
   void Close() override { socket_->CloseByOwner(); }
@@ -148,6 +153,8 @@ class SimNet final : public Net {
 
   Result<std::unique_ptr<Listener>> Listen(Endpoint at) override;
   Task<Result<std::unique_ptr<FrameConn>>> Connect(Endpoint to, Nanos timeout) override;
+  Result<std::unique_ptr<Listener>> ListenLocally(const Endpoint& advertised) override;
+  bool HasLocalSocket(const Endpoint& server) override;
 
   void OnCrash(bool power_lost);
   // Breaks one of the node's connections, chosen by `pick`. False when there is none.
@@ -162,9 +169,11 @@ class SimNet final : public Net {
   std::shared_ptr<Socket> MakeSocket(std::string peer_name);
 
   static constexpr uint16_t kFirstEphemeralPort = 40000;
+  static constexpr uint16_t kLocalSocket = 0;  // in place of a port
 
   Node& node_;
   std::map<uint16_t, SimListener*> listeners_;
+  ServerId local_server_;  // whose socket that is
   std::map<uint64_t, std::weak_ptr<Socket>> sockets_;
   uint64_t next_socket_ = 1;
   uint16_t next_port_ = kFirstEphemeralPort;

@@ -61,6 +61,8 @@ class Node final : public Env {
   SimNet& sim_net() { return *net_; }
   // What the peers of its later connections learn, as from a certificate. Null: no TLS. It survives restarts.
   std::shared_ptr<const PeerIdentity> identity;
+  // The server whose local socket it can reach; for such a server, itself. Each still has its own clock, disk and faults.
+  Node* machine = nullptr;
   size_t min_computed_bytes = 128 << 10;  // Computed suspends for so many bytes or more
   size_t io_thread_count = 0;             // only decides how many connections it makes to a peer
   Process* process() { return process_.get(); }

@@ -7,6 +7,10 @@
 #include <sys/uio.h>
 
 #include <algorithm>
+#include <array>
+#include <ctime>
+
+#include "common/env/posix/disk/passed_file.h"
 
 namespace picket::posix {
 namespace {
@@ -58,6 +62,20 @@ bool PosixFile::IsRemoved() {
   struct statx st;
   return ::statx(fd(), "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &st) == 0 &&
          (st.stx_mask & STATX_NLINK) != 0 && st.stx_nlink == 0;
+}
+
+CacheRead PosixFile::ReadCached(uint64_t offset, std::span<std::byte> into) { return ReadFromCache(fd(), offset, into); }
+
+uint64_t PosixFile::ChangeStamp() { return ChangeStampOf(fd()); }
+
+Task<> PosixFile::Touch() {
+  std::ignore = co_await OnWorker([handle = handle_] {
+    // The kernel's own time stamps advance only with its tick. Only the file's owner may set others.
+    std::array<timespec, 2> times{{{.tv_sec = 0, .tv_nsec = UTIME_OMIT}}};
+    ::clock_gettime(CLOCK_REALTIME, &times[1]);
+    if (::futimens(handle->fd.get(), times.data()) != 0) ::futimens(handle->fd.get(), nullptr);
+    return Status();
+  });
 }
 
 Task<Result<size_t>> PosixFile::ReadAt(uint64_t offset, Buffer into) {

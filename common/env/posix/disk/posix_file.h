@@ -31,6 +31,9 @@ class PosixFile final : public File {
   bool IsCached(uint64_t offset, size_t size) override { return prefetcher_.IsReady(offset, size); }
   Task<> Prefetch(uint64_t offset, size_t size) override;
   bool IsRemoved() override;
+  CacheRead ReadCached(uint64_t offset, std::span<std::byte> into) override;
+  uint64_t ChangeStamp() override;
+  Task<> Touch() override;
 
   int fd() const { return handle_->fd.get(); }
   Prefetcher& prefetcher() { return prefetcher_; }
