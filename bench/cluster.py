@@ -10,6 +10,8 @@ import tempfile
 from programs import BUILD, USER
 from scratch import uninterrupted
 
+TCP_ONLY = {"PICKET_SOCKET_DIR": "none"}  # as between machines
+
 
 class Cluster:
     def __init__(self, picket, parent, chunkservers, gateways=0, build=BUILD, user=USER, **settings):

@@ -14,6 +14,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 import rows
+from cluster import TCP_ONLY
 from events import wait_until
 from programs import RUN_SECONDS_MAX, USER, load, say
 from result import Result
@@ -131,7 +132,7 @@ def summarize(name: str, kind: str, without: list[Usage], with_threads: list[Usa
 
 def _cluster(parent: pathlib.Path, kind: str, threads: int) -> LevelCluster:
     return LevelCluster(parent, USER, "encrypt" if kind == "tls" else None,
-                        variables={"PICKET_FORCE_IO_THREADS": "large", "PICKET_IO_THREADS": str(threads)},
+                        variables={"PICKET_FORCE_IO_THREADS": "large", "PICKET_IO_THREADS": str(threads), **TCP_ONLY},
                         settings={"gateways": 1, "chunkserver_io_threads": threads, "gateway_io_threads": threads,
                                   "chunkserver_quarantine": "0s", "master_heartbeat": "200ms"})
 

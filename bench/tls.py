@@ -1,5 +1,5 @@
 """The rows of bench/run that measure TLS: both levels of protection next to a cluster without it, and that cluster next
-to one of an earlier release."""
+to one of an earlier release. All use TCP, because a local socket does not encrypt file data."""
 
 import contextlib
 import dataclasses
@@ -8,7 +8,7 @@ from typing import Any
 
 import report
 import rows
-from cluster import Cluster
+from cluster import TCP_ONLY, Cluster
 from programs import BUILD, USER
 from result import Result
 from runs import alternate, prepare
@@ -51,8 +51,11 @@ class LevelCluster(Cluster):
         super().__init__(str(build / "client" / "cli" / "picket"), parent, chunkservers, build=build, user=user,
                          **(settings or {}))
 
+    def own_variables(self) -> dict[str, str]:
+        return self._variables | {"HOME": str(self.directory)}
+
     def start(self, chunkservers: int) -> None:
-        self.environment.update(self._variables, HOME=str(self.directory))
+        self.environment.update(self.own_variables())
         for name in ("XDG_CONFIG_HOME", "PICKET_CREDENTIALS"):
             self.environment.pop(name, None)
         if self.level:
@@ -112,12 +115,12 @@ def summarize(runs: Runs) -> list[Result]:
 def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None) -> list[Result]:
     """`previous` is the build directory of an earlier release."""
     with contextlib.ExitStack() as stack:
-        clusters = [("plain", stack.enter_context(LevelCluster(parent, USER)))]
+        clusters = [("plain", stack.enter_context(LevelCluster(parent, USER, variables=TCP_ONLY)))]
         for level in ("authenticate", "encrypt"):
-            clusters.append((level, stack.enter_context(LevelCluster(parent, USER, level))))
+            clusters.append((level, stack.enter_context(LevelCluster(parent, USER, level, variables=TCP_ONLY))))
             clusters[-1][1].run("admin", "security", "protection", level)
         if previous:
-            clusters.append(("previous", stack.enter_context(LevelCluster(parent, USER, build=previous))))
+            clusters.append(("previous", stack.enter_context(LevelCluster(parent, USER, None, previous, TCP_ONLY))))
         plain = clusters[0][1]
         for _, cluster in clusters:
             prepare(cluster, [_ROWS[name] for name in _BULK])

@@ -58,6 +58,8 @@ cs::Registrar::Options RegistrarOptions(const ChunkserverOptions& o) {
   out.rack = o.rack;
   out.reserve_bytes = o.reserve_bytes;
   out.capacity_bytes = o.capacity_bytes;
+  // Frames that arrive at once count in full, and must not make the server close their connections.
+  out.takes_large_puts = o.memory_budget >= 32 * kMaxPutPayload;
   return out;
 }
 
@@ -112,7 +114,8 @@ struct Chunkserver::Parts {
         records(e, self, store, leases, changes, mutations, coded),
         seals(e, self, store, leases, channels, changes, verifier),
         puts(e, self, state, store, channels, changes, verifier, pace),
-        reads(e, self, store, changes, traffic, coded, salvage),
+        descriptors(e, verifier, o.local_reads),
+        reads(e, self, store, changes, traffic, coded, salvage, descriptors),
         gate(e, self, state, changes.refusals()),
         retirer(e, gate, store, leases, changes, verifier),
         prefetcher(e, gate, channels),
@@ -181,6 +184,7 @@ struct Chunkserver::Parts {
   cs::RecordAppendService records;
   cs::SealService seals;
   cs::PutService puts;
+  cs::DescriptorIssuer descriptors;
   cs::ReadService reads;
   cs::OrderGate gate;
   cs::Retirer retirer;
@@ -367,6 +371,10 @@ Task<Status> Chunkserver::Start() {
   PICKET_CO_TRY(p.server.Start(options_.listen));
 
   if (advertise.port == 0) advertise.port = p.server.port();
+  if (const Status local = p.server.StartLocal({advertise.host, advertise.port, p.self.server}); !local) {
+    env_.Log(local.error().code == Code::kNotFound ? LogLevel::kInfo : LogLevel::kWarning,
+             "clients on this machine will use TCP: " + local.error().message + "; see the setting socket_dir");
+  }
   const auto totals = p.store.inventory().totals();
   PICKET_LOG(env_, kInfo, "chunkserver {} of cluster {}, boot {}, serves {} replicas ({} bytes) of {} at {}",
              ToString(p.self.server), p.self.cluster, p.self.incarnation.value, totals.replicas, totals.bytes,
@@ -414,6 +422,7 @@ bool Chunkserver::registered() const { return parts_ && parts_->heartbeat && par
 Task<> Chunkserver::Measure(MetricsPage* page) {
   if (parts_) parts_->credentials.Measure(page);
   if (parts_) parts_->coding_counters.Measure(page);
+  if (parts_) parts_->descriptors.Measure(page);
   if (parts_) co_await parts_->metrics.Measure(page);
 }
 

@@ -32,6 +32,7 @@ struct Settings {
   std::vector<std::string> disks;
   Endpoint http;
   std::string rack_script;
+  std::string socket_dir;
   int64_t io_threads = kAutomaticIoThreads;
 };
 
@@ -168,6 +169,12 @@ void Bind(Config* config, Settings* s) {
                   "The address that others use to reach this server, if it differs from `listen`.\n"
                   "Servers that advertise the same host are one failure domain.\n"
                   "Empty or port 0: taken from `listen`.");
+  config->Text("socket_dir", &s->socket_dir,
+               "The directory of the Unix socket through which clients on this machine connect. none: only TCP.\n"
+               "Empty: $PICKET_SOCKET_DIR, or else /run/picket if it exists. Clients look in the same two places.");
+  config->Word("local_reads", &o->local_reads, {"hosts", "all", "none"},
+               "Which clients on this machine may get a read-only descriptor of a replica that they may read.\n"
+               "A descriptor cannot be revoked. Without TLS, `hosts` means all.");
   BindHttp(config, &s->http);
   config->Name("rack", &o->rack, "This server's rack. A chunk's replicas are spread over racks and hosts.");
   config->Text("rack_script", &s->rack_script,
@@ -253,6 +260,7 @@ int main(int argc, char** argv) {
   spec.http = &settings.http;
   spec.disk_patience = &settings.options.disk_patience;
   spec.io_threads = &settings.io_threads;
+  spec.socket_dirs = [&settings] { return posix::ServerSocketDirs(settings.socket_dir); };
   spec.check = [&](std::vector<std::string>* warnings) { return CheckSettings(config, settings, warnings); };
   ProcessState process;
   spec.make = [&](Env& env) {

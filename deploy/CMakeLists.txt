@@ -19,5 +19,6 @@ foreach(unit picket-master.service picket-chunkserver@.service picket-gateway.se
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/systemd/${unit} DESTINATION lib/systemd/system)
 endforeach()
 install(FILES systemd/sysusers.conf DESTINATION lib/sysusers.d RENAME picket.conf)
+install(FILES systemd/tmpfiles.conf DESTINATION lib/tmpfiles.d RENAME picket.conf)
 install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/picket/monitoring)
 install(FILES systemd/postgresql-on-volume.service DESTINATION ${CMAKE_INSTALL_DATADIR}/picket/examples)

@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import os
 import pathlib
 import socket
 import subprocess
@@ -10,6 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import scratch
+from cluster import TCP_ONLY
 from events import START_SECONDS_MAX, wait_until
 from programs import BUILD, RUN_SECONDS_MAX
 from s3_load import Client
@@ -43,7 +45,8 @@ class Servers(contextlib.ExitStack):
     def spawn(self, name: str, *command: object, disk: Disk | None = None) -> None:
         with open(self.directory / f"{name}.log", "ab") as log:
             words = [*(disk.prefix if disk else []), *map(str, command)]
-            self.processes[name] = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.processes[name] = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                                    env=os.environ | TCP_ONLY)  # the link may be delayed
         self.callback(self.stop, name)
 
     def stop(self, name: str) -> None:

@@ -27,7 +27,8 @@ class Deployment(contextlib.ExitStack):
         self.directory = directory
         self._build = build
         self._master = f"{topology.addresses['m']}:7400"
-        self._environment = {"PATH": os.environ["PATH"], "HOME": str(directory), "PICKET_MASTER": self._master}
+        self._environment = {"PATH": os.environ["PATH"], "HOME": str(directory), "PICKET_MASTER": self._master,
+                             "PICKET_SOCKET_DIR": "none"}  # the hosts share a file system
         self._environment_of_user: dict[str, str] = {}
         self._servers: dict[str, subprocess.Popen[bytes]] = {}
 

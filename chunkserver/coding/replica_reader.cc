@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/env/compute.h"
 #include "common/identity/cluster_secret.h"
+#include "common/rpc/hop.h"
 
 namespace picket::cs {
 namespace {
@@ -163,7 +164,7 @@ Task<Result<Unverified>> ReplicaReader::ReadUnverified(ReplicaAddress from, uint
 Task<Result<RpcReply>> ReplicaReader::Call(proto::Hop server, proto::ReadReplicaRequest request, InputOptions options) {
   request.set_for_client(options.for_client);
   request.set_account(std::move(options.account));
-  const auto channel = channels_.Get(Endpoint(server.host(), static_cast<uint16_t>(server.port())), request.chunk());
+  const auto channel = channels_.Get(EndpointOf(server), request.chunk());
   co_return co_await channel->Call(proto::READ_REPLICA, request.SerializeAsString(), Payload(), options.timeout,
                                    std::move(options.progress));
 }

@@ -3,6 +3,7 @@
 #include "chunkserver/data/mutation.h"
 #include "chunkserver/disk/disk_queue.h"
 #include "common/identity/cluster_secret.h"
+#include "common/rpc/hop.h"
 #include "proto/data.pb.h"
 
 namespace picket::cs {
@@ -26,7 +27,7 @@ Task<Result<proto::PrefetchReplicaResponse>> Prefetcher::Prefetch(proto::Prefetc
 Task<Status> Prefetcher::CatchUp(proto::PrefetchReplicaRequest request, uint64_t number, Nanos timeout,
                                  ProgressReport progress) {
   const ChunkId chunk(request.chunk());
-  const auto source = channels_.Get(Endpoint(request.source().host(), static_cast<uint16_t>(request.source().port())));
+  const auto source = channels_.Get(EndpointOf(request.source()));
   proto::ReadReplicaRequest read;
   read.set_chunk(request.chunk());
   read.set_version(request.version());

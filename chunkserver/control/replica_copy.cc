@@ -6,6 +6,7 @@
 #include "common/base/mutation.h"
 #include "common/base/piece_crcs.h"
 #include "common/env/compute.h"
+#include "common/rpc/hop.h"
 #include "proto/data.pb.h"
 
 namespace picket::cs {
@@ -110,7 +111,7 @@ Task<Status> MakeEqual(Env* env, ChannelPool* channels, ServerId self, std::shar
                        .WithNextStep("choose another source"));
   }
   env->Reached("replica_filled");
-  auto channel = channels->Get(Endpoint(set.source().host(), static_cast<uint16_t>(set.source().port())));
+  auto channel = channels->Get(EndpointOf(set.source()));
   for (uint64_t at = *equal; at < set.length();) {
     // Readers get a sealed replica's data file as it is: from the first difference on it is given up.
     const bool sealed = file->slot().state == ReplicaState::kSealed;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "chunkserver/fence/blame.h"
+#include "common/rpc/hop.h"
 #include "proto/data.pb.h"
 
 namespace picket::cs {
@@ -68,7 +69,7 @@ Task<Status> AckedAnnouncer::Announce(proto::WriteToken token, uint64_t acked, p
   request.set_forwarded(true);
   request.set_forward_proof(
       verifier_.Proof(request.token(), ServerId(hop.server()), Incarnation(hop.incarnation())));
-  auto channel = channels_.Get(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())), request.token().chunk());
+  auto channel = channels_.Get(EndpointOf(hop), request.token().chunk());
   auto heard = co_await channel->Call<proto::WritePacketResponse>(proto::WRITE_PACKET, request, timeout, std::move(progress));
   if (!heard) co_return Fail(BlameHop(std::move(heard).error(), hop, self_.server));
   co_return Status();

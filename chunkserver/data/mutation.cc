@@ -10,6 +10,7 @@
 #include "common/env/compute.h"
 #include "common/env/zeros.h"
 #include "common/obs/log.h"
+#include "common/rpc/hop.h"
 #include "common/rpc/sparse_payload.h"
 
 namespace picket::cs {
@@ -153,7 +154,7 @@ Task<Result<std::unique_ptr<PendingCall>>> MutationService::Forward(const Packet
         Error(Code::kDeadlineExceeded, "chunk " + ToString(packet->chunk()) + ": no time is left to forward a packet"),
         self_.server));
   }
-  auto channel = channels_.Get(Endpoint(next.host(), static_cast<uint16_t>(next.port())), packet->chunk().value);
+  auto channel = channels_.Get(EndpointOf(next), packet->chunk().value);
   if (!channel->connected()) {
     Status connected = co_await channel->Connect(std::min(left, kConnectTimeout));
     if (!connected) co_return Fail(connected.error());
@@ -178,7 +179,7 @@ bool MutationService::ShouldLeaveStar(const Replica& replica) const {
 }
 
 bool MutationService::IsLocal(const proto::Hop& hop, ChunkId chunk) const {
-  return channels_.Get(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())), chunk.value)->local();
+  return channels_.Get(EndpointOf(hop), chunk.value)->local();
 }
 
 Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr replica, FifoLock::Ticket ticket,

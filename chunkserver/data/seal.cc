@@ -4,6 +4,7 @@
 #include "chunkserver/data/mutation.h"
 #include "chunkserver/fence/blame.h"
 #include "common/base/mutation.h"
+#include "common/rpc/hop.h"
 
 namespace picket::cs {
 
@@ -87,7 +88,7 @@ Task<SealService::Answer> SealService::SealOther(proto::SealRequest request, pro
   request.set_target_incarnation(hop.incarnation());
   request.set_forward_proof(
       verifier_.Proof(request.token(), ServerId(hop.server()), Incarnation(hop.incarnation())));
-  auto channel = channels_.Get(Endpoint(hop.host(), static_cast<uint16_t>(hop.port())), request.token().chunk());
+  auto channel = channels_.Get(EndpointOf(hop), request.token().chunk());
   auto answer = co_await channel->Call<proto::SealResponse>(proto::SEAL, request, left, std::move(deadline.progress));
   if (!answer) co_return Fail(BlameHop(std::move(answer).error(), hop, self_.server));
   answer->clear_sealed_servers();

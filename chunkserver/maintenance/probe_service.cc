@@ -45,7 +45,9 @@ Task<std::string> ProbeService::TryPeer(proto::Hop peer) {
   request.set_data(std::string(kDataBytes, 'p'));
   std::string body = request.SerializeAsString();
   Payload proof(Buffer::Copy(ServerProof(in_.secret, proto::PROBE_LINKS, body)));
-  Channel channel(env_, EndpointOf(peer));
+  Endpoint port = EndpointOf(peer);
+  port.server = {};  // it is the port that is tested, not a local socket
+  Channel channel(env_, std::move(port));
   const auto reply = co_await channel.Call(proto::PROBE_LINKS, std::move(body), std::move(proof), kPeerTimeout);
   if (!reply) co_return reply.error().message;
   proto::ProbeLinksResponse response;

@@ -433,6 +433,7 @@ int Main(int argc, char** argv) {
   spec.name = kProgram;
   spec.summary = "The gateway of a Picket cluster: serves Hadoop RPC, data transfer, WebHDFS and S3.";
   spec.config = &config;
+  spec.socket_dirs = posix::ClientSocketDirs;
   spec.check = [&](std::vector<std::string>* warnings) -> Status {
     PICKET_TRY(CheckSettings(settings, warnings));
     PICKET_TRY(ResolveS3(&settings));

@@ -165,6 +165,7 @@ PosixOptions EnvOptions(const DaemonSpec& spec, const Flags& flags) {
                                                      : LogLevel::kInfo;
   if (spec.disk_patience != nullptr) options.disk_patience = *spec.disk_patience;
   if (spec.io_threads != nullptr) options.io_threads = ResolveIoThreads(*spec.io_threads);
+  options.socket_dirs = spec.socket_dirs ? spec.socket_dirs() : std::vector<std::string>();
   return options;
 }
 

@@ -65,6 +65,8 @@ struct DaemonSpec {
   const Nanos* disk_patience =
       nullptr;  // the bound setting: after so long a disk that hangs has failed, if there are others
   const int64_t* io_threads = nullptr;  // the bound setting; null: the loop does all the work
+  // Where it looks for chunkservers' local sockets; it listens in the first. Null: it uses only TCP.
+  std::function<std::vector<std::string>()> socket_dirs;
   // Checks the settings against each other, for --check-config and before a start. An error refuses the configuration; a
   // warning is about one that works, but probably not as intended.
   std::function<Status(std::vector<std::string>* warnings)> check;

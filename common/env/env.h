@@ -120,7 +120,8 @@ class Env {
   // Runs `fn` where blocking is allowed (production: a worker thread; the simulator: inline, then the
   // simulated I/O time passes) and resumes when it is done. Only for LevelDB; files have File.
   virtual Task<> Offload(Fn fn) = 0;
-  // The same for a read from LevelDB, which waits neither for Offload nor for a few other reads.
+  // The same for work that only reads, such as a look-up in LevelDB or hashing. It waits neither for Offload nor for a
+  // few others of its kind.
   virtual Task<> OffloadRead(Fn fn) { return Offload(std::move(fn)); }
   // Runs `fn`, a pure function of memory that it owns, and resumes when it is done. Production: on an I/O thread. The
   // simulator: inline, and then a seeded time passes. `fn` may outlive the caller, and be destroyed on any thread.

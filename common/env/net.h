@@ -6,10 +6,12 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <tuple>
 #include <variant>
 #include <vector>
 
 #include "common/base/error.h"
+#include "common/base/ids.h"
 #include "common/env/buffer.h"
 #include "common/env/fs.h"
 #include "common/env/peer.h"
@@ -20,9 +22,12 @@ namespace picket {
 struct Endpoint {
   std::string host;   // name or address; the simulator's nodes are "node-<n>"
   uint16_t port = 0;
+  // The chunkserver that advertises this address, if known. Connect then tries its local socket first. Not compared.
+  ServerId server;
   Endpoint() = default;
-  Endpoint(std::string h, uint16_t p) : host(std::move(h)), port(p) {}
-  auto operator<=>(const Endpoint&) const = default;
+  Endpoint(std::string h, uint16_t p, ServerId s = {}) : host(std::move(h)), port(p), server(s) {}
+  auto operator<=>(const Endpoint& other) const { return std::tie(host, port) <=> std::tie(other.host, other.port); }
+  bool operator==(const Endpoint& other) const { return port == other.port && host == other.host; }
   std::string ToString() const;  // "host:port", "[v6]:port"
 };
 // Accepts "host:port", "[v6]:port", and, with default_port != 0, a bare host.
@@ -71,17 +76,23 @@ class Payload {
 
 struct Frame {
   std::string header;  // a serialised message, at most kMaxFrameHeader bytes
-  Payload payload;     // at most kMaxFramePayload bytes; always a buffer when received
+  Payload payload;     // at most kMaxPutPayload bytes; always a buffer when received
   // Not 0: a number that rises from frame to frame, by which the sender will say that the peer has this one
   // (FrameConn::Delivered). Production then sends a large buffer without copying it.
   uint64_t receipt = 0;
   bool interim = false;  // sent by a server, and not the response that ends a request
+  // A file that was opened read-only, for the peer. It travels only over a local socket, from the accepting side. The
+  // frame also arrives without it if the peer has many unread, or no free descriptor.
+  std::shared_ptr<File> file;
   Frame() = default;
   Frame(std::string h, Payload p) : header(std::move(h)), payload(std::move(p)) {}
 };
 
 inline constexpr size_t kMaxFrameHeader = 4 << 20;
 inline constexpr size_t kMaxFramePayload = 1 << 20;  // no packet above 1 MiB (design §9)
+// The one exception is a chunk that comes whole. A connection carries such frames, and common/rpc allows them only for
+// PUT_CHUNK. Releases up to 0.5.0 close the connection.
+inline constexpr size_t kMaxPutPayload = 4 << 20;
 
 // One connection. FIFO in each direction; a break loses a suffix, never a middle. Owned by its
 // creator, must not outlive the environment.
@@ -121,6 +132,8 @@ class FrameConn {
   static constexpr Nanos kHalfCloseDelay = std::chrono::milliseconds(50);
   // The peer is on this machine. It may cost a system call.
   virtual bool Local() const { return false; }
+  // It was made through a chunkserver's local socket. Unlike Local, this cannot be true of a tunnel.
+  virtual bool OnLocalSocket() const { return false; }
   // Returns when QueuedBytes() <= limit or the connection is broken. One waiter at a time is enough
   // for one reader loop; several are allowed.
   virtual Task<> Drained(size_t limit) = 0;
@@ -168,6 +181,15 @@ class Net {
   // The connection that Accept would have returned, on this Env and with its credentials. kUnavailable, and the socket
   // is closed, if this Env has no room for another.
   virtual Result<std::unique_ptr<FrameConn>> Adopt(std::unique_ptr<AcceptedSocket> socket);
+
+  // ---- Local sockets: Connect reaches a chunkserver of this machine without TCP, and with TLS only authenticates it.
+  // As Listen, for those who Connect to `advertised`, whose `server` is set. kNotFound if this machine has no place for
+  // such sockets; any other error says why that place cannot be used.
+  virtual Result<std::unique_ptr<Listener>> ListenLocally(const Endpoint& /*advertised*/) {
+    return Fail(Code::kNotFound, "there are no local sockets");
+  }
+  // Whether that chunkserver had a local socket a moment ago. Cheap, and only a hint.
+  virtual bool HasLocalSocket(const Endpoint& /*server*/) { return false; }
 
   // ---- TLS 1.3
   // From now on Listen also accepts TLS, and Connect uses nothing else (unless the policy says so). The peer of Connect

@@ -60,6 +60,9 @@ struct TlsPolicy {
   // Whether this side agrees to send and receive large payloads outside TLS (data_protection = authenticate). Both
   // sides must.
   bool clear_payloads = false;
+  // They do not travel outside TLS on a local socket either, where they otherwise do.
+  bool encrypt_locally = false;
+  bool operator==(const TlsPolicy&) const = default;
 };
 
 }  // namespace picket

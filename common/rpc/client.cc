@@ -24,6 +24,7 @@ class Channel::Connection : public std::enable_shared_from_this<Connection> {
 
   bool open() const { return open_; }
   bool local() const { return frames_->Local(); }
+  bool on_local_socket() const { return frames_->OnLocalSocket(); }
   // It should be made anew with the present credentials, and nothing would be lost by that.
   bool replaceable() const { return pending_.empty() && frames_->Outdated(); }
 
@@ -140,7 +141,7 @@ void Channel::Connection::Send(const std::shared_ptr<Connection>& self, PendingC
     call->result_.Set(Fail(Code::kConnectionLost, "not connected to " + self->to_.ToString()));
     return;
   }
-  if (payload.size() > kMaxFramePayload || body.size() > kMaxFrameHeader - kRpcHeaderRoom) {
+  if (payload.size() > MaxRequestPayload(method) || body.size() > kMaxFrameHeader - kRpcHeaderRoom) {
     call->result_.Set(Fail(Code::kInvalidArgument, proto::Method_Name(method) + " to " + self->to_.ToString() +
                                                        " is too large: " + std::to_string(body.size()) + " + " +
                                                        std::to_string(payload.size()) + " bytes"));
@@ -303,7 +304,7 @@ Task<> Channel::Connection::Read(std::shared_ptr<Connection> self) {
       co_return;
     }
     if (!TakeHeader(&frame->header, &header) || !header.response() ||
-        !RestoreZeros(self->env_, header, &frame->payload)) {
+        !RestoreZeros(self->env_, header, &frame->payload) || frame->payload.size() > kMaxFramePayload) {
       self->Close("the peer sent something that is not a response");
       co_return;
     }
@@ -316,6 +317,7 @@ Task<> Channel::Connection::Read(std::shared_ptr<Connection> self) {
       self->Finish(header.id(), Fail(FromProto(header.error())));
     } else {
       RpcReply reply(std::move(frame->header), std::move(frame->payload));
+      reply.file = std::move(frame->file);
       self->Finish(header.id(), std::move(reply));
     }
   }
@@ -400,6 +402,7 @@ Channel::~Channel() {
 const Endpoint& Channel::endpoint() const { return state_->to; }
 bool Channel::connected() const { return state_->connected(); }
 bool Channel::local() const { return connected() && state_->connection->local(); }
+bool Channel::on_local_socket() const { return connected() && state_->connection->on_local_socket(); }
 void Channel::Disconnect() { state_->Disconnect("disconnected"); }
 
 Task<Status> Channel::Connect(Nanos timeout) {
@@ -449,12 +452,12 @@ Task<Result<RpcReply>> PendingCall::Wait() { co_return co_await result_.Wait(); 
 
 std::shared_ptr<Channel> ChannelPool::Get(const Endpoint& to, uint64_t stream) {
   // Hashed: the IDs of the chunks that one server leads may all have the same remainder.
-  return Find({to, Rng(stream).Below(std::min(env_.io_threads(), kMaxChannelsPerPeer))});
+  return Find({to, to.server, Rng(stream).Below(std::min(env_.io_threads(), kMaxChannelsPerPeer))});
 }
 
 void ChannelPool::Disconnect(const Endpoint& to) {
   for (size_t i = 0; i < kMaxChannelsPerPeer; ++i) {
-    if (const auto it = channels_.find({to, i}); it != channels_.end()) it->second.channel->Disconnect();
+    if (const auto it = channels_.find({to, to.server, i}); it != channels_.end()) it->second.channel->Disconnect();
   }
 }
 
@@ -470,7 +473,7 @@ std::shared_ptr<Channel> ChannelPool::Find(const Key& key) {
     channels_.erase(*victim);
     by_use_.erase(victim);
   }
-  auto channel = std::make_shared<Channel>(env_, key.first, peer_);
+  auto channel = std::make_shared<Channel>(env_, std::get<Endpoint>(key), peer_);
   channels_.emplace(key, Entry{channel, by_use_.insert(by_use_.end(), key)});
   return channel;
 }

@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <tuple>
 
 #include "common/base/error.h"
 #include "common/env/env.h"
@@ -26,6 +27,7 @@ namespace picket {
 struct RpcReply {
   std::string body;
   Payload payload;
+  std::shared_ptr<File> file;  // as Frame::file: it may not arrive
   RpcReply() = default;
   RpcReply(std::string b, Payload p) : body(std::move(b)), payload(std::move(p)) {}
 };
@@ -64,6 +66,8 @@ class Channel {
   bool connected() const;
   // Connected to a peer on this machine.
   bool local() const;
+  // Connected through the peer's local socket.
+  bool on_local_socket() const;
   // Puts the request on the wire now, in call order; the result is awaited later.
   // Fails at once (the PendingCall is done with kConnectionLost) when not connected.
   std::unique_ptr<PendingCall> Start(proto::Method method, std::string body, Payload payload, Nanos timeout,
@@ -118,7 +122,7 @@ class ChannelPool {
  public:
   explicit ChannelPool(Env& env, Channel::Peer peer = Channel::Peer::kServer) : env_(env), peer_(peer) {}
   // Shared: an evicted channel lives until its last call ends.
-  std::shared_ptr<Channel> Get(const Endpoint& to) { return Find({to, 0}); }
+  std::shared_ptr<Channel> Get(const Endpoint& to) { return Find({to, to.server, 0}); }
   // For bulk data: one of several channels to that peer, so that several I/O threads can serve it. The same `stream`,
   // such as a chunk's ID, always has the same channel, and so its requests stay in order.
   std::shared_ptr<Channel> Get(const Endpoint& to, uint64_t stream);
@@ -129,7 +133,8 @@ class ChannelPool {
   static constexpr size_t kMaxChannelsPerPeer = 4;  // and at most one for each I/O thread
 
  private:
-  using Key = std::pair<Endpoint, size_t>;
+  // With the server, because the next one at an address has another local socket.
+  using Key = std::tuple<Endpoint, ServerId, size_t>;
   std::shared_ptr<Channel> Find(const Key& key);
 
   Env& env_;

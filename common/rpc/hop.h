@@ -8,6 +8,8 @@
 
 namespace picket {
 
-inline Endpoint EndpointOf(const proto::Hop& hop) { return {hop.host(), static_cast<uint16_t>(hop.port())}; }
+inline Endpoint EndpointOf(const proto::Hop& hop) {
+  return {hop.host(), static_cast<uint16_t>(hop.port()), ServerId(hop.server())};
+}
 
 }  // namespace picket

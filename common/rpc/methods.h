@@ -14,6 +14,10 @@ enum class ServerKind : uint8_t { kMaster, kChunkserver };
 
 inline constexpr int kMaxBatchItems = 64;
 
+constexpr size_t MaxRequestPayload(proto::Method method) {
+  return method == proto::PUT_CHUNK ? kMaxPutPayload : kMaxFramePayload;
+}
+
 struct MethodRule {
   enum Roles : uint8_t {
     kNobody = 0,

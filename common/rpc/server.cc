@@ -81,6 +81,7 @@ void Responder::ReplyNow(Result<RpcReply>&& reply) {
   if (reply) {
     stats_->received_bytes += payload_bytes_;
     stats_->sent_bytes += reply->payload.size();
+    if (conn->frames->OnLocalSocket()) stats_->local_bytes += payload_bytes_ + reply->payload.size();
   } else {
     ++stats_->refused[reply.error().code];
   }
@@ -123,9 +124,9 @@ void RpcServer::State::WarnClosed(const Responder::Conn& conn, std::string_view 
              warnings == kPerMinute ? "; further such warnings are left out for up to a minute" : "");
 }
 
-Task<> RpcServer::State::Accept(std::shared_ptr<State> self) {
+Task<> RpcServer::State::Accept(std::shared_ptr<State> self, Listener* listener) {
   while (!self->stopped) {
-    auto frames = co_await self->listener->Accept();
+    auto frames = co_await listener->Accept();
     if (self->stopped) co_return;
     if (!frames) {
       // Out of descriptors, for one: what is open goes on, and what waits is accepted later.
@@ -240,9 +241,20 @@ Status RpcServer::Start(Endpoint at) {
   auto listener = state_->env.net().Listen(std::move(at));
   if (!listener) return Fail(listener.error());
   state_->listener = std::move(*listener);
-  state_->env.Spawn(State::Accept(state_));
+  state_->env.Spawn(State::Accept(state_, state_->listener.get()));
   return {};
 }
+
+Status RpcServer::StartLocal(const Endpoint& advertised) {
+  PICKET_CHECK(state_->listener && !state_->local_listener && !state_->stopped);
+  auto listener = state_->env.net().ListenLocally(advertised);
+  if (!listener) return Fail(listener.error());
+  state_->local_listener = std::move(*listener);
+  state_->env.Spawn(State::Accept(state_, state_->local_listener.get()));
+  return {};
+}
+
+bool RpcServer::serves_locally() const { return state_->local_listener != nullptr; }
 
 uint16_t RpcServer::port() const { return state_->listener ? state_->listener->port() : 0; }
 
@@ -253,6 +265,7 @@ void RpcServer::CountRefusal(proto::Method method, Code code) { ++state_->stats-
 void RpcServer::Stop() {
   state_->stopped = true;
   if (state_->listener) state_->listener->Close();
+  if (state_->local_listener) state_->local_listener->Close();
   CloseConnections();
   state_->pacer.reset();
 }

@@ -1,4 +1,4 @@
-// Serves calls on one listener. Handlers are registered by method before Start.
+// Serves calls on one port, and perhaps a local socket. Handlers are registered by method before Start.
 //
 // A request whose caller has given up before the work began is dropped unanswered. A frame that is not
 // a request closes its connection. Handlers run as tasks of the environment: they may use the objects
@@ -31,6 +31,7 @@ struct RpcRequest {
   Deadline deadline;
   std::string peer;      // for messages only
   std::shared_ptr<const PeerIdentity> identity;  // of the connection; null without TLS
+  bool local_socket = false;                     // FrameConn::OnLocalSocket
   RpcRequest() = default;
   // REQUIRES: it is the request type of the method.
   template <class Request>
@@ -168,6 +169,9 @@ class RpcServer {
 
   // Listens and begins to serve.
   Status Start(Endpoint at);
+  // Serves on the local socket too. Errors as of Net::ListenLocally. REQUIRES: Start has succeeded.
+  Status StartLocal(const Endpoint& advertised);
+  bool serves_locally() const;
   uint16_t port() const;
   // Stops accepting, closes every connection; handlers still running answer into the void.
   void Stop();

@@ -52,6 +52,7 @@ bool RpcServer::State::Read(const std::shared_ptr<Responder::Conn>& conn, Frame&
   const MethodRule rule = MethodRule::Of(header.method());
   if (header.zero_parts() != 0 && !(rule.Has(MethodRule::kTransfer) && RestoreZeros(env, header, &frame.payload)))
     return false;
+  if (frame.payload.size() > MaxRequestPayload(header.method())) return false;
   if (header.accepts_sparse()) conn->peer_accepts_sparse = true;
   in->read_bytes = kRequestOverheadBytes + 2 * header_bytes + frame.payload.size();  // parsed and unparsed
   Responder& responder = in->responder;
@@ -76,6 +77,7 @@ bool RpcServer::State::Read(const std::shared_ptr<Responder::Conn>& conn, Frame&
   request.deadline.accepts_progress = header.accepts_progress();
   if (header.accepts_progress()) request.deadline.progress = {conn, header.id()};
   request.peer = conn->frames->Peer();
+  request.local_socket = conn->frames->OnLocalSocket();
   if (conn->identity == nullptr) conn->identity = conn->frames->Identity();
   if (conn->identity->role != Role::kPlaintext) request.identity = conn->identity;
 

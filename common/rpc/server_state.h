@@ -57,7 +57,9 @@ struct Responder::Conn final : ProgressSink, std::enable_shared_from_this<Conn> 
       OmitZeros(env, &header, &payload);
     }
     traffic.sent += body.size() + payload.size();
-    frames->Send(Frame(WithBody(header, body), std::move(payload)));
+    Frame frame(WithBody(header, body), std::move(payload));
+    if (reply) frame.file = std::move(reply->file);
+    frames->Send(std::move(frame));
   }
   // Notices are collected, because they travel over a link that is full already.
   void OnProgress(uint64_t id) override {
@@ -119,7 +121,7 @@ struct Responder::Conn final : ProgressSink, std::enable_shared_from_this<Conn> 
 struct RpcServer::State {
   explicit State(Env& e) : env(e) {}
 
-  static Task<> Accept(std::shared_ptr<State> self);
+  static Task<> Accept(std::shared_ptr<State> self, Listener* listener);
   static Task<> Serve(std::shared_ptr<State> self, uint64_t number, std::shared_ptr<Responder::Conn> conn);
   static Task<> Run(std::shared_ptr<State> self, const Handler* handler, RpcRequest request, Responder responder);
 
@@ -172,6 +174,7 @@ struct RpcServer::State {
   ReplyGuard* guard = nullptr;
   std::shared_ptr<ListingPacer> pacer;
   std::unique_ptr<Listener> listener;
+  std::unique_ptr<Listener> local_listener;
   std::map<uint64_t, std::shared_ptr<Responder::Conn>> conns;  // by number, in the order of arrival
   uint64_t last_number = 0;
   Mono warnings_since;

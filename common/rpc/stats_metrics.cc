@@ -16,6 +16,10 @@ void MeasureRpc(const RpcStats& stats, MetricsPage* page) {
     if (of.sent_bytes > 0) {
       page->Counter("picket_rpc_sent_bytes_total", "Payloads of answers.", static_cast<double>(of.sent_bytes), labels);
     }
+    if (of.local_bytes > 0) {
+      page->Counter("picket_rpc_local_bytes_total", "The part of both that went through the local socket.",
+                    static_cast<double>(of.local_bytes), labels);
+    }
     for (const auto& [code, count] : of.refused) {
       page->Counter("picket_rpc_refusals_total", "Requests refused or failed, by the code of docs/protocol/errors.md.",
                     static_cast<double>(count),

@@ -133,8 +133,7 @@ Status Credentials::Verify() const {
 
 Status AppliedCredentials::Apply(Net& net, TlsCredentials credentials, TlsPolicy policy) {
   if (credentials.identity == credentials_.identity && credentials.trusted == credentials_.trusted &&
-      credentials.accepts_expired_chunkservers == credentials_.accepts_expired_chunkservers &&
-      policy.connect == policy_.connect && policy.clear_payloads == policy_.clear_payloads) {
+      credentials.accepts_expired_chunkservers == credentials_.accepts_expired_chunkservers && policy == policy_) {
     return {};
   }
   PICKET_TRY(net.SetCredentials(credentials, policy));

@@ -22,8 +22,8 @@ execute_after_dh_installdocs:
 	  done; \
 	fi
 
-# Compatibility level 13 does not run it by itself.
-execute_before_dh_installsystemd:
+# Compatibility level 13 does not run it by itself. The user must exist before /run/picket is given to it.
+execute_before_dh_installtmpfiles:
 	dh_installsysusers
 
 # A server cannot start before its directory is initialised, and a cluster is upgraded in an order that only its

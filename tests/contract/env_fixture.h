@@ -26,6 +26,18 @@ class EnvFixture {
   // A directory of node's file system: exists, empty at first, the same for the fixture's life.
   virtual std::string dir(size_t node) = 0;
 
+  struct Listening {
+    std::unique_ptr<Listener> listener;
+    Endpoint address;
+  };
+  // A new listener on `node`, of the kind that the fixture tests.
+  virtual Listening Listen(size_t node) {
+    auto listener = env(node).net().Listen({host(node), 0}).value();
+    EXPECT_NE(listener->port(), 0);
+    const Endpoint address(host(node), listener->port());
+    return {std::move(listener), address};
+  }
+
   // Runs `task` on `node`, and all other tasks with it, until `task` ends. False if `limit` of that
   // node's time passed first (the task stays suspended).
   virtual bool Run(size_t node, Task<> task, Nanos limit) = 0;

@@ -157,7 +157,7 @@ TEST(FrameCodec, RefusesWhatIsNotAFrame) {
     all.push_back({"CRC or header", bytes});
   }
   for (const auto& [offset, value] : {std::pair<size_t, size_t>{4, kMaxFrameHeader + 1}, {4, 0xffffffff},
-                                      {8, kMaxFramePayload + 1}, {8, 0xffffffff}}) {
+                                      {8, kMaxPutPayload + 1}, {8, 0xffffffff}}) {
     std::string bytes = good;
     StoreFixed<uint32_t>(bytes.data() + offset, static_cast<uint32_t>(value));
     all.push_back({"length", bytes});

@@ -29,14 +29,11 @@ Task<> AcceptInto(Listener* listener, Conn* out, OneShot<>* done) {
 
 // Both ends, or the test has failed.
 Task<bool> Connect(EnvFixture* f, Pair* out) {
-  auto listening = f->env(1).net().Listen(Endpoint(f->host(1), 0));
-  EXPECT_TRUE(listening) << listening.error().ToString();
-  if (!listening) co_return false;
-  out->listener = std::move(*listening);
-  EXPECT_NE(out->listener->port(), 0);
+  auto listening = f->Listen(1);
+  out->listener = std::move(listening.listener);
   OneShot<> accepted(f->env(0));
   f->env(1).Spawn(AcceptInto(out->listener.get(), &out->server, &accepted));
-  auto client = co_await f->env(0).net().Connect(Endpoint(f->host(1), out->listener->port()), kConnectTimeout);
+  auto client = co_await f->env(0).net().Connect(listening.address, kConnectTimeout);
   EXPECT_TRUE(client) << client.error().ToString();
   if (!client) co_return false;
   out->client = std::move(*client);
@@ -263,28 +260,24 @@ Task<> AcceptError(Listener* listener, OneShot<bool>* out) {
   out->Set(got.has_value());
 }
 Task<> CloseListener(EnvFixture* f) {
-  auto listening = f->env(0).net().Listen(Endpoint(f->host(0), 0));
-  EXPECT_TRUE(listening);
-  if (!listening) co_return;
+  auto listener = f->Listen(0).listener;
   OneShot<bool> ended(f->env(0));
-  f->env(0).Spawn(AcceptError(listening->get(), &ended));
+  f->env(0).Spawn(AcceptError(listener.get(), &ended));
   co_await f->env(0).Sleep(2ms);
   EXPECT_FALSE(ended.done());
-  (*listening)->Close();
+  listener->Close();
   EXPECT_FALSE(co_await ended.Wait());
-  const auto later = co_await (*listening)->Accept();
+  const auto later = co_await listener->Accept();
   EXPECT_FALSE(later);
 }
 TEST_P(NetContract, CloseEndsAPendingAccept) { RunTask(CloseListener(fixture_.get())); }
 
 Task<> ListenerDies(EnvFixture* f) {
-  auto listening = f->env(0).net().Listen(Endpoint(f->host(0), 0));
-  EXPECT_TRUE(listening);
-  if (!listening) co_return;
+  auto listener = f->Listen(0).listener;
   OneShot<bool> ended(f->env(0));
-  f->env(0).Spawn(AcceptError(listening->get(), &ended));
+  f->env(0).Spawn(AcceptError(listener.get(), &ended));
   co_await f->env(0).Sleep(2ms);
-  listening->reset();
+  listener.reset();
   EXPECT_FALSE(co_await ended.Wait());
 }
 TEST_P(NetContract, DestroyingAListenerEndsAPendingAccept) { RunTask(ListenerDies(fixture_.get())); }
@@ -319,15 +312,12 @@ Task<Unit> EchoClient(EnvFixture* f, size_t node, Endpoint to, uint32_t seed) {
   co_return Unit();
 }
 Task<> ManyConnections(EnvFixture* f) {
-  auto listening = f->env(1).net().Listen(Endpoint(f->host(1), 0));
-  EXPECT_TRUE(listening);
-  if (!listening) co_return;
-  f->env(1).Spawn(Serve(&f->env(1), listening->get()));
-  const Endpoint to(f->host(1), (*listening)->port());
+  const auto [listener, to] = f->Listen(1);
+  f->env(1).Spawn(Serve(&f->env(1), listener.get()));
   std::vector<Task<Unit>> clients;
   for (uint32_t i = 0; i < 30; ++i) clients.push_back(EchoClient(f, i % 3, to, i));
   co_await WhenAll(&f->env(0), std::move(clients));
-  (*listening)->Close();
+  listener->Close();
   co_await f->env(1).Sleep(2ms);
 }
 TEST_P(NetContract, ManyConnectionsAtOnce) { RunTask(ManyConnections(fixture_.get())); }

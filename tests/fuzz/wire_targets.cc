@@ -26,7 +26,7 @@ void DecodeFrames(std::string_view input) {
     auto frame = decoder.Next();
     if (!frame) return;
     if (*frame) {
-      PICKET_CHECK((*frame)->payload.size() <= kMaxFramePayload);
+      PICKET_CHECK((*frame)->payload.size() <= kMaxPutPayload);
       continue;
     }
     if (choices.empty()) return;

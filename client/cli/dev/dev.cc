@@ -1,17 +1,21 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <filesystem>
 
 #include "client/cli/dev/cluster.h"
 #include "client/cli/dev/etcd.h"
+#include "client/cli/engine/copy/accounts.h"
 #include "client/cli/launch/restore_report.h"
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/wait_notice.h"
+#include "client/gateway/http/url.h"
+#include "common/env/posix/net/socket_dir.h"
 
 namespace picket::cli {
 namespace {
@@ -92,7 +96,8 @@ void PrintHowToConnect(Context& context, const Cluster& cluster, const std::vect
   } else if (gateway != nullptr) {
     context.out.Print("HDFS clients connect to hdfs://{}, WebHDFS clients to http://{}\n", gateway->address(),
                       gateway->http_address());
-    context.out.Print("The console is at http://{}/\n", gateway->http_address());
+    context.out.Print("The console is at http://{}/?user.name={}\n", gateway->http_address(),
+                      picket::gateway::PercentEncoded(LocalUserName(::geteuid())));
   }
   if (const Json s3 = S3UrlOf(cluster, gateway); !s3.is_null() && HasOwnS3Certificate(cluster)) {
     context.out.Write("S3 clients connect by a name in s3_certificate; picket s3 key create prints the URL\n");
@@ -235,6 +240,10 @@ int RunDev(Context& context, const std::vector<std::string>& args) {
       .Words(words, 1);
   if (auto code = arguments.Parse(args)) return *code;
   unsetenv("PICKET_CREDENTIALS");  // they may be of another cluster
+  // For the servers. The system's directory is not every user's to write.
+  if (const char* chosen = getenv(posix::kSocketDirVariable); chosen == nullptr || *chosen == '\0') {
+    setenv(posix::kSocketDirVariable, posix::UserSocketDir().c_str(), /*overwrite=*/1);
+  }
   const std::string directory = options.directory.empty()
                                     ? dev::DefaultDirectory()
                                     : std::filesystem::absolute(options.directory).lexically_normal().string();

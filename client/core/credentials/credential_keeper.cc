@@ -33,7 +33,7 @@ Status CredentialKeeper::Apply(Credentials credentials) {
   if (!answer_.state().authorities().empty()) tls.trusted.clear();
   for (const auto& authority : answer_.state().authorities()) tls.trusted += authority.certificate();
   const bool clear_payloads = answer_.clear_payloads() && !options_.insist_on_encryption;
-  const TlsPolicy policy{.clear_payloads = clear_payloads};
+  const TlsPolicy policy{.clear_payloads = clear_payloads, .encrypt_locally = options_.insist_on_encryption};
   PICKET_TRY(env_.net().SetCredentials(tls, policy));
   if (options_.applied) options_.applied(tls, policy);
   credentials_ = std::move(credentials);

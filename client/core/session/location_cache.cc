@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/rpc/hop.h"
+
 namespace picket {
 
 ChunkPlace PlaceFromProto(const proto::ChunkLocation& from) {
@@ -21,8 +23,8 @@ ChunkPlace PlaceFromProto(const proto::ChunkLocation& from) {
   place.replicas.reserve(static_cast<size_t>(from.replicas_size()));
   for (const auto& replica : from.replicas()) {
     const auto& hop = replica.hop();
-    ReplicaPlace where{ServerId(hop.server()), Endpoint(hop.host(), static_cast<uint16_t>(hop.port())),
-                       replica.last_choice(), ChunkId(replica.fragment()), replica.fragment_index()};
+    ReplicaPlace where{ServerId(hop.server()), EndpointOf(hop), replica.last_choice(),
+                       ChunkId(replica.fragment()), replica.fragment_index()};
     const bool lost_seal = from.sealed() && replica.state() == proto::OPEN && replica.version() == from.version();
     if (replica.readable()) {
       place.replicas.push_back(std::move(where));

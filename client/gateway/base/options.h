@@ -68,8 +68,9 @@ struct Options {
   AuditOptions audit = {};
   std::vector<std::string> self_encrypting = {};  // see ExamineDirectory
   Nanos operation_timeout = 90s;
-  Nanos drain_timeout = 20s;      // systemd and Kubernetes kill a process 30 s after SIGTERM
-  Nanos client_patience = 500ms;  // see WaitingClient
+  Nanos drain_timeout = 20s;       // systemd and Kubernetes kill a process 30 s after SIGTERM
+  Nanos client_patience = 500ms;   // see WaitingClient
+  bool hashes_on_threads = false;  // see s3::BackgroundMd5
 
   // The groups of a user, the primary one first; empty if the user is unknown. May block.
   std::function<std::vector<std::string>(const std::string& user)> groups_of;

@@ -13,22 +13,32 @@ namespace picket::posix {
 
 class PassedDescriptor {
  public:
-  // A peer that has gone is no error.
-  static void Send(int socket, int fd) {
+  // False if the peer has gone, or the kernel refuses.
+  static bool Send(int socket, int fd) {
     PassedDescriptor passed;
     cmsghdr* const header = CMSG_FIRSTHDR(&passed.message_);
     header->cmsg_level = SOL_SOCKET;
     header->cmsg_type = SCM_RIGHTS;
     header->cmsg_len = CMSG_LEN(sizeof fd);
     std::memcpy(CMSG_DATA(header), &fd, sizeof fd);
-    RetryOnEintr([&] { return ::sendmsg(socket, &passed.message_, MSG_NOSIGNAL); });
+    return RetryOnEintr([&] { return ::sendmsg(socket, &passed.message_, MSG_NOSIGNAL); }) == 1;
   }
 
   // Waits for the byte, and leaves it in the socket, so that each process that shares the socket can get the file.
   // Nothing if the socket has ended. The descriptor is empty if the byte came without one.
-  static std::optional<UniqueFd> Peek(int socket) {
+  static std::optional<UniqueFd> Peek(int socket) { return Read(socket, MSG_PEEK); }
+  // The same, but it takes the byte and does not wait: nothing, with errno EAGAIN, if none has come.
+  static std::optional<UniqueFd> Receive(int socket) { return Read(socket, MSG_DONTWAIT); }
+
+  PassedDescriptor(const PassedDescriptor&) = delete;
+
+ private:
+  PassedDescriptor() = default;
+
+  static std::optional<UniqueFd> Read(int socket, int flags) {
     PassedDescriptor passed;
-    if (RetryOnEintr([&] { return ::recvmsg(socket, &passed.message_, MSG_PEEK | MSG_CMSG_CLOEXEC); }) != 1) {
+    passed.message_.msg_controllen = CMSG_LEN(sizeof(int));  // the padding has room for a second descriptor
+    if (RetryOnEintr([&] { return ::recvmsg(socket, &passed.message_, flags | MSG_CMSG_CLOEXEC); }) != 1) {
       return std::nullopt;
     }
     int fd = -1;
@@ -36,11 +46,6 @@ class PassedDescriptor {
     if (header != nullptr && header->cmsg_type == SCM_RIGHTS) std::memcpy(&fd, CMSG_DATA(header), sizeof fd);
     return UniqueFd(fd);
   }
-
-  PassedDescriptor(const PassedDescriptor&) = delete;
-
- private:
-  PassedDescriptor() = default;
 
   char byte_ = 0;
   iovec data_{.iov_base = &byte_, .iov_len = 1};

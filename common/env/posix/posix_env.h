@@ -11,6 +11,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/base/rng.h"
 #include "common/env/durations.h"
@@ -39,6 +40,7 @@ struct PosixOptions {
   posix::TlsLimits tls = {};
   size_t io_threads = 0;                     // see io_threads.h
   posix::Offload offload = posix::OffloadFromEnvironment();
+  std::vector<std::string> socket_dirs = posix::ClientSocketDirs();  // see local_sockets.h
 };
 
 class PosixEnv final : public Env {

@@ -49,8 +49,8 @@ class TlsTest : public testing::Test {
   }
 
   PosixEnv& env() { return fixture_.posix(); }
-  posix::TcpNet& PlainNet(posix::TlsLimits limits = {}) {
-    return nets_.emplace_back(env(), env().loop(), env().tcp().io(), "auto", limits);
+  posix::TcpNet& PlainNet(posix::TlsLimits limits = {}, std::vector<std::string> socket_dirs = {}) {
+    return nets_.emplace_back(env(), env().loop(), env().tcp().io(), "auto", limits, std::move(socket_dirs));
   }
   posix::TcpNet& NetWith(const TlsCredentials& credentials, TlsPolicy policy = {}, posix::TlsLimits limits = {}) {
     posix::TcpNet& net = PlainNet(limits);

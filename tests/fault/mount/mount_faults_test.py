@@ -139,7 +139,7 @@ class Faults(MountTest):
 
 class Stop(MountTest):
     chunkservers = 1
-    settings = {**QUICK, "master_default_replication": 1}
+    settings = {**QUICK, "master_default_replication": 1, "chunkserver_socket_dir": "none"}
     SIZE = 700 * KIB  # takes six seconds on the slow link, which is longer than the timeout
     TIMEOUT = "stop_timeout=5s"
 

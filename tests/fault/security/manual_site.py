@@ -96,7 +96,8 @@ class Site:
         with open(self.path(f"{name}.log"), "ab") as log:
             self._running[name] = subprocess.Popen(
                 [*command, "--dir", self.path(name), "--listen", f"127.0.0.1:{self._ports[name]}",
-                 "--advertise", self.address(name)], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                 "--advertise", self.address(name)], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                env=os.environ | {"PICKET_SOCKET_DIR": "none"})  # all traffic is to pass the relays
 
     def stop(self, name: str) -> None:
         process = self._running.pop(name)

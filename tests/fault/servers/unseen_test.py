@@ -59,7 +59,7 @@ class CutOffGateway(ClusterTest):
         # It sends heartbeats again, but nobody can connect to it.
         self.enterContext(background(subprocess.Popen(
             [CHUNKSERVER_PROGRAM, "--dir", directory, "--master", master, "--listen", "127.0.0.1:0", "--advertise",
-             "127.0.0.1:1"], stderr=subprocess.DEVNULL)))
+             "127.0.0.1:1", "--socket-dir", "none"], stderr=subprocess.DEVNULL)))
         eventually(lambda: code("webhdfs", "/healthz") == 503, "the gateway is not ready")
         codes = [code("s3", "/minio/health/" + name) for name in ("live", "ready", "cluster")]
         self.assertEqual(codes, [200, 503, 503])

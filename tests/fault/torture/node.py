@@ -46,6 +46,7 @@ class Node:
     def start(self, *more_arguments):
         assert not self.running, self.name
         environment = {"PATH": os.environ.get("PATH", ""), "TZ": "UTC", "LC_ALL": "C.UTF-8",
+                       "PICKET_SOCKET_DIR": "none",  # a local socket would bypass the network's faults
                        **self.environment, **self.extra_environment}
         with open(self.log, "ab") as log:
             self._process = subprocess.Popen(self._network.wrap(self.name, [*self.argv, *more_arguments]),

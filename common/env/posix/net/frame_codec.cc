@@ -12,6 +12,7 @@ namespace picket::posix {
 namespace {
 
 constexpr char kPrefaceName[] = {'P', 'I', 'C', 'K', 'E', 'T'};
+constexpr uint32_t kWithFile = 1U << 31;
 
 std::string AllocateString(size_t size) {
   std::string s;
@@ -29,11 +30,12 @@ std::array<std::byte, kPrefaceSize> EncodePreface() {
   return out;
 }
 
-std::array<std::byte, kFrameHeadSize> EncodeFrameHead(std::string_view header, size_t payload_size, FrameMark mark) {
+std::array<std::byte, kFrameHeadSize> EncodeFrameHead(std::string_view header, size_t payload_size, FrameMark mark,
+                                                      bool with_file) {
   std::array<std::byte, kFrameHeadSize> out;
   StoreFixed<uint32_t>(out.data(), static_cast<uint32_t>(mark));
   StoreFixed<uint32_t>(out.data() + 4, static_cast<uint32_t>(header.size()));
-  StoreFixed<uint32_t>(out.data() + 8, static_cast<uint32_t>(payload_size));
+  StoreFixed<uint32_t>(out.data() + 8, static_cast<uint32_t>(payload_size) | (with_file ? kWithFile : 0));
   StoreFixed<uint32_t>(out.data() + 12, Crc32c(header));
   return out;
 }
@@ -104,6 +106,7 @@ Result<std::optional<Frame>> FrameDecoder::Next() {
   if (PayloadLeft() > 0) return std::nullopt;
   if (p.payload_size > 0) TakePayload();
   Frame frame(std::move(p.header), p.payload_size > 0 ? Payload(std::move(p.payload)) : Payload());
+  if (with_file_) frame.file = take_file_();
   partial_.reset();
   return frame;
 }
@@ -143,9 +146,12 @@ Status FrameDecoder::DecodePreface() {
 Status FrameDecoder::DecodeHead() {
   const std::byte* at = buffer_.data() + begin_;
   mark_ = static_cast<FrameMark>(LoadFixed<uint32_t>(at));
+  const auto length = LoadFixed<uint32_t>(at + 8);
+  with_file_ = take_file_ && (length & kWithFile) != 0;
+  const size_t payload_size = with_file_ ? length - kWithFile : length;
   if (mark_ != FrameMark::kNone) {
     const bool known = mark_ == FrameMark::kEncryptOnly ||
-                       (mark_ == FrameMark::kClearPayload && LoadFixed<uint32_t>(at + 8) >= kMinClearPayload);
+                       (mark_ == FrameMark::kClearPayload && payload_size >= kMinClearPayload);
     if (!known || !(marks_allowed_ || PICKET_MUTANT(tls_clear_agreed))) {
       if (peer_is_picket_) return Fail(Code::kCorrupt, "the peer sent a malformed message");
       return Fail(Code::kCorrupt, std::memcmp(at, "HTTP/", 5) == 0
@@ -155,8 +161,7 @@ Status FrameDecoder::DecodeHead() {
   }
   peer_is_picket_ = true;
   const size_t header_size = LoadFixed<uint32_t>(at + 4);
-  const size_t payload_size = LoadFixed<uint32_t>(at + 8);
-  if (header_size > kMaxFrameHeader || payload_size > kMaxFramePayload) {
+  if (header_size > kMaxFrameHeader || payload_size > kMaxPutPayload) {
     return Fail(Code::kCorrupt, "a frame beyond the limits: header " + std::to_string(header_size) + ", payload " +
                                     std::to_string(payload_size) + " bytes");
   }

@@ -3,6 +3,7 @@
 //   preface, once, from the connecting side: "PICKET", protocol number (2 bytes)
 //   frame: magic, header length, payload length, CRC32C of the header (4 bytes each), header, payload
 //
+// The top bit of the payload length says that a file comes with the frame (file_passer.h).
 // Integers are little-endian. The payload has no checksum here: its owner's CRCs travel in the header.
 #pragma once
 
@@ -38,7 +39,7 @@ inline constexpr char kClearPayloadInRecord[] = "a TLS record goes on where a cl
 
 std::array<std::byte, kPrefaceSize> EncodePreface();
 std::array<std::byte, kFrameHeadSize> EncodeFrameHead(std::string_view header, size_t payload_size,
-                                                      FrameMark mark = FrameMark::kNone);
+                                                      FrameMark mark = FrameMark::kNone, bool with_file = false);
 
 // Turns received bytes into frames. The caller reads into Spaces(), reports the count with Filled()
 // and takes frames with Next() until there is none. Small frames share one buffer and one system
@@ -72,6 +73,8 @@ class FrameDecoder {
 
   // From now on, frames may have every FrameMark.
   void AllowMarks() { marks_allowed_ = true; }
+  // From now on, frames may come with a file, which `take` gives.
+  void AllowFiles(std::function<std::shared_ptr<File>()> take) { take_file_ = std::move(take); }
   // Of the last frame that has begun.
   FrameMark mark() const { return mark_; }
   // The next bytes are those of a payload outside TLS.
@@ -108,6 +111,8 @@ class FrameDecoder {
   const Allocate allocate_;
   bool expect_preface_;
   bool marks_allowed_ = false;
+  std::function<std::shared_ptr<File>()> take_file_;
+  bool with_file_ = false;  // of the last frame that has begun
   bool peer_is_picket_ = expect_preface_;  // a frame has begun, or a preface comes first
   FrameMark mark_ = FrameMark::kNone;
   const Buffer own_ = Buffer::Allocate(kBufferSize);

@@ -20,12 +20,13 @@ size_t InboundConns::Capacity(size_t descriptors) {
   return std::clamp((descriptors - std::min(descriptors, kOpenAtStart)) / 2, kMin, kMax);
 }
 
-InboundConns::Handle InboundConns::Add(Conn* conn) {
+InboundConns::Handle InboundConns::Add(Conn* conn, size_t descriptors) {
+  descriptors_ += descriptors;
   const Mono now = env_.Now();
   const TimerId timer = env_.At(now + kFirstFrameTimeout, [conn] { conn->Drop("it sent no request in time"); });
   // A dead environment sets no timer.
   std::list<Entry>& list = timer != 0 ? silent_ : used_;
-  return list.insert(list.end(), Entry{conn, now, timer});
+  return list.insert(list.end(), Entry{conn, now, timer, descriptors});
 }
 
 void InboundConns::Touch(Handle handle) {
@@ -35,6 +36,7 @@ void InboundConns::Touch(Handle handle) {
 }
 
 void InboundConns::Remove(Handle handle) {
+  descriptors_ -= handle->descriptors;
   env_.Cancel(handle->timer);
   (handle->timer != 0 ? silent_ : used_).erase(handle);
 }

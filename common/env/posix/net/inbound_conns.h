@@ -30,6 +30,7 @@ class InboundConns {
     Conn* conn = nullptr;
     Mono since;         // of its last frame, or of its arrival
     TimerId timer = 0;  // not 0 until its first frame
+    size_t descriptors = 1;
   };
   using Handle = std::list<Entry>::iterator;
 
@@ -44,11 +45,11 @@ class InboundConns {
   // How many connections a process with that many descriptors accepts.
   static size_t Capacity(size_t descriptors);
   size_t size() const { return silent_.size() + used_.size(); }
-  bool Full(size_t descriptors) const { return size() * loops_ >= Capacity(descriptors); }
+  bool Full(size_t descriptors) const { return descriptors_ * loops_ >= Capacity(descriptors); }
   // The process has so many loops that accept connections. Each gets an equal part of the capacity.
   void ShareDescriptors(size_t loops) { loops_ = loops; }
 
-  Handle Add(Conn* conn);
+  Handle Add(Conn* conn, size_t descriptors = 1);
   // A frame was received or sent.
   void Touch(Handle handle);
   void Remove(Handle handle);
@@ -59,6 +60,7 @@ class InboundConns {
  private:
   Env& env_;
   size_t loops_ = 1;
+  size_t descriptors_ = 0;   // of all entries
   std::list<Entry> silent_;  // oldest first
   std::list<Entry> used_;    // least recently used first
 };

@@ -18,7 +18,7 @@ uint64_t SendQueue::Push(Frame frame, bool loading, FrameMark mark) {
   PICKET_CHECK(frame.payload.file() == nullptr || frame.payload.size() > 0);
   Item item;
   if (framed_) {
-    item.head = EncodeFrameHead(frame.header, frame.payload.size(), mark);
+    item.head = EncodeFrameHead(frame.header, frame.payload.size(), mark, frame.file != nullptr);
     item.head_size = item.head.size();
   }
   item.header = std::move(frame.header);

@@ -35,7 +35,7 @@ class SendQueue {
 
   void PushPreface();
   // A file slice is not empty. `loading`: the caller reads the file slice itself and hands the bytes to Loaded(), by the ticket
-  // returned here.
+  // returned here. The frame's `file`, if any, has been passed.
   uint64_t Push(Frame frame, bool loading, FrameMark mark = FrameMark::kNone);
   // Ignored if a job has sent that frame meanwhile.
   void Loaded(uint64_t ticket, Payload payload);

@@ -47,7 +47,7 @@ bool IsSameMachine(const asio::ip::tcp::socket& socket) {
 // ---- Sending ---------------------------------------------------------------------------------------
 
 bool TcpConn::State::Send(Frame frame) {
-  PICKET_CHECK(frame.header.size() <= kMaxFrameHeader && frame.payload.size() <= kMaxFramePayload);
+  PICKET_CHECK(frame.header.size() <= kMaxFrameHeader && frame.payload.size() <= kMaxPutPayload);
   if (error || loop.dead()) return false;
   if (!frame.interim) RequestEnded();
   if (frame.payload.size() == 0) frame.payload = Payload();
@@ -55,6 +55,8 @@ bool TcpConn::State::Send(Frame frame) {
     loop.solitude().Streams();
     NoteStep(OffloadPolicy::Direction::kOut);
   }
+  // A client that insists on encryption does not trust the socket.
+  if (frame.file && !(accepted && (!tls || clear_agreed) && files.Pass(*frame.file))) frame.file = nullptr;
   const FrameMark mark = MarkFor(frame);
   if (tls && mark != FrameMark::kClearPayload) frame.receipt = 0;
   if (const FileSlice* slice = frame.payload.file()) {
@@ -195,6 +197,19 @@ Task<Result<Frame>> TcpConn::State::Receive(std::shared_ptr<State> self) {
     co_await arrived.Wait();
     reads_left = kReadsPerTurn;
   }
+}
+
+Task<> TcpConn::State::AwaitGreeting(std::shared_ptr<State> self, Nanos timeout) {
+  self->greeting_due = false;
+  auto greeted = co_await FilePasser::AwaitGreeting(&self->env, &self->socket, timeout);
+  if (!greeted) co_return self->Break(Code::kConnectionLost, greeted.error().message);
+  self->files = std::move(*greeted);
+}
+
+Task<Result<Frame>> TcpConn::State::ReceiveGreeted(std::shared_ptr<State> self) {
+  constexpr Nanos kNoLimit = 24h;  // the calls on the connection have their own
+  co_await AwaitGreeting(self, kNoLimit);
+  co_return co_await Receive(self);
 }
 
 Result<std::optional<Frame>> TcpConn::State::NextFrame() {
@@ -364,6 +379,7 @@ void TcpConn::State::Break(Code code, const std::string& why) {
   if (inbound != nullptr) std::exchange(inbound, nullptr)->Remove(inbound_handle);
   error_code ignored;
   socket.close(ignored);  // a pending read or wait ends, by its handler
+  if (accepted) files = FilePasser();
   queue.Clear();
   if (tls) tls->Sent(tls->output().size());
   WakeDrained();
@@ -382,9 +398,17 @@ TcpConn::TcpConn(Env& env, Loop& loop, IoThreads& io, Splicer& splicer, asio::ip
 
 TcpConn::~TcpConn() { state_->Close(); }
 
+void TcpConn::UseLocalSocket(std::optional<FilePasser> files) {
+  state_->local_socket = true;
+  state_->local = true;
+  state_->greeting_due = !files;
+  if (files) state_->files = std::move(*files);
+  if (!state_->accepted) state_->decoder.AllowFiles([passer = &state_->files] { return passer->Take(); });
+}
+
 void TcpConn::Track(InboundConns& inbound) {
   state_->inbound = &inbound;
-  state_->inbound_handle = inbound.Add(state_.get());
+  state_->inbound_handle = inbound.Add(state_.get(), state_->local_socket ? 2 : 1);
 }
 
 void TcpConn::OfferTls(TlsService& service, bool public_port) {
@@ -417,7 +441,7 @@ void TcpConn::WatchIncomplete(const std::function<void(size_t)>& held) { state_-
 
 size_t TcpConn::UnacknowledgedBytes() const {
   int in_kernel = 0;  // unsent, or sent and not acknowledged
-  if (!state_->error) ::ioctl(state_->socket.native_handle(), SIOCOUTQ, &in_kernel);
+  if (!state_->error && !state_->local_socket) ::ioctl(state_->socket.native_handle(), SIOCOUTQ, &in_kernel);
   return state_->Unsent() + static_cast<size_t>(in_kernel);
 }
 
@@ -440,7 +464,10 @@ bool TcpConn::Local() const {
   return *state_->local;
 }
 
+bool TcpConn::OnLocalSocket() const { return state_->local_socket; }
+
 Task<Result<Frame>> TcpConn::Recv() {
+  if (state_->greeting_due) return State::ReceiveGreeted(state_);
   if (state_->admitting) return State::ReceiveAdmitted(state_);
   return state_->framed || state_->tls ? State::Receive(state_) : State::ReceiveBytes(state_);
 }
@@ -456,6 +483,7 @@ bool TcpConn::Outdated() const {
 
 Task<Result<PayloadRelay::Head>> RelayingTcpConn::RecvHead(Nanos timeout) {
   const std::shared_ptr<State> self = state_;
+  if (self->greeting_due) co_await State::AwaitGreeting(self, timeout);
   auto head = co_await self->relay.RecvHead(timeout);
   if (!head) self->Break(Code::kConnectionLost, head.error().message);
   co_return head;

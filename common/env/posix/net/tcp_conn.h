@@ -2,17 +2,19 @@
 // slices that the page cache holds leave by sendfile, others are read first, off the loop; a large
 // payload is received straight into its final buffer, and sent without a copy if it has a receipt.
 // With TLS the same frames pass through a TlsStream (tls/tls_frames.h). Large steps may run on an I/O thread
-// (tcp_conn_jobs.cc).
+// (tcp_conn_jobs.cc). The socket may also be a local one (local_sockets.h), for which Asio's TCP type serves as well.
 #pragma once
 
 #include <boost/asio/ip/tcp.hpp>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "common/env/env.h"
 #include "common/env/payload_relay.h"
 #include "common/env/posix/io_threads.h"
 #include "common/env/posix/loop.h"
+#include "common/env/posix/net/file_passer.h"
 #include "common/env/posix/net/inbound_conns.h"
 #include "common/env/posix/net/splicer.h"
 #include "common/env/posix/tls/tls_service.h"
@@ -31,6 +33,8 @@ class TcpConn : public FrameConn {
           std::string peer);
   ~TcpConn() override;
 
+  // Of a local socket, before all else. Without `files`, the server's greeting has not been read yet.
+  void UseLocalSocket(std::optional<FilePasser> files);
   // Enters an accepted connection in `inbound`, which may close it while it is idle.
   void Track(InboundConns& inbound);
   // At most one of these two, before anything else is done with the connection. `service` outlives it.
@@ -51,6 +55,7 @@ class TcpConn : public FrameConn {
   bool PeerClosed() const override;
   bool PeerClosedAtOnce() const override;
   bool Local() const override;
+  bool OnLocalSocket() const override;
   Task<> Drained(size_t limit) override;
   Task<Result<Frame>> Recv() override;
   // Offers what is queued to the kernel once more, without waiting.

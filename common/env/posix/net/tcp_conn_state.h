@@ -49,6 +49,10 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
   void RefuseTls();
   FrameMark MarkFor(const Frame& frame) const;
 
+  // -- Local sockets
+  static Task<> AwaitGreeting(std::shared_ptr<State> self, Nanos timeout);
+  static Task<Result<Frame>> ReceiveGreeted(std::shared_ptr<State> self);
+
   // -- Jobs (tcp_conn_jobs.cc). False: the loop is to do the step itself.
   bool StartSendJob();
   bool StartReceiveJob(size_t wanted);
@@ -119,6 +123,9 @@ struct TcpConn::State final : std::enable_shared_from_this<State>, InboundConns:
   const bool framed;
   std::optional<Error> error;
   std::optional<bool> local;  // known after the first TcpConn::Local
+  bool local_socket = false;
+  bool greeting_due = false;
+  FilePasser files;
 
   InboundConns* inbound = nullptr;  // of an accepted connection, while it is open
   InboundConns::Handle inbound_handle;

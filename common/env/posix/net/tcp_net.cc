@@ -76,18 +76,20 @@ Result<tcp::socket> WatchSocket(Loop& loop, const tcp& protocol, UniqueFd fd) {
 }
 
 struct AcceptedTcpSocket final : AcceptedSocket {
-  AcceptedTcpSocket(UniqueFd f, tcp::endpoint l, TcpConn::Side s, TlsOffer tls)
-      : fd(std::move(f)), local(std::move(l)), side(s), offer_tls(tls) {}
+  AcceptedTcpSocket(UniqueFd f, tcp::endpoint l, TcpConn::Side s, TlsOffer tls, bool is_local_socket)
+      : fd(std::move(f)), local(std::move(l)), side(s), offer_tls(tls), local_socket(is_local_socket) {}
   UniqueFd fd;
   tcp::endpoint local;
   TcpConn::Side side;
   TlsOffer offer_tls;
+  bool local_socket;
 };
 
 class TcpListener final : public Listener {
  public:
-  TcpListener(TcpNet& net, std::vector<tcp::acceptor> acceptors, TcpConn::Side side, TlsOffer offer_tls)
-      : state_(std::make_shared<State>(net, std::move(acceptors))) {
+  TcpListener(TcpNet& net, std::vector<tcp::acceptor> acceptors, TcpConn::Side side, TlsOffer offer_tls,
+              std::unique_ptr<SocketFile> file = nullptr)
+      : state_(std::make_shared<State>(net, std::move(acceptors), std::move(file))) {
     state_->side = side;
     state_->offer_tls = offer_tls;
   }
@@ -105,18 +107,21 @@ class TcpListener final : public Listener {
     bool awaited = false;
   };
   struct State {
-    State(TcpNet& n, std::vector<tcp::acceptor> acceptors) : net(n), changed(n.env()) {
+    State(TcpNet& n, std::vector<tcp::acceptor> acceptors, std::unique_ptr<SocketFile> f)
+        : net(n), file(std::move(f)), changed(n.env()) {
       for (tcp::acceptor& acceptor : acceptors) {
         error_code ignored;
-        const tcp::endpoint local = acceptor.local_endpoint(ignored);
+        const tcp::endpoint local = file ? tcp::endpoint() : acceptor.local_endpoint(ignored);
         sockets.push_back({std::move(acceptor), local});
       }
     }
     void Close() {
       closed = true;
+      if (file) file->Remove();
       error_code ignored;
       for (Socket& socket : sockets) socket.acceptor.close(ignored);
     }
+    std::string Name(const tcp::endpoint& local) const { return file ? file->path() : ToText(local); }
     // At most one warning in kAcceptWarningInterval.
     void Warn(const std::string& message) {
       if (net.env().Now() < quiet_until) return;
@@ -124,6 +129,7 @@ class TcpListener final : public Listener {
       net.env().Log(LogLevel::kWarning, message);
     }
     TcpNet& net;
+    const std::unique_ptr<SocketFile> file;  // of a local socket
     std::vector<Socket> sockets;   // one for each address
     std::deque<Socket*> readable;  // still `awaited` until they are taken from here
     Signal changed;
@@ -149,7 +155,7 @@ Task<Result<std::unique_ptr<FrameConn>>> TcpListener::AcceptOn(std::shared_ptr<S
     const tcp::endpoint local = static_cast<AcceptedTcpSocket&>(**socket).local;
     auto conn = state->net.Adopt(std::move(*socket));
     if (conn) co_return conn;
-    state->Warn("cannot accept on " + ToText(local) + ": " + conn.error().message);
+    state->Warn("cannot accept on " + state->Name(local) + ": " + conn.error().message);
   }
 }
 
@@ -170,25 +176,28 @@ Task<Result<std::unique_ptr<AcceptedSocket>>> TcpListener::AcceptSocketOn(std::s
       state->Warn(fmt::format("{} connections are open on {}, the most that the limit of {} open files allows: idle ones "
                               "are closed and new ones wait; raise the limit (ulimit -n, LimitNOFILE) or find the client "
                               "that holds them",
-                              inbound.size(), ToText(from->local), limit));
+                              inbound.size(), state->Name(from->local), limit));
       if (!inbound.Evict()) {
         co_await env.Sleep(kAcceptPause);
         continue;
       }
     }
     UniqueFd fd(::accept4(from->acceptor.native_handle(), nullptr, nullptr, kSocketFlags));
-    if (fd) co_return std::make_unique<AcceptedTcpSocket>(std::move(fd), from->local, state->side, state->offer_tls);
+    if (fd) {
+      co_return std::make_unique<AcceptedTcpSocket>(std::move(fd), from->local, state->side, state->offer_tls,
+                                                    state->file != nullptr);
+    }
     const int error = errno;
     if (std::exchange(state->accepts_left, 0) != kAcceptsPerWait - 1) continue;  // perhaps nobody was waiting
     const bool shortage = IsLocalShortage(error);
     if (error == EAGAIN || (!shortage && ++failures < kAcceptFailuresMax)) continue;
-    state->Warn(fmt::format("cannot accept on {}: {}; new connections wait{}", ToText(from->local),
+    state->Warn(fmt::format("cannot accept on {}: {}; new connections wait{}", state->Name(from->local),
                             std::generic_category().message(error),
                             error == EMFILE || error == ENFILE ? " (raise the limit of open files)" : ""));
     if (shortage) inbound.Evict();
     co_await env.Sleep(kAcceptPause);
   }
-  co_return Fail(Code::kUnavailable, "the listener on " + ToText(state->sockets.front().local) + " is closed");
+  co_return Fail(Code::kUnavailable, "the listener on " + state->Name(state->sockets.front().local) + " is closed");
 }
 
 // Also returns when the listener is closed.
@@ -217,8 +226,22 @@ std::unique_ptr<TcpConn> TcpNet::Wrap(tcp::socket socket, TcpConn::Side side, bo
   SetTcpOptions(socket.native_handle());
   if (side == TcpConn::Side::kAcceptingBytes) AllowStalledReader(socket.native_handle());
   SettleCongestionControl(socket.native_handle(), congestion_control_, IsSameMachine(socket));
-  if (may_use_tls) return std::make_unique<TcpConn>(env_, loop_, io_, splicer_, std::move(socket), side, ToText(remote));
-  return std::make_unique<RelayingTcpConn>(env_, loop_, io_, splicer_, std::move(socket), side, ToText(remote));
+  return MakeConn(std::move(socket), side, may_use_tls, ToText(remote));
+}
+
+std::unique_ptr<TcpConn> TcpNet::MakeConn(tcp::socket socket, TcpConn::Side side, bool may_use_tls, std::string peer) {
+  if (may_use_tls) return std::make_unique<TcpConn>(env_, loop_, io_, splicer_, std::move(socket), side, std::move(peer));
+  return std::make_unique<RelayingTcpConn>(env_, loop_, io_, splicer_, std::move(socket), side, std::move(peer));
+}
+
+std::unique_ptr<TcpConn> TcpNet::WrapAcceptedLocal(tcp::socket socket) {
+  const int fd = socket.native_handle();
+  SetLocalOptions(fd);
+  const ucred peer = LocalPeerOf(fd).value_or(ucred{});
+  auto conn = MakeConn(std::move(socket), TcpConn::Side::kAccepting, /*may_use_tls=*/true,
+                       fmt::format("local client {} (process {}, uid {})", ++accepted_locally_, peer.pid, peer.uid));
+  conn->UseLocalSocket(FilePasser::Greet(fd));
+  return conn;
 }
 
 Result<std::unique_ptr<FrameConn>> TcpNet::Adopt(std::unique_ptr<AcceptedSocket> socket) {
@@ -228,7 +251,8 @@ Result<std::unique_ptr<FrameConn>> TcpNet::Adopt(std::unique_ptr<AcceptedSocket>
   }
   auto watched = WatchSocket(loop_, accepted.local.protocol(), std::move(accepted.fd));
   if (!watched) return Fail(std::move(watched).error());
-  auto conn = Wrap(std::move(*watched), accepted.side, accepted.offer_tls != TlsOffer::kNone);
+  auto conn = accepted.local_socket ? WrapAcceptedLocal(std::move(*watched))
+                                    : Wrap(std::move(*watched), accepted.side, accepted.offer_tls != TlsOffer::kNone);
   conn->Track(inbound_);
   if (accepted.offer_tls != TlsOffer::kNone) conn->OfferTls(tls_, accepted.offer_tls == TlsOffer::kPublic);
   return conn;
@@ -246,6 +270,46 @@ Result<std::unique_ptr<Listener>> TcpNet::Listen(const Endpoint& at, TcpConn::Si
   if (!acceptors) return Fail(std::move(acceptors).error());
   std::unique_ptr<Listener> listener = std::make_unique<TcpListener>(*this, std::move(*acceptors), side, offer_tls);
   return listener;
+}
+
+Result<std::unique_ptr<Listener>> TcpNet::ListenLocally(const Endpoint& advertised) {
+  auto bound = local_.Listen(advertised, kBacklog);
+  if (!bound) return Fail(std::move(bound).error());
+  std::vector<tcp::acceptor> acceptors;
+  error_code ec;
+  acceptors.emplace_back(loop_.io()).assign(tcp::v4(), bound->fd.get(), ec);
+  if (ec) return SocketError("cannot watch a socket", ec.value());
+  bound->fd.release();
+  env_.Log(LogLevel::kInfo, "clients on this machine connect through " + bound->file->path());
+  std::unique_ptr<Listener> listener = std::make_unique<TcpListener>(*this, std::move(acceptors), TcpConn::Side::kAccepting,
+                                                                     TlsOffer::kCluster, std::move(bound->file));
+  return listener;
+}
+
+Task<Result<std::unique_ptr<FrameConn>>> TcpNet::Connect(Endpoint to, Nanos timeout) {
+  if (UniqueFd local = local_.Connect(to)) co_return co_await ConnectLocally(std::move(to), std::move(local), timeout);
+  co_return co_await ConnectForFrames(std::move(to), timeout, /*master_only=*/false);
+}
+
+// Without TLS it does not wait for the server, just as a TCP connection is made while its server is paused.
+Task<Result<std::unique_ptr<FrameConn>>> TcpNet::ConnectLocally(Endpoint to, UniqueFd connected, Nanos timeout) {
+  const Mono deadline = env_.Now() + timeout;
+  auto socket = WatchSocket(loop_, tcp::v4(), std::move(connected));
+  if (!socket) co_return Fail(std::move(socket).error());
+  const uint64_t generation = tls_.generation();
+  const auto stream = tls_.connects() ? tls_.NewClient(to.host, /*master_only=*/false, /*local_socket=*/true) : nullptr;
+  std::optional<FilePasser> files;
+  if (stream) {
+    auto greeted = co_await FilePasser::AwaitGreeting(&env_, &*socket, timeout);
+    if (!greeted) co_return HandshakeFailure(to, std::move(greeted).error(), Code::kUnavailable);
+    files = std::move(*greeted);
+    Status done = co_await tls_.handshaker().Run(&*socket, stream, deadline);
+    if (!done) co_return HandshakeFailure(to, std::move(done).error(), Code::kUnavailable);
+  }
+  auto conn = MakeConn(std::move(*socket), TcpConn::Side::kConnecting, stream != nullptr, to.ToString());
+  conn->UseLocalSocket(std::move(files));
+  conn->UseTls(tls_, generation, stream);
+  co_return std::move(conn);
 }
 
 // A master of release 0.1.0 closes a TLS connection without a word, and so does one that is just ending, or a proxy whose

@@ -1,4 +1,5 @@
-// TCP with the frames of docs/protocol/README.md. Names are resolved and connections made off the loop.
+// TCP and local sockets with the frames of docs/protocol/README.md. Names are resolved and connections made off the
+// loop.
 #pragma once
 
 #include <boost/asio/ip/tcp.hpp>
@@ -9,6 +10,7 @@
 #include "common/env/env.h"
 #include "common/env/posix/loop.h"
 #include "common/env/posix/net/inbound_conns.h"
+#include "common/env/posix/net/local_sockets.h"
 #include "common/env/posix/net/resolver.h"
 #include "common/env/posix/net/splicer.h"
 #include "common/env/posix/net/tcp_conn.h"
@@ -20,8 +22,14 @@ enum class TlsOffer : uint8_t { kNone, kCluster, kPublic };
 class TcpNet final : public Net {
  public:
   // `congestion_control`: see tcp_options.h.
-  TcpNet(Env& env, Loop& loop, IoThreads& io, std::string congestion_control, TlsLimits tls_limits)
-      : env_(env), loop_(loop), io_(io), tls_(env, loop, tls_limits), congestion_control_(std::move(congestion_control)) {}
+  TcpNet(Env& env, Loop& loop, IoThreads& io, std::string congestion_control, TlsLimits tls_limits,
+         std::vector<std::string> socket_dirs)
+      : env_(env),
+        loop_(loop),
+        io_(io),
+        tls_(env, loop, tls_limits),
+        local_(std::move(socket_dirs)),
+        congestion_control_(std::move(congestion_control)) {}
 
   // Listens on every address of a name. Resolves it before it returns: meant for a process's start.
   Result<std::unique_ptr<Listener>> Listen(Endpoint at) override {
@@ -36,10 +44,10 @@ class TcpNet final : public Net {
   Result<std::unique_ptr<Listener>> ListenForPublicTls(const Endpoint& at) override {
     return Listen(at, TcpConn::Side::kAcceptingBytes, TlsOffer::kPublic);
   }
-  // Tries the addresses of a name in turn, each with its share of the time.
-  Task<Result<std::unique_ptr<FrameConn>>> Connect(Endpoint to, Nanos timeout) override {
-    return ConnectForFrames(std::move(to), timeout, /*master_only=*/false);
-  }
+  Result<std::unique_ptr<Listener>> ListenLocally(const Endpoint& advertised) override;
+  bool HasLocalSocket(const Endpoint& server) override { return local_.Has(server, Loop::Now()); }
+  // Tries the local socket, and then the addresses of a name in turn, each with its share of the time.
+  Task<Result<std::unique_ptr<FrameConn>>> Connect(Endpoint to, Nanos timeout) override;
   Task<Result<std::unique_ptr<FrameConn>>> ConnectToMaster(Endpoint to, Nanos timeout) override {
     return ConnectForFrames(std::move(to), timeout, /*master_only=*/true);
   }
@@ -69,6 +77,9 @@ class TcpNet final : public Net {
   Result<std::unique_ptr<Listener>> Listen(const Endpoint& at, TcpConn::Side side, TlsOffer offer_tls);
   void ChooseCongestionControl(int fd);
   Task<Result<std::unique_ptr<FrameConn>>> ConnectForFrames(Endpoint to, Nanos timeout, bool master_only);
+  Task<Result<std::unique_ptr<FrameConn>>> ConnectLocally(Endpoint to, UniqueFd connected, Nanos timeout);
+  std::unique_ptr<TcpConn> MakeConn(asio::ip::tcp::socket socket, TcpConn::Side side, bool may_use_tls, std::string peer);
+  std::unique_ptr<TcpConn> WrapAcceptedLocal(asio::ip::tcp::socket socket);
   // Without TLS if `stream` is null.
   Task<Result<std::unique_ptr<FrameConn>>> ConnectForStream(Endpoint to, Nanos timeout,
                                                             Result<std::shared_ptr<TlsStream>> stream);
@@ -83,6 +94,8 @@ class TcpNet final : public Net {
   Resolver resolver_{env_, loop_};
   InboundConns inbound_{env_};
   TlsService tls_;
+  LocalSockets local_;
+  uint64_t accepted_locally_ = 0;
   const std::string congestion_control_;
   bool congestion_control_refused_ = false;  // said once
 };

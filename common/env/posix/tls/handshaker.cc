@@ -7,6 +7,7 @@
 
 #include "common/base/mutation.h"
 #include "common/env/one_shot.h"
+#include "common/env/posix/net/local_sockets.h"
 #include "common/env/posix/net/socket_relay.h"
 #include "common/env/posix/process/fork_gate.h"
 #include "common/env/posix/process/resource_limits.h"
@@ -16,7 +17,8 @@ namespace {
 
 constexpr size_t kMaxHandshakeThreads = 4;
 
-std::string AddressOf(const asio::ip::tcp::socket& socket) {
+std::string AddressOf(asio::ip::tcp::socket& socket) {
+  if (const auto peer = LocalPeerOf(socket.native_handle())) return "uid " + std::to_string(peer->uid);
   boost::system::error_code ignored;
   return socket.remote_endpoint(ignored).address().to_string();
 }

@@ -18,7 +18,7 @@ Task<> TcpConn::State::Admit(std::shared_ptr<State> self) {
     TlsService& service = *self->service;
     if (!(self->public_port ? service.accepts_public() : service.accepts())) co_return self->RefuseTls();
     self->NoteArrival();
-    auto stream = self->public_port ? service.NewPublicServer() : service.NewServer(self->framed);
+    auto stream = self->public_port ? service.NewPublicServer() : service.NewServer(self->framed, self->local_socket);
     const Mono deadline = self->env.Now() + service.limits().handshake_timeout;
     const Status done = co_await service.handshaker().Run(&self->socket, stream, deadline);
     if (!done) {
@@ -56,7 +56,7 @@ void TcpConn::State::RefuseTls() {
 
 FrameMark TcpConn::State::MarkFor(const Frame& frame) const {
   if (!clear_agreed) return FrameMark::kNone;
-  if (!service->allows_clear_payloads()) return FrameMark::kEncryptOnly;
+  if (!service->allows_clear_payloads(local_socket)) return FrameMark::kEncryptOnly;
   const FrameMark peer_mark = job ? before_job.peer_mark : decoder.mark();
   const bool clear = frame.payload.size() >= kMinClearPayload && peer_mark != FrameMark::kEncryptOnly;
   return clear ? FrameMark::kClearPayload : FrameMark::kNone;

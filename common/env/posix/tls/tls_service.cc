@@ -9,7 +9,7 @@ Status TlsService::SetCredentials(const TlsCredentials& credentials, TlsPolicy p
     auto context = TlsContext::Make(credentials);
     if (!context) return Fail(std::move(context).error());
     context_ = std::move(*context);
-  } else if (policy.connect == policy_.connect && policy.clear_payloads == policy_.clear_payloads) {
+  } else if (policy == policy_) {
     return {};
   }
   policy_ = policy;
@@ -18,12 +18,13 @@ Status TlsService::SetCredentials(const TlsCredentials& credentials, TlsPolicy p
 }
 
 // A master's payloads are metadata, not chunk bytes.
-bool TlsService::allows_clear_payloads() const {
-  return (policy_.clear_payloads && context_->role() != Role::kMaster) || PICKET_MUTANT(tls_clear_policy);
+bool TlsService::allows_clear_payloads(bool local_socket) const {
+  const bool locally = local_socket && (!policy_.encrypt_locally || PICKET_MUTANT(local_socket_encrypts_on_demand));
+  return ((policy_.clear_payloads || locally) && context_->role() != Role::kMaster) || PICKET_MUTANT(tls_clear_policy);
 }
 
-std::vector<std::string> TlsService::Levels() const {
-  if (allows_clear_payloads()) return {kAuthenticateProtocol, kEncryptProtocol};
+std::vector<std::string> TlsService::Levels(bool local_socket) const {
+  if (allows_clear_payloads(local_socket)) return {kAuthenticateProtocol, kEncryptProtocol};
   return {kEncryptProtocol};
 }
 
@@ -34,8 +35,8 @@ std::shared_ptr<TlsStream> TlsService::NewStream(const std::shared_ptr<const Tls
                                      [&env = env_](size_t size) { return env.Allocate(size); });
 }
 
-std::shared_ptr<TlsStream> TlsService::NewServer(bool framed) {
-  if (framed) return NewStream(context_, {.server = true, .protocols = Levels()});
+std::shared_ptr<TlsStream> TlsService::NewServer(bool framed, bool local_socket) {
+  if (framed) return NewStream(context_, {.server = true, .protocols = Levels(local_socket)});
   return NewStream(context_, {.server = true, .foreign = true, .protocols = {"http/1.1", "http/1.0"}});
 }
 
@@ -44,8 +45,8 @@ std::shared_ptr<TlsStream> TlsService::NewPublicServer() {
                    {.server = true, .foreign = true, .public_port = true, .protocols = {"http/1.1", "http/1.0"}});
 }
 
-std::shared_ptr<TlsStream> TlsService::NewClient(const std::string& host, bool master_only) {
-  return NewStream(context_, {.master_only = master_only, .host = host, .protocols = Levels()});
+std::shared_ptr<TlsStream> TlsService::NewClient(const std::string& host, bool master_only, bool local_socket) {
+  return NewStream(context_, {.master_only = master_only, .host = host, .protocols = Levels(local_socket)});
 }
 
 Result<std::shared_ptr<TlsStream>> TlsService::NewForeignClient(const std::string& host,

@@ -31,18 +31,18 @@ class TlsService {
   uint64_t generation() const { return generation_; }
   bool connects() const { return context_ != nullptr && policy_.connect; }
   bool accepts() const { return context_ != nullptr && context_->has_identity(); }
-  bool allows_clear_payloads() const;
+  bool allows_clear_payloads(bool local_socket) const;
   const TlsLimits& limits() const { return limits_; }
 
   // For Picket's frames, or else for HTTP. REQUIRES: accepts().
-  std::shared_ptr<TlsStream> NewServer(bool framed);
+  std::shared_ptr<TlsStream> NewServer(bool framed, bool local_socket = false);
   // For Net::ListenForPublicTls. REQUIRES: accepts_public().
   std::shared_ptr<TlsStream> NewPublicServer();
   bool accepts_public() const { return public_ != nullptr || accepts(); }
   // New connections of such ports get this certificate instead of that of SetCredentials.
   void SetPublicContext(std::shared_ptr<const TlsContext> context) { public_ = std::move(context); }
   // REQUIRES: connects().
-  std::shared_ptr<TlsStream> NewClient(const std::string& host, bool master_only);
+  std::shared_ptr<TlsStream> NewClient(const std::string& host, bool master_only, bool local_socket = false);
   // For Net::ConnectForTls. kInvalidArgument.
   Result<std::shared_ptr<TlsStream>> NewForeignClient(const std::string& host, const TlsCredentials& credentials,
                                                       const std::string& protocol);
@@ -51,7 +51,7 @@ class TlsService {
   void Stop();
 
  private:
-  std::vector<std::string> Levels() const;
+  std::vector<std::string> Levels(bool local_socket) const;
   std::shared_ptr<TlsStream> NewStream(const std::shared_ptr<const TlsContext>& context, TlsStream::Options options);
 
   Env& env_;
