@@ -33,6 +33,7 @@ _PLACES = [
     ("client/mount/fuse/", "mount_main"),
     ("client/mount/", "mount"),
     ("client/cli/", "cli"),
+    ("client/csi/", "csi"),
     ("client/java/", "java"),
     ("client/python/", "python"),
     ("client/", "client_blocking"),
@@ -67,6 +68,7 @@ _ALLOWED = {
     "client_api": {"client_api"},
     "client_blocking": _ROLE | {"client_core", "client_api", "client_blocking", "hadoop", "posix"},
     "cli": _ROLE | {"client_core", "client_api", "client_blocking", "cli", "gateway", "posix"},
+    "csi": _ROLE | {"client_api", "client_blocking", "csi", "posix"},
     "java": {"client_api", "java"},
     "python": {"client_api", "python"},
     "examples": {"client_api"},
@@ -90,12 +92,12 @@ _WORLD_HEADERS = re.compile(
 )
 # LevelDB calls it from threads of its own.
 _WORLD_HEADERS_ALLOWED = {"master/metadata/database/deferred_env.h", "master/metadata/database/range_compactor.h",
-                          "master/metadata/database/table_sums.h"}
+                          "master/metadata/database/needed_files.h", "master/metadata/database/table_sums.h"}
 
 _LEVELDB_ALLOWED = re.compile(
     r"^(?:master/metadata/database/meta_database\.cc"
     r"|master/metadata/database/(?:acknowledged_file|deferred_env|leveldb_support|range_compactor|recovery_files"
-    r"|removed_runs|table_sums)"
+    r"|needed_files|removed_runs|table_sums)"
     r"\.(?:h|cc)"
     r"|common/env/posix/.*|tests/.*|bench/.*)$")
 
@@ -111,6 +113,7 @@ FOLDERS = {
     "chunkserver/": "disk fence replica store coding data control archive maintenance".split(),
     "client/core/": "session read write records credentials".split(),
     "client/gateway/": "base auth http hadoop hdfs webhdfs s3 console".split(),
+    "client/csi/": "base controller node kubernetes".split(),
     "client/cli/": "output shell engine transfer fs security admin hdfs launch locks dev mirror mount cluster demo".split(),
     "client/cli/engine/": "copy tree sync".split(),
     "tests/sim/": "world checkers workloads cluster runner fencing durability features group operations security attachments network mount coding s3 disaster snapshots rules locks guards volumes clocks status names ageing".split(),
