@@ -113,7 +113,7 @@ endif()
 
 # The programs and libraries that users get.
 add_custom_target(picket_shipped)
-foreach(target picket picket-master picket-chunkserver picket-gateway picket-mount picket_client_archive
+foreach(target picket picket-master picket-chunkserver picket-gateway picket-mount picket-csi picket_client_archive
     picket-torture-worker picket-failpoints picket-hadoop picket-python picket-python-package)
   if(TARGET ${target})
     add_dependencies(picket_shipped ${target})

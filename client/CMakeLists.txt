@@ -59,6 +59,7 @@ install(FILES example/hello.cc example/CMakeLists.txt
   DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/picket/example COMPONENT client)
 
 add_subdirectory(cli)
+add_subdirectory(csi)
 add_subdirectory(gateway)
 add_subdirectory(java)
 add_subdirectory(mount)

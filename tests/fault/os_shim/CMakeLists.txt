@@ -1,4 +1,7 @@
-# A library that is preloaded into the programs: nothing but libc, none of the project's options.
+# Libraries that are preloaded into the programs: nothing but libc, none of the project's options.
 add_library(picket-os-shim SHARED os_shim.cc)
-target_compile_options(picket-os-shim PRIVATE -Wall -Wextra -Werror -fno-exceptions -fno-rtti -fno-threadsafe-statics)
-target_link_options(picket-os-shim PRIVATE -nodefaultlibs -fuse-ld=lld -Wl,-z,defs -lc)
+add_library(picket-kill-at-step SHARED kill_at_step.cc)
+foreach(library picket-os-shim picket-kill-at-step)
+  target_compile_options(${library} PRIVATE -Wall -Wextra -Werror -fno-exceptions -fno-rtti -fno-threadsafe-statics)
+  target_link_options(${library} PRIVATE -nodefaultlibs -fuse-ld=lld -Wl,-z,defs -lc)
+endforeach()

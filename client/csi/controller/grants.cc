@@ -1,0 +1,73 @@
+#include "client/csi/controller/grants.h"
+
+#include <fmt/format.h>
+
+#include <random>
+#include <set>
+
+#include "client/csi/base/ids.h"
+#include "client/csi/base/parameters.h"
+#include "client/csi/controller/lookups.h"
+#include "common/base/printable.h"
+
+namespace picket::csi::grants {
+namespace {
+
+// Without a node, those of all nodes. The mounts count too: an interrupted call may have ended a grant without waiting
+// for the recovery of its files.
+Outcome<> RevokeGrantsOf(client::Client& picket, const client::Volume& volume, const std::string& node) {
+  std::set<std::string> ids;
+  for (const client::VolumeGrant& grant : volume.grants) ids.insert(grant.id);
+  for (const client::VolumeMount& mount : volume.mounts) ids.insert(mount.id);
+  for (const std::string& id : ids) {
+    const std::string holder = NodeOfGrant(id);
+    if (!holder.empty() && (node.empty() || holder == node)) PICKET_CSI_TRY(picket.RevokeVolume(volume.name, id));
+  }
+  return {};
+}
+
+std::string NodeNameIn(const std::string& node_id) { return node_id.substr(0, node_id.find('/')); }
+
+}  // namespace
+
+std::string Subject(const std::string& volume_id, const std::string& node_id) {
+  return fmt::format("{} on {}", volume_id, node_id.empty() ? "all nodes" : NodeNameIn(node_id));
+}
+
+Outcome<> Publish(client::Client& picket, const v1::ControllerPublishVolumeRequest& request,
+                  v1::ControllerPublishVolumeResponse& response) {
+  PICKET_CSI_TRY(Require(!request.node_id().empty(), "the ID of a node"));
+  PICKET_CSI_TRY(ParseCapability(request.volume_capability()));
+  // A PersistentVolume that was written by hand is first seen here.
+  if (const auto after = request.volume_context().find(kFailoverAfterKey); after != request.volume_context().end()) {
+    PICKET_CSI_TRY(ParseFailoverAfter(after->second));
+  }
+  const auto volume = GetReadyVolume(picket, request.volume_id());
+  PICKET_CSI_TRY(volume);
+  PICKET_CSI_TRY(CheckFits(*volume, request.volume_capability()));
+  const auto node = NodeId::Parse(request.node_id());
+  if (!node) {
+    return Refuse(grpc::NOT_FOUND, fmt::format("no node of this driver has the ID {}", Abbreviated(request.node_id())));
+  }
+  std::string& id = (*response.mutable_publish_context())[kGrantKey];
+  for (const client::VolumeGrant& grant : volume->grants) {
+    if (NodeOfGrant(grant.id) == node->name && grant.host == node->host) id = grant.id;
+  }
+  if (id.empty()) {
+    PICKET_CSI_TRY(RevokeGrantsOf(picket, *volume, node->name));  // to a key that the node had before
+    std::random_device random;
+    id = GrantId(node->name, std::uniform_int_distribution<uint64_t>()(random));
+    PICKET_CSI_TRY(picket.GrantVolume(volume->name, node->host, id));
+  }
+  return {};
+}
+
+Outcome<> Unpublish(client::Client& picket, const v1::ControllerUnpublishVolumeRequest& request) {
+  const auto volume = FindVolume(picket, request.volume_id());
+  PICKET_CSI_TRY(volume);
+  const auto node = NodeId::Parse(request.node_id());
+  if (!*volume || (!node && !request.node_id().empty())) return {};
+  return RevokeGrantsOf(picket, **volume, node ? node->name : "");
+}
+
+}  // namespace picket::csi::grants

@@ -1,0 +1,121 @@
+#include "client/csi/controller/snapshots.h"
+
+#include <fmt/format.h>
+
+#include <map>
+
+#include "client/csi/base/ids.h"
+#include "client/csi/base/parameters.h"
+#include "client/csi/controller/lookups.h"
+#include "common/base/printable.h"
+#include "common/base/volume_paths.h"
+
+namespace picket::csi::snapshots {
+namespace {
+
+struct Taken {
+  SnapshotId id;
+  int64_t made_at_ns = 0;
+};
+
+// By ID. Without a volume, those of all volumes.
+Outcome<std::map<std::string, Taken>> ReadSnapshots(client::Client& picket, const std::string& volume) {
+  std::map<std::string, Taken> found;
+  if (!volume.empty() && !IsVolumeId(volume)) return found;
+  const auto listed = picket.Snapshots(volume.empty() ? std::string(kVolumesPath) : VolumeDataPath(volume));
+  if (!listed && listed.error().kind == client::ErrorKind::kNotFound) return found;
+  PICKET_CSI_TRY(listed);
+  for (const client::Snapshot& snapshot : *listed) {
+    const size_t begin = std::min(snapshot.path.size(), kVolumesPath.size() + 1);
+    const SnapshotId id{snapshot.path.substr(begin, snapshot.path.find('/', begin) - begin), snapshot.name};
+    if (snapshot.path == VolumeDataPath(id.volume)) found[id.ToString()] = {id, snapshot.made_at_ns};
+  }
+  return found;
+}
+
+// Kubernetes restores a snapshot only to a claim of at least its size, so that is the volume's.
+void DescribeSnapshot(const Taken& taken, const client::Volume& volume, v1::Snapshot* shown) {
+  constexpr int64_t kNanosPerSecond = 1'000'000'000;
+  shown->set_snapshot_id(taken.id.ToString());
+  shown->set_source_volume_id(volume.name);
+  shown->set_size_bytes(static_cast<int64_t>(volume.size));
+  shown->mutable_creation_time()->set_seconds(taken.made_at_ns / kNanosPerSecond);
+  shown->mutable_creation_time()->set_nanos(static_cast<int32_t>(taken.made_at_ns % kNanosPerSecond));
+  shown->set_ready_to_use(true);
+}
+
+}  // namespace
+
+Outcome<> Create(client::Client& picket, const v1::CreateSnapshotRequest& request,
+                 v1::CreateSnapshotResponse& response) {
+  PICKET_CSI_TRY(Require(!request.name().empty(), "a name"));
+  PICKET_CSI_TRY(Require(!request.source_volume_id().empty(), "the ID of a volume"));
+  for (const auto& [key, value] : request.parameters()) {
+    if (IsKubernetesParameter(key)) continue;
+    return Refuse(grpc::INVALID_ARGUMENT,
+                  fmt::format("the VolumeSnapshotClass has the parameter \"{}\", but takes none", Abbreviated(key)));
+  }
+  const SnapshotId id{request.source_volume_id(), OwnName(request.name())};
+  const auto all = ReadSnapshots(picket, "");
+  PICKET_CSI_TRY(all);
+  if (const auto earlier = all->find(id.ToString()); earlier != all->end()) {
+    const auto volume = picket.GetVolume(id.volume);
+    PICKET_CSI_TRY(volume);
+    DescribeSnapshot(earlier->second, *volume, response.mutable_snapshot());
+    return {};
+  }
+  for (const auto& [other, taken] : *all) {
+    if (taken.id.name == id.name)
+      return Refuse(grpc::ALREADY_EXISTS, "another volume has a snapshot of that name: " + other);
+  }
+  const auto volume = GetReadyVolume(picket, id.volume);
+  PICKET_CSI_TRY(volume);
+  const auto snapshot = picket.TakeSnapshot(volume->path, id.name);
+  PICKET_CSI_TRY(snapshot);
+  DescribeSnapshot({id, snapshot->made_at_ns}, *volume, response.mutable_snapshot());
+  return {};
+}
+
+Outcome<> Delete(client::Client& picket, const v1::DeleteSnapshotRequest& request) {
+  PICKET_CSI_TRY(Require(!request.snapshot_id().empty(), "the ID of a snapshot"));
+  const auto id = SnapshotId::Parse(request.snapshot_id());
+  if (!id) return {};
+  const auto present = ReadSnapshots(picket, id->volume);
+  PICKET_CSI_TRY(present);
+  if (!present->contains(request.snapshot_id())) return {};
+  if (!IsOwnName(id->name)) {
+    return Refuse(grpc::FAILED_PRECONDITION,
+                  fmt::format("the driver has not taken the snapshot {}; give its VolumeSnapshotContent the deletion "
+                              "policy Retain, or delete it with: picket volume snapshot --rm",
+                              request.snapshot_id()));
+  }
+  const auto removed = picket.RemoveSnapshot(VolumeDataPath(id->volume), id->name);
+  if (!removed && removed.error().kind != client::ErrorKind::kNotFound) return Refuse(removed.error());
+  return {};
+}
+
+Outcome<> List(client::Client& picket, const v1::ListSnapshotsRequest& request, v1::ListSnapshotsResponse& response) {
+  const auto page = Page::Parse(request.max_entries(), request.starting_token());
+  PICKET_CSI_TRY(page);
+  const std::string& only = request.snapshot_id();
+  const auto named = SnapshotId::Parse(only);
+  if (!named && !only.empty()) return {};
+  const bool of_named = named && request.source_volume_id().empty();
+  const auto all = ReadSnapshots(picket, of_named ? named->volume : request.source_volume_id());
+  PICKET_CSI_TRY(all);
+  Outcome<std::optional<client::Volume>> volume;
+  for (const auto& [id, taken] : *all) {
+    if (id <= page->after || (named ? id != only : !IsOwnName(taken.id.name))) continue;
+    if (!*volume || (*volume)->name != taken.id.volume) volume = FindVolume(picket, taken.id.volume);
+    PICKET_CSI_TRY(volume);
+    if (!*volume) continue;
+    if (page->IsFull(response.entries_size())) {
+      response.set_next_token(Page::TokenAfter(response.entries().rbegin()->snapshot().snapshot_id()));
+      break;
+    }
+    DescribeSnapshot(taken, **volume, response.add_entries()->mutable_snapshot());
+  }
+  return {};
+}
+
+}  // namespace picket::csi::snapshots

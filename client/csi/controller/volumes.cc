@@ -1,0 +1,231 @@
+#include "client/csi/controller/volumes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "client/csi/base/ids.h"
+#include "client/csi/base/parameters.h"
+#include "client/csi/controller/lookups.h"
+#include "common/base/printable.h"
+
+namespace picket::csi::volumes {
+namespace {
+
+using client::VolumeState;
+
+constexpr int64_t kMinVolumeBytes = 1 << 20;
+constexpr int64_t kMaxVolumeBytes = int64_t{1} << 60;
+constexpr uint64_t kDefaultVolumeBytes = 1 << 30;
+
+struct SizeRange {
+  uint64_t Choose(uint64_t otherwise) const { return required ? least : std::clamp(otherwise, least, most); }
+  bool Contains(uint64_t size) const { return size >= least && size <= most; }
+
+  uint64_t least = 0;
+  uint64_t most = 0;
+  bool required = false;
+};
+
+Outcome<SizeRange> ParseRange(const v1::CapacityRange& range) {
+  if (range.required_bytes() < 0 || range.limit_bytes() < 0) {
+    return Refuse(grpc::INVALID_ARGUMENT, "the capacity is negative");
+  }
+  const int64_t least = std::max(range.required_bytes(), kMinVolumeBytes);
+  const int64_t most = range.limit_bytes() == 0 ? kMaxVolumeBytes : std::min(range.limit_bytes(), kMaxVolumeBytes);
+  if (least <= most) {
+    return SizeRange{static_cast<uint64_t>(least), static_cast<uint64_t>(most), range.required_bytes() != 0};
+  }
+  return Refuse(grpc::OUT_OF_RANGE, "a volume has from 1 MiB to 1 EiB, and no such size is within the request's range");
+}
+
+struct Order {
+  std::string name;
+  SizeRange range;
+  bool shared = false;
+  Parameters parameters;
+  std::optional<SnapshotId> source;  // without a name, the volume's present state
+};
+
+Outcome<Order> ParseOrder(const v1::CreateVolumeRequest& request) {
+  PICKET_CSI_TRY(Require(!request.name().empty(), "a name"));
+  PICKET_CSI_TRY(Require(!request.volume_capabilities().empty(), "a volume capability"));
+  if (!request.mutable_parameters().empty()) {
+    return Refuse(grpc::INVALID_ARGUMENT, "the driver takes no parameters from a VolumeAttributesClass");
+  }
+  const auto range = ParseRange(request.capacity_range());
+  PICKET_CSI_TRY(range);
+  const auto parameters = ParseParameters({request.parameters().begin(), request.parameters().end()});
+  PICKET_CSI_TRY(parameters);
+  Order order{.name = OwnName(request.name()), .range = *range, .parameters = *parameters};
+  for (const v1::VolumeCapability& given : request.volume_capabilities()) {
+    const auto capability = ParseCapability(given);
+    PICKET_CSI_TRY(capability);
+    order.shared = order.shared || capability->several_nodes;
+  }
+  const v1::VolumeContentSource& source = request.volume_content_source();
+  if (source.has_volume()) order.source = SnapshotId{source.volume().volume_id(), ""};
+  if (!source.has_snapshot()) return order;
+  order.source = SnapshotId::Parse(source.snapshot().snapshot_id());
+  if (order.source) return order;
+  return Refuse(grpc::NOT_FOUND, fmt::format("Picket has no snapshot {}; its ID would be VOLUME@NAME",
+                                             Abbreviated(source.snapshot().snapshot_id())));
+}
+
+bool IsOwnVolume(const client::Client& picket, const client::Volume& volume) {
+  return IsOwnName(volume.name) && volume.owner == picket.user();
+}
+
+// Whether an earlier call with this order may have made it. A clone has the replication factor of its source.
+Outcome<> CheckIsAsOrdered(const client::Client& picket, const client::Volume& volume, const Order& order) {
+  const auto differs = [&volume](std::string_view how) {
+    return Refuse(grpc::ALREADY_EXISTS, fmt::format("the volume {} exists, and {}", volume.name, how));
+  };
+  if (!IsOwnVolume(picket, volume)) return differs("belongs to the user " + volume.owner);
+  if (volume.state == VolumeState::kRemoved) return differs("stays for its snapshots after its deletion");
+  if (volume.state == VolumeState::kCloning && !order.source) return differs("is an incomplete clone");
+  if (!order.range.Contains(volume.size)) return differs(fmt::format("has {} bytes", volume.size));
+  if (volume.shared != order.shared) return differs("has another access mode");
+  if (!order.source && volume.replication != order.parameters.replication) return differs("has another replication");
+  return {};
+}
+
+Outcome<client::Volume> CloneAsOrdered(client::Client& picket, const Order& order,
+                                       const std::optional<client::Volume>& begun) {
+  const SnapshotId& from = *order.source;
+  if (begun && begun->state == VolumeState::kReady) {
+    // The repetition fails, but deletes the temporary snapshot that a killed call may have left.
+    if (from.name.empty()) std::ignore = picket.CloneVolume(from.volume, order.name);
+    return *begun;
+  }
+  const auto source = FindVolume(picket, from.volume);
+  PICKET_CSI_TRY(source);
+  if (!*source || (from.name.empty() && (*source)->state != VolumeState::kReady)) {
+    return Refuse(grpc::NOT_FOUND, fmt::format("Picket has no volume {} to clone", Abbreviated(from.volume)));
+  }
+  // Whoever has begun it was killed, or is no longer the leader. Otherwise this would wait until its lease has ended.
+  if (begun) {
+    for (const client::VolumeMount& filler : begun->mounts) PICKET_CSI_TRY(picket.RevokeVolume(order.name, filler.id));
+  }
+  auto clone =
+      picket.CloneVolume(from.volume, order.name, {from.name, order.range.Choose((*source)->size), order.shared});
+  PICKET_CSI_TRY(clone);
+  return std::move(*clone);
+}
+
+Outcome<client::Volume> MakeAsOrdered(client::Client& picket, const Order& order) {
+  const auto found = FindVolume(picket, order.name);
+  PICKET_CSI_TRY(found);
+  if (*found) PICKET_CSI_TRY(CheckIsAsOrdered(picket, **found, order));
+  if (order.source) {
+    auto clone = CloneAsOrdered(picket, order, *found);
+    if (clone || !*found || clone.error().code != grpc::NOT_FOUND) return clone;
+    // Without its source it can never be completed, and after this error nobody would delete it.
+    const auto left = FindVolume(picket, order.name);
+    PICKET_CSI_TRY(left);
+    if (*left && (*left)->state == VolumeState::kCloning) PICKET_CSI_TRY(picket.RemoveVolume(order.name));
+    return clone;
+  }
+  if (*found) return **found;
+  auto created = picket.CreateVolume(
+      order.name, {order.range.Choose(kDefaultVolumeBytes), order.shared, order.parameters.replication});
+  PICKET_CSI_TRY(created);
+  return std::move(*created);
+}
+
+void DescribeVolume(const client::Volume& volume, v1::Volume* shown) {
+  shown->set_volume_id(volume.name);
+  shown->set_capacity_bytes(static_cast<int64_t>(volume.size));
+}
+
+}  // namespace
+
+Outcome<> Create(client::Client& picket, const v1::CreateVolumeRequest& request, v1::CreateVolumeResponse& response) {
+  const auto order = ParseOrder(request);
+  PICKET_CSI_TRY(order);
+  const auto volume = MakeAsOrdered(picket, *order);
+  PICKET_CSI_TRY(volume);
+  v1::Volume& shown = *response.mutable_volume();
+  DescribeVolume(*volume, &shown);
+  if (order->source) *shown.mutable_content_source() = request.volume_content_source();
+  if (const std::string& after = order->parameters.failover_after; !after.empty()) {
+    (*shown.mutable_volume_context())[kFailoverAfterKey] = after;
+  }
+  return {};
+}
+
+Outcome<> Delete(client::Client& picket, const v1::DeleteVolumeRequest& request) {
+  const auto found = FindVolume(picket, request.volume_id());
+  PICKET_CSI_TRY(found);
+  if (!*found || (*found)->state == VolumeState::kRemoved) return {};
+  if (!IsOwnVolume(picket, **found)) {
+    return Refuse(grpc::FAILED_PRECONDITION,
+                  fmt::format("this driver has not created the volume {0}; give its PersistentVolume the reclaim "
+                              "policy Retain, or delete it with: picket volume rm {0}",
+                              request.volume_id()));
+  }
+  const auto removed = picket.RemoveVolume(request.volume_id());
+  if (!removed && removed.error().kind != client::ErrorKind::kNotFound) return Refuse(removed.error());
+  return {};
+}
+
+Outcome<> Expand(client::Client& picket, const v1::ControllerExpandVolumeRequest& request,
+                 v1::ControllerExpandVolumeResponse& response) {
+  PICKET_CSI_TRY(Require(request.has_capacity_range(), "a capacity"));
+  const auto range = ParseRange(request.capacity_range());
+  PICKET_CSI_TRY(range);
+  const auto volume = GetReadyVolume(picket, request.volume_id());
+  PICKET_CSI_TRY(volume);
+  if (volume->size > range->most) {
+    return Refuse(grpc::OUT_OF_RANGE, fmt::format("the volume {} has {} bytes already", volume->name, volume->size));
+  }
+  if (volume->size < range->least) PICKET_CSI_TRY(picket.ResizeVolume(volume->name, range->least));
+  response.set_capacity_bytes(static_cast<int64_t>(std::max(volume->size, range->least)));
+  return {};
+}
+
+Outcome<> Validate(client::Client& picket, const v1::ValidateVolumeCapabilitiesRequest& request,
+                   v1::ValidateVolumeCapabilitiesResponse& response) {
+  PICKET_CSI_TRY(Require(!request.volume_capabilities().empty(), "a volume capability"));
+  const auto volume = GetReadyVolume(picket, request.volume_id());
+  PICKET_CSI_TRY(volume);
+  PICKET_CSI_TRY(ParseParameters({request.parameters().begin(), request.parameters().end()}));
+  for (const v1::VolumeCapability& given : request.volume_capabilities()) {
+    if (const auto fits = CheckFits(*volume, given); !fits) {
+      response.set_message(WithValidUtf8(fits.error().message));
+      return {};
+    }
+  }
+  auto& confirmed = *response.mutable_confirmed();
+  *confirmed.mutable_volume_capabilities() = request.volume_capabilities();
+  *confirmed.mutable_volume_context() = request.volume_context();
+  *confirmed.mutable_parameters() = request.parameters();
+  return {};
+}
+
+Outcome<> List(client::Client& picket, const v1::ListVolumesRequest& request, v1::ListVolumesResponse& response) {
+  const auto page = Page::Parse(request.max_entries(), request.starting_token());
+  PICKET_CSI_TRY(page);
+  for (std::string cursor = page->after;;) {
+    const auto listed = picket.ListVolumes(cursor);
+    PICKET_CSI_TRY(listed);
+    for (const client::Volume& volume : listed->volumes) {
+      if (volume.state != VolumeState::kReady) continue;
+      if (page->IsFull(response.entries_size())) {
+        response.set_next_token(Page::TokenAfter(response.entries().rbegin()->volume().volume_id()));
+        return {};
+      }
+      auto& entry = *response.add_entries();
+      DescribeVolume(volume, entry.mutable_volume());
+      auto& status = *entry.mutable_status();
+      for (const client::VolumeGrant& grant : volume.grants) {
+        const NodeId node{NodeOfGrant(grant.id), grant.host};
+        if (!node.name.empty()) status.add_published_node_ids(node.ToString());
+      }
+    }
+    cursor = listed->next;
+    if (cursor.empty()) return {};
+  }
+}
+
+}  // namespace picket::csi::volumes
