@@ -1,4 +1,4 @@
-"""Runs the manual's recipes for an outside leader against a real etcd and a real ZooKeeper, and pauses the leader."""
+"""Runs the manual's recipes for an outside leader against real etcd, ZooKeeper and Kubernetes, and pauses it."""
 
 import contextlib
 import os
@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 
 from harness import EXIT_OK, EXIT_USAGE, MASTER_PROGRAM, PICKET, ClusterTest, background, eventually, main
+from kubernetes import api_server
 
 EXIT_FENCED = 5
 MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/fencing-jobs.md"
@@ -131,6 +132,28 @@ class OutsideLeader(ClusterTest):
         address = self.variables["ZOOKEEPER"] = f"127.0.0.1:{port}"
         self.await_success("/usr/bin/python3", "-c", f"import kazoo.client as k; k.KazooClient('{address}').start()")
         self.check_paused_leaders("/usr/bin/python3", "-c", recipe("python"))
+
+    def test_kubernetes(self) -> None:
+        if reason := api_server.skip_reason():
+            self.skipTest(reason)
+        api = api_server.ApiServer(self.local / "kubernetes")
+        self.addCleanup(api.stop)
+        api.start()
+        kubectl = f"kubectl() {{ HOME={api.directory} {api_server.program('kubectl')} \"$@\"; }}\n"
+        self.variables["KUBECONFIG"] = str(api.kubeconfig)
+        # Each leader also makes the Lease anew, which must not lower the token.
+        elect = """IDENTITY=${PWD##*/}
+            kubectl delete lease etl --ignore-not-found
+            kubectl create -f - <<<'{"apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
+                "metadata": {"name": "etl"}, "spec": {"holderIdentity": "'$IDENTITY'"}}'
+        """
+        self.check_paused_leaders("bash", "-c", kubectl + elect + recipe("bash"))
+        # This one was paused before it read the Lease, whose version is now higher than the mark.
+        api.request("PATCH", "/apis/coordination.k8s.io/v1/namespaces/default/leases/etl",
+                    {"spec": {"leaseDurationSeconds": 15}})
+        late = self.start_leader(["bash", "-c", f"{kubectl}IDENTITY=late\n{recipe('bash')}"], self.local / "late")
+        self.assertNotEqual(late.wait(180), EXIT_OK)
+        self.assertEqual(self.cluster.ok("cat", "/data/out/result").out.strip(), "new-before-lock")
 
     def test_wrong_tokens_and_their_reset(self) -> None:
         for token in ("", "-1", "0x10", "1.5", str(1 << 64)):  # the recipe gives "" if its key has expired
