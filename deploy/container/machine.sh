@@ -34,11 +34,12 @@ replace_file() {
 
 # The shell handles a signal only while it waits for a background process.
 run_setup() {
-  local pid
+  local pid code=0
   start_process setup picket cluster "$@" --root "$DATA"
   pid=$!
-  wait "$pid"
+  wait "$pid" || code=$?
   unset "role_of[$pid]"
+  return "$code"
 }
 
 # The first container's command stays `create`, and must not found a second cluster after its volume is lost.
@@ -89,12 +90,16 @@ restart_chunkserver() {
   flock --unlock 8
 } 8>>"$DISK_LOCK"
 
+start_etcd() {
+  local variables
+  [[ -e $CONFIG/master.toml && -e $ETCD_ENV ]] || return 0
+  mapfile -t variables < <(grep '^[A-Z0-9_]*=' "$ETCD_ENV")
+  start_process etcd env "${variables[@]}" etcd
+}
+
 start_machine() {
-  local variables name
-  if [[ -e $CONFIG/master.toml && -e $ETCD_ENV ]]; then
-    mapfile -t variables < <(grep '^[A-Z0-9_]*=' "$ETCD_ENV")
-    start_process etcd env "${variables[@]}" etcd
-  fi
+  local name
+  start_etcd
   for name in master chunkserver-disk1 gateway; do
     [[ -e $CONFIG/$name.toml ]] || continue
     start_server "${name%-*}" --config "$CONFIG/$name.toml"

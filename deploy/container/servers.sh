@@ -3,12 +3,18 @@
 
 # One line for each server: its role and its HTTP address. It exists once all have been started.
 HEALTH_FILE=/tmp/picket-health
-STOP_ORDER=(gateway chunkserver master etcd)
+STOP_ORDER=(keeper gateway chunkserver master etcd)
 declare -A role_of=() # by process ID
 health_entries=()
 
 say() { printf 'picket-container: %s\n' "$1" >&2; }
 fail() { say "$2"; exit "$1"; }
+
+lock_volume() {
+  [[ -w $DATA ]] || fail 1 "$DATA is not writable for user $EUID; give the volume to that user, or choose one with --user"
+  exec 9>>"$DATA/container.lock"
+  flock --nonblock 9 || fail 1 "$DATA is in use by another container; stop that one, or use another volume"
+}
 
 # flag_value FLAG ARGUMENT...: prints the flag's value among the arguments, if it has one.
 flag_value() {
@@ -82,8 +88,8 @@ stop_servers_at_exit() {
   trap 'exit 0' TERM INT
 }
 
-# supervise TEXT [COMMAND]: prints the text once all servers are healthy, and fails when one exits. With a command,
-# the chunkserver may exit: the command then runs once a second, until it has started another.
+# supervise TEXT [ROLE COMMAND]: prints the text once all servers are healthy, and fails when one exits. Only the server
+# of that role may exit: the command then runs once a second, until it has started another.
 supervise() {
   local pid code text
   printf '%s\n' "${health_entries[@]}" >"$HEALTH_FILE"
@@ -95,11 +101,13 @@ supervise() {
       wait "$pid" && code=0 || code=$?
       text="the ${role_of[$pid]} has exited with code $code"
       ((code != 128 + 9)) || text+=" (killed; check the container's memory limit)"
-      [[ -n ${2:-} && ${role_of[$pid]} == chunkserver ]] || fail "$((code == 0 ? 1 : code))" "$text; stopping the container"
-      say "$text, and will be restarted; if its disk is lost, see replace-disk in picket-container --help"
+      [[ ${role_of[$pid]} == "${2:-}" ]] || fail "$((code == 0 ? 1 : code))" "$text; stopping the container"
+      text+=", and will be restarted"
+      [[ $2 != chunkserver ]] || text+="; if its disk is lost, see replace-disk in picket-container --help"
+      say "$text"
       unset "role_of[$pid]"
     done
-    [[ -z ${2:-} || ${role_of[*]} == *chunkserver* ]] || "$2"
+    [[ -z ${2:-} || ${role_of[*]} == *"$2"* ]] || "$3"
     sleep 1 &
     wait $!
   done
