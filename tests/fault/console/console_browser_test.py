@@ -8,7 +8,7 @@ import time
 import urllib.parse
 
 from console.browser import SECONDS, Browser
-from console.console_case import resume_fenced, start_console, start_writer
+from console.console_case import EXIT_FENCED, resume_fenced, start_console, start_writer
 from harness import MIB, PICKET, ClusterTest, eventually, freeze, main
 from security.secure_case import SecureTest
 
@@ -29,6 +29,10 @@ class BrowserTest(ClusterTest):
 
     def visit(self, page: str, **parameters: str) -> None:
         self.browser.open(f"{self.cluster.status()['webhdfs']}/#/{page}?{urllib.parse.urlencode(parameters)}")
+
+    def go(self, group: str, page: str) -> None:
+        self.browser.click("#groups a", group)
+        self.browser.click("#pages a", page)
 
     def download(self, expected: bytes) -> None:
         self.browser.click("#download")
@@ -144,10 +148,11 @@ class Pages(BrowserTest):
         who = f"{holder['user']} on 127.0.0.1"
         self.assertIn(who, self.cluster.ok("lease", "ls").out)
         self.browser.wait_for("tr", "/it's stalled", who)
-        self.browser.click("#pages a", "Fencing")
-        self.browser.wait_for("tr", "takeover", "became active")
+        self.go("Writing", "Fencing")
+        self.browser.wait_for(".card", "Events")
         self.assertNotIn("grant", self.browser.texts("td .badge"))
         self.browser.click("#grants", "Show grants")
+        self.browser.wait_for("tr", "grant", "became active")
         self.browser.wait_for("tr", "grant", "/it's stalled", "primary lease")
         self.cluster.ok("lease", "recover", "--wait", "/it's stalled")
         self.browser.wait_for("tr", "takeover", "/it's stalled", "lease recovery", "<job>")
@@ -159,7 +164,7 @@ class Pages(BrowserTest):
         self.browser.wait_for("tr", "gateways", "ok", "1 gateway is running")
         checks = self.cluster.run("cluster", "status", "--json").json["checks"]
         self.assertCountEqual(self.browser.texts("td:first-child"), [check["name"] for check in checks])
-        self.browser.click("#pages a", "Gateways")
+        self.go("Machines", "Gateways")
         self.browser.wait_for("tr", "running", self.cluster.status()["webhdfs"])
 
     def test_public_buckets_are_marked(self) -> None:
@@ -173,7 +178,8 @@ class Pages(BrowserTest):
         self.assertEqual(connection.getresponse().status, 200)
         self.visit("buckets")
         self.browser.wait_for("tr", "site", "web", "public", "Anybody may list")
-        self.assertNotIn("payroll", self.browser.wait_for(".card", "site"))
+        self.assertNotIn("payroll", self.browser.wait_for(".card", "site", "Hidden from you: "))
+        self.browser.wait_for(".note", "viewing as nobody", "buckets", "picket console")
         self.visit("files")
         self.browser.wait_for("tr", "site/", "public by ACL")
         self.assertNotIn("public", self.browser.wait_for("tr", "payroll/"))
@@ -190,9 +196,9 @@ class Pages(BrowserTest):
         self.assertNotIn("≥", self.browser.wait_for("tr", "open/", "1 KiB"))
         self.browser.wait_for("tr", "mixed/", "≥ 1 KiB")
         self.browser.wait_for("tr", "closed/", "no permission")
-        self.browser.click("#pages a", "Quotas")
+        self.go("Usage", "Quotas")
         self.assertNotIn("hidden", self.browser.wait_for(".card", "/sized/open", "2 of 10", "3 KiB", "no limit"))
-        self.browser.click("#pages a", "Snapshots")
+        self.go("Data", "Snapshots")
         self.assertNotIn("hidden", self.browser.wait_for(".card", "/sized/open", "monday"))
         self.browser.click("td a", "monday")
         self.browser.wait_for("tr", "file", "1 KiB")
@@ -204,6 +210,9 @@ class Pages(BrowserTest):
         self.browser.wait_for("tr", "/guarded/<b>out", "/guarded/lock", "nobody")
         self.visit("files", path="/guarded/<b>out/table")
         self.browser.wait_for(".card", "/guarded/lock", "nobody")
+        self.cluster.run("mkdir", "/guarded/<b>out/late", code=EXIT_FENCED)
+        self.visit("")
+        self.browser.wait_for("tr", "refusal", "/guarded/<b>out", "without the guard's lock")
 
     def test_keyboard(self) -> None:
         self.cluster.ok("mkdir", "-p", "/keys/found")
@@ -245,9 +254,9 @@ class Failures(BrowserTest):
         self.browser.wait_for("tr", victim, "live")
         self.cluster.kill("chunkserver-2")
         self.browser.wait_for("tr", victim, "dead")
-        self.browser.click("#pages a", "Overview")
+        self.go("Health", "Overview")
         self.browser.wait_for(".verdict", "Degraded", f"at {victim} is dead", "picket explain")
-        self.browser.click("#pages a", "Repair")
+        self.go("Health", "Repair")
         self.browser.wait_for("tr", "/file", "2 of 3")
 
         self.cluster.kill("master")
@@ -257,7 +266,7 @@ class Failures(BrowserTest):
         self.assertEqual(self.browser.texts("#banner"), [""])
 
         self.cluster.ok("server", "maintenance", victim)
-        self.browser.click("#pages a", "Servers")
+        self.go("Machines", "Servers")
         self.browser.wait_for(".card", "Out of service", victim, "maintenance")
         self.browser.click("td a", victim)
         self.browser.wait_for("tr", self.cluster.data_dir("chunkserver-2"), "serving")
@@ -267,7 +276,7 @@ class Failures(BrowserTest):
         for number in (1, 2, 3):
             self.cluster.kill(f"chunkserver-{number}")
         self.cluster.ok("lease", "recover", "/open")
-        self.browser.click("#pages a", "Writers")
+        self.go("Writing", "Writers")
         self.browser.wait_for("tr", "/open", "Lease recovery by user", "picket explain /open")
         self.browser.wait_for("#verdict", "Critical")
 
@@ -289,7 +298,7 @@ class OnASecureCluster(BrowserTest, SecureTest):
         self.browser.open(link)
         self.browser.wait_for("#viewer", "Viewing as ann")
         self.assertEqual(self.browser.evaluate("location.href"), origin + "#/")
-        self.browser.click("#pages a", "Fencing")
+        self.go("Writing", "Fencing")
         self.browser.click("#grants")
         self.assertNotIn("bob", self.browser.wait_for(".card", "Events", "/user/ann/file"))
         self.browser.click("td a", "/user/ann/file")

@@ -1,5 +1,5 @@
 import { cachedQuery } from "./api.js";
-import { count } from "./format.js";
+import { count, counted } from "./format.js";
 import { badge, card, detail, empty, heading, link, muted, name, pager, refusalCard, route, table } from "./widgets.js";
 
 /** @typedef {import("./api.js").Message} Message */
@@ -23,6 +23,8 @@ async function bucketsIn(root, after) {
   const page = await cachedQuery("buckets", { path: root, after });
   const columns = ["Bucket", "Owner", "Access", "CORS rules.number.wide", "Expiry rules.number.wide"];
   return card(`In ${root}`,
+    detail([`Every directory in ${root} is a bucket.`,
+      page.hidden > 0 && ` Hidden from you${after || page.next ? " on this page" : ""}: ${counted(page.hidden, "bucket")}.`]),
     page.buckets.length ? table(columns, page.buckets, (bucket) => cellsOf(root, bucket), (bucket) => bucket.status.name)
       : empty("There is no bucket here that you own or may list."),
     pager("An object with the ACL public-read is public in any bucket. The page Files marks it.",
@@ -32,6 +34,7 @@ async function bucketsIn(root, after) {
 /** @type {import("./main.js").Page} */
 export const buckets = {
   title: "Buckets",
+  hides: "buckets that this user neither owns nor may list",
   async render(parameters) {
     /** @type {Message[]} */
     const gateways = (await cachedQuery("gateways", {})).gateways;

@@ -100,6 +100,7 @@ function timeline(events, now, withGrants) {
 /** @type {import("./main.js").Page} */
 export const fencing = {
   title: "Fencing",
+  hides: "other users' events in directories that this user may not list",
   async render(parameters) {
     const path = parameters.get("path") ?? "";
     const grants = parameters.get("grants") === "yes" ? "yes" : "";
@@ -111,7 +112,7 @@ export const fencing = {
           grants ? "Hide grants" : "Show grants"),
         searchForm("fencing", { grants }, "path", "Only this file or directory", path)),
       h("p.lead", {}, "A grant issues a token. A takeover withdraws it and raises the mark. ",
-        "A server refuses every request whose token is below its mark."),
+        "A server refuses every request whose token is below its mark, and a guard every change without its lock."),
       card("Timeline", timeline(events, now, grants !== "")),
       card("Events",
         dropped > 0 && h("p.problem", {}, `Chunkservers had no room to report ${counted(dropped, "refusal")}.`),

@@ -29,6 +29,7 @@ export async function guardCard(path) {
 /** @type {import("./main.js").Page} */
 export const guards = {
   title: "Guards",
+  hides: "guards in directories that this user may not list",
   async render(parameters) {
     const path = parameters.get("path") ?? "";
     const after = parameters.get("after");

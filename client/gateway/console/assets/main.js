@@ -1,37 +1,24 @@
 // Chooses the page from the address, keeps it up to date, and handles the controls that all pages share.
 import { QueryError, logIn, query, tryQuery } from "./api.js";
-import { buckets } from "./buckets.js";
 import { drawCharts } from "./charts.js";
 import { h, patch } from "./dom.js";
-import { fencing } from "./fencing.js";
-import { files } from "./files.js";
 import { clock } from "./format.js";
-import { gateways } from "./gateways.js";
-import { guards } from "./guards.js";
-import { overview } from "./overview.js";
-import { quotas } from "./quotas.js";
-import { repair } from "./repair.js";
-import { servers } from "./servers.js";
-import { snapshots } from "./snapshots.js";
-import { users } from "./users.js";
-import { checks, verdictOf } from "./verdict.js";
+import { groupLinks, pageAt, pageLinks } from "./navigation.js";
+import { verdictOf } from "./verdict.js";
 import { badge, card, command, heading, link, name, problem, route } from "./widgets.js";
-import { volumes } from "./volumes.js";
-import { writers } from "./writers.js";
 
 /** @typedef {import("./api.js").Message} Message */
 /** @typedef {{activity: Message, status: Message | QueryError}} Cluster */
 /**
  * @typedef {object} Page
  * @property {string} title
+ * @property {string} [hides] what it leaves out unless the viewer is a superuser
  * @property {import("./api.js").Parameters} [wants] the optional parts of the activity and the status that it needs
  * @property {(parameters: URLSearchParams, cluster: Cluster) => Promise<import("./dom.js").Content>} render
  */
 
 const REFRESH_MS = 2000;
 const THEME = "picket-theme";
-const PAGES = new Map(Object.entries(
-  { "": overview, servers, files, buckets, writers, repair, fencing, guards, volumes, gateways, users, quotas, snapshots, checks }));
 
 const element = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 const main = element("main");
@@ -81,12 +68,18 @@ function showViewer({ user, superuser }) {
   ]);
 }
 
+/** @param {Page} page @param {Message} activity */
+const hiddenNote = (page, { user, superuser }) => page.hides !== undefined && !superuser &&
+  h("p.note", { "data-key": "hidden" }, "You are viewing as ", h("b", {}, name(user)), `, so ${page.hides} are hidden. `,
+    viewer?.named_in_url ? "To see more, name another user at the foot of this page, or run " : "To see all, a superuser runs ",
+    h("code", {}, "picket console"), ".");
+
 /** @param {Page} page @param {unknown} error */
 function showFailure(page, error) {
   const failure = error instanceof QueryError ? error : new QueryError("INTERNAL", String(error), "");
   const title = failure.unreachable ? "The cluster cannot be reached." : "The cluster cannot be shown.";
   if (shownAddress !== location.hash || !failure.unreachable) show(heading(page.title));
-  const outdated = main.children.length > 1;
+  const outdated = main.querySelector(".page") !== null;
   patch(element("banner"), [h("b", {}, title), problem(failure),
     outdated && `This page shows it as of ${clock(updatedAt)}, and keeps trying. `,
     failure.unreachable && command("picket cluster status")]);
@@ -111,16 +104,16 @@ async function refresh() {
   const mine = ++round;
   await logIn();
   const [key, parameters] = parseRoute(location.hash);
-  const page = PAGES.get(key) ?? overview;
-  patch(element("pages"), [...PAGES].map(([target, one]) =>
-    h("a", { href: route(target), "aria-current": one === page && "page" }, one.title)));
+  const page = pageAt(key);
+  patch(element("groups"), groupLinks(page));
+  patch(element("pages"), pageLinks(page));
   try {
     const { cluster, content } = await load(page, parameters);
     if (mine !== round) return;
     updatedAt = Date.now();
     main.classList.remove("outdated");
     patch(element("banner"), []);
-    show(content);
+    show([hiddenNote(page, cluster.activity), h("div.page", {}, content)]);
     const { tone, title } = verdictOf(cluster.status);
     showVerdict(page, tone, title);
     showViewer(cluster.activity);

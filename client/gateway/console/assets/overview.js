@@ -69,7 +69,7 @@ export const overview = {
         chartCard("Operations",
           { samples, inBytes: false, series: [["master_requests", "Master"], ["data_requests", "Chunkservers"]] })),
       card("Latest takeovers and refusals",
-        events.length ? eventTable(events, 4) : empty("None."),
+        events.length ? eventTable(events, 4) : empty(activity.superuser ? "None." : "None that you may see."),
         h("p.more", {}, link("fencing", {}, "All fencing events"))),
       mastersCard(activity.cluster, masters),
       masters.etcd_members.length > 0 && etcdCard(masters.etcd_members),

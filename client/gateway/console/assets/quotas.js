@@ -27,6 +27,7 @@ const cellsOf = (quota) => [
 /** @type {import("./main.js").Page} */
 export const quotas = {
   title: "Quotas",
+  hides: "quotas in directories that this user may not list",
   async render(parameters) {
     const path = parameters.get("path") ?? "";
     const top = heading("Quotas", searchForm("quotas", {}, "path", "Only for this directory", path));

@@ -9,6 +9,7 @@ const cellsOf = (snapshot) =>
 /** @type {import("./main.js").Page} */
 export const snapshots = {
   title: "Snapshots",
+  hides: "snapshots in directories that this user may not list",
   async render(parameters) {
     const path = parameters.get("path") ?? "";
     const content = await cachedQuery("snapshots", { path: path || "/" }).then((response) => {

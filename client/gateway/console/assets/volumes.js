@@ -34,6 +34,7 @@ const cellsOf = (volume) => [
 /** @type {import("./main.js").Page} */
 export const volumes = {
   title: "Volumes",
+  hides: "volumes that this user may not enter",
   async render(parameters) {
     const after = parameters.get("after");
     const content = await query("volumes", { after }).then((response) => card("Volumes that you may enter",

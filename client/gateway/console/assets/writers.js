@@ -71,6 +71,7 @@ function recoveryCells(lease) {
 /** @type {import("./main.js").Page} */
 export const writers = {
   title: "Writers",
+  hides: "the names of files in directories that this user may not list",
   async render(parameters, { activity }) {
     const path = parameters.get("path") ?? "";
     const after = parameters.get("after");
