@@ -20,10 +20,15 @@ class CloseGroups {
 
   // A creation begins with a lookup. `thread` is the caller's pid.
   void LookupBegan(NodeId directory, uint32_t thread) {
-    if (directory == directory_ && thread != creator_) next_begun_ = true;
+    if (directory != directory_) return;
+    closed_since_lookup_ = false;
+    if (IsAnother(thread)) next_begun_ = true;
   }
   void Created(NodeId directory, uint32_t thread) {
-    contended_ = directory == directory_ && thread != creator_ && env_.Now() - created_ < kMaxWait;
+    // A thread cannot close a file between the lookup and the creation of another.
+    if (directory == directory_ && closed_since_lookup_) several_until_ = env_.Now() + kSeveralFor;
+    closed_since_lookup_ = false;
+    contended_ = directory == directory_ && IsAnother(thread) && env_.Now() - created_ < kMaxWait;
     directory_ = directory;
     creator_ = thread;
     created_ = env_.Now();
@@ -32,12 +37,19 @@ class CloseGroups {
 
   // Returns when a small file of that directory should be stored.
   Task<> Join(NodeId directory) {
+    if (directory == directory_) closed_since_lookup_ = true;
     if (directory != directory_ || !contended_ || !next_begun_) co_return Depart();
     if (!timer_) timer_.emplace(env_, kMaxWait, [this] { Depart(); });
     co_await departure_.Wait();
   }
 
  private:
+  static constexpr Nanos kSeveralFor = 100ms;
+
+  // All threads outside the mount's PID namespace have one ID.
+  bool IsAnother(uint32_t thread) const {
+    return thread != creator_ || (thread == kHiddenProcess && env_.Now() < several_until_);
+  }
   void Depart() {
     timer_.reset();
     departure_.NotifyAll();
@@ -46,6 +58,8 @@ class CloseGroups {
   Env& env_;
   Signal departure_;
   std::optional<ScopedTimer> timer_;  // while closes wait
+  Mono several_until_;                // several threads count as writing files
+  bool closed_since_lookup_ = false;  // in the directory of the latest creation
   // The latest creation.
   NodeId directory_ = 0;
   uint32_t creator_ = 0;

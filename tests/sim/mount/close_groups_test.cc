@@ -34,6 +34,25 @@ TEST_F(MountCloseGroups, ACloseWaitsOnlyWhileAnotherThreadCreatesInItsDirectory)
   EXPECT_TRUE(waited(kDirectory)) << "the third thread never creates its file";
 }
 
+TEST_F(MountCloseGroups, HiddenThreadsAreToldApartByACloseDuringACreation) {
+  mount::CloseGroups groups(me());
+  const auto look_up = [&] { groups.LookupBegan(5, mount::kHiddenProcess); };
+  const auto create = [&] { groups.Created(5, mount::kHiddenProcess); };
+  const auto waited = [&] { return Do(TimeInJoin(&me(), &groups, 5)) > mount::CloseGroups::kMaxWait / 2; };
+  const auto one_thread_waited = [&] {
+    look_up();
+    create();
+    look_up();
+    return waited();
+  };
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(one_thread_waited());
+  create();  // its lookup came before that close
+  look_up();
+  EXPECT_TRUE(waited());
+  world_.RunFor(1s);
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(one_thread_waited());
+}
+
 TEST_F(MountCloseGroups, AWaitingCloseLeavesWithTheNextOne) {
   mount::CloseGroups groups(me());
   groups.Created(5, 1);
