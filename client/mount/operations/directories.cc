@@ -16,6 +16,7 @@ Task<Result<HandleId>> Directories::Open(Caller caller, NodeId id) {
   if (!loaded) co_return FailOfNode(loaded.error());
   const HandleId handle = handles_.NewId();
   open_[handle] = listing;
+  cache_.listing_use().Listed(id, env_.Now());
   if (cached_entries_ > options_.max_listed_entries) DropPage(*listing);
   co_return handle;
 }
@@ -160,6 +161,9 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::ReadFrom(Caller caller, L
   }
   const NodeRef& parent = listing->node;
   const bool enters = plus && IsFresh(*listing);
+  cache_.listing_use().Listed(parent->id, env_.Now());
+  const bool enters_files =
+      parent->owned || parent->in_snapshot() || options_.cache_names || cache_.listing_use().UsesFiles(env_.Now());
   const std::string* previous = &**place;
   const bool continues = parent->owned && enters && *previous <= parent->known_to;
   int index = listing->IndexAfter(*previous);
@@ -170,9 +174,10 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::ReadFrom(Caller caller, L
     // The kernel may fail to move a directory to its new name, and would repeat only a lookup.
     const NodeRef known = status.type() == proto::DIRECTORY ? nodes_.OfInode(status.inode()) : nullptr;
     const bool moved = known && !known->owned && !parent->in_snapshot() && known != nodes_.Child(*parent, name);
-    Entry entry = enters && !moved ? cache_.EntryOf(listing->opener.user, *parent, name,
-                                                    *nodes_.Enter(parent, name, status, listing->as_of))
-                                   : Entry{.attributes = AttributesOf(status, NodeTable::KeyOf(*parent, name, status))};
+    const bool is_entered = enters && !moved && (enters_files || status.type() == proto::DIRECTORY);
+    Entry entry = is_entered ? cache_.EntryOf(listing->opener.user, *parent, name,
+                                              *nodes_.Enter(parent, name, status, listing->as_of))
+                             : Entry{.attributes = AttributesOf(status, NodeTable::KeyOf(*parent, name, status))};
     offset = listing->offsets->Add(offset, *std::exchange(previous, &name), name);
     entries.push_back({name, offset, std::move(entry)});
   }

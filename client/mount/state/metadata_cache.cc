@@ -44,6 +44,7 @@ Task<Result<Response>> MetadataCache::Ask(Caller caller, proto::Method method, R
     question->Stamp(request.mutable_caller());
     const uint64_t holder = lease_.Stamp(caller, request.mutable_caller());
     const Client client = attachment_.As(caller.user);
+    const LostNames::Waiting waiting = lease_.Waits();
     auto response = co_await client->Ask<Response>(method, request);
     if (response || !lease_.WasRefused(holder, response.error())) co_return response;
   }
@@ -58,6 +59,12 @@ bool MetadataCache::IsWrittenElsewhere(const proto::FileStatus& status) const {
 // ---- names -----------------------------------------------------------------------------------------
 
 Task<Answer<proto::FileStatus>> MetadataCache::Name(Caller caller, NodeRef parent, std::string name) {
+  auto answer = co_await FindName(std::move(caller), parent, std::move(name));
+  if (answer.value && answer.value->type() != proto::DIRECTORY) listing_use_.LookedUpFile(parent->id, env_.Now());
+  co_return answer;
+}
+
+Task<Answer<proto::FileStatus>> MetadataCache::FindName(Caller caller, NodeRef parent, std::string name) {
   if (!IsCachedName(*parent, name)) co_return co_await AskName(std::move(caller), std::move(parent), std::move(name));
   auto known = co_await KnownName(caller.user, parent, name);
   if (!known && parent->asked_lookups >= kLookupsBeforeListing && co_await ListAhead(caller, parent)) {
@@ -74,7 +81,8 @@ Task<bool> MetadataCache::ListAhead(Caller caller, NodeRef directory) {
   const auto after = answers_.ListedTo(caller.user, directory->key.first, kMaxEntriesAhead);
   if (!after || !lease_.Use()) co_return false;
   if (after->empty() && directory->listed != Mono() && env_.Now() < directory->listed + kListingPause) co_return false;
-  co_await AskPage(std::move(caller), std::move(directory), *after, after->empty() ? kFirstEntriesAhead : 0);
+  co_await AskPage(std::move(caller), std::move(directory), *after, after->empty() ? kFirstEntriesAhead : 0,
+                   /*for_lookups=*/true);
   co_return true;
 }
 
@@ -190,7 +198,10 @@ Task<Answer<proto::ListResponse>> MetadataCache::List(Caller caller, NodeRef dir
   };
   std::optional<Answer<proto::ListResponse>> known;
   if (IsCached(*directory)) known = co_await Known<proto::ListResponse>(find);
-  if (!known) co_return co_await AskPage(std::move(caller), std::move(directory), std::move(after), limit);
+  if (!known) {
+    co_return co_await AskPage(std::move(caller), std::move(directory), std::move(after), limit,
+                               listing_use_.UsesFiles(env_.Now()));
+  }
   if (const Status admitted = co_await lease_.Admit(caller.by_path, directory); !admitted) {
     known->value = Fail(admitted.error());
   }
@@ -198,7 +209,7 @@ Task<Answer<proto::ListResponse>> MetadataCache::List(Caller caller, NodeRef dir
 }
 
 Task<Answer<proto::ListResponse>> MetadataCache::AskPage(Caller caller, NodeRef directory, std::string after,
-                                                         uint32_t limit) {
+                                                         uint32_t limit, bool for_lookups) {
   const uint64_t inode = directory->key.first;
   proto::ListRequest request;
   request.set_path(directory->Path());
@@ -208,7 +219,8 @@ Task<Answer<proto::ListResponse>> MetadataCache::AskPage(Caller caller, NodeRef 
       directory->status.implicit() && directory->status.owner() != attachment_.NameOf(caller.user);
   request.set_ignore_upload_prefixes(foreign_prefix);
   directory->asked_lookups = 0;
-  directory->listed = env_.Now();
+  if (for_lookups) directory->listed = env_.Now();
+  request.mutable_caller()->mutable_name_holder()->set_without_brief(!for_lookups);
   Question question{.directory = directory};
   auto page = co_await Ask<proto::ListResponse>(caller, proto::LIST, std::move(request), &question);
   if (!page && directory->pruned && page.error().code == Code::kNotFound) page = proto::ListResponse();

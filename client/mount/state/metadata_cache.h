@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "client/mount/state/listing_use.h"
 #include "client/mount/state/name_lease.h"
 
 namespace picket::mount {
@@ -38,6 +39,8 @@ class MetadataCache {
   Task<Answer<proto::ListResponse>> List(Caller caller, NodeRef directory, std::string after, uint32_t limit);
   Task<Status> Access(UserRef user, NodeRef node, uint32_t rights);
 
+  ListingUse& listing_use() { return listing_use_; }
+
   // The node has been entered under that name. Notes the promise on it, if there is one.
   void NoteName(const UserRef& user, const Node& parent, const std::string& name, Node& node);
   // The same for the kernel.
@@ -71,11 +74,13 @@ class MetadataCache {
   // What `find` returns under the lease. It is called before that is obtained too, so that a miss waits for nothing.
   template <class T, class Find>
   Task<std::optional<Answer<T>>> Known(Find find);
+  Task<Answer<proto::FileStatus>> FindName(Caller caller, NodeRef parent, std::string name);
   Task<std::optional<Answer<proto::FileStatus>>> KnownName(UserRef user, NodeRef parent, std::string name);
   // Returns whether it has listed a page.
   Task<bool> ListAhead(Caller caller, NodeRef directory);
   Task<Answer<proto::FileStatus>> AskName(Caller caller, NodeRef parent, std::string name);
-  Task<Answer<proto::ListResponse>> AskPage(Caller caller, NodeRef directory, std::string after, uint32_t limit);
+  Task<Answer<proto::ListResponse>> AskPage(Caller caller, NodeRef directory, std::string after, uint32_t limit,
+                                            bool for_lookups);
   // `question` is about the last attempt.
   template <class Response, class Request>
   Task<Result<Response>> Ask(Caller caller, proto::Method method, Request request, Question* question);
@@ -88,6 +93,7 @@ class MetadataCache {
   NodeTable& nodes_;
   KnownAnswers& answers_;
   NameLease& lease_;
+  ListingUse listing_use_;
 };
 
 }  // namespace picket::mount

@@ -69,7 +69,7 @@ proto::Promises NameGrants::ForListing(const proto::Caller& caller, const Entry&
   proto::ListResponse listed;
   if (!listed.ParseFromArray(page.data(), static_cast<int>(page.size()))) return promises;
   promises.set_directory_names(true);
-  promises.set_file_names(!promises.entries());
+  promises.set_file_names(!promises.entries() && !caller.name_holder().without_brief());
   for (const proto::FileStatus& entry : listed.entries()) {
     const bool is_directory = entry.type() == proto::DIRECTORY;
     if (!(is_directory ? promises.directory_names() : promises.file_names())) continue;

@@ -28,6 +28,8 @@ class WaitCharges {
     return true;
   }
   bool IsBanned(Mono now) const { return charged_ >= kAllowance && now < period_end_; }
+  // For how much longer the account has used half of its allowance. An honest mount can then avoid further waits.
+  Nanos WarnedFor(Mono now) const { return charged_ >= kAllowance / 2 && now < period_end_ ? period_end_ - now : 0ns; }
   bool IsClear(Mono now) const { return now >= period_end_; }
 
  private:

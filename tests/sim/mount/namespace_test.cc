@@ -75,6 +75,7 @@ TEST_F(MountNames, AListingDoesNotBringARemovedNameBack) {
   Put(a_, "f", "");
   Put(a_, "g", "");
   const mount::HandleId handle = Must(a_, a_.mount().OpenDirectory({}, kRootNode));
+  Must(a_, a_.mount().Lookup({}, kRootNode, "f"));  // the listing then brings its files
   EXPECT_NE(List(handle, 0, 3).at(2).entry.node, 0U);
   Must(a_, a_->Unlink({}, "g"));
   for (const mount::DirectoryEntry& entry : List(handle, 3, 9)) EXPECT_EQ(entry.entry.node, 0U);

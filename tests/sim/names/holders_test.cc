@@ -105,7 +105,9 @@ TEST_F(NameHolders, ThoseThatMakeOthersWaitTooLongLoseTheirLeasesForAMinute) {
   Holder mount = NewHolder(ann_);
   for (int i = 0; i < 4; ++i) {
     const uint64_t directory = NewDirectory(std::to_string(i));
-    ASSERT_GT(Confirm(mount).lease_ms(), 800U);
+    const proto::NameLeaseResponse renewed = Confirm(mount);
+    ASSERT_GT(renewed.lease_ms(), 800U);
+    EXPECT_EQ(renewed.uncached_ms() > 50'000, i >= 2) << "it is warned at half of its allowance";
     LookUp(mount, At(directory));
     ASSERT_EQ(After(800ms, Begin(admin_, proto::DELETE, "path: " + At(directory, "f"))), "waits");
     CatchUp(mount);
