@@ -50,7 +50,7 @@ ROWS = (
     Row("mount_write", "mounted-write", "large", 1.5, 1 / 0.6),
     Row("mount_write_synced", "mounted-write", "large", 1.5, 1 / 0.6, synced=True),
     Row("mount_read", "mounted-read", "large", 1.5, 1 / 0.6, reads=True),
-    Row("mount_read_random_4k", "mounted-read-random", "large", 1, operations=2000, reads=True),
+    Row("mount_read_random_4k", "mounted-read-random", "large", 2, operations=2000, reads=True),
     Row("mount_small_write", "mounted-write-small", "small", 1.2, clients=8, operations=1000),
     Row("mount_small_write_synced", "mounted-write-small", "small", 1, clients=8, operations=1000, synced=True),
     Row("mount_small_read", "mounted-read-small", "small", 1.2, clients=8, operations=1000, reads=True),

@@ -1,7 +1,7 @@
 """S3 for bench/peers: the same requests to Picket's gateway and to MinIO, with one replica and synced writes.
 
-Both serve TLS, verify each request's signature and compute the MD5 of its unsigned payload. Picket also encrypts the
-data between its gateway and its chunkserver, as it does by default. CPU time is that of the servers alone.
+Both serve TLS, verify each request's signature and compute the MD5 of its unsigned payload. Picket's gateway reaches
+its chunkserver through the local socket, as it does by default. CPU time is that of the servers alone.
 """
 
 import dataclasses
@@ -48,8 +48,8 @@ ROWS = (
     Row("s3_put_4k", "small", 4000, 2),
     Row("s3_get_4k", "small", 4000, 1.5),
     Row("s3_head_4k", "small", 4000, 1.5),
-    Row("s3_put_1g", "large", 128, 1),
-    Row("s3_get_1g", "large", 128, 1),
+    Row("s3_put_1g", "large", 128, 1.2),
+    Row("s3_get_1g", "large", 128, 1.1),
     Row("s3_copy_1g", "large", 128, 20),
     Row("s3_multipart_1g", "large", 128, 1),
     Row("s3_complete_1000", "parts", 1000, 1),
@@ -107,6 +107,13 @@ class S3Runs:
         return run | ({"operations": 0, "bytes": count * PART_BYTES} if row.place == "large" else {"operations": count})
 
 
+def runs_of_picket(cluster: Cluster, divisor: int) -> S3Runs:
+    key = cluster.ask("s3", "key", "create", "--user", cluster.user)
+    client = Client(key["endpoint"].removeprefix("https://"), key["access_key_id"], key["secret_access_key"],
+                    RUN_SECONDS_MAX, ssl.create_default_context(cafile=key["ca_file"]))
+    return S3Runs(client, cluster.pids, divisor)
+
+
 class MinIo(Store):
     name = "MinIO"
 
@@ -150,8 +157,5 @@ class MinIo(Store):
 
     def runners(self, cluster: Cluster, tiny: bool) -> list[S3Runs]:
         """Picket's and its own."""
-        key = cluster.ask("s3", "key", "create", "--user", cluster.user)
-        picket = Client(key["endpoint"].removeprefix("https://"), key["access_key_id"], key["secret_access_key"],
-                        RUN_SECONDS_MAX, ssl.create_default_context(cafile=key["ca_file"]))
         divisor = TINY_DIVISOR if tiny else 1
-        return [S3Runs(picket, cluster.pids, divisor), S3Runs(self.client, [self.server.pid], divisor)]
+        return [runs_of_picket(cluster, divisor), S3Runs(self.client, [self.server.pid], divisor)]

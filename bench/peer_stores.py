@@ -34,6 +34,7 @@ class Store:
         self.directory = pathlib.Path(directory)
         self.mount_point = self.directory / "mnt"
         self.mount_point.mkdir(parents=True)
+        self.spawned = []
 
     @classmethod
     def missing(cls):
@@ -62,10 +63,16 @@ class Store:
         """A server in the foreground; the namespace's end ends it."""
         with open(self.make("log") / name, "wb") as log:
             process = subprocess.Popen(list(map(str, command)), stdout=log, stderr=log, stdin=subprocess.DEVNULL)
+        self.spawned.append(process)
         time.sleep(0.3)
         if process.poll() is not None:
             raise Unavailable(f"{command[0]} ended at once: {self.last_words(name)}")
         return process
+
+    def stop(self):
+        for process in self.spawned:
+            process.kill()
+            process.wait()
 
     def last_words(self, name):
         lines = (self.directory / "log" / name).read_text(errors="replace").strip().splitlines()

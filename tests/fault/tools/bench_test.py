@@ -125,6 +125,19 @@ class Run(unittest.TestCase):
                          {"stat_again", "put", "rename", "rename_steady", "rename_ls_l", "first_wait_ms",
                           "first_wait_ls_l_ms"})
 
+    @unittest.skipUnless(os.geteuid() == 0, "it needs root")
+    def test_the_rows_of_local_reads_run(self):
+        if subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc", "true"]).returncode != 0:
+            self.skipTest("unshare cannot create namespaces")
+        build = str(pathlib.Path(MASTER_PROGRAM).parent.parent)
+        done = subprocess.run([sys.executable, BENCH / "local", "--dir=.", "--tiny", "--rounds=1", "--only=reads",
+                               f"--previous={build}", "--json=figures"], cwd=self.dir,
+                              env=os.environ | {"PICKET_BUILD_DIR": build}, capture_output=True, text=True)
+        self.assertEqual((done.returncode, os.listdir(self.dir)), (0, ["figures"]), done.stderr)
+        moved = json.loads((self.dir / "figures").read_text())["results"][-1]
+        self.assertEqual(moved["name"], "read_random_4k_bytes")
+        self.assertGreater(moved["remote"], 1)
+
     def test_what_is_wrong_is_said_before_anything_is_measured(self):
         for wrong in ("--json=nowhere/figures", "--chart=.", "--rounds=0", "--dir=nowhere", "--only=nothing", "--soak=0",
                       "--soak=nan", "--etcd-members=2", "--previous=.", "--chunks=0", "--only=soak"):
