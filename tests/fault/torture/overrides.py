@@ -127,6 +127,7 @@ VARIABLES = {
     "PICKET_MASTER": "It locates the test's cluster.",
     "PICKET_CREDENTIALS": "It locates the credentials for a secure cluster.",
     "PICKET_ETCD_PROGRAM": "It locates etcd.",
+    "PICKET_SOCKET_DIR": "Where a test watches or disturbs the network, a local socket would bypass it.",
     "PICKET_FORCE_IO_THREADS": "It is passed on, so that a sanitizer's run can use the I/O threads for small data.",
     "PICKET_MUTANT": "The torture passes it on to servers that are built with mutation points.",
     "LD_PRELOAD": "It injects the failures of system calls.",
