@@ -1,0 +1,246 @@
+"""The CSI driver's loops against a real API server, with only the rights that picket-csi(8) names.
+
+No kubelet or controller runs, so the tests write what those would.
+"""
+
+import os
+import pathlib
+import shutil
+import time
+from collections.abc import Sequence
+
+from csi.driver import RWO, Attachment, DriverTest, Json, Part, store
+from harness import KIB, MIB, eventually
+from kubernetes import api_server
+from mount import mount_case
+
+IDLE_SECONDS = int(os.environ.get("IDLE_SECONDS", "10"))
+NODES = "/api/v1/nodes"
+PODS = "/api/v1/namespaces/default/pods"
+ATTACHMENTS = "/apis/storage.k8s.io/v1/volumeattachments"
+RBAC = "/apis/rbac.authorization.k8s.io/v1"
+OWNER = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "db", "uid": "1", "controller": True}
+NODE_RIGHTS = {"pods": "list delete", "events": "create"}
+CONTROLLER_RIGHTS = NODE_RIGHTS | {"nodes": "get list", "nodes/status": "patch", "persistentvolumeclaims": "get",
+                                   "persistentvolumes": "get", "volumeattachments": "list delete"}
+
+
+def cpu_seconds(pid: int) -> float:
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def proportional_memory(pid: int) -> int:
+    """A page that N processes share counts as an Nth for each."""
+    return int(pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text().partition("\nPss:")[2].split()[0]) * KIB
+
+
+class Loops(DriverTest):
+    api: api_server.ApiServer
+    controller_flags: list[object]
+    node_flags: list[object]
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.api = api_server.ApiServer(f"{cls.scratch}/api")
+        cls.addClassCleanup(cls.api.stop)
+        cls.api.start()
+        cls.controller_flags = cls.account("controller", CONTROLLER_RIGHTS)
+        cls.node_flags = cls.account("node", NODE_RIGHTS)
+
+    @classmethod
+    def account(cls, name: str, rights: dict[str, str]) -> list[object]:
+        named = {"metadata": {"name": name}}
+        cls.api.request("POST", "/api/v1/namespaces/default/serviceaccounts", named)
+        cls.api.request("POST", f"{RBAC}/clusterroles", named | {"rules": [
+            {"apiGroups": ["", "storage.k8s.io"], "resources": [kind], "verbs": verbs.split()}
+            for kind, verbs in rights.items()]})
+        cls.api.request("POST", f"{RBAC}/clusterrolebindings", named | {
+            "roleRef": {"kind": "ClusterRole", "name": name},
+            "subjects": [{"kind": "ServiceAccount", "namespace": "default", "name": name}]})
+        directory = pathlib.Path(cls.scratch, f"account-{name}")
+        directory.mkdir()
+        (directory / "token").write_text(cls.api.token_of("default", name) + "\n")
+        shutil.copy(cls.api.ca, directory)
+        return ["--kubernetes", "--api-server", cls.api.url, "--service-account", directory, "--interval", "100ms"]
+
+    def setUp(self) -> None:
+        super().setUp()
+        for path in (PODS + "?gracePeriodSeconds=0", NODES, ATTACHMENTS):
+            self.api.request("DELETE", path)
+        for name in ("lost", "second", "third"):
+            self.api.request("POST", NODES, {"metadata": {"name": name}})
+            self.set_ready(name, "True")
+
+    def new_name(self) -> str:
+        return super().new_name().replace("_", "-")
+
+    def loop(self) -> Part:
+        part = self.new_controller(*self.controller_flags)
+        self.addCleanup(part.stop)
+        self.parts.append(part.start())
+        return part
+
+    def set_ready(self, node: str, status: str) -> None:
+        self.api.request("PATCH", f"{NODES}/{node}/status",
+                         {"status": {"conditions": [{"type": "Ready", "status": status}]}})
+
+    def claim(self, used: Attachment | None = None, name: str = "", after: str = "0s", mode: str = "ReadWriteOnce",
+              driver: str = "picket.csi") -> Json:
+        """Makes the objects of a volume that is in use on the node "lost", and returns a pod's entry for it."""
+        volume = used.volume if used else self.create()
+        context = used.context if used else self.controller(
+            "ControllerPublishVolume", volume_id=volume, node_id="lost/nodes", volume_capability=RWO)["publish_context"]
+        named = {"metadata": {"name": volume}}
+        self.api.request("POST", "/api/v1/persistentvolumes", named | {"spec": {
+            "accessModes": [mode], "capacity": {"storage": "1Gi"},
+            "csi": {"driver": driver, "volumeHandle": volume,
+                    "volumeAttributes": {"failoverAfter": after} if after else {}}}})
+        self.api.request("POST", "/api/v1/namespaces/default/persistentvolumeclaims", {
+            "metadata": {"name": name or volume},
+            "spec": {"accessModes": [mode], "volumeName": volume, "resources": {"requests": {"storage": "1Gi"}}}})
+        self.api.request("POST", ATTACHMENTS, named | {"spec": {
+            "attacher": driver, "nodeName": "lost", "source": {"persistentVolumeName": volume}}})
+        self.api.request("PATCH", f"{ATTACHMENTS}/{volume}/status",
+                         {"status": {"attached": True, "attachmentMetadata": context}})
+        in_use = [*self.in_use(), f"kubernetes.io/csi/{driver}^{volume}"]
+        self.api.request("PATCH", f"{NODES}/lost/status", {"status": {"volumesInUse": in_use}})
+        return {"name": volume, "persistentVolumeClaim": {"claimName": name or volume}}
+
+    def pod(self, name: str, *volumes: Json, owners: Sequence[Json] = (OWNER,), **spec: Json) -> str:
+        created = self.api.request("POST", PODS, {"metadata": {"name": name, "ownerReferences": owners}, "spec": {
+            "nodeName": "lost", "containers": [{"name": "c", "image": "none"}], "volumes": volumes, **spec}})
+        return str(created["metadata"]["uid"])
+
+    def objects(self, path: str) -> dict[str, Json]:
+        return {item["metadata"]["name"]: item for item in self.api.request("GET", path)["items"]}
+
+    def in_use(self) -> list[str]:
+        return list(self.api.request("GET", f"{NODES}/lost")["status"].get("volumesInUse", []))
+
+    def events_of(self, uid: str) -> list[str]:
+        events = self.objects(f"/api/v1/events?fieldSelector=involvedObject.uid={uid}").values()
+        return [f"{event['reason']}: {event['message']}" for event in events]
+
+    def await_gone(self, pod: str) -> None:
+        eventually(lambda: pod not in self.objects(PODS), f"the pod {pod} is deleted")
+
+    def test_a_pod_leaves_a_lost_node_only_when_its_volume_is_fenced(self) -> None:
+        old = self.staged(self.node("lost"))
+        writer = self.program(old.publish())
+        writer("(f := os.open('f', os.O_CREAT | os.O_WRONLY)), os.write(f, b'old'), os.fsync(f)")
+        uid = self.pod("db-0", self.claim(old), {"name": "scratch", "emptyDir": {}})
+        self.cluster.kill("master")
+        self.set_ready("lost", "Unknown")
+        loop = self.loop()
+        eventually(lambda: "cannot fence the volume" in loop.log.read_text(), "the loop has tried")
+        self.assertEqual([len(found) for found in (self.objects(PODS), self.objects(ATTACHMENTS), self.in_use())],
+                         [1, 1, 1])
+        self.cluster.up()
+        self.await_gone("db-0")
+        self.assertEqual((self.listed(old.volume)["state"], self.objects(ATTACHMENTS), self.in_use()), ("free", {}, []))
+        self.assertEqual(writer.errno("os.write(f, b'late'), os.fsync(f)"), "ESTALE")
+        self.assertEqual((self.staged(self.node("second"), old.volume).publish() / "f").read_text(), "old")
+        event, = self.events_of(uid)
+        self.assertIn("VolumesFenced: the node lost is not ready", event)
+        taints = self.api.request("GET", f"{NODES}/lost")["spec"].get("taints", [])
+        self.assertNotIn("NoExecute", [taint["effect"] for taint in taints])
+
+    def test_only_pods_that_can_be_fenced_and_replaced_are_moved(self) -> None:
+        self.pod("bare", shared := self.claim(), owners=[])
+        self.pod("beside-bare", shared, linked := self.claim())
+        self.pod("a-step-further", linked)
+        self.pod("not-enabled", self.claim(), self.claim(after=""))
+        self.pod("not-yet", self.claim(after="1h"))
+        self.pod("many", self.claim(), self.claim(mode="ReadWriteMany"))
+        self.pod("foreign", self.claim(), self.claim(driver="other.example"))
+        self.pod("unbound", self.claim(), {"name": "x", "persistentVolumeClaim": {"claimName": "missing"}})
+        self.pod("inline", self.claim(), {"name": "x", "fc": {"wwids": ["1"]}})
+        self.pod("tolerant", self.claim(), tolerations=[{"operator": "Exists"}])
+        self.pod("no-claim")
+        self.pod("elsewhere", self.claim(), nodeName="second")
+        staying, attached, in_use = set(self.objects(PODS)), set(self.objects(ATTACHMENTS)), self.in_use()
+        template = {"spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}
+        self.claim(name="z-data")
+        self.pod("z", self.claim(mode="ReadWriteOncePod"),
+                 {"name": "data", "ephemeral": {"volumeClaimTemplate": template}})
+        self.set_ready("lost", "False")
+        self.loop()
+        self.await_gone("z")  # the last in order
+        self.assertEqual((set(self.objects(PODS)), set(self.objects(ATTACHMENTS)), self.in_use()),
+                         (staying, attached, in_use))
+        volumes = self.cluster.ok("volume", "ls", *attached, "--json").json["volumes"]
+        self.assertEqual({volume["state"] for volume in volumes}, {"granted"})
+
+    def test_nothing_moves_while_most_nodes_are_lost_and_then_the_wait_begins_anew(self) -> None:
+        self.pod("db-0", self.claim(after="1s"))
+        self.set_ready("lost", "Unknown")
+        self.set_ready("second", "Unknown")
+        loop = self.loop()
+        eventually(lambda: "2 of 3 nodes are not ready, so no volume is moved" in loop.log.read_text(),
+                   "it has noticed")
+        time.sleep(1.5)
+        self.assertIn("db-0", self.objects(PODS))
+        begun = time.monotonic()
+        self.set_ready("second", "True")
+        self.await_gone("db-0")
+        self.assertGreaterEqual(time.monotonic() - begun, 1)
+
+    def test_a_move_is_completed_after_a_kill_at_each_step(self) -> None:
+        self.set_ready("lost", "Unknown")
+        loop = self.loop()
+        for step in range(1, 200):
+            loop.stop()
+            self.pod("db-0", entry := self.claim())
+            loop.spawn(die_at_step=step)
+            eventually(lambda: not loop.running or "db-0" not in self.objects(PODS), "it dies or succeeds")
+            finished = "db-0" not in self.objects(PODS)
+            if not finished:
+                loop.restart()
+                self.await_gone("db-0")
+            self.assertEqual((self.listed(entry["name"])["state"], self.objects(ATTACHMENTS), self.in_use()),
+                             ("free", {}, []))
+            if finished:
+                return self.assertGreater(step, 10)
+        self.fail("the move has no end")
+
+    def test_juicefs_1640_the_pods_of_a_dead_mount_are_restarted(self) -> None:
+        node = self.node("lost", *self.node_flags)
+        killed, revoked, healthy = (self.staged(node) for _ in range(3))
+        uids = {"bare": self.pod("bare", owners=[])} | {name: self.pod(name) for name in ("healthy", "killed",
+                                                                                          "revoked")}
+        for name, used in (("bare", killed), ("healthy", healthy), ("killed", killed), ("revoked", revoked)):
+            store(used.publish(used.new_target(uids[name])) / name, "synced")
+        killed.kill_mount()
+        revoked.detach()
+
+        def terminating() -> set[str]:
+            return {name for name,
+                    pod in self.objects(PODS).items() if pod["metadata"].get("deletionGracePeriodSeconds")}
+
+        eventually(lambda: terminating() >= {"killed", "revoked"} and self.events_of(uids["bare"]), "the loop acts")
+        self.assertEqual((terminating(), self.events_of(uids["healthy"])), ({"killed", "revoked"}, []))
+        for name, text in (("killed", "has died"), ("revoked", "has lost its volume"), ("bare", "create it again")):
+            event, = self.events_of(uids[name])
+            self.assertRegex(event, f"^MountDied: .*{text}")
+        self.assertEqual((killed.publish() / "killed").read_text(), "synced")
+
+    def test_an_idle_node_with_ten_mounts_takes_under_300_mib_and_5_percent_of_a_core(self) -> None:
+        node = self.node("lost", *self.node_flags[:-2])  # with the default interval
+        for _ in range(10):
+            store(self.staged(node).publish() / "f", "used once")
+        pids = [self.controller.pid, node.plugin.pid, node.mounter.pid, *node.mount_pids()]
+        self.assertEqual(len(pids), 13)
+        before = sum(map(cpu_seconds, pids))
+        time.sleep(IDLE_SECONDS)
+        share = (sum(map(cpu_seconds, pids)) - before) / IDLE_SECONDS
+        memory = sum(map(proportional_memory, pids))
+        print(f"{memory / MIB:.0f} MiB and {share:.2%} of a core ... ", end="", flush=True)
+        self.assertLess(memory, 300 * MIB)
+        self.assertLess(share, 0.05)
+
+
+if __name__ == "__main__":
+    api_server.require()
+    mount_case.main()
