@@ -38,6 +38,7 @@ struct ChunkserverOptions {
   std::vector<std::string> self_encrypting = {};  // see ExamineDirectory
   Nanos scrub_period = 24h * 14;               // every replica is read again once in it; 0: never
   uint64_t scrub_bytes_per_second = 16 << 20;  // at most
+  std::string local_reads = "hosts";           // who gets descriptors with TLS: "hosts", "all" or "none"
   Nanos disk_patience = 45s;                   // after which a disk that hangs has failed
   // Called when the server cannot go on with its open files, because its last disk has failed. It must end the server,
   // and start another with `after_disk_failure`. Without it, the server is silent until that disk passes its test.
