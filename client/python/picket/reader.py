@@ -12,7 +12,8 @@ from ._connection import Connection, Handle
 from .errors import PicketError
 from .values import FileStatus
 
-_BLOCK_BYTES = 64 << 10  # a checksum covers so many, so no read fetches less
+_BLOCK_BYTES = 64 << 10  # a checksum covers so many
+_MIN_SAMPLE_BYTES, _MAX_SAMPLE_BYTES = 4 << 10, 16 << 10  # a server sends so little without the rest of its block
 _MAX_BUFFER_BYTES = 1 << 20
 _STREAM_WINDOW_BYTES = 8 << 20  # how far the library's stream soon is ahead of its reader
 
@@ -21,6 +22,7 @@ class _RawReader(io.RawIOBase):
     """Is never further ahead than it has read since the last jump, so it fetches at most twice what is used."""
 
     mode = "rb"
+    wanted = -1  # by the last call of the buffered reader, which always asks for a whole buffer
 
     def __init__(self, connection: Connection, path: str, native: _native.Reader) -> None:
         self.name = path
@@ -97,6 +99,8 @@ class _RawReader(io.RawIOBase):
         ahead = min(len(self._run), _MAX_BUFFER_BYTES)
         size = min(max(len(into), ahead, _BLOCK_BYTES), _STREAM_WINDOW_BYTES)
         size -= (self._position + size) % _BLOCK_BYTES
+        if self._position and not self._run and self.wanted in range(1, _MAX_SAMPLE_BYTES + 1):
+            size = max(self.wanted, _MIN_SAMPLE_BYTES)
         if size <= len(into):
             return native.read_at(self._position, into[:size])
         fetched = memoryview(bytearray(size))
@@ -136,7 +140,14 @@ class Reader(io.BufferedReader):
         return self.raw.size()
 
     def read(self, size: int | None = -1) -> bytes:
-        return super().read(max(0, self.size - self.tell()) if size is None or size == -1 else size)
+        if size is None or size == -1:
+            size = max(0, self.size - self.tell())
+        self.raw.wanted = size
+        return super().read(size)
+
+    def readinto(self, buffer: Any) -> int:
+        self.raw.wanted = memoryview(buffer).nbytes
+        return super().readinto(buffer)
 
     def read_range(self, start: int | None, end: int | None) -> bytes:
         """Seeks and reads the slice [start:end] of the content."""

@@ -18,6 +18,7 @@ class Descriptors : public SecureScene {
   static constexpr const char* kPath = "/all/f";
 
   explicit Descriptors(proto::SecurityState::Mode mode = proto::SecurityState::REQUIRED) : SecureScene(mode) {
+    world_.mutable_config().tail_chance = 0;  // the tests count requests, and a late response would be hedged
     server().machine = &server();
     RestartWith("hosts");
     world_.AddSendObserver([this](Node& from, Node&, uint64_t, const Frame& frame) {
