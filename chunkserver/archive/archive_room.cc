@@ -9,10 +9,14 @@
 #include "common/base/mutation.h"
 
 namespace picket::cs {
+namespace {
+
+constexpr uint64_t kRounding = 8 << 10;  // two files may end within a block
+
+}  // namespace
 
 Task<Status> ArchiveRoom::Begin(Write write) {
   constexpr uint64_t kShareOfDisk = 1024;
-  constexpr uint64_t kRounding = 8 << 10;  // two files may end within a block
   const auto space = co_await fs_.Space(write.dir);
   if (!space) co_return Fail(space.error());
   const uint64_t free = space->free_bytes - std::min(space->free_bytes, keep_free_);
@@ -36,14 +40,19 @@ Task<Status> ArchiveRoom::Begin(Write write) {
 }
 
 Task<> ArchiveRoom::End(Write write, Status outcome) {
+  constexpr uint64_t kAttempts = 8;
   if (!outcome && outcome.error().code == Code::kNoSpace) left_ = 0;
   std::string segment = write.is_log ? std::move(write.path) : std::move(write.newest_log);
   if (!holder_.empty() || segment.empty() || !left_) co_return;
-  // Other software may have taken a part of it meanwhile.
+  // After a start it was only estimated, and other software may have taken a part of it meanwhile.
   uint64_t bytes = *left_;
-  for (; bytes > 0; bytes = bytes < kLeastSpare / 16 ? 0 : bytes / 2) {
+  for (uint64_t attempt = 1; bytes > 0; ++attempt) {
     const Status held = co_await Preallocate(segment, bytes);
     if (held) break;
+    std::ignore = co_await Preallocate(segment, 0);  // a failed call may have allocated a part
+    const auto space = co_await fs_.Space(write.dir);
+    const uint64_t most = std::min(bytes, space.value_or(SpaceInfo()).free_bytes);
+    bytes = attempt == kAttempts ? 0 : most - std::min(most, kRounding * attempt * attempt);
   }
   left_ = bytes;
   holder_ = std::move(segment);

@@ -53,7 +53,9 @@ Task<Result<proto::WriteArchiveResponse>> ArchiveService::Update(const proto::Wr
   *response.mutable_directory() = co_await files_.LoadDirectory();
   const proto::ArchiveDirectory& directory = request->directory();
   if (request->has_directory() && directory.SerializeAsString() != response.directory().SerializeAsString()) {
-    PICKET_CO_TRY(co_await files_.SaveDirectory(directory));
+    // A new master must still learn of the files on a full disk. It sends the directory again within a minute.
+    const Status saved = co_await files_.SaveDirectory(directory);
+    if (!saved && saved.error().code != Code::kNoSpace) co_return Fail(saved.error());
   }
   if (request->complete()) {
     const uint64_t timeline = request->header().timeline();

@@ -8,7 +8,7 @@ namespace {
 
 class LastByte : public DisasterScene {
  protected:
-  static constexpr size_t kSize = kMiB + 1;  // too large for the put log
+  static constexpr size_t kSize = kMaxPutPayload + 1;  // too large for the put log
   static constexpr size_t kDirectories = 40;
 
   LastByte() {

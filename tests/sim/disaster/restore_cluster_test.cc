@@ -1,5 +1,7 @@
 // `restore-cluster`, and what the restored master does (I454 to I458).
+#include "common/identity/restore_report_text.h"
 #include "common/identity/sequencer_text.h"
+#include "proto/attachments.pb.h"
 #include "proto/scrub.pb.h"
 #include "tests/sim/disaster/disaster_scene.h"
 
@@ -164,6 +166,15 @@ TEST_F(Disaster, NoWriterOrLockHolderFromBeforeGetsAnythingAccepted) {
   EXPECT_EQ(Differs("/d/f", (3 * kMiB) + 1000), "");
   const auto fenced = Do(fs_->UnderLock(sequencer));
   EXPECT_FALSE(fenced && Do((*fenced)->Mkdir("/late", false, 0755)));
+}
+
+TEST_F(Disaster, TheReportCountsTheMountsThatItEnds) {
+  proto::AttachRequest mount;
+  mount.set_root("/");
+  ASSERT_TRUE(Do(fs_->Change<proto::AttachResponse>(proto::ATTACH, mount)));
+  world_.RunFor(1s);
+  Restore(FromArchive());
+  EXPECT_THAT(DescribeRestore(report_), HasSubstr("Mounts and holders of volumes that were ended: 1 of that revision"));
 }
 
 TEST_F(Disaster, TokensThatTheMetadataDoNotKnowAreVoidAndNewOnesAreHigher) {
