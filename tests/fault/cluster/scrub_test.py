@@ -43,7 +43,7 @@ class ThreeServers(ScrubTest):
     """No server is left for another copy."""
 
     def test_a_deleted_file_is_found_although_it_is_still_open(self):
-        local = self.make_file("deleted", MIB + 1)
+        local = self.make_file("deleted", 4 * MIB + 1)
         self.cluster.ok("put", local, "/deleted")
         self.whole_pass()
         chunk = self.cluster.chunks("/deleted")[0]
@@ -86,7 +86,7 @@ class ThreeServers(ScrubTest):
         self.assertEqual([s["corrupt"] for s in self.whole_pass()], [0, 0, 0])
 
     def test_the_last_good_copy_is_not_touched(self):
-        local = self.make_file("g", MIB + 1)
+        local = self.make_file("g", 4 * MIB + 1)
         self.cluster.ok("put", "--replication=1", local, "/g")
         chunk, victim, data, byte = self.spoil("/g")
         self.cluster.ok("scrub", "now", victim)

@@ -120,7 +120,7 @@ class Health(InspectTest):
         self.cluster.ok("test", "-e", trash)
 
     def test_replicas_in_quarantine_are_named(self):
-        self.cluster.ok("put", "--chunk-size=2M", "--replication=1", self.make_file("only", 2 * MIB), "/only")
+        self.cluster.ok("put", "--chunk-size=8M", "--replication=1", self.make_file("only", 5 * MIB), "/only")
         [chunk] = self.cluster.chunks("/only")
         server = chunk["replicas"][0]["server"]
         name = self.cluster.server_name(server)

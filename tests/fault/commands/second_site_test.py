@@ -116,7 +116,7 @@ class SecondSite(ClusterTest):
             self.assertEqual(copy, source)
 
     def test_a_damaged_copy_is_sent_again(self) -> None:
-        content = os.urandom(2 * MIB)
+        content = os.urandom(5 * MIB)  # too large for the put log
         mirror = "picket mirror --keep 1 /rot picket://10.1.0.1/rot"
         self.cluster.ok("mkdir", "/rot")
         self.cluster.ok("put", "-", "/rot/f", stdin=content)

@@ -196,7 +196,7 @@ class Chunkserver(FailingClusterTest):
     VICTIM = "chunkserver-2"
     REPLICAS = "*/data/chunkserver-2/replicas/*"
 
-    def put_with_two(self, path, size=3 * MIB + 5):
+    def put_with_two(self, path, size=4 * MIB + 5):
         """Succeeds, and the victim's replica does not count: not now, and not after its restart."""
         local = self.make_file("content", size)
         self.cluster.ok("put", local, path)
@@ -227,7 +227,7 @@ class Chunkserver(FailingClusterTest):
 
     def test_a_long_stream_is_synced_before_its_seal(self):
         self.cluster.fail(f"fsync {self.REPLICAS}.data delay:1")
-        self.cluster.ok("put", self.make_file("short", 3 * MIB), "/short")
+        self.cluster.ok("put", self.make_file("short", 5 * MIB), "/short")
         of_short = len(self.cluster.hits())
         local = self.make_file("long", 36 * MIB)
         self.cluster.ok("put", local, "/long")
@@ -235,10 +235,10 @@ class Chunkserver(FailingClusterTest):
         self.same_content(local, "/long")
 
     def test_full_disk_leaves_what_is_there(self):
-        old = self.make_file("old", 2 * MIB)
+        old = self.make_file("old", 5 * MIB)
         self.cluster.ok("put", old, "/old")
         self.cluster.fail(*(f"{op} {self.REPLICAS} enospc" for op in ("write", "fallocate")))
-        local = self.make_file("content", 2 * MIB)
+        local = self.make_file("content", 5 * MIB)
         self.cluster.ok("put", local, "/new")
         self.same_content(local, "/new")
         self.assertEqual(len(self.cluster.counted("/old")[0]), 3)
@@ -253,7 +253,7 @@ class Chunkserver(FailingClusterTest):
 
     def test_a_start_that_cannot_even_overwrite_condemns_nothing(self):
         # As on a full disk that copies on write.
-        local = self.make_file("content", 2 * MIB)
+        local = self.make_file("content", 5 * MIB)
         self.cluster.ok("put", "--no-sync", local, "/f")
         self.cluster.fail("write */replicas/*.data enospc")
         for counted in (0, 3):
@@ -267,7 +267,7 @@ class Chunkserver(FailingClusterTest):
 
     def test_slow_disk(self):
         self.cluster.fail(f"persist {self.REPLICAS} delay:30", f"read {self.REPLICAS} delay:30")
-        local = self.make_file("content", 4 * MIB)
+        local = self.make_file("content", 5 * MIB)
         self.cluster.ok("put", local, "/f")
         self.assertEqual(len(self.cluster.counted("/f")[0]), 3)
         self.same_content(local, "/f")
@@ -283,7 +283,7 @@ class Chunkserver(FailingClusterTest):
         eventually(avoided, "it is known to be slow")
 
     def test_eio_on_read_is_read_elsewhere(self):
-        local = self.make_file("content", 4 * MIB)
+        local = self.make_file("content", 5 * MIB)
         self.cluster.ok("put", local, "/f")
         self.cluster.fail(f"read {self.REPLICAS}.data eio", "read */data/chunkserver-1/replicas/*.data eio")
         self.same_content(local, "/f")
@@ -310,7 +310,7 @@ class EveryChunkserver(FailingClusterTest):
 class CrashPoints(FailingClusterTest):
     """A server dies at each write, sync, rename and removal of a put in turn."""
 
-    SIZE = 2 * MIB + 70 * KIB
+    SIZE = 4 * MIB + 70 * KIB
 
     def sweep(self, pattern, victims):
         local = self.make_file("content", self.SIZE)

@@ -5,6 +5,7 @@
 
 #include "chunkserver/replica/put_record.h"
 #include "tests/sim/coding/repair_scene.h"
+#include "tests/sim/workloads/streamed_file.h"
 
 namespace picket::sim {
 namespace {
@@ -54,8 +55,8 @@ TEST_F(SmallDisks, TheLastRoomOfAServerGoesToAChunkThatFreesSpaceThere) {
   Destroy(3);
   world_.RunFor(1min);
   for (int i = 0; i < kFiles; ++i) {
-    ASSERT_TRUE(Do(
-        fs_->WriteFile(Numbered(kFile, i), PatternBuffer(1, 0, 2 * kMiB), {.replication = 2, .chunk_size = 4 * kMiB})));
+    ASSERT_TRUE(Do(WriteStreamed(fs_.get(), Numbered(kFile, i), PatternBuffer(1, 0, 2 * kMiB),
+                                 {.replication = 2, .chunk_size = 4 * kMiB})));
   }
   // The policy takes the files in the order of their names, and the first has nothing on this server.
   const proto::ChunkLocation first = Chunk(0, Numbered(kFile, 0));

@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "tests/sim/coding/coding_scene.h"
+#include "tests/sim/workloads/streamed_file.h"
 
 namespace picket::sim {
 
@@ -23,7 +24,7 @@ CodingScene::CodingScene(const Cluster::Shape& shape, uint64_t seed) : Scene(sha
 
 ChunkId CodingScene::PutFile(uint64_t size, const std::string& path, uint64_t chunk_size) {
   const auto written =
-      Do(fs_->WriteFile(path, PatternBuffer(1, 0, size), {.replication = 3, .chunk_size = chunk_size}));
+      Do(WriteStreamed(fs_.get(), path, PatternBuffer(1, 0, size), {.replication = 3, .chunk_size = chunk_size}));
   EXPECT_TRUE(written) << written.error().ToString();
   return ChunkId(Chunk(0, path).chunk());
 }

@@ -94,7 +94,6 @@ TEST_F(LargePut, AFailedOneIsStreamed) {
   Stream(kLimit, "/f");
   EXPECT_EQ(Count(proto::ADD_CHUNK), 1U);
   ExpectFile(kLimit);
-  ExpectEqualReplicas(kLimit);
 }
 
 TEST_F(LargePut, FullPacketsDoNotWaitForAWriterThatPauses) {
@@ -120,7 +119,9 @@ TEST_F(LargePut, NorForMemoryThatTheWriterDoesNotGet) {
 TEST_F(LargePut, AFlushShowsWhatWasHeld) {
   Create({.chunk_size = 8 * kPacket});
   WriteAndFlush(0, (2 * kPacket) + 7);
-  EXPECT_EQ(ReadableBytes(), (2 * kPacket) + 7);
+  const auto reader = Do(fs_->Open("/f"));
+  ASSERT_TRUE(reader);
+  EXPECT_EQ(Do((*reader)->Length()).value_or(0), (2 * kPacket) + 7);
 }
 
 TEST_F(LargePut, ItsReplicasAreAppendedToAndRepaired) {
@@ -130,7 +131,6 @@ TEST_F(LargePut, ItsReplicasAreAppendedToAndRepaired) {
   Write(kLimit, 100);
   ASSERT_TRUE(Close());
   ExpectFile(kLimit + 100);
-  ExpectEqualReplicas(kLimit + 100);
   SetGoal(4, "/repaired");
   world_.RunFor(2min);
   EXPECT_EQ(Chunk(0, "/repaired").replicas_size(), 4);

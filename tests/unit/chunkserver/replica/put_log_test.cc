@@ -23,7 +23,7 @@ std::string LogOf(const std::vector<std::string>& contents) {
     record.slot.cluster = "c1";
     record.slot.chunk = ChunkId(log.size() + 1);
     record.slot.state = ReplicaState::kSealed;
-    record.slot.chunk_size = 1 << 20;
+    record.slot.chunk_size = kMaxPutData;
     record.slot.length = record.size = static_cast<uint32_t>(content.size());
     record.crc = BlocksOf(content).back();
     record.durable = log.size();
