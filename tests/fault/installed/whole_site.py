@@ -126,9 +126,10 @@ class WholeSite:
         ok("mkdir", "/data/reports", "/data/reports/cold", "/data/out", "/data/locks", "/data/home", "/spare")
         ok("attr", "set", "--coding=rs-2-1", "--coding-after=0s", "/data/reports/cold")
         ok(*"attr set --replication=2 --chunk-size=2MiB --trash=2d /data/home".split())
-        for path, size in {"reports/cold/coded": 2 * MIB, "reports/large": MIB + KIB, "reports/small": 100,
+        for path, size in {"reports/cold/coded": 2 * MIB, "reports/small": 100,
                            "notes": 100, "home/own": 300 * KIB, "out/result": 100}.items():
             self.put(f"/data/{path}", size)
+        ok("appendToFile", "-", "/data/reports/large", stdin=os.urandom(MIB + KIB))  # so it has files of its own
         ok("ln", "/data/reports/small", "/data/reports/linked")
         ok("ln", "-s", "small", "/data/reports/symbolic")
         ok("setfattr", "-n", "user.colour", "-v", "red", "/data/reports", "/data/reports/large")

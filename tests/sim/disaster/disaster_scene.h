@@ -22,6 +22,7 @@
 #include "proto/cluster_status.pb.h"
 #include "proto/coding.pb.h"
 #include "tests/sim/cluster/scene.h"
+#include "tests/sim/workloads/streamed_file.h"
 
 namespace picket::sim {
 
@@ -162,6 +163,15 @@ class DisasterScene : public testing::Test {
                   [&](const std::string& path) { return !path.contains("/archive/") || !path.ends_with(extension); });
     return files;
   }
+  void Fill(size_t server) { s(server).disk().foreign_bytes += s(server).disk().Space().free_bytes; }
+  // As if the archive had used its spare room up.
+  void FillWithSpareRoom(size_t server) {
+    for (const std::string& path : ArchiveFiles(server, ".log")) {
+      const auto segment = s(server).disk().Open(path, OpenMode::kReadWrite).value();
+      ASSERT_TRUE(s(server).disk().Truncate(*segment, segment->size()));
+    }
+    Fill(server);
+  }
   std::vector<size_t> ArchiveServers(bool wanted = true) {
     std::vector<size_t> found;
     for (size_t i = 0; i < kServers; ++i) {
@@ -186,7 +196,7 @@ class DisasterScene : public testing::Test {
   void Put(const std::string& path, size_t size, uint64_t pattern = 1) {
     CreateFileOptions options;
     options.overwrite = true;
-    const auto written = Do(fs_->WriteFile(path, PatternBuffer(pattern, 0, size), options));
+    const auto written = Do(WriteStreamed(fs_.get(), path, PatternBuffer(pattern, 0, size), options));
     ASSERT_TRUE(written) << Said(written);
   }
   // Flushed, and left open.

@@ -17,17 +17,8 @@ class LastByte : public DisasterScene {
     Put("/f", kSize);
     world_.RunFor(5s);
   }
-  void Fill(size_t server) { s(server).disk().foreign_bytes += s(server).disk().Space().free_bytes; }
   void FillAll() {
     for (size_t i = 0; i < kServers; ++i) Fill(i);
-  }
-  // As if the archive had used its spare room up.
-  void FillWithSpareRoom(size_t server) {
-    for (const std::string& path : ArchiveFiles(server, ".log")) {
-      const auto segment = s(server).disk().Open(path, OpenMode::kReadWrite).value();
-      ASSERT_TRUE(s(server).disk().Truncate(*segment, segment->size()));
-    }
-    Fill(server);
   }
   void FillAllAndSpareRoom() {
     for (size_t i = 0; i < kServers; ++i) FillWithSpareRoom(i);

@@ -98,7 +98,7 @@ TEST_F(Disaster, AnOlderArchiveNeedsConsent) {
 }
 
 TEST_F(Disaster, AnArchiveThatWasBehindNeedsConsent) {
-  for (size_t server = 0; server < kServers; ++server) s(server).disk().foreign_bytes = uint64_t{1} << 50;
+  for (size_t server = 0; server < kServers; ++server) FillWithSpareRoom(server);
   for (int i = 0; i < 200; ++i) MakeDirectory(fmt::format("/later/{}", i));
   world_.RunFor(30s);
   EXPECT_THAT(Findings(), HasSubstr("0 of 3 copies"));
@@ -332,7 +332,7 @@ class AbandonedDecoding : public OlderBackup {
     CreateFileOptions options;
     options.overwrite = true;
     options.chunk_size = 4 * kMiB;  // so that an append could have continued the chunk
-    EXPECT_TRUE(Do(fs_->WriteFile("/d/f", PatternBuffer(1, 0, 3 * kMiB), options)));
+    EXPECT_TRUE(Do(WriteStreamed(fs_.get(), "/d/f", PatternBuffer(1, 0, 3 * kMiB), options)));
     AwaitConversion();
     CodeDirectory("/d", 1h / 1ms);
     options_.gc_settle = 1h;
