@@ -76,6 +76,19 @@ TEST_F(MountBesideChanges, LookupsAfterTheListingOfABusyDirectoryTakeFewRequests
   EXPECT_LE(Questions(), 10U);
 }
 
+TEST_F(MountBesideChanges, UnusedBriefPromisesAreGivenUpAfterAFewRecalls) {
+  const mount::NodeId directory = MakeDirectory("d", kFiles);
+  List(directory);
+  Must(b_, b_->Resolve({}, "d/0"));
+  Rename("d", 0);
+  ASSERT_EQ(List(directory), kFiles);
+  world_.RunFor(50ms);
+  TakeCaptured(proto::NAME_LEASE);
+  for (int i = 1; i < kFiles; ++i) Rename("d", i);
+  EXPECT_THAT(TakeCaptured(proto::NAME_LEASE).size(), testing::AllOf(testing::Ge(8U), testing::Le(11U)));
+  for (int i = 0; i < kFiles; ++i) EXPECT_EQ(Try(b_, b_.mount().Lookup({}, directory, std::to_string(i))), "NOT_FOUND");
+}
+
 TEST_F(MountBesideChanges, ARenameDoesNotWaitForTheInvalidationOfANameThatHasNoTime) {
   const mount::NodeId directory = MakeDirectory("d", 2);
   List(directory);
