@@ -112,13 +112,13 @@ TEST_F(WholeFile, ReplacesOnlyWhenAskedToAndASnapshotKeepsTheOldOne) {
 
 TEST_F(WholeFile, WhatCannotBeOneIsCreatedAndWritten) {
   ASSERT_TRUE(Do(Writes("/empty", {}, 0)));
-  ASSERT_TRUE(Do(Writes("/large", {}, (1 << 20) + 1)));
+  ASSERT_TRUE(Do(Writes("/large", {}, kMaxPutPayload + 1)));
   ASSERT_TRUE(Do(Writes("/new/f", {.parents = true})));
   ASSERT_TRUE(Do(Writes("/named", {.session = {.writer_id = "me"}})));
   ASSERT_TRUE(Do(Writes("/many", {.replication = 5})));
   EXPECT_EQ(TakeCaptured(proto::CREATE).size(), 5u);
   EXPECT_TRUE(TakeCaptured(proto::COMMIT_FILE).empty());
-  ExpectFile((1 << 20) + 1, "/large");
+  ExpectFile(kMaxPutPayload + 1, "/large");
   ExpectFile(kSize, "/new/f");
 }
 

@@ -44,7 +44,8 @@ std::string SmallFilePath(const std::string& prefix, size_t i) { return fmt::for
 }  // namespace
 
 Task<Result<uint64_t>> TestClient::Write(TestFile file) {
-  auto writer = co_await fs.Create(file.path, {.chunk_size = file.chunk_size, .expected_bytes = file.bytes});
+  const uint64_t expected = file.streamed ? kMaxPutPayload + 1 : file.bytes;
+  auto writer = co_await fs.Create(file.path, {.chunk_size = file.chunk_size, .expected_bytes = expected});
   if (!writer) co_return Fail(writer.error());
   for (uint64_t offset = 0; offset < file.bytes; offset += kMiB) {
     PICKET_CO_TRY(co_await (*writer)->Write(Content(file.path, offset, std::min(kMiB, file.bytes - offset))));

@@ -16,6 +16,7 @@ struct TestFile {
   std::string path;
   uint64_t bytes = 0;
   uint64_t chunk_size = 0;  // 0: the cluster's default
+  bool streamed = false;    // although it would fit a put
 };
 
 struct TestClient {

@@ -13,7 +13,7 @@ namespace picket::sim {
 class GatewayPairScene : public ObjectScene {
  protected:
   using Connection = std::shared_ptr<gateway::ByteStream>;
-  static constexpr size_t kStreamed = (1 << 20) + 1000;
+  static constexpr size_t kStreamed = kMaxPutPayload + 1000;
 
   explicit GatewayPairScene(uint64_t memory_budget = gateway::Options().memory_budget) {
     Must(fs_->SetMode(kDirectory, 0777));

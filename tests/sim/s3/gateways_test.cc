@@ -11,7 +11,7 @@ namespace {
 class S3Gateways : public ObjectScene {
  protected:
   using Connection = std::shared_ptr<gateway::ByteStream>;
-  static constexpr size_t kStreamed = (1 << 20) + 1000;  // too long for one request to the master
+  static constexpr size_t kStreamed = kMaxPutPayload + 1000;  // too long for one request to the master
   static constexpr size_t kStreams = 4;
 
   S3Gateways() : ObjectScene({.chunkservers = 3, .clients = 0, .masters = 3}) {

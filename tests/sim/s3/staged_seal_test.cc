@@ -14,7 +14,7 @@ TEST_F(StagedSeal, FsckFindsItsReplicas) {
   master().disk().faults.extra_latency = 50ms;
   ClusterAdmin admin = fs_->admin();
   for (const bool whole : {true, false}) {
-    const auto put = Spawn(bucket_.Put({"k"}, PatternBuffer(1, 0, whole ? 10 : (1 << 20) + 10), {}));
+    const auto put = Spawn(bucket_.Put({"k"}, PatternBuffer(1, 0, whole ? 10 : kMaxPutPayload + 10), {}));
     ASSERT_TRUE(Arrives(whole ? proto::COMMIT_FILE : proto::COMMIT_SEAL, 10s));
     const proto::FsckTotals totals = Must(admin.FsckPage(kDirectory, "")).totals();
     EXPECT_GT(totals.goals(), 0U);

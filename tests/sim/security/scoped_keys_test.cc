@@ -159,7 +159,7 @@ TEST_F(ScopedKeys, AnOverwriteIsJudgedWhenItIsPublished) {
   EXPECT_EQ(Said(Do(host_, writer->Abandon())), "");
   EXPECT_EQ(Http(key, "PUT /data/f", "x", {{"if-none-match", "*"}}).status, 412);
   EXPECT_EQ(Must(anns_, "GET /data/f"), "first");
-  Must(key, "PUT /data/large", std::string((1 << 20) + 1, 'x'));
+  Must(key, "PUT /data/large", std::string(kMaxPutPayload + 1, 'x'));
 }
 
 TEST_F(ScopedKeys, ADownloadOutlastsItsObject) {
