@@ -75,7 +75,8 @@ Task<Status> CredentialKeeper::Renew() {
   if (!lock && lock.error().code == Code::kUnavailable) co_return Status();  // its holder renews
   if (co_await Reload()) co_return Status();
   // A certificate that cannot be saved serves this process alone, so it is worth having only shortly before the end.
-  if (!lock && (!keeping_ || remaining() > lifetime() / 4)) co_return Fail(lock.error());
+  const bool locked_out = credentials_.facts.identity.role == Role::kHost && remaining() <= 0ns;
+  if (!lock && !locked_out && (!keeping_ || remaining() > lifetime() / 4)) co_return Fail(lock.error());
   MasterChannel channel(env_, masters_);
   auto renewed = co_await RenewCredentials(&env_, &channel);
   if (!renewed) co_return Fail(renewed.error());

@@ -206,6 +206,21 @@ TEST_F(Certificates, AProgramKeepsItsValidOneWhenAnExpiredOneIsStored) {
   EXPECT_EQ(keeper.credentials().facts.identity.serial, 3);
 }
 
+// As in a Secret of Kubernetes.
+TEST_F(Certificates, AHostStartsWithAnExpiredOneInAReadOnlyDirectory) {
+  Secure();
+  const std::string add = "action: ADD principal { role: HOST name: 'h' mount_only: true }";
+  const Enrolment stored = Accept(ParseInvitation(Admin(add).value().invitation()).value()).value();
+  Node& node = NodeOf(stored);
+  ASSERT_EQ(Said(Do(node, SaveCredentials(&node.fs(), "/secret", stored.credentials))), "");
+  node.JumpWall(100 * 24h);
+  CredentialKeeper keeper(node, cluster_.master_endpoint(), {.directory = "/secret", .read_only = true});
+  ASSERT_EQ(Said(Do(node, keeper.Load())), "");
+  MasterClient master(node, cluster_.master_endpoint(), ClientId(2), 10s);
+  EXPECT_EQ(Said(Do(node, keeper.Check(&master, 10s))), "");
+  EXPECT_GT(keeper.credentials().facts.identity.serial, stored.credentials.facts.identity.serial);
+}
+
 TEST_F(Certificates, AChunkserverNeverBecomesMoreOpen) {
   Node& node = NewNode();
   SecurityView view;
