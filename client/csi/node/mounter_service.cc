@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/ranges.h>
+#include <poll.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
@@ -17,8 +18,8 @@
 namespace picket::csi {
 namespace {
 
-constexpr Nanos kMountPoll = 20ms;
-constexpr Nanos kEndPoll = 200ms;
+constexpr int kMountPollMs = 10;
+constexpr Nanos kCancellationPoll = 200ms;
 constexpr size_t kMaxLogLineBytes = 8192;
 constexpr int kExitCannotRun = 127;
 
@@ -62,13 +63,16 @@ pid_t Spawn(std::vector<std::string>& words, int log) {
   ::_exit(kExitCannotRun);
 }
 
-// Until the end of the input. Returns the last line.
-std::string CopyLog(int input) {
+// Until the end of the input, and returns the last line. Meanwhile it polls `notice` until that has returned true.
+std::string CopyLog(int input, const std::function<bool()>& notice) {
   std::string last;
   std::string line;
   std::array<char, 4096> buffer{};
-  for (ssize_t size = 0;
-       (size = posix::RetryOnEintr([&] { return ::read(input, buffer.data(), buffer.size()); })) > 0;) {
+  for (bool noticed = false;;) {
+    noticed = noticed || notice();
+    if (pollfd log{.fd = input, .events = POLLIN}; ::poll(&log, 1, noticed ? -1 : kMountPollMs) <= 0) continue;
+    const ssize_t size = ::read(input, buffer.data(), buffer.size());
+    if (size <= 0) return last;
     for (const char c : std::string_view(buffer.data(), size)) {
       if (c == '\n') {
         last = std::exchange(line, "");
@@ -78,7 +82,6 @@ std::string CopyLog(int input) {
       }
     }
   }
-  return last;
 }
 
 }  // namespace
@@ -108,16 +111,12 @@ Outcome<> MounterService::AwaitMount(grpc::ServerContext& context, const mounter
   Lock lock(mutex_);
   const auto process = Start(request, lock);
   PICKET_CSI_TRY(process);
-  for (Process& own = **process; !context.IsCancelled(); changed_.wait_for(lock, kMountPoll)) {
+  for (Process& own = **process; !context.IsCancelled(); changed_.wait_for(lock, kCancellationPoll)) {
     if (own.status) return Refuse(CodeOfExit(*own.status), DescribeExit(*own.status, own.last_line));
-    if (own.stopping) continue;
+    if (own.stopping || !own.has_mounted) continue;
     const auto mount = MountAt(request.directory());
     PICKET_CSI_TRY(mount);
-    if (*mount) {
-      own.has_mounted = true;
-      return {};
-    }
-    if (!own.has_mounted) continue;
+    if (*mount) return {};
     AskToStop(&own);
     return Refuse(grpc::UNAVAILABLE, request.directory() + " was unmounted by somebody else, and its mount is ending");
   }
@@ -158,7 +157,13 @@ void MounterService::Supervise(const std::string& directory, std::vector<std::st
     process->pid = pid;
     started.unlock();
     changed_.notify_all();
-    last_line = CopyLog(log.get());
+    last_line = CopyLog(log.get(), [&] {
+      if (!MountAt(directory).value_or(std::nullopt)) return false;
+      const Lock lock(mutex_);
+      process->has_mounted = true;
+      changed_.notify_all();
+      return true;
+    });
     // It is reaped under the lock, so that nobody signals a PID that has been given to another process.
     siginfo_t ended = {};
     posix::RetryOnEintr([&] { return ::waitid(P_PID, pid, &ended, WEXITED | WNOWAIT); });
@@ -178,7 +183,7 @@ Outcome<> MounterService::End(grpc::ServerContext& context, const std::string& d
   const std::shared_ptr<Process> process = found != running_.end() ? found->second : nullptr;
   if (process) {
     AskToStop(process.get());
-    while (!process->status && !context.IsCancelled()) changed_.wait_for(lock, kEndPoll);
+    while (!process->status && !context.IsCancelled()) changed_.wait_for(lock, kCancellationPoll);
     if (!process->status) return Refuse(grpc::UNAVAILABLE, "picket-mount is still storing its writes");
   }
   if (running_.contains(directory)) return Refuse(grpc::ABORTED, directory + " has been mounted again");

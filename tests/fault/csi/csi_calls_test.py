@@ -5,7 +5,7 @@ import signal
 import subprocess
 
 from csi.driver import PROGRAM, RWO, RWOP, RWX, Attachment, DriverTest, capability, mounts_under, store
-from harness import GIB, MIB, Cluster, eventually
+from harness import GIB, MIB, Cluster, eventually, freeze
 from mount import mount_case
 
 
@@ -228,6 +228,18 @@ class Outages(DriverTest):
         eventually(lambda: plugin.log.read_text().count(" listens at ") == 3, "it has logged in again")
         self.assertNotEqual(used.node.id, used.node_id)
         store(self.staged(used.node, used.volume).publish() / "f", "with the new key")
+
+    def test_writes_that_an_unmount_could_not_store_are_reported(self) -> None:
+        used = self.staged(access=capability(mount_flags=["stop_timeout=1s"]))
+        target = used.publish()
+        pid = self.cluster.pid("chunkserver-1")
+        freeze(pid)
+        self.addCleanup(os.kill, pid, signal.SIGCONT)
+        (target / "f").write_text("never stored")
+        used.unpublish(target)
+        with self.refused("DATA_LOSS", "writes were lost"):
+            used.unstage()
+        used.unstage()
 
 
 class WithoutSecurity(DriverTest):

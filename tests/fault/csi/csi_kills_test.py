@@ -24,7 +24,7 @@ class Kills(DriverTest):
             part.die_at_step(step)
             with contextlib.suppress(Refused):
                 call()
-            if part.die_at_step(0) <= 0:
+            if part.disarm():
                 killed = True
                 part.restart()
             call()

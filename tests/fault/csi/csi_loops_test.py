@@ -14,7 +14,7 @@ from harness import KIB, MIB, eventually
 from kubernetes import api_server
 from mount import mount_case
 
-IDLE_SECONDS = int(os.environ.get("IDLE_SECONDS", "10"))
+IDLE_SECONDS = int(os.environ.get("IDLE_SECONDS", "5"))
 NODES = "/api/v1/nodes"
 PODS = "/api/v1/namespaces/default/pods"
 ATTACHMENTS = "/apis/storage.k8s.io/v1/volumeattachments"

@@ -9,6 +9,7 @@ import functools
 import os
 import pathlib
 import signal
+import struct
 import subprocess
 import sys
 import tempfile
@@ -99,7 +100,7 @@ class Part:
 
     def spawn(self, die_at_step: int = 0) -> None:
         self.socket.unlink(missing_ok=True)
-        self._steps.write_bytes(die_at_step.to_bytes(4, sys.byteorder))
+        self._steps.write_bytes(struct.pack("2i", die_at_step, 0))
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
                 ["unshare", "--mount", "--propagation=unchanged", "env", "-i", f"LD_PRELOAD={KILL_AT_STEP}",
@@ -132,19 +133,23 @@ class Part:
         self.stop()
         self.start()
 
-    def die_at_step(self, step: int) -> int:
-        """Counts from now; 0 is never. Returns how many steps were left."""
+    def die_at_step(self, step: int) -> None:
+        """Counts from now."""
         with self._steps.open("r+b", buffering=0) as file:
-            left = int.from_bytes(os.pread(file.fileno(), 4, 0), sys.byteorder, signed=True)
-            file.write(step.to_bytes(4, sys.byteorder))
-        return left
+            file.write(struct.pack("2i", step, 0))
 
-    def __call__(self, method: str, seconds: float = CALL_SECONDS_MAX, **fields: Json) -> Json:
+    def disarm(self) -> bool:
+        """Returns whether it has reached that step."""
+        with self._steps.open("r+b", buffering=0) as file:
+            os.pwrite(file.fileno(), struct.pack("i", 1), 4)
+            return bool(struct.unpack("i", file.read(4))[0] <= 0)
+
+    def __call__(self, method: str, **fields: Json) -> Json:
         path, request, response = methods()[method]
         with grpc.insecure_channel(f"unix:{self.socket}", [("grpc.use_local_subchannel_pool", 1)]) as channel:
             call = channel.unary_unary(path, request.SerializeToString, response.FromString)
             try:
-                answer = call(json_format.ParseDict(fields, request()), timeout=seconds)
+                answer = call(json_format.ParseDict(fields, request()), timeout=CALL_SECONDS_MAX)
             except grpc.RpcError as error:
                 raise Refused(error.code().name, error.details()) from None
         return json_format.MessageToDict(answer, preserving_proto_field_name=True)
@@ -209,8 +214,8 @@ class Attachment:
         self.node.plugin("NodeStageVolume", **self._mount_fields())
         return self
 
-    def unstage(self, **options: Json) -> None:
-        self.node.plugin("NodeUnstageVolume", volume_id=self.volume, staging_target_path=str(self.staging), **options)
+    def unstage(self) -> None:
+        self.node.plugin("NodeUnstageVolume", volume_id=self.volume, staging_target_path=str(self.staging))
 
     def new_target(self, pod_uid: str = "") -> pathlib.Path:
         parent = self.node.kubelet / "pods" / (pod_uid or str(uuid.uuid4())) / "volumes/kubernetes.io~csi" / self.volume

@@ -1,8 +1,7 @@
 // libpicket-kill-at-step.so: kills the process that it is preloaded into before one of its steps. A step is a message
 // that it sends, or a change of a mount, a directory or an owner.
 //
-// The file $PICKET_STEPS_LEFT has one native int32_t. While that is positive, each step takes one off, and the step
-// that reaches 0 is not done. The children of the process are left alone.
+// The file $PICKET_STEPS_LEFT holds a Counter. The children of the process are left alone.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -16,23 +15,29 @@
 
 namespace {
 
-int32_t* steps_left;
+// Whoever sets `disarmed` and then finds `left` positive knows that the process survives.
+struct Counter {
+  int32_t left;  // while it is positive, each step takes one off, and the step that reaches 0 is not done
+  int32_t disarmed;
+};
+Counter* counter;
 
 __attribute__((constructor)) void MapCounter() {
   const char* const path = getenv("PICKET_STEPS_LEFT");
   if (path == nullptr) return;
   const int file = open(path, O_RDWR | O_CLOEXEC);
-  void* const mapped = mmap(nullptr, sizeof(int32_t), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+  void* const mapped = mmap(nullptr, sizeof(Counter), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
   if (mapped == MAP_FAILED) abort();
-  steps_left = static_cast<int32_t*>(mapped);
+  counter = static_cast<Counter*>(mapped);
   close(file);
   unsetenv("PICKET_STEPS_LEFT");
 }
 
 template <class Function, class... Args>
 auto Step(const char* name, Args... args) {
-  if (steps_left != nullptr && __atomic_load_n(steps_left, __ATOMIC_SEQ_CST) > 0 &&
-      __atomic_sub_fetch(steps_left, 1, __ATOMIC_SEQ_CST) == 0) {
+  if (counter != nullptr && __atomic_load_n(&counter->left, __ATOMIC_SEQ_CST) > 0 &&
+      __atomic_sub_fetch(&counter->left, 1, __ATOMIC_SEQ_CST) == 0 &&
+      __atomic_load_n(&counter->disarmed, __ATOMIC_SEQ_CST) == 0) {
     kill(getpid(), SIGKILL);
   }
   return reinterpret_cast<Function*>(dlsym(RTLD_NEXT, name))(args...);

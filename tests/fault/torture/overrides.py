@@ -16,7 +16,7 @@ COMPUTED = None  # as a value: it depends on the run, or on the call
 
 # These say where things are, and change no behaviour. The flags of the torture's etcd are those of `picket dev`.
 LOCATIONS = frozenset({"dir", "backup_dir", "listen", "advertise", "data", "http", "s3", "master", "credentials",
-                       "etcd", "etcd_ca", "etcd_identity"})
+                       "etcd", "etcd_ca", "etcd_identity", "state_dir"})
 
 
 class Override(NamedTuple):
