@@ -133,7 +133,7 @@ void Bind(Config* config, Settings* s) {
   BindIoThreads(
       config, &s->io_threads,
       "The number of event loops that share the connections for data transfer and HTTP. The first of them also "
-      "serves Hadoop RPC.");
+      "serves Hadoop RPC. Unless it is 0, further threads hash large S3 uploads.");
   config->Duration("idle_timeout", &o.idle_timeout, 1s, 24h,
                    "A connection is closed if its client neither sends nor receives for this long.");
   config->Duration("client_patience", &o.client_patience, 0s, 1h,
@@ -334,6 +334,7 @@ class GatewayDaemon final : public Daemon {
     co_await LoadMasters();
     Options options = settings_.options;
     options.host = settings_.host();
+    options.hashes_on_threads = ResolveIoThreads(settings_.io_threads) > 0;
     auto ip = AddressOf(options.host);
     if (!ip) co_return Fail(std::move(ip).error());
     options.ip = std::move(*ip);

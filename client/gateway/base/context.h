@@ -14,6 +14,7 @@
 #include "client/core/file_system.h"
 #include "client/core/users.h"
 #include "client/gateway/base/admission.h"
+#include "client/gateway/base/background_md5.h"
 #include "client/gateway/base/options.h"
 #include "client/gateway/base/refusal_log.h"
 #include "client/gateway/base/request_watch.h"
@@ -103,6 +104,7 @@ struct Context {
   std::multiset<std::string> watchers;                // the user of each waiting op=WATCH
   Counters counters;
   RefusalLog refusals{env};
+  BackgroundMd5::Queue md5_queue{env};
 
   // Used only in the first loop's Context.
   AuditLog audit{env, options.audit};

@@ -70,7 +70,7 @@ struct Options {
   Nanos operation_timeout = 90s;
   Nanos drain_timeout = 20s;       // systemd and Kubernetes kill a process 30 s after SIGTERM
   Nanos client_patience = 500ms;   // see WaitingClient
-  bool hashes_on_threads = false;  // see s3::BackgroundMd5
+  bool hashes_on_threads = false;  // see background_md5.h
 
   // The groups of a user, the primary one first; empty if the user is unknown. May block.
   std::function<std::vector<std::string>(const std::string& user)> groups_of;

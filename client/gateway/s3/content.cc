@@ -70,6 +70,12 @@ void ContentSource::SetTag(const ContentDigests& digests) {
   if (digests.checksum) tag.set_checksum(digests.checksum->Encode());
 }
 
+void RequestBody::HashInBackground(Context& context) {
+  if (!context.options.hashes_on_threads || length.value_or(UINT64_MAX) < BackgroundMd5::kMinUploadBytes) return;
+  decoder_.LeaveMd5();
+  md5_.emplace(context.md5_queue, context.FurtherBuffers());
+}
+
 Task<S3Result<Buffer>> RequestBody::Read() {
   for (;;) {
     if (input_.empty()) {
@@ -80,9 +86,13 @@ Task<S3Result<Buffer>> RequestBody::Read() {
     S3_CO_ASSIGN(step, decoder_.Feed(input_.view()));
     Buffer piece = input_.Slice(0, step.consumed);
     input_ = input_.Slice(step.consumed, input_.size() - step.consumed);
-    if (step.body) co_return piece;
+    if (!step.body) continue;
+    if (md5_) co_await md5_->Update(piece);
+    co_return piece;
   }
-  S3_CO_ASSIGN(digests, decoder_.Finish());
+  std::string md5;
+  if (md5_) md5 = co_await md5_->Finish();
+  S3_CO_ASSIGN(digests, decoder_.Finish(std::move(md5)));
   SetTag(digests);
   co_return Buffer();
 }

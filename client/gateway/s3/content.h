@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include "client/gateway/base/background_md5.h"
 #include "client/gateway/s3/object.h"
 #include "client/gateway/s3/wire/body_decoder.h"
 
@@ -31,11 +32,14 @@ class RequestBody final : public ContentSource {
   RequestBody(Exchange& http, BodyDecoder decoder) : http_(http), decoder_(std::move(decoder)) {
     length = decoder_.length();
   }
+  // Before the first Read. Nothing changes if the body is small, or the gateway has one thread.
+  void HashInBackground(Context& context);
   Task<S3Result<Buffer>> Read() override;
 
  private:
   Exchange& http_;
   BodyDecoder decoder_;
+  std::optional<BackgroundMd5> md5_;
   Buffer input_;
 };
 

@@ -81,6 +81,7 @@ Task<S3Status> StoreBody(Call& call, WritePlan plan) {
   const BodyRules rules{.max_bytes = kMaxPutBytes, .checksum = plan.checksum};
   S3_CO_ASSIGN(decoder, BodyDecoder::For(call.request, call.chain, rules));
   RequestBody body(call.http, std::move(decoder));
+  body.HashInBackground(call.context);
   S3_CO_TRY(co_await StoreAndDescribe(call, std::move(plan.write), body));
   co_return call.reply.SendEmpty(200);
 }

@@ -10,13 +10,14 @@
 namespace picket::gateway::s3 {
 
 void ContentHasher::Update(std::string_view bytes) {
-  md5_.Update(bytes);
+  if (md5_) md5_->Update(bytes);
   if (checksum_) checksum_->Update(bytes);
 }
 
-ContentDigests ContentHasher::Finish() {
-  if (!checksum_) return {md5_.Finish()};
-  return {md5_.Finish(), Checksum{checksum_->algorithm(), ToBase64(checksum_->Finish())}};
+ContentDigests ContentHasher::Finish(std::string md5) {
+  if (md5_) md5 = md5_->Finish();
+  if (!checksum_) return {std::move(md5)};
+  return {std::move(md5), Checksum{checksum_->algorithm(), ToBase64(checksum_->Finish())}};
 }
 
 S3Result<BodyDecoder> BodyDecoder::For(const Request& request, const std::optional<SignatureChain>& chain,
@@ -89,7 +90,7 @@ S3Result<HttpParser::Step> BodyDecoder::Feed(std::string_view input) {
   return step;
 }
 
-S3Result<ContentDigests> BodyDecoder::Finish() {
+S3Result<ContentDigests> BodyDecoder::Finish(std::string md5) {
   if (chunks_) {
     S3_ASSIGN(trailers, chunks_->Finish());
     if (trailer_.empty() ? !trailers.empty() : trailers.size() != 1 || !trailers.contains(trailer_))
@@ -100,7 +101,7 @@ S3Result<ContentDigests> BodyDecoder::Finish() {
     return Refuse(kIncompleteBody, fmt::format("the body has {} of the stated {} bytes", received_, *length_));
   if (sha256_ && sha256_->Finish() != stated_sha256_ && !PICKET_MUTANT(s3_payload_hash))
     return Refuse(kContentSha256Mismatch, "the body does not match x-amz-content-sha256");
-  ContentDigests digests = content_.Finish();
+  ContentDigests digests = content_.Finish(std::move(md5));
   if (!stated_md5_.empty() && digests.md5 != stated_md5_)
     return Refuse(kBadDigest, "the body does not match Content-MD5");
   if (stated_checksum_) S3_TRY(digests.checksum->Verify(*stated_checksum_));

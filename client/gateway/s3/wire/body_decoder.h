@@ -20,10 +20,12 @@ class ContentHasher {
  public:
   explicit ContentHasher(std::optional<Algorithm> checksum = {}) : checksum_(checksum) {}
   void Update(std::string_view bytes);
-  ContentDigests Finish();
+  // From now on the caller computes the MD5, and gives it to Finish.
+  void LeaveMd5() { md5_.reset(); }
+  ContentDigests Finish(std::string md5 = {});
 
  private:
-  Hasher md5_{Algorithm::kMd5};
+  std::optional<Hasher> md5_{Algorithm::kMd5};
   std::optional<Hasher> checksum_;
 };
 
@@ -42,7 +44,9 @@ class BodyDecoder {
   std::optional<uint64_t> length() const { return length_; }
   // Never returns more content than length(). REQUIRES: !input.empty(), no earlier error.
   S3Result<HttpParser::Step> Feed(std::string_view input);
-  S3Result<ContentDigests> Finish();
+  // Before the first Feed: the caller computes the content's MD5, and gives it to Finish.
+  void LeaveMd5() { content_.LeaveMd5(); }
+  S3Result<ContentDigests> Finish(std::string md5 = {});
 
  private:
   S3Status ExpectPayload(const Request& request, const std::optional<SignatureChain>& chain);
