@@ -125,6 +125,7 @@ class Encrypted(ThreadsTest):
 class LoadTest(ClusterTest):
     cluster_class = BusyCluster
     chunkservers = 1
+    settings = {**ThreadsTest.settings, "chunkserver_socket_dir": "none"}  # local readers cost the server too little
 
     def setUp(self):
         self.cluster.ok("put", "--replication=1", self.make_file("f", 32 * MIB), "/f")
@@ -145,14 +146,14 @@ class LoadTest(ClusterTest):
 
 
 class TwoThreads(LoadTest):
-    settings = {**ThreadsTest.settings, "chunkserver_io_threads": 2}
+    settings = {**LoadTest.settings, "chunkserver_io_threads": 2}
 
     def test_concurrent_readers_start_the_threads(self):
         self.check_that_only_concurrent_readers_start_threads()
 
 
 class OneThread(LoadTest):
-    settings = {**ThreadsTest.settings, "chunkserver_io_threads": 1}
+    settings = {**LoadTest.settings, "chunkserver_io_threads": 1}
 
     def test_plain_readers_do_not_start_it(self):
         for _ in range(5):
