@@ -312,12 +312,13 @@ void Names::NoteRenamed(const Caller& caller, const Question& from, const std::s
     cache_.Forget(*from.directory, name);
     cache_.Forget(*to.directory, new_name);
   }
-  if (moved && moved->is_directory() && from.directory != to.directory) cache_.RightsChanged(answer.revision());
   nodes_.DropName(*from.directory, name);
   nodes_.DropName(*to.directory, new_name);
   if (!moved || moved->failure) return;
   nodes_.AddName(*to.directory, new_name, *moved);
   cache_.NoteName(caller.user, *to.directory, new_name, *moved);
+  // Only now, because it hides the promise, without which NameLease::Carry would wait.
+  if (moved->is_directory() && from.directory != to.directory) cache_.RightsChanged(answer.revision());
   lost_names_.Renamed(moved);
 }
 

@@ -24,7 +24,7 @@ bool LostNames::Apply(const proto::NameRecall& recall, uint64_t revision, const 
   const NodeRef parent = nodes_.OfInode(recall.directory());
   if (parent) ++parent->entry_changes;
   const NodeRef node = nodes_.OfInode(recall.inode());
-  if (!node) return false;
+  if (!node || node->pruned) return false;
   const Node::Name recalled{.parent = parent ? parent->id : 0, .name = recall.name()};
   std::vector<Node::Name> names = node->names;
   std::erase_if(names, [&](const Node::Name& name) {
@@ -42,9 +42,9 @@ bool LostNames::Apply(const proto::NameRecall& recall, uint64_t revision, const 
   }
   if (recall.moved() && !PICKET_MUTANT(mount_follows_moves)) {
     Follow(node, names, pending);
-  } else {
-    Drop(node, names, pending);
+    return !recalled.name.empty();
   }
+  Drop(node, names, pending);
   return std::ranges::count(names, recalled) > 0;
 }
 
@@ -80,11 +80,13 @@ Task<> LostNames::RunMove(NodeRef directory) {
   using enum DirectoryMover::Outcome;
   Move& move = moves_.at(directory->id);
   const Mono begun = env_.Now();
-  const ScopedTimer late(env_, kInvalidateAfter, [this, directory] { InvalidateUnmoved(directory); });
+  std::optional<ScopedTimer> late;
   auto outcome = kBusy;
   for (size_t settled = 0; outcome == kBusy && env_.Now() < begun + kLongestMove;) {
     const uint64_t recalls = move.recalls;
+    if (!late) late.emplace(env_, kInvalidateAfter, [this, directory] { InvalidateUnmoved(directory); });
     outcome = co_await mover_.Move(directory);
+    if (outcome == kMoved) late.reset();
     // A lookup of the old name may have been answered before the recall, and move it back when its thread runs.
     if ((outcome == kMoved || outcome == kInLimbo) && settled < move.old_names.size()) {
       while (settled < move.old_names.size()) co_await AwaitLookupsIn(move.old_names[settled++].parent);
@@ -122,6 +124,7 @@ Task<> LostNames::AwaitLookupsIn(NodeId directory) {
 }
 
 void LostNames::InvalidateUnmoved(const NodeRef& directory) {
+  if (!moves_.contains(directory->id)) return;  // the timer was due when the move ended
   Move& move = moves_.at(directory->id);
   directory->moving = false;
   std::vector<Node::Name> names = directory->names;
@@ -203,7 +206,8 @@ Task<> LostNames::AwaitKernel(Pending pending, Mono end) {
   const Mono latest = env_.Now() + kLongestProgress;
   const auto advances = [&](size_t before) {
     const bool call_waits = !waiting_.empty() && *waiting_.begin() + kProgressPeriod <= env_.Now();
-    return *pending < before || (!moves_.empty() && !call_waits);
+    const auto is_awaited = [&](const auto& move) { return std::ranges::count(move.second.pending, pending) > 0; };
+    return *pending < before || (!call_waits && std::ranges::any_of(moves_, is_awaited));
   };
   for (size_t before = SIZE_MAX; *pending > 0 && (env_.Now() < end || (env_.Now() < latest && advances(before)));) {
     before = *pending;

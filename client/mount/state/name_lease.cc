@@ -74,6 +74,7 @@ void NameLease::Deliver(std::span<Entry* const> entries, const std::function<voi
     NodeRef node = entry->node != 0 ? nodes_.Get(entry->node).value_or(nullptr) : nullptr;
     if (!node || node->naming != entry->naming || !IsHeld(node->named_under) || now >= until_) continue;
     const bool brief = node->named_under->period != 0;
+    if (brief) brief_used_ = now;
     const Nanos time = brief || now < std::max(deaf_until_, uncached_until_)
                            ? 0ns
                            : std::max<Nanos>(std::min(end, node->name_valid_until) - now, 0ns);
@@ -123,11 +124,12 @@ Task<Status> NameLease::Admit(std::optional<Mono> by_path, NodeRef subject) {
 
 // Refusing the lookup would not do: the kernel would drop that name, and ask for it again in the same directory.
 Task<Status> NameLease::AdmitAct(const Caller& caller, NodeRef subject) {
-  PICKET_CO_TRY(co_await Admit(caller.by_path, std::move(subject)));
+  PICKET_CO_TRY(co_await Admit(caller.by_path, subject));
   if (!caller.by_path || PICKET_MUTANT(mount_refuses_misplaced)) co_return Status();
   const auto thread = misplaced_threads_.find(caller.pid);
   const bool has_looked_up = thread != misplaced_threads_.end() && *caller.by_path < thread->second;
-  if (!has_looked_up && *caller.by_path >= misplaced_until_) co_return Status();
+  const bool is_open = subject && subject->in_use();  // the kernel would not repeat a call by descriptor
+  if (!has_looked_up && (is_open || *caller.by_path >= misplaced_until_)) co_return Status();
   if (caller.pid != kHiddenProcess) misplaced_threads_.erase(caller.pid);
   co_return Misdirected();
 }
@@ -287,6 +289,7 @@ Task<> NameLease::Poll(uint64_t turn) {
         named && !named->is_directory() && named->kernel_until <= env_.Now() && !options_.cache_names;
     if (named && named->used_until > sent) unconfirmed_.push_back(std::move(named));
     const PromiseRef promise = promises_.Recall(recall.directory(), recall.name());
+    if (promise && promise->period != 0) NoteBriefRecall();
     if (!lost_.Apply(recall, response->revision(), has_expired ? std::make_shared<size_t>() : pending) && promise)
       expired = std::max(expired, promise->kernel_until);
   }
@@ -301,6 +304,13 @@ Task<> NameLease::Poll(uint64_t turn) {
   co_await lost_.AwaitKernel(pending, std::max(used_until_, heard + kKernelSlack));
   if (expired > env_.Now()) co_await env_.Sleep(expired - env_.Now());
   deaf_until_ = env_.Now() + std::min(env_.Now() - heard, kRoundTrip);
+}
+
+// Each of them would cost another client a round trip, so those that the mount no longer uses end with the next poll.
+void NameLease::NoteBriefRecall() {
+  if (++brief_recalls_ < kManyBriefRecalls || env_.Now() < brief_used_ + kBriefUnusedAfter) return;
+  brief_recalls_ = 0;
+  skipped_periods_ += 2;
 }
 
 void NameLease::ApplyNotices(const proto::NameLeaseResponse& response) {

@@ -71,6 +71,8 @@ class NameLease {
 
  private:
   static constexpr Nanos kPeriod = 500ms;  // of brief promises, and of polls
+  static constexpr uint64_t kManyBriefRecalls = 8;
+  static constexpr Nanos kBriefUnusedAfter = 20ms;
   static constexpr Nanos kShortestPoll = 100ms;
   static constexpr Nanos kRenewalMargin = 400ms;
   static constexpr Nanos kRoundTrip = 10ms;
@@ -82,7 +84,7 @@ class NameLease {
   static constexpr Nanos kLongestCatchUp = 1s;
   static constexpr Nanos kRestOfCall = 200ms;  // from a lookup to the open or change of the same system call
 
-  uint64_t Period() const { return 1 + static_cast<uint64_t>((env_.Now() - started_) / kPeriod); }
+  uint64_t Period() const { return 1 + skipped_periods_ + static_cast<uint64_t>((env_.Now() - started_) / kPeriod); }
   bool Wanted() const;
   void Restart();
   void Lose(uint64_t holder);
@@ -94,6 +96,7 @@ class NameLease {
   Task<> PresentDirectories();
   Task<> CatchUp();
   void EndCatchUp();
+  void NoteBriefRecall();
   void ApplyNotices(const proto::NameLeaseResponse& response);
   void Renew(const proto::NameLeaseResponse& response, Mono sent, bool wanted);
 
@@ -107,6 +110,9 @@ class NameLease {
   LostNames& lost_;
   std::vector<NodeRef> unconfirmed_;  // in use when the last response recalled their names
   const Mono started_ = env_.Now();
+  uint64_t skipped_periods_ = 0;
+  uint64_t brief_recalls_ = 0;  // since periods were last skipped
+  Mono brief_used_;
   uint64_t root_ = 0;
   uint64_t turn_ = 0;
   uint64_t sequence_ = 0;

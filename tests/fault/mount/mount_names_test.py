@@ -1,10 +1,12 @@
 """Cached names on a mount that has a PID namespace of its own, as in a container: its requests, getcwd and parents."""
 
+import functools
 import os
 import pathlib
 import re
 import shutil
 import signal
+import stat
 import subprocess
 import tempfile
 import time
@@ -14,6 +16,7 @@ from typing import Any
 
 from harness import PICKET, background, eventually
 from mount.mount_case import QUICK, Mount, MountTest, Program, as_user, main, metrics
+from public_bucket import PublicBucket
 
 FILES = 200
 GIT = ("git", "-c", "user.name=test", "-c", "user.email=test@picket.invalid", "-c", "gc.auto=0")
@@ -190,6 +193,27 @@ class Names(MountTest):
         (there / "gone").rmdir()
         self.await_path(shell, None)
         self.assertEqual(shell("os.listdir('.'), os.listdir('..'), os.stat('.').st_nlink"), [[], [], 0])
+
+
+class Prefixes(MountTest):
+    chunkservers = 1
+    settings = {**QUICK, "gateways": 1, "master_default_replication": 1}
+
+    def test_programs_work_in_a_prefix_that_has_lost_its_last_object(self) -> None:
+        bucket = PublicBucket(self.cluster, "prefixes")
+        mount = self.mount_point().mount("--root", bucket.path)
+        commands = ["chmod 750 ."]
+        if tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) >= (6, 18):
+            commands.append("git init -q && git status --short")
+        for number, command in enumerate(commands):
+            bucket.put(f"/{number}/deep/key", b"x")
+            shell = self.program(mount / f"{number}/deep")
+            self.assertEqual(shell("os.listdir('.')"), ["key"])
+            bucket.delete(f"/{number}/deep/key")
+            if "git" in command:
+                eventually(functools.partial(os.path.isdir, mount / f"{number}/deep"), "the path is found again")
+            self.assertEqual(shell(f"os.system({command!r})"), 0, command)
+        self.assertEqual(stat.S_IMODE((self.mount_point().mount() / "prefixes/0/deep").stat().st_mode), 0o750)
 
 
 if __name__ == "__main__":

@@ -156,10 +156,13 @@ TEST_F(NameHolders, HoldersShareThePromisesAndOneThatLosesSomeLearnsOfAllMoves) 
 
   Confirm(mount);
   const uint64_t other = NewDirectory("e");
-  EXPECT_EQ(After(kAtOnce, Begin(admin_, proto::RENAME, "from: '/out/e' to: '/out/moved'")), "ok");
+  const Pending renamed = Begin(admin_, proto::RENAME, "from: '/out/e' to: '/out/moved'");
+  EXPECT_EQ(After(kAtOnce, renamed), "waits");
   const proto::NameLeaseResponse moved = Poll(mount);
   ASSERT_EQ(moved.recalls_size(), 1);
   EXPECT_EQ(moved.recalls(0).inode(), other);
+  Confirm(mount);
+  EXPECT_EQ(After(kAtOnce, renamed), "ok");
 }
 
 class SecureNameHolders : public NameScene {
