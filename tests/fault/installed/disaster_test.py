@@ -202,6 +202,32 @@ class Local(ClusterTest):
         self.assertEqual(cluster.ok("cat", "/f").out, "data")
         await_healthy(cluster)
 
+    def test_the_remedy_for_the_lock_of_a_promoted_mirror_keeps_that_mirror_out(self) -> None:
+        cluster = self.cluster
+        for command in ("mkdir /a", "mirror /a /b", "mirror promote /b"):
+            cluster.ok(*command.split())
+        self.lose_master()
+        cluster.ok("dev", "restore")
+        checks = cluster.run("cluster", "status", "--json").json["checks"]
+        locks = next(check for check in checks if check["name"] == "locks")
+        self.assertEqual((locks["failures"], "repeat 'picket mirror promote'" in locks["remedy"]), (1, True))
+        cluster.ok("mirror", "promote", "/b")
+        cluster.ok("guard", "resume")
+        await_healthy(cluster)
+        self.assertIn("has been promoted", cluster.run("mirror", "/a", "/b").err)
+
+    def test_a_master_whose_log_is_removed_acknowledges_nothing_and_its_advice_loses_nothing(self) -> None:
+        cluster, backup = self.cluster, f"{self.cluster.home}/backup"
+        cluster.ok("put", "-", "/f", stdin=b"data")
+        for log in pathlib.Path(cluster.data_dir("master")).glob("meta/*.log"):
+            log.unlink()
+        self.one_line(cluster.run("mkdir", "/lost", code=None), "was removed", "picket admin backup")
+        self.assertIn("was removed", cluster.run("cluster", "status", code=EXIT_FAILURE).out)
+        cluster.ok("admin", "backup", backup)
+        self.lose_master()
+        cluster.ok("dev", "restore", "--from", backup, "--backup-only")
+        self.assertEqual((cluster.ok("ls", "-C", "/").out, cluster.ok("cat", "/f").out), ("/f\n", "data"))
+
     def test_a_backup_undoes_a_deletion_and_newer_files_are_found(self) -> None:
         cluster, backup = self.cluster, f"{self.cluster.home}/backup"
         cluster.ok("put", "-", "/old", stdin=b"old")

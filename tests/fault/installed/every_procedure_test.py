@@ -429,10 +429,11 @@ class Procedures(GroupsByHand):
     def fail_back(self, page: Section, second: Machine) -> None:
         demote, overwrite, *swap, restore, remove, resume = commands_in(page.text)
         self.follow_for_each_mirror(page, demote, self.here)
-        before = read_state(self.picket)
+        views = (["ls", "-R", "/data"], ["snapshot", "ls", "/data"])
+        before = [self.picket.ok(*view).out for view in views]
         refusal = self.follow_for_mirror(page, overwrite, self.here, "/data", EXIT_FAILURE).err
         self.assertIn("picket quota set --bytes", refusal)
-        self.assertEqual(differences(before, read_state(self.picket)), [])
+        self.assertEqual([self.picket.ok(*view).out for view in views], before)
         self.picket.ok(f"--master={second.address}", "rm", "-skipTrash", "/data/fits-only-here")
         rounds = self.follow_for_each_mirror(page, overwrite, self.here)
         for command in swap:

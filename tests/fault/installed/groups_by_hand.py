@@ -66,9 +66,10 @@ class GroupsByHand(ProcedureCase):
         etcd.fill("foreign")
         with self.section("failover.md", "etcd is at its quota") as page:
             page.environment = etcd.environment(etcd.machines)
-            self.assertEqual(etcd.etcdctl(etcd.machines, "del", "foreign").stdout, b"1\n")
+            self.assertEqual(etcd.etcdctl(etcd.machines, "del", "--prefix", "foreign").returncode, 0)
             revisions = re.findall(r"\d+", page.run(self.here, "etcdctl endpoint status").out)
-            page.run(self.here, "etcdctl compaction", words={"REVISION": max(revisions, key=int)})
+            done = page.run(self.here, "etcdctl compaction", words={"REVISION": max(revisions, key=int)}, code=None)
+            self.assertTrue(done.code == 0 or "has been compacted" in done.err, done)
             page.run(self.here, "etcdctl defrag")
             page.run(self.here, "etcdctl alarm disarm")
         self.await_masters(len(etcd.machines))

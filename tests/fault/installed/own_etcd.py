@@ -1,6 +1,5 @@
 """An operator's own etcd, set up as docs/operations/failover.md says, with a member on each of some machines."""
 
-import base64
 import json
 import os
 import re
@@ -14,7 +13,7 @@ from harness import MIB, eventually
 from runbook import sections, spawn
 
 UNIT = "etcd"
-QUOTA = 16 * MIB
+QUOTA = 8 * MIB
 
 
 class OwnEtcd:
@@ -71,10 +70,9 @@ class OwnEtcd:
         members = json.loads(self.etcdctl(others, "member", "list", "-w", "json").stdout)["members"]
         return next(f"{one['ID']:x}" for one in members if one["peerURLs"] == [self.peer_url(machine)])
 
-    def fill(self, key: str) -> None:
+    def fill(self, prefix: str) -> None:
         """Until etcd refuses all writes."""
-        for _ in range(8 * QUOTA // MIB):
-            if b"space exceeded" in self.etcdctl(self.machines, "put", key,
-                                                 stdin=base64.b64encode(bytes(MIB * 3 // 4))).stderr:
+        for number in range(4 * QUOTA // MIB):
+            if b"space exceeded" in self.etcdctl(self.machines, "put", f"{prefix}{number}", stdin=b"x" * MIB).stderr:
                 return
         raise AssertionError("etcd does not fill up")
