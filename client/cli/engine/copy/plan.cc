@@ -23,6 +23,8 @@ using Step = std::function<client::Result<>(const PlannedItem&)>;
 constexpr size_t kWindowItems = 2048;     // their directories are made together, before their files are queued
 constexpr size_t kMaxQueuedFiles = 8192;  // how far the walk runs ahead of the oldest file that is not reported
 constexpr uint64_t kBatchBytes = 4 << 20;
+// A put is forwarded only when it has arrived whole, so it takes several at once to fill the links.
+constexpr uint64_t kLargeFilesInBatch = 4;
 constexpr size_t kFilesPerHelper = 8;
 constexpr size_t kMaxHelpers = 15;  // threads, of one worker
 
@@ -192,9 +194,10 @@ class Copier {
       const bool small = steps_.copy_batch && !item.sparse && item.length <= progress_.Piece(steps_.small_file_bytes);
       if (!small) Queue(&batch);
       batch.bytes += item.length;
+      const uint64_t batch_bytes = progress_.Piece(std::max(kBatchBytes, kLargeFilesInBatch * item.length));
       batch.files.push_back({std::move(item)});
       const bool first = workers_.empty();
-      const bool full = batch.files.size() >= steps_.batch_files || batch.bytes >= progress_.Piece(kBatchBytes);
+      const bool full = batch.files.size() >= steps_.batch_files || batch.bytes >= batch_bytes;
       if (!small || first || full) Queue(&batch);
       // If the cluster cannot take a file, that is one message instead of one for each file of several batches.
       if (first && small) Report(0);
