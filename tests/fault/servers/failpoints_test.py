@@ -297,7 +297,7 @@ class EveryChunkserver(FailingClusterTest):
     """The client tries for 90 s."""
 
     def test_eio_everywhere_is_an_error_that_names_it(self):
-        local = self.make_file("content", MIB)
+        local = self.make_file("content", 5 * MIB)  # a stream
         self.cluster.fail("write */replicas/*.data eio", "write */puts/* eio")
         result = self.cluster.run("put", local, "/f")
         self.assertNotEqual(result.code, EXIT_OK)

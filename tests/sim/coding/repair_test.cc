@@ -260,10 +260,7 @@ TEST_F(FragmentsOnEveryServer, QuarantineKeepsWholeReplicasWhileAFragmentIsLost)
 
 TEST_F(FragmentsOnEveryServer, TheTombstonesOfWholeReplicasGoAndTheFenceStays) {
   Capture(proto::CREATE_REPLICA);
-  Create({.chunk_size = 4 * kMiB}, kFile);
-  Write(0, kBytes);
-  ASSERT_TRUE(Close());
-  const ChunkId chunk(Chunk(0, kFile).chunk());
+  const ChunkId chunk = PutFile(kBytes);
   const Captured create = TakeCaptured(proto::CREATE_REPLICA).at(0);
   SetPolicy(kRs32);
   ASSERT_TRUE(AwaitHealthy());
