@@ -185,6 +185,8 @@ def syncs(plan: Plan) -> Iterator[Figure]:
         disk = Disk(servers.directory, "disk")
         servers.start(disk)
         sources = [trees.make_tree(servers.directory / str(kib), 300 * plan.scale, kib * KIB) for kib in (100, 64)]
+        files = 100 * plan.scale
+        large = [trees.make_tree(servers.directory / str(kib), files, kib * KIB) for kib in (1100, 1000, 4095)]
 
         def count(source: pathlib.Path) -> int:
             disk.slow_down(sync_ms=10)
@@ -193,6 +195,9 @@ def syncs(plan: Plan) -> Iterator[Figure]:
         for _ in range(plan.rounds):
             larger, smaller = map(count, sources)
             yield _ratio("Syncs for files of 100 KiB / of 64 KiB", larger, smaller, "syncs", most=3)
+            larger, smaller, largest = map(count, large)
+            yield _ratio("Syncs for files of 1,100 KiB / of 1,000 KiB", larger, smaller, "syncs", most=3)
+            yield _ratio("Syncs for files of 4,095 KiB / the files", largest, files, "", most=2)
 
 
 def _start_minio(servers: Servers, disk: Disk) -> Client:

@@ -1,10 +1,11 @@
 """One run of a row: the TCP baseline, and then the `picket` command on every client at once."""
 
+import contextlib
 import dataclasses
 import os
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import host
@@ -17,7 +18,7 @@ from .scenes import MIB, TRUNK, Row
 SHARE_MIN = 0.1  # slower clients are stopped, and count as failed
 GRACE_SECONDS = 120
 BASELINE_FRACTION = 0.5  # of the row's bytes
-REPAIR_CHUNK_SIZE = "16M"  # so that each server makes many copies
+REPAIR_CHUNK_SIZE = "2M"  # so many copies that their last wave, which leaves links idle, is a small part
 REPAIR_POLL_SECONDS = 0.2
 
 
@@ -43,18 +44,28 @@ class Runner:
             return self._measure_repair(row)
         return self._measure_during_conversion(row) if row.converting_mib else self._measure(row)
 
-    def _measure_repair(self, row: Row) -> Run:
-        """The share is of the bytes that are copied, from the first copy until the last has ended."""
+    @contextlib.contextmanager
+    def _fast_links(self) -> Iterator[None]:
+        """For storing a row's files, which is not measured."""
         hosts = [name for name in self._topology.addresses if name != "m"]
         for name in hosts:
             self._topology.shape(name, TRUNK)
-        self._cluster.run("attr", "set", "--chunk-size", REPAIR_CHUNK_SIZE, "/")
-        self._prepare(dataclasses.replace(row, action="cat"))
+        yield
         for name in hosts:
             self._topology.shape(name, 1)
+
+    def _measure_repair(self, row: Row) -> Run:
+        """The share is of the bytes that are copied, from the first copy until the last has ended."""
+        self._cluster.run("attr", "set", "--chunk-size", REPAIR_CHUNK_SIZE, "/")
+        with self._fast_links():
+            self._prepare(dataclasses.replace(row, action="cat"))
+        for name, rate in row.links.items():
+            self._topology.shape(name, rate)
         os.sync()
         limit = row.limit * self._topology.link_bytes_per_s
         tcp = baseline.bytes_per_s(self._topology, row.routes, round(row.size(self._scale) * BASELINE_FRACTION))
+        # A copy that is under way for another reason would be taken for the repair.
+        self._await_repair(lambda status: not status["clones"], GRACE_SECONDS)
         self._cluster.kill("s0")
         before = self._await_repair(lambda status: bool(status["clones"]), GRACE_SECONDS)
         ticks, start = host.ticks(), time.monotonic()
@@ -101,7 +112,8 @@ class Runner:
     def _measure(self, row: Row, before_clients: Callable[[], None] = lambda: None) -> Run:
         size = row.size(self._scale)
         limit = row.limit * self._topology.link_bytes_per_s
-        self._prepare(row)
+        with self._fast_links():
+            self._prepare(row)
         for name, rate in row.links.items():
             self._topology.shape(name, rate)
         tcp = baseline.bytes_per_s(self._topology, row.routes, round(row.clients * size * BASELINE_FRACTION))

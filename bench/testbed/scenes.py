@@ -96,11 +96,11 @@ SCENES = [
     Scene("slow_server", 5, [
         Row("slow_server_read", "1 client reads; one server is slow", "cat", "/old", clients=1, mib=320,
             limit=1, target=0.70, routes=_downloads(1, 1, first=1), links={"s0": 0.05}),
-        Row("slow_server_write", "1 client writes; one server is slow", "put", "/new", clients=1, mib=320,
+        Row("slow_server_write", "1 client writes; one server is slow", "put", "/new", clients=1, mib=1280,
             limit=1, target=0.60, routes=_pipelines(1, 4, first=1), links={"s0": 0.05}),
     ]),
     Scene("fast_client", 9, [
-        Row("fast_client", "A client with 10 times a link reads", "get", "/old", clients=1, mib=384,
+        Row("fast_client", "A client with 10 times a link reads", "get", "/old", clients=1, mib=1536,
             limit=9, target=0.60, routes=_downloads(1, 9), links={"c0": 10}),
     ]),
     Scene("conversion", 10, [
@@ -109,10 +109,11 @@ SCENES = [
         Row("conversion_read", "10 clients read during a conversion", "cat", "/read-{}", clients=10, mib=128,
             limit=TRUNK, target=0.80, routes=_downloads(10, 10), converting_mib=512),
     ]),
-    # The flags only shorten the wait until the server is given up.
+    # The flags only shorten the wait until the server is given up. Thinner links make it long with little data.
     Scene("repair", 8, master_flags=("--suspect-after=7s", "--dead-after=10s", "--repair-grace=0s"), rows=[
-        Row("repair", "One of 8 servers is lost and repaired", "repair", "/{}", clients=8, mib=512,
-            limit=7, target=0.75, routes=[(f"s{1 + i}", f"s{1 + (i + 1) % 7}") for i in range(7)]),
+        Row("repair", "One of 8 servers is lost and repaired", "repair", "/{}", clients=8, mib=256,
+            limit=7 / 4, target=0.75, routes=[(f"s{1 + i}", f"s{1 + (i + 1) % 7}") for i in range(7)],
+            links={f"s{i}": 0.25 for i in range(8)}),
     ]),
 ]
 
