@@ -130,7 +130,7 @@ void LostNames::InvalidateUnmoved(const NodeRef& directory) {
   std::vector<Node::Name> names = directory->names;
   for (const Node::Name& name : move.old_names) {
     const auto parent = nodes_.Get(name.parent);
-    if (parent && !nodes_.Child(**parent, name.name)) names.push_back(name);
+    if (!parent || !nodes_.Child(**parent, name.name)) names.push_back(name);
   }
   Drop(directory, names, move.pending.empty() ? std::make_shared<size_t>() : move.pending.back());
   EndPending(move);

@@ -125,8 +125,10 @@ TEST_F(MountMovedNames, ARecallIsConfirmedAtOnceOrWhenTheKernelsNamesHaveExpired
 }
 
 TEST_F(MountMovedNames, TheWaitsForTwoRecallsDoNotAddUp) {
+  ASSERT_TRUE(Do(fs_->WriteFile("/m/a/g", Buffer::Copy("x"), {})));
   const NodeId directory = Cache("a/b/c");
   Cache("a/b/c/f");
+  Cache("a/g");
   b_->invalidations_wait = true;
   const auto first = Spawn(fs_->Mkdir("/m/a/new", false, 0777));
   world_.RunFor(20ms);
@@ -383,6 +385,7 @@ TEST_F(MountMovedNames, AfterStoppedClocksNothingIsDoneByTheOldName) {
         : call == "chmod"   ? Try(b_, b_.mount().SetAttributes(thread_, file, {.atime_now = true, .mtime_now = true}))
                             : Try(b_, b_.mount().Unlink(thread_, directory, "f"));
     EXPECT_EQ(outcome, "ESTALE") << call;
+    EXPECT_EQ(Try(b_, b_.mount().GetAttributes(thread_, directory)), "ESTALE") << call;
     EXPECT_EQ(Try(b_, b_.mount().Mkdir(thread_, directory, "late", {.mode = 0777})), "ESTALE") << call;
     EXPECT_EQ(InodeAt("a/b/c/f"), StoredInode("a/b/c/f")) << call;
     EXPECT_EQ(Do(fs_->Stat(fmt::format("/m/moved{}/b/c/f", moves_))).value().length(), 3U) << call;
@@ -404,6 +407,8 @@ TEST_F(MountMovedNames, ARecallThatWasNeverConfirmedCountsAsALostName) {
   b_->in_use = {directory};
   LoseRequests(proto::NAME_LEASE, "", SIZE_MAX);
   Move("a");
+  EXPECT_EQ(Try(b_, b_.mount().Unlink(thread_, directory, "f")), "ESTALE");
+  world_.RunFor(1s);
   EXPECT_EQ(Try(b_, b_.mount().Unlink(thread_, directory, "f")), "ESTALE");
 }
 
