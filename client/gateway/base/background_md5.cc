@@ -34,6 +34,7 @@ void HashBatch(std::vector<Md5Work>& batch) {
     return;
   }
   std::vector<Md5Work*> active;
+  active.reserve(batch.size());
   for (Md5Work& work : batch) active.push_back(&work);
   // Lanes that are mostly empty are a waste too.
   const size_t fewest = std::max(Md5::kMinLanes, batch.size() - 2);

@@ -108,7 +108,7 @@ void Md5::Update(std::string_view bytes) {
     const size_t filled = size_ % kBlockBytes;
     size_t taken = bytes.size() - bytes.size() % kBlockBytes;
     if (filled == 0 && taken > 0) {
-      HashBlocks(state_.data(), bytes.data(), taken / kBlockBytes);
+      HashBlocks(state_.data(), &bytes.front(), taken / kBlockBytes);
     } else {
       taken = bytes.copy(partial_.data() + filled, kBlockBytes - filled);
       if (filled + taken == kBlockBytes) HashBlocks(state_.data(), partial_.data(), 1);
