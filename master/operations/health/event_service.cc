@@ -20,14 +20,14 @@ void FencingEventService::Register(RpcServer* server, const proto::GroupStatusRe
                  ? fmt::format("{} became active again; its previous term ended because {}", self, takeover.cause())
                  : fmt::format("fail-over to {} from {}, because {}", self, takeover.from(), takeover.cause());
   }
-  const uint32_t epoch = store_.epoch().number;
   // The first master of a cluster or of a group replaces nobody.
-  const bool first = epoch == 1 || (!group.group().empty() && takeover.from().empty());
-  log_.Add({.kind = first ? FencingEvent::Kind::kGrant : FencingEvent::Kind::kTakeover,
-            .subject = FencingEvent::Subject::kEpoch,
-            .token = first ? epoch : takeover.epoch(),
-            .mark = first ? 0 : epoch,
-            .detail = std::move(detail)});
+  if (store_.epoch().number > 1 && (group.group().empty() || !takeover.from().empty())) {
+    log_.Add({.kind = FencingEvent::Kind::kTakeover,
+              .subject = FencingEvent::Subject::kEpoch,
+              .token = takeover.epoch(),
+              .mark = store_.epoch().number,
+              .detail = std::move(detail)});
+  }
   server->Handle<proto::EVENTS>([this](auto request, Mono) { return Serve(std::move(request)); });
 }
 

@@ -91,12 +91,11 @@ TEST_F(FencingEvents, OrdinaryWorkIsNoTakeover) {
   ASSERT_TRUE(Do(appender->Append(Buffer::Copy("record"), true)));
   ASSERT_TRUE(Do(appender->Close()));
   EXPECT_TRUE(OfKind(Recorded::TAKEOVER, *fs_).empty());
-  EXPECT_EQ(OfKind(Recorded::GRANT, *fs_).at(0).subject(), Recorded::EPOCH);
 }
 
 TEST_F(FencingEvents, AGuardsRefusalsOfOneUserAreOneEventForAWhile) {
   ASSERT_TRUE(Do(fs_->Mkdir("/out", true, 0777)));
-  ClosedFile(0);
+  ASSERT_TRUE(Do(fs_->WriteFile("/f", Buffer(), {})));
   proto::GuardRequest guard;
   guard.set_action(proto::GuardRequest::SET);
   guard.set_path("/out");
