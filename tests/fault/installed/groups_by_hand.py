@@ -128,8 +128,8 @@ class GroupsByHand(ProcedureCase):
             self.join_by_hand(machine, self.here)
         self.await_masters(len(machines))
         self.picket.ok("admin", "failover")
-        self.free_full_etcd(etcd)
         self.take_back_separate_member(etcd)
+        self.free_full_etcd(etcd)  # a member that joined after this would replay the writes, and fill up again
         self.replace_empty_etcd(etcd)
 
         for machine in machines:
