@@ -96,7 +96,7 @@ class SecondSite(ClusterTest):
         second.run("touch", "/data/too-late", code=EXIT_FENCED)
         first.ok("snapshot", "restore", f"{kept}/video")
         first.ok("snapshot", "rm", "/data", kept.rpartition("/")[2])
-        self.follow(resume)
+        self.follow(resume.strip().splitlines()[-1])  # every_procedure_test.py follows the lines before it
         self.assertEqual(files(second), work | {"late": b"late", "video": unmirrored["video"]})
         eventually(lambda: mirrors_behind(first) + mirrors_behind(second) == 0, "no mirror is behind")
         first.ok("mirror", "forget", "/data")
