@@ -123,7 +123,12 @@ Task<> Rereads::Read(Env* env, FileSystem* fs, const File* file, bool must) {
 }
 
 Task<> Rereads::Verify(Env* env, FileSystem* fs) {
-  for (const File& file : files_) co_await Read(env, fs, &file, !in_.harm->MayLose(3, true));
+  for (const File& file : files_) {
+    if (file.path.empty()) continue;
+    // A writer that has failed leaves its chunk open, and servers that have restarted since do not serve that.
+    std::ignore = co_await fs->RecoverLease(file.path, /*wait=*/true);
+    co_await Read(env, fs, &file, !in_.harm->MayLose(3, true));
+  }
 }
 
 }  // namespace
