@@ -36,9 +36,12 @@ spec:
           env:
             - name: PASSWORD
               valueFrom: {secretKeyRef: {name: postgres, key: password}}
+          resources:
+            requests: {cpu: 500m, memory: 256Mi}
           readinessProbe:
             exec: {command: [pg_isready]}
             periodSeconds: 5
+            timeoutSeconds: 5
           lifecycle:
             preStop:
               exec: {command: [pg_ctl, stop, -D, /volume/data, -m, fast]}

@@ -77,6 +77,17 @@ securityContext:
 securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 {{- end }}
 
+{{/* Holds a pod of the driver until the keeper has filled its Secret, because the sidecars would give up and back off:
+     root, the Secret's volume, a file of it. */}}
+{{- define "picket.awaitSecret" -}}
+initContainers:
+  - name: await-secret
+    {{- include "picket.image" (first .) | nindent 4 }}
+    {{- include "picket.containerSecurity" . | nindent 4 }}
+    command: [tini, --, sh, -c, "until test -e /secret/{{ index . 2 }}; do sleep 1; done"]
+    volumeMounts: [{name: {{ index . 1 }}, mountPath: /secret, readOnly: true}]
+{{- end }}
+
 {{/* A service account with its rights: root, component, rules in the namespace, rules in the cluster. */}}
 {{- define "picket.account" -}}
 {{- $release := (first .).Release }}

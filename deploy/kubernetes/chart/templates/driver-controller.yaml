@@ -47,6 +47,9 @@ spec:
       {{- include "picket.pod" (append $this $driver.controller) | nindent 6 }}
       {{- include "picket.podSecurity" . | nindent 6 }}
       {{- include "picket.apart" (append $this .Values.cluster.onePerNode) | nindent 6 }}
+      {{- if .Values.cluster.enabled }}
+      {{- include "picket.awaitSecret" (list . "credentials" "identity.pem") | nindent 6 }}
+      {{- end }}
       containers:
         - name: driver
           {{- include "picket.image" . | nindent 10 }}

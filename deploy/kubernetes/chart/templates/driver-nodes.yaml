@@ -36,6 +36,9 @@ spec:
       terminationGracePeriodSeconds: 100 # for the mounts to store their writes
       {{- else }}
       serviceAccountName: {{ $.Release.Name }}-csi-node
+      {{- if $.Values.cluster.enabled }}
+      {{- include "picket.awaitSecret" (list $ "invitation" "invitation") | nindent 6 }}
+      {{- end }}
       {{- end }}
       containers:
         - name: driver

@@ -111,13 +111,7 @@ spec:
             {{- end }}
           ports: [{name: http, containerPort: {{ $port }}}]
           resources: {{ toJson $values.resources }}
-          # The setup runs a server for a moment, which must get no requests. No restart mends an unhealthy server.
-          startupProbe:
-            exec: {command: [test, -e, /tmp/picket-health]}
-            periodSeconds: 3
-            timeoutSeconds: 10
-            failureThreshold: 1000000
-          readinessProbe:
+          readinessProbe: # no liveness probe, because a restart mends nothing that /healthz reports
             httpGet: {path: /healthz, port: http}
             periodSeconds: 3
             timeoutSeconds: 5
