@@ -135,4 +135,7 @@ int Main(int argc, char** argv) {
 }  // namespace
 }  // namespace picket::csi
 
-int main(int argc, char** argv) { return picket::csi::Main(argc, argv); }
+int main(int argc, char** argv) try { return picket::csi::Main(argc, argv); } catch (const std::exception& error) {
+  std::fprintf(stderr, "picket-csi: %s\n", error.what());
+  return EXIT_FAILURE;
+}

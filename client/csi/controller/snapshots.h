@@ -8,7 +8,7 @@ namespace picket::csi::snapshots {
 
 Outcome<> Create(client::Client& picket, const v1::CreateSnapshotRequest& request,
                  v1::CreateSnapshotResponse& response);
-// I1251. FAILED_PRECONDITION for a snapshot that the driver has not taken.
+// FAILED_PRECONDITION for a snapshot that the driver has not taken.
 Outcome<> Delete(client::Client& picket, const v1::DeleteSnapshotRequest& request);
 // Those that the driver has taken, or any one by its ID.
 Outcome<> List(client::Client& picket, const v1::ListSnapshotsRequest& request, v1::ListSnapshotsResponse& response);

@@ -8,7 +8,7 @@ namespace picket::csi::volumes {
 
 // Completes a clone that was interrupted.
 Outcome<> Create(client::Client& picket, const v1::CreateVolumeRequest& request, v1::CreateVolumeResponse& response);
-// I1251. FAILED_PRECONDITION for a volume that this driver has not created, or that is in use.
+// FAILED_PRECONDITION for a volume that this driver has not created, or that is in use.
 Outcome<> Delete(client::Client& picket, const v1::DeleteVolumeRequest& request);
 // Never shrinks it.
 Outcome<> Expand(client::Client& picket, const v1::ControllerExpandVolumeRequest& request,

@@ -1,5 +1,5 @@
 // Kubernetes cannot know whether the pods of a silent node still write, so it leaves them there. This loop ends their
-// grants first (I1254), and deletes the pod last, so that it finds the pod again after an interruption. It never taints
+// grants first, and deletes the pod last, so that it finds the pod again after an interruption. It never taints
 // the node, which would also release the volumes of drivers that cannot fence.
 #include <algorithm>
 #include <chrono>

@@ -135,11 +135,12 @@ Outcome<std::shared_ptr<MounterService::Process>> MounterService::Start(const mo
     return Refuse(grpc::RESOURCE_EXHAUSTED, fmt::format("this node has {} mounts, which is the limit", kMaxMounts));
   }
   PICKET_CSI_TRY(DetachMounts(directory));  // a dead one would be taken for the new one
-  auto process = running_[directory] = std::make_shared<Process>();
+  auto process = std::make_shared<Process>();
   std::vector<std::string> words{
       program_,         "--foreground", "-o", fmt::format("{}", fmt::join(request.options(), ",")),
       request.source(), directory};
   std::thread(&MounterService::Supervise, this, directory, std::move(words), process).detach();
+  running_[directory] = process;  // only now, because starting a thread can fail
   changed_.wait(lock, [&process] { return process->pid != 0 || process->status; });
   return process;
 }

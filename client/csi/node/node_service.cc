@@ -130,7 +130,7 @@ Outcome<> NodeService::Publish(const Context& call, const v1::NodePublishVolumeR
   return targets::Bind(*staged, *target, read_only);
 }
 
-// I1253. A running container would keep the old mount, and one that restarts would not learn of lost writes.
+// A running container would keep the old mount, and one that restarts would not learn of lost writes.
 Outcome<> NodeService::CheckPublished(const MountInfo& target, const Staging::Order& order, bool read_only) {
   if (target.volume != order.volume || target.read_only != read_only) {
     return Refuse(grpc::ALREADY_EXISTS, target.path + " holds another mount");

@@ -28,7 +28,7 @@ class Staging {
         login_(std::move(login)),
         probe_(probe) {}
 
-  // I1252. Returns a mount of that grant which the master has just confirmed. It replaces a dead one, and then ends
+  // Returns a mount of that grant which the master has just confirmed. It replaces a dead one, and then ends
   // those of other grants.
   Outcome<MountInfo> Ensure(const grpc::ServerContext& call, const Order& order);
   // Returns when the volume's mounts there have stored their writes. It removes only their empty directories.

@@ -30,9 +30,13 @@ def cpu_seconds(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def proportional_memory(pid: int) -> int:
-    """A page that N processes share counts as an Nth for each."""
-    return int(pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text().partition("\nPss:")[2].split()[0]) * KIB
+def memory_of(pids: list[int]) -> int:
+    """An upper bound: their anonymous pages, and once the whole of each file that any of them maps."""
+    anonymous, files = 0, set()
+    for process in (pathlib.Path(f"/proc/{pid}") for pid in pids):
+        anonymous += int((process / "smaps_rollup").read_text().partition("\nAnonymous:")[2].split()[0]) * KIB
+        files |= {(file.st_ino, file.st_size) for file in map(os.stat, (process / "map_files").iterdir())}
+    return anonymous + sum(size for _, size in files)
 
 
 class Loops(DriverTest):
@@ -235,7 +239,7 @@ class Loops(DriverTest):
         before = sum(map(cpu_seconds, pids))
         time.sleep(IDLE_SECONDS)
         share = (sum(map(cpu_seconds, pids)) - before) / IDLE_SECONDS
-        memory = sum(map(proportional_memory, pids))
+        memory = memory_of(pids)
         print(f"{memory / MIB:.0f} MiB and {share:.2%} of a core ... ", end="", flush=True)
         self.assertLess(memory, 300 * MIB)
         self.assertLess(share, 0.05)
