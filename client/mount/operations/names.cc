@@ -100,7 +100,7 @@ std::optional<Entry> Names::LookupAtOnce(NodeId parent_id, const std::string& na
 
 void Names::NoteReplaced(Node& parent, const std::string& name, const NodeRef& node) {
   if (nodes_.Child(parent, name) != node) return;
-  nodes_.DropName(parent, name);
+  nodes_.DropLostName(parent, name);
   cache_.Forget(parent, name);
 }
 
@@ -108,7 +108,7 @@ Task<Result<Entry>> Names::Found(Caller caller, NodeRef parent, std::string name
   auto& [status, as_of] = answer;
   if (!status) {
     if (status.error().code == Code::kNotFound) {
-      nodes_.DropName(*parent, name);
+      nodes_.DropLostName(*parent, name);
       const NodeRef pruned = nodes_.PrunedChild(*parent, name);
       if (pruned && pruned->pruned->in_use) co_return nodes_.Revisit(*pruned);
     }
@@ -315,6 +315,7 @@ void Names::NoteRenamed(const Caller& caller, const Question& from, const std::s
   nodes_.DropName(*from.directory, name);
   nodes_.DropName(*to.directory, new_name);
   if (!moved || moved->failure) return;
+  moved->name_changed_here = env_.Now();
   nodes_.AddName(*to.directory, new_name, *moved);
   cache_.NoteName(caller.user, *to.directory, new_name, *moved);
   // Only now, because it hides the promise, without which NameLease::Carry would wait.
@@ -324,6 +325,7 @@ void Names::NoteRenamed(const Caller& caller, const Question& from, const std::s
 
 Task<> Names::Removed(NodeRef node, bool asked_to_keep, uint64_t kept_inode, Client client) {
   if (node) {
+    node->name_changed_here = env_.Now();
     nodes_.Expire(*node);
     const uint32_t links = node->name_count();
     if (links > 1) node->status.set_link_count(links - 1);

@@ -277,6 +277,19 @@ Task<size_t> LostNames::CheckSome(UserRef user, std::span<const Claim> claims, p
   co_return claims.size();
 }
 
+Task<> LostNames::DoubtOwnChanges(std::vector<NodeRef> used, Mono since) {
+  Mono last = since;
+  for (const NodeRef& node : used) last = std::max(last, node->name_changed_here);
+  if (last == since || PICKET_MUTANT(mount_doubts_own_changes)) co_return;
+  // Waiting for the queued calls, instead of refusing them for a while, lets the kernel's second attempt succeed.
+  if (last + kQueuedCallsFor > env_.Now()) co_await env_.Sleep(last + kQueuedCallsFor - env_.Now());
+  const auto is_changed = [since](const Node& node) { return node.name_changed_here > since; };
+  for (const NodeRef& node : used) {
+    if (nodes_.FindAtOrAbove(*node, is_changed) == nullptr) continue;
+    node->misdirected_until = std::max(node->misdirected_until, env_.Now());
+  }
+}
+
 bool LostNames::RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono now) {
   std::set<NodeId> tops;
   bool symlink = false;  // which may have led anywhere

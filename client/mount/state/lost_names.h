@@ -55,6 +55,9 @@ class LostNames {
   // The kernel may have found `used` after `lost` had lost their names. Retires those of them that it may have found by
   // such a name, except open files (I1087). Returns whether the nodes of any call are in doubt.
   bool RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono now);
+  // The kernel uses a name until this mount's own rename or removal of it has returned, while another client may
+  // already have reused it. Fails the waiting calls on those of `used` that such a change since that time concerns.
+  Task<> DoubtOwnChanges(std::vector<NodeRef> used, Mono since);
 
   // Marks a request of this mount that may remove a name, until its answer is applied. Check waits for it.
   class OwnRemoval {

@@ -176,6 +176,11 @@ Task<> NameLease::CheckUsedNames() {
   std::vector<NodeRef> lost = std::exchange(unconfirmed_, {});
   if (PICKET_MUTANT(mount_doubts_unconfirmed)) lost.clear();
   for (NodeRef& node : co_await lost_.Check(used, {})) lost.push_back(std::move(node));
+  // A listing of a directory that was open already does not wait for the check, and may have corrected a name.
+  for (const NodeRef& node : used) {
+    if (node->lost_name_used_until > answered_ && !PICKET_MUTANT(mount_doubts_corrected)) lost.push_back(node);
+  }
+  co_await lost_.DoubtOwnChanges(used, answered_);
   if (!lost.empty() && lost_.RetireMisdirected(used, lost, env_.Now())) misdirected_until_ = env_.Now();
   has_lost_directory_ = has_lost_directory_ || std::ranges::any_of(lost, &Node::is_directory);
   if (env_.Now() >= paused_until_) catching_up_until_ = env_.Now() + kLongestCatchUp;

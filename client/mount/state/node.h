@@ -164,6 +164,8 @@ struct Node {
   Mono kernel_until;                 // the kernel may use it without a lookup
   Mono used_until;                   // a call may begin that has passed it as a cached name
   Mono misdirected_until;            // calls that have begun earlier fail; the maximum: the node is retired
+  Mono lost_name_used_until;         // `used_until` when an answer last showed that a name was no longer its own
+  Mono name_changed_here;            // when this mount last renamed or removed it
   uint32_t invalidations_below = 0;  // of a moved directory, that have not returned
   uint32_t own_invalidations = 0;    // the same for the name of a directory below it
   bool moving = false;               // the kernel is about to learn the directory's new place

@@ -227,14 +227,14 @@ void NodeTable::AddName(Node& parent, const std::string& name, Node& node) {
   Node::Name added{parent.id, name};
   if (!removed_names_.empty()) removed_names_.erase({parent.id, name});
   if (!node.names.empty() && node.names.back() == added) return;
-  DropName(parent, name);
+  DropLostName(parent, name);
   if (!parent.children) parent.children = std::make_unique<std::unordered_map<std::string, NodeId>>();
   (*parent.children)[name] = node.id;
   // Further names than it has links were renamed or removed by other clients.
   while (!node.names.empty() && node.names.size() >= node.name_count()) {
     const Node::Name oldest = std::move(node.names.front());
     node.names.erase(node.names.begin());
-    if (const NodeRef other = Find(oldest.parent)) DropName(*other, oldest.name);
+    if (const NodeRef other = Find(oldest.parent)) DropLostName(*other, oldest.name);
   }
   node.names.push_back(std::move(added));
   node.lost_name.reset();
@@ -250,6 +250,11 @@ void NodeTable::DropName(Node& parent, const std::string& name) {
     ++node->naming;
   }
   if (parent.children && parent.children->erase(name) > 0 && parent.children->empty()) parent.children.reset();
+}
+
+void NodeTable::DropLostName(Node& parent, const std::string& name) {
+  if (const NodeRef node = Child(parent, name)) node->lost_name_used_until = node->used_until;
+  DropName(parent, name);
 }
 
 void NodeTable::Retire(Node& node) {

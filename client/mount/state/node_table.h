@@ -74,6 +74,8 @@ class NodeTable {
 
   void AddName(Node& parent, const std::string& name, Node& node);
   void DropName(Node& parent, const std::string& name);
+  // The same for a name that another client has changed, if no recall has said so.
+  void DropLostName(Node& parent, const std::string& name);
   // The implicit directory has gone. Its node will stand for the next directory of that name.
   void NotePruned(const NodeRef& parent, const std::string& name, Node& node);
   // Later lookups of its inode get a new node.

@@ -412,6 +412,39 @@ TEST_F(MountMovedNames, ARecallThatWasNeverConfirmedCountsAsALostName) {
   EXPECT_EQ(Try(b_, b_.mount().Unlink(thread_, directory, "f")), "ESTALE");
 }
 
+TEST_F(MountMovedNames, ANameThatAListingCorrectsDuringTheCheckCountsAsLost) {
+  StopClocks("a/b/c/f");
+  const mount::HandleId root = Must(b_, b_.mount().OpenDirectory(thread_, kRootNode));
+  const auto all = [](const std::string&) { return true; };
+  Must(b_, b_.mount().ReadDirectory(thread_, root, 0, true, all));
+  Replace("a");
+  const NodeId directory = Walk("a/b/c");
+  b_->in_use = {directory};
+  LoseRequests(proto::STAT_MANY, "");
+  const auto unlink = Begin(b_, b_.mount().Unlink(thread_, directory, "f"));
+  world_.RunFor(300ms);
+  Must(b_, b_.mount().ReadDirectory(thread_, root, 0, true, all));
+  EXPECT_EQ(Outcome(Await(unlink)), "ESTALE");
+}
+
+TEST_F(MountMovedNames, ANameThatItsOwnLateRenameHasFreedDirectsNothing) {
+  StopClocks("a/b/c/f");
+  const NodeId directory = Walk("a/b/c");
+  const NodeId file = Walk("a/b/c/f");
+  AlterAnswers<proto::RenameResponse>(proto::RENAME, [](auto&, Message& answer) { answer.PutOff(); });
+  const auto rename = Begin(b_, b_.mount().Rename(thread_, directory, "f", directory, "g", false));
+  world_.RunFor(50ms);
+  MakeTree("new");
+  ASSERT_EQ(Walk("a/b/c/f"), file);
+  NothingIsLostAnyMore();
+  ASSERT_EQ(Outcome(Await(rename)), "ok");
+  const auto touch = [&] {
+    return Try(b_, b_.mount().SetAttributes(thread_, file, {.atime_now = true, .mtime_now = true}));
+  };
+  EXPECT_EQ(touch(), "ESTALE");
+  EXPECT_EQ(touch(), "ok");
+}
+
 TEST_F(MountMovedNames, ALostHolderFailsNoCallIfItsNamesHold) {
   StopClocks("a/b/c/f");
   const File file = Open(b_, "a/b/c/f", kBoth);
