@@ -5,6 +5,8 @@ its chunkserver through the local socket, as it does by default. CPU time is tha
 """
 
 import dataclasses
+import functools
+import mmap
 import os
 import pathlib
 import re
@@ -58,6 +60,16 @@ ROWS = (
 LAST_OF_PLACE = {row.place: row for row in ROWS}
 
 
+@functools.cache
+def _content(parts: int) -> bytes:
+    return os.urandom(PART_BYTES) * parts
+
+
+def _touch_free_memory(size: int) -> None:
+    """A virtual machine's host takes it back within seconds. The first touch can then cost more than a store's work."""
+    mmap.mmap(-1, size, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE).close()
+
+
 class S3Runs:
     def __init__(self, client: Client, servers: Sequence[int], divisor: int) -> None:
         self.client, self.servers, self.divisor = client, servers, divisor
@@ -90,7 +102,7 @@ class S3Runs:
             return s3_load.completion(client, target, part[:SMALLEST_PART_BYTES], count)
         if verb == "multipart":
             return lambda: s3_load.completion(client, target, part, count)()
-        content = part * count
+        content = _content(count)
         return lambda: client.request("PUT", target, content)
 
     def _cpu_seconds(self) -> float:
@@ -99,6 +111,8 @@ class S3Runs:
     def run(self, row: Row, place: str) -> Run:
         count = row.count // self.divisor
         work = self._prepare(row, f"{OBJECTS}/{place}", count)
+        if row.name in ("s3_put_1g", "s3_multipart_1g"):
+            _touch_free_memory(3 * count * PART_BYTES // 2)
         used, begun = self._cpu_seconds(), time.monotonic()
         work()
         run: Run = {"seconds": time.monotonic() - begun, "cpu_s": self._cpu_seconds() - used}
