@@ -74,9 +74,25 @@ void Granter::ReplaceSlowMember(Ask* ask) {
   ask->wanted = spare.exclude.size();
 }
 
+void Granter::CarryOnMove(const std::shared_ptr<Work>& work) {
+  std::erase_if(moves_, [](const auto& entry) { return entry.second.expired(); });
+  Ask& ask = work->ask;
+  if (ask.mutation == nullptr && ask.wanted > 0) {
+    moves_[ask.writer.chunk] = work;
+    return;
+  }
+  const auto move = moves_.find(ask.writer.chunk);
+  // A writer that has lost a member is not kept waiting for a copy.
+  if (move == moves_.end() || ask.for_snapshot || !ask.failed.empty() || PICKET_MUTANT(grant_carries_move)) return;
+  const std::shared_ptr<const Work> superseded = move->second.lock();
+  ask.wanted = superseded->ask.wanted;
+  ask.prepared = superseded->ask.prepared;
+}
+
 Task<Result<proto::WriteGrant>> Granter::Grant(Ask ask) {
   if (ask.slow) ReplaceSlowMember(&ask);
   const auto work = std::make_shared<Work>(Work{std::move(ask), {}});
+  CarryOnMove(work);
   const std::string chunk = ToString(work->ask.writer.chunk);
   PICKET_LOG(env_, kInfo, "chunk {}: a grant for {}, failed: {} ({})", chunk, ToString(work->ask.writer.holder),
              work->ask.failed.empty() ? "none" : Names(work->ask.failed), work->ask.reason);

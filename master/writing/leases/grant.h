@@ -19,6 +19,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -99,6 +100,9 @@ class Granter {
                                 const record::Chunk& record) const;
   // Counts the slow member as failed, unless the chunk would then have fewer replicas.
   void ReplaceSlowMember(Ask* ask);
+  // The master's move of an open chunk fences a busy writer, whose own grant then supersedes it. So that grant takes
+  // over the move's wishes, or the chunk would never be moved.
+  void CarryOnMove(const std::shared_ptr<Work>& work);
   // Who is asked: the members; of a sealed chunk the replicas that count or are between two sets.
   std::vector<record::Member> Participants(ChunkId chunk, const record::Chunk& record) const;
   // Who must not be given a joiner: who is left out, and of a sealed chunk whoever has a good replica or has not
@@ -137,6 +141,7 @@ class Granter {
   Promises promises_;
   Reconciler reconciler_;
   ReopenRepair reopen_repair_;
+  std::map<ChunkId, std::weak_ptr<const Work>> moves_;  // the master's grants that add replicas, while they run
 };
 
 }  // namespace picket

@@ -176,7 +176,7 @@ TEST_F(FencingEvents, PagesHaveEveryEventOnce) {
     request.set_after(page.after());
     more = page.more();
   }
-  EXPECT_GT(seen, kFiles);
+  EXPECT_EQ(seen, kFiles);
   EXPECT_GT(pages, 1);
 }
 

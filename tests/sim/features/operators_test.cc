@@ -106,6 +106,21 @@ TEST_F(Operators, AServerThatLeavesAnOpenChunk) {
   ExpectFile(1500);
 }
 
+TEST_F(Operators, AServerLeavesTheChunkOfAWriterThatNeverPauses) {
+  constexpr size_t kRecord = 100;
+  size_t size = kMaxFramePayload + kRecord;
+  Create({.replication = 3, .chunk_size = 8 << 20});
+  WriteAndFlush(0, size);
+  const size_t victim = SetOf(Chunk()).others.at(0);
+  world_.mutable_config().latency_min = world_.mutable_config().latency_max = 10ms;
+  ASSERT_TRUE(Ask(Admin::DECOMMISSION, Id(victim)));
+  for (const Nanos end = world_.now() + 40s; world_.now() < end; size += kRecord) WriteAndFlush(size, kRecord);
+  EXPECT_FALSE(Counted(Chunk(), victim));
+  EXPECT_EQ(SetOf(Chunk()).others.size(), 2U);
+  ASSERT_TRUE(Close());
+  ExpectFile(size);
+}
+
 // It has not reported since it was started, and may have what nobody else has.
 TEST_F(Operators, AServerThatIsAwayMayBeNeeded) {
   const size_t holder = Put("/f", 1)[0];
