@@ -49,6 +49,7 @@ PARTS = {"suite-clients": "console hdfs mount python s3", "suite-servers": "grou
 
 NEEDS_ROOT = "" if os.geteuid() == 0 else "needs root"
 NEEDS_CONDA = "" if shutil.which("micromamba") else "needs micromamba"
+NEEDS_IMAGES = "" if os.environ.get("PICKET_IMAGES") else "needs PICKET_IMAGES; see tests/kubelets/run --help"
 
 
 def build(preset: str) -> str:
@@ -158,6 +159,9 @@ def long_campaigns() -> list[Step]:
         Step("python-versions", "tests/packages/python-versions build/dist", CODE, tests, exclusive="build/dist",
              obstacle=NEEDS_CONDA),
         Step("image-source", "tests/packages/image --only local", CODE, tools, obstacle=NEEDS_ROOT),
+        Step("kubelets", 'tests/packages/image --build build/dist --only local --save "$PICKET_IMAGES/picket.tar" && '
+             'tests/kubelets/run "$PICKET_IMAGES"', CODE, ("programs",),
+             obstacle=NEEDS_ROOT or NEEDS_CONDA or NEEDS_IMAGES),
         Step("plain-cmake", 'cmake -B build/plain && cmake --build build/plain -j "$(nproc)" && '
              "ctest --test-dir build/plain -j 6 --output-on-failure", CODE, tools),
         Step("debian-12", "tests/packages/fresh-debian --suite bookworm --quick", CODE, tools, obstacle=NEEDS_ROOT),

@@ -1,0 +1,101 @@
+"""Scenes of the chart: what an operator does to a running cluster."""
+
+import dataclasses
+import io
+import re
+import subprocess
+import tarfile
+
+from kubelets import Kubernetes, eventually
+from release import NAME, NAMESPACE, Release
+from workloads import Bucket, Database
+
+IMAGE = "docker.io/library/picket"
+SERVERS = ("master", "chunkserver", "gateway")
+
+
+@dataclasses.dataclass
+class Site:
+    kubernetes: Kubernetes
+    release: Release
+    bucket: Bucket
+    database: Database
+
+
+def install(site: Site) -> None:
+    notes = site.release.install()
+    assert len(site.release.json("admin", "masters")["masters"]) == 3
+    assert {server["rack"] for server in site.release.json("admin", "report")["servers"]} == set(site.kubernetes.nodes)
+    [command] = re.findall(r"^ +(kubectl .*) > recovery-key.tar$", notes, re.M)
+    key = subprocess.run(command, shell=True, env=site.kubernetes.api.environment, capture_output=True, timeout=60)
+    assert tarfile.open(fileobj=io.BytesIO(key.stdout)).getnames() == ["cluster.secret", "security/authority.pem"]
+    site.bucket.create()
+    site.database.create()
+
+
+def drain(site: Site) -> None:
+    """Each node in turn, as soon as the last one is uncordoned."""
+    with site.bucket.writing(), site.database.writing():
+        for name in site.kubernetes.nodes:
+            site.release.kubectl("drain", name, "--ignore-daemonsets", "--delete-emptydir-data")
+            site.release.kubectl("uncordon", name)
+        site.release.settle()
+
+
+def upgrade(site: Site) -> None:
+    """Replaces every server's pod, and the driver's, but no mount."""
+    replaced = (*SERVERS, "csi-controller", "csi-node")
+    before, database = site.release.uids(*replaced), site.database.pod()["metadata"]["uid"]
+    for node in site.kubernetes.nodes.values():
+        node.run("ctr", "-n", "k8s.io", "images", "tag", "--force", f"{IMAGE}:test", f"{IMAGE}:next")
+    with site.bucket.writing(), site.database.writing():
+        site.release.upgrade("image.tag=next", "masters.settings.trash_retention=2d")
+    assert not before & site.release.uids(*replaced)
+    assert site.database.pod()["metadata"]["uid"] == database and site.database.refusals == 0
+
+
+def scaling(site: Site) -> None:
+    release = site.release
+
+    def counts() -> tuple[int, int, int]:
+        return (len(release.json("admin", "masters")["masters"]), len(release.json("admin", "report")["servers"]),
+                len(release.json("gateway", "ls")["gateways"]))
+
+    with site.bucket.writing(), site.database.writing():
+        release.upgrade("cluster.onePerNode=false")
+        release.upgrade("masters.replicas=5", "chunkservers.replicas=5", "gateways.replicas=3")
+        assert counts() == (5, 5, 3), counts()
+        eventually(lambda: all(server["replica_count"] for server in release.json("admin", "report")["servers"]),
+                   "the new chunkservers have data", pause=3)
+        release.upgrade("masters.replicas=3", "chunkservers.replicas=3", "gateways.replicas=2")
+        eventually(lambda: counts() == (3, 3, 2), "the cluster has forgotten the stopped servers", pause=5)
+    assert "master-3" not in release.kubectl("get", "persistentvolumeclaims")
+    assert site.database.refusals == 0
+
+
+def lost_disks(site: Site) -> None:
+    """The founder and a chunkserver get empty volumes."""
+    release = site.release
+    cluster = release.json("admin", "masters")["cluster_id"]
+    with site.bucket.writing(), site.database.writing():
+        for pod in (f"{NAME}-master-0", f"{NAME}-chunkserver-0"):
+            release.kubectl("delete", f"persistentvolumeclaim/data-{pod}", f"pod/{pod}")
+        release.settle()
+    masters = release.json("admin", "masters")
+    assert masters["cluster_id"] == cluster and len(masters["masters"]) == 3
+    assert cluster in release.kubectl("exec", f"{NAME}-master-0", "--", "cat", "var/lib/picket/master/picket.toml")
+
+
+def reinstall(site: Site) -> None:
+    release = site.release
+    cluster = release.json("admin", "masters")["cluster_id"]
+    site.kubernetes.kubectl("scale", "statefulset/postgres", "--replicas=0")
+    eventually(lambda: not site.kubernetes.kubectl("get", "volumeattachments", "-o", "name"), "no volume is attached")
+    release.helm("uninstall", NAME)
+    eventually(lambda: not site.kubernetes.pods(NAMESPACE), "the release's pods have stopped")
+    assert "authority.pem" in release.kubectl("get", f"secret/{NAME}-recovery-key", "-o", "jsonpath={.data}")
+    release.install()
+    assert release.json("admin", "masters")["cluster_id"] == cluster
+    site.kubernetes.kubectl("scale", "statefulset/postgres", "--replicas=1")
+    site.bucket.check()
+    site.database.check()
