@@ -230,6 +230,10 @@ Task<std::vector<NodeRef>> LostNames::Check(std::vector<NodeRef> nodes, proto::N
     for (size_t count = 0; count < kNamesPerRequest && next < nodes.size(); ++next) {
       const NodeRef& node = nodes[next];
       if (node->names.empty() && !nodes_.HasPath(*node)) Lose(node, {}, holder.id() != 0);
+      // No name below a retired directory can be checked, so the master is asked where the directory is.
+      if (holder.id() != 0 && node->is_directory() && !node->names.empty() && !nodes_.Get(node->names.back().parent)) {
+        Lose(node, std::vector(node->names), /*follows=*/true);
+      }
       for (const Node::Name& name : node->names) {
         const auto parent = nodes_.Get(name.parent);
         if (!parent || node->in_snapshot()) continue;
