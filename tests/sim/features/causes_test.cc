@@ -93,6 +93,15 @@ TEST_F(Causes, AWriterEndedByItsHardLimit) {
   ExpectCause(WriteOn(), "hard_limit");
 }
 
+TEST_F(Causes, AReaderOfAFileThatWasTruncated) {
+  ClosedFile(1000);
+  const auto reader = Do(fs_->Open("/f")).value();
+  ASSERT_TRUE(Do(fs_->Truncate("/f", 500, {})));
+  const auto bytes = Do(reader->ReadAt(450, 100));
+  ASSERT_EQ(CodeOf(bytes), Code::kNotFound);
+  EXPECT_TRUE(bytes.error().message.contains("truncated while it was open")) << bytes.error().message;
+}
+
 TEST_F(Causes, AWriterEndedByATruncation) {
   OpenFile(1000);
   LoseRequests(proto::RENEW, "", 100'000);
