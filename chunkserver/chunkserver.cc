@@ -185,6 +185,7 @@ struct Chunkserver::Parts {
   cs::SealService seals;
   cs::PutService puts;
   cs::DescriptorIssuer descriptors;
+  Endpoint local_socket;  // the name under which it listens there
   cs::ReadService reads;
   cs::OrderGate gate;
   cs::Retirer retirer;
@@ -371,7 +372,8 @@ Task<Status> Chunkserver::Start() {
   PICKET_CO_TRY(p.server.Start(options_.listen));
 
   if (advertise.port == 0) advertise.port = p.server.port();
-  if (const Status local = p.server.StartLocal({advertise.host, advertise.port, p.self.server}); !local) {
+  p.local_socket = {advertise.host, advertise.port, p.self.server};
+  if (const Status local = p.server.StartLocal(p.local_socket); !local) {
     env_.Log(local.error().code == Code::kNotFound ? LogLevel::kInfo : LogLevel::kWarning,
              "clients on this machine will use TCP: " + local.error().message + "; see the setting socket_dir");
   }
@@ -423,6 +425,8 @@ Task<> Chunkserver::Measure(MetricsPage* page) {
   if (parts_) parts_->credentials.Measure(page);
   if (parts_) parts_->coding_counters.Measure(page);
   if (parts_) parts_->descriptors.Measure(page);
+  const bool local = parts_ && parts_->server.serves_locally() && env_.net().HasLocalSocket(parts_->local_socket);
+  page->Gauge("picket_local_socket", "1 if clients can find its local socket.", local ? 1 : 0);
   if (parts_) co_await parts_->metrics.Measure(page);
 }
 

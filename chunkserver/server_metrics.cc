@@ -17,7 +17,6 @@ Task<> ServerMetrics::Measure(MetricsPage* page) {
   page->Gauge("picket_registered", "1 while it is registered with a master.",
               heartbeat_ != nullptr && heartbeat_->registered() ? 1 : 0);
   page->Gauge("picket_healthy", "1 when /healthz says so.", Health() ? 1 : 0);
-  page->Gauge("picket_local_socket", "1 if it listens on a local socket.", server_.serves_locally() ? 1 : 0);
   MeasureRpc(server_.stats(), page);
   MeasureRequestMemory(server_.MemoryBytes(), page);
   MeasureUsers(store_.Usage(), page);
