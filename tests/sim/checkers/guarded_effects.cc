@@ -22,6 +22,7 @@ bool IsAmong(T value, std::initializer_list<T> values) {
 // Fields are left out by name, so that a new one is guarded.
 record::Inode WithoutExemptFields(record::Inode inode) {
   inode.clear_replication();
+  inode.clear_noted_quota();  // a copy of the quota, which an operator sets without the lock
   inode.clear_coding();
   inode.clear_charged();
   inode.clear_implicit();

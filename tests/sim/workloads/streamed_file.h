@@ -18,6 +18,7 @@ inline Task<Result<proto::FileStatus>> WriteStreamed(FileSystem* fs, std::string
   const auto writer = co_await fs->Create(std::move(path), options);
   if (!writer) co_return Fail(writer.error());
   PICKET_CO_TRY(co_await (*writer)->Write(std::move(bytes)));
+  PICKET_CO_TRY(co_await (*writer)->Flush());
   co_return co_await (*writer)->Close();
 }
 
