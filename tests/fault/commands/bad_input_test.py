@@ -230,7 +230,7 @@ class DamagedReplicas(ClusterTest):
         return glob.glob(f"{self.cluster.directory}/data/chunkserver-*/**/*{chunk_id}*{suffix}", recursive=True)
 
     def test_truncated_replica(self):
-        local = self.make_file("content", MIB)
+        local = self.make_file("content", 4 * MIB + 1)
         self.cluster.ok("put", local, "/file")
         self.cluster.ok("put", "--replication=1", local, "/single")
         for path in ("/file", "/single"):
@@ -252,7 +252,7 @@ class DamagedReplicas(ClusterTest):
         eventually(lambda: counted() == 1, "the truncated replica does not count")
 
     def test_flipped_bit(self):
-        local = self.make_file("content", MIB)
+        local = self.make_file("content", 4 * MIB + 1)
         self.cluster.ok("put", local, "/file")
         with open(self.replica_files(self.cluster.chunks("/file")[0]["id"])[0], "r+b") as file:
             file.seek(500 * KIB)

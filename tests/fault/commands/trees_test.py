@@ -261,7 +261,7 @@ class Trees(ClusterTest):
         self.assertEqual((self.stored(), read_tree(self.source)), ({"f": b"x"}, {"f": b"x"}))
 
     def test_one_progress_bar_covers_the_tree(self) -> None:
-        write_tree(self.source, small_files(30) | {"last": bytes(2 * MIB)})
+        write_tree(self.source, small_files(30) | {"last": bytes(5 * MIB)})
         terminal, device = pty.openpty()
         self.addCleanup(os.close, terminal)
         process = subprocess.Popen([PICKET, "put", self.source, self.remote], stdin=subprocess.DEVNULL, stderr=device,
@@ -272,7 +272,7 @@ class Trees(ClusterTest):
             while b"left" not in shown.partition(b"30/31 files")[2]:
                 self.assertTrue(select.select([terminal], [], [], 60)[0], shown)
                 shown += os.read(terminal, 4096)
-        self.assertRegex(shown.decode(), r"30/31 files .* / 2.0 MB .*B/s .* left")
+        self.assertRegex(shown.decode(), r"30/31 files .* / 5.0 MB .*B/s .* left")
 
 
 if __name__ == "__main__":

@@ -163,7 +163,7 @@ class JavaTools(JavaTest):
         self.assertEqual(self.bob.listCachePools(), [])
         self.assertEqual(self.ann.listCorruptFileBlocks("/"), [])
         lost = f"{self.top}/lost"
-        self.cluster.ok("put", "--replication=1", "--chunk-size=4M", "-", lost, stdin=DATA)
+        self.cluster.ok("put", "--replication=1", "--chunk-size=8M", "-", lost, stdin=b"x" * (5 << 20))
         files = pathlib.Path(self.cluster.directory, "data").rglob(f"*{self.cluster.chunks(lost)[0]['id']}*")
         with max(files, key=lambda file: file.stat().st_size).open("r+b") as replica:
             replica.write(b"damage")

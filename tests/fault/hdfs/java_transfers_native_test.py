@@ -88,14 +88,15 @@ class Stopping(InputTest):
         writer.hflush()
         # Without this upload, the gateway would exit if the JVM stalled between two blocks.
         line = "PUT " + target("CREATE", f"{self.dir}/upload", datanode="true")
-        upload = self.connect(gateway.http, request(line, f"Content-Length: {len(data)}", body=data[:-1]))
+        streamed = DATA[:5 * MIB]
+        upload = self.connect(gateway.http, request(line, f"Content-Length: {len(streamed)}", body=streamed[:-1]))
         eventually(lambda: f"{self.dir}/upload" in self.cluster.ok("lease", "ls").out, "the upload has begun")
         self.stop(gateway)
         writer.write(data[1:])
         writer.close()
         before_last_block = time.monotonic()
         self.assertTrue(reader.readAllBytes() == data[1:])
-        upload.send(data[-1:])
+        upload.send(streamed[-1:])
         self.assertEqual(gateway.process.wait(TIMEOUT_S), 0)
         self.assertGreater(time.monotonic() - before_last_block, NEXT_BLOCK_WAIT_S)
         self.assertTrue(self.read(f"{self.dir}/new") == data)

@@ -349,7 +349,8 @@ class Procedures(GroupsByHand):
             eventually(lambda: page.run(self.here, "picket admin adopt", code=None).code == EXIT_OK, "it adopts", 10)
             systemctl(self.here, ["restart", "picket-master"])
             eventually(lambda: self.all_servers_report(page), "the chunkservers have found the master again")
-        for command in ("picket admin adopt --dry-run", "picket admin adopt", "picket admin discard"):
+        for command in ("picket admin adopt --dry-run", "picket admin adopt", "picket admin safemode wait",
+                        "picket admin discard"):
             page.run(self.here, command)
         self.await_healthy_files(page, self.here)
         self.assertRegex(page.run(self.here, "picket admin report").out, r"\A.*serving\n")

@@ -4,9 +4,11 @@ import getpass
 import hashlib
 import io
 import json
+import os
 import pathlib
 import random
 import subprocess
+import time
 
 from harness import MIB, PICKET, background, eventually
 from hdfs import conda_env
@@ -29,6 +31,8 @@ class ClientCases(S3Case):
         (self.work / "photos/a").mkdir(parents=True)
         for name, size in (("a/large", MULTIPART_BYTES), ("a-empty", 0), (ODD_NAME, 100)):
             (self.work / "photos" / name).write_bytes(random.randbytes(size))
+            # S3 gives times in whole seconds, so a file that is uploaded within its own second looks newer ever after.
+            os.utime(self.work / "photos" / name, (time.time() - 10,) * 2)
         self.execute("bash", "-ec", recipe(heading) + "picket get -r /data/photos native\n"
                      "diff -r photos copy\ndiff -r photos native", **variables)
 

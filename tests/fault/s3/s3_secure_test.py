@@ -194,7 +194,7 @@ class Secure(api_cases.ApiCases, client_cases.ClientCases, fencing_cases.Fencing
         self.assertNotIn(key_id, self.bob.ok("s3", "key", "ls").out)
         self.bob.run("s3", "key", "rm", key_id, code=EXIT_PERMISSION)
         url = self.connect(key).generate_presigned_url("put_object", {"Bucket": self.bucket, "Key": "audited"})
-        self.assertEqual(self.fetch(url, "PUT", b"x" * (2 << 20))[0], 200)
+        self.assertEqual(self.fetch(url, "PUT", b"x" * (5 << 20))[0], 200)
         self.owner.ok("s3", "key", "rm", key_id)
         self.owner.run("s3", "key", "rm", key_id, code=EXIT_NOT_FOUND)
         eventually(lambda: b"InvalidAccessKeyId" in self.fetch(url, "PUT", b"x")[1], "the gateway refuses the key")
