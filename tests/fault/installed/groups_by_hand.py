@@ -73,6 +73,9 @@ class GroupsByHand(ProcedureCase):
             page.run(self.here, "etcdctl defrag")
             page.run(self.here, "etcdctl alarm disarm")
         self.await_masters(len(etcd.machines))
+        # The master learns of the free space at its next look at etcd.
+        eventually(lambda: self.picket.run("touch", "/spare/after-the-quota").code == 0, "changes resume")
+        self.picket.ok("rm", "/spare/after-the-quota")
         self.assert_all_is_kept()
 
     def take_back_separate_member(self, etcd: OwnEtcd) -> None:
