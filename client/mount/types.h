@@ -207,6 +207,7 @@ class KernelCache {
   // Has a thread walk a path from the mount's root, which should lead to that st_ino. The kernel moves a directory that
   // it knows to where a lookup finds it. It may wait for calls in the directories. `done` runs on the executor.
   // REQUIRES: the visit before it is done.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): overrides keep them
   virtual void Visit(std::string /*path*/, uint64_t /*inode*/, std::function<void(Visited)> done) {
     done(Visited::kRefused);
   }

@@ -98,7 +98,9 @@ NodeRef NodeTable::Enter(const NodeRef& parent, const std::string& name, proto::
   const Node::Key key = KeyOf(*parent, name, status);
   const auto known = by_key_.find(key);
   NodeRef node = known == by_key_.end() ? nullptr : Find(known->second);
-  if (!node && key.second == 0 && status.type() == proto::DIRECTORY && (node = PrunedChild(*parent, name))) {
+  const bool may_revive = !node && key.second == 0 && status.type() == proto::DIRECTORY;
+  if (may_revive) node = PrunedChild(*parent, name);
+  if (may_revive && node) {
     Retire(*node);
     node->pruned.reset();
     node->key = key;

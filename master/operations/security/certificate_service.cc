@@ -138,11 +138,10 @@ Status CertificateService::RecordInvitation(const proto::Invitation& invitation,
   size_t expired = 0;
   for (const auto& [key, row] : *rows) {
     if (key == *own_key) continue;
-    if (terms.reusable() && row.reusable() && row.name() == invitation.name()) {
-      batch->Remove(key);
-    } else if (row.expires_ns() > env_.WallNanos()) {
+    const bool replaced = terms.reusable() && row.reusable() && row.name() == invitation.name();
+    if (!replaced && row.expires_ns() > env_.WallNanos()) {
       ++open;
-    } else if (store_.age_clock().Read().HasPassed(row.expires_ns()) && ++expired <= kRemovedAtOnce) {
+    } else if (replaced || (store_.age_clock().Read().HasPassed(row.expires_ns()) && ++expired <= kRemovedAtOnce)) {
       batch->Remove(key);
     }
   }
