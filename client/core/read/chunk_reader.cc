@@ -76,8 +76,8 @@ std::optional<Error> TooManyCorruptFragments(const ChunkPlace& place, const std:
   return std::move(error).WithNextStep(ChunkReader::kNextStepIfCorrupt);
 }
 
-Error Truncated(InodeId file, const std::string& state) {
-  return Error(Code::kNotFound, "file " + ToString(file) + " " + state + ": it was truncated while it was open")
+Error Truncated(Code code, InodeId file, const std::string& state) {
+  return Error(code, "file " + ToString(file) + " " + state + ": it was truncated while it was open")
       .WithNextStep("open it again");
 }
 
@@ -156,7 +156,7 @@ Task<Result<ChunkPlace>> ChunkReader::Find(std::shared_ptr<ChunkReader> self, Fi
   if (found) co_return std::move(*found);
   const auto& status = answer->status();
   const bool inside = answer->chunks_size() > 0 || status.length() > index * status.chunk_size();
-  if (!inside) co_return Fail(Truncated(file.inode, "has no chunk " + std::to_string(index)));
+  if (!inside) co_return Fail(Truncated(Code::kNotFound, file.inode, "has no chunk " + std::to_string(index)));
   // A hole, which may be written at any time: not remembered.
   co_return ChunkPlace{.index = index};
 }
@@ -256,8 +256,9 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
     const auto is_short = [](const Refusal& r) { return r.error.code == Code::kShort; };
     const bool beyond_end = race->place.sealed && offset + size > race->place.extent;
     if (beyond_end && round > 2 && std::ranges::any_of(race->refusals, is_short)) {
-      const std::string end = std::to_string(race->place.extent);
-      co_return Fail(Truncated(file.inode, "ends at byte " + end + " of its chunk " + std::to_string(index)));
+      const std::string end = std::to_string(race->place.extent) + " of its chunk " + std::to_string(index);
+      // Released programs expect this code.
+      co_return Fail(Truncated(Code::kUnavailable, file.inode, "ends at byte " + end));
     }
     if (env.Now() + delay >= *give_up || (all_corrupt && round > 2)) co_return Fail(self->Nobody(*race));
     co_await env.Sleep(delay);

@@ -98,7 +98,7 @@ TEST_F(Causes, AReaderOfAFileThatWasTruncated) {
   const auto reader = Do(fs_->Open("/f")).value();
   ASSERT_TRUE(Do(fs_->Truncate("/f", 500, {})));
   const auto bytes = Do(reader->ReadAt(450, 100));
-  ASSERT_EQ(CodeOf(bytes), Code::kNotFound);
+  ASSERT_EQ(CodeOf(bytes), Code::kUnavailable);
   EXPECT_TRUE(bytes.error().message.contains("truncated while it was open")) << bytes.error().message;
 }
 
