@@ -45,8 +45,7 @@ NOT_FOLLOWED = {
     "files.md": {"A copy fails": NO_STEPS, "Snapshots": NO_STEPS},
     "failover.md": {"Check the group": NO_STEPS, "Add a master": NO_STEPS, "The etcd that Picket manages": NO_STEPS,
                     "Versions": NO_STEPS, "The active master cannot be reached": NO_STEPS,
-                    "All members are lost": NO_STEPS,
-                    "Most masters have new addresses": "AllMasters in machine_changes_test.py"},
+                    "All members are lost": NO_STEPS},
 }
 
 
@@ -265,6 +264,40 @@ class Procedures(GroupsByHand):
             self.move_away(machine, "master")
         self.join_masters(others, self.site.invite("master", "--count=2"))
         self.resume_locks()
+        self.assert_all_is_kept()
+
+    def test_31_most_masters_have_new_addresses(self) -> None:
+        masters = self.site.masters
+        with self.section("failover.md", "Most masters have new addresses") as page:
+            listed = page.run(self.here, "picket admin masters", "--json").json["masters"]
+            address = next(one for one in listed if one["role"] == "active")["address"].partition(":")[0]
+            best, *others = sorted(masters, key=lambda machine: machine.address != address)
+            for machine in (*others, best):
+                page.run(machine, "sudo systemctl stop")
+                machine.power_off()  # the old loopback addresses would still work
+                machine.address = self.new_machine().address
+                machine.options[1] = f"--address={machine.address}"
+            page.words["10.0.0.21"] = best.address
+            for command in commands_in(page.blocks()[1].join(("```sh\n", "```"))):
+                invitation = page.run(best, command).raw
+            for machine in others:
+                page.run(machine, "sudo mv /var/lib")
+                page.run(machine, "sudo mv /etc")
+            for machine in {*self.site.chunkservers, self.site.gateway} - {best}:
+                page.run(machine, "sudo picket cluster change-address --master")
+            for machine in others:
+                page.run(machine, "sudo picket cluster join", " ".join(self.site.options("master")), stdin=invitation)
+                shutil.rmtree(machine.root / "var/lib/picket/master.old")
+        self.site.point_client_at(best)
+        # The gateway's certificate names its old address (docs/install.md).
+        systemctl(self.site.gateway, ["stop", "picket-gateway"])
+        self.move_away(self.site.gateway, "gateway")
+        self.site.gateway.run("join", stdin=self.site.invite("gateway"))
+        self.site.await_passing("standbys", "etcd", "failover", "chunkservers", "gateways")
+        self.resume_locks()
+        state, new_host = read_state(self.picket), f" gateway-{self.site.gateway.address}', 'Principal'"
+        self.assertEqual([line for line in differences(self.expected, state) if new_host not in line], [])
+        type(self).expected = state
         self.assert_all_is_kept()
 
     def lose_masters(self) -> None:
