@@ -164,6 +164,17 @@ class Cluster:
     def report(self):
         return self.ok("admin", "report", "--json").json
 
+    def await_heartbeats(self):
+        """Until a response to a heartbeat has told every chunkserver the master's present revision."""
+        begun = time.monotonic()
+
+        def answered():
+            asked = time.monotonic()
+            return asked - max(server["last_heartbeat_ms_ago"] for server in self.report()["servers"]) / 1000 > begun
+
+        eventually(answered, "every chunkserver sends a heartbeat")
+        time.sleep(0.1)  # for the responses
+
     def chunks(self, path):
         return self.ok("chunk", "show", path, "--json").json["chunks"]
 

@@ -69,6 +69,7 @@ class MasterStorage(ClusterTest):
         self.cluster.ok("admin", "backup", backup, "--force")
         self.write("/later")
         late = self.lock()
+        self.cluster.await_heartbeats()
 
         self.cluster.kill("master")
         shutil.rmtree(self.directory)

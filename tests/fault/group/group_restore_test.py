@@ -7,7 +7,6 @@ import os
 import pathlib
 import shutil
 import subprocess
-import time
 import unittest.mock
 
 from group.group_case import GroupTest, require_etcd
@@ -25,19 +24,12 @@ class Restore(GroupTest):
         self.cluster.ok("put", "-", "/kept", stdin=b"kept")
         self.cluster.ok("admin", "backup", f"{self.cluster.directory}-backup")
         self.cluster.ok("put", "-", "/lost", stdin=b"lost")
-        written = time.monotonic()
-        # The response to a heartbeat tells the chunkserver of the revision that the backup lacks.
-        eventually(lambda: self.heartbeat_age() + 0.3 < time.monotonic() - written, "a later heartbeat is answered")
+        self.cluster.await_heartbeats()
         self.cluster.await_standbys()
         self.etcd = self.cluster.processes()["etcd-1"]["address"]
         self.old, self.new = self.cluster.with_role("master").values()
         self.cluster.kill(self.new["name"])
         shutil.rmtree(self.new["data"])
-
-    def heartbeat_age(self) -> float:
-        asked = time.monotonic()
-        servers = self.cluster.report()["servers"]
-        return time.monotonic() - asked + max(float(server["last_heartbeat_ms_ago"]) for server in servers) / 1000
 
     def tool(self, *args: str, refused: bool = False) -> str:
         done = subprocess.run([MASTER_PROGRAM, *args], capture_output=True, text=True, timeout=120)
