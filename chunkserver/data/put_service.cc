@@ -40,6 +40,25 @@ struct GroupWatch : std::enable_shared_from_this<GroupWatch> {
   std::optional<ScopedTimer> timer;
 };
 
+// The client keeps sending files to a slow member until the master hears of it, so it is reported before the put ends.
+// How long that takes to show depends on the put's size and on the other members.
+class PaceWatch {
+ public:
+  PaceWatch(Env& env, std::function<void()> look) : env_(env), look_(std::move(look)) { LookAfter(WritePace::kFarBehind); }
+
+ private:
+  void LookAfter(Nanos delay) {
+    timer_.emplace(env_, delay, [this] {
+      look_();
+      LookAfter(WritePace::kFarBehind / 2);
+    });
+  }
+
+  Env& env_;
+  const std::function<void()> look_;
+  std::optional<ScopedTimer> timer_;
+};
+
 }  // namespace
 
 Task<Result<RpcReply>> PutService::Put(RpcRequest rpc) {
@@ -73,19 +92,18 @@ Task<Result<RpcReply>> PutService::Put(RpcRequest rpc) {
     (*done)[i] = {i == 0 ? self_.server : ServerId(others[i - 1].server()), Mono::max()};
     puts[i] = Timed(std::move(puts[i]), &(*done)[i].ended);
   }
-  // The client keeps sending files to a slow member until the master hears of it, so it is reported before it ends.
-  std::optional<ScopedTimer> far_behind;
+  std::optional<PaceWatch> watch;
   if (others.size() > 1 && bytes.size() > kBlockSize) {
-    far_behind.emplace(env_, WritePace::kFarBehind, [this, done, begun, sync = request.chunks(0).sync()] {
+    watch.emplace(env_, [&, done] {
       std::vector<WritePace::Done> so_far = *done;
       for (WritePace::Done& member : so_far) member.ended = std::min(member.ended, env_.Now());
-      pace_.PutTook(so_far, sync, begun);
+      pace_.PutTook(so_far, request.chunks(0).sync(), begun, bytes.size());
     });
   }
   auto answers = co_await WhenAll(&env_, std::move(puts));
   const auto agreed = Agreed(request, &answers);
   if (!agreed) co_return Fail(agreed.error());
-  if (done) pace_.PutTook(*done, request.chunks(0).sync(), begun);
+  if (done) pace_.PutTook(*done, request.chunks(0).sync(), begun, bytes.size());
   co_return RpcReply(one ? agreed->sealed(0).SerializeAsString() : agreed->SerializeAsString(), Payload());
 }
 

@@ -23,12 +23,12 @@ void WritePace::Found(ServerId server) {
   if (slow_.insert(server).second && found_) found_();
 }
 
-void WritePace::PutTook(std::span<const Done> members, bool sync, Mono begun) {
+void WritePace::PutTook(std::span<const Done> members, bool sync, Mono begun, uint64_t bytes) {
   // The others' times include this server's link, so they are compared with each other.
   const Done first = std::ranges::min(members.subspan(1), {}, &Done::ended);
   const Nanos quickest = first.ended - begun;
-  // If even that one took so long, the times are those of queues on full links.
-  if (quickest >= 1s) {
+  // If even that one took a second for each MiB, the times are those of queues on full links.
+  if (quickest >= 1s * std::max<int64_t>(static_cast<int64_t>(bytes >> 20), 1)) {
     std::erase_if(queued_until_, [begun](const auto& queued) { return queued.second + kQueueMemory < begun; });
     for (const Done& member : members.subspan(1)) queued_until_[member.server] = member.ended + kQueueMemory;
     return;

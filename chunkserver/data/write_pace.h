@@ -32,7 +32,7 @@ class WritePace {
     Mono ended;
   };
   // The members of one put: this server, and then at least one to which it was forwarded.
-  void PutTook(std::span<const Done> members, bool sync, Mono begun);
+  void PutTook(std::span<const Done> members, bool sync, Mono begun, uint64_t bytes);
   void OnSlow(std::function<void()> found) { found_ = std::move(found); }
   // Those found slow since the last call.
   std::set<ServerId> TakeSlow() { return std::exchange(slow_, {}); }

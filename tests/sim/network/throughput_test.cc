@@ -125,6 +125,20 @@ TEST_P(Throughput, ReadsOfSmallFilesLeaveASlowServer) {
   bed.ExpectShare(0.70, kLink, [](TestClient& c) { return c.ReadSmallFiles("/medium", Scaled(200), 700 * kKiB); });
 }
 
+// The slow member needs 7 s for the put, and the other one a third of a second.
+TEST(SlowServer, IsReportedBeforeALargePutHasReachedIt) {
+  Testbed bed({.servers = 3});
+  bool slowed = false;
+  bed.world().AddSendObserver([&](Node&, Node& to, uint64_t, const Frame& frame) {
+    if (frame.payload.size() < kMiB || std::exchange(slowed, true)) return;
+    bed.SetLink(bed.server(&to == &bed.server(0) ? 1 : 0), kLink / 20);
+  });
+  bool noted = false;
+  bed.world().After(5s, [&] { noted = bed.world().marks().contains("slow_server_noted"); });
+  EXPECT_GT(bed.Run([](TestClient& c) { return c.WriteSmallFiles("/large", 1, 4 * kMiB); }).last, 6s);
+  EXPECT_TRUE(noted);
+}
+
 TEST(SlowServer, APrimaryThatSlowsDownIsTheOneThatIsReplaced) {
   for (Nanos delay = 2s; delay < 3500ms; delay += 300ms) {
     Testbed bed({.servers = 5, .link = Mbit(20)});

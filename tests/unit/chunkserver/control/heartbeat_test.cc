@@ -349,7 +349,7 @@ TEST(WritePace, ALuckyPutOnFullLinksIsNoMeasure) {
     const Mono begun = Mono() + at;
     const std::vector<WritePace::Done> members = {
         {ServerId(1), begun}, {ServerId(2), begun + second}, {ServerId(3), begun + third}};
-    pace.PutTook(members, true, begun);
+    pace.PutTook(members, true, begun, kMaxFramePayload);
   };
   put(0s, 5s, 6s);
   put(10s, 300ms, 6s);
