@@ -2,33 +2,16 @@
 
 #include <sys/mount.h>
 
-#include <charconv>
-#include <fstream>
 #include <ranges>
-#include <sstream>
 
 #include "common/base/volume_paths.h"
 #include "common/env/posix/fd.h"
+#include "common/env/posix/mount_info.h"
 
 namespace picket::csi {
 namespace {
 
-constexpr const char* kMountInfoPath = "/proc/self/mountinfo";
 constexpr int kMaxStackedMounts = 64;
-
-// The kernel writes white space and backslashes as three octal digits.
-std::string Unescaped(std::string_view text) {
-  std::string plain;
-  for (size_t at = 0; at < text.size(); ++at) {
-    unsigned char c = text[at];
-    if (c == '\\' && at + 3 < text.size()) {
-      std::from_chars(&text[at + 1], &text[at + 1] + 3, c, 8);
-      at += 3;
-    }
-    plain += static_cast<char>(c);
-  }
-  return plain;
-}
 
 std::string VolumeOfSource(std::string_view source) {
   const std::string top = ":" + VolumePath("");
@@ -39,34 +22,24 @@ std::string VolumeOfSource(std::string_view source) {
   return source.substr(at + 1) == VolumeDataPath(name) ? std::string(name) : "";
 }
 
-// See proc_pid_mountinfo(5).
-MountInfo ParseMountInfo(const std::string& line) {
-  std::istringstream fields(line);
-  MountInfo mount;
-  std::string skipped;
-  std::string options;
-  fields >> skipped >> skipped >> mount.device >> skipped >> mount.path >> options;
-  mount.path = Unescaped(mount.path);
-  options += ',';
+MountInfo InfoOf(const posix::MountLine& line) {
+  MountInfo mount{.path = line.path, .device = line.device, .volume = ""};
+  const std::string options = line.options + ',';
   mount.read_only = options.starts_with("ro,");
   if (options.contains(",nosuid,")) mount.flags |= MS_NOSUID;
   if (options.contains(",nodev,")) mount.flags |= MS_NODEV;
   if (options.contains(",noexec,")) mount.flags |= MS_NOEXEC;
-  while (fields >> skipped && skipped != "-") continue;
-  std::string type;
-  std::string source;
-  fields >> type >> source;
-  if (type == "fuse.picket") mount.volume = VolumeOfSource(source);
+  if (line.type == "fuse.picket") mount.volume = VolumeOfSource(line.source);
   return mount;
 }
 
 }  // namespace
 
 Result<std::vector<MountInfo>> ReadMountTable() {
-  std::ifstream file(kMountInfoPath);
+  const auto lines = posix::ReadMountInfo();
+  if (!lines) return Fail(lines.error());
   std::vector<MountInfo> mounts;
-  for (std::string line; std::getline(file, line);) mounts.push_back(ParseMountInfo(line));
-  if (!file.eof()) return Fail(Code::kUnavailable, posix::ErrnoError(errno, "read", kMountInfoPath).message);
+  for (const posix::MountLine& line : *lines) mounts.push_back(InfoOf(line));
   return mounts;
 }
 

@@ -11,9 +11,7 @@
 #include <array>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <ranges>
-#include <sstream>
 #include <thread>
 
 #include "client/mount/fuse/program/bare_directory.h"
@@ -21,6 +19,7 @@
 #include "client/mount/fuse/program/job_tag.h"
 #include "common/base/shell_word.h"
 #include "common/base/volume_paths.h"
+#include "common/env/posix/mount_info.h"
 
 namespace picket::fuse {
 namespace {
@@ -34,15 +33,6 @@ constexpr int kMaxLinks = 40;
 
 std::unexpected<Error> Refusal(Code code, std::string cause, std::string next_step) {
   return Fail(Error(code, std::move(cause)).WithNextStep(std::move(next_step)));
-}
-
-// As /proc/self/mountinfo writes a path.
-std::string EscapedPath(const std::string& path) {
-  std::string escaped;
-  for (const char c : path) {
-    escaped += std::string_view(" \t\n\\").contains(c) ? fmt::format("\\{:03o}", int{c}) : std::string(1, c);
-  }
-  return escaped;
 }
 
 // Where libfuse looks for it. Empty if it is not installed.
@@ -136,22 +126,13 @@ Status VacateMountPoint(const std::string& path, const MountEntry& entry, const 
 }  // namespace
 
 std::optional<MountEntry> FindMount(const std::string& path) {
-  const std::string wanted = EscapedPath(path);
   std::optional<MountEntry> found;
-  std::ifstream table("/proc/self/mountinfo");
-  for (std::string line; std::getline(table, line);) {  // see proc(5)
-    std::istringstream fields(line);
-    MountEntry entry;
-    std::string skipped;
-    std::string where;
-    fields >> skipped >> skipped >> entry.device >> skipped >> where;
-    if (where != wanted) continue;
-    while (fields >> skipped && skipped != "-") continue;
-    std::string options;
-    fields >> entry.type >> entry.source >> options;
+  for (const posix::MountLine& line : posix::ReadMountInfo().value_or(std::vector<posix::MountLine>())) {
+    if (line.path != path) continue;
+    MountEntry entry{line.device, line.type, line.source};
     constexpr std::string_view kOwner = ",user_id=";
-    if (const size_t at = options.find(kOwner); at != std::string::npos) {
-      entry.owner = static_cast<uid_t>(std::strtoul(options.c_str() + at + kOwner.size(), nullptr, 10));
+    if (const size_t at = line.super_options.find(kOwner); at != std::string::npos) {
+      entry.owner = static_cast<uid_t>(std::strtoul(line.super_options.c_str() + at + kOwner.size(), nullptr, 10));
     }
     found = std::move(entry);
   }
