@@ -7,6 +7,7 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/units.h"
+#include "common/rpc/hop.h"
 #include "common/security/pki.h"
 #include "common/security/sealed_keys.h"
 #include "master/chunks/servers/cluster_space.h"
@@ -49,10 +50,7 @@ std::string DescribeFreeSpace(const Server& server) {
 
 std::vector<Endpoint> MissedServers(const proto::ActivityResponse& activity) {
   std::vector<Endpoint> missed;
-  for (const auto& server : activity.servers()) {
-    const proto::Hop& hop = server.report().hop();
-    missed.push_back({hop.host(), static_cast<uint16_t>(hop.port())});
-  }
+  for (const auto& server : activity.servers()) missed.push_back(EndpointOf(server.report().hop()));
   return missed;
 }
 
