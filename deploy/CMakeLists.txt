@@ -20,5 +20,7 @@ foreach(unit picket-master.service picket-chunkserver@.service picket-gateway.se
 endforeach()
 install(FILES systemd/sysusers.conf DESTINATION lib/sysusers.d RENAME picket.conf)
 install(FILES systemd/tmpfiles.conf DESTINATION lib/tmpfiles.d RENAME picket.conf)
-install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/picket/monitoring)
+# monitoring/ has links to these, because Helm warns of links in a chart.
+install(FILES kubernetes/chart/files/alerts.yml kubernetes/chart/files/dashboard.json
+  DESTINATION ${CMAKE_INSTALL_DATADIR}/picket/monitoring)
 install(FILES systemd/postgresql-on-volume.service DESTINATION ${CMAKE_INSTALL_DATADIR}/picket/examples)

@@ -113,10 +113,11 @@ class ApiServer:
         with self._open(method, path, body, token) as response:
             return json.load(response)
 
-    def token_of(self, namespace: str, account: str) -> str:
-        """A token of an existing service account."""
+    def token_of(self, namespace: str, account: str, pod: str = "") -> str:
+        """A token of an existing service account. With a pod, it is as the kubelet would give it to that."""
         path = f"/api/v1/namespaces/{namespace}/serviceaccounts/{account}/token"
-        return str(self.request("POST", path, {"spec": {}})["status"]["token"])
+        spec = {"boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": pod}} if pod else {}
+        return str(self.request("POST", path, {"spec": spec})["status"]["token"])
 
     @property
     def environment(self) -> dict[str, str]:

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from harness import main
+from harness import eventually, main
 from kubernetes import api_server
 from kubernetes.api_server import Json
 
@@ -23,7 +23,8 @@ WRONG_VALUES = {
     "chunkservers.replicas=2": "chunkservers/replicas",
     "chunkservers.storage.size=100": "storage/size",
     "chunkservers.settings.dir=/tmp": "chunkservers.settings.dir is set by the chart",
-    "chunkservers.settings.Reserve=1GiB": "'Reserve' not allowed",
+    "chunkservers.settings.reserved=1GiB": "'reserved' not allowed",
+    "gateways.settings.lease_duration=1s": "'lease_duration' not allowed",
     "gateways.names={a b}": "gateways/names",
     "socketDir=/run": "socketDir",
     "storageClass.failoverAfter=soon": "failoverAfter",
@@ -68,7 +69,7 @@ class Release(unittest.TestCase):
 
 class Chart(Release):
     def test_lint_and_version(self) -> None:
-        self.helm("lint", "--strict", CHART)
+        self.assertEqual(api.run("helm", "lint", "--strict", CHART).stderr, "")
         [version] = re.findall(r"^project\(picket VERSION (\S+)", (SOURCE / "CMakeLists.txt").read_text(), re.M)
         self.assertIn(f"\nversion: {version}\nappVersion: {version}\n", (CHART / "Chart.yaml").read_text())
 
@@ -97,6 +98,27 @@ class Chart(Release):
                 self.assertIn("violates PodSecurity", str(error))
                 refused.add(name)
         self.assertEqual(refused, {"csi-node", "csi-mounter"})
+
+    def test_a_node_plugin_deletes_only_the_pods_of_its_node(self) -> None:
+        self.install()
+        for name, node in (("plugin", "a"), ("near", "a"), ("far", "b"), ("pending", "")):
+            api.request("POST", f"{self.core}/pods", {"metadata": {"name": name}, "spec": {
+                "nodeName": node, "serviceAccountName": "picket-csi-node",
+                "containers": [{"name": "main", "image": "none"}]}})
+        of_plugin = api.token_of(self.namespace, "picket-csi-node", pod="plugin")
+
+        def may_delete(pod: str, token: str) -> bool:
+            try:
+                api.request("DELETE", f"{self.core}/pods/{pod}?dryRun=All", token=token)
+            except api_server.ApiError as error:
+                self.assertIn("only the pods of that node", str(error))
+                return False
+            return True
+        eventually(lambda: not may_delete("far", of_plugin), "the API server has loaded the policy")
+        self.assertFalse(may_delete("pending", of_plugin))
+        self.assertFalse(may_delete("near", api.token_of(self.namespace, "picket-csi-node")))
+        self.assertTrue(may_delete("near", of_plugin))
+        self.assertTrue(may_delete("far", api.token_of(self.namespace, "picket-csi-controller")))
 
     def test_the_servers_accept_the_settings(self) -> None:
         self.install("masters.settings.backup_keep=7,masters.settings.strict_reads=true,"

@@ -96,4 +96,29 @@ spec:
         {{- end }}
 {{- end }}
 {{- include "picket.account" (list . "csi-node" "" (include "picket.rules.node" .)) }}
+{{- if .Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy" }}
+{{- $policy := printf "%s.%s-csi-node" .Release.Namespace .Release.Name }}
+---
+# A role cannot be limited to one node. A pod's token names its node.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: {{ quote $policy }}}
+spec:
+  matchConstraints:
+    resourceRules: [{apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [DELETE]}]
+  matchConditions:
+    - name: node-plugin
+      expression: request.userInfo.username == "system:serviceaccount:{{ .Release.Namespace }}:{{ .Release.Name }}-csi-node"
+  validations:
+    - expression: >-
+        oldObject.spec.?nodeName.orValue("") in
+        request.userInfo.?extra[?"authentication.kubernetes.io/node-name"].orValue([])
+      message: a node's plugin may delete only the pods of that node
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: {{ quote $policy }}}
+spec: {policyName: {{ quote $policy }}, validationActions: [Deny]}
+{{- end }}
 {{- end }}
