@@ -23,14 +23,18 @@
 
   def chunkservers:
     [pods("chunkserver")] as $all
-    | $report.servers[] | . as {$id, $state, $duty} | (.address | address_of("chunkserver")) as $name
+    | $report.servers[] | . as {$id, $address, $state, $duty} | (.address | address_of("chunkserver")) as $name
     | (first($all[] | select(.name == $name)) // null) as $pod
     | any($duties.servers[]; .id == $id and .may_stop) as $may_stop
     | if ($name | is_surplus) and ($duty | startswith("decommission") | not) then "server decommission \($id)"
       elif $pod == null then select($duty == "decommissioned" and $state == "dead" and ($name | is_surplus))
         | "server forget \($id)"
-      # The pods of a lost node are deleted too. Maintenance would keep their chunks from being repaired.
-      elif $state != "live" or $pod.note == "stop" then empty
+      elif $pod.note == "stop" then empty
+      # Its disk or its node is lost. Maintenance would keep its chunks from being repaired. A new master also calls
+      # a server dead until it has registered, and a replaced disk leaves a dead server with the same address.
+      elif $state != "live" then
+        select($pod.deleted and all($report.servers[]; .address != $address or .state != "live"))
+        | if $state == "dead" and ($pod.ready | not) then $pod | note("stop") else "await-contact \($name)" end
       elif $pod.deleted and $may_stop then $pod | note("stop")
       elif $pod.deleted and ($pod.surplus or $duty == "maintenance") then "await \($id)"
       elif $pod.deleted then "maintain \($id)"

@@ -25,6 +25,8 @@ def decide(masters: int = 3, chunkservers: int = 3, **changes: Facts) -> list[st
         notes[name] = f"{facts['note']} {facts.get('noted_uid', key)}"
         if key[0] == "c":
             servers.append({"id": key, "address": f"{name}.{facts.get('domain', DOMAIN)}:7401", **facts})
+            if facts.get("replaced"):
+                servers.append(servers[-1] | {"id": "old", "state": "dead"})
         elif facts["role"]:
             members.append({"address": f"{name}.{DOMAIN}:7400", **facts})
     sets = [{"metadata": {"name": f"p-{role}"}, "spec": {"replicas": count}}
@@ -56,7 +58,17 @@ class Keeper(unittest.TestCase):
                          ["server recommission c1"])
 
     def test_the_chunks_of_a_lost_node_are_repaired(self) -> None:
-        self.assertEqual(decide(c1=DELETED | {"state": "dead"}), [])
+        self.assertEqual(decide(c1={"state": "dead", "ready": False}), [])
+        self.assertEqual(decide(c1=DELETED | {"state": "suspect", "ready": False}), ["await-contact p-chunkserver-1"])
+
+    def test_a_chunkserver_without_a_disk_stops_at_once(self) -> None:
+        self.assertEqual(decide(c1=DELETED | {"state": "dead", "ready": False}), ["note p-chunkserver-1 c1 stop"])
+
+    def test_a_chunkserver_that_has_yet_to_find_a_new_master_does_not_stop(self) -> None:
+        self.assertEqual(decide(c1=DELETED | {"state": "dead"}), ["await-contact p-chunkserver-1"])
+
+    def test_the_dead_predecessor_of_a_chunkserver_does_not_let_it_stop(self) -> None:
+        self.assertEqual(decide(c1=DELETED | {"ready": False, "replaced": True}), ["maintain c1"])
 
     def test_scaling_down_decommissions(self) -> None:
         self.assertEqual(decide(c3=DELETED), ["server decommission c3"])
