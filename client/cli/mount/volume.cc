@@ -31,18 +31,30 @@ std::string StateOfVolume(const Volume& volume) {
   return volume.grants.empty() ? "free" : "granted";
 }
 
-// Pairs of a holder and its ID.
-std::vector<std::pair<std::string, std::string>> HoldersOfVolume(const Volume& volume) {
-  std::vector<std::pair<std::string, std::string>> holders;
+struct HolderRow {
+  std::string state;
+  std::string holder;
+  std::string id;
+};
+
+// The holders of a shared volume each have their own state.
+std::vector<HolderRow> HoldersOfVolume(const Volume& volume) {
+  const std::string of_all = StateOfVolume(volume);
+  const auto state = [&](const char* own) {
+    return volume.shared && volume.state == VolumeState::kReady ? own : of_all;
+  };
+  std::vector<HolderRow> holders;
   holders.reserve(volume.mounts.size() + volume.grants.size());
   for (const client::VolumeMount& mount : volume.mounts) {
-    holders.emplace_back(fmt::format("{} at {}:{}", mount.user, mount.address, mount.mount_point), mount.id);
+    const char* const live = mount.silent ? "silent" : "mounted";
+    holders.push_back({state(mount.ending ? "recovering" : live),
+                       fmt::format("{} at {}:{}", mount.user, mount.address, mount.mount_point), mount.id});
   }
   for (const client::VolumeGrant& grant : volume.grants) {
     if (std::ranges::count(volume.mounts, grant.id, &client::VolumeMount::id) > 0) continue;
-    holders.emplace_back(grant.host + " (not mounted)", grant.id);
+    holders.push_back({state("granted"), grant.host + " (not mounted)", grant.id});
   }
-  if (holders.empty()) holders.emplace_back("-", "-");
+  if (holders.empty()) holders.push_back({of_all, "-", "-"});
   return holders;
 }
 
@@ -70,10 +82,10 @@ void ShowVolumes(Context& context, const std::vector<Volume>& volumes) {
   Table table({{"NAME"}, {"SIZE"}, {"USED"}, {"SNAPSHOTS"}, {"STATE"}, {"HOLDER"}, {"ID"}});
   for (const Volume& volume : volumes) {
     entries.push_back(JsonOfVolume(volume));
-    for (const auto& [holder, id] : HoldersOfVolume(volume)) {
+    for (const auto& [state, holder, id] : HoldersOfVolume(volume)) {
       table.Add({context.out.Name(volume.name), HumanBytes(volume.size), HumanBytes(volume.used),
-                 std::to_string(volume.snapshots), StateOfVolume(volume) + (volume.shared ? ",shared" : ""),
-                 Escaped(holder), Escaped(id)});
+                 std::to_string(volume.snapshots), state + (volume.shared ? ",shared" : ""), Escaped(holder),
+                 Escaped(id)});
     }
   }
   if (context.options.json) {
@@ -185,9 +197,9 @@ struct VolumeCommand {
     if (auto revoked = client.RevokeVolume(name, run.id); !revoked) return revoked;
     if (!before || (before->mounts.empty() && before->grants.empty())) return {};
     const auto holders = HoldersOfVolume(*before);
-    if (std::ranges::any_of(holders, [this](const auto& holder) { return holder.second == run.id; })) return {};
+    if (std::ranges::any_of(holders, [this](const auto& holder) { return holder.id == run.id; })) return {};
     context.Warn(name, fmt::format("nothing had that ID, and {} still has the volume, with the ID {}",
-                                   holders.front().first, holders.front().second));
+                                   holders.front().holder, holders.front().id));
     return {};
   }
 

@@ -75,6 +75,13 @@ class Verbs(ClusterTest):
         self.volume("grant", "shared", "--to", "one", "--id", "1")
         self.assertEqual(len(self.volume("grant", "shared", "--to", "two", "--id", "2")["grants"]), 2)
 
+    def test_a_clone_can_change_how_many_mounts_hold_it(self) -> None:
+        self.volume("create", "for-one", "--size", "1MiB")
+        self.assertTrue(self.volume("clone", "for-one", "for-many", "--shared")["shared"])
+        self.assertTrue(self.volume("clone", "for-many", "alike")["shared"])
+        self.assertFalse(self.volume("clone", "for-many", "for-one-again", "--exclusive")["shared"])
+        self.refused(EXIT_USAGE, "clone for-one both --shared --exclusive", "--exclusive")
+
     def test_bad_input_changes_nothing(self) -> None:
         before = self.volume("create", "v", "--size", "1MiB"), self.names("--all")
         for line, reason in {

@@ -46,6 +46,10 @@ class Files(VolumeTest):
         self.create("--shared", size="1MiB")
         one, two = self.hold("--id", "one"), self.hold("--id", "two", "--wait", "0")
         self.assertEqual(sorted(mount["id"] for mount in self.listed()["mounts"]), ["one", "two"])
+        self.cluster.ok("volume", "grant", self.name, "--to", "node", "--id", "three")
+        rows = [line.split() for line in self.cluster.ok("volume", "ls", self.name).out.splitlines()[1:]]
+        self.assertEqual({row[-1]: word for row in rows for word in row if word.endswith(",shared")},
+                         {"one": "mounted,shared", "two": "mounted,shared", "three": "granted,shared"})
         one("(f := os.open('f', os.O_CREAT | os.O_RDWR)), os.write(f, b'one'), os.close(f)")
         self.assertEqual(two("open('f').read()"), "one")
         one("(f := os.open('f', os.O_RDWR)), fcntl.flock(f, fcntl.LOCK_EX)")
