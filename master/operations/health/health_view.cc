@@ -279,7 +279,9 @@ std::string HealthView::Reason(const ChunkRow& chunk, const ChunkFinding& findin
       const std::string repair = RepairOf(chunk);
       const std::string what = fmt::format("{} of {} replicas", finding.readable, chunk.record.replication());
       if (!repair.empty()) return fmt::format("{}; {}", what, repair);
-      if (!chunk.record.sealed()) return what + "; it will be re-replicated once it is sealed";
+      if (!chunk.record.sealed()) {
+        return what + "; it will be re-replicated once it is sealed, or within minutes if it stays open";
+      }
       return what + "; re-replication is delayed in case their servers return (repair_grace, or maintenance)";
     }
     case proto::Health::STUCK:
