@@ -85,6 +85,14 @@ class Chart(Release):
                 self.assertNotEqual(done.returncode, 0)
                 self.assertIn(cause, done.stderr)
 
+    def test_another_domain_replaces_no_pod(self) -> None:
+        self.install()
+        before = self.pod_specs()
+        with self.assertRaisesRegex(AssertionError, "clusterDomain-cannot-change"):
+            self.install("clusterDomain=other.local")
+        self.assertEqual(self.pod_specs(), before)
+        self.install()
+
     def test_only_the_mounts_need_privileges(self) -> None:
         api.request("PATCH", self.core, {"metadata": {"labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
         self.install("socketDir=")

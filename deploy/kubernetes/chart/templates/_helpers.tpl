@@ -8,6 +8,12 @@ app.kubernetes.io/component: {{ . }}
 {{- end }}
 {{- end }}
 
+{{/* Also the selector of the pods' owner. That is immutable, so an upgrade to another domain replaces no pod. */}}
+{{- define "picket.podLabels" -}}
+{{ include "picket.selector" . }}
+picket/clusterDomain-cannot-change: {{ (first .).Values.clusterDomain | trunc 63 | trimAll ".-" | quote }}
+{{- end }}
+
 {{/* The metadata of the object RELEASE-NAME: root, name. */}}
 {{- define "picket.metadata" -}}
 name: {{ (first .).Release.Name }}-{{ index . 1 }}

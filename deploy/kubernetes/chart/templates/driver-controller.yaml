@@ -36,11 +36,11 @@ spec:
   strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}
   selector:
     matchLabels:
-      {{- include "picket.selector" $this | nindent 6 }}
+      {{- include "picket.podLabels" $this | nindent 6 }}
   template:
     metadata:
       labels:
-        {{- include "picket.selector" $this | nindent 8 }}
+        {{- include "picket.podLabels" $this | nindent 8 }}
     spec:
       serviceAccountName: {{ .Release.Name }}-csi-controller
       priorityClassName: system-cluster-critical

@@ -23,11 +23,11 @@ spec:
   {{- end }}
   selector:
     matchLabels:
-      {{- include "picket.selector" $this | nindent 6 }}
+      {{- include "picket.podLabels" $this | nindent 6 }}
   template:
     metadata:
       labels:
-        {{- include "picket.selector" $this | nindent 8 }}
+        {{- include "picket.podLabels" $this | nindent 8 }}
     spec:
       priorityClassName: system-node-critical
       {{- include "picket.pod" (append $this $driver.node) | nindent 6 }}

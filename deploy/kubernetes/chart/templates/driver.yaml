@@ -28,7 +28,9 @@ parameters:
 ---
 apiVersion: snapshot.storage.k8s.io/v1
 kind: VolumeSnapshotClass
-metadata: {name: {{ quote $class.name }}}
+metadata:
+  name: {{ quote $class.name }}
+  annotations: {snapshot.storage.kubernetes.io/is-default-class: "true"} # only for this driver's claims
 driver: {{ quote $driver.name }}
 deletionPolicy: {{ $class.reclaimPolicy }}
 {{- end }}

@@ -51,11 +51,11 @@ spec:
   podManagementPolicy: Parallel # after an outage, the first master cannot become ready alone
   selector:
     matchLabels:
-      {{- include "picket.selector" $this | nindent 6 }}
+      {{- include "picket.podLabels" $this | nindent 6 }}
   template:
     metadata:
       labels:
-        {{- include "picket.selector" $this | nindent 8 }}
+        {{- include "picket.podLabels" $this | nindent 8 }}
         picket/server: "true"
     spec:
       serviceAccountName: {{ $.Release.Name }}-{{ $role }}
