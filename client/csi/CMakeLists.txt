@@ -16,8 +16,8 @@ if(NOT GRPC_CPP_PLUGIN OR NOT CSI_LIBRARIES_FOUND)
   endif()
   return()
 endif()
-# gRPC's headers change its classes for a sanitizer, and then do not fit the system's library.
-if(PICKET_SANITIZE AND PICKET_CSI STREQUAL AUTO)
+# ThreadSanitizer cannot see the synchronisation inside the system's gRPC, and so reports every call.
+if(PICKET_SANITIZE MATCHES "thread|fuzzer" AND PICKET_CSI STREQUAL AUTO)
   return()
 endif()
 set(PICKET_BUILDS_CSI ON CACHE INTERNAL "")
@@ -40,6 +40,8 @@ add_library(picket_csi_proto STATIC ${generated})
 add_dependencies(picket_csi_proto picket_csi_proto_sources)
 target_link_libraries(picket_csi_proto PUBLIC picket_options protobuf::libprotobuf PkgConfig::CSI_LIBRARIES)
 target_compile_options(picket_csi_proto PRIVATE -w ${PICKET_COLD_OPTIONS})
+# Otherwise gRPC's headers change its classes for a sanitizer, and do not fit the system's library.
+target_compile_definitions(picket_csi_proto PUBLIC GRPC_ASAN_SUPPRESSED GRPC_TSAN_SUPPRESSED)
 
 file(GLOB kubernetes_sources CONFIGURE_DEPENDS kubernetes/*.cc)
 picket_library(picket_csi_kubernetes COLD

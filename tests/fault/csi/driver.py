@@ -30,7 +30,7 @@ PROGRAM = BUILD / "client/csi/picket-csi"
 KILL_AT_STEP = BUILD / "tests/fault/os_shim/libpicket-kill-at-step.so"
 
 if not PROGRAM.exists():
-    skip("picket-csi is not built, because gRPC was not found or the build has a sanitizer")
+    skip("picket-csi is not built, because gRPC was not found or the build has ThreadSanitizer")
 if not all(os.path.exists(f"/usr/lib/python3/dist-packages/{module}") for module in ("grpc", "google/protobuf")):
     skip("Debian's grpcio or protobuf for Python is not installed")
 if sys.executable != DEBIAN_PYTHON:
