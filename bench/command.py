@@ -11,7 +11,7 @@ from programs import FAILURES
 from scratch import STOP_SIGNALS
 
 
-def _rounds(text):
+def count(text):
     if not text.isdecimal() or int(text) < 1:
         raise argparse.ArgumentTypeError(f"{text}: a number, at least 1")
     return int(text)
@@ -34,7 +34,7 @@ def parser(description, rounds):
     made = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     made.add_argument("--check", action="store_true", help="exit code 1 when a target is missed")
     made.add_argument("--json", metavar="FILE", type=output_file, help="write all figures there")
-    made.add_argument("--rounds", type=_rounds, default=rounds, help=f"of which the median counts ({rounds})")
+    made.add_argument("--rounds", type=count, default=rounds, help=f"of which the median counts ({rounds})")
     made.add_argument("--dir", type=directory, default=tempfile.gettempdir(),
                       help="where the servers' directories are made: its disk is what is measured")
     return made

@@ -138,6 +138,15 @@ class Run(unittest.TestCase):
         self.assertEqual(moved["name"], "read_random_4k_bytes")
         self.assertGreater(moved["remote"], 1)
 
+    def test_two_builds_are_compared_row_by_row(self):
+        build = str(pathlib.Path(MASTER_PROGRAM).parent.parent)
+        done = subprocess.run([sys.executable, BENCH / "compare", build, "--dir=.", "--only=mkdir_1", "--rounds=1",
+                               "--json=figures"], cwd=self.dir, env=os.environ | {"PICKET_BUILD_DIR": build},
+                              capture_output=True, text=True)
+        self.assertEqual((done.returncode, os.listdir(self.dir)), (0, ["figures"]), done.stderr)
+        [row] = json.loads((self.dir / "figures").read_text())["results"]
+        self.assertEqual((row["name"], len(row["ratios"])), ("mkdir_1", 2))
+
     def test_what_is_wrong_is_said_before_anything_is_measured(self):
         for wrong in ("--json=nowhere/figures", "--chart=.", "--rounds=0", "--dir=nowhere", "--only=nothing", "--soak=0",
                       "--soak=nan", "--etcd-members=2", "--previous=.", "--chunks=0", "--only=soak"):
