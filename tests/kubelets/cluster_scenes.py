@@ -73,13 +73,28 @@ def scaling(site: Site) -> None:
     assert site.database.refusals == 0
 
 
+def one_master(site: Site) -> None:
+    """The group shrinks to one master, whose restart only makes the writers wait, and grows again."""
+    release = site.release
+    with site.bucket.writing(), site.database.writing():
+        for count in (1, 3):
+            release.upgrade(f"masters.replicas={count}")
+            assert len(release.json("admin", "masters")["masters"]) == count
+    assert site.database.refusals == 0
+
+
 def lost_disks(site: Site) -> None:
-    """The founder and a chunkserver get empty volumes."""
+    """The founder and a chunkserver get empty volumes. So does another chunkserver, whose disk has failed."""
     release = site.release
     cluster = release.json("admin", "masters")["cluster_id"]
     with site.bucket.writing(), site.database.writing():
         for pod in (f"{NAME}-master-0", f"{NAME}-chunkserver-0"):
             release.kubectl("delete", f"persistentvolumeclaim/data-{pod}", f"pod/{pod}")
+        release.settle()
+        failed = f"{NAME}-chunkserver-1"
+        release.kubectl("exec", failed, "--", "sh", "-c", "rm -rf /data/picket/*")
+        release.kubectl("wait", f"pod/{failed}", "--for=condition=Ready=false", "--timeout=5m")
+        release.kubectl("delete", f"persistentvolumeclaim/data-{failed}", f"pod/{failed}", "--timeout=2m")
         release.settle()
     masters = release.json("admin", "masters")
     assert masters["cluster_id"] == cluster and len(masters["masters"]) == 3

@@ -2,18 +2,16 @@
 
 import contextlib
 import json
-import pathlib
-import re
 import time
 from collections.abc import Iterator
 
 from cluster_scenes import Site
-from kubelets import Node, eventually, is_ready
+from kubelets import HERE, Node, eventually, is_ready
 from kubernetes.api_server import Json
+from release import DEPLOY, NAME
 from torture.volumes.ledger import now
 
 FAILOVER_SECONDS_MAX = 120
-KUBELET = "/var/lib/kubelet"
 
 
 def claim(name: str, mode: str = "ReadWriteOnce", **spec: Json) -> Json:
@@ -21,11 +19,11 @@ def claim(name: str, mode: str = "ReadWriteOnce", **spec: Json) -> Json:
         "storageClassName": "picket", "accessModes": [mode], "resources": {"requests": {"storage": "1Gi"}}, **spec}}
 
 
-def pod(name: str, node: str, *claims: str) -> Json:
-    """It has each claim at /CLAIM, and runs as an arbitrary user."""
+def pod(name: str, node: str, *claims: str, user: int = 12345) -> Json:
+    """It has each claim at /CLAIM."""
     return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": {
         "nodeSelector": {"kubernetes.io/hostname": node}, "terminationGracePeriodSeconds": 1,
-        "securityContext": {"runAsUser": 12345, "fsGroup": 2000},
+        "securityContext": {"runAsUser": user, "fsGroup": 2000},
         "containers": [{"name": "main", "image": "postgres:15", "command": ["sleep", "1d"],
                         "resources": {"requests": {"cpu": "100m"}},
                         "volumeMounts": [{"name": each, "mountPath": f"/{each}"} for each in claims]}],
@@ -81,7 +79,7 @@ def claims(site: Site) -> None:
 def snapshots(site: Site) -> None:
     """A snapshot outlives its claim."""
     snapshot = {"apiVersion": "snapshot.storage.k8s.io/v1", "kind": "VolumeSnapshot", "metadata": {"name": "monday"},
-                "spec": {"volumeSnapshotClassName": "picket", "source": {"persistentVolumeClaimName": "source"}}}
+                "spec": {"source": {"persistentVolumeClaimName": "source"}}}
     origin = {"apiGroup": "snapshot.storage.k8s.io", "kind": "VolumeSnapshot", "name": "monday"}
     with contextlib.ExitStack() as later:
         with existing(site, claim("source"), pod("a", "node1", "source")):
@@ -150,42 +148,28 @@ def mount_killed(site: Site) -> None:
     site.release.settle()
 
 
-def _usage(directories: list[pathlib.Path], file: str, pattern: str) -> int:
-    return sum(int(number) for each in directories for number in re.findall(pattern, (each / file).read_text(), re.M))
-
-
-def costs(site: Site) -> None:
-    """Only prints them, because they depend on the machine."""
-    node = next(each for each in site.kubernetes.nodes.values() if each != site.kubernetes.node_of(site.database.pod()))
-    starts = []
-    for n in range(3):
-        begun = now()
-        with existing(site, claim(f"new{n}"), pod(f"new{n}", node.name, f"new{n}")):
-            starts.append(f"{now() - begun:.1f}")
-    print(f"    a new claim's pod runs after {', '.join(starts)} s", flush=True)
-
-    names = [f"idle{n}" for n in range(10)]
-    with existing(site, *map(claim, names), pod("idle", node.name, *names)):
-        pods = [pod_on(site, component, node) for component in ("csi-node", "csi-mounter")]
-        cpu, memory = ([node.pod_cgroup(controller, each) for each in pods] for controller in ("cpuacct", "memory"))
-        time.sleep(10)
-        before = _usage(cpu, "cpuacct.usage", r"\d+")
-        time.sleep(30)
-        percent = (_usage(cpu, "cpuacct.usage", r"\d+") - before) / 30e7
-        mib = _usage(memory, "memory.stat", r"^total_(?:rss|mapped_file) (\d+)") >> 20
-        print(f"    the driver and ten idle mounts take {mib} MiB and {percent:.1f}% of a core", flush=True)
+def outside(site: Site) -> None:
+    """A second release of only the driver, for which the first is the outside cluster. The steps are the manual's."""
+    kubernetes, release = site.kubernetes, site.release
+    master = "exec", "-i", f"{NAME}-master-0", "--"
+    release.kubectl(*master, "sh", "-ec", """cd /tmp
+        picket user add csi --superuser >/dev/null
+        picket user add other --role host --mount-only --acts-for csi --superuser | picket login --out controller
+        picket user add other-nodes --role host --mount-only --reusable >invitation""")
+    for name in ("controller", "invitation"):
+        release.kubectl("cp", f"{NAME}-master-0:/tmp/{name}", kubernetes.work / name)
+    kubernetes.kubectl("create", "namespace", "alone")
+    for secret, file in (("controller", "controller"), ("nodes", "invitation")):
+        kubernetes.kubectl("-n", "alone", "create", "secret", "generic", secret, f"--from-file={kubernetes.work / file}")
+    masters = ",".join(each["address"] for each in release.json("admin", "masters")["masters"])
+    kubernetes.api.run("helm", "install", NAME, DEPLOY / "chart", "-n", "alone", "--wait", "--values", HERE / "values.yaml",
+                       "--set", f"cluster.enabled=false,driver.outside.masters={{{masters}}},driver.name=alone.csi",
+                       "--set", "driver.outside.controllerSecret=controller,driver.outside.nodeSecret=nodes",
+                       "--set", "storageClass.name=alone")
+    with existing(site, claim("alone", storageClassName="alone")):
+        with existing(site, pod("a", "node1", "alone")):
+            shell(site, "a", "echo moved >/alone/file")
+        with existing(site, pod("b", "node2", "alone")):
+            assert shell(site, "b", "cat /alone/file") == "moved"
     await_volumes(site, 1)
-
-
-def sanity(site: Site) -> None:
-    """csi-sanity, against the controller and the node plugin of the release."""
-    controller = site.release.pods("csi-controller")[0]
-    node = site.kubernetes.node_of(controller)
-    # The whole path is too long for a socket.
-    node.run("ln", "-sfn", f"{KUBELET}/pods/{controller['metadata']['uid']}/volumes/kubernetes.io~empty-dir/socket",
-             "/run/controller")
-    output = node.run(site.kubernetes.images / "csi-sanity", "--ginkgo.no-color",
-                      f"--csi.endpoint={KUBELET}/plugins/picket.csi/csi.sock",
-                      "--csi.controllerendpoint=/run/controller/csi.sock", f"--csi.mountdir={KUBELET}/sanity-mount",
-                      f"--csi.stagingdir={KUBELET}/sanity-stage")
-    print("   ", re.findall(r"^SUCCESS!.*", output, re.M)[0], flush=True)
+    kubernetes.api.run("helm", "uninstall", NAME, "-n", "alone")
