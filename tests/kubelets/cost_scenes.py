@@ -60,7 +60,7 @@ def _rate(output: str) -> float:
 
 
 def speed(site: Site) -> None:
-    """pgbench on a claim in a pod, and in turn under `picket volume run` on the same node, with the image's programs."""
+    """pgbench on a claim in a pod, and in turn under `picket volume run` on the same node, with the same programs."""
     node, release = _spare_node(site), site.release
     home = site.kubernetes.work / "speed"
     for name in ("picket", "picket-mount"):
@@ -76,7 +76,7 @@ def speed(site: Site) -> None:
                   _rate(node.run(*picket, "volume", "run", "speed", "--at", "/run/speed", "--", "setpriv",
                                  "--reuid=postgres", "--regid=postgres", "--init-groups", "sh", "-ec", PGBENCH)))
                  for _ in range(ROUNDS)]
-    print(f"    pgbench in a pod reaches {statistics.median(a / b for a, b in rates):.2f} of its rate under volume run:",
+    print(f"    pgbench in a pod has {statistics.median(a / b for a, b in rates):.2f} of its rate under volume run:",
           ", ".join(f"{a:.0f}/{b:.0f}" for a, b in rates), flush=True)
     node.run(*picket, "volume", "rm", "speed")
     shutil.rmtree(home)

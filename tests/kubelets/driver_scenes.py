@@ -160,9 +160,9 @@ def outside(site: Site) -> None:
         release.kubectl("cp", f"{NAME}-master-0:/tmp/{name}", kubernetes.work / name)
     kubernetes.kubectl("create", "namespace", "alone")
     for secret, file in (("controller", "controller"), ("nodes", "invitation")):
-        kubernetes.kubectl("-n", "alone", "create", "secret", "generic", secret, f"--from-file={kubernetes.work / file}")
+        kubernetes.kubectl("-n", "alone", "create", "secret", "generic", secret, "--from-file", kubernetes.work / file)
     masters = ",".join(each["address"] for each in release.json("admin", "masters")["masters"])
-    kubernetes.api.run("helm", "install", NAME, DEPLOY / "chart", "-n", "alone", "--wait", "--values", HERE / "values.yaml",
+    kubernetes.api.run("helm", "install", NAME, DEPLOY / "chart", "-n", "alone", "--wait", "-f", HERE / "values.yaml",
                        "--set", f"cluster.enabled=false,driver.outside.masters={{{masters}}},driver.name=alone.csi",
                        "--set", "driver.outside.controllerSecret=controller,driver.outside.nodeSecret=nodes",
                        "--set", "storageClass.name=alone")
