@@ -1,15 +1,20 @@
 """Scenes that run Kubernetes' own test suites against the release."""
 
+import json
+import pathlib
 import re
 import subprocess
 
 from cluster_scenes import Site
 from driver_scenes import await_volumes
-from kubelets import HERE
-from kubernetes.api_server import program
+from kubernetes.api_server import Json, program
 
 KUBELET = "/var/lib/kubelet"
 EXTERNAL_SECONDS_MAX = 3600
+CAPABILITIES = ("persistence", "exec", "fsGroup", "multipods", "controllerExpansion", "snapshotDataSource",
+                "pvcDataSource")
+# All tests run with ReadWriteOnce claims, and those of reading and writing also with ReadWriteMany claims.
+EXTERNAL_FOCUS = r"picket.csi\].\[Testpattern|\[Shared\].*(multiVolume|volumeIO|should.store.data)"
 # The first need SSH to the nodes. The second expect a recursive chown, which VOLUME_MOUNT_GROUP replaces.
 EXTERNAL_SKIPS = r"\[Disruptive\]|fsgroupchangepolicy"
 
@@ -28,13 +33,28 @@ def sanity(site: Site) -> None:
     print("   ", re.findall(r"^SUCCESS!.*", output, re.M)[0], flush=True)
 
 
+def _declare(path: pathlib.Path, *capabilities: str, **more: Json) -> str:
+    """Writes a definition of the driver for the external storage tests, and returns the flag that names it."""
+    of_chart = {"FromExistingClassName": "picket"}
+    path.write_text(json.dumps({"StorageClass": of_chart, "SnapshotClass": of_chart, "DriverInfo": {
+        "Name": "picket.csi", "Capabilities": dict.fromkeys(capabilities, True), "MaxFileSize": 100 << 20,
+        "SupportedSizeRange": {"Min": "1Gi"}, "SupportedMountOption": {"noexec": {}},
+        "StressTestOptions": {"NumPods": 4, "NumRestarts": 3},
+        "VolumeSnapshotStressTestOptions": {"NumPods": 2, "NumSnapshots": 3}, **more}}))
+    return f"-storage.testdriver={path}"
+
+
 def external(site: Site) -> None:
-    """The external storage tests, for the capabilities in external.yaml."""
+    """Kubernetes' external storage tests."""
     images, log = site.kubernetes.images, site.kubernetes.work / "external.log"
+    drivers = (_declare(log.with_name("once.json"), *CAPABILITIES),
+               _declare(log.with_name("many.json"), *CAPABILITIES, "RWX", FeatureTag="[Shared]",
+                        RequiredAccessModes=["ReadWriteMany"]))
+    site.release.upgrade("storageClass.default=true")  # one test needs a default class
     with open(log, "w") as output:
         code = subprocess.run(
-            [images / "ginkgo", "-nodes=6", "-noColor", "-focus=External.Storage", f"-skip={EXTERNAL_SKIPS}",
-             images / "e2e.test", "--", f"-storage.testdriver={HERE}/external.yaml", "-provider=skeleton",
+            [images / "ginkgo", "-nodes=8", "-noColor", f"-focus={EXTERNAL_FOCUS}", f"-skip={EXTERNAL_SKIPS}",
+             images / "e2e.test", "--", *drivers, "-provider=skeleton",
              f"-kubectl-path={program('kubectl')}", "-e2e-verify-service-account=false"],
             env=site.kubernetes.api.environment, stdout=output, stderr=output, timeout=EXTERNAL_SECONDS_MAX).returncode
     text = log.read_text(errors="replace")
