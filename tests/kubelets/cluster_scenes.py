@@ -74,11 +74,11 @@ def scaling(site: Site) -> None:
 
 
 def one_master(site: Site) -> None:
-    """The group shrinks to one master, whose restart only makes the writers wait, and grows again."""
+    """The group shrinks to one master, and grows again."""
     release = site.release
     with site.bucket.writing(), site.database.writing():
-        for count in (1, 3):
-            release.upgrade(f"masters.replicas={count}")
+        for count, failing in ((1, ("failover",)), (3, ())):
+            release.upgrade(f"masters.replicas={count}", failing=failing)
             assert len(release.json("admin", "masters")["masters"]) == count
     assert site.database.refusals == 0
 

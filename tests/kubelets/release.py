@@ -1,6 +1,7 @@
 """A release of the chart, as its operator sees it."""
 
 import json
+import re
 import subprocess
 
 from kubelets import HERE, Kubernetes, eventually, is_ready
@@ -27,9 +28,9 @@ class Release:
         self.settle()
         return notes
 
-    def upgrade(self, *values: str) -> None:
+    def upgrade(self, *values: str, failing: tuple[str, ...] = ()) -> None:
         self.helm("upgrade", NAME, DEPLOY / "chart", "--reuse-values", "--set", ",".join(values))
-        self.settle()
+        self.settle(failing)
 
     def pods(self, component: str) -> list[Json]:
         return self.kubernetes.pods(NAMESPACE, f"app.kubernetes.io/component={component}")
@@ -51,11 +52,15 @@ class Release:
     def json(self, *arguments: str) -> Json:
         return json.loads(self.picket("--json", *arguments))
 
-    def settle(self) -> None:
-        """Until every pod is up to date and ready, and Picket itself is healthy."""
+    def settle(self, failing: tuple[str, ...] = ()) -> None:
+        """Until every pod is up to date and ready, and Picket itself is healthy except for those checks."""
+        def is_healthy() -> bool:
+            status = self.try_picket("cluster", "status")
+            found = re.findall(r"^(?:warning|critical) +(\w+)", status.stdout, re.M)
+            return tuple(found) == failing if failing else status.returncode == 0
         eventually(self._is_rolled_out, "the release's pods are ready", SETTLE_SECONDS)
         try:
-            eventually(lambda: self.try_picket("cluster", "status").returncode == 0, "the cluster is healthy", pause=3)
+            eventually(is_healthy, "the cluster is healthy", pause=3)
         except AssertionError as failure:
             raise AssertionError(f"{failure}\n{self.try_picket('cluster', 'status').stdout}") from None
 

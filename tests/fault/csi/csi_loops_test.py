@@ -9,7 +9,7 @@ import shutil
 import time
 from collections.abc import Sequence
 
-from csi.driver import RWO, Attachment, DriverTest, Json, Part, store
+from csi.driver import PROGRAM, RWO, Attachment, DriverTest, Json, Part, store
 from harness import KIB, MIB, eventually
 from kubernetes import api_server
 from mount import mount_case
@@ -231,6 +231,8 @@ class Loops(DriverTest):
         self.assertEqual((killed.publish() / "killed").read_text(), "synced")
 
     def test_an_idle_node_with_ten_mounts_takes_under_300_mib_and_5_percent_of_a_core(self) -> None:
+        if b"__asan_init" in PROGRAM.read_bytes():
+            self.skipTest("the sanitizer's own memory would count")
         node = self.node("lost", *self.node_flags[:-2])  # with the default interval
         for _ in range(10):
             store(self.staged(node).publish() / "f", "used once")

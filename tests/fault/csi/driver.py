@@ -28,6 +28,7 @@ DEBIAN_PYTHON = "/usr/bin/python3"
 BUILD = pathlib.Path(MOUNT_PROGRAM).parents[2]
 PROGRAM = BUILD / "client/csi/picket-csi"
 KILL_AT_STEP = BUILD / "tests/fault/os_shim/libpicket-kill-at-step.so"
+SANITIZER_OPTIONS = [f"{name}={value}" for name, value in os.environ.items() if name.endswith("SAN_OPTIONS")]
 
 if not PROGRAM.exists():
     skip("picket-csi is not built, because gRPC was not found or the build has ThreadSanitizer")
@@ -104,7 +105,8 @@ class Part:
         with self.log.open("ab") as log:
             self.process = subprocess.Popen(
                 ["unshare", "--mount", "--propagation=unchanged", "env", "-i", f"LD_PRELOAD={KILL_AT_STEP}",
-                 f"PICKET_STEPS_LEFT={self._steps}", f"HOME={self.socket.parent}", PROGRAM, *self.arguments],
+                 f"PICKET_STEPS_LEFT={self._steps}", f"HOME={self.socket.parent}", *SANITIZER_OPTIONS, PROGRAM,
+                 *self.arguments],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def start(self) -> "Part":
