@@ -55,3 +55,16 @@ def previous(parent: pathlib.Path, rounds: int, build: pathlib.Path, wanted: lis
             for name, measured in alternate("earlier build", rounds, pairs, delete=True).items():
                 runs.setdefault(name, []).extend(measured)
     return [summarize_previous(row, runs) for row in wanted]
+
+
+def previous_small(parent: pathlib.Path, rounds: int, build: pathlib.Path, wanted: list[rows.Small]) -> list[Result]:
+    """A row lasts a fraction of a second, so only runs that directly follow each other can be compared."""
+    wanted = [row for row in wanted if not row.name.startswith("raw_")]
+    with _cluster(parent) as new, _cluster(parent, build) as old:
+        for cluster in (new, old):
+            prepare(cluster, wanted)
+        pairs = [[(f"{row.name}_vs_previous", new, row), (f"previous_{row.name}", old, row)] for row in wanted]
+        runs = alternate("earlier build, small operations", rounds, pairs)
+    return [report.summarize(dataclasses.replace(row, name=f"{row.name}_vs_previous", baseline=f"previous_{row.name}",
+                                                 guarantee="next to the earlier build", rate_ratio_min=1 - LOSS_MAX),
+                             runs) for row in wanted]

@@ -69,6 +69,8 @@ def _library(options: Options) -> list[Result]:
     results = _rounds(options, baselines, [*bulk, *small])
     if options.previous and bulk:
         results += comparisons.previous(options.dir, options.rounds, options.previous, bulk)
+    if options.previous and small:
+        results += comparisons.previous_small(options.dir, options.rounds, options.previous, small)
     return results
 
 
