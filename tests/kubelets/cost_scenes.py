@@ -67,7 +67,8 @@ def speed(site: Site) -> None:
         release.kubectl("cp", f"{NAME}-master-0:/usr/bin/{name}", home / name)
         (home / name).chmod(0o755)
     picket = "env", f"HOME={home}", "PICKET_SOCKET_DIR=/run/picket", home / "picket"
-    node.run(*picket, "login", release.json("user", "add", "speed", "--superuser")["invitation"])
+    (home / "invitation").write_text(release.picket("user", "add", "speed", "--superuser"))
+    node.run(*picket, "login", home / "invitation")
     node.run(*picket, "volume", "create", "speed", "--size", "1GiB")
     database = pod("speed", node.name, "speed", user=POSTGRES_OF_IMAGE)
     database["spec"]["containers"][0]["volumeMounts"][0]["mountPath"] = "/run/speed"
