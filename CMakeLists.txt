@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 include(deploy/compiler.cmake)
 # As in the tested builds. CMake's default would also turn the libraries' assertions off.
 set(CMAKE_CXX_FLAGS_RELEASE -O2 CACHE STRING "compiler options of the build type Release")
-project(picket VERSION 0.5.0 LANGUAGES C CXX)
+project(picket VERSION 0.6.0 LANGUAGES C CXX)
 picket_check_compiler()
 
 set(CMAKE_CXX_STANDARD 23)
