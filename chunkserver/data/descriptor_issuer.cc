@@ -18,12 +18,15 @@ Task<std::shared_ptr<File>> DescriptorIssuer::Issue(const RpcRequest* request, R
   const std::shared_ptr<ReplicaFile> file = replica->file;
   // A segment of the put log holds other users' files too.
   if (!Admits(*request) || (file->packed() && !PICKET_MUTANT(descriptor_of_segment))) co_return nullptr;
+  const auto& read = request->As<proto::ReadRequest>();
+  // A stream that comes from the disk is faster without, because a second reader of the file disturbs the read-ahead.
+  if (read.length() >= kMaxFramePayload && !file->IsCached(read.offset(), kMaxFramePayload)) co_return nullptr;
   const std::string path = file->packed() ? file->packed()->segment->path
                                           : replica->disk->replicas + "/" + ReplicaFile::DataName(replica->chunk);
   auto opened = co_await env_.fs().Open(path, OpenMode::kReadOnly);
   Nanos valid_for = kValidFor;
   if (request->identity != nullptr && !PICKET_MUTANT(descriptor_within_token)) {
-    valid_for = std::min(valid_for, verifier_.TimeLeft(request->As<proto::ReadRequest>().token(), env_.Now()));
+    valid_for = std::min(valid_for, verifier_.TimeLeft(read.token(), env_.Now()));
   }
   if (!opened || valid_for < 1ms || !file->loaded()) co_return nullptr;
   proto::DescriptorGrant& grant = *response->mutable_descriptor_grant();

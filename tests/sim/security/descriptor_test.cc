@@ -65,8 +65,9 @@ class Descriptors : public SecureScene {
   }
   std::string DataPath() const { return "/picket/replicas/" + ToString(ChunkId(chunk_.chunk())) + ".data"; }
 
-  Result<RpcReply> AskForDescriptor(Client& from, const proto::ChunkLocation& chunk) {
+  Result<RpcReply> AskForDescriptor(Client& from, const proto::ChunkLocation& chunk, uint32_t length = 1024) {
     proto::ReadRequest request = ReadOf(chunk);
+    request.set_length(length);
     request.set_wants_descriptor(true);
     const Endpoint to(server().host(), Cluster::kChunkserverPort, cluster_.server_id(0));
     return Send(from, to, proto::READ, request.SerializeAsString());
@@ -162,6 +163,13 @@ TEST_F(Descriptors, NoneOfAnOpenChunk) {
   std::unique_ptr<FileWriter> writer;
   const proto::ChunkLocation open = Stream("/all/open", kFileBytes, &writer);
   EXPECT_FALSE(GetsDescriptor(LocalHost(), open));
+}
+
+TEST_F(Descriptors, AStreamGetsOneOnlyIfItsPieceIsCached) {
+  Client& host = LocalHost();
+  EXPECT_EQ(AskForDescriptor(host, chunk_, kMaxFramePayload).value().file, nullptr);
+  server().disk().all_cached = true;
+  EXPECT_NE(AskForDescriptor(host, chunk_, kMaxFramePayload).value().file, nullptr);
 }
 
 TEST_F(Descriptors, LaterReadsNeedNoServer) {

@@ -62,6 +62,7 @@ class SimDisk {
   std::optional<Device> device;
   uint64_t foreign_bytes = 0;  // space that other programs use
   double miss_chance = 0.02;   // of a read through a passed descriptor
+  bool all_cached = false;     // the answer of File::IsCached
   std::map<std::string, StorageInfo> storage;  // by the longest prefix of a path; without one, not encrypted
 
   Result<InodePtr> Open(const std::string& path, OpenMode mode);

@@ -66,6 +66,7 @@ class SimFile : public File {
   Task<Status> PunchHole(uint64_t offset, uint64_t size) override;
   Task<Status> AllocateRange(uint64_t offset, uint64_t size) override;
   void StartWriteback(uint64_t offset, uint64_t size) override;
+  bool IsCached(uint64_t offset, size_t size) override;
   bool IsRemoved() override { return inode_->removed; }
   // Like sendfile, it takes no time and never misses.
   CacheRead ReadCached(uint64_t offset, std::span<std::byte> into) override;
