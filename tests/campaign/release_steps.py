@@ -21,9 +21,9 @@ SHIPPED = (*PRODUCT, "*/CMakeLists.txt", "deploy/systemd/*", "tests/fault/tortur
 PROFILED = (*PRODUCT, *(f"!client/{folder}/*" for folder in ("cli", "gateway", "java", "mount", "python")))
 # Of the default suite, only the tests in the step `suite` read these.
 NO_GATE = ("!tests/campaign/*", "!tests/mutants*", "!tests/packages/*", "!tests/sanitize*", "!tests/*.supp",
-           "!bench/instructions*", "!deploy/debian/*", "!.github/*")
+           "!tests/kubelets/*", "!bench/instructions*", "!deploy/debian/*", "!.github/*")
 HARNESS = ("tests/fault/*", "!*_test.py", *NO_PROSE)
-SANITIZED = ("tests/*", "!tests/mutants*", "!tests/packages/*", "!tests/campaign/*", *NO_PROSE)
+SANITIZED = ("tests/*", "!tests/mutants*", "!tests/packages/*", "!tests/kubelets/*", "!tests/campaign/*", *NO_PROSE)
 PACKAGE_TESTS = ("tests/packages/*", *NO_PROSE)
 
 PROGRAMS = ("client/cli/picket", "master/picket-master", "chunkserver/picket-chunkserver",
