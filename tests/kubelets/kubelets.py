@@ -75,8 +75,9 @@ class Node:
         process.stdin.close()
 
     def run(self, *command: object) -> str:
-        """In the node's network and mount namespaces."""
-        return run("nsenter", f"--target={self.pid}", "--net", "--mount", *command)
+        """In the node's network, mount and PID namespaces."""
+        return run("nsenter", f"--target={self.pid}", "--net", "--mount", f"--pid=/proc/{self.pid}/ns/pid_for_children",
+                   *command)
 
     @contextlib.contextmanager
     def _dropping(self, *rule: str) -> Iterator[None]:
