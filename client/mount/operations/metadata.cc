@@ -268,12 +268,21 @@ Task<Result<std::string>> Metadata::GetXattr(Caller caller, NodeId id, std::stri
   co_return Fail(Error(Code::kNotFound, "no such attribute").WithDetail(ErrorDetail::kNoXattr));
 }
 
+// Newer versions of ls -l list the attributes of each file.
+Task<bool> Metadata::LacksXattrs(Caller caller, NodeRef node) {
+  // A volume's holder does not fetch a status again after its own change.
+  if (!node->status.no_xattrs() || (node->owned && node->changed_here)) co_return false;
+  if (env_.Now() >= node->valid_until && !co_await revalidation_.Renew(caller, node)) co_return false;
+  co_return node->status.no_xattrs();
+}
+
 Task<Result<std::vector<std::string>>> Metadata::ListXattrs(Caller caller, NodeId id) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
+  std::vector<std::string> names;
+  if (co_await LacksXattrs(caller, *node)) co_return names;
   const Client client = attachment_.As(caller.user);
   const auto answer = co_await client->GetXattrs((*node)->Path());
-  std::vector<std::string> names;
   // listxattr(2) needs no right to read the file. It leaves out what the caller may not see.
   if (!answer && answer.error().code == Code::kPermissionDenied) co_return names;
   if (!answer) co_return FailOfNode(answer.error());

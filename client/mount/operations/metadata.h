@@ -41,6 +41,8 @@ class Metadata {
   Task<Status> SetSize(Caller caller, NodeRef node, AttributeChange* change);
   Task<Status> CheckMaySetTimes(UserRef user, NodeRef node);
   Task<Status> SetOthers(Caller caller, NodeRef node, AttributeChange change);
+  // True if a current status says so.
+  Task<bool> LacksXattrs(Caller caller, NodeRef node);
 
   Env& env_;
   Attachment& attachment_;

@@ -41,6 +41,8 @@ std::optional<proto::FileStatus> KnownAnswers::StatusOf(const UserRef& user, uin
   proto::FileStatus status;
   if (record == nullptr || !record->HasStatus() || !status.ParseFromString(record->status)) return std::nullopt;
   status.set_name(name);
+  // It may have come under a bucket's policy, which shows as an attribute.
+  if (record->revision < rights_revision_) status.clear_no_xattrs();
   return status;
 }
 

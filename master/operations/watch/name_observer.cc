@@ -71,7 +71,7 @@ void NameObserver::Observe(Batch& batch) {
       const InodeId id(LoadBigEndian64(row.key.data() + table.size()));
       const auto file = store_.View(keys::Inode(id)).value_or(std::nullopt);
       if (file && ParseInode(*file, &inode_)) ObserveInode(id, inode_, &pass);
-    } else if (table == keys::kSecurity && !PICKET_MUTANT(name_notice_users)) {
+    } else if (table == keys::kBuckets || (table == keys::kSecurity && !PICKET_MUTANT(name_notice_users))) {
       for (const auto& [id, holder] : leases_.holders()) {
         if (holder->owner.volume == 0) holder->notices.NoteRights(++holder->cursor);
       }

@@ -55,6 +55,12 @@ Result<proto::FileStatus> FileStatuses::Complete(const Entry& entry, PublicLooku
   if (!reasons) return Fail(reasons.error());
   proto::FileStatus status = Of(entry);
   reasons->ShowIn(&status);
+  if (!ShowsNoXattrs(entry.inode)) return status;
+  // Under a policy, the rename of a directory can make it public, of which a mount gets no notice.
+  const bool asks = entry.as_of == kNow && !entry.snapshots && Namespace::IsLinked(entry.inode);
+  const auto under_policy = asks ? lookup->IsUnderPolicy(Namespace::ParentId(entry.inode)) : Result<bool>(false);
+  if (!under_policy) return Fail(under_policy.error());
+  status.set_no_xattrs(!*under_policy);
   return status;
 }
 
@@ -131,7 +137,9 @@ Result<std::optional<Entry>> FileStatuses::AppendRow(InodeId id, std::optional<s
     return Fail(Code::kCorrupt, "inode " + ToString(id) + " does not parse");
   }
   if (under_policy || entry.inode.has_bucket_settings() || Namespace::HasOtherNames(entry.inode)) return entry;
-  AppendField(number, Of(entry).SerializeAsString(), message);
+  proto::FileStatus status = Of(entry);
+  status.set_no_xattrs(ShowsNoXattrs(entry.inode));
+  AppendField(number, status.SerializeAsString(), message);
   return {};
 }
 

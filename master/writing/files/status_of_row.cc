@@ -20,6 +20,9 @@ static_assert(kFileInode == proto::REGULAR && kDirectoryInode == proto::DIRECTOR
 constexpr int kRare = 0;
 constexpr int kNotShown = -1;
 constexpr uint32_t kAclTag = Wire::MakeTag(From::kAclFieldNumber, Wire::WIRETYPE_LENGTH_DELIMITED);
+constexpr uint32_t kXattrsTag = Wire::MakeTag(From::kHasXattrsFieldNumber, Wire::WIRETYPE_VARINT);
+constexpr uint32_t kPublicTag = Wire::MakeTag(From::kPublicReadFieldNumber, Wire::WIRETYPE_VARINT);
+constexpr size_t kFlagBytes = 3;
 
 constexpr int NumberInStatus(int number_in_row) {
   switch (number_in_row) {
@@ -59,7 +62,7 @@ constexpr int NumberInStatus(int number_in_row) {
   }
 }
 
-// No field grows by its new number: a status is longer than its row by the id at most.
+// No field grows by its new number: a status is longer than its row by the id and one flag at most.
 constexpr bool TagsDoNotGrow() {
   constexpr int kFirstOfTwoBytes = 16;
   for (int number = 1; number < kFirstOfTwoBytes; ++number) {
@@ -107,10 +110,16 @@ uint8_t* CopyValue(Wire::WireType type, std::string_view* row, uint8_t* out) {
 
 }  // namespace
 
+bool ShowsNoXattrs(const record::Inode& inode) {
+  return !inode.has_xattrs() && !inode.public_read() && !inode.has_bucket_settings() &&
+         !Namespace::HasOtherNames(inode);
+}
+
 std::optional<std::string_view> StatusOfRow(InodeId id, std::string_view row, StatusBytes* memory) {
   auto* const begin = reinterpret_cast<uint8_t*>(memory->data());
   uint8_t* end = Wire::WriteFixed64ToArray(To::kInodeFieldNumber, id.value, begin);
-  if (row.size() > memory->size() - static_cast<size_t>(end - begin)) return std::nullopt;
+  if (row.size() > memory->size() - static_cast<size_t>(end - begin) - kFlagBytes) return std::nullopt;
+  bool no_xattrs = true;
   while (!row.empty()) {
     const auto tag = TakeSmallVarint(&row);
     const int number = tag ? NumberInStatus(Wire::GetTagFieldNumber(*tag)) : kRare;
@@ -120,7 +129,9 @@ std::optional<std::string_view> StatusOfRow(InodeId id, std::string_view row, St
     if (after == nullptr) return std::nullopt;
     if (number != kNotShown) end = after;
     if (*tag == kAclTag) end = Wire::WriteBoolToArray(To::kExtendedAclFieldNumber, true, end);  // no longer than the ACL
+    if (*tag == kXattrsTag || *tag == kPublicTag) no_xattrs = false;
   }
+  if (no_xattrs) end = Wire::WriteBoolToArray(To::kNoXattrsFieldNumber, true, end);
   return std::string_view(memory->data(), static_cast<size_t>(end - begin));
 }
 

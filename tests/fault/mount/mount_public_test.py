@@ -4,6 +4,7 @@ import os
 import subprocess
 from typing import Any
 
+from harness import eventually
 from mount.mount_case import QUICK, MountTest, main
 from public_bucket import PublicBucket
 
@@ -31,6 +32,22 @@ class Public(MountTest):
         for call in (f"os.write({descriptor}, b'x')", f"os.fchmod({descriptor}, 0o600)", f"os.close({descriptor})"):
             program(call)
         self.assertEqual(bucket.unsigned("/pub/new"), 403)
+
+    def test_a_busy_mount_learns_of_a_new_policy_and_of_a_move_under_it(self) -> None:
+        bucket = PublicBucket(self.cluster, "later")
+        bucket.delete("?policy")
+        bucket.put("/draft/page", b"x")
+        mount = self.mount_point().mount("--root", bucket.path)
+
+        def is_public(key: str) -> bool:
+            return "user.s3.public" in os.listxattr(mount / key)
+        for _ in range(3):
+            self.assertEqual([is_public(key) for key in ("pub/policy", "draft/page", "private")], [False] * 3)
+        bucket.allow("pub/*")
+        eventually(lambda: not is_public("private") and is_public("pub/policy"), "the policy shows")
+        bucket.allow("live/*")
+        os.rename(mount / "draft", mount / "live")
+        eventually(lambda: is_public("live/page"), "the move shows")
 
 
 if __name__ == "__main__":

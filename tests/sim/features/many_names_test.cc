@@ -1,6 +1,7 @@
 // Many names in one request: each gets what it would have got alone, once.
 #include "proto/many_names.pb.h"
 #include "tests/sim/cluster/fence_scene.h"
+#include "tests/support/as_looked_up.h"
 
 namespace picket::sim {
 namespace {
@@ -48,7 +49,7 @@ TEST_F(ManyNames, NeighboursShareARequestAndNoTwoARevisionOfCreation) {
   for (size_t i = 0; i < paths.size(); ++i) {
     ASSERT_TRUE(made[i] && seen[i]);
     EXPECT_EQ("/" + made[i]->name(), paths[i]);
-    EXPECT_EQ(made[i]->SerializeAsString(), seen[i]->SerializeAsString());
+    EXPECT_EQ(AsLookedUp(*made[i]), seen[i]->SerializeAsString());
     revisions.insert(made[i]->create_revision());
   }
   // Else one that was renamed would pass for its neighbour in a condition.

@@ -3,6 +3,7 @@
 #include "master/writing/write/reserved_chunks.h"
 #include "proto/whole_file.pb.h"
 #include "tests/sim/cluster/fence_scene.h"
+#include "tests/support/as_looked_up.h"
 
 namespace picket::sim {
 namespace {
@@ -47,7 +48,7 @@ TEST_F(WholeFile, IsOneCommitAndNeverOpen) {
   EXPECT_FALSE(status->open());
   EXPECT_EQ(status->mode(), 0600u);
   EXPECT_EQ(status->mtime_ns(), 77);
-  EXPECT_EQ(status->SerializeAsString(), Do(fs_->Stat("/f"))->SerializeAsString());
+  EXPECT_EQ(AsLookedUp(*status), Do(fs_->Stat("/f"))->SerializeAsString());
   EXPECT_TRUE(TakeCaptured(proto::CREATE).empty());
   ExpectFile(kSize);
   const proto::ChunkLocation chunk = Chunk();

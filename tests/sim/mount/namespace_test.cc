@@ -50,6 +50,22 @@ TEST_F(MountNames, ExtendedAttributes) {
   EXPECT_EQ(On(b_, b_.mount().GetXattr({}, kRootNode, "user.a")).error().detail, ErrorDetail::kNoXattr);
 }
 
+TEST_F(MountNames, AFileWithoutExtendedAttributesIsListedFromTheCache) {
+  Put(a_, "f", "content");
+  Put(a_, "g", "content");
+  const mount::NodeId f = Must(b_, b_->Resolve({}, "f"));
+  const mount::NodeId g = Must(b_, b_->Resolve({}, "g"));
+  Capture(proto::XATTR);
+  EXPECT_THAT(Must(b_, b_.mount().ListXattrs({}, f)), testing::IsEmpty());
+  EXPECT_EQ(TakeCaptured(proto::XATTR).size(), 0U);
+
+  Must(b_, b_.mount().SetXattr({}, f, "user.own", "1", mount::XattrMode::kCreate));
+  EXPECT_THAT(Must(b_, b_.mount().ListXattrs({}, f)), testing::ElementsAre("user.own"));
+  Must(a_, a_.mount().SetXattr({}, Must(a_, a_->Resolve({}, "g")), "user.other", "1", mount::XattrMode::kCreate));
+  world_.RunFor(mount::Options().cache_timeout);
+  EXPECT_THAT(Must(b_, b_.mount().ListXattrs({}, g)), testing::ElementsAre("user.other"));
+}
+
 TEST_F(MountNames, ALongListingKeepsFewNodesAndCanSeekBack) {
   Mount(a_, {.max_nodes = 100});
   std::vector<std::string> paths;

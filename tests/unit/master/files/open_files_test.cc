@@ -1,4 +1,5 @@
 // Files that are being written, through the master's calls.
+#include "tests/support/as_looked_up.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -22,7 +23,7 @@ TEST_F(OpenFilesTest, ANewNameIsVisibleAtOnceAndMarkedOpen) {
   auto closed = Close(*created);
   ASSERT_TRUE(closed) << closed.error().ToString();
   EXPECT_FALSE(closed->status().open());
-  EXPECT_EQ(Stat("/f")->SerializeAsString(), closed->status().SerializeAsString());
+  EXPECT_EQ(Stat("/f")->SerializeAsString(), AsLookedUp(closed->status()));
 }
 
 TEST_F(OpenFilesTest, CreateChecksItsArguments) {

@@ -42,7 +42,9 @@ TEST(StatusOfRow, SaysWhatToFileStatusSays) {
     ASSERT_FALSE(entry.inode.trashed()) << "the trash has more to say";
     proto::FileStatus status;
     ASSERT_TRUE(status.ParseFromString(std::string(*bytes)));
-    ASSERT_EQ(status.DebugString(), ToFileStatus(entry, false).DebugString());
+    proto::FileStatus expected = ToFileStatus(entry, false);
+    expected.set_no_xattrs(ShowsNoXattrs(entry.inode));
+    ASSERT_EQ(status.DebugString(), expected.DebugString());
   }
   EXPECT_GT(made, 300);
 }

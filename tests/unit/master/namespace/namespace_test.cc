@@ -1,6 +1,7 @@
 // Names, through the master's calls.
 #include <fmt/format.h>
 
+#include "tests/support/as_looked_up.h"
 #include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
@@ -194,7 +195,7 @@ TEST_F(NamespaceTest, AttributesAndTimes) {
   EXPECT_EQ(status->group(), "staff");
   EXPECT_EQ(status->mtime_ns(), 123456789);
   EXPECT_EQ(status->mod_revision(), set->revision());
-  EXPECT_EQ(status->SerializeAsString(), set->status().SerializeAsString());
+  EXPECT_EQ(status->SerializeAsString(), AsLookedUp(set->status()));
   Identify(r.mutable_mutation());
   r.set_mode(010000);
   EXPECT_EQ(CodeOf(Call<proto::SetAttributesResponse>(proto::SET_ATTRIBUTES, r)), Code::kInvalidArgument);

@@ -1,6 +1,7 @@
 // CONCAT: chunks change their file, nothing else.
 #include "master/writing/service/concat.h"
 
+#include "tests/support/as_looked_up.h"
 #include "tests/support/test_duty.h"
 #include "tests/unit/master/metadata_half.h"
 
@@ -61,7 +62,7 @@ TEST_F(ConcatTest, ChunksMoveInOrderAndTheSourcesCeaseToExist) {
   EXPECT_EQ(joined->status().inode(), before.inode());
   EXPECT_EQ(joined->status().create_revision(), before.create_revision());
   EXPECT_GT(joined->status().mod_revision(), before.mod_revision());
-  EXPECT_EQ(Stat("/all")->SerializeAsString(), joined->status().SerializeAsString());
+  EXPECT_EQ(Stat("/all")->SerializeAsString(), AsLookedUp(joined->status()));
   EXPECT_TRUE(Names("/parts").empty());
   EXPECT_GT(Stat("/parts")->mod_revision(), directory);
   WaitForReclaim();

@@ -1,6 +1,7 @@
 // OPEN_FILE and RELEASE: who gets a file's write session, and who is told to go.
 #include "master/writing/service/open_service.h"
 
+#include "tests/support/as_looked_up.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -28,7 +29,7 @@ TEST_F(OpenServiceTest, AClosedFileIsOpenedUnderANewGeneration) {
   EXPECT_EQ(opened->hard_limit_ms(), 1200000u);
   EXPECT_EQ(opened->last_chunk().chunk(), chunk.value);
   EXPECT_FALSE(opened->has_sequencer());
-  EXPECT_EQ(Stat("/f")->SerializeAsString(), opened->status().SerializeAsString());
+  EXPECT_EQ(Stat("/f")->SerializeAsString(), AsLookedUp(opened->status()));
   EXPECT_EQ(CodeOf(Close(*created)), Code::kStaleGeneration);
   ASSERT_TRUE(Close(AsCreated(*opened)));
   EXPECT_FALSE(Stat("/f")->open());

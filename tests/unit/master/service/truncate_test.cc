@@ -1,4 +1,5 @@
 // TRUNCATE, with a recovery that does to the metadata what the real one does.
+#include "tests/support/as_looked_up.h"
 #include "tests/unit/master/metadata_half.h"
 
 namespace picket::test {
@@ -44,7 +45,7 @@ TEST_F(TruncateTest, CutsAndCloses) {
   EXPECT_FALSE(cut->status().open());
   EXPECT_GT(cut->status().mod_revision(), before.mod_revision());
   EXPECT_GT(cut->status().generation(), before.generation());
-  EXPECT_EQ(Stat("/f")->SerializeAsString(), cut->status().SerializeAsString());
+  EXPECT_EQ(Stat("/f")->SerializeAsString(), AsLookedUp(cut->status()));
   auto empty = Truncate(RequestFor(0));
   ASSERT_TRUE(empty);
   EXPECT_EQ(Stat("/f")->length(), 0u);
@@ -55,7 +56,7 @@ TEST_F(TruncateTest, TheSameLengthIsSuccessAndALongerOneIsRefused) {
   const auto before = *Stat("/f");
   auto same = Truncate(RequestFor(2 * kSize + 100));
   ASSERT_TRUE(same);
-  EXPECT_EQ(same->status().SerializeAsString(), before.SerializeAsString());
+  EXPECT_EQ(AsLookedUp(same->status()), before.SerializeAsString());
   auto longer = Truncate(RequestFor(2 * kSize + 101));
   ASSERT_FALSE(longer);
   EXPECT_EQ(longer.error().code, Code::kInvalidArgument);
