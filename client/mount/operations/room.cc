@@ -28,6 +28,18 @@ bool MayOweLess(const Session& session) {
 void Room::Begin(Session& session, const proto::FileStatus& file, const proto::Room& room, uint64_t revision) {
   session.room = std::make_unique<RoomAccount>(quotas_, file, room, revision);
   session.room_asked = env_.Now();
+  NoteAnswer(session);
+}
+
+void Room::NoteAnswer(const Session& session) {
+  size_asked_ = session.room->HasOnlySize() ? std::optional(session.room_asked) : std::nullopt;
+}
+
+bool Room::IsDue(const Session& session) const {
+  const Nanos age = env_.Now() - session.room_asked;
+  if (session.renewing_room || age < kValidFor) return false;
+  const bool served = size_asked_ && env_.Now() - *size_asked_ < kValidFor && session.room->HasOnlySize();
+  return !served || age >= kServedFor;
 }
 
 bool Room::Fits(const Session& session, Range write) {
@@ -42,7 +54,7 @@ void Room::Charge(const std::shared_ptr<Session>& session, Range write) {
     grown_ = true;
     if (!std::exchange(reporting_, true)) env_.Spawn(ReportSizeDebt(session->client));
   }
-  if (!session->renewing_room && env_.Now() - session->room_asked >= kValidFor) StartRenewal(session);
+  if (IsDue(*session)) StartRenewal(session);
 }
 
 // After a failure the account stays as it is, and the quota lets the accepted bytes pass.
@@ -55,6 +67,7 @@ Task<> Room::Renew(std::shared_ptr<Session> session) {
 void Room::StartRenewal(const std::shared_ptr<Session>& session) {
   session->room_asked = env_.Now();
   session->renewing_room = true;
+  if (size_asked_ && session->room->HasOnlySize()) size_asked_ = session->room_asked;
   env_.Spawn(Renew(session));
 }
 
@@ -88,7 +101,9 @@ Task<Status> Room::Ask(std::shared_ptr<Session> session, Range write) {
   session->room_asked = env_.Now();
   const auto answer = co_await session->client->Ask<proto::StreamState>(proto::FIND_STREAM, request);
   if (!answer) co_return FailOfNode(answer.error());
-  if (session->room) session->room->Learn(answer->room(), indexes, answer->revision());
+  if (!session->room) co_return Status();
+  session->room->Learn(answer->room(), indexes, answer->revision());
+  NoteAnswer(*session);
   co_return Status();
 }
 

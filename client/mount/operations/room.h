@@ -2,10 +2,12 @@
 //
 // The answer that opens a session brings the room. While a file is written, its account is renewed in the background.
 // A write waits for the master if it does not seem to fit, and briefly if it is the first after a pause.
+// Where a volume's size is the only limit, one renewal serves all sessions.
 // In a volume, the master is told what the sessions owe, so that its figure of the usage includes open chunks.
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "client/mount/state/kept_releases.h"
 
@@ -34,6 +36,7 @@ class Room {
 
  private:
   static constexpr Nanos kValidFor = 1s;
+  static constexpr Nanos kServedFor = 10s;      // by other sessions' renewals: the file may get a quota of its own
   static constexpr Nanos kRenewalWait = 200ms;  // an open chunk takes writes without a master
   static constexpr Nanos kReclaimPause = 100ms;
   static constexpr Nanos kRepeatDebtEvery = 10s;  // a new master does not know it
@@ -41,6 +44,8 @@ class Room {
 
   static void Settle(Session& session);
   Task<Status> Ask(std::shared_ptr<Session> session, Range write);
+  void NoteAnswer(const Session& session);
+  bool IsDue(const Session& session) const;
   void StartRenewal(const std::shared_ptr<Session>& session);
   Task<> Renew(std::shared_ptr<Session> session);
   // The debts of other sessions may have been paid, or estimated too high.
@@ -55,6 +60,7 @@ class Room {
   KeptReleases& releases_;
   QuotaRooms quotas_;
   Signal renewed_{env_};
+  std::optional<Mono> size_asked_;  // unset if the last answer had another limit than a volume's size
   bool reporting_ = false;
   bool grown_ = false;  // since the last report
 };

@@ -59,6 +59,8 @@ class RoomAccount {
   std::vector<uint64_t> Question(Range write);
   void Learn(const proto::Room& room, const std::vector<uint64_t>& indexes, uint64_t revision);
 
+  // The size of a volume is its only limit.
+  bool HasOnlySize() const { return !unknown_ && quotas_.size() == 1 && quotas_.begin()->second->size; }
   bool OwesTo(const QuotaRoom& quota) const;
   // What it owes to the size of a volume; 0 outside one.
   uint64_t SizeDebt() const;

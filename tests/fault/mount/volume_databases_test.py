@@ -7,9 +7,12 @@ import shlex
 import shutil
 import signal
 import subprocess
+import tempfile
+import time
 import unittest
 from collections import Counter
 from collections.abc import Callable
+from unittest import mock
 
 from harness import PICKET, background, eventually
 from mount.mount_case import Mount, as_user, main, metrics
@@ -21,6 +24,8 @@ POSTGRES = shutil.which("postgres", path=search_path())
 PROGRAMS = pathlib.Path(POSTGRES or "").resolve().parent
 TIMES = 200
 ROUNDS = 5
+QUIET_S = 6  # the mount closes a file 5 s after its last write
+MEMORY = "/dev/shm"
 
 
 def setting(name: str) -> str:
@@ -51,8 +56,26 @@ class CountingTest(VolumeTest):
             self.fail(f"{made.total()} requests instead of {limit:g}: {dict(made)}")
         return rounds
 
+    def await_quiet(self) -> None:
+        """Waits until the mount's timers have made the requests that earlier writes cause."""
+        counted, since = self.requests(), time.monotonic()
+        for _ in range(120):
+            time.sleep(0.5)
+            if (now := self.requests()) != counted:
+                counted, since = now, time.monotonic()
+            elif time.monotonic() - since >= QUIET_S:
+                return
+        self.fail(f"the mount of an idle database still makes requests after a minute: {dict(counted)}")
+
 
 class Sqlite(CountingTest):
+    @classmethod
+    def setUpClass(cls) -> None:
+        """The cluster is kept in memory. Some requests are sent by timers, so a busy disk would add to the counts."""
+        roomy = os.access(MEMORY, os.W_OK) and shutil.disk_usage(MEMORY).free > 2 << 30
+        with mock.patch.object(tempfile, "tempdir", MEMORY if roomy else None):
+            super().setUpClass()
+
     def database(self, journal_mode: str) -> Holder:
         self.create()
         holder = self.hold()
@@ -121,6 +144,10 @@ class Postgres(CountingTest):
         self.client("pgbench", "--initialize", "--quiet")
         rounds = self.assert_requests(0.05 * TIMES, "transactions",
                                       lambda: self.client("pgbench", "--no-vacuum", f"--transactions={TIMES}"))
+        # Otherwise the readers would write, as they clean up old rows and evict dirty pages.
+        self.client("psql", "-Xq", "-c", "vacuum freeze", "-c", "checkpoint")
+        self.client("psql", "-Xqc", "select")  # the first connection after that stores the catalogue's cache
+        self.await_quiet()
         self.assert_requests(0, "new connections", lambda: self.client(
             "pgbench", "--no-vacuum", "--select-only", "--connect", "--transactions=10"))
 

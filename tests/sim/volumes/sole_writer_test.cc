@@ -97,6 +97,21 @@ TEST_F(SoleWriter, TheMasterKnowsTheUsageOfOpenChunks) {
   EXPECT_EQ(Used(), kMiB + kOpen);
 }
 
+TEST_F(SoleWriter, OneRenewalOfTheRoomServesAllFiles) {
+  constexpr size_t kFiles = 20;
+  std::vector<mount::Created> files;
+  files.reserve(kFiles);
+  for (size_t i = 0; i < kFiles; ++i) files.push_back(Create(std::to_string(i)));
+  Capture(proto::FIND_STREAM);
+  constexpr size_t kRounds = 3;
+  for (size_t round = 0; round < kRounds; ++round) {
+    world_.RunFor(1100ms);
+    for (const mount::Created& file : files) Must(holder_, WriteAt(file, round, "x"));
+  }
+  world_.RunFor(100ms);
+  EXPECT_EQ(TakeCaptured(proto::FIND_STREAM).size(), kRounds);
+}
+
 TEST_F(SoleWriter, ANewChunkCostsOneRequestToTheMaster) {
   const mount::Created file = Create("f");
   Must(holder_, WriteAt(file, 0, "head"));
