@@ -3,13 +3,22 @@
 #include <algorithm>
 
 namespace picket {
+namespace {
+
+// The newest match among the last kMaxSearched events, or null.
+template <class Matches>
+const FencingEvent* FindRecent(const std::deque<FencingEvent>& events, Matches matches) {
+  const auto end = events.rbegin() + static_cast<ptrdiff_t>(std::min(events.size(), FencingLog::kMaxSearched));
+  const auto found = std::find_if(events.rbegin(), end, matches);
+  return found == end ? nullptr : &*found;
+}
+
+}  // namespace
 
 const FencingEvent* FencingLog::Ring::LatestOf(InodeId inode, ClientId holder, FencingEvent::Kind kind) const {
-  const auto end = events.rbegin() + static_cast<ptrdiff_t>(std::min(events.size(), kMaxSearched));
-  const auto found = std::find_if(events.rbegin(), end, [&](const FencingEvent& event) {
+  return FindRecent(events, [&](const FencingEvent& event) {
     return event.inode == inode && event.holder == holder && event.kind == kind;
   });
-  return found == end ? nullptr : &*found;
 }
 
 // A job that runs without its lock is refused for every file, which must not displace the other events.
@@ -19,15 +28,38 @@ bool FencingLog::IsRepeatedGuardRefusal(const FencingEvent& event) const {
     return earlier.inode == event.inode && earlier.user == event.user && earlier.detail == event.detail &&
            std::chrono::abs(Nanos(event.time_ns - earlier.time_ns)) < kRepeatWindow;
   };
-  const auto& events = incidents_.events;
-  return std::any_of(events.rbegin(), events.rbegin() + static_cast<ptrdiff_t>(std::min(events.size(), kMaxSearched)),
-                     same);
+  return FindRecent(incidents_.events, same) != nullptr;
+}
+
+void FencingLog::ExpectRefusal(ChunkId chunk, ClientId holder, uint64_t version) {
+  if (expected_.size() == kMaxExpected) expected_.pop_front();
+  expected_.push_back({chunk, holder, version});
+}
+
+bool FencingLog::IsExpected(const FencingEvent& event) const {
+  if (event.kind != FencingEvent::Kind::kRefusal || event.subject != FencingEvent::Subject::kVersion) return false;
+  const auto covers = [&event](const Expected& one) {
+    return one.chunk == event.chunk && one.holder == event.holder && event.token <= one.version;
+  };
+  return std::ranges::any_of(expected_, covers) && !WasFenced(event.inode, event.holder);
+}
+
+// The master forgets an attachment soon after its end, so only the takeover still names its user and its volume.
+void FencingLog::NameRefusedMount(FencingEvent* refusal) const {
+  const FencingEvent* const earlier = FindRecent(incidents_.events, [refusal](const FencingEvent& event) {
+    return event.subject == refusal->subject && event.token == refusal->token && !event.holder && !event.server;
+  });
+  if (earlier == nullptr) return;
+  refusal->user = earlier->user;
+  refusal->inode = earlier->inode;
 }
 
 void FencingLog::Add(FencingEvent event, Nanos age) {
   event.time_ns = env_.WallNanos() - age.count();
-  if (IsRepeatedGuardRefusal(event)) return;
+  if (IsRepeatedGuardRefusal(event) || IsExpected(event)) return;
   event.sequence = ++last_sequence_;
+  const bool anonymous = !event.holder && !event.server && !event.inode && event.user.empty();
+  if (event.kind == FencingEvent::Kind::kRefusal && anonymous) NameRefusedMount(&event);
   if (event.kind == FencingEvent::Kind::kRefusal && event.holder) {
     const FencingEvent* earlier = incidents_.LatestOf(event.inode, event.holder, FencingEvent::Kind::kTakeover);
     if (earlier == nullptr) earlier = grants_.LatestOf(event.inode, event.holder, FencingEvent::Kind::kGrant);

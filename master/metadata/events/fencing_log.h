@@ -39,12 +39,16 @@ class FencingLog {
   static constexpr size_t kMaxGrants = 4096;
   static constexpr size_t kMaxIncidents = 4096;  // takeovers and refusals
   static constexpr size_t kMaxSearched = 256;    // of each buffer, for an earlier event of a holder
+  static constexpr size_t kMaxExpected = 4096;   // refusals
   static constexpr Nanos kRepeatWindow = 10s;    // in which a guard's refusals of one user are one event
 
   explicit FencingLog(Env& env) : env_(env) {}
 
   // `age`: how long ago it happened. A refusal takes the user and writer id from an earlier event of its holder.
   void Add(FencingEvent event, Nanos age = Nanos(0));
+  // A snapshot is about to outdate that version and all earlier ones. The holder only has to ask for the next, so the
+  // refusal that tells it so is no event.
+  void ExpectRefusal(ChunkId chunk, ClientId holder, uint64_t version);
   // Whether one of the latest takeovers withdrew that holder's right to the file.
   bool WasFenced(InodeId inode, ClientId holder) const;
 
@@ -70,11 +74,20 @@ class FencingLog {
     const FencingEvent* LatestOf(InodeId inode, ClientId holder, FencingEvent::Kind kind) const;
   };
 
+  struct Expected {
+    ChunkId chunk;
+    ClientId holder;
+    uint64_t version = 0;
+  };
+
   bool IsRepeatedGuardRefusal(const FencingEvent& event) const;
+  bool IsExpected(const FencingEvent& event) const;
+  void NameRefusedMount(FencingEvent* refusal) const;
 
   Env& env_;
   Ring grants_;
   Ring incidents_;
+  std::deque<Expected> expected_;
   uint64_t last_sequence_ = 0;
   uint64_t dropped_ = 0;
 };

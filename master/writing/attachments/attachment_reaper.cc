@@ -108,6 +108,7 @@ Task<> AttachmentReaper::BeginRecovery(uint64_t id, InodeId file) {
   Recoverer::Ask ask;
   ask.inode = file;
   ask.reason = "its mount's attachment ended: " + attachment->row.end_reason();
+  ask.by_holder = attachment->row.end_reason() == AttachmentTable::kUnmounted;
   ask.deadline = env_.Now() + kScanInterval;
   (void)co_await recoverer_.Begin(std::move(ask));  // Release looks at the session again
 }

@@ -145,6 +145,7 @@ void AttachmentTable::Record(FencingEvent::Kind kind, uint64_t id, std::string d
   const Attachment* const attachment = Find(id);
   log_.Add({.kind = kind,
             .token = id,
+            .inode = InodeId(attachment != nullptr ? attachment->row.volume() : 0),
             .detail = std::move(detail),
             .user = attachment != nullptr ? attachment->row.principal() : ""});
 }
@@ -231,9 +232,9 @@ Status AttachmentTable::Renew(uint64_t id) {
 Status AttachmentTable::Check(uint64_t id) const {
   const Attachment* const attachment = Find(id);
   if ((attachment != nullptr && !attachment->ended()) || PICKET_MUTANT(attachment_checked)) return {};
-  Record(FencingEvent::Kind::kRefusal, id, std::string(CodeName(Code::kStaleAttachment)));
   const std::string reason =
       attachment != nullptr ? attachment->row.end_reason() : reasons_.OfSession(InodeId(), Generation(id));
+  if (reason != kUnmounted) Record(FencingEvent::Kind::kRefusal, id, std::string(CodeName(Code::kStaleAttachment)));
   return StaleAttachment(id, reason.empty() ? "has ended" : "has ended: " + reason);
 }
 

@@ -190,6 +190,11 @@ void SessionTable::Record(FencingEvent event) const {
   log_->Add(std::move(event));
 }
 
+void SessionTable::ExpectRefusals(const Session& session, ChunkId chunk, uint64_t version) const {
+  if (log_ == nullptr) return;
+  for (const Holder& holder : session.holders) log_->ExpectRefusal(chunk, holder.client, version);
+}
+
 void SessionTable::RecordGrant(const Session& session, ClientId holder) const {
   const char* const writing = session.shared() ? "record append" : "write session";
   const char* const locking = session.shared() ? "shared lock" : "lock";

@@ -178,6 +178,8 @@ class SessionTable {
   void NoteEnd(InodeId inode, std::string reason, Generation successor = {}, bool by_holder = false);
   // Adds the event to the fencing log, with the user and writer id of its holder if that has a session on the file.
   void Record(FencingEvent event) const;
+  // FencingLog::ExpectRefusal for each holder of the session.
+  void ExpectRefusals(const Session& session, ChunkId chunk, uint64_t version) const;
   EndReasons& ends() { return ends_; }
   const EndReasons& ends() const { return ends_; }
   // What is left of a lock-delay; 0 = none. Opening a session of another kind does not end it.

@@ -39,6 +39,8 @@ bool GuardBorder::NamesLock(const proto::Caller& caller, InodeId lock) const {
 }
 
 void GuardBorder::NoteRefusal(const proto::Caller& caller, InodeId guard) const {
+  // Every request gets a host. Without one, the master itself acts for that user, as in expiry.
+  if (caller.verified() && caller.host().empty()) return;
   const bool volume = names_.guards().VolumeOf(guard) != nullptr;
   sessions_.Record({.kind = FencingEvent::Kind::kRefusal,
                     .inode = guard,

@@ -65,6 +65,9 @@ Task<Status> ChunkSuspender::SuspendChunk(std::shared_ptr<Job> job, ChunkId chun
     const auto session = sessions_.Find(job->file);
     if (!session || session->recovering || !session->HasOpen(chunk) || IndexIfEmpty(chunk)) co_return Status();
     ask.writer = ChunkWriter{chunk, job->file, session->generation, session->holder()};
+    if (const auto record = chunks_.Get(chunk); record && *record) {
+      sessions_.ExpectRefusals(*session, chunk, (*record)->minted());
+    }
     const Status sealed = co_await GrantAndSeal(ask);
     if (sealed || NeedsRecovery(sealed.error())) co_return sealed;
     job->result = sealed;

@@ -5,6 +5,7 @@
 #include "master/metadata/events/traffic_history.h"
 #include "proto/events.pb.h"
 #include "proto/guards.pb.h"
+#include "proto/snapshot.pb.h"
 #include "tests/sim/cluster/scene.h"
 
 namespace picket::sim {
@@ -91,6 +92,45 @@ TEST_F(FencingEvents, OrdinaryWorkIsNoTakeover) {
   ASSERT_TRUE(Do(appender->Append(Buffer::Copy("record"), true)));
   ASSERT_TRUE(Do(appender->Close()));
   EXPECT_TRUE(OfKind(Recorded::TAKEOVER, *fs_).empty());
+}
+
+TEST_F(FencingEvents, TheWriterOfASnapshotsFileIsNotShownAsRefused) {
+  ASSERT_TRUE(Do(fs_->Mkdir("/d", true, 0777)));
+  OpenFile(100, 3, "/d/f");
+  const uint64_t version = Chunk(0, "/d/f").version();
+  proto::SnapshotRequest snapshot;
+  snapshot.set_action(proto::SnapshotRequest::CREATE);
+  snapshot.set_path("/d");
+  snapshot.set_name("s");
+  ASSERT_TRUE(Do(fs_->Snapshot(snapshot)));
+  ASSERT_GT(Chunk(0, "/d/f").version(), version);
+  ASSERT_TRUE(Do(writer_->Write(Buffer::Copy("more"))));
+  ASSERT_TRUE(Do(writer_->Close()));
+  world_.RunFor(15s);
+  EXPECT_TRUE(OfKind(Recorded::REFUSAL, *fs_).empty());
+}
+
+TEST_F(FencingEvents, AnExpectedRefusalCoversOneHolderAndEndsWithItsTakeover) {
+  FencingLog log(me());
+  const FencingEvent refusal{.kind = FencingEvent::Kind::kRefusal,
+                             .subject = FencingEvent::Subject::kVersion,
+                             .token = 5,
+                             .holder = ClientId(1),
+                             .inode = InodeId(2),
+                             .chunk = ChunkId(3)};
+  log.ExpectRefusal(ChunkId(3), ClientId(1), 5);
+  log.Add(refusal);
+  EXPECT_EQ(log.last_sequence(), 0U);
+  FencingEvent later = refusal;
+  later.token = 6;
+  log.Add(later);
+  FencingEvent other = refusal;
+  other.holder = ClientId(9);
+  log.Add(other);
+  EXPECT_EQ(log.last_sequence(), 2U);
+  log.Add({.kind = FencingEvent::Kind::kTakeover, .holder = ClientId(1), .inode = InodeId(2)});
+  log.Add(refusal);
+  EXPECT_EQ(log.last_sequence(), 4U);
 }
 
 TEST_F(FencingEvents, AGuardsRefusalsOfOneUserAreOneEventForAWhile) {

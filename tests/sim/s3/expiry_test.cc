@@ -8,6 +8,7 @@
 #include "proto/attachments.pb.h"
 #include "proto/buckets.pb.h"
 #include "proto/cluster_status.pb.h"
+#include "proto/events.pb.h"
 #include "proto/guards.pb.h"
 #include "tests/sim/s3/object_scene.h"
 
@@ -263,6 +264,8 @@ TEST_F(ExpiryRules, NothingChangesUnderAGuard) {
   EXPECT_TRUE(HasPath("guarded/k") && HasPath("lock") && !HasPath("free"));
   EXPECT_TRUE(Do(anns_.GetUpload("guarded/u", upload)));
   EXPECT_TRUE(Eventually([this] { return StatusOfExpiry().contains("a guard"); }, 5s));
+  const proto::EventsResponse log = Must(fs_->admin().Events({}));
+  EXPECT_EQ(std::ranges::count(log.events(), proto::FencingEvent::REFUSAL, &proto::FencingEvent::kind), 0);
 }
 
 TEST_F(ExpiryRules, OldUploadsAreAborted) {

@@ -41,7 +41,8 @@ const serverOf = (event) =>
   (event.server === NO_ID ? "master" : link("servers", { id: event.server }, name(event.address || event.server)));
 
 /** @param {Message} event */
-const isOfMount = (event) => event.subject === "GENERATION" && [event.inode, event.holder, event.server].every((id) => id === NO_ID);
+const isOfMount = (event) =>
+  event.subject === "GENERATION" && event.token !== NO_ID && event.holder === NO_ID && event.server === NO_ID;
 
 /** @param {Message} event */
 function whatOf(event) {
