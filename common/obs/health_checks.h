@@ -141,7 +141,7 @@ inline constexpr auto kAll = std::to_array<Definition>({
     {"user_mirrors", kInfo, "PicketUserMirrorBehind", "Tell the owner of the mirror, or forget one that has ended.",
      "picket mirror status"},
     {"volumes", kInfo, "PicketVolumeNeedsAttention",
-     "Start the service of a silent volume on another machine, or revoke its grant. Resize a full volume.",
+     "If a volume is full, resize it. If its holder is silent, start the service elsewhere, or revoke the grant.",
      "picket volume ls"},
     {"slow_disks", kInfo, "PicketDiskSlow",
      "Look for errors of that disk in the kernel's log, and replace it. If "

@@ -136,6 +136,7 @@ void SafeMode::ForceExit(Batch* batch) {
 
 Task<Result<SafeModeCount>> SafeMode::Count() {
   SafeModeCount count;
+  count.after_all_reports = HasHeardAll();
   ChunkId after;
   boost::unordered_flat_map<uint64_t, ServerAvailability> known;
   Mono known_since = env_.Now();
@@ -171,6 +172,7 @@ Task<Result<SafeModeCount>> SafeMode::Count() {
     const bool awaited = reports_.Update();
     if (std::exchange(finished, reports_.finished()) != reports_.finished()) {
       count = SafeModeCount();
+      count.after_all_reports = HasHeardAll();
       after = ChunkId();
       known.clear();
     }
@@ -188,7 +190,10 @@ bool SafeMode::HasHeardAll() const {
          EveryServerReported();
 }
 
-bool SafeMode::LacksChunks() const { return starting_ && count_ && !enough_since_ && reports_.awaited() == 0; }
+bool SafeMode::LacksChunks() const {
+  if (!starting_ || !count_ || enough_since_ || reports_.awaited() > 0) return false;
+  return count_->after_all_reports || !HasHeardAll();
+}
 
 bool SafeMode::IsFirstStartAfterRestore() const {
   const std::vector<record::Activation>& history = store_.activations();

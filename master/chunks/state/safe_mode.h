@@ -61,6 +61,7 @@ struct SafeModeCount {
   uint64_t reported = 0;
   uint64_t at_goal = 0;          // reported as often as their goal says
   std::vector<ChunkId> missing;  // the first kMaxMissing that are not reported, in the order of ids
+  bool after_all_reports = false;  // every known server had reported when it began
 
   uint64_t missing_count() const { return chunks - reported; }
 };
@@ -103,7 +104,7 @@ class SafeMode {
   Nanos extension_left() const;
   // Every server that the cluster knows has registered and reported, so waiting brings no further replica.
   bool HasHeardAll() const;
-  // The last count found fewer chunks than the start needs, and no report is under way.
+  // The last count found fewer chunks than the start needs, and no report is under way or has yet to be counted.
   bool LacksChunks() const;
   // One line for a report: "off", or the mode and what it waits for.
   std::string Describe() const;

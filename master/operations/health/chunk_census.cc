@@ -212,6 +212,7 @@ Task<Result<std::optional<ChunkCensus::Counts>>> ChunkCensus::Walk(std::optional
       ++counts.chunks[static_cast<size_t>(finding.state)];
       if (finding.Count(&Redundancy::readable) > finding.goal()) ++counts.above_goal;
       if (finding.in_one_rack) ++counts.in_one_rack;
+      if (finding.state == proto::Health::UNDER_GOAL && !row.record.sealed()) ++counts.open_under_goal;
       counts.Add(finding);
       CountMargin(finding, &counts);
       if (finding.coded()) counts.lacking_fragments += finding.lacking();

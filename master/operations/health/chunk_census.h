@@ -62,6 +62,7 @@ class ChunkCensus {
     size_t fingerprint = 0;
     uint64_t unreadable = 0;
     size_t highest_unmet_goal = 0;  // of the chunks that lack replicas or fragments
+    uint64_t open_under_goal = 0;   // the unsealed ones among them, which are in no queue of the repair
     uint64_t due_conversions = 0;   // nothing but the converter holds them up
     uint64_t undeleted = 0;         // garbage chunks that live servers still have
     ChunkId first_undeleted;

@@ -10,6 +10,7 @@
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/guards/guard_check.h"
+#include "master/metadata/namespace/guards/volume_check.h"
 #include "master/operations/health/explanation.h"
 #include "master/operations/health/snapshot_finder.h"
 #include "master/writing/files/describe_holder.h"
@@ -45,7 +46,10 @@ Status ExplainGuard(const Namespace& names, const SessionTable& sessions, const 
   AddFact(page, "guard",
           fmt::format("{}, with the lock {} ({})", guard->path(), guard->lock(), guard->held() ? held : "not held"));
   if (guard->arming()) page->add_reasons("its guard is being armed, so earlier writers may remain");
-  AddStep(page, fmt::format("picket lock {} -- COMMAND", ShellWord(guard->lock())), "runs a command that may change it");
+  const std::string command = names.guards().VolumeOf(at->guard) != nullptr
+                                  ? "picket volume run " + ShellWord(NameOfVolume(names, at->guard))
+                                  : "picket lock " + ShellWord(guard->lock());
+  AddStep(page, command + " -- COMMAND", "runs a command that may change it");
   return {};
 }
 

@@ -106,6 +106,9 @@ void AdviseOnRepair(const ClusterFacts& facts, CheckResults& results) {
         "Wait for the repair, which starts by itself in {} at the earliest: a new master first gives the chunkservers "
         "time to register.",
         RoughDuration(facts.repair_starts_in)));
+  } else if (needed > 0 && facts.census->open_under_goal == facts.census->chunks[proto::Health::UNDER_GOAL]) {
+    check.set_remedy("Wait: a chunk that is open for writing is repaired when it is closed, or else within minutes.");
+    check.set_command("picket fsck /");
   }
 }
 

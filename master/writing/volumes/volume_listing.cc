@@ -123,7 +123,7 @@ bool VolumeListing::IsNearlyFull(InodeId volume) const {
 std::string VolumeListing::DescribeFull() const {
   const auto full = std::ranges::count_if(names_.guards().volumes(), [this](InodeId id) { return IsNearlyFull(id); });
   return full == 0 ? ""
-                   : fmt::format("{} {} at least 95% full, or near a quota above", full,
+                   : fmt::format("{} {} at least 95% full, or near the quota of a parent directory", full,
                                  full == 1 ? "volume is" : "volumes are");
 }
 

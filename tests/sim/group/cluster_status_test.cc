@@ -218,6 +218,16 @@ TEST(ClusterVerdict, TheRemediesInSafeModeFollowItsCause) {
   EXPECT_THAT(remedy(Cause::kLostChunks, "safe_mode"), testing::HasSubstr("force-exit"));
 }
 
+TEST(ClusterVerdict, TheRemedyForOpenChunksDoesNotPointAtTheRepairQueue) {
+  ClusterFacts facts = BarelyHealthyFacts();
+  facts.census->highest_unmet_goal = 2;
+  facts.census->chunks[proto::Health::UNDER_GOAL] = 2;
+  facts.census->open_under_goal = 1;
+  EXPECT_EQ(CheckNamed(JudgeCluster(facts), "replication").command(), "picket admin repair status");
+  facts.census->open_under_goal = 2;
+  EXPECT_THAT(CheckNamed(JudgeCluster(facts), "replication").remedy(), testing::HasSubstr("open for writing"));
+}
+
 TEST(EtcdRules, NoMasterJoinsAnEtcdWithoutLearners) {
   std::vector<EtcdMember> members = {{.id = 1, .address = {"a", 1}, .version = "3.4.3"}};
   EXPECT_TRUE(CheckCanGrow(members));

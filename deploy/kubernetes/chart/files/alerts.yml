@@ -459,7 +459,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: 'A volume of {{ $labels.job }} is nearly full, or its holder is silent.'
-          remedy: Start the service of a silent volume on another machine, or revoke its grant. Resize a full volume.
+          remedy: If a volume is full, resize it. If its holder is silent, start the service elsewhere, or revoke the grant.
           action: Run `picket volume ls`.
 
       - alert: PicketDiskSlow

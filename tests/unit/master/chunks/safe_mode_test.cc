@@ -3,6 +3,7 @@
 
 #include <gmock/gmock.h>
 
+#include "proto/cluster_status.pb.h"
 #include "proto/quarantine.pb.h"
 #include "tests/unit/master/cluster_half.h"
 
@@ -105,6 +106,17 @@ TEST_F(SafeModeTest, AHealthyClusterWaitsForItsReportsOnly) {
   EXPECT_EQ(Get().mode(), Mode::STARTING);
   ASSERT_TRUE(AwaitLive(3));
   EXPECT_TRUE(EndsWithin(2s));
+}
+
+TEST_F(SafeModeTest, ACountFromBeforeTheReportsIsNoReasonToForceAnExit) {
+  Write1("/f");
+  RestartMaster();
+  for (int i = 0; i < 3000 && Get().mode() == Mode::STARTING; ++i) {
+    const auto status = Call<proto::ClusterStatusResponse>(proto::CLUSTER_STATUS, proto::ClusterStatusRequest());
+    ASSERT_FALSE(status.value().ShortDebugString().contains("chunks are still missing"));
+    world.RunFor(10ms);
+  }
+  EXPECT_EQ(Get().mode(), Mode::OFF);
 }
 
 TEST_F(SafeModeTest, NothingIsDeletedWhileChunksAreMissing) {
