@@ -10,7 +10,7 @@ const PAGE = 100;
 const cellsOf = (guard) => [
   [pathLink(guard.path), guard.arming && [" ", badge("warning", "arming")]],
   [pathLink(guard.lock), guard.mark_suspended && [" ", badge("critical", "suspended by a restore")]],
-  guard.held ? name(guard.holder) : "nobody", [name(guard.set_by), detail(dateTime(guard.set_at_ns / 1e6))],
+  guard.held ? name(guard.holder) : "not held", [name(guard.set_by), detail(dateTime(guard.set_at_ns / 1e6))],
 ];
 
 /** @param {Message[]} list */

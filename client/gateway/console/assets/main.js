@@ -107,6 +107,7 @@ async function refresh() {
   const page = pageAt(key);
   patch(element("groups"), groupLinks(page));
   patch(element("pages"), pageLinks(page));
+  if (shownAddress === null) patch(main, h("p.muted", {}, "Loading…"));
   try {
     const { cluster, content } = await load(page, parameters);
     if (mine !== round) return;

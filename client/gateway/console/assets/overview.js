@@ -13,7 +13,7 @@ import { badge, card, detail, empty, facts, fillBar, fillOf, link, mono, name, t
 function tiles(activity) {
   const { cluster } = activity;
   const servers = [
-    activity.missed_servers > 0 && `${count(activity.missed_servers)} not answering`,
+    activity.missed_servers > 0 && `${count(activity.missed_servers)} down`,
     activity.excused_servers > 0 && `${count(activity.excused_servers)} out of service`,
   ].filter(Boolean).join(", ");
   return h("div.tiles", {},

@@ -20,7 +20,7 @@ function holdersOf(volume) {
     ...grants.filter((grant) => !mounts.some((mount) => mount.id === grant.id))
       .map((grant) => h("div", {}, "granted to ", name(grant.host), ", not mounted", detail(name(grant.id)))),
   ];
-  return lines.length ? lines : "nobody";
+  return lines.length ? lines : "not held";
 }
 
 /** @param {Message} volume */
