@@ -48,20 +48,26 @@
     | [$group.masters[] | .name = (.address | address_of("master"))] as $members
     | def member: .name as $name | $members[] | select(.name == $name);
       # To the lowest ordinal, which a rolling update reaches last: old masters cannot follow a newer format.
-      def fail_over:
-        [$all[] | select((.deleted or .surplus) | not) | member | select(.role == "standby" and .problem == null)]
-        | if . == [] then "await-standby" else "fail-over \(min_by(.name).address)" end;
-      first(
-        ($members[] | select(.name | is_surplus)
-          | if .role == "active" then fail_over else "retire-master \(.address) \(.name)" end),
+      def fail_over(is_fit):
+        [$all[] | select(is_fit and (.surplus | not)) | member | select(.role == "standby" and .problem == null)]
+        | select(. != []) | "fail-over \(min_by(.name).address)";
+      any($members[]; .role == "active" and (.name | is_surplus)) as $surplus_is_active
+    | first(
+        # Scaling down also updates the pods that stay, so all may be deleted. They serve until their note says "stop".
+        (select($surplus_is_active) | fail_over(.deleted | not), fail_over(.note != "stop")),
+        (select($surplus_is_active | not) | $members[] | select(.name | is_surplus)
+          | "retire-master \(.address) \(.name)"),
         ($all[] | select(.note == "empty") | member | select(.role == "unreachable") | "remove-master \(.address)"),
         ($all[] | select(.deleted and .note != "stop" and [member] == []) | note("stop")),
         (select(all($all[]; .note != "join" or .ready))
           | $all[] | select(.note == "empty" and (.deleted or .surplus | not) and [member] == []) | note("join")),
         (select(all($all[]; .note != "stop"))
-          | [$all[] | select(.deleted)] | sort_by(member.role != "unreachable", member.role == "active")[]
-          | if member.role == "active" and ($group.masters | length > 1) then fail_over
-            else "release-master \(.name) \(.uid)" end));
+          | [$all[] | select(.deleted and (.surplus | not))]
+          | sort_by(member.role != "unreachable", member.role == "active")[]
+          | if member.role == "active" and ($group.masters | length > 1)
+            then fail_over(.deleted | not), "await-standby"
+            else "release-master \(.name) \(.uid)" end),
+        (select($surplus_is_active) | "await-standby"));
 
   chunkservers, masters,
   (select(any(pods("master"), pods("chunkserver"); .deleted or (.ready | not))) | "soon")

@@ -74,8 +74,11 @@ def scaling(site: Site) -> None:
 
 
 def one_master(site: Site) -> None:
-    """The group shrinks to one master, and grows again."""
+    """The group shrinks to one master, which is not the active one, and grows again."""
     release = site.release
+    first, second, _ = sorted(release.json("admin", "masters")["masters"], key=lambda master: master["address"])
+    if first["role"] == "active":
+        release.picket("admin", "failover", "--to", second["address"])
     with site.bucket.writing(), site.database.writing():
         for count, failing in ((1, ("failover",)), (3, ())):
             release.upgrade(f"masters.replicas={count}", failing=failing)

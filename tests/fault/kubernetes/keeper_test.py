@@ -109,6 +109,18 @@ class Keeper(unittest.TestCase):
         self.assertEqual(decide(m0={"role": "standby"}, m3=DELETED | {"role": "active"}), ["fail-over p-master-0"])
         self.assertEqual(decide(m3=DELETED | {"role": None}), ["note p-master-3 m3 stop"])
 
+    def test_scaling_down_goes_on_while_a_surplus_master_is_active(self) -> None:
+        def with_first_master(**facts: Any) -> list[str]:
+            return decide(masters=1, m0={"role": "standby", **facts}, m1=DELETED | {"role": "active"}, m2=DELETED)
+        self.assertEqual(with_first_master(**DELETED), ["fail-over p-master-0"])
+        self.assertEqual(with_first_master(**DELETED, note="stop"), ["await-standby"])
+        self.assertEqual(with_first_master(problem="lags"), ["await-standby"])
+        self.assertEqual(with_first_master(**DELETED, role="unreachable"), ["release-master p-master-0 m0"])
+        self.assertEqual(with_first_master(note="empty", role="unreachable"), ["remove-master p-master-0"])
+        self.assertEqual(with_first_master(**EMPTY), ["note p-master-0 m0 join"])
+        self.assertEqual(decide(m0=DELETED | {"role": "standby"}, m3=DELETED | {"role": "active"}),
+                         ["fail-over p-master-1"])
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
