@@ -77,7 +77,10 @@ Cluster::Cluster(World& world, Shape shape)
   for (size_t i = 0; i < shape.clients; ++i) clients_.push_back(&world_.AddNode(fmt::format("c{}", i)));
   observer_ = &world_.AddNode("observer");
   if (shape.local) {
-    for (Node* server : servers_) server->machine = server;
+    for (Node* server : servers_) {
+      server->machine = server;
+      server->disk().cached_chance = 0.5;  // a long read gets a descriptor only if it is cached
+    }
     for (size_t i = 0; i < clients_.size(); ++i) clients_[i]->machine = servers_[i % servers_.size()];
     observer_->machine = servers_.back();
   }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "common/base/block.h"
@@ -53,6 +54,9 @@ void ScatteredFiles::Prepare(uint64_t pick) {
   const Status written = RunTask(world_, cluster_.observer(), Write(&file, code), 20min)
                              .value_or(Fail(Code::kDeadlineExceeded, "it takes too long"));
   if (!written && !world_.failed()) world_.Fail("start", file.path() + " is not stored: " + written.error().ToString());
+  // The file stands for data at rest, which the kernel has written back. Until the put log's end mark is on the disk, a
+  // start cannot tell a rotten last record from a torn one.
+  for (Node* server : cluster_.servers()) std::ignore = server->disk().SyncAll();
 }
 
 Task<Status> ScatteredFiles::Write(File* file, ErasureCode code) {

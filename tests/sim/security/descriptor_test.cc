@@ -168,7 +168,7 @@ TEST_F(Descriptors, NoneOfAnOpenChunk) {
 TEST_F(Descriptors, AStreamGetsOneOnlyIfItsPieceIsCached) {
   Client& host = LocalHost();
   EXPECT_EQ(AskForDescriptor(host, chunk_, kMaxFramePayload).value().file, nullptr);
-  server().disk().all_cached = true;
+  server().disk().cached_chance = 1;
   EXPECT_NE(AskForDescriptor(host, chunk_, kMaxFramePayload).value().file, nullptr);
 }
 

@@ -29,8 +29,11 @@ void MountedHost::Remember(mount::NodeId parent, const std::string& name, const 
     names_.erase(old);
   }
   mount::Entry given = entry;
-  mount_.Deliver(std::array{&given}, [&] { known.valid_until = env_.Now() + given.valid_for; });
-  ++known.lookups;
+  // Once it has replied, Deliver may invalidate the name, and with it `known`.
+  mount_.Deliver(std::array{&given}, [&] {
+    known.valid_until = env_.Now() + given.valid_for;
+    ++known.lookups;
+  });
   Take(entry.node, entry.attributes);
 }
 

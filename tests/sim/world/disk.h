@@ -62,7 +62,7 @@ class SimDisk {
   std::optional<Device> device;
   uint64_t foreign_bytes = 0;  // space that other programs use
   double miss_chance = 0.02;   // of a read through a passed descriptor
-  bool all_cached = false;     // the answer of File::IsCached
+  double cached_chance = 0;    // that File::IsCached says yes
   std::map<std::string, StorageInfo> storage;  // by the longest prefix of a path; without one, not encrypted
 
   Result<InodePtr> Open(const std::string& path, OpenMode mode);
@@ -103,6 +103,7 @@ class SimDisk {
   Nanos ReadCold(const InodePtr& inode, uint64_t offset, Nanos already);
   uint64_t cold_reads() const { return cold_reads_; }
   bool MissesCache() { return miss_rng_.Chance(miss_chance); }
+  bool IsCached() { return cached_chance > 0 && miss_rng_.Chance(cached_chance); }
 
   // For checkers and faults; no time, no errors.
   InodePtr Find(const std::string& path) const;

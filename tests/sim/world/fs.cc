@@ -108,7 +108,7 @@ Task<Result<uint64_t>> SimFile::Size() {
 
 void SimFile::StartWriteback(uint64_t offset, uint64_t size) { node_.disk().StartWriteback(*inode_, offset, size); }
 
-bool SimFile::IsCached(uint64_t /*offset*/, size_t /*size*/) { return node_.disk().all_cached; }
+bool SimFile::IsCached(uint64_t /*offset*/, size_t /*size*/) { return node_.disk().IsCached(); }
 
 CacheRead SimFile::ReadCached(uint64_t offset, std::span<std::byte> into) {
   return node_.disk().Read(*inode_, offset, into).value_or(0) == into.size() ? CacheRead::kDone : CacheRead::kFailed;
