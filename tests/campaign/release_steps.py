@@ -107,15 +107,16 @@ def gate() -> list[Step]:
              ("bench/instructions*", "bench/micro/*", "tests/support/*", *NO_PROSE), programs),
         Step("test-programs", build("dist"), COMPILED, programs, ("build/dist/tests/sim/picket-sim",)),
 
-        # These use the processor time that the other steps leave.
+        # These use the processor time that the other steps leave. A build also delays syncs by seconds, whatever its
+        # priority. Busy chunks then keep losing their slowest replica, and a torture run never finds all at their goal.
         Step("last-release", f"tests/upgrade --release {last} --build-only", ("tests/upgrade",), tools,
-             programs_in(f"build/{last}/build/release"), SPARE),
+             programs_in(f"build/{last}/build/release"), SPARE, "torture"),
         Step("asan-build", f"cmake --preset address && {build('address')} -t picket_quick", COMPILED, tools,
-             programs_in("build/address"), SPARE),
+             programs_in("build/address"), SPARE, "torture"),
         # A whole build is cleaned first, because the step `tsan` runs all the unit and contract tests that it finds.
         Step("tsan-build", f"cmake --preset tsan && {build('tsan')} "
              f"$(test -e build/tsan/tests/sim/picket-sim && echo --clean-first) -t {WITH_THREADS}", COMPILED, tools,
-             programs_in("build/tsan"), SPARE),
+             programs_in("build/tsan"), SPARE, "torture"),
         Step("lint", "tests/lint/new-code --build build/lint " + " ".join(f"--only {name}" for name in other_linters),
              CODE, tools, share=SPARE),
         Step("seeds", seeds("1..250", "251..500"), ("tests/sim/*", *NO_PROSE), tests, share=SPARE),
