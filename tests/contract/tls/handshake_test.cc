@@ -269,6 +269,7 @@ TEST_F(TlsHandshakeTest, RepeatedHandshakesDelayTheirOwnAddress) {
   RunUntil([&] { return server.accepted == flood.size() + 1; });
   const std::string hello = OrdinaryClient().Step();
   for (const UniqueFd& fd : flood) SendAll(fd, hello);
+  RunUntil([&] { return std::ranges::any_of(flood, HasAnswer); });  // so that the flood is queued first
   SendAll(other, hello);
   RunUntil([&] { return HasAnswer(other); });
   EXPECT_LT(std::ranges::count_if(flood, HasAnswer), 50);

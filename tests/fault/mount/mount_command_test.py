@@ -182,7 +182,9 @@ class Commands(MountTest):
             self.assertEqual(done.returncode, 0, done.stderr)
             flags = os.statvfs(mount.adopt().path).f_flag
             found = {name for name, bit in (("nodev", os.ST_NODEV), ("nosuid", os.ST_NOSUID)) if flags & bit}
-            self.assertEqual((found, "with_suid" in done.stderr), (off, warns), (line, options))
+            # Debian 12's mount(8) drops the two options, and Debian 13's passes them on.
+            outcomes = [(off, warns), (set(), False)] if warns else [(off, warns)]
+            self.assertIn((found, "with_suid" in done.stderr), outcomes, (line, options))
             mount.umount()
 
     def test_fstab_with_the_option_user(self):

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 from typing import Any
 
-from harness import MIB, Cluster, eventually, main
+from harness import CHUNKSERVER_PROGRAM, MASTER_PROGRAM, MIB, PICKET, Cluster, eventually, main
 from security.secure_case import Person, SecureTest, tls_context, web
 
 SIZE = 12 * MIB
@@ -76,8 +76,17 @@ class LocalSocket(SecureTest):
 
 
 class ClusterOfNobody(Person):
+    """It has copies of the programs, because the build may be in a private home directory."""
+
+    def __init__(self, scratch: str) -> None:
+        super().__init__(scratch)
+        self.picket = shutil.copy(PICKET, scratch)
+        for program in (self.picket, *(shutil.copy(each, scratch) for each in (MASTER_PROGRAM, CHUNKSERVER_PROGRAM))):
+            os.chmod(program, 0o755)
+
     def start(self, *args: str, **popen: Any) -> Any:
-        return super().start(*args, user=NOBODY, group=NOBODY, extra_groups=[], cwd="/", **popen)
+        return super().start(*args, executable=self.picket, user=NOBODY, group=NOBODY, extra_groups=[], cwd="/",
+                             **popen)
 
 
 class Directories(unittest.TestCase):

@@ -38,7 +38,7 @@ class Service:
     programs: tuple[str, ...]
     package: str  # of Debian
     account = "nobody"
-    stop_signal = signal.SIGTERM
+    stop_signal: signal.Signals = signal.SIGTERM
     connect: type[Connection]
     create = "true"
     serve: str
