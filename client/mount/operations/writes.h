@@ -151,6 +151,7 @@ class Writes {
   bool IsBelow(const Node& node, const Node& top) const;
   // These require the node's session_turn.
   Task<Status> ShrinkRefused(Caller caller, NodeRef node, uint64_t length);
+  Task<Status> FenceOwnWriter(NodeRef node, Client client);
   Task<Status> StoreUpTo(NodeRef node, std::shared_ptr<Session> session, uint64_t length);
   void CutBuffer(const NodeRef& node, uint64_t length);
 

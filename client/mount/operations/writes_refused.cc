@@ -155,6 +155,16 @@ Task<Status> Writes::StoreUpTo(NodeRef node, std::shared_ptr<Session> session, u
   co_return co_await FlushWriter(node, session, /*sync=*/false);
 }
 
+// A recovery can fail after it has fenced the writer. That counts as success, because the session cannot go on.
+Task<Status> Writes::FenceOwnWriter(NodeRef node, Client client) {
+  const auto recovered = co_await client->RecoverLease(node->Path(), /*wait=*/true);
+  if (recovered) co_return Status();
+  auto status = co_await client->Stat(node->Path());
+  while (!status && co_await fence_.ShouldInsist(client, status.error())) status = co_await client->Stat(node->Path());
+  if (status && status->generation() != node->own_generation && node->session() != nullptr) co_return Status();
+  co_return Fail(recovered.error());
+}
+
 // The session cannot be closed, and the bytes beyond `length` must stay until the file has been cut.
 Task<Status> Writes::ShrinkRefused(Caller caller, NodeRef node, uint64_t length) {
   const std::shared_ptr<Session> session = node->active->session;
@@ -166,10 +176,9 @@ Task<Status> Writes::ShrinkRefused(Caller caller, NodeRef node, uint64_t length)
   session->committing = true;
   PICKET_CO_TRY(co_await StoreUpTo(node, session, length));
   session->cutting = true;
-  const auto recovered = co_await session->client->RecoverLease(node->Path(), /*wait=*/true);
-  if (!recovered) {
+  if (const Status fenced = co_await FenceOwnWriter(node, session->client); !fenced) {
     session->committing = session->cutting = false;
-    co_return FailOfNode(recovered.error());
+    co_return FailOfNode(fenced.error());
   }
   caller.interrupt.reset();  // the writer is fenced, so there is no way back
   Status cut = co_await sessions_.Truncate(caller, node, length);

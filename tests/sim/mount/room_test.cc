@@ -342,6 +342,44 @@ TEST_F(MountRoom, ARefusedFileCanBeCutOrDeleted) {
   EXPECT_THAT(On(a_, a_.mount().Stop(10s)), testing::IsEmpty());
 }
 
+TEST_F(MountRoom, ACutThatHasFencedItsWriterIsFinished) {
+  Put(a_, "f", Pattern(1, kMiB));
+  FillCluster();
+  const File file = Open(a_, "f", kBoth);
+  Must(a_, a_->Write(file, kMiB, Pattern(2, 1000)));
+  EXPECT_EQ(Try(a_, a_->Fsync(file)), kFull);
+  Must(a_, a_->Write(file, 0, "kept"));
+  LoseRequests(proto::FINISH_RECOVERY, "", 1'000'000);
+  const auto cut = Begin(a_, a_->Truncate(file, 100));
+  ASSERT_TRUE(Arrives(proto::RECOVER_LEASE, 1min));
+  world_.RunFor(100ms);
+  master().disk().faults.full = true;
+  world_.RunFor(5min);
+  master().disk().faults.full = false;
+  NothingIsLostAnyMore();
+  EXPECT_EQ(Outcome(Await(cut)), "ok");
+  Must(a_, a_->Close(file));
+  ExpectStoredSoon("f", Pattern(1, 100).replace(0, 4, "kept"));
+}
+
+TEST_F(MountRoom, ACutThatTheMasterRefusesKeepsTheAcceptedBytes) {
+  Put(a_, "f", Pattern(1, kMiB));
+  FillCluster();
+  const File file = Open(a_, "f", kBoth);
+  Must(a_, a_->Write(file, kMiB, Pattern(2, 1000)));
+  EXPECT_EQ(Try(a_, a_->Fsync(file)), kFull);
+  master().disk().faults.full = true;
+  world_.RunFor(10s);
+  Capture(proto::RECOVER_LEASE);
+  EXPECT_EQ(Try(a_, a_->Truncate(file, 100)), "READ_ONLY");
+  EXPECT_THAT(TakeCaptured(proto::RECOVER_LEASE), testing::Not(testing::IsEmpty()));
+  master().disk().faults.full = false;
+  NothingIsLostAnyMore();
+  world_.RunFor(1min);
+  Must(a_, a_->Close(file));
+  ExpectStoredSoon("f", Pattern(1, kMiB) + Pattern(2, 1000));
+}
+
 TEST_F(MountRoom, NoNewNamePublishesHalfAFile) {
   ASSERT_TRUE(Do(fs_->Mkdir("/m/part", false, 0777)));
   ASSERT_TRUE(Do(fs_->WriteFile("/m/part/f", Buffer(), {})) && Do(fs_->SetOwner("/m/part/f", "ann", "")));
