@@ -114,6 +114,8 @@ Task<Result<Attributes>> Metadata::Get(Caller caller, NodeId id) {
 Task<Result<Attributes>> Metadata::Set(Caller caller, NodeId id, AttributeChange change) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
+  // No name has led to an open file, and the kernel would not repeat ftruncate(2) after ESTALE.
+  if (handles_.Get(change.handle)) caller.by_path.reset();
   PICKET_CO_TRY(fence_.MayChange(caller, **node));
   PICKET_CO_TRY(fence_.Check(*node));
   if (NeedsOwner(change) && !attachment_.in_volume()) PICKET_CO_TRY(co_await CheckMaySetTimes(caller.user, *node));

@@ -445,6 +445,22 @@ TEST_F(MountMovedNames, ANameThatItsOwnLateRenameHasFreedDirectsNothing) {
   EXPECT_EQ(touch(), "ok");
 }
 
+TEST_F(MountMovedNames, ADoubtedNameDoesNotFailATruncationByDescriptor) {
+  StopClocks("a/b/c/f");
+  const NodeId directory = Walk("a/b/c");
+  const NodeId node = Walk("a/b/c/f");
+  const File file = Open(b_, "a/b/c/f", kBoth);
+  const uint64_t length = Must(b_, b_.mount().GetAttributes(thread_, node)).size;
+  AlterAnswers<proto::RenameResponse>(proto::RENAME, [](auto&, Message& answer) { answer.PutOff(); });
+  const auto rename = Begin(b_, b_.mount().Rename(thread_, directory, "f", directory, "g", false));
+  world_.RunFor(50ms);
+  MakeTree("new");
+  ASSERT_EQ(Walk("a/b/c/f"), node);
+  NothingIsLostAnyMore();
+  ASSERT_EQ(Outcome(Await(rename)), "ok");
+  EXPECT_EQ(Try(b_, b_->Truncate(file, length)), "ok") << "it sets only the time";
+}
+
 TEST_F(MountMovedNames, ALostHolderFailsNoCallIfItsNamesHold) {
   StopClocks("a/b/c/f");
   const File file = Open(b_, "a/b/c/f", kBoth);
