@@ -136,7 +136,8 @@ Task<Result<std::string>> Join(Env* env, InitSettings settings, bool is_new) {
   const auto text = ReadConfigFile(settings.join == "-" ? "/dev/stdin" : settings.join);
   // The argument may be the invitation itself, which must not be repeated.
   if (!text) co_return Fail(Code::kInvalidArgument, "--join names no file that can be read; give a file of at most 1 MiB with the invitation, or -");
-  co_return co_await JoinChunkserver(env, settings.dir, *text, settings.master.host.empty() ? "" : settings.master.ToString(), is_new);
+  const std::string masters = settings.master.host.empty() ? "" : settings.master.ToString();
+  co_return co_await JoinChunkserver(env, settings.dir, *text, masters, is_new);
 }
 
 Task<Result<std::string>> Init(Env* env, InitSettings settings) {

@@ -62,7 +62,8 @@ Task<Status> Master::Start() {
   PICKET_CO_TRY(co_await base_->audit.Open());
   PICKET_CO_TRY(co_await base_->authority.Open());
   co_await WatchDirectories(&env_, &options_, &base_->encryption);
-  co_return co_await (*group ? StartMember(**group) : StartAlone(*expected));
+  if (*group) co_return co_await StartMember(**group);
+  co_return co_await StartAlone(*expected);
 }
 
 Task<Status> Master::StartAlone(ExpectedMetadata expected) {

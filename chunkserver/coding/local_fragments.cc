@@ -44,7 +44,8 @@ Task<Result<FragmentHeader>> LocalFragments::ReadHeader(ReplicaPtr replica) {
 
 Task<Result<OpenFragment>> LocalFragments::Open(ChunkId fragment, ChunkId chunk, Version version, DiskUser user) {
   const ReplicaPtr known = store_.Find(fragment);
-  auto locked = co_await source_.Open(fragment, known ? known->marks().version : Version(), std::move(user));
+  const Version stored = known ? known->marks().version : Version();
+  auto locked = co_await source_.Open(fragment, stored, std::move(user));
   if (!locked) co_return Fail(std::move(locked).error());
   OpenFragment open{.locked = std::move(*locked), .header = nullptr};
   const Marks marks = open.locked.marks;

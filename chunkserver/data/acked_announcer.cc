@@ -46,7 +46,8 @@ Task<Status> AckedAnnouncer::Tell(proto::WriteToken token, uint64_t acked, std::
                                   Nanos timeout, ProgressReport progress) {
   std::vector<Task<Status>> calls;
   for (proto::Hop& hop : others) calls.push_back(Announce(token, acked, std::move(hop), timeout, progress));
-  for (Status& heard : co_await WhenAll(&env_, std::move(calls))) {
+  auto answers = co_await WhenAll(&env_, std::move(calls));
+  for (Status& heard : answers) {
     if (!heard) co_return heard;
   }
   auto it = streams_.find(ChunkId(token.chunk()));

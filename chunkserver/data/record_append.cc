@@ -175,7 +175,12 @@ Task<> RecordAppendService::Turn(ReplicaPtr replica, FifoLock::Ticket ticket) {
 
   Packet packet = NextPacket(*replica, group[0]);
   const Status judged = Judge(*replica, group[0], &packet);
-  const Result<RecordsPtr> records = judged ? co_await RecordsOf(replica) : Fail(judged.error());
+  Result<RecordsPtr> records;
+  if (judged) {
+    records = co_await RecordsOf(replica);
+  } else {
+    records = Fail(judged.error());
+  }
   const bool is_new = records && IsNew(group[0], (*records)->window, {});
   const bool appends = is_new && !(*records)->torn && group[0].size() <= Room(*replica);
   if (appends) Gather(*replica, (*records)->window, &waiting, &group);

@@ -19,8 +19,11 @@ Task<Status> RewriteRange(Env* env, File* file, uint64_t from, uint64_t to, bool
     auto n = co_await file->ReadAt(at, bytes.Slice(0, std::min(to - at, kStep)));
     if (!n) co_return Fail(n.error());
     if (*n == 0) break;
-    PICKET_CO_TRY(
-        co_await (holes ? WriteWithHoles(file, at, bytes.Slice(0, *n)) : file->WriteAt(at, bytes.Slice(0, *n))));
+    if (holes) {
+      PICKET_CO_TRY(co_await WriteWithHoles(file, at, bytes.Slice(0, *n)));
+    } else {
+      PICKET_CO_TRY(co_await file->WriteAt(at, bytes.Slice(0, *n)));
+    }
     if (pacer.Spend(*n)) co_await pacer.Yield();
   }
   co_return Status();

@@ -105,8 +105,9 @@ Task<Status> SecurityKeeper::Step() {
     request.set_name(ToString(options_.server));
     if (pki::IsAddress(options_.host)) request.add_addresses(options_.host);
     std::vector<std::string> addresses(request.addresses().begin(), request.addresses().end());
-    auto enrolment = co_await (credentials_ ? RenewCredentials(&env_, &master_, std::move(addresses))
-                                            : EnrolBySecret(&env_, &master_, proto::ENROL_BY_SECRET, secret_, request));
+    auto enrol = credentials_ ? RenewCredentials(&env_, &master_, std::move(addresses))
+                              : EnrolBySecret(&env_, &master_, proto::ENROL_BY_SECRET, secret_, request);
+    auto enrolment = co_await std::move(enrol);
     if (enrolment) {
       PICKET_LOG(env_, kInfo, "this server has certificate {}", enrolment->credentials.facts.identity.serial);
       credentials_ = std::move(enrolment->credentials);

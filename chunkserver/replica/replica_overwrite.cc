@@ -15,7 +15,11 @@ Task<Status> ReplicaFile::Overwrite(uint64_t offset, Buffer bytes, std::vector<u
   PICKET_CHECK(crcs.size() == BlocksIn(offset + bytes.size()) - offset / kBlockSize);
   if (tail_logged()) PICKET_CO_TRY(co_await SyncNow());
   // Records count for one slot.
-  if (slot_in_doubt_) PICKET_CO_TRY(co_await (pending() ? SyncNow() : WriteSlot(open_->meta, slot_, true)));
+  if (slot_in_doubt_ && pending()) {
+    PICKET_CO_TRY(co_await SyncNow());
+  } else if (slot_in_doubt_) {
+    PICKET_CO_TRY(co_await WriteSlot(open_->meta, slot_, true));
+  }
   PICKET_CO_TRY(co_await OpenRedo());
   std::vector<RedoBlock> blocks;
   for (uint64_t at = 0; at < bytes.size();) {
@@ -127,8 +131,11 @@ Task<Status> ReplicaFile::PlaceOverwrites() {
       if (!bytes) co_return GiveUp("reading an overwritten block", bytes.error());
       const uint64_t at = block * kBlockSize + piece.offset;
       // Zeros under a patch keep the space that was allocated for it.
-      PICKET_CO_TRY(co_await (entry.patched ? handles->data->WriteAt(at, *bytes)
-                                            : WriteWithHoles(handles->data.get(), at, *bytes)));
+      if (entry.patched) {
+        PICKET_CO_TRY(co_await handles->data->WriteAt(at, *bytes));
+      } else {
+        PICKET_CO_TRY(co_await WriteWithHoles(handles->data.get(), at, *bytes));
+      }
     }
     // The entry of a block that was not whole then is written by whoever makes it whole.
     if (entry.size == kBlockSize) PICKET_CO_TRY(co_await WriteTable(block, 1));

@@ -15,7 +15,8 @@ Task<Removals> RemoveInBatches(Env* env, size_t count, std::function<Task<Status
     std::vector<Task<Status>> batch;
     while (next < count && batch.size() < size) batch.push_back(remove(next++));
     const Mono begun = env->Now();
-    for (const Status& removed : co_await WhenAll(env, std::move(batch))) {
+    const auto outcomes = co_await WhenAll(env, std::move(batch));
+    for (const Status& removed : outcomes) {
       ++(removed ? removals.done : removals.failed);
       if (removals.status) removals.status = removed;
     }

@@ -145,7 +145,8 @@ Task<Status> ReplicaStore::Create(ReplicaPtr replica, Slot slot, DiskPtr disk) {
     over = before->slot();
     PICKET_CO_TRY(co_await disk->quarantine.MoveData(*over));  // what its deletion could not move away
   }
-  auto made = co_await ReplicaFile::Create(&env_, disk->names, std::move(slot), over ? &*over : nullptr);
+  const Slot* const replaced = over ? &*over : nullptr;
+  auto made = co_await ReplicaFile::Create(&env_, disk->names, std::move(slot), replaced);
   if (!made) {
     NoteWriteFailure(&env_, disk.get(), made.error());
     co_return Fail(made.error());

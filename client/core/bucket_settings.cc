@@ -26,7 +26,8 @@ Task<Status> Bucket::SetAcl(std::string key, proto::CannedAcl acl) {
   if (set) co_return Status();
   if (set.error().code != Code::kUnsupported || acl == proto::CANNED_PUBLIC_READ) co_return Fail(set.error());
   // A master of release 0.4.0 has only the mode.
-  const auto target = co_await (key.empty() ? files_->Stat(path_) : Head(key));
+  auto stat = key.empty() ? files_->Stat(path_) : Head(key);
+  const auto target = co_await std::move(stat);
   if (!target) co_return Fail(target.error());
   proto::Conditions same;
   same.set_if_revision(target->create_revision());

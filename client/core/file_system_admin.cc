@@ -17,7 +17,8 @@ Task<Result<proto::ListLeasesResponse>> FileSystem::LeasePage(std::string under,
 Task<Result<std::vector<proto::LeaseInfo>>> FileSystem::ListLeases(std::string under) {
   std::vector<proto::LeaseInfo> leases;
   while (true) {
-    auto page = co_await LeasePage(under, leases.empty() ? 0 : leases.back().inode());
+    const uint64_t after = leases.empty() ? 0 : leases.back().inode();
+    auto page = co_await LeasePage(under, after);
     if (!page) co_return Fail(std::move(page).error());
     for (auto& lease : *page->mutable_leases()) leases.push_back(std::move(lease));
     if (!page->more() || page->leases().empty()) co_return leases;

@@ -45,7 +45,11 @@ class TreeRestore {
     Status done;
     if (limited_ && IsKeptTree(top)) done = co_await ClearTree(top, /*is_top=*/true);
     if (done && limited_ && IsKeptTree(top)) done = co_await FindPresent(&top);
-    if (done) done = co_await (IsTree(top.shown) ? RestoreTree(top, /*is_top=*/true) : RestoreName(top));
+    if (done && IsTree(top.shown)) {
+      done = co_await RestoreTree(top, /*is_top=*/true);
+    } else if (done) {
+      done = co_await RestoreName(top);
+    }
     if (done) co_return std::move(summary_);
     if (done.error().code == Code::kQuotaExceeded) done.error().next_step = kRoomForRestore;
     co_return Fail(done.error());

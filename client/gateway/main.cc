@@ -368,7 +368,11 @@ class GatewayDaemon final : public Daemon {
       UseS3Certificate(files, "");
       env_.Spawn(posix::WatchCertificateFiles(&env_, files, std::bind_front(&GatewayDaemon::UseS3Certificate, this)));
     }
-    PICKET_CO_TRY(secure ? co_await gateway_->StartSecure() : gateway_->Start());
+    if (secure) {
+      PICKET_CO_TRY(co_await gateway_->StartSecure());
+    } else {
+      PICKET_CO_TRY(gateway_->Start());
+    }
     env_.Spawn(RefreshMasters(&env_, &masters_));  // only now are the credentials in use
     if (kerberos_) PICKET_CO_TRY(kerberos_->CheckReplayCache());
     co_return extra_loops_.Start();

@@ -86,7 +86,8 @@ Task<> InLanes(Env* env, size_t lanes, size_t count, std::function<Task<>(size_t
 
 Task<Status> AllSucceed(Env* env, std::vector<Task<Status>> tasks) {
   if (tasks.size() == 1) co_return co_await std::move(tasks.front());
-  for (Status& done : co_await WhenAll(env, std::move(tasks))) {
+  auto outcomes = co_await WhenAll(env, std::move(tasks));
+  for (Status& done : outcomes) {
     if (!done) co_return std::move(done);
   }
   co_return Status();

@@ -175,7 +175,9 @@ Task<Status> AuditLog::WriteSome() {
 Task<Status> AuditLog::Rotate() {
   const auto name = [this](int64_t age) { return age == 0 ? options_.path : fmt::format("{}.{}", options_.path, age); };
   int64_t gap = 1;
-  while (gap < options_.keep && co_await env_.fs().Exists(name(gap))) ++gap;
+  for (; gap < options_.keep; ++gap) {
+    if (!co_await env_.fs().Exists(name(gap))) break;
+  }
   for (; gap > 0; --gap) PICKET_CO_TRY(co_await env_.fs().Rename(name(gap - 1), name(gap)));
   co_return Status();
 }

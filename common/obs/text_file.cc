@@ -22,7 +22,8 @@ Task<Result<std::string>> ReadTextFile(Fs* fs, std::string path, uint64_t max_by
   // Pipes and devices report a size of 0.
   const Buffer buffer = Buffer::Allocate(*size == 0 ? max_bytes + 1 : std::min(*size, max_bytes + 1));
   const auto read = co_await (*file)->ReadAt(0, buffer);
-  if (!read) co_return (co_await fs->List(path)) ? wrong_file("a directory") : Fail(read.error());
+  if (!read && co_await fs->List(path)) co_return wrong_file("a directory");
+  if (!read) co_return Fail(read.error());
   if (*read > max_bytes) co_return wrong_file("larger than the limit of " + FormatSizeRounded(max_bytes));
   co_return DecodeText(buffer.view().substr(0, *read));
 }

@@ -330,7 +330,8 @@ Task<> Channel::State::Dial(std::shared_ptr<State> self, std::shared_ptr<Attempt
   if (observer != nullptr) observer->Began(mine.get(), self->to, CallObserver::kConnect);
   Net& net = self->env.net();
   const Mono begun = self->env.Now();
-  auto frames = co_await (self->peer == Peer::kMaster ? net.ConnectToMaster(self->to, timeout) : net.Connect(self->to, timeout));
+  auto connect = self->peer == Peer::kMaster ? net.ConnectToMaster(self->to, timeout) : net.Connect(self->to, timeout);
+  auto frames = co_await std::move(connect);
   // An observer that has been removed during the wait may be gone.
   if (observer != nullptr && observer == self->env.call_observer()) {
     observer->Ended(mine.get(), frames ? nullptr : &frames.error());
@@ -369,7 +370,8 @@ Task<Status> Channel::State::Connect(std::shared_ptr<State> self, Nanos timeout,
       self->env.Spawn(Dial(self, self->attempt, left - margin));
     }
     auto attempt = self->attempt;
-    if (!co_await attempt->ended.WaitFor(left) || *attempt->outcome) continue;
+    const bool ended = co_await attempt->ended.WaitFor(left);
+    if (!ended || *attempt->outcome) continue;
     const Error& error = attempt->outcome->error();
     // Another caller's shorter patience is not ours.
     if (error.code != Code::kDeadlineExceeded) co_return *attempt->outcome;
@@ -428,7 +430,8 @@ Task<Result<RpcReply>> Channel::CallOn(std::shared_ptr<State> state, proto::Meth
     const Nanos silence = LivenessMonitor::kProbeAfter + state->monitor->ProbeTimeout();
     const MethodRule rule = MethodRule::Of(method);
     const bool patient = rule.liveness != MethodRule::kTimed;
-    PICKET_CO_TRY(co_await State::Connect(state, rule.Has(MethodRule::kProbed) ? std::min(timeout, silence) : timeout, patient));
+    const Nanos to_connect = rule.Has(MethodRule::kProbed) ? std::min(timeout, silence) : timeout;
+    PICKET_CO_TRY(co_await State::Connect(state, to_connect, patient));
     if (patient) deadline = std::min(deadline + state->Allowance(), state->env.Now() + timeout);
   }
   const Nanos left = deadline - state->env.Now();

@@ -101,7 +101,8 @@ struct GroupTools {
     if (!text)
       co_return Fail(Code::kInvalidArgument,
                      "--join names no file that can be read; give a file with the invitation, or -");
-    co_return co_await JoinByInvitation(env, Machine(), *text, token, masters.host.empty() ? "" : masters.ToString());
+    const std::string addresses = masters.host.empty() ? "" : masters.ToString();
+    co_return co_await JoinByInvitation(env, Machine(), *text, token, addresses);
   }
 
   void AddTo(DaemonSpec* spec) {

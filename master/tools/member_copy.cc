@@ -31,7 +31,8 @@ Task<Status> EmptyDirectory(Fs* fs, std::string dir) {
   dir += '/';
   for (const std::string& name : *names) PICKET_CO_TRY(co_await fs->Unlink(dir + name));
   dir.pop_back();
-  co_return names->empty() ? Status() : co_await fs->SyncDir(dir);
+  if (names->empty()) co_return Status();
+  co_return co_await fs->SyncDir(dir);
 }
 
 Task<Result<proto::MetadataBackupResponse>> FetchPiece(Env* env, const ClusterSecret* secret, MasterChannel* master,

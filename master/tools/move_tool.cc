@@ -149,7 +149,8 @@ Task<Result<std::string>> AnnounceMove(StoppedMaster* m, MasterMove move) {
     while (next < servers->size() && calls.size() < kAnnouncedAtOnce) {
       calls.push_back(AnnounceTo(m, (*servers)[next++], move.to));
     }
-    for (const std::string& line : co_await WhenAll(&m->env, std::move(calls))) {
+    const auto answers = co_await WhenAll(&m->env, std::move(calls));
+    for (const std::string& line : answers) {
       if (!line.empty() && untold++ < kMaxUntoldNamed) lines += line;
     }
   }

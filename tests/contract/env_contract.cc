@@ -236,7 +236,11 @@ TEST_P(EnvContract, AReadyTaskIsDestroyedToo) {
 
 Task<> Nested(Env* env, int depth, std::vector<int>* unwound) {
   const std::shared_ptr<void> local(nullptr, [=](void*) { unwound->push_back(depth); });
-  co_await (depth == 2 ? env->Sleep(1h) : Nested(env, depth + 1, unwound));
+  if (depth == 2) {
+    co_await env->Sleep(1h);
+  } else {
+    co_await Nested(env, depth + 1, unwound);
+  }
 }
 TEST_P(EnvContract, TeardownUnwindsFromTheInnermostFrame) {
   std::vector<int> unwound;

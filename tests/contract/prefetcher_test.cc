@@ -44,7 +44,8 @@ class PrefetcherTest : public testing::Test {
  private:
   Task<> Create() {
     auto opened = co_await fixture_.env(0).fs().Open(fixture_.dir(0) + "/f", OpenMode::kCreateNew);
-    if (opened && co_await (*opened)->WriteAt(0, content_) && co_await (*opened)->Sync()) file_ = std::move(*opened);
+    if (!opened || !co_await (*opened)->WriteAt(0, content_)) co_return;
+    if (co_await (*opened)->Sync()) file_ = std::move(*opened);
   }
   Task<> LoadInto(FileSlice slice, Result<Payload>* loaded) {
     *loaded = co_await posix::LoadSlice(&fixture_.env(0), std::move(slice));

@@ -4,6 +4,7 @@
 import pathlib
 import sys
 
+import awaits
 import bans
 import layers
 import origins
@@ -37,6 +38,7 @@ def lint(read, paths):
         yield from origins.check(source)
         yield from shapes.check_lambda_coroutines(source)
         yield from shapes.check_awaited_ranges(source)
+        yield from awaits.check(source)
         header = sources.get(path.removesuffix(".cc") + ".h") if path.endswith(".cc") else None
         yield from shapes.check_unordered(source, header)
 

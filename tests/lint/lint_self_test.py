@@ -158,6 +158,14 @@ BAD = [
     ("master/x.cc", "Run([&] { if (a) { co_return; } });", "lambda-coroutine"),
     ("master/x.cc", "auto f = [this]() -> Task<> { struct A { int n; }; co_return; };", "lambda-coroutine"),
     ("common/env/x.h", "for (int n : co_await All()) Use(n);", "awaited-range"),
+    ("master/x.cc", "for (int n : co_await All()) Use(n);", "awaited-range"),
+    *(("master/x.cc", statement, "awaited-conditional") for statement in (
+        "co_await (c ? A(x) : B(y));", "auto r = c ? co_await A() : B();", "co_await A(p ? p->name : name);",
+        "co_await A({.name = p ? *p : name});", "co_await A(c ? Pair<int, int>(F(), 1) : d);",
+        "co_await A(c ? 1 : (2, F()));", "n = c && co_await A();", "while (c && co_await A()) F();",
+        "if (!co_await A() || F(x)) G();", "if (co_await A() && co_await B()) G();", "if (!(c && co_await A())) G();",
+        "if (c && co_await A(d ? F() : e)) G();", "if (auto r = c && co_await A()) G();",
+        "Run([]() -> Task<> { co_await (c ? A() : B()); });", "co_await A([] { F(); }, c ? G() : d);")),
     ("tests/x_test.cc", "auto f = [&]() -> Task<> { co_return; };", "lambda-coroutine"),
     ("client/cli/x.cc", "return [=]() -> Task<> { co_return; };", "lambda-coroutine"),
     ("master/x.cc", "if (request.has_from_s3()) Prune();", "origin"),
@@ -169,6 +177,10 @@ BAD = [
 
 # Look-alikes that nothing may flag.
 GOOD = [
+    *(("master/x.cc", statement) for statement in (
+        "if (c && F(x) || !co_await A(G())) H(c ? F() : G());", "co_await A(c ? a.b + 1 : (d ? 0 : kNone), F());",
+        "auto&& r = co_await A();", "co_await A([&] { return c ? F() : G(); });",
+        "if (const bool c = F() && G(); c && co_await A()) H();", "if (c && F()) co_await A();")),
     ("chunkserver/data/x.cc", '#include "chunkserver/fence/fence.h"'),
     ("master/x.cc", '#include "common/rpc/client.h"\n#include "proto/rpc.pb.h"\n#include "master/master.h"\n'
                     "#include <algorithm>\n#include <coroutine>"),

@@ -89,11 +89,9 @@ def _lambdas(code):
 
 
 def check_awaited_ranges(source):
-    """From a precompiled header, clang 19 destroys such a range before the loop."""
-    if not source.path.endswith(".h"):
-        return
+    """g++ 16.2 crashes on such a range. From a precompiled header, clang 19 destroys it before the loop."""
     for match in re.finditer(r"\bfor\s*\([^;{]*\s:\s[^;{)]*\bco_await\b", source.code):
-        yield source.finding(source.line_of(match.start()), "awaited-range", "in a header it may dangle; give it a name first")
+        yield source.finding(source.line_of(match.start()), "awaited-range", "give the range a name first")
 
 
 def check_lambda_coroutines(source):

@@ -71,7 +71,12 @@ class Pages {
   // On the loop. REQUIRES: it is the first call, or more().
   Task<RawPageResult> Next(FileSystem* files) {
     const auto asked = std::exchange(ahead_, nullptr);
-    RawPageResult page = asked ? co_await asked->Wait() : co_await Fetch(files, path_, "", 0);
+    RawPageResult page;
+    if (asked) {
+      page = co_await asked->Wait();
+    } else {
+      page = co_await Fetch(files, path_, "", 0);
+    }
     if (!page || !(*page)->rest.more() || (*page)->entries.empty()) co_return page;
     proto::FileStatus last;
     if (!Parse((*page)->entries.back(), &last)) co_return Fail(DoesNotParse(path_));

@@ -231,7 +231,8 @@ Task<Result<ChunkBytes>> ChunkReader::Read(std::shared_ptr<ChunkReader> self, Fi
     race->least = least;
     race->lane = lane != 0 ? lane : race->place.chunk.value;
     if (!race->place.chunk) co_return ChunkBytes();
-    co_await RunRace(self, race, cached ? std::min(*give_up, env.Now() + kTrustCacheFor) : *give_up);
+    const Mono race_end = cached ? std::min(*give_up, env.Now() + kTrustCacheFor) : *give_up;
+    co_await RunRace(self, race, race_end);
     if (race->degraded && cached && env.Now() >= self->shared_->next_refresh && !PICKET_MUTANT(client_coded_refresh)) {
       self->shared_->next_refresh = env.Now() + kRefreshDegradedEvery;
       env.Spawn(Refresh(self, file, index));

@@ -56,7 +56,8 @@ Task<std::optional<Result<ChunkBytes>>> ChunkReader::SalvageAfter(std::shared_pt
   const bool suspected =
       round >= kRoundsBeforeSuspicion && std::ranges::any_of(race->refusals, MayHideDamage, &Refusal::error);
   if ((!damaged && !suspected) || PICKET_MUTANT(client_salvages)) co_return std::nullopt;
-  auto found = co_await Salvage(self, race, damaged ? self->env_.Now() + kBusyServerTimeout : give_up);
+  const Mono deadline = damaged ? self->env_.Now() + kBusyServerTimeout : give_up;
+  auto found = co_await Salvage(self, race, deadline);
   if (!found) co_return std::nullopt;
   if (found->lost.empty() || PICKET_MUTANT(client_salvage_lost)) co_return Result<ChunkBytes>(std::move(found->bytes));
   if (!found->final) co_return std::nullopt;

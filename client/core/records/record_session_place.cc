@@ -35,7 +35,8 @@ Task<Status> RecordSession::Move(std::shared_ptr<RecordSession> self, PlacePtr p
   if (!place) {
     const auto& last = self->file_.opened.last_chunk;
     const bool full = last && last->sealed() && last->length() == self->file_.chunk_size();
-    next = co_await self->Enter(last ? last->index() + (full ? 1 : 0) : 0);
+    const uint64_t index = last ? last->index() + (full ? 1 : 0) : 0;
+    next = co_await self->Enter(index);
   } else if (cause->code == Code::kChunkFull) {
     next = co_await self->Finish(place, cause->mark);
   } else {

@@ -89,7 +89,8 @@ Task<Status> LockWait::AwaitTurn(Error refusal) {
     co_await AwaitInQueue();
   } else {
     const Nanos hint = refusal.retry_after_ms * 1ms;
-    co_await Pause(hint > 0ns ? std::min(hint, kLockRetryPause) : kLockRetryPause);
+    const Nanos pause = hint > 0ns ? std::min(hint, kLockRetryPause) : kLockRetryPause;
+    co_await Pause(pause);
   }
   if (!IsCancelled()) co_return Status();
   if (queued) {

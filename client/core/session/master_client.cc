@@ -106,8 +106,8 @@ Task<Status> MasterClient::FirstContact(Mono deadline) {
     if (env_.Now() + delay >= end) {
       // A master that is only stalled gets the time of any request.
       const Nanos probe = std::min(connection_->connect_timeout, kStallProbeTimeout);
-      const bool stalled = end < deadline && env_.Now() + delay + 2 * probe < deadline &&
-                           co_await AnyMasterListens(&env_, AddressesOf(channel_), probe);
+      bool stalled = end < deadline && env_.Now() + delay + 2 * probe < deadline;
+      if (stalled) stalled = co_await AnyMasterListens(&env_, AddressesOf(channel_), probe);
       if (!stalled) co_return Fail(NoMaster(hello.error()));
       end = deadline;
       continue;

@@ -23,7 +23,11 @@ Task<> IdleWatch::Check(std::shared_ptr<void> owner) {
   if (file_.ended() || PICKET_MUTANT(idle_writer_recovers)) co_return;
   if (const OpenChunk open = open_chunk_(); open.pipeline) {
     const std::pair state(open.pipeline->version(), open.progress);
-    found_unreadable_ = std::exchange(seen_, state) == state && co_await IsUnreadable(open);
+    if (std::exchange(seen_, state) == state) {
+      found_unreadable_ = co_await IsUnreadable(open);
+    } else {
+      found_unreadable_ = false;
+    }
     if (found_unreadable_) {
       co_await recover_(open.pipeline,
                         Error(Code::kReplicaUnclean, "all its chunkservers have restarted while the writer was idle"));

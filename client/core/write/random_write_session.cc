@@ -49,8 +49,12 @@ Task<Status> RandomWriteSession::Reach(uint64_t offset) {
     RandomWriteChunk& last = chunks_.back();
     if (last.index() == index) co_return Status();
     const bool stays = !last.grown() && offset != position_ && file_.keeper->random_chunks() <= kMaxOpenOfClient;
-    PICKET_CO_TRY(co_await (stays ? last.Flush() : last.Seal(false)));
-    if (!stays) chunks_.pop_back();
+    if (stays) {
+      PICKET_CO_TRY(co_await last.Flush());
+    } else {
+      PICKET_CO_TRY(co_await last.Seal(false));
+      chunks_.pop_back();
+    }
   }
   const auto open = std::ranges::find(chunks_, index, &RandomWriteChunk::index);
   if (open == chunks_.end()) co_return co_await Open(index);
@@ -198,7 +202,8 @@ Task<Status> RandomWriteSession::Write(uint64_t offset, Buffer data, bool sync_f
     const uint64_t at = offset % file_.chunk_size();
     const uint64_t size = std::min<uint64_t>(data.size(), file_.chunk_size() - at);
     PICKET_CO_TRY(co_await Reach(offset));
-    PICKET_CO_TRY(co_await chunks_.back().WriteAt(at, data.Slice(0, size), sync_follows && size == data.size()));
+    const bool sync_next = sync_follows && size == data.size();
+    PICKET_CO_TRY(co_await chunks_.back().WriteAt(at, data.Slice(0, size), sync_next));
     written_ += size;
     position_ = offset += size;
     data = data.Slice(size, data.size() - size);

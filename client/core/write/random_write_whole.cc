@@ -25,7 +25,8 @@ Task<Status> RandomWriteSession::Whole(Buffer content, bool close) {
     }
   }
   PICKET_CO_TRY(co_await Write(0, std::move(content)));
-  co_return co_await (close ? Finish() : SyncAll());
+  if (close) co_return co_await Finish();
+  co_return co_await SyncAll();
 }
 
 Task<std::optional<proto::WriteGrant>> RandomWriteSession::Reservation() {

@@ -157,7 +157,8 @@ Task<Status> WriteSession::Seal() {
   const std::shared_ptr<ChunkStream> stream = stream_;
   // The replicas sync the seal of a partly durable chunk anyway.
   const bool sync = file_.options.sync || SyncWanted() || synced_ > ChunkStart();
-  PICKET_CO_TRY(co_await chunk_.Seal(sync, /*close=*/closing_ && queue_.empty() && rewrites_.empty() && !adopted()));
+  const bool close = closing_ && queue_.empty() && rewrites_.empty() && !adopted();
+  PICKET_CO_TRY(co_await chunk_.Seal(sync, close));
   if (!stream_) Sealed(stream->grant(), stream->end(), sync);
   co_return Status();
 }

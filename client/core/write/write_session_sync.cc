@@ -10,7 +10,11 @@ Task<Status> WriteSession::SealAgain(proto::ChunkLocation chunk) {
   WantedChunk wanted{.reopen = ReopenRequest(chunk, "sync"), .waits_out_safe_mode = true, .waits_for_servers = true};
   PICKET_CO_TRY(co_await again.Begin(std::move(wanted)));
   while (again.stream()) {
-    PICKET_CO_TRY(co_await (again.stream()->broken() ? again.Recover() : again.Seal(/*sync=*/true, /*close=*/false)));
+    if (again.stream()->broken()) {
+      PICKET_CO_TRY(co_await again.Recover());
+    } else {
+      PICKET_CO_TRY(co_await again.Seal(/*sync=*/true, /*close=*/false));
+    }
   }
   co_return Status();
 }

@@ -95,8 +95,8 @@ Task<Status> ChangeXattrCall(Actor& actor, const hadoop::XattrRequest& request, 
   if (request.xattrs_size() != 1) co_return Fail(Code::kInvalidArgument, "the request must name one attribute");
   const hadoop::Xattr& xattr = request.xattrs(0);
   const uint32_t flags = request.flags() == 0 ? 3 : request.flags();
-  co_return co_await (kSet ? SetXattr(actor, FullName(xattr), xattr.value(), (flags & 1) != 0, (flags & 2) != 0)
-                           : RemoveXattr(actor, FullName(xattr)));
+  if (kSet) co_return co_await SetXattr(actor, FullName(xattr), xattr.value(), (flags & 1) != 0, (flags & 2) != 0);
+  co_return co_await RemoveXattr(actor, FullName(xattr));
 }
 
 }  // namespace

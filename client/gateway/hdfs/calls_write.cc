@@ -41,7 +41,8 @@ Result<proto::StreamName> NameOf(const Actor& actor, const std::string& client, 
 
 Task<Status> FindStream(Actor& actor, Result<proto::StreamName> name, bool to_grow, proto::StreamState* state) {
   if (!name) co_return Fail(std::move(name).error());
-  co_return co_await AsStatus(to_grow ? streams::FindToGrow(&actor.fs, *name) : streams::Find(&actor.fs, *name), state);
+  if (to_grow) co_return co_await AsStatus(streams::FindToGrow(&actor.fs, *name), state);
+  co_return co_await AsStatus(streams::Find(&actor.fs, *name), state);
 }
 
 void DescribeWritten(const GatewayActor& actor, const std::string& client, const proto::StreamState& state,

@@ -151,7 +151,8 @@ Task<Status> SendChecksum(Context& context, ByteStream& stream, const hadoop::Ch
 // Counts `transfer` as a stream of the user whom the block names. The transfer verifies that name first.
 Task<Status> AsStream(Context& context, const hadoop::BaseHeader& header, StreamKind kind, Task<Status> transfer) {
   const auto pool = Pool::Of(header.block());
-  const auto slot = co_await context.BeginStream(pool ? pool->user : "", kind);
+  const std::string user = pool ? pool->user : "";
+  const auto slot = co_await context.BeginStream(user, kind);
   if (!slot) co_return Fail(slot.error());
   co_return co_await std::move(transfer);
 }

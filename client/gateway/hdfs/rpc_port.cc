@@ -279,7 +279,11 @@ Task<bool> AdmitRpcClient(RpcConnection& connection) {
     if (admitted) co_return true;
     co_await RefuseClient(connection, {}, admitted.error());
   }
-  co_await (peer ? peer->Linger() : stream.Linger());
+  if (peer) {
+    co_await peer->Linger();
+  } else {
+    co_await stream.Linger();
+  }
   co_return false;
 }
 

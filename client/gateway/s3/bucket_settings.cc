@@ -51,7 +51,8 @@ Task<Result<std::shared_ptr<const proto::BucketSettings>>> CachedBucketRules(Con
   auto settings = std::make_shared<proto::BucketSettings>();
   if (!IsBucketName(bucket)) co_return settings;
   const uint64_t changes = cache.changes;
-  auto response = co_await AskForBucketRules(context, bucket, last ? std::optional(asked + 1s) : std::nullopt);
+  const auto deadline = last ? std::optional(asked + 1s) : std::nullopt;
+  auto response = co_await AskForBucketRules(context, bucket, deadline);
   if (!response && last && IsRetryable(response.error().code)) co_return last;
   if (response) {
     settings->Swap(response->mutable_settings());

@@ -68,7 +68,8 @@ Task<S3Status> HandleOperation(Context& context, Reply& reply, Request& request,
     form = std::move(begun);
   }
   info->operation = "refused";
-  S3_CO_ASSIGN(client, co_await Authenticate(context, http, request, form ? &form->fields() : nullptr));
+  const auto* const fields = form ? &form->fields() : nullptr;
+  S3_CO_ASSIGN(client, co_await Authenticate(context, http, request, fields));
   *info = {"unsupported", client.caller.user, "/" + request.name.bucket + "/" + request.name.key, http.client_ip()};
   const bool anonymous = IsAnonymous(client.caller);
   if (!form && (!anonymous || http.proxied())) limits.Lift(http);

@@ -138,8 +138,8 @@ Task<bool> ServeWebHdfs(RoutedRequest request) {
   Url url = target;
   ClientLocks locks = TakeLocks(&url);
   if (url.path() != kWebHdfsPrefix && url.path()[kWebHdfsPrefix.size()] != '/') co_return false;
-  auto caller =
-      co_await (context.options.secure() ? SecureWebCaller(context, http, url) : NamedWebCaller(context, http, url));
+  auto identify = context.options.secure() ? SecureWebCaller(context, http, url) : NamedWebCaller(context, http, url);
+  auto caller = co_await std::move(identify);
   if (caller) {
     limits.Lift(http);
     co_await RunWebCall(context, http, std::move(url), std::move(*caller), std::move(locks));

@@ -252,7 +252,8 @@ Task<Status> ChoosePublishing(WebCall& call, CreateFileOptions* options) {
   const bool keeps = options->overwrite && !call.url.Has("permission");
   const auto supported = co_await call.actor.fs.CanPublishAtClose();
   if (!supported) co_return Fail(supported.error());
-  if (!*supported) co_return keeps ? co_await KeepPrivate(call, options) : Status();
+  if (!*supported && keeps) co_return co_await KeepPrivate(call, options);
+  if (!*supported) co_return Status();
   if (keeps) options->keep = proto::KEEP_IF_PRIVATE;
   // A body without a length may be Hadoop's output stream, whose file others can see while it is open.
   options->publish_at_close = call.http.request().length || IsUnderLock(call.actor.fs.call());

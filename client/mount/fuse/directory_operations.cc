@@ -36,8 +36,9 @@ Task<Status> ReadDirectory(Request* r, fuse_ino_t node, mount::HandleId handle, 
     needed += AppendEntry(nullptr, nullptr, plus, name, {}, 0);
     return needed <= size;
   };
-  auto entries = co_await (handle != 0 ? r->mount().ReadDirectory(r->caller(), handle, offset, plus, fits)
-                                       : r->mount().ReadSharedDirectory(r->caller(), node, offset, plus, fits));
+  auto read = handle != 0 ? r->mount().ReadDirectory(r->caller(), handle, offset, plus, fits)
+                          : r->mount().ReadSharedDirectory(r->caller(), node, offset, plus, fits);
+  auto entries = co_await std::move(read);
   if (!entries) co_return Fail(entries.error());
   std::vector<fuse_entry_param> params;
   std::vector<mount::Entry*> delivered;

@@ -245,7 +245,8 @@ Task<Result<uint64_t>> Files::Ask(Caller caller, NodeRef node, OpenFlags flags, 
   const NodeRef parent = nodes_.Get(name.parent).value_or(nullptr);
   const bool locate = flags.read && !flags.execute && !flags.truncate;
   const Mono asked = env_.Now();
-  auto file = co_await AskAt(caller, node, parent ? parent->PathOf(name.name) : node->Path(), locate);
+  std::string path = parent ? parent->PathOf(name.name) : node->Path();
+  auto file = co_await AskAt(caller, node, std::move(path), locate);
   const bool replaced =
       file ? file->status().inode() != node->key.first || file->status().as_of() != node->status.as_of()
            : file.error().code == Code::kNotFound || file.error().detail == ErrorDetail::kSpecialFile;
@@ -297,8 +298,9 @@ Task<Status> Files::Flush(HandleRef handle, uint64_t lock_owner) {
 }
 
 Task<Status> Files::Fsync(Caller caller, HandleRef handle, bool data_only) {
-  Status synced = co_await (handle->node->owned ? writes_.SyncOwned(std::move(caller), handle, data_only)
-                                                : writes_.Sync(handle->node.ref(), data_only));
+  auto sync = handle->node->owned ? writes_.SyncOwned(std::move(caller), handle, data_only)
+                                  : writes_.Sync(handle->node.ref(), data_only);
+  Status synced = co_await std::move(sync);
   co_return Reported(*handle->node, std::move(synced));
 }
 

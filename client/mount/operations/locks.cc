@@ -192,8 +192,8 @@ Task<Result<proto::LockRangeResponse>> Locks::Try(Caller caller, HandleRef handl
 Task<Status> Locks::Unlock(NodeRef node, FileLock lock, bool flock) {
   if (!HoldsAnyOf(*node, lock, flock)) co_return Status();
   // If the commit fails, the node is dead and sends nothing more, or SendUnlock holds the lock back.
-  const Status committed =
-      PICKET_MUTANT(mount_unlock_commits) ? Status() : co_await writes_.Commit(node, /*close=*/true);
+  Status committed;
+  if (!PICKET_MUTANT(mount_unlock_commits)) committed = co_await writes_.Commit(node, /*close=*/true);
   const auto turn = co_await node->active->lock_turn.Lock();
   const Status unlocked = co_await UnlockInTurn(node, lock, flock);
   co_return committed ? unlocked : committed;

@@ -99,7 +99,8 @@ Task<Result<uint64_t>> Writes::AdmitWrite(Caller caller, NodeRef node, uint64_t 
     PICKET_CO_TRY(CheckFileEnd(at, size));
     const NodeRef refused = RefusedBefore(node, at + size);
     if (!refused && Room::Fits(*session, {at, at + size})) co_return at;
-    const Status room = co_await (refused ? StoreRefused(refused) : room_.Obtain(node, session, {at, at + size}));
+    auto make_room = refused ? StoreRefused(refused) : room_.Obtain(node, session, {at, at + size});
+    const Status room = co_await std::move(make_room);
     if (room) continue;
     if (refused && node->owned) {
       co_await env_.Sleep(kRetryPeriod);
@@ -152,8 +153,9 @@ Task<Status> Writes::Write(Caller caller, HandleRef handle, uint64_t offset, Buf
   // The kernel sends a large direct write as several requests at once, and appended ones must not pass each other.
   FifoLock::Ticket turn;
   if (flags.append && !PICKET_MUTANT(mount_appends_in_order)) turn = co_await node->active->write_turn.Lock();
-  const auto admitted = co_await (flags.from_cache ? AdmitPages(std::move(caller), node, offset, size)
-                                                   : AdmitWrite(std::move(caller), node, offset, size, flags.append));
+  auto admit = flags.from_cache ? AdmitPages(std::move(caller), node, offset, size)
+                                : AdmitWrite(std::move(caller), node, offset, size, flags.append);
+  const auto admitted = co_await std::move(admit);
   if (!admitted) co_return Fail(admitted.error());
 
   const uint64_t at = *admitted;
@@ -240,8 +242,8 @@ Task<Status> Writes::HandOver(NodeRef node, std::shared_ptr<Session> session, bo
   const Extent extent = session->in_hand ? *session->in_hand : session->pending.TakeJoined(env_);
   session->in_hand = extent;
   session->untouched = false;
-  const Status written =
-      co_await session->writer->WriteAt(extent.offset, extent.bytes, sync_follows && session->pending.empty());
+  const bool sync_next = sync_follows && session->pending.empty();
+  const Status written = co_await session->writer->WriteAt(extent.offset, extent.bytes, sync_next);
   PICKET_CO_TRY(Judge(node, *session, written));
   session->in_hand.reset();
   session->unflushed_bytes += extent.bytes.size();
@@ -251,7 +253,8 @@ Task<Status> Writes::HandOver(NodeRef node, std::shared_ptr<Session> session, bo
 }
 
 Task<Status> Writes::FlushWriter(NodeRef node, std::shared_ptr<Session> session, bool sync) {
-  const Status flushed = co_await (sync ? session->writer->Sync() : session->writer->Flush());
+  auto flush = sync ? session->writer->Sync() : session->writer->Flush();
+  const Status flushed = co_await std::move(flush);
   PICKET_CO_TRY(Judge(node, *session, flushed));
   session->unflushed_bytes = 0;
   Recharge(*session);
@@ -282,7 +285,8 @@ Task<> Writes::Tend(std::weak_ptr<Node> weak_node, std::weak_ptr<Session> weak_s
     (void)co_await StoreAttributesInTurn(node);
     if (node->session() != session.get()) co_return;
     // After a refusal, Retry takes over.
-    const bool stored = !session->refusal && co_await TendInTurn(node, session);
+    bool stored = false;
+    if (!session->refusal) stored = (co_await TendInTurn(node, session)).has_value();
     session->tended = stored && (session->dirty_since || session->time_due || session->attributes);
     if (!session->tended) co_return;
   }
@@ -453,7 +457,8 @@ Task<Status> Writes::Store(NodeRef node, std::shared_ptr<Session> session, bool 
   while (session->HasBuffered()) PICKET_CO_TRY(co_await HandOver(node, session, /*sync_follows=*/!close));
   if (node->owned) PICKET_CO_TRY(co_await StoreLength(node, session));
   if (close) co_return Status();
-  const Status synced = PICKET_MUTANT(mount_fsync_durable) ? co_await writer.Flush() : co_await writer.Sync();
+  auto sync = PICKET_MUTANT(mount_fsync_durable) ? writer.Flush() : writer.Sync();
+  const Status synced = co_await std::move(sync);
   co_return Judge(node, *session, synced);
 }
 
@@ -463,7 +468,10 @@ Task<Status> Writes::CommitInTurn(NodeRef node, bool close) {
     return !committed && committed.error().code == Code::kQuotaExceeded && node->session() != nullptr &&
            node->session()->room;
   };
-  while (overcommitted() && co_await CloseOthers()) committed = co_await CommitOnce(node, close);
+  while (overcommitted()) {
+    if (!co_await CloseOthers()) break;
+    committed = co_await CommitOnce(node, close);
+  }
   co_return committed;
 }
 

@@ -102,7 +102,8 @@ Task<Status> Writes::StoreBelow(NodeRef top) {
     if (!PICKET_MUTANT(mount_rename_stores))
       commits.push_back(CommitForChange(node, /*close=*/node->owned && node->active->writers == 0));
   }
-  for (const Status& stored : co_await WhenAll(&env_, std::move(commits))) PICKET_CO_TRY(stored);
+  const auto outcomes = co_await WhenAll(&env_, std::move(commits));
+  for (const Status& stored : outcomes) PICKET_CO_TRY(stored);
   co_return Status();
 }
 
@@ -160,7 +161,10 @@ Task<Status> Writes::FenceOwnWriter(NodeRef node, Client client) {
   const auto recovered = co_await client->RecoverLease(node->Path(), /*wait=*/true);
   if (recovered) co_return Status();
   auto status = co_await client->Stat(node->Path());
-  while (!status && co_await fence_.ShouldInsist(client, status.error())) status = co_await client->Stat(node->Path());
+  while (!status) {
+    if (!co_await fence_.ShouldInsist(client, status.error())) break;
+    status = co_await client->Stat(node->Path());
+  }
   if (status && status->generation() != node->own_generation && node->session() != nullptr) co_return Status();
   co_return Fail(recovered.error());
 }
@@ -182,15 +186,17 @@ Task<Status> Writes::ShrinkRefused(Caller caller, NodeRef node, uint64_t length)
   }
   caller.interrupt.reset();  // the writer is fenced, so there is no way back
   Status cut = co_await sessions_.Truncate(caller, node, length);
-  while (!cut && cut.error().code != Code::kQuotaExceeded &&
-         co_await fence_.ShouldInsist(session->client, cut.error())) {
+  while (!cut && cut.error().code != Code::kQuotaExceeded) {
+    if (!co_await fence_.ShouldInsist(session->client, cut.error())) break;
     cut = co_await sessions_.Truncate(caller, node, length);
   }
   // The close that would have stored a changed mode does not come.
   if (cut && node->owned) {
-    do {
+    cut = co_await StoreAttributesInTurn(node);
+    while (!cut) {
+      if (!co_await fence_.ShouldInsist(session->client, cut.error())) break;
       cut = co_await StoreAttributesInTurn(node);
-    } while (!cut && co_await fence_.ShouldInsist(session->client, cut.error()));
+    }
   }
   if (cut) {
     fence_.DropSession(*node);

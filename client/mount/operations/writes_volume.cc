@@ -22,7 +22,8 @@ Task<Status> Writes::SyncOwned(Caller caller, HandleRef handle, bool data_only) 
     const Session* session = node->session();
     // A program that opens a file only to sync it has finished with it, and one request can do both.
     const bool finished = session != nullptr && IsSmall(*session) && session->length > 0 && !handle->has_written;
-    Status synced = co_await CommitInTurn(node, /*close=*/finished && !node->kept());
+    const bool close = finished && !node->kept();
+    Status synced = co_await CommitInTurn(node, close);
     if (synced && !data_only) synced = co_await StoreAttributesInTurn(node);
     // A database ends at once if a sync fails.
     if (synced || node->failure || !MayPass(synced.error()) || PICKET_MUTANT(volume_sync_waits)) co_return synced;

@@ -289,7 +289,8 @@ void Fence::StartEnding(Client client, uint64_t inode, uint64_t generation, bool
 
 Task<> Fence::EndSession(Client client, uint64_t inode, uint64_t generation, bool known) {
   Status ended = co_await RecoverIfOpen(client, inode, generation, known);
-  while (!ended && co_await ShouldInsist(client, ended.error())) {
+  while (!ended) {
+    if (!co_await ShouldInsist(client, ended.error())) break;
     ended = co_await RecoverIfOpen(client, inode, generation, known);
   }
   ending_.erase(ending_.find(inode));

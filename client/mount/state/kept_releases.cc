@@ -41,7 +41,8 @@ Task<> KeptReleases::Send(Client client, proto::ReleaseKeptRequest request) {
   call.sequencers.clear();
   client = std::make_shared<FileSystem>(client->As(std::move(call)));
   auto released = co_await client->Change<proto::ReleaseResponse>(proto::RELEASE_KEPT, request);
-  while (!released && co_await fence_.ShouldInsist(client, released.error())) {
+  while (!released) {
+    if (!co_await fence_.ShouldInsist(client, released.error())) break;
     released = co_await client->Change<proto::ReleaseResponse>(proto::RELEASE_KEPT, request);
   }
   if (!released && attachment_.Holds(client) && !IsFenced(released.error().code)) {

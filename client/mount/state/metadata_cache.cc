@@ -19,7 +19,10 @@ template <class T, class Find>
 Task<std::optional<Answer<T>>> MetadataCache::Known(Find find) {
   const bool leased = lease_.Use();
   auto found = find();
-  if (found && !leased) found = co_await lease_.Obtain() ? find() : std::nullopt;
+  if (found && !leased) {
+    const bool obtained = co_await lease_.Obtain();
+    found = obtained ? find() : std::nullopt;
+  }
   const bool fresh = env_.Now() < nodes_.cache_period().ValidUntil(lease_.noticed());
   if (!found || (!fresh && !PICKET_MUTANT(mount_proof_expires))) co_return std::nullopt;
   co_return Answer<T>{std::move(*found), lease_.noticed()};

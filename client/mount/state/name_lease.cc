@@ -175,7 +175,8 @@ Task<> NameLease::CheckUsedNames() {
   if (used_until_ > answered_) used = nodes_.Select([this](const Node& node) { return node.used_until > answered_; });
   std::vector<NodeRef> lost = std::exchange(unconfirmed_, {});
   if (PICKET_MUTANT(mount_doubts_unconfirmed)) lost.clear();
-  for (NodeRef& node : co_await lost_.Check(used, {})) lost.push_back(std::move(node));
+  auto found_lost = co_await lost_.Check(used, {});
+  for (NodeRef& node : found_lost) lost.push_back(std::move(node));
   // A listing of a directory that was open already does not wait for the check, and may have corrected a name.
   for (const NodeRef& node : used) {
     if (node->lost_name_used_until > answered_ && !PICKET_MUTANT(mount_doubts_corrected)) lost.push_back(node);
@@ -228,7 +229,13 @@ void NameLease::Restart() {
 
 Task<> NameLease::Run(uint64_t turn) {
   if (checking_) co_await CheckUsedNames();
-  while (turn == turn_) co_await (promises_.holder() == 0 ? Register(turn) : Poll(turn));
+  while (turn == turn_) {
+    if (promises_.holder() == 0) {
+      co_await Register(turn);
+    } else {
+      co_await Poll(turn);
+    }
+  }
 }
 
 Task<> NameLease::Register(uint64_t turn) {

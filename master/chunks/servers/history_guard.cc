@@ -104,7 +104,8 @@ Task<Status> HistoryGuard::CheckSuccessorStopped() const {
   std::vector<Task<Result<proto::HelloResponse>>> calls;
   calls.reserve(witnesses_.size());
   for (const auto& [server, at] : witnesses_) calls.push_back(Hello({server, at}));
-  for (const auto& hello : co_await WhenAll(&env_, std::move(calls))) {
+  const auto hellos = co_await WhenAll(&env_, std::move(calls));
+  for (const auto& hello : hellos) {
     if (!hello || hello->members().empty()) continue;
     co_return Fail(Error(Code::kHistoryLost, fmt::format("the master at {} has replaced this one and is running",
                                                          Printable(Abbreviated(hello->members(0)))))

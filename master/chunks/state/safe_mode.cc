@@ -176,7 +176,8 @@ Task<Result<SafeModeCount>> SafeMode::Count() {
       after = ChunkId();
       known.clear();
     }
-    co_await env_.Sleep(awaited ? kIdlePauses * (env_.Now() - begun) : Nanos(0));
+    const Nanos pause = awaited ? kIdlePauses * (env_.Now() - begun) : Nanos(0);
+    co_await env_.Sleep(pause);
   }
 }
 

@@ -63,7 +63,11 @@ Task<> TaskRunner::Loop(Entry* task) {
     }
     task->context.late_ = time ? std::max<Nanos>(env_.Now() - asleep - *time, 0ns) : 0ns;
     const TaskVerdict verdict = PICKET_MUTANT(task_waits) ? TaskVerdict() : task->context.Judge();
-    next = co_await (verdict.runs() ? Step(task) : Hold(task, verdict));
+    if (verdict.runs()) {
+      next = co_await Step(task);
+    } else {
+      next = co_await Hold(task, verdict);
+    }
   }
 }
 

@@ -154,9 +154,9 @@ Task<Status> QuarantineService::BringBack(Actor actor, ServerId server, ChunkId 
   const uint64_t session = row == nullptr ? 0 : row->session;
   proto::RestoreReplicaRequest order;
   order.set_name(std::move(name));
+  const Incarnation incarnation = row == nullptr ? Incarnation() : row->incarnation;
   auto restored = co_await fenced_.Send<proto::RestoreReplicaResponse>(
-      actor, proto::RESTORE_REPLICA, server, row == nullptr ? Incarnation() : row->incarnation, std::move(order),
-      kOrderTimeout);
+      actor, proto::RESTORE_REPLICA, server, incarnation, std::move(order), kOrderTimeout);
   if (!restored) co_return Fail(restored.error());
   if (servers_.FindSession(server, session) != nullptr) {
     locations_.Update(chunk, FromReport(server, session, restored->replica()));

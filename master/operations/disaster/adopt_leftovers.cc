@@ -158,7 +158,8 @@ Task<Result<bool>> LeftoverAdopter::ReplaceBySuccessor(Work* work, ChunkRow miss
   if (*references == 0 || file == kKeptInode) co_return false;
   for (const ChunkId id : candidates) {
     if (!work->recordless.contains(id)) continue;
-    if (!co_await in_.survey.BeginsWith(id, missing.record) && !PICKET_MUTANT(adopt_same_prefix)) continue;
+    const bool same_prefix = co_await in_.survey.BeginsWith(id, missing.record);
+    if (!same_prefix && !PICKET_MUTANT(adopt_same_prefix)) continue;
     const auto place = in_.chunks.At(file, missing.record.index());
     if (!place) co_return Fail(place.error());
     if (place->value_or(ChunkRow()).id != missing.id) break;

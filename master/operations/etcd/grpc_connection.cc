@@ -164,8 +164,12 @@ void GrpcConnection::Close(const Error& error) {
 
 Task<> GrpcConnection::Run(std::shared_ptr<GrpcConnection> self, Nanos connect_timeout) {
   Net& net = self->env_.net();
-  auto conn = co_await (self->tls_ ? net.ConnectForTls(self->peer_, connect_timeout, *self->tls_, "h2")
-                                   : net.ConnectForBytes(self->peer_, connect_timeout));
+  Result<std::unique_ptr<FrameConn>> conn;
+  if (self->tls_) {
+    conn = co_await net.ConnectForTls(self->peer_, connect_timeout, *self->tls_, "h2");
+  } else {
+    conn = co_await net.ConnectForBytes(self->peer_, connect_timeout);
+  }
   if (!conn) self->Close(ConnectFailure(conn.error()));
   if (self->closed_) co_return;
   self->OnConnected(std::move(*conn));

@@ -36,7 +36,8 @@ Task<Result<proto::GroupStatusResponse>> Election::Ask(std::string address, bool
 Task<> Election::AskPeers(JournalView view) {
   std::vector<Task<Result<proto::GroupStatusResponse>>> calls;
   for (std::string& address : roster_.OtherAddresses()) calls.push_back(Ask(std::move(address), /*look_now=*/false));
-  for (const auto& status : co_await WhenAll(&env_, std::move(calls))) {
+  const auto statuses = co_await WhenAll(&env_, std::move(calls));
+  for (const auto& status : statuses) {
     // What a peer once said stays true when it is stopped.
     if (status && status->group() == group_)
       peers_[status->self().address()] = {status->self().applied(), status->crc()};

@@ -162,7 +162,8 @@ Task<> ChunkCensus::Run(ChunkCensus* self) {
 
 Task<bool> ChunkCensus::Pause(Mono step_begun, std::optional<Mono> until) {
   if (until && env_.Now() >= *until) co_return false;
-  co_await env_.Sleep(until ? 0ns : kRests * (env_.Now() - step_begun));
+  const Nanos rest = until ? 0ns : kRests * (env_.Now() - step_begun);
+  co_await env_.Sleep(rest);
   co_return true;
 }
 

@@ -82,8 +82,9 @@ Task<Result<proto::ExplainResponse>> ExplainService::Serve(proto::ExplainRequest
   const auto at = CheckAccess(names_, request);
   if (!at) co_return Fail(at.error());
   PICKET_CO_TRY(co_await health_.unadopted().Refresh());
-  auto page = co_await (request.subject().starts_with('/') ? ExplainPath(*at, request.caller(), deadline)
-                                                           : Explain(request.subject(), request.caller(), deadline));
+  auto explain = request.subject().starts_with('/') ? ExplainPath(*at, request.caller(), deadline)
+                                                    : Explain(request.subject(), request.caller(), deadline);
+  auto page = co_await std::move(explain);
   if (!page) ExplainMissingUnderGuard(names_, request, &page.error());
   if (page) {
     PICKET_CO_TRY(ExplainGuard(names_, sessions_, request, &*page));

@@ -322,7 +322,8 @@ Task<Status> GroupChanges::Remove(std::string address, bool dry_run, proto::Mach
     // It may be reading the journal, and so its removal, through its own etcd member.
     if (running && leaving) co_await env_.Sleep(MemberRoster::kPeriod);
   }
-  co_return leaving ? co_await RemoveEtcdMember(address) : Status();
+  if (leaving) co_return co_await RemoveEtcdMember(address);
+  co_return Status();
 }
 
 Task<Status> GroupChanges::RecordMove(std::string from) {
@@ -362,7 +363,8 @@ Task<Status> GroupChanges::Reconcile() {
     co_return Status();
   }
   PICKET_CO_TRY(co_await etcd_.Refresh());
-  co_return WantsAnotherVoter(etcd_.members()) ? co_await PromoteLearner() : Status();
+  if (WantsAnotherVoter(etcd_.members())) co_return co_await PromoteLearner();
+  co_return Status();
 }
 
 void GroupChanges::AddTasks(TaskRunner* tasks) {

@@ -161,7 +161,8 @@ Task<Result<proto::WatchResponse>> WatchService::Watch(proto::WatchRequest reque
     PICKET_CO_TRY(read);
     if (!response.events().empty() || env_.Now() >= until) co_return response;
     ++pausing_;
-    co_await env_.Sleep(parked ? std::min(kPausePerWaiter * pausing_, until - env_.Now()) : Nanos(0));
+    const Nanos pause = parked ? std::min(kPausePerWaiter * pausing_, until - env_.Now()) : Nanos(0);
+    co_await env_.Sleep(pause);
     --pausing_;
     if (!parked) continue;
     if (!parked->quiet_until && env_.Now() < until) co_await parked->woken.WaitFor(until - env_.Now());

@@ -153,8 +153,11 @@ Task<Result<Departures::Progress>> Departures::Count(ServerId server) {
   const bool all = known == nullptr || !known->reported || servers_.LivenessOf(*known) != Liveness::kLive;
   ChunkId after;
   for (bool more = true; more;) {
-    co_await (all ? view_.table().PreloadScan(after, kStep)
-                  : view_.table().Preload(locations_.NextOf(server, after, kStep)));
+    if (all) {
+      co_await view_.table().PreloadScan(after, kStep);
+    } else {
+      co_await view_.table().Preload(locations_.NextOf(server, after, kStep));
+    }
     std::vector<std::pair<ChunkId, std::optional<record::Chunk>>> rows;
     if (all) {
       auto scanned = view_.Records(after, kStep);

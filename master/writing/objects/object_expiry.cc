@@ -105,8 +105,12 @@ Task<Result<size_t>> ObjectExpiry::Advance(const TaskContext& task, InodeId buck
   }
   for (const std::string& candidate : page->candidates) {
     co_await env_.Sleep(kExpiryPausePerEntry);
-    const Status removed =
-        co_await (uploads ? AbortIfDue(task, bucket, candidate) : DeleteIfDue(task, bucket, candidate));
+    Status removed;
+    if (uploads) {
+      removed = co_await AbortIfDue(task, bucket, candidate);
+    } else {
+      removed = co_await DeleteIfDue(task, bucket, candidate);
+    }
     if (!removed) PICKET_CO_TRY(PassOver(removed.error(), &walk));
     if (IsPaused()) co_return page->entries;
   }

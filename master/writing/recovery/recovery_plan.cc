@@ -148,9 +148,9 @@ RecoveryPlan PlanRecovery(const RecoverySituation& s) {
   for (size_t i : plan.set) acked = std::max(acked, s.members[i].known_acked);
   if (s.limit) acked = std::min(acked, *s.limit);
   if (plan.length < acked && !PICKET_MUTANT(recovery_acked_length)) {
-    return Contradiction(std::move(plan), std::to_string(acked) +
-                                              " bytes were acknowledged, but the replicas agree on only " +
-                                              std::to_string(plan.length));
+    std::string why = std::to_string(acked) + " bytes were acknowledged, but the replicas agree on only " +
+                      std::to_string(plan.length);
+    return Contradiction(std::move(plan), std::move(why));
   }
   return Finish(s, std::move(plan));
 }

@@ -223,7 +223,8 @@ Task<Result<RecoveryPlan>> RecoveryRounds::Gather(std::shared_ptr<RecoveryRound>
     env_.Reached("recovery_waits");
     if (round->give_way && env_.Now() >= *round->give_way) co_return Fail(Code::kUnavailable, round->waiting_for);
     const Nanos left = patient_until - env_.Now();
-    co_await round->changed.WaitFor(left > Nanos(0) ? left : Nanos(1s));
+    const Nanos wait = left > Nanos(0) ? left : Nanos(1s);
+    co_await round->changed.WaitFor(wait);
   }
 }
 
@@ -327,7 +328,8 @@ Task<Status> RecoveryRounds::Finish(std::shared_ptr<RecoveryRound> round, Recove
       error.server = source.answer.server.value;
       co_return Fail(std::move(error));
     }
-    co_await round->changed.WaitFor(enough ? std::max<Nanos>(*enough + options_.linger - now, 1ms) : Nanos(1s));
+    const Nanos wait = enough ? std::max<Nanos>(*enough + options_.linger - now, 1ms) : Nanos(1s);
+    co_await round->changed.WaitFor(wait);
   }
 }
 

@@ -274,7 +274,8 @@ Task<Result<proto::OpenResponse>> OpenService::Serve(Call* call) {
       if (next && next->opened) next->answer = Grant(batch, mutation, *call, *next->entry, *next->opened);
       return next;
     });
-    if (!step || step->refusal) co_return Fail(co_await mutation.Refuse(step ? *step->refusal : step.error()));
+    if (!step) co_return Fail(co_await mutation.Refuse(step.error()));
+    if (step->refusal) co_return Fail(co_await mutation.Refuse(*step->refusal));
     if (step->answer) co_return co_await mutation.Finish<proto::OpenResponse>(std::move(*step->answer));
     if (step->searches_on || step->awaits_turn) {
       co_await env_.Sleep(step->awaits_turn ? kUnknownTurnPause : 0ns);
@@ -313,7 +314,8 @@ std::optional<Error> OpenService::FlockAgainst(Batch* batch, const Call& call, I
 }
 
 Task<Status> OpenService::AwaitLastHolder(Step step, std::string path, Mono deadline) {
-  if (step.streams.empty()) co_return co_await changes_.SettleOrders(step.entry ? step.entry->id : InodeId(), path, deadline);
+  const InodeId file = step.entry ? step.entry->id : InodeId();
+  if (step.streams.empty()) co_return co_await changes_.SettleOrders(file, path, deadline);
   env_.Reached("lock_awaits_streams");
   Status outcome;
   const auto end = [&](size_t i) {

@@ -163,7 +163,8 @@ Task<> LateRequests::Send(LateRequests* self, uint32_t node, Copy copy) {
   if (!receiver.server && IsOfClient(copy.method)) {
     // A machine without power answers when it is back, with another master.
     const uint64_t activations = self->activations_;
-    if (!co_await channel.Connect(kPatience) || activations != self->activations_) {
+    const Status connected = co_await channel.Connect(kPatience);
+    if (!connected || activations != self->activations_) {
       --self->under_way_;
       ++self->refused_;
       co_return;

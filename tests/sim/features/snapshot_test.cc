@@ -105,7 +105,8 @@ class SnapshotStorm : public SnapshotScene, public testing::WithParamInterface<u
     for (uint64_t at = 0; !writing->stop;) {
       auto writer = co_await self->fs_->OpenForAppend("/f0", {});
       for (int i = 0; i < 20 && writer && !writing->stop; ++i, at += 10'000) {
-        if (!co_await (*writer)->Write(PatternBuffer(3, at, 10'000)) || !co_await (*writer)->Flush()) break;
+        if (!co_await (*writer)->Write(PatternBuffer(3, at, 10'000))) break;
+        if (!co_await (*writer)->Flush()) break;
         co_await self->me().Sleep(50ms);
       }
       if (writer) (void)co_await (*writer)->Close();

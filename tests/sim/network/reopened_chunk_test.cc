@@ -40,7 +40,8 @@ class ReopenedLog {
 
  private:
   static Task<Result<uint64_t>> OpenWriteAndClose(FileSystem* fs, bool create, std::string text) {
-    auto file = co_await (create ? fs->Create("/log", {.replication = 3}) : fs->OpenForAppend("/log", {}));
+    auto open = create ? fs->Create("/log", {.replication = 3}) : fs->OpenForAppend("/log", {});
+    auto file = co_await std::move(open);
     if (!file) co_return Fail(file.error());
     PICKET_CO_TRY(co_await (*file)->Write(Buffer::Copy(text)));
     PICKET_CO_TRY(co_await (*file)->Close());

@@ -16,7 +16,8 @@ Task<Result<uint64_t>> WriteLog(TestClient* client, bool sync, Nanos* each) {
   Mono begun;
   for (int i = 0; i <= kRecords; ++i) {
     PICKET_CO_TRY(co_await (*writer)->Write(Buffer::Copy(std::string(kKiB, 'r'))));
-    PICKET_CO_TRY(co_await (sync ? (*writer)->Sync() : (*writer)->Flush()));
+    auto flush = sync ? (*writer)->Sync() : (*writer)->Flush();
+    PICKET_CO_TRY(co_await std::move(flush));
     if (i == 0) begun = client->env.Now();  // the first one has built the pipeline
   }
   *each = (client->env.Now() - begun) / kRecords;

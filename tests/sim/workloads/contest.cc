@@ -169,8 +169,8 @@ Task<> Contest::WriteEntries(Env* env, FileWriter* writer, File* file) {
     auto written = co_await writer->Write(bytes);
     Status flushed = Status();
     if (written) {
-      auto done = sync ? co_await writer->Sync() : co_await writer->Flush();
-      flushed = std::move(done);
+      auto flush = sync ? writer->Sync() : writer->Flush();
+      flushed = co_await std::move(flush);
     }
     if (!written || !flushed) {
       Failed(file, "append", written ? flushed.error() : written.error());
@@ -212,8 +212,8 @@ Task<> Contest::Overwrite(Env* env, FileSystem* fs, File* file, size_t client) {
     const uint32_t write = file->model.Begin(offset, size);
     auto written = co_await (*writer)->WriteAt(offset, bytes);
     if (written) {
-      auto done = sync ? co_await (*writer)->Sync() : co_await (*writer)->Flush();
-      written = std::move(done);
+      auto flush = sync ? (*writer)->Sync() : (*writer)->Flush();
+      written = co_await std::move(flush);
     }
     if (!written) {
       Failed(file, "overwrite", written.error());

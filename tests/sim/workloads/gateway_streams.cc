@@ -100,7 +100,8 @@ Task<> GatewayStreams::WriteFile(HdfsClient* client, FileSystem* fs, File* file)
     writer.gateway = rng_.Below(client->hosts.size());
     Mono renewed = client->env.Now();
     file->appending = file->created;
-    Status done = co_await (file->created ? writer.Append() : writer.Create(1 << 20, kReplicas));
+    auto open = file->created ? writer.Append() : writer.Create(1 << 20, kReplicas);
+    Status done = co_await std::move(open);
     if (done) {
       file->created = true;
       done = co_await Stream(client, fs, &writer, file, &renewed);
@@ -163,7 +164,12 @@ Task<> GatewayStreams::Verify(Env*, FileSystem* fs) {
   for (const File& file : files_) {
     if (!file.created) continue;
     const auto recovered = co_await fs->RecoverLease(file.path, true);
-    const auto bytes = recovered ? co_await fs->ReadFile(file.path, UINT64_MAX) : Fail(recovered.error());
+    Result<Buffer> bytes;
+    if (recovered) {
+      bytes = co_await fs->ReadFile(file.path, UINT64_MAX);
+    } else {
+      bytes = Fail(recovered.error());
+    }
     if (!bytes) {
       if (!in_.harm->MayLose(kReplicas, false))
         in_.world->Fail("unreadable", file.path + ": " + bytes.error().ToString());

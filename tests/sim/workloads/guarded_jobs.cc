@@ -228,7 +228,8 @@ Task<> GuardedJobs::RunJobs(FileSystem* fs, size_t client) {
                         .writer_id = rng_.Chance(0.3) ? fmt::format("job-{}", client % 2) : "",
                         .lock_delay_ms = 1};
     options.limits.set_soft_ms(1500);
-    const auto session = co_await (lock == &elected_ ? TakeElected(fs, options) : fs->Lock(lock->path, options));
+    auto take = lock == &elected_ ? TakeElected(fs, options) : fs->Lock(lock->path, options);
+    const auto session = co_await std::move(take);
     if (session) co_await RunJob(fs, options.shared ? nullptr : lock, *session);
   }
 }
@@ -277,7 +278,8 @@ Task<> GuardedJobs::CheckTree(Job* job, Tree* tree) {
   const std::pair moment(tree->period, tree->lock->changes);
   std::string seen;
   if (tree->period == 0 || !co_await DescribeTree(&job->fs, tree->path, &seen)) co_return;
-  if (!co_await Holds(job) || tree->period != moment.first) co_return;
+  if (!co_await Holds(job)) co_return;
+  if (tree->period != moment.first) co_return;
   const bool comparable = std::exchange(tree->seen_at, moment) == moment;
   comparisons_ += comparable ? 1 : 0;
   if (seen.contains("OPEN") || (comparable && seen != tree->seen)) {

@@ -92,7 +92,8 @@ Task<> AllInterfaces::Play(Machine* machine, bool calm) {
   for (const StepGroup& group : PlanRound(rng_.Next(), {kLibrary, kMount, kS3, kWebHdfs, kHdfs})) {
     if (stopping() && !calm) break;
     const auto take = [&](size_t i) { return TakeStep(machine, round, group[i]); };
-    co_await InLanes(&env, calm ? 1 : group.size(), group.size(), take);
+    const size_t lanes = calm ? 1 : group.size();
+    co_await InLanes(&env, lanes, group.size(), take);
   }
 }
 

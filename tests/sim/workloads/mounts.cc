@@ -81,7 +81,8 @@ Task<> Mounts::Work(Env* env, FileSystem* fs, size_t client) {
   small_chunks.set_chunk_size(kChunkBytes);
   MountedHost* host = nullptr;
   while (!stopping() && host == nullptr) {
-    if (co_await fs->Mkdir(options.root, true, 0755) && co_await fs->SetAttributes(small_chunks)) {
+    const auto made = co_await fs->Mkdir(options.root, true, 0755);
+    if (made && co_await fs->SetAttributes(small_chunks)) {
       host = (hosts_[client] = std::make_unique<MountedHost>(*env, *fs, options)).get();
       if (!co_await host->mount().Start()) host = nullptr;
     }
@@ -121,7 +122,8 @@ Task<> Mounts::TakeTurn(Env* env, FileSystem* fs, MountedHost* host, Model* mode
   const bool commits = outcome && !turn->over;
   const std::string content = model->states.back();
   const bool unlocks = commits && rng_.Chance(0.5);
-  const Status ended = co_await (unlocks ? host->Lock(*file, MountedHost::LockType::kUnlock) : host->Close(*file));
+  auto end = unlocks ? host->Lock(*file, MountedHost::LockType::kUnlock) : host->Close(*file);
+  const Status ended = co_await std::move(end);
   Expect(ended);
   if (commits && ended) Committed(model, turn.get(), content);
   if (unlocks) Expect(co_await host->Close(*file));
@@ -232,7 +234,8 @@ Task<> Mounts::TakeSnapshot(FileSystem* fs, Model* model, std::shared_ptr<Turn> 
   request.set_path(std::string(kDirectory));
   request.set_name(fmt::format("s{}", snapshot_names_++));
   std::string content = model->states.back();
-  if (!co_await fs->Snapshot(request) || turn->over) co_return;
+  if (!co_await fs->Snapshot(request)) co_return;
+  if (turn->over) co_return;
   snapshots_.emplace_back(fmt::format(".snapshot/{}/{}", request.name(), model->name), std::move(content));
 }
 

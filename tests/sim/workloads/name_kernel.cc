@@ -177,8 +177,8 @@ Task<> NameKernel::Deliver(std::vector<mount::Entry*> entries) {
     node_.PauseWithClockAt(node_.Now() + lasts);
     node_.world().After(lasts, [&node = node_] { node.Resume(); });
   });
-  co_await node_.Sleep(rng_.Range(5, rng_.Chance(0.02) ? kLateThread / 1us - 100 : 50) *
-                       1us);  // until the caller's thread runs
+  const Nanos delay = rng_.Range(5, rng_.Chance(0.02) ? kLateThread / 1us - 100 : 50) * 1us;
+  co_await node_.Sleep(delay);  // until the caller's thread runs
   if (node_.world().now() - ready_in_world <= kLateThread) co_return;
   for (const mount::Entry* entry : entries)
     late_until_ = std::max(late_until_, node_.Now() + entry->attributes.valid_for);
@@ -288,8 +288,12 @@ Task<Result<NameKernel::DentryRef>> NameKernel::Find(SystemCall* call, Last last
   if (!*found) {
     if (directory->dead) co_return Fail(Code::kNotFound, "the directory has been removed");
     const uint64_t version = version_;
-    const auto known = mount_.LookupAtOnce(call->caller.pid, directory->node, last.name);
-    auto entry = known ? *known : co_await mount_.Lookup(call->caller, directory->node, last.name);
+    Result<mount::Entry> entry;
+    if (const auto known = mount_.LookupAtOnce(call->caller.pid, directory->node, last.name)) {
+      entry = *known;
+    } else {
+      entry = co_await mount_.Lookup(call->caller, directory->node, last.name);
+    }
     if (entry || entry.error().code != Code::kNotFound) found = co_await Instantiate(call, last, entry, version);
   }
   if (found) call->steps.push_back({last.key(), *found ? (*found)->inode->attributes.inode : 0, call->begun});

@@ -123,7 +123,8 @@ Task<Status> NameKernel::UseNode(SystemCall* call) {
   if (inode->attributes.kind != mount::Kind::kDirectory) co_return mount::Refuse(std::errc::not_a_directory, "a file");
   call->reached = {*found, call->path.starts_with('/') ? std::vector<Step>() : call->from.trail};
   call->reached.trail.insert(call->reached.trail.end(), call->steps.begin(), call->steps.end());
-  co_return call->verb == Verb::kList ? co_await List(call, *found) : Status();
+  if (call->verb == Verb::kList) co_return co_await List(call, *found);
+  co_return Status();
 }
 
 Task<Status> NameKernel::List(SystemCall* call, DentryRef directory) {
@@ -233,7 +234,8 @@ Task<Status> NameKernel::Add(SystemCall* call) {
   if (links && (*existing)->inode->attributes.kind == mount::Kind::kDirectory) {
     co_return Fail(Code::kIsDirectory, "a directory has one name");
   }
-  const auto last = co_await WalkToLast(call, call->from.dentry, links ? call->other : call->path, 0);
+  const std::string& path = links ? call->other : call->path;
+  const auto last = co_await WalkToLast(call, call->from.dentry, path, 0);
   if (!last) co_return Fail(last.error());
   const InodeRef parent = last->directory->inode;
   Lock::Held held;

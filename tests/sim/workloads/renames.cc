@@ -167,7 +167,10 @@ Task<Renames::Host*> Renames::StartMount(Node* node, FileSystem* fs, size_t clie
       .machine = {client, node, options.cache_timeout, traits.detached},
       .kernel = std::make_unique<NameKernel>(*node, client, *fs, options, traits, Rng(rng_.Next()), &history_)};
   judge_.MountStarts(host.machine);
-  while (!stopping() && !co_await host.kernel->mount().Start()) co_await node->Sleep(100ms);
+  while (!stopping()) {
+    if (co_await host.kernel->mount().Start()) break;
+    co_await node->Sleep(100ms);
+  }
   co_return stopping() ? nullptr : &host;
 }
 
@@ -247,8 +250,8 @@ Task<> Renames::Act(Program* program) {
   } else if (pick < 12) {
     co_await Make(program, {.verb = NameKernel::Verb::kChmod, .path = path});
   } else if (pick < 15) {
-    co_await Make(program,
-                  {.verb = NameKernel::Verb::kOverwrite, .path = kind == 'd' ? path + "/" + NameLike('f') : path});
+    const std::string file = kind == 'd' ? path + "/" + NameLike('f') : path;
+    co_await Make(program, {.verb = NameKernel::Verb::kOverwrite, .path = file});
   } else if (pick < 17) {
     auto entered = co_await Make(program, {.verb = NameKernel::Verb::kReach, .path = directory});
     if (!entered) co_return;
@@ -283,7 +286,8 @@ Task<> Renames::RunNative(Env* env, FileSystem* fs) {
   constexpr int kFirstNames = 25;
   for (int i = std::exchange(planted_, true) ? kFirstNames : 0; i < kFirstNames && Goes(); ++i) {
     const std::string parent = i < 6 ? "" : "/" + SomePath(root_, /*of_directory=*/true);
-    if (const auto key = co_await Resolve(fs, parent + "/" + NameLike(i < 3 ? 'd' : "ddffl"[rng_.Below(5)]))) {
+    const char kind = i < 3 ? 'd' : "ddffl"[rng_.Below(5)];
+    if (const auto key = co_await Resolve(fs, parent + "/" + NameLike(kind))) {
       std::ignore = co_await MakeNatively(fs, *key);
     }
   }
@@ -308,7 +312,9 @@ Task<> Renames::ChangeBehindStoppedClocks(Env* env, FileSystem* fs) {
     while (path.rfind('/') > 0 && rng_.Chance(0.6)) path.resize(path.rfind('/'));
     auto key = co_await Resolve(fs, path);
     if (!key) key = co_await Resolve(fs, path.substr(0, path.find('/', 1)));
-    if (key) co_await ChangeNatively(fs, *key, /*renames=*/key->name[0] == 'd' || rng_.Chance(0.5));
+    if (!key) continue;
+    const bool renames = key->name[0] == 'd' || rng_.Chance(0.5);
+    co_await ChangeNatively(fs, *key, renames);
   }
 }
 
@@ -349,9 +355,10 @@ Task<Result<uint64_t>> Renames::MakeNatively(FileSystem* fs, EntryHistory::Key k
 Task<> Renames::ChangeNatively(FileSystem* fs, EntryHistory::Key key, bool renames) {
   const uint64_t pick = renames ? 0 : rng_.Below(20);
   std::optional<EntryHistory::Key> to;
-  if (pick < 9) {
-    to = rng_.Chance(0.6) ? EntryHistory::Key{key.directory, NameLike(key.name[0])}
-                          : co_await Resolve(fs, PathLike("/" + key.name));
+  if (pick < 9 && rng_.Chance(0.6)) {
+    to = EntryHistory::Key{key.directory, NameLike(key.name[0])};
+  } else if (pick < 9) {
+    to = co_await Resolve(fs, PathLike("/" + key.name));
   }
   const Nanos begun = in_.world->now();
   const auto acknowledge = [&](const EntryHistory::Key& changed, uint64_t value) {

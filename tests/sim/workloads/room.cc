@@ -90,7 +90,8 @@ Task<bool> RoomWorkload::Mount(Program* p, size_t client) {
   small_chunks.set_path(options.root);
   small_chunks.set_chunk_size(kChunkBytes);
   for (; !stopping(); co_await p->env->Sleep(200ms)) {
-    if (!co_await p->fs->Mkdir(options.root, true, 0755) || !co_await p->fs->SetAttributes(small_chunks)) continue;
+    if (!co_await p->fs->Mkdir(options.root, true, 0755)) continue;
+    if (!co_await p->fs->SetAttributes(small_chunks)) continue;
     p->host = (hosts_[client] = std::make_unique<MountedHost>(*p->env, *p->fs, options)).get();
     if (co_await p->host->mount().Start()) co_return true;
   }

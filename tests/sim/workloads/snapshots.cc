@@ -95,9 +95,14 @@ Task<> Snapshots::Work(Env* env, FileSystem* fs, size_t client) {
   auto made = co_await fs->Mkdir(directory->path, true, 0755);
   while (!stopping() && made && steps_ < (coded_ ? kCodedStepsMax : kStepsMax)) {
     ++steps_;
-    co_await (coded_ ? CodingStep(fs, directory) : Step(fs, directory));
+    if (coded_) {
+      co_await CodingStep(fs, directory);
+    } else {
+      co_await Step(fs, directory);
+    }
     // Long enough for conversions to end, and short enough to interrupt some.
-    co_await env->Sleep(std::chrono::milliseconds(rng_.Range(0, coded_ && rng_.Chance(0.6) ? 8000 : 1500)));
+    const int longest_ms = coded_ && rng_.Chance(0.6) ? 8000 : 1500;
+    co_await env->Sleep(std::chrono::milliseconds(rng_.Range(0, longest_ms)));
   }
 }
 
@@ -146,7 +151,12 @@ Task<> Snapshots::Make(FileSystem* fs, Directory* directory) {
   options.replication = 3;
   options.chunk_size = coded_ ? 4 * kMiB : in_.chunk_size;
   auto writer = co_await fs->Create(path, options);
-  Status done = writer ? co_await (*writer)->Write(Buffer::Copy(bytes)) : Fail(writer.error());
+  Status done;
+  if (writer) {
+    done = co_await (*writer)->Write(Buffer::Copy(bytes));
+  } else {
+    done = Fail(writer.error());
+  }
   if (done) {
     auto closed = co_await (*writer)->Close();
     if (!closed) done = Fail(closed.error());

@@ -53,7 +53,10 @@ Task<> VolumeProgram::Use(Descriptor* open) {
   if (kind < 42) co_return co_await Write(*open);
   if (kind < 57) co_return co_await CheckRead(*open);
   if (kind < 69) co_return co_await Sync(*open);
-  if (kind < 78) co_return co_await Truncate(*open, rng_.Chance(0.25) ? 0 : DrawOffset(length + length / 2));
+  if (kind < 78) {
+    const uint64_t to = rng_.Chance(0.25) ? 0 : DrawOffset(length + length / 2);
+    co_return co_await Truncate(*open, to);
+  }
   if (kind < 84) co_return co_await Allocate(*open);
   if (kind < 87) co_return co_await SetMode(*open);
   co_await Close(open);
@@ -92,7 +95,8 @@ Task<> VolumeProgram::Open(Descriptor* open) {
     model().attempted.emplace(model().names).emplace(path, file);
   }
   if (truncate) file->Attempt({.offset = 0});
-  const auto opened = co_await host_.Open(path, exists ? 0 : file->mode, truncate);
+  const uint32_t mode = exists ? 0 : file->mode;
+  const auto opened = co_await host_.Open(path, mode, truncate);
   const bool succeeded = Succeeded(opened, truncate ? Excuse::kShortage : Excuse::kNone);
   if (ended_) co_return;
   if (!succeeded) {

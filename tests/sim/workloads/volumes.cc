@@ -97,7 +97,10 @@ Task<Status> Volumes::Create(FileSystem* fs) {
 }
 
 Task<> Volumes::Work(Env* env, FileSystem* fs, size_t client) {
-  while (Goes() && !co_await Create(fs)) co_await env->Sleep(500ms);
+  while (Goes()) {
+    if (co_await Create(fs)) break;
+    co_await env->Sleep(500ms);
+  }
   while (Goes() && hosts_[client].size() < kMaxMounts) {
     if (volume_.takes_snapshots && rng_.Chance(0.6)) co_await ChangeSnapshot(fs, client);
     if (contended_ || client == 0) co_await Claim(env, fs, client);

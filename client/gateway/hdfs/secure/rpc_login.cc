@@ -145,7 +145,8 @@ bool RpcLogin::NeedsCheck() const {
 }
 
 Task<Status> RpcLogin::Check(std::string named_user) {
-  auto client = co_await (token_ ? VerifyToken(std::move(named_user)) : VerifyPrincipal(std::move(named_user)));
+  auto verify = token_ ? VerifyToken(std::move(named_user)) : VerifyPrincipal(std::move(named_user));
+  auto client = co_await std::move(verify);
   if (!client) co_return Fail(std::move(client).error());
   client->clear_requests = outcome_->clear_requests;
   client_ = std::make_shared<const VerifiedClient>(std::move(*client));

@@ -79,8 +79,11 @@ Task<Status> SocketRelay::RelayPayload(asio::ip::tcp::socket& to, Nanos timeout)
       continue;
     }
     if (!MayRepeat(moved)) co_return RelayFailure(moved);
-    PICKET_CO_TRY(co_await (fills ? SocketReady(env_, from_, asio::socket_base::wait_read, timeout)
-                                  : SocketReady(env_, to, asio::socket_base::wait_write, kNoLimit)));
+    if (fills) {
+      PICKET_CO_TRY(co_await SocketReady(env_, from_, asio::socket_base::wait_read, timeout));
+    } else {
+      PICKET_CO_TRY(co_await SocketReady(env_, to, asio::socket_base::wait_write, kNoLimit));
+    }
   }
   co_return Status();
 }

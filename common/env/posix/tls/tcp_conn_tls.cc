@@ -35,7 +35,8 @@ Task<> TcpConn::State::Admit(std::shared_ptr<State> self) {
 
 Task<Result<Frame>> TcpConn::State::ReceiveAdmitted(std::shared_ptr<State> self) {
   while (self->admitting) co_await self->admitted.Wait();
-  co_return co_await (self->framed || self->tls ? Receive(self) : ReceiveBytes(self));
+  if (self->framed || self->tls) co_return co_await Receive(self);
+  co_return co_await ReceiveBytes(self);
 }
 
 void TcpConn::State::BeginTls(std::shared_ptr<TlsStream> stream) {

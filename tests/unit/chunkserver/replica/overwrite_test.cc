@@ -78,8 +78,8 @@ Task<Status> Cut(Rig* rig, Story* s, uint64_t length) {
   s->version = Version(s->version.value + 1);
   s->contents.push_back(after);
   s->pending = true;
-  PICKET_CO_TRY(co_await file->RaiseAndCut(At(rig, s->version), length,
-                                           length % kBlockSize == 0 ? 0 : BlocksOf(after).back()));
+  const uint32_t last_crc = length % kBlockSize == 0 ? 0 : BlocksOf(after).back();
+  PICKET_CO_TRY(co_await file->RaiseAndCut(At(rig, s->version), length, last_crc));
   s->pending = false;
   Durable(s);
   co_return Status();
