@@ -180,7 +180,9 @@ TEST_P(KvQuotaContract, AtTheQuotaOnlyReadsAndDeletesWork) {
   ASSERT_EQ(CodeOf(put), Code::kNoSpace) << TextOf(put);
   // The put that exceeds the quota may be applied, and then raises the alarm in the background.
   const Mono deadline = env().Now() + kTimeout;
-  while (Try({.puts = {{"small", ""}}}) && env().Now() < deadline) continue;
+  while (env().Now() < deadline) {
+    if (!Try({.puts = {{"small", ""}}})) break;
+  }
 
   EXPECT_EQ(CodeOf(Try({.compares = {{"k0"}}, .puts = {{"small", ""}}})), Code::kNoSpace);
   EXPECT_EQ(CodeOf(Try({.puts = {{"small", ""}}, .removes = {{"k", "l"}}})), Code::kNoSpace);

@@ -59,14 +59,14 @@ template <class Word, size_t... Steps>
   return boost::endian::load_little_u32(reinterpret_cast<const unsigned char*>(bytes) + sizeof(uint32_t) * index);
 }
 
-#if defined(__x86_64__)
+#if defined(__x86_64__) && defined(__clang__)
 // For x86-64-v2, clang rotates with SHLD, which is slower on all recent processors.
 [[gnu::target("tune=x86-64"), gnu::noinline]]
 #endif
 void HashBlocks(uint32_t* state, const char* bytes, size_t blocks) {
   for (size_t n = 0; n < blocks; ++n) {
     uint32_t block[16];
-#pragma unroll
+#pragma GCC unroll 16
     for (size_t i = 0; i < 16; ++i) block[i] = Md5Word(bytes, 16 * n + i);
     Md5Block(state, block, std::make_index_sequence<64>());
   }
@@ -75,9 +75,9 @@ void HashBlocks(uint32_t* state, const char* bytes, size_t blocks) {
 [[gnu::always_inline]] inline void HashLanesInline(LaneWords* state, const LaneInputs& inputs, size_t blocks) {
   for (size_t n = 0; n < blocks; ++n) {
     LaneWords block[16] = {};
-#pragma unroll
+#pragma GCC unroll 16
     for (size_t i = 0; i < 16; ++i) {
-#pragma unroll
+#pragma GCC unroll 16
       for (size_t lane = 0; lane < Md5::kMaxLanes; ++lane) block[i][lane] = Md5Word(inputs[lane], 16 * n + i);
     }
     Md5Block(state, block, std::make_index_sequence<64>());

@@ -145,7 +145,7 @@ Status AddChunk::CheckNotFull(const Entry& file) {
   return Fail(servers_.room_demand().Refuse(need, std::move(*full)));
 }
 
-Task<> AddChunk::AwaitServers(proto::AddChunkRequest request, Entry file, Mono deadline) {
+Task<> AddChunk::AwaitServers(Entry file, Mono deadline) {
   const std::vector<ServerId> exclude;
   const Mono limit = std::min(servers_.complete_by(), deadline);
   while (env_.Now() < limit) {
@@ -223,7 +223,7 @@ Task<Result<proto::WriteGrant>> AddChunk::GrantAgain(Mutation* mutation, proto::
 
 Task<Result<proto::WriteGrant>> AddChunk::Make(Mutation* mutation, proto::AddChunkRequest request, Entry file,
                                                Deadline deadline) {
-  co_await AwaitServers(request, file, deadline.answer_by());
+  co_await AwaitServers(file, deadline.answer_by());
   PICKET_CO_TRY(CheckNotFull(file));
 
   Attempt attempt;

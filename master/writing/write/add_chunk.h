@@ -100,7 +100,7 @@ class AddChunk {
   std::vector<ServerId> Choose(const Entry& file, const std::vector<ServerId>& exclude, size_t count,
                                const std::vector<Created>& present, const std::string& preferred_host) const;
   // Soon after the start: for those still to register, before fewer replicas are made than asked.
-  Task<> AwaitServers(proto::AddChunkRequest request, Entry file, Mono deadline);
+  Task<> AwaitServers(Entry file, Mono deadline);
   Task<Replicas> CreateReplicas(Attempt attempt, Entry file, std::vector<ServerId> exclude, std::string preferred_host,
                                 ProgressReport progress);
   Task<Result<Created>> CreateOne(Attempt attempt, Entry file, ServerId server, ProgressReport progress);

@@ -103,7 +103,7 @@ class LocalSocketTest : public TlsTest {
       client = posix::UniqueFd(::accept4(listener, nullptr, nullptr, SOCK_CLOEXEC));
     }
     for (std::string bytes(4096, 0);; co_await env->Sleep(1ms)) {
-      for (const auto [from, to] : {std::pair(client.get(), server.get()), std::pair(server.get(), client.get())}) {
+      for (const auto& [from, to] : {std::pair(client.get(), server.get()), std::pair(server.get(), client.get())}) {
         const ssize_t read = ::recv(from, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_PEEK);
         if (read == 0) co_return;
         const ssize_t sent = read < 0 ? 0 : ::send(to, bytes.data(), read, MSG_DONTWAIT | MSG_NOSIGNAL);

@@ -174,7 +174,7 @@ TEST_F(Finding, F12RestoredMetadataIsNoticed) {
   master().disk().Wipe();
   for (const auto& [path, bytes] : backup) {
     for (size_t slash = path.find('/', 1); slash != std::string::npos; slash = path.find('/', slash + 1)) {
-      master().disk().MakeDir(path.substr(0, slash));
+      std::ignore = master().disk().MakeDir(path.substr(0, slash));
     }
     auto file = master().disk().Open(path, OpenMode::kCreate);
     ASSERT_TRUE(file) << file.error().ToString();

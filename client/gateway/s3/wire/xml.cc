@@ -41,10 +41,10 @@ struct TreeBuilder {
 };
 
 // Newer releases of Expat deprecate this call for one with 64 bits, which older ones lack.
-#pragma clang diagnostic push
-#pragma clang diagnostic ignored "-Wdeprecated-declarations"
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 XML_Size CurrentLine(XML_Parser parser) { return XML_GetCurrentLineNumber(parser); }
-#pragma clang diagnostic pop
+#pragma GCC diagnostic pop
 
 }  // namespace
 

@@ -21,7 +21,7 @@ class DirectoryDefaultsTest : public MetadataTest {
 };
 
 TEST_F(DirectoryDefaultsTest, TheNearestThatSaysItCounts) {
-  Mkdir("/a/b/c");
+  EXPECT_TRUE(Mkdir("/a/b/c"));
   ASSERT_EQ(Set("/a", [](auto& r) {
               r.set_replication(2);
               r.set_chunk_size(1 << 20);
@@ -55,7 +55,7 @@ TEST_F(DirectoryDefaultsTest, TheNearestThatSaysItCounts) {
 }
 
 TEST_F(DirectoryDefaultsTest, Refusals) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   Put("/f");
   EXPECT_EQ(Set("/d", [](auto& r) { r.set_replication(17); }), Code::kInvalidArgument);
   EXPECT_EQ(Set("/d", [](auto& r) { r.set_chunk_size(12345); }), Code::kInvalidArgument);
@@ -65,8 +65,8 @@ TEST_F(DirectoryDefaultsTest, Refusals) {
 }
 
 TEST_F(DirectoryDefaultsTest, TheTrashKeepsThingsAsLongAsTheirDirectorySaid) {
-  Mkdir("/short/d");
-  Mkdir("/long");
+  EXPECT_TRUE(Mkdir("/short/d"));
+  EXPECT_TRUE(Mkdir("/long"));
   ASSERT_EQ(Set("/short", [](auto& r) { r.set_trash_retention_ms(kHourMs); }), Code::kOk);
   ASSERT_EQ(Set("/long", [](auto& r) { r.set_trash_retention_ms(24 * 10 * kHourMs); }), Code::kOk);
   Put("/short/d/f");

@@ -27,7 +27,7 @@ TEST_F(OpenFilesTest, ANewNameIsVisibleAtOnceAndMarkedOpen) {
 }
 
 TEST_F(OpenFilesTest, CreateChecksItsArguments) {
-  Mkdir("/dir");
+  EXPECT_TRUE(Mkdir("/dir"));
   Put("/file");
   const struct {
     std::string path;
@@ -151,8 +151,8 @@ TEST_F(OpenFilesTest, AnOverwriteOfAnOpenFileFencesItsWriterAtClose) {
 }
 
 TEST_F(OpenFilesTest, AnOverwriteDoesNotFollowItsDirectory) {
-  Mkdir("/d");
-  Mkdir("/e");
+  EXPECT_TRUE(Mkdir("/d"));
+  EXPECT_TRUE(Mkdir("/e"));
   const uint64_t old = Put("/d/f");
   auto over = Create("/d/f", true);
   ASSERT_TRUE(Rename("/d", "/e/d2"));
@@ -166,7 +166,7 @@ TEST_F(OpenFilesTest, AnOverwriteDoesNotFollowItsDirectory) {
 }
 
 TEST_F(OpenFilesTest, AnOverwriteWhoseNameIsGoneForGoodSaysSo) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   Put("/d/f");
   Put("/g");
   auto in_deleted = Create("/d/f", true);

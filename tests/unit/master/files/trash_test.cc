@@ -11,7 +11,7 @@ class TrashTest : public MetadataTest {
   // A tree of `files` files with two chunks each, spread over nested directories.
   size_t MakeTree(const std::string& top, int directories, int files) {
     MetadataHalf& m = half();
-    Mkdir(top);
+    EXPECT_TRUE(Mkdir(top));
     Entry at = *m.names.Resolve(*Path::Parse(top));
     for (int d = 0; d < directories; ++d) {
       Batch batch;
@@ -37,7 +37,7 @@ class TrashTest : public MetadataTest {
 };
 
 TEST_F(TrashTest, DeleteMovesIntoTheTrashAndMovingBackRestores) {
-  Mkdir("/d/e");
+  EXPECT_TRUE(Mkdir("/d/e"));
   const uint64_t file = Put("/d/e/f");
   auto deleted = Delete("/d", true);
   ASSERT_TRUE(deleted) << deleted.error().ToString();
@@ -83,7 +83,7 @@ TEST_F(TrashTest, TwoOfTheSameNameAndLongNamesFit) {
 }
 
 TEST_F(TrashTest, DeleteRefusals) {
-  Mkdir("/d/e");
+  EXPECT_TRUE(Mkdir("/d/e"));
   const uint64_t file = Put("/f");
   EXPECT_EQ(CodeOf(Delete("/none")), Code::kNotFound);
   EXPECT_EQ(CodeOf(Delete("/d")), Code::kNotEmpty);
@@ -162,7 +162,7 @@ TEST_F(TrashTest, AGraceRowFlattensTheAclsThatDoNotFit) {
 TEST_F(TrashTest, MoreThanOneBatchExpires) {
   for (size_t i = 0; i < Trash::kMaxExpiredAtOnce * 2 + 3; ++i) {
     Put("/f");
-    Delete("/f");
+    EXPECT_TRUE(Delete("/f"));
   }
   world.RunFor(std::chrono::hours(73));
   EXPECT_EQ(Names("/.Trash/ann"), std::vector<std::string>{});
@@ -205,7 +205,7 @@ TEST_F(TrashTest, FortyThousandNamesGoByOneSmallBatchAndThenInBoundedSteps) {
   background = false;
   Restart();
   MetadataHalf& m = half();
-  Mkdir("/huge");
+  EXPECT_TRUE(Mkdir("/huge"));
   const Entry top = *m.names.Resolve(*Path::Parse("/huge"));
   for (int d = 0; d < 40; ++d) {
     Batch batch;
@@ -236,7 +236,7 @@ TEST_F(TrashTest, DeletionsThatFollowEachOtherAreReclaimedTogether) {
   // The next deletion comes while a step is committed.
   world.mutable_config().sync_latency_min = 5ms;
   world.mutable_config().sync_latency_max = 6ms;
-  for (uint64_t i = 0; i < kNames; ++i) Mkdir("/d" + std::to_string(i));
+  for (uint64_t i = 0; i < kNames; ++i) EXPECT_TRUE(Mkdir("/d" + std::to_string(i)));
   const uint64_t before = half().store.revision();
   for (uint64_t i = 0; i < kNames; ++i) ASSERT_TRUE(Delete("/d" + std::to_string(i), false, true));
   WaitForReclaim();

@@ -19,7 +19,7 @@ class ReclaimerTest : public MetadataTest {
 
 // A step that fails at its second file has not ended the session of its first one.
 TEST_F(ReclaimerTest, AStepThatFailsChangesNothingInMemory) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   auto open = Create("/d/open");
   ASSERT_TRUE(open);
   const InodeId writing(open->status().inode());

@@ -54,7 +54,7 @@ TEST(Access, Superusers) {
 class AccessTest : public MetadataTest {
  protected:
   AccessTest() {
-    Mkdir("/home/ann/own");
+    EXPECT_TRUE(Mkdir("/home/ann/own"));
     Put("/home/ann/f");
     Put("/home/ann/own/f");
     Mode("/home/ann/own", 0700);
@@ -133,7 +133,7 @@ TEST_F(AccessTest, TheWayNeedsX) {
 }
 
 TEST_F(AccessTest, APathIsCheckedFromItsStart) {
-  Mkdir("/home/ann/own/d/e");
+  EXPECT_TRUE(Mkdir("/home/ann/own/d/e"));
   const auto from = [&](const std::string& start, const char* path) {
     return half().names.Resolve(&caller, InodeId(Stat(start)->inode()), *Path::Parse(path), Purpose::kLive);
   };
@@ -219,7 +219,7 @@ TEST_F(AccessTest, WritingNeedsW) {
 }
 
 TEST_F(AccessTest, NamesNeedWOnTheirDirectory) {
-  Mkdir("/open");
+  EXPECT_TRUE(Mkdir("/open"));
   Mode("/open", 0777);
   Put("/open/f");
   EXPECT_EQ(Make("/new"), kNo);
@@ -246,7 +246,7 @@ TEST_F(AccessTest, NamesNeedWOnTheirDirectory) {
 }
 
 TEST_F(AccessTest, AStickyDirectoryKeepsWhatIsOthers) {
-  Mkdir("/tmp");
+  EXPECT_TRUE(Mkdir("/tmp"));
   Mode("/tmp", 01777);
   Put("/tmp/f");
   Mode("/tmp/f", 0666);
@@ -283,7 +283,7 @@ TEST_F(AccessTest, AGroupIsGivenByItsMembers) {
 }
 
 TEST_F(AccessTest, NobodyActsAsSomebodyElse) {
-  Mkdir("/open");
+  EXPECT_TRUE(Mkdir("/open"));
   Mode("/open", 0777);
   auto file = At<proto::CreateRequest>("/open/f");
   file.set_owner("ann");

@@ -259,7 +259,7 @@ TEST_F(ConditionsTest, OfDeleteAndSetAttributes) {
 
 // Of a directory: the names in it.
 TEST_F(ConditionsTest, OfADirectoryWatchItsNames) {
-  Mkdir("/d/e");
+  EXPECT_TRUE(Mkdir("/d/e"));
   const uint64_t version = VersionOf("/d");
   Put("/d/e/f");
   EXPECT_EQ(CodeOf(SetModeIf("/d", 0700, VersionIs(version))), Code::kOk);

@@ -61,7 +61,7 @@ TEST_F(NamespaceTest, NamesAreUtf8AndAtMost255Bytes) {
 }
 
 TEST_F(NamespaceTest, ListsInByteOrderAndInPages) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   for (int i = 0; i < 25; ++i) Put("/d/f" + std::to_string(i));
   std::vector<std::string> all;
   std::string after;
@@ -88,7 +88,7 @@ TEST_F(NamespaceTest, ListsInByteOrderAndInPages) {
 TEST_F(NamespaceTest, ALargeDirectoryIsListedInBoundedPages) {
   constexpr int kFiles = 20000;
   MetadataHalf& m = half();
-  Mkdir("/big");
+  EXPECT_TRUE(Mkdir("/big"));
   const InodeId big(Stat("/big")->inode());
   for (int i = 0; i < kFiles;) {
     Batch batch;
@@ -121,8 +121,8 @@ TEST_F(NamespaceTest, ALargeDirectoryIsListedInBoundedPages) {
 }
 
 TEST_F(NamespaceTest, RenameMovesFilesAndTrees) {
-  Mkdir("/a/b");
-  Mkdir("/t");
+  EXPECT_TRUE(Mkdir("/a/b"));
+  EXPECT_TRUE(Mkdir("/t"));
   const uint64_t file = Put("/a/b/f");
   ASSERT_TRUE(Rename("/a/b/f", "/a/b/g"));
   ASSERT_TRUE(Rename("/a/b", "/t/new"));
@@ -136,8 +136,8 @@ TEST_F(NamespaceTest, RenameMovesFilesAndTrees) {
 }
 
 TEST_F(NamespaceTest, RenameRefusals) {
-  Mkdir("/d/e/f");
-  Mkdir("/other");
+  EXPECT_TRUE(Mkdir("/d/e/f"));
+  EXPECT_TRUE(Mkdir("/other"));
   Put("/file");
   Put("/file2");
   const struct {
@@ -179,7 +179,7 @@ TEST_F(NamespaceTest, RenameOverAFileReclaimsTheOldOne) {
 }
 
 TEST_F(NamespaceTest, AttributesAndTimes) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   Put("/d/f");
   proto::SetAttributesRequest r;
   Identify(r.mutable_mutation());
@@ -207,14 +207,14 @@ TEST_F(NamespaceTest, AttributesAndTimes) {
   const int64_t created = Stat("/d")->mtime_ns();
   EXPECT_GT(created, before);
   world.RunFor(1s);
-  Rename("/d/g", "/h");
+  EXPECT_TRUE(Rename("/d/g", "/h"));
   EXPECT_GT(Stat("/d")->mtime_ns(), created);
   EXPECT_EQ(Stat("/d")->mtime_ns(), Stat("/")->mtime_ns());
 }
 
 TEST_F(NamespaceTest, SummaryCountsATree) {
-  Mkdir("/s/a/b");
-  Mkdir("/s/c");
+  EXPECT_TRUE(Mkdir("/s/a/b"));
+  EXPECT_TRUE(Mkdir("/s/c"));
   for (const char* path : {"/s/f", "/s/a/f", "/s/a/b/f", "/s/c/f"}) AddChunk(InodeId(Put(path)), true, 10);
   proto::SummaryRequest r;
   r.set_path("/s");

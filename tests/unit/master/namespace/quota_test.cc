@@ -45,7 +45,7 @@ class QuotaTest : public MetadataTest {
   // Makes /big too large to be counted in one go, and returns its names.
   size_t MakeBig() {
     MetadataHalf& m = half();
-    Mkdir("/big");
+    EXPECT_TRUE(Mkdir("/big"));
     Entry top = *m.names.Resolve(*Path::Parse("/big"));
     size_t made = 1;
     for (int d = 0; made <= 10 * Quotas::kCountedAtOnce; ++d) {
@@ -71,7 +71,7 @@ class QuotaTest : public MetadataTest {
 };
 
 TEST_F(QuotaTest, NamesAreLimited) {
-  Mkdir("/q/d");
+  EXPECT_TRUE(Mkdir("/q/d"));
   Put("/q/f");
   ASSERT_TRUE(Limit("/q", 4, std::nullopt));
   EXPECT_EQ(Use("/q").names(), 3u) << "itself included";
@@ -96,7 +96,7 @@ TEST_F(QuotaTest, NamesAreLimited) {
 }
 
 TEST_F(QuotaTest, BytesAreLimited) {
-  Mkdir("/q");
+  EXPECT_TRUE(Mkdir("/q"));
   ASSERT_TRUE(Limit("/q", std::nullopt, 600));
   Write("/q/f", 100);
   EXPECT_EQ(Use("/q").bytes(), 300u) << "of three replicas";
@@ -112,7 +112,7 @@ TEST_F(QuotaTest, BytesAreLimited) {
 
 // A file may begin, but gets no chunk and no writer.
 TEST_F(QuotaTest, NothingGrowsWhenTheBytesAreUsedUp) {
-  Mkdir("/q");
+  EXPECT_TRUE(Mkdir("/q"));
   Write("/q/f", 100);
   ASSERT_TRUE(Limit("/q", std::nullopt, 300));
   auto created = Create("/q/g");
@@ -129,7 +129,7 @@ TEST_F(QuotaTest, NothingGrowsWhenTheBytesAreUsedUp) {
 }
 
 TEST_F(QuotaTest, ADeleteFreesAtOnceAndARestoreNeedsRoom) {
-  Mkdir("/q/d/e");
+  EXPECT_TRUE(Mkdir("/q/d/e"));
   Write("/q/d/e/f", 100);
   ASSERT_TRUE(Limit("/q", 3, std::nullopt));
   auto deleted = Delete("/q/d", true);
@@ -150,7 +150,7 @@ TEST_F(QuotaTest, ADeleteFreesAtOnceAndARestoreNeedsRoom) {
 }
 
 TEST_F(QuotaTest, TheOldestTrashGivesWay) {
-  Mkdir("/q/inner");
+  EXPECT_TRUE(Mkdir("/q/inner"));
   ASSERT_TRUE(Limit("/q", 7, 1500));
   ASSERT_TRUE(Limit("/q/inner", 100, std::nullopt));
   std::vector<Path> trashed;
@@ -178,7 +178,7 @@ TEST_F(QuotaTest, TheOldestTrashGivesWay) {
 }
 
 TEST_F(QuotaTest, ARefusedRequestCostsNoTrash) {
-  Mkdir("/q");
+  EXPECT_TRUE(Mkdir("/q"));
   ASSERT_TRUE(Limit("/q", 4, 600));
   Write("/q/f", 100);
   ASSERT_TRUE(Delete("/q/f"));
@@ -188,13 +188,13 @@ TEST_F(QuotaTest, ARefusedRequestCostsNoTrash) {
   ASSERT_TRUE(Mkdir("/q/fits"));
   world.RunFor(1s);
   EXPECT_EQ(CodeOf(Close(*large)), Code::kQuotaExceeded);
-  Abandon(*large);
+  EXPECT_TRUE(Abandon(*large));
   world.RunFor(1min);
   EXPECT_EQ(Use("/q").in_trash().bytes(), 300u);
 }
 
 TEST_F(QuotaTest, AQuotaExpiresTogetherWithItsTrash) {
-  Mkdir("/q/inner");
+  EXPECT_TRUE(Mkdir("/q/inner"));
   ASSERT_TRUE(Limit("/q/inner", 10, std::nullopt));
   Write("/q/inner/f", 100);
   ASSERT_TRUE(Delete("/q/inner/f"));
@@ -209,7 +209,7 @@ TEST_F(QuotaTest, AQuotaExpiresTogetherWithItsTrash) {
 }
 
 TEST_F(QuotaTest, TheTrashOfAnEarlierReleaseStopsCounting) {
-  Mkdir("/q/d/e");
+  EXPECT_TRUE(Mkdir("/q/d/e"));
   ASSERT_TRUE(Limit("/q", 3, std::nullopt));
   const Path path = *Path::Parse(Delete("/q/d", true)->trash_path());
   background = false;
@@ -228,8 +228,8 @@ TEST_F(QuotaTest, TheTrashOfAnEarlierReleaseStopsCounting) {
 }
 
 TEST_F(QuotaTest, TreesMoveFromOneToAnother) {
-  Mkdir("/p/a/in/d");
-  Mkdir("/q/b");
+  EXPECT_TRUE(Mkdir("/p/a/in/d"));
+  EXPECT_TRUE(Mkdir("/q/b"));
   Write("/p/a/in/d/f", 100);
   ASSERT_TRUE(Limit("/p", 100, std::nullopt));
   ASSERT_TRUE(Limit("/p/a/in", 10, std::nullopt));
@@ -314,7 +314,7 @@ TEST_F(QuotaTest, AnAccountGoesWhenNothingIsChargedToIt) {
 TEST_F(QuotaTest, ATreeThatLeavesASnapshotIsExaminedInSteps) {
   constexpr size_t kFiles = 8 * DisplacedUsage::kWorkPerStep;
   MetadataHalf& m = half();
-  Mkdir("/q/d");
+  EXPECT_TRUE(Mkdir("/q/d"));
   const Path from = *Path::Parse("/q/d");
   const Entry top = *m.names.Resolve(from);
   Batch files;
@@ -371,11 +371,11 @@ TEST_F(QuotaTest, TheUseIsTheSumAfterAnything) {
         if (!created) break;
         ++done;
         AddChunk(InodeId(created->status().inode()), true, 1 + rng.Below(1000));
-        if (rng.Below(5) == 0) Abandon(*created);
-        else if (rng.Below(5) != 0) Close(*created);
+        if (rng.Below(5) == 0) std::ignore = Abandon(*created);
+        else if (rng.Below(5) != 0) std::ignore = Close(*created);
         break;
       }
-      case 2: Mkdir(directory); break;
+      case 2: std::ignore = Mkdir(directory); break;
       case 3: done += Rename(file, pick(directories) + "/f" + std::to_string(rng.Below(4)), true).has_value(); break;
       case 4: done += Rename(directory, pick(directories) + "/moved" + std::to_string(step)).has_value(); break;
       case 5: {
@@ -384,10 +384,10 @@ TEST_F(QuotaTest, TheUseIsTheSumAfterAnything) {
         break;
       }
       case 6: done += Rename(pick(trashed), directory + "/back" + std::to_string(step)).has_value(); break;
-      case 7: Delete(pick(trashed), true); break;
+      case 7: std::ignore = Delete(pick(trashed), true); break;
       case 8: SetGoal(file, static_cast<uint32_t>(1 + rng.Below(5))); break;
-      case 9: Limit(directory, 10 + rng.Below(60), 1000 * rng.Below(60)); break;
-      case 10: Limit(rng.Below(4) == 0 ? "/" : directory, std::nullopt, std::nullopt); break;
+      case 9: std::ignore = Limit(directory, 10 + rng.Below(60), 1000 * rng.Below(60)); break;
+      case 10: std::ignore = Limit(rng.Below(4) == 0 ? "/" : directory, std::nullopt, std::nullopt); break;
       case 11: {
         proto::TruncateRequest r;
         Identify(r.mutable_mutation());

@@ -106,7 +106,7 @@ class SnapshotTest : public MetadataTest {
 };
 
 TEST_F(SnapshotTest, IsReadBelowItsDirectory) {
-  Mkdir("/d/sub");
+  EXPECT_TRUE(Mkdir("/d/sub"));
   WriteFile("/d/f", 2);
   auto taken = Take("/d", "monday");
   ASSERT_TRUE(taken) << taken.error().ToString();
@@ -129,7 +129,7 @@ TEST_F(SnapshotTest, IsReadBelowItsDirectory) {
 }
 
 TEST_F(SnapshotTest, OfAFileStandsBesideIt) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   WriteFile("/d/f", 2);
   WriteFile("/d/g", 1);
   const std::string before = Picture("/d/f");
@@ -149,7 +149,7 @@ TEST_F(SnapshotTest, OfAFileStandsBesideIt) {
 
 // Whoever may write in a directory can put a file of his own in the place of another's.
 TEST_F(SnapshotTest, OfAFileThatWasReplacedItsDirectorysOwnerDecides) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   WriteFile("/d/f", 1);
   ASSERT_TRUE(Take("/d/f", "s"));
   const auto remove_as = [&](const std::string& user) {
@@ -171,7 +171,7 @@ TEST_F(SnapshotTest, OfAFileThatWasReplacedItsDirectorysOwnerDecides) {
 }
 
 TEST_F(SnapshotTest, IsListedOnlyForThoseWhoMayListItsDirectory) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   ASSERT_TRUE(Take("/d", "secret"));
   const auto seen_by = [&](const std::string& user) {
     auto request = RequestFor(proto::SnapshotRequest::LIST, "/");
@@ -189,7 +189,7 @@ TEST_F(SnapshotTest, IsListedOnlyForThoseWhoMayListItsDirectory) {
 }
 
 TEST_F(SnapshotTest, NothingInItIsChanged) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   WriteFile("/d/f", 1);
   ASSERT_TRUE(Take("/d", "s"));
   const std::string in = "/d/.snapshot/s";
@@ -225,7 +225,7 @@ TEST_F(SnapshotTest, NothingInItIsChanged) {
 }
 
 TEST_F(SnapshotTest, ADirectoryStaysAsLongAsThereAreSnapshotsInIt) {
-  Mkdir("/a/b/c");
+  EXPECT_TRUE(Mkdir("/a/b/c"));
   ASSERT_TRUE(Take("/a/b", "s"));
   auto refused = Delete("/a", true);
   ASSERT_EQ(CodeOf(refused), Code::kConflict);
@@ -241,8 +241,8 @@ TEST_F(SnapshotTest, ADirectoryStaysAsLongAsThereAreSnapshotsInIt) {
 }
 
 TEST_F(SnapshotTest, ARenameThatFailsToCommitLeavesTheSnapshotsInTheirTree) {
-  Mkdir("/a/b/c");
-  Mkdir("/x");
+  EXPECT_TRUE(Mkdir("/a/b/c"));
+  EXPECT_TRUE(Mkdir("/x"));
   ASSERT_TRUE(Take("/a/b/c", "s"));
   node.disk().faults.fail_syncs = true;
   EXPECT_EQ(CodeOf(Rename("/a/b", "/x/b")), Code::kUnavailable);
@@ -257,7 +257,7 @@ TEST_F(SnapshotTest, ARenameThatFailsToCommitLeavesTheSnapshotsInTheirTree) {
 
 // Of a chunk that leaves its file the snapshot keeps hold; it goes with the last snapshot that shows it.
 TEST_F(SnapshotTest, ChunksStayAsLongAsASnapshotShowsThem) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   WriteFile("/d/f", 2);
   ASSERT_TRUE(Take("/d", "one"));
   ASSERT_TRUE(Take("/d", "two"));
@@ -303,8 +303,8 @@ TEST_F(SnapshotTest, ChunksOfASnapshotStayInTheirFile) {
 // At the newer snapshot's revision, what the older one shows has its old place, and the rest its present one: `a` seems to
 // be in `c`, that in `b`, and that in `a`.
 TEST_F(SnapshotTest, DirectoriesThatChangedPlacesAreNoRing) {
-  Mkdir("/a/b/c/d");
-  Mkdir("/z");
+  EXPECT_TRUE(Mkdir("/a/b/c/d"));
+  EXPECT_TRUE(Mkdir("/z"));
   ASSERT_TRUE(Take("/a", "s"));
   const std::string before = Picture("/a/.snapshot/s");
   ASSERT_TRUE(Rename("/a/b", "/b"));
@@ -323,7 +323,7 @@ TEST_F(SnapshotTest, DirectoriesThatChangedPlacesAreNoRing) {
 
 // Trees of any size are taken in one batch, by one row.
 TEST_F(SnapshotTest, IsOneRow) {
-  for (int i = 0; i < 50; ++i) Mkdir("/d/" + std::to_string(i));
+  for (int i = 0; i < 50; ++i) EXPECT_TRUE(Mkdir("/d/" + std::to_string(i)));
   const uint64_t revision = half().store.revision();
   ASSERT_TRUE(Take("/d", "s"));
   EXPECT_EQ(half().store.revision(), revision + 1);
@@ -390,8 +390,8 @@ class SnapshotRunTest : public SnapshotTest, public testing::WithParamInterface<
 
 TEST_P(SnapshotRunTest, ShowsTheTreeAsItWas) {
   const std::vector<std::string> tops{"/", "/a", "/b"};
-  Mkdir("/a");
-  Mkdir("/b");
+  EXPECT_TRUE(Mkdir("/a"));
+  EXPECT_TRUE(Mkdir("/b"));
   for (int step = 0; step < 250; ++step) {
     if (rng.Chance(0.05)) {
       const std::string top = tops[rng.Below(tops.size())];
@@ -469,8 +469,8 @@ TEST_P(SnapshotRunTest, QuotasCountEveryChunkAndEveryInodeOnce) {
     EXPECT_EQ(use.names, inodes.size());
     CheckMetadata(half());
   };
-  Mkdir("/a");
-  Mkdir("/b");
+  EXPECT_TRUE(Mkdir("/a"));
+  EXPECT_TRUE(Mkdir("/b"));
   for (int step = 0; step < 500 && !HasFailure(); ++step) {
     const std::string top = tops[rng.Below(tops.size())];
     const std::string name = "s" + std::to_string(rng.Below(4));
@@ -494,7 +494,7 @@ TEST_P(SnapshotRunTest, QuotasCountEveryChunkAndEveryInodeOnce) {
 }
 
 TEST_F(SnapshotTest, TemporaryNamesLeaveNoImages) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   ASSERT_TRUE(Take("/d", "s"));
   for (int i = 0; i < 20; ++i) {
     Put("/d/" + std::to_string(i));
@@ -508,7 +508,7 @@ TEST_F(SnapshotTest, WhatIsRetainedDuringARecountIsCountedOnce) {
   constexpr uint64_t kFiles = 150;
   background = false;  // a delete would wake the sweeper, which begins a recount of its own
   Restart();
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   for (uint64_t i = 0; i < kFiles; ++i) WriteFile("/d/" + std::to_string(i), 1);
   proto::QuotaRequest limit;
   Identify(limit.mutable_mutation());

@@ -45,7 +45,7 @@ class ConcatTest : public MetadataTest {
 };
 
 TEST_F(ConcatTest, ChunksMoveInOrderAndTheSourcesCeaseToExist) {
-  Mkdir("/parts");
+  EXPECT_TRUE(Mkdir("/parts"));
   auto chunks = Make("/all", {kSize});
   const auto b = Make("/parts/b", {kSize, kSize});
   const auto a = Make("/parts/a", {kSize, 10});
@@ -94,7 +94,7 @@ TEST_F(ConcatTest, EmptyFilesAndHolesKeepTheirPlaces) {
 }
 
 TEST_F(ConcatTest, EachRuleIsToldWithTheFileThatBreaksIt) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   Make("/all", {kSize});
   Make("/short", {10});
   Make("/full", {kSize});

@@ -37,7 +37,7 @@ TEST_F(OpenServiceTest, AClosedFileIsOpenedUnderANewGeneration) {
 }
 
 TEST_F(OpenServiceTest, WhatCannotBeOpened) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   Put("/f");
   EXPECT_EQ(CodeOf(Open(OpenRequestFor("/none"))), Code::kNotFound);
   EXPECT_EQ(CodeOf(Open(OpenRequestFor("/f/g"))), Code::kNotDirectory);

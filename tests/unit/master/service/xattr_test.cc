@@ -56,7 +56,7 @@ TEST_F(XattrTest, AreSetReadAndRemoved) {
 }
 
 TEST_F(XattrTest, GoWithTheirInode) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   ASSERT_EQ(Set("/d", "user.a", "1"), Code::kOk);
   ASSERT_TRUE(Delete("/d", true, true));
   WaitForReclaim();
@@ -76,7 +76,7 @@ TEST_F(XattrTest, CreateAndReplaceAreCheckedWithTheChange) {
 }
 
 TEST_F(XattrTest, TrustedOnesAreForSuperusers) {
-  Mkdir("/d");
+  EXPECT_TRUE(Mkdir("/d"));
   ASSERT_EQ(Set("/d", "trusted.a", "1"), Code::kOk);
   user = Stat("/d")->owner();
   EXPECT_EQ(Set("/d", "user.b", "2"), Code::kOk);
