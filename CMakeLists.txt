@@ -1,13 +1,17 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 include(deploy/compiler.cmake)
 # As in the tested builds. CMake's default would also turn the libraries' assertions off.
 set(CMAKE_CXX_FLAGS_RELEASE -O2 CACHE STRING "compiler options of the build type Release")
 project(picket VERSION 0.6.0 LANGUAGES C CXX)
 picket_check_compiler()
 
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and the scan would preprocess every unit once more
+set(CMAKE_LINKER_TYPE LLD)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 if(NOT CMAKE_BUILD_TYPE)
@@ -49,7 +53,8 @@ find_library(PROMETHEUS_CORE_LIBRARY prometheus-cpp-core REQUIRED)
 
 # Other versions have warnings of their own, which must not keep a user from building.
 set(tested_tools OFF)
-if(CMAKE_CXX_COMPILER_VERSION MATCHES "^19[.]" AND NOT PICKET_PROTOBUF_HAS_ABSEIL)
+if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 19)[.]"
+   AND NOT PICKET_PROTOBUF_HAS_ABSEIL)
   set(tested_tools ON)
 endif()
 option(PICKET_WERROR "treat warnings as errors" ${tested_tools})
@@ -62,16 +67,19 @@ target_compile_definitions(picket_options INTERFACE
   BOOST_FILESYSTEM_NO_DEPRECATED
   PICKET_VERSION="${PROJECT_VERSION}")
 target_compile_options(picket_options INTERFACE
-  -Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual -Wno-missing-field-initializers
+  -Wall -Wextra -Wnon-virtual-dtor -Woverloaded-virtual -Wno-missing-field-initializers
+  # g++'s plain -Wshadow also objects to scoped enumerators, and to a constructor's parameter with a member's name.
+  $<IF:$<CXX_COMPILER_ID:GNU>,-Wshadow=local,-Wshadow>
   $<$<BOOL:${PICKET_WERROR}>:-Werror> -fno-omit-frame-pointer
   "$<$<COMPILE_LANG_AND_ID:CXX,Clang>:SHELL:-Xclang -fno-pch-timestamp>")
 # A call of a task and its return must be jumps (common/env/task.h), or a long loop of co_await overflows the stack.
 # Below -O2, g++ makes them so only with this option. It would also ignore an attribute of clang with a mere warning.
 target_compile_options(picket_options INTERFACE
   "$<$<COMPILE_LANG_AND_ID:CXX,GNU>:-foptimize-sibling-calls;-Werror=attributes>")
-# g++ gives these for many coroutines of a combined unit, and for GoogleTest's macros.
+# False alarms of g++: for the coroutines of a combined unit, GoogleTest's macros, copies of an empty std::optional, and
+# the <ciso646> in Debian's Abseil.
 target_compile_options(picket_options INTERFACE
-  "$<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-subobject-linkage;-Wno-dangling-else>")
+  "$<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-subobject-linkage;-Wno-dangling-else;-Wno-maybe-uninitialized;-Wno-cpp>")
 # SSE 4.2 and POPCNT, which every x86-64 server since 2009 has. Other architectures use the compiler's default.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
   target_compile_options(picket_options INTERFACE -march=x86-64-v2)
@@ -82,7 +90,7 @@ set(PICKET_NEWER_CLANG_OPTIONS "" CACHE INTERNAL "")
 if(fmt_VERSION MATCHES "^10[.]")
   set(PICKET_NEWER_CLANG_OPTIONS -DFMT_CONSTEVAL= CACHE INTERNAL "")
 endif()
-if(CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 20)
   target_compile_options(picket_options INTERFACE ${PICKET_NEWER_CLANG_OPTIONS})
 endif()
 if(PICKET_SANITIZE)
@@ -91,7 +99,6 @@ if(PICKET_SANITIZE)
   # Asio's recycled blocks would hide a use after free.
   target_compile_definitions(picket_options INTERFACE BOOST_ASIO_DISABLE_SMALL_BLOCK_RECYCLING)
 endif()
-target_link_options(picket_options INTERFACE -fuse-ld=lld)
 target_link_libraries(picket_options INTERFACE Threads::Threads)
 
 include(deploy/targets.cmake)

@@ -96,7 +96,7 @@ def gate() -> list[Step]:
     tools, programs, tests = ("tools",), ("programs",), ("test-programs",)
     return [
         Step("tools", f"tests/run --install && deploy/install-deps {PACKAGING_TOOLS}",
-             ("deploy/install-deps", "tests/fault/hdfs/conda_env.py")),
+             ("deploy/install-*", "tests/fault/hdfs/conda_env.py", "tests/lint/package*.json")),
         Step("profile", "bench/train", (*PROFILED, "bench/train", "bench/*.py", "bench/load/*"), tools,
              ("build/dist/picket.proftext",)),
         Step("programs", f"cmake --preset dist -DPICKET_PYTHON=/usr/bin/python3 && {build('dist')} -t picket_shipped",
@@ -159,14 +159,16 @@ def long_campaigns() -> list[Step]:
         Step("wheel-source", "tests/packages/wheel build/dist", CODE, ("programs",)),
         Step("python-versions", "tests/packages/python-versions build/dist", CODE, tests, exclusive="build/dist",
              obstacle=NEEDS_CONDA),
-        Step("image-source", "tests/packages/image --only local", CODE, tools, obstacle=NEEDS_ROOT),
+        Step("image-source", "tests/packages/image --only local", CODE, tools, obstacle=NEEDS_ROOT or NEEDS_CONDA),
         Step("kubelets", 'tests/packages/image --build build/dist --only local --save "$PICKET_IMAGES/picket.tar" && '
              'tests/kubelets/run "$PICKET_IMAGES"', CODE, ("programs",),
              obstacle=NEEDS_ROOT or NEEDS_CONDA or NEEDS_IMAGES),
         Step("plain-cmake", 'cmake -B build/plain && cmake --build build/plain -j "$(nproc)" && '
              "ctest --test-dir build/plain -j 6 --output-on-failure", CODE, tools),
-        Step("debian-12", "tests/packages/fresh-debian --suite bookworm --quick", CODE, tools, obstacle=NEEDS_ROOT),
-        Step("debian-13", "tests/packages/fresh-debian --suite trixie --quick", CODE, tools, obstacle=NEEDS_ROOT),
+        Step("debian-12", "tests/packages/fresh-debian --suite bookworm --quick", CODE, tools,
+             obstacle=NEEDS_ROOT or NEEDS_CONDA),
+        Step("debian-13", "tests/packages/fresh-debian --suite trixie --quick", CODE, tools,
+             obstacle=NEEDS_ROOT or NEEDS_CONDA),
         Step("newer-tools", "tests/newer-tools", CODE, tools, obstacle=NEEDS_CONDA),
         Step("clang-tidy", "cmake --preset release -B build/lint && cmake --build build/lint -t picket_generated && "
              "tests/lint/new-code --build build/lint --only clang-tidy",

@@ -11,7 +11,7 @@ endforeach()
 
 add_library(picket-clock-shim SHARED clock_shim.cc)
 target_compile_options(picket-clock-shim PRIVATE -Wall -Wextra -Werror -fno-exceptions -fno-rtti)
-target_link_options(picket-clock-shim PRIVATE -nodefaultlibs -fuse-ld=lld -Wl,-z,defs -lc)
+target_link_options(picket-clock-shim PRIVATE -nodefaultlibs -Wl,-z,defs -lc)
 
 set(suites library group machines sites)
 if(NOT PICKET_SANITIZE)

@@ -3,6 +3,7 @@
 import argparse
 import pathlib
 import platform
+import shutil
 
 from machines import Failure, run
 
@@ -29,3 +30,12 @@ def debootstrap(tree: pathlib.Path, options: argparse.Namespace, *packages: str)
     include = [f"--include={','.join(packages)}"] if packages else []
     run("debootstrap", "--variant=minbase", *include, options.suite, tree, options.mirror or configured_mirror(),
         seconds=3600)
+
+
+def copy_micromamba(folder: pathlib.Path) -> None:
+    """Debian's CMake is too old, so deploy/install-tools needs this program."""
+    program = shutil.which("micromamba")
+    if not program:
+        raise Failure("micromamba is not on the PATH; the new system needs a copy, to install CMake")
+    folder.mkdir(parents=True, exist_ok=True)
+    shutil.copy(program, folder)

@@ -2,4 +2,4 @@
 add_library(picket-failpoints SHARED failpoints.cc rules.cc)
 target_compile_options(picket-failpoints PRIVATE -O2 -Wall -Wextra -Werror -fno-exceptions -fno-rtti
   -fno-threadsafe-statics -fvisibility=hidden -U_FORTIFY_SOURCE)
-target_link_options(picket-failpoints PRIVATE -nodefaultlibs -fuse-ld=lld -Wl,-z,defs -lc)
+target_link_options(picket-failpoints PRIVATE -nodefaultlibs -Wl,-z,defs -lc)

@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -31,23 +32,48 @@ class BuildSetup(unittest.TestCase):
     def assert_optimised(self) -> None:
         self.assertEqual({tuple(re.findall(r" (-O\w|-inline)", line)) for line in self.commands().values()}, {("-O2",)})
 
-    def test_gcc_is_refused_and_the_next_attempt_is_optimised(self) -> None:
-        self.assertRegex(self.configure(CXX="g++", code=1), r"needs clang 19 or newer, but \S+ is GNU.* unset CXX")
+    def gcc(self, major: int) -> pathlib.Path:
+        """A g++ that claims this version."""
+        compiler = self.build / f"gcc-{major}/g++"
+        compiler.parent.mkdir()
+        compiler.write_text(f'#!/bin/sh\n[ "$1" != -dumpfullversion ] || exec echo {major}.2.0\n'
+                            f'exec {shutil.which("g++")} -U__GNUC__ -D__GNUC__={major} "$@"\n')
+        compiler.chmod(0o755)
+        return compiler
+
+    def test_an_old_gcc_is_refused_and_the_next_attempt_is_optimised(self) -> None:
+        old = str(self.gcc(15))
+        self.assertRegex(self.configure(CXX=old, code=1), r"at least g\+\+ 16 or clang 19, but \S+ is GNU.* unset CXX")
         self.configure()
         self.assert_optimised()
-        self.assertIn("CXX=g++ is not used", self.configure(CXX="g++"))
+        self.assertIn(f"CXX={old} is not used", self.configure(CXX=old))
 
-    def test_gcc_gets_tail_calls_and_is_refused_with_a_sanitizer_or_a_profile(self) -> None:
-        compiler = self.build / "g++-14"  # it only claims the version
-        compiler.write_text('#!/bin/sh\nexec g++ -U__GNUC__ -D__GNUC__=14 -U__GNUC_MINOR__ -D__GNUC_MINOR__=4 "$@"\n')
-        compiler.chmod(0o755)
-        gcc = ("--fresh", f"-DCMAKE_CXX_COMPILER={compiler}", "-DPICKET_TRY_GCC=ON")
+    def chosen(self, gcc: pathlib.Path, *definitions: str) -> str:
+        """The compiler that is chosen where this is the only g++."""
+        (gcc.parent / "clang++").unlink(missing_ok=True)
+        (gcc.parent / "clang++").symlink_to(gcc)
+        script = self.build / "choose.cmake"
+        script.write_text(f"cmake_minimum_required(VERSION 4.4)\nset(CMAKE_PROGRAM_PATH {gcc.parent})\n"
+                          "set(CMAKE_FIND_USE_SYSTEM_ENVIRONMENT_PATH OFF)\n"
+                          f"include({SOURCE}/deploy/compiler.cmake)\nmessage(STATUS ${{CMAKE_CXX_COMPILER}})\n")
+        output = subprocess.check_output(["cmake", *definitions, "-P", script], env={"PATH": os.environ["PATH"]})
+        return pathlib.Path(output.decode().split()[-1]).name
+
+    def test_gcc_is_chosen_if_it_is_new_enough_and_the_build_does_not_need_clang(self) -> None:
+        new = self.gcc(16)
+        self.assertEqual(self.chosen(new), "g++")
+        self.assertEqual(self.chosen(self.gcc(15)), "clang++")
+        for definition in ("-DPICKET_CLANG=ON", "-DPICKET_SANITIZE=address", "-DPICKET_PROFILE=use"):
+            self.assertEqual(self.chosen(new, definition), "clang++")
+        self.configure(CXX=str(new))
+        self.assertIn(" -foptimize-sibling-calls ", self.commands()[f"{SOURCE}/common/base/mutation.cc"])
+
+    def test_gcc_is_refused_with_a_sanitizer_or_a_profile(self) -> None:
+        gcc = ("--fresh", f"-DCMAKE_CXX_COMPILER={self.gcc(16)}")
         for option, reason in (("-DPICKET_SANITIZE=address", "Sanitizers need clang"),
                                ("-DCMAKE_CXX_FLAGS=-fsanitize=undefined", "Sanitizers need clang"),
-                               ("-DPICKET_PROFILE=generate", "need clang's profiles")):
+                               ("-DPICKET_PROFILE=generate", "dist and train needs clang")):
             self.assertIn(reason, self.configure(*gcc, option, code=1))
-        self.configure(*gcc)
-        self.assertIn(" -foptimize-sibling-calls ", self.commands()[f"{SOURCE}/common/base/mutation.cc"])
 
     def test_the_image_and_pip_are_optimised_and_cxx_is_used(self) -> None:
         (image,) = re.findall(r"ARG PRESET=(\w+)", (SOURCE / "deploy/container/Containerfile").read_text())

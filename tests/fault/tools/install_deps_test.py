@@ -1,4 +1,4 @@
-"""Which packages deploy/install-deps chooses. Scripts stand in for apt and dpkg, so nothing is installed."""
+"""What deploy/install-deps chooses. Scripts stand in for apt, dpkg and micromamba, so nothing is installed."""
 
 import os
 import pathlib
@@ -16,7 +16,12 @@ STAND_INS = {
     "apt-cache": "cat offered",
     "apt-get": 'echo "$*" >> calls',
     "sudo": 'exec "$@"',
+    "cmake": "echo cmake version 4.10.0",
 }
+OLD_CMAKE = "echo cmake version 3.31.6"
+MICROMAMBA = """echo "$*" >> calls; mkdir -p "$5/bin"
+printf '#!/bin/sh\\necho cmake version 4.4.0' > "$5/bin/cmake"; chmod +x "$5/bin/cmake"
+"""
 
 
 def clang(major: int) -> list[str]:
@@ -28,20 +33,22 @@ def boost(version: str) -> list[str]:
 
 
 class InstallDeps(unittest.TestCase):
-    def install(self, system: str, offered: list[str], installed: list[str], code: int = 0) -> list[str] | None:
+    def install(self, system: str, offered: list[str], installed: list[str], code: int = 0,
+                stand_ins: dict[str, str] | None = None) -> list[str] | None:
         """The packages of clang and Boost that are installed for the quickstart, or None if apt installs nothing."""
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="picket-fault-")))
-        for name, text in STAND_INS.items():
+        for name, text in (STAND_INS | (stand_ins or {})).items():
             (directory / name).write_text(f"#!/bin/sh\n{text}\n")
             (directory / name).chmod(0o755)
-        for name in ("bash", "cat", "env", "sed"):
+        for name in ("bash", "cat", "chmod", "dirname", "env", "ln", "mkdir", "sed", "sort"):
             (directory / name).symlink_to(shutil.which(name))
         (directory / "os-release").write_text("ID={}\nVERSION_ID={}\n".format(*system.split()))
         (directory / "offered").write_text("\n".join(UNVERSIONED + offered) + "\n")
         (directory / "installed").write_text("\n".join(installed) + "\n")
         (directory / "calls").touch()
         done = subprocess.run([SCRIPT, "--quickstart"], cwd=directory, capture_output=True, text=True,
-                              env={"PATH": str(directory), "PICKET_OS_RELEASE": str(directory / "os-release")})
+                              env={"PATH": f"{directory}/bin:{directory}", "PICKET_TOOLS_PREFIX": str(directory),
+                                   "PICKET_OS_RELEASE": str(directory / "os-release")})
         self.output, self.calls = done.stdout + done.stderr, (directory / "calls").read_text()
         self.assertEqual(done.returncode, code, self.output)
         return re.findall(r"(?:clang-|lld-|libboost)\S+", self.calls) if "install" in self.calls else None
@@ -69,6 +76,18 @@ class InstallDeps(unittest.TestCase):
     def test_apt_is_not_called_when_everything_is_there(self) -> None:
         self.install("debian 13", [], UNVERSIONED + clang(20) + boost("1.83"))
         self.assertEqual(self.calls, "")
+
+    def test_the_quickstart_gets_clang_only_where_gcc_is_too_old(self) -> None:
+        offered = clang(19) + boost("1.83")
+        self.assertEqual(self.install("debian 13", offered, [], stand_ins={"g++": "echo 16.2.0"}), boost("1.83"))
+        self.assertEqual(self.install("debian 13", offered, [], stand_ins={"g++": "echo 14.2.0"}), offered)
+
+    def test_an_old_cmake_is_named_or_gets_a_new_one_from_conda_forge(self) -> None:
+        installed = UNVERSIONED + clang(19) + boost("1.83")
+        self.install("debian 13", [], installed, code=1, stand_ins={"cmake": OLD_CMAKE})
+        self.assertRegex(self.output, r"needs cmake 4.4 or newer, but \S+ is 3.31.6. Install it, or put micromamba")
+        self.install("debian 13", [], installed, stand_ins={"cmake": OLD_CMAKE, "micromamba": MICROMAMBA})
+        self.assertIn("--override-channels --channel conda-forge cmake>=4.4", self.calls)
 
 
 if __name__ == "__main__":

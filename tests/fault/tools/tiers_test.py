@@ -46,7 +46,7 @@ class Tiers(unittest.TestCase):
         self.write("step", f'#!/bin/sh\ncd {self.root}\necho "$1" >> done\n! cat "$1.output" 2>/dev/null\n')
         self.write("CMakePresets.json", json.dumps(PRESETS))
         self.write("CMakeLists.txt", "\n".join([
-            "cmake_minimum_required(VERSION 3.25)", "project(small NONE)", "enable_testing()",
+            "cmake_minimum_required(VERSION 4.4)", "project(small NONE)", "enable_testing()",
             f"add_custom_target(picket_quick COMMAND {self.root}/step build_default)",
             f"add_custom_target(everything ALL COMMAND {self.root}/step build_all)",
             *(f'add_test({name} {self.root}/step {name})\nset_tests_properties({name} PROPERTIES LABELS "{labels}")'
