@@ -96,7 +96,8 @@ def gate() -> list[Step]:
     tools, programs, tests = ("tools",), ("programs",), ("test-programs",)
     return [
         Step("tools", f"tests/run --install && deploy/install-deps {PACKAGING_TOOLS}",
-             ("deploy/install-*", "tests/fault/hdfs/conda_env.py", "tests/lint/package*.json")),
+             ("deploy/install-*", "tests/fault/hdfs/conda_env.py", "tests/lint/package*.json",
+              "tests/lint/install-typescript")),
         Step("profile", "bench/train", (*PROFILED, "bench/train", "bench/*.py", "bench/load/*"), tools,
              ("build/dist/picket.proftext",)),
         Step("programs", f"cmake --preset dist -DPICKET_PYTHON=/usr/bin/python3 && {build('dist')} -t picket_shipped",

@@ -42,6 +42,7 @@ class Tiers(unittest.TestCase):
             shutil.copy(SOURCE / name, self.root / name)
         self.write("deploy/install-deps", '#!/bin/sh\necho "install:$1" >> done\n')
         self.write("tests/fault/hdfs/conda_env.py", "print('conda', file=open('done', 'a'))\n")
+        self.write("tests/lint/install-typescript", "#!/bin/sh\necho typescript >> done\n")
         # A step fails if there is a file with its output.
         self.write("step", f'#!/bin/sh\ncd {self.root}\necho "$1" >> done\n! cat "$1.output" 2>/dev/null\n')
         self.write("CMakePresets.json", json.dumps(PRESETS))
@@ -69,11 +70,11 @@ class Tiers(unittest.TestCase):
     def test_each_option_installs_builds_and_runs_its_tier(self) -> None:
         self.assertCountEqual(self.steps("tests/run"), ["install:--tests", "build_default", *DEFAULT])
         self.assertCountEqual(self.steps("tests/run", "--full"),
-                              ["install:chromium", "conda", "build_all", *DEFAULT, *REST])
+                              ["install:chromium", "typescript", "conda", "build_all", *DEFAULT, *REST])
         self.assertCountEqual(self.steps("tests/run", "--no-build", "--quick"), DEFAULT)
         self.assertCountEqual(self.steps("tests/run", "--preset", "release", "--no-build"), DEFAULT | REST)
         self.assertEqual(self.steps("tests/run", "-L", "cluster", "--no-build"), ["a_quick_suite"])
-        self.assertEqual(self.steps("tests/run", "--install"), ["install:chromium", "conda"])
+        self.assertEqual(self.steps("tests/run", "--install"), ["install:chromium", "typescript", "conda"])
 
     def test_wrong_options_are_refused_before_anything_is_done(self) -> None:
         for arguments, cause in ((["--quick", "--full"], "exclude each other"), (["--ful"], "the option '--ful'"),
@@ -83,13 +84,14 @@ class Tiers(unittest.TestCase):
 
     def test_ci_runs_each_test_once(self) -> None:
         self.assertCountEqual(self.steps(".ci/run"), ["install:--tests", "build_default", *DEFAULT,
-                                                      "install:chromium", "conda", "build_all", *REST])
-        self.assertRegex(self.ending, r"(?s)0 tests failed out of 3\n.*0 tests failed out of 4\n\nTotal Test time.*$")
+                                                      "install:chromium", "typescript", "conda", "build_all", *REST])
+        self.assertRegex(self.ending,
+                         r"(?s)100% tests passed out of 3\n.*100% tests passed out of 4\n\nTotal Test time.*$")
 
     def test_a_failure_in_the_default_tier_fails_ci_and_the_rest_still_runs(self) -> None:
         self.write("a_unit.output", "the cause\n")
         self.assertLessEqual(set(REST), set(self.steps(".ci/run", code=8)))
-        self.assertRegex(self.ending, r"(?s)a_unit \(Failed\).*0 tests failed out of 4.*the cause\n$")
+        self.assertRegex(self.ending, r"(?s)a_unit \(Failed\).*100% tests passed out of 4.*the cause\n$")
 
     def test_a_build_that_fails_fails_ci(self) -> None:
         self.write("build_all.output", "error\n")
