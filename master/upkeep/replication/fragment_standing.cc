@@ -1,6 +1,7 @@
 #include "master/upkeep/replication/fragment_standing.h"
 
 #include <algorithm>
+#include <compare>
 #include <set>
 #include <string_view>
 #include <tuple>
@@ -104,9 +105,9 @@ FragmentStanding::Targets FragmentStanding::BestTargets(uint32_t index) const {
     const Crowding crowding = CrowdingAmong(siblings, id);
     if (crowding.shares_server) continue;
     const auto order = std::tuple(crowding, in_place) <=> std::tuple(best.crowding, best.in_place);
-    if (best.servers.empty() || order < 0) {
+    if (best.servers.empty() || std::is_lt(order)) {
       best = {crowding, {id}, in_place};
-    } else if (order == 0) {
+    } else if (std::is_eq(order)) {
       best.servers.push_back(id);
     }
   }
