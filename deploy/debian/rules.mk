@@ -38,6 +38,10 @@ execute_before_dh_installdeb:
 execute_after_dh_perl:
 	dh_python3 --package=python3-picket
 
+# The dynamic linker may prefer the libstdc++ of a newer GCC, which belongs to no package.
+override_dh_shlibdeps:
+	dh_shlibdeps -l/usr/lib/$(DEB_HOST_MULTIARCH)
+
 # dwz cannot read clang's DWARF 5.
 override_dh_dwz:
 
