@@ -63,6 +63,8 @@ class Writes {
   size_t refused_files() const { return refused_.size(); }
 
  private:
+  static Status CheckFileEnd(uint64_t offset, uint64_t size);
+
   static constexpr uint64_t kMaxFileBuffer = 8 << 20;
   static constexpr uint64_t kWriterWindowBytes = 8 << 20;  // what a writer that is not called may still hold
   static constexpr size_t kMaxRefusedFiles = 64;           // beyond them no file grows
