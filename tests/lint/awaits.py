@@ -91,10 +91,13 @@ def _blocks(node: _Node) -> Iterator[_Node]:
 def _harmless(nodes: list[_Node]) -> bool:
     """Whether these are only names and literals, with operators that cannot fail."""
     for before, node in zip([_Node("?", 0), *nodes], nodes):
-        after_name = before.text not in _CONDITIONALS and re.fullmatch(r"\w+|\(", before.text)
         if node.text == "<" and node.offset == before.offset + len(before.text):
             return False  # a template, whose arguments may have commas
-        if not (not after_name and _harmless(node.inner) if node.text == "(" else _HARMLESS.fullmatch(node.text)):
+        if node.text == "(":
+            is_call = before.text not in _CONDITIONALS and re.fullmatch(r"\w+|\(", before.text)
+            if is_call or not _harmless(node.inner):
+                return False
+        elif not _HARMLESS.fullmatch(node.text):
             return False
     return True
 
