@@ -94,7 +94,8 @@ class BuildSetup(unittest.TestCase):
 
     def test_a_silent_build_is_reported_and_keeps_its_output_and_exit_code(self) -> None:
         driver = "import runpy, sys; sys.exit(runpy.run_path(sys.argv[1])['run'](sys.argv[2:], 0.1))"
-        build = "timeout 300 sh -c 'read line' folder/slow.cc; echo ended; exit 3"
+        options = "-dumpbase slow.cc.cc -dumpbase-ext .cc"  # as g++ gives them to its compiler
+        build = f"timeout 300 sh -c 'read line' /folder/slow.cc {options}; echo ended; exit 3"
         with subprocess.Popen([sys.executable, "-c", driver, SOURCE / "deploy/progress", "sh", "-c", build], text=True,
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
             self.assertTrue(any(line.endswith("still compiling slow.cc\n") for line in process.stdout))
