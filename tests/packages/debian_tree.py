@@ -9,6 +9,7 @@ from machines import Failure, run
 
 # The releases on which Picket is tested.
 SUITES = ("bookworm", "trixie")
+LOCAL_AUTHORITIES = pathlib.Path("/usr/local/share/ca-certificates")
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -39,3 +40,9 @@ def copy_micromamba(folder: pathlib.Path) -> None:
         raise Failure("micromamba is not on the PATH; the new system needs a copy, to install CMake")
     folder.mkdir(parents=True, exist_ok=True)
     shutil.copy(program, folder)
+
+
+def copy_local_authorities(tree: pathlib.Path) -> None:
+    """A package cache may have a CA of its own. The tree trusts it too, once ca-certificates is installed there."""
+    if LOCAL_AUTHORITIES.is_dir():
+        shutil.copytree(LOCAL_AUTHORITIES, tree / LOCAL_AUTHORITIES.relative_to("/"), dirs_exist_ok=True)
