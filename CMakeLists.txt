@@ -27,6 +27,12 @@ if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # The tunable puts the compiler's heap on huge pages, which saves page faults and TLB misses.
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1
     GLIBC_TUNABLES=glibc.malloc.hugetlb=1 ${CCACHE})
+  # Checkouts then share the cache, so a generated source file must not contain the checkout's path. Clang's
+  # precompiled headers do contain it.
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    list(INSERT CMAKE_CXX_COMPILER_LAUNCHER 1 CCACHE_BASEDIR=${PROJECT_SOURCE_DIR})
+    set(CMAKE_UNITY_BUILD_RELOCATABLE ON)
+  endif()
   # The compiler is faster still with the allocator that the servers use.
   find_library(MIMALLOC_LIBRARY mimalloc)
   if(MIMALLOC_LIBRARY MATCHES "[.]so$" AND NOT CMAKE_CROSSCOMPILING)

@@ -2,7 +2,7 @@ foreach(target picket_pch picket_cold_pch)
   add_library(${target} OBJECT pch/pch.cc)
   target_link_libraries(${target} PUBLIC picket_options fmt::fmt protobuf::libprotobuf)
   add_dependencies(${target} picket_proto_sources)
-  target_precompile_headers(${target} PRIVATE pch/pch.h)
+  target_precompile_headers(${target} PRIVATE [["common/pch/pch.h"]])
 endforeach()
 target_compile_options(picket_cold_pch PRIVATE ${PICKET_COLD_OPTIONS})
 

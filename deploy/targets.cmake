@@ -88,11 +88,18 @@ function(picket_unity target)
       list(APPEND compiled ${sources_of_${unit}})
       continue()
     endif()
-    add_custom_command(OUTPUT Unity/${unit}.cc
-      COMMAND Python3::Interpreter ${script} Unity/${unit}.cc ${sources_of_${unit}}
+    set(output ${CMAKE_CURRENT_BINARY_DIR}/Unity/${unit}.cc)
+    set(included)
+    foreach(source ${sources_of_${unit}})
+      cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+      list(APPEND included ${source})
+    endforeach()
+    add_custom_command(OUTPUT ${output}
+      COMMAND Python3::Interpreter ${script} ${output} ${included}
+      WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
       DEPENDS ${script} ${sources_of_${unit}}
       VERBATIM)
-    list(APPEND outputs ${CMAKE_CURRENT_BINARY_DIR}/Unity/${unit}.cc)
+    list(APPEND outputs ${output})
   endforeach()
   # As commands of the target itself they would wait until all libraries that it links are built.
   # ALL, because tests/lint/new-code also reads the units of targets that are not built by default.

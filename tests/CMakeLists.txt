@@ -11,7 +11,7 @@ include(GoogleTest)
 add_library(picket_test_pch OBJECT pch.cc)
 target_link_libraries(picket_test_pch PUBLIC picket_options fmt::fmt protobuf::libprotobuf GTest::gtest GTest::gmock)
 target_compile_options(picket_test_pch PRIVATE -O0)
-target_precompile_headers(picket_test_pch PRIVATE pch.h)
+target_precompile_headers(picket_test_pch PRIVATE [["tests/pch.h"]])
 add_dependencies(picket_test_pch picket_proto_sources)
 
 # Programs that link it can switch a mutation point off (common/base/mutation.h). Nothing that is installed does.

@@ -92,6 +92,15 @@ class BuildSetup(unittest.TestCase):
                  for path in (SOURCE / top).rglob("*.cc")}
         self.assertEqual(files - self.commands().keys(), {f"{SOURCE}/client/example/hello.cc"})  # a project of its own
 
+    def test_generated_sources_lack_the_path_of_the_checkout_so_that_gcc_shares_its_cache(self) -> None:
+        self.configure(CXX=str(self.gcc(16)))
+        subprocess.run(["ninja", "-C", self.build, "picket_rpc_units"], check=True, capture_output=True)
+        for pattern in ("cmake_pch.hxx", "Unity/*.cc"):
+            texts = [path.read_text() for path in self.build.rglob(pattern)]
+            self.assertTrue(texts, pattern)
+            self.assertEqual([text for text in texts if f'"{SOURCE}/' in text], [])
+        self.assertIn(f" CCACHE_BASEDIR={SOURCE} ", (self.build / "build.ninja").read_text())
+
     def test_a_silent_build_is_reported_and_keeps_its_output_and_exit_code(self) -> None:
         driver = "import runpy, sys; sys.exit(runpy.run_path(sys.argv[1])['run'](sys.argv[2:], 0.1))"
         options = "-dumpbase slow.cc.cc -dumpbase-ext .cc"  # as g++ gives them to its compiler
