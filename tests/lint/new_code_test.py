@@ -39,7 +39,8 @@ class NewCodeTest(unittest.TestCase):
                 (root / path).write_text(text)
             for name in (".clang-format", ".clang-tidy"):
                 shutil.copy(HERE.parents[1] / name, root)
-            done = subprocess.run([HERE / "new-code", "--root", root, *arguments], capture_output=True, text=True)
+            done = subprocess.run([HERE / "new-code", "--root", root, *arguments], capture_output=True, text=True,
+                                  env=os.environ | {"XDG_CACHE_HOME": f"{root}/cache"})
         return done.returncode, done.stdout + done.stderr
 
     def test_each_tool_fails_a_new_file(self) -> None:
@@ -93,7 +94,8 @@ class ChangedTest(unittest.TestCase):
     """Each test begins after a run without findings. A script in front of clang-tidy counts its runs."""
 
     def setUp(self) -> None:
-        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.root = self.home / "checkout"
         name = runpy.run_path(str(HERE / "new-code"))["versioned"]("tidy")
         self.tidy = pathlib.Path(shutil.which(name) or self.fail(f"{name} is not installed")).resolve()
         self.write("tests/lint/released-files.txt", "common: name.h\n")
@@ -101,10 +103,10 @@ class ChangedTest(unittest.TestCase):
         self.write("common/name.h", f"#ifdef COSTLY\n{COSTLY}#else\n{CHEAP}#endif\n")
         self.write("master/a.cc", SOURCE)
         self.compile_with("")
-        self.tool = self.root / "bin" / name
+        self.tool = self.home / "bin" / name
         self.install_tool("")
-        (self.root / "bin/clang++").symlink_to(self.tidy.with_name("clang++"))
-        self.assertEqual(self.lint(), (0, 1), "nothing is known in a new build directory")
+        (self.home / "bin/clang++").symlink_to(self.tidy.with_name("clang++"))
+        self.assertEqual(self.lint(), (0, 1), "nothing is known at first")
 
     def write(self, path: str, text: str) -> None:
         (self.root / path).parent.mkdir(parents=True, exist_ok=True)
@@ -123,7 +125,8 @@ class ChangedTest(unittest.TestCase):
         """The exit code, and the number of runs of clang-tidy."""
         self.write("runs", "")
         done = subprocess.run([sys.executable, HERE / "new-code", "--root", self.root, "--changed", "--only", tool],
-                              env=os.environ | {"PATH": f"{self.root}/bin:{os.environ['PATH']}"},
+                              env=os.environ | {"PATH": f"{self.home}/bin:{os.environ['PATH']}",
+                                                "XDG_CACHE_HOME": f"{self.home}/cache"},
                               capture_output=True, text=True)
         self.assertEqual(done.stderr, "")
         self.assertNotIn("clang-diagnostic-error", done.stdout)
@@ -133,6 +136,18 @@ class ChangedTest(unittest.TestCase):
         self.assertEqual([self.lint(), self.lint()], [(0, 0), (0, 0)])
         self.write("common/name.h", COSTLY)  # the finding is in a.cc, which has not changed
         self.assertEqual([self.lint(), self.lint()], [(1, 1), (1, 1)])
+
+    def test_another_checkout_repeats_only_what_differs(self) -> None:
+        self.root = self.root.rename(self.home / "other")
+        self.compile_with("")
+        self.assertEqual(self.lint(), (0, 0))
+        self.write("common/name.h", COSTLY)
+        self.assertEqual(self.lint(), (1, 1))
+
+    def test_without_a_usable_cache_every_run_is_repeated(self) -> None:
+        shutil.rmtree(self.home / "cache")
+        (self.home / "cache").touch()
+        self.assertEqual([self.lint(), self.lint()], [(0, 1), (0, 1)])
 
     def test_a_new_header_that_hides_another(self) -> None:
         self.write("client/common/name.h", COSTLY)
@@ -166,7 +181,7 @@ class ChangedTest(unittest.TestCase):
             self.assertEqual(self.lint(), (code, 1))
 
     def test_nothing_is_known_without_the_compiler(self) -> None:
-        (self.root / "bin/clang++").unlink()
+        (self.home / "bin/clang++").unlink()
         self.assertEqual([self.lint(), self.lint()], [(0, 1), (0, 1)])
 
     def test_a_commit_hides_no_finding(self) -> None:
