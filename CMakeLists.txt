@@ -20,6 +20,14 @@ endif()
 
 set(PICKET_SANITIZE "" CACHE STRING "sanitizers, as in -fsanitize=")
 
+# CMake also searches the prefix that it is installed in. One from conda-forge brings its own libatomic, libcurl and
+# OpenSSL, and a program that links one of them would load them all. CMAKE_PREFIX_PATH can still name such a prefix.
+foreach(prefix IN LISTS CMAKE_SYSTEM_PREFIX_PATH)
+  if(EXISTS ${prefix}/conda-meta)
+    list(REMOVE_ITEM CMAKE_SYSTEM_PREFIX_PATH ${prefix})
+  endif()
+endforeach()
+
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # A precompiled header needs ccache told that its time stamps do not matter.

@@ -92,6 +92,16 @@ class BuildSetup(unittest.TestCase):
                  for path in (SOURCE / top).rglob("*.cc")}
         self.assertEqual(files - self.commands().keys(), {f"{SOURCE}/client/example/hello.cc"})  # a project of its own
 
+    def test_a_conda_environment_supplies_no_library_unless_it_is_named(self) -> None:
+        conda = self.build / "conda"
+        for name in ("conda-meta", "lib"):
+            (conda / name).mkdir(parents=True)
+        library = conda / "lib/libprometheus-cpp-core.so"
+        library.touch()
+        for variable, is_used in (("CMAKE_SYSTEM_PREFIX_PATH", False), ("CMAKE_PREFIX_PATH", True)):
+            self.configure("-UPROMETHEUS_CORE_LIBRARY", f"-D{variable}={conda}")
+            self.assertEqual(str(library) in (self.build / "CMakeCache.txt").read_text(), is_used, variable)
+
     def test_generated_sources_lack_the_path_of_the_checkout_so_that_gcc_shares_its_cache(self) -> None:
         self.configure(CXX=str(self.gcc(16)))
         subprocess.run(["ninja", "-C", self.build, "picket_rpc_units"], check=True, capture_output=True)
