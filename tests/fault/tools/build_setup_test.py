@@ -18,9 +18,10 @@ class BuildSetup(unittest.TestCase):
         self.build = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="picket-fault-")))
 
     def configure(self, *arguments: str, code: int = 0, **variables: str) -> str:
-        """Returns the warnings and errors."""
+        """Returns the warnings and errors. The driver is left out, because pkg-config takes half a minute for gRPC."""
         inherited = {key: value for key, value in os.environ.items() if key not in ("CXX", "CXXFLAGS")}
-        done = subprocess.run(["cmake", "-S", SOURCE, "-B", self.build, "-GNinja", "-DBUILD_TESTING=OFF", *arguments],
+        options = ("-GNinja", "-DBUILD_TESTING=OFF", "-DPICKET_CSI=OFF")
+        done = subprocess.run(["cmake", "-S", SOURCE, "-B", self.build, *options, *arguments],
                               env=inherited | variables, capture_output=True, text=True)
         self.assertEqual(done.returncode, code, done.stderr)
         return " ".join(done.stderr.split())
@@ -82,12 +83,12 @@ class BuildSetup(unittest.TestCase):
         compiler = self.build / "site-compiler"
         compiler.write_text(f'#!/bin/sh\nexec {json.loads(own.read_text())[0]["command"].split()[0]} "$@"\n')
         compiler.chmod(0o755)
-        self.configure("--preset", image, CXX=str(compiler))
+        self.configure("--preset", image, "-DPICKET_CSI=AUTO", CXX=str(compiler))
         self.assert_optimised()
         self.assertEqual({line.split()[0] for line in self.commands().values()}, {str(compiler)})
 
     def test_an_editor_finds_every_file_of_the_product(self) -> None:
-        self.configure("--preset", "editor")
+        self.configure("--preset", "editor", "-DPICKET_CSI=AUTO")
         files = {str(path) for top in ("chunkserver", "client", "common", "master")
                  for path in (SOURCE / top).rglob("*.cc")}
         self.assertEqual(files - self.commands().keys(), {f"{SOURCE}/client/example/hello.cc"})  # a project of its own
