@@ -5,6 +5,7 @@
 
 #include "client/mount/operations/directories.h"
 #include "client/mount/operations/files.h"
+#include "client/mount/operations/holes.h"
 #include "client/mount/operations/metadata.h"
 #include "client/mount/operations/open_file_reports.h"
 #include "client/mount/operations/reads.h"
@@ -163,18 +164,23 @@ struct Mount::Parts {
   Room room{env, nodes, releases};
   Sessions sessions{env, options, counters, attachment, nodes, fence, revalidation, room};
   CloseGroups close_groups{env};
-  Writes writes{env, options, counters, nodes, fence, revalidation, sessions, room, close_groups};
+  WriteSteps write_steps{env, counters, attachment, nodes, fence, close_groups};
+  WriteBack write_back{env, options, counters, nodes, fence, write_steps};
+  Writes writes{env, options, counters, fence, revalidation, sessions, room, write_back};
+  Lengths lengths{env, counters, nodes, fence, sessions, write_steps, write_back, writes};
+  Holes holes{env, room, write_steps, write_back, writes};
   Reads reads{env, options, counters, attachment, handles, fence, revalidation};
   OpenFileReports reports{env, attachment, nodes, handles, revalidation};
   LockHolders holders{options};
-  GuardFlocks guards{env, attachment, nodes, handles, holders, fence, revalidation, writes};
-  Locks locks{env, counters, attachment, nodes, fence, revalidation, writes, reports, guards};
+  GuardFlocks guards{env, attachment, nodes, handles, holders, fence, revalidation, write_back};
+  Locks locks{env, counters, attachment, nodes, fence, revalidation, write_back, reports, guards};
   Names names{env, options, attachment, nodes, fence, cache, lease, lost_names, revalidation, releases};
-  SetIds set_ids{env, attachment, nodes, fence, revalidation, writes};
-  Files files{env,      options, attachment, nodes, handles, fence,   revalidation,
-              sessions, writes,  locks,      names, set_ids, reports, lease};
+  SetIds set_ids{env, attachment, nodes, fence, revalidation, write_back};
+  Files files{env,    options,    attachment, nodes, handles, fence,   revalidation, sessions,
+              writes, write_back, lengths,    locks, names,   set_ids, reports,      lease};
   Directories directories{env, options, cache, nodes, handles};
-  Metadata metadata{env, attachment, nodes, handles, fence, cache, revalidation, writes, files, set_ids, room};
+  Metadata metadata{env,          attachment, nodes,   handles, fence,   cache,
+                    revalidation, write_back, lengths, files,   set_ids, room};
 };
 
 Mount::Mount(const FileSystem& fs, KernelCache& kernel, Options options)
@@ -220,7 +226,7 @@ Task<> Mount::Parts::Finish(Nanos timeout) {
   std::vector<Task<Status>> commits;
   commits.push_back(lease.Stop());
   for (const NodeRef& node : nodes.Active()) {
-    if (!node->kept()) commits.push_back(writes.Commit(node, /*close=*/true));
+    if (!node->kept()) commits.push_back(write_back.End(node));
   }
   co_await WhenAll(&env, std::move(commits));  // a failure stays with its node
   const Mono end = env.Now() + timeout;
@@ -258,7 +264,7 @@ const std::optional<Error>& Mount::volume_lost() const { return parts_->fence.vo
 Counters Mount::counters() const {
   Counters counters = parts_->counters;
   counters.attached = parts_->attachment.id() != 0;
-  counters.refused_files = parts_->writes.refused_files();
+  counters.refused_files = parts_->write_back.refused().size();
   counters.nodes = parts_->nodes.size();
   counters.handles = parts_->handles.all().size() + parts_->directories.size();
   return counters;
@@ -348,7 +354,7 @@ Task<Result<Entry>> Mount::Symlink(const Caller& caller, NodeId parent, std::str
 
 // A new name may publish the file, as that of a rename does.
 Task<Result<Entry>> Mount::Parts::Link(Caller caller, NodeId node, NodeId parent, std::string name) {
-  if (const auto file = nodes.Get(node)) PICKET_CO_TRY(co_await writes.StoreBelow(*file));
+  if (const auto file = nodes.Get(node)) PICKET_CO_TRY(co_await write_back.OnAll(caller, *file, WriteEvent::kNewName));
   co_return co_await names.Link(std::move(caller), node, parent, std::move(name));
 }
 
@@ -370,7 +376,8 @@ Task<Status> Mount::Rmdir(const Caller& caller, NodeId parent, std::string name)
 Task<Status> Mount::Parts::Rename(Caller caller, NodeId parent, std::string name, NodeId new_parent,
                                   std::string new_name, bool no_replace) {
   if (const auto from = nodes.Get(parent)) {
-    if (const NodeRef moved = nodes.Child(**from, name)) PICKET_CO_TRY(co_await writes.StoreBelow(moved));
+    if (const NodeRef moved = nodes.Child(**from, name))
+      PICKET_CO_TRY(co_await write_back.OnAll(caller, moved, WriteEvent::kNewName));
   }
   co_return co_await names.Rename(std::move(caller), parent, std::move(name), new_parent, std::move(new_name),
                                   no_replace);
@@ -423,10 +430,19 @@ Task<Result<std::vector<Buffer>>> Mount::Read(Caller caller, HandleId handle, ui
 Task<Status> Mount::Parts::Write(Caller caller, HandleId id, uint64_t offset, Buffer bytes, WriteFlags flags) {
   const auto handle = handles.Get(id);
   if (!handle) co_return Fail(handle.error());
+  const uint64_t end = offset + bytes.size();
+  KernelSize& kernel_size = (*handle)->node->kernel_size;
+  kernel_size.MayGrowTo(end);
   const Status written = co_await Run(
       caller, Changing(caller, *handle, flags, writes.Write(caller, *handle, offset, std::move(bytes), flags)));
   if (!written && !flags.from_cache && !(*handle)->direct_io) revalidation.DropRefusedWrite((*handle)->node.ref());
+  if (written && !flags.from_cache) kernel_size.HasGrownTo(end);
   co_return written;
+}
+
+bool Mount::MayAppendAt(HandleId handle, uint64_t offset) const {
+  const auto file = parts_->handles.Get(handle);
+  return !sole_writer() && file && (*file)->node->kernel_size.MayBe(offset);
 }
 
 Task<Status> Mount::Write(Caller caller, HandleId handle, uint64_t offset, Buffer bytes, WriteFlags flags) {
@@ -436,12 +452,13 @@ Task<Status> Mount::Write(Caller caller, HandleId handle, uint64_t offset, Buffe
 Task<Status> Mount::Parts::Allocate(Caller caller, HandleRef handle, uint64_t begin, uint64_t end) {
   if (!handle->flags.write) co_return Refuse(std::errc::bad_file_descriptor, "the file is not open for writing");
   handle->Authorize(&caller);
+  handle->node->kernel_size.MayGrowTo(end);
   if (options.volume) {
-    const Status reserved = co_await writes.Reserve(std::move(caller), handle, begin, end);
+    const Status reserved = co_await holes.Reserve(std::move(caller), handle, begin, end);
     if (!reserved) kernel.InvalidateNode(handle->node->id, -1, 0, nullptr);  // a part of it may have been taken
     PICKET_CO_TRY(reserved);
   } else {
-    PICKET_CO_TRY(co_await writes.Truncate(std::move(caller), handle->node.ref(), end, /*only_grow=*/true));
+    PICKET_CO_TRY(co_await lengths.Truncate(std::move(caller), handle->node.ref(), end, /*only_grow=*/true));
   }
   handle->node->kernel_length = std::max(handle->node->kernel_length, end);
   co_return Status();
@@ -457,18 +474,22 @@ Task<Status> Mount::Allocate(Caller caller, HandleId handle, uint64_t offset, ui
 Task<Status> Mount::PunchHole(Caller caller, HandleId handle, uint64_t offset, uint64_t length) {
   const uint64_t end = offset + std::min(length, UINT64_MAX - offset);
   return parts_->RunOnHandle(caller, handle, [&](const HandleRef& file) {
-    return parts_->Changing(caller, file, {}, parts_->writes.PunchHole(caller, file, offset, end));
+    return parts_->Changing(caller, file, {}, parts_->holes.Punch(caller, file, offset, end));
   });
 }
 
 Task<Status> Mount::Flush(const Caller& caller, HandleId handle, uint64_t lock_owner) {
   return parts_->RunOnHandle(caller, handle,
-                             [&](HandleRef file) { return parts_->files.Flush(std::move(file), lock_owner); });
+                             [&](HandleRef file) { return parts_->files.Flush(caller, std::move(file), lock_owner); });
 }
 
 Task<Status> Mount::Fsync(const Caller& caller, HandleId handle, bool data_only) {
   return parts_->RunOnHandle(caller, handle,
                              [&](HandleRef file) { return parts_->files.Fsync(caller, std::move(file), data_only); });
+}
+
+Task<Status> Mount::SyncAll(const Caller& caller) {
+  return parts_->Run(caller, parts_->write_back.OnAll(caller, nullptr, WriteEvent::kSync));
 }
 
 Task<> Mount::Release(HandleId handle) { return parts_->files.Release(handle); }

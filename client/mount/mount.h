@@ -39,7 +39,7 @@ class Mount {
   Task<std::vector<std::string>> Stop(Nanos timeout);
   Counters counters() const;
   // After Start: it holds a volume that is not shared. The kernel may then cache listings, open directories without
-  // OpenDirectory, keep the file locks, and leave out Flush.
+  // OpenDirectory, and keep the file locks.
   bool sole_writer() const;
   // Why it has lost its volume, if it has.
   const std::optional<Error>& volume_lost() const;
@@ -78,6 +78,9 @@ class Mount {
   // Writes all of `bytes`, and appends in the order of the calls.
   // The mount keeps the buffer, so nobody may change it afterwards. It copies small ones.
   Task<Status> Write(Caller caller, HandleId handle, uint64_t offset, Buffer bytes, WriteFlags flags);
+  // Whether a write through a descriptor with O_APPEND must go to the end of the file, which may not be at its offset.
+  // It need not if the kernel has the true size, or if the offset is not the kernel's size, as with RWF_NOAPPEND.
+  bool MayAppendAt(HandleId handle, uint64_t offset) const;
   // Makes the file at least `offset + length` bytes long. It reserves space only in a volume.
   Task<Status> Allocate(Caller caller, HandleId handle, uint64_t offset, uint64_t length);
   // Makes the range read as zeros, and keeps the file's length. It becomes durable as a write does.
@@ -86,6 +89,8 @@ class Mount {
   Task<Status> Flush(const Caller& caller, HandleId handle, uint64_t lock_owner);
   // With `data_only`, as for fdatasync(2), it does not wait for the modification time to be stored.
   Task<Status> Fsync(const Caller& caller, HandleId handle, bool data_only = false);
+  // syncfs(2): Fsync of every file that has a name.
+  Task<Status> SyncAll(const Caller& caller);
   // Ends the handle and the locks that are left on it, including that of flock(2).
   Task<> Release(HandleId handle);
 

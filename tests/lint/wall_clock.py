@@ -50,6 +50,7 @@ master/writing/mirrors/ copied_volumes.cc:2 dormant_settings.cc:1
 master/writing/objects/ lifecycle_admission.cc:1
 master/writing/service/ concat.cc:1 snapshot_scheduler.cc:1 snapshot_service.cc:2
 master/writing/volumes/ volume_service.cc:1
+master/writing/write/ commit_seal.cc:1
 """
 
 

@@ -170,8 +170,9 @@ int JobMount::Stop(bool ended_early) {
   const std::optional<char> outcome = was_ready ? AwaitByte() : std::nullopt;
   if (outcome == 'F') {
     AwaitExitStatus(process_);
-    context_.Fail(directory_, kExitFenced,
-                  "the volume was lost, and with it what the command had not synced; run the command again");
+    context_.Fail(
+        directory_, kExitFenced,
+        "the volume was lost, and with it what the command had neither closed nor synced; run the command again");
     return kExitFenced;
   }
   if (outcome && !ended_early) return 0;

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstring>
 
+#include "client/mount/fuse/syncfs.h"
 #include "common/env/posix/fd.h"
 
 namespace picket::fuse {
@@ -59,11 +60,13 @@ void ProcessInit(fuse_session* session, const fuse_buf& request) {
     fuse_session_process_buf(session, &request);
     reply = captured.Bytes();
   }
-  constexpr size_t kFlagsAt = sizeof(fuse_out_header) + offsetof(fuse_init_out, flags);
-  if (uint32_t flags = 0; reply.size() >= kFlagsAt + sizeof flags) {
-    std::memcpy(&flags, reply.data() + kFlagsAt, sizeof flags);
-    flags |= FUSE_PARALLEL_DIROPS;
-    std::memcpy(reply.data() + kFlagsAt, &flags, sizeof flags);
+  if (fuse_init_out out{}; reply.size() >= sizeof(fuse_out_header) + sizeof out) {
+    fuse_init_in in{};
+    std::memcpy(&in, static_cast<const char*>(request.mem) + sizeof(fuse_in_header), sizeof in);
+    std::memcpy(&out, reply.data() + sizeof(fuse_out_header), sizeof out);
+    out.flags |= FUSE_PARALLEL_DIROPS;
+    AskForSyncFs(in, &out);
+    std::memcpy(reply.data() + sizeof(fuse_out_header), &out, sizeof out);
   }
   // It fails only if the connection has ended, which the next read reports.
   if (!reply.empty()) std::ignore = ::write(fd, reply.data(), reply.size());
@@ -133,8 +136,8 @@ bool Device::DispatchOne() {
     std::exchange(on_end_, nullptr)();
     return false;
   }
-  const auto size = static_cast<size_t>(got);
   const uint32_t opcode = reinterpret_cast<const fuse_in_header*>(request_.data())->opcode;
+  const size_t size = opcode == FUSE_SYNCFS ? SyncFsAsFsyncDir(request_.data()) : static_cast<size_t>(got);
   if (size > kWriteHeaderBytes && opcode != FUSE_WRITE) {
     std::memcpy(request_.data() + kWriteHeaderBytes, payload_.data(), size - kWriteHeaderBytes);
   }

@@ -1,6 +1,7 @@
 // Listing directories.
 #include "client/mount/fuse/operations.h"
 #include "client/mount/fuse/request.h"
+#include "client/mount/fuse/syncfs.h"
 
 namespace picket::fuse {
 namespace {
@@ -74,6 +75,11 @@ Task<Status> ReadDirectory(Request* r, fuse_ino_t node, mount::HandleId handle, 
   co_return outcome;
 }
 
+Task<Status> SyncAll(Request* r) {
+  r->MarkAsChange();
+  co_return r->Reply(co_await r->mount().SyncAll(r->caller()));
+}
+
 }  // namespace
 
 void AddDirectoryOperations(fuse_lowlevel_ops* table) {
@@ -89,6 +95,14 @@ void AddDirectoryOperations(fuse_lowlevel_ops* table) {
   };
   table->readdirplus = [](fuse_req_t req, fuse_ino_t node, size_t size, off_t offset, fuse_file_info* file) {
     StartOperation(req, "readdir", Needs::kHandleOnly, ReadDirectory, node, file->fh, offset, size, true);
+  };
+  // The changes of a directory are durable when they return. After ENOSYS the kernel no longer asks.
+  table->fsyncdir = [](fuse_req_t req, fuse_ino_t, int, fuse_file_info* file) {
+    if (file->fh == kWholeFileSystem) {
+      StartOperation(req, "syncfs", Needs::kHandleOnly, SyncAll);
+    } else {
+      fuse_reply_err(req, ENOSYS);
+    }
   };
   table->releasedir = [](fuse_req_t req, fuse_ino_t, fuse_file_info* file) {
     ServicesOf(req).mount.ReleaseDirectory(file->fh);

@@ -22,12 +22,11 @@ mount::OpenFlags OpenFlagsOf(int flags) {
           .execute = (flags & kOpenForExecution) != 0};
 }
 
-fuse_file_info FileInfoOf(const Request& request, const mount::Opened& opened) {
+fuse_file_info FileInfoOf(const mount::Opened& opened) {
   fuse_file_info file{};
   file.fh = opened.handle;
   file.keep_cache = opened.keep_cache;
   file.direct_io = opened.direct_io;
-  file.noflush = request.mount().sole_writer();
   return file;
 }
 
@@ -37,7 +36,7 @@ Task<Status> Create(Request* r, fuse_ino_t parent, std::string name, mode_t mode
   const auto created = co_await r->mount().Create(r->caller(), parent, std::move(name), made, OpenFlagsOf(flags));
   if (!created) co_return Fail(created.error());
   const auto param = co_await r->ParamOf(created->entry);
-  const fuse_file_info file = FileInfoOf(*r, created->opened);
+  const fuse_file_info file = FileInfoOf(created->opened);
   if (param && DeliverEntry(r->raw(), created->entry, *param, &file)) co_return Status();
   co_await r->mount().Release(file.fh);
   r->mount().Forget(created->entry.node, 1);
@@ -50,7 +49,7 @@ Task<Status> Open(Request* r, fuse_ino_t node, int flags) {
   if ((flags & O_TRUNC) != 0) PICKET_CO_TRY(co_await ClearSetGroupIdOfOutsider(r, node));
   const auto opened = co_await r->mount().Open(r->caller(), node, OpenFlagsOf(flags));
   if (!opened) co_return Fail(opened.error());
-  const fuse_file_info file = FileInfoOf(*r, *opened);
+  const fuse_file_info file = FileInfoOf(*opened);
   if (fuse_reply_open(r->raw(), &file) != 0) co_await r->mount().Release(file.fh);
   co_return Status();
 }
@@ -75,8 +74,8 @@ Task<Status> Write(Request* r, fuse_file_info file, uint64_t offset, Buffer byte
   r->MarkAsChange();
   const size_t size = bytes.size();
   const bool from_cache = file.writepage != 0;
-  const mount::WriteFlags flags{
-      .append = !from_cache && (file.flags & O_APPEND) != 0, .from_cache = from_cache, .unprivileged = unprivileged};
+  const bool appends = !from_cache && (file.flags & O_APPEND) != 0 && r->mount().MayAppendAt(file.fh, offset);
+  const mount::WriteFlags flags{.append = appends, .from_cache = from_cache, .unprivileged = unprivileged};
   PICKET_CO_TRY(co_await r->mount().Write(r->caller(), file.fh, offset, std::move(bytes), flags));
   // After a write through its cache the kernel sends FSYNC for O_SYNC, but not after a direct one.
   if (!from_cache && (file.flags & O_DSYNC) != 0) {

@@ -24,6 +24,7 @@ Status Reported(Node& node, Status outcome) {
 
 Opened Files::AddHandle(const Caller& caller, const NodeRef& node, OpenFlags flags) {
   const HandleRef handle = handles_.Add(node, caller, flags);
+  if (flags.truncate) node->kernel_size.MayBecome(0);
   // It saves a copy, but shared mappings need the page cache, and the kernel clears set-ID bits only in cached writes.
   const bool only_writes = flags.write && !flags.read && (node->status.mode() & kSetIdBits) == 0;
   handle->direct_io = flags.vanished || (only_writes && !node->owned);
@@ -58,7 +59,6 @@ Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::strin
   request.set_checks_room(true);
   if (flags.exclusive) request.mutable_conditions()->set_if_absent(true);  // a hidden file may have reserved the name
   *request.mutable_limits() = sessions_.limits();
-  if (parent->owned) co_await writes_.LimitSessions();
   const auto question = co_await names_.BeginAddition(caller, parent);
   if (!question) co_return Fail(question.error());
   question->Stamp(request.mutable_caller());
@@ -74,7 +74,7 @@ Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::strin
     }
     node->cached = node->content();
     if (attachment_.has_closing_attributes()) node->session()->creator = caller.pid;
-    writes_.CloseIfIdle(node.ref());
+    write_back_.EndUnlessWritten(node.ref());
   }
   co_return Created{names_.EntryOf(caller, *parent, name, *node), AddHandle(caller, node.ref(), flags)};
 }
@@ -177,7 +177,7 @@ Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags
   // Whatever ended a dead node, ESTALE makes the kernel look up a new one.
   if (!co_await fence_.Confirm(node)) co_return Stale("the node is dead");
   if (node->owned) co_return co_await OpenOwned(std::move(caller), std::move(node), flags);
-  (void)co_await writes_.StoreAttributes(node);
+  (void)co_await write_back_.StoreAttributes(node);
   if (flags.write) co_await reports_.ReportOpening(caller.user, node);
   Result<uint64_t> revision = co_await Ask(caller, node, flags, /*by_name=*/!looked_up);
   if (!revision && revision.error().detail == ErrorDetail::kNameMoved) co_return Fail(revision.error());
@@ -191,7 +191,7 @@ Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags
   if (!revision) co_return Fail(revision.error());
   if (flags.read && flags.write) PICKET_CO_TRY(co_await writes_.CheckMayMap(caller, node));
   const bool keep_cache = node->PagesAreCurrent() || PICKET_MUTANT(mount_open_revalidates);
-  if (flags.truncate) PICKET_CO_TRY(co_await set_ids_.Change(caller, node, writes_.Empty(caller, node)));
+  if (flags.truncate) PICKET_CO_TRY(co_await set_ids_.Change(caller, node, lengths_.Empty(caller, node)));
   if (flags.truncate) node->kernel_length = 0;
   if (!keep_cache) co_await revalidation_.Revalidate(caller.user, node, *revision);
   if (!fence_.Check(node)) co_return Stale("the node is dead");
@@ -207,7 +207,7 @@ Task<Result<Opened>> Files::OpenOwned(Caller caller, NodeRef node, OpenFlags fla
   if (env_.Now() >= node->valid_until && !node->removed) PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, node));
   if (node->removed && !node->kept()) co_return Stale("the file has been deleted");
   if (flags.truncate) {
-    PICKET_CO_TRY(co_await set_ids_.Change(caller, node, writes_.Empty(caller, node)));
+    PICKET_CO_TRY(co_await set_ids_.Change(caller, node, lengths_.Empty(caller, node)));
     node->kernel_length = 0;
   }
   if (!node->PagesAreCurrent()) co_await revalidation_.DropStalePages(node);
@@ -279,28 +279,24 @@ Task<std::optional<uint64_t>> Files::AskForReplaced(Caller caller, NodeRef node,
 
 // ---- closing ---------------------------------------------------------------------------------------
 
-Task<Status> Files::Flush(HandleRef handle, uint64_t lock_owner) {
+Task<Status> Files::Flush(Caller caller, HandleRef handle, uint64_t lock_owner) {
   const NodeRef& node = handle->node.ref();
   Status outcome;
-  if (node->owned) co_return outcome;  // as on a local disk
   if (handle->flags.write || !node->active->locks.empty() || fence_.HasLostLock(handle->id)) {
     outcome = co_await fence_.Confirm(node);
     if (!handle->flags.write && !fence_.HasLostLock(handle->id)) outcome = Status();
   }
-  // A session without writes stays: a shell closes one descriptor of a new file before the command writes to another.
-  const Session* session = node->session();
-  if (handle->flags.write && session != nullptr && session->written_ns != 0 && !node->kept() &&
-      !PICKET_MUTANT(mount_close_commits)) {
-    outcome = co_await writes_.Commit(node, /*close=*/true);
+  if (handle->flags.write && outcome) {
+    const bool wrote = handle->has_written || node->active->maps_pages;
+    outcome = co_await write_back_.On(std::move(caller), node, WriteEvent::kClose, wrote);
   }
   const Status unlocked = co_await locks_.ReleaseOwner(node, lock_owner);
   co_return Reported(*node, outcome ? unlocked : outcome);
 }
 
 Task<Status> Files::Fsync(Caller caller, HandleRef handle, bool data_only) {
-  auto sync = handle->node->owned ? writes_.SyncOwned(std::move(caller), handle, data_only)
-                                  : writes_.Sync(handle->node.ref(), data_only);
-  Status synced = co_await std::move(sync);
+  const WriteEvent event = data_only ? WriteEvent::kDataSync : WriteEvent::kSync;
+  Status synced = co_await write_back_.On(std::move(caller), handle->node.ref(), event);
   co_return Reported(*handle->node, std::move(synced));
 }
 
@@ -313,8 +309,9 @@ Task<> Files::Release(HandleId id) {
   fence_.HandleReleased(id);
   for (auto& [owner, held] : node->active->locks) held.releasing = held.releasing || held.handle == id;
   const bool may_have_session = node->session() != nullptr || node->active->session_turn.waiting() > 0;
-  if (may_have_session && node->active->writers == 0 && !node->kept() && !node->owned)
-    co_await fence_.CommitReleased(handle, writes_.Commit(node, /*close=*/true));
+  if (may_have_session && node->active->writers == 0 && !node->kept()) {
+    co_await fence_.CommitReleased(handle, write_back_.End(node));
+  }
   co_await locks_.ReleaseHandle(handle);
   co_await names_.ReleaseIfUnused(node);
   if (node->active->handles == 0) fence_.NoteUnreported(*node);

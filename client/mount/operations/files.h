@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "client/mount/operations/lengths.h"
 #include "client/mount/operations/locks.h"
 #include "client/mount/operations/names.h"
 #include "client/mount/operations/open_file_reports.h"
@@ -13,8 +14,8 @@ namespace picket::mount {
 class Files {
  public:
   Files(Env& env, const Options& options, Attachment& attachment, NodeTable& nodes, Handles& handles, Fence& fence,
-        Revalidation& revalidation, Sessions& sessions, Writes& writes, Locks& locks, Names& names, SetIds& set_ids,
-        OpenFileReports& reports, NameLease& lease)
+        Revalidation& revalidation, Sessions& sessions, Writes& writes, WriteBack& write_back, Lengths& lengths,
+        Locks& locks, Names& names, SetIds& set_ids, OpenFileReports& reports, NameLease& lease)
       : env_(env),
         options_(options),
         attachment_(attachment),
@@ -24,6 +25,8 @@ class Files {
         revalidation_(revalidation),
         sessions_(sessions),
         writes_(writes),
+        write_back_(write_back),
+        lengths_(lengths),
         locks_(locks),
         names_(names),
         set_ids_(set_ids),
@@ -32,7 +35,7 @@ class Files {
 
   Task<Result<Created>> Create(Caller caller, NodeId parent, std::string name, NewNode made, OpenFlags flags);
   Task<Result<Opened>> Open(Caller caller, NodeId node, OpenFlags flags);
-  Task<Status> Flush(HandleRef handle, uint64_t lock_owner);
+  Task<Status> Flush(Caller caller, HandleRef handle, uint64_t lock_owner);
   Task<Status> Fsync(Caller caller, HandleRef handle, bool data_only);
   Task<> Release(HandleId id);
   // Tells the repetition of an open from the thread's next one.
@@ -77,6 +80,8 @@ class Files {
   Revalidation& revalidation_;
   Sessions& sessions_;
   Writes& writes_;
+  WriteBack& write_back_;
+  Lengths& lengths_;
   Locks& locks_;
   Names& names_;
   SetIds& set_ids_;

@@ -91,8 +91,7 @@ Task<> GuardFlocks::CommitUnder(std::shared_ptr<GuardFlock> lock) {
         session != nullptr && std::ranges::count(session->client->call().sequencers, lock->sequencer) > 0;
     const bool opening = session == nullptr && writable.contains(node->id) &&
                          node->active->session_turn.waiting() > 0 && node->key.first != lock->inode;
-    if ((bound || opening) && !PICKET_MUTANT(mount_guard_commits))
-      commits.push_back(writes_.Commit(node, /*close=*/true));
+    if ((bound || opening) && !PICKET_MUTANT(mount_guard_commits)) commits.push_back(write_back_.End(node));
   }
   co_await WhenAll(&env_, std::move(commits));  // a failure stays with its node
 }

@@ -6,15 +6,16 @@
 #include <memory>
 #include <string>
 
-#include "client/mount/operations/writes.h"
+#include "client/mount/operations/write_back.h"
 #include "client/mount/state/lock_holders.h"
+#include "client/mount/state/revalidation.h"
 
 namespace picket::mount {
 
 class GuardFlocks {
  public:
   GuardFlocks(Env& env, Attachment& attachment, NodeTable& nodes, const Handles& handles, LockHolders& holders,
-              Fence& fence, Revalidation& revalidation, Writes& writes)
+              Fence& fence, Revalidation& revalidation, WriteBack& write_back)
       : env_(env),
         attachment_(attachment),
         nodes_(nodes),
@@ -22,7 +23,7 @@ class GuardFlocks {
         holders_(holders),
         fence_(fence),
         revalidation_(revalidation),
-        writes_(writes) {}
+        write_back_(write_back) {}
 
   // `path` is LockRangeResponse.guard_lock. Null: ask for that again. Without `wait` a conflict is EAGAIN.
   // The wait also ends with null when `is_held_back` says that this mount can pass the lock on itself.
@@ -51,7 +52,7 @@ class GuardFlocks {
   LockHolders& holders_;
   Fence& fence_;
   Revalidation& revalidation_;
-  Writes& writes_;
+  WriteBack& write_back_;
 };
 
 }  // namespace picket::mount

@@ -66,7 +66,7 @@ Task<Status> Locks::Set(Caller caller, HandleRef handle, FileLock lock, bool flo
   }
   // It may replace an exclusive lock.
   if (lock.type == FileLock::Type::kShared && HoldsAnyOf(*node, lock, flock)) {
-    PICKET_CO_TRY(co_await writes_.Commit(node, /*close=*/true));
+    PICKET_CO_TRY(co_await write_back_.End(node));
   }
   co_return co_await Take(std::move(caller), handle, lock, flock, wait);
 }
@@ -105,7 +105,7 @@ std::optional<LockOwner> Locks::HeldBackFor(const Handle& handle) const {
 Task<Result<bool>> Locks::TakeGuard(Caller caller, HandleRef handle, FileLock lock, std::string path, bool wait) {
   const NodeRef& node = handle->node.ref();
   PICKET_CO_TRY(co_await Unlock(node, lock, /*flock=*/true));
-  PICKET_CO_TRY(co_await writes_.Commit(node, /*close=*/true));
+  PICKET_CO_TRY(co_await write_back_.End(node));
   const auto is_held_back = [this, handle] { return HeldBackFor(*handle).has_value(); };
   Result<std::shared_ptr<GuardFlock>> guard = nullptr;
   if (!is_held_back()) guard = co_await guards_.Acquire(caller, handle, std::move(path), wait, is_held_back);
@@ -193,7 +193,7 @@ Task<Status> Locks::Unlock(NodeRef node, FileLock lock, bool flock) {
   if (!HoldsAnyOf(*node, lock, flock)) co_return Status();
   // If the commit fails, the node is dead and sends nothing more, or SendUnlock holds the lock back.
   Status committed;
-  if (!PICKET_MUTANT(mount_unlock_commits)) committed = co_await writes_.Commit(node, /*close=*/true);
+  if (!PICKET_MUTANT(mount_unlock_commits)) committed = co_await write_back_.End(node);
   const auto turn = co_await node->active->lock_turn.Lock();
   const Status unlocked = co_await UnlockInTurn(node, lock, flock);
   co_return committed ? unlocked : committed;

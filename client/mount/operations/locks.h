@@ -6,7 +6,8 @@
 
 #include "client/mount/operations/guard_flocks.h"
 #include "client/mount/operations/open_file_reports.h"
-#include "client/mount/operations/writes.h"
+#include "client/mount/operations/write_back.h"
+#include "client/mount/state/revalidation.h"
 #include "proto/attachments.pb.h"
 
 namespace picket::mount {
@@ -14,14 +15,14 @@ namespace picket::mount {
 class Locks {
  public:
   Locks(Env& env, Counters& counters, Attachment& attachment, NodeTable& nodes, Fence& fence,
-        Revalidation& revalidation, Writes& writes, OpenFileReports& reports, GuardFlocks& guards)
+        Revalidation& revalidation, WriteBack& write_back, OpenFileReports& reports, GuardFlocks& guards)
       : env_(env),
         counters_(counters),
         attachment_(attachment),
         nodes_(nodes),
         fence_(fence),
         revalidation_(revalidation),
-        writes_(writes),
+        write_back_(write_back),
         reports_(reports),
         guards_(guards) {}
 
@@ -60,7 +61,7 @@ class Locks {
   NodeTable& nodes_;
   Fence& fence_;
   Revalidation& revalidation_;
-  Writes& writes_;
+  WriteBack& write_back_;
   OpenFileReports& reports_;
   GuardFlocks& guards_;
   Signal released_{env_};  // by any owner on this mount

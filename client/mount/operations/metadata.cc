@@ -28,47 +28,21 @@ proto::Acl AclOfMode(uint32_t mode) {
   return acl;
 }
 
-// tar and cp -p set the times, owner and mode of a file that they have just written. Its close can store those, so they
-// need no request of their own. A change that takes a right away is never delayed (I750).
-bool JoinsClose(const Node& node, const std::string& user, bool by_creator, const AttributeChange& change, Mono now) {
-  const Session* session = node.session();
-  const proto::FileStatus& status = node.status;
-  if (session == nullptr || session->uncommitted_bytes == 0 || session->committing || node.kept()) return false;
-  // A change of owner clears set-ID bits, even if the owner stays.
-  if (now >= node.valid_until || status.owner() != user || (status.mode() & kSetIdBits) != 0) return false;
-  if (change.owner.value_or(user) != user || change.group.value_or(status.group()) != status.group()) return false;
-  if (change.mode && session->attributes && session->attributes->has_mode()) return false;
-  const uint32_t mode = change.mode.value_or(status.mode()) & 07777;
+bool SetsTimes(const AttributeChange& change) { return change.atime_ns || change.mtime_ns; }
+
+// Whether the owner and group stay, and the change has no effect on set-ID bits. A change of owner clears those, even
+// if the owner stays.
+bool KeepsOwnership(const proto::FileStatus& status, const AttributeChange& change) {
+  return (status.mode() & kSetIdBits) == 0 && change.owner.value_or(status.owner()) == status.owner() &&
+         change.group.value_or(status.group()) == status.group();
+}
+
+// Whether the new mode may wait. One that takes a right away may not (I750).
+bool OnlyGrants(const proto::FileStatus& status, uint32_t mode) {
   // Repeating a mode that excludes others still ends public reading through S3 (I866).
-  if (change.mode && mode == status.mode() && (mode & 0004) == 0) return false;
-  if (!change.atime_ns && mode == status.mode()) return true;
-  const bool only_grants = (mode & status.mode()) == status.mode() || PICKET_MUTANT(mount_revokes_at_once);
-  return by_creator && only_grants && mode <= 0777 && !status.extended_acl() &&
-         node.active->session_turn.waiting() == 0;
-}
-
-// The sole writer's next commit stores them, as a local disk would. The master's other answers must not cross them.
-bool JoinsOwnedClose(const Node& node, const AttributeChange& change) {
-  const Session* session = node.session();
-  const proto::FileStatus& status = node.status;
-  if (session == nullptr || node.active->session_turn.waiting() > 0 || node.kept() || status.extended_acl())
-    return false;
-  if (change.owner.value_or(status.owner()) != status.owner() ||
-      change.group.value_or(status.group()) != status.group()) {
-    return false;
-  }
-  return ((status.mode() | change.mode.value_or(0)) & 07000) == 0;
-}
-
-void JoinClose(const AttributeChange& change, uint32_t stored_mode, Session* session) {
-  if (change.mtime_ns) session->SetTime(*change.mtime_ns);
-  proto::ClosingAttributes attributes = session->attributes.value_or(proto::ClosingAttributes());
-  if (change.atime_ns) attributes.set_atime_ns(*change.atime_ns);
-  if (change.mode && ((*change.mode & 07777) != stored_mode || attributes.has_mode())) {
-    attributes.set_mode(*change.mode & 07777);
-    attributes.set_previous_mode(stored_mode);
-  }
-  if (attributes.ByteSizeLong() > 0) session->attributes = std::move(attributes);
+  if (mode == status.mode()) return (mode & 0004) != 0 && !status.extended_acl();
+  const bool keeps_rights = (mode & status.mode()) == status.mode() || PICKET_MUTANT(mount_revokes_at_once);
+  return keeps_rights && mode <= 0777 && !status.extended_acl();
 }
 
 // utimensat(2): whoever may write a file may set both times to the present, and all else is left to its owner. The
@@ -120,7 +94,7 @@ Task<Result<Attributes>> Metadata::Set(Caller caller, NodeId id, AttributeChange
   PICKET_CO_TRY(fence_.Check(*node));
   if (NeedsOwner(change) && !attachment_.in_volume()) PICKET_CO_TRY(co_await CheckMaySetTimes(caller.user, *node));
   if (change.size) PICKET_CO_TRY(co_await SetSize(caller, *node, &change));
-  if (change.mode) PICKET_CO_TRY(co_await set_ids_.BeforeSetting(*node, *change.mode));
+  if (change.mode) PICKET_CO_TRY(co_await set_ids_.BeforeSetting(caller, *node, *change.mode));
   PICKET_CO_TRY(co_await SetOthers(std::move(caller), *node, std::move(change)));
   co_return ReportAttributes(**node, env_.Now());
 }
@@ -139,42 +113,68 @@ Task<Status> Metadata::CheckMaySetTimes(UserRef user, NodeRef node) {
 
 Task<Status> Metadata::SetSize(Caller caller, NodeRef node, AttributeChange* change) {
   if (node->is_directory()) co_return Refuse(std::errc::is_a_directory, "a directory has no size to set");
-  if (!node->owned) PICKET_CO_TRY(co_await writes_.StoreAttributes(node));
+  PICKET_CO_TRY(co_await write_back_.StoreAttributes(node));
   if (const auto handle = handles_.Get(change->handle); handle && (*handle)->flags.write) {
     (*handle)->Authorize(&caller);
+    (*handle)->has_written = true;
   } else if (!node->owned) {
     // By inode, the master lets an owner truncate whatever the mode says.
     PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, node));
     PICKET_CO_TRY(co_await revalidation_.CheckRights(caller.user, node, kWriteRight));
   }
   const uint64_t before = node->length();
-  PICKET_CO_TRY(co_await writes_.Truncate(std::move(caller), node, *change->size, /*only_grow=*/false));
+  PICKET_CO_TRY(co_await lengths_.Truncate(std::move(caller), node, *change->size, /*only_grow=*/false));
   // The master has set the time, and has cleared the set-ID bits.
   if (node->length() != before) change->mtime_now = false;
+  // A database may set the length that its file has already, and then the time is stored as that of a write.
+  if (Session* const session = node->session(); session != nullptr && std::exchange(change->mtime_now, false)) {
+    session->Touch(env_.WallNanos());
+    write_back_.EndUnlessWritten(node);
+  }
   if (change->mode == node->status.mode()) change->mode.reset();
   co_return Status();
 }
 
+// tar and cp -p set the times, owner and mode of a file that they have just written. If that is still wholly in the
+// buffer, one request can store it with them.
+bool Metadata::JoinSession(const Caller& caller, Node& node, const AttributeChange& change) {
+  Session* const session = node.session();
+  if (session == nullptr || node.active->session_turn.waiting() > 0 || !Carries(session->client, caller.locks)) {
+    return false;
+  }
+  const proto::FileStatus& status = node.status;
+  const std::string& user = attachment_.NameOf(caller.user);
+  const bool may_change = attachment_.in_volume() || (status.owner() == user && session->client->call().user == user);
+  if (!may_change || env_.Now() >= node.valid_until || !KeepsOwnership(status, change)) return false;
+  const uint32_t mode = change.mode.value_or(status.mode()) & 07777;
+  proto::ClosingAttributes attributes = session->attributes.value_or(proto::ClosingAttributes());
+  if (change.mode && (attributes.has_mode() || !OnlyGrants(status, mode))) return false;
+  const bool by_creator = session->creator != 0 && session->creator == caller.pid;
+  if (!by_creator || !session->IsSmall() || node.kept()) return false;
+  if (SetsTimes(change) || mode != status.mode()) {
+    if (session->state() != WriteState::kBuffered && session->state() != WriteState::kFinished) return false;
+    if (change.mtime_ns) session->SetTime(*change.mtime_ns);
+    if (change.atime_ns) attributes.set_atime_ns(*change.atime_ns);
+    if (mode != status.mode()) attributes.set_mode(mode);
+    attributes.set_previous_mode(status.mode());
+    session->attributes = std::move(attributes);
+  }
+  session->ctime_ns = env_.WallNanos();
+  return true;
+}
+
 Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange change) {
+  const bool chooses_time = change.mtime_ns.has_value();
   const int64_t now = env_.WallNanos();
   if (change.atime_now) change.atime_ns = now;
   if (change.mtime_now) change.mtime_ns = now;
-  Session* const session = node->session();
-  const bool changes = change.mode || change.owner || change.group || change.atime_ns || change.mtime_ns;
-  if (node->owned && JoinsOwnedClose(*node, change)) {
-    JoinClose(change, node->status.mode(), session);
-    if (changes) nodes_.Expire(*node);
-    co_return Status();
+  if (!change.mode && !change.owner && !change.group && !SetsTimes(change)) co_return Status();
+  if (JoinSession(caller, *node, change)) co_return Status();
+  PICKET_CO_TRY(co_await write_back_.StoreAttributes(node));
+  // The master gives a file the present time when it seals a chunk or recovers a session (I1009).
+  if (chooses_time && !PICKET_MUTANT(mount_chosen_time_stays)) {
+    PICKET_CO_TRY(co_await write_back_.On(caller, node, WriteEvent::kSettle));
   }
-  const bool by_creator = session != nullptr && session->creator != 0 && session->creator == caller.pid &&
-                          session->client->call().user == attachment_.NameOf(caller.user);
-  if (session != nullptr && !node->owned &&
-      JoinsClose(*node, attachment_.NameOf(caller.user), by_creator, change, env_.Now()) &&
-      Carries(session->client, caller.locks)) {
-    JoinClose(change, node->status.mode(), session);
-    co_return Status();
-  }
-  PICKET_CO_TRY(co_await writes_.StoreAttributes(node));
   proto::SetAttributesRequest request;
   if (change.mode) request.set_mode(*change.mode & 07777);
   if (change.owner) request.set_owner(*change.owner);
@@ -185,7 +185,6 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   } else if (change.mtime_ns && !node->status.has_atime_ns()) {
     request.set_atime_ns(node->status.mtime_ns());  // it would follow the modification time
   }
-  if (request.ByteSizeLong() == 0) co_return Status();
   request.set_path(node->Path());
 
   // Closing the session sets the modification time, so the two must not overlap.
@@ -208,7 +207,7 @@ Task<Status> Metadata::Access(Caller caller, NodeId id, uint32_t rights) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   if ((rights & kWriteRight) != 0) PICKET_CO_TRY(fence_.CheckWritable(**node));
-  (void)co_await writes_.StoreAttributes(*node);
+  (void)co_await write_back_.StoreAttributes(*node);
   Status allowed = co_await cache_.Access(caller.user, *node, rights);
   // The file has been replaced. The kernel would look the name up again only once, and that file may be gone too.
   const Node::Name* const last = (*node)->names.empty() ? (*node)->lost_name.get() : &(*node)->names.back();
@@ -299,7 +298,7 @@ Task<Status> Metadata::ChangeXattr(Caller caller, NodeId id, std::string name, s
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   PICKET_CO_TRY(fence_.MayChange(caller, **node));
-  PICKET_CO_TRY(co_await writes_.StoreAttributes(*node));
+  PICKET_CO_TRY(co_await write_back_.StoreAttributes(*node));
   if (!IsStoredXattr(name)) {
     co_return Refuse(std::errc::operation_not_supported, "only user.* and trusted.* attributes are stored");
   }
@@ -331,7 +330,7 @@ Task<Status> Metadata::SetAcl(Caller caller, NodeId id, bool defaults, proto::Ac
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   PICKET_CO_TRY(fence_.MayChange(caller, **node));
-  PICKET_CO_TRY(co_await writes_.StoreAttributes(*node));
+  PICKET_CO_TRY(co_await write_back_.StoreAttributes(*node));
   if (entries.entries().empty() && !defaults) {
     // As on Linux, the mode stays.
     PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, *node));

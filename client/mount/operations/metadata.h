@@ -11,7 +11,8 @@ namespace picket::mount {
 class Metadata {
  public:
   Metadata(Env& env, Attachment& attachment, NodeTable& nodes, Handles& handles, Fence& fence, MetadataCache& cache,
-           Revalidation& revalidation, Writes& writes, Files& files, SetIds& set_ids, Room& room)
+           Revalidation& revalidation, WriteBack& write_back, Lengths& lengths, Files& files, SetIds& set_ids,
+           Room& room)
       : env_(env),
         attachment_(attachment),
         nodes_(nodes),
@@ -19,7 +20,8 @@ class Metadata {
         fence_(fence),
         cache_(cache),
         revalidation_(revalidation),
-        writes_(writes),
+        write_back_(write_back),
+        lengths_(lengths),
         files_(files),
         set_ids_(set_ids),
         room_(room) {}
@@ -41,6 +43,8 @@ class Metadata {
   Task<Status> SetSize(Caller caller, NodeRef node, AttributeChange* change);
   Task<Status> CheckMaySetTimes(UserRef user, NodeRef node);
   Task<Status> SetOthers(Caller caller, NodeRef node, AttributeChange change);
+  // Whether the change needs no request, because it changes nothing or the end of the file's session will store it.
+  bool JoinSession(const Caller& caller, Node& node, const AttributeChange& change);
   // True if a current status says so.
   Task<bool> LacksXattrs(Caller caller, NodeRef node);
 
@@ -51,7 +55,8 @@ class Metadata {
   Fence& fence_;
   MetadataCache& cache_;
   Revalidation& revalidation_;
-  Writes& writes_;
+  WriteBack& write_back_;
+  Lengths& lengths_;
   Files& files_;
   SetIds& set_ids_;
   Room& room_;

@@ -82,8 +82,6 @@ Status Sessions::Begin(const NodeRef& node, Client client, OpenedSession opened)
   node->own_generation = opened.generation;
   auto session = std::make_shared<Session>();
   session->ctime_ns = AttributesOf(node->status, node->key).ctime_ns;
-  session->used = session->described = env_.Now();
-  session->stored_length = opened.status.length();
   node->changed_here = true;
   nodes_.Update(*node, opened.status, env_.Now());
   session->generation = opened.generation;

@@ -63,7 +63,7 @@ Task<Status> SetIds::LeaveSuperusersSession(UserRef user, NodeRef node) {
   const auto may_keep = co_await IsSuperuser(attachment_.As(user));
   if (!may_keep) co_return Fail(may_keep.error());
   if (*may_keep) co_return Status();
-  co_return co_await writes_.Commit(node, /*close=*/true);
+  co_return co_await write_back_.End(node);
 }
 
 // The process may have less rights than the user who has opened the handle, as whom the master sees it.
@@ -96,10 +96,10 @@ Task<Result<bool>> SetIds::IsSuperuser(Client client) {
   co_return identity->superuser();
 }
 
-Task<Status> SetIds::BeforeSetting(NodeRef node, uint32_t mode) {
+Task<Status> SetIds::BeforeSetting(Caller caller, NodeRef node, uint32_t mode) {
   if ((mode & kSetIdBits) == 0 || node->session() == nullptr || node->kept()) co_return Status();
   if (PICKET_MUTANT(mount_chmod_ends_session)) co_return Status();
-  co_return co_await writes_.CommitForChange(std::move(node), /*close=*/true);
+  co_return co_await write_back_.On(std::move(caller), std::move(node), WriteEvent::kSettle);
 }
 
 }  // namespace picket::mount

@@ -6,7 +6,8 @@
 #include <memory>
 #include <string>
 
-#include "client/mount/operations/writes.h"
+#include "client/mount/operations/write_back.h"
+#include "client/mount/state/revalidation.h"
 
 namespace picket::mount {
 
@@ -14,20 +15,21 @@ inline constexpr uint32_t kSetIdBits = 06000;
 
 class SetIds {
  public:
-  SetIds(Env& env, Attachment& attachment, NodeTable& nodes, Fence& fence, Revalidation& revalidation, Writes& writes)
+  SetIds(Env& env, Attachment& attachment, NodeTable& nodes, Fence& fence, Revalidation& revalidation,
+         WriteBack& write_back)
       : env_(env),
         attachment_(attachment),
         nodes_(nodes),
         fence_(fence),
         revalidation_(revalidation),
-        writes_(writes) {}
+        write_back_(write_back) {}
 
   // Runs a change of content through a handle, so that the bits are gone before it if its writer may not keep them.
   Task<Status> Change(const Caller& caller, const HandleRef& handle, WriteFlags flags, Task<Status> change);
   // The same for the truncation of an open.
   Task<Status> Change(const Caller& caller, const NodeRef& node, Task<Status> change);
   // Ends the session before a chmod sets such bits. The writes so far then leave them, and the next one is judged anew.
-  Task<Status> BeforeSetting(NodeRef node, uint32_t mode);
+  Task<Status> BeforeSetting(Caller caller, NodeRef node, uint32_t mode);
 
  private:
   static constexpr size_t kMaxKnownUsers = 1024;
@@ -50,7 +52,7 @@ class SetIds {
   NodeTable& nodes_;
   Fence& fence_;
   Revalidation& revalidation_;
-  Writes& writes_;
+  WriteBack& write_back_;
   std::map<NodeId, std::shared_ptr<FifoLock>> turns_;  // while a change waits here, which no later one may pass
   std::map<std::string, KnownUser> known_;
 };

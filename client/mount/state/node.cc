@@ -38,19 +38,6 @@ uint64_t StatBlocks(uint64_t bytes) { return (bytes + kStatBlockBytes - 1) / kSt
 
 }  // namespace
 
-bool Session::Buffers(uint64_t begin, uint64_t end) const {
-  return (in_hand && in_hand->offset < end && in_hand->end() > begin) || pending.Overlaps(begin, end);
-}
-
-std::vector<Extent> Session::Buffered(uint64_t begin, uint64_t end) const {
-  std::vector<Extent> extents = pending.Within(begin, end);
-  if (!in_hand) return extents;
-  const uint64_t from = std::max(begin, in_hand->offset);
-  const uint64_t to = std::min(end, in_hand->end());
-  if (from < to) extents.insert(extents.begin(), {from, in_hand->bytes.Slice(from - in_hand->offset, to - from)});
-  return extents;
-}
-
 uint64_t Node::length() const {
   if (const Session* own = session()) return own->length;
   return written_elsewhere() ? std::max({status.length(), status.published_length(), readable_length})
@@ -84,6 +71,7 @@ void Node::Update(proto::FileStatus fresh, Mono until) {
   }
   if (fresh.name().empty()) fresh.mutable_name()->swap(*status.mutable_name());  // it was asked for by inode
   status = std::move(fresh);
+  kernel_size.MayBecome(length());  // a short read tells it too
   if (until > void_until) valid_until = std::max(valid_until, until);
 }
 
@@ -115,6 +103,7 @@ Attributes AttributesOf(const proto::FileStatus& status, const Node::Key& key) {
 Attributes ReportAttributes(Node& node, Mono now) {
   Attributes attributes = AttributesOf(node.status, node.key);
   if (attributes.kind == Kind::kFile) attributes.size = node.kernel_length = node.length();
+  node.kernel_size.MayBecome(attributes.size);
   // cp and tar take a file with too few blocks for a sparse one.
   if (attributes.kind == Kind::kFile && (node.status.open() || node.session() != nullptr)) {
     attributes.blocks = StatBlocks(attributes.size);

@@ -10,73 +10,16 @@
 #include <unordered_map>
 #include <vector>
 
-#include "client/core/length_publisher.h"
 #include "client/mount/state/attachment.h"
-#include "client/mount/state/extents.h"
+#include "client/mount/state/kernel_size.h"
 #include "client/mount/state/listing_offsets.h"
 #include "client/mount/state/promises.h"
 #include "client/mount/state/range_set.h"
-#include "client/mount/state/room_account.h"
+#include "client/mount/state/session.h"
 
 namespace picket::mount {
 
 inline constexpr std::string_view kSnapshotDirectory = ".snapshot";
-
-// The write session that this mount holds on a file.
-struct Session {
-  Client client;  // of its first writer
-  std::shared_ptr<RandomWriter> writer;
-  std::optional<LengthPublisher> publisher;
-  uint64_t generation = 0;
-  uint64_t length = 0;  // of the file, with all writes
-  Extents pending;
-  std::optional<Extent> in_hand;    // older than `pending`: the writer is taking it, or has refused it
-  uint64_t unflushed_bytes = 0;     // given to the writer, and perhaps not yet readable
-  uint64_t uncommitted_bytes = 0;   // since the last fsync
-  uint64_t charged_bytes = 0;       // to the mount's bound of memory
-  int64_t mtime_ns = 0;             // to be set when it is closed
-  int64_t written_ns = 0;           // of the last write; 0: there was none
-  bool untouched = false;           // the file was empty, and the writer has been given nothing
-  bool committing = false;          // writes must wait
-  bool evicting = false;            // the mount needs its memory
-  bool draining = false;            // a task gives `pending` to the writer
-  std::optional<ScopedTimer> idle;  // closes a session that nobody has written to
-  // For the writing in the background.
-  int64_t stored_mtime_ns = 0;      // what the master has
-  std::optional<Mono> dirty_since;  // the first write since the last sync
-  bool flowing = false;             // a full packet has gone to the writer in this period
-  bool time_due = false;            // synced writes are newer than `stored_mtime_ns`
-  bool tended = false;              // a task flushes and syncs it
-  // The master's time as seen after `mtime_ns` was last set. If it changes, another client has set a later one.
-  std::optional<int64_t> seen_mtime_ns;
-  uint32_t creator = 0;                                // the thread that has created the file with this session
-  std::optional<proto::ClosingAttributes> attributes;  // set by that thread, and not yet stored
-  // For the sole writer of a volume, whose sessions outlast close(2) (writes_volume.cc).
-  int64_t ctime_ns = 0;        // the master's moves when the bytes arrive, which programs must not see
-  uint64_t stored_length = 0;  // what the master has been told
-  Mono used;                   // by the last change of content
-  Mono described;              // when the master was last told the time and the length
-  bool closing = false;        // to keep to the bound on sessions
-
-  // For quotas (room.h). The account ends with the session.
-  std::unique_ptr<RoomAccount> room;
-  Mono room_asked;
-  bool renewing_room = false;
-  // For bytes that the cluster refuses for now (writes_refused.cc).
-  std::optional<Error> refusal;        // until a commit succeeds
-  std::optional<Error> close_refusal;  // the session should have ended
-  bool retried = false;                // by a task
-  bool cutting = false;                // the mount has the master end the session, to truncate the file
-
-  void SetTime(int64_t time_ns) {
-    mtime_ns = time_ns;
-    seen_mtime_ns.reset();
-  }
-  // Of the bytes that the writer has not taken. Later extents replace earlier ones.
-  bool HasBuffered() const { return in_hand || !pending.empty(); }
-  bool Buffers(uint64_t begin, uint64_t end) const;
-  std::vector<Extent> Buffered(uint64_t begin, uint64_t end) const;
-};
 
 struct LockOwner {
   uint64_t owner = 0;
@@ -109,6 +52,7 @@ struct Activity {
   int opening = 0;  // calls that may add a handle
   int readers = 0;
   int writers = 0;
+  bool maps_pages = false;  // the kernel has written pages of a mapping back, through whichever handle it chose
   std::map<HandleId, CarriedLocks> mappable;  // the handles that can have a shared, writable mapping
   FifoLock write_turn;                        // keeps writes in the order of their arrival
   FifoLock session_turn;                      // held to open or close the session, and to call its writer
@@ -176,6 +120,7 @@ struct Node {
   uint64_t own_generation = 0;           // of this mount's last session
   uint64_t readable_length = 0;          // while another client writes: what was seen of its open chunk
   uint64_t kernel_length = 0;            // what the kernel takes for the size
+  KernelSize kernel_size;                // the same with its uncertainty
   bool may_have_pages = false;           // in the kernel's cache
   std::optional<ContentVersion> cached;  // what the kernel's pages hold; unset: unknown
   uint64_t refused_writes = 0;           // that may have left their bytes in those pages

@@ -89,6 +89,7 @@ NodeRef NodeTable::Add(const Node::Key& key, proto::FileStatus status) {
   node->owned = sole_writer_ && key.second == 0;
   node->status = std::move(status);
   node->locations_from = node->status.mod_revision();
+  node->kernel_size.MayBecome(node->length());
   node->use = ByUse(*node).insert(ByUse(*node).end(), node->id);
   by_key_[key] = node->id;
   return nodes_[node->id] = node;

@@ -120,6 +120,8 @@ void CommitSeal::Seal(Batch* batch, const proto::CommitSealRequest& request, con
     batch->Remove(keys::Unsynced(ChunkId(request.chunk())));
   }
   NoteSealedLength(file, before, request.length());
+  // The writer tells its time only later, and a snapshot must not show these bytes under the old one (I1009).
+  if (!request.close() && file->replaces() == 0 && !PICKET_MUTANT(seal_sets_time)) SetMtime(env_.WallNanos(), file);
 }
 
 Result<proto::CommitSealResponse> CommitSeal::Change(const proto::CommitSealRequest& request, const Before& before,

@@ -42,6 +42,32 @@ class Files(VolumeTest):
         self.assertEqual(holder(f"open('g', 'wb', 0).write(bytes({5 * MIB}))"), 5 * MIB)
         self.assertEqual((holder.end(), self.listed()["used"]), (0, 5 * MIB))
 
+    def test_a_snapshot_has_the_closed_files_with_their_modes_and_times(self) -> None:
+        self.create()
+        holder = self.hold()
+        source = self.mount_point().path
+        for number in range(20):
+            (source / str(number)).write_bytes(os.urandom(5000))
+            (source / str(number)).chmod(0o600 if number % 2 else 0o755)
+        self.command("cp", "-a", source, holder.mount.path / "tree")
+        self.cluster.ok("volume", "clone", self.name, f"{self.name}-copy")
+        copy = self.hold(volume=f"{self.name}-copy").mount.path / "tree"
+        for file in source.iterdir():
+            wanted, found = ((path.read_bytes(), path.stat().st_mode, path.stat().st_mtime_ns)
+                             for path in (file, copy / file.name))
+            self.assertTrue(wanted == found, f"{file.name}: {wanted[1:]} and {found[1:]}")
+
+    def test_a_write_that_does_not_append_lands_at_its_offset(self) -> None:
+        self.create()
+        no_append = 0x20  # RWF_NOAPPEND
+        for writer in self.hold(), self.program(self.mount().path):
+            writer("(f := os.open('f', os.O_CREAT | os.O_RDWR | os.O_APPEND)), os.write(f, b'0123456789')")
+            # Linux has had the flag since 6.9.
+            refusal = writer.errno(f"os.pwritev(f, [b'XX'], 2, {no_append})")
+            self.assertIn(refusal, (None, "ENOTSUP", "EOPNOTSUPP"))
+            writer("os.write(f, b'!'), os.close(f)")
+            self.assertEqual(writer("open('f').read()"), "0123456789!" if refusal else "01XX456789!")
+
     def test_the_holders_of_a_shared_volume_share_files_locks_and_the_size(self) -> None:
         self.create("--shared", size="1MiB")
         one, two = self.hold("--id", "one"), self.hold("--id", "two", "--wait", "0")

@@ -13,7 +13,7 @@ SECONDS_TO_ATTACH = 3
 
 
 class Remount(VolumeTest):
-    def test_the_next_mount_of_a_grant_finds_the_closed_files(self) -> None:
+    def test_the_next_mount_of_a_grant_finds_the_last_writes(self) -> None:
         self.create()
         self.cluster.ok("volume", "grant", self.name, "--to", "node", "--id", "pod")
         mount = self.mount_point()
@@ -21,10 +21,13 @@ class Remount(VolumeTest):
         self.cluster.ok(*words)
         mount.adopt()
 
+        writer = self.program(mount.path)
         chunkserver, = (p["pid"] for name, p in self.cluster.processes().items() if name != "master")
         freeze(chunkserver)
         try:
-            (mount / "f").write_text("closed")
+            writer("os.write(os.open('f', os.O_CREAT | os.O_WRONLY), b'accepted')")
+            writer.process.kill()  # so that its close does not wait
+            writer.process.wait(60)
             self.command("umount", mount.path)
             successor = self.enterContext(background(self.cluster.start(*words)))
             with contextlib.suppress(subprocess.TimeoutExpired):
@@ -33,10 +36,10 @@ class Remount(VolumeTest):
             os.kill(chunkserver, signal.SIGCONT)
 
         self.assertEqual(successor.wait(60), 0)
-        self.assertEqual((mount.adopt() / "f").read_text(), "closed")
+        self.assertEqual((mount.adopt() / "f").read_text(), "accepted")
 
         os.kill(mount.pid, signal.SIGKILL)
-        self.assertIn("even in closed files", self.cluster.ok("umount", str(mount.path)).err)
+        self.assertIn("neither synced nor closed", self.cluster.ok("umount", str(mount.path)).err)
 
 
 if __name__ == "__main__":

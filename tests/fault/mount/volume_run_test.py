@@ -72,7 +72,7 @@ class Run(VolumeTest):
         chunkserver, = (p["pid"] for name, p in self.cluster.processes().items() if name != "master")
         freeze(chunkserver)
         try:
-            holder("open('f', 'w').write('late')")
+            holder("os.write(os.open('f', os.O_CREAT | os.O_WRONLY), b'late')")
             os.kill(holder.pid, signal.SIGKILL)
             eventually(lambda: "still waits for the cluster" in holder.mount.log.read_text(), "run says why it stays")
         finally:

@@ -283,13 +283,13 @@ class Verdicts(unittest.TestCase):
         def result(name, rounds):
             return volumes["summarize"](next(row for row in volumes["ROWS"] if row.name == name), rounds)
 
-        def untar(*seconds):
-            return [{"untar": each} for each in seconds]
-        alone = {"volume": untar(1, 2, 4), "local disk": untar(9, 9, 9)}
-        results = [result("untar", alone | {"MooseFS": untar(1, middle, 40)}) for middle in (4.2, 3.8)]
-        results.append(result("untar", alone))
+        def initdb(*seconds):
+            return [{"initdb": each} for each in seconds]
+        alone = {"volume": initdb(1, 2, 4), "MooseFS": initdb(9, 9, 9)}
+        results = [result("initdb", alone | {"local disk": initdb(0.125, middle, 40)}) for middle in (0.75, 0.5)]
+        results.append(result("initdb", alone))
         self.assertEqual([each["missed"] for each in results], [False, True, None])
-        self.assertEqual(results[1]["speed_ratios"]["MooseFS"], {"median": 1.9, "range": [1, 10]})
+        self.assertEqual(results[1]["speed_ratios"]["local disk"], {"median": 0.25, "range": [0.125, 10]})
         self.assertEqual(volumes["table"](results).count("MISSED"), 1)
         self.assertEqual([result("far_write", {"volume": [{"far_write": far, "near_write": 1}], "local disk": [{}]})["missed"]
                           for far in (1.9, 2.1)], [False, True])

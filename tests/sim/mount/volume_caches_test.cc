@@ -1,5 +1,4 @@
 // What the sole writer of a volume caches stays true, or its mount ends (I1007, I1008).
-#include "proto/streams.pb.h"
 #include "tests/sim/mount/volume_scene.h"
 
 namespace picket::sim {
@@ -39,10 +38,9 @@ TEST_F(VolumeCaches, AMountThatHasLostItsVolumeStaysDead) {
 TEST_F(VolumeCaches, TheLossOfOneSessionEndsTheMount) {
   const mount::Created other = Create("f");
   const mount::Created file = Create("lost");
-  Resize(file, 3 * kMiB);
-  AlterRequests<proto::PublishLengthRequest>(proto::PUBLISH_LENGTH, [](auto& request, Message&) {
-    request.mutable_name()->set_generation(request.name().generation() - 1);
-  });
+  Must(holder_, WriteAt(file, 0, "bytes"));
+  AlterRequests<proto::CommitSealRequest>(
+      proto::COMMIT_SEAL, [](auto& request, Message&) { request.set_generation(request.generation() - 1); });
   EXPECT_EQ(Try(holder_, Sync(file)), "ESTALE");
   ExpectDead(other);
 }

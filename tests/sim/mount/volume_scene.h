@@ -52,7 +52,6 @@ class VolumeMountScene : public MountScene {
   void Resize(const mount::Created& file, uint64_t length) {
     Must(holder_, mounted().SetAttributes({.pid = kPid}, file.entry.node, {.size = length}));
   }
-  // The file's session stays.
   mount::NodeId WriteAndClose(const std::string& path, const std::string& bytes) {
     const mount::Created file = Create(path);
     Must(holder_, WriteAt(file, 0, bytes));

@@ -10,6 +10,10 @@ class VolumeWrites : public VolumeMountScene {
  protected:
   static constexpr const char* kFull = "QUOTA_EXCEEDED";
 
+  static Task<bool> ForgetAll(mount::Mount* mount, mount::NodeId node) {
+    mount->Forget(node, UINT64_MAX);
+    co_return true;
+  }
   uint64_t Free() { return Must(holder_, mounted().StatFileSystem({})).free_bytes; }
   Task<Status> Allocate(const mount::Created& file, uint64_t length) {
     return mounted().Allocate({.pid = kPid}, file.opened.handle, 0, length);
@@ -43,6 +47,19 @@ TEST_F(VolumeWrites, ASyncWaitsForAReadOnlyMaster) {
   });
 }
 
+TEST_F(VolumeWrites, ACloseWaitsForFullDisks) {
+  const mount::Created file = Create("f");
+  for (Node* server : cluster_.servers()) server->disk().faults.full = true;
+  Must(holder_, WriteAt(file, 0, "bytes"));
+  const auto closing = Begin(holder_, host().Close(file.opened.handle));
+  world_.RunFor(3min);
+  EXPECT_FALSE(closing->value);
+  for (Node* server : cluster_.servers()) server->disk().faults.full = false;
+  EXPECT_EQ(Outcome(Await(closing)), "ok");
+  TakeOver();
+  EXPECT_EQ(Content("f"), "bytes");
+}
+
 TEST_F(VolumeWrites, ASyncStoresAHoleAtTheEnd) {
   const mount::Created file = Create("f");
   Must(holder_, WriteAt(file, 0, "head"));
@@ -54,17 +71,16 @@ TEST_F(VolumeWrites, ASyncStoresAHoleAtTheEnd) {
 
 TEST_F(VolumeWrites, SessionsAreBoundedAndEndWhenIdle) {
   constexpr uint64_t kBound = 256;
-  constexpr uint64_t kClosing = 96;
-  constexpr int kFiles = 500;
-  uint64_t most = 0;
-  for (int i = 0; i < kFiles; ++i) {
-    WriteAndClose(std::to_string(i), "bytes");
-    most = std::max(most, mounted().counters().write_sessions);
-  }
-  EXPECT_THAT(most, testing::AllOf(testing::Ge(kBound), testing::Le(kBound + kClosing)));
+  constexpr int kFiles = 300;
+  for (int i = 0; i < kFiles; ++i) Must(holder_, WriteAt(Create(std::to_string(i)), 0, "bytes"));
+  world_.RunFor(2s);
+  EXPECT_LE(mounted().counters().write_sessions, kBound);
+  Must(holder_, WriteAt(Create("last"), 0, "bytes"));
+  world_.RunFor(2s);
+  EXPECT_GE(mounted().counters().write_sessions, 1U);
   world_.RunFor(kBeyondIdle);
   EXPECT_EQ(mounted().counters().write_sessions, 0U);
-  EXPECT_EQ(Ask(proto::VolumeRequest::GET).used(), 5U * kFiles);
+  EXPECT_EQ(Ask(proto::VolumeRequest::GET).used(), 5U * (kFiles + 1));
 }
 
 TEST_F(VolumeWrites, AChunkThatIsWrittenAgainAfterItsSealCountsOnce) {
@@ -110,8 +126,9 @@ TEST_F(VolumeWrites, ACutKeepsTheRoomThatWasReservedBelowIt) {
 
 TEST_F(VolumeWrites, TheRenameOfAForgottenDirectoryStoresItsFiles) {
   MakeDirectory("new");
-  WriteAndClose("new/f", "bytes");
-  Forget(/*directories=*/true);
+  Must(holder_, WriteAt(Create("new/f"), 0, "bytes"));
+  const mount::NodeId directory = Must(holder_, host().Lookup("new")).node;
+  ASSERT_TRUE(On(holder_, ForgetAll(&mounted(), directory)));
   Must(holder_, host().Lookup("new"));
   Must(holder_, mounted().Rename({}, kRootNode, "new", kRootNode, "final", /*no_replace=*/false));
   TakeOver();

@@ -54,9 +54,11 @@ TEST_F(SoleWriter, AnUnlinkedFileShrinksWhileItsBytesAreRefused) {
 
 TEST_F(SoleWriter, EveryChangeWaitsForAReadOnlyMaster) {
   const mount::Created owned = Dirty("owned");
-  Must(holder_, Set(owned, {.mode = 0600}));  // it waits for the close
+  ExpectWaits("chmod", Set(owned, {.mode = 0600}));
   ExpectWaits("chown", Set(owned, {.owner = "7"}));
   ExpectWaits("chmod", Set(Dirty("set-id"), {.mode = 04755}));
+  ExpectWaits("utimens", Set(Dirty("dated"), {.mtime_ns = 7}));
+  ExpectWaits("close", host().Close(Dirty("closed").opened.handle));
   ExpectWaits("truncate", Set(Dirty("cut"), {.size = 3}));
   Dirty("emptied");
   ExpectWaits("O_TRUNC", host().Open("emptied", 0, /*truncate=*/true));

@@ -18,7 +18,6 @@
 #include "client/mount/fuse/program/control.h"
 #include "client/mount/fuse/program/job_tag.h"
 #include "common/base/shell_word.h"
-#include "common/base/volume_paths.h"
 #include "common/env/posix/mount_info.h"
 
 namespace picket::fuse {
@@ -92,12 +91,6 @@ bool HasDied(const std::string& path, ControlClient* control) {
   if (control->backlog_full()) return false;  // it is suspended, and statfs would wait for it
   struct statfs status = {};
   return ::statfs(path.c_str(), &status) != 0 && (errno == ENOTCONN || errno == ECONNABORTED);
-}
-
-bool IsOfVolume(std::string_view source) {
-  const size_t at = source.find(":/");
-  return at != std::string_view::npos && source.substr(at + 1).starts_with(VolumePath("")) &&
-         (source.ends_with(fmt::format("/{}", kVolumeDataName)) || IsOfJob(source));
 }
 
 // Returns whether that mount has gone in time, and no other has taken its place.
@@ -214,12 +207,8 @@ Result<std::string> Unmount(const std::string& path) {
   const bool may_unmount = ::getuid() == 0 || ::getuid() == entry->owner;
   const bool died = may_unmount && HasDied(path, &control);
   PICKET_TRY(Detach(path, *entry, /*lazily=*/died));
-  const bool of_volume = IsOfVolume(entry->source);  // there, close does not sync
-  const std::string safe = of_volume ? "only what was synced is safe" : "files that were closed or synced are safe";
-  if (died) {
-    return of_volume ? "the mount's process had died, so writes that were not synced may be lost, even in closed files"
-                     : "the mount's process had died, so writes that were neither synced nor closed may be lost";
-  }
+  const std::string safe = "files that were closed or synced are safe";
+  if (died) return "the mount's process had died, so writes that were neither synced nor closed may be lost";
   if (!control.connected()) return "the mount's process cannot be reached from here; its log tells how it ended";
   switch (control.AwaitEnd(kSilenceTimeout)) {
     case ControlClient::State::kMounted:

@@ -26,7 +26,7 @@ class MountProcess {
 
  private:
   Task<Status> Start();
-  // umount returns before a mount has stored its closed files, and the next mount of the grant would fence it.
+  // umount returns before a mount has stored its last writes, and the next mount of the grant would fence it.
   Task<> AwaitPredecessor();
   Task<> AcceptControl();
   // Ends the mount when picket lock closes the socket or dies. No signal ends the mount of a job.

@@ -1,0 +1,82 @@
+// The one way by which accepted bytes and attributes leave the mount. It turns calls and the passing of time into the
+// events of write_back_rules.h, and has WriteSteps take the step that those rules choose.
+//
+// A session has up to two tasks: Drain sends full packets as they gather, and Tick looks after what stays behind, as
+// the kernel does with dirty pages. No step waits for room, so other calls get the session_turn between two attempts.
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "client/mount/operations/write_steps.h"
+
+namespace picket::mount {
+
+class WriteBack {
+ public:
+  static constexpr uint64_t kMaxFileBuffer = 8 << 20;
+  static constexpr Nanos kRetryPeriod = 1s;
+
+  WriteBack(Env& env, const Options& options, Counters& counters, NodeTable& nodes, Fence& fence, WriteSteps& steps)
+      : env_(env), options_(options), counters_(counters), nodes_(nodes), fence_(fence), steps_(steps) {}
+
+  WritePolicy policy() const { return steps_.policy(); }
+  // The files whose bytes or close the cluster has refused. One may stay here for a tick after that has passed.
+  const std::map<NodeId, NodeRef>& refused() const { return refused_; }
+
+  // Takes the step that the event calls for. After a refusal the session stays, and the step is repeated in the
+  // background. The call then waits or fails, as the policy says. `wrote`: see WriteFacts.
+  Task<Status> On(Caller caller, NodeRef node, WriteEvent event, bool wrote = true);
+  // The same for every file that the mount knows at or below `top`, or for all files if that is null (I942).
+  Task<Status> OnAll(Caller caller, NodeRef top, WriteEvent event);
+  // Ends the session, so that other clients can write. It never waits for room.
+  Task<Status> End(NodeRef node);
+  // Before a request that must not overtake the attributes of a file in WriteState::kFinished, or is judged by them.
+  Task<Status> StoreAttributes(NodeRef node);
+  // Tries once more to store refused bytes. Fails only with the refusal.
+  Task<Status> StoreRefused(NodeRef node);
+  // Whether a call that has failed is to be repeated, which it is after a pause. REQUIRES: it holds no turn.
+  Task<bool> Outwaits(NodeRef node, Error cause, bool needs_room = true);
+
+  // After a write has entered the session's buffer.
+  void Accepted(const NodeRef& node);
+  // Ends the node's new session soon, unless it is written to.
+  void EndUnlessWritten(const NodeRef& node);
+  // Has the sessions give up their memory. False if that cannot help, because the cluster refuses all that they hold.
+  bool Evict();
+
+  // These two require the node's session_turn.
+  Task<Status> TakeInTurn(NodeRef node, WriteStep step);
+  Task<Status> StoreAttributesInTurn(NodeRef node);
+
+ private:
+  static constexpr Nanos kUnwrittenTimeout = 1s;
+  // A takeover recovers each session, and nobody repairs an open chunk. So those that are only cached end when they
+  // have been idle for this long, and after one tick while there are too many.
+  static constexpr Nanos kCachedTimeout = 5s;
+  static constexpr size_t kMaxCachedSessions = 256;
+  static constexpr size_t kEndedForRoom = 8;
+
+  // REQUIRES: the node has a session.
+  WriteFacts FactsOf(const Node& node) const;
+  WriteStep StepFor(const Node& node, WriteEvent event, bool wrote = true) const;
+  // Notes a refusal, and starts the ticks if the session needs them.
+  void Watch(const NodeRef& node);
+  Task<> Tick(std::weak_ptr<Node> weak_node, std::weak_ptr<Session> weak_session);
+  void StartDrain(const NodeRef& node);
+  Task<> Drain(NodeTable::Use node, std::shared_ptr<Session> session);
+  Task<> EndUnwritten(NodeTable::Use node);
+  // Ends some of the sessions that have open chunks and are not in use. False if it has ended none.
+  Task<bool> EndOthers();
+  bool IsBelow(const Node& node, const Node& top) const;
+
+  Env& env_;
+  const Options& options_;
+  Counters& counters_;
+  NodeTable& nodes_;
+  Fence& fence_;
+  WriteSteps& steps_;
+  std::map<NodeId, NodeRef> refused_;
+};
+
+}  // namespace picket::mount
