@@ -23,7 +23,7 @@ inline void AskForSyncFs(const fuse_init_in& offered, fuse_init_out* reply) {
 
 // Turns a SYNCFS into an FSYNCDIR, which libfuse dispatches and lets signals interrupt. Returns the new size.
 // REQUIRES: `request` has room for that.
-inline size_t SyncFsAsFsyncDir(char* request) {
+inline size_t SyncFsAsFsyncDir(void* request) {
   struct {
     fuse_in_header header;
     fuse_fsync_in body;

@@ -103,7 +103,7 @@ TEST(SyncFs, ItBecomesTheSyncOfADirectoryThatCannotExist) {
     fuse_in_header header{.len = sizeof(fuse_in_header) + sizeof(fuse_syncfs_in), .opcode = FUSE_SYNCFS, .unique = 7};
     fuse_fsync_in body{.fsync_flags = 1};
   } request;
-  EXPECT_EQ(fuse::SyncFsAsFsyncDir(reinterpret_cast<char*>(&request)), sizeof request);
+  EXPECT_EQ(fuse::SyncFsAsFsyncDir(&request), sizeof request);
   EXPECT_EQ(request.header.len, sizeof request);
   EXPECT_EQ(request.header.opcode, uint32_t{FUSE_FSYNCDIR});
   EXPECT_EQ(request.header.unique, 7U);
