@@ -150,7 +150,8 @@ bool Metadata::JoinSession(const Caller& caller, Node& node, const AttributeChan
   proto::ClosingAttributes attributes = session->attributes.value_or(proto::ClosingAttributes());
   if (change.mode && (attributes.has_mode() || !OnlyGrants(status, mode))) return false;
   const bool by_creator = session->creator != 0 && session->creator == caller.pid;
-  if (!by_creator || !session->IsSmall() || node.kept()) return false;
+  if (!by_creator && (change.atime_ns || mode != status.mode())) return false;
+  if (!session->IsSmall() || node.kept()) return false;
   if (SetsTimes(change) || mode != status.mode()) {
     if (session->state() != WriteState::kBuffered && session->state() != WriteState::kFinished) return false;
     if (change.mtime_ns) session->SetTime(*change.mtime_ns);

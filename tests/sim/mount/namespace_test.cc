@@ -212,7 +212,7 @@ TEST_F(MountNames, ASmallFileTakesFewRequests) {
   Must(a_, a_.mount().SetAttributes({}, unpacked.node, {.owner = made.owner, .group = made.group}));
   Must(a_, a_.mount().SetAttributes({}, unpacked.node, {.mode = 0640}));
   Must(a_, a_->Close(unpacked));
-  EXPECT_THAT(sent, testing::ElementsAre("STAT", "CREATE", "SET_ATTRIBUTES", "PUT_CHUNK", "COMMIT_SEAL"));
+  EXPECT_THAT(sent, testing::ElementsAre("STAT", "CREATE", "PUT_CHUNK", "COMMIT_SEAL", "SET_ATTRIBUTES"));
   const proto::FileStatus stored = Do(fs_->Stat("/m/g")).value();
   EXPECT_EQ(std::pair(stored.mtime_ns(), stored.mode()), std::pair(int64_t{7}, 0640U));
   a_.node.Crash(Node::Death::kProcess);

@@ -37,7 +37,10 @@ class VolumeOrder : public VolumeMountScene {
   size_t RequestsOf(const std::function<void()>& work) {
     constexpr std::array kMethods{proto::SET_ATTRIBUTES, proto::PUBLISH_LENGTH, proto::COMMIT_SEAL,
                                   proto::CLOSE,          proto::OPEN_FILE,      proto::GRANT};
-    for (const auto method : kMethods) Capture(method);
+    for (const auto method : kMethods) {
+      Capture(method);
+      TakeCaptured(method);
+    }
     work();
     size_t requests = 0;
     for (const auto method : kMethods) requests += TakeCaptured(method).size();
