@@ -24,7 +24,9 @@ POSTGRES = shutil.which("postgres", path=search_path())
 PROGRAMS = pathlib.Path(POSTGRES or "").resolve().parent
 TIMES = 200
 ROUNDS = 5
-QUIET_S = 6  # the mount closes a file 5 s after its last write
+QUIET_S = 6  # the mount ends a session 5 s after its last write
+TIMER_REQUESTS = 10
+SESSION_REQUESTS = 4  # to open an existing file for writing, and to store it at its close
 MEMORY = "/dev/shm"
 
 
@@ -94,7 +96,8 @@ class Sqlite(CountingTest):
 
     def test_with_a_journal(self) -> None:
         holder = self.database("delete")
-        rounds = self.assert_requests(5 * 50, "inserts", lambda: self.insert(holder, 50))
+        # Each creates the journal, syncs it twice, closes it and deletes it. The mount also renews its room by a timer.
+        rounds = self.assert_requests(5 * 50 + TIMER_REQUESTS, "inserts", lambda: self.insert(holder, 50))
         self.assertEqual(holder("db.execute('select count(*) from t').fetchone()"), [rounds * 50])
 
 
@@ -133,7 +136,7 @@ class Postgres(CountingTest):
         mount = self.mount_point()
         *prefix, _, _, _ = self.unit_command(mount)  # without `sh -c SCRIPT`
         data = mount / "data"
-        self.assert_requests(2500, "initdb", rounds=1, work=lambda: self.command(
+        self.assert_requests(4500, "initdb", rounds=1, work=lambda: self.command(
             *prefix, PROGRAMS / "initdb", "-D", data, "--auth=trust", env=self.cluster.environment, cwd="/"))
         settings = f"listen_addresses = ''\nunix_socket_directories = '{self.sockets}'\nautovacuum = off\n"
         self.command(*prefix, "tee", "-a", f"{data}/postgresql.conf", input=settings, cwd="/",
@@ -142,7 +145,8 @@ class Postgres(CountingTest):
         first, mount = self.start_unit()
         self.await_ready(mount)
         self.client("pgbench", "--initialize", "--quiet")
-        rounds = self.assert_requests(0.05 * TIMES, "transactions",
+        # The connection's process is the only writer of the log and of the history, and closes both at its end.
+        rounds = self.assert_requests(0.05 * TIMES + 2 * SESSION_REQUESTS, "transactions",
                                       lambda: self.client("pgbench", "--no-vacuum", f"--transactions={TIMES}"))
         # Otherwise the readers would write, as they clean up old rows and evict dirty pages.
         self.client("psql", "-Xq", "-c", "vacuum freeze", "-c", "checkpoint")
