@@ -110,6 +110,8 @@ Status Gateway::Start() {
   const bool own_certificate = !options.s3_host.empty();
   const bool s3_tls = options.secure() || own_certificate;
   if (!options.s3.host.empty()) {
+    const std::vector<std::string> names = own_certificate ? options.s3_names : context_.admission.CertifiedNames();
+    for (Context* const loop : context_.loops) loop->s3_certified_names = names;
     const auto handlers = HandlerForEach(context_.loops, &s3::Serve);
     s3_port = s3_tls ? ports_.ListenForPublicTls(options.s3, handlers)
                      : ports_.ListenOnEveryLoop(options.s3, /*accept_tls=*/false, handlers);
@@ -126,8 +128,7 @@ Status Gateway::Start() {
   self.set_s3_host(options.s3_host);
   if (*s3_port != 0) {
     self.set_s3_root(options.s3_root);
-    const std::vector<std::string> names = own_certificate ? options.s3_names : context_.admission.CertifiedNames();
-    self.mutable_s3_names()->Assign(names.begin(), names.end());
+    self.mutable_s3_names()->Assign(context_.s3_certified_names.begin(), context_.s3_certified_names.end());
   }
   self.set_tls(options.secure());
   self.set_hadoop_off(options.secure() && options.hadoop_users.empty());

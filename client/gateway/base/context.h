@@ -96,7 +96,8 @@ struct Context {
   StreamPool streams{env, options.max_streams, options.memory_budget};
   Roster roster{env, options, &streams};
   RequestWatch requests{env, client};
-  // These three are set by Gateway.
+  // These four are set by Gateway.
+  std::vector<std::string> s3_certified_names;  // when the S3 port started
   std::shared_ptr<Authenticator> authenticator;
   std::shared_ptr<PendingPeers> pending_peers;
   Connections* connections = nullptr;

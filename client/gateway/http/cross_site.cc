@@ -15,6 +15,8 @@ bool ConsistsOf(std::string_view text, std::string_view characters) {
   return text.find_first_not_of(characters) == text.npos;
 }
 
+}  // namespace
+
 bool IsOwnHost(std::string_view header, const Options& options) {
   std::string host = Lowered(header);
   if (const size_t colon = host.rfind(':'); colon != host.npos && !host.ends_with(']')) {
@@ -31,8 +33,6 @@ bool IsOwnHost(std::string_view header, const Options& options) {
   return host == "localhost" || same(options.host) || same(options.http.host) ||
          std::ranges::any_of(options.allowed_hosts, same);
 }
-
-}  // namespace
 
 Status CheckOwnHost(const HttpRequest& request, const Options& options) {
   const ClientOrigin origin = ClientOrigin::Of(request, options);

@@ -47,7 +47,11 @@ Task<S3Result<SignedClient>> VerifyAccessKey(Context& context, Exchange& http, c
 }  // namespace
 
 S3Status CheckConnection(Context& context, const Exchange& http, const Request& request) {
-  if (!context.options.secure()) return CheckOwnHost(request, context.options);
+  if (!context.options.secure()) {
+    Status own = CheckOwnHost(request, context.options);
+    if (!own) own.error().next_step = std::string(kAddressingRemedy) + "; otherwise " + own.error().next_step;
+    return own;
+  }
   if (http.peer()->role != Role::kPlaintext || http.proxied()) return {};
   const S3Error error(kAccessDenied, "this gateway requires TLS; use https or, for a proxy, add " + http.client_ip() +
                                          " to s3_proxies");

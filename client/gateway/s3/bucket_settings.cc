@@ -13,7 +13,7 @@ struct BucketRuleCache {
   static constexpr size_t kMaxBuckets = 1024;
 
   struct Rules {
-    std::shared_ptr<const proto::BucketSettings> settings;
+    std::shared_ptr<const proto::BucketSettings> settings;  // null: there is no such bucket
     Mono valid_until;
   };
   static BucketRuleCache& Of(Context& context) {
@@ -42,26 +42,45 @@ Task<S3Status> SetBucketSettings(Call& call, proto::BucketRequest::Action action
   co_return S3Status();
 }
 
-Task<Result<std::shared_ptr<const proto::BucketSettings>>> CachedBucketRules(Context& context, std::string bucket) {
+namespace {
+
+// Null if the bucket does not exist.
+Task<Result<std::shared_ptr<const proto::BucketSettings>>> LookUpBucketRules(Context& context, std::string bucket) {
   BucketRuleCache& cache = BucketRuleCache::Of(context);
   const Mono asked = context.env.Now();
   const auto found = cache.buckets.find(bucket);
-  auto last = found == cache.buckets.end() ? nullptr : found->second.settings;
-  if (last && asked < found->second.valid_until) co_return last;
-  auto settings = std::make_shared<proto::BucketSettings>();
+  const bool cached = found != cache.buckets.end();
+  auto last = cached ? found->second.settings : nullptr;
+  if (cached && asked < found->second.valid_until) co_return last;
+  std::shared_ptr<const proto::BucketSettings> settings;
   if (!IsBucketName(bucket)) co_return settings;
   const uint64_t changes = cache.changes;
-  const auto deadline = last ? std::optional(asked + 1s) : std::nullopt;
+  const auto deadline = cached ? std::optional(asked + 1s) : std::nullopt;
   auto response = co_await AskForBucketRules(context, bucket, deadline);
-  if (!response && last && IsRetryable(response.error().code)) co_return last;
+  if (!response && cached && IsRetryable(response.error().code)) co_return last;
   if (response) {
-    settings->Swap(response->mutable_settings());
+    // For a missing bucket in a root that not all users may enter, the master sends an empty response.
+    if (response->has_settings()) settings = std::make_shared<proto::BucketSettings>(response->settings());
   } else if (response.error().detail != ErrorDetail::kNoBucket && response.error().code != Code::kUnsupported) {
     co_return Fail(response.error());
   }
   if (cache.buckets.size() >= BucketRuleCache::kMaxBuckets) cache.buckets.clear();
   if (changes == cache.changes) cache.buckets[bucket] = {settings, asked + BucketRuleCache::kLifetime};
   co_return settings;
+}
+
+}  // namespace
+
+Task<Result<std::shared_ptr<const proto::BucketSettings>>> CachedBucketRules(Context& context, std::string bucket) {
+  auto settings = co_await LookUpBucketRules(context, std::move(bucket));
+  if (settings && !*settings) settings = std::make_shared<const proto::BucketSettings>();
+  co_return settings;
+}
+
+Task<Result<bool>> CachedBucketExists(Context& context, std::string bucket) {
+  const auto settings = co_await LookUpBucketRules(context, std::move(bucket));
+  if (!settings) co_return Fail(settings.error());
+  co_return *settings != nullptr;
 }
 
 Task<> ForgetBucketRules(Context& context, std::string bucket) {

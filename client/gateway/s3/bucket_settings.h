@@ -18,6 +18,8 @@ Task<S3Status> SetBucketSettings(Call& call, proto::BucketRequest::Action action
 // The CORS and expiry rules, for any request. They are at most 5 s old, unless the master does not answer. A bucket
 // that does not exist has none.
 Task<Result<std::shared_ptr<const proto::BucketSettings>>> CachedBucketRules(Context& context, std::string bucket);
+// From the same cache.
+Task<Result<bool>> CachedBucketExists(Context& context, std::string bucket);
 Task<> ForgetBucketRules(Context& context, std::string bucket);
 
 }  // namespace picket::gateway::s3

@@ -3,6 +3,7 @@
 #include "client/gateway/http/forwarded_for.h"
 #include "client/gateway/http/on_behalf.h"
 #include "client/gateway/http/peer_limits.h"
+#include "client/gateway/s3/addressing.h"
 #include "client/gateway/s3/authentication.h"
 #include "client/gateway/s3/content.h"
 #include "client/gateway/s3/cors.h"
@@ -74,6 +75,7 @@ Task<S3Status> HandleOperation(Context& context, Reply& reply, Request& request,
   const bool anonymous = IsAnonymous(client.caller);
   if (!form && (!anonymous || http.proxied())) limits.Lift(http);
   if (anonymous && request.reads()) limits.AllowNextRequest(http);
+  S3_CO_TRY(co_await CheckNoBucketInHost(context, request, anonymous));
   S3_CO_ASSIGN(operation, std::move(routed));
   info->operation = operation->name;
   S3_CO_TRY(CheckNames(request, *operation));

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <span>
 
 #include "client/gateway/s3/lifecycle.h"
 #include "client/gateway/s3/operations.h"
@@ -113,6 +114,30 @@ constexpr auto kUnsupportedHeaders = std::to_array<UnsupportedHeader>({
     {"x-amz-write-offset-bytes"},
 });
 
+// With these, clients of other stores append, copy or protect an object. Ignoring one would replace the object.
+constexpr auto kForeignWriteHeaders = std::to_array<UnsupportedHeader>({
+    {"cf-copy-destination-if-"},
+    {"range"},
+    {"x-cos-copy-source"},
+    {"x-cos-forbid-overwrite", "false"},
+    {"x-goog-copy-source"},
+    {"x-goog-if-"},
+    {"x-oss-copy-source"},
+    {"x-oss-forbid-overwrite", "false"},
+});
+
+S3Status CheckHeadersSupported(const Request& request, std::span<const UnsupportedHeader> unsupported) {
+  for (const auto& [name, value] : request.headers) {
+    for (const auto& [prefix, harmless] : unsupported) {
+      if (!name.starts_with(prefix) || value.empty() || ListContains(harmless, ' ', Lowered(value))) continue;
+      // The other values may be encryption keys.
+      return Refuse(kNotImplemented, "Picket does not support the header " +
+                                         Quote(harmless.empty() ? name : fmt::format("{}: {}", name, value)));
+    }
+  }
+  return {};
+}
+
 S3Status CheckSupported(const Request& request, const Operation& operation) {
   for (const auto& [name, value] : request.repeated_parameters) {
     if (!name.empty() && (name == operation.subresource || ListContains(operation.parameters, ' ', name)))
@@ -129,22 +154,11 @@ S3Status CheckSupported(const Request& request, const Operation& operation) {
     return Refuse(kNotImplemented,
                   fmt::format("Picket does not support {} with the parameter {}", operation.method, Quote(name)));
   }
-  for (const auto& [name, value] : request.headers) {
-    for (const auto& [prefix, harmless] : kUnsupportedHeaders) {
-      if (!name.starts_with(prefix) || value.empty() || ListContains(harmless, ' ', Lowered(value))) continue;
-      // The other values may be encryption keys.
-      return Refuse(kNotImplemented, "Picket does not support the header " +
-                                         Quote(harmless.empty() ? name : fmt::format("{}: {}", name, value)));
-    }
-  }
-  return {};
+  if (!request.reads()) S3_TRY(CheckHeadersSupported(request, kForeignWriteHeaders));
+  return CheckHeadersSupported(request, kUnsupportedHeaders);
 }
 
-}  // namespace
-
-S3Result<const Operation*> Route(const Request& request) {
-  Scope scope = Scope::kObject;
-  if (request.name.key.empty()) scope = request.name.bucket.empty() ? Scope::kService : Scope::kBucket;
+S3Result<const Operation*> RouteInScope(const Request& request, Scope scope) {
   const bool copies = request.method == "PUT" && request.headers.contains("x-amz-copy-source");
   for (const Operation& operation : kOperations) {
     if (operation.scope != scope || operation.method != request.method || operation.copies != copies) continue;
@@ -155,6 +169,17 @@ S3Result<const Operation*> Route(const Request& request) {
   if (!ListContains("GET HEAD PUT POST DELETE", ' ', request.method))
     return Refuse(kMethodNotAllowed, "S3 has no method " + Quote(request.method));
   return Refuse(kNotImplemented, "Picket does not support this " + Quote(request.method) + " request");
+}
+
+}  // namespace
+
+S3Result<const Operation*> Route(const Request& request) {
+  if (!request.name.key.empty()) return RouteInScope(request, Scope::kObject);
+  if (!request.name.bucket.empty()) return RouteInScope(request, Scope::kBucket);
+  auto operation = RouteInScope(request, Scope::kService);
+  if (FailedWith(operation, kNotImplemented))
+    operation.error().cause.next_step = fmt::format("the path names no bucket; {}", kAddressingRemedy);
+  return operation;
 }
 
 }  // namespace picket::gateway::s3

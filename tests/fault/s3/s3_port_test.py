@@ -74,6 +74,20 @@ class Secure(PortCase):
         log = pathlib.Path(self.cluster.directory, "logs/gateway-1.log")
         eventually(lambda: "authentication of 192.0.2.7" in log.read_text(), "the client's address is logged")
 
+    def test_a_bucket_in_the_host_name_reaches_no_other_bucket(self) -> None:
+        def send(host: str, operation: str, method: str, **arguments: str) -> Any:
+            client = self.connect(endpoint=f"http://{host}:{urllib.parse.urlsplit(self.status['s3']).port}")
+            return self.send(method, client.generate_presigned_url(operation, arguments), source=PROXY)
+
+        for host in ("data.localhost", "absent.localhost", "data.balancer.test"):
+            refused = send(host, "put_object", "PUT", Bucket=self.bucket, Key="k")
+            self.assertEqual(refused.status, 400, host)
+            self.assertRegex(refused.content, b"path style.*s3_domain")
+        self.assertRegex(send("data.balancer.test", "list_buckets", "GET").content, b"path style.*s3_domain")
+        self.assertEqual(self.etags(), {})
+        self.assertEqual(send("store.balancer.test", "put_object", "PUT", Bucket=self.bucket, Key="k").status, 200)
+        self.assertEqual(send("data.balancer.test", "put_object", "PUT", Bucket="data", Key="k").status, 200)
+
     def test_the_ca_is_named_only_for_its_hosts(self) -> None:
         for endpoint, named in (("https://127.0.0.1:1", True), (f"https://a.{DOMAIN}", True), (ORIGIN, False),
                                 ("http://127.0.0.1:1", False)):
@@ -156,6 +170,11 @@ class Secure(PortCase):
 
 
 class Plain(PortCase):
+    def test_a_bucket_in_the_host_name_is_refused_with_the_remedy(self) -> None:
+        refused = self.send("PUT", self.url("put_object", "k"), host="data.localhost")
+        self.assertEqual(refused.status, 403)
+        self.assertRegex(refused.content, b"path style.*s3_domain.*allowed_hosts")
+
     def test_a_resumed_download_does_not_join_two_versions(self) -> None:
         url, local = self.url("get_object", "k"), self.work / "k"
         versions = []

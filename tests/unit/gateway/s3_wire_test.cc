@@ -59,6 +59,7 @@ TEST(S3Routes, NothingUnsupportedIsIgnored) {
         Http("PUT", "/b/k?partNumber=1"), Http("DELETE", "/b/k?acl"), Http("GET", "/b?inventory"),
         Http("DELETE", "/b/k?v=2"), Http("PUT", "/b/k?X-Amz-Storage-Class=GLACIER"),
         Http("PUT", "/b/k", {{"x-amz-server-side-encryption", "AES256"}}),
+        Http("PUT", "/b/k", {{"range", "bytes=-1-"}}), Http("PUT", "/b/k", {{"x-goog-if-generation-match", "0"}}),
         Http("PUT", "/b/k", {{"x-amz-write-offset-bytes", "0"}})}) {
     EXPECT_EQ(Routed(http), "NotImplemented") << http.target;
   }
@@ -67,6 +68,7 @@ TEST(S3Routes, NothingUnsupportedIsIgnored) {
 TEST(S3Routes, AReadIgnoresWhatMeansNothingToS3) {
   EXPECT_EQ(Routed(Http("GET", "/b/k?v=1&v=2&response-set-cookie=a")), "GetObject");
   EXPECT_EQ(Routed(Http("GET", "/?list-type=2&metadata=true", {{"host", "b.s3.test"}})), "ListObjectsV2");
+  EXPECT_EQ(Routed(Http("GET", "/b/k", {{"range", "bytes=1-"}})), "GetObject");
   EXPECT_EQ(Routed(Http("GET", "/b?prefix=a&prefix=b")), "InvalidArgument");
   EXPECT_EQ(Routed(Http("PATCH", "/b/k")), "MethodNotAllowed");
 }

@@ -47,12 +47,18 @@ S3Result<Request> Request::Parse(const HttpRequest& http, std::string_view domai
   }
 
   std::string_view key = std::string_view(request.path).substr(1);
-  const std::string host = Lowered(request.Header("host").substr(0, request.Header("host").find(':')));
+  const std::string host = request.host_name();
   request.virtual_host = !domain.empty() && host.ends_with("." + std::string(domain));
   request.name.bucket =
       request.virtual_host ? host.substr(0, host.size() - domain.size() - 1) : std::string(TakeUntil('/', &key));
   request.name.key = key;
   return request;
+}
+
+std::string Request::host_name() const {
+  std::string host = Lowered(Header("host").substr(0, Header("host").find(':')));
+  if (host.ends_with('.')) host.pop_back();
+  return host;
 }
 
 std::string_view FieldIn(const Fields& fields, std::string_view name) {

@@ -15,6 +15,9 @@ namespace picket::gateway::s3 {
 using Fields = std::map<std::string, std::string, std::less<>>;
 using FieldList = std::vector<std::pair<std::string, std::string>>;
 
+inline constexpr std::string_view kAddressingRemedy =
+    "if the host name has the bucket, set the client to path style, or set the gateway's s3_domain";
+
 // "" if it is missing.
 std::string_view FieldIn(const Fields& fields, std::string_view name);
 // Decodes `a=1&b`. Refuses what is not UTF-8, and more than 128 fields. The further values of a name go to `repeated`,
@@ -27,6 +30,8 @@ struct Request : HttpRequest {
   static S3Result<Request> Parse(const HttpRequest& http, std::string_view domain);
 
   std::string_view Parameter(std::string_view parameter) const { return FieldIn(parameters, parameter); }
+  // In lower case, without a port or a final dot. Of an IPv6 address, only the beginning.
+  std::string host_name() const;
   bool reads() const { return method == "GET" || method == "HEAD"; }
   std::string_view encoded_path() const { return std::string_view(target).substr(0, target.find('?')); }
 

@@ -245,9 +245,11 @@ S3Result<SignatureChain> Signature::Verify(const Request& request, std::string_v
       if (SameSignature(value, BytesToHex(hmac.Of(chain.key, text)))) return chain;
     }
   }
-  return Refuse(
-      kSignatureDoesNotMatch,
-      "the signature does not match the request; check the secret key, and that no proxy changes the Host header");
+  std::string message =
+      "the signature does not match the request; check the secret key, and that no proxy changes the Host header";
+  // Version 2 signs the bucket, wherever the client has put it.
+  if (version2 && !request.virtual_host) message.append("; ").append(kAddressingRemedy);
+  return Refuse(kSignatureDoesNotMatch, std::move(message));
 }
 
 S3Status SignatureChain::Advance(std::string_view kind, std::string_view hashes, std::string_view signature) {
