@@ -1,5 +1,5 @@
 picket_library(picket_obs COLD
-  SOURCES background_tasks.cc config.cc nearest.cc text_file.cc toml.cc units.cc
+  SOURCES background_tasks.cc bare_size.cc config.cc nearest.cc text_file.cc toml.cc units.cc
   LINK picket_env fmt::fmt tomlplusplus::tomlplusplus)
 
 # For the servers.

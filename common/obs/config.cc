@@ -9,6 +9,7 @@
 
 #include "common/base/check.h"
 #include "common/base/printable.h"
+#include "common/obs/bare_size.h"
 #include "common/obs/nearest.h"
 #include "common/obs/toml.h"
 #include "common/obs/units.h"
@@ -304,6 +305,9 @@ Status Config::Assign(Key* key, const TomlValue& value, bool fits, std::string_v
       fits = !(key->required && text.empty());
     }
     problem = TextProblem(text);
+    if (fits && key->kind == Key::Kind::kSize) {
+      if (const std::string mistake = MissingUnitMistake(text); !mistake.empty()) problem = "= " + mistake;
+    }
     if (problem.empty() && !(fits && key->assign(text))) {
       const bool number = fits && value.kind == TomlValue::Kind::kFloat;
       problem = fmt::format("= {} is not accepted; write {}", number ? value.text : ShownValue(value), key->accepts);

@@ -52,7 +52,8 @@ int RunBalance(Context& context, const std::vector<std::string>& args) {
   arguments
       .Number("--threshold", threshold, 1, 100,
               "Allowed difference from the average disk usage, in percentage points (default: 10)")
-      .Bytes("--bandwidth", bytes_per_second, "Bytes per second for each copy (default: as for re-replication)")
+      .Bytes("--bandwidth", bytes_per_second,
+             "Size per second for each copy, such as 50MiB (default: as for re-replication)")
       .Flag("--dry-run", dry_run, "Show each server's disk usage, and move nothing");
   if (auto code = arguments.Parse(args)) return *code;
   client::Client* client = context.Connect();

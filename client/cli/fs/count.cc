@@ -14,15 +14,18 @@ namespace picket::cli {
 namespace {
 
 // The first columns of `hdfs dfs -count -q`: names, what is left of them, bytes of all replicas, what is left.
-std::string QuotaColumns(const client::Quota* quota, bool human, int space_width) {
-  const auto number = [human](uint64_t n) { return human ? HumanBytes(n) : fmt::format("{}", n); };
-  const auto columns = [&number](std::optional<uint64_t> limit, uint64_t use, int width) {
+std::string QuotaColumns(const client::Quota* quota, bool human, bool hadoop_shell, int space_width) {
+  // Hadoop also scales the number of names by 1024.
+  const auto names = [=](uint64_t n) { return human && hadoop_shell ? HadoopBytes(n) : fmt::format("{}", n); };
+  const auto bytes = [=](uint64_t n) { return human ? HumanBytesInShell(n, hadoop_shell) : fmt::format("{}", n); };
+  const auto columns = [](const auto& number, std::optional<uint64_t> limit, uint64_t use, int width) {
     if (!limit) return fmt::format("{:>{}} {:>15}", "none", width, "inf");
     return fmt::format("{:>{}} {:>15}", number(*limit), width,
                        use > *limit ? "-" + number(use - *limit) : number(*limit - use));
   };
-  if (quota == nullptr) return columns({}, 0, 12) + " " + columns({}, 0, space_width) + " ";
-  return columns(quota->max_names, quota->names, 12) + " " + columns(quota->max_bytes, quota->bytes, space_width) + " ";
+  if (quota == nullptr) return columns(names, {}, 0, 12) + " " + columns(bytes, {}, 0, space_width) + " ";
+  return columns(names, quota->max_names, quota->names, 12) + " " +
+         columns(bytes, quota->max_bytes, quota->bytes, space_width) + " ";
 }
 
 void PrintCountHeader(Output& out, bool quotas, bool counts, bool policy, int space_width) {
@@ -45,7 +48,7 @@ int RunCount(Context& context, const std::vector<std::string>& args) {
   bool without_snapshots = false;
   std::vector<std::string> paths;
   Arguments arguments(context);
-  arguments.Flag("-h,--human-readable", human, "Sizes in K, M, G: powers of 1024")
+  arguments.Flag("-h,--human-readable", human, "Sizes in KiB, MiB and GiB")
       .Flag("-q,--quota", quotas, "Also print the name and space quotas, and how much of each remains")
       .Flag("-u", only_quotas, "Only the quotas and what is left of them; the tree is not counted")
       .Flag("-x", without_snapshots, "As in hdfs; data held only by snapshots is never counted")
@@ -92,13 +95,13 @@ int RunCount(Context& context, const std::vector<std::string>& args) {
       if (policy) facts["coding"] = summary->code.empty() ? Json() : Json(summary->code);
       entries.push_back(std::move(facts));
       if (context.options.json) continue;
-      if (quotas) context.out.Write(QuotaColumns(quota, human, space_width));
+      const bool hadoop = context.options.hadoop_shell;
+      if (quotas) context.out.Write(QuotaColumns(quota, human, hadoop, space_width));
       if (!only_quotas) {
         context.out.Print("{:>12} {:>12} {:>18} ", summary->directories, summary->files,
-                          human ? HumanBytes(summary->bytes) : fmt::format("{}", summary->bytes));
+                          human ? HumanBytesInShell(summary->bytes, hadoop) : fmt::format("{}", summary->bytes));
       }
       if (policy) {
-        const bool hadoop = context.options.hadoop_shell;
         const std::string name = PolicyColumn(summary->code, entry.type == client::FileType::kFile, hadoop);
         context.out.Print("{:>20} ", hadoop && name != "Replicated" ? "EC:" + name : name);
       }

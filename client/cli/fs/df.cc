@@ -14,7 +14,7 @@ int RunDf(Context& context, const std::vector<std::string>& args) {
   bool human = false;
   std::vector<std::string> paths;
   Arguments arguments(context);
-  arguments.Flag("-h,--human-readable", human, "Sizes in K, M, G: powers of 1024")
+  arguments.Flag("-h,--human-readable", human, "Sizes in KiB, MiB and GiB")
       .Positionals("paths", paths, 0, Arguments::kAnyNumber, "Paths that must exist; a cluster is one file system");
   if (auto code = arguments.Parse(args)) return *code;
   client::Client* client = context.Connect();
@@ -48,7 +48,9 @@ int RunDf(Context& context, const std::vector<std::string>& args) {
                            {"live_servers", live}});
     return context.Finish();
   }
-  auto size = [human](uint64_t bytes) { return human ? HumanBytes(bytes) : fmt::format("{}", bytes); };
+  auto size = [human, hadoop = context.options.hadoop_shell](uint64_t bytes) {
+    return human ? HumanBytesInShell(bytes, hadoop) : fmt::format("{}", bytes);
+  };
   using enum Table::Align;
   Table table({{"Filesystem"}, {"Size", kRight}, {"Used", kRight}, {"Available", kRight}, {"Use%", kRight}});
   const double share = total == 0 ? 0 : 100.0 * static_cast<double>(used) / static_cast<double>(total);

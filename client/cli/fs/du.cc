@@ -77,7 +77,9 @@ class SpaceReport {
     return !none_coded_;
   }
 
-  std::string Size(uint64_t bytes) const { return human_ ? HumanBytes(bytes) : fmt::format("{}", bytes); }
+  std::string Size(uint64_t bytes) const {
+    return human_ ? HumanBytesInShell(bytes, context_.options.hadoop_shell) : fmt::format("{}", bytes);
+  }
 
   Context& context_;
   Client& client_;
@@ -101,7 +103,7 @@ int RunDu(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> paths;
   Arguments arguments(context);
   arguments.Flag("-s,--summarize", sum, "Print one total for each path")
-      .Flag("-h,--human-readable", human, "Sizes in K, M, G: powers of 1024")
+      .Flag("-h,--human-readable", human, "Sizes in KiB, MiB and GiB")
       .Flag("-v,--header", header, "Print the names of the columns first")
       .Flag("-x", without_snapshots, "As in hdfs; data held only by snapshots is never counted")
       .Flag("--apparent-size", apparent, "Print file lengths, including holes, instead of stored bytes")

@@ -120,7 +120,8 @@ class Lister {
     }
     const std::vector<std::string> policies = PolicyColumns(entries);
     auto size_of = [this](const FileStatus& entry) {
-      return options_.human ? HumanBytes(entry.length) : fmt::format("{}", entry.length);
+      if (!options_.human) return fmt::format("{}", entry.length);
+      return HumanBytesInShell(entry.length, context_.options.hadoop_shell);
     };
     size_t owner_width = 0;
     size_t group_width = 0;
@@ -164,7 +165,7 @@ int RunLs(Context& context, const std::vector<std::string>& args) {
   std::vector<std::string> paths;
   Arguments arguments(context);
   arguments.Flag("-R,--recursive", options.recursive, "List subdirectories recursively")
-      .Flag("-h,--human-readable", options.human, "Sizes in K, M, G: powers of 1024")
+      .Flag("-h,--human-readable", options.human, "Sizes in KiB, MiB and GiB")
       .Flag("-d,--directory", options.directory, "List directories themselves, not their contents")
       .Flag("-l", options.long_format, "No effect; the long format is the default")
       .Flag("-a", options.all, "No effect; names that begin with a dot are always listed")

@@ -9,6 +9,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_walk.h"
+#include "common/obs/bare_size.h"
 
 namespace picket::cli {
 namespace {
@@ -49,7 +50,7 @@ void ShowItems(Context& context, const Quota& quota) {
   for (const Item& item : kItems) {
     const auto [names, bytes] = quota.*item.amount;
     if (names == 0 && bytes == 0) continue;
-    context.Warn(quota.path, fmt::format("{} {} bytes and {} name{}; {}", item.holder, HumanBytes(bytes), names,
+    context.Warn(quota.path, fmt::format("{} {} and {} name{}; {}", item.holder, HumanBytes(bytes), names,
                                          names == 1 ? "" : "s", item.effect));
   }
 }
@@ -90,6 +91,10 @@ bool Understand(Context& context, const std::string& names, const std::string& b
     change->max_bytes = ParseBytes(bytes);
     if (!change->max_bytes) {
       context.Fail("", kExitUsage, fmt::format("--bytes: \"{}\" is neither a size such as 10G nor none", bytes));
+      return false;
+    }
+    if (const std::string mistake = MissingUnitMistake(bytes); !mistake.empty()) {
+      context.Fail("", kExitUsage, "--bytes: " + mistake);
       return false;
     }
   }

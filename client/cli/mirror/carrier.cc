@@ -89,7 +89,7 @@ client::Result<> SettingsCarrier::CheckQuotas() const {
         fmt::format("with the destination's replicas, the files of {} will need {}, but its quota is {}", directory,
                     FormatSizeRounded(*needed), FormatSizeRounded(setting.quota().max_bytes()));
     const std::string remedy =
-        fmt::format("delete files, or run 'picket quota set --bytes {} {}' {}", *needed,
+        fmt::format("delete files, or run 'picket quota set --bytes {} {}' {}", FormatSize(*needed),
                     ShellQuoted(at_source_.version ? PathInTree(options_.target, setting.path()) : directory),
                     at_source_.version ? "at the destination after its promotion" : "at the source");
     if (refuses) {

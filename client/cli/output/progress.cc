@@ -11,7 +11,7 @@ namespace picket::cli {
 namespace {
 
 constexpr auto kPeriod = std::chrono::milliseconds(200);
-constexpr size_t kNameColumns = 24;
+constexpr size_t kNameColumns = 21;
 constexpr int kBarColumnsMin = 10;
 constexpr int kBarColumnsMax = 40;
 
@@ -27,8 +27,8 @@ std::string Shortened(const std::string& name) {
 
 std::string ProgressLine(const std::string& name, uint64_t done_bytes, uint64_t total_bytes, double bytes_per_second,
                          int columns) {
-  const std::string rate = HumanBytes(static_cast<uint64_t>(bytes_per_second)) + "B/s";
-  if (total_bytes == 0) return fmt::format("{}  {}B  {}", Shortened(name), HumanBytes(done_bytes), rate);
+  const std::string rate = HumanBytes(static_cast<uint64_t>(bytes_per_second)) + "/s";
+  if (total_bytes == 0) return fmt::format("{}  {}  {}", Shortened(name), HumanBytes(done_bytes), rate);
 
   const double share = std::min(1.0, static_cast<double>(done_bytes) / static_cast<double>(total_bytes));
   std::string left = "-";
@@ -38,7 +38,7 @@ std::string ProgressLine(const std::string& name, uint64_t done_bytes, uint64_t 
   }
   const std::string head = fmt::format("{}  {:3.0f}%", Shortened(name), std::floor(share * 100));
   const std::string tail =
-      fmt::format("{}B / {}B  {}  {} left", HumanBytes(done_bytes), HumanBytes(total_bytes), rate, left);
+      fmt::format("{} / {}  {}  {} left", HumanBytes(done_bytes), HumanBytes(total_bytes), rate, left);
   const int room = std::min(columns - static_cast<int>(head.size() + tail.size()) - 7, kBarColumnsMax);
   if (room < kBarColumnsMin) return fmt::format("{}  {}", head, tail);
   const int filled = static_cast<int>(share * room);

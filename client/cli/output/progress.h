@@ -16,7 +16,8 @@
 
 namespace picket::cli {
 
-// "name  42%  [=====>      ]  1.2 G / 3.0 G  512 M/s  0:04": at most `columns` wide. total_bytes 0: unknown.
+// "name  42%  [=====>      ]  1.2 GiB / 3.0 GiB  512 MiB/s  4 s left": at most `columns` wide.
+// total_bytes 0: unknown.
 std::string ProgressLine(const std::string& name, uint64_t done_bytes, uint64_t total_bytes, double bytes_per_second,
                          int columns);
 

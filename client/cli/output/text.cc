@@ -63,7 +63,13 @@ std::string ShellQuoted(std::string_view word) {
   return "$'" + Escaped(out) + "'";
 }
 
-std::string HumanBytes(uint64_t bytes) {
+std::string HumanBytes(uint64_t bytes) { return HadoopBytes(bytes) + (bytes < 1024 ? " B" : "iB"); }
+
+std::string HumanBytesInShell(uint64_t bytes, bool hadoop_shell) {
+  return hadoop_shell ? HadoopBytes(bytes) : HumanBytes(bytes);
+}
+
+std::string HadoopBytes(uint64_t bytes) {
   if (bytes < 1024) return fmt::format("{}", bytes);
   static constexpr std::string_view kUnits = "KMGTPE";
   double value = static_cast<double>(bytes) / 1024;

@@ -24,8 +24,12 @@ std::string EscapedJson(std::string_view json);
 // One word of a suggested command line, to be pasted into a shell: ShellWord, or $'...' for escapes.
 std::string ShellQuoted(std::string_view word);
 
-// "0", "1023", "1.0 K", "64 M", "1.5 G": powers of 1024, at most four significant places (IEC).
+// "0 B", "1023 B", "1.0 KiB", "64 MiB", "1.5 GiB": at most one decimal place.
 std::string HumanBytes(uint64_t bytes);
+// The same in the spelling of `hdfs dfs`: "0", "1023", "1.0 K", "64 M".
+std::string HadoopBytes(uint64_t bytes);
+// For the option -h of a command that `picket dfs` has too.
+std::string HumanBytesInShell(uint64_t bytes, bool hadoop_shell);
 
 // "67108864", "64M", "64 MiB", "1.5g": the grammar of ParseSize. nullopt: not a size, or too large.
 std::optional<uint64_t> ParseBytes(std::string_view text);

@@ -14,6 +14,7 @@
 #include "client/cli/shell/help_text.h"
 #include "client/cli/shell/subcommands.h"
 #include "client/cli/shell/uri.h"
+#include "common/obs/bare_size.h"
 #include "common/obs/units.h"
 
 namespace picket::cli {
@@ -35,6 +36,14 @@ void Guard(std::string* arg) {
 void Unguard(std::string* value) {
   const bool guarded = value->size() > 1 && value->front() == kGuard && ((*value)[1] == '[' || (*value)[1] == kGuard);
   if (guarded) value->erase(value->begin());
+}
+
+uint64_t SizeOfOption(const std::string& option, const std::string& text) {
+  const auto bytes = ParseBytes(text);
+  if (!bytes) throw CLI::ValidationError(option, fmt::format("\"{}\" is not a size such as 64M", text));
+  if (const std::string mistake = MissingUnitMistake(text); !mistake.empty())
+    throw CLI::ValidationError(option, mistake);
+  return *bytes;
 }
 
 }  // namespace
@@ -137,11 +146,7 @@ Arguments& Arguments::Number(const std::string& names, uint32_t& into, uint32_t 
 }
 
 Arguments& Arguments::Bytes(const std::string& names, uint64_t& into, const std::string& help) {
-  auto parse = [&into](const std::string& text) {
-    const auto bytes = ParseBytes(text);
-    if (!bytes) throw CLI::ValidationError(fmt::format("\"{}\" is not a size such as 64M", text));
-    into = *bytes;
-  };
+  auto parse = [names, &into](const std::string& text) { into = SizeOfOption(names, text); };
   impl_->app.add_option_function<std::string>(names, parse, help)->type_name("SIZE");
   return *this;
 }
@@ -160,10 +165,7 @@ Arguments& Arguments::Number(const std::string& names, std::optional<uint64_t>& 
 }
 
 Arguments& Arguments::Bytes(const std::string& names, std::optional<uint64_t>& into, const std::string& help) {
-  auto parse = [&into](const std::string& text) {
-    into = ParseBytes(text);
-    if (!into) throw CLI::ValidationError(fmt::format("\"{}\" is not a size such as 64M", text));
-  };
+  auto parse = [names, &into](const std::string& text) { into = SizeOfOption(names, text); };
   impl_->app.add_option_function<std::string>(names, parse, help)->type_name("SIZE");
   return *this;
 }

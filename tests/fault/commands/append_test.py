@@ -127,7 +127,7 @@ class Append(ClusterTest):
             self.assertEqual(self.columns("du", *arguments), [str(stored), str(stored * copies), path])
             self.assertEqual(self.columns("du", "--apparent-size", *arguments), [str(length), str(stored * copies), path])
             self.assertEqual(self.cluster.ok("du", "--json", *arguments).json["entries"], [{"path": path, **sizes}])
-        self.assertEqual(self.columns("du", "-h", "--apparent-size", "/sparse")[:2], ["5.0", "M"])
+        self.assertEqual(self.columns("du", "-h", "--apparent-size", "/sparse")[:2], ["5.0", "MiB"])
         self.assertEqual(self.columns("count", "/sparse"), ["1", "1", str(length), "/sparse"])
         self.assertEqual(self.cluster.ok("count", "--json", "/sparse").json["entries"],
                          [{"path": "/sparse", "directories": 1, "files": 1, **sizes}])

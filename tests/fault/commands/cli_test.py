@@ -57,6 +57,8 @@ class Printing(Cli):
             f"-rw-r--r--   1 {who}          3 2023-11-14 22:14 {self.top}/small",
         ])
         self.assertEqual(self.lines("-ls", "-h", f"{self.top}/large"),
+                         [f"-rw-------   1 {who}    1.5 KiB 2023-11-14 22:13 {self.top}/large"])
+        self.assertEqual(self.lines("dfs", "-ls", "-h", f"{self.top}/large"),
                          [f"-rw-------   1 {who}      1.5 K 2023-11-14 22:13 {self.top}/large"])
         directory = self.lines("ls", "-d", self.top)
         self.assertRegex(directory[0], rf"^drwxr-xr-x   - {who}          0 \d{{4}}-\d\d-\d\d \d\d:\d\d {self.top}$")
@@ -92,7 +94,9 @@ class Printing(Cli):
 
     def test_sums(self):
         self.assertEqual(self.lines("du", "-s", self.top), [f"1539  1539  {self.top}"])
-        self.assertEqual(self.lines("du", "-h", self.top), [f"1.5 K  1.5 K  {self.top}/large", f"3      3      {self.top}/small"])
+        self.assertEqual(self.lines("du", "-h", self.top),
+                         [f"1.5 KiB  1.5 KiB  {self.top}/large", f"3 B      3 B      {self.top}/small"])
+        self.assertEqual(self.lines("dfs", "-du", "-h", self.top), [f"1.5 K  1.5 K  {self.top}/large", f"3      3      {self.top}/small"])
         self.assertEqual(self.cluster.ok("count", self.top).out, f"{1:>12} {2:>12} {1539:>18} {self.top}\n")
         self.assertEqual(self.cluster.ok("count", "--json", self.top).json["entries"],
                          [{"path": self.top, "directories": 1, "files": 2, "bytes": 1539, "stored_bytes": 1539,

@@ -108,7 +108,7 @@ class Commands(CodingTest):
         self.one_line(self.cluster.ok("attr", "set", "--coding=rs-6-3", "--coding-after=0s", self.top), "warning", "9")
         lack = self.policy(self.top)["warning"]
         late = self.cluster.run("attr", "wait", "--timeout=200ms", self.top, code=EXIT_UNAVAILABLE)
-        self.assertIn(f"1 chunk (6.0 M) to encode; {lack}", late.err)
+        self.assertIn(f"1 chunk (6.0 MiB) to encode; {lack}", late.err)
         self.assertIn(f"is still replicated: {lack}", self.cluster.ok("explain", self.file).out)
         self.assertNotIn("coding", self.cluster.chunks(self.file)[0])
         eventually(lambda: self.metric('picket_check_failures{check="coding"}') == 1, "the check fails")

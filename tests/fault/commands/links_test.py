@@ -195,7 +195,7 @@ class HiddenPaths(LinksTest):
 
     def test_a_quota_names_its_directory_only_if_everybody_may_list_the_way(self) -> None:
         self.picket("ln", f"{self.secret}/file", self.second)
-        self.picket("quota", "set", "--bytes", "1", self.secret)
+        self.picket("quota", "set", "--bytes", "1B", self.secret)
         for change, named in (("chmod 755", True), ("chmod 751", False), ("chmod 715", False), ("chmod 755", True),
                               ("setfacl -m user:bob:--x", False)):
             self.picket(*change.split(), self.above)

@@ -231,7 +231,7 @@ class TwoSites(ClusterTest):
         self.do(first, "touch @/late")
         self.assertIn("is read-only", first.ok("mirror", "demote", self.top).out)
         before = [first.ok(*command, self.top).out for command in (["ls", "-R"], ["snapshot", "ls"])]
-        remedy = f"picket quota set --bytes {7 * MIB + 3 * len('content')} {self.top}/out"
+        remedy = f"picket quota set --bytes {7 * MIB + 3 * len('content')}B {self.top}/out"
         self.one_line(self.mirror("--overwrite", back=True, code=EXIT_FAILURE), "nothing was changed", remedy)
         self.assertEqual([first.ok(*command, self.top).out for command in (["ls", "-R"], ["snapshot", "ls"])], before)
         second.ok(*remedy.split()[1:])

@@ -272,7 +272,7 @@ class Trees(ClusterTest):
             while b"left" not in shown.partition(b"30/31 files")[2]:
                 self.assertTrue(select.select([terminal], [], [], 60)[0], shown)
                 shown += os.read(terminal, 4096)
-        self.assertRegex(shown.decode(), r"30/31 files .* / 5.0 MB .*B/s .* left")
+        self.assertRegex(shown.decode(), r"30/31 files .* / 5.0 MiB .*B/s .* left")
 
 
 if __name__ == "__main__":

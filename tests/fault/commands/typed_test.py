@@ -157,12 +157,23 @@ class Typed(ClusterTest):
         counted = [line.split() for line in self.cluster.ok("count", "-q", "-v", "-h", self.top).out.splitlines()]
         self.assertEqual(counted[0], ["QUOTA", "REM_QUOTA", "SPACE_QUOTA", "REM_SPACE_QUOTA", "DIR_COUNT", "FILE_COUNT",
                                       "CONTENT_SIZE", "PATHNAME"])
-        self.assertEqual(counted[1][:4], ["none", "inf", "1.5", "G"])
+        self.assertEqual(counted[1][:4], ["none", "inf", "1.5", "GiB"])
+        self.assertEqual(self.cluster.ok("dfs", "-count", "-q", "-h", self.top).out.split()[:4],
+                         ["none", "inf", "1.5", "G"])
         self.assertEqual(self.cluster.ok("du", "-v", path).out.split(),
                          ["SIZE", "DISK_SPACE_CONSUMED_WITH_ALL_REPLICAS", "FULL_PATH_NAME", "7", "7", path])
         self.assertTrue(self.cluster.ok("checksum", "-v", path).out.endswith(f"\tBlockSize={64 * MIB}\n"))
         self.assertEqual(self.cluster.ok("count", "-v", "--json", path).json["entries"][0]["bytes"], 7)
         self.cluster.run("df", "/absent", code=EXIT_NOT_FOUND)
+
+    def test_a_small_size_needs_a_unit(self):
+        for option, command in (("--bytes", ["quota", "set", self.top]), ("--bandwidth", ["balance", "--dry-run"]),
+                                ("--size", ["volume", "create", "v"]), ("--chunk-size", ["put", "-", "/y"])):
+            self.one_line(self.cluster.run(*command, option, "500", code=EXIT_USAGE), option, "500MiB", "500B")
+        self.assertEqual(self.cluster.ok("quota", "ls", self.top).out, "No quota.\n")
+        for size, shown in (("500B", "500 B"), ("2097152", "2.0 MiB"), ("10GB", "10 GiB")):
+            self.assertIn(f" {shown}  {self.top}", self.cluster.ok("quota", "set", "--bytes", size, self.top).out)
+        self.cluster.ok("dfsadmin", "-setSpaceQuota", "500", self.top)
 
     def test_sizes_and_times(self):
         for size, time_text, ms in (("64MB", "10 min", 600_000), ("64m", "1h30m", 5_400_000),

@@ -35,7 +35,7 @@ class Verbs(ClusterTest):
                                 "mounts": []})
         self.assertEqual(self.volume("resize", "a.b_c-1", "--size", "2MiB"), made | {"size": 2 * MIB})
         self.assertRegex(self.cluster.ok("volume", "ls", "a.b_c-1").out,
-                         r"^NAME +SIZE +USED +SNAPSHOTS +STATE +HOLDER +ID\na.b_c-1 +2(\.0)? ?M.* free +- +-\n$")
+                         r"^NAME +SIZE +USED +SNAPSHOTS +STATE +HOLDER +ID\na.b_c-1 +2\.0 MiB +0 B .* free +- +-\n$")
         self.refused(EXIT_CONFLICT, "create a.b_c-1 --size 1GiB", "exists")
         self.cluster.run("volume", "rm", "missing", "a.b_c-1", code=EXIT_PARTIAL)
         self.assertNotIn("a.b_c-1", self.names("--all"))
@@ -90,7 +90,7 @@ class Verbs(ClusterTest):
             "create n --size 1023KiB": "1 MiB", "create n m --size 1MiB": "too many", "create a/b --size 1MiB": "name",
             "create .. --size 1MiB": "name", "create é --size 1MiB": "name", f"create {'n' * 300} --size 1MiB": "name",
             "create n --size 1MiB --replication 17": "--replication", "create n --size 1MiB -- true": "no command",
-            "resize v": "--size", "resize v --size 1": "1 MiB", "rm": "name of a volume", "rm v --size 1MiB": "--size",
+            "resize v": "--size", "resize v --size 1B": "1 MiB", "rm": "name of a volume", "rm v --size 1MiB": "--size",
             "clone v": "new volume", "clone v n --size 0": "1 MiB", "clone v a/b": "name", "snapshot v --rm": "--rm",
             "snapshot /volumes/v": "not a path", "grant v --id g": "--to", "grant v --to node": "--id",
             "grant v --to node --id a,b": "comma", "grant v --to é --id g": "host", "revoke v": "--id",

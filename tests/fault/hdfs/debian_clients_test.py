@@ -61,7 +61,7 @@ class DebianClients(GatewayTest):
 
     def test_rclone_fails_beyond_a_quota(self) -> None:
         self.cluster.ok("mkdir", "/limited")
-        self.cluster.ok("quota", "set", f"--bytes={CHUNK}", "/limited")
+        self.cluster.ok("quota", "set", f"--bytes={CHUNK}B", "/limited")
         rclone = Rclone("/usr/bin/rclone", self.hdfs)
         done = rclone.run("copy", self.make_file("large", 3 * CHUNK), rclone.remote + "/limited", code=1)
         self.assertIn(b"QuotaExceededException", done.stderr)
@@ -69,7 +69,7 @@ class DebianClients(GatewayTest):
     def test_a_quota_does_not_stop_a_stream_within_a_block(self) -> None:
         """The first flush alone exceeds the quota. Only the refusal of the next block can name the cause."""
         self.cluster.ok("mkdir", "/tiny")
-        self.cluster.ok("quota", "set", "--bytes=100", "/tiny")
+        self.cluster.ok("quota", "set", "--bytes=100B", "/tiny")
         command = ["/usr/bin/hdfs", "put", "-", "/tiny/f"]
         environment = {**ENVIRONMENT, **HdfsCli(self.hdfs).variables}
         put = subprocess.Popen(command, stdin=subprocess.PIPE, env=environment)

@@ -92,7 +92,7 @@ class Inotify(JavaTest):
 
 
 class MissingEvents(JavaTest):
-    settings: dict[str, Any] = {**JavaTest.settings, "master_watch_retention_size": 4096}
+    settings: dict[str, Any] = {**JavaTest.settings, "master_watch_retention_size": "4KiB"}
 
     def test_the_stream_reports_the_gap_and_goes_on(self) -> None:
         stream = self.jvm.file_system(self.hdfs, SUPERUSER, {}).getInotifyEventStream()

@@ -298,7 +298,7 @@ class Native(SecureTest):
     def test_a_file_beyond_its_quota_is_released(self) -> None:
         self.put("full/old", b"x" * 100)
         out = self.files.create("full/f")
-        self.cluster.ok("quota", "set", "--bytes", "1", f"{self.home}/full")
+        self.cluster.ok("quota", "set", "--bytes", "1B", f"{self.home}/full")
         out.write(b"ab")
         self.raises("DSQuotaExceededException", out.close)
         self.assertFalse(self.cluster.ok("stat", f"{self.home}/full/f", "--json").json["entries"][0]["open"])

@@ -169,7 +169,8 @@ class WholeSite:
             self.picket.ok("quota", "set", "--names=1000", path)
             used = next(one for one in self.picket.ok("quota", "ls", "--json", path).json["quotas"]
                         if one["path"] == path)
-            self.picket.ok("quota", "set", f"--names={used['names'] + 4}", f"--bytes={used['bytes'] + 64 * KIB}", path)
+            self.picket.ok("quota", "set", f"--names={used['names'] + 4}", f"--bytes={used['bytes'] + 64 * KIB}B",
+                           path)
 
     def add_everything(self) -> None:
         self.add_users()

@@ -107,7 +107,7 @@ class Guards(MountTest):
     def test_a_job_whose_write_is_refused_is_told_and_can_make_room(self) -> None:
         private, shared = self.mount_point(), self.mount()
         self.shell(f"echo yesterday | picket lock {self.lock} -- picket put - {self.out}/report")
-        self.cluster.ok("quota", "set", "--bytes", "12", self.out)
+        self.cluster.ok("quota", "set", "--bytes", "12B", self.out)
         publish = "echo today-today >new && mv new report"
         job = self.job(private, then=f"cd {private.path}{self.out} && {publish} || rm new")
         job.communicate()

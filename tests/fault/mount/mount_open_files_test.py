@@ -135,7 +135,7 @@ class OpenFiles(MountTest):
         program = self.program(self.mount().path)
         program("open('log', 'w').close(), os.write(f := os.open('hog', os.O_CREAT | os.O_RDWR), bytes(100))")
         program("os.close(f), (f := os.open('log', os.O_RDWR | os.O_APPEND))")
-        self.cluster.ok("quota", "set", "--bytes", "10", self.root)
+        self.cluster.ok("quota", "set", "--bytes", "10B", self.root)
         self.assertEqual(program.errno("os.write(f, bytes(100))"), "EDQUOT")
         self.cluster.ok("quota", "set", "--bytes", "1G", self.root)
         program("os.write(f, b'again'), os.fsync(f), os.close(f)")

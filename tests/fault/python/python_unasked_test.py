@@ -166,7 +166,7 @@ class Unasked(PythonTest):
         self.assertEqual(pickle.loads(self.content()), 2)
 
     def test_the_old_file_leaves_its_quota_and_stays_in_snapshots(self):
-        self.cluster.ok("quota", "set", self.dir, "--bytes", "150")
+        self.cluster.ok("quota", "set", self.dir, "--bytes", "150B")
         self.fs.pipe(self.path, bytes(100))
         for data in (b"1" * 100, b"2" * 100):
             self.draft(data=data)

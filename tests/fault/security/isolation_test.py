@@ -57,7 +57,7 @@ class Isolation(SecureTest):
         owner.ok("chmod", "1777", "/team")
         guest.ok("put", local, "/team/f")
         guest.ok("rm", "/team/f")
-        self.assertIn("the trash holds 1.0 K", owner.ok("quota", "ls", "/team").err)
+        self.assertIn("the trash holds 1.0 KiB and", owner.ok("quota", "ls", "/team").err)
         self.assertEqual(self.used("/team"), 0)
         owner.ok("put", local, "/team/g")
         eventually(lambda: "/team/f" not in guest.ok("trash", "ls").out, "the trash has given way")
@@ -74,7 +74,7 @@ class Isolation(SecureTest):
 
     def test_a_quota_counts_what_moved_out_from_under_a_snapshot(self) -> None:
         ok = self.cluster.ok
-        self.limited("/out/q", "1000")
+        self.limited("/out/q", "1000B")
         ok("mkdir", "/out/q/d")
         for path in "/out/q/f", "/out/q/d/g":
             ok("put", "-", path, stdin=bytes(500))
@@ -96,12 +96,12 @@ class Isolation(SecureTest):
         ok("put", "-", "/before/q/f", stdin=bytes(500))
         ok("snapshot", "create", "/before/q", "s")
         ok("mv", "/before/q/f", "/before/f")
-        self.limited("/before/q", "1000")
+        self.limited("/before/q", "1000B")
         eventually(lambda: self.used("/before/q") == 500, "the snapshot is counted")
 
     def test_a_directory_brings_what_its_snapshot_shows_into_a_quota(self) -> None:
         ok = self.cluster.ok
-        self.limited("/in/q", "1000")
+        self.limited("/in/q", "1000B")
         for name, removal in (("moved", ("mv", "/in/moved/f", "/in/f")), ("trashed", ("rm", "/in/trashed/f")),
                               ("deleted", ("rm", "-skipTrash", "/in/deleted/f"))):
             ok("mkdir", f"/in/{name}")
@@ -109,13 +109,13 @@ class Isolation(SecureTest):
             ok("snapshot", "create", f"/in/{name}", "s")
             ok(*removal)
             self.over_quota("mv", f"/in/{name}", "/in/q")
-        self.limited("/in/q", "1001")
+        self.limited("/in/q", "1001B")
         ok("mv", "/in/moved", "/in/q")
         self.assertEqual(self.used("/in/q"), 1001)
 
     def test_unsharing_needs_quota_for_what_a_snapshot_retains(self) -> None:
         ok = self.cluster.ok
-        self.limited("/shared/q", "1500")
+        self.limited("/shared/q", "1500B")
         ok("put", "-", "/shared/original", stdin=bytes(1000))
         ok("cp", "/shared/original", "/shared/q/f")
         ok("touch", "/shared/q/joined")
@@ -123,7 +123,7 @@ class Isolation(SecureTest):
         self.over_quota("write", "-", "/shared/q/f", stdin=b"x")
         self.over_quota("concat", "/shared/q/joined", "/shared/q/f")
         self.assertEqual(self.used("/shared/q"), 1000)
-        self.limited("/shared/q", "2000")
+        self.limited("/shared/q", "2000B")
         ok("write", "-", "/shared/q/f", stdin=b"x")
         self.assertEqual(self.used("/shared/q"), 2000)
 

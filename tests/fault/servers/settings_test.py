@@ -21,6 +21,14 @@ class Settings(LoneServerTest):
         self.assertEqual(self.check(MASTER_PROGRAM, "--config", self.file(text)), "")
         self.assertEqual(self.check(MASTER_PROGRAM, "--config", self.file("")), "")
 
+    def test_a_small_size_needs_a_unit(self) -> None:
+        for program, names in ((CHUNKSERVER_PROGRAM, "clone_bandwidth scrub_bandwidth capacity reserve"),
+                               (MASTER_PROGRAM, "repair_bandwidth coding_bandwidth disk_reserve audit_log_size")):
+            for name in names.split():
+                said = self.check(program, "--config", self.file(f"{name} = 8192"), code=EXIT_USAGE)
+                self.assertIn(f"{name} = 8192 has no unit; write one, as in 8192MiB", said)
+                self.assertEqual(self.check(program, "--config", self.file(f'{name} = "8192MiB"')), "")
+
     def test_an_array_of_disks_finds_the_server(self) -> None:
         self.init("a")
         text = f'disks = {json.dumps([str(self.dir / "gone"), str(self.dir / "a")])}'

@@ -98,6 +98,19 @@ TEST_F(ConfigInput, NumbersNeedNoQuotes) {
   EXPECT_EQ(period, 0s);
 }
 
+TEST_F(ConfigInput, ASmallSizeNeedsAUnit) {
+  uint64_t rate = 7;
+  config.Size("rate", &rate, 0, uint64_t{1} << 40, "d");
+  for (const char* text : {"100", "\"100\"", "\" 100.0 \""})
+    ExpectRefused(File(std::string("rate = ") + text), "c.toml:1: rate = 100 has no unit; write one, as in 100MiB");
+  ExpectRefused(config.Set("rate", "999999", "--rate"), "--rate: rate = 999999 has no unit");
+  EXPECT_EQ(rate, 7u);
+  for (const auto& [text, value] : {std::pair("0", 0u), {"100B", 100u}, {"1k", 1024u}, {"1000000", 1'000'000u}}) {
+    ASSERT_TRUE(config.Set("rate", text)) << text;
+    EXPECT_EQ(rate, value);
+  }
+}
+
 TEST_F(ConfigInput, ListsAreArraysOrCommaSeparated) {
   for (const char* text : {R"(["/a", "/b"])", "[\n  '/a', # first\n  '/b',\n]", R"("/a, /b,")", R"('["/a", "/b"]')"}) {
     disks.clear();

@@ -9,7 +9,7 @@ constexpr uint64_t kMiB = 1 << 20;
 
 TEST(ProgressLine, RateAndTimeLeft) {
   EXPECT_EQ(ProgressLine("file", 512 * kMiB, 1024 * kMiB, 128.0 * kMiB, 100),
-            "file   50%  [====================>                   ]  512 MB / 1.0 GB  128 MB/s  4 s left");
+            "file   50%  [====================>                   ]  512 MiB / 1.0 GiB  128 MiB/s  4 s left");
 }
 
 TEST(ProgressLine, FitsTheTerminal) {
@@ -21,7 +21,7 @@ TEST(ProgressLine, FitsTheTerminal) {
 }
 
 TEST(ProgressLine, WithoutATotalOrARate) {
-  EXPECT_EQ(ProgressLine("-", 3 * kMiB, 0, 1.0 * kMiB, 80), "-  3.0 MB  1.0 MB/s");
+  EXPECT_EQ(ProgressLine("-", 3 * kMiB, 0, 1.0 * kMiB, 80), "-  3.0 MiB  1.0 MiB/s");
   EXPECT_NE(ProgressLine("x", 0, kMiB, 0, 80).find("- left"), std::string::npos);
   // A source that grew: never above 100 %.
   EXPECT_NE(ProgressLine("x", 2 * kMiB, kMiB, kMiB, 80).find("100%"), std::string::npos);

@@ -25,14 +25,21 @@ TEST(Escaped, BytesThatAreNotUtf8) {
   EXPECT_EQ(Escaped("\xed\xa0\x80"), "\\xed\\xa0\\x80");  // a surrogate
 }
 
-TEST(HumanBytes, PowersOf1024) {
-  EXPECT_EQ(HumanBytes(0), "0");
-  EXPECT_EQ(HumanBytes(1023), "1023");
-  EXPECT_EQ(HumanBytes(1024), "1.0 K");
-  EXPECT_EQ(HumanBytes(1536), "1.5 K");
-  EXPECT_EQ(HumanBytes(64 << 20), "64 M");
-  EXPECT_EQ(HumanBytes((1 << 20) - 1), "1.0 M");
-  EXPECT_EQ(HumanBytes(UINT64_MAX), "16 E");
+TEST(HumanBytes, NamesBinaryUnits) {
+  EXPECT_EQ(HumanBytes(0), "0 B");
+  EXPECT_EQ(HumanBytes(1023), "1023 B");
+  EXPECT_EQ(HumanBytes(1024), "1.0 KiB");
+  EXPECT_EQ(HumanBytes(ParseBytes("10GB").value()), "10 GiB");
+}
+
+TEST(HadoopBytes, PowersOf1024) {
+  EXPECT_EQ(HadoopBytes(0), "0");
+  EXPECT_EQ(HadoopBytes(1023), "1023");
+  EXPECT_EQ(HadoopBytes(1024), "1.0 K");
+  EXPECT_EQ(HadoopBytes(1536), "1.5 K");
+  EXPECT_EQ(HadoopBytes(64 << 20), "64 M");
+  EXPECT_EQ(HadoopBytes((1 << 20) - 1), "1.0 M");
+  EXPECT_EQ(HadoopBytes(UINT64_MAX), "16 E");
 }
 
 TEST(ParseBytes, UnitsInAnyCommonSpelling) {
