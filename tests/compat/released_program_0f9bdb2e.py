@@ -67,7 +67,7 @@ def writers(client: picket.Client) -> None:
 
 
 def endings(client: picket.Client) -> None:
-    """Rows of the manual's table of when a file is published."""
+    """Rows of the manual's table of when a file is published, without those that docs/upgrading.md withdraws."""
     import fsspec
     fs = fsspec.filesystem("picket")
     client.write_bytes("/replaced", b"old")
@@ -79,14 +79,12 @@ def endings(client: picket.Client) -> None:
             writer.write(b"published")
             sys.exit(0)
         equal(client.read_bytes("/left"), b"published")
-    for opener in (client, fsspec.filesystem("picket", publish_unclosed=False)):
-        with check.assertWarns(picket.PicketWarning):
-            opener.open("/never", "wb").write(b"discarded")
-        equal(client.exists("/never"), False)
-    for code in (0, 1):
-        script = f"import fsspec, sys; f = fsspec.filesystem('picket').open('/exit-{code}', 'wb'); sys.exit({code})"
-        done = subprocess.run([sys.executable, "-B", "-c", script], capture_output=True, timeout=120)
-        equal((done.returncode, client.exists(f"/exit-{code}")), (code, code == 0), done.stderr)
+    with check.assertWarns(picket.PicketWarning):
+        fsspec.filesystem("picket", publish_unclosed=False).open("/never", "wb").write(b"discarded")
+    equal(client.exists("/never"), False)
+    script = "import fsspec, sys; f = fsspec.filesystem('picket').open('/exit', 'wb'); sys.exit(0)"
+    done = subprocess.run([sys.executable, "-B", "-c", script], capture_output=True, timeout=120)
+    equal((done.returncode, client.exists("/exit")), (0, True), done.stderr)
 
 
 def urls(client: picket.Client) -> None:

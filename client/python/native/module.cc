@@ -2,9 +2,11 @@
 // The Python layer keeps the library's rules about threads.
 #include <unistd.h>
 
+#include <chrono>
+
 #include "client/python/native/convert.h"
-#include "client/python/native/exit_steps.h"
 #include "client/python/native/gil.h"
+#include "client/python/native/unasked_close.h"
 #include "picket/cancellation.h"
 #include "picket/process.h"
 
@@ -13,6 +15,15 @@ namespace {
 
 template <class T>
 using Class = py::class_<T, std::shared_ptr<T>>;
+
+constexpr uint32_t kCleanUpTimeoutMs = 5000;  // of a step that the expiry of a lease makes up for
+
+// 0: without a timeout.
+std::shared_ptr<client::Cancellation> NewCancellation(uint32_t timeout_ms) {
+  if (timeout_ms == 0) return std::make_shared<client::Cancellation>();
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
+  return std::make_shared<client::Cancellation>([deadline] { return std::chrono::steady_clock::now() < deadline; });
+}
 
 // Runs `function(released)` without the GIL. The main thread runs signal handlers while it waits, and an exception of
 // theirs cancels the call and is raised.
@@ -161,16 +172,11 @@ py::object ReadRanges(client::Client& self, const std::vector<client::FileRange>
 
 void CallOnRelease(PyObject* capsule) {
   auto* const callback = static_cast<PyObject*>(PyCapsule_GetPointer(capsule, nullptr));
-  PyObject* type = nullptr;
-  PyObject* raised = nullptr;
-  PyObject* traceback = nullptr;
-  PyErr_Fetch(&type, &raised, &traceback);
-  if (type != nullptr) PyErr_NormalizeException(&type, &raised, &traceback);
-  PyObject* const result = PyObject_CallOneArg(callback, raised != nullptr ? raised : Py_None);
+  const py::error_scope raised;  // an exception may be unwinding the stack
+  PyObject* const result = PyObject_CallNoArgs(callback);
   if (result == nullptr) PyErr_WriteUnraisable(callback);
   Py_XDECREF(result);
   Py_DECREF(callback);
-  PyErr_Restore(type, raised, traceback);
 }
 
 py::object OnRelease(py::handle callback) {
@@ -199,7 +205,6 @@ void DefineHandles(py::module_& module) {
            [](client::Writer& self, std::optional<client::NameState> opened) {
              return WithoutGil([&] { return CloseUnasked(self, opened); });
            })
-      .def("close_at_exit", ExitSteps::AddFile)
       .def("abandon", Blocking(&client::Writer::Abandon))
       .def("warnings", &client::Writer::warnings);
   Class<client::RecordAppender>(module, "RecordAppender")
@@ -212,7 +217,6 @@ void DefineHandles(py::module_& module) {
   Class<client::Lock>(module, "Lock")
       .def("sequencer", &client::Lock::sequencer)
       .def("generation", &client::Lock::generation)
-      .def("release_at_exit", ExitSteps::AddLock)
       .def("release", Blocking(&client::Lock::Release));
 }
 

@@ -1,7 +1,8 @@
 """The life of a file that is open for writing: it ends as published or as discarded, and a failed change is final.
 
-Whether a file that the program has not closed is complete can only be guessed (_endings.py). So such an *unasked*
-publication undoes no change since the open, and moves the old file to the trash. Only discard() is silent.
+An exception that leaves its `with` block discards it, as do discard() and a failed transaction. Every other ending
+publishes it. A file that the program has not closed may be incomplete, so such an *unasked* publication undoes no
+change since the open, and moves the old file to the trash. Only discard() is silent.
 """
 
 import contextlib
@@ -12,10 +13,9 @@ import sys
 import threading
 import weakref
 from collections.abc import Callable
-from types import FrameType
 from typing import Any, TypeVar
 
-from . import _calls, _endings, _native, _thread_exit, _unclosed
+from . import _calls, _endings, _native, _unclosed
 from ._draft import Draft
 from ._upload import Upload
 from .errors import ConflictError, PicketError, warn, warn_of_loss
@@ -35,25 +35,15 @@ class OpenFile:
         self.closed = False
         self.unasked = ""  # why it is published without a call of the program, as in NEVER_CLOSED
         self._of_finalizer = _endings.is_in_finalizer()
-        self._publishes_unclosed = False
-        self._has_with_block = False
+        self.publishes_unclosed = True
         self.is_staged = False  # a transaction publishes it
-        self._of_main_program = _endings.is_in_main_program()
         self.withdrawn = False  # discarded by the program or its exception, and not for an error of the cluster
         self._writer = weakref.ref(writer)
         self._failure: PicketError | None = None
         self._lock, self._busy = threading.RLock(), False
-        self._process, self._thread = os.getpid(), threading.current_thread()
-        self._earlier_error = id(sys.exception())  # a file that is written while it is handled is not its victim
+        self._process, self._thread = os.getpid(), threading.get_ident()  # the thread that has used it last
+        self.locks = _unclosed.locks_of(draft.upload.sequencers)  # which the garbage collector must not release first
         _unclosed.add(self)
-
-    def publish_if_unclosed(self) -> None:
-        self._publishes_unclosed = True
-        _thread_exit.observe_for(self)
-
-    def enter_with_block(self) -> None:
-        self._has_with_block = True
-        _thread_exit.forget(self)
 
     def mark_unasked(self, reason: str = NEVER_CLOSED) -> None:
         if not self.closed:
@@ -71,8 +61,7 @@ class OpenFile:
             if self.closed:
                 raise ValueError(f"{self.path}: I/O operation on closed file")
             self._check_usable()
-            if self._publishes_unclosed and not self._has_with_block:
-                _thread_exit.observe_for(self)  # another thread may have opened it
+            self._thread = threading.get_ident()
             try:
                 self._busy = True
                 return step(*arguments)
@@ -131,29 +120,38 @@ class OpenFile:
         cause = error.strerror if isinstance(error, OSError) else repr(error)
         self.warn(f"and {'its last bytes are' if self.draft.upload.appends else 'is'} NOT STORED: {cause}", False)
 
-    def close_if_open(self) -> None:
-        """For a file that the program has not closed, so that no caller gets the error."""
-        if not self.closed:
+    def close_for_caller(self) -> None:
+        """For Writer.close, which the finalizer of a wrapper calls too."""
+        if not self._of_finalizer and _endings.is_in_finalizer():
             self.mark_unasked()
+        if self.unasked == NEVER_CLOSED and not self.publishes_unclosed:
+            self.end_unclosed()
+        else:
+            self.close()
+
+    def end_unclosed(self) -> None:
+        """For a file that the program has not closed, so that no caller gets the error."""
+        if self.closed:
+            return
+        if self.is_inherited():
+            return self._end()
+        self.mark_unasked()
+        if self.publishes_unclosed:
             with contextlib.suppress(OSError):
                 self.close()
+        else:
+            self.withdraw()
+            self.warn(f"so {'its last bytes may be missing' if self.draft.upload.appends else 'it is discarded'}")
 
-    def await_exit_code(self) -> None:
-        """From now on, closing it publishes it only at the end of the process, and only if the exit code is 0."""
-        self.mark_unasked()
-        if not self.is_staged and not self.closed:
-            self.draft.upload.awaits_exit_code = _unclosed.files_await_exit_code = True
-
-    def end_from(self, caller: FrameType | None, close: Callable[[], None]) -> None:
-        """Calls `close`, unless the caller is only freeing the variables of a function that has failed."""
-        frame = _endings.beyond_wrappers(caller)
-        if not self.closed and _endings.is_dropping_failure(frame) and not _thread_exit.is_dropping_clean_exit(frame):
-            return self._discard_unclosed(" because of an exception or a caught sys.exit()")
-        if self._of_main_program and _endings.is_dropping_exit(frame):
-            self.await_exit_code()
-        elif not self._of_finalizer and _endings.is_in_finalizer():
+    def prepare_exit(self) -> object | None:
+        if self.publishes_unclosed and not self.is_inherited():
             self.mark_unasked()
-        close()
+        else:
+            self.end_unclosed()
+        return None if self.closed else self._writer()
+
+    def is_used_by_other_thread(self) -> bool:
+        return self._thread != threading.get_ident() and self._thread in sys._current_frames()
 
     def leave_to_holder(self) -> None:
         """Publishing it now could cut off a footer that the holder writes when the interpreter frees it."""
@@ -163,7 +161,7 @@ class OpenFile:
     def _end(self) -> None:
         self.closed = True
         _unclosed.files.pop(self, None)
-        _thread_exit.forget(self)
+        self.locks = []
 
     def discard(self) -> None:
         if self.closed or self.is_inherited():
@@ -193,34 +191,3 @@ class OpenFile:
         if loses:
             warn_of_loss(f"{self.target} is discarded, because {error_type.__name__} left its `with` block; call "
                          "close() in the block to keep such a file, or discard() to drop it without this warning")
-
-    def _discard_unclosed(self, reason: str) -> None:
-        self.withdraw()
-        if not self.is_inherited():
-            outcome = "its last bytes may be missing" if self.draft.upload.appends else "it is discarded"
-            warn_of_loss(f"{self.target} was never closed{reason}, so {outcome}; use `with` or close()")
-
-    def release(self, raised: BaseException | None) -> None:
-        """The Writer has been freed, perhaps because `raised` is unwinding the stack."""
-        if self.closed:
-            return
-        handled = sys.exception()
-        if not self._publishes_unclosed:
-            self._discard_unclosed("")
-        elif (_endings.is_failure(raised) and not isinstance(raised, (StopIteration, StopAsyncIteration))
-              or id(handled) != self._earlier_error and _endings.is_leaving_with_block(handled)):
-            self._discard_unclosed(" because of an exception")
-        else:
-            self.end_from(sys._getframe().f_back, self.close_if_open)
-
-    def prepare_exit(self, failed: bool) -> object | None:
-        self.mark_unasked()
-        if not self._publishes_unclosed or self.is_inherited():
-            self._discard_unclosed("")
-        elif self.draft.upload.appends:
-            pass  # what was appended stays in any case, and needs the trailers of its wrappers
-        elif failed:
-            self._discard_unclosed(" because of an exception")
-        elif self._thread is not threading.current_thread() and self._thread.is_alive():
-            self._discard_unclosed(" by its thread, which is still running")
-        return None if self.closed else self._writer()

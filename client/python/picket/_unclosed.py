@@ -11,25 +11,27 @@ import sys
 import threading
 import traceback
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
-from . import _endings, _holders, _native
+from . import _holders, _native
 from ._connection import Handle
 from ._upload import Upload
 
 
 class UnclosedFile(Protocol):
-    def prepare_exit(self, failed: bool) -> object | None:
+    locks: list[object]
+
+    def prepare_exit(self) -> object | None:
         """Discards the file, or returns the object that its wrappers hold."""
 
     def follow(self, earlier: Upload) -> None:
         ...
 
-    def await_exit_code(self) -> None:
+    def is_used_by_other_thread(self) -> bool:
         ...
 
-    def close_if_open(self) -> None:
+    def end_unclosed(self) -> None:
         ...
 
     def leave_to_holder(self) -> None:
@@ -37,8 +39,12 @@ class UnclosedFile(Protocol):
 
 
 files: dict[UnclosedFile, None] = {}  # oldest first
-files_await_exit_code = False  # then the locks must outlast the interpreter too
+locks: weakref.WeakValueDictionary[str, Any] = weakref.WeakValueDictionary()  # of this process, by sequencer
 _objects: dict[weakref.ref[Any], Handle[Any]] = {}
+
+
+def locks_of(sequencers: Iterable[str]) -> list[object]:
+    return [lock for sequencer in sequencers if (lock := locks.get(sequencer))]
 
 
 def finalize_at_exit(owner: Any, handle: Handle[Any]) -> None:
@@ -54,23 +60,21 @@ def _reporting(step: Callable[[], object]) -> object:
         return None
 
 
-def _end_all(_: object, failed: bool = False) -> None:
-    failed = failed or bool(files) and _endings.program_has_failed()
-    kept = {file: _reporting(functools.partial(file.prepare_exit, failed)) for file in files.copy()}
-    # A caller of the exit handlers may go on to os._exit(), and an embedding host may go on for long.
-    if sys.orig_argv and sys._getframe().f_back is None:
-        for file in kept:
-            file.await_exit_code()
+def _end_all(frees_objects: bool = True) -> None:
+    """`frees_objects`: the interpreter does so afterwards, which lets a native library end the file that it holds."""
+    kept = {file: _reporting(file.prepare_exit) for file in files.copy()}
     writers = list(filter(None, kept.values()))
     for wrapper in _holders.with_finalizers(writers):
         _native.finalize(wrapper)
     wrapper = None  # it may be a writer, whose references are counted next
-    held = _holders.held_natively(writers)
+    held = _holders.held_natively(writers) if frees_objects else set()
     for file in files.copy():
-        _reporting(file.leave_to_holder if id(kept.get(file)) in held else file.close_if_open)
+        is_left = id(kept.get(file)) in held and not file.is_used_by_other_thread()
+        _reporting(file.leave_to_holder if is_left else file.end_unclosed)
+    needed = [lock for file in files.copy() for lock in file.locks]
     # Newest first, so that a lock outlasts what was opened under it.
     for reference, handle in reversed(_objects.copy().items()):
-        if handle.is_open() and (owner := reference()):
+        if handle.is_open() and (owner := reference()) and owner not in needed:
             _native.finalize(owner)
 
 
@@ -85,18 +89,17 @@ def _other_threads() -> list[threading.Thread]:
             if thread.is_alive() and not thread.daemon and thread is not threading.current_thread()]
 
 
-def _end_all_after_other_threads(failed: bool) -> None:
+def _end_all_after_other_threads() -> None:
     while threads := _other_threads():
         threads[0].join()
-    _end_all(None, failed)
+    _end_all(frees_objects=False)
 
 
 def _end_worker() -> None:
     if not _other_threads():
-        _end_all(None)
+        _end_all(frees_objects=False)
     elif files:  # some versions of Python wait for the threads only afterwards
-        threading.Thread(target=_end_all_after_other_threads, args=[_endings.program_has_failed()],
-                         daemon=False).start()
+        threading.Thread(target=_end_all_after_other_threads, daemon=False).start()
 
 
 @functools.cache

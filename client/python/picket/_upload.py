@@ -69,7 +69,7 @@ class Upload:
         self.published: NameState | None = None  # by that, together with what a warning has to say
         self.notice = ""
         self.has_failed = False  # and the program has got the error
-        self.awaits_exit_code = False  # it also leaves the last step to the end of the process
+        self.sequencers = connection.sequencers
         self._connection, self._options = connection, options
         self._temporary = ""
         self._native: _native.Writer | None = None
@@ -106,8 +106,7 @@ class Upload:
 
     def again(self) -> "Upload":
         upload = Upload(self._connection, self.path, self._options, self.appends)
-        upload.number, upload.opened = self.number, self.opened
-        upload.is_unasked, upload.awaits_exit_code = self.is_unasked, self.awaits_exit_code
+        upload.number, upload.opened, upload.is_unasked = self.number, self.opened, self.is_unasked
         return upload
 
     def has_condition(self) -> bool:
@@ -183,11 +182,8 @@ class Upload:
     def _publish_unasked(self, client: _native.Client, writer: _native.Writer) -> None:
         if writer.name_state() is None:
             self.notice = _old_masters.copy_to_trash(client, self.path, temporary_name(self.path))
-        if self.awaits_exit_code:
-            writer.close_at_exit(self.path, self.opened, self.number)
-        else:
-            state, notice = writer.close_unasked(self.opened)
-            self.published, self.notice, self.warnings = NameState(*state), self.notice or notice, writer.warnings()
+        state, notice = writer.close_unasked(self.opened)
+        self.published, self.notice, self.warnings = NameState(*state), self.notice or notice, writer.warnings()
         self._native = None
 
     def follow(self, earlier: "Upload") -> None:

@@ -142,6 +142,7 @@ class HeldLock(Client):
         self._handle = Handle(lock, path)
         self.sequencer = lock.sequencer()
         self.generation = lock.generation()
+        _unclosed.locks[self.sequencer] = self
         _unclosed.finalize_at_exit(self, self._handle)
 
     def release(self) -> None:
@@ -162,7 +163,7 @@ class HeldLock(Client):
 
     def __del__(self) -> None:
         if lock := self._handle.take():
-            clean_up(lock.release_at_exit if _unclosed.files_await_exit_code else lock.release)
+            clean_up(lock.release)
             warn(f"the lock of {self._handle.path} was never released, so it ends now; use `with` or release()")
 
 

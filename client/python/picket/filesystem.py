@@ -114,7 +114,7 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     Writing creates missing directories, and removing moves to the trash. Nothing is cached. Listings leave out
     the temporary names of unpublished files. A file that is never closed is published when its last reference goes or
-    the program exits; with publish_unclosed=False it is discarded, as one of Client.open is.
+    the program exits; with publish_unclosed=False it is discarded.
     """
 
     protocol = "picket"
@@ -483,6 +483,7 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
             raise io.UnsupportedOperation(f"{path}: a transaction takes only the modes w and x, without if_version")
         name, how = (path, mode) if autocommit else (temporary_name(path), "x" + mode[1:])
         writer = self.client.open(name, how, parents=True, **known)
+        writer._file.publishes_unclosed = False  # until the program has got it
         if compression:
             writer._file.draft = writer._file.run(CompressedDraft, writer._file.draft, compr[compression])
         transaction = None if autocommit else options.get("transaction")
@@ -491,6 +492,5 @@ class PicketFileSystem(AbstractFileSystem):  # type: ignore[misc]
             vars(writer).update(commit=staged.commit, discard=staged.discard)
             if transaction:
                 transaction.add(staged)
-        if self._publish_unclosed if autocommit else transaction:
-            writer._file.publish_if_unclosed()
+        writer._file.publishes_unclosed = bool(self._publish_unclosed if autocommit else transaction)
         return writer

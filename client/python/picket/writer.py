@@ -3,12 +3,11 @@
 import errno
 import io
 import operator
-import sys
-from typing import Any, Self
+from typing import Any
 
 from . import _native
 from ._draft import Draft
-from ._endings import is_failure
+from ._endings import error_leaving_fsspec_block, is_failure
 from ._open_file import LEFT_BY_GENERATOR, OpenFile
 
 _PEEK_BYTES = 4096
@@ -29,14 +28,14 @@ class Writer(io.BufferedIOBase):
     """A seekable binary file that is published by `close`. In the modes with + it can also be read.
 
     It is discarded with a warning if an exception leaves its `with` block, and with an error if a write fails or is
-    interrupted. One that is never closed is discarded too, unless it comes from fsspec. In mode "a", what was written
-    stays.
+    interrupted. One that is never closed is published when its last reference goes or the program exits. In mode "a",
+    what was written stays.
     """
 
     def __init__(self, draft: Draft, mode: str) -> None:
         self.name, self.mode = draft.upload.path, mode
         self._file = OpenFile(draft, self)
-        self._on_release = _native.on_release(self._file.release)
+        self._on_release = _native.on_release(self._file.end_unclosed)
 
     @property
     def closed(self) -> bool:
@@ -106,15 +105,14 @@ class Writer(io.BufferedIOBase):
 
     def close(self) -> None:
         """Publishes the file, or raises an error. It is durable on return, unless it was opened with sync=False."""
-        self._file.end_from(sys._getframe().f_back, self._file.close)  # the caller may be a wrapper's finalizer
+        if (error := error_leaving_fsspec_block(self)) is not None:
+            self.__exit__(type(error), error)
+        else:
+            self._file.close_for_caller()
 
     def discard(self) -> None:
         """Closes the file without publishing it. A file that it was to replace stays as it is."""
         self._file.withdraw()
-
-    def __enter__(self) -> Self:
-        self._file.enter_with_block()
-        return super().__enter__()
 
     def __exit__(self, error_type: type[BaseException] | None, error: BaseException | None = None, *_: object) -> None:
         if error_type and (error is None or is_failure(error)):
@@ -124,14 +122,14 @@ class Writer(io.BufferedIOBase):
         elif not self._file.withdrawn:
             if isinstance(error, GeneratorExit):  # which the garbage collector raises too
                 self._file.mark_unasked(LEFT_BY_GENERATOR)
-            self.close()
+            self._file.close_for_caller()
 
     def _dealloc_warn(self, _wrapper: object) -> None:
         """The wrappers of `io` call this when their finalizer is about to close the file."""
         self._file.mark_unasked()
 
     def __del__(self) -> None:
-        """Leaves the file to OpenFile.release. In a cycle, a wrapper's finalizer may still write after this one."""
+        """Leaves the file to `_on_release`. In a cycle, a wrapper's finalizer may still write after this one."""
 
 
 class TextWriter(io.TextIOWrapper):
@@ -154,10 +152,6 @@ class TextWriter(io.TextIOWrapper):
 
     def close(self) -> None:
         self._writer.close()
-
-    def __enter__(self) -> Self:
-        self._writer.__enter__()
-        return self
 
     def __exit__(self, error_type: type[BaseException] | None, error: BaseException | None = None, *_: object) -> None:
         self._writer.__exit__(error_type, error)

@@ -15,6 +15,7 @@ import pathlib
 import pickle
 import random
 import shutil
+import signal
 import subprocess
 import sys
 import tarfile
@@ -87,8 +88,19 @@ def in_a_thread(start, data):
         pool.submit(start, "wb").result().write(data)
 
 
+def before_a_caught_error(start, data):
+    def save():
+        file = start("wb")
+        file.write(data)
+        raise ConnectionError
+    try:
+        save()
+    except ConnectionError:
+        pass
+
+
 WAYS = (with_block, gzip_text, zip_archive, tar_archive, closed_generator, clean_exit, closed_in_a_handler,
-        written_during_a_failure, in_a_thread,
+        written_during_a_failure, in_a_thread, before_a_caught_error,
         lambda start, data: pickle.dump(data, start("wb")), lambda start, data: json.dump(data.hex(), start("w")),
         lambda start, data: start("ab").write(data), lambda start, data: io.BufferedWriter(start("w+b")).write(data))
 
@@ -190,19 +202,19 @@ class Footer:
         self.files[0].write(b"new")
 footer = Footer()
 footer.files = [start("footer")]
-def half():
-    with start("half"):
+def log():
+    with start("daemon") as file:
+        file.write(b"new")
         opened.set()
         threading.Event().wait(600)
 opened = threading.Event()
-threading.Thread(target=half, daemon=True).start()
+threading.Thread(target=log, daemon=True).start()
 opened.wait(200)
 sys.exit(0)""", code=0)
         tree = self.tree()
         tree |= {name: gzip.decompress(tree[name]) for name in ("a.gz", "b.gz")}
         tree["zip"] = zipfile.ZipFile(io.BytesIO(tree["zip"])).read("member")
-        self.assertEqual(tree, dict.fromkeys(("late", "text", "a.gz", "b.gz", "zip", "footer"), b"new"))
-        self.assertIn("half was never closed by its thread", said)
+        self.assertEqual(tree, dict.fromkeys(("late", "text", "a.gz", "b.gz", "zip", "footer", "daemon"), b"new"))
         self.assertNotIn("Traceback", said)
 
     def test_a_forked_worker_publishes_only_its_own_files(self):
@@ -215,76 +227,57 @@ worker.join()
 files[0].discard()""", code=0)
         self.assertEqual(self.tree(), {"child": b""})
 
-    def test_a_failed_program_publishes_nothing(self):
-        self.run_program("\nfile, text = start('a'), io.TextIOWrapper(start('b'))\ntext.write('half')\n1 / 0", code=1)
-        self.assertEqual(self.tree(), {})
-
-    def test_the_exit_code_decides_about_unclosed_files(self):
+    def test_no_ending_of_a_program_loses_its_unclosed_files(self):
         program = """
 held = fsspec.filesystem("picket", connect_timeout=60).client.lock(%r, ttl=600, timeout=60)
-fenced = fsspec.filesystem("picket", **held.storage_options).open(%r, "w")
-kept, wrapped, log, by_handler = start("kept", "w"), io.TextIOWrapper(start("wrapped")), start("log", "a"), start("own")
-atexit.register(by_handler.close)
+fenced = held.open(%r, "w")
+kept, wrapped, log = start("kept", "w"), io.TextIOWrapper(start("wrapped")), start("log", "a")
 def main():
     files = start("local", "w"), io.TextIOWrapper(start("local wrapped"))
     for file in (fenced, kept, wrapped, log, *files):
         file.write("new")
-    sys.exit(%r)
+    %s
 main()"""
-        self.fs.pipe(self.path, b"old")
-        said = self.run_program(program % (self.dir + ".lock", self.path, "error"), code=1)
-        self.assertEqual(self.tree(), {"file": b"old", "log": b"new", "own": b""})
-        self.assertEqual(said.count("NOT STORED: the program exits with code 1"), 5, said)
-        self.run_program(program % (self.dir + ".lock", self.path, 0), code=0)
-        self.assertEqual(self.tree(), {"log": b"newnew", "own": b""} | dict.fromkeys(
-            ("file", "kept", "wrapped", "local", "local wrapped"), b"new"))
+        for ending, code in (("pass", 0), ("sys.exit(0)", 0), ("sys.exit('findings')", 1), ("1 / 0", 1),
+                             ("raise KeyboardInterrupt", -signal.SIGINT)):
+            with self.subTest(ending):
+                self.fs.rm(self.dir, recursive=True)
+                self.fs.pipe(self.path, b"old")
+                said = self.run_program(program % (self.dir + ".lock", self.path, ending), code)
+                self.assertEqual(self.tree(), dict.fromkeys(
+                    ("file", "kept", "wrapped", "log", "local", "local wrapped"), b"new"), said)
+                self.assertIn("in the trash as", said)
 
-    def test_the_exit_code_of_a_worker_decides_too(self):
+    def test_no_ending_of_a_worker_or_a_thread_loses_them(self):
         self.run_program("""
 import concurrent.futures, multiprocessing
+kept = []
 def work(name, end):
-    global kept
-    kept, local = start(name + " kept"), start(name + " local")
+    local = gzip.open(start(name + " local"), "wb")
+    kept.append(gzip.open(start(name + " kept"), "wb"))
+    local.write(b"all"), kept[-1].write(b"all")
     end()
 pool = concurrent.futures.ThreadPoolExecutor()
-for job in {"raises": lambda: 1 / 0, "fails": lambda: sys.exit("error"), "exits": sys.exit,
-            "pool": lambda: pool.submit(int)}.items():
-    worker = multiprocessing.get_context("fork").Process(target=work, args=job)
-    worker.start()
-    worker.join()""", code=0)
-        self.assertEqual(set(self.tree()), {"exits kept", "exits local", "pool kept", "pool local"})
+hook = threading.excepthook
+for kind, make in (("process", multiprocessing.get_context("fork").Process), ("thread", threading.Thread)):
+    for name, end in {"raises": lambda: 1 / 0, "fails": lambda: sys.exit("error"), "exits": sys.exit,
+                      "pool": lambda: pool.submit(int)}.items():
+        worker = make(target=work, args=(f"{kind} {name}", end))
+        worker.start()
+        worker.join()
+assert threading.excepthook is hook""", code=0)
+        self.assertEqual([gzip.decompress(data) for data in self.tree().values()], [b"all"] * 16)
 
-    def test_an_exit_of_a_thread_is_no_failure(self):
+    def test_exit_publishes_a_file_that_a_daemon_thread_is_writing(self):
         self.run_program("""
-class Job:
-    def leave(self, code): sys.exit(code)
-def exits(): file = start("exits"); sys.exit(0)
-def leaves(): file = io.TextIOWrapper(start("leaves")); file.write("all"); Job().leave(None)
-def inherits(): file = handed.pop(); file.write(b"all"); Job().leave(0)
-def gives_up(): file = start("gives up"); Job().leave(1)
-def fails(): file = start("fails"); sys.exit(1 / 0)
-handed = [start("inherits")]
-for work in (exits, leaves, inherits, gives_up, fails):
-    thread = threading.Thread(target=work)
-    thread.start()
-    thread.join()""", code=0)
-        self.assertEqual(self.tree(), {"exits": b"", "leaves": b"all", "inherits": b"all"})
-
-    def test_the_program_keeps_its_hook_for_exceptions_of_threads(self):
-        self.run_program("""
-seen = []
-threading.excepthook = hook = lambda arguments: seen.append(arguments.exc_type)
-def work():
-    with start("bytes") as binary, start("text", "w") as text:
-        binary.write(b"all"), text.write("all")
-        assert threading.excepthook is hook
-    file = start("fails")
-    raise KeyError
-thread = threading.Thread(target=work)
-thread.start()
-thread.join()
-assert seen == [KeyError] and threading.excepthook is hook, seen""", code=0)
-        self.assertEqual(self.tree(), {"bytes": b"all", "text": b"all"})
+file, begun = start("file", "w"), threading.Event()
+def log():
+    for _ in range(10_000_000):
+        file.write("x")
+        begun.set()
+threading.Thread(target=log, daemon=True).start()
+begun.wait(200)""", code=0)
+        self.assertEqual(set(self.tree()["file"]), set(b"x"))
 
     def test_a_program_that_runs_its_exit_handlers_itself_publishes(self):
         self.run_program("\nimport os\nfile = start('file')\natexit._run_exitfuncs()\nos._exit(0)", code=0)
@@ -309,60 +302,39 @@ del dropped""", code=0)
         gc.collect()
         self.assertEqual(bz2.decompress(self.fs.cat(self.path)), b"new")
 
-    def test_a_file_that_an_exception_leaves_is_discarded(self):
-        def wrapped():
-            with gzip.open(self.fs.open(self.path, "wb"), "wb") as file:
-                file.write(None)
+    def test_an_exception_outside_a_with_block_publishes(self):
+        def write(name, wrap, data):
+            wrapper = wrap(self.fs.open(f"{self.dir}/{name}", "wb"))
+            wrapper.write(data)
+            raise KeyError
+        for case in (("plain", lambda file: file, b"all"), ("text", io.TextIOWrapper, "all"),
+                     ("buffered", io.BufferedWriter, b"all"), ("bz2", lambda file: bz2.open(file, "wt"), "all"),
+                     ("gzip", lambda file: gzip.open(file, "wb"), b"all")):
+            with contextlib.suppress(KeyError):
+                write(*case)
+        gc.collect()  # a GzipFile of Python 3.12 is in a cycle
+        tree = self.tree()
+        tree |= {"bz2": bz2.decompress(tree["bz2"]), "gzip": gzip.decompress(tree["gzip"])}
+        self.assertEqual(tree, dict.fromkeys(("plain", "text", "buffered", "bz2", "gzip"), b"all"))
+
+    def test_an_exception_that_leaves_the_block_of_fsspec_open_discards(self):
+        url, options = f"picket://{self.path}", {"connect_timeout": 60}
         self.fs.pipe(self.path, b"old")
-        for write in (wrapped, lambda: pickle.dump(threading.Lock(), self.fs.open(self.path, "wb")),
-                      lambda: json.dump([1, object], self.fs.open(self.path, "w"))):
-            with warnings.catch_warnings(record=True, action="always", category=picket.PicketWarning) as seen:
-                with contextlib.suppress(TypeError):
-                    write()
-                try:
-                    write()
-                except TypeError as error:
-                    self.assertTrue(error.args)
-            self.assertEqual(sum("because of an exception" in str(each.message) for each in seen), 2)
+        for mode, data, compression in (("wb", b"half", None), ("w", "half", None), ("w", "half", "gzip")):
+            with self.assertWarnsRegex(picket.PicketWarning, "because KeyError left"), self.assertRaises(KeyError):
+                with fsspec.open(url, mode, compression=compression, **options) as file:
+                    file.write(data)
+                    raise KeyError
+        with self.assertWarnsRegex(picket.PicketWarning, "because KeyError left"), self.assertRaises(KeyError):
+            with fsspec.open_files([url, url + "2"], "w", **options):
+                raise KeyError
         self.assertEqual(self.tree(), {"file": b"old"})
-
-    def test_an_unclosed_wrapper_that_an_exception_leaves_is_discarded(self):
-        def write(wrap):
-            wrapper = wrap(self.fs.open(self.path, "wb"))
-            raise KeyError(type(wrapper))
-        for wrap in (io.TextIOWrapper, io.BufferedWriter, lambda file: bz2.open(file, "wt"),
-                     lambda file: gzip.open(file, "wb"), lambda file: zipfile.ZipFile(file, "w")):
-            with self.assertWarnsRegex(picket.PicketWarning, "because of an exception"), contextlib.suppress(KeyError):
-                write(wrap)
-        self.assertEqual(self.tree(), {})
-
-    def test_only_the_clause_for_an_exit_is_no_failure(self):
-        def write(error):
-            file = self.fs.open(f"{self.dir}/{error.__name__}", "wb")
-            raise error(file.tell())
-        with self.assertWarnsRegex(picket.PicketWarning, "KeyError was never closed"):
-            for error in (SystemExit, KeyError):
-                try:
-                    write(error)
-                except (SystemExit, EOFError) as end:
-                    self.assertEqual(end.code, 0)
-                except KeyError:
-                    pass
-        self.assertEqual(self.tree(), {"SystemExit": b""})
-
-    def test_a_suppressed_exit_is_no_failure(self):
-        def write(name, error):
-            file = self.fs.open(f"{self.dir}/{name}", "wb")
-            raise error(file.tell())
-        with self.assertWarnsRegex(picket.PicketWarning, "in a handler was never closed"):
-            with contextlib.suppress(SystemExit):
-                write("suppressed", SystemExit)
-            try:
-                sys.exit(0)
-            except SystemExit:
-                with contextlib.suppress(KeyError):
-                    write("in a handler", KeyError)
-        self.assertEqual(self.tree(), {"suppressed": b""})
+        try:
+            raise KeyError
+        except KeyError:
+            with fsspec.open(url, "w", **options) as file:
+                file.write("report")
+        self.assertEqual(self.tree(), {"file": b"report"})
 
     def test_an_exit_with_an_error_discards(self):
         with self.assertRaises(SystemExit), self.fs.open(self.path, "w"):

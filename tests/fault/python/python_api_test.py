@@ -80,10 +80,25 @@ class Api(ProcessCases, PythonTest):
                     file.flush()
                     self.assertFalse(self.client.exists(f"{self.dir}/new"))
                     raise KeyError
-                with self.assertWarnsRegex(picket.PicketWarning, "never closed"):
-                    self.client.open(f"{self.dir}/{name}", mode).write(data)
         self.holds_only("file")
         self.assertEqual(self.client.read_bytes(self.path), b"old")
+
+    def test_a_file_that_is_never_closed_is_published(self):
+        for number, (mode, data) in enumerate((("wb", LARGE), ("xb", b"new"), ("w+b", b"new"), ("ab", b"new"))):
+            self.client.open(f"{self.path}{number}", mode).write(data)
+            self.assertTrue(self.client.read_bytes(f"{self.path}{number}") == data, mode)
+        self.client.write_bytes(self.path, b"old")
+        with self.assertWarnsRegex(picket.PicketWarning, "never closed, and has replaced a file, .* in the trash"):
+            self.client.open(self.path, "w").write("new")
+        self.assertEqual(self.client.read_bytes(self.path), b"new")
+
+    def test_a_forgotten_lock_outlasts_its_files(self):
+        file = self.client.lock(self.dir + ".lock", ttl=600).open(self.path, "w")
+        file.write("fenced")
+        with self.assertWarnsRegex(picket.PicketWarning, "never released"):
+            del file
+        self.assertEqual(self.client.read_bytes(self.path), b"fenced")
+        self.client.lock(self.dir + ".lock", timeout=60).release()
 
     def test_an_append_shows_after_flush_and_stays_after_an_exception(self):
         self.client.write_bytes(self.path, b"one")

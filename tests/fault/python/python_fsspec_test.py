@@ -66,9 +66,10 @@ class Fsspec(PythonTest):
 
     def test_a_parquet_writer_that_is_open_at_exit_writes_its_footer(self):
         self.finish(self.start_python("""
-import fsspec, pyarrow.parquet, sys
+import fsspec, picket, pyarrow.parquet, sys
 def table(): return pyarrow.table({"n": [1]})
-writer = pyarrow.parquet.ParquetWriter(sys.argv[1], table().schema, fsspec.filesystem("picket", connect_timeout=60))
+held = picket.Client(connect_timeout=60).lock(sys.argv[1] + ".lock", ttl=600)
+writer = pyarrow.parquet.ParquetWriter(sys.argv[1], table().schema, fsspec.filesystem("picket", **held.storage_options))
 writer.write_table(table())"""))
         self.assertEqual(len(pandas.read_parquet(self.url)), 1)
 

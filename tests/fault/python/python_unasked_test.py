@@ -1,4 +1,4 @@
-"""A wrong guess about an unclosed file is harmless, and no file is discarded silently."""
+"""The publication of an unclosed file destroys nothing, and no file is discarded silently."""
 
 import asyncio
 import contextlib
@@ -114,6 +114,19 @@ class Unasked(PythonTest):
                 hold(self.draft())
                 self.assertEqual((self.content(), self.trashed(self.said())), (b"draft", b"retry"))
 
+    def test_no_finalizer_publishes_with_publish_unclosed_false(self):
+        self.fs = fsspec.filesystem("picket", connect_timeout=60, publish_unclosed=False)
+        for hold in HOLDERS[:-1]:
+            with self.subTest(hold):
+                hold(self.draft())
+                self.assertIn(f"{self.path} was never closed, so it is discarded", self.said())
+        self.finish(self.start_python(PRELUDE + """
+fs = fsspec.filesystem("picket", connect_timeout=60, publish_unclosed=False)
+files = fs.open(path, "w"), io.TextIOWrapper(fs.open(path, "wb"))"""))
+        self.assertIsNone(self.content())
+        self.draft().close()
+        self.assertEqual(self.content(), b"draft")
+
     def test_a_close_replaces_whatever_is_there(self):
         for hold in HOLDERS[:3]:
             holder = hold(self.draft())
@@ -150,8 +163,7 @@ class Unasked(PythonTest):
             asyncio.run(export())
         gc.collect()
         said = self.said()
-        self.assertIn(self.path, said)
-        self.assertEqual(self.trashed(said) if self.content() == b"draft" else self.content(), b"old")
+        self.assertEqual((self.content(), self.trashed(said)), (b"draft", b"old"))
         self.assertEqual(self.client.stat(self.path).mode, 0o600)
 
     def test_the_warning_says_where_the_old_file_is(self):
@@ -243,22 +255,22 @@ fs.rm([f"{path}.removed", f"{path}.revived"])"""))
         self.assertIn(f"{self.path}: its last bytes are NOT STORED", self.said())
 
     def test_a_program_without_standard_error_in_python_still_warns(self):
+        self.fs.pipe(self.path, b"old")
         _, said = self.finish(self.start_python(PRELUDE + "file = fs.client.open(path, 'w')\nsys.stderr.close()"))
         self.assertIn(f"{self.path} was never closed", said)
 
-    def test_a_failed_worker_with_a_thread_warns(self):
-        _, said = self.finish(self.start_python(PRELUDE + """
-import concurrent.futures, multiprocessing
+    def test_a_failed_worker_with_a_thread_publishes(self):
+        self.finish(self.start_python(PRELUDE + """
+import concurrent.futures, multiprocessing, time
 def work():
     global file, pool
     file, pool = fs.open(path, "w"), concurrent.futures.ThreadPoolExecutor()
-    pool.submit(int)
+    pool.submit(lambda: time.sleep(0.2) or file.write("late"))
     sys.exit(3)
 worker = multiprocessing.get_context("fork").Process(target=work)
 worker.start()
 worker.join()"""))
-        self.assertIn(f"{self.path} was never closed because of an exception", said)
-        self.assertIsNone(self.content())
+        self.assertEqual(self.content(), b"late")
 
     def test_a_failed_transaction_names_its_files(self):
         with contextlib.suppress(EOFError), self.fs.transaction:
