@@ -64,6 +64,10 @@ int Run(std::vector<std::string> args) {
       return kExitUsage;
     }
   }
+  if (const std::string mistake = hdfs.TakeEnvironment(); !mistake.empty()) {
+    Diagnostics().Line("picket: " + mistake);
+    return kExitUsage;
+  }
   if (args.empty()) {
     Context context(help, options);
     help.run(context, {});

@@ -79,14 +79,14 @@ void PrintChunk(Output& out, const ChunkInfo& chunk) {
   out.Write(table.Render(2));
 }
 
-Result<std::vector<ChunkInfo>> Find(Client& client, const std::string& argument, bool no_glob) {
+Result<std::vector<ChunkInfo>> Find(Client& client, const std::string& argument, Globbing globbing) {
   // Anything else is a path.
   if (const auto id = ParseHexId(argument)) {
     auto chunk = client.DescribeChunk(*id);
     if (!chunk) return std::unexpected(chunk.error());
     return std::vector{std::move(*chunk)};
   }
-  const auto files = Expand(client, argument, no_glob);
+  const auto files = Expand(client, argument, globbing);
   if (!files) return std::unexpected(files.error());
   std::vector<ChunkInfo> all;
   for (const client::FileStatus& file : *files) {
@@ -106,7 +106,7 @@ bool Mend(Context& context, Client& client, const std::string& argument, const s
     context.Fail(argument, error);
     return true;
   };
-  const auto files = Expand(client, argument, /*no_glob=*/true);
+  const auto files = Expand(client, argument, Globbing::kOff);
   if (!files) return fail(files.error());
   const std::string& path = files->front().path;
   const auto closed = CloseIfDamaged(context, client, files->front());
@@ -164,7 +164,7 @@ int RunChunk(Context& context, const std::vector<std::string>& args) {
   if (words.size() < 2) return context.UsageError("show: a path or the id of a chunk is required");
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  const auto chunks = Find(*client, words[1], context.options.no_glob);
+  const auto chunks = Find(*client, words[1], context.options.globbing());
   if (!chunks) {
     context.Fail(words[1], chunks.error());
     return context.Finish();

@@ -31,7 +31,7 @@ int RunChmod(Context& context, const std::vector<std::string>& args) {
   if (!FitConditions(context, conditions, recursive ? SIZE_MAX : words.size())) return context.Finish();
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  const uint32_t umask = OsUmask();
+  const uint32_t umask = context.options.hadoop_shell ? 0 : OsUmask();
   ForEachNamed(context, *client, words, recursive, [&](const client::FileStatus& entry) -> client::Result<Json> {
     if (IsSymlink(entry.special)) return FactsOf(entry);  // its mode has no meaning
     const uint32_t mode = change->Apply(entry.mode, entry.type == client::FileType::kDirectory, umask);

@@ -17,19 +17,23 @@ int RunConcat(Context& context, const std::vector<std::string>& args) {
   if (auto code = arguments.Parse(args)) return *code;
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  const std::string target = ResolvePath(paths.front(), client->user());
+  const auto target = TargetPath(*client, paths.front(), context.options.globbing());
+  if (!target) {
+    context.Fail(paths.front(), target.error());
+    return context.Finish();
+  }
   std::vector<std::string> sources;
   for (size_t i = 1; i < paths.size(); ++i) {
-    const auto matches = NameOrMatches(*client, paths[i], context.options.no_glob);
+    const auto matches = NameOrMatches(*client, paths[i], context.options.globbing());
     if (!matches) {
       context.Fail(paths[i], matches.error());
       return context.Finish();
     }
     sources.insert(sources.end(), matches->begin(), matches->end());
   }
-  const auto status = client->Concat(target, sources, conditions);
+  const auto status = client->Concat(*target, sources, conditions);
   if (!status) {
-    context.Fail(target, status.error());
+    context.Fail(*target, status.error());
   } else {
     context.Succeed();
     if (context.options.json) context.out.PrintJson(FactsOf(*status));

@@ -66,7 +66,7 @@ int RunCount(Context& context, const std::vector<std::string>& args) {
   if (header && !context.options.json) PrintCountHeader(context.out, quotas, !only_quotas, policy, space_width);
   Json entries = Json::array();
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument, context.options.no_glob);
+    const auto found = Expand(*client, argument, context.options.globbing());
     if (!found) {
       context.Fail(argument, found.error());
       continue;

@@ -21,7 +21,7 @@ int RunDf(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   bool any_exists = paths.empty();
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument, context.options.no_glob);
+    const auto found = Expand(*client, argument, context.options.globbing());
     if (found || IsMissingHome(*client, argument)) {
       any_exists = true;
     } else {

@@ -116,7 +116,7 @@ int RunDu(Context& context, const std::vector<std::string>& args) {
   SpaceReport report(context, *client, human, apparent, header);
   for (const std::string& argument : paths) {
     if (IsMissingHome(*client, argument)) continue;
-    const auto found = Expand(*client, argument, context.options.no_glob);
+    const auto found = Expand(*client, argument, context.options.globbing());
     if (!found) {
       context.Fail(argument, found.error());
       continue;

@@ -187,7 +187,7 @@ int RunLs(Context& context, const std::vector<std::string>& args) {
   Lister lister(context, *client, options);
   for (const std::string& argument : paths) {
     if (IsMissingHome(*client, argument)) continue;
-    const auto found = Expand(*client, argument, context.options.no_glob);
+    const auto found = Expand(*client, argument, context.options.globbing());
     if (!found) {
       context.Fail(argument, found.error());
       continue;

@@ -23,9 +23,11 @@ int RunMkdir(Context& context, const std::vector<std::string>& args) {
   client::Client* client = names_home ? context.Connect() : context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
   for (const std::string& argument : paths) {
-    const std::string path = ResolvePath(argument, client->user());
-    if (auto made = client->Mkdir(path, parents, std::nullopt, conditions); !made) {
-      context.Fail(path, made.error());
+    const auto path = TargetPath(*client, argument, context.options.globbing());
+    if (!path) {
+      context.Fail(argument, path.error());
+    } else if (auto made = client->Mkdir(*path, parents, std::nullopt, conditions); !made) {
+      context.Fail(*path, made.error());
     } else {
       context.Succeed();
     }

@@ -21,7 +21,7 @@ class Remover {
       : context_(context), client_(client), options_(options) {}
 
   void Remove(const std::string& argument) {
-    const auto found = Expand(client_, argument, context_.options.no_glob);
+    const auto found = Expand(client_, argument, context_.options.globbing());
     if (!found) {
       if (options_.force && found.error().kind == client::ErrorKind::kNotFound) return context_.Succeed();
       return context_.Fail(argument, found.error());

@@ -134,7 +134,7 @@ int RunSetrep(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   Setter setter(context, *client, replication);
   for (const std::string& argument : words) {
-    const auto found = Expand(*client, argument, context.options.no_glob);
+    const auto found = Expand(*client, argument, context.options.globbing());
     if (!found) {
       context.Fail(argument, found.error());
       continue;

@@ -43,7 +43,8 @@ int RunTest(Context& context, const std::vector<std::string>& args) {
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
 
-  const auto matches = NameOrMatches(*client, paths.front(), context.options.no_glob);
+  const auto matches = NameOrMatches(*client, paths.front(), context.options.globbing());
+  if (!matches && matches.error().kind == client::ErrorKind::kNotFound) return kExitFailure;
   if (!matches) {
     context.Fail(paths.front(), matches.error());
     return context.Finish();
@@ -67,6 +68,7 @@ int RunTest(Context& context, const std::vector<std::string>& args) {
     const bool is_file = !is_directory && !IsSpecial(status->special);
     const bool holds = exists || (directory && is_directory) || (file && is_file) ||
                        (symlink && IsSymlink(status->special)) ||
+                       (empty && is_directory && context.options.hadoop_shell) ||
                        ((filled || empty) && is_file && HasContent(*client, *status) == filled);
     if (!holds) return kExitFailure;
   }

@@ -96,8 +96,8 @@ int TouchPaths(Context& context, const std::vector<std::string>& args, bool only
   if (client == nullptr) return context.Finish();
   for (const std::string& argument : paths) {
     // Brackets and braces alone are more likely part of a new name than a pattern.
-    const bool is_name = context.options.no_glob || argument.find_first_of("*?") == std::string::npos;
-    const auto matches = NameOrMatches(*client, argument, is_name);
+    const bool is_name = !context.options.hadoop_shell && argument.find_first_of("*?") == std::string::npos;
+    const auto matches = NameOrMatches(*client, argument, is_name ? Globbing::kOff : context.options.globbing());
     if (!matches) {
       context.Fail(argument, matches.error());
       continue;

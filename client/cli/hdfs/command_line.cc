@@ -8,6 +8,7 @@
 #include <charconv>
 #include <optional>
 
+#include "client/cli/hdfs/environment.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/uri.h"
 
@@ -70,6 +71,7 @@ std::string HdfsPrefix::Take(std::vector<std::string>& args) {
     args.erase(args.begin());
   }
   if (std::string mistake = TakeGenericOptions(args, 0); !mistake.empty() || args.empty()) return mistake;
+  if (args.front() == "dfsadmin") options_.hadoop_shell = true;
   if (args.front() == "dfsadmin" || args.front() == "fsck") return TakeGenericOptions(args, 1);
   for (const auto& [word, command, option] : kDeprecatedCommands) {
     if (WithoutDash(args.front()) != word) continue;
@@ -77,6 +79,12 @@ std::string HdfsPrefix::Take(std::vector<std::string>& args) {
     args.emplace(args.begin(), command);
   }
   return "";
+}
+
+std::string HdfsPrefix::TakeEnvironment() {
+  if (!options_.hadoop_shell) return "";
+  const std::string mistake = TakeHadoopUser(options_);
+  return !mistake.empty() || has_umask_ ? mistake : AddHadoopUmask();
 }
 
 std::string HdfsPrefix::TakeGenericOptions(std::vector<std::string>& args, size_t at) {
@@ -126,6 +134,7 @@ std::string HdfsPrefix::Define(const std::string& definition) {
     const auto mask = NumberInBase(value, 8);
     if (!mask || *mask > 0777) return "expected an octal umask such as 022";
     umask(*mask);
+    has_umask_ = true;
   } else if (key == "fs.trash.interval") {
     return "the key is not supported; use rm -skipTrash, or picket attr set --trash TIME DIRECTORY";
   } else if (std::ranges::any_of(kClientKeyPrefixes, [&](std::string_view start) { return key.starts_with(start); })) {

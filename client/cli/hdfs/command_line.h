@@ -18,6 +18,8 @@ class HdfsPrefix {
   // deprecated commands -lsr, -dus and -rmr by their successors. Returns the mistake, or "" if there is none.
   // The key fs.permissions.umask-mode sets the umask of this process.
   std::string Take(std::vector<std::string>& args);
+  // After the last Take: applies Hadoop's environment to one of its command lines. Returns the mistake, or "".
+  std::string TakeEnvironment();
   // The keys of -D that were accepted and have no effect.
   const std::vector<std::string>& ignored_keys() const { return ignored_keys_; }
 
@@ -28,6 +30,7 @@ class HdfsPrefix {
 
   GlobalOptions& options_;
   std::vector<std::string> ignored_keys_;
+  bool has_umask_ = false;  // from -D
 };
 
 // For a command of hdfs that is not supported, a message that names its equivalent. Otherwise "".

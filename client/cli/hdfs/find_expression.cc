@@ -15,9 +15,6 @@
 namespace picket::cli {
 namespace {
 
-// Put in front of both the pattern and the name, because in find a wildcard matches a leading dot.
-constexpr std::string_view kNameStart = "^";
-
 // Text that is not UTF-8 is returned as it is.
 std::string LowerCase(const std::string& text) {
   static const locale_t kUtf8 = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
@@ -81,7 +78,7 @@ std::expected<FindExpression, std::string> FindExpression::Take(std::vector<std:
         return std::unexpected(fmt::format("the pattern of {} is too large", *word));
       }
       const bool ignore_case = *word++ == "-iname";
-      const std::string pattern = fmt::format("{}{}", kNameStart, ignore_case ? LowerCase(*word) : *word);
+      const std::string pattern = ignore_case ? LowerCase(*word) : *word;
       primaries.push_back({.prints = {}, .patterns = ExpandBraces(pattern), .ignore_case = ignore_case});
     } else if (*word == "-type") {
       if (next == args.end() || next->size() != 1 || !std::string_view("fdlpscb").contains(*next)) {
@@ -124,7 +121,7 @@ bool FindExpression::tests_public() const {
 
 std::string FindExpression::Evaluate(const client::FileStatus& entry) const {
   std::string terminators;
-  const std::string marked = fmt::format("{}{}", kNameStart, BaseName(entry.path));
+  const std::string name(BaseName(entry.path));
   for (const Primary& primary : primaries_) {
     if (primary.prints) {
       terminators += *primary.prints;
@@ -138,8 +135,10 @@ std::string FindExpression::Evaluate(const client::FileStatus& entry) const {
       if (!(primary.by_acl && entry.public_by_acl) && !(primary.by_policy && entry.public_by_policy)) break;
       continue;
     }
-    const std::string subject = primary.ignore_case ? LowerCase(marked) : marked;
-    const auto matches = [&subject](const std::string& pattern) { return MatchesPattern(pattern, subject); };
+    const std::string subject = primary.ignore_case ? LowerCase(name) : name;
+    const auto matches = [&subject](const std::string& pattern) {
+      return MatchesPattern(pattern, subject, Globbing::kHadoop);
+    };
     if (std::ranges::none_of(primary.patterns, matches)) break;
   }
   return terminators;

@@ -28,7 +28,7 @@ struct FileMerge {
 
 // Adds what the argument names; of a directory, the files directly in it, in the order of their names.
 Result<> AddToMerge(Context& context, Client& client, const std::string& argument, FileMerge* merge) {
-  const auto found = Expand(client, argument, context.options.no_glob);
+  const auto found = Expand(client, argument, context.options.globbing());
   if (!found) return std::unexpected(found.error());
   for (const FileStatus& top : *found) {
     if (top.type == client::FileType::kFile) {

@@ -27,6 +27,9 @@ constexpr std::pair<std::string_view, std::string_view> kHdfsSpellings[] = {
     {"-help", "--help"},
 };
 
+// In the other commands, hdfs takes an option that follows a path for another path.
+constexpr std::string_view kHdfsOptionsAnywhere[] = {"dfsadmin", "fsck", "getfattr", "setfattr"};
+
 // CLI11 takes "[a,b]" for a list of two; a byte in front of the bracket prevents it.
 constexpr char kGuard = '\x01';
 
@@ -246,6 +249,8 @@ Arguments& Arguments::Rewrite(Rewriter rewrite) {
 }
 
 std::string Arguments::RespellHdfsOptions(std::vector<std::string>* args) const {
+  const bool options_first =
+      context_.options.hadoop_shell && std::ranges::count(kHdfsOptionsAnywhere, context_.command.name) == 0;
   bool is_value = false;
   size_t positionals = 0;
   for (size_t i = 0; i < args->size(); ++i) {
@@ -254,6 +259,9 @@ std::string Arguments::RespellHdfsOptions(std::vector<std::string>* args) const 
     if (arg == "--") break;
     if (const auto refusal = impl_->refusals.find(arg); refusal != impl_->refusals.end()) {
       return fmt::format("{} is not supported: {}", arg, refusal->second);
+    }
+    if (positionals > 0 && options_first && arg.size() > 1 && arg[0] == '-' && arg[1] != '-') {
+      return fmt::format("hdfs would take {} for a path here; put options first, or -- before such a path", arg);
     }
     if (const auto spelling = impl_->spellings.find(arg); spelling != impl_->spellings.end()) arg = spelling->second;
     if (impl_->rewrite && arg.starts_with('-')) {

@@ -38,6 +38,7 @@ std::optional<ClusterSide> ConnectSide(Context& context, const std::string& path
     context.Fail(path, client.error());
     return std::nullopt;
   }
+  if (!context.HonoursUser(**client)) return std::nullopt;
   std::shared_ptr<client::Client> owned = std::move(*client);
   return ClusterSide{owned.get(), std::move(options), owned};
 }

@@ -14,6 +14,7 @@
 #include "client/cli/shell/layout.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/uri.h"
+#include "common/env/posix/process/os_user.h"
 
 namespace picket::cli {
 namespace {
@@ -55,6 +56,12 @@ client::Options Context::ClientOptions() {
   connect.connect_timeout_ms = kConnectTimeoutMs;
   connect.inherit_locks = !options.no_fence;
   if (connect.master.empty() && connect.config_file.empty()) connect.config_file = DevConfigFile();
+  if (!options.hadoop_user.empty() && options.hadoop_user != OsUser()) {
+    // As at a gateway. By default the user would get the group of this process.
+    const std::vector<std::string> groups = OsGroupsOf(options.hadoop_user, 1);
+    connect.user = options.hadoop_user;
+    connect.group = groups.empty() ? options.hadoop_user : groups.front();
+  }
   connect.on_wait = [this](const std::string& line) { ReportWait(line); };
   return connect;
 }
@@ -69,7 +76,7 @@ client::Client* Context::Connect(bool only_source) {
     Fail("", client.error());
     return nullptr;
   }
-  if (!UrisName(**client)) return nullptr;
+  if (!HonoursUser(**client) || !UrisName(**client)) return nullptr;
   if (!only_source && !HonoursFence(**client)) return nullptr;
   client_ = std::move(*client);
   Note(fmt::format("master {}, user {}", client_->master(), client_->user()));
@@ -80,6 +87,15 @@ bool Context::HonoursFence(client::Client& client) {
   const auto honoured = CheckGivenFence(options, client);
   if (!honoured) Fail("--fence", honoured.error());
   return honoured.has_value();
+}
+
+bool Context::HonoursUser(const client::Client& client) {
+  if (options.hadoop_user.empty() || options.hadoop_user == client.user()) return true;
+  Fail("", kExitUsage,
+       fmt::format("HADOOP_USER_NAME or HADOOP_PROXY_USER names '{}', but the credentials are those of '{}'; unset the "
+                   "variable, or set PICKET_CREDENTIALS to that user's",
+                   options.hadoop_user, client.user()));
+  return false;
 }
 
 bool Context::UrisName(client::Client& client) {

@@ -14,6 +14,7 @@
 #include "client/cli/output/diagnostics.h"
 #include "client/cli/output/exit_code.h"
 #include "client/cli/output/output.h"
+#include "client/cli/shell/glob.h"
 #include "picket/client.h"
 
 namespace picket::cli {
@@ -28,13 +29,18 @@ struct GlobalOptions {
   bool no_glob = false;
   bool no_fence = false;
   std::optional<std::string> fence = {};  // the value of --fence
-  bool hadoop_shell = false;  // the command line began with "dfs" or "fs"
+  bool hadoop_shell = false;  // the command line began with "dfs", "fs" or "dfsadmin"
+  std::string hadoop_user = {};  // whom Hadoop's variables name for such a command line
   // From Hadoop's generic options.
   std::vector<std::string> file_systems = {};  // URIs that must name the cluster in use
   uint32_t replication = 0;                    // of new files; 0: the command's default
   uint64_t chunk_size = 0;                     // the same
 
   void AddFence(const std::string& text) { fence = fence.value_or("") + ' ' + text; }
+  Globbing globbing() const {
+    if (no_glob) return Globbing::kOff;
+    return hadoop_shell ? Globbing::kHadoop : Globbing::kShell;
+  }
 };
 
 class Context {
@@ -58,6 +64,8 @@ class Context {
   bool HonoursFence(client::Client& client);
   // The same for a command that creates names. If one of remote_paths is relative, a missing /user/<user> is created.
   client::Client* ConnectForWriting();
+  // False: its credentials are not those of options.hadoop_user, which has been reported.
+  bool HonoursUser(const client::Client& client);
   // For one more connection to the cluster.
   client::Options ClientOptions();
 

@@ -166,8 +166,8 @@ std::vector<std::string> ExpandBraces(std::string_view pattern) {
   return out;
 }
 
-bool MatchesPattern(std::string_view pattern, std::string_view name) {
-  const bool hidden = !name.empty() && name[0] == '.';
+bool MatchesPattern(std::string_view pattern, std::string_view name, Globbing globbing) {
+  const bool hidden = globbing != Globbing::kHadoop && name.starts_with('.');
   const bool dot_named = !pattern.empty() && (pattern[0] == '.' || pattern.substr(0, 2) == "\\.");
   return (!hidden || dot_named) && Match(pattern, name);
 }

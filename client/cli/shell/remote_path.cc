@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "client/cli/shell/glob.h"
 #include "client/cli/shell/uri.h"
 
 namespace picket::cli {
@@ -31,7 +30,7 @@ bool CannotBeThere(const client::Error& error) {
 
 // Appends what matches components[at...] below `base`. A directory that is not there matches nothing.
 client::Result<> MatchBelow(Client& client, const std::string& base, const std::vector<std::string_view>& components,
-                            size_t at, std::vector<FileStatus>* out) {
+                            size_t at, Globbing globbing, std::vector<FileStatus>* out) {
   // Literal components cost no listing.
   std::string directory = base;
   while (at < components.size() && !HasPattern(components[at])) {
@@ -49,14 +48,17 @@ client::Result<> MatchBelow(Client& client, const std::string& base, const std::
   std::vector<FileStatus> matches;
   auto listed = client.ForEachEntry(directory, [&](FileStatus&& entry) {
     const bool itself = entry.type == client::FileType::kFile && entry.path == directory;
-    if (!itself && MatchesPattern(components[at], BaseName(entry.path))) matches.push_back(std::move(entry));
+    // A gateway does not list the trash, so `hdfs dfs -rm -r '/*'` spares it.
+    const bool unlisted = globbing == Globbing::kHadoop && entry.path == "/.Trash";
+    if (itself || unlisted || !MatchesPattern(components[at], BaseName(entry.path), globbing)) return;
+    matches.push_back(std::move(entry));
   });
   if (!listed && !CannotBeThere(listed.error())) return listed;
   for (FileStatus& match : matches) {
     if (at + 1 == components.size()) {
       out->push_back(std::move(match));
     } else if (match.type == client::FileType::kDirectory) {
-      if (auto below = MatchBelow(client, match.path, components, at + 1, out); !below) return below;
+      if (auto below = MatchBelow(client, match.path, components, at + 1, globbing, out); !below) return below;
     }
   }
   return {};
@@ -124,7 +126,8 @@ bool IsWithin(std::string_view path, std::string_view ancestor) {
   return path.starts_with(ancestor) && path[ancestor.size()] == '/';
 }
 
-client::Result<std::vector<FileStatus>> Expand(Client& client, std::string_view argument, bool no_glob) {
+client::Result<std::vector<FileStatus>> Expand(Client& client, std::string_view argument, Globbing globbing) {
+  const bool no_glob = globbing == Globbing::kOff;
   if (const auto uri = ParseUri(argument); uri && uri->in_store()) argument = uri->path;
   std::vector<FileStatus> found;
   const bool pattern = !no_glob && HasPattern(argument);
@@ -138,7 +141,7 @@ client::Result<std::vector<FileStatus>> Expand(Client& client, std::string_view 
       if (choice.empty()) return BadPattern("one alternative of the pattern is empty");
       if (ParseUri(choice)) return BadPattern("a URI cannot be inside braces");
       const std::string path = ResolvePath(choice, client.user());
-      if (auto matched = MatchBelow(client, "/", Components(path), 0, &found); !matched) {
+      if (auto matched = MatchBelow(client, "/", Components(path), 0, globbing, &found); !matched) {
         return std::unexpected(matched.error());
       }
     }
@@ -146,6 +149,10 @@ client::Result<std::vector<FileStatus>> Expand(Client& client, std::string_view 
     const auto same = [](const auto& a, const auto& b) { return a.path == b.path; };
     found.erase(std::unique(found.begin(), found.end(), same), found.end());
     if (!found.empty()) return found;
+    if (globbing == Globbing::kHadoop) {
+      return std::unexpected(
+          client::Error{.kind = ErrorKind::kNotFound, .code = "NOT_FOUND", .message = "nothing matches the pattern"});
+    }
   }
   const std::string name = pattern || no_glob ? std::string(argument) : Unescaped(argument);
   auto status = client.Stat(ResolvePath(name.starts_with('/') ? name : "./" + name, client.user()));
@@ -158,16 +165,25 @@ client::Result<std::vector<FileStatus>> Expand(Client& client, std::string_view 
   return found;
 }
 
-client::Result<std::vector<std::string>> NameOrMatches(Client& client, std::string_view argument, bool no_glob) {
+client::Result<std::vector<std::string>> NameOrMatches(Client& client, std::string_view argument, Globbing globbing) {
   std::vector<std::string> paths{ResolvePath(argument, client.user())};
-  const bool plain = no_glob || (!HasPattern(argument) && !argument.contains('\\'));
-  if (plain || client.Stat(paths.front())) return paths;
-  auto found = Expand(client, argument);
-  if (!found && CannotBeThere(found.error())) return paths;
+  const bool hadoop = globbing == Globbing::kHadoop;
+  if (hadoop && !HasPattern(paths.front())) return std::vector{Unescaped(paths.front())};
+  const bool plain = globbing == Globbing::kOff || (!HasPattern(argument) && !argument.contains('\\'));
+  if (plain || (!hadoop && client.Stat(paths.front()))) return paths;
+  auto found = Expand(client, argument, globbing);
+  if (!hadoop && !found && CannotBeThere(found.error())) return paths;
   if (!found) return std::unexpected(found.error());
   paths.clear();
   for (FileStatus& match : *found) paths.push_back(std::move(match.path));
   return paths;
+}
+
+client::Result<std::string> TargetPath(Client& client, std::string_view argument, Globbing globbing) {
+  const auto paths = NameOrMatches(client, argument, globbing == Globbing::kHadoop ? globbing : Globbing::kOff);
+  if (!paths) return std::unexpected(paths.error());
+  if (paths->size() > 1) return BadPattern(fmt::format("the pattern has {} matches, and needs one", paths->size()));
+  return paths->front();
 }
 
 }  // namespace picket::cli

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/cli/shell/glob.h"
 #include "picket/client.h"
 
 namespace picket::cli {
@@ -27,12 +28,14 @@ std::string ParentPath(std::string_view path);
 // `path` is `ancestor` or below it.
 bool IsWithin(std::string_view path, std::string_view ancestor);
 
-// What an argument names: the path itself, or with patterns everything that matches, sorted. A pattern
-// that matches nothing is taken literally, as a shell does. Never empty: kNotFound instead.
-// With `no_glob` the argument is a name, backslashes included.
+// What an argument names: the path itself, or with patterns everything that matches, sorted. Never empty: kNotFound
+// instead.
 client::Result<std::vector<client::FileStatus>> Expand(client::Client& client, std::string_view argument,
-                                                       bool no_glob = false);
-// The same as paths, for commands that take names first: the path itself if it exists or nothing matches.
-client::Result<std::vector<std::string>> NameOrMatches(client::Client& client, std::string_view argument, bool no_glob);
+                                                       Globbing globbing);
+// The same as paths, which need not exist. With kShell, the path itself if it exists or nothing matches.
+client::Result<std::vector<std::string>> NameOrMatches(client::Client& client, std::string_view argument,
+                                                       Globbing globbing);
+// The path of a destination or a new name. Only with kHadoop can that be a pattern, which must have exactly one match.
+client::Result<std::string> TargetPath(client::Client& client, std::string_view argument, Globbing globbing);
 
 }  // namespace picket::cli

@@ -11,7 +11,7 @@ void ForEachNamed(Context& context, client::Client& client, const std::vector<st
                   const std::function<client::Result<Json>(const client::FileStatus&)>& visit) {
   Json entries = Json::array();
   for (const std::string& argument : arguments) {
-    auto found = Expand(client, argument, context.options.no_glob);
+    auto found = Expand(client, argument, context.options.globbing());
     if (!found) {
       context.Fail(argument, found.error());
       continue;
@@ -41,7 +41,7 @@ void ForEachNamed(Context& context, client::Client& client, const std::vector<st
 std::vector<std::string> PathsOf(Context& context, client::Client& client, const std::vector<std::string>& arguments) {
   std::vector<std::string> paths;
   for (const std::string& argument : arguments) {
-    const auto found = NameOrMatches(client, argument, context.options.no_glob);
+    const auto found = NameOrMatches(client, argument, context.options.globbing());
     if (found) {
       paths.insert(paths.end(), found->begin(), found->end());
     } else {

@@ -5,14 +5,12 @@
 
 #include <algorithm>
 #include <array>
-#include <boost/property_tree/xml_parser.hpp>
 #include <cctype>
 #include <charconv>
-#include <cstdlib>
-#include <fstream>
 #include <set>
 
 #include "client/cli/output/text.h"
+#include "client/cli/shell/hadoop_site.h"
 
 namespace picket::cli {
 namespace {
@@ -57,26 +55,13 @@ bool IsSameAddress(const HostAndPort& a, const HostAndPort& b) {
 
 // The addresses that $HADOOP_CONF_DIR/hdfs-site.xml gives to a nameservice; none if it does not define that name.
 client::Result<std::vector<std::string>> NameserviceAddresses(std::string_view name, bool http) {
-  namespace tree = boost::property_tree;
   std::vector<std::string> addresses;
-  const char* const directory = getenv("HADOOP_CONF_DIR");
-  if (directory == nullptr || name.contains(':')) return addresses;
-  const std::string path = fmt::format("{}/hdfs-site.xml", directory);
-  std::ifstream file(path);
-  if (!file) return addresses;
+  if (name.contains(':')) return addresses;
+  const auto site = ReadHadoopSite("hdfs-site.xml");
+  if (!site) return std::unexpected(site.error());
   const std::string key = fmt::format("dfs.namenode.{}-address.{}", http ? "http" : "rpc", name);
-  try {
-    tree::ptree site;
-    tree::read_xml(file, site, tree::xml_parser::trim_whitespace);
-    for (const auto& [tag, property] : site.get_child("configuration")) {
-      const std::string property_name = property.get("name", "");
-      if (property_name == key || property_name.starts_with(key + ".")) addresses.push_back(property.get("value", ""));
-    }
-  } catch (const std::exception& error) {
-    return std::unexpected(client::Error{.kind = client::ErrorKind::kInvalidArgument,
-                                         .code = "INVALID_ARGUMENT",
-                                         .message = fmt::format("{} cannot be parsed: {}", path, error.what()),
-                                         .next_step = "correct it, or unset HADOOP_CONF_DIR"});
+  for (const auto& [property, value] : *site) {
+    if (property == key || property.starts_with(key + ".")) addresses.push_back(value);
   }
   return addresses;
 }

@@ -65,7 +65,12 @@ int RunAppendToFile(Context& context, const std::vector<std::string>& args) {
   }
   client::Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
-  const std::string path = ResolvePath(paths.back(), client->user());
+  const auto target = TargetPath(*client, paths.back(), context.options.globbing());
+  if (!target) {
+    context.Fail(paths.back(), target.error());
+    return context.Finish();
+  }
+  const std::string& path = *target;
   if (auto fits = CheckQuotaForWrite(*client, path, known_bytes); !fits) {
     context.Fail(path, fits.error());
     return context.Finish();

@@ -41,7 +41,7 @@ int ShowFiles(Context& context, const std::vector<std::string>& args,
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument, context.options.no_glob);
+    const auto found = Expand(*client, argument, context.options.globbing());
     if (!found) {
       context.Fail(argument, found.error());
       continue;

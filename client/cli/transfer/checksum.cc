@@ -67,7 +67,7 @@ int RunChecksum(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   Json entries = Json::array();
   for (const std::string& argument : paths) {
-    const auto found = Expand(*client, argument, context.options.no_glob);
+    const auto found = Expand(*client, argument, context.options.globbing());
     if (!found) {
       context.Fail(argument, found.error());
       continue;

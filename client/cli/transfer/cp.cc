@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/blocking/mirror_calls.h"
 #include "client/cli/engine/copy/destination.h"
 #include "client/cli/engine/copy/plan.h"
 #include "client/cli/engine/copy/quota_check.h"
@@ -47,7 +48,7 @@ bool CopiesOverItself(Client& client, const std::string& source, const std::stri
 
 void AddSources(Context& context, Client& client, const std::string& argument, const Destination& destination,
                 bool same_cluster, std::vector<RemoteRoot>* roots) {
-  const auto found = Expand(client, argument, context.options.no_glob);
+  const auto found = Expand(client, argument, context.options.globbing());
   if (!found) return context.Fail(argument, found.error());
   if (found->size() > 1 && !destination.is_directory) {
     return context.Fail(destination.path, kExitFailure, "with several sources, the destination must be a directory");
@@ -60,6 +61,15 @@ void AddSources(Context& context, Client& client, const std::string& argument, c
       roots->push_back({source, target});
     }
   }
+}
+
+client::Result<uint32_t> ReplicationOfNewFiles(Client& client, const Destination& destination) {
+  const std::string directory = destination.is_directory ? destination.path : ParentPath(destination.path);
+  const auto policy = client.GetPolicy(directory);
+  if (!policy) return std::unexpected(policy.error());
+  const auto set = policy->defaults.find("replication");
+  if (set != policy->defaults.end()) return static_cast<uint32_t>(set->second.value);
+  return client::DefaultReplication(client, directory);
 }
 
 constexpr std::string_view kAttributeLetters = "topax";
@@ -133,12 +143,21 @@ int RunCp(Context& context, const std::vector<std::string>& args) {
   if (!clusters) return context.Finish();
   Client* client = clusters->target.client;
   Client& from = *clusters->source.client;
-  const auto destination = RemoteDestination(*client, paths.back(), paths.size() - 1);
+  const auto destination = RemoteDestination(*client, paths.back(), paths.size() - 1, context.options.globbing());
   if (!destination) {
     context.Fail(paths.back(), destination.error());
     return context.Finish();
   }
   paths.pop_back();
+  // Hadoop's copy is a new file like any other, also if its source has only one replica.
+  if (options.hadoop_shell && context.options.replication == 0) {
+    const auto replication = ReplicationOfNewFiles(*client, *destination);
+    if (!replication) {
+      context.Fail(destination->path, replication.error());
+      return context.Finish();
+    }
+    context.options.replication = *replication;
+  }
 
   std::vector<RemoteRoot> roots;
   for (const std::string& argument : paths) AddSources(context, from, argument, *destination, !clusters->apart(), &roots);

@@ -28,7 +28,7 @@ struct GetOptions {
 std::vector<client::FileStatus> ExpandAll(Context& context, Client& client, const std::vector<std::string>& arguments) {
   std::vector<client::FileStatus> sources;
   for (const std::string& argument : arguments) {
-    auto found = Expand(client, argument, context.options.no_glob);
+    auto found = Expand(client, argument, context.options.globbing());
     if (!found) {
       context.Fail(argument, found.error());
       continue;

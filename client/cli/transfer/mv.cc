@@ -14,7 +14,7 @@ namespace {
 // `source_of`: what this command has moved so far, by its new path.
 void Move(Context& context, client::Client& client, const std::string& argument, const Destination& destination,
           bool force, const client::Conditions& conditions, std::map<std::string, std::string>* source_of) {
-  const auto found = Expand(client, argument, context.options.no_glob);
+  const auto found = Expand(client, argument, context.options.globbing());
   if (!found) return context.Fail(argument, found.error());
   if (!FitConditions(context, conditions, found->size())) return;
   if (found->size() > 1 && !destination.is_directory) {
@@ -49,7 +49,7 @@ int RunMv(Context& context, const std::vector<std::string>& args) {
   if (!FitConditions(context, conditions, paths.size() - 1)) return context.Finish();
   client::Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
-  const auto destination = RemoteDestination(*client, paths.back(), paths.size() - 1);
+  const auto destination = RemoteDestination(*client, paths.back(), paths.size() - 1, context.options.globbing());
   if (!destination) {
     context.Fail(paths.back(), destination.error());
     return context.Finish();

@@ -137,6 +137,7 @@ int PutOrMove(Context& context, const std::vector<std::string>& args, bool move)
   options.replication = context.options.replication;
   options.chunk_size = context.options.chunk_size;
   bool lazy = false;
+  bool direct = false;
   std::vector<std::string> paths;
   Arguments arguments(context);
   arguments
@@ -155,7 +156,7 @@ int PutOrMove(Context& context, const std::vector<std::string>& args, bool move)
               "Hide the file until it is complete, also for standard input")
         .Flag("--no-sync", options.no_sync, "Do not wait for the replicas to sync to disk");
   }
-  AddHdfsDirect(arguments);
+  arguments.Flag("-d", direct, "As in hdfs: after the word dfs, show standard input as it comes");
   AddHdfsQueueSize(arguments);
   AddConditions(arguments, options.conditions);
   options.hold.AddTo(arguments);
@@ -186,9 +187,11 @@ int PutOrMove(Context& context, const std::vector<std::string>& args, bool move)
   if (has_standard_input && sources.size() > 1)
     return context.UsageError("standard input cannot be one of several sources");
   if (has_standard_input && move) return context.UsageError("standard input cannot be moved; picket put - stores it");
+  // Hadoop writes to NAME._COPYING_, and renames that.
+  if (has_standard_input && context.options.hadoop_shell && !direct) options.publish_at_close = true;
   Client* client = context.ConnectForWriting();
   if (client == nullptr) return context.Finish();
-  const auto destination = RemoteDestination(*client, paths.back(), sources.size());
+  const auto destination = RemoteDestination(*client, paths.back(), sources.size(), context.options.globbing());
   if (!destination) {
     context.Fail(paths.back(), destination.error());
   } else if (has_standard_input) {

@@ -233,7 +233,7 @@ int RunRecords(Context& context, const std::vector<std::string>& args) {
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
   for (const std::string& word : words) {
-    const auto found = Expand(*client, word, context.options.no_glob);
+    const auto found = Expand(*client, word, context.options.globbing());
     if (!found) {
       context.Fail(word, found.error());
       continue;

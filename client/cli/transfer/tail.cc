@@ -61,7 +61,7 @@ int PrintPartOfFile(Context& context, Arguments& arguments, const std::vector<st
   if (auto code = arguments.Parse(args)) return *code;
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  const auto found = Expand(*client, paths.front(), context.options.no_glob);
+  const auto found = Expand(*client, paths.front(), context.options.globbing());
   if (!found) {
     context.Fail(paths.front(), found.error());
     return context.Finish();

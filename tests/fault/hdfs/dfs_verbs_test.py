@@ -14,9 +14,10 @@ import unittest.mock
 import zlib
 
 from harness import (EXIT_CONFLICT, EXIT_CORRUPT, EXIT_FAILURE, EXIT_NOT_FOUND, EXIT_PARTIAL, EXIT_USAGE, MIB, PICKET,
-                     Cluster, ClusterTest, Result, background, main)
+                     Cluster, ClusterTest, Result, background, eventually, main)
 
 HOME = f"/user/{getpass.getuser()}"
+EXIT_FENCED = 5
 
 
 class DfsTest(ClusterTest):
@@ -232,7 +233,7 @@ class Options(DfsTest):
 
     def test_chmod_with_a_leading_minus(self) -> None:
         self.put("f")
-        for words, mode in ((["-w"], "555"), (["-R", "-wx,u+w"], "644"), (["--", "-w"], "577")):
+        for words, mode in ((["-w"], "555"), (["-R", "-wx,u+w"], "644"), (["--", "-w"], "555")):
             self.dfs("-chmod", "777", "@/f")
             self.dfs("-D", "fs.permissions.umask-mode=022", "-chmod", *words, "@/f")
             self.assertEqual(self.stat("%a", "@/f"), mode, words)
@@ -312,6 +313,91 @@ class Options(DfsTest):
         self.assertEqual(self.dfs("-count", "-u", "@").out.split()[:3], ["none", "inf", "1048576"])
         self.cluster.ok("dfsadmin", "-clrSpaceQuota", self.top)
         self.assertEqual(self.dfs("-count", "-u", "@").out.split()[2:4], ["none", "inf"])
+
+
+class AsHadoop(DfsTest):
+    """Where the word dfs changes what a command does."""
+
+    def with_variables(self, *args: str, code: int = 0, **variables: str) -> Result:
+        with unittest.mock.patch.dict(os.environ, variables):
+            return self.dfs(*args, code=code)
+
+    def test_wildcards_match_a_leading_dot_but_not_the_trash(self) -> None:
+        self.dfs("-mkdir", "-p", "@/table/.hoodie", "@/backup")
+        self.dfs("-cp", "@/table/*", "@/backup")
+        self.cluster.run("ls", f"{self.top}/table/*", code=EXIT_NOT_FOUND)
+        self.dfs("-rm", "-r", "@/table/*")
+        self.assertEqual(self.tree(), ["backup", "backup/.hoodie", "table"])
+        self.dfs("-test", "-d", "/.Trash")
+        self.assertNotIn("/.Trash", self.dfs("-ls", "-C", "-d", "/*").out)
+
+    def test_a_pattern_is_never_a_name(self) -> None:
+        self.dfs("-mkdir", "@/day-1", "@/day-2")
+        self.write("f")
+        self.dfs("-put", "f", r"@/a\[1\]")
+        self.dfs("-put", "f", "@/*-1")
+        self.dfs("-rm", "-f", "@/a[1]")
+        self.dfs("-test", "-e", "@/a[1]", code=EXIT_FAILURE)
+        self.one_line(self.dfs("-put", "f", "@/day-*", code=EXIT_USAGE), "2 matches")
+        for line in ("-put f", "-appendToFile f", "-cp @/day-1/f", "-mv @/day-1/f", "-mkdir", "-touchz"):
+            self.dfs(*line.split(), "@/new[1]", code=EXIT_NOT_FOUND)
+        self.assertEqual(self.tree(), ["a[1]", "day-1", "day-1/f", "day-2"])
+
+    def test_an_option_after_a_path_is_refused(self) -> None:
+        self.put("f")
+        for line in ("-rm @/f -skipTrash", "-rm @ -r", "-chmod 777 -R @"):
+            self.one_line(self.dfs(*line.split(), code=EXIT_USAGE), "put options first")
+        self.assertEqual(self.tree(), ["f"])
+
+    def test_the_variables_choose_the_user(self) -> None:
+        self.dfs("-mkdir", "-p", "/user/etl/output", f"{HOME}/output")
+        self.dfs("-chown", "-R", "etl", "/user/etl")
+        self.with_variables("-rm", "-r", "-skipTrash", "output", HADOOP_USER_NAME="etl")
+        self.dfs("-test", "-e", "/user/etl/output", code=EXIT_FAILURE)
+        self.dfs("-test", "-e", f"{HOME}/output")
+        self.with_variables("-touchz", "new", HADOOP_USER_NAME="oozie", HADOOP_PROXY_USER="etl")
+        self.assertEqual(self.stat("%u", "/user/etl/new"), "etl")
+        self.with_variables("-test", "-w", "@", code=EXIT_FAILURE, HADOOP_USER_NAME="etl")
+        self.one_line(self.with_variables("-ls", "@", code=EXIT_USAGE, HADOOP_TOKEN_FILE_LOCATION="token"), "unset it")
+
+    def test_a_lock_in_the_user_name_fences(self) -> None:
+        user = getpass.getuser()
+        script = f'HADOOP_USER_NAME="{user}+$PICKET_SEQUENCER" "$0" dfs -touchz {self.top}/held; echo $PICKET_SEQUENCER'
+        ended = self.cluster.ok("lock", f"{self.top}/lock", "--", "sh", "-c", script, PICKET).out.strip()
+        self.with_variables("-touchz", "@/late", code=EXIT_FENCED, HADOOP_USER_NAME=f"{user}+{ended}")
+        self.with_variables("-touchz", "@/late", code=EXIT_USAGE, HADOOP_USER_NAME=f"{user}+")
+        self.assertEqual(self.tree(), ["held", "lock"])
+
+    def test_new_files_are_no_more_public_than_hadoops(self) -> None:
+        site = "<configuration><property><name>fs.permissions.umask-mode</name><value>{}</value></property>" \
+               "</configuration>"
+        self.addCleanup(os.umask, os.umask(0))
+        for number, (own, of_site, mode) in enumerate((
+                (0, "", "644"), (0o077, "", "600"), (0o022, "027", "640"), (0, "u=rwx,g=rwx,o=", "660"))):
+            os.umask(own)
+            self.write("core-site.xml", (site.format(of_site) if of_site else "<configuration/>").encode())
+            self.with_variables("-touchz", f"@/{number}", HADOOP_CONF_DIR=str(self.local))
+            self.assertEqual(self.stat("%a", f"@/{number}"), mode)
+
+    def test_standard_input_gets_its_name_when_it_is_complete(self) -> None:
+        for name, options, is_shown in (("hidden", [], False), ("direct", ["-d"], True)):
+            path = f"{self.top}/{name}"
+            with background(self.cluster.start("dfs", "-put", *options, "-", path, stdin=subprocess.PIPE)) as put:
+                assert put.stdin
+                put.stdin.write(b"begun")
+                put.stdin.flush()
+                eventually(lambda: path in self.cluster.ok("lease", "ls").out, "the file is open")
+                self.assertEqual(name in self.tree(), is_shown)
+                put.communicate(b", ended", timeout=60)
+            self.assertEqual(self.dfs("-cat", path).out, "begun, ended")
+
+    def test_a_copy_gets_the_replication_of_a_new_file(self) -> None:
+        self.dfs("-D", "dfs.replication=1", "-put", str(self.write("f")), "@")
+        self.dfs("-mkdir", "@/single")
+        self.cluster.ok("attr", "set", "--replication", "1", f"{self.top}/single")
+        self.dfs("-cp", "@/f", "@/copy")
+        self.dfs("-cp", "@/copy", "@/single")
+        self.assertEqual(self.stat("%r", "@/{copy,single/copy}").split(), ["2", "1"])
 
 
 class GatewayUris(DfsTest):

@@ -51,6 +51,8 @@ SAME = """
 -ls -h $T/lines
 -ls $T/{a,B}.*
 -ls $T/hollow
+-ls -C $T/odd/*en
+-ls -C -d /*
 -lsr $T/parts
 -cat $T/a.txt $T/parts/part-*
 -cat -ignoreCrc a.txt
@@ -80,6 +82,7 @@ SAME = """
 -test -f $T/a.txt
 -test -s $T/a.txt
 -test -z $T/empty
+-test -z $T/parts
 -test -r $T/a.txt
 -test -w $T/a.txt
 -du $T/parts
@@ -110,6 +113,9 @@ SAME = """
 -put -t 2 -q 4 $L/tree $T
 -put -l $L/f $T/new
 -put - $T/new
+-put -d - $T/new
+-put $L/f $T/holl*
+-put $L/f '$T/new\\[1\\]'
 -put file://$L/with%20space $G$T
 -copyFromLocal $L/f relative
 -D dfs.replication=2 -Ddfs.blocksize=2m -put $L/f $T/new
@@ -121,7 +127,9 @@ SAME = """
 -moveFromLocal -f $L/f $T/a.txt
 -appendToFile $L/f $L/tree/one $T/a.txt
 -appendToFile -n - $T/a.txt
+-appendToFile $L/f $T/a.t?t
 -cp $T/a.txt $T/parts $T/hollow
+-cp $T/odd/* $T/hollow
 -cp -f -d $T/a.txt $T/lines
 -cp -p $T/a.txt $T/new
 -cp -ptopx $T/a.txt $T/new
@@ -129,6 +137,7 @@ SAME = """
 -cp file://$L/f $T/new
 -cp $T/a.txt file://$L/got
 -mv $T/a.txt $T/new
+-mv $T/odd/* $T/holl?w
 -mv $T/*.txt $T/parts $T/hollow
 -mkdir $T/new
 -mkdir -p $T/parts $T/new/below
@@ -147,6 +156,7 @@ SAME = """
 -chmod 640 $T/a.txt
 -chmod -R g+w,o-rx $T/parts
 -chmod -w $T/B.TXT
+-chmod +w $T/a.txt
 -chmod -R -x $T/parts/sub
 -chmod +t $T/parts
 -chown ann:staff $T/a.txt
@@ -167,7 +177,8 @@ FAILING = [
     *((HADOOP_FAILURE, EXIT_NOT_FOUND, line) for line in (
         "-ls $T/missing", "-cat $T/no*", "-head $T/missing", "-text $T/missing", "-find $T/missing", "-rm $T/missing",
         "-rmdir $T/missing", "-getmerge $T/a.txt $T/missing $L/f", "-put $L/missing $T", "-put $L/f $T/missing/f",
-        "-mkdir $T/missing/new", "-moveFromLocal $L/f $T/missing/f", "-deleteSnapshot $T/z missing")),
+        "-mkdir $T/missing/new", "-moveFromLocal $L/f $T/missing/f", "-deleteSnapshot $T/z missing",
+        "-put $L/f $T/new*", "-mv $T/a.txt $T/new[1]", "-mkdir $T/{c,d}", "-touchz $T/new[1]")),
     *((HADOOP_FAILURE, EXIT_CONFLICT, line) for line in (
         "-put $L/f $T/a.txt", "-get $T/a.txt $L/f", "-mv $T/a.txt $T/lines", "-mkdir $T/parts", "-rmdir $T/parts",
         "-moveFromLocal $L/f $T/a.txt", "-touchz $T/a.txt", "-createSnapshot $T/z kept")),
@@ -178,6 +189,7 @@ FAILING = [
     (HADOOP_FAILURE, EXIT_PARTIAL, "-cat $T/missing $T/a.txt"),
     (HADOOP_FAILURE, EXIT_USAGE, "-moveToLocal $T/a.txt $L/got"),
     (HADOOP_FAILURE, EXIT_USAGE, "-find $T -size 1"),
+    (HADOOP_FAILURE, EXIT_USAGE, "-rm $T/parts -r"),
     *((HADOOP_USAGE, EXIT_USAGE, line) for line in (
         "-nonsense", "-ls -Z", "-test -e -d $T", "-head $T/a.txt $T/lines", "-touch -t yesterday $T/a.txt")),
 ]
@@ -186,7 +198,6 @@ FAILING = [
 DIFFERENT = [
     ("-ls -C a.txt", 0, "a.txt\n", 0, "$T/a.txt\n"),
     ("-ls -C $G$T/a.txt", 0, "$G$T/a.txt\n", 0, "$T/a.txt\n"),
-    ("-ls -C $T/odd/*en", 0, "$T/odd/.hidden\n", EXIT_NOT_FOUND, ""),
     ("-ls -C file://$L/f", 0, "file://$L/f\n", EXIT_USAGE, ""),
     ("-rm $T/a.txt", 0, "Deleted $T/a.txt\n", 0, "Moved: '$T/a.txt' to trash at: /.Trash/.*\n"),
     ("-renameSnapshot $T/z kept other", 0, "Renamed snapshot kept to other under $G$T/z\n",
@@ -196,7 +207,6 @@ DIFFERENT = [
     ("-ls -h $T/kib", 0, ".* 1 K .*\n", 0, ".* 1.0 K .*\n"),
     ("-ls -R -r -C $T/parts", 0, "$T/parts/_SUCCESS\n(.*\n)*", 0, "$T/parts/sub\n(.*\n)*"),
     ("-ls -C -q $T/odd/tab*", 0, "$T/odd/tab\there\n", 0, "$T/odd/tab[?]here\n"),
-    ("-test -z $T/parts", 0, "", 1, ""),
     ("-text $T/z/a.bz2", 0, "bzip2", EXIT_FAILURE, ""),
     ("-checksum $T/a.txt", 0, "$T/a.txt\tMD5-of-0MD5-of-512CRC32C\t\\w+\n", 0, "$T/a.txt\tCRC32C-of-\\S+\t\\w+\n"),
     ("-df $T", 0, "Filesystem .*\n$G .*\n", 0, "Filesystem .*\npicket://.*\n"),
@@ -205,7 +215,6 @@ DIFFERENT = [
 
 # Other files result. The exit codes of FsShell and of picket, and what only FsShell changes.
 DIFFERENT_FILES = [
-    ("-chmod +w $T/a.txt", 0, 0, f"{TOP}/a.txt"),
     ("-appendToFile $L/f $T/missing/new", 0, EXIT_NOT_FOUND, f"{TOP}/missing/new"),
     ("-put - $T/hollow", 0, EXIT_USAGE, f"{TOP}/hollow/-"),
 ]

@@ -4,6 +4,7 @@ import base64
 import pathlib
 from datetime import datetime, timedelta
 from typing import Any
+from unittest import mock
 
 from harness import EXIT_CONFLICT, EXIT_NOT_FOUND, EXIT_PARTIAL, EXIT_USAGE, Result, main
 from security.secure_case import QUICK, Person, SecureTest
@@ -31,6 +32,10 @@ class Accounts(SecureTest):
     def test_an_import_refuses_quoted_lines(self) -> None:
         refused = self.imported('"carl:x:1001:50::/home/carl:/bin/sh"\n', "--prune")
         self.assertEqual(refused.code, 2)
+
+    def test_hadoops_user_name_must_be_that_of_the_credentials(self) -> None:
+        with mock.patch.dict("os.environ", HADOOP_USER_NAME="etl"):
+            self.refused(self.cluster.run("dfs", "-ls", "/"), "the credentials are those of", code=EXIT_USAGE)
 
     def test_tokens_are_created_listed_and_cancelled(self) -> None:
         ann, bob = self.user("ann"), self.user("bob")

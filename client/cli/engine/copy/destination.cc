@@ -37,8 +37,11 @@ std::string Destination::For(std::string_view name) const {
   return is_directory && !name.empty() ? JoinPath(path, name) : path;
 }
 
-Result<Destination> RemoteDestination(client::Client& client, std::string_view argument, size_t sources) {
-  Destination destination{.path = ResolvePath(argument, client.user())};
+Result<Destination> RemoteDestination(client::Client& client, std::string_view argument, size_t sources,
+                                      Globbing globbing) {
+  const auto path = TargetPath(client, argument, globbing);
+  if (!path) return std::unexpected(path.error());
+  Destination destination{.path = *path};
   const auto status = client.Stat(destination.path);
   if (status) {
     destination.exists = true;

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/cli/shell/glob.h"
 #include "picket/client.h"
 
 namespace picket::cli {
@@ -18,7 +19,8 @@ struct Destination {
   std::string For(std::string_view name) const;
 };
 
-client::Result<Destination> RemoteDestination(client::Client& client, std::string_view argument, size_t sources);
+client::Result<Destination> RemoteDestination(client::Client& client, std::string_view argument, size_t sources,
+                                              Globbing globbing = Globbing::kOff);
 client::Result<Destination> LocalDestination(std::string_view argument, size_t sources);
 
 }  // namespace picket::cli

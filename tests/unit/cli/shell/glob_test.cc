@@ -44,6 +44,12 @@ TEST(Glob, Matches) {
   for (const Case& c : cases) EXPECT_EQ(MatchesPattern(c.pattern, c.name), c.matches) << c.pattern << " " << c.name;
 }
 
+TEST(Glob, HadoopsWildcardsMatchALeadingDot) {
+  for (const char* pattern : {"*", "?hidden", "[^a]hidden"}) {
+    EXPECT_TRUE(MatchesPattern(pattern, ".hidden", Globbing::kHadoop)) << pattern;
+  }
+}
+
 TEST(Glob, ManyStarsTakeNoExponentialTime) {
   std::string pattern;
   for (int i = 0; i < 40; ++i) pattern += "*a";
