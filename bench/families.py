@@ -12,6 +12,7 @@ import comparisons
 import gateway
 import group
 import group_cluster
+import hadoop_sync
 import hadoop_times
 import packing
 import python_files
@@ -95,6 +96,9 @@ FAMILIES = (
     Family("hadoop", "its times, and those of picket://; with --previous, next to an earlier build's",
            lambda o: hadoop_times.measure(o.dir, o.rounds, o.previous, o.selected), missing=gateway.missing,
            targets=("picket-gateway", "picket-hadoop"), row_names=hadoop_times.ROW_NAMES),
+    Family("hadoop_sync", "its writes with the sync of every close and without",
+           lambda o: hadoop_sync.measure(o.dir, o.rounds), by_default=False, missing=gateway.missing,
+           targets=("picket-gateway", "picket-hadoop")),
     Family("python", "the Python package next to the library, and Parquet next to WebHDFS",
            lambda o: python_rows.measure(o.dir, o.rounds, o.selected), missing=python_rows.missing,
            targets=("picket-gateway", "picket-python"), row_names=tuple(row.name for row in python_rows.ROWS)),

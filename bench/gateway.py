@@ -74,6 +74,13 @@ class JavaClient:
                 "bytes": 0 if row.operations else large_bytes}
 
 
+def set_native_sync(cluster: Cluster, synced: bool) -> None:
+    """Whether a close over picket:// syncs, in the JVMs that are started afterwards."""
+    (cluster.directory / "core-site.xml").write_text(
+        f"<configuration><property><name>fs.picket.sync.on.close</name><value>{synced}</value></property>"
+        "</configuration>\n")
+
+
 @contextlib.contextmanager
 def java_client(cluster: Cluster, config: str = "", flags: tuple[str, ...] = (),
                 variables: dict[str, str] | None = None, build: pathlib.Path = BUILD) -> Iterator[JavaClient]:
@@ -118,8 +125,8 @@ def prepared_path(cluster: Cluster, row: rows.Gateway | rows.Bulk, owner: str) -
 def measure(parent: pathlib.Path, rounds: int) -> list[Result]:
     """One entry of results[] for each row."""
     runs: dict[tuple[str, str], list[Run]] = {}
-    with Cluster(PICKET, parent, chunkservers=3, gateways=3, chunkserver_quarantine="0s") as cluster, \
-            java_client(cluster) as java:
+    with Cluster(PICKET, parent, chunkservers=3, gateways=3, chunkserver_quarantine="0s",
+                 gateway_sync_on_close="false") as cluster, java_client(cluster) as java:
         load(cluster, "write", "--path", "/bench/read", "--bytes", rows.GATEWAY_BYTES, "--no-sync")
         for number in range(1 - WARM_UP_ROUNDS, rounds + 1):
             say(f"==> gateway: round {number} of {rounds}" if number > 0 else "==> gateway: warming up")

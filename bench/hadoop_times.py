@@ -113,7 +113,10 @@ def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None, na
     runs: dict[str, list[list[Run]]] = {row.name: [[], [], [], []] for row in wanted}
     with contextlib.ExitStack() as stack:
         clusters = [stack.enter_context(Cluster(str(build / "client/cli/picket"), parent, chunkservers=3, gateways=3,
-                                                build=build, chunkserver_quarantine="0s")) for build in builds]
+                                                build=build, chunkserver_quarantine="0s",
+                                                gateway_sync_on_close="false")) for build in builds]
+        for cluster in clusters:
+            gateway.set_native_sync(cluster, False)
         java = stack.enter_context(gateway.java_client(clusters[0]))
         for cluster in clusters if any(map(_reads_large_file, wanted)) else ():
             java.use(cluster)

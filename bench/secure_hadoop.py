@@ -108,7 +108,7 @@ def measure(parent: pathlib.Path, rounds: int) -> list[Result]:
         settings = realm.gateway_settings() | {"hadoop_networks": "127.0.0.1/32", "hadoop_users": USER}
         cluster = stack.enter_context(LevelCluster(
             parent, USER, "encrypt", variables=realm.environment,
-            settings={"gateways": 1, "chunkserver_quarantine": "0s",
+            settings={"gateways": 1, "chunkserver_quarantine": "0s", "gateway_sync_on_close": "false",
                       **{f"gateway_{key}": value for key, value in settings.items()}}))
         load(cluster, "write", "--path", "/bench/read", "--bytes", LARGE_BYTES, "--no-sync")
         clients = _start_clients(stack, cluster, realm)

@@ -116,8 +116,9 @@ void Bind(Config* config, Settings* s) {
   BindSelfEncrypting(config, &o.self_encrypting);
   config->Bool("trash", &o.trash, "Whether deleted files go to Picket's trash. If false, they are deleted at once.");
   config->Bool("sync_on_close", &o.sync_on_close,
-               "Whether the replicas of a block are synced when an HDFS client finishes it, like HDFS's "
-               "dfs.datanode.synconclose.\nWebHDFS and S3 uploads are always synced.");
+               "Whether the replicas of a block are synced when an HDFS client finishes it.\n"
+               "If false, as in HDFS, a power failure can lose closed files. WebHDFS and S3 uploads are always "
+               "synced.");
   config->Integer("max_connections", &s->max_connections, 1, 16'000,
                   "The maximum number of client connections. At the limit, a new one replaces the one idle longest.");
   config->Integer("max_streams", &s->max_streams, 1, 16'000,

@@ -60,7 +60,7 @@ struct Options {
   std::vector<std::string> s3_names = {};
 
   bool trash = true;
-  bool sync_on_close = false;
+  bool sync_on_close = true;
   size_t max_connections = 4096;
   size_t max_streams = 4096;
   uint64_t memory_budget = uint64_t{4} << 30;

@@ -1,4 +1,4 @@
-"""Through every interface, a file of up to 4 MiB costs a chunkserver at most one sync: that of its shared put log."""
+"""Through every interface, a file of up to 4 MiB costs a chunkserver one sync: that of its shared put log."""
 
 import contextlib
 import itertools
@@ -55,7 +55,8 @@ class Syncs(GatewayTest):
                 syncs = self.syncs_of(lambda: write(path, local))
                 self.assert_content(stored_as.format(path), local.read_bytes())
                 packed = self.is_packed(stored_as.format(path))
-                if packed and syncs <= 1:  # Hadoop's close asks for none
+                self.assertGreater(syncs, 0, "a close that succeeds has synced")
+                if packed and syncs <= 1:
                     break
                 seen.append((syncs, packed))
             else:

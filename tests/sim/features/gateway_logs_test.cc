@@ -148,6 +148,7 @@ TEST_F(OpenLog, AWriterThatMayNotReadPublishesToo) {
 }
 
 TEST_F(OpenLog, ABlockThatWasSyncedOnceEndsWithASync) {
+  RestartWithoutSyncOnClose();
   ASSERT_TRUE(Do(stream_.Create(kBlock)));
   ASSERT_TRUE(Do(stream_.Write(1000, true)));
   ASSERT_TRUE(Do(stream_.Write(kBlock - 1000, false)));

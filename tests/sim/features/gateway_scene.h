@@ -21,14 +21,21 @@ class GatewayScene : public Scene {
   static std::string MessageOf(const Result<T>& result) {
     return result ? "" : result.error().message;
   }
-  void StartGateway(Node* node, const std::string& host) {
+  void StartGateway(Node* node, const std::string& host, bool sync_on_close = gateway::Options().sync_on_close) {
     gateway::Options options = GatewayOptions(*node, cluster_.master_endpoint());
     options.host = host;
+    options.sync_on_close = sync_on_close;
     node->Start([options](Env& env) {
       auto process = std::make_unique<Running<gateway::Gateway>>(env, options);
       PICKET_CHECK(process->object.Start().has_value());
       return process;
     });
+  }
+  void RestartWithoutSyncOnClose() {
+    for (Node* node : gateways_) {
+      node->Crash(Node::Death::kProcess);
+      StartGateway(node, node->host(), /*sync_on_close=*/false);
+    }
   }
   uint64_t FencedAt(size_t i) { return gateways_[i]->As<gateway::Gateway>()->counters().fenced_writes; }
 

@@ -156,7 +156,18 @@ TEST_F(GatewayScene, AnAcknowledgedByteOutlivesItsGateway) {
   EXPECT_FALSE(Chunk().sealed()) << "a lost connection seals nothing";
 }
 
+TEST_F(GatewayScene, AClosedFileSurvivesAPowerCut) {
+  ASSERT_TRUE(Do(stream_.Create(kBlock)));
+  ASSERT_TRUE(Do(stream_.Write(kBlock + 1000, false)));
+  ASSERT_TRUE(Do(stream_.Write(1000, false)));
+  ASSERT_TRUE(Do(stream_.Close()));
+  for (Node* node : cluster_.servers()) node->Crash(Node::Death::kPower);
+  world_.RunFor(10s);
+  ExpectFile(kBlock + 2000);
+}
+
 TEST_F(GatewayScene, ASyncCoversTheBlocksThatOtherGatewaysWrote) {
+  RestartWithoutSyncOnClose();
   ASSERT_TRUE(Do(stream_.Create(kBlock)));
   ASSERT_TRUE(Do(stream_.Write(2 * kBlock, false)));
   stream_.gateway = 1;
@@ -268,6 +279,7 @@ TEST_F(GatewayScene, ACallIsRefusedOnlyWhenManyOldAnswersAreNewerThanIt) {
 }
 
 TEST_F(GatewayScene, ACloseRecoverySyncsTheStream) {
+  RestartWithoutSyncOnClose();
   ASSERT_TRUE(Do(stream_.Create(kBlock)));
   ASSERT_TRUE(Do(stream_.Write(kBlock + 1000, false)));
   gateways_[0]->Crash(Node::Death::kProcess);

@@ -2,6 +2,7 @@
 // each other's leases.
 //
 //   a file            is a prefix of what was written, with every acknowledged byte, also for a reader at any gateway
+//   a closed file     is whole after a power cut
 //   a recovered file  keeps its length for ever
 //   a writer          loses its lease only to a recovery, or after a long silence
 //   a snapshot        of an open file has exactly what was acknowledged before it
@@ -116,6 +117,7 @@ Task<> GatewayStreams::WriteFile(HdfsClient* client, FileSystem* fs, File* file)
     }
     if (!done) co_return;
     ++closed_;
+    file->synced = file->issued;
     file->appending = false;
   } while (!file->contested && !stopping() && rng_.Chance(0.4));
 }

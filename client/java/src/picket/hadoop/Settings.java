@@ -42,7 +42,7 @@ final class Settings {
   }
 
   boolean syncOnClose() {
-    return flag("sync.on.close", false);
+    return flag("sync.on.close", true);
   }
 
   boolean hsyncUpdatesLength() {
