@@ -122,7 +122,7 @@ struct Capacity {
 };
 
 struct CreateSettings {
-  bool sync_on_close = false;
+  bool sync_on_close = true;
   bool may_create = true;  // false: the path must exist
   bool overwrite = false;  // the old file goes at once
   bool parents = false;
