@@ -104,6 +104,8 @@ TEST_F(SoleWriter, OneRenewalOfTheRoomServesAllFiles) {
   std::vector<mount::Created> files;
   files.reserve(kFiles);
   for (size_t i = 0; i < kFiles; ++i) files.push_back(Create(std::to_string(i)));
+  for (const mount::Created& file : files) Must(holder_, WriteAt(file, 0, "opens a chunk"));
+  world_.RunFor(2500ms);
   Capture(proto::FIND_STREAM);
   constexpr size_t kRounds = 3;
   for (size_t round = 0; round < kRounds; ++round) {
