@@ -436,13 +436,14 @@ Task<Status> Mount::Parts::Write(Caller caller, HandleId id, uint64_t offset, Bu
   const Status written = co_await Run(
       caller, Changing(caller, *handle, flags, writes.Write(caller, *handle, offset, std::move(bytes), flags)));
   if (!written && !flags.from_cache && !(*handle)->direct_io) revalidation.DropRefusedWrite((*handle)->node.ref());
-  if (written && !flags.from_cache) kernel_size.HasGrownTo(end);
+  const bool in_place = !flags.append || (*handle)->node->length() == end;
+  if (written && in_place && !flags.from_cache) kernel_size.HasGrownTo(end);
   co_return written;
 }
 
 bool Mount::MayAppendAt(HandleId handle, uint64_t offset) const {
   const auto file = parts_->handles.Get(handle);
-  return !sole_writer() && file && (*file)->node->kernel_size.MayBe(offset);
+  return file && (*file)->node->kernel_size.MayBe(offset);
 }
 
 Task<Status> Mount::Write(Caller caller, HandleId handle, uint64_t offset, Buffer bytes, WriteFlags flags) {
@@ -454,13 +455,14 @@ Task<Status> Mount::Parts::Allocate(Caller caller, HandleRef handle, uint64_t be
   handle->Authorize(&caller);
   handle->node->kernel_size.MayGrowTo(end);
   if (options.volume) {
-    const Status reserved = co_await holes.Reserve(std::move(caller), handle, begin, end);
+    const Status reserved = co_await holes.Reserve(caller, handle, begin, end);
     if (!reserved) kernel.InvalidateNode(handle->node->id, -1, 0, nullptr);  // a part of it may have been taken
     PICKET_CO_TRY(reserved);
   } else {
-    PICKET_CO_TRY(co_await lengths.Truncate(std::move(caller), handle->node.ref(), end, /*only_grow=*/true));
+    PICKET_CO_TRY(co_await lengths.Truncate(caller, handle->node.ref(), end, /*only_grow=*/true));
   }
   handle->node->kernel_length = std::max(handle->node->kernel_length, end);
+  if (CheckWanted(caller)) handle->node->kernel_size.HasGrownTo(end);
   co_return Status();
 }
 

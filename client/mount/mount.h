@@ -79,7 +79,7 @@ class Mount {
   // The mount keeps the buffer, so nobody may change it afterwards. It copies small ones.
   Task<Status> Write(Caller caller, HandleId handle, uint64_t offset, Buffer bytes, WriteFlags flags);
   // Whether a write through a descriptor with O_APPEND must go to the end of the file, which may not be at its offset.
-  // It need not if the kernel has the true size, or if the offset is not the kernel's size, as with RWF_NOAPPEND.
+  // It must not if the offset cannot be the kernel's size, as with RWF_NOAPPEND.
   bool MayAppendAt(HandleId handle, uint64_t offset) const;
   // Makes the file at least `offset + length` bytes long. It reserves space only in a volume.
   Task<Status> Allocate(Caller caller, HandleId handle, uint64_t offset, uint64_t length);

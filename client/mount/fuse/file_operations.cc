@@ -98,6 +98,7 @@ Task<Status> Allocate(Request* r, mount::HandleId handle, int mode, uint64_t off
 
 Task<Status> Flush(Request* r, mount::HandleId handle, uint64_t lock_owner) {
   r->MarkAsChange();
+  r->LetExitingJobGo();
   co_return r->Reply(co_await r->mount().Flush(r->caller(), handle, lock_owner));
 }
 

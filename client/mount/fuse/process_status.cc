@@ -98,7 +98,8 @@ ProcessStatus ReadProcessStatus(uint32_t thread) {
           .parent = static_cast<uint32_t>(NumberAfter(text, "\nPPid:\t", 10)),
           .groups = NumbersAfter(text, "\nGroups:\t"),
           .asked_to_end = ending != 0,
-          .ending = (ending & ~NumberAfter(text, "\nSigCgt:\t", 16)) != 0};
+          .ending = (ending & ~NumberAfter(text, "\nSigCgt:\t", 16)) != 0,
+          .exiting = !text.empty() && !text.contains("\nVmSize:")};
 }
 
 bool HasInodeOpen(uint32_t process, uint64_t inode) {

@@ -18,6 +18,7 @@ struct ProcessStatus {
   std::vector<uint32_t> groups;  // supplementary
   bool asked_to_end = false;     // SIGKILL, SIGINT, SIGTERM, SIGHUP or SIGQUIT is pending and not blocked
   bool ending = false;           // one of those has no handler
+  bool exiting = false;          // it has given up its memory, and no signal can reach it any more
 };
 
 // Empty if the thread is gone or in a PID namespace that this process cannot see, or if /proc is of

@@ -12,6 +12,7 @@ namespace picket::fuse {
 namespace {
 
 constexpr Nanos kSignalCheckPeriod = 100ms;
+constexpr Nanos kExitCheckDelay = 2s;
 constexpr uint32_t kNobody = 65534;  // shown for a name that this machine does not know
 
 mode_t TypeBitsOf(mount::Kind kind) {
@@ -107,6 +108,14 @@ void Request::CheckSignals() {
     return caller_.interrupt->Raise();
   }
   CheckSignalsSoon(kSignalCheckPeriod);
+}
+
+void Request::LetExitingJobGo() {
+  if (services_.job_supervisor == 0) return;
+  exit_check_.emplace(services_.env, kExitCheckDelay, [this] {
+    const ProcessStatus status = ReadProcessStatus(caller_.pid);
+    if (status.exiting && status.parent == services_.job_supervisor) caller_.interrupt->Raise();
+  });
 }
 
 Request::~Request() { services_.stats.Ended(operation_, services_.env.Now() - began_); }

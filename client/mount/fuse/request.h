@@ -33,6 +33,7 @@ struct Services {
   CallStats& stats;
   Identity identity;
   Fn on_ready;                    // runs once the kernel has the reply to INIT
+  uint32_t job_supervisor = 0;    // see mount::Options
   bool opens_directories = true;  // otherwise the kernel does that itself, and caches their listings
   // By the user's name and then those of the groups. The mount finds a user's client by the pointer.
   std::map<std::vector<std::string>, std::shared_ptr<const mount::User>> recent_users = {};
@@ -63,6 +64,9 @@ class Request {
   // For a call that changes something. It may take effect after it was interrupted, and a program repeats a call that
   // has failed with EINTR. So only the end of its process interrupts it.
   void MarkAsChange() { changes_ = true; }
+  // For a close. That of an exiting process cannot be interrupted, so it would wait for the cluster without a limit. If
+  // the process is a job's command, it is let go, because the supervisor waits for its writes and reports their loss.
+  void LetExitingJobGo();
   const mount::Caller& caller() const { return caller_; }
   mount::Mount& mount() const { return services_.mount; }
   Services& services() const { return services_; }
@@ -89,6 +93,7 @@ class Request {
   Mono heed_signals_from_ = began_ + kIgnoreSignalsFor;
   bool changes_ = false;
   std::optional<ScopedTimer> signal_check_;
+  std::optional<ScopedTimer> exit_check_;
   mount::Caller caller_;
 };
 

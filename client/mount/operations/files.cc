@@ -296,7 +296,9 @@ Task<Status> Files::Flush(Caller caller, HandleRef handle, uint64_t lock_owner) 
 
 Task<Status> Files::Fsync(Caller caller, HandleRef handle, bool data_only) {
   const WriteEvent event = data_only ? WriteEvent::kDataSync : WriteEvent::kSync;
-  Status synced = co_await write_back_.On(std::move(caller), handle->node.ref(), event);
+  Status synced = co_await write_back_.On(caller, handle->node.ref(), event);
+  // The kernel takes back the size of a write whose O_DSYNC has failed.
+  if (!synced || !CheckWanted(caller)) handle->node->kernel_size.MayBecome(0);
   co_return Reported(*handle->node, std::move(synced));
 }
 

@@ -95,7 +95,9 @@ Task<Result<Attributes>> Metadata::Set(Caller caller, NodeId id, AttributeChange
   if (NeedsOwner(change) && !attachment_.in_volume()) PICKET_CO_TRY(co_await CheckMaySetTimes(caller.user, *node));
   if (change.size) PICKET_CO_TRY(co_await SetSize(caller, *node, &change));
   if (change.mode) PICKET_CO_TRY(co_await set_ids_.BeforeSetting(caller, *node, *change.mode));
-  PICKET_CO_TRY(co_await SetOthers(std::move(caller), *node, std::move(change)));
+  const bool resizes = change.size.has_value();
+  PICKET_CO_TRY(co_await SetOthers(caller, *node, std::move(change)));
+  if (resizes && CheckWanted(caller)) (*node)->kernel_size.HasGrownTo((*node)->length());
   co_return ReportAttributes(**node, env_.Now());
 }
 

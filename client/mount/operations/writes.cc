@@ -63,8 +63,11 @@ Task<Status> Writes::Admit(Caller caller, NodeRef node, bool for_pages) {
     const Session* session = node->session();
     const bool finished = session != nullptr && session->attributes && !PICKET_MUTANT(mount_write_stores_attributes);
     if (session == nullptr || session->committing || finished || !Carries(session->client, caller.locks)) {
-      const auto turn = co_await node->active->session_turn.Lock();
-      PICKET_CO_TRY(co_await OpenInTurn(caller, node, for_pages));
+      auto turn = co_await node->active->session_turn.Lock();
+      const Status opened = co_await OpenInTurn(caller, node, for_pages);
+      turn.Release();
+      if (opened) continue;
+      if (!co_await write_back_.Outwaits(node, opened.error())) co_return opened;
       continue;
     }
     bool full = session->pending.memory() >= WriteBack::kMaxFileBuffer;

@@ -68,12 +68,18 @@ class Run(VolumeTest):
         self.assertNotIn("picket lock", outside.log.read_text())
 
     def test_a_long_wait_for_the_last_writes_is_reported(self) -> None:
+        self.assert_wait_is_reported("os.kill(os.getpid(), signal.SIGKILL)")
+
+    def test_a_command_can_exit_while_its_last_writes_wait(self) -> None:
+        self.assert_wait_is_reported("os._exit(0)")
+
+    def assert_wait_is_reported(self, ending: str) -> None:
         holder = self.hold()
         chunkserver, = (p["pid"] for name, p in self.cluster.processes().items() if name != "master")
         freeze(chunkserver)
         try:
             holder("os.write(os.open('f', os.O_CREAT | os.O_WRONLY), b'late')")
-            os.kill(holder.pid, signal.SIGKILL)
+            holder.start(ending)
             eventually(lambda: "still waits for the cluster" in holder.mount.log.read_text(), "run says why it stays")
         finally:
             os.kill(chunkserver, signal.SIGCONT)

@@ -59,6 +59,10 @@ TEST_F(SoleWriter, EveryChangeWaitsForAReadOnlyMaster) {
   ExpectWaits("chmod", Set(Dirty("set-id"), {.mode = 04755}));
   ExpectWaits("utimens", Set(Dirty("dated"), {.mtime_ns = 7}));
   ExpectWaits("close", host().Close(Dirty("closed").opened.handle));
+  const mount::Created finished = Create("finished");
+  Must(holder_, WriteAt(finished, 0, "new"));
+  Must(holder_, Set(finished, {.mtime_ns = 7}));
+  ExpectWaits("write", WriteAt(finished, 3, " and more"));
   ExpectWaits("truncate", Set(Dirty("cut"), {.size = 3}));
   Dirty("emptied");
   ExpectWaits("O_TRUNC", host().Open("emptied", 0, /*truncate=*/true));

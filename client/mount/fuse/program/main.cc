@@ -212,8 +212,8 @@ Status AdoptLocks(Settings* settings) {
   for (const int stop : {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2, SIGXFSZ}) std::signal(stop, SIG_IGN);
   ::closefrom(STDERR_FILENO + 1);
   Silence(STDOUT_FILENO);
-  if (!settings->volume.id.empty()) return TagJob(settings);  // the kernel judges who may write
-  settings->mount.job_process = static_cast<uint32_t>(::getppid());
+  // On a volume, the kernel judges who may write.
+  if (settings->volume.id.empty()) settings->mount.job_process = static_cast<uint32_t>(::getppid());
   if (const char* const supervisor = std::getenv("PICKET_JOB_SUPERVISOR"))
     std::from_chars(supervisor, supervisor + std::strlen(supervisor), settings->mount.job_supervisor);
   return TagJob(settings);

@@ -105,6 +105,7 @@ MountProcess::MountProcess(FileSystem& files, Identity identity, Settings settin
       services_{env_, mount_, device_, users_, groups_, stats_, identity, [this] { ready_.Set(true); }},
       control_(env_, [this] { return device_.Connected(); }),
       http_(env_, [this](std::string path, const auto&) { return AnswerHttp(std::move(path)); }) {
+  services_.job_supervisor = settings_.mount.job_supervisor;
   // A certificate may name the user differently than this machine does, and git insists on owning its files.
   if (identity == Identity::kMountUser) users_.Pin(::getuid(), files.options().user);
   if (identity != Identity::kNumbers) return;
