@@ -17,6 +17,9 @@ std::optional<std::string> ComplaintAbout(const VolumeModel::Names& names, const
   for (const auto& [path, file] : names) {
     const FoundFile& there = found.at(path);
     if (file->inode != 0 && file->inode != there.inode) return path + " is another file";
+    if (there.mode != file->mode && there.mode != file->attempted_mode) {
+      return fmt::format("{} has the mode {:o}, and not {:o}", path, there.mode, file->mode);
+    }
     if (const auto complaint = file->Complaint(there.content)) return path + " " + *complaint;
   }
   return std::nullopt;

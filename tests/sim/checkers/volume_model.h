@@ -36,7 +36,8 @@ class VolumeFile {
 
   uint64_t inode = 0;
   uint32_t mode = 0;
-  uint64_t reserved = 0;  // the bytes below it take room already
+  std::optional<uint32_t> attempted_mode = {};  // of a chmod whose outcome is unknown
+  uint64_t reserved = 0;                        // the bytes below it take room already
 
  private:
   std::string accepted_;

@@ -106,6 +106,8 @@ std::vector<std::string> DrawWork(const Scenario& scenario, uint64_t seed, Rng r
   std::erase(all, kVolumeWorkload);
   std::erase(all, kRenameWorkload);
   std::erase(all, kRereadWorkload);
+  std::erase(all, kVolumeClosesWorkload);
+  std::erase(all, kMountClosesWorkload);
   if (!scenario.work.empty()) {
     std::vector<std::string> work = scenario.work;
     const std::string& more = all[seed % all.size()];

@@ -42,7 +42,7 @@ Task<> VolumeProgram::Step() {
   } else if (kind < 99) {
     if (volume_.takes_snapshots) co_await CheckSnapshot(DrawPath());
   } else {
-    co_await env().Sleep(6s);  // idle sessions end
+    co_await env().Sleep(6s);  // the background work catches up
     co_await CheckRows(DrawDirectory());
   }
 }
@@ -50,7 +50,7 @@ Task<> VolumeProgram::Step() {
 Task<> VolumeProgram::Use(Descriptor* open) {
   const uint64_t kind = rng_.Below(100);
   const uint64_t length = open->file->accepted().size();
-  if (kind < 42) co_return co_await Write(*open);
+  if (kind < 42) co_return co_await Write(open);
   if (kind < 57) co_return co_await CheckRead(*open);
   if (kind < 69) co_return co_await Sync(*open);
   if (kind < 78) {
@@ -115,12 +115,22 @@ Task<> VolumeProgram::Open(Descriptor* open) {
 }
 
 Task<> VolumeProgram::Close(Descriptor* open) {
-  if (open->handle != 0) Succeeded(co_await host_.Close(open->handle));
+  if (open->handle == 0) co_return;
+  const Status closed = co_await host_.Close(open->handle);
+  if (Succeeded(closed) && open->has_written && !ended_) NoteStored(open->file.get());
   *open = {};
 }
 
-Task<> VolumeProgram::Write(Descriptor open) {
-  VolumeFile& file = *open.file;
+void VolumeProgram::NoteStored(VolumeFile* file) {
+  file->Sync();
+  for (Descriptor& open : descriptors_) {
+    if (open.file.get() == file) open.has_written = false;
+  }
+  CheckPromise();
+}
+
+Task<> VolumeProgram::Write(Descriptor* open) {
+  VolumeFile& file = *open->file;
   const bool append = file.accepted().size() < kMaxFileBytes && rng_.Chance(0.1);
   const uint64_t offset = append ? file.accepted().size() : DrawOffset(file.accepted().size());
   const uint64_t size = 1 + rng_.Below(rng_.Chance(0.06) ? 600'000 : 12'000);
@@ -128,12 +138,13 @@ Task<> VolumeProgram::Write(Descriptor open) {
   const Buffer bytes = PatternBuffer(rng_.Next(), 0, size);
   file.Attempt({offset, std::string(bytes.view())});
   const Status written =
-      co_await mount().Write(TheProcess(), open.handle, offset, bytes, {.append = append, .from_cache = mapped});
+      co_await mount().Write(TheProcess(), open->handle, offset, bytes, {.append = append, .from_cache = mapped});
   if (IsVolumeFull(written)) {
     file.Withdraw();
     CheckRefusal(file, offset + size);
   } else if (Succeeded(written)) {
     file.Accept();
+    open->has_written = true;
     ++volume_.accepted;
   }
 }
@@ -169,16 +180,17 @@ Task<> VolumeProgram::Allocate(Descriptor open) {
 
 Task<> VolumeProgram::SetMode(Descriptor open) {
   const auto mode = static_cast<uint32_t>(0600 + rng_.Below(0100));
+  open.file->attempted_mode = mode;
   const auto set = co_await mount().SetAttributes(TheProcess(), open.node, {.mode = mode});
   if (!Succeeded(set)) co_return;
   open.file->mode = mode;
   CheckAttributes("a file with a new mode", *open.file, *set);
+  CheckPromise();
 }
 
 Task<> VolumeProgram::Sync(Descriptor open) {
   if (!Succeeded(co_await mount().Fsync(TheProcess(), open.handle, /*data_only=*/rng_.Chance(0.5)))) co_return;
-  open.file->Sync();
-  CheckPromise();
+  NoteStored(open.file.get());
 }
 
 // Unlinks a file, links it, or renames it, also over another one.

@@ -1,8 +1,8 @@
 // The program of one holder of a volume. It changes files at random, keeps the model, and checks the mount's answers.
 //
 //   volume-cache   an answer of the mount differs from its own accepted changes, or from the master's rows (I1008)
-//   accepted-lost  a file that the mount has closed, or a snapshot after a sync, lacks accepted bytes
-//   synced-lost    a call has promised what the next holder did not find
+//   accepted-lost  a file that the mount has closed, or a snapshot after a close or a sync, lacks accepted bytes
+//   synced-lost    a close, a sync, a rename or a chmod has promised what the next holder did not find
 //   volume-room    a call is refused for a size that it fits in (I1005)
 //   volume-undead  a call succeeds after the mount has lost its volume (I1007)
 //   mount-error    any other error of a mount that has its volume
@@ -63,6 +63,7 @@ class VolumeProgram {
     mount::HandleId handle = 0;  // 0: it is closed
     mount::NodeId node = 0;
     std::shared_ptr<VolumeFile> file;
+    bool has_written = false;  // since the file was last stored
   };
   enum class Excuse : uint8_t { kNone, kShortage };  // a full cluster
 
@@ -70,12 +71,14 @@ class VolumeProgram {
   Task<> Open(Descriptor* open);
   Task<> Close(Descriptor* open);
   Task<> Use(Descriptor* open);
-  Task<> Write(Descriptor open);
+  Task<> Write(Descriptor* open);
   Task<> Truncate(Descriptor open, uint64_t length);
   Task<> Allocate(Descriptor open);
   Task<> SetMode(Descriptor open);
   Task<> Sync(Descriptor open);
   Task<> ChangeName();
+  // A call has succeeded that stores all accepted changes of the file.
+  void NoteStored(VolumeFile* file);
   uint64_t DrawOffset(uint64_t length);
   std::string DrawPath() { return std::string(kPaths[rng_.Below(kPaths.size())]); }
   std::string DrawDirectory() { return std::string(rng_.Chance(0.5) ? "" : VolumeUnderTest::kSubdirectory); }

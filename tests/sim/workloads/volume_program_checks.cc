@@ -176,7 +176,7 @@ Task<> VolumeProgram::AwaitBrowser() {
 
 // ---- the master's rows -----------------------------------------------------------------------------
 
-// The row of a file that the mount has closed has all that was accepted.
+// Each row has its last mode, and that of a file without a session has all that was accepted.
 Task<> VolumeProgram::CheckRows(std::string directory) {
   const auto rows = co_await RowsIn(&outside_, directory);
   if (!rows) co_return;
@@ -198,9 +198,8 @@ Task<> VolumeProgram::CheckRows(std::string directory) {
     if (!Succeeded(shown)) co_return;
     CheckAttributes(path, *names.at(path), *shown);
     const bool same = shown->inode == row.inode() && shown->links == std::max(row.link_count(), 1U) &&
-                      shown->owner == row.owner() && shown->group == row.group();
-    const bool closed_the_same =
-        shown->size == row.length() && shown->mode == row.mode() && shown->mtime_ns == row.mtime_ns();
+                      shown->mode == row.mode() && shown->owner == row.owner() && shown->group == row.group();
+    const bool closed_the_same = shown->size == row.length() && shown->mtime_ns == row.mtime_ns();
     if (!same || (!row.open() && !closed_the_same)) {
       co_return Report(
           "volume-cache",
@@ -219,11 +218,13 @@ Task<> VolumeProgram::CheckRows(std::string directory) {
 Task<> VolumeProgram::CheckSnapshot(std::string path) {
   if (!model().names.contains(path)) co_return;
   const std::shared_ptr<VolumeFile> file = model().names.at(path);
-  const auto opened = co_await host_.Open(path);
-  if (!Succeeded(opened)) co_return;
-  Descriptor open{opened->opened.handle, opened->entry.node, file};
-  co_await Sync(open);
-  co_await Close(&open);
+  if (!file->synced()) {
+    const auto opened = co_await host_.Open(path);
+    if (!Succeeded(opened)) co_return;
+    Descriptor open{opened->opened.handle, opened->entry.node, file};
+    co_await Sync(open);
+    co_await Close(&open);
+  }
   proto::SnapshotRequest request;
   request.set_action(proto::SnapshotRequest::CREATE);
   request.set_path(InCluster(""));

@@ -1,10 +1,10 @@
 // The clients contend for one volume, as `picket volume run` does or with a grant, and revoke each other's claims. Each
 // holder runs a VolumeProgram, and may be paused, cut off or killed at any point.
 //
-// A new holder first reads the whole volume. It must find all that its predecessor had synced, and all that was
-// accepted if that mount has stopped with its attachment (`synced-lost`). What it finds becomes its model, so a byte of
-// a former holder that lands later fails the next comparison. In some runs only one client wants the volume, and must
-// then never lose it (`volume-lost`).
+// A new holder first reads the whole volume. It must find the last modes and all that its predecessor had closed or
+// synced, and all that was accepted if that mount has stopped with its attachment (`synced-lost`). What it finds
+// becomes its model, so a byte of a former holder that lands later fails the next comparison. In some runs only one
+// client wants the volume, and must then never lose it (`volume-lost`).
 #include <fmt/format.h>
 
 #include <list>

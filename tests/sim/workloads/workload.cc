@@ -9,7 +9,7 @@ namespace picket::sim {
 namespace {
 
 using Maker = std::unique_ptr<Workload> (*)(const Surroundings&);
-constexpr std::array<std::pair<std::string_view, Maker>, 17> kAll = {{
+constexpr std::array<std::pair<std::string_view, Maker>, 19> kAll = {{
     {"write_read", MakeWriteRead},
     {"namespace_mix", MakeNamespaceMix},
     {"contest", MakeContest},
@@ -27,6 +27,8 @@ constexpr std::array<std::pair<std::string_view, Maker>, 17> kAll = {{
     {kVolumeWorkload, MakeVolumes},
     {kRenameWorkload, MakeRenames},
     {kRereadWorkload, MakeRereads},
+    {kVolumeClosesWorkload, MakeVolumeCloses},
+    {kMountClosesWorkload, MakeMountCloses},
 }};
 
 }  // namespace

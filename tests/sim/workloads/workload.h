@@ -78,6 +78,8 @@ std::unique_ptr<Workload> MakeGatewayStreams(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeMounts(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeRoom(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeVolumes(const Surroundings& surroundings);
+std::unique_ptr<Workload> MakeVolumeCloses(const Surroundings& surroundings);
+std::unique_ptr<Workload> MakeMountCloses(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeRenames(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeRereads(const Surroundings& surroundings);
 std::unique_ptr<Workload> MakeFencedJobs(const Surroundings& surroundings);
@@ -104,6 +106,9 @@ inline constexpr std::string_view kJobWorkload = "fenced_jobs";
 inline constexpr std::string_view kGuardWorkload = "guarded_jobs";
 // Every eighth seed that names no workload runs it beside its own.
 inline constexpr std::string_view kCodingWorkload = "coding";
+// These two expect no full or failing disk, and run only where they are named.
+inline constexpr std::string_view kVolumeClosesWorkload = "volume_closes";
+inline constexpr std::string_view kMountClosesWorkload = "mount_closes";
 // It needs a cluster with gateways, and runs only where it is named.
 inline constexpr std::string_view kGatewayWorkload = "gateway_streams";
 // It needs gateways too, and a network that does not delay requests to them. It runs only where it is named.
