@@ -137,6 +137,7 @@ class Smoke(TortureCase):
         self.assertGreater(report["mounts"]["operations"]["fill"]["ok"], 0)
         self.assertGreater(report["mounts"]["operations"]["replace"]["ok"], 2)
         self.assertGreater(report["mounts"]["operations"]["use_name"]["ok"], 2)
+        self.assertGreater(report["mounts"]["operations"]["look"]["ok"], 1)
         self.assertGreater(report["mounts"]["operations"]["read_counter"]["ok"], 0)
         self.assertTrue(report["faults"])
         self.nothing_left()

@@ -48,19 +48,27 @@ class Tool(unittest.TestCase):
             done = subprocess.run([TOOL, "volumes", option], capture_output=True, text=True, timeout=60)
             self.assertEqual((done.returncode, done.stdout, done.stderr.count("\n")), (2, "", 1), done.stderr)
 
-    def test_sqlite_goes_through_a_takeover(self) -> None:
+    def take_over(self, service: str) -> dict[str, int]:
         if not programs.find_etcd():
             self.skipTest("etcd is not installed (Debian: etcd-server)")
-        if obstacle := run.obstacle(["sqlite"]):
+        if obstacle := run.obstacle([service]):
             self.skipTest(obstacle)
         directory = self.enterContext(tempfile.TemporaryDirectory(prefix="picket-"))
         # That step has no limit of time, which a busy machine could miss.
-        done = subprocess.run([TOOL, "volumes", "--services=sqlite", "--steps=kill-with-master", "--takeovers=1",
+        done = subprocess.run([TOOL, "volumes", "--services", service, "--steps=kill-with-master", "--takeovers=1",
                                "--json", "--dir", directory], capture_output=True, text=True, timeout=500)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         part, = json.loads(done.stdout)["services"]
         self.assertEqual((part["takeovers"], part["consistency_checks"]), (1, 1))
-        self.assertGreaterEqual(part["commits"], 20)
+        return dict(part)
+
+    def test_sqlite_goes_through_a_takeover(self) -> None:
+        self.assertGreaterEqual(self.take_over("sqlite")["commits"], 20)
+
+    def test_closed_files_go_through_a_takeover(self) -> None:
+        report = self.take_over("files")
+        self.assertGreaterEqual(report["commits"], 20)
+        self.assertGreater(report["files_judged"], 5)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 """Ledgers that were written through mounts (mounts/worker.py). Each is a counter whose updates a lock serialises.
-Also the files that filled a quota (mounts/filling.py), and the names that were replaced (mounts/renames.py)."""
+Also the files that filled a quota (mounts/filling.py), the names that were replaced (mounts/renames.py), and the files
+that were closed (mounts/closes.py)."""
 
 from __future__ import annotations
 
@@ -7,7 +8,7 @@ import math
 import os
 
 from ..mounts.filling import QUOTA_BYTES
-from . import checker_counters, checker_history
+from . import checker_closes, checker_counters, checker_history
 from .checker_history import History, Operation, Violations
 
 
@@ -46,6 +47,7 @@ def check(run_dir: str, violations: Violations) -> int:
     checker_counters.check_final(history, violations, workload=None)
     _check_fills(history, violations)
     _check_old_names(history, violations)
+    checker_closes.Checker().check(history, violations)
     first_fault = min((e["t"] for e in checker_history.events(run_dir) if e["kind"] == "fault"), default=math.inf)
     for operation in history.operations:
         if operation.code and operation.code != "JobLostItsLock" and operation.answered < first_fault:

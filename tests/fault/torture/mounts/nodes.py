@@ -1,4 +1,4 @@
-"""The mounts of a run, each with two clients."""
+"""The mounts of a run, each with three clients."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ import sys
 from typing import Any
 
 from ..node import Node
-from . import renames
+from . import closes, renames
 from .filling import QUOTA_BYTES
 from .worker import LIMITED, ROOT
 
 FIRST_RENAMER = 100  # above the IDs of the other clients
+FIRST_CLOSER = 200
 
 
 def missing(program: str | None) -> str:
@@ -41,6 +42,10 @@ class Mounts:
             others = (str(other) for other in self._renamers if other != own)
             self.clients.append(self._client(f"m{number}r", f"m{number}r", "renames", own,
                                              "--mount", self._directory(node.name), "--others", *others))
+        self._closers = range(FIRST_CLOSER + 1, FIRST_CLOSER + 1 + count)
+        for number, (node, own) in enumerate(zip(self.nodes, self._closers), 1):
+            self.clients.append(self._client(f"m{number}c", f"m{number}c", "closes", own, *picket,
+                                             "--mount", self._directory(node.name)))
         self.finals = [self._client("m-final", "final", "worker", 0, *picket)] if count else []
 
     def _directory(self, name: str) -> str:
@@ -68,6 +73,7 @@ class Mounts:
         if self.nodes:
             self._cluster.picket("mkdir", "-p", LIMITED, *(os.path.dirname(renames.name_of(own, kind))
                                                            for own in self._renamers for kind in renames.WEIGHTS))
+            self._cluster.picket("mkdir", "-p", *map(closes.directory_of, self._closers))
             self._cluster.picket("quota", "set", "--bytes", str(QUOTA_BYTES), LIMITED)
         for node in self.nodes:
             node.start()

@@ -118,7 +118,7 @@ class MariaDb(Connection):
 
 
 class Sqlite(Connection):
-    """The client of sqlite_server.py."""
+    """The client of sqlite_server.py and file_server.py."""
 
     def ask(self, *words: str) -> Rows:
         self._socket.sendall(words[0].encode() + b"\n")

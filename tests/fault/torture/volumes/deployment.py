@@ -7,9 +7,10 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from .cluster import Cluster, wait_until
+from .file_audit import FileAudit
 from .ledger import Ledger, Violation, now
 from .machine import Machine
-from .services import NO_ANSWER, Service
+from .services import NO_ANSWER, Files, Service
 
 T = TypeVar("T")
 MACHINES = 3
@@ -26,6 +27,7 @@ class Deployment:
         self.cluster, self.volume, self.service = cluster, volume, service
         self.ledger = Ledger()
         self.checks = 0
+        self.audit = FileAudit(directory, cluster, volume) if isinstance(service, Files) else None
         self._directory = directory
         self._machines: list[Machine] = []
         self._with_client: set[Machine] = set()
@@ -50,6 +52,8 @@ class Deployment:
                 self.stop(machine)
         self.stop(self.holder)
         self.check_one_writer()
+        if self.audit:
+            self.audit.check(final=True)
 
     def boot(self, volume: str, script: str) -> Machine:
         return Machine(next(_numbers), self._directory, self.cluster, self.service, volume, script)
@@ -92,6 +96,8 @@ class Deployment:
             waiting = [each for each in self._machines if not each.started and not each.ended]
             return self.holder.acknowledged >= goal and len(waiting) == MACHINES - 1 and now() > self._last_boot + 1
         self.wait(has_advanced, f"{self.holder} commits")
+        if self.audit:
+            self.audit.check()
 
     def adopt(self, successor: Machine) -> None:
         """It has all that its predecessors have acknowledged."""

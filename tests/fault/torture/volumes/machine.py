@@ -42,7 +42,8 @@ class Machine:
         self._data = self.scratch / "volume/data"
         account = pwd.getpwnam(service.account)
         os.chown(self.scratch, account.pw_uid, account.pw_gid)
-        variables = {"DATA": str(self._data), "PORT": str(self.port), "SCRATCH": str(self.scratch)}
+        variables = {"DATA": str(self._data), "PORT": str(self.port), "SCRATCH": str(self.scratch),
+                     "MACHINE": str(number), "HISTORY": f"{directory}/history/{number}.jsonl"}
         with self.log.open("wb") as log:
             self.process = subprocess.Popen(
                 ["unshare", "--pid", "--fork", "--ipc", "--mount-proc", "sh", "-c", '"$@"; exit $?', "init",

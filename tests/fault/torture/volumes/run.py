@@ -67,14 +67,15 @@ def torture(site: Deployment, planned: list[str], out: TextIO) -> Report:
         violations.append(str(problem) if isinstance(problem, Violation) else f"[runs] {problem!r}")
     return {"service": site.volume, "steps": done, "commits": len(site.ledger.acknowledged()),
             "takeovers": sum(step["takeover_s"] is not None for step in done), "consistency_checks": site.checks,
-            "violations": violations}
+            **({"files_judged": site.audit.checker.files_judged} if site.audit else {}), "violations": violations}
 
 
 def render(report: Report) -> str:
     lines = []
     for part in report["services"]:
         lines += ["", f"{part['service']}: {part['commits']} acknowledged commits, {part['takeovers']} takeovers, "
-                      f"{part['consistency_checks']} consistency checks",
+                      f"{part['consistency_checks']} consistency checks"
+                      + (f", {part['files_judged']} files judged" if "files_judged" in part else ""),
                   f"  {'STEP':22} TIMES   MEDIAN  LONGEST  LIMIT  (until the standby's command starts)"]
         for name, step in steps.ALL.items():
             times = [each["takeover_s"] for each in part["steps"] if each["step"] == name]
@@ -92,6 +93,7 @@ def execute(options: argparse.Namespace, picket: str, etcd: str) -> str:
     print(f"seed {options.seed}, directory {options.directory}", file=out, flush=True)
     os.umask(0o022)
     os.chmod(options.directory, 0o755)
+    os.mkdir(f"{options.directory}/history")
     isolate()
     random.seed(options.seed)
     cluster = Cluster(options.directory, picket, etcd)

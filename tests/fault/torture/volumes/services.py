@@ -1,7 +1,8 @@
-"""The unmodified services that run on a volume: how each starts, commits an entry, lists them, and checks itself.
+"""The services that run on a volume: how each starts, commits an entry, lists them, and checks itself.
 
 Their scripts run under the service's account, with DATA (its directory on the volume), PORT and SCRATCH (a local
-directory). An entry is a line of letters, digits and dashes.
+directory). Root may also write the file HISTORY, as worker number MACHINE. An entry is a line of letters, digits and
+dashes.
 """
 
 import base64
@@ -14,6 +15,7 @@ import shlex
 import shutil
 import signal
 import subprocess
+import sys
 
 from . import connections
 from .connections import HOST, Connection, Refused
@@ -162,6 +164,25 @@ class Etcd(Service):
         return complaint_of(*etcdctl, "save", f"{scratch}/db") or complaint_of(*etcdctl, "status", f"{scratch}/db")
 
 
+class Files(Service):
+    programs = ("python3",)
+    package = "python3"
+    account = "root"  # for chown
+    connect = connections.Sqlite
+    _PACKAGE_PARENT = shlex.quote(str(pathlib.Path(__file__).resolve().parents[2]))
+    serve = f"env PYTHONPATH={_PACKAGE_PARENT} {shlex.quote(sys.executable)} -B -m torture.volumes.file_server"
+
+    def commit(self, connection: Connection, entry: str) -> None:
+        connection.ask(entry)
+
+    def entries(self, connection: Connection) -> list[str]:
+        return [row[0] for row in connection.ask("")]
+
+    def damage(self, port: int, data: str, scratch: str) -> str:
+        """It has no check of its own. FileAudit judges its files."""
+        return ""
+
+
 ALL: dict[str, Service] = {"postgres": Postgres(), "mariadb": MariaDb(), "sqlite": Sqlite(), "redis": Redis(),
-                           "etcd": Etcd()}
+                           "etcd": Etcd(), "files": Files()}
 NO_ANSWER = (OSError, Refused)

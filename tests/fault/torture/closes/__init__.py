@@ -1,0 +1,1 @@
+"""Files that are closed without a sync, and the snapshots that must show them."""
