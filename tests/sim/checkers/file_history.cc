@@ -27,6 +27,30 @@ bool ShowsEffect(const StoredFile& found, const FileCall& call) {
          std::string_view(found.content).substr(call.number).starts_with(call.text.substr(0, kTellingBytes));
 }
 
+std::string CallText(const FileCall& call) {
+  switch (call.kind) {
+    case CallKind::kCreate:
+      return fmt::format("create({:o})", call.number);
+    case CallKind::kWrite:
+      return fmt::format("write({}+{})", call.number, call.text.size());
+    case CallKind::kTruncate:
+      return fmt::format("truncate({})", call.number);
+    case CallKind::kChmod:
+      return fmt::format("chmod({:o})", call.number);
+    case CallKind::kChown:
+      return "chown";
+    case CallKind::kSetTimes:
+      return "utimens";
+    case CallKind::kRename:
+      return "rename";
+    case CallKind::kSync:
+      return "sync";
+    case CallKind::kClose:
+      return "close";
+  }
+  return "";
+}
+
 using AttributeTexts = std::map<std::string, std::string>;
 
 AttributeTexts AttributesSetBy(const FileCall& call) {
@@ -60,7 +84,14 @@ AttributeTexts AttributesShownBy(const StoredFile& found) {
 std::optional<FileHistory::Fault> FileHistory::Judge(Look look, const StoredFile* found) {
   const Progress progress = ProgressAt(look, found);
   const auto fault = [&](const char* invariant, const std::string& what) {
-    return Fault{invariant, fmt::format("after {} of {} calls, it {}", progress.counted, progress.begun, what)};
+    constexpr size_t kToldCalls = 10;
+    std::string told;
+    for (size_t i = progress.begun - std::min(progress.begun, kToldCalls); i < progress.begun; ++i) {
+      told += fmt::format("{} {} at {:.3f} s", told.empty() ? "" : ",", CallText(calls_[i].call),
+                          std::chrono::duration<double>(calls_[i].begun).count());
+    }
+    return Fault{invariant, fmt::format("after {} of {} calls, it {}. The last calls:{}", progress.counted,
+                                        progress.begun, what, told)};
   };
   if (found == nullptr) {
     if (progress.counted == 0) return std::nullopt;
