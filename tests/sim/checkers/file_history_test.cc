@@ -97,6 +97,15 @@ TEST_F(FileHistoryTest, ASecretDoesNotOvertakeTheChmodBeforeIt) {
   EXPECT_EQ(FaultSince(begin), "");
 }
 
+TEST_F(FileHistoryTest, OnlyAddedPermissionsWaitForTheFirstBytes) {
+  Call({kWrite, 0, "0123456789"});
+  Call({kChmod, 0755});
+  EXPECT_EQ(FaultWith(""), "");
+  EXPECT_EQ(FaultWith("0123456789"), "attribute-lost");
+  Call({kChmod, 0700});
+  EXPECT_EQ(FaultWith(""), "attribute-lost");
+}
+
 TEST_F(FileHistoryTest, ANewNameDoesNotOvertakeTheBytes) {
   const Nanos begin = now_;
   Call({kWrite, 0, "0123456789"});
