@@ -354,7 +354,10 @@ Task<Result<Entry>> Mount::Symlink(const Caller& caller, NodeId parent, std::str
 
 // A new name may publish the file, as that of a rename does.
 Task<Result<Entry>> Mount::Parts::Link(Caller caller, NodeId node, NodeId parent, std::string name) {
-  if (const auto file = nodes.Get(node)) PICKET_CO_TRY(co_await write_back.OnAll(caller, *file, WriteEvent::kNewName));
+  if (const auto file = nodes.Get(node)) {
+    PICKET_CO_TRY(co_await write_back.OnAll(caller, *file, WriteEvent::kNewName));
+    PICKET_CO_TRY(write_back.CheckNothingLost(*file, {}));
+  }
   co_return co_await names.Link(std::move(caller), node, parent, std::move(name));
 }
 
@@ -376,8 +379,9 @@ Task<Status> Mount::Rmdir(const Caller& caller, NodeId parent, std::string name)
 Task<Status> Mount::Parts::Rename(Caller caller, NodeId parent, std::string name, NodeId new_parent,
                                   std::string new_name, bool no_replace) {
   if (const auto from = nodes.Get(parent)) {
-    if (const NodeRef moved = nodes.Child(**from, name))
-      PICKET_CO_TRY(co_await write_back.OnAll(caller, moved, WriteEvent::kNewName));
+    const NodeRef moved = nodes.Child(**from, name);
+    if (moved) PICKET_CO_TRY(co_await write_back.OnAll(caller, moved, WriteEvent::kNewName));
+    PICKET_CO_TRY(write_back.CheckNothingLost(moved, {parent, name}));
   }
   co_return co_await names.Rename(std::move(caller), parent, std::move(name), new_parent, std::move(new_name),
                                   no_replace);

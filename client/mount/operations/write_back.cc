@@ -78,6 +78,18 @@ Task<Status> WriteBack::OnAll(Caller caller, NodeRef top, WriteEvent event) {
   co_return Status();
 }
 
+Status WriteBack::CheckNothingLost(const NodeRef& source, const Node::Name& name) const {
+  if (counters_.bytes_discarded == 0 || PICKET_MUTANT(mount_rename_after_loss)) return {};
+  for (const NodeRef& node : nodes_.Active()) {
+    const std::optional<Error>& failure = node->failure;
+    if (!failure || node->lost_bytes == 0 || node->failure_reported || node->active->writers == 0) continue;
+    const bool concerned = source ? node->key == source->key || (source->is_directory() && IsBelow(*node, *source))
+                                  : std::ranges::count(node->names_at_failure, name) > 0;
+    if (concerned) return Fail(*failure);
+  }
+  return {};
+}
+
 bool WriteBack::IsBelow(const Node& node, const Node& top) const {
   constexpr int kMaxDepth = 4096;  // outdated names may form a cycle
   const auto leads_to_top = [&](const Node::Name& name) {
@@ -91,7 +103,7 @@ bool WriteBack::IsBelow(const Node& node, const Node& top) const {
     }
     return at == top.id;
   };
-  return node.id == top.id || std::ranges::any_of(node.names, leads_to_top);
+  return node.id == top.id || std::ranges::any_of(node.failure ? node.names_at_failure : node.names, leads_to_top);
 }
 
 Task<Status> WriteBack::End(NodeRef node) {

@@ -29,6 +29,9 @@ class WriteBack {
   Task<Status> On(Caller caller, NodeRef node, WriteEvent event, bool wrote = true);
   // The same for every file that the mount knows at or below `top`, or for all files if that is null (I942).
   Task<Status> OnAll(Caller caller, NodeRef top, WriteEvent event);
+  // Before the rename or link of `source`, which is null if no node has `name`. Fails if a file at or below it has lost
+  // writes, and the program that has it open has not been told yet. The new name would publish a part of it (I942).
+  Status CheckNothingLost(const NodeRef& source, const Node::Name& name) const;
   // Ends the session, so that other clients can write. It never waits for room.
   Task<Status> End(NodeRef node);
   // Before a request that must not overtake the attributes of a file in WriteState::kFinished, or is judged by them.

@@ -92,6 +92,7 @@ void Fence::Kill(const NodeRef& node, Error cause) {
   if (bytes > 0) FailLocksOfWriters(*node, cause);
   if (PICKET_MUTANT(mount_node_dies)) return;
   node->failure = std::move(cause);
+  node->names_at_failure = node->names;
   nodes_.Retire(*node);
   kernel_.InvalidateNode(node->id, 0, 0, nullptr);
   if (node->active->handles == 0) NoteUnreported(*node);

@@ -140,6 +140,7 @@ struct Node {
   std::optional<Error> failure;  // the node is dead, for good (I353)
   bool failure_reported = false;
   uint64_t lost_bytes = 0;
+  std::vector<Name> names_at_failure;
   std::unique_ptr<Activity> active;
 
   bool in_snapshot() const { return !snapshot_path.empty(); }

@@ -66,6 +66,17 @@ TEST_F(MountNewFiles, AModeDoesNotWaitForALateClose) {
   EXPECT_EQ(StoredMode("idle"), 0644U);
 }
 
+TEST_F(MountNewFiles, NoRenamePublishesAFileThatHasLostWritesUnnoticed) {
+  const File file = Open(a_, "d/f", kWrite);
+  Must(a_, a_->Write(file, 0, "half"));
+  ASSERT_TRUE(Do(fs_->RecoverLease("/m/d/f", /*wait=*/true)));
+  world_.RunFor(2s);
+  EXPECT_EQ(Try(a_, a_->Rename(thread_, "d/f", "d/g")), "ESTALE");
+  EXPECT_EQ(Try(a_, a_->Rename(thread_, "d", "e")), "ESTALE");
+  EXPECT_EQ(Try(a_, a_->Close(file)), "ESTALE");
+  EXPECT_EQ(Try(a_, a_->Rename(thread_, "d/f", "d/g")), "ok");
+}
+
 TEST_F(MountNewFiles, AnotherClientsLaterChangeStays) {
   for (const Nanos delay : {0s, 1s}) {
     const std::string suffix = std::to_string(delay / 1s);
