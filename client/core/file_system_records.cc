@@ -17,10 +17,9 @@ Task<Result<std::unique_ptr<RecordAppender>>> FileSystem::AppendRecords(std::str
     co_await records_->AwaitReleases(file);
   }
   WriteSessionOptions session{.path = std::move(path),
-                              .sync = options.made.sync,
                               .patience = options_.operation_timeout,
                               .preferred_host = options_.local_host};
-  co_return std::make_unique<RecordAppender>(records_->Of(std::move(*opened), std::move(session)));
+  co_return std::make_unique<RecordAppender>(records_->Of(std::move(*opened), std::move(session)), options.made.sync);
 }
 
 Task<Result<std::unique_ptr<RecordReader>>> FileSystem::ReadRecords(std::string path) {

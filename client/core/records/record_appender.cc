@@ -9,7 +9,8 @@ Task<Result<uint64_t>> Closed() { co_return Fail(Code::kInvalidArgument, "the ap
 
 }  // namespace
 
-RecordAppender::RecordAppender(std::shared_ptr<RecordSession> session) : session_(std::move(session)) {
+RecordAppender::RecordAppender(std::shared_ptr<RecordSession> session, bool sync_on_close)
+    : session_(std::move(session)), sync_on_close_(sync_on_close) {
   session_->Join();
 }
 RecordAppender::~RecordAppender() {
@@ -33,7 +34,7 @@ Task<Status> RecordAppender::Close() {
   if (!open_) co_return Status();
   open_ = false;
   const auto session = session_;
-  co_return co_await RecordSession::Close(session);
+  co_return co_await RecordSession::Close(session, sync_on_close_);
 }
 
 uint64_t RecordAppender::max_record() const { return session_->max_record(); }

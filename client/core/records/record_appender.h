@@ -27,7 +27,7 @@ class RecordAppender {
  public:
   static constexpr size_t kMaxInFlight = 64;
 
-  explicit RecordAppender(std::shared_ptr<RecordSession> session);
+  RecordAppender(std::shared_ptr<RecordSession> session, bool sync_on_close);
   ~RecordAppender();
   RecordAppender(const RecordAppender&) = delete;
 
@@ -39,7 +39,8 @@ class RecordAppender {
   Task<std::vector<Result<uint64_t>>> AppendAll(std::span<const std::string> records, bool sync);
   // What was answered before is seen by every reader from now on, whichever replicas are gone.
   Task<Status> Flush();
-  // Waits for what is in flight and leaves the session. The last appender's leaving closes the file.
+  // Waits for what is in flight and leaves the session. The last appender's leaving closes the file. With
+  // `sync_on_close`, every answered record is durable on return; kIntegrity: a power cut has taken some.
   Task<Status> Close();
 
   uint64_t max_record() const;
@@ -49,6 +50,7 @@ class RecordAppender {
 
  private:
   std::shared_ptr<RecordSession> session_;
+  const bool sync_on_close_;
   bool open_ = true;
 };
 

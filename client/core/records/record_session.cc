@@ -194,6 +194,7 @@ uint64_t RecordSession::Acknowledged(const Record& record, const PlacePtr& by, u
   if (by) {
     e.server = by->primary();
     e.version = by->version();
+    NoteTail(record, *by, offset);
   }
   e.length = offset;
   e.value = record.sequence;
@@ -257,8 +258,10 @@ Task<Result<std::optional<uint64_t>>> RecordSession::Lookup(Record record) {
   co_return Fail(std::move(last));
 }
 
-Task<Status> RecordSession::Close(std::shared_ptr<RecordSession> self) {
+Task<Status> RecordSession::Close(std::shared_ptr<RecordSession> self, bool sync) {
   while (self->unanswered_ > 0) co_await self->news_.Wait();
+  if (sync && !PICKET_MUTANT(record_close_syncs)) co_await Sync(self);
+  while (self->unanswered_ > 0) co_await self->news_.Wait();  // of this client's other appenders
   if (--self->appenders_ > 0) co_return self->Usable();
   // This client may have opened the file again under the same generation: then the session is the new one's.
   if (self->file_.error && !self->all_->Current(self->file_)) co_return Fail(*self->file_.error);

@@ -7,6 +7,8 @@
 // 2. The place is changed by one record at a time; the others that failed there look again.
 // 3. A full chunk is sealed and followed by the next one by whoever notices; who comes late finds it done.
 // 4. A failure is final and the first one stands. Only D18 names a server as failed.
+// 5. A record is durable once its chunk is sealed or has a newer version, because a member syncs before it promises
+//    one. So only the records of the present version can need a sync.
 // Runs on one executor. Its calls keep it alive.
 #pragma once
 
@@ -81,8 +83,8 @@ class RecordSession {
                                                        std::span<const std::string> records, bool sync);
   // What was answered is known on every member to be acknowledged.
   static Task<Status> Flush(std::shared_ptr<RecordSession> self);
-  // One appender less, in order; with the last one the session is released.
-  static Task<Status> Close(std::shared_ptr<RecordSession> self);
+  // One appender less, in order; with the last one the session is released. `sync`: what was answered is durable.
+  static Task<Status> Close(std::shared_ptr<RecordSession> self, bool sync);
 
   bool usable() const { return !file_.error && !file_.finishing; }
   uint64_t max_record() const { return MaxRecord(file_.chunk_size()); }
@@ -110,6 +112,14 @@ class RecordSession {
       uint64_t known_end = 0;
     };
     std::optional<Home> home;
+  };
+  // A record that a primary has answered.
+  struct Tail {
+    uint64_t sequence = 0;
+    Record::Home home;
+    Version version;
+    bool synced = false;
+    uint64_t end = 0;  // of its frame, in the chunk
   };
 
   // ---- one record (record_session.cc)
@@ -140,6 +150,18 @@ class RecordSession {
   Run MakeRun(std::span<const std::string> records, uint64_t size, bool sync);
   static Task<Result<std::vector<Result<uint64_t>>>> DeliverRun(std::shared_ptr<RecordSession> self, Run run);
 
+  // ---- durability (record_session_sync.cc)
+  void NoteTail(const Record& record, const Place& by, uint64_t offset);
+  // Makes every answered record durable, or ends the session with the reason.
+  static Task<> Sync(std::shared_ptr<RecordSession> self);
+  bool HasAnsweredBeyond(ChunkId chunk, uint64_t length) const {
+    return tail_ && tail_->home.chunk == chunk && tail_->end > length;
+  }
+  // Whether the chunk still has the answered records under `next`, which another appender may have asked for. The master
+  // has then checked it only against what that one knew. kIntegrity: it has not. False: the primary did not say.
+  Task<Result<bool>> ConfirmRecords(PlacePtr former, PlacePtr next);
+  Error LostRecords() const;
+
   // ---- the place (record_session_place.cc)
   // `cause`: what a record met at `place`; none: there is no place yet.
   static Task<Status> Move(std::shared_ptr<RecordSession> self, PlacePtr place, std::optional<Error> cause);
@@ -167,6 +189,7 @@ class RecordSession {
   FifoLock moving_;
 
   PlacePtr place_;
+  std::optional<Tail> tail_;  // the answered record that is furthest in the file
   WritePatience patience_{env_, file_.options.patience};
   PipelineRecovery recovery_{file_, patience_};
   int conflicts_ = 0;

@@ -80,7 +80,9 @@ Task<Result<bool>> RecordSession::IsSealed(PlacePtr place) {
   auto file = co_await Look(place->index);
   if (!file) co_return Fail(std::move(file).error());
   for (const auto& location : file->chunks()) {
-    if (location.chunk() == place->chunk().value) co_return location.sealed();
+    if (location.chunk() != place->chunk().value) continue;
+    if (location.sealed() && HasAnsweredBeyond(place->chunk(), location.length())) co_return Fail(LostRecords());
+    co_return location.sealed();
   }
   co_return Fail(Code::kNotFound, "chunk " + ToString(place->chunk()) + " is not in the file any more");
 }
@@ -168,15 +170,22 @@ Task<Result<RecordSession::PlacePtr>> RecordSession::Repair(PlacePtr place, Erro
   auto grant = co_await recovery_.Regrant(place.get(), cause, std::move(writer));
   if (!grant) co_return Fail(std::move(grant).error());
   if (!*grant) co_return co_await Enter(place->index + 1);
-  co_return PlaceOf(place->index, std::move(**grant), known_end);
+  auto next = PlaceOf(place->index, std::move(**grant), known_end);
+  if (!next || PICKET_MUTANT(record_loss_noticed)) co_return next;
+  const auto confirmed = co_await ConfirmRecords(place, *next);
+  if (!confirmed) co_return Fail(confirmed.error());
+  // The old grant fails again, which repeats all this.
+  if (!*confirmed) co_return PlaceOf(place->index, place->grant(), known_end);
+  co_return next;
 }
 
 Task<Status> RecordSession::Seal(PlacePtr place, uint64_t length) {
-  const proto::SealRequest request = place->SealRequest(length, file_.options.sync);
+  // Always with a sync, because the chunk may hold records of other appenders, whose Close relies on it.
+  const proto::SealRequest request = place->SealRequest(length, /*sync=*/true);
   auto channel = channels_.Get(place->endpoint());
   auto sealed = co_await channel->Call<proto::SealResponse>(proto::SEAL, request, ChunkStream::kSyncTimeout);
   if (!sealed) co_return Fail(std::move(sealed).error());
-  PICKET_CO_TRY(co_await file_.CommitSeal(place->CommitRequest(length, *sealed, file_.options.sync), false));
+  PICKET_CO_TRY(co_await file_.CommitSeal(place->CommitRequest(length, *sealed, /*sync=*/true), false));
   Progressed();
   co_return Status();
 }

@@ -33,7 +33,8 @@ class RecordAppender {
   virtual std::vector<Result<uint64_t>> AppendAll(const std::vector<std::string>& records, bool sync = false) = 0;
   // What was answered before is seen by every reader from now on, whichever replicas fail.
   virtual Result<> Flush() = 0;
-  // Waits for what is on its way and leaves; the last appender's leaving closes the file.
+  // Waits for what is on its way and leaves; the last appender's leaving closes the file. Success: this appender's
+  // records are on every replica's disk, unless AppendOptions::sync_on_close is false.
   virtual Result<> Close() = 0;
   // Bytes of the largest record.
   virtual uint64_t max_record() const = 0;

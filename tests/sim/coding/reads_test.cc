@@ -312,11 +312,11 @@ TEST_F(CodedReads, ARecordIsFoundInACodedChunk) {
   for (const uint64_t size : {kMiB - 42, kMiB - 1000, kMiB - 1000, uint64_t{50'000}, uint64_t{10}}) {
     offsets.push_back(Do(appender->Append(Buffer::Zeros(size), false)).value());
   }
-  ASSERT_TRUE(Do(appender->Close()));
   std::vector<proto::AppendRecordRequest> sent;
   for (const Captured& captured : TakeCaptured(proto::APPEND_RECORD))
     sent.emplace_back().ParseFromString(captured.body);
   ASSERT_EQ(sent.size(), offsets.size());
+  ASSERT_TRUE(Do(appender->Close()));
   SetPolicy(kRs32);
   ASSERT_TRUE(AwaitHealthy());
   Remember();

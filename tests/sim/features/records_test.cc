@@ -304,6 +304,111 @@ TEST_F(RecordScene, ARecordThatSomebodyWroteIntoIsNotRead) {
   EXPECT_EQ(CodeOf(Do(reader->Next())), Code::kCorrupt);
 }
 
+// ---- closing while another appender stays ----------------------------------------------------------
+
+class RecordClose : public RecordScene {
+ protected:
+  RecordClose() {
+    world_.mutable_config().sector_survival = 0;
+    world_.mutable_config().writeback_chance = 0;
+    other_ = Open(other_client_.get());
+    Append(*other_, "other");
+    appender_ = Open(fs_.get());
+  }
+  void CutPower() {
+    for (Node* server : cluster_.servers()) server->Restart(Node::Death::kPower);
+  }
+  Offsets FindAfterPowerCut(const std::string& bytes) {
+    other_.reset();
+    CutPower();
+    Recover("/r");
+    return Find(bytes);
+  }
+
+  const std::unique_ptr<FileSystem> other_client_ = AnotherClient();
+  std::unique_ptr<RecordAppender> other_;
+  std::unique_ptr<RecordAppender> appender_;
+};
+
+TEST_F(RecordClose, ItsRecordsSurviveAPowerCutAndTheOthersAreNotDisturbed) {
+  const uint64_t one = Append(*appender_, "one");
+  const uint64_t version = Chunk(0, "/r").version();
+  ASSERT_TRUE(Do(appender_->Close()));
+  EXPECT_EQ(Chunk(0, "/r").version(), version);
+  EXPECT_EQ(FindAfterPowerCut("one"), Offsets{one});
+  EXPECT_EQ(Chunk(0, "/r").length(), one + kRecordHeaderSize + 3);
+}
+
+TEST_F(RecordClose, TheSameHoldsBesideAnAppenderOfTheSameClientThatAsksForNoSync) {
+  ASSERT_TRUE(Do(appender_->Close()));
+  auto lazy = Do(fs_->AppendRecords("/r", {.made = {.sync = false}})).value();
+  appender_ = Open(fs_.get());
+  const uint64_t one = Append(*appender_, "one");
+  ASSERT_TRUE(Do(appender_->Close()));
+  Append(*lazy, "lazy");
+  ASSERT_TRUE(Do(lazy->Close()));
+  EXPECT_EQ(FindAfterPowerCut("one"), Offsets{one});
+  EXPECT_EQ(Find("lazy"), Offsets{});
+}
+
+TEST_F(RecordClose, AnAppenderThatAsksForNoSyncStillSealsTheRecordsOfOthersWithOne) {
+  const uint64_t one = Append(*appender_, "one");
+  const auto client = AnotherClient();
+  auto lazy = Do(client->AppendRecords("/r", {.made = {.sync = false}})).value();
+  for (int n = 0; n < 4; ++n) Append(*lazy, std::string(MaxRecord(kChunkSize), 'x'));
+  ASSERT_TRUE(Chunk(0, "/r").sealed());
+  lazy.reset();
+  ASSERT_TRUE(Do(appender_->Close()));
+  EXPECT_EQ(FindAfterPowerCut("one"), Offsets{one});
+}
+
+TEST_F(RecordClose, ARecordThatThePrimaryHasForgottenIsSyncedToo) {
+  constexpr uint64_t kRoom = 4 << 20;
+  other_.reset();
+  appender_.reset();
+  Recover("/r");
+  ASSERT_TRUE(Do(fs_->Remove("/r", {})));
+  other_ = Do(other_client_->AppendRecords("/r", {.made = {.chunk_size = kRoom}})).value();
+  appender_ = Open(fs_.get());
+  const uint64_t one = Append(*appender_, "one");
+  const std::vector<std::string> many(cs::RecordWindow::kMaxEntries, "x");
+  ASSERT_TRUE(Do(other_->AppendAll(many, false)).back());
+  const uint64_t version = Chunk(0, "/r").version();
+  ASSERT_TRUE(Do(appender_->Close()));
+  EXPECT_GT(Chunk(0, "/r").version(), version);
+  EXPECT_EQ(FindAfterPowerCut("one"), Offsets{one});
+}
+
+TEST_F(RecordClose, ItFailsIfAPowerCutHasTakenItsRecords) {
+  Append(*appender_, "one");
+  CutPower();
+  EXPECT_EQ(CodeOf(Do(appender_->Close())), Code::kIntegrity);
+}
+
+TEST_F(RecordClose, ItAlsoFailsIfTheOtherAppenderHasGoneOnWithoutThem) {
+  ASSERT_TRUE(Do(other_->Append(Buffer::Copy("durable"), true)));
+  Append(*appender_, "one");
+  CutPower();
+  Append(*other_, "in the place of the lost one");
+  EXPECT_EQ(CodeOf(Do(appender_->Close())), Code::kIntegrity);
+}
+
+// The restarted master hands out the other appender's grant without its length.
+TEST_F(RecordClose, RestartsThatLoseNothingAreNoFailure) {
+  const uint64_t one = Append(*appender_, "one");
+  LoseRequests(proto::GET_FILE, "", 1000);  // or the idle appender would notice the restarts
+  for (Node* server : cluster_.servers()) Reboot(*server);
+  Append(*other_, "two");
+  Reboot(master());
+  Append(*other_, "three");
+  world_.RunFor(40s);
+  NothingIsLostAnyMore();
+  Capture(proto::LOOKUP_RECORD);
+  ASSERT_TRUE(Do(appender_->Close()));
+  EXPECT_EQ(TakeCaptured(proto::LOOKUP_RECORD).size(), 1u);
+  EXPECT_EQ(FindAfterPowerCut("one"), Offsets{one});
+}
+
 // ---- runs: several records in one request ----------------------------------------------------------
 
 class RecordRun : public RecordScene {
