@@ -329,10 +329,11 @@ SessionOptions SessionOf(const Conditions& conditions, std::string writer_id, ui
   return to;
 }
 
-CreateFileOptions ToCore(const CreateOptions& from) {
+CreateFileOptions ToCore(const CreateOptions& from, uint32_t umask) {
+  const bool keeps = from.keep_attributes && !from.keep_restrictions;
   proto::KeepRule keep = from.keep_restrictions ? proto::KEEP_RESTRICTIONS : proto::KEEP_NOTHING;
-  if (from.keep_attributes) keep = from.keep_mode ? proto::KEEP_ALL : proto::KEEP_NOTHING;
-  const CreationMode mode(from.mode, 0666);
+  if (keeps && (from.keep_mode || (from.overwrite && !from.mode))) keep = proto::KEEP_ALL;
+  const CreationMode mode(from.mode, 0666, umask);
   return {.overwrite = from.overwrite,
           .parents = from.parents,
           .mode = mode.bits,
@@ -343,7 +344,8 @@ CreateFileOptions ToCore(const CreateOptions& from) {
           .sync = from.sync_on_close,
           .session = SessionOf(from.conditions, from.writer_id, from.soft_limit_ms, from.hard_limit_ms),
           .expected_bytes = from.expected_bytes,
-          .keep_attributes = from.keep_attributes,
+          .keep_attributes = keeps && from.overwrite && !from.keep_mode,
+          .hides_partial_file = from.writer_id.empty(),
           .publish_at_close = from.publish_at_close,
           .keep = keep};
 }

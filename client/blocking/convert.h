@@ -8,6 +8,7 @@
 
 #include "client/core/acl.h"
 #include "client/core/file_system.h"
+#include "common/env/posix/process/os_user.h"
 #include "picket/client.h"
 #include "proto/client_master.pb.h"
 #include "proto/operations.pb.h"
@@ -38,7 +39,7 @@ proto::AclEntry WireAclEntry(const AclEntry& entry);
 proto::Conditions ToProto(const Conditions& from);
 SessionOptions SessionOf(const Conditions& conditions, std::string writer_id, uint32_t soft_limit_ms,
                          uint32_t hard_limit_ms);
-CreateFileOptions ToCore(const CreateOptions& from);
+CreateFileOptions ToCore(const CreateOptions& from, uint32_t umask = OsUmask());
 AppendFileOptions ToCore(const AppendOptions& from);
 
 // "/a" + "b" → "/a/b"; "/" + "b" → "/b".

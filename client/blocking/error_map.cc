@@ -5,7 +5,7 @@
 namespace picket::client {
 namespace {
 
-constexpr std::string_view kLibraryAdvice = "; in C++, also set Options::inherit_locks, or use Client::UnderLock";
+constexpr std::string_view kLibraryAdvice = "; in C++, leave Options::inherit_locks on, or use Client::UnderLock";
 
 // These refusals travel as PERMISSION_DENIED, which the clients of every release know.
 ErrorKind KindOfRefusal(const picket::Error& error) {

@@ -28,6 +28,23 @@ std::vector<Result<FileStatus>> OfEach(ClientLoop& loop, const std::vector<std::
   return results;
 }
 
+// A copy without a given mode has no right for the group or others that its source lacks.
+std::vector<uint32_t> ModesAllowedBySources(Client& client, const std::vector<Reflink>& copies) {
+  std::vector<uint32_t> allowed(copies.size(), UINT32_MAX);
+  std::vector<std::string> sources;
+  for (const Reflink& copy : copies) {
+    if (!copy.options.mode) sources.push_back(copy.source);
+  }
+  if (sources.empty()) return allowed;
+  const auto statuses = client.StatMany(sources);
+  for (size_t i = 0, next = 0; i < copies.size(); ++i) {
+    if (copies[i].options.mode) continue;
+    const Result<FileStatus>& source = statuses[next++];
+    allowed[i] = source && !source->has_acl ? source->mode | 0700 : 0700;  // the copy does not get the ACL
+  }
+  return allowed;
+}
+
 }  // namespace
 
 Result<ListPage> NameCalls::List(std::string_view path, std::string_view start_after, uint32_t limit) {
@@ -59,10 +76,11 @@ std::vector<Result<FileStatus>> NameCalls::MkdirMany(const std::vector<std::stri
 std::vector<WrittenFile> NameCalls::WriteFiles(const std::vector<NewFile>& files) {
   static_assert(Client::kFilesInFlight == FileSystem::kFilesInFlight);
   std::vector<WrittenFile> results(files.size());
+  const uint32_t umask = OsUmask();
   const auto give = [&](size_t i) -> picket::Result<WholeFile> {
     PICKET_TRY(CheckWriterId(files[i].options.writer_id));
     PICKET_TRY(CheckText("path", files[i].path));
-    return WholeFile{files[i].path, loop_->latest().thread()->Copy(files[i].bytes), ToCore(files[i].options)};
+    return WholeFile{files[i].path, loop_->latest().thread()->Copy(files[i].bytes), ToCore(files[i].options, umask)};
   };
   const auto take = [&](size_t i, const picket::Result<proto::FileStatus>& status, std::vector<std::string> warnings) {
     results[i].status = status ? Result<FileStatus>(Public(*status, files[i].path)) : PublicFailure(status.error());
@@ -120,11 +138,16 @@ std::vector<Result<std::string>> NameCalls::ReadRanges(const std::vector<FileRan
 
 std::vector<Result<std::optional<FileStatus>>> NameCalls::ReflinkFiles(const std::vector<Reflink>& copies) {
   std::vector<Result<std::optional<FileStatus>>> results(copies.size());
+  const uint32_t umask = OsUmask();
+  const std::vector<uint32_t> allowed = ModesAllowedBySources(*this, copies);
   const auto give = [&](size_t i) -> picket::Result<FileReflink> {
     PICKET_TRY(CheckWriterId(copies[i].options.writer_id));
     PICKET_TRY(CheckText("path", copies[i].source));
     PICKET_TRY(CheckText("path", copies[i].target));
-    return FileReflink{copies[i].source, copies[i].target, ToCore(copies[i].options)};
+    CreateFileOptions options = ToCore(copies[i].options, umask);
+    options.mode &= allowed[i];
+    options.umasked_bits &= allowed[i];
+    return FileReflink{copies[i].source, copies[i].target, std::move(options)};
   };
   const auto take = [&](size_t i, const FileSystem::Reflinked& status) {
     if (!status) {

@@ -73,20 +73,16 @@ picket::Result<size_t> ResolveIoThreads(const Options& options) {
   return static_cast<size_t>(threads);
 }
 
-uint32_t Unmasked(uint32_t mode) {
-  static const uint32_t mask = OsUmask();
-  return mode & ~mask;
-}
-
-CreationMode::CreationMode(std::optional<uint32_t> given, uint32_t usual) : bits(given.value_or(usual | kApplyUmask)) {
+CreationMode::CreationMode(std::optional<uint32_t> given, uint32_t usual, uint32_t umask)
+    : bits(given.value_or(usual | kApplyUmask)) {
   if ((bits & kApplyUmask) == 0) return;
-  umasked_bits = bits & ~Unmasked(bits);
+  umasked_bits = bits & umask;
   bits &= ~(kApplyUmask | umasked_bits);
 }
 
 picket::Result<FileSystemOptions> ResolveSettings(const Options& options) {
   FileSystemOptions out;
-  out.allowed_mode = Unmasked(0777);
+  out.umask = OsUmask;
   std::string master = options.master.empty() ? Variable("PICKET_MASTER") : options.master;
   if (master.empty()) {
     auto from_file = MasterFromFile(options);

@@ -4,6 +4,7 @@
 
 #include "client/core/file_system.h"
 #include "common/base/error.h"
+#include "common/env/posix/process/os_user.h"
 #include "picket/client.h"
 
 namespace picket::client {
@@ -25,13 +26,10 @@ std::vector<std::string> InheritedSequencers();
 // The configuration file, which need not exist; "" if there is no place for one.
 std::string ConfigFile(const Options& options);
 
-// What the process's umask, as it was at the first call, leaves of a mode.
-uint32_t Unmasked(uint32_t mode);
-
 // The library's mode of a new file or directory, as a request carries it.
 struct CreationMode {
-  // `usual` applies, with kApplyUmask, if none is given.
-  CreationMode(std::optional<uint32_t> given, uint32_t usual);
+  // `usual` applies, with kApplyUmask, if none is given. Asking for the umask is slow, so a batch asks once.
+  CreationMode(std::optional<uint32_t> given, uint32_t usual, uint32_t umask = OsUmask());
 
   uint32_t bits;
   uint32_t umasked_bits = 0;

@@ -227,7 +227,7 @@ proto::CreateRequest FileSystem::CreateRequestOf(std::string path, const CreateF
   request.set_path(std::move(path));
   request.set_overwrite(options.overwrite);
   request.set_parents(options.parents);
-  if (options.parents) request.set_parents_mode(options_.allowed_mode);
+  if (options.parents) request.set_parents_mode(options_.allowed_mode());
   request.set_mode(options.mode);
   request.set_umasked_bits(options.umasked_bits);
   request.set_from_hadoop(call_.from_hadoop);
@@ -280,7 +280,7 @@ proto::OpenRequest FileSystem::OpenRequestOf(std::string path, proto::SessionMod
   *request.mutable_conditions() = options.session.conditions;
   request.set_create(options.create);
   request.set_parents(options.made.parents);
-  request.set_parents_mode(options_.allowed_mode);
+  request.set_parents_mode(options.made.parents ? options_.allowed_mode() : 0777);
   request.set_permissions(options.made.mode);
   request.set_umasked_bits(options.made.umasked_bits);
   request.set_from_hadoop(call_.from_hadoop);

@@ -57,8 +57,9 @@ struct FileSystemOptions {
   Nanos connect_timeout = 4s;       // for the very first contact with the master
   Nanos operation_timeout = 90s;    // for one operation; for a writer: without any progress
   std::string local_host = {};      // replicas on this host are preferred for reads and new chunks; "": none are
-  uint32_t allowed_mode = 0777;     // what the umask leaves, for implicit parents and lock files
+  uint32_t (*umask)() = nullptr;    // the present one, for implicit parents and lock files; null: there is none
   std::vector<std::string> sequencers = {};  // see proto::Caller
+  uint32_t allowed_mode() const { return umask == nullptr ? 0777 : 0777 & ~umask(); }
   CallContext call() const { return {.user = user, .group = group, .groups = groups, .sequencers = sequencers}; }
 };
 
@@ -81,7 +82,9 @@ struct CreateFileOptions {
   SessionOptions session = {};      // with overwrite, the conditions are judged again by Close
   uint64_t expected_bytes = 0;      // 0: unknown
   bool keep_attributes = false;     // of the file that an overwrite replaces
-  // See CreateRequest. Either of these is kUnsupported unless CanPublishAtClose.
+  bool hides_partial_file = false;  // for WriteFile: publish_at_close, if the master can
+  // See CreateRequest. Either of these is kUnsupported unless CanPublishAtClose. But with keep_attributes, an older
+  // master applies that instead of `keep`.
   bool publish_at_close = false;
   proto::KeepRule keep = proto::KEEP_NOTHING;
 };
@@ -309,12 +312,14 @@ class FileSystem {
   proto::OpenRequest OpenRequestOf(std::string path, proto::SessionMode mode, const AppendFileOptions& options) const;
   proto::CreateRequest CreateRequestOf(std::string path, const CreateFileOptions& options) const;
   // An older master would ignore these fields of the request, which RequirePublishing prevents.
-  static bool UsesPublishing(const proto::CreateRequest& r) { return r.publish_at_close() || r.keep() != proto::KEEP_NOTHING; }
+  static bool UsesPublishing(const proto::CreateRequest& r) {
+    return r.publish_at_close() || (r.keep() != proto::KEEP_NOTHING && !r.keep_attributes());
+  }
   Task<Status> RequirePublishing();
   // `failed`: a server that the file's chunks had better avoid.
   Task<Result<std::unique_ptr<FileWriter>>> Create(proto::CreateRequest request, bool sync, ServerId failed);
   Task<Result<proto::FileStatus>> WriteRequested(proto::CreateRequest request, Buffer bytes, bool sync,
-                                                 std::vector<std::string>* warnings);
+                                                 std::vector<std::string>* warnings, bool hides_partial_file = false);
   // Nothing: the file was not made, and never will be by this. `failed` is set when its bytes could not be put: to the
   // server that is to blame, if any is.
   Task<Result<std::optional<proto::FileStatus>>> PutWhole(proto::CreateRequest create, Buffer bytes, bool sync,

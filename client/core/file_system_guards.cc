@@ -26,7 +26,7 @@ Task<Result<proto::GuardResponse>> FileSystem::Guard(proto::GuardRequest request
                        request.action() == Request::RESUME;
   auto response = co_await ChangeIf<proto::GuardResponse>(changes, proto::GUARD, request);
   if (sets && !response && response.error().code == Code::kNotFound) {
-    PICKET_CO_TRY(co_await CreateLockFile(this, request, options_.allowed_mode));
+    PICKET_CO_TRY(co_await CreateLockFile(this, request, options_.allowed_mode()));
     response = co_await Change<proto::GuardResponse>(proto::GUARD, request);
   }
   if (response || response.error().code != Code::kUnsupported) co_return response;

@@ -11,7 +11,7 @@ namespace picket {
 Task<Result<std::shared_ptr<LockSession>>> FileSystem::Lock(std::string path, LockOptions options) {
   proto::OpenRequest request = OpenRequestOf(std::move(path), options.shared ? proto::SHARED_LOCK : proto::EXCLUSIVE,
                                              {.create = true,
-                                              .made = {.parents = true, .mode = 0600 | (0044 & options_.allowed_mode)},
+                                              .made = {.parents = true, .mode = 0600 | (0044 & options_.allowed_mode())},
                                               .session = {options.writer_id, options.limits, {}}});
   request.set_umasked_bits(0666 & ~request.permissions());
   request.set_lock(true);

@@ -125,7 +125,8 @@ Task<> FileSystem::WriteFiles(size_t count, std::function<Result<WholeFile>(size
 
 Task<Result<proto::FileStatus>> FileSystem::WriteFile(std::string path, Buffer bytes, CreateFileOptions options,
                                                       std::vector<std::string>* warnings) {
-  return WriteRequested(CreateRequestOf(std::move(path), options), std::move(bytes), options.sync, warnings);
+  return WriteRequested(CreateRequestOf(std::move(path), options), std::move(bytes), options.sync, warnings,
+                        options.hides_partial_file);
 }
 
 Task<Result<bool>> FileSystem::CanWriteFile(std::string path, CreateFileOptions options,
@@ -146,7 +147,7 @@ Task<Result<bool>> FileSystem::CanWriteFile(std::string path, CreateFileOptions 
 }
 
 Task<Result<proto::FileStatus>> FileSystem::WriteRequested(proto::CreateRequest request, Buffer bytes, bool sync,
-                                                           std::vector<std::string>* warnings) {
+                                                           std::vector<std::string>* warnings, bool hides_partial_file) {
   // A master of release 0.4.0 also hides an object until it is closed, and its mode alone makes it private.
   if (UsesPublishing(request) && !request.has_from_s3()) PICKET_CO_TRY(co_await RequirePublishing());
   request.set_expected_bytes(bytes.size());
@@ -159,7 +160,7 @@ Task<Result<proto::FileStatus>> FileSystem::WriteRequested(proto::CreateRequest 
   }
   request.set_reserve(!failed);
   // A fenced writer could not remove half a file, and a compare-and-swap must not show one.
-  if (!call_.sequencers.empty() || request.conditions().if_absent()) request.set_publish_at_close(true);
+  if (hides_partial_file || !call_.sequencers.empty() || request.conditions().if_absent()) request.set_publish_at_close(true);
   auto writer = co_await Create(request, sync, failed.value_or(ServerId()));
   if (!writer) co_return Fail(std::move(writer).error());
   if (request.has_content_tag()) (*writer)->set_content_tag(request.content_tag());

@@ -50,7 +50,8 @@ void RunController(const Settings& settings) {
   Connection connection({.master = settings.masters,
                          .operation_timeout_ms = kOperationTimeoutMs,
                          .user = settings.user,
-                         .credentials = settings.credentials});
+                         .credentials = settings.credentials,
+                         .inherit_locks = false});
   IdentityService identity(settings.driver_name);
   ControllerService controller(connection);
   const auto server = Serve(settings, {&identity, &controller});

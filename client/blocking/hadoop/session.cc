@@ -73,7 +73,7 @@ picket::Result<std::shared_ptr<ClientLoop>> StartSession(SessionSettings setting
   auto resolved = ResolveSettings(settings.client);
   if (!resolved) return Fail(resolved.error());
   resolved->local_host = settings.local_host;
-  resolved->allowed_mode = 0777;  // Hadoop has a umask of its own
+  resolved->umask = nullptr;  // Hadoop has a umask of its own
   const Cancellation cancellation(settings.keep_waiting);
   const Cancellation::Scope scope(cancellation);
   const auto thread = StartClient(settings.client, *resolved, Contact::kMaster);

@@ -66,7 +66,8 @@ Status Stage::Start(const dev::UpOptions& options) {
   const auto members = cluster_.Status();
   if (!members) return Fail(Of(members.error()));
   master_ = Endpoint("127.0.0.1", members->front().member.port);
-  auto client = client::Client::Connect({.master = dev::MasterAddresses(*members), .operation_timeout_ms = 20'000});
+  auto client = client::Client::Connect(
+      {.master = dev::MasterAddresses(*members), .operation_timeout_ms = 20'000, .inherit_locks = false});
   if (!client) return Fail(Of(client.error()));
   client_ = std::move(*client);
   wire_ = std::make_unique<Wire>();

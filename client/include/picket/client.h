@@ -132,10 +132,10 @@ class Client {
   virtual ~Client() = default;
 
   virtual Result<std::unique_ptr<Writer>> Create(std::string_view path, const CreateOptions& options) = 0;
-  // Create, Write and Close in one call: the quickest way to a small file. Up to 4 MiB are
-  // stored first, and the file appears with them; where that cannot be (a server fails, a directory is to be made, there
-  // is a writer_id), it is open for a while as any other, and abandoned after a failure. When the master was not heard
-  // from, the file may have been made, as with any change. `warnings` gets those of a Writer.
+  // Create, Write and Close in one call: the quickest way to a small file. The file appears only with all its bytes.
+  // With a writer_id, or a master of release 0.4.0 or older, a new one may be open for a while as any other, and is
+  // abandoned after a failure. When the master was not heard from, the file may have been made, as with any change.
+  // `warnings` gets those of a Writer.
   virtual Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options = {},
                                        std::vector<std::string>* warnings = nullptr) = 0;
   virtual Result<std::unique_ptr<Reader>> Open(std::string_view path) = 0;

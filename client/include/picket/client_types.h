@@ -36,8 +36,9 @@ struct Options {
   // They start when first needed. Not set: $PICKET_IO_THREADS, else the usable cores less one, at most 16.
   std::optional<uint32_t> io_threads = {};
   // Inside `picket lock`, fences every change by its locks, as the command line does. Locks of other clusters are left
-  // out, and a master of release 0.3.0 or older ignores them all. Client::UnderLock fails in both cases.
-  bool inherit_locks = false;
+  // out, and a master of release 0.3.0 or older ignores them all. Client::UnderLock fails in both cases. Turn it off
+  // in a program that is meant to outlive the job that starts it.
+  bool inherit_locks = true;
 };
 
 enum class FileType : uint8_t { kFile, kDirectory };
@@ -74,8 +75,8 @@ struct FileStatus {
   bool public_by_policy = false;  // its bucket's policy covers it; only known to calls that look up or list names
 };
 
-// Add this to the mode of a new file or directory to have it treated as by open(2): the process's umask applies, unless
-// the directory has a default ACL. The modes that are used when none is given include it.
+// Add this to the mode of a new file or directory to have it treated as by open(2): the process's present umask
+// applies, unless the directory has a default ACL. The modes that are used when none is given include it.
 inline constexpr uint32_t kApplyUmask = 1U << 31;
 
 // A change is made only if they hold; else kConflict, with the present value in Error::mark.
@@ -98,15 +99,15 @@ struct CreateOptions {
   uint32_t soft_limit_ms = 0;   // not renewed for so long, others may claim the file; 0: the cluster's
   uint32_t hard_limit_ms = 0;   // not renewed for so long, the master closes it; 0: the cluster's
   uint64_t expected_bytes = 0;  // the file's size, if known: kNoSpace at once if that exceeds a quota
-  // With overwrite: the file keeps the owner, group, ACL and extended attributes of the one that it replaces, and its
-  // replication factor unless one is given. It gets only those bits of `mode` that it had. Masters of release 0.2.0 and
-  // older ignore this.
-  bool keep_attributes = false;
+  // With overwrite: the file keeps the permissions, owner, group, ACL and extended attributes of the one that it
+  // replaces, and its replication factor unless one is given. A given `mode` can only take permissions away. False: it
+  // is made like a new file. Masters of release 0.2.0 and older ignore this.
+  bool keep_attributes = true;
   // The next three fail with kUnsupported unless Client::CanPublishAtClose.
   // The file gets its name only from Close, and is discarded if its writer dies or is fenced. Without overwrite, the
   // name is reserved meanwhile: other exclusive creations fail with kAlreadyExists.
   bool publish_at_close = false;
-  // With keep_attributes: the permission bits are kept as well, and `mode` counts only if no file is replaced.
+  // With keep_attributes: a given `mode` counts only if no file is replaced.
   bool keep_mode = false;
   // Instead of keep_attributes: keeps the replication factor, and only as much else as stops others from gaining a
   // right.
@@ -150,7 +151,7 @@ struct WrittenFile {
 struct Reflink {
   std::string source;
   std::string target;
-  CreateOptions options = {};  // replication and chunk_size 0: those of the source
+  CreateOptions options = {};  // replication and chunk_size 0: those of the source; no mode: within the source's
 };
 
 // One of the ranges of Client::ReadRanges. A negative bound counts from the end, and both are clamped to the file.

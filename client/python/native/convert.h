@@ -44,7 +44,7 @@ struct ToPython {
   static py::object From(const client::FileStatus& s) {
     return Tuple(s.path, s.type == client::FileType::kDirectory, s.length, s.mode, s.owner, s.group, s.mtime_ns,
                  s.inode, s.mod_revision, s.replication, s.open, s.special.kind != client::SpecialKind::kNone,
-                 s.special.target, s.public_by_acl, s.public_by_policy);
+                 s.special.target, s.public_by_acl, s.public_by_policy, s.has_acl);
   }
   static py::object From(const client::ListPage& page) { return Tuple(page.entries, page.more, page.is_file); }
   static py::object From(const client::FileContent& file) { return py::bytes(file.bytes); }

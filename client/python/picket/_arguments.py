@@ -10,6 +10,7 @@ from typing import NamedTuple
 Path = str | os.PathLike[str]
 Bytes = bytes | bytearray | memoryview
 
+APPLY_UMASK = 1 << 31  # in a mode; the library's kApplyUmask
 _MAX_SECONDS = 4_000_000  # the library counts milliseconds in 32 bits
 _WAIT_STEP_SECONDS = 1.0
 

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Literal, overload
 
 from . import _native
-from ._arguments import Bytes, CreateOptions, Path, as_bytes, as_path, as_paths, unsigned, version
+from ._arguments import APPLY_UMASK, Bytes, CreateOptions, Path, as_bytes, as_path, as_paths, unsigned, version
 from ._calls import call
 from ._connection import Handle
 from ._draft import AppendedDraft, Draft, StreamedDraft
@@ -148,11 +148,17 @@ class ContentCalls(NamespaceCalls):
         return [status_or_error(status) for status, _ in results]
 
     def copy(self, source: Path, target: Path, *, parents: bool = False) -> None:
-        """Copies a file to the exact path `target`, without moving data if the two can share their chunks."""
+        """Copies a file to the exact path `target`, without moving data if the two can share their chunks.
+
+        A new copy gives the group and others no right that the source lacks.
+        """
         options, = self._options_for([as_path(target)], CreateOptions(parents=parents))
         shared, = self._call(lambda native: native.reflink_files([(as_path(source), as_path(target), options)]))
-        if checked(shared) is None:
-            with self.open(source, "rb") as reader, self.open(target, "wb", parents=parents) as writer:
+        if checked(shared) is not None:
+            return
+        with Reader(self._connection, as_path(source)) as reader:
+            mode = 0o600 | (0 if reader.status.has_acl else reader.status.mode & 0o066) | APPLY_UMASK
+            with self._open_writer(as_path(target), "w", False, CreateOptions(parents=parents, mode=mode)) as writer:
                 shutil.copyfileobj(reader, writer, SMALL_FILE_BYTES)
 
     def update(self, path: Path, change: Callable[[bytes | None], Bytes | None]) -> bytes | None:

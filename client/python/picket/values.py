@@ -22,6 +22,7 @@ class FileStatus:
     link_target: str
     public_by_acl: bool = False  # S3 serves it without a key, because it has the ACL public-read
     public_by_policy: bool = False  # the same, because of its bucket's policy
+    has_acl: bool = False  # the group bits of `mode` are then the ACL's mask
 
     @property
     def name(self) -> str:

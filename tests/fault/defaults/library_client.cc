@@ -1,9 +1,15 @@
 // One step of a job through the C++ library, with default options. Content passes through standard input and output.
 //
-//   library-client write|list|read|delete PATH
-//   library-client rename PATH TARGET
+//   library-client write|replace|upload|mkdir|lock|list|read|delete PATH
+//   library-client rename|copy PATH TARGET
+//
+// $LATER_UMASK, in octal, becomes the umask once the client has connected.
+#include <sys/stat.h>
+
 #include <array>
+#include <cstdlib>
 #include <iostream>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -21,8 +27,8 @@ Result<> WithoutValue(const Result<T>& result) {
   return {};
 }
 
-Result<> Write(Client& client, const std::string& path) {
-  const auto writer = client.Create(path, {});
+Result<> Write(Client& client, const std::string& path, bool overwrite) {
+  const auto writer = client.Create(path, {.overwrite = overwrite});
   if (!writer) return std::unexpected(writer.error());
   std::array<char, 65536> buffer{};
   while (std::cin.read(buffer.data(), buffer.size()).gcount() > 0) {
@@ -37,7 +43,15 @@ Result<> Run(const std::string& step, const std::string& path, const std::string
   const auto connected = Client::Connect();
   if (!connected) return std::unexpected(connected.error());
   Client& client = **connected;
-  if (step == "write") return Write(client, path);
+  if (const char* const mask = std::getenv("LATER_UMASK")) umask(static_cast<mode_t>(std::stoul(mask, nullptr, 8)));
+  if (step == "write" || step == "replace") return Write(client, path, step == "replace");
+  if (step == "upload") {
+    const std::string content(std::istreambuf_iterator<char>(std::cin), {});
+    return WithoutValue(client.WriteFile(path, content, {.overwrite = true, .parents = true}));
+  }
+  if (step == "mkdir") return WithoutValue(client.Mkdir(path, /*parents=*/false));
+  if (step == "lock") return client.TakeLock(path).and_then([](const auto& lock) { return lock->Release(); });
+  if (step == "copy") return WithoutValue(client.ReflinkFiles({{.source = path, .target = target}}).front());
   if (step == "rename") return client.Rename(path, target);
   if (step == "list")
     return client.ForEachEntry(path, [](const FileStatus& entry) { std::cout << entry.path << '\n'; });

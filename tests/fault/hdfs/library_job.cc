@@ -8,7 +8,7 @@
 namespace {
 
 picket::client::Result<> Change(const std::vector<std::string>& words) {
-  const auto client = picket::client::Client::Connect({.inherit_locks = true});
+  const auto client = picket::client::Client::Connect();
   if (!client) return std::unexpected(client.error());
   if (words[0] == "remove") {
     if (const auto removed = (*client)->Remove(words[1], false); !removed) return std::unexpected(removed.error());

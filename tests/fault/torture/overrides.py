@@ -71,8 +71,6 @@ KERBEROS = Overrides(
     ("gateway.kerberos_principal", COMPUTED, "It is for gateways that do not advertise localhost."),
     ("gateway.auth_to_local", r"RULE:[1:$1@$0](Robert@PICKET\.TEST)s/.*/bob/ DEFAULT",
      "One user's principal differs from his name, so that the mapping is tested."))
-LIBRARY_JOB = Overrides(
-    ("library.inherit_locks", COMPUTED, "The job runs inside `picket lock`, to be fenced by it."))
 
 # The torture. --production-timers replaces TORTURE_SHORT by TORTURE_PRODUCTION.
 

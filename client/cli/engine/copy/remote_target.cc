@@ -166,6 +166,7 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
     const PlannedItem& file = *files[i];
     client::CreateOptions& create = *results[i];
     create.expected_bytes = file.length;
+    create.keep_attributes = false;  // unless one of the rules below applies
     // Setting an extended attribute needs write permission.
     create.mode = preserved.mode
                       ? ModeForAnyGroup(file.mode) | (preserved.xattrs ? 0200 : 0)

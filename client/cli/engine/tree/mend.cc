@@ -44,7 +44,8 @@ client::Result<uint64_t> UploadChunk(client::Client& client, LocalSource& source
                                      .replication = file.replication,
                                      .chunk_size = file.chunk_size,
                                      .mode = 0600,
-                                     .writer_id = "picket chunk mend"});
+                                     .writer_id = "picket chunk mend",
+                                     .keep_attributes = false});
   if (!writer) return std::unexpected(writer.error());
   if (auto written = WriteRange(source, offset, chunk.length, **writer); !written) {
     std::ignore = (*writer)->Abandon();

@@ -1,13 +1,17 @@
 #include "common/env/posix/process/os_user.h"
 
+#include <fcntl.h>
 #include <grp.h>
 #include <pwd.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdlib>
-#include <fstream>
+#include <mutex>
+#include <string_view>
 
 #include "common/base/utf8.h"
 #include "common/env/posix/process/fork_gate.h"
@@ -15,7 +19,6 @@
 namespace picket {
 namespace {
 
-constexpr uint32_t kUsualUmask = 022;
 constexpr size_t kEntryBytesMax = 64 << 20;  // a group's entry holds the names of all its members
 
 // The name that getpwuid_r or getgrgid_r finds, or the number if there is none that the protocol can carry.
@@ -77,13 +80,23 @@ std::vector<std::string> OsGroupsOf(const std::string& user, size_t limit) {
   return names;
 }
 
-// umask(2) only tells by setting another one, which the other threads would see.
 uint32_t OsUmask() {
-  std::ifstream status("/proc/self/status");
-  for (std::string line; std::getline(status, line);) {
-    if (line.starts_with("Umask:")) return static_cast<uint32_t>(std::strtoul(line.c_str() + 6, nullptr, 8)) & 0777;
+  constexpr std::string_view kLabel = "\nUmask:";
+  std::array<char, 256> head{};  // it is the second line
+  // /proc/self has no umask once the main thread has ended.
+  if (const int status = open("/proc/thread-self/status", O_RDONLY | O_CLOEXEC); status >= 0) {
+    const ssize_t size = read(status, head.data(), head.size() - 1);
+    close(status);
+    const size_t at = size > 0 ? std::string_view(head.data()).find(kLabel) : std::string_view::npos;
+    if (at != std::string_view::npos) return static_cast<uint32_t>(std::strtoul(&head[at + kLabel.size()], nullptr, 8));
   }
-  return kUsualUmask;
+  // umask(2) only tells by setting another one. Other threads see that meanwhile, so it is a strict one.
+  const posix::ForkGate::LookUp looking_up;
+  static std::mutex mutex;
+  const std::lock_guard lock(mutex);
+  const mode_t mask = umask(077);
+  umask(mask);
+  return mask;
 }
 
 }  // namespace picket
