@@ -4,6 +4,7 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "common/security/certificate_start.h"
 #include "common/security/security_metrics.h"
 
 namespace picket::cs {
@@ -11,6 +12,7 @@ namespace {
 
 constexpr Nanos kCertificateLook = 1s;
 constexpr Nanos kRenewalPause = 1min;  // by a clock that is far ahead, even a new certificate is due
+constexpr Nanos kFutureStartPause = 10s;
 
 std::string SecurityDirOf(const std::string& dir) { return dir + "/" + std::string(kSecurityDir); }
 
@@ -100,7 +102,17 @@ bool SecurityKeeper::NeedsCertificate() const {
 
 Task<Status> SecurityKeeper::Step() {
   Status certified;
-  if (NeedsCertificate()) {
+  bool needed = NeedsCertificate();
+  const int64_t now_ns = env_.WallNanos();
+  if (!needed && credentials_ && pki::BeginsAfter(credentials_->facts.issued_ns, now_ns) &&
+      env_.Now() >= next_renewal_) {
+    // It may be this server's clock that is behind, so the master decides (I1272).
+    next_renewal_ = env_.Now() + kFutureStartPause;
+    const proto::WhoAmIRequest question;
+    const auto answer = co_await master_.Call<proto::WhoAmIResponse>(proto::WHO_AM_I, question, kFutureStartPause);
+    needed = answer && answer->renew();
+  }
+  if (needed) {
     proto::CertificateRequest request;
     request.set_name(ToString(options_.server));
     if (pki::IsAddress(options_.host)) request.add_addresses(options_.host);

@@ -13,12 +13,13 @@
 
 #include "common/base/check.h"
 #include "common/base/printable.h"
+#include "common/security/certificate_start.h"
 #include "common/security/pki_internal.h"
 
 namespace picket::pki {
 namespace {
 
-constexpr int64_t kBackdateSeconds = 3600;  // for peers whose clocks are behind
+constexpr int64_t kBackdateSeconds = kBackdating / 1s;
 constexpr Nanos kAuthorityLifetime = 24h * 365 * 20;
 constexpr size_t kMaxCommonName = 64;  // RFC 5280
 

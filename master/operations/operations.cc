@@ -58,6 +58,7 @@ StatusService::Settings StatusSettings(const MasterOptions& o) {
           .default_chunk_size = o.default_chunk_size,
           .write_probe_interval = o.write_probe_interval,
           .heartbeat = o.heartbeat,
+          .certificate_lifetime = o.certificate_lifetime,
           .repair_is_off = o.repair_max_clones == 0};
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/obs/log.h"
+#include "common/security/certificate_start.h"
 
 namespace picket {
 namespace {
@@ -74,9 +75,11 @@ Task<Status> CredentialKeeper::Renew() {
   if (!options_.read_only) lock = env_.fs().Lock(directory() + "/lock");
   if (!lock && lock.error().code == Code::kUnavailable) co_return Status();  // its holder renews
   if (co_await Reload()) co_return Status();
-  // A certificate that cannot be saved serves this process alone, so it is worth having only shortly before the end.
+  // A certificate that cannot be saved serves this process alone, so it is worth having only if the present one is
+  // about to end, or has not begun.
   const bool locked_out = credentials_.facts.identity.role == Role::kHost && remaining() <= 0ns;
-  if (!lock && !locked_out && (!keeping_ || remaining() > lifetime() / 4)) co_return Fail(lock.error());
+  const bool urgent = remaining() <= lifetime() / 4 || pki::BeginsAfter(credentials_.facts.issued_ns, env_.WallNanos());
+  if (!lock && !locked_out && !(keeping_ && urgent)) co_return Fail(lock.error());
   MasterChannel channel(env_, masters_);
   auto renewed = co_await RenewCredentials(&env_, &channel);
   if (!renewed) co_return Fail(renewed.error());

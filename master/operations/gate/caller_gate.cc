@@ -15,10 +15,12 @@
 #include "master/operations/gate/scoped_requests.h"
 #include "master/operations/security/delegation_table.h"
 #include "master/operations/security/impersonation.h"
+#include "master/operations/security/reusable_keys.h"
 #include "proto/attachments.pb.h"
 #include "proto/gateways.pb.h"
 #include "proto/machines.pb.h"
 #include "proto/name_leases.pb.h"
+#include "proto/volumes.pb.h"
 
 namespace picket {
 namespace {
@@ -111,6 +113,9 @@ Status CallerGate::Admit(RpcRequest& request) {
   }
   auto caller = role == Role::kHost ? ActFor(**row, *claims.caller, request) : VerifiedCaller(**row);
   if (!caller) return Fail(caller.error());
+  if (request.method == proto::VOLUME && request.As<proto::VolumeRequest>().action() == proto::VolumeRequest::GRANT) {
+    PICKET_TRY(CheckGranteeHasNoReusableKeys(store_, request.As<proto::VolumeRequest>().host()));
+  }
   if (PICKET_MUTANT(caller_replaced)) return {};
   caller->set_attachment(claims.caller->attachment());
   if (claims.caller->has_name_holder()) *caller->mutable_name_holder() = claims.caller->name_holder();

@@ -6,6 +6,7 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
+#include "common/security/certificate_start.h"
 #include "master/metadata/database/meta_database.h"
 #include "master/operations/security/ca_trial.h"
 #include "master/operations/security/principals.h"
@@ -26,6 +27,10 @@ std::string Concatenated(const std::vector<pki::Authority>& authorities, bool wi
 
 bool HasExpired(const std::string& certificate, int64_t now_ns) {
   return pki::Inspect(certificate).value_or(pki::CertificateFacts()).identity.expires_ns <= now_ns;
+}
+
+bool HasBegun(const std::string& certificate, int64_t now_ns) {
+  return !pki::BeginsAfter(pki::Inspect(certificate).value_or(pki::CertificateFacts()).issued_ns, now_ns);
 }
 
 }  // namespace
@@ -145,7 +150,8 @@ Status CertificateAuthority::CheckNames(const proto::Principal& principal) const
 
 Result<CertificateAuthority::Issued> CertificateAuthority::IssueBy(const proto::SecurityState::Authority& issuer,
                                                                    const proto::Principal& principal,
-                                                                   std::string public_key, std::string fingerprint) {
+                                                                   std::string public_key, Nanos lifetime,
+                                                                   std::string fingerprint) {
   const auto authority = WithKey(issuer);
   if (!authority) return Fail(authority.error());
   last_serial_ = std::max(last_serial_, issuer.renewed_serial());  // which another master's clock may have set
@@ -157,7 +163,7 @@ Result<CertificateAuthority::Issued> CertificateAuthority::IssueBy(const proto::
   }
   subject.serial = NextSerial();
   subject.now_ns = env_.WallNanos();
-  subject.lifetime = options_.lifetime;
+  subject.lifetime = lifetime;
   const auto certificate = pki::Issue(*authority, subject);
   if (!certificate) return Fail(certificate.error());
   if (const Status verified = pki::Verify(*certificate, issuer.certificate(), subject.now_ns);
@@ -181,7 +187,13 @@ Result<CertificateAuthority::Issued> CertificateAuthority::Issue(const proto::Se
   const auto issuer = std::ranges::find(state.authorities(), SigningAuthority(state, RoleOf(principal.role())),
                                         &proto::SecurityState::Authority::id);
   if (issuer == state.authorities().end()) return Fail(Code::kUnsupported, "this cluster has no CA");
-  return IssueBy(*issuer, principal, std::move(public_key), std::move(fingerprint));
+  // Holders and revocations rely on rising serials, also after a start with a clock that has been set back.
+  for (const auto& certificate : principal.certificates()) last_serial_ = std::max(last_serial_, certificate.serial());
+  for (const auto& revocation : state.revoked()) {
+    const bool of_all_earlier = revocation.first_serial() == 0 && revocation.name() == principal.name();
+    if (of_all_earlier) last_serial_ = std::max(last_serial_, revocation.last_serial());
+  }
+  return IssueBy(*issuer, principal, std::move(public_key), options_.lifetime, std::move(fingerprint));
 }
 
 // A peer that knows only the old CA must be able to reach a master, because that is where it learns of the new one.
@@ -198,9 +210,11 @@ const proto::SecurityState::Authority* CertificateAuthority::OwnIssuer() const {
   return issuer;
 }
 
-Status CertificateAuthority::RenewOwnCertificate(const proto::SecurityState::Authority& issuer) {
+Status CertificateAuthority::RenewOwnCertificate(const proto::SecurityState::Authority& issuer, int64_t now_ns) {
   const std::string key = pki::NewKey();
-  const auto issued = IssueBy(issuer, Self(), pki::PublicKeyOf(key).value());
+  // It ends no earlier than the last one, so that it serves whichever of the clock's two times was right.
+  const Nanos left(own_ ? own_->facts.identity.expires_ns - now_ns : 0);
+  const auto issued = IssueBy(issuer, Self(), pki::PublicKeyOf(key).value(), std::max(options_.lifetime, left));
   if (!issued) return Fail(issued.error());
   proto::CertificateResponse response;
   response.set_chain(issued->chain);
@@ -214,9 +228,11 @@ Status CertificateAuthority::RenewOwnCertificate(const proto::SecurityState::Aut
 Status CertificateAuthority::UpdateOwnCertificate() {
   const proto::SecurityState::Authority* const issuer = OwnIssuer();
   if (issuer == nullptr) return CheckKeys();
-  const bool due = !own_ || own_issuer_ != issuer->id() || own_->IsDue(env_.WallNanos()) ||
-                   own_->facts.identity.serial < issuer->renewed_serial();
-  Status renewed = due ? RenewOwnCertificate(*issuer) : Status();
+  const int64_t now_ns = env_.WallNanos();
+  const bool due = !own_ || own_issuer_ != issuer->id() || own_->IsDue(now_ns) ||
+                   own_->facts.identity.serial < issuer->renewed_serial() ||
+                   (pki::BeginsAfter(own_->facts.issued_ns, now_ns) && HasBegun(issuer->certificate(), now_ns));
+  Status renewed = due ? RenewOwnCertificate(*issuer, now_ns) : Status();
   if (!own_) return renewed;
   own_->tls.trusted = view_.Trusted();
   own_->tls.accepts_expired_chunkservers = accepts_expired_;

@@ -98,9 +98,9 @@ class CertificateAuthority {
 
  private:
   Result<Issued> IssueBy(const proto::SecurityState::Authority& issuer, const proto::Principal& principal,
-                         std::string public_key, std::string fingerprint = {});
+                         std::string public_key, Nanos lifetime, std::string fingerprint = {});
   const proto::SecurityState::Authority* OwnIssuer() const;
-  Status RenewOwnCertificate(const proto::SecurityState::Authority& issuer);
+  Status RenewOwnCertificate(const proto::SecurityState::Authority& issuer, int64_t now_ns);
   Status UpdateOwnCertificate();
   Task<Status> SaveKeys(std::vector<pki::Authority> added, std::vector<std::string> removed);
   Task<Status> SaveState();

@@ -8,6 +8,7 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
+#include "common/security/certificate_start.h"
 #include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 
@@ -139,7 +140,7 @@ Status CertificateService::RecordInvitation(const proto::Invitation& invitation,
   for (const auto& [key, row] : *rows) {
     if (key == *own_key) continue;
     const bool replaced = terms.reusable() && row.reusable() && row.name() == invitation.name();
-    if (!replaced && row.expires_ns() > env_.WallNanos()) {
+    if (!replaced && (row.reusable() || row.expires_ns() > env_.WallNanos())) {
       ++open;
     } else if (replaced || (store_.age_clock().Read().HasPassed(row.expires_ns()) && ++expired <= kRemovedAtOnce)) {
       batch->Remove(key);
@@ -304,14 +305,14 @@ proto::WhoAmIResponse CertificateService::WhoAmI(const PeerIdentity* peer) const
   response.mutable_principal()->set_role(ToProto(peer->role));
   response.mutable_principal()->set_name(peer->name);
   const int64_t now_ns = env_.WallNanos();
-  // A serial is the time of issue, except that serials stay high after the clock was ahead.
-  const int64_t issued_ns = std::cmp_less_equal(peer->serial, now_ns)
-                                ? static_cast<int64_t>(peer->serial)
-                                : peer->expires_ns - authority_.lifetime().count();
+  const int64_t issued_ns = pki::EstimateIssueTime(peer->serial, peer->expires_ns, authority_.lifetime(), now_ns);
+  // I1272. The safe clock must agree. If it is the wall clock that is behind, a new certificate would have expired when
+  // that is set right, and would lock its holder out.
+  const bool from_the_future = pki::BeginsAfter(issued_ns, store_.age_clock().Read().stamp_ns());
   const bool ca_renewed = std::ranges::any_of(view_.state().authorities(), [peer](const auto& authority) {
     return authority.id() == peer->issuer && peer->serial < authority.renewed_serial();
   });
-  response.set_renew(ca_renewed || peer->issuer != SigningAuthority(view_.state(), peer->role) ||
+  response.set_renew(ca_renewed || from_the_future || peer->issuer != SigningAuthority(view_.state(), peer->role) ||
                      now_ns >= issued_ns + (peer->expires_ns - issued_ns) / 2);
   if (peer->role == Role::kHost) *response.mutable_state() = view_.state();
   return response;

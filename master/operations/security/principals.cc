@@ -6,6 +6,7 @@
 #include "master/metadata/store/keys.h"
 #include "master/metadata/txn/load_rows.h"
 #include "master/operations/security/delegation_table.h"
+#include "master/operations/security/reusable_keys.h"
 
 namespace picket {
 namespace {
@@ -69,6 +70,9 @@ Status Principals::CheckNoHostChanging() const {
 Result<uint64_t> Principals::Stage(Batch batch, const std::vector<proto::Principal>& principals,
                                    std::optional<proto::SecurityState> state) {
   for (const proto::Principal& principal : principals) {
+    if (const proto::Principal* const before = Find(RoleOf(principal.role()), principal.name())) {
+      PICKET_TRY(CheckReusableKeysGainNothing(store_, *before, principal));
+    }
     batch.Put(PrincipalRows() + static_cast<char>(principal.role()) + principal.name(), principal);
     if (principal.role() != proto::Principal::USER || PICKET_MUTANT(delegation_user_reset)) continue;
     // I284. Hosts that may not act for superusers may know the key of a new one.

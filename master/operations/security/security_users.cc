@@ -290,7 +290,14 @@ Task<Status> SecurityAdmin::Revoke(Request request) {
     // A used one would give the revoked key another certificate, and so would one that its holder has made.
     const bool withdrawn = whole || !row.used_by().empty() || row.reusable() ||
                            (row.self_made() && !PICKET_MUTANT(self_invitation_withdrawn));
-    if (withdrawn && row.role() == principal.role() && row.name() == principal.name()) batch.Remove(key);
+    if (!withdrawn || row.role() != principal.role() || row.name() != principal.name()) continue;
+    if (whole || !row.reusable()) {
+      batch.Remove(key);
+    } else {  // its other keys go on (I1271)
+      proto::InvitationRow ended = row;
+      ended.clear_expires_ns();
+      batch.Put(key, ended);
+    }
   }
   if (whole) {
     principal.set_revoked(true);

@@ -8,6 +8,7 @@
 #include "common/base/printable.h"
 #include "common/obs/units.h"
 #include "common/rpc/hop.h"
+#include "common/security/certificate_start.h"
 #include "common/security/pki.h"
 #include "common/security/sealed_keys.h"
 #include "master/chunks/servers/cluster_space.h"
@@ -17,12 +18,12 @@
 namespace picket {
 namespace {
 
-void AddNewestCertificate(const proto::Principal* principal, std::string holder, ClusterFacts* facts) {
+void AddNewestCertificate(const proto::Principal* principal, std::string holder, Nanos lifetime, ClusterFacts* facts) {
   if (principal == nullptr || principal->revoked() || principal->certificates().empty()) return;
   const auto newest = std::ranges::max(principal->certificates(), {}, &proto::Principal::Certificate::serial);
   if (StandsForUnlisted(newest)) return;
-  // A serial is the time of issue.
-  facts->certificates.push_back({std::move(holder), static_cast<int64_t>(newest.serial()), newest.expires_ns()});
+  const int64_t issued_ns = pki::EstimateIssueTime(newest.serial(), newest.expires_ns(), lifetime, facts->now_ns);
+  facts->certificates.push_back({std::move(holder), issued_ns, newest.expires_ns()});
 }
 
 void AddEtcdCertificate(const proto::GroupStatusResponse& master, ClusterFacts* facts) {
@@ -315,7 +316,8 @@ void StatusService::AddChunkservers(ClusterFacts* facts) const {
   for (const auto& [id, server] : in_.servers.all()) {
     if (in_.servers.DutyOf(id) == Duty::kLetGo || server.forgotten) continue;
     const std::string name = "chunkserver " + server.endpoint.ToString();
-    AddNewestCertificate(in_.principals.Find(Role::kChunkserver, ToHex(id.value)), name, facts);
+    AddNewestCertificate(in_.principals.Find(Role::kChunkserver, ToHex(id.value)), name,
+                         in_.settings.certificate_lifetime, facts);
     const bool live = in_.servers.LivenessOf(server) == Liveness::kLive;
     // A server whose last disk has failed counts as dead.
     const bool diskless = !live && server.has_no_working_disk() && !facts->successors.contains(id);
@@ -434,7 +436,8 @@ void StatusService::AddCertificates(ClusterFacts* facts) const {
   const auto& all = in_.principals.all();
   for (const Role role : {Role::kHost, Role::kMonitor}) {
     for (auto at = all.lower_bound({role, ""}); at != all.end() && at->first.first == role; ++at) {
-      AddNewestCertificate(&at->second, fmt::format("{} '{}'", RoleName(role), at->first.second), facts);
+      AddNewestCertificate(&at->second, fmt::format("{} '{}'", RoleName(role), at->first.second),
+                           in_.settings.certificate_lifetime, facts);
     }
   }
   for (const auto& authority : in_.principals.state().authorities()) {

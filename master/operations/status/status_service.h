@@ -39,6 +39,7 @@ class StatusService {
     uint64_t default_chunk_size;
     Nanos write_probe_interval;
     Nanos heartbeat;
+    Nanos certificate_lifetime;
     bool repair_is_off;
   };
   struct Sources {

@@ -7,6 +7,7 @@
 #include "common/base/clock_offset.h"
 #include "common/base/mutation.h"
 #include "common/obs/units.h"
+#include "common/security/certificate_start.h"
 #include "master/operations/admin/gateway_list.h"
 #include "master/operations/status/check_results.h"
 #include "master/operations/status/chunk_checks.h"
@@ -123,6 +124,16 @@ void JudgeCertificates(const ClusterFacts& facts, CheckResults& results) {
   for (const ClusterFacts::Certificate& certificate : facts.certificates) {
     const Nanos left(certificate.expires_ns - facts.now_ns);
     first = std::min(first, left);
+    if (pki::BeginsAfter(certificate.issued_ns, facts.now_ns)) {
+      const Nanos wait = Nanos(certificate.issued_ns - facts.now_ns) - pki::kBackdating;
+      results.Report("certificates", fmt::format("the certificate of {} begins only in {}, so HTTPS clients refuse it",
+                                                 certificate.holder, RoughDuration(wait)));
+      results["certificates"].set_remedy(
+          "Check the master's clock. If it is right and the safe clock is not ahead of it, a running server gets a new "
+          "certificate within a minute, and a monitor with its next command.");
+      results["certificates"].set_command("picket admin clock");
+      continue;
+    }
     // Renewal begins at half of the lifetime.
     if (left >= Nanos(certificate.expires_ns - certificate.issued_ns) / 3) continue;
     results.Report("certificates", fmt::format("the certificate of {} {}", certificate.holder, ExpiryText(left)));

@@ -3,12 +3,13 @@
 import pathlib
 import random
 import re
+import ssl
 import time
 import unittest
 from typing import Any
 
 from harness import EXIT_CONFLICT, PICKET, Cluster, ClusterTest, eventually, main
-from security.secure_case import SecureCluster
+from security.secure_case import SecureCluster, tls_context, web
 from torture.faults import clock
 
 FOUR_DAYS_MS = 4 * 86_400_000
@@ -112,6 +113,31 @@ class Certificates(ClockTest):
         self.set_clock("+0")
         eventually(lambda: not self.warning(), "the master's clock is right")
         self.store()
+
+    def begins_in_the_future(self, name: str) -> bool:
+        """As an HTTPS client judges that server's certificate."""
+        try:
+            web(self.cluster.processes()[name]["http"], "/healthz", tls_context(self.cluster.status()["credentials"]))
+        except ssl.SSLCertVerificationError as error:
+            return "not yet valid" in error.verify_message
+        return False
+
+    def test_those_from_the_future_are_named_and_replaced(self) -> None:
+        self.cluster.ok("dev", "up", "--gateways=1")
+        servers = ["master", "chunkserver-1", "gateway-1"]
+        self.restart_with_clock(servers, "+0")
+        self.set_clock("+50d")
+        eventually(lambda: all(map(self.begins_in_the_future, servers[:2])), "two servers have renewed theirs")
+        self.restart_with_clock(["gateway-1"], "+50d")  # it asks at its start, and then only once a minute
+        eventually(lambda: self.begins_in_the_future("gateway-1"), "the gateway has renewed its own")
+        self.cluster.kill("gateway-1")
+        self.set_clock("+0")
+        eventually(lambda: "'gateway-1' begins only in 50 days" in self.warning("certificates"), "the status tells")
+        self.restart_with_clock(["master"], "+0")  # which forgets the highest serial
+        eventually(lambda: not any(map(self.begins_in_the_future, servers)), "all have been replaced")
+        eventually(lambda: not self.warning("certificates"), "the status knows it")
+        expires = self.cluster.ok("whoami", "--json").json["certificate"]["expires"]
+        self.assertLess(expires, time.strftime("%F", time.gmtime(time.time() + 92 * 86_400)))
 
     def test_a_chunkserver_that_is_behind_serves_and_is_named(self) -> None:
         self.restart_with_clock(["chunkserver-1"], "-2h")

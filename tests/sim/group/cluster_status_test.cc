@@ -93,6 +93,8 @@ TEST(ClusterVerdict, EachCheckFailsForItsOwnCause) {
       {"degraded metadata_space", [](ClusterFacts& f) { --*f.metadata_free_bytes; }},
       {"degraded etcd_space", [](ClusterFacts& f) { f.group.set_etcd_used_bytes(51); }},
       {"degraded certificates", [](ClusterFacts& f) { f.certificates[0].expires_ns -= 3; }},
+      {"healthy", [](ClusterFacts& f) { f.certificates[0].issued_ns = f.now_ns + Nanos(1h).count(); }},
+      {"degraded certificates", [](ClusterFacts& f) { f.certificates[0].issued_ns = f.now_ns + Nanos(2h).count(); }},
       {"healthy", [](ClusterFacts& f) { AddS3Certificate(&f, 60, 20); }},
       {"healthy", [](ClusterFacts& f) { AddS3Certificate(&f, 3000, 30); }},
       {"degraded certificates", [](ClusterFacts& f) { AddS3Certificate(&f, 61, 20); }},

@@ -6,6 +6,7 @@
 #include "client/core/credentials/credential_keeper.h"
 #include "common/rpc/server.h"
 #include "common/security/credentials.h"
+#include "proto/volumes.pb.h"
 #include "tests/sim/security/certificates_scene.h"
 
 namespace picket::sim {
@@ -84,10 +85,53 @@ TEST_F(Certificates, AReusableInvitationIsOnlyForAHostThatActsForNobody) {
   const std::string nodes = "principal { role: HOST name: 'nodes' mount_only: true }";
   EXPECT_THAT(Said(Admin("action: INVITE_MANY principal { role: USER name: 'admin' }")), HasSubstr("may do more"));
   ASSERT_EQ(Said(Admin("action: ADD " + nodes)), "");
-  const auto invitation = ParseInvitation(Admin("action: INVITE_MANY " + nodes).value().invitation());
   ASSERT_EQ(Said(Admin("action: MODIFY change { acts_for { names: '*' } } " + nodes)), "");
-  EXPECT_THAT(Said(Accept(invitation.value())), HasSubstr("may do more"));
   EXPECT_THAT(Said(Admin("action: INVITE_MANY " + nodes)), HasSubstr("may do more"));
+}
+
+TEST_F(Certificates, TheKeysOfAReusableInvitationGainNoRights) {
+  Secure();
+  const std::string nodes = "principal { role: HOST name: 'nodes' mount_only: true }";
+  const std::string as_gateway = "action: ADD principal { role: HOST name: 'nodes' acts_for: '*' }";
+  ASSERT_EQ(Said(Admin("action: ADD " + nodes)), "");
+  const auto invitation = ParseInvitation(Admin("action: INVITE_MANY " + nodes).value().invitation()).value();
+  const PeerIdentity first = Accept(invitation).value().credentials.facts.identity;
+  Node& second = NodeOf(Accept(invitation).value());
+  for (const char* change :
+       {"acts_for { names: 'ann' }", "addresses { names: 's3.example' }", "mount_only: false", "superuser: true"}) {
+    EXPECT_EQ(CodeOf(Admin(fmt::format("action: MODIFY change {{ {} }} {}", change, nodes))), "CONFLICT") << change;
+  }
+  const auto grant = FromText<proto::VolumeRequest>("action: GRANT name: 'v' id: 'g' host: 'nodes' caller {}");
+  EXPECT_THAT(Said(Call<proto::VolumeResponse>(*admin_, proto::VOLUME, grant)), HasSubstr("reusable invitation"));
+
+  // The end of the invitation is not the end of its keys, also after expired invitations have been removed.
+  ASSERT_EQ(Said(Admin("action: REVOKE serial: " + std::to_string(first.serial) + " " + nodes)), "");
+  EXPECT_EQ(Said(Admin("action: ADD " + nodes)), "");
+  EXPECT_THAT(Said(Admin(as_gateway)), HasSubstr("reusable invitation"));
+
+  ASSERT_EQ(Said(Admin("action: REVOKE " + nodes)), "");
+  EXPECT_EQ(Said(Admin(as_gateway)), "");
+  EXPECT_THAT(Said(Call<proto::WhoAmIResponse>(second, proto::WHO_AM_I, proto::WhoAmIRequest())), HasSubstr("revoked"));
+}
+
+TEST_F(Certificates, OneFromTheFutureIsRenewedUnlessTheClockIsBehind) {
+  Secure();
+  const auto must_renew = [this](Node& holder) {
+    return Call<proto::WhoAmIResponse>(holder, proto::WHO_AM_I, proto::WhoAmIRequest()).value().renew();
+  };
+  world_.RunFor(1min);  // the safe clock of a new cluster follows the wall clock
+  cluster_.master().JumpWall(-50 * 24h);
+  EXPECT_FALSE(must_renew(*admin_));
+  cluster_.master().JumpWall(100 * 24h);
+  const Enrolment ahead = Accept(Invite("ann")).value();
+  cluster_.master().JumpWall(-50 * 24h);
+  EXPECT_TRUE(must_renew(NodeOf(ahead)));
+
+  cluster_.master().Restart(Node::Death::kPower);
+  world_.RunFor(15s);
+  const Enrolment next = Accept(Invite("ann")).value();
+  EXPECT_GT(next.credentials.facts.identity.serial, ahead.credentials.facts.identity.serial);
+  EXPECT_FALSE(must_renew(NodeOf(next)));
 }
 
 TEST_F(Certificates, OnlyASuperuserWithACertificateManagesUsers) {
