@@ -48,7 +48,7 @@ class Group(Cluster):
                 self._checked("down")
                 subprocess.run([BUILD / "bench" / "picket-fill", self.directory / "cluster/data/master", str(files)],
                                check=True)
-            self.recover(f"--masters={MASTERS}", f"--etcd-members={etcd_members}")
+            self.recover(f"--masters={MASTERS}", f"--etcd-members={etcd_members}", "--admit=all")  # to call etcd
         except BaseException:
             self.__exit__()
             raise

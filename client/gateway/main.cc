@@ -354,7 +354,7 @@ class GatewayDaemon final : public Daemon {
     }
     const bool secure = options.secure();
     for (const Endpoint& at : {options.listen, options.data, options.http, options.s3}) {
-      if (secure || at.host.empty() || IsLoopback(at.host)) continue;
+      if (secure || env_.options().owner_only || at.host.empty() || IsLoopback(at.host)) continue;
       PICKET_LOG(env_, kWarning,
                  "listening on {}, which other machines can reach: whoever connects can act as any user",
                  at.ToString());

@@ -114,6 +114,7 @@ struct Flags {
   std::string log_format = "text";
   bool check_config = false;
   bool sample_config = false;
+  bool owner_only = false;  // a setting of every server
   KeyFlags keys;
   std::map<std::string, KeyFlags> tool_keys;  // by the tool's name
 };
@@ -166,11 +167,12 @@ PosixOptions EnvOptions(const DaemonSpec& spec, const Flags& flags) {
   if (spec.disk_patience != nullptr) options.disk_patience = *spec.disk_patience;
   if (spec.io_threads != nullptr) options.io_threads = ResolveIoThreads(*spec.io_threads);
   options.socket_dirs = spec.socket_dirs ? spec.socket_dirs() : std::vector<std::string>();
+  options.owner_only = flags.owner_only;
   return options;
 }
 
 void WarnOfOpenListener(PosixEnv& env, const Endpoint& at, const Daemon& daemon) {
-  if (IsLoopback(at.host) || daemon.RequiresTls()) return;
+  if (IsLoopback(at.host) || daemon.RequiresTls() || env.options().owner_only) return;
   PICKET_LOG(env, kWarning,
              "listening on {}, which other machines can reach, and TLS is not required: whoever connects can read, "
              "change and delete everything",
@@ -373,6 +375,9 @@ int RunDaemon(int argc, char** argv, const DaemonSpec& spec) {
       ->type_name("FORMAT")
       ->check(CLI::IsMember({"text", "json"}));
   app.allow_extras();
+  spec.config->Bool("owner_only", &flags.owner_only,
+                    "Whether only this server's own user and root may connect, and only from this machine.\n"
+                    "It applies to all of its ports and sockets. `picket dev` sets it for a cluster without security.");
   flags.keys.Declare(&app, *spec.config);
   std::map<std::string, CLI::App*> subs;  // by the tool's name, and by the first of two words
   for (const DaemonTool& tool : spec.tools) {

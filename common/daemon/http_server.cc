@@ -27,6 +27,17 @@ constexpr Nanos kAcceptPause = 100ms;  // after running out of descriptors
 // Asio's sockets would be inherited by child processes.
 void KeepFromChildren(int fd) { ::fcntl(fd, F_SETFD, FD_CLOEXEC); }
 
+// False if the gate has kept the socket.
+bool PassGate(posix::OwnerGate& gate, tcp::socket* socket) {
+  error_code ec;
+  const tcp protocol = socket->local_endpoint(ec).protocol();
+  posix::UniqueFd admitted = gate.Admit(posix::UniqueFd(socket->release(ec)));
+  if (!admitted) return false;
+  if (socket->assign(protocol, admitted.get(), ec); ec) return false;
+  admitted.release();
+  return true;
+}
+
 }  // namespace
 
 struct HttpServer::State {
@@ -148,7 +159,9 @@ void HttpServer::State::Accept(const std::shared_ptr<State>& self, tcp::acceptor
     }
     KeepFromChildren(socket.native_handle());
     // One too many is closed at once.
-    if (self->MakeRoom()) self->env.Spawn(Connection::Serve(std::make_unique<Connection>(self, std::move(socket))));
+    if (PassGate(self->env.tcp().gate(), &socket) && self->MakeRoom()) {
+      self->env.Spawn(Connection::Serve(std::make_unique<Connection>(self, std::move(socket))));
+    }
     Accept(self, acceptor);
   });
 }

@@ -9,11 +9,12 @@ import tempfile
 import unittest
 
 from harness import (EXIT_CONFLICT, EXIT_NOT_FOUND, EXIT_OK, EXIT_PARTIAL, EXIT_UNAVAILABLE, EXIT_USAGE, MIB, Cluster,
-                     ClusterTest, background, eventually, main)
+                     ClusterTest, PrivateCluster, background, eventually, main)
 
 
 class Life(ClusterTest):
     each = True
+    cluster_class = PrivateCluster
     chunkservers = 2
 
     def states(self):

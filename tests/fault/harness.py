@@ -101,6 +101,9 @@ class Result:
 class Cluster:
     """A cluster of `picket dev` in a directory of its own."""
 
+    # Many tests run commands as other users, call etcd, or close a connection before the server has accepted it.
+    admission = ("--admit=all",)
+
     def __init__(self, directory, chunkservers=3, gateways=0, **settings):
         """settings: master_lease="5s" is --set master.lease=5s."""
         self.directory = directory
@@ -108,6 +111,7 @@ class Cluster:
         os.makedirs(self.home, exist_ok=True)
         self.chunkservers = chunkservers
         self.settings = [f"--set={key.replace('_', '.', 1)}={value}" for key, value in settings.items()]
+        self.settings += self.admission
         if gateways:
             self.settings.append(f"--gateways={gateways}")
 
@@ -195,6 +199,12 @@ class Cluster:
             return
         self.run("dev", "down")
         self.run("dev", "wipe")
+
+
+class PrivateCluster(Cluster):
+    """As `picket dev up` makes it by default: only for its owner and root."""
+
+    admission = ()
 
 
 class ClusterTest(unittest.TestCase):

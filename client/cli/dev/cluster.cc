@@ -74,6 +74,8 @@ DevResult<> Cluster::Up(const UpOptions& options) {
                    "this cluster was made without --secure; picket dev down and picket dev wipe, or choose another --dir");
   }
   state->secure = state->secure || options.secure;
+  state->etcd_peer_tls = state->etcd_peer_tls || state->secure;
+  if (!options.admit.empty()) state->admit = options.admit;
   const auto earlier_settings = state->settings;
   for (const auto& [role, settings] : options.settings) {
     for (const auto& [key, value] : settings) state->settings[role][key] = value;
@@ -93,6 +95,7 @@ DevResult<> Cluster::Up(const UpOptions& options) {
     if (auto stopped = StopAll(state->ResizeGateways(*options.gateways), &in_time); !stopped) return stopped;
   }
   if (auto grown = GrowGroup(options, &*state); !grown) return grown;
+  if (auto applied = ApplyAdmission(&*state); !applied) return applied;
   if (auto chosen = ChoosePorts(&*state); !chosen) return chosen;
   if (auto saved = SaveState(layout_, *state); !saved) return saved;
   if (auto written = WriteConfigs(*state); !written) return written;
@@ -232,7 +235,7 @@ DevResult<> Cluster::MakeDirectory() {
 DevResult<> Cluster::ChoosePorts(State* state) {
   std::set<uint16_t> taken;
   for (const Member& member : state->members) {
-    taken.insert({member.port, member.http_port, member.data_port, member.s3_port});
+    taken.insert({member.port, member.http_port, member.data_port, member.s3_port, member.plain_peer_port});
   }
   const auto keep_or_choose = [&taken](uint16_t* port) -> DevResult<> {
     if (*port != 0 && IsPortFreeSoon(*port)) return {};
@@ -284,7 +287,7 @@ bool Cluster::HasDirectory(const Member& member) const {
 
 DevResult<> Cluster::InitDirectory(const State& state, const Member& member) {
   if (state.secure && (member.is_gateway() || member.role == "chunkserver")) return Enrol(state, member);
-  if (state.secure && member.is_etcd()) return MakeEtcdCredentials();
+  if (state.etcd_peer_tls && member.is_etcd()) return MakeEtcdCredentials();
   if (member.is_gateway() || member.is_etcd() || HasDirectory(member)) return {};
   std::error_code ignored;
   if (state.secure) fs::remove_all(layout_.credentials(), ignored);  // of a CA that is gone

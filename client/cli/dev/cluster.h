@@ -6,6 +6,7 @@
 //    ever signalled.
 // 3. `Up` may be repeated at any time: it starts what does not run and waits until every chunkserver
 //    and gateway that should be there has registered.
+// 4. Without security, only the owner and root can use the cluster or read its directory, unless it admits all.
 #pragma once
 
 #include <chrono>
@@ -33,6 +34,7 @@ struct UpOptions {
   uint32_t masters = 0;              // 0: as many as there are, of a new cluster 1
   uint32_t etcd_members = 0;         // 0: as many as there are, of a new group 1
   bool secure = false;               // of a new cluster; an existing one stays as it is
+  std::string admit = {};            // kAdmitOwner or kAdmitAll, to be kept; empty: as before
   // role → key → value, to be kept
   std::map<std::string, std::map<std::string, std::string>> settings;
   std::chrono::milliseconds wait_at_most = std::chrono::seconds(60);
@@ -110,6 +112,12 @@ class Cluster {
   // Gives a chunkserver its directory, or a gateway its credentials, unless it has them. A master must be starting.
   DevResult<> Enrol(const State& state, const Member& member);
   DevResult<> MakeEtcdCredentials() const;
+
+  // cluster_access.cc
+  // Sets the directory's modes, and `state` to what it should admit. A change stops the cluster.
+  DevResult<> ApplyAdmission(State* state);
+  // Finishes the move that ApplyAdmission may have begun, and then leaves etcd stopped.
+  DevResult<> MoveEtcdPeersToTls(State* state, std::chrono::milliseconds wait_at_most);
 
   // cluster_restore.cc
   // A restore needs the CA's key after the master's directory is gone.

@@ -99,6 +99,7 @@ DevResult<> Cluster::GrowGroup(const UpOptions& options, State* state) {
 }
 
 DevResult<> Cluster::StartGroup(State* state, std::chrono::milliseconds wait_at_most) {
+  if (auto moved = MoveEtcdPeersToTls(state, wait_at_most); !moved) return moved;
   for (const Member& etcd : state->WithRole("etcd")) {
     if (auto started = StartIfStopped(*state, etcd); !started) return started;
   }
@@ -139,7 +140,7 @@ DevResult<> Cluster::StartGroup(State* state, std::chrono::milliseconds wait_at_
 DevResult<> Cluster::CreateGroup(State* state, std::chrono::milliseconds wait_at_most) {
   const Member& first = state->master();
   if (auto ready = InitDirectory(*state, first); !ready) return ready;
-  const std::string identity = state->secure ? layout_.etcd_client_identity() : "";
+  const std::string identity = state->etcd_client_tls() ? layout_.etcd_client_identity() : "";
   const auto etcd_waits_for = [state, &identity]() -> DevResult<std::string> {
     for (const Member& etcd : state->WithRole("etcd")) {
       if (!IsHealthy(etcd.port, "/health", identity)) return etcd.name + " to become ready";
@@ -150,7 +151,7 @@ DevResult<> Cluster::CreateGroup(State* state, std::chrono::milliseconds wait_at
   say_(fmt::format("{}: creating the group", first.name));
   std::vector<std::string> create = {"group", "create", "--dir", layout_.data(first.name)};
   create.insert(create.end(), {"--etcd", state->Addresses("etcd")});
-  if (state->secure) create.insert(create.end(), {"--etcd-ca", layout_.etcd_ca(), "--etcd-identity", identity});
+  if (!identity.empty()) create.insert(create.end(), {"--etcd-ca", layout_.etcd_ca(), "--etcd-identity", identity});
   if (auto created = RunTool(first, create); !created) return created;
   state->group_created = true;
   return SaveState(layout_, *state);

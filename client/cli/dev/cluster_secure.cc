@@ -8,6 +8,7 @@
 #include "client/cli/dev/cluster.h"
 #include "common/env/posix/process/config_file.h"
 #include "common/env/posix/process/os_user.h"
+#include "common/security/certificate_start.h"
 #include "common/security/pki.h"
 #include "picket/security.h"
 
@@ -122,8 +123,12 @@ DevResult<> Cluster::Enrol(const State& state, const Member& member) {
 
 // etcd admits every certificate of its CA, so that CA must not be the one that certifies users. Its key is not kept.
 DevResult<> Cluster::MakeEtcdCredentials() const {
-  if (std::error_code error; std::filesystem::exists(layout_.etcd_ca(), error)) return {};
   const int64_t now = WallClockNanos();
+  const auto present = pki::Inspect(ReadConfigFile(layout_.etcd_client_identity()).value_or(""));
+  const bool from_the_future = present && pki::BeginsAfter(present->issued_ns, now);
+  if (std::error_code error; std::filesystem::exists(layout_.etcd_ca(), error) && !from_the_future) return {};
+  std::error_code ignored;
+  std::filesystem::remove(layout_.etcd_ca(), ignored);  // it is written last, and so marks a complete set
   const pki::Authority ca = pki::NewAuthority("picket dev etcd", now);
   uint64_t serial = 0;
   for (const std::string& file : {layout_.etcd_server_identity(), layout_.etcd_client_identity()}) {

@@ -32,6 +32,7 @@ struct DevOptions {
   uint32_t masters = 0;
   uint32_t etcd_members = 0;
   bool secure = false;
+  std::string admit;
   std::vector<std::string> settings;
 };
 
@@ -67,6 +68,11 @@ bool ServesHadoop(const dev::Layout& layout) {
   return state && (!state->secure || !state->settings["gateway"]["hadoop_users"].empty());
 }
 
+bool IsOwnerOnly(const Cluster& cluster) {
+  const auto state = dev::LoadState(cluster.layout());
+  return state && state->owner_only;
+}
+
 bool HasOwnS3Certificate(const Cluster& cluster) {
   auto state = dev::LoadState(cluster.layout());
   return state && !state->settings["gateway"]["s3_certificate"].empty();
@@ -83,6 +89,11 @@ Json S3UrlOf(const Cluster& cluster, const dev::Member* gateway) {
 
 void PrintHowToConnect(Context& context, const Cluster& cluster, const std::vector<MemberStatus>& members) {
   const dev::Member* gateway = FirstGateway(members);
+  if (IsOwnerOnly(cluster)) {
+    context.out.Write("Only its owner and root can connect; picket dev up --admit all changes that\n");
+  } else if (!cluster.IsSecure()) {
+    context.out.Write("Every account of this machine can act as any user; picket dev up --admit owner changes that\n");
+  }
   if (cluster.IsSecure()) {
     const std::string credentials = cluster.layout().credentials();
     context.out.Print("The cluster is secure. Its superuser's credentials are in {}\n", credentials);
@@ -144,6 +155,7 @@ int PrintStatus(Context& context, const Cluster& cluster) {
                            {"s3", S3UrlOf(cluster, gateway)},
                            {"client_config", cluster.layout().client_config()},
                            {"secure", secure},
+                           {"admit", IsOwnerOnly(cluster) ? dev::kAdmitOwner : dev::kAdmitAll},
                            {"credentials", secure ? Json(cluster.layout().credentials()) : Json()},
                            {"processes", std::move(processes)}});
   } else {
@@ -171,7 +183,11 @@ int Up(Context& context, Cluster& cluster, const DevOptions& options) {
   if (options.etcd_members != 0 && options.etcd_members % 2 == 0) {
     return context.UsageError("--etcd-members: give 1, 3 or 5; an even number tolerates no more failures than one fewer");
   }
+  if (!options.admit.empty() && options.admit != dev::kAdmitOwner && options.admit != dev::kAdmitAll) {
+    return context.UsageError(fmt::format("--admit {}: give owner or all", options.admit));
+  }
   up.secure = options.secure;
+  up.admit = options.admit;
   if (options.gateways != kGatewaysUnchanged) up.gateways = options.gateways;
   for (const std::string& setting : options.settings) {
     if (!ParseSetting(setting, &up)) {
@@ -232,6 +248,8 @@ int RunDev(Context& context, const std::vector<std::string>& args) {
       .Number("--masters", options.masters, 1, 9, "Number of masters; more than one need etcd (default: unchanged, or 1)")
       .Number("--etcd-members", options.etcd_members, 1, 5, "With several masters: the size of etcd, 1, 3 or 5 (default: 1)")
       .Flag("--secure", options.secure, "For a new cluster: require TLS and certificates, and log you in as its superuser")
+      .Text("--admit", options.admit, "owner|all",
+            "Which accounts may connect (default: unchanged, or owner; with --secure, all)")
       .Texts("--set", options.settings, "ROLE.KEY=VALUE",
              "A persistent setting for master, chunkserver, gateway or etcd; may be repeated")
       .Text("--from", restore.backup, "DIR", "A backup, which is used if no archive is newer")

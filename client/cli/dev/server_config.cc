@@ -52,13 +52,14 @@ std::string ServerConfig(const Layout& layout, const State& state, const Member&
     Set(table, "dir", layout.data(member.name));
   }
   Set(table, "listen", member.address());
+  if (state.owner_only) Set(table, "owner_only", "true");
   if (member.http_port != 0) Set(table, "http", member.http_address());
   if (member.role != "master") {
     Set(table, "master", state.Addresses("master"));
   } else if (state.is_group()) {
     Set(table, "etcd", state.Addresses("etcd"));
-    if (state.secure) Set(table, "etcd_ca", layout.etcd_ca());
-    if (state.secure) Set(table, "etcd_identity", layout.etcd_client_identity());
+    if (state.etcd_client_tls()) Set(table, "etcd_ca", layout.etcd_ca());
+    if (state.etcd_client_tls()) Set(table, "etcd_identity", layout.etcd_client_identity());
   } else {
     Set(table, "backup_dir", layout.data("backups"));
   }

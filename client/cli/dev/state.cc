@@ -19,6 +19,13 @@ namespace {
 constexpr int kFormat = 1;
 constexpr int kGroupFormat = 2;  // release 0.1.0 must not manage a cluster with a group of masters
 constexpr int kSecureFormat = 3;
+constexpr int kEtcdTlsFormat = 4;  // without security; release 0.6.0 would start such an etcd without TLS
+
+int FormatOf(const State& state) {
+  if (state.secure) return kSecureFormat;
+  if (state.etcd_peer_tls) return kEtcdTlsFormat;
+  return state.is_group() ? kGroupFormat : kFormat;
+}
 
 }  // namespace
 
@@ -64,6 +71,10 @@ std::vector<Member> State::ResizeGateways(size_t count) {
 
 DevResult<State> LoadState(const Layout& layout) {
   std::error_code error;
+  if (access(layout.state_file().c_str(), R_OK) != 0 && errno == EACCES) {
+    return DevFail(kExitPermission, layout.directory(),
+                   "permission denied; run picket dev as its owner, or choose another directory with --dir");
+  }
   if (!std::filesystem::exists(layout.directory(), error) || std::filesystem::is_empty(layout.directory(), error)) {
     return DevFail(kExitNotFound, layout.directory(), "no local cluster here; make one: picket dev up");
   }
@@ -73,34 +84,39 @@ DevResult<State> LoadState(const Layout& layout) {
     return DevFail(kExitConflict, layout.directory(),
                    "not a directory of picket dev (no picket-dev.json); choose another one with --dir");
   }
-  if (json["picket_dev"] != kFormat && json["picket_dev"] != kGroupFormat && json["picket_dev"] != kSecureFormat) {
+  if (const auto& format = json["picket_dev"]; !format.is_number_integer() || format < kFormat || format > kEtcdTlsFormat) {
     return DevFail(kExitConflict, layout.directory(),
                    fmt::format("made by another version of picket dev (format {}, this is {})",
-                               json["picket_dev"].dump(), kSecureFormat));
+                               json["picket_dev"].dump(), kEtcdTlsFormat));
   }
   State state;
   for (const auto& member : json["members"]) {
     state.members.push_back({member.value("name", ""), member.value("role", ""), member.value("port", uint16_t{0}),
                              member.value("http_port", uint16_t{0}), member.value("data_port", uint16_t{0}),
-                             member.value("s3_port", uint16_t{0})});
+                             member.value("s3_port", uint16_t{0}), member.value("plain_peer_port", uint16_t{0})});
   }
   state.settings = json.value("settings", decltype(state.settings){});
   state.group_created = json.value("group_created", false);
   state.secure = json["picket_dev"] == kSecureFormat;
+  state.admit = json.value("admit", "");
+  state.owner_only = json.value("owner_only", false);
+  state.etcd_peer_tls = state.secure || json["picket_dev"] == kEtcdTlsFormat;
   if (state.members.empty()) return DevFail(kExitConflict, layout.state_file(), "names no processes; it is damaged");
   return state;
 }
 
 DevResult<> SaveState(const Layout& layout, const State& state) {
-  nlohmann::ordered_json json{{"picket_dev", state.secure ? kSecureFormat : state.is_group() ? kGroupFormat : kFormat},
-                              {"members", nlohmann::ordered_json::array()}};
+  nlohmann::ordered_json json{{"picket_dev", FormatOf(state)}, {"members", nlohmann::ordered_json::array()}};
   for (const Member& member : state.members) {
     json["members"].push_back(
         {{"name", member.name}, {"role", member.role}, {"port", member.port}, {"http_port", member.http_port}});
     if (member.has_data_port()) json["members"].back()["data_port"] = member.data_port;
     if (member.is_gateway()) json["members"].back()["s3_port"] = member.s3_port;
+    if (member.plain_peer_port != 0) json["members"].back()["plain_peer_port"] = member.plain_peer_port;
   }
   json["settings"] = state.settings;
+  if (!state.admit.empty()) json["admit"] = state.admit;
+  json["owner_only"] = state.owner_only;
   if (state.is_group()) json["group_created"] = state.group_created;
   return WriteFile(layout.state_file(), json.dump(2) + "\n");
 }

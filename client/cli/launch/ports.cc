@@ -50,15 +50,41 @@ bool Reserve(uint16_t port) {
   return true;
 }
 
-std::string HttpGetWithin(std::chrono::seconds timeout, uint16_t http_port, std::string_view path,
-                          const std::string& identity) {
-  const LocalFd fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  if (!fd) return "";
+// Empty if it cannot connect.
+LocalFd ConnectToPort(uint16_t http_port, std::chrono::seconds timeout) {
+  LocalFd fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  if (!fd) return fd;
   const timeval patience{.tv_sec = timeout.count(), .tv_usec = 0};
   for (const int option : {SO_SNDTIMEO, SO_RCVTIMEO}) setsockopt(fd.get(), SOL_SOCKET, option, &patience, sizeof patience);
   const sockaddr_in address = Loopback(http_port);
-  if (connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) return "";
-  return HttpGetOn(fd, path, identity);
+  if (connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) return LocalFd();
+  return fd;
+}
+
+std::string ExchangeHttp(const LocalFd& fd, const std::string& request, const std::string& identity) {
+  if (!fd) return "";
+  std::unique_ptr<SSL, decltype(&SSL_free)> tls(nullptr, SSL_free);
+  if (!identity.empty()) {
+    const std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
+    if (context) tls.reset(SSL_new(context.get()));
+    if (!tls || SSL_use_certificate_chain_file(tls.get(), identity.c_str()) != 1 ||
+        SSL_use_PrivateKey_file(tls.get(), identity.c_str(), SSL_FILETYPE_PEM) != 1 ||
+        SSL_set_fd(tls.get(), fd.get()) != 1 || SSL_connect(tls.get()) != 1) {
+      return "";
+    }
+  }
+  const ssize_t sent = tls ? SSL_write(tls.get(), request.data(), static_cast<int>(request.size()))
+                           : send(fd.get(), request.data(), request.size(), MSG_NOSIGNAL);
+  if (sent != std::ssize(request)) return "";
+  std::string response;
+  std::array<char, 4096> piece{};
+  while (response.size() < kMaxResponseBytes) {
+    const ssize_t received = tls ? SSL_read(tls.get(), piece.data(), static_cast<int>(piece.size()))
+                                 : recv(fd.get(), piece.data(), piece.size(), 0);
+    if (received <= 0) break;
+    response.append(piece.data(), static_cast<size_t>(received));
+  }
+  return response;
 }
 
 }  // namespace
@@ -93,35 +119,20 @@ DevResult<uint16_t> ChoosePort(const std::set<uint16_t>& taken) {
 }
 
 std::string HttpGet(uint16_t http_port, std::string_view path, const std::string& identity) {
-  return HttpGetWithin(kHttpTimeout, http_port, path, identity);
+  return HttpGetOn(ConnectToPort(http_port, kHttpTimeout), path, identity);
 }
 
-std::string GetMetrics(uint16_t http_port) { return HttpGetWithin(kMetricsTimeout, http_port, "/metrics", ""); }
+std::string GetMetrics(uint16_t http_port) { return HttpGetOn(ConnectToPort(http_port, kMetricsTimeout), "/metrics"); }
 
 std::string HttpGetOn(const LocalFd& fd, std::string_view path, const std::string& identity) {
   const std::string request = "GET " + std::string(path) + " HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n\r\n";
-  std::unique_ptr<SSL, decltype(&SSL_free)> tls(nullptr, SSL_free);
-  if (!identity.empty()) {
-    const std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
-    if (context) tls.reset(SSL_new(context.get()));
-    if (!tls || SSL_use_certificate_chain_file(tls.get(), identity.c_str()) != 1 ||
-        SSL_use_PrivateKey_file(tls.get(), identity.c_str(), SSL_FILETYPE_PEM) != 1 ||
-        SSL_set_fd(tls.get(), fd.get()) != 1 || SSL_connect(tls.get()) != 1) {
-      return "";
-    }
-  }
-  const ssize_t sent = tls ? SSL_write(tls.get(), request.data(), static_cast<int>(request.size()))
-                           : send(fd.get(), request.data(), request.size(), MSG_NOSIGNAL);
-  if (sent != std::ssize(request)) return "";
-  std::string response;
-  std::array<char, 4096> piece{};
-  while (response.size() < kMaxResponseBytes) {
-    const ssize_t received = tls ? SSL_read(tls.get(), piece.data(), static_cast<int>(piece.size()))
-                                 : recv(fd.get(), piece.data(), piece.size(), 0);
-    if (received <= 0) break;
-    response.append(piece.data(), static_cast<size_t>(received));
-  }
-  return response;
+  return ExchangeHttp(fd, request, identity);
+}
+
+std::string HttpPost(uint16_t http_port, std::string_view path, const std::string& body, const std::string& identity) {
+  const std::string request = "POST " + std::string(path) + " HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n" +
+                              "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
+  return ExchangeHttp(ConnectToPort(http_port, kHttpTimeout), request, identity);
 }
 
 bool IsHealthy(uint16_t http_port, std::string_view path, const std::string& identity) {

@@ -23,6 +23,8 @@ DevResult<uint16_t> ChoosePort(const std::set<uint16_t>& taken);
 std::string HttpGet(uint16_t http_port, std::string_view path, const std::string& identity = "");
 // The same on a connected socket, with that socket's timeouts.
 std::string HttpGetOn(const LocalFd& fd, std::string_view path, const std::string& identity = "");
+// As HttpGet, for a POST.
+std::string HttpPost(uint16_t http_port, std::string_view path, const std::string& body, const std::string& identity);
 // The response to /metrics. It waits longer than HttpGet, because a master may first count its chunks.
 std::string GetMetrics(uint16_t http_port);
 // Whether the server at that HTTP port answers with 200.

@@ -36,7 +36,8 @@ PosixEnv::PosixEnv(PosixOptions options)
       database_readers_(*this, loop_, "picket-db-read", kDatabaseReaders),
       io_threads_(*this, loop_, options_.io_threads, options_.offload),
       fs_(disk_threads_),
-      net_(*this, loop_, io_threads_, options_.congestion_control, options_.tls, options_.socket_dirs),
+      net_(*this, loop_, io_threads_, options_.congestion_control, options_.tls, options_.socket_dirs,
+           options_.owner_only),
       rng_(LoadFixed<uint64_t>(SystemRandom(sizeof(uint64_t)).data())) {
   loop_.SetHelper([this](Fn read) { parked_reader_.Submit(std::move(read)); });
 }

@@ -41,6 +41,7 @@ struct PosixOptions {
   size_t io_threads = 0;                     // see io_threads.h
   posix::Offload offload = posix::OffloadFromEnvironment();
   std::vector<std::string> socket_dirs = posix::ClientSocketDirs();  // see local_sockets.h
+  bool owner_only = false;                                           // see owner_gate.h
 };
 
 class PosixEnv final : public Env {

@@ -121,7 +121,7 @@ Result<LocalSockets::Bound> LocalSockets::Listen(const Endpoint& advertised, int
   // A descriptor from a client is never taken, but the kernel's closing it can take as long as the client likes.
   constexpr int kOff = 0;
   ::setsockopt(bound.fd.get(), SOL_SOCKET, kPassRights, &kOff, sizeof kOff);
-  // Everybody may connect, as to the port.
+  // Everybody may connect, as to the port. OwnerGate guards both.
   if (!SetModeOf(path, 0666) || ::listen(bound.fd.get(), backlog) != 0) return failed(errno);
   return bound;
 }

@@ -184,6 +184,8 @@ Task<Result<std::unique_ptr<AcceptedSocket>>> TcpListener::AcceptSocketOn(std::s
     }
     UniqueFd fd(::accept4(from->acceptor.native_handle(), nullptr, nullptr, kSocketFlags));
     if (fd) {
+      fd = state->net.gate().Admit(std::move(fd));
+      if (!fd) continue;
       co_return std::make_unique<AcceptedTcpSocket>(std::move(fd), from->local, state->side, state->offer_tls,
                                                     state->file != nullptr);
     }

@@ -11,6 +11,7 @@
 #include "common/env/posix/loop.h"
 #include "common/env/posix/net/inbound_conns.h"
 #include "common/env/posix/net/local_sockets.h"
+#include "common/env/posix/net/owner_gate.h"
 #include "common/env/posix/net/resolver.h"
 #include "common/env/posix/net/splicer.h"
 #include "common/env/posix/net/tcp_conn.h"
@@ -23,12 +24,13 @@ class TcpNet final : public Net {
  public:
   // `congestion_control`: see tcp_options.h.
   TcpNet(Env& env, Loop& loop, IoThreads& io, std::string congestion_control, TlsLimits tls_limits,
-         std::vector<std::string> socket_dirs)
+         std::vector<std::string> socket_dirs, bool owner_only)
       : env_(env),
         loop_(loop),
         io_(io),
         tls_(env, loop, tls_limits),
         local_(std::move(socket_dirs)),
+        gate_(env, loop, owner_only),
         congestion_control_(std::move(congestion_control)) {}
 
   // Listens on every address of a name. Resolves it before it returns: meant for a process's start.
@@ -71,6 +73,7 @@ class TcpNet final : public Net {
   Loop& loop() { return loop_; }
   IoThreads& io() { return io_; }
   InboundConns& inbound() { return inbound_; }
+  OwnerGate& gate() { return gate_; }
 
  private:
   using Address = asio::ip::tcp::endpoint;
@@ -95,6 +98,7 @@ class TcpNet final : public Net {
   InboundConns inbound_{env_};
   TlsService tls_;
   LocalSockets local_;
+  OwnerGate gate_;
   uint64_t accepted_locally_ = 0;
   const std::string congestion_control_;
   bool congestion_control_refused_ = false;  // said once
