@@ -1,5 +1,6 @@
 #include "chunkserver/store/replica_store.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/mutation.h"
@@ -92,6 +93,23 @@ void ReplicaStore::Touch(Replica* replica) {
   }
 }
 
+Task<> ReplicaStore::CloseUnsynced(DiskPtr disk) {
+  if (loaded_.size() <= OpenFileLimit(&env_.fs()) / 8) co_return;
+  const auto oldest = std::ranges::find_if(loaded_, [&disk](const Replica* r) {
+    return r->disk == disk && !r->busy() && r->file && r->file->loaded() && r->file->dirty() &&
+           r->file->slot().state == ReplicaState::kOpen;
+  });
+  if (oldest == loaded_.end()) co_return;
+  const ReplicaPtr replica = Find((*oldest)->chunk);
+  loaded_.splice(loaded_.end(), loaded_, oldest);  // the next caller takes another
+  const std::shared_ptr<ReplicaFile> file = replica->file;
+  (void)co_await file->SyncUpTo(file->length(), file->slot().lineage);  // a failure gives it up, or changes nothing
+  if (replica->file != file || replica->busy() || !replica->place_ || !file->CanUnload()) co_return;
+  file->Unload();
+  Count(replica.get());
+  loaded_.erase(*std::exchange(replica->place_, std::nullopt));
+}
+
 void ReplicaStore::Count(Replica* replica) const {
   if (IsProbeChunk(replica->chunk)) return;
   const auto& file = replica->file;
@@ -107,6 +125,7 @@ const Inventory& ReplicaStore::inventory() const {
 }
 
 Task<Status> ReplicaStore::Use(ReplicaPtr replica) {
+  if (!replica->place_ && loaded_.size() > options_.max_loaded) co_await CloseUnsynced(replica->disk);
   if (!replica->file) co_return Fail(Code::kNotFound, "chunk " + ToString(replica->chunk) + ": no replica here");
   if (replica->unconfirmed()) PICKET_CO_TRY(co_await Trust(replica));
   PICKET_CO_TRY(co_await replica->file->Load());
@@ -134,6 +153,7 @@ Task<Status> ReplicaStore::Revive(ReplicaPtr replica, Marking marking) {
 
 Task<Status> ReplicaStore::Create(ReplicaPtr replica, Slot slot, DiskPtr disk) {
   if (!disk) disk = disks_.front();
+  if (loaded_.size() > options_.max_loaded) co_await CloseUnsynced(disk);
   PICKET_CO_TRY(co_await Trust(replica));
   slot.cluster = options_.cluster;
   slot.chunk = replica->chunk;

@@ -230,6 +230,9 @@ class ReplicaStore {
   void Made(Replica* replica, std::shared_ptr<ReplicaFile> file, DiskPtr disk);
   Task<Status> PutInLog(ReplicaPtr replica, WholeReplica whole, DiskPtr disk);
   void Touch(Replica* replica);
+  // Before a replica is opened on that disk. If open ones have their share of descriptors, it syncs and closes one that
+  // Touch must pass over: a writer need never sync.
+  Task<> CloseUnsynced(DiskPtr disk);
   void Count(Replica* replica) const;
 
   static constexpr uint32_t kHeadChangeWidth = DiskQueue::kPlace / PutLog::kMaxChanges;
