@@ -2,6 +2,7 @@
 
 #include "common/base/mutation.h"
 #include "common/base/rng.h"
+#include "common/env/volume.h"
 #include "common/rpc/call_observer.h"
 #include "common/rpc/congestion.h"
 #include "common/rpc/error_proto.h"
@@ -469,7 +470,10 @@ std::shared_ptr<Channel> ChannelPool::Find(const Key& key) {
     by_use_.splice(by_use_.end(), by_use_, it->second.place);
     return it->second.channel;
   }
-  if (channels_.size() >= kMaxChannels) {
+  // Idle channels keep their connections, and must leave descriptors for everything else.
+  constexpr size_t kMinChannels = 16;
+  if (channels_.size() >= kMinChannels &&
+      channels_.size() >= std::min<uint64_t>(OpenFileLimit(&env_.fs()) / 8, kMaxChannels)) {
     auto victim = std::find_if(by_use_.begin(), by_use_.end(),
                                [this](const Key& k) { return channels_.at(k).channel.use_count() == 1; });
     if (victim == by_use_.end()) victim = by_use_.begin();

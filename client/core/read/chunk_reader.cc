@@ -4,6 +4,7 @@
 #include <map>
 
 #include "client/core/read/block_check.h"
+#include "client/core/session/local_shortage.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "common/rpc/congestion.h"
@@ -316,6 +317,10 @@ Error ChunkReader::Nobody(const Race& race) const {
   std::vector<ReplicaPlace> refused;
   for (const Refusal& refusal : race.refusals) {
     if (refusal.error.code == Code::kCorrupt && !IsAboutOtherFragments(refusal.error)) refused.push_back(refusal.from);
+  }
+  // A replica that this process could not ask may be fine.
+  for (const Refusal& refusal : race.refusals) {
+    if (IsLocalShortage(refusal.error)) return ExplainShortage(refusal.error);
   }
   if (auto corrupt = TooManyCorruptFragments(place, refused)) return std::move(*corrupt);
   // One holder's account covers all fragments, and names their servers.

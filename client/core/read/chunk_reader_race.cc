@@ -3,6 +3,7 @@
 #include <array>
 
 #include "client/core/read/chunk_reader.h"
+#include "client/core/session/local_shortage.h"
 #include "common/base/mutation.h"
 #include "common/env/compute.h"
 
@@ -11,7 +12,7 @@ namespace {
 
 // The error is about the server, not about what was asked.
 bool IsServerFailure(const Error& error) {
-  if (IsAboutOtherFragments(error)) return false;
+  if (IsAboutOtherFragments(error) || IsLocalShortage(error)) return false;
   const Code code = error.code;
   return code == Code::kUnavailable || code == Code::kDeadlineExceeded || code == Code::kConnectionLost ||
          code == Code::kCorrupt || code == Code::kIoError;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/core/records/record_session.h"
+#include "client/core/session/local_shortage.h"
 #include "client/core/session/refresh_token.h"
 #include "client/core/session/session_requests.h"
 #include "client/core/write/acquire_chunk.h"
@@ -138,6 +139,14 @@ Task<Status> RecordSession::Blame(PlacePtr place, const Error& cause) {
 
 // The same chunk under a grant that works, or the one behind it when somebody has sealed it.
 Task<Result<RecordSession::PlacePtr>> RecordSession::Repair(PlacePtr place, Error cause) {
+  // A new version would disturb all appenders, and bring no descriptor.
+  if (IsLocalShortage(cause)) {
+    constexpr int kShortageAttempts = 8;  // about five seconds
+    patience_.Failed();
+    if (patience_.failures() >= kShortageAttempts) co_return Fail(ExplainShortage(cause));
+    co_await patience_.BackOff(cause);
+    co_return PlaceOf(place->index, place->grant(), place->known_end);
+  }
   // A new version would make all appenders send their records again over a link that is full already.
   const bool own_connection = cause.server == 0 && (cause.code == Code::kConnectionLost || cause.code == Code::kDeadlineExceeded);
   if (own_connection && patience_.failures() < kMaxReconnects && IsCongested(env_, place->grant()) &&

@@ -1,5 +1,6 @@
 #include "client/core/session/master_client.h"
 
+#include "client/core/session/local_shortage.h"
 #include "client/core/session/stall_probe.h"
 #include "common/env/address_list.h"
 #include "common/rpc/congestion.h"
@@ -72,6 +73,7 @@ void MasterClient::NoteHops(const proto::GetFileResponse& file) const {
 }
 
 Error MasterClient::NoMaster(const Error& cause) const {
+  if (IsLocalShortage(cause)) return ExplainShortage(cause);
   if (const Error* refusal = cause.code == Code::kNotActive ? &cause : channel_.last_refusal()) {
     if (refusal->code == Code::kPermissionDenied) return *refusal;
     Error error(Code::kUnavailable, "no master is active among " + channel_.Describe() + ": " + refusal->message);

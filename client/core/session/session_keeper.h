@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 
+#include "client/core/session/channel_lender.h"
 #include "client/core/session/master_client.h"
 #include "client/core/session/spare_channels.h"
 #include "common/base/ids.h"
@@ -29,6 +30,7 @@ class SessionKeeper : public std::enable_shared_from_this<SessionKeeper> {
   void Remove(const MasterClient& user, InodeId inode, Generation generation);
 
   const std::shared_ptr<SpareChannels>& channels() const { return channels_; }
+  const std::shared_ptr<ChannelLender>& lender() const { return lender_; }
   // How many chunks those that write at offsets have open, all together.
   size_t& random_chunks() { return random_chunks_; }
   // The last acknowledgement of any sequential writer reported congestion, or there was none yet.
@@ -47,6 +49,7 @@ class SessionKeeper : public std::enable_shared_from_this<SessionKeeper> {
 
   Env& env_;
   const std::shared_ptr<SpareChannels> channels_ = std::make_shared<SpareChannels>();
+  const std::shared_ptr<ChannelLender> lender_ = std::make_shared<ChannelLender>(env_, channels_);
   std::map<std::pair<ClientId, InodeId>, Session> sessions_;
   Signal changed_;
   bool running_ = false;

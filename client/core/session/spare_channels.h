@@ -9,6 +9,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <utility>
 
 #include "common/rpc/client.h"
 #include "proto/common.pb.h"
@@ -23,6 +24,8 @@ class SpareChannels {
   std::unique_ptr<Channel> Take(const proto::Hop& to);
   // One that is not connected any more is dropped.
   void Keep(const proto::Hop& to, std::unique_ptr<Channel> channel);
+  // False if there were none.
+  bool CloseAll() { return !std::exchange(spares_, {}).empty(); }
 
   // A connection on which puts are under way.
   struct Shared {

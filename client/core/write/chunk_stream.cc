@@ -1,7 +1,9 @@
 #include "client/core/write/chunk_stream.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "client/core/session/local_shortage.h"
 #include "common/base/check.h"
 #include "common/base/mutation.h"
 #include "common/rpc/liveness.h"
@@ -9,25 +11,48 @@
 namespace picket {
 
 ChunkStream::ChunkStream(Env& env, proto::WriteGrant granted, bool sync_at_seal, std::shared_ptr<Signal> news,
-                         std::shared_ptr<SpareChannels> spares)
+                         std::shared_ptr<ChannelLender> lender, std::shared_ptr<MasterClient> user)
     : Pipeline(std::move(granted)),
       env_(env),
       sync_at_seal_(sync_at_seal),
       news_(std::move(news)),
-      spares_(std::move(spares)),
-      channel_(spares_->Take(grant().chain(0))),
+      user_(std::move(user)),
+      loan_(std::move(lender), user_->client(), grant().chain(0)),
       end_(grant().length()),
-      acked_(grant().length()) {
-  if (!channel_) channel_ = std::make_unique<Channel>(env, endpoint());
-}
+      acked_(grant().length()) {}
 
 Task<> ChunkStream::Connect(std::shared_ptr<ChunkStream> self, Nanos timeout) {
   self->reusable_ = timeout <= LivenessMonitor::kMinProbeTimeout;
-  auto connected = co_await self->channel_->Connect(timeout);
-  if (connected) co_return;
-  // After a time-out the primary is probed and named: the master may well reach a server that this client does not.
-  const bool silent = connected.error().code == Code::kDeadlineExceeded;
-  self->Break(Error(silent ? Code::kDeadlineExceeded : Code::kUnavailable, std::move(connected).error().message));
+  self->probe_timeout_ = timeout;
+  if (Status connected = co_await self->ObtainChannel(); !connected) self->Break(std::move(connected).error());
+  self->Rest();
+}
+
+Task<Status> ChunkStream::ObtainChannel() {
+  constexpr Nanos kShortagePause = 100ms;
+  if (!loan_.Take()) {
+    co_await loan_.Wait();
+    LeaveSilentMember();
+    if (broken_) co_return Fail(*broken_);
+  }
+  const Mono end = env_.Now() + kShortageTimeout;
+  while (!stopped()) {
+    Status connected = co_await loan_.channel().Connect(probe_timeout_);
+    if (connected && stopped()) break;
+    if (connected) co_return connected;
+    if (!IsLocalShortage(connected.error())) {
+      // After a time-out the primary is probed and named: the master may well reach a server that this client does not.
+      const bool silent = connected.error().code == Code::kDeadlineExceeded;
+      co_return Fail(silent ? Code::kDeadlineExceeded : Code::kUnavailable, std::move(connected).error().message);
+    }
+    if (env_.Now() >= end) co_return connected;
+    if (!loan_.lender().CloseUnused()) co_await env_.Sleep(kShortagePause);
+  }
+  co_return Fail(Code::kConnectionLost, "the stream was stopped");
+}
+
+void ChunkStream::Rest(bool answered) {
+  if (in_flight_ == 0) loan_.Rest(answered && reusable_ && !broken_);
 }
 
 void ChunkStream::Send(const Packet& packet, bool sync, bool flush) {
@@ -82,7 +107,7 @@ void ChunkStream::Tell() {
 }
 
 void ChunkStream::TransmitNext(proto::WritePacketRequest request, Payload payload) {
-  if (broken_ || !channel_) return;
+  if (broken_ || stopped()) return;
   request.set_serial(++serial_);
   const bool sync = request.sync();
   if (sync) sync_asked_ = end_;
@@ -90,22 +115,43 @@ void ChunkStream::TransmitNext(proto::WritePacketRequest request, Payload payloa
 }
 
 void ChunkStream::Transmit(proto::WritePacketRequest request, Payload payload, Sent sent) {
-  if (broken_ || !channel_) return;
+  if (broken_ || stopped()) return;
   Sign(&request);
   request.set_acked_length(acked_);
   request.set_unsynced_seal(!sync_at_seal_);
   sent.bytes = payload.size();
-  sent.at = env_.Now();
-  auto call = channel_->Start(proto::WRITE_PACKET, request.SerializeAsString(), std::move(payload),
-                              sent.sync ? kSyncTimeout : kPacketTimeout);
   ++in_flight_;
-  env_.Spawn(AwaitAnswer(shared_from_this(), std::move(call), sent));
+  Request next{request.SerializeAsString(), std::move(payload), sent};
+  if (unsent_.empty() && loan_.Resume()) return StartCall(std::move(next));
+  unsent_.push_back(std::move(next));
+  if (unsent_.size() == 1) env_.Spawn(SendUnsent(shared_from_this()));
+}
+
+void ChunkStream::StartCall(Request request) {
+  request.sent.at = env_.Now();
+  request.sent.local = loan_.channel().local();
+  auto call = loan_.channel().Start(proto::WRITE_PACKET, std::move(request.body), std::move(request.payload),
+                                    request.sent.sync ? kSyncTimeout : kPacketTimeout);
+  env_.Spawn(AwaitAnswer(shared_from_this(), std::move(call), request.sent));
+}
+
+Task<> ChunkStream::SendUnsent(std::shared_ptr<ChunkStream> self) {
+  if (Status connected = co_await self->ObtainChannel(); !connected) self->Break(std::move(connected).error());
+  std::vector<Request> requests = std::exchange(self->unsent_, {});
+  if (!self->broken_) {
+    for (Request& request : requests) self->StartCall(std::move(request));
+    co_return;
+  }
+  self->in_flight_ -= requests.size();
+  self->Rest();
+  self->news_->NotifyAll();
 }
 
 Task<> ChunkStream::AwaitAnswer(std::shared_ptr<ChunkStream> self, std::unique_ptr<PendingCall> call, Sent sent) {
   auto answer = co_await call->Wait();
   --self->in_flight_;
-  if ((self->broken_ && !self->expired()) || !self->channel_) co_return;
+  self->Rest(answer.has_value());
+  if ((self->broken_ && !self->expired()) || self->stopped()) co_return;
   if (sent.asks_for_gaps && (answer || answer.error().code == Code::kInvalidArgument)) {
     self->gaps_ = answer ? Gaps::kTaken : Gaps::kRefused;
     self->news_->NotifyAll();
@@ -123,7 +169,7 @@ Task<> ChunkStream::AwaitAnswer(std::shared_ptr<ChunkStream> self, std::unique_p
     if (response.visible()) self->told_ = std::max(self->told_, sent.end);
     const Mono now = self->env_.Now();
     if (sent.bytes == kMaxPacketSize && !sent.sync) self->window_.Acknowledged(now - sent.at);
-    self->Observe({sent.bytes, now - sent.at, self->channel_->local()}, response.members(), now);
+    self->Observe({sent.bytes, now - sent.at, sent.local}, response.members(), now);
   }
   self->told_ = std::max(self->told_, sent.acked);
   self->acked_ = std::max(self->acked_, sent.end);
@@ -139,8 +185,14 @@ Task<Result<proto::SealResponse>> ChunkStream::Seal(std::shared_ptr<ChunkStream>
   PICKET_CHECK(self->in_flight_ == 0);
   const proto::SealRequest request = self->SealRequest(self->end_, sync);
   for (bool repeated = false;; repeated = true) {
-    if (!self->channel_) co_return Fail(Code::kConnectionLost, "the stream was stopped");
-    auto answer = co_await self->channel_->Call<proto::SealResponse>(proto::SEAL, request, kSyncTimeout);
+    Status connected;
+    if (!self->loan_.Resume()) connected = co_await self->ObtainChannel();
+    if (!connected) {
+      self->Rest(false);
+      co_return Fail(std::move(connected).error());
+    }
+    auto answer = co_await self->loan_.channel().Call<proto::SealResponse>(proto::SEAL, request, kSyncTimeout);
+    self->Rest(answer.has_value());
     if (answer) {
       for (const auto& hop : self->grant().chain()) {
         const bool named = std::ranges::find(answer->sealed_servers(), hop.server()) != answer->sealed_servers().end();
@@ -161,10 +213,20 @@ void ChunkStream::Break(Error cause) {
   news_->NotifyAll();
 }
 
-void ChunkStream::MemberIsSilent(ServerId server) {
-  if (std::ranges::find(grant().chain(), server.value, &proto::Hop::server) == grant().chain().end()) return;
-  Error error(Code::kDeadlineExceeded, "chunkserver " + ToString(server) + " did not answer for another chunk of the file");
-  error.server = server.value;
+std::optional<ServerId> ChunkStream::SilentMember() const {
+  for (const proto::Hop& hop : grant().chain()) {
+    const ServerId member(hop.server());
+    if (user_->peers().UnreachableAfter(member, granted_at_, env_.Now())) return member;
+  }
+  return std::nullopt;
+}
+
+void ChunkStream::LeaveSilentMember() {
+  const auto server = SilentMember();
+  if (!server) return;
+  Error error(Code::kDeadlineExceeded,
+              "chunkserver " + ToString(*server) + " did not answer for another chunk of the file");
+  error.server = server->value;
   Break(std::move(error));
 }
 
@@ -178,11 +240,8 @@ void ChunkStream::Renew(proto::WriteToken token) {
   if (gaps_ == Gaps::kAsked) gaps_ = Gaps::kUnknown;
 }
 
-void ChunkStream::Stop() { channel_.reset(); }
+void ChunkStream::Stop() { loan_.Close(); }
 
-void ChunkStream::Leave() {
-  if (channel_ && in_flight_ == 0 && !broken_ && reusable_) spares_->Keep(grant().chain(0), std::move(channel_));
-  Stop();
-}
+void ChunkStream::Leave() { loan_.Close(in_flight_ == 0 && !broken_ && reusable_); }
 
 }  // namespace picket

@@ -6,6 +6,8 @@
 // 2. An acknowledgement of serial n covers all before it: a replica applies n+1 only.
 // 3. told() <= acked() is what every member knows to be acknowledged, and so shows to readers whoever else is gone
 //    (F16). Packets carry it one round late. A flush travels with its packet if the servers agree, or else by Tell().
+// 4. It is sure of a connection only while it has requests in flight (channel_lender.h). Those that wait for one count
+//    as in flight, and keep their order.
 // Runs on one executor. The tasks it spawns keep it alive and end after Stop.
 #pragma once
 
@@ -13,9 +15,11 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <vector>
 
+#include "client/core/session/channel_lender.h"
+#include "client/core/session/master_client.h"
 #include "client/core/session/packet.h"
-#include "client/core/session/spare_channels.h"
 #include "client/core/write/pipeline.h"
 #include "client/core/write/write_window.h"
 #include "common/base/error.h"
@@ -32,6 +36,7 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
  public:
   static constexpr Nanos kPacketTimeout = 15s;
   static constexpr Nanos kSyncTimeout = 40s;       // a packet or seal that waits for disks
+  static constexpr Nanos kShortageTimeout = 5s;    // for a descriptor, if the process has none left
 
   // Whether every member takes SendGap. Releases up to 0.5.0 do not. A member that restarts breaks the stream.
   enum class Gaps { kUnknown, kAsked, kTaken, kRefused };
@@ -39,7 +44,7 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
   // sync_at_seal: what the writer means to do, for the replicas' disks to begin early.
   // `news` is notified whenever acked, synced or broken changed.
   ChunkStream(Env& env, proto::WriteGrant granted, bool sync_at_seal, std::shared_ptr<Signal> news,
-              std::shared_ptr<SpareChannels> spares);
+              std::shared_ptr<ChannelLender> lender, std::shared_ptr<MasterClient> user);
 
   // Connects to the primary; breaks when that fails. `timeout` also applies to later liveness probes.
   static Task<> Connect(std::shared_ptr<ChunkStream> self, Nanos timeout);
@@ -61,8 +66,10 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
   static Task<Result<proto::SealResponse>> Seal(std::shared_ptr<ChunkStream> self, bool sync);
   // Of an expired stream a weightier cause takes the place of the expiry.
   void Break(Error cause);
-  // Breaks the stream if that server, which did not answer for another chunk, is a member. Saves a second time-out.
-  void MemberIsSilent(ServerId server);
+  // A member that another write has found silent since this grant.
+  std::optional<ServerId> SilentMember() const;
+  // Breaks the stream if there is one. Saves a second time-out.
+  void LeaveSilentMember();
   // The same version goes on from what is acknowledged. REQUIRES: expired(), nothing in flight.
   void Renew(proto::WriteToken token);
   // Closes the connection; what is in flight ends and changes nothing any more.
@@ -70,6 +77,7 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
   // The same after a good end: the connection is left to the next stream, if it can be.
   void Leave();
 
+  bool stopped() const { return loan_.closed(); }
   size_t in_flight() const { return in_flight_; }
   size_t window() const { return window_.packets(); }
   bool room() const { return in_flight_ < window(); }
@@ -99,7 +107,19 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
     uint64_t bytes = 0;
     Mono at = {};
     bool asks_for_gaps = false;
+    bool local = false;   // the primary is on this machine
   };
+  struct Request {
+    std::string body;
+    Payload payload;
+    Sent sent;
+  };
+  // Gets a connection and keeps it until Rest. REQUIRES: a task keeps the stream alive.
+  Task<Status> ObtainChannel();
+  // Lets others have the connection, if nothing is in flight. `answered`: nothing speaks against using it again.
+  void Rest(bool answered = true);
+  void StartCall(Request request);
+  static Task<> SendUnsent(std::shared_ptr<ChunkStream> self);
   void TransmitNext(proto::WritePacketRequest request, Payload payload);
   void Transmit(proto::WritePacketRequest request, Payload payload, Sent sent);
   static Task<> AwaitAnswer(std::shared_ptr<ChunkStream> self, std::unique_ptr<PendingCall> call, Sent sent);
@@ -107,8 +127,11 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
   Env& env_;
   const bool sync_at_seal_;
   const std::shared_ptr<Signal> news_;
-  const std::shared_ptr<SpareChannels> spares_;
-  std::unique_ptr<Channel> channel_;
+  const std::shared_ptr<MasterClient> user_;
+  const Mono granted_at_ = env_.Now();
+  ChannelLoan loan_;
+  Nanos probe_timeout_{};
+  std::vector<Request> unsent_;  // they wait for a connection
   uint64_t serial_ = 0;
   uint64_t acked_serial_ = 0;
   uint64_t synced_serial_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "client/core/session/local_shortage.h"
 #include "client/core/session/refresh_token.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
@@ -39,8 +40,8 @@ Task<Status> WritableChunk::OpenStream(proto::WriteGrant grant, uint64_t acked) 
   }
   PICKET_CO_TRY(CheckGrantedLength(grant, acked, sent_end_));
   file_.NoteRevision(grant.revision());
-  stream_ = std::make_shared<ChunkStream>(env_, std::move(grant), file_.options.sync, news_, file_.keeper->channels());
-  granted_at_ = env_.Now();
+  stream_ = std::make_shared<ChunkStream>(env_, std::move(grant), file_.options.sync, news_, file_.keeper->lender(),
+                                          file_.master);
   acked_lost_ = false;
   PICKET_CO_TRY(rewind_());
   co_await ChunkStream::Connect(stream_, patience_.ProbeTimeout());
@@ -50,18 +51,6 @@ Task<Status> WritableChunk::OpenStream(proto::WriteGrant grant, uint64_t acked) 
 void WritableChunk::LeaveSlowMember() {
   if (stream_->broken()) return;
   if (auto cause = recovery_.LeaveSlowMember(*stream_)) stream_->Break(std::move(*cause));
-}
-
-void WritableChunk::LeaveSilentMember() {
-  if (const auto silent = SilentMember()) stream_->MemberIsSilent(*silent);
-}
-
-std::optional<ServerId> WritableChunk::SilentMember() const {
-  for (const proto::Hop& hop : stream_->grant().chain()) {
-    const ServerId member(hop.server());
-    if (file_.master->peers().UnreachableAfter(member, granted_at_, env_.Now())) return member;
-  }
-  return std::nullopt;
 }
 
 Status WritableChunk::MayRecover() const {
@@ -74,12 +63,17 @@ Task<Status> WritableChunk::Recover(uint64_t durable) {
   const Error cause = old->broken().value_or(Error());
   sent_end_ = std::max(sent_end_, old->end());
   if (old->expired()) co_return co_await Refresh(cause);
+  // A new grant brings no descriptor. A writer that survives the error asks for one at its next call.
+  if (IsLocalShortage(cause) && !old->stopped()) {
+    old->Stop();
+    co_return Fail(ExplainShortage(cause));
+  }
   const WriteFailure failure = recovery_.Classify(cause, *old);
   if (failure.verdict == WriteVerdict::kFinal) co_return Fail(cause);
   old->Stop();
   patience_.NoteFailure(cause);
   const auto blamed = co_await recovery_.Blame(failure, old.get());
-  if (blamed && cause.code == Code::kDeadlineExceeded && SilentMember() != blamed) {
+  if (blamed && cause.code == Code::kDeadlineExceeded && old->SilentMember() != blamed) {
     file_.master->peers().NoteUnreachable(*blamed, env_.Now());
   }
   PICKET_CO_TRY(file_.Usable());

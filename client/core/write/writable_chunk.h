@@ -43,13 +43,12 @@ class WritableChunk {
   // more to send.
   void LeaveSlowMember();
   // Breaks the stream if another write found a member silent after this grant. Saves a timeout.
-  void LeaveSilentMember();
+  void LeaveSilentMember() { stream_->LeaveSilentMember(); }
 
  private:
   Task<Status> OpenStream(proto::WriteGrant grant, uint64_t acked);
   Task<Status> Refresh(Error cause);
   Status MayRecover() const;
-  std::optional<ServerId> SilentMember() const;
 
   SessionFile& file_;
   Env& env_ = file_.env;
@@ -57,7 +56,6 @@ class WritableChunk {
   const std::function<Status()> rewind_;
   bool waits_for_servers_ = false;
   std::shared_ptr<ChunkStream> stream_;
-  Mono granted_at_;
   uint64_t sent_end_ = 0;  // the furthest byte that was there or sent before the last failure
   // Since the last grant, the master has found less than was acknowledged. It may have committed that length since.
   bool acked_lost_ = false;

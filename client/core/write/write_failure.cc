@@ -1,5 +1,7 @@
 #include "client/core/write/write_failure.h"
 
+#include "client/core/session/local_shortage.h"
+
 namespace picket {
 
 WriteFailure JudgeWriteFailure(const Error& error, ServerId primary, bool repeated) {
@@ -43,7 +45,7 @@ bool NeedsNewToken(Code code) {
 
 bool MayPass(const Error& error) {
   return IsDiskFailure(error.code) || error.code == Code::kQuotaExceeded || error.code == Code::kSafeMode ||
-         error.detail == ErrorDetail::kClusterFull;
+         error.detail == ErrorDetail::kClusterFull || IsLocalShortage(error);
 }
 
 bool LosesSession(Code code) { return IsFenced(code) || code == Code::kNotLeaseHolder; }

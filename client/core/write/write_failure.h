@@ -31,8 +31,8 @@ WriteFailure JudgeWriteFailure(const Error& error, ServerId primary, bool repeat
 // The request was in order, another one is needed: the next attempt gets it (D17).
 bool NeedsNewToken(Code code);
 
-// A lack of space or quota, failing disks, or a master that takes no changes. The same request may succeed later, but
-// not soon.
+// A lack of space, quota or descriptors, failing disks, or a master that takes no changes. The same request may succeed
+// later, but not soon.
 bool MayPass(const Error& error);
 // After it the master keeps no session of this writer.
 bool LosesSession(Code code);

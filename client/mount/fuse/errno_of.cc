@@ -78,6 +78,7 @@ int ErrnoOfCode(Code code) {
 
 int ErrnoOf(const Error& error) {
   if (const int refusal = mount::RefusalOf(error); refusal != 0) return refusal == ENOSYS ? EOPNOTSUPP : refusal;
+  if (error.code == Code::kUnavailable && (error.os_error == EMFILE || error.os_error == ENFILE)) return error.os_error;
   const int by_detail = ErrnoOfDetail(error.detail);
   return by_detail != 0 ? by_detail : ErrnoOfCode(error.code);
 }

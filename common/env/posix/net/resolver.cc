@@ -43,7 +43,11 @@ Result<IpAddresses> LookUpHost(const std::string& host) {
   do {
     status = ::getaddrinfo(host.c_str(), nullptr, &hints, &found);
   } while (status == EAI_SYSTEM && errno == EINTR);
-  if (status == EAI_SYSTEM) return LookUpFailed(host, std::generic_category().message(errno));
+  if (const int cause = errno; status == EAI_SYSTEM) {
+    auto failed = LookUpFailed(host, std::generic_category().message(cause));
+    failed.error().os_error = cause;
+    return failed;
+  }
   if (status != 0) return LookUpFailed(host, ::gai_strerror(status));
   IpAddresses addresses;
   for (const addrinfo* entry = found; entry != nullptr; entry = entry->ai_next) {
