@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "client/core/read/chunk_reader.h"
+#include "client/core/session/local_shortage.h"
 #include "client/mount/state/interruptible.h"
 #include "common/base/block.h"
 #include "common/base/mutation.h"
@@ -60,7 +61,7 @@ Task<Result<std::vector<Buffer>>> Reads::Read(Caller caller, HandleRef handle, u
     }
     const Error& error = pieces.error();
     const bool cut = error.code == Code::kNotFound && ++missing < kMaxMissingChunks;
-    if (!cut && !IsRetryable(error.code)) co_return FailOfNode(error);
+    if (!cut && (!IsRetryable(error.code) || IsLocalShortage(error))) co_return FailOfNode(error);
     if (!cut) {
       PICKET_LOG(env_, kWarning, "reading {}: {}; trying again", node->Describe(), error.ToString());
       ++counters_.retries;
