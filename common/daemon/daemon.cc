@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include <CLI/App.hpp>
@@ -245,22 +244,9 @@ struct Front {
                     }};
 };
 
-// A shell gives 1,024 descriptors and allows many more: a master needs two for each chunkserver, and a chunkserver three
-// for each file that is being written.
-void TakeAllDescriptors() {
-  rlimit limit{};
-  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
-  const rlim_t before = std::exchange(limit.rlim_cur, limit.rlim_max);
-  if (::setrlimit(RLIMIT_NOFILE, &limit) == 0) return;
-  // A hard limit above fs.nr_open is refused even if it stays as it is (setrlimit(2), EPERM).
-  constexpr rlim_t kDefaultNrOpen = 1 << 20;
-  limit.rlim_cur = limit.rlim_max = std::min(limit.rlim_max, kDefaultNrOpen);
-  if (limit.rlim_cur > before) (void)::setrlimit(RLIMIT_NOFILE, &limit);
-}
-
 int Serve(const DaemonSpec& spec, const Flags& flags, const std::vector<std::string>& warnings,
           const ServiceManager& manager, Endpoint* http) {
-  TakeAllDescriptors();
+  posix::RaiseDescriptorLimit();
   PosixEnv env(EnvOptions(spec, flags));
   auto daemon = spec.make(env);
   Life life(env, manager);

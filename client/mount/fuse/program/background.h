@@ -13,6 +13,8 @@ class Background {
   static Result<Background> Enter();
   // Leaves the caller's session and lets go of its standard input and output.
   void Ready();
+  // Until Ready, poll(2) reports an error on it when the parent has been killed.
+  int parent() const { return to_parent_.get(); }
 
  private:
   posix::UniqueFd to_parent_;

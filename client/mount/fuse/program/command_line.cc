@@ -38,7 +38,8 @@ See picket-mount(8).
 namespace {
 
 constexpr uint64_t kMaxReplicas = 16;  // the master refuses more
-constexpr Nanos kLongestVolumeWait = std::chrono::years(20);
+constexpr Nanos kLongestWait = std::chrono::years(20);
+constexpr Nanos kHelperWait = 2min;  // as for a mount in the foreground in nfs(5)
 constexpr std::string_view kKernelOptions[] = {"ro",   "rw",     "dev",  "nodev", "suid",    "nosuid",
                                                "exec", "noexec", "sync", "async", "dirsync", "allow_other"};
 // mount(8) acts on these itself, or they make no difference here.
@@ -114,7 +115,7 @@ std::map<std::string, OptionParser> OptionsWithValues(Settings* s) {
        [s](std::string_view value) -> Status {
          const auto wait = ParseDuration(value);
          if (!wait || *wait < 0s) return Fail(Code::kInvalidArgument, "use a duration, such as 30s");
-         s->volume.wait = std::min(*wait, kLongestVolumeWait);
+         s->wait = std::min(*wait, kLongestWait);
          return {};
        }},
       {"sequencer", [m](std::string_view value) { return AddSequencer(value, &m->sequencers); }},
@@ -204,16 +205,14 @@ Status ApplySource(const std::string& source, Settings* s) {
 void ApplyHolder(std::string_view text, Settings* s) {
   s->job = s->foreground = true;
   s->volume.id = text.substr(0, text.find(','));
-  s->volume.wait = kLongestVolumeWait;
+  s->wait = kLongestWait;
   text.remove_prefix(std::min(text.size(), s->volume.id.size() + 1));
   if (uint64_t token = 0; ParseCount(text, 0, UINT64_MAX, &token)) s->volume.token = token;
 }
 
 Status ApplyVolume(Settings* s) {
   mount::Options& mount = s->mount;
-  if (s->volume.id.empty()) {
-    return s->volume.wait == 0ns ? Status() : Fail(Code::kInvalidArgument, "option wait: it needs the option grant");
-  }
+  if (s->volume.id.empty()) return {};
   const size_t begin = std::min(mount.root.size(), kVolumesPath.size() + 1);
   s->volume.name = mount.root.substr(begin, mount.root.find('/', begin) - begin);
   if (mount.root != VolumeDataPath(s->volume.name)) {
@@ -231,9 +230,11 @@ Status ApplyVolume(Settings* s) {
 
 }  // namespace
 
-Result<Settings> ParseCommandLine(const std::vector<std::string>& args) {
+Result<Settings> ParseCommandLine(const std::vector<std::string>& args, bool is_helper) {
   using enum Settings::Action;
   Settings s;
+  s.is_helper = is_helper;
+  if (is_helper) s.wait = kHelperWait;
   std::vector<std::string> words;
   std::string options;
   bool sloppy = false;

@@ -16,6 +16,7 @@ struct Settings {
   std::string source;   // [MASTERS]:/PATH
   std::string masters;  // empty: as for every client
   mount::Options mount;
+  bool is_helper = false;
   bool foreground = false;
   bool nonempty = false;
   bool encrypt = false;
@@ -23,6 +24,7 @@ struct Settings {
   bool job = false;  // for picket lock --mount; see client/cli/locks/job_mount.h
   std::string job_tag;
   mount::VolumeClaim volume;          // with an ID, it becomes that of `mount`
+  Nanos wait{};                       // for the master and for the volume
   uint32_t stop_timeout_ms = 90'000;  // how long a stop waits while no data moves
   std::string config;
   std::string credentials;
@@ -34,7 +36,7 @@ struct Settings {
 
 extern const char* const kUsage;
 
-// kInvalidArgument, naming the argument or option.
-Result<Settings> ParseCommandLine(const std::vector<std::string>& args);
+// kInvalidArgument, naming the argument or option. `is_helper`: mount(8) runs the program.
+Result<Settings> ParseCommandLine(const std::vector<std::string>& args, bool is_helper);
 
 }  // namespace picket::fuse

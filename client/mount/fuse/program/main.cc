@@ -22,7 +22,9 @@
 #include "client/mount/fuse/program/mount_point.h"
 #include "client/mount/fuse/program/mount_process.h"
 #include "common/base/printable.h"
+#include "common/env/posix/net/inbound_conns.h"
 #include "common/env/posix/passed_descriptor.h"
+#include "common/env/posix/process/resource_limits.h"
 #include "common/identity/sequencer_text.h"
 
 namespace picket::fuse {
@@ -121,36 +123,39 @@ Result<Identity> IdentityFor(const Settings& settings, const CredentialKeeper* k
   std::_Exit(Report(ObjectOf(settings, settings.mount.mount_point), outcome));
 }
 
-// Repeats `attempt` while the job of a volume may wait, and takes that time off its wait for the volume.
+// Repeats `attempt` for up to settings->wait, and takes the time off it. An event on the descriptor `caller` means that
+// nobody wants the mount any more.
 template <class Attempt>
-auto AwaitForVolume(Settings* settings, const std::string& notice, int pause_ms, bool (*may_pass)(const Error&),
-                    Attempt attempt) {
+auto Await(Settings* settings, int caller, const std::string& notice, int pause_ms, bool (*may_pass)(const Error&),
+           Attempt attempt) {
   const auto begun = std::chrono::steady_clock::now();
-  std::optional<mount::VolumeClaim>& volume = settings->mount.volume;
   for (bool told = false;; told = true) {
     auto result = attempt();
     const Nanos waited = std::chrono::steady_clock::now() - begun;
-    if (!volume || !settings->job) return result;
-    if (result) volume->wait = std::max(volume->wait - waited, Nanos(0));
-    if (result || waited >= volume->wait || !may_pass(result.error())) return result;
+    if (result) settings->wait = std::max(settings->wait - waited, Nanos(0));
+    if (result || waited >= settings->wait || !may_pass(result.error())) return result;
     if (!told) Say(notice, result.error().message);
-    if (pollfd job{.fd = STDIN_FILENO, .events = POLLIN}; ::poll(&job, 1, pause_ms) == 1) return result;
+    if (pollfd gone{.fd = caller, .events = POLLIN}; ::poll(&gone, 1, pause_ms) == 1) return result;
   }
 }
 
 // A standby on the machine of the holder may have been given the same directory.
 Result<posix::UniqueFd> AwaitMountPoint(Settings* settings) {
   constexpr int kPollMs = 200;
-  const auto is_busy = [](const Error& error) { return error.detail == ErrorDetail::kMountPointBusy; };
-  return AwaitForVolume(settings, "waiting: " + settings->mount.mount_point, kPollMs, is_busy, [settings] {
+  const auto prepare = [settings] {
     return PrepareMountPoint(settings->mount.mount_point, settings->nonempty, settings->job_tag);
-  });
+  };
+  if (!settings->job) return prepare();
+  const auto is_busy = [](const Error& error) { return error.detail == ErrorDetail::kMountPointBusy; };
+  return Await(settings, STDIN_FILENO, "waiting: " + settings->mount.mount_point, kPollMs, is_busy, prepare);
 }
 
-auto AwaitMaster(Settings* settings) {
+auto AwaitMaster(Settings* settings, const std::optional<Background>& background) {
   constexpr int kPauseMs = 1000;
+  int caller = background ? background->parent() : -1;
+  if (settings->job) caller = STDIN_FILENO;
   const auto is_away = [](const Error& error) { return IsRetryable(error.code); };
-  return AwaitForVolume(settings, "waiting for the master", kPauseMs, is_away, [settings] {
+  return Await(settings, caller, "waiting for the master", kPauseMs, is_away, [settings] {
     return client::StartClient({.master = settings->masters,
                                 .config_file = settings->config,
                                 .credentials = settings->credentials,
@@ -159,14 +164,25 @@ auto AwaitMaster(Settings* settings) {
   });
 }
 
+// The command of a job is no child of this process, and keeps its own limit.
+Status SecureDescriptors() {
+  constexpr size_t kMinDescriptors = 64;  // with fewer, a mount could accept writes that it can never send
+  posix::RaiseDescriptorLimit();
+  const size_t limit = posix::DescriptorLimit();
+  if (limit >= kMinDescriptors) return {};
+  return Fail(Error(Code::kUnsupported,
+                    fmt::format("the limit on open files is {}, and a mount needs {}", limit, kMinDescriptors))
+                  .WithNextStep("raise the hard limit (ulimit -Hn, LimitNOFILE)"));
+}
+
 Status MountAndServe(Settings settings) {
+  PICKET_TRY(SecureDescriptors());
   PICKET_TRY(CheckFuse());
   const auto privileged = [](const std::string& option) { return option == "dev" || option == "suid"; };
   if (::geteuid() != 0 && std::ranges::any_of(settings.kernel_options, privileged)) {
     return Fail(Code::kPermissionDenied, "only root may use the options dev and suid");
   }
-  const bool is_helper = std::string_view(program_invocation_short_name).starts_with("mount.");
-  if (is_helper && ::geteuid() == 0 && !RestoreDroppedOptions(&settings)) {
+  if (settings.is_helper && ::geteuid() == 0 && !RestoreDroppedOptions(&settings)) {
     Say("warning: " + settings.mount.mount_point,
         "mount(8) does not pass on dev and suid, which are off by default; "
         "write with_dev or nodev, and with_suid or nosuid");
@@ -189,8 +205,9 @@ Status MountAndServe(Settings settings) {
     if (!log_file) return Fail(posix::ErrnoError(errno, "open the log", settings.log_file));
   }
   LeaveWorkingDirectory(&settings);
-  const auto client = AwaitMaster(&settings);
+  const auto client = AwaitMaster(&settings, background);
   if (!client) return Fail(client.error());
+  if (settings.mount.volume) settings.mount.volume->wait = settings.wait;
   if (settings.masters.empty()) settings.source = (*client)->options().master.ToString() + settings.source;
   const auto identity = IdentityFor(settings, (*client)->keeper());
   if (!identity) return Fail(identity.error());
@@ -220,7 +237,7 @@ Status AdoptLocks(Settings* settings) {
 }
 
 int Main(const std::vector<std::string>& args) {
-  auto settings = ParseCommandLine(args);
+  auto settings = ParseCommandLine(args, std::string_view(program_invocation_short_name).starts_with("mount."));
   if (!settings) return Report("", Fail(settings.error()));
   using enum Settings::Action;
   if (settings->action == kHelp) std::fputs(kUsage, stdout);

@@ -50,6 +50,10 @@ std::unexpected<Error> BusyMount(const std::string& path) {
                  "find it with: fuser -vm " + ShellWord(path));
 }
 
+std::unexpected<Error> AlreadyMounted(const std::string& path) {
+  return Refusal(Code::kAlreadyExists, "is already mounted", "unmount it with: picket umount " + ShellWord(path));
+}
+
 Status RunFusermount(const std::string& path, bool lazily) {
   const std::string program = FindFusermount();
   if (program.empty()) return Refusal(Code::kUnsupported, "fusermount3 is not installed", "install the package fuse3");
@@ -108,9 +112,7 @@ Status VacateMountPoint(const std::string& path, const MountEntry& entry, const 
     if (Status detached = Detach(path, entry, /*lazily=*/true); !detached && FindMount(path)) return detached;
     return {};
   }
-  if (!IsOfJob(entry.source)) {
-    return Refusal(Code::kAlreadyExists, "is already mounted", "unmount it with: picket umount " + ShellWord(path));
-  }
+  if (!IsOfJob(entry.source)) return AlreadyMounted(path);
   // A job keeps its mount even after it has lost its lock. Without it, the job would write to the local directory.
   if (IsOfEarlierJob(entry.source, job_tag) && AwaitUnmount(path, entry)) return {};
   return Fail(InUseByAnotherJob());
@@ -185,6 +187,11 @@ Result<posix::UniqueFd> PrepareMountPoint(const std::string& path, bool nonempty
   return Refusal(Code::kNotEmpty, "is not empty, and a mount would hide its files",
                  job_tag.empty() ? "choose an empty directory, or add -o nonempty"
                                  : "give each run an empty directory of its own");
+}
+
+Status CheckStillVacant(const std::string& path) {
+  const auto entry = FindMount(path);
+  return entry && entry->type == kMountType ? AlreadyMounted(path) : Status();
 }
 
 std::optional<MountEntry> FindJobMount(const std::string& path, const std::string& job_tag) {

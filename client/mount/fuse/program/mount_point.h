@@ -28,6 +28,8 @@ Status CheckFuse();
 // Detaches a mount whose process has died, and checks that `path` is a directory that is empty unless `nonempty`.
 // With a job's tag it gives an earlier holder of that lock some seconds to unmount, and returns the open directory.
 Result<posix::UniqueFd> PrepareMountPoint(const std::string& path, bool nonempty, const std::string& job_tag);
+// kAlreadyExists if another mount has taken the place since then.
+Status CheckStillVacant(const std::string& path);
 // The mount on `path`, if it is still that job's.
 std::optional<MountEntry> FindJobMount(const std::string& path, const std::string& job_tag);
 Status DetachJobMount(const std::string& path, const std::string& job_tag);

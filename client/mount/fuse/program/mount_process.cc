@@ -131,7 +131,7 @@ Task<Status> MountProcess::Run(Fn on_ready) {
 Task<Status> MountProcess::Start() {
   if (settings_.metrics) PICKET_CO_TRY(http_.Start(*settings_.metrics));
   if (settings_.volume.granted) co_await AwaitPredecessor();
-  PICKET_CO_TRY(co_await mount_.Start());
+  PICKET_CO_TRY(co_await Attach());
   started_ = true;
   Fn on_end = [this] {
     ready_.Set(false);
@@ -141,6 +141,19 @@ Task<Status> MountProcess::Start() {
       device_.Open(settings_.mount.mount_point, LibfuseOptions(settings_), Operations(), &services_, std::move(on_end));
   if (!opened) co_await mount_.Stop(settings_.stop_timeout_ms * 1ms);
   co_return opened;
+}
+
+Task<Status> MountProcess::Attach() {
+  constexpr Nanos kPause = 1s;
+  // The attachment of a volume does its own waiting.
+  const Mono end = env_.Now() + (settings_.mount.volume ? 0ns : settings_.wait);
+  for (bool told = false;; told = true) {
+    if (!settings_.job) PICKET_CO_TRY(CheckStillVacant(settings_.mount.mount_point));
+    const Status started = co_await mount_.Start();
+    if (started || !IsRetryable(started.error().code) || env_.Now() >= end) co_return started;
+    if (!told) PICKET_LOG(env_, kWarning, "waiting for the master: {}", started.error().message);
+    co_await env_.Sleep(kPause);
+  }
 }
 
 Task<> MountProcess::AwaitPredecessor() {

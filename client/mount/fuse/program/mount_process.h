@@ -26,6 +26,8 @@ class MountProcess {
 
  private:
   Task<Status> Start();
+  // A standby may have answered the first contact. Waits for an active master for as long as the settings allow.
+  Task<Status> Attach();
   // umount returns before a mount has stored its last writes, and the next mount of the grant would fence it.
   Task<> AwaitPredecessor();
   Task<> AcceptControl();

@@ -1,10 +1,12 @@
 #include "common/env/posix/process/resource_limits.h"
 
 #include <sched.h>
+#include <sys/resource.h>
 
 #include <algorithm>
 #include <fstream>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace picket::posix {
@@ -72,6 +74,17 @@ size_t UsableCores() {
   const size_t cores = ::sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? static_cast<size_t>(CPU_COUNT(&allowed))
                                                                              : std::thread::hardware_concurrency();
   return std::clamp<size_t>(cores, 1, ReadCgroupLimits().cores.value_or(SIZE_MAX));
+}
+
+void RaiseDescriptorLimit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+  const rlim_t before = std::exchange(limit.rlim_cur, limit.rlim_max);
+  if (::setrlimit(RLIMIT_NOFILE, &limit) == 0) return;
+  // A hard limit above fs.nr_open is refused even if it stays as it is (setrlimit(2), EPERM).
+  constexpr rlim_t kDefaultNrOpen = 1 << 20;
+  limit.rlim_cur = limit.rlim_max = std::min(limit.rlim_max, kDefaultNrOpen);
+  if (limit.rlim_cur > before) (void)::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
 }  // namespace picket::posix

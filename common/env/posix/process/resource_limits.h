@@ -1,5 +1,5 @@
-// The processors and the memory that this process may use, in a container or a systemd unit too. These functions read
-// files of /proc and /sys, so call them at startup.
+// The processors, the memory and the descriptors that this process may use, in a container or a systemd unit too. These
+// functions read files of /proc and /sys, so call them at startup.
 #pragma once
 
 #include <cstddef>
@@ -21,5 +21,9 @@ CgroupLimits ReadCgroupLimits(const std::string& root = "");
 
 // The cores in the affinity mask, or the CPU quota if that is lower. At least 1.
 size_t UsableCores();
+
+// Raises the soft limit on open files to the hard one, because a shell gives 1,024 and allows many more. Child
+// processes inherit it, so this is not for a program that runs a user's command.
+void RaiseDescriptorLimit();
 
 }  // namespace picket::posix
