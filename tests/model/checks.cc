@@ -100,7 +100,7 @@ std::string ChunkModel::CheckNoneCeased(const World& before, const World& after,
   const ChunkRecord& was = old_record.chunks[chunk];
   const ChunkRecord& is = record.chunks[chunk];
   const bool fault = before.used.power_cuts != after.used.power_cuts || before.used.restarts != after.used.restarts ||
-                     before.used.disk_losses != after.used.disk_losses;
+                     before.used.disk_losses != after.used.disk_losses || before.used.damages != after.used.damages;
   const bool committed = is.current != was.current || record.file != old_record.file || is.members != was.members ||
                          is.sealed != was.sealed;
   if (config_.bounds.tolerate_stale != 0 || fault || committed) return {};

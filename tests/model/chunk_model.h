@@ -79,6 +79,7 @@ class ChunkModel {
   // grant.cc
   void BeginGrant(const World& w, Who who);
   void GoOnWithGrant(const World& w, Who who);
+  void ReviveForGrant(const World& w, Who who, int chunk);
   void DecideGrant(const World& w, Who who, int chunk);
   void MakeEqual(const World& w, Who who, int chunk, Content target, Mask joiner);
   void CommitGrant(const World& w, Who who, int chunk);
@@ -145,6 +146,7 @@ class ChunkModel {
   void MasterFaults(const World& w);
   void ServerFaults(const World& w);
   void Restart(const World& w, int server, bool by_power_cut);
+  void Damage(const World& w, int server);
   // What was acknowledged and lies on no disk any more, or only where it does not count, is lawfully lost.
   void ForgiveLosses(World* after) const;
 

@@ -66,6 +66,7 @@ void ChunkModel::ServerFaults(const World& w) {
     if (w.servers[i].lost || !holds) continue;
     if (w.used.power_cuts < b.power_cuts) Restart(w, i, true);
     if (w.used.restarts < b.restarts) Restart(w, i, false);
+    if (w.used.damages < b.damages) Damage(w, i);
     if (w.used.disk_losses >= b.disk_losses) continue;
     World next = w;
     ++next.used.disk_losses;
@@ -94,6 +95,25 @@ void ChunkModel::Restart(const World& w, int server, bool by_power_cut) {
   }
   if (by_power_cut) ForgiveLosses(&next);
   Add({by_power_cut ? "loses power and starts again:" : "restarts:", server}, std::move(next));
+}
+
+// Nothing is forgiven: what a damaged replica has acknowledged must not go missing without an error.
+void ChunkModel::Damage(const World& w, int server) {
+  const int chunk = w.master.record.chunk_count - 1;
+  if (w.replicas[chunk][server].state != ReplicaState::kOpen) return;
+  World next = w;
+  ++next.used.damages;
+  Replica& r = next.replicas[chunk][server];
+  r.lease = {};
+  r.readable_from = 0;
+  r.synced = static_cast<uint8_t>(r.content.Length());
+  r.state = ReplicaState::kDamaged;
+  Add({"finds a bad block:", server}, World(next));
+  ++next.servers[server].incarnation;
+  r.content = Content();
+  r.synced = r.known_acked = 0;
+  r.state = ReplicaState::kInDoubt;
+  Add({"restarts, and finds its redo file damaged:", server}, std::move(next));
 }
 
 void ChunkModel::ForgiveLosses(World* after) const {

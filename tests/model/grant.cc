@@ -129,7 +129,30 @@ void ChunkModel::GoOnWithGrant(const World& w, Who who) {
   const int chunk = Of(w, who).record.chunk_count - 1;
   const Attempt& grant = Of(w, who).grants[chunk];
   if (grant.phase == Phase::kAsking && grant.answered != 0) DecideGrant(w, who, chunk);
+  if (grant.phase == Phase::kAsking && grant.answered == 0 && w.used.damages > 0) ReviveForGrant(w, who, chunk);
   if (grant.phase == Phase::kSetting && (grant.done & grant.answered) == grant.answered) CommitGrant(w, who, chunk);
+}
+
+// The attempt ends with a BEGIN under its version, after which damaged replicas answer the next one.
+void ChunkModel::ReviveForGrant(const World& w, Who who, int chunk) {
+  const Attempt& grant = Of(w, who).grants[chunk];
+  World next = w;
+  Of(&next, who).grants[chunk] = {};
+  Message begin;
+  begin.kind = Kind::kBegin;
+  begin.chunk = static_cast<uint8_t>(chunk);
+  begin.from = grant.from;
+  begin.version = grant.to;
+  begin.generation = grant.generation;
+  begin.epoch = Of(w, who).record.epoch;
+  begin.position = Content::kMaxLength;
+  for (int i = 0; i < kServers; ++i) {
+    if (!Has(grant.asked, i)) continue;
+    if (w.replicas[chunk][i].Held()) return;
+    begin.server = static_cast<uint8_t>(i);
+    next.Send(begin);
+  }
+  Add({"the master revives the damaged replicas", -1, grant.to}, std::move(next));
 }
 
 void ChunkModel::DecideGrant(const World& w, Who who, int chunk) {

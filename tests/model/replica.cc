@@ -87,7 +87,9 @@ bool ChunkModel::Admits(const World& w, const Message& m) const {
   const Replica& r = w.replicas[m.chunk][i];
   const bool clean = rules.unclean == 0 || m.incarnations[i] == w.servers[i].incarnation;
   if (m.kind == Kind::kCreate) return m.version > r.version || rules.create_above_mark == 0;
-  if (!r.Held() && !(r.state == ReplicaState::kCreating && m.kind == Kind::kAdvanceSet)) return false;
+  const bool revives = m.kind == Kind::kBegin && (r.state == ReplicaState::kDamaged ||
+                                                  (r.state == ReplicaState::kInDoubt && rules.revive_complete == 0));
+  if (!r.Held() && !revives && !(r.state == ReplicaState::kCreating && m.kind == Kind::kAdvanceSet)) return false;
   switch (m.kind) {
     case Kind::kAdvance:
       if (config_.bounds.isolate_last != 0 && i == config_.bounds.replicas - 1) return false;

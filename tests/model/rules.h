@@ -22,6 +22,7 @@ struct Bounds {
   int power_cuts = 0;  // of a chunkserver: what was not synced is gone
   int restarts = 0;    // of its process: the bytes stay
   int disk_losses = 0;
+  int damages = 0;     // of an open replica
   int seals = 0;       // closes by the first writer
   int claim = 0;       // a recovery may open a claimant's session
   int stale_deletes = 0;
@@ -90,6 +91,7 @@ struct Rules {
   int claimant_generation = 1;     // the claimant's session has a generation of its own (F7)
   int newest_seal = 1;             // of several seals the one of the newest generation wins (F11)
   int recovery_digest = 1;         // content is made equal, not only length (F10)
+  int revive_complete = 1;         // a damaged replica takes part only if it has all that it acknowledged (I1300)
   // Sealed chunks and the life of a replica.
   int sealed_digest = 1;        // a sealed replica counts only with the record's version, length and digest (F9)
   int delete_instance = 1;      // a delete order names the instance (F13)

@@ -11,7 +11,8 @@ constexpr const char* kKindNames[] = {
     "ADVANCE",       "ADVANCE answer", "CREATE",         "ADVANCE+set", "RECONCILE",    "set answer",
     "LEASE",         "FORWARD",        "FORWARD answer", "BEGIN",       "BEGIN answer", "FINISH",
     "FINISH answer", "SEAL",           "SEAL answer",    "DELETE",      "COPY"};
-constexpr const char* kStateNames[] = {"none", "being filled", "open", "sealed", "recovering", "tombstone"};
+constexpr const char* kStateNames[] = {"none", "being filled", "open", "sealed", "recovering", "tombstone",
+                                       "damaged", "in doubt"};
 constexpr const char* kFileNames[] = {"first writer", "recovery", "closed", "deleted", "second writer"};
 
 // Feeds the fields of a world, one after the other: its structs have gaps, so their bytes are not compared.
@@ -116,7 +117,7 @@ uint64_t World::Hash() const {
   h.Add(Hasher::Pack(truth.second_generation, used.recoveries, used.master_crashes, used.power_cuts, used.disk_losses,
                      used.clones, used.deletes, used.restores));
   h.Add(Hasher::Pack(used.takeovers, used.joiners, used.restarts, used.truncations, used.seals[0], used.seals[1],
-                     has_backup));
+                     has_backup, used.damages));
   if (reader.version != 0) h.Add(Hasher::Pack(reader.version, reader.listed, reader.acked));
   for (const Message& message : network) h.Add(message);
   return h.value();

@@ -25,7 +25,8 @@ constexpr bool Has(Mask mask, int i) { return (mask >> i & 1) != 0; }
 constexpr Mask Bit(int i) { return static_cast<Mask>(1 << i); }
 constexpr uint64_t Count(Mask mask) { return static_cast<uint64_t>(std::popcount(mask)); }
 
-enum class ReplicaState : uint8_t { kNone, kCreating, kOpen, kSealed, kRecovering, kTombstone };
+// kDamaged has bad blocks, but its checksums describe all that it had. kInDoubt may have lost operations too.
+enum class ReplicaState : uint8_t { kNone, kCreating, kOpen, kSealed, kRecovering, kTombstone, kDamaged, kInDoubt };
 
 // What a replica knows as primary; volatile.
 struct Lease {
@@ -178,7 +179,7 @@ struct Message {
 // What has happened so far, against the bounds.
 struct Used {
   uint8_t recoveries = 0, master_crashes = 0, power_cuts = 0, disk_losses = 0, clones = 0, deletes = 0, restores = 0;
-  uint8_t takeovers = 0, joiners = 0, restarts = 0, truncations = 0;
+  uint8_t takeovers = 0, joiners = 0, restarts = 0, truncations = 0, damages = 0;
   std::array<uint8_t, kChunks> seals{};
 };
 
