@@ -45,7 +45,7 @@ Task<Result<Blocks>> ReplicaSource::Read(ReplicaPtr replica, uint64_t offset, ui
 }
 
 Task<Error> ReplicaSource::FoundCorrupt(ReplicaPtr replica, std::string why) {
-  co_await replica->file->MarkCorrupt(why);
+  co_await replica->file->NoteBadBlock(why);
   changes_.Changed(replica->chunk);
   co_return Error(Code::kCorrupt, fmt::format("chunk {}: {}", ToString(replica->chunk), why))
       .WithNextStep("read another replica");

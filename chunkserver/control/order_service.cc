@@ -129,6 +129,8 @@ Task<Status> OrderService::Raise(ReplicaPtr replica, proto::AdvanceVersionReques
   marking.state = reopened || before.state == ReplicaState::kRecovering ? ReplicaState::kOpen : before.state;
   // From here on no packet of the old version is accepted as primary, whatever becomes of the order.
   leases_.Drop(replica->chunk);
+  // A revival holds for one grant. The next set may be a smaller one, which must be whole by itself (I367).
+  if (before.state != ReplicaState::kRecovering && !r.has_set()) PICKET_CO_TRY(co_await file->CheckRevived());
   // Of an open chunk it may become the source. What was sealed counts by its digest, and each reader verifies it.
   if (r.verify()) PICKET_CO_TRY(co_await VerifyAgain(&env_, replica));
   if (before.state != ReplicaState::kSealed && !PICKET_MUTANT(advance_verifies)) {

@@ -11,7 +11,8 @@ Task<Status> VerifyUnseen(ReplicaPtr replica) {
   auto good = co_await file->VerifyBlocks(0, BlocksIn(file->length()));
   if (!good) co_return Fail(good.error());
   if (!*good) {
-    co_await file->MarkCorrupt("its bytes do not match their checksums, found by an order that asked for them");
+    co_await file->MarkCorrupt("its bytes do not match their checksums, found by an order that asked for them",
+                               ReplicaFile::Damage::kBlocks);
     co_return Fail(Error(Code::kCorrupt, "chunk " + ToString(replica->chunk) +
                                              ": the bytes do not match their checksums")
                        .WithNextStep("go on with the other replicas"));

@@ -56,7 +56,7 @@ Task<Result<proto::BeginRecoveryResponse>> RecoveryService::Begin(proto::BeginRe
   }
   auto promise = co_await Promise(replica, gate_.self(), mark_before, limit);
   if (!promise) {
-    if (promise.error().code == Code::kCorrupt) co_await replica->file->MarkCorrupt(promise.error().message);
+    if (promise.error().code == Code::kCorrupt) co_await replica->file->NoteBadBlock(promise.error().message);
     changes_.Changed(chunk);
     co_return Refusal(promise.error());
   }
@@ -74,8 +74,11 @@ Task<Status> RecoveryService::Raise(ReplicaPtr replica, proto::BeginRecoveryRequ
   // From here on the writer is stopped at its primary, whatever becomes of the order.
   leases_.Drop(replica->chunk);
   const bool whole = IsWhole(before, gate_.self());
-  if (r.verify()) PICKET_CO_TRY(co_await VerifyAgain(&env_, replica));
-  PICKET_CO_TRY(co_await VerifyUnseen(replica));
+  if (!r.take_damaged()) {
+    PICKET_CO_TRY(co_await file->CheckRevived());
+    if (r.verify()) PICKET_CO_TRY(co_await VerifyAgain(&env_, replica));
+    PICKET_CO_TRY(co_await VerifyUnseen(replica));
+  }
   Marking marking = MarkingOf(Version(r.to()), Generation(r.generation()), r.header());
   marking.raised_in = VouchedBy(before, gate_.self());
   PICKET_CO_TRY(co_await file->Raise(marking));
@@ -95,22 +98,29 @@ Task<Status> RecoveryService::Revive(ReplicaPtr replica, const proto::BeginRecov
   Marks marks = replica->marks();
   // A replica that an attempt has sealed, and that then failed as a source, would fail again.
   const bool failed_before = marks.sealed_generation && marks.version > Version(r->from());
-  if (marks.version >= Version(r->to()) || failed_before) co_return Status();
+  if (marks.version >= Version(r->to()) || (failed_before && !r->verify())) co_return Status();
   marks.state = ReplicaState::kOpen;
   BeginTokens tokens;
   tokens.from = Version(r->from());
   tokens.to = Version(r->to());
   tokens.generation = Generation(r->generation());
   PICKET_CO_TRY(FenceBeginRecovery(marks, tokens));
+  const auto complete = co_await replica->file->HasOnlyBadBlocks();
+  if (!complete) co_return Fail(complete.error());
+  if (!*complete && r->verify()) {
+    co_return Fail(Error(Code::kIntegrity, "chunk " + ToString(replica->chunk) +
+                                               ": the replica is damaged, and may lack acknowledged writes")
+                       .WithNextStep("accept that with 'picket chunk mend'"));
+  }
   leases_.Drop(replica->chunk);
   Marking marking = MarkingOf(tokens.to, tokens.generation, r->header());
-  marking.raised_in = Incarnation();  // nobody vouches that it has all that was acknowledged
+  if (!*complete) marking.raised_in = Incarnation();
   PICKET_CO_TRY(co_await store_.Revive(replica, marking));
-  replica->verified = true;  // or the next attempt would mark it again
+  replica->verified = true;  // from here on CheckRevived decides when it is read
   changes_.Changed(replica->chunk);
   const uint64_t length = replica->file->length();
   TraceReplica(&env_, gate_.self().server, ProtocolEvent::Kind::kMarkRaised, *replica, length, length);
-  PICKET_LOG(env_, kWarning, "chunk {}: the damaged replica takes part in a lease recovery, with {} bytes",
+  PICKET_LOG(env_, kWarning, "chunk {}: the damaged replica is used in spite of its bad blocks, with {} bytes",
              ToString(replica->chunk), length);
   co_return Status();
 }

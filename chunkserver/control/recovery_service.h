@@ -31,7 +31,8 @@ class RecoveryService {
 
  private:
   Task<Status> Raise(ReplicaPtr replica, proto::BeginRecoveryRequest request);
-  // Raise for a replica that is marked corrupt. It leaves one alone that the fence is to refuse as corrupt.
+  // Raise for a replica that is marked corrupt. It leaves one alone that the fence is to refuse as corrupt. With
+  // `verify` in the request, kIntegrity for one that may lack acknowledged writes (I1300).
   Task<Status> Revive(ReplicaPtr replica, const proto::BeginRecoveryRequest* request);
   Task<Status> Complete(ReplicaPtr replica, proto::FinishRecoveryRequest request, Deadline deadline);
   Marking MarkingOf(Version version, Generation generation, const proto::OrderHeader& header) const;

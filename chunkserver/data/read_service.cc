@@ -37,7 +37,7 @@ Task<Status> ReadService::Use(ReplicaPtr replica) {
 }
 
 Task<Error> ReadService::FoundCorrupt(ReplicaPtr replica, std::string why) {
-  co_await replica->file->MarkCorrupt(why);
+  co_await replica->file->NoteBadBlock(why);
   changes_.Changed(replica->chunk);
   co_return Blame(
       Error(Code::kCorrupt, "chunk " + ToString(replica->chunk) + ": " + why).WithNextStep("read another replica"));

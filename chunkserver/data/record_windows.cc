@@ -98,7 +98,12 @@ Task<Status> RecordWindows::NoFrame(std::shared_ptr<ReplicaFile> file, uint64_t 
   if (!good) co_return Fail(std::move(good).error());
   if (!*good) {
     const std::string why = "the bytes at " + std::to_string(at) + " do not match their checksum";
-    co_await file->MarkCorrupt(why);
+    // Without the records of that block, no retry can be told from a new record.
+    if (file->revived()) {
+      co_return Fail(Error(Code::kIntegrity, "chunk " + ToString(chunk) + ": " + why)
+                         .WithNextStep("restore it with 'picket chunk mend', or append to another file"));
+    }
+    co_await file->MarkCorrupt(why, ReplicaFile::Damage::kBlocks);
     changes_.Changed(chunk);
     co_return Fail(Error(Code::kCorrupt, "chunk " + ToString(chunk) + ": " + why).WithNextStep("use another replica"));
   }

@@ -70,6 +70,8 @@ Task<SealService::Answer> SealService::SealOwn(LockedReplica locked, proto::Seal
     if (!sealed) co_return Fail(BlameSelf(std::move(sealed).error(), self_.server));
     replica->Committed();
     TraceReplica(&env_, self_.server, ProtocolEvent::Kind::kReplicaSealed, *replica, file->length(), file->slot().digest);
+    // The seal stands, and from now on a salvage can serve the intact blocks.
+    if (const Status whole = co_await file->CheckRevived(); !whole) changes_.Changed(replica->chunk);
   } else if (request.sync()) {
     if (Status settled = co_await file->Settle(); !settled)
       co_return Fail(BlameSelf(std::move(settled).error(), self_.server));

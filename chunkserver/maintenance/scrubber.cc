@@ -174,6 +174,10 @@ Task<bool> Scrubber::ReadOn(const LockedReplica& locked, std::string* why) {
   const ReplicaState state = locked.marks.state;
   const ChunkId chunk(now.chunk());
   const bool gone = state == ReplicaState::kNone || state == ReplicaState::kTombstone;
+  if (state == ReplicaState::kOpen && replica->file->revived()) {  // its seal verifies it
+    log_.Passed(chunk);
+    co_return true;
+  }
   if (gone || state == ReplicaState::kCorrupt) {
     log_.Passed(chunk);
     if (!gone) co_await Recheck(replica);
@@ -213,7 +217,7 @@ Task<bool> Scrubber::ReadOn(const LockedReplica& locked, std::string* why) {
     *why = good ? "the bytes between " + std::to_string(offset) + " and " + std::to_string(end) +
                       " do not match their checksums"
                 : "it cannot be read: " + good.error().message;
-    co_await file->MarkCorrupt(*why);
+    co_await file->NoteBadBlock(*why);
   }
   last_bytes_ = end - std::min(offset, end);
   left_ -= std::min(left_, last_bytes_);

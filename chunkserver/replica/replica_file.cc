@@ -200,6 +200,12 @@ Task<Status> ReplicaFile::Reserve() {
 
 Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool writeback) {
   PICKET_CO_TRY(Usable());
+  // Bytes that continue a bad block could never be read.
+  if (revived_ && !bytes.empty() && length_ % kBlockSize != 0) {
+    const auto intact = co_await VerifyBlocks(length_ / kBlockSize, 1);
+    if (!intact) co_return Fail(intact.error());
+    if (!*intact) co_return Fail(PartOfBadBlock(length_ / kBlockSize));
+  }
   // Many slow writers of short files must not fill the disk with reservations.
   if (!reserved_ && length_ + bytes.size() > std::max(kSmall, slot_.chunk_size / 16)) {
     // A reservation would fill the holes.
@@ -493,7 +499,12 @@ Task<> ReplicaFile::Lose(Retirement r) {
   index_.reset();
 }
 
-Task<> ReplicaFile::MarkCorrupt(std::string why) {
+Task<> ReplicaFile::NoteBadBlock(std::string why) {
+  if (revived_ && slot_.state == ReplicaState::kOpen) co_return;
+  co_await MarkCorrupt(std::move(why), Damage::kBlocks);
+}
+
+Task<> ReplicaFile::MarkCorrupt(std::string why, Damage damage) {
   PICKET_LOG(env_, kError, "chunk {}: the replica is corrupt: {}; it is kept, and only its intact blocks are used",
              ToString(slot_.chunk), why);
   auto ticket = co_await slot_lock_.Lock();
@@ -509,7 +520,10 @@ Task<> ReplicaFile::MarkCorrupt(std::string why) {
     next.length = next.durable_length = length;
     next.tail_crc = tail_crc;
   }
+  const bool in_doubt = (damage == Damage::kUnknown || !synced) && slot_.state != ReplicaState::kSealed;
+  if (in_doubt && !PICKET_MUTANT(damage_in_doubt)) slot_.raised_in = next.raised_in = Incarnation();
   next.state = ReplicaState::kCorrupt;
+  revived_ = false;
   if (packed_) {
     const Status written = co_await WriteRecord(std::move(next));
     if (!written) log_->GiveUp(packed_.get());

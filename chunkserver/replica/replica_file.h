@@ -157,7 +157,7 @@ class ReplicaFile {
 
   // Replaces bytes that are all below length(). REQUIRES: as Append. On return they survive a crash of the
   // process, and each block they touch is old or new whatever happens. kCorrupt when a block's old bytes do
-  // not match their checksum: the replica is marked so.
+  // not match their checksum: the replica is marked so. kIntegrity instead, and no mark, if it was revived.
   Task<Status> Overwrite(uint64_t offset, Buffer bytes, std::vector<uint32_t> crcs);
 
   // Where bytes are to be durable. The redo file takes one sync; their place two, and three if they replace others.
@@ -199,8 +199,13 @@ class ReplicaFile {
   // Its disk is gone: a tombstone in memory, which refuses late orders until this process ends (F21). Nothing is
   // written.
   Task<> Lose(Retirement retirement);
-  // Says durably (if the disk lets it) that the replica is not to be used.
-  Task<> MarkCorrupt(std::string why);
+  // kBlocks: only some bytes differ from their checksums, and the length and the CRC table are as they were written.
+  enum class Damage { kUnknown, kBlocks };
+  // Says durably (if the disk lets it) that the replica is not to be used. After kUnknown an unsealed one may lack
+  // acknowledged writes, so no boot vouches for it (raised_in is 0).
+  Task<> MarkCorrupt(std::string why, Damage damage = Damage::kUnknown);
+  // A reader or a scrub has met a bad block: MarkCorrupt, unless the replica is being written in spite of such blocks.
+  Task<> NoteBadBlock(std::string why);
   // The same until this process ends: nothing is written. Returns the failure, for the caller's answer.
   Status GiveUp(const char* what, const Error& cause);
 
@@ -218,8 +223,16 @@ class ReplicaFile {
   Task<Status> ClearCorrupt();
   // It is marked corrupt, but its slot and its CRC table may still say what was written to it.
   bool MayBeRevived() const;
-  // Begins a lease recovery on it, durably: it has `marking` and its durable length. Its bytes are not read.
+  // Of such a replica: its length and its CRC table describe every write that it has acknowledged, as far as those of
+  // an undamaged one would. So a block either has the right bytes or fails its checksum.
+  Task<Result<bool>> HasOnlyBadBlocks();
+  // Begins a lease recovery on it, durably: it has `marking`, and its sealed or else its durable length. Its bytes are
+  // not read.
   Task<Status> Revive(Marking marking);
+  // It was revived in this boot and not verified since, so it probably has bad blocks.
+  bool revived() const { return revived_; }
+  // If it was revived: reads all of it, and marks it corrupt again (kCorrupt) if a bad block is left.
+  Task<Status> CheckRevived();
 
   // The CRC of each block up to length().
   std::vector<uint32_t> BlockCrcs() const;
@@ -364,6 +377,8 @@ class ReplicaFile {
   Task<Status> CheckSlots(File* meta);
   Task<Status> SealAgain(std::vector<uint32_t> crcs);
   Task<Status> PatchRecord(uint64_t offset, Buffer bytes);
+  // The refusal of a write that would keep a part of a bad block.
+  Error PartOfBadBlock(uint64_t block) const;
 
   Env& env_;
   const std::shared_ptr<DirSync> names_;
@@ -388,6 +403,7 @@ class ReplicaFile {
   bool unconfirmed_ = false;
   bool given_up_ = false;
   bool lost_unsynced_ = false;
+  bool revived_ = false;
 };
 
 }  // namespace picket::cs

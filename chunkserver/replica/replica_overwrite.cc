@@ -29,7 +29,9 @@ Task<Status> ReplicaFile::Overwrite(uint64_t offset, Buffer bytes, std::vector<u
     auto patched = co_await Patched(block, begun, bytes.Slice(at, size), crcs[blocks.size()]);
     if (!patched) {
       ticket.Release();
-      if (patched.error().code == Code::kCorrupt) co_await MarkCorrupt(patched.error().message);
+      if (patched.error().code != Code::kCorrupt) co_return Fail(patched.error());
+      if (revived_) co_return Fail(PartOfBadBlock(block));
+      co_await MarkCorrupt(patched.error().message, Damage::kBlocks);
       co_return Fail(patched.error());
     }
     blocks.push_back(std::move(*patched));

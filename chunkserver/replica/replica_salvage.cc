@@ -187,12 +187,43 @@ Task<Status> ReplicaFile::ClearCorrupt() {
 }
 
 bool ReplicaFile::MayBeRevived() const {
-  return slot_.state == ReplicaState::kCorrupt && !packed_ && !given_up_ && !pending() && !tail_logged();
+  return slot_.state == ReplicaState::kCorrupt && !given_up_ && !pending() && !tail_logged();
+}
+
+Task<Result<bool>> ReplicaFile::HasOnlyBadBlocks() {
+  if (!packed_) {
+    if (!co_await env_.fs().Exists(DataPath())) co_return false;
+  }
+  if (!slot_.sealed_generation) co_return static_cast<bool>(slot_.raised_in);
+  bool failed = false;
+  const auto crcs = co_await StoredCrcs(&failed);
+  if (!crcs) co_return Fail(crcs.error());
+  co_return !failed && Crc32c(crcs->data(), crcs->size() * sizeof(uint32_t)) == slot_.digest;
+}
+
+Task<Status> ReplicaFile::CheckRevived() {
+  if (!revived_) co_return Status();
+  const auto intact = co_await VerifyBlocks(0, BlocksIn(length_));
+  if (!intact && IsResourceShortage(intact.error())) co_return Fail(intact.error());
+  revived_ = false;
+  if (intact && *intact) co_return Status();
+  co_await MarkCorrupt("it still has a bad block", Damage::kBlocks);
+  co_return StaysCorrupt(slot_.chunk, "it still has a bad block");
+}
+
+Error ReplicaFile::PartOfBadBlock(uint64_t block) const {
+  return Error(Code::kIntegrity, "chunk " + ToString(slot_.chunk) + ": the block at " +
+                                     std::to_string(block * kBlockSize) + " is damaged, so no part of it can be kept")
+      .WithNextStep("overwrite that whole block of 64 KiB, or restore it with 'picket chunk mend'");
 }
 
 Task<Status> ReplicaFile::Revive(Marking marking) {
+  bool failed = false;
+  const auto crcs = co_await StoredCrcs(&failed);
+  if (!crcs) co_return Fail(crcs.error());
   const auto ticket = co_await slot_lock_.Lock();
   if (!MayBeRevived()) co_return StaysCorrupt(slot_.chunk, "its disk has failed");
+  PICKET_CO_TRY(co_await OwnLocked());
   const auto meta = co_await OpenMeta();
   if (!meta) co_return Fail(meta.error());
   PICKET_CO_TRY(co_await CheckSlots(meta->get()));
@@ -203,13 +234,23 @@ Task<Status> ReplicaFile::Revive(Marking marking) {
   next.raised_in = marking.raised_in;
   next.epoch = marking.epoch;
   next.revision = marking.revision;
+  if (slot_.sealed_generation && slot_.durable_length < slot_.length) {
+    // It was sealed without a sync. What a power cut has taken of that fails its checksums like any bad block.
+    auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite);
+    if (!data) co_return Fail(data.error());
+    Status synced = co_await (*data)->Sync();
+    if (synced) synced = co_await (*meta)->Sync();
+    if (!synced) co_return GiveUp("sync", synced.error());
+    next.durable_length = next.length;
+    next.tail_crc = next.length % kBlockSize == 0 ? 0 : crcs->back();
+  }
   next.sealed_generation = Generation();
   next.length = next.durable_length;
   ++next.lineage;
   PICKET_CO_TRY(co_await WriteSlot(*meta, std::move(next), true));
   open_.reset();
   length_ = slot_.length;
-  loose_ = true;
+  loose_ = revived_ = true;
   co_return Status();
 }
 

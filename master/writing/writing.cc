@@ -152,6 +152,7 @@ Recoverer::Options Writing::RecoveryOptions(const MasterOptions& o) {
   out.copy_progresses = [this](InodeId file) { return copier.IsProgressing(file); };
   out.rounds.min_write_replicas = o.min_write_replicas;
   out.rounds.refusal_patience = o.dead_after;
+  out.rounds.is_lost = [this](ChunkId chunk) { return !upcalls_->CheckNotLost(chunk); };
   return out;
 }
 

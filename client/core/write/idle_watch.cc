@@ -30,7 +30,7 @@ Task<> IdleWatch::Check(std::shared_ptr<void> owner) {
     }
     if (found_unreadable_) {
       co_await recover_(open.pipeline,
-                        Error(Code::kReplicaUnclean, "all its chunkservers have restarted while the writer was idle"));
+                        Error(Code::kReplicaUnclean, "its replicas became unreadable while the writer was idle"));
     }
   }
   Start(owner);
@@ -53,8 +53,9 @@ Task<bool> IdleWatch::IsUnreadable(OpenChunk open) const {
       return member.server() == now.server() && now.incarnation() != 0 && member.incarnation() != now.incarnation();
     });
   };
+  const bool damaged = std::ranges::count(chunk.replicas(), proto::CORRUPT, &proto::ReplicaLocation::state) > 0;
   co_return std::ranges::none_of(chunk.replicas(), &proto::ReplicaLocation::readable) &&
-      std::ranges::any_of(chunk.replicas(), has_restarted);
+      (damaged || std::ranges::any_of(chunk.replicas(), has_restarted));
 }
 
 }  // namespace picket

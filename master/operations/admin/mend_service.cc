@@ -46,11 +46,11 @@ Result<proto::MendChunkResponse> MendService::BeginRecovery(ChunkId id) {
   if (!record) return Fail(record.error());
   if (!*record || (*record)->inode() == 0) return Fail(Code::kNotFound, "no file has chunk " + ToString(id));
   proto::MendChunkResponse response;
-  response.set_needed(view_.HasOnlyDamagedMembers({id, **record}));
+  const InodeId file((*record)->inode());
+  response.set_needed(view_.HasOnlyDamagedMembers({id, **record}) || recoverer_.LacksReplicas(file, id));
   if (!response.needed()) return response;
-  PICKET_LOG(env_, kWarning, "chunk {} is recovered from its damaged replicas, by an operator's decision",
-             ToString(id));
-  recoverer_.AcceptLoss(InodeId((*record)->inode()), id, /*take_damaged=*/true);
+  PICKET_LOG(env_, kWarning, "chunk {} is recovered from what is left of it, by an operator's decision", ToString(id));
+  recoverer_.AcceptLoss(file, id, /*take_damaged=*/true);
   return response;
 }
 

@@ -1,7 +1,8 @@
 // MEND_CHUNK: a superuser gives a chunk that cannot be read new replicas, from another chunk with the recorded length
 // and digest. The chunk keeps its ID and version, so every file, snapshot and copy that shares it is whole again. A
 // coded chunk gets whole replicas, from which repair rebuilds its fragments. An open chunk whose replicas are all
-// damaged is first sealed by a lease recovery. Runs on the master's executor.
+// damaged or gone is first sealed by a lease recovery. No guard applies, because the request supplies no new bytes, and
+// fences only a writer whose chunk has no usable replica. Runs on the master's executor.
 #pragma once
 
 #include <set>

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "common/base/shell_word.h"
+#include "common/base/volume_paths.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/guards/guard_check.h"
@@ -60,6 +61,31 @@ Status ExplainMark(const Namespace& names, const Path& path, proto::ExplainRespo
   page->add_reasons("its lock follows an outside leader, so flock and locks without a token are refused");
   AddStep(page, fmt::format("picket lock --token N {} -- COMMAND", ShellWord(path.ToString())), "takes the lock");
   return {};
+}
+
+// How to change a file that a guard covers, where a plain command is refused.
+struct GuardedFile {
+  std::string volume;  // its name, if the guard is a volume's
+  std::string prefix;  // runs a command as the holder
+};
+
+std::optional<GuardedFile> FindGuardOf(const Namespace& names, const std::string& path) {
+  if (names.guards().empty() || path.empty()) return std::nullopt;
+  const auto at = names.Resolve(nullptr, path, Purpose::kExempt);
+  if (!at || !at->guard) return std::nullopt;
+  if (names.guards().VolumeOf(at->guard) != nullptr) {
+    const std::string name = NameOfVolume(names, at->guard);
+    return GuardedFile{.volume = name, .prefix = "picket volume run " + ShellWord(name)};
+  }
+  const auto lock = names.PathOf(names.guards().all().at(at->guard).lock).value_or(std::nullopt);
+  if (!lock) return std::nullopt;
+  return GuardedFile{.volume = "", .prefix = "picket lock " + ShellWord(lock->Absolute())};
+}
+
+// Under a guard only the holder may recover a file, and whoever becomes the holder has recovered the last one's files.
+std::string CommandThatRecovers(const Namespace& names, const std::string& path) {
+  const auto guarded = FindGuardOf(names, path);
+  return guarded ? guarded->prefix + " -- true" : "picket lease recover " + ShellWord(path);
 }
 
 // Whoever could not create a path wants to know why.
@@ -167,8 +193,7 @@ void ExplainService::AddSession(const Path& path, const SessionTable::Session& s
                                   session.lock ? "locked" : "open for writing", DescribeHolder(session),
                                   ToString(session.holder()), session.generation.ToString(), idle_s));
     if (sessions_.PastSoftLimit(session)) {
-      AddStep(page, fmt::format("picket lease recover {}", ShellWord(path.ToString())),
-              "revokes the expired lease and closes the file");
+      AddStep(page, CommandThatRecovers(names_, path.ToString()), "revokes the expired lease and closes the file");
     }
     return;
   }
@@ -178,6 +203,10 @@ void ExplainService::AddSession(const Path& path, const SessionTable::Session& s
   if (!lease.waiting_for().empty()) page->add_reasons("lease recovery waits for " + lease.waiting_for());
   AddStep(page, fmt::format("picket lease show {}", ShellWord(path.ToString())),
           "shows the recovery state of each replica");
+  if (recoverer_.LacksReplicas(session.inode, ChunkId(lease.open_chunk()))) {
+    AddStep(page, fmt::format("picket chunk mend {}", ShellWord(path.ToString())),
+            "closes the file with what is left of that chunk, which may be nothing");
+  }
 }
 
 Task<Result<proto::ExplainResponse>> ExplainService::ExplainFile(Path path, Entry entry, proto::Caller caller,
@@ -325,9 +354,7 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
         AddStep(page, "picket admin repair status", "shows running and blocked re-replication");
       break;
     case Health::STUCK:
-      if (!path.empty())
-        AddStep(page, fmt::format("picket lease recover {}", ShellWord(path)),
-                "recovers the last chunk and closes the file");
+      if (!path.empty()) AddStep(page, CommandThatRecovers(names_, path), "recovers the last chunk and closes the file");
       break;
     case Health::MISSING:
     case Health::LOST:
@@ -350,9 +377,25 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
           parsed && !parsed->IsInSnapshot() && chunk.record.inode() != kKeptInode.value &&
           finding.may_have.size() <= HealthView::kNamed &&
           !finding.awaits_adoption() && (finding.state == Health::LOST || !finding.may_have.empty())) {
+        // Fsck gives up no open chunk.
+        if (!chunk.record.sealed()) {
+          for (const ServerId server : finding.offline) {
+            AddStep(page, "picket server decommission " + ToString(server),
+                    "if it never returns; 'picket chunk mend' can then close the file without its replica");
+          }
+          break;
+        }
+        const auto guarded = FindGuardOf(names_, path);
+        if (guarded && !guarded->volume.empty()) {
+          const std::string inside = "DIRECTORY" + path.substr(VolumeDataPath(guarded->volume).size());
+          AddStep(page, fmt::format("{} --at DIRECTORY -- rm {}", guarded->prefix, ShellWord(inside)),
+                  "deletes the file for good; its holder can also overwrite the lost blocks, or replace the file");
+          break;
+        }
+        const std::string as_holder = guarded ? guarded->prefix + " -- " : "";
         std::string gone;
         for (const ServerId server : finding.may_have) gone += " --gone " + ToString(server);
-        AddStep(page, fmt::format("picket fsck {} --delete-corrupt --dry-run{}", ShellWord(path), gone),
+        AddStep(page, fmt::format("{}picket fsck {} --delete-corrupt --dry-run{}", as_holder, ShellWord(path), gone),
                 gone.empty() ? "previews deleting the corrupt file"
                              : "previews deleting the file, assuming that those servers never return");
       }

@@ -100,16 +100,18 @@ ChunkFinding HealthView::Judge(const ChunkRow& chunk, const ServersNow& servers)
 }
 
 Status HealthView::CheckNotLost(ChunkId chunk) const {
-  if (!repairer_.IsBeyondSalvage(chunk)) return {};
+  const bool salvage_failed = repairer_.IsBeyondSalvage(chunk);
+  if (!salvage_failed && (!servers_.AbsentAreDead() || !locations_.Of(chunk).empty())) return {};
   const auto record = repair_.Record(chunk);
-  if (!record || !*record) return {};
+  if (!record || !*record || (!salvage_failed && (*record)->has_coding())) return {};
   std::set<ServerId> decommissioned;
   for (const auto& [id, duty] : servers_.duties()) {
     if (duty == Duty::kLetGo) decommissioned.insert(id);
   }
   if (Judge({chunk, **record}, Servers(std::move(decommissioned))).state != proto::Health::LOST) return {};
   const std::string name = ToString(chunk);
-  return Fail(Error(Code::kCorrupt, "chunk " + name + " cannot be changed: one of its blocks is intact in no copy")
+  const char* const why = salvage_failed ? "one of its blocks is intact in no copy" : "no server has a replica of it";
+  return Fail(Error(salvage_failed ? Code::kCorrupt : Code::kIntegrity, "chunk " + name + " cannot be changed: " + why)
                   .WithNextStep("mend it with 'picket chunk mend'; see 'picket explain " + name + "'"));
 }
 
@@ -298,7 +300,8 @@ std::string HealthView::Reason(const ChunkRow& chunk, const ChunkFinding& findin
                            finding.may_have.empty() ? "" : "; possibly on " + NamesOf(finding.may_have));
       }
       if (finding.may_have.empty() && view_.HasOnlyDamagedMembers(chunk)) {
-        return "it is open, and every replica has damaged blocks; 'picket chunk mend' closes the file and combines them";
+        return "it is open, and every replica has damaged blocks; the others can be read once it is written or closed, "
+               "which 'picket chunk mend' does at once";
       }
       return finding.may_have.empty()
                  ? fmt::format("no readable replica, and lease recovery has not determined its length; {}",

@@ -70,7 +70,7 @@ class HealthView {
   uint64_t replica_changes() const { return locations_.changes(); }
   CodingView Coding() const { return CodingView(coding_); }
   ChunkFinding Judge(const ChunkRow& chunk, const ServersNow& servers) const;
-  // kCorrupt if the chunk is lost because a salvage has failed, so that a change to it would wait for ever.
+  // kCorrupt if a salvage of the chunk has failed, and kIntegrity if no server has it: nothing should wait for it then.
   Status CheckNotLost(ChunkId chunk) const;
   // Whether a live server still has a replica of this garbage chunk.
   bool AwaitsDeletion(ChunkId garbage) const;

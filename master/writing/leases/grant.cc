@@ -31,6 +31,17 @@ std::string Names(const std::vector<ServerId>& servers) {
   return out;
 }
 
+Error CannotBeWritten(ChunkId chunk, const std::string& why) {
+  return Error(Code::kIntegrity, "chunk " + ToString(chunk) + " is damaged and cannot be changed: " + why)
+      .WithNextStep("mend it with 'picket chunk mend'; see 'picket explain " + ToString(chunk) + "'");
+}
+
+Error AwaitsSalvage(ChunkId chunk) {
+  Error error(Code::kWaitingFor, "chunk " + ToString(chunk) + ": its damaged replicas must be repaired first");
+  error.retry_after_ms = 1000;
+  return std::move(error).WithNextStep("see 'picket explain " + ToString(chunk) + "'");
+}
+
 bool MayHaveLostBytes(const Round& round, const GrantPlan& plan) {
   const auto intact = [&](size_t i) { return round.seats[i].answer.clean || round.seats[i].answer.kept_power; };
   return !plan.set.empty() && std::ranges::none_of(plan.set, intact);
@@ -96,13 +107,19 @@ Task<Result<proto::WriteGrant>> Granter::Grant(Ask ask) {
   const std::string chunk = ToString(work->ask.writer.chunk);
   PICKET_LOG(env_, kInfo, "chunk {}: a grant for {}, failed: {} ({})", chunk, ToString(work->ask.writer.holder),
              work->ask.failed.empty() ? "none" : Names(work->ask.failed), work->ask.reason);
-  if (work->ask.reopen) PICKET_CO_TRY(options_.check_not_lost(work->ask.writer.chunk));
+  if (work->ask.reopen && !locations_.AnyCorrupt(work->ask.writer.chunk, Version())) {
+    PICKET_CO_TRY(options_.check_not_lost(work->ask.writer.chunk));
+  }
   if (work->ask.reopen) co_await AwaitReports(work);
   if (work->ask.may_reopen && !PICKET_MUTANT(quota_reopen_waited)) PICKET_CO_TRY(work->ask.may_reopen());
   for (int i = 0; i < kMaxRounds; ++i) {
     const Nanos left = work->ask.deadline - env_.Now();
     // A number is never used again: what failed is void, the next round has a new one.
     auto outcome = co_await RunRound(work);
+    if (!work->revived.empty()) {
+      outcome = co_await RunRound(work);
+      work->revived.clear();
+    }
     const bool tried_repair = std::exchange(work->repairs, false);
     if (tried_repair) reopen_repair_.OnRepairEnded(work->ask.writer.chunk, env_.Now());
     if (!outcome) co_return Fail(outcome.error());
@@ -196,14 +213,16 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
     std::shared_ptr<Round> round;
     ~Ender() { round->over = true; }
   };
-  const std::vector<record::Member> participants = Participants(work->ask.writer.chunk, *record);
+  const bool revived = !work->revived.empty();
+  const std::vector<record::Member> participants =
+      revived ? work->revived : Participants(work->ask.writer.chunk, *record);
   const Ender ender{promises_.Open(*attempt, Version(record->current()), participants,
-                                   LeftOut(*work, participants, *record))};
+                                   revived ? std::vector<ServerId>() : LeftOut(*work, participants, *record))};
   const std::shared_ptr<Round>& round = ender.round;
   round->prepared = work->ask.prepared;
   // The new version makes the damaged replicas stale, so the chunk must be whole without them (I367).
   const ChunkId chunk = work->ask.writer.chunk;
-  round->verify = (locations_.AnyCorrupt(chunk, round->from) || HasSalvageSource(chunk, *record)) &&
+  round->verify = (locations_.AnyCorrupt(chunk, round->from) || HasSalvageSource(chunk, *record)) && !revived &&
                   !PICKET_MUTANT(reopen_verifies);
   if (std::exchange(work->first_round, false) && work->ask.reopen && record->sealed()) {
     work->repairs = reopen_repair_.OnReopen(chunk, participants.size() < record->replication(), env_.Now());
@@ -223,7 +242,10 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
   if (plan->step == GrantPlan::Step::kNotEnough) {
     if (work->repairs) co_return Outcome();  // the next round asks only for what a write needs
     locations_.attention().Add(work->ask.writer.chunk, true);
-    if (plan->set.empty()) PICKET_CO_TRY(CheckNotDamaged(work->ask.writer.chunk, *record));
+    if (plan->set.empty() && !revived) {
+      PICKET_CO_TRY(co_await ReviveDamaged(work, round, *record));
+      if (!work->revived.empty()) co_return Outcome();
+    }
     co_return Fail(NotEnough(*work, *round, *plan));
   }
 
@@ -247,6 +269,7 @@ Task<Result<Granter::Outcome>> Granter::RunRound(std::shared_ptr<Work> work) {
     auto reconciled = co_await reconciler_.MakeEqual(round, std::move(*plan), NoJoiners(*work, *record), &work->failures);
     if (!reconciled) co_return Fail(reconciled.error());
     formed = std::move(*reconciled);
+    if (formed.set.empty() && revived) co_return Fail(CannotBeWritten(chunk, "its replicas cannot be made equal"));
     if (formed.set.empty()) co_return Outcome();
     // The writer has waited for a long fill. The primary's lease may have run out meanwhile, which takes another round.
     if (env_.Now() >= work->ask.deadline) work->ask.deadline += env_.Now() - begun;
@@ -307,6 +330,12 @@ Task<Result<GrantPlan>> Granter::AwaitPlan(std::shared_ptr<Work> work, std::shar
     situation.patient = env_.Now() < std::min(patient_until, limit);
     situation.min_replicas =
         std::max(situation.min_replicas, std::min(asked_for, answered + situation.joiner_candidates));
+    if (!work->revived.empty()) {
+      situation.min_replicas = work->revived.size();
+      situation.joiner_candidates = 0;
+      situation.patient = env_.Now() < limit;
+      for (MemberAnswer& member : situation.members) member.clean = false;
+    }
     GrantPlan plan = PlanGrant(situation);
     if (plan.step != GrantPlan::Step::kWait) co_return plan;
     if (!any_clean && (!any_waiting || env_.Now() >= begin + options_.linger)) {
@@ -441,13 +470,65 @@ bool Granter::HasSalvageSource(ChunkId chunk, const record::Chunk& record) const
   });
 }
 
-Status Granter::CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const {
-  if (!HasSalvageSource(chunk, record)) return {};
-  PICKET_TRY(options_.check_not_lost(chunk));
-  const std::string name = ToString(chunk);
-  Error error(Code::kWaitingFor, "chunk " + name + ": its damaged replicas must be repaired first");
-  error.retry_after_ms = 1000;
-  return Fail(std::move(error).WithNextStep("see 'picket explain " + name + "'"));
+Result<std::vector<record::Member>> Granter::FindDamaged(const Round& round, const record::Chunk& record) const {
+  const ChunkId chunk = round.attempt.writer.chunk;
+  std::vector<record::Member> damaged;
+  const auto add = [&](ServerId id) {
+    const Server* server = servers_.Find(id);
+    if (server == nullptr) return;
+    record::Member& member = damaged.emplace_back();
+    member.set_server(id.value);
+    member.set_incarnation(server->incarnation.value);
+  };
+  if (!record.sealed()) {
+    std::vector<Error> refusals;
+    for (const Seat& seat : round.seats) {
+      refusals.push_back(seat.error);
+      if (seat.error.code == Code::kCorrupt) add(seat.answer.server);
+    }
+    if (!AreAllDamaged(refusals)) damaged.clear();
+    return damaged;
+  }
+  const Status not_lost = options_.check_not_lost(chunk);
+  if (not_lost && !HasSalvageSource(chunk, record)) return damaged;
+  const Error refusal = not_lost ? AwaitsSalvage(chunk) : not_lost.error();
+  const std::vector<Replica> replicas = locations_.Of(chunk);
+  // A salvage has nothing to combine the only replica with.
+  if (not_lost && (record.replication() > 1 || replicas.size() > 1)) return Fail(refusal);
+  for (const Replica& replica : replicas) {
+    if (!IsSalvageSource(&record, FactsOf(replica, Incarnation()), Worth::kStale)) continue;
+    // One that has lost its seal is a source of intact blocks only as long as its mark stays.
+    if (replica.state != proto::CORRUPT) return Fail(refusal);
+    if (servers_.LivenessOf(replica.server) != Liveness::kDead) add(replica.server);
+  }
+  if (damaged.empty()) return Fail(refusal);
+  return damaged;
+}
+
+Task<Status> Granter::ReviveDamaged(std::shared_ptr<Work> work, std::shared_ptr<Round> round, record::Chunk record) {
+  const ChunkId chunk = round->attempt.writer.chunk;
+  auto damaged = FindDamaged(*round, record);
+  if (!damaged) co_return Fail(std::move(damaged).error());
+  // A move gains nothing: no other server can copy a bad block.
+  const bool moves = work->ask.mutation == nullptr && work->ask.wanted > 0;
+  if (damaged->empty() || moves || PICKET_MUTANT(grant_revives)) co_return Status();
+  if (damaged->size() < std::min(options_.min_write_replicas, record.replication())) {
+    co_return Fail(CannotBeWritten(chunk, "fewer than min_write_replicas replicas are left"));
+  }
+  for (const record::Member& member : *damaged) {
+    const Status revived = co_await promises_.Revive(round, member);
+    if (revived) continue;
+    PICKET_CO_TRY(attempts_.Check(round->attempt));
+    if (record.sealed()) PICKET_CO_TRY(options_.check_not_lost(chunk));
+    if (record.sealed()) co_return Fail(AwaitsSalvage(chunk));
+    // The failure of a disk or of the network may pass.
+    if (revived.error().code != Code::kIntegrity) co_return Status();
+    co_return Fail(CannotBeWritten(chunk, "a replica may lack acknowledged writes"));
+  }
+  PICKET_LOG(env_, kWarning, "chunk {}: every replica has bad blocks, and the writer goes on with them", ToString(chunk));
+  work->revived = std::move(*damaged);
+  work->repairs = false;
+  co_return Status();
 }
 
 Error Granter::NotEnough(const Work& work, const Round& round, const GrantPlan& plan) const {

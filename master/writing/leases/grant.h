@@ -15,6 +15,8 @@
 //    (departure_plan.h), and none of them joins one.
 // 5. The old primary's lease is not waited for. An acknowledgement needs every member of the old set, and at least one
 //    of them has raised its mark before the new set is committed (F19).
+// 6. If every replica has bad blocks, and no salvage can help, all of them are revived and form the next set, so that a
+//    lost block does not stop the writes to the others, and can be overwritten (I1300).
 // Runs on the master's executor.
 #pragma once
 
@@ -85,6 +87,7 @@ class Granter {
     Failures failures;  // of all rounds so far
     bool first_round = true;
     bool repairs = false;  // this round adds the missing replicas of a sealed chunk, as far as servers can join
+    std::vector<record::Member> revived = {};  // by the round before: this round's set is all of them, or none
 
     std::vector<ServerId> LeftOut() const;  // they, and those named by the writer
   };
@@ -117,9 +120,11 @@ class Granter {
   Task<Status> Stop(Attempt attempt, GrantPlan plan);
   Error WaitingFor(const Attempt& attempt, const std::vector<ServerId>& servers, const std::string& why,
                    Nanos retry_after) const;
-  // For a chunk without a valid replica. If it is sealed and has damaged ones: kWaitingFor while repair may still put
-  // it together, and kCorrupt once that has failed.
-  Status CheckNotDamaged(ChunkId chunk, const record::Chunk& record) const;
+  // After a round in which no replica was usable: the damaged ones, if the chunk may go on with them. Of a sealed chunk,
+  // kWaitingFor while repair may still put it together, and kCorrupt if it is lost and has none to go on with.
+  Result<std::vector<record::Member>> FindDamaged(const Round& round, const record::Chunk& record) const;
+  // Fills Work::revived if FindDamaged has found some, and all of them are revived. kIntegrity if they never can be.
+  Task<Status> ReviveDamaged(std::shared_ptr<Work> work, std::shared_ptr<Round> round, record::Chunk record);
   bool HasSalvageSource(ChunkId chunk, const record::Chunk& record) const;
   Error NotEnough(const Work& work, const Round& round, const GrantPlan& plan) const;
 

@@ -34,6 +34,29 @@ bool HasKeptPower(const proto::AdvanceVersionResponse& promise, Incarnation comm
   return since && since <= committed && !promise.partial();
 }
 
+bool AreAllDamaged(std::span<const Error> refusals) {
+  return std::ranges::all_of(refusals, IsGone, &Error::code) &&
+         std::ranges::count(refusals, Code::kCorrupt, &Error::code) > 0;
+}
+
+Task<Status> Promises::Revive(std::shared_ptr<Round> round, record::Member member) {
+  PICKET_CO_TRY(attempts_.Check(round->attempt));
+  proto::BeginRecoveryRequest request;
+  request.set_chunk(round->attempt.writer.chunk.value);
+  request.set_from(round->from.value);
+  request.set_to(round->attempt.to.value);
+  request.set_generation(round->attempt.writer.generation.value);
+  request.set_take_damaged(true);
+  request.set_verify(true);
+  const auto response = co_await orders_.Send<proto::BeginRecoveryResponse>(
+      proto::BEGIN_RECOVERY, ServerId(member.server()), Incarnation(member.incarnation()), round->attempt.id,
+      std::move(request), options_.order_timeout);
+  if (!response) co_return Fail(response.error());
+  // A chunkserver of release 0.6.0 or older revives any replica, and vouches for none.
+  if (response->promise().partial()) co_return Fail(Code::kIntegrity, "its replica may lack acknowledged writes");
+  co_return Status();
+}
+
 std::shared_ptr<Round> Promises::Open(const Attempt& attempt, Version from,
                                       const std::vector<record::Member>& participants,
                                       const std::vector<ServerId>& left_out) const {

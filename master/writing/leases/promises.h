@@ -4,6 +4,7 @@
 #pragma once
 
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "common/env/env.h"
@@ -46,6 +47,10 @@ bool IsUnreached(Code code);
 // machine has kept its power since (I130).
 bool HasKeptPower(const proto::AdvanceVersionResponse& promise, Incarnation committed);
 
+// Whether the chunk may go on with its damaged replicas alone, by its members' refusals (I1300): some replica is
+// damaged, and each other member says itself that it has none. One that is silent or dead may have an intact one.
+bool AreAllDamaged(std::span<const Error> refusals);
+
 class Promises {
  public:
   struct Options {
@@ -60,6 +65,9 @@ class Promises {
   // Asks every seat not asked yet, those left out too when `all`. Each is asked until it answers, refuses
   // for good or the round is over; Round::changed tells.
   void Ask(const std::shared_ptr<Round>& round, bool all);
+  // Has a damaged replica take the round's version, so that it answers the next round. kIntegrity: it may lack
+  // acknowledged writes, and stays as it is.
+  Task<Status> Revive(std::shared_ptr<Round> round, record::Member member);
 
  private:
   static Task<> AskSeat(Promises* self, std::shared_ptr<Round> round, size_t i);

@@ -252,6 +252,9 @@ Task<Status> Recoverer::CopyCutChunk(std::shared_ptr<Job> job) {
   if (!targets) co_return Fail(targets.error());
   // A truncation has one. Chunks that a writer opened again were copied before that.
   if (targets->size() != 1 || !targets->front().chunk.record.sealed()) co_return Status();
+  if (options_.rounds.is_lost(targets->front().chunk.id) && targets->front().limit) {
+    co_return co_await GiveUpTruncation(job);
+  }
   job->phase = kCopyingPhase;
   co_return co_await options_.make_writable(job->ask.inode, {targets->front().chunk}, env_.Now() + kCopyTime);
 }
@@ -325,11 +328,29 @@ void Recoverer::TraceBegun(const Begun& begun) {
 Task<Status> Recoverer::AgreeOnAll(std::shared_ptr<Job> job, std::vector<Target> targets) {
   if (targets.empty()) co_return co_await Commit(job, nullptr, {});
   std::vector<Task<Status>> all;
-  for (Target& target : targets) all.push_back(Agree(job, std::move(target)));
+  for (Target& target : targets) {
+    const ChunkId chunk = target.chunk.id;
+    const bool any = LossIsAccepted(job->ask.inode, chunk) && accepted_.at(job->ask.inode).at(chunk);
+    all.push_back(Agree(job, std::move(target), any ? DamagedReplicas::kAny : DamagedReplicas::kNone));
+  }
   co_return co_await AllSucceed(&env_, std::move(all));
 }
 
-Task<Status> Recoverer::Agree(std::shared_ptr<Job> job, Target target) {
+Task<Status> Recoverer::GiveUpTruncation(std::shared_ptr<Job> job) {
+  PICKET_CO_TRY(serving_.Check());
+  PICKET_CO_TRY(store_.CheckWritable());
+  auto entry = names_.Get(job->ask.inode);
+  if (!entry) co_return Fail(entry.error());
+  entry->inode.clear_truncate_to();
+  job->uncut = true;
+  ++job->attempts;  // only the first one takes the length from the request
+  Batch batch;
+  names_.PutUnchanged(&batch, *entry);
+  PICKET_CO_TRY(co_await duty_.Commit(std::move(batch)));
+  co_return Fail(Code::kSuperseded, "the truncation is given up, because the chunk that it cuts is lost");
+}
+
+Task<Status> Recoverer::Agree(std::shared_ptr<Job> job, Target target, DamagedReplicas damaged) {
   auto& [chunk, record] = target.chunk;
   if (!target.attempt) co_return Fail(IsStopped(chunk));
   struct Ender {  // late answers find nobody
@@ -337,8 +358,7 @@ Task<Status> Recoverer::Agree(std::shared_ptr<Job> job, Target target) {
     ~Ender() { round->over = round->over || !round->committed; }
   };
   const bool accepted = LossIsAccepted(job->ask.inode, chunk);
-  const bool take_damaged = accepted && accepted_.at(job->ask.inode).at(chunk);
-  const Ender ender{rounds_.Open(*target.attempt, record, target.limit, job->slow, take_damaged)};
+  const Ender ender{rounds_.Open(*target.attempt, record, target.limit, job->slow, damaged)};
   const std::shared_ptr<RecoveryRound>& round = ender.round;
   round->accept_loss = accepted;
   job->rounds.push_back(round);
@@ -347,6 +367,12 @@ Task<Status> Recoverer::Agree(std::shared_ptr<Job> job, Target target) {
   auto plan = co_await rounds_.Gather(round);
   if (!plan) co_return Fail(plan.error());
   if (plan->step == RecoveryPlan::Step::kIntegrity) co_return co_await Stop(*round, plan->why);
+  if (plan->step == RecoveryPlan::Step::kAllDamaged) {
+    PICKET_LOG(env_, kWarning, "chunk {}: every replica is damaged, so it is recovered from those", ToString(chunk));
+    std::erase(job->rounds, round);
+    co_return co_await Agree(job, std::move(target), DamagedReplicas::kComplete);
+  }
+  if (plan->step == RecoveryPlan::Step::kLost && target.limit) co_return co_await GiveUpTruncation(job);
   if (plan->step == RecoveryPlan::Step::kFinish) {
     job->phase = "finishing";
     if (target.limit || round->accept_loss) {
@@ -359,7 +385,7 @@ Task<Status> Recoverer::Agree(std::shared_ptr<Job> job, Target target) {
       job->WantNewAttempt(env_.Now() + options_.retry);
       co_return finished;
     }
-    if (take_damaged) co_await rounds_.FindDamage(round);
+    if (damaged != DamagedReplicas::kNone) co_await rounds_.FindDamage(round);
   }
   job->phase = "committing";
   if (env_.Buggify("recovery_lingers")) co_await env_.Sleep(1s);
@@ -381,6 +407,13 @@ void Recoverer::AcceptLoss(InodeId inode, ChunkId chunk, bool take_damaged) {
   job->accepted = true;
   job->WantNewAttempt(env_.Now());
   job->changed.NotifyAll();
+}
+
+bool Recoverer::LacksReplicas(InodeId inode, ChunkId chunk) const {
+  const auto found = jobs_.find(inode);
+  return found != jobs_.end() && std::ranges::any_of(found->second->rounds, [&](const auto& round) {
+           return round->attempt.writer.chunk == chunk && !round->waiting_for.empty() && rounds_.HasNoIntactReplica(*round);
+         });
 }
 
 bool Recoverer::Describe(InodeId inode, proto::LeaseInfo* out) const {

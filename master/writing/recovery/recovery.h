@@ -20,6 +20,8 @@
 //    because another waits for a server. Each is committed by itself; the batch of the last one closes the file.
 // 8. A long truncation first removes chunks from the end, in many batches. Each leaves the file as a truncation to a
 //    greater length would, so a reader sees a prefix of the old content and never a hole. Snapshots wait for the end.
+// 9. Damage alone does not keep a file open, because its mount's volume and its lock wait for that (recovery_round.h).
+//    A truncation that finds its chunk lost is given up.
 // Runs on the master's executor.
 #pragma once
 
@@ -104,7 +106,10 @@ class Recoverer {
   // ends at the most that is left, although it is not all that was acknowledged. Forgotten by a crash of the master: the
   // chunk is stopped again then.
   // With `take_damaged`, replicas that are marked corrupt take part, and a salvage combines their blocks afterwards.
+  // If there is no replica at all, the chunk is sealed as a lost one.
   void AcceptLoss(InodeId inode, ChunkId chunk, bool take_damaged = false);
+  // Its recovery cannot end without that decision: see RecoveryRounds::HasNoIntactReplica.
+  bool LacksReplicas(InodeId inode, ChunkId chunk) const;
 
   // From the moment that it is asked for, which is before the session says so.
   bool Runs(InodeId inode) const { return jobs_.contains(inode); }
@@ -130,6 +135,7 @@ class Recoverer {
     Generation generation;   // that fences the writer; 0: not fenced yet
     uint32_t attempts = 0;
     bool accepted = false;   // a loss, since this attempt looked which chunks are stopped
+    bool uncut = false;      // its truncation was given up
     bool handed_back = false;  // the batch that ends it gives the session to its successor
     std::string phase = "fencing";
     std::string failure;     // of the last attempt
@@ -175,7 +181,9 @@ class Recoverer {
   bool LossIsAccepted(InodeId inode, ChunkId chunk) const;
   void TraceBegun(const Begun& begun);
   Task<Status> AgreeOnAll(std::shared_ptr<Job> job, std::vector<Target> targets);
-  Task<Status> Agree(std::shared_ptr<Job> job, Target target);
+  Task<Status> Agree(std::shared_ptr<Job> job, Target target, DamagedReplicas damaged);
+  // The file keeps the length that it has by now. Ends the attempt, with kSuperseded if that is durable.
+  Task<Status> GiveUpTruncation(std::shared_ptr<Job> job);
   // Without a round there is only the file to close.
   Task<Status> Commit(std::shared_ptr<Job> job, std::shared_ptr<RecoveryRound> round, RecoveryPlan plan);
   // The parts of the closing batch. `entry` as the batch leaves it so far.

@@ -19,7 +19,7 @@ uint64_t FirstChunkCutOff(const record::Inode& file) {
 
 void TraceRecoveredSeal(Env& env, const RecoveryRound& round, const RecoveryPlan& plan) {
   const ChunkId chunk = round.attempt.writer.chunk;
-  if (plan.step == RecoveryPlan::Step::kDrop) return;
+  if (plan.step != RecoveryPlan::Step::kFinish) return;
   record::Chunk sealed = round.record;
   sealed.set_current(round.attempt.to.value);
   sealed.set_length(plan.length);
@@ -94,12 +94,13 @@ Status Recoverer::Close(Batch* batch, Entry* entry, Job* job, bool sealed_one, E
   } else {
     names_.PutUnchanged(batch, *entry);
   }
-  if (job->ask.then) job->then = job->ask.then(batch, entry);
+  if (job->ask.then && !(job->uncut && job->ask.truncate_to)) job->then = job->ask.then(batch, entry);
   return {};
 }
 
 Status Recoverer::SealChunk(Batch* batch, Entry* entry, const RecoveryRound& round, const RecoveryPlan& plan) {
   const ChunkId chunk = round.attempt.writer.chunk;
+  if (plan.step == RecoveryPlan::Step::kLost && round.record.sealed()) return {};
   if (plan.step == RecoveryPlan::Step::kDrop) {
     auto count = chunks_.CountBelow(entry->id, round.record.index());
     if (!count) return Fail(count.error());

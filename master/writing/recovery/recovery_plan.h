@@ -49,6 +49,9 @@ struct RecoveryPlan {
     kDrop,       // nothing was ever written: the chunk goes
     kWait,       // for `waiting_for`
     kIntegrity,  // acknowledged bytes are missing, or seals of one generation contradict each other
+    // These two come from RecoveryRounds::Gather, where the plan would be to wait for ever.
+    kAllDamaged,  // the members are to be asked again, damaged as they are
+    kLost,        // no replica takes part: a sealed record stays as it is, and an open one is sealed at `length`
   };
   Step step = Step::kWait;
   std::vector<size_t> set;   // participants, indexes into members

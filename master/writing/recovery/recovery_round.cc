@@ -20,6 +20,16 @@ bool IsGone(Code code) {
   return code == Code::kNotFound || code == Code::kCorrupt || code == Code::kReplicaBehind;
 }
 
+bool HasNoReplica(const RecoverySeat& seat) {
+  return seat.error.code == Code::kNotFound || seat.error.code == Code::kReplicaBehind;
+}
+
+// In a round of damaged members: it has refused or is dead, and may have blocks that the others lack.
+bool StaysOut(const RecoverySeat& seat) {
+  const bool out = seat.answer.state == State::kGone || seat.answer.state == State::kFailed;
+  return out && !HasNoReplica(seat);
+}
+
 }  // namespace
 
 size_t RecoveryRound::finished() const {
@@ -39,12 +49,12 @@ RecoveryRounds::RecoveryRounds(Env& env, ChunkTable& chunks, ServerTable& server
 
 std::shared_ptr<RecoveryRound> RecoveryRounds::Open(const Attempt& attempt, const record::Chunk& record,
                                                     std::optional<uint64_t> limit, const std::vector<ServerId>& slow,
-                                                    bool take_damaged) {
+                                                    DamagedReplicas damaged) {
   auto round = std::make_shared<RecoveryRound>(env_);
   round->attempt = attempt;
   round->record = record;
   round->limit = limit;
-  round->take_damaged = take_damaged;
+  round->damaged = damaged;
   // Of equal members the first one is the source.
   for (bool last : {false, true}) {
     for (const record::Member& member : record.members()) {
@@ -128,10 +138,11 @@ Task<bool> RecoveryRounds::Begin(std::shared_ptr<RecoveryRound> round, size_t i,
   request.set_to(round->attempt.to.value);
   request.set_generation(round->attempt.writer.generation.value);
   if (round->limit) request.set_limit(*round->limit);
-  request.set_take_damaged(round->take_damaged);
+  request.set_take_damaged(round->damaged != DamagedReplicas::kNone);
   // The new version makes the damaged replicas stale, so the chunk must be whole without them (I367).
-  request.set_verify(!round->take_damaged && !PICKET_MUTANT(recovery_verifies) &&
-                     locations_.AnyCorrupt(round->attempt.writer.chunk, Version(round->record.current())));
+  const bool outdates = round->damaged == DamagedReplicas::kNone && !PICKET_MUTANT(recovery_verifies) &&
+                        locations_.AnyCorrupt(round->attempt.writer.chunk, Version(round->record.current()));
+  request.set_verify(outdates || round->damaged == DamagedReplicas::kComplete);
   if (PICKET_MUTANT(recovery_members_only)) request.set_from(0);
   auto response = co_await orders_.Send<proto::BeginRecoveryResponse>(
       proto::BEGIN_RECOVERY, id, incarnation, round->attempt.id, std::move(request), options_.order_timeout);
@@ -167,8 +178,15 @@ void RecoveryRounds::Take(RecoverySeat* seat, const RecoveryRound& round, Incarn
     seat->error = Error(Code::kInternal, "its response does not match the request");
     return;
   }
+  // A chunkserver of release 0.6.0 or older revives any replica, and vouches for none.
+  if (round.damaged == DamagedReplicas::kComplete && promise.partial()) {
+    seat->answer.state = State::kFailed;
+    seat->error = Error(Code::kIntegrity, "its replica may lack acknowledged writes");
+    return;
+  }
   seat->answer.state = promise.state() == proto::CORRUPT ? State::kGone : State::kAnswered;
-  seat->answer.clean = (!seat->committed || *seat->committed == asked) && !promise.partial();
+  seat->answer.clean = (!seat->committed || *seat->committed == asked) && !promise.partial() &&
+                       round.damaged != DamagedReplicas::kComplete;
   seat->answer.kept_power = HasKeptPower(promise, seat->committed.value_or(asked));
   seat->answer.length = promise.length();
   seat->answer.block_crcs.assign(promise.block_crcs().begin(), promise.block_crcs().end());
@@ -181,11 +199,55 @@ void RecoveryRounds::Take(RecoverySeat* seat, const RecoveryRound& round, Incarn
   seat->error = Error();
 }
 
-bool RecoveryRounds::MoreMayReport() const {
-  if (!servers_.AbsentAreDead()) return true;
+bool RecoveryRounds::MoreMayReport() const { return !servers_.AbsentAreDead() || AnyIsReporting(); }
+
+bool RecoveryRounds::AnyIsReporting() const {
   return std::ranges::any_of(servers_.all(), [&](const auto& s) {
     return !s.second.reported && servers_.LivenessOf(s.second) != Liveness::kDead;
   });
+}
+
+bool RecoveryRounds::HasNoIntactReplica(const RecoveryRound& round) const {
+  const auto has_none = [&](const RecoverySeat& seat) {
+    if (seat.answer.state == State::kAnswered) return round.damaged == DamagedReplicas::kComplete;
+    if (IsGone(seat.error.code) || seat.error.code == Code::kIntegrity) return true;
+    const Duty duty = servers_.DutyOf(seat.answer.server);
+    return seat.answer.state == State::kGone && (duty == Duty::kLeaving || duty == Duty::kLetGo);
+  };
+  return std::ranges::all_of(round.seats, has_none);
+}
+
+std::optional<RecoveryPlan> RecoveryRounds::PlanWithoutIntactReplica(const RecoveryRound& round) const {
+  const ChunkId chunk = round.attempt.writer.chunk;
+  RecoveryPlan plan;
+  if (!round.record.sealed() && round.damaged == DamagedReplicas::kNone) {
+    std::vector<Error> refusals;
+    for (const RecoverySeat& seat : round.seats) refusals.push_back(seat.error);
+    if (round.accept_loss || !AreAllDamaged(refusals) || PICKET_MUTANT(recovery_takes_damaged)) return std::nullopt;
+    plan.step = RecoveryPlan::Step::kAllDamaged;
+    return plan;
+  }
+  if (round.damaged == DamagedReplicas::kComplete || !HasNoIntactReplica(round)) return std::nullopt;
+  plan.step = RecoveryPlan::Step::kLost;
+  if (round.record.sealed()) {
+    // No writer has a token for it, so there is nothing to fence. A truncation waits while a salvage may still help.
+    const bool all_reported = env_.Now() >= servers_.complete_by() && !AnyIsReporting();
+    const bool damaged = !round.limit && all_reported && locations_.AnyCorrupt(chunk, Version(round.record.current()));
+    const bool ends = damaged || round.damaged == DamagedReplicas::kAny || options_.is_lost(chunk);
+    return ends && !PICKET_MUTANT(recovery_leaves_sealed) ? std::optional(plan) : std::nullopt;
+  }
+  // An earlier attempt has sealed a replica that then proved damaged. It takes part again only in such a round.
+  if (locations_.AnyCorrupt(chunk, Version(round.record.current() + 1))) {
+    plan.step = RecoveryPlan::Step::kAllDamaged;
+    return plan;
+  }
+  // As much of it as is known reads as an error, and not as a hole.
+  plan.length = round.record.length();
+  for (const Replica& replica : locations_.Of(chunk)) {
+    if (replica.version.value >= round.record.current()) plan.length = std::max(plan.length, replica.length);
+  }
+  if (plan.length == 0) plan.step = RecoveryPlan::Step::kDrop;
+  return plan;
 }
 
 RecoverySituation RecoveryRounds::SituationOf(const RecoveryRound& round, Mono begun, Mono* patient_until) const {
@@ -200,6 +262,7 @@ RecoverySituation RecoveryRounds::SituationOf(const RecoveryRound& round, Mono b
   }
   for (const RecoverySeat& seat : round.seats) {
     s.members.push_back(seat.answer);
+    if (round.damaged == DamagedReplicas::kComplete && StaysOut(seat)) s.members.back().state = State::kFailed;
     if (seat.answer.state == State::kFailed && IsDiskFailure(seat.error.code)) s.disk_errors.push_back(seat.answer.server);
   }
   *patient_until = begun + options_.linger;
@@ -218,6 +281,17 @@ Task<Result<RecoveryPlan>> RecoveryRounds::Gather(std::shared_ptr<RecoveryRound>
     if (plan.step != RecoveryPlan::Step::kWait) {
       round->waiting_for.clear();
       co_return plan;
+    }
+    if (auto instead = PlanWithoutIntactReplica(*round)) {
+      round->waiting_for.clear();
+      round->over = true;  // nobody is asked any more
+      co_return std::move(*instead);
+    }
+    const auto is_silent = [](const RecoverySeat& seat) { return seat.answer.state == State::kWaiting; };
+    if (round->damaged == DamagedReplicas::kComplete && std::ranges::any_of(round->seats, StaysOut) &&
+        std::ranges::none_of(round->seats, is_silent)) {
+      plan.why = "all replicas are damaged, and not all can be trusted; 'picket chunk mend' closes the file anyway";
+      round->give_way = env_.Now();
     }
     round->waiting_for = WaitingFor(*round, plan);
     env_.Reached("recovery_waits");

@@ -9,9 +9,12 @@
 //    servers' reports show as counted or between two committed sets (F1, F3).
 // 2. Before each order the attempt is checked; after the commit: that the record is still as committed (F8).
 // 3. A server that restarts between its answer and its order keeps its promise, which is durable (F5).
+// 4. Damaged members take part only if all members are damaged, and each has only bad blocks. They count as unclean, and
+//    all of them are sealed, so that a salvage finds every intact block (I1300).
 // Runs on the master's executor.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -43,6 +46,13 @@ struct RecoverySeat {
   Error error;                 // the last one it gave
 };
 
+// Which of the replicas that are marked corrupt take part.
+enum class DamagedReplicas {
+  kNone,
+  kComplete,  // those that have all they acknowledged, apart from bad blocks
+  kAny,       // by an operator's decision
+};
+
 // Shared between the job and the tasks of its participants.
 struct RecoveryRound {
   explicit RecoveryRound(Env& env) : changed(env) {}
@@ -50,7 +60,7 @@ struct RecoveryRound {
   record::Chunk record;            // as the fencing batch left it
   std::optional<uint64_t> limit;   // of a truncation
   bool accept_loss = false;        // by an operator's decision
-  bool take_damaged = false;       // likewise: replicas that are marked corrupt take part
+  DamagedReplicas damaged = DamagedReplicas::kNone;
   std::vector<RecoverySeat> seats;
   std::optional<RecoveryPlan> plan;  // being finished
   std::optional<Mono> committed;
@@ -71,6 +81,7 @@ class RecoveryRounds {
     Nanos linger = 200ms;       // for those about to answer, once enough have
     Nanos refusal_patience = 60s;  // for those who refuse, while too few have answered (D7)
     Nanos straggle = 60s;       // participants are finished that long after the commit
+    std::function<bool(ChunkId)> is_lost = [](ChunkId) { return false; };  // see HealthView::CheckNotLost
   };
   RecoveryRounds(Env& env, ChunkTable& chunks, ServerTable& servers, LocationMap& locations, MetaStore& store,
                  Orders& orders, Attempts& attempts, Options options);
@@ -78,15 +89,17 @@ class RecoveryRounds {
   // `slow`: did not finish as the source of an attempt before; not the source again where another can be.
   std::shared_ptr<RecoveryRound> Open(const Attempt& attempt, const record::Chunk& record,
                                       std::optional<uint64_t> limit, const std::vector<ServerId>& slow,
-                                      bool take_damaged);
-  // Asks, and waits as long as it takes, until there is something to do: kFinish, kDrop or kIntegrity. The
-  // refusal of Attempts::Check; kUnavailable: it gives way.
+                                      DamagedReplicas damaged);
+  // Asks, and waits as long as it takes, until there is something to do, which is any step but kWait. The refusal of
+  // Attempts::Check; kUnavailable: it gives way, or one of the damaged members cannot take part.
   Task<Result<RecoveryPlan>> Gather(std::shared_ptr<RecoveryRound> round);
   // Orders the plan's participants to finish. On return the source has, and the others too unless they take
   // long. kUnavailable: the source has not, and the attempt is void.
   Task<Status> Finish(std::shared_ptr<RecoveryRound> round, RecoveryPlan plan);
   // After Finish: has the replicas read, so that their damage is known when the chunk is sealed.
   Task<> FindDamage(std::shared_ptr<RecoveryRound> round);
+  // No wait can bring an intact replica: each participant has a damaged one or none, or is dead and decommissioned.
+  bool HasNoIntactReplica(const RecoveryRound& round) const;
 
  private:
   static Task<> RunSeat(RecoveryRounds* self, std::shared_ptr<RecoveryRound> round, size_t i);
@@ -100,6 +113,9 @@ class RecoveryRounds {
             const proto::BeginRecoveryResponse& response) const;
   bool StillValid(const RecoveryRound& round) const;
   bool MoreMayReport() const;
+  bool AnyIsReporting() const;
+  // For a round whose plan is to wait: what to do instead, if that would not end.
+  std::optional<RecoveryPlan> PlanWithoutIntactReplica(const RecoveryRound& round) const;
   RecoverySituation SituationOf(const RecoveryRound& round, Mono begun, Mono* patient_until) const;
   std::string WaitingFor(const RecoveryRound& round, const RecoveryPlan& plan) const;
 

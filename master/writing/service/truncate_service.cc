@@ -145,8 +145,17 @@ Task<Result<proto::TruncateResponse>> TruncateService::Ended(const Mutation* mut
       return {};
     };
     entry = co_await recover_(std::move(ask));
+    if (entry && entry->inode.length() > request.length()) {
+      co_return Fail(Error(Code::kCorrupt, fmt::format("{} was not cut, because its chunk at byte {} is lost",
+                                                       Quoted(request.path()), request.length()))
+                         .WithNextStep("see 'picket explain' for the file"));
+    }
   }
   if (!entry) co_return Fail(entry.error());
+  // The recovery may have given the truncation up before this repetition of the request.
+  if (entry->inode.length() > request.length() && request.length() % entry->inode.chunk_size() != 0 && check_not_lost_) {
+    PICKET_CO_TRY(check_not_lost_(inode, request.length() / entry->inode.chunk_size()));
+  }
   *begun.mutable_status() = files_.StatusOf(for_caller(*entry));
   begun.set_revision(std::max(begun.revision(), store_.revision()));
   PICKET_CO_TRY(co_await store_.ReadBarrier());

@@ -258,15 +258,41 @@ TEST_F(SalvageReplicas, AnAppendDoesNotOutdateTheLastIntactBlock) {
   ExpectFile(kLength + 10, kFile);
 }
 
-TEST_F(SalvageReplicas, AnAppendFailsOnceTheSalvageHasFailed) {
+TEST_F(SalvageReplicas, AnAppendGoesOnOnceTheSalvageHasFailed) {
   for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);
   Scrub();
   ASSERT_TRUE(Eventually([&] { return RepairStatus().blocked_count() == 1; }, 2min));
   Append({}, kFile);
-  Status written = Do(writer_->Write(PatternBuffer(1, kLength, 10)));
-  if (written) written = Close();
-  ASSERT_EQ(CodeOf(written), Code::kCorrupt);
-  EXPECT_THAT(written.error().next_step, HasSubstr("chunk mend"));
+  Write(kLength, 10);
+  const Status closed = Close();
+  ASSERT_TRUE(closed) << closed.error().ToString();
+  world_.RunFor(8s);
+  EXPECT_EQ(InState(proto::CORRUPT), 3U);
+  EXPECT_EQ(CodeOf(ReadBlock(2)), Code::kCorrupt);
+  EXPECT_TRUE(ReadBlock(32).value().view() == PatternBuffer(1, 32 * kBlockSize, 1010).view());
+}
+
+TEST_F(SalvageReplicas, ALostBlockIsOverwrittenOnlyAsAWhole) {
+  for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);
+  const auto overwrite = [&](uint64_t size) {
+    const auto writer = Do(fs_->OpenForWrite(kFile, {})).value();
+    Status written = Do(writer->WriteAt(2 * kBlockSize, PatternBuffer(1, 2 * kBlockSize, size)));
+    if (written) written = Do(writer->Sync());
+    return written ? CodeOf(Do(writer->Close())) : CodeOf(written);
+  };
+  EXPECT_EQ(overwrite(4), Code::kIntegrity);
+  Recover(kFile);
+  EXPECT_EQ(CodeOf(ReadBlock(2)), Code::kCorrupt);
+  EXPECT_EQ(overwrite(kBlockSize), Code::kOk);
+  ExpectRepaired();
+}
+
+TEST_F(SalvageReplicas, ATruncationThatFindsALostBlockIsGivenUp) {
+  for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);
+  for (const size_t i : holders_) Reboot(server(i));
+  EXPECT_EQ(CodeOf(Do(fs_->Truncate(kFile, kMiB + 5, {}))), Code::kCorrupt);
+  EXPECT_TRUE(Eventually([&] { return !Do(fs_->Stat(kFile))->open(); }, 1min));
+  EXPECT_EQ(Do(fs_->Stat(kFile))->length(), kLength);
 }
 
 TEST_F(SalvageReplicas, ALowerReplicationKeepsAnIntactReplica) {
@@ -388,14 +414,13 @@ class DamagedOpenChunk : public SalvageScene {
     holders_ = {0, 1, 2};
   }
   void CloseAndExpectAll() {
-    ASSERT_TRUE(Eventually([&] { return InState(proto::CORRUPT) == 3; }, 1min)) << Coded().DebugString();
-    ASSERT_TRUE(Do(fs_->admin().MendChunk(chunk_.value, 0, /*recover=*/true)).value().needed());
     Recover(kFile);
     ExpectRepaired();
   }
 };
 
-TEST_F(DamagedOpenChunk, IsPutTogetherOnceAnOperatorHasClosedIt) {
+TEST_F(DamagedOpenChunk, IsPutTogetherAfterItsRecovery) {
+  writer_.reset();
   EXPECT_FALSE(Do(fs_->admin().MendChunk(chunk_.value, 0, /*recover=*/true)).value().needed());
   Scatter();
   Scrub();
@@ -413,6 +438,31 @@ TEST_F(DamagedOpenChunk, ARecoveryDoesNotOutdateTheLastIntactBlock) {
   DamageBlock(2, 20);
   ASSERT_TRUE(Do(fs_->RecoverLease(kFile, /*wait=*/false)));
   CloseAndExpectAll();
+}
+
+TEST_F(DamagedOpenChunk, WaitsForADeadMemberThatMayBeIntact) {
+  writer_.reset();
+  DamageBlock(1, 2);
+  DamageBlock(2, 2);
+  Scrub();
+  Destroy(holders_[0]);
+  ASSERT_TRUE(Do(fs_->RecoverLease(kFile, /*wait=*/false)));
+  world_.RunFor(3min);
+  EXPECT_TRUE(Do(fs_->Stat(kFile))->open());
+}
+
+// A start that finds the last block bad cannot tell what else is missing.
+TEST_F(DamagedOpenChunk, NeedsAnOperatorIfItMayLackWrites) {
+  ASSERT_TRUE(Do(writer_->Sync()));
+  writer_.reset();
+  for (size_t i = 0; i < 3; ++i) DamageBlock(i, 32);
+  for (const size_t i : holders_) Reboot(server(i));
+  ASSERT_TRUE(Do(fs_->RecoverLease(kFile, /*wait=*/false)));
+  world_.RunFor(1min);
+  ASSERT_TRUE(Do(fs_->Stat(kFile))->open());
+  ASSERT_TRUE(Do(fs_->admin().MendChunk(chunk_.value, 0, /*recover=*/true)).value().needed());
+  Recover(kFile);
+  EXPECT_TRUE(ReadBlock(31).value().view() == PatternBuffer(1, 31 * kBlockSize, kBlockSize).view());
 }
 
 class CorruptMark : public SalvageScene {
