@@ -82,6 +82,9 @@ void Fence::Kill(const NodeRef& node, Error cause) {
   if (node->failure) return;
   const NodeTable::Use use(nodes_, node);
   const bool lost = LosesSession(cause.code) || cause.code == Code::kNotFound || cause.code == Code::kStaleTimeline;
+  // Damage costs only this file's open handles, if the recovery cannot change the length that a new node would cache.
+  const bool keeps_volume = (cause.code == Code::kCorrupt || cause.code == Code::kIntegrity) &&
+                            node->session() != nullptr && node->session()->length == node->status.length();
   const uint64_t bytes = Discard(*node);
   PICKET_LOG(env_, kWarning, "{} can no longer be written through its open handles; {} bytes were not committed: {}",
              node->Describe(), bytes, cause.ToString());
@@ -93,11 +96,15 @@ void Fence::Kill(const NodeRef& node, Error cause) {
   if (PICKET_MUTANT(mount_node_dies)) return;
   node->failure = std::move(cause);
   node->names_at_failure = node->names;
+  if (node->owned && keeps_volume) {
+    for (const Node::Name& name : node->names) kernel_.InvalidateEntry(name.parent, name.name, [] {});
+  }
   nodes_.Retire(*node);
   kernel_.InvalidateNode(node->id, 0, 0, nullptr);
   if (node->active->handles == 0) NoteUnreported(*node);
   // No cache can be wrong about a file that has no name.
   const bool named = !node->removed && node->removals == 0;
+  if (keeps_volume) return;
   if (node->owned && named && !PICKET_MUTANT(volume_ends_with_session)) LoseVolume(node->failure.value_or(Error()));
 }
 
