@@ -113,7 +113,7 @@ bool Mend(Context& context, Client& client, const std::string& argument, const s
   if (!closed) return fail(closed.error());
   if (*closed) {
     context.Succeed();
-    context.Warn(path, fmt::format("closed at {} bytes, which is all that its damaged replicas have recorded",
+    context.Warn(path, fmt::format("closed at {} bytes, with what is left of its open chunk; see 'picket fsck'",
                                    (*closed)->length));
   } else if (local.empty()) {
     return false;
@@ -156,7 +156,7 @@ int RunChunk(Context& context, const std::vector<std::string>& args) {
     words.resize(3);
     Client* client = context.Connect();
     if (client != nullptr && !Mend(context, *client, words[1], words[2])) {
-      return context.UsageError("mend: a local file is required, unless the file's open chunk is damaged");
+      return context.UsageError("mend: a local file is required, unless the file's open chunk is damaged or lost");
     }
     return context.Finish();
   }

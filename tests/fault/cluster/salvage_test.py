@@ -5,7 +5,8 @@ import os
 import pathlib
 import subprocess
 
-from harness import EXIT_CONFLICT, EXIT_CORRUPT, EXIT_USAGE, KIB, MIB, ClusterTest, background, eventually, main
+from harness import (EXIT_CONFLICT, EXIT_CORRUPT, EXIT_USAGE, KIB, MIB, ClusterTest, background, eventually, freeze,
+                     main)
 
 BLOCK = 64 * KIB
 
@@ -68,12 +69,14 @@ class LostBlocks(ClusterTest):
             writer.stdin.write(good)
             writer.stdin.flush()
             eventually(lambda: self.cluster.run("cat", "/open").raw == good, "all bytes are readable")
+            freeze(writer.pid)  # or it would go on with the damaged replicas
             self.lose_block("/open", MIB + BLOCK)
             saved = self.cluster.run("get", "--salvage", "/open", "-", code=EXIT_CORRUPT)
             self.assertTrue(saved.raw == good[:MIB])
             self.assertIn("picket chunk mend", saved.err)
             self.assertIn("picket chunk mend /open", self.cluster.run("explain", "/open").out)
             self.assertIn(f"closed at {len(good)} bytes", self.cluster.ok("chunk", "mend", "/open", str(local)).err)
+            writer.kill()
         self.same_content(str(local), "/open")
 
     def test_sync_mends_the_snapshots_of_what_it_restores(self) -> None:

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <chrono>
 #include <set>
 #include <span>
 #include <tuple>
@@ -72,6 +73,23 @@ client::Result<> MendOneChunk(Context& context, client::Client& client, LocalSou
   return mended;
 }
 
+// It only looks, because a guard or a volume lets none but its holder ask for a recovery.
+client::Result<client::FileStatus> AwaitClosed(client::Client& client, const std::string& path, uint64_t generation) {
+  constexpr std::chrono::milliseconds kPoll{100};
+  constexpr int kMaxPolls = 900;
+  const Deferral deferral;
+  for (int poll = 1;; ++poll) {
+    auto state = client.ShowLease(path);
+    if (!state) return std::unexpected(state.error());
+    if (!state->open || (!state->lease.recovering && state->lease.generation != generation)) return state->status;
+    if (poll < kMaxPolls && WaitFor(kPoll)) continue;
+    return std::unexpected(client::Error{.kind = client::ErrorKind::kUnavailable,
+                                         .code = "WAITING_FOR",
+                                         .message = "its recovery has not ended yet: " + state->lease.waiting_for,
+                                         .next_step = "see its progress with 'picket lease show'"});
+  }
+}
+
 }  // namespace
 
 bool LooksReadable(const client::ChunkInfo& chunk) {
@@ -88,17 +106,20 @@ client::Result<std::optional<client::FileStatus>> CloseIfDamaged(Context& contex
   if (!file.open) return std::nullopt;
   const auto chunks = client.Chunks(file.path);
   if (!chunks) return std::unexpected(chunks.error());
+  const auto before = client.ShowLease(file.path);
+  if (!before) return std::unexpected(before.error());
   bool recovering = false;
   for (const client::ChunkInfo& chunk : *chunks) {
-    if (chunk.sealed || LooksReadable(chunk)) continue;
+    // Only a recovery finds out that a member has lost its replica.
+    const client::LeaseInfo& lease = before->lease;
+    const bool awaited = lease.recovering && (!chunk.sealed || chunk.id == lease.open_chunk);
+    if (!awaited && (chunk.sealed || LooksReadable(chunk))) continue;
     const auto begun = client::RecoverDamagedChunk(context.ClientOptions(), chunk.id);
     if (!begun) return std::unexpected(begun.error());
     recovering = recovering || *begun;
   }
   if (!recovering) return std::nullopt;
-  const auto recovered = client.RecoverLease(file.path, /*wait=*/true);
-  if (!recovered) return std::unexpected(recovered.error());
-  return recovered->status;
+  return AwaitClosed(client, file.path, before->lease.generation);
 }
 
 client::Result<std::vector<MendOutcome>> MendFile(Context& context, client::Client& client,

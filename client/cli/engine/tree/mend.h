@@ -19,7 +19,7 @@ struct MendOutcome {
 // Judges by the replicas that it lists, which spares the master a question about each chunk of a large file.
 bool LooksReadable(const client::ChunkInfo& chunk);
 
-// Closes the file if one of its open chunks has only damaged replicas, and returns its status then.
+// Closes the file if one of its open chunks has only damaged replicas or none, and returns its status then.
 client::Result<std::optional<client::FileStatus>> CloseIfDamaged(Context& context, client::Client& client,
                                                                  const client::FileStatus& file);
 
