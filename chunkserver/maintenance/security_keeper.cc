@@ -5,6 +5,7 @@
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "common/security/certificate_start.h"
+#include "common/security/kept_revocations.h"
 #include "common/security/security_metrics.h"
 
 namespace picket::cs {
@@ -84,6 +85,7 @@ void SecurityKeeper::Learn(const std::string& bytes) {
   if (bytes.empty() || !state.ParseFromString(bytes) || state.number() == view_.state().number()) return;
   // A master that was restored from an older backup does not make this server more open.
   if (!PICKET_MUTANT(security_mode_stays)) state.set_mode(std::max(state.mode(), view_.state().mode()));
+  if (!PICKET_MUTANT(revocations_stay)) KeepRevocations(view_.state(), env_.WallNanos(), &state);
   view_.Set(std::move(state));
   if (const Status applied = Apply(); !applied) PICKET_LOG(env_, kError, "{}", applied.error().ToString());
   unsaved_ = true;

@@ -53,10 +53,7 @@ void CopyAuthorities(const proto::SecurityState& from, proto::SecurityState* to)
 }
 
 std::string EncryptAuthorities(Env& env, const ClusterSecret& secret, const proto::SecurityState& state) {
-  proto::SecurityState part;
-  part.set_number(state.number());
-  CopyAuthorities(state, &part);
-  return AeadSeal(env, KeyForAuthorityList(secret), secret.cluster, part.SerializeAsString());
+  return AeadSeal(env, KeyForAuthorityList(secret), secret.cluster, state.SerializeAsString());
 }
 
 std::optional<proto::SecurityState> DecryptAuthorities(const ClusterSecret& secret, std::string_view bytes) {

@@ -1,7 +1,5 @@
 #include "master/chunks/chunks.h"
 
-#include <functional>
-
 #include "common/base/mutation.h"
 
 namespace picket {
@@ -26,11 +24,16 @@ Chunks::Chunks(Env& env, const MasterOptions& o, Metadata& m)
       fragment_locator(m.store, chunks, view),
       reports(env, servers, locations),
       heartbeats(env, m.store, chunks, servers, leases, reports, m.serving, keys, view, safe_mode),
-      lease_sweep_interval_(o.gc_interval) {}
+      lease_sweep_interval_(o.gc_interval) {
+  m.serving.confirmation().SetHeartbeatInterval(o.heartbeat);
+}
 
 void Chunks::Connect(ChunksUpcalls* upcalls) {
   if (!PICKET_MUTANT(purge_after_archive)) heartbeats.SetArchiveBarrier([upcalls] { return upcalls->AwaitArchived(); });
-  heartbeats.OnActivity(std::bind_front(&ChunksUpcalls::OnActivity, upcalls));
+  heartbeats.OnActivity([this, upcalls](const Server& from, const std::string& figures) {
+    registration.history().NoteHeartbeat(from.id);
+    upcalls->OnActivity(from, figures);
+  });
 }
 
 Task<Status> Chunks::Load() {

@@ -8,10 +8,12 @@
 #include "common/rpc/methods.h"
 #include "common/rpc/stats_metrics.h"
 #include "master/metadata/namespace/request_preloader.h"
+#include "master/metadata/txn/fence_rule.h"
 #include "master/operations/admin/chunk_size_support.h"
 #include "master/operations/audit/request_audit.h"
 #include "master/operations/disaster/metadata_replay.h"
 #include "master/operations/gate/claims.h"
+#include "master/operations/gate/confirmed_changes.h"
 #include "master/operations/group/group_service.h"
 
 namespace picket {
@@ -39,6 +41,11 @@ SecurityAdmin::Options SecurityOptions(Member* member) {
     return members;
   };
   return out;
+}
+
+Task<> AwaitBoth(Task<> first, std::optional<Task<>> second) {
+  co_await std::move(first);
+  if (second) co_await std::move(*second);
 }
 
 std::function<Mono()> TenureEndOf(const Member* member) {
@@ -131,6 +138,7 @@ Operations::Operations(Env& env, const MasterOptions& o, const Process& process,
       restore(env, m.issuer.For(MasterDuty::kRestore),
               {m.store, m.serving, m.secret, advertised_, m.names, w.sessions, w.attachments, c.servers, c.known, adopt,
                census, process.authority}),
+      security_recovery(env, {m.store, m.secret, c.known, principals, process.authority, security_admin}),
       scheduler(env),
       user_limits(m.store, m.changes, m.serving, m.names, scheduler),
       server(env),
@@ -181,6 +189,7 @@ Operations::Operations(Env& env, const MasterOptions& o, const Process& process,
   m.Connect(this);
   c.Connect(this);
   w.Connect(this);
+  c.registration.history().OnOtherHistory(std::bind_front(&SecurityRecovery::Consult, &security_recovery));
   w.file_service.SetNameGrantor(&name_grants);
   if (process.audit.enabled()) w.deletion_audit.SetLog(&process.audit);
   quarantine.SetArchiveBarrier([this] { return AwaitArchived(); });
@@ -199,6 +208,7 @@ Task<Status> Operations::Load() {
 }
 
 Task<Status> Operations::Begin() {
+  PICKET_CO_TRY(co_await security_recovery.Begin());
   PICKET_CO_TRY(co_await security_admin.Begin());
   PICKET_CO_TRY(name_lease_service.Begin());
   co_await chunks_.registration.history().Start();
@@ -261,7 +271,13 @@ Status Operations::Serve(const MasterOptions& o) {
 RpcServer::Preloader Operations::MakePreloader() {
   return [this, preload = PreloadRequests(&metadata_.names, &metadata_.answers)](const RpcRequest& request) {
     const Nanos wait = name_lease_service.StartWait();
-    return wait > 0ns && UserOfRequest(request) ? std::optional(env_.Sleep(wait)) : preload(request);
+    if (wait > 0ns && UserOfRequest(request)) return std::optional(env_.Sleep(wait));
+    if (FenceRule::Of(request.method).kind == FenceRule::kFenced) {
+      if (auto responses = chunks_.registration.history().PendingConfirmation()) {
+        return std::optional(AwaitBoth(std::move(*responses), preload(request)));
+      }
+    }
+    return preload(request);
   };
 }
 
@@ -276,6 +292,7 @@ void Operations::AddTasks(TaskRunner* tasks) {
   backup_schedule.AddTasks(tasks);
   archiver.AddTasks(tasks);
   restore.AddTasks(tasks);
+  security_recovery.AddTasks(tasks);
   backlogs.AddTasks(tasks);
   clocks.AddTasks(tasks);
   status.AddTasks(tasks);
@@ -295,7 +312,12 @@ Status Operations::AdmitPeer(const RpcRequest& request) {
 Status Operations::AdmitCaller(RpcRequest& request) {
   // Without tenure the rows may be out of date, and a refusal would be final.
   if (MethodRule::Of(request.method).Has(MethodRule::kOnStandby) && !metadata_.store.CheckTenure()) return {};
+  PICKET_TRY(security_recovery.Admit(request));
   PICKET_TRY(peers.Exempts(request) ? callers.AdmitUnverified(request) : callers.Admit(request));
+  if (ChangesSecurity(request)) {
+    PICKET_TRY(metadata_.serving.Check());
+    PICKET_TRY(chunks_.registration.history().CheckConfirmed());
+  }
   status.NoteRequest(request);
   if (process_.member != nullptr) {
     const MethodRule rule = MethodRule::Of(request.method);
@@ -324,7 +346,8 @@ Task<bool> Operations::AwaitArchived() { return archiver.AwaitArchived(kArchiveP
 
 Status Operations::MayChange(proto::Method method) const {
   PICKET_TRY(restore.MayChange(method));
-  return chunks_.safe_mode.MayChange(method);
+  PICKET_TRY(chunks_.safe_mode.MayChange(method));
+  return NeedsConfirmation(method) ? chunks_.registration.history().CheckConfirmed() : Status();
 }
 
 Status Operations::CheckServersTakeWholeMib() const {

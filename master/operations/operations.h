@@ -31,6 +31,7 @@
 #include "master/operations/disaster/lost_and_found.h"
 #include "master/operations/disaster/recordless_chunks.h"
 #include "master/operations/disaster/restore_finisher.h"
+#include "master/operations/disaster/security_recovery.h"
 #include "master/operations/gate/caller_gate.h"
 #include "master/operations/group/member.h"
 #include "master/operations/health/activity_service.h"
@@ -158,6 +159,7 @@ class Operations final : MetadataUpcalls, ChunksUpcalls, WritingUpcalls {
   LeftoverAdopter leftovers;
   AdoptService adopt;
   RestoreFinisher restore;
+  SecurityRecovery security_recovery;
   // The port.
   FairScheduler scheduler;
   UserLimitService user_limits;

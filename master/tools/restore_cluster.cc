@@ -15,6 +15,7 @@
 #include "master/metadata/store/keys.h"
 #include "master/metadata/store/timeline.h"
 #include "master/operations/disaster/metadata_replay.h"
+#include "master/operations/disaster/security_merge.h"
 #include "master/operations/security/authority.h"
 #include "master/operations/security/principals.h"
 #include "master/options/master_options.h"
@@ -255,6 +256,35 @@ class ClusterRestore {
     return warnings;
   }
 
+  // The master takes them over before it admits anybody (security_recovery.h).
+  Revocations LaterRevocations(const MetadataOutline& outline) const {
+    return MissedRevocations(outline.Security(), keys_.present, env_.WallNanos());
+  }
+
+  void ReportSecurity(const MetadataOutline& outline, bool loses_changes, proto::RestoreReport* report) const {
+    if (keys_.authorities.empty()) return;
+    if (const Revocations later = LaterRevocations(outline); !later.empty()) {
+      report->add_warnings(fmt::format("revoked after that time, and still refused: {}; 'picket user add' admits again",
+                                       DescribeRevocations(later)));
+    }
+    if (!loses_changes) return;
+    if (keys_.present.mode() == proto::SecurityState::OFF) {
+      report->add_warnings("chunkservers up to release 0.6.0 do not tell who was revoked since; revoke them again");
+    }
+    report->add_warnings(
+        "chunkservers do not know of these changes, so repeat any since that time: removing an S3 key, a volume's "
+        "grant or a master; changing a user's groups or rights; 'user import'; changing modes, ACLs or bucket "
+        "policies");
+  }
+
+  std::vector<std::string> PresentSuperusers(const MetadataOutline& outline) const {
+    std::vector<std::string> names = outline.Superusers();
+    for (const auto& revocation : LaterRevocations(outline)) {
+      if (revocation.role() == proto::Principal::USER && RevokesAll(revocation)) std::erase(names, revocation.name());
+    }
+    return names;
+  }
+
   Result<proto::RestoreReport> Plan(const ReplayedMetadata& metadata) const {
     const MetadataOutline& outline = metadata.outline;
     proto::RestoreReport report;
@@ -279,6 +309,7 @@ class ClusterRestore {
                             "up the later changes, add --accept-loss"));
     }
     if (!loss.empty()) report.add_warnings("accepted loss: " + loss);
+    ReportSecurity(outline, !loss.empty() || !metadata.base.backup.empty(), &report);
 
     uint64_t timeline = std::max({outline.LastActivation().timeline(), outline.Counter(keys::kAdoptedTimeline),
                                   outline.Counter(keys::kRestoredTimeline)});
@@ -317,6 +348,8 @@ class ClusterRestore {
     CommitGroup::Rows rows;
     rows[keys::Counter(keys::kAdoptedEpoch)] = keys::EncodeU64(NextEpoch(verified.outline));
     rows[keys::Counter(keys::kAdoptedTimeline)] = keys::EncodeU64(report.timeline());
+    // This ends the invitations and delegation tokens, of which some may have been used up since.
+    rows[keys::Counter(keys::kRestoredTimeline)] = keys::EncodeU64(report.timeline());
     if (!keys_.authorities.empty()) {
       rows[Principals::StateKey()] = RestoredSecurity(verified.outline).SerializeAsString();
     }
@@ -341,7 +374,7 @@ class ClusterRestore {
     PICKET_CO_TRY(co_await SaveSecurityState(&env_.fs(), dir, security.state()));
     const std::vector<std::pair<std::string_view, std::string>> files = {
         {kTrustedPem, security.Trusted()},
-        {kRestoredSuperusersFile, fmt::format("{}", fmt::join(outline->Superusers(), "\n"))},
+        {kRestoredSuperusersFile, fmt::format("{}", fmt::join(PresentSuperusers(*outline), "\n"))},
         {kAuthorityPem, FormatAuthorities(keys_.authorities)}};
     for (const auto& [name, text] : files) {
       PICKET_CO_TRY(co_await WriteFileAtomic(&env_.fs(), fmt::format("{}/{}", dir, name), text));

@@ -4,11 +4,9 @@
 #include <set>
 
 #include "common/env/sync.h"
-#include "common/identity/server_proof.h"
 #include "common/rpc/hop.h"
-#include "master/operations/archive/reconnecting.h"
+#include "master/operations/disaster/stored_security.h"
 #include "master/operations/security/authority.h"
-#include "proto/archive.pb.h"
 
 namespace picket {
 namespace {
@@ -17,17 +15,11 @@ namespace {
 Task<> AskForSealedKeys(Env* env, const ClusterSecret* secret, Endpoint server, RestoreKeys* keys,
                         std::set<Endpoint>* archive_servers) {
   constexpr Nanos kTimeout = 5s;
-  Channel channel(*env, std::move(server));
-  const std::string proof = ServerProof(*secret, proto::READ_SEALED_KEYS, "");
-  const auto reply = co_await Reconnecting(
-      [&] { return channel.Call(proto::READ_SEALED_KEYS, "", Payload(Buffer::Copy(proof)), kTimeout); });
-  proto::ReadSealedKeysResponse response;
-  if (!reply || !response.ParseFromString(reply->body)) co_return;
-  const auto state = DecryptAuthorities(*secret, response.state());
-  if (!state) co_return;
-  for (const proto::Hop& hop : response.directory().servers()) archive_servers->insert(EndpointOf(hop));
-  OpenSealedKeys(*secret, *state, &keys->all);
-  if (state->number() > keys->present.number()) keys->present = *state;
+  const auto stored = co_await ReadStoredSecurity(env, secret, std::move(server), kTimeout);
+  if (!stored) co_return;
+  for (const proto::Hop& hop : stored->directory.servers()) archive_servers->insert(EndpointOf(hop));
+  OpenSealedKeys(*secret, stored->state, &keys->all);
+  if (stored->state.number() > keys->present.number()) keys->present = stored->state;
 }
 
 // With their present certificates, because a saved one may have expired since.

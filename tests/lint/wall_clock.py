@@ -34,14 +34,14 @@ master/metadata/tasks/ age_clock_keeper.cc:2 metadata_scrubber.cc:4
 master/operations/admin/ backup_schedule.cc:3 backup_service.cc:2 clock_service.cc:2 gateway_list.cc:3
   server_admin.cc:1
 master/operations/archive/ archive_stream.cc:3
-master/operations/disaster/ adopt_service.cc:1 database_filler.cc:1
+master/operations/disaster/ adopt_service.cc:1 database_filler.cc:1 security_recovery.cc:1
 master/operations/group/ etcd_files.cc:1 group_service.cc:1 member.cc:1 member_service.cc:1 term.cc:1
 master/operations/health/ activity_service.cc:1 coding_view.cc:1 event_service.cc:1
 master/operations/machines/ machine_invitations.cc:2 machine_service.cc:2
 master/operations/security/ authority.cc:8 ca_rotation.cc:6 certificate_service.cc:3 delegation_table.h:1
   security_users.cc:4
 master/operations/status/ standby_probe.cc:1 status_service.cc:1
-master/tools/ group_tools.cc:1 join_tools.cc:1 restore_cluster.cc:1 security_tools.cc:2
+master/tools/ group_tools.cc:1 join_tools.cc:1 restore_cluster.cc:2 security_tools.cc:2
 master/upkeep/coding/ conversion.cc:1 policy_walker.cc:2
 master/upkeep/replication/ departures.cc:1
 master/writing/files/ open_files.cc:1

@@ -1,5 +1,7 @@
 #include "master/chunks/servers/history_guard.h"
 
+#include <algorithm>
+
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
@@ -11,6 +13,8 @@ namespace {
 
 constexpr size_t kServersAskedAtOnce = 8;
 constexpr Nanos kMarkQueryPeriod = 2s;
+constexpr Nanos kDoubtQueryPeriod = 1s;
+constexpr uint32_t kUnconfirmedRetryMs = 100;
 constexpr Nanos kMarkQueryTimeout = 2s;
 constexpr Nanos kFirstMarkPatience = 500ms;  // a master must start even if every chunkserver hangs
 
@@ -19,35 +23,58 @@ constexpr Nanos kFirstMarkPatience = 500ms;  // a master must start even if ever
 Task<> HistoryGuard::Start() {
   if (PICKET_MUTANT(ask_servers)) co_return;
   Tick();
-  if (!known_.all().empty()) (void)co_await responded_.WaitFor(kFirstMarkPatience);
+  if (!known_.all().empty()) co_await AwaitResponses();
 }
 
 void HistoryGuard::Tick() {
-  if (auto absent = NextAbsent(); !absent.empty()) env_.Spawn(AskAll(std::move(absent)));
-  env_.At(env_.Now() + kMarkQueryPeriod, [this] { Tick(); });
+  const bool in_doubt = InDoubt();
+  if (auto contacts = NextToAsk(in_doubt); !contacts.empty()) env_.Spawn(AskAll(std::move(contacts)));
+  // The lease must not run out between two rounds.
+  const bool soon = in_doubt || serving_.confirmation().InDoubt(env_.Now() + kMarkQueryPeriod);
+  env_.At(env_.Now() + (soon && serving_.Check() ? kDoubtQueryPeriod : kMarkQueryPeriod), [this] { Tick(); });
+}
+
+bool HistoryGuard::InDoubt() const {
+  return serving_.confirmation().InDoubt(env_.Now()) && !known_.recorded().empty() && serving_.Check();
+}
+
+Task<> HistoryGuard::AwaitResponses() {
+  if (!patient_until_) patient_until_ = env_.Now() + kFirstMarkPatience;
+  while (InDoubt() && patient_until_ && env_.Now() < *patient_until_) {
+    (void)co_await responded_.WaitFor(*patient_until_ - env_.Now());
+  }
+}
+
+std::optional<Task<>> HistoryGuard::PendingConfirmation() {
+  if (!InDoubt() || (patient_until_ && env_.Now() >= *patient_until_)) return std::nullopt;
+  return AwaitResponses();
 }
 
 Task<> HistoryGuard::AskAll(std::vector<Contact> contacts) {
-  std::vector<Task<Status>> calls;
+  const Mono asked = env_.Now();
+  const bool in_doubt = InDoubt();  // then live servers are among them
+  std::vector<Task<bool>> calls;
   calls.reserve(contacts.size());
   for (Contact& contact : contacts) calls.push_back(Ask(std::move(contact)));
-  (void)co_await AllSucceed(&env_, std::move(calls));
+  const std::vector<bool> stopped = co_await WhenAll(&env_, std::move(calls));
+  if (in_doubt && !std::ranges::contains(stopped, false)) serving_.confirmation().AllStopped(asked);
+  if (in_doubt && InDoubt()) patient_until_ = env_.Now();
   responded_.NotifyAll();
 }
 
 // Goes round all known servers.
-std::vector<HistoryGuard::Contact> HistoryGuard::NextAbsent() {
-  std::vector<Contact> absent;
+std::vector<HistoryGuard::Contact> HistoryGuard::NextToAsk(bool also_live) {
+  std::vector<Contact> contacts;
   const auto& known = known_.all();
   auto it = known.upper_bound(last_asked_);
-  for (size_t left = known.size(); left > 0 && absent.size() < kServersAskedAtOnce; --left, ++it) {
+  for (size_t left = known.size(); left > 0 && contacts.size() < kServersAskedAtOnce; --left, ++it) {
     if (it == known.end()) it = known.begin();
     last_asked_ = it->first;
     const Server* const server = servers_.Find(it->first);
-    if (server != nullptr && servers_.LivenessOf(*server) == Liveness::kLive) continue;
-    absent.push_back({it->first, Endpoint(it->second.hop().host(), static_cast<uint16_t>(it->second.hop().port()))});
+    if (!also_live && server != nullptr && servers_.LivenessOf(*server) == Liveness::kLive) continue;
+    contacts.push_back({it->first, Endpoint(it->second.hop().host(), static_cast<uint16_t>(it->second.hop().port()))});
   }
-  return absent;
+  return contacts;
 }
 
 Task<Result<proto::HelloResponse>> HistoryGuard::Hello(Contact contact) const {
@@ -57,17 +84,71 @@ Task<Result<proto::HelloResponse>> HistoryGuard::Hello(Contact contact) const {
   co_return hello;
 }
 
-Task<Status> HistoryGuard::Ask(Contact contact) {
+Task<bool> HistoryGuard::Ask(Contact contact) {
+  const Mono asked = env_.Now();
   const auto hello = co_await Hello(contact);
-  if (!hello) co_return Fail(hello.error());
+  if (!hello) {
+    // It may require the TLS that these metadata know nothing of.
+    if (hello.error().code == Code::kPermissionDenied && consult_) co_await consult_(contact.server, contact.at);
+    co_return IsConnectionRefused(hello.error());
+  }
+  const SeenMark mark{Epoch{hello->epoch().number(), hello->epoch().nonce()}, 0, hello->timeline()};
   // Other marks are left to the registration. So a backup can be restored and examined beside the running cluster.
-  if (hello->timeline() > store_.activations().back().timeline()) {
-    SeenMark mark{Epoch{hello->epoch().number(), hello->epoch().nonce()}, 0, hello->timeline()};
+  if (mark.timeline > store_.activations().back().timeline()) {
     const auto seen = marks_.find(contact.server);
     if (seen == marks_.end() || seen->second.epoch != mark.epoch) std::ignore = Judge(contact.server, contact.at, mark);
+  } else {
+    co_await ConsultIfOtherHistory(contact.server, contact.at, mark);
+    if (JudgeHistory(store_.activations(), store_.durable_revision(), mark)) Witness(contact.server, asked);
   }
   responded_.NotifyAll();
-  co_return Status();
+  co_return false;
+}
+
+Task<> HistoryGuard::ConsultIfOtherHistory(ServerId server, Endpoint at, SeenMark mark) {
+  const uint64_t timeline = store_.activations().back().timeline();
+  if (!consult_ || mark.epoch.number == 0 || mark.timeline > timeline) co_return;
+  if (mark.timeline == timeline && JudgeHistory(store_.activations(), store_.durable_revision(), mark)) co_return;
+  co_await consult_(server, std::move(at));
+}
+
+// An operator has said that the others may be away.
+size_t HistoryGuard::CountExpected() const {
+  return std::ranges::count_if(known_.all(),
+                               [this](const auto& known) { return servers_.DutyOf(known.first) == Duty::kInService; });
+}
+
+void HistoryGuard::Witness(ServerId server, Mono asked) {
+  Confirmation& confirmation = serving_.confirmation();
+  confirmation.Witness(server, asked, confirmation.leased() ? 0 : CountExpected());
+  NoteProgress();
+}
+
+void HistoryGuard::NoteHeartbeat(ServerId server) {
+  Confirmation& confirmation = serving_.confirmation();
+  confirmation.Heartbeat(server, env_.Now(), confirmation.leased() ? 0 : CountExpected());
+  NoteProgress();
+}
+
+void HistoryGuard::NoteProgress() {
+  if (!patient_until_ || InDoubt()) return;
+  patient_until_.reset();
+  responded_.NotifyAll();
+}
+
+Status HistoryGuard::CheckConfirmed() const {
+  const Confirmation& confirmation = serving_.confirmation();
+  if (confirmation.Holds(env_.Now()) || known_.recorded().empty() || PICKET_MUTANT(confirm_first)) return {};
+  const size_t needed = std::max<size_t>((CountExpected() + 1) / 2, 1);
+  const std::string why = confirmation.leased()
+                              ? "it has lost contact with all of them"
+                              : fmt::format("{} must answer, and {} did", needed, confirmation.witnesses());
+  Error error(Code::kWaitingFor,
+              "the master accepts no change until chunkservers confirm that no restore has replaced it: " + why);
+  error.retry_after_ms = kUnconfirmedRetryMs;
+  return Fail(std::move(error).WithNextStep(
+      "start the chunkservers; if the cluster was restored, use the new master; if they are gone for good, an operator "
+      "can run 'picket admin safemode force-exit'"));
 }
 
 Status HistoryGuard::Judge(ServerId server, const Endpoint& at, const SeenMark& mark) {

@@ -1,9 +1,11 @@
 // Compares the chunkservers' epoch marks with this master's history, and stops the master if they do not fit.
 //
 // Marks arrive with registrations. Chunkservers may never register with a master that a restore has replaced, so the
-// guard also asks those that stay away (I232). Runs on the master's executor.
+// guard also asks those that stay away (I232). Marks that fit confirm the history, and without that the master
+// acknowledges no change (I1460). Runs on the master's executor.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -22,8 +24,20 @@ class HistoryGuard {
                Serving& serving)
       : env_(env), store_(store), servers_(servers), known_(known), serving_(serving), responded_(env) {}
 
-  // Begins to ask, and returns at the first response or after a short time. Call it before anything is served.
+  // `consult` is awaited for a server that may know what this history lacks, before the server is admitted.
+  void OnOtherHistory(std::function<Task<>(ServerId, Endpoint)> consult) { consult_ = std::move(consult); }
+  // Begins to ask, and returns when the servers have decided, or after a short time. Call it before anything is served.
   Task<> Start();
+
+  // Calls `consult` if the mark is of an earlier timeline, or does not fit.
+  Task<> ConsultIfOtherHistory(ServerId server, Endpoint at, SeenMark mark);
+  // The server has registered, or a registered one has sent a heartbeat.
+  void NoteRegistration(ServerId server) { Witness(server, env_.Now()); }
+  void NoteHeartbeat(ServerId server);
+  // kWaitingFor unless the history is confirmed, or the cluster has no chunkserver.
+  Status CheckConfirmed() const;
+  // What a change should wait for first: the responses of the servers, if the master has only just begun to ask.
+  std::optional<Task<>> PendingConfirmation();
 
   // kHistoryLost if the history does not explain the mark, or has been replaced. The master then changes nothing more.
   Status Judge(ServerId server, const Endpoint& at, const SeenMark& mark);
@@ -42,9 +56,15 @@ class HistoryGuard {
   };
   void Tick();
   Task<> AskAll(std::vector<Contact> contacts);
-  std::vector<Contact> NextAbsent();
+  std::vector<Contact> NextToAsk(bool also_live);
+  size_t CountExpected() const;
+  void Witness(ServerId server, Mono asked);
+  void NoteProgress();
+  bool InDoubt() const;
+  Task<> AwaitResponses();
   Task<Result<proto::HelloResponse>> Hello(Contact contact) const;
-  Task<Status> Ask(Contact contact);
+  // Returns whether the server is certainly not running.
+  Task<bool> Ask(Contact contact);
 
   Env& env_;
   const MetaStore& store_;
@@ -56,6 +76,8 @@ class HistoryGuard {
   std::map<ServerId, Endpoint> witnesses_;  // a few servers that are in a later timeline
   ServerId last_asked_;
   Signal responded_;
+  std::optional<Mono> patient_until_;  // while in doubt: until when requests wait for responses
+  std::function<Task<>(ServerId, Endpoint)> consult_;
 };
 
 }  // namespace picket

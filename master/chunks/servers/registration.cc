@@ -8,6 +8,14 @@
 #include "master/metadata/store/age_clock.h"
 
 namespace picket {
+namespace {
+
+SeenMark MarkIn(const proto::RegisterCompleteRequest& request) {
+  const proto::EpochMark& mark = request.mark();
+  return {Epoch{mark.epoch().number(), mark.epoch().nonce()}, mark.revision(), mark.timeline()};
+}
+
+}  // namespace
 
 void Registration::Register(RpcServer* server) {
   server->Handle<proto::REGISTER_BEGIN>([this](auto request, Mono) { return ServeBegin(std::move(request)); });
@@ -21,8 +29,10 @@ Task<Result<proto::RegisterBeginResponse>> Registration::ServeBegin(proto::Regis
 Task<Result<proto::RegisterCompleteResponse>> Registration::ServeComplete(proto::RegisterCompleteRequest request) {
   PICKET_CO_TRY(Authenticate(request));
   const ServerId id(request.server());
+  const Endpoint endpoint(request.host(), static_cast<uint16_t>(request.port()));
+  co_await history_.ConsultIfOtherHistory(id, endpoint, MarkIn(request));
   Probe probe;
-  if (auto old = OldAddress(id, Endpoint(request.host(), static_cast<uint16_t>(request.port())))) {
+  if (auto old = OldAddress(id, endpoint)) {
     probe = co_await ProbeAt(std::move(*old), id, Incarnation(request.incarnation()));
   }
   co_return Complete(request, probe);
@@ -134,10 +144,7 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
   const ServerId id(request.server());
   const Incarnation incarnation(request.incarnation());
 
-  SeenMark seen;
-  seen.epoch = Epoch{request.mark().epoch().number(), request.mark().epoch().nonce()};
-  seen.revision = request.mark().revision();
-  seen.timeline = request.mark().timeline();
+  const SeenMark seen = MarkIn(request);
   const Endpoint endpoint(request.host(), static_cast<uint16_t>(request.port()));
   PICKET_TRY(history_.Judge(id, endpoint, seen));
   const Server* known = servers_.Find(id);
@@ -179,6 +186,7 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
     duplicates_.erase(duplicate);
   }
   leases_.ServerRestarted(id, incarnation);
+  history_.NoteRegistration(id);
   PICKET_LOG(env_, kInfo, "chunkserver {} at {}:{} registered: boot {}, rack '{}', {} replicas, {} of {} bytes free",
              ToString(id), request.host(), request.port(), incarnation.value, request.rack(),
              request.space().replica_count(), request.space().free_bytes(), request.space().total_bytes());

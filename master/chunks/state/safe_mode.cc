@@ -129,6 +129,7 @@ Status SafeMode::Leave(Batch* batch) {
 void SafeMode::ForceExit(Batch* batch) {
   if (manual_) batch->Remove(keys::Counter(keys::kManualSafeMode));
   if (starting_) EndStart("forced by an operator");
+  serving_.confirmation().Waive(env_.Now());
   SetManual(false);
 }
 

@@ -3,6 +3,7 @@
 //
 // STARTING, from the activation on: no replica is deleted or copied and no consent to a purge is given. Reads,
 // changes to names and writes go on; a write that needs replicas that are not reported is refused as at any time.
+// Whether chunkservers have confirmed the master's history is a separate question (confirmation.h).
 // 1. It ends when enough of the chunks that must exist are reported (`threshold`), and `extension` later: servers
 //    that come a little after the others must not find their replicas copied already. When enough are reported no
 //    more, the extension begins anew. There is none once every known server has reported.
@@ -113,7 +114,7 @@ class SafeMode {
   void Enter(Batch* batch);
   // Ends MANUAL; else STARTING, if no chunk is missing. kConflict with the missing ones.
   Status Leave(Batch* batch);
-  // Ends both.
+  // Ends both, and vouches for a history that the chunkservers have not confirmed.
   void ForceExit(Batch* batch);
 
   static constexpr size_t kStep = 256;       // chunks looked at between two turns

@@ -64,6 +64,8 @@ inline constexpr std::string_view kAdoptedEpoch = "adopted_epoch";
 // In the same: the timelines begun by the newest adoption and by the newest restore (timeline.h).
 inline constexpr std::string_view kAdoptedTimeline = "adopted_timeline";
 inline constexpr std::string_view kRestoredTimeline = "restored_timeline";
+// In the same: the newest timeline in which the chunkservers' revocations were taken over (security_recovery.h).
+inline constexpr std::string_view kSecurityTimeline = "security_timeline";
 // In the same: the RestoreReport (archive.proto) of the newest `restore-cluster`.
 inline constexpr std::string_view kRestore = "restore";
 // In the same: an operator has entered safe mode, and not left it.

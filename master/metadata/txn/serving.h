@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/error.h"
+#include "master/metadata/txn/confirmation.h"
 
 namespace picket {
 
@@ -22,6 +23,8 @@ class Serving {
   void HistoryLost(Error finding) {
     if (!lost_) lost_ = std::move(finding);
   }
+  // HistoryGuard keeps it current, and checks it.
+  Confirmation& confirmation() { return confirmation_; }
   // Work in the background that changes something is not begun.
   bool quiet() const { return quiet_ || full_ || lapsed_; }
   bool lapsed() const { return lapsed_; }
@@ -70,6 +73,7 @@ class Serving {
   std::string security_;
   uint64_t limits_digest_ = 0;
   std::string user_limits_;
+  Confirmation confirmation_;
 };
 
 }  // namespace picket

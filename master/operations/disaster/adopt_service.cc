@@ -111,7 +111,10 @@ Task<Result<proto::AdoptResponse>> AdoptService::AdoptHistory(proto::AdoptReques
     if (!mutation) co_return Fail(mutation.error());
     const auto adopt = [&](Batch* batch) {
       MetaStore::AdoptAt(batch, epoch);
-      batch->Put(keys::Counter(keys::kAdoptedTimeline), keys::EncodeU64(TimelineAbove(timeline, env_.WallNanos())));
+      const std::string next = keys::EncodeU64(TimelineAbove(timeline, env_.WallNanos()));
+      batch->Put(keys::Counter(keys::kAdoptedTimeline), next);
+      // These metadata cannot tell which invitations and delegation tokens were used up since. This ends them all.
+      batch->Put(keys::Counter(keys::kRestoredTimeline), next);
       return Status();
     };
     PICKET_CO_TRY(mutation->Apply(adopt));

@@ -48,6 +48,8 @@ class SecurityAdmin {
   // Whoever changes principals or the state holds this from reading them until Commit has returned.
   FifoLock& turn() { return turn_; }
   Task<Status> Commit(Batch batch, std::vector<proto::Principal> principals, std::optional<proto::SecurityState> state);
+  // Ends the keys and tokens that the host could know and may no longer. REQUIRES: the turn.
+  Task<Status> EndKeysLostByHost(proto::Principal before, const proto::Principal* after);
 
  private:
   using Request = proto::SecurityAdminRequest;
@@ -68,7 +70,6 @@ class SecurityAdmin {
   void KeepKnownFacts(const proto::SecurityState& state, proto::Principal* user) const;
   Task<Status> ImportSuperuserGrant();
   Task<Status> PrepareAttributes(proto::Principal wanted, bool keep_tokens);
-  Task<Status> EndKeysLostByHost(proto::Principal before, const proto::Principal* after);
   static bool InvitesSelf(const Request& request, const PeerIdentity* caller);
   Task<Status> Invite(Request request, bool self_made, Response* response);
   Task<Status> Modify(Request request, Response* response);

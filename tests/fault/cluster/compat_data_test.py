@@ -22,6 +22,7 @@ from own_mounts import prepare_fuse  # noqa: E402
 
 YEAR = 365 * 24 * 3600
 EXIT_FENCED = 5
+WITHOUT_CHUNKSERVERS = ("admin", "safemode", "force-exit")
 EXIT_CURSOR_EXPIRED = 10
 # A new master repairs nothing for dead_after plus repair_grace, which is 90 s by default.
 EARLY_REPAIR = ("--suspect-after=8s", "--dead-after=12s", "--repair-grace=0s", "--coding-interval=500ms")
@@ -213,7 +214,8 @@ class FirstRelease(ReleasedData):
         cursor = self.cluster.json("watch", "--print-cursor", "/")["cursor"]
         self.cluster.stop(MASTER)
         self.cluster.start(MASTER, self.programs)
-        eventually(lambda: self.cluster.attempt("mkdir", "/upgraded").returncode == 0, "the master responds")
+        eventually(lambda: self.cluster.attempt(*WITHOUT_CHUNKSERVERS).returncode == 0, "the master responds")
+        self.cluster.run("mkdir", "/upgraded")
         self.assertEqual(self.cluster.json("watch", "/", "--no-follow", "--from", cursor)["path"], "/upgraded")
         self.exits(EXIT_CURSOR_EXPIRED, "watch", "/", "--no-follow", "--from", "1")
 
@@ -252,7 +254,8 @@ class SecondRelease(SinceSecondRelease):
     def test_the_format_is_raised_and_the_group_rule_waits_for_the_operator(self) -> None:
         def start() -> str:
             self.cluster.start(MASTER, self.programs)
-            eventually(lambda: self.cluster.attempt("mkdir", "-p", "/team").returncode == 0, "the master responds")
+            eventually(lambda: self.cluster.attempt(*WITHOUT_CHUNKSERVERS).returncode == 0, "the master responds")
+            self.cluster.run("mkdir", "-p", "/team")
             return str(self.cluster.json("admin", "new-file-group")["new_file_group"])
         identity, backup = self.directory / MASTER / "picket.toml", self.directory / "new-backup"
         self.assertIn("format = 4\n", identity.read_text())

@@ -35,13 +35,14 @@ MIRRORED = ("/data", "/volumes/db")
 # The sections with commands that this file does not follow, and why.
 NO_STEPS = "it describes, or refers to another section"
 NOT_FOLLOWED = {
-    "disasters.md": {"Other ways to run it": "Local in disaster_test.py"},
+    "disasters.md": {"Other ways to run it": "Local in disaster_test.py",
+                     "Users and keys after a restore": NO_STEPS},
     "servers.md": {"A failed disk": NO_STEPS, "Damaged files on a chunkserver": NO_STEPS, "Disks under load": NO_STEPS,
                    "A slow cluster": NO_STEPS, "Add or remove a disk": "'Replace a disk' has its commands",
                    "Clients on the same machine": NO_STEPS},
     "master.md": {"Scheduled backups": NO_STEPS, "The master's disk is full or failing": NO_STEPS,
                   "The master refuses to start": NO_STEPS, "How the masters are found": NO_STEPS,
-                  "The safe clock": "it needs a wrong clock"},
+                  "The safe clock": "it needs a wrong clock", "The master accepts no change": NO_STEPS},
     "files.md": {"A copy fails": NO_STEPS, "Snapshots": NO_STEPS},
     "failover.md": {"Check the group": NO_STEPS, "Add a master": NO_STEPS, "The etcd that Picket manages": NO_STEPS,
                     "Versions": NO_STEPS, "The active master cannot be reached": NO_STEPS,

@@ -101,6 +101,46 @@ class Authority(unittest.TestCase):
         self.assertIn("revoked", bob.run("ls", "/", code=EXIT_PERMISSION).err)
         self.user("carl").ok("ls", "/")
 
+    def test_a_revocation_after_the_backup_outlasts_even_a_new_ca(self) -> None:
+        site = self.site
+        site.create()
+        self.user("bob")
+
+        def revoke() -> None:
+            site.admin.ok("user", "revoke", "bob")
+            eventually(lambda: not site.admin.ok("admin", "security", "status", "--json").json["waiting_for"],
+                       "the chunkservers have stored it")
+
+        self.restore(after_backup=revoke)
+        site.tool(MASTER_PROGRAM, "new-ca", "--dir", site.path("master"))
+        site.start("master")
+        site.admin.ok("login", site.path("master", "superuser"), "--master", site.address("master"))
+        site.await_master()
+        bob, = site.admin.ok("user", "ls", "bob", "--json").json["users"]
+        self.assertTrue(bob["revoked"])
+
+    def test_a_restore_of_the_cluster_names_later_revocations_and_ends_invitations(self) -> None:
+        site = self.site
+        site.create()
+        bob, invitation = self.user("bob"), site.admin.ok("user", "add", "ann").raw
+        site.admin.ok("admin", "backup", site.path("backup"))
+        Person(site.directory).ok("login", stdin=invitation)
+        site.admin.ok("user", "revoke", "bob")
+        eventually(lambda: not site.admin.ok("admin", "security", "status", "--json").json["waiting_for"],
+                   "the chunkservers have stored it")
+        site.stop("master")
+        os.rename(site.path("master"), site.path("lost"))
+        site.tool(MASTER_PROGRAM, "restore-cluster", "--from", site.path("backup"), "--backup-only",
+                  "--dir", site.path("master"), "--secret", site.path("lost", "cluster.secret"),
+                  "--ca", site.path("lost", "security", "authority.pem"))
+        site.start("master")
+        site.await_master()
+        self.assertIn("revoked", bob.run("ls", "/", code=EXIT_PERMISSION).err)
+        self.assertIn("withdrawn", Person(site.directory).run("login", stdin=invitation, code=EXIT_PERMISSION).err)
+        eventually(lambda: site.admin.run("cluster", "restore-report").code == 0, "the restore is finished")
+        self.assertRegex(site.admin.ok("cluster", "restore-report").out,
+                         r"(?s)still refused: user 'bob'.*removing an S3 key")
+
     def test_a_restore_does_not_revive_a_used_invitation(self) -> None:
         site = self.site
         site.create()

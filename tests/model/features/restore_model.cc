@@ -5,13 +5,14 @@
 namespace picket::model {
 
 RestoreModel::RestoreModel(RestoreRules rules)
-    : rules_(rules), servers_(static_cast<size_t>(std::clamp(rules.servers, 0, 2))) {}
+    : rules_(rules), servers_(static_cast<size_t>(std::clamp(rules.servers, 0, 3))) {}
 
 RestoreState RestoreModel::Initial() const {
   State s;
   State::Directory& first = s.directories[0];
   first.epoch = 1;
-  first.terms[1] = s.marks[0] = s.marks[1] = {.epoch = 1};
+  first.terms[1] = {.epoch = 1};
+  s.marks.fill(first.terms[1]);
   first.group = State::Group::kOpen;
   return s;
 }
@@ -42,6 +43,9 @@ void RestoreModel::Start(State s, size_t d, State::Term term, const char* text, 
   }
   directory.admitted = {};
   directory.refused = {};
+  directory.witnesses = {};
+  directory.lapsed = false;
+  directory.replaced = rules_.changes != 0 && 2 * CountFollowersOfLater(s, d) > servers_;
   // Only the first server responds.
   const State::Term& mark = s.marks[0];
   if (rules_.ask_servers != 0 && mark.timeline > term.timeline && !Explains(directory, mark)) {
@@ -68,7 +72,7 @@ void RestoreModel::Restore(const State& s, size_t d, std::vector<Step>* out) con
 
 void RestoreModel::Adopt(State s, size_t d, std::vector<Step>* out) const {
   const State::Directory& directory = s.directories[d];
-  if (directory.refused[0].epoch == 0 && directory.refused[1].epoch == 0) return;
+  if (std::ranges::all_of(directory.refused, [](const State::Term& mark) { return mark.epoch == 0; })) return;
   State::Term term = directory.terms[directory.epoch];
   for (const State::Term& mark : directory.refused) {
     term.epoch = std::max(term.epoch, mark.epoch);
@@ -103,6 +107,37 @@ void RestoreModel::Meet(const State& s, size_t d, size_t server, std::vector<Ste
   out->push_back({{"directory", d + 1, "admits a server"}, next});
 }
 
+size_t RestoreModel::CountFollowersOfLater(const State& s, size_t d) const {
+  const State::Directory& directory = s.directories[d];
+  const auto later = [&](const State::Term& mark) { return mark.decision > directory.terms[directory.epoch].decision; };
+  return static_cast<size_t>(std::ranges::count_if(s.marks, later));
+}
+
+// Any server may be down or out of reach, so a master learns only from those that it happens to ask.
+void RestoreModel::Change(const State& s, size_t d, std::vector<Step>* out) const {
+  const State::Directory& directory = s.directories[d];
+  const auto witnesses = static_cast<size_t>(std::ranges::count(directory.witnesses, true));
+  const bool started = rules_.confirm_by_half != 0 ? 2 * witnesses >= servers_ : witnesses > 0;
+  for (size_t server = 0; server < servers_; ++server) {
+    const State::Term& mark = s.marks[server];
+    if (mark.timeline > directory.terms[directory.epoch].timeline || !Explains(directory, mark)) continue;
+    State next = s;
+    if (!started) next.directories[d].witnesses[server] = true;
+    next.directories[d].lapsed = false;
+    out->push_back({{"directory", d + 1, "is confirmed by a server"}, next});
+  }
+  if (started && !directory.lapsed) {
+    State next = s;
+    next.directories[d].lapsed = true;
+    next.directories[d].replaced = directory.replaced || CountFollowersOfLater(s, d) == servers_;
+    out->push_back({{"directory", d + 1, "is paused or cut off for longer than its lease"}, next});
+  }
+  if (directory.replaced && ((started && !directory.lapsed) || rules_.confirm_first == 0)) {
+    out->push_back(
+        {{"directory", d + 1, "acknowledges a change"}, s, "I1460: a replaced master acknowledges a change"});
+  }
+}
+
 void RestoreModel::CreateGroup(State s, size_t d, std::vector<Step>* out) const {
   State::Directory& directory = s.directories[d];
   if (directory.group == State::Group::kNone) {
@@ -131,6 +166,7 @@ void RestoreModel::Successors(const State& s, std::vector<Step>* out) const {
     // A member of a closed group begins no term, but its commands may still be under way.
     for (size_t server = 0; server < servers_; ++server) Meet(s, d, server, out);
     if (directory.group == State::Group::kClosed) continue;
+    if (rules_.changes != 0) Change(s, d, out);
     State::Term term = directory.terms[directory.epoch];
     term.adopted = false;
     Start(s, d, term, "starts again", out);

@@ -1,4 +1,5 @@
-// Master directories that are restored from each other's backups while the earlier ones go on starting (I230 to I234).
+// Master directories that are restored from each other's backups while the earlier ones go on starting (I230 to I234,
+// I1460).
 //
 // A directory stands for a single master or a whole group: a start and a fail-over both begin an epoch. An epoch's
 // nonce is the directory that began it. Revisions are left out, so a loss within one epoch is not noticed here.
@@ -23,7 +24,10 @@ struct RestoreRules {
   int ask_servers = 1;            // a master that starts asks the chunkservers for their marks
   int close_groups = 1;           // `group create` closes the cluster's other groups
   int create_compare = 1;         // ... and fails if another one was created meanwhile
+  int confirm_first = 1;          // a master acknowledges changes only while chunkservers confirm its history
+  int confirm_by_half = 1;        // ... and after a start, half of them must do so
 
+  int changes = 0;  // 1: masters acknowledge changes, and lose contact with the chunkservers
   int servers = 1;
   int decisions = 2;
   int epochs = 4;
@@ -38,14 +42,17 @@ inline constexpr Field<RestoreRules> kRestoreRules[] = {
     {"ask_servers", &RestoreRules::ask_servers},
     {"close_groups", &RestoreRules::close_groups},
     {"create_compare", &RestoreRules::create_compare},
+    {"confirm_first", &RestoreRules::confirm_first},
+    {"confirm_by_half", &RestoreRules::confirm_by_half},
 };
 inline constexpr Field<RestoreRules> kRestoreBounds[] = {
     {"servers", &RestoreRules::servers}, {"decisions", &RestoreRules::decisions}, {"epochs", &RestoreRules::epochs},
-    {"groups", &RestoreRules::groups},   {"clock", &RestoreRules::clock},
+    {"groups", &RestoreRules::groups},   {"clock", &RestoreRules::clock},         {"changes", &RestoreRules::changes},
 };
 
 struct RestoreState {
   static constexpr size_t kMaxEpoch = 6;
+  static constexpr size_t kMaxServers = 3;
   struct Term {
     uint8_t epoch = 0;  // 0: none
     uint8_t nonce = 0;
@@ -57,13 +64,18 @@ struct RestoreState {
   struct Directory {
     std::array<Term, kMaxEpoch + 1> terms = {};  // by epoch
     uint8_t epoch = 0;                           // 0: it does not exist
-    std::array<bool, 2> admitted = {};
-    std::array<Term, 2> refused = {};  // the servers' marks
+    std::array<bool, kMaxServers> admitted = {};
+    std::array<Term, kMaxServers> refused = {};  // the servers' marks
     Group group = Group::kNone;
     uint8_t current_read = 0;
+    std::array<bool, kMaxServers> witnesses = {};  // since the start
+    bool lapsed = false;                           // it has lost contact for longer than its lease
+    // For the check: the servers had left its history when it began to ask. A change within the lease may be lost, like
+    // one just before a crash.
+    bool replaced = false;
   };
   std::array<Directory, 3> directories = {};
-  std::array<Term, 2> marks = {};
+  std::array<Term, kMaxServers> marks = {};
   uint8_t decisions = 0;
   uint8_t current = 0;  // the key in etcd
 
@@ -89,6 +101,8 @@ class RestoreModel {
   void Restore(const State& state, size_t d, std::vector<Step>* out) const;
   void Adopt(State state, size_t d, std::vector<Step>* out) const;
   void Meet(const State& state, size_t d, size_t server, std::vector<Step>* out) const;
+  size_t CountFollowersOfLater(const State& state, size_t d) const;
+  void Change(const State& state, size_t d, std::vector<Step>* out) const;
   void CreateGroup(State state, size_t d, std::vector<Step>* out) const;
 
   const RestoreRules rules_;

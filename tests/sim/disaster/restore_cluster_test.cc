@@ -185,6 +185,7 @@ TEST_F(Disaster, TokensThatTheMetadataDoNotKnowAreVoidAndNewOnesAreHigher) {
   for (size_t i = 0; i < kServers; ++i) world_.Cut(s(i), m(0));
   for (size_t i = 0; i < kServers; ++i) world_.Cut(m(0), s(i));
   for (int restarts = 0; restarts < 3; ++restarts) StartMaster(0);
+  ASSERT_TRUE(Do(fs_->admin().SetSafeMode(proto::SafeModeRequest::FORCE_EXIT)));
   const auto lost = Do(fs_->Lock("/lock", {}));
   ASSERT_TRUE(writer && lost);
   const proto::Sequencer before = (*lost)->sequencer();

@@ -215,9 +215,11 @@ TEST_F(Watching, ACursorOfALostHistoryIsRefused) {
   ASSERT_TRUE(OnMaster(SaveClusterSecret(&master().fs(), "/secret", cluster_.secret())));
   ASSERT_TRUE(OnMaster(RestoreMaster(&master(), {"/backup", "/restored", "/secret"})));
   master().Crash(Node::Death::kProcess);
-  const MasterOptions restored{.dir = "/restored", .listen = cluster_.master_endpoint(), .cache_bytes = 1 << 20};
+  MasterOptions restored{.dir = "/restored", .listen = cluster_.master_endpoint(), .cache_bytes = 1 << 20};
+  restored.superuser = fs_->call().user;
   master().Start([restored](Env& env) { return std::make_unique<Running<Master>>(env, restored); });
   ASSERT_TRUE(OnMaster(master().As<Master>()->Start()));
+  ASSERT_TRUE(Do(fs_->admin().SetSafeMode(proto::SafeModeRequest::FORCE_EXIT)));
   for (int i = 0; i < 10; ++i) Mkdir(fmt::format("/new{}", i));  // the same revisions again
   for (const std::string& cursor : {lost.events(0).cursor(), lost.cursor(), other_nonce, std::string("99999")}) {
     EXPECT_EQ(CodeFrom(cursor), Code::kHistoryLost) << cursor;

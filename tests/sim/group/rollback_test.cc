@@ -29,6 +29,7 @@ class GroupRollback : public GroupScene {
     PauseChunkservers();
     LoseAnEntry();
     Start(1);
+    ASSERT_TRUE(Do(fs_->admin().SetSafeMode(proto::SafeModeRequest::FORCE_EXIT)));
     for (const char* path : {"/a", "/b", "/c"}) ASSERT_EQ(MakeDirectory(path), Code::kOk);
   }
   void ExpectThatNobodyServes() {

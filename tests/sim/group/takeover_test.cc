@@ -229,10 +229,10 @@ TEST_F(GroupTakeover, NothingIsDeletedOnWhatAStandbyWasTold) {
   cluster_.Stop(server(1));
   Stop(0);
   cluster_.Stop(server(0));
-  SetGoal(1);
   proto::SafeModeRequest leave;
   leave.set_action(proto::SafeModeRequest::FORCE_EXIT);
   ASSERT_TRUE(Do(fs_->admin().SafeMode(leave)));
+  SetGoal(1);
   cluster_.Boot(&server(0));
   cluster_.Boot(&server(1));
   EXPECT_FALSE(Arrives(proto::DELETE_REPLICA, 5min));
