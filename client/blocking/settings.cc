@@ -83,7 +83,7 @@ CreationMode::CreationMode(std::optional<uint32_t> given, uint32_t usual, uint32
 picket::Result<FileSystemOptions> ResolveSettings(const Options& options) {
   FileSystemOptions out;
   out.umask = OsUmask;
-  std::string master = options.master.empty() ? Variable("PICKET_MASTER") : options.master;
+  std::string master = options.master.empty() && options.config_file.empty() ? Variable("PICKET_MASTER") : options.master;
   if (master.empty()) {
     auto from_file = MasterFromFile(options);
     if (!from_file) return Fail(std::move(from_file).error());

@@ -76,7 +76,8 @@ CredentialSearch FindCredentials(const Options& options, const MasterList& maste
   if (const std::string file = ConfigFile(options); !file.empty()) {
     const std::string beside = std::filesystem::path(file).replace_filename("credentials");
     if (MayHoldCredentials(beside)) {
-      const bool file_in_use = options.master.empty() && Variable("PICKET_MASTER").empty();
+      const bool file_in_use =
+          options.master.empty() && (!options.config_file.empty() || Variable("PICKET_MASTER").empty());
       if (file_in_use || IsForMasters(beside, masters)) return {.matching = {beside}};
       search.others.push_back(beside);
     }

@@ -95,6 +95,7 @@ std::string FindS3Endpoint(Context& context) {
 
 void PrintNewKey(Context& context, const client::AccessKeyInfo& key, const S3Settings& settings,
                  const SettingsFormat* only) {
+  Output::MakePrivate();
   if (context.options.json) {
     Json facts = AccessKeyAsJson(key);
     facts["secret_access_key"] = settings.secret_access_key;

@@ -119,6 +119,7 @@ void CreateAndPrintToken(Context& context, TokenCreation how) {
                                how.file.nameservice));
     }
   }
+  if (how.url) Output::MakePrivate();
   if (context.options.json) {
     Json facts = TokenAsJson(token->info);
     facts["file"] = how.out.empty() ? Json() : Json(how.out);

@@ -38,6 +38,7 @@ void InviteToCluster(Context& context, const std::vector<std::string>& roles, ui
   }
   const auto invitation = client::InviteMachines(context.ClientOptions(), roles, count, lifetime_ms);
   if (!invitation) return context.Fail("", invitation.error());
+  Output::MakePrivate();
   if (context.options.json) {
     Json document = InvitationAsJson(*invitation);
     document["invitation"] = invitation->text;

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -67,6 +68,12 @@ void Output::Flush() {
   std::string bytes;
   bytes.swap(buffer_);
   WriteAll(bytes);
+}
+
+void Output::MakePrivate() {
+  struct stat file = {};
+  // It fails for another user's file, whose owner has chosen its mode.
+  if (fstat(STDOUT_FILENO, &file) == 0 && S_ISREG(file.st_mode)) (void)fchmod(STDOUT_FILENO, file.st_mode & S_IRWXU);
 }
 
 void Output::PrintJson(const Json& document) { WriteJson(document, is_terminal_ ? 2 : -1); }

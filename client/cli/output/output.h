@@ -32,6 +32,8 @@ class Output {
   // One document on one line.
   void PrintJsonLine(const Json& document);
   void Flush();
+  // Before a secret is printed: if the output is a regular file, takes all rights from its group and from others.
+  static void MakePrivate();
 
   // A name as this output may show it: control characters escaped on a terminal, raw bytes in a pipe.
   std::string Name(std::string_view name) const;

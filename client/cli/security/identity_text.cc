@@ -80,6 +80,7 @@ void PrintIdentity(Context& context, const client::Identity& identity) {
 void PrintInvitation(Context& context, const std::string& role, const std::string& name,
                      const client::Result<std::string>& invitation, std::string_view command, std::string_view works) {
   if (!invitation) return context.Fail("", invitation.error());
+  Output::MakePrivate();
   if (context.options.json) {
     return context.out.PrintJson({{"name", StringOrNull(name)}, {"role", role}, {"invitation", *invitation}});
   }

@@ -68,9 +68,6 @@ client::Options Context::ClientOptions() {
 
 client::Client* Context::Connect(bool only_source) {
   if (client_) return client_.get();
-  if (!options.config.empty() && options.master.empty() && IsSet("PICKET_MASTER")) {
-    Warn(options.config, "not used: PICKET_MASTER takes precedence");
-  }
   auto client = client::Client::Connect(ClientOptions());
   if (!client) {
     Fail("", client.error());

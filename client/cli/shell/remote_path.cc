@@ -131,6 +131,13 @@ client::Result<std::vector<FileStatus>> Expand(Client& client, std::string_view 
   if (const auto uri = ParseUri(argument); uri && uri->in_store()) argument = uri->path;
   std::vector<FileStatus> found;
   const bool pattern = !no_glob && HasPattern(argument);
+  // A script that passes on a listed name, such as "x[1]", must not get the file "x1".
+  const bool may_be_name = !no_glob && globbing != Globbing::kHadoop && argument.find_first_of("*?") == argument.npos;
+  if (may_be_name && (pattern || argument.contains('\\'))) {
+    const std::string name(argument);
+    auto status = client.Stat(ResolvePath(name.starts_with('/') ? name : "./" + name, client.user()));
+    if (status) return std::vector{std::move(*status)};
+  }
   if (pattern) {
     if (!FitsBraceLimits(argument)) {
       return BadPattern(fmt::format("the pattern is too large; the limit is {} brace groups and {} alternatives",

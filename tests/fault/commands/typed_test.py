@@ -120,7 +120,8 @@ class Typed(ClusterTest):
     def test_no_glob(self):
         for name in ("x1", "x[1]", "a\\b"):
             self.put(name, name.encode())
-        self.assertEqual(self.cluster.ok("cat", f"{self.top}/x[1]").out, "x1")
+        self.assertEqual(self.cluster.ok("cat", f"{self.top}/x[1]", f"{self.top}/a\\b").out, "x[1]a\\b")
+        self.assertEqual(self.cluster.ok("cat", f"{self.top}/x[12]", f"{self.top}/?[1]").out, "x1x1")
         self.assertEqual(self.cluster.ok("--no-glob", "cat", f"{self.top}/x[1]", f"{self.top}/a\\b").out, "x[1]a\\b")
         shown = self.cluster.ok("chunk", "show", "--no-glob", "--json", f"{self.top}/x[1]").json
         self.assertEqual(shown["chunks"][0]["path"], f"{self.top}/x[1]")
@@ -206,7 +207,7 @@ class Typed(ClusterTest):
         self.one_line(self.cluster.run("--config", empty, "ls", "/", code=EXIT_USAGE), "does not name a master")
         environment = dict(self.cluster.environment, PICKET_MASTER=self.master)
         overridden = subprocess.run([PICKET, "--config", empty, "ls"], env=environment, capture_output=True, text=True)
-        self.assertIn("PICKET_MASTER takes precedence", overridden.stderr)
+        self.assertIn("does not name a master", overridden.stderr)
 
     def test_emptying_a_path_that_is_not_in_the_trash(self):
         self.one_line(self.cluster.ok("trash", "empty", self.top + "/*"), "nothing at or below this path")

@@ -9,7 +9,7 @@ import tempfile
 import textwrap
 from typing import Any, Callable
 
-from harness import CHUNKSERVER_PROGRAM, EXIT_USAGE, Result, background, main
+from harness import CHUNKSERVER_PROGRAM, EXIT_USAGE, PICKET, Result, background, main
 from security.operator_ca import TOOL_FAILED, Ca, master_tool, openssl
 from security.secure_case import QUICK, SecureTest
 
@@ -61,6 +61,15 @@ class Input(SecureTest):
         done = subprocess.run([CHUNKSERVER_PROGRAM, "init", "--dir", self.new_path(), *options], input=stdin,
                               capture_output=True, timeout=180)
         return Result(done, done.stdout, done.stderr)
+
+    def test_a_file_that_gets_an_invitation_becomes_private(self) -> None:
+        saved = pathlib.Path(self.new_path())
+        with saved.open("w") as output:
+            saved.chmod(0o664)
+            subprocess.run([PICKET, "user", "add", "ann"], env=self.cluster.environment, stdout=output, check=True,
+                           timeout=180)
+        self.assertEqual(saved.stat().st_mode & 0o777, 0o600)
+        self.stranger().ok("login", str(saved))
 
     def test_invitations(self) -> None:
         ann = self.stranger()

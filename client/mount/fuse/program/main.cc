@@ -187,9 +187,6 @@ Status MountAndServe(Settings settings) {
         "mount(8) does not pass on dev and suid, which are off by default; "
         "write with_dev or nodev, and with_suid or nosuid");
   }
-  if (!settings.config.empty() && settings.masters.empty() && !client::Variable("PICKET_MASTER").empty()) {
-    Say("warning: " + settings.config, "not used: PICKET_MASTER takes precedence");
-  }
   auto bare = AwaitMountPoint(&settings);
   if (!bare) return Fail(bare.error());
   if (settings.job && !*bare) return Fail(Code::kPermissionDenied, "cannot open the directory through /proc");

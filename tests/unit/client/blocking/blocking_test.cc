@@ -453,6 +453,7 @@ TEST_F(SettingsTest, OptionThenVariableThenFile) {
   EXPECT_THAT(Outcome({.config_file = home / "third.toml"}), HasSubstr("127.0.0.1:3:"));
   setenv("PICKET_MASTER", "127.0.0.1:4", 1);
   EXPECT_THAT(Outcome(), HasSubstr("127.0.0.1:4:"));
+  EXPECT_THAT(Outcome({.config_file = home / "third.toml"}), HasSubstr("127.0.0.1:3:"));
   EXPECT_THAT(Outcome({.master = "127.0.0.1:5"}), HasSubstr("127.0.0.1:5:"));
 }
 
