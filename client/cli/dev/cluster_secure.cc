@@ -42,7 +42,8 @@ std::unexpected<DevError> SecureSetupFailure(const Member& member, const client:
 client::Options ClientOptionsOf(const Layout& layout, const State& state, uint32_t connect_timeout_ms) {
   return {.master = state.Addresses("master"),
           .connect_timeout_ms = connect_timeout_ms,
-          .credentials = state.secure ? layout.credentials() : ""};
+          .credentials = state.secure ? layout.credentials() : "",
+          .inherit_locks = false};
 }
 
 DevResult<> Cluster::ReissueIfDue(const State& state) {

@@ -159,7 +159,8 @@ auto AwaitMaster(Settings* settings, const std::optional<Background>& background
     return client::StartClient({.master = settings->masters,
                                 .config_file = settings->config,
                                 .credentials = settings->credentials,
-                                .encrypt = settings->encrypt},
+                                .encrypt = settings->encrypt,
+                                .inherit_locks = false},
                                client::Contact::kMaster);
   });
 }
