@@ -17,7 +17,7 @@ _REVIEWED = """
 chunkserver/ main.cc:1
 chunkserver/control/ heartbeat.cc:1 registrar.cc:1
 chunkserver/disk/ server_state.cc:1
-chunkserver/maintenance/ disk_keeper.cc:1 probe_service.cc:1 scrubber.cc:11 security_keeper.cc:3
+chunkserver/maintenance/ disk_keeper.cc:1 probe_service.cc:1 scrubber.cc:11 security_keeper.cc:4
 chunkserver/store/ master_ages.h:1
 client/gateway/ gateway.cc:2
 client/gateway/base/ admission.cc:1 roster.cc:1
