@@ -96,6 +96,8 @@ class OneReplica(VolumeTest):
 
 
 class ThreeReplicas(OneReplica):
+    """A write to the sealed chunk waits for a salvage, which a new master begins after 90 s."""
+
     chunkservers = 3
     settings = QUICK
 
