@@ -14,6 +14,7 @@ namespace {
 constexpr size_t kServersAskedAtOnce = 8;
 constexpr Nanos kMarkQueryPeriod = 2s;
 constexpr Nanos kDoubtQueryPeriod = 1s;
+constexpr Nanos kTickLateAfterPause = 1s;
 constexpr uint32_t kUnconfirmedRetryMs = 100;
 constexpr Nanos kMarkQueryTimeout = 2s;
 constexpr Nanos kFirstMarkPatience = 500ms;  // a master must start even if every chunkserver hangs
@@ -22,16 +23,18 @@ constexpr Nanos kFirstMarkPatience = 500ms;  // a master must start even if ever
 
 Task<> HistoryGuard::Start() {
   if (PICKET_MUTANT(ask_servers)) co_return;
-  Tick();
+  Tick(env_.Now());
   if (!known_.all().empty()) co_await AwaitResponses();
 }
 
-void HistoryGuard::Tick() {
+void HistoryGuard::Tick(Mono due) {
+  if (env_.Now() - due > kTickLateAfterPause) serving_.confirmation().Pause();
   const bool in_doubt = InDoubt();
   if (auto contacts = NextToAsk(in_doubt); !contacts.empty()) env_.Spawn(AskAll(std::move(contacts)));
   // The lease must not run out between two rounds.
   const bool soon = in_doubt || serving_.confirmation().InDoubt(env_.Now() + kMarkQueryPeriod);
-  env_.At(env_.Now() + (soon && serving_.Check() ? kDoubtQueryPeriod : kMarkQueryPeriod), [this] { Tick(); });
+  const Mono next = env_.Now() + (soon && serving_.Check() ? kDoubtQueryPeriod : kMarkQueryPeriod);
+  env_.At(next, [this, next] { Tick(next); });
 }
 
 bool HistoryGuard::InDoubt() const {

@@ -54,7 +54,7 @@ class HistoryGuard {
     ServerId server;
     Endpoint at;
   };
-  void Tick();
+  void Tick(Mono due);
   Task<> AskAll(std::vector<Contact> contacts);
   std::vector<Contact> NextToAsk(bool also_live);
   size_t CountExpected() const;

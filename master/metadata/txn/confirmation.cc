@@ -16,6 +16,7 @@ void Confirmation::Renew(Mono heard) {
   state_ = State::kLeased;
   witnesses_.clear();
   first_late_beat_.reset();
+  paused_ = false;
   heard_ = std::max(heard_, heard);
   until_ = std::max(until_, heard + lease());
 }
@@ -41,7 +42,14 @@ void Confirmation::Heartbeat(ServerId server, Mono now, size_t expected) {
   Renew(now);
 }
 
+void Confirmation::Pause() {
+  paused_ = true;
+  heard_ = Mono::min();
+  first_late_beat_.reset();
+}
+
 void Confirmation::AllStopped(Mono asked) {
+  if (paused_) until_ = Mono::min();
   if (asked < until_) until_ = std::max(until_, asked + lease());
 }
 

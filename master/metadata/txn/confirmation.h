@@ -40,8 +40,10 @@ class Confirmation {
   void Witness(ServerId server, Mono asked, size_t expected);
   // A registered server's heartbeat has arrived.
   void Heartbeat(ServerId server, Mono now, size_t expected);
+  // The master's process has stood still. A quick restore may have fitted into that time, so it is in doubt.
+  void Pause();
   // Every server that was asked is not running, although its machine is. A restore needs a running one, so a lease that
-  // has held until then goes on. A lapsed one stays so: the servers may have run in between.
+  // has held until then goes on. After a pause it ends instead: the servers may have run in between.
   void AllStopped(Mono asked);
   // An operator vouches for the history, until the servers do so again.
   void Waive(Mono now);
@@ -57,6 +59,7 @@ class Confirmation {
   Mono heard_ = Mono::min();
   Mono until_ = Mono::min();
   std::optional<Mono> first_late_beat_;
+  bool paused_ = false;  // since the last renewal
 };
 
 }  // namespace picket

@@ -90,7 +90,9 @@ TEST_F(ReplacedMaster, AcknowledgesNothingAfterAPause) {
   RestoreBesideOldMaster();
   Kill(m(2));
   KillServers();
+  world_.RunFor(3s);
   m(0).Resume();
+  world_.RunFor(10ms);
   ExpectUnconfirmed();
 }
 
