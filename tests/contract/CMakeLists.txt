@@ -10,7 +10,7 @@ picket_unity(picket_contract)
 picket_test(contract_posix
   SOURCES
     contract_posix.cc database_env_test.cc frame_codec_test.cc lent_payload_test.cc posix_env_test.cc posix_fs_test.cc worker_pool_test.cc
-    inbound_conns_test.cc resolver_test.cc solitude_test.cc tcp_net_test.cc timer_heap_test.cc turns_test.cc
+    inbound_conns_test.cc owner_gate_test.cc resolver_test.cc solitude_test.cc tcp_net_test.cc timer_heap_test.cc turns_test.cc
     local/local_socket_test.cc local/net_contract_local.cc local/socket_dir_test.cc
     tls/handshake_test.cc tls/identity_test.cc tls/monitor_gate_test.cc tls/net_contract_tls.cc tls/wire_test.cc
   LINK picket_contract picket_env_posix picket_rpc picket_security)
