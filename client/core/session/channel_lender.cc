@@ -1,6 +1,7 @@
 #include "client/core/session/channel_lender.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "common/env/volume.h"
 #include "common/rpc/hop.h"
@@ -22,7 +23,7 @@ bool ChannelLender::CloseUnused() {
 
 void ChannelLender::Lend(ChannelLoan& loan) {
   const Group& group = loan.group_->second;
-  if (group.busy + group.idle >= kMaxPerServer || busy_ + idle_.size() >= max_connections_) {
+  if ((group.idle > 0 && group.busy + group.idle >= kMaxPerServer) || busy_ + idle_.size() >= max_connections_) {
     ChannelLoan& other =
         group.idle > 0 ? **std::ranges::find(idle_, loan.group_, &ChannelLoan::group_) : *idle_.front();
     auto channel = other.Surrender();
@@ -101,7 +102,13 @@ bool ChannelLoan::Take() {
 }
 
 Task<> ChannelLoan::Wait() {
-  while (state_ == State::kWaiting) co_await served_.Wait();
+  // A primary does not extend the lease of a chunk whose requests wait here. So when a server is that slow, its streams
+  // pass kMaxPerServer, instead of adding pipeline recoveries to its load.
+  constexpr Nanos kMaxWait = 5s;
+  while (state_ == State::kWaiting) {
+    std::ignore = co_await served_.WaitFor(kMaxWait);
+    if (state_ == State::kWaiting && lender_->busy_ < lender_->max_connections_) lender_->Lend(*this);
+  }
 }
 
 void ChannelLoan::Rest(bool reusable) {

@@ -50,7 +50,8 @@ class TlsTest : public testing::Test {
 
   PosixEnv& env() { return fixture_.posix(); }
   posix::TcpNet& PlainNet(posix::TlsLimits limits = {}, std::vector<std::string> socket_dirs = {}) {
-    return nets_.emplace_back(env(), env().loop(), env().tcp().io(), "auto", limits, std::move(socket_dirs));
+    return nets_.emplace_back(env(), env().loop(), env().tcp().io(), "auto", limits, std::move(socket_dirs),
+                              /*owner_only=*/false);
   }
   posix::TcpNet& NetWith(const TlsCredentials& credentials, TlsPolicy policy = {}, posix::TlsLimits limits = {}) {
     posix::TcpNet& net = PlainNet(limits);

@@ -67,14 +67,19 @@ TEST_F(MountNewFiles, AModeDoesNotWaitForALateClose) {
 }
 
 TEST_F(MountNewFiles, NoRenamePublishesAFileThatHasLostWritesUnnoticed) {
-  const File file = Open(a_, "d/f", kWrite);
-  Must(a_, a_->Write(file, 0, "half"));
+  const mount::Created file = Must(a_, a_.mount().Create(thread_, directory_, "f", {.mode = 0644}, kWrite));
+  Must(a_, a_.mount().Write(thread_, file.opened.handle, 0, Buffer::Copy("half"), {}));
   ASSERT_TRUE(Do(fs_->RecoverLease("/m/d/f", /*wait=*/true)));
   world_.RunFor(2s);
-  EXPECT_EQ(Try(a_, a_->Rename(thread_, "d/f", "d/g")), "ESTALE");
-  EXPECT_EQ(Try(a_, a_->Rename(thread_, "d", "e")), "ESTALE");
-  EXPECT_EQ(Try(a_, a_->Close(file)), "ESTALE");
-  EXPECT_EQ(Try(a_, a_->Rename(thread_, "d/f", "d/g")), "ok");
+  const auto rename = [this](mount::NodeId parent, const char* name) {
+    return Try(a_, a_.mount().Rename(thread_, parent, name, parent, "new", /*no_replace=*/false));
+  };
+  EXPECT_EQ(rename(directory_, "f"), "ESTALE");
+  Must(a_, a_.mount().Lookup(thread_, directory_, "f"));
+  EXPECT_EQ(rename(directory_, "f"), "ESTALE");
+  EXPECT_EQ(rename(mount::kRootNode, "d"), "ESTALE");
+  EXPECT_EQ(Try(a_, a_.mount().Flush(thread_, file.opened.handle, 1)), "ESTALE");
+  EXPECT_EQ(rename(directory_, "f"), "ok");
 }
 
 TEST_F(MountNewFiles, AnotherClientsLaterChangeStays) {
