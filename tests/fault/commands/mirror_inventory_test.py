@@ -42,8 +42,8 @@ KEYS = {
     "state": "kAnswers kShares kChunks kActivations kGarbage kImages kEvents kTokenKeys kLog kUnsynced kCounters "
              "kServerDuties kPurge kGoalChanges kKnownServers kLockDelays kAttachments kDeletedChunks kKeptFiles "
              "kGrace kGateways kQuotaTrash kYieldingTrash kUploadCounts kSentOrders kRestoredCopies kAdoptedEpoch "
-             "kAdoptedTimeline kRestoredTimeline kRestore kManualSafeMode kEverCoded kSnapshotSweep kLockMarkCount "
-             "kLocksResumed kRetained",
+             "kAdoptedTimeline kRestoredTimeline kSecurityTimeline kRestore kManualSafeMode kEverCoded kSnapshotSweep "
+             "kLockMarkCount kLocksResumed kRetained",
 }
 
 

@@ -125,6 +125,10 @@ class Defaults(GatewayTest):
         """Whether others see a change at the path while the write waits for the chunkservers."""
         def sessions() -> float:
             return self.metric("master", "picket_write_sessions")
+
+        def await_step(is_taken: Callable[[], Any], what: str) -> None:
+            # A master that hears no chunkserver for 6 s takes no changes, and a client may need longer to start.
+            eventually(lambda: self.cluster.ok("admin", "safemode", "force-exit") and is_taken(), what)
         eventually(lambda: sessions() == 0, "the earlier files are closed")
         before = self.stat(path, "%b %u")
         with concurrent.futures.ThreadPoolExecutor() as threads:
@@ -135,9 +139,9 @@ class Defaults(GatewayTest):
                     freeze(pid)
                 writing = threads.submit(write)
                 if changes:
-                    eventually(lambda: self.stat(path, "%b %u") != before, "the unfinished file is visible")
+                    await_step(lambda: self.stat(path, "%b %u") != before, "the unfinished file is visible")
                 else:
-                    eventually(sessions, "the write begins")
+                    await_step(sessions, "the write begins")
                     self.assertEqual(self.stat(path, "%b %u"), before)
                 self.assertFalse(writing.done())
             writing.result()
