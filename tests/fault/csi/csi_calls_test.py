@@ -232,10 +232,14 @@ class Outages(DriverTest):
     def test_writes_that_an_unmount_could_not_store_are_reported(self) -> None:
         used = self.staged(access=capability(mount_flags=["stop_timeout=1s"]))
         target = used.publish()
+        writer = self.program(target)
+        writer("(f := os.open('f', os.O_CREAT | os.O_WRONLY))")
         pid = self.cluster.pid("chunkserver-1")
         freeze(pid)
         self.addCleanup(os.kill, pid, signal.SIGCONT)
-        (target / "f").write_text("never stored")
+        writer("os.write(f, b'never stored')")
+        writer.process.kill()  # so that its close does not wait
+        writer.process.wait(60)
         used.unpublish(target)
         with self.refused("DATA_LOSS", "writes were lost"):
             used.unstage()

@@ -95,7 +95,8 @@ class Loops(DriverTest):
         """Makes the objects of a volume that is in use on the node "lost", and returns a pod's entry for it."""
         volume = used.volume if used else self.create()
         context = used.context if used else self.controller(
-            "ControllerPublishVolume", volume_id=volume, node_id="lost/nodes", volume_capability=RWO)["publish_context"]
+            "ControllerPublishVolume", volume_id=volume, node_id=f"lost/key/{'0' * 64}",
+            volume_capability=RWO)["publish_context"]
         named = {"metadata": {"name": volume}}
         self.api.request("POST", "/api/v1/persistentvolumes", named | {"spec": {
             "accessModes": [mode], "capacity": {"storage": "1Gi"},
