@@ -30,6 +30,27 @@ uint64_t TotalSize(const Range& items, auto size_of) {
   return total;
 }
 
+// MEND_CHUNK seals a chunk that has no replica left without a digest, and under a version that no server has.
+bool WasGivenUp(const proto::ChunkLocation& chunk) {
+  const auto is_current = [&chunk](const auto& replica) { return replica.version() >= chunk.version(); };
+  return chunk.sealed() && chunk.length() > 0 && chunk.digest() == 0 && !chunk.has_coding() &&
+         std::ranges::none_of(chunk.replicas(), is_current);
+}
+
+// Fails if waiting for the bytes [begin, end) is pointless.
+Task<Status> CheckNotGivenUp(Client client, NodeRef node, uint64_t begin, uint64_t end) {
+  const uint64_t chunk_size = node->status.chunk_size();
+  if (begin >= end || chunk_size == 0) co_return Status();
+  const auto file = co_await client->chunks()->Locate(FileView(node->status), begin / chunk_size);
+  if (!file) co_return Status();
+  for (const proto::ChunkLocation& chunk : file->chunks()) {
+    if (chunk.index() * chunk_size >= end || !WasGivenUp(chunk)) continue;
+    co_return Fail(Error(Code::kCorrupt, "chunk " + ToString(ChunkId(chunk.chunk())) + " was given up as lost")
+                       .WithNextStep("replace the file, or delete it"));
+  }
+  co_return Status();
+}
+
 }  // namespace
 
 Task<Status> Reads::CheckLock(HandleRef handle) {
@@ -62,6 +83,10 @@ Task<Result<std::vector<Buffer>>> Reads::Read(Caller caller, HandleRef handle, u
     const Error& error = pieces.error();
     const bool cut = error.code == Code::kNotFound && ++missing < kMaxMissingChunks;
     if (!cut && (!IsRetryable(error.code) || IsLocalShortage(error))) co_return FailOfNode(error);
+    if (error.code == Code::kUnavailable) {
+      const uint64_t end = std::min<uint64_t>(offset + size, node->length());
+      PICKET_CO_TRY(co_await CheckNotGivenUp(attachment_.As(handle->user), node, offset, end));
+    }
     if (!cut) {
       PICKET_LOG(env_, kWarning, "reading {}: {}; trying again", node->Describe(), error.ToString());
       ++counters_.retries;

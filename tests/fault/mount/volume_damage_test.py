@@ -92,6 +92,7 @@ class OneReplica(VolumeTest):
                    "the remedy is named")
         self.assertIn(f"closed at {len(self.good)} bytes", self.cluster.ok("chunk", "mend", self.table).err)
         self.assertEqual(successor.begun()("open('other').read()"), "fine\n")
+        self.assertEqual(successor.errno("open('table', 'rb').read(8).hex()"), "EIO")
         self.assertIn("-- rm DIRECTORY/table", self.cluster.run("explain", self.table).out)
 
 
