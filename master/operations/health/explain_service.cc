@@ -354,6 +354,8 @@ void ExplainService::AddSteps(const ChunkRow& chunk, const ChunkFinding& finding
         AddStep(page, "picket admin repair status", "shows running and blocked re-replication");
       break;
     case Health::STUCK:
+      // Its recovery has begun and waits for 'picket chunk mend', which AddSession names.
+      if (recoverer_.LacksReplicas(InodeId(chunk.record.inode()), chunk.id)) break;
       if (!path.empty()) AddStep(page, CommandThatRecovers(names_, path), "recovers the last chunk and closes the file");
       break;
     case Health::MISSING:

@@ -184,6 +184,10 @@ void JudgeData(const ClusterFacts& facts, CheckResults& results) {
   if (facts.census) JudgePlacement(*facts.census, results);
   results.Report("open_chunks", "lease recovery cannot close " + CountOf(facts.waiting_recoveries, "file", "files"),
                  facts.waiting_recoveries);
+  if (facts.waiting_recoveries > 0) {
+    results["open_chunks"].set_remedy(
+        "Start the chunks' servers. If a file has no replica left, close it with 'picket chunk mend PATH'.");
+  }
 }
 
 void StateMargin(const ClusterFacts& facts, proto::ClusterStatusResponse* response) {

@@ -292,6 +292,8 @@ Task<Result<RecoveryPlan>> RecoveryRounds::Gather(std::shared_ptr<RecoveryRound>
         std::ranges::none_of(round->seats, is_silent)) {
       plan.why = "all replicas are damaged, and not all can be trusted; 'picket chunk mend' closes the file anyway";
       round->give_way = env_.Now();
+    } else if (!round->record.sealed() && !round->seats.empty() && std::ranges::all_of(round->seats, HasNoReplica)) {
+      plan.why += "; no replica is left, and 'picket chunk mend' closes the file without it";
     }
     round->waiting_for = WaitingFor(*round, plan);
     env_.Reached("recovery_waits");
