@@ -25,7 +25,12 @@ void LeftoverAdopter::AddLine(Work* work, ChunkId chunk, const record::Chunk& re
 
 bool LeftoverAdopter::IsMissing(const ChunkRow& chunk) const {
   if (chunk.record.inode() == 0 || IsFragment(chunk.record)) return false;
-  if (!chunk.record.sealed()) return in_.view.Replicas(chunk.id, &chunk.record).empty();
+  if (!chunk.record.sealed()) {
+    // The view also lists the members that have reported no replica. Those have no session.
+    return std::ranges::none_of(in_.view.Replicas(chunk.id, &chunk.record), [&chunk](const Replica& replica) {
+      return replica.session != 0 && replica.version.value >= chunk.record.current();
+    });
+  }
   return !in_.view.RedundancyOf(chunk.id, chunk.record).CanBeRead(&Redundancy::readable) &&
          in_.adopter.AheadOf(chunk.id, &chunk.record).empty();
 }

@@ -246,6 +246,19 @@ TEST_F(OlderBackup, AReplacedFileComesBackFromQuarantineAndItsSuccessorIsFound) 
   ExpectHealthy();
 }
 
+TEST_F(OlderBackup, AFileThatWasOpenComesBackFromQuarantine) {
+  Put("/d/log", kMiB);
+  const auto writer = BeginAppend("/d/log", kMiB, 1000);
+  BackUp();
+  ASSERT_TRUE(Do(writer->Close()));
+  Put("/d/log", 10, 2);
+  world_.RunFor(1min);
+  Restore(FromBackup());
+  EXPECT_EQ(report_.unquarantined_chunks(), 1U);
+  EXPECT_EQ(report_.missing_chunks(), 0U);
+  EXPECT_EQ(Differs("/d/log", kMiB + 1000), "");
+}
+
 TEST_F(OlderBackup, ATruncatedFileEndsWhereItWasCut) {
   BackUp();
   ASSERT_TRUE(Do(fs_->Truncate("/d/f", kMiB + 1, {})));
