@@ -268,7 +268,9 @@ class ClusterRestore {
                                        DescribeRevocations(later)));
     }
     if (!loses_changes) return;
-    if (keys_.present.mode() == proto::SecurityState::OFF) {
+    if (keys_.present.authorities().empty()) {
+      report->add_warnings("no chunkserver could be asked who was revoked since; revoke them again");
+    } else if (keys_.present.mode() == proto::SecurityState::OFF) {
       report->add_warnings("chunkservers up to release 0.6.0 do not tell who was revoked since; revoke them again");
     }
     report->add_warnings(
