@@ -28,6 +28,9 @@ Status CompareRows(const MetaDatabase& database, const std::deque<record::LogEnt
       if (!seen.insert(row->key()).second) continue;
       const auto value = database.Get(row->key());
       if (!value) return Fail(value.error());
+      // BeginTimeline raises this one without an entry in the log.
+      const bool is_timeline = row->key() == keys::Counter(keys::kRestoredTimeline) && *value && !row->remove();
+      if (is_timeline && keys::DecodeU64(**value) > keys::DecodeU64(row->value())) continue;
       if (value->has_value() == row->remove() || (*value && **value != row->value())) {
         return Fail(BrokenLog(entry->revision(), "a row that it wrote is not there"));
       }
