@@ -223,7 +223,7 @@ Task<Status> Closes::Look(FileSystem* fs, std::optional<Snapshot> snapshot) {
     ClosingFile& file = files_[i];
     std::optional<StoredFile> found;
     if (rows.contains(file.id)) {
-      const proto::FileStatus row = rows.at(file.id);
+      const proto::FileStatus& row = rows.at(file.id);
       const std::string path = directory + "/" + row.name();
       if (!snapshot && row.open()) continue;
       const auto content = co_await fs->ReadFile(path, UINT32_MAX);
