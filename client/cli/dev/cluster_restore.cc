@@ -1,8 +1,5 @@
 // Cluster::Restore: gives a local cluster new masters from the metadata archive on its chunkservers.
-#include <arpa/inet.h>
 #include <fmt/format.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
 
 #include <ctime>
 #include <filesystem>
@@ -20,15 +17,6 @@ DevResult<> MoveIfPresent(const std::string& from, const std::string& to) {
   std::filesystem::rename(from, to, error);
   if (error) return DevFail(kExitFailure, from, error.message());
   return {};
-}
-
-bool Listens(uint16_t port) {
-  const LocalFd fd(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(port);
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  return fd && connect(fd.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0;
 }
 
 }  // namespace
@@ -53,7 +41,7 @@ DevResult<> Cluster::RestoreFirstMaster(const State& state, RestoreSource source
     for (const Member& server : servers) {
       const std::string health = HttpGet(server.http_port, "/healthz");
       // With TLS, /healthz does not tell a stranger that the server is starting.
-      if (health.empty() || health.contains("starting") || !Listens(server.port)) return server.name + " to start";
+      if (health.empty() || health.contains("starting") || !IsListening(server.port)) return server.name + " to start";
     }
     return "";
   };

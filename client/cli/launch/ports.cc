@@ -107,6 +107,8 @@ bool IsPortFreeSoon(uint16_t port) {
   return true;
 }
 
+bool IsListening(uint16_t port) { return static_cast<bool>(ConnectToPort(port, kHttpTimeout)); }
+
 DevResult<uint16_t> ChoosePort(const std::set<uint16_t>& taken) {
   // At random: two clusters that are started at the same moment hardly ever meet.
   std::random_device device;

@@ -14,6 +14,8 @@ namespace picket::cli::dev {
 bool IsPortFree(uint16_t port);
 // The same, after a moment: a process that was killed is gone before its last thread has closed its sockets.
 bool IsPortFreeSoon(uint16_t port);
+// Whether a server accepts connections there.
+bool IsListening(uint16_t port);
 // One that is free and not in `taken`, outside of the range from which the system takes ports for
 // outgoing connections: it is still free when the server is started again another day.
 DevResult<uint16_t> ChoosePort(const std::set<uint16_t>& taken);
