@@ -15,7 +15,14 @@ class ProgressWatch final : public CallObserver {
  public:
   ProgressWatch(Env& env, Nanos patience) : env_(env), patience_(patience) { env_.set_call_observer(this); }
   ProgressWatch(const ProgressWatch&) = delete;
-  ~ProgressWatch() { env_.set_call_observer(previous_); }
+  // Watches may end in any order.
+  ~ProgressWatch() {
+    if (env_.call_observer() == this) env_.set_call_observer(previous_);
+    for (CallObserver* at = env_.call_observer(); auto* later = dynamic_cast<ProgressWatch*>(at);) {
+      if (later->previous_ == this) later->previous_ = previous_;
+      at = later->previous_;
+    }
+  }
 
   // Until the patience ends, unless there is progress. Zero or less: it has ended.
   Nanos left() const { return patience_ - (env_.Now() - progressed_); }
@@ -40,7 +47,7 @@ class ProgressWatch final : public CallObserver {
 
   Env& env_;
   const Nanos patience_;
-  CallObserver* const previous_ = env_.call_observer();
+  CallObserver* previous_ = env_.call_observer();
   Mono progressed_ = env_.Now();
   std::vector<const void*> other_calls_;  // in flight
 };

@@ -1,6 +1,9 @@
 // A stopping mount observes calls only for a while.
 #include "common/rpc/call_observer.h"
 
+#include <memory>
+
+#include "client/mount/state/progress_watch.h"
 #include "common/rpc/client.h"
 #include "tests/sim/cluster/scene.h"
 
@@ -27,6 +30,15 @@ TEST_F(CallObservers, OneThatLeavesDuringAConnectionAttemptIsNotCalledAgain) {
   LeavingObserver observer(me());
   Channel channel(me(), cluster_.master_endpoint());
   EXPECT_TRUE(Do(channel.Call<proto::HelloResponse>(proto::HELLO, proto::HelloRequest(), 5s)));
+  EXPECT_EQ(me().call_observer(), nullptr);
+}
+
+TEST_F(CallObservers, WatchesMayEndInTheOrderOfTheirStart) {
+  auto first = std::make_unique<mount::ProgressWatch>(me(), 1s);
+  auto second = std::make_unique<mount::ProgressWatch>(me(), 1s);
+  first.reset();
+  EXPECT_EQ(me().call_observer(), second.get());
+  second.reset();
   EXPECT_EQ(me().call_observer(), nullptr);
 }
 
