@@ -27,6 +27,8 @@ Task<Status> Lengths::Truncate(Caller caller, NodeRef node, uint64_t length, boo
 bool Lengths::GrowsByWriting(const Caller& caller, const Node& node, uint64_t length) const {
   const Session* session = node.session();
   if (!write_back_.policy().caches || session == nullptr || !Carries(session->client, caller.locks)) return false;
+  // The mode and times that are set next would wait for a byte that the program has never written (I750).
+  if (session->written_ns == 0) return false;
   return !session->attributes && length > session->length && length - session->length <= Extents::kPacketBytes &&
          session->pending.memory() < WriteBack::kMaxFileBuffer && Room::Fits(*session, {length - 1, length});
 }

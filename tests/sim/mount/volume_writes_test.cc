@@ -69,6 +69,14 @@ TEST_F(VolumeWrites, ASyncStoresAHoleAtTheEnd) {
   EXPECT_TRUE(Content("f") == "head" + std::string(10 * kMiB - 4, '\0'));
 }
 
+TEST_F(VolumeWrites, AModeDoesNotWaitForTheGrowthOfAnUnwrittenFile) {
+  const mount::Created file = Create("f");
+  Resize(file, 4000);
+  Must(holder_, mounted().SetAttributes({.pid = kPid}, file.entry.node, {.mode = 0777}));
+  TakeOver();
+  EXPECT_EQ(AttributesAt("f").mode & 0777, 0777U);
+}
+
 TEST_F(VolumeWrites, SessionsAreBoundedAndEndWhenIdle) {
   constexpr uint64_t kBound = 256;
   constexpr int kFiles = 300;
