@@ -73,7 +73,7 @@ Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::strin
       co_return Fail(std::move(begun).error());
     }
     node->cached = node->content();
-    if (attachment_.has_closing_attributes()) node->session()->creator = caller.pid;
+    node->active->creator = caller.pid;
     write_back_.EndUnlessWritten(node.ref());
   }
   co_return Created{names_.EntryOf(caller, *parent, name, *node), AddHandle(caller, node.ref(), flags)};
@@ -177,7 +177,6 @@ Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags
   // Whatever ended a dead node, ESTALE makes the kernel look up a new one.
   if (!co_await fence_.Confirm(node)) co_return Stale("the node is dead");
   if (node->owned) co_return co_await OpenOwned(std::move(caller), std::move(node), flags);
-  (void)co_await write_back_.StoreAttributes(node);
   if (flags.write) co_await reports_.ReportOpening(caller.user, node);
   Result<uint64_t> revision = co_await Ask(caller, node, flags, /*by_name=*/!looked_up);
   if (!revision && revision.error().detail == ErrorDetail::kNameMoved) co_return Fail(revision.error());

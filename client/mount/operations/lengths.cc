@@ -6,7 +6,6 @@
 namespace picket::mount {
 
 Task<Status> Lengths::TruncateInTurn(Caller caller, NodeRef node, uint64_t length) {
-  PICKET_CO_TRY(co_await write_back_.StoreAttributesInTurn(node));
   if (Status closed = co_await write_back_.TakeInTurn(node, WriteStep::kEnd); !closed) {
     const Session* refused = node->session();
     const bool shrinks = refused != nullptr && length < refused->length && Carries(refused->client, caller.locks);
@@ -27,9 +26,7 @@ Task<Status> Lengths::Truncate(Caller caller, NodeRef node, uint64_t length, boo
 bool Lengths::GrowsByWriting(const Caller& caller, const Node& node, uint64_t length) const {
   const Session* session = node.session();
   if (!write_back_.policy().caches || session == nullptr || !Carries(session->client, caller.locks)) return false;
-  // The mode and times that are set next would wait for a byte that the program has never written (I750).
-  if (session->written_ns == 0) return false;
-  return !session->attributes && length > session->length && length - session->length <= Extents::kPacketBytes &&
+  return length > session->length && length - session->length <= Extents::kPacketBytes &&
          session->pending.memory() < WriteBack::kMaxFileBuffer && Room::Fits(*session, {length - 1, length});
 }
 

@@ -30,19 +30,14 @@ proto::Acl AclOfMode(uint32_t mode) {
 
 bool SetsTimes(const AttributeChange& change) { return change.atime_ns || change.mtime_ns; }
 
-// Whether the owner and group stay, and the change has no effect on set-ID bits. A change of owner clears those, even
-// if the owner stays.
-bool KeepsOwnership(const proto::FileStatus& status, const AttributeChange& change) {
-  return (status.mode() & kSetIdBits) == 0 && change.owner.value_or(status.owner()) == status.owner() &&
+// A change of owner clears set-ID bits, even if the owner stays. Repeating a mode that excludes others still ends
+// public reading through S3 (I866).
+bool ChangesNothing(const proto::FileStatus& status, const AttributeChange& change) {
+  if (SetsTimes(change) || (status.mode() & kSetIdBits) != 0) return false;
+  const bool keeps_mode = !change.mode || ((*change.mode & 07777) == status.mode() && (status.mode() & 0004) != 0 &&
+                                           !status.extended_acl());
+  return keeps_mode && change.owner.value_or(status.owner()) == status.owner() &&
          change.group.value_or(status.group()) == status.group();
-}
-
-// Whether the new mode may wait. One that takes a right away may not (I750).
-bool OnlyGrants(const proto::FileStatus& status, uint32_t mode) {
-  // Repeating a mode that excludes others still ends public reading through S3 (I866).
-  if (mode == status.mode()) return (mode & 0004) != 0 && !status.extended_acl();
-  const bool keeps_rights = (mode & status.mode()) == status.mode() || PICKET_MUTANT(mount_revokes_at_once);
-  return keeps_rights && mode <= 0777 && !status.extended_acl();
 }
 
 // utimensat(2): whoever may write a file may set both times to the present, and all else is left to its owner. The
@@ -115,7 +110,6 @@ Task<Status> Metadata::CheckMaySetTimes(UserRef user, NodeRef node) {
 
 Task<Status> Metadata::SetSize(Caller caller, NodeRef node, AttributeChange* change) {
   if (node->is_directory()) co_return Refuse(std::errc::is_a_directory, "a directory has no size to set");
-  PICKET_CO_TRY(co_await write_back_.StoreAttributes(node));
   if (const auto handle = handles_.Get(change->handle); handle && (*handle)->flags.write) {
     (*handle)->Authorize(&caller);
     (*handle)->has_written = true;
@@ -137,33 +131,14 @@ Task<Status> Metadata::SetSize(Caller caller, NodeRef node, AttributeChange* cha
   co_return Status();
 }
 
-// tar and cp -p set the times, owner and mode of a file that they have just written. If that is still wholly in the
-// buffer, one request can store it with them.
-bool Metadata::JoinSession(const Caller& caller, Node& node, const AttributeChange& change) {
-  Session* const session = node.session();
-  if (session == nullptr || node.active->session_turn.waiting() > 0 || !Carries(session->client, caller.locks)) {
-    return false;
-  }
-  const proto::FileStatus& status = node.status;
+bool Metadata::IsOwnNewFile(const Caller& caller, const Node& node) const {
+  if (!node.active || node.kept() || env_.Now() >= node.valid_until) return false;
   const std::string& user = attachment_.NameOf(caller.user);
-  const bool may_change = attachment_.in_volume() || (status.owner() == user && session->client->call().user == user);
-  if (!may_change || env_.Now() >= node.valid_until || !KeepsOwnership(status, change)) return false;
-  const uint32_t mode = change.mode.value_or(status.mode()) & 07777;
-  proto::ClosingAttributes attributes = session->attributes.value_or(proto::ClosingAttributes());
-  if (change.mode && (attributes.has_mode() || !OnlyGrants(status, mode))) return false;
-  const bool by_creator = session->creator != 0 && session->creator == caller.pid;
-  if (!by_creator && (change.atime_ns || mode != status.mode())) return false;
-  if (!session->IsSmall() || node.kept()) return false;
-  if (SetsTimes(change) || mode != status.mode()) {
-    if (session->state() != WriteState::kBuffered && session->state() != WriteState::kFinished) return false;
-    if (change.mtime_ns) session->SetTime(*change.mtime_ns);
-    if (change.atime_ns) attributes.set_atime_ns(*change.atime_ns);
-    if (mode != status.mode()) attributes.set_mode(mode);
-    attributes.set_previous_mode(status.mode());
-    session->attributes = std::move(attributes);
-  }
-  session->ctime_ns = env_.WallNanos();
-  return true;
+  if (!attachment_.in_volume() && node.status.owner() != user) return false;
+  const Session* session = node.session();
+  if (session == nullptr) return node.active->creator == caller.pid && node.active->writers > 0 && caller.locks.empty();
+  return session->IsSmall() && node.active->session_turn.waiting() == 0 && Carries(session->client, caller.locks) &&
+         (attachment_.in_volume() || session->client->call().user == user);
 }
 
 Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange change) {
@@ -172,8 +147,16 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   if (change.atime_now) change.atime_ns = now;
   if (change.mtime_now) change.mtime_ns = now;
   if (!change.mode && !change.owner && !change.group && !SetsTimes(change)) co_return Status();
-  if (JoinSession(caller, *node, change)) co_return Status();
-  PICKET_CO_TRY(co_await write_back_.StoreAttributes(node));
+  // tar and cp -p set the times of a file that they have just written, and then the owner that it has already.
+  if (IsOwnNewFile(caller, *node)) {
+    if (ChangesNothing(node->status, change)) co_return Status();
+    const bool only_times = change.mtime_ns && !change.mode && !change.owner && !change.group;
+    if (only_times && attachment_.has_closing_attributes()) {
+      const bool stored = co_await write_back_.EndWithTimes(node, change.atime_ns, *change.mtime_ns);
+      if (stored) co_return Status();
+      PICKET_CO_TRY(fence_.Check(node));
+    }
+  }
   // The master gives a file the present time when it seals a chunk or recovers a session (I1009).
   if (chooses_time && !PICKET_MUTANT(mount_chosen_time_stays)) {
     PICKET_CO_TRY(co_await write_back_.On(caller, node, WriteEvent::kSettle));
@@ -210,7 +193,6 @@ Task<Status> Metadata::Access(Caller caller, NodeId id, uint32_t rights) {
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   if ((rights & kWriteRight) != 0) PICKET_CO_TRY(fence_.CheckWritable(**node));
-  (void)co_await write_back_.StoreAttributes(*node);
   Status allowed = co_await cache_.Access(caller.user, *node, rights);
   // The file has been replaced. The kernel would look the name up again only once, and that file may be gone too.
   const Node::Name* const last = (*node)->names.empty() ? (*node)->lost_name.get() : &(*node)->names.back();
@@ -301,7 +283,6 @@ Task<Status> Metadata::ChangeXattr(Caller caller, NodeId id, std::string name, s
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   PICKET_CO_TRY(fence_.MayChange(caller, **node));
-  PICKET_CO_TRY(co_await write_back_.StoreAttributes(*node));
   if (!IsStoredXattr(name)) {
     co_return Refuse(std::errc::operation_not_supported, "only user.* and trusted.* attributes are stored");
   }
@@ -333,7 +314,6 @@ Task<Status> Metadata::SetAcl(Caller caller, NodeId id, bool defaults, proto::Ac
   const auto node = nodes_.Get(id);
   if (!node) co_return Fail(node.error());
   PICKET_CO_TRY(fence_.MayChange(caller, **node));
-  PICKET_CO_TRY(co_await write_back_.StoreAttributes(*node));
   if (entries.entries().empty() && !defaults) {
     // As on Linux, the mode stays.
     PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, *node));

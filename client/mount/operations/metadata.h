@@ -43,8 +43,8 @@ class Metadata {
   Task<Status> SetSize(Caller caller, NodeRef node, AttributeChange* change);
   Task<Status> CheckMaySetTimes(UserRef user, NodeRef node);
   Task<Status> SetOthers(Caller caller, NodeRef node, AttributeChange change);
-  // Whether the change needs no request, because it changes nothing or the end of the file's session will store it.
-  bool JoinSession(const Caller& caller, Node& node, const AttributeChange& change);
+  // The caller is writing a new file, and the mount knows that it may change the file's attributes.
+  bool IsOwnNewFile(const Caller& caller, const Node& node) const;
   // True if a current status says so.
   Task<bool> LacksXattrs(Caller caller, NodeRef node);
 

@@ -148,24 +148,20 @@ Task<bool> WriteBack::EndOthers() {
   co_return ended;
 }
 
-Task<Status> WriteBack::StoreAttributes(NodeRef node) {
-  if (node->session() == nullptr || !node->session()->attributes) co_return Status();
+Task<bool> WriteBack::EndWithTimes(NodeRef node, std::optional<int64_t> atime_ns, int64_t mtime_ns) {
   const NodeTable::Use use(nodes_, node);
-  while (true) {
-    auto turn = co_await node->active->session_turn.Lock();
-    const Status stored = co_await StoreAttributesInTurn(node);
-    turn.Release();
-    if (stored || !co_await Outwaits(node, stored.error(), /*needs_room=*/false)) co_return stored;
-  }
-}
-
-Task<Status> WriteBack::StoreAttributesInTurn(NodeRef node) {
+  const auto turn = co_await node->active->session_turn.Lock();
   const std::shared_ptr<Session> session = node->active->session;
-  if (!session || !session->attributes) co_return Status();
+  if (!session || session->state() != WriteState::kBuffered || PICKET_MUTANT(mount_times_join_close)) co_return false;
+  const int64_t written_mtime_ns = session->mtime_ns;
+  session->SetTime(mtime_ns);
+  session->atime_ns = atime_ns;
+  session->ctime_ns = env_.WallNanos();
   const Status ended = co_await TakeInTurn(node, WriteStep::kEnd);
-  if (node->session() != session.get()) co_return ended;
-  // Refused bytes must not keep the file from being made private, cut or opened.
-  co_return co_await steps_.StoreAttributes(node, session);
+  if (ended) co_return true;
+  if (session->mtime_ns == mtime_ns) session->SetTime(written_mtime_ns);
+  session->atime_ns.reset();
+  co_return false;
 }
 
 Task<Status> WriteBack::StoreRefused(NodeRef node) {
@@ -174,7 +170,7 @@ Task<Status> WriteBack::StoreRefused(NodeRef node) {
   const bool joins = node->active->session_turn.waiting() > 1;
   const auto turn = co_await node->active->session_turn.Lock();
   if (node->session() != nullptr && node->session()->refusal && !joins) {
-    std::ignore = co_await TakeInTurn(node, node->session()->attributes ? WriteStep::kEnd : WriteStep::kSync);
+    std::ignore = co_await TakeInTurn(node, WriteStep::kSync);
   }
   const Session* session = node->session();
   co_return session != nullptr && session->refusal ? Fail(*session->refusal) : Status();
@@ -249,9 +245,7 @@ Task<> WriteBack::Drain(NodeTable::Use node, std::shared_ptr<Session> session) {
   while (ShouldDrain(*session)) {
     const auto turn = co_await node->active->session_turn.Lock();
     if (node->session() != session.get() || !ShouldDrain(*session)) break;
-    if (session->attributes) {
-      if (!co_await TakeInTurn(node.ref(), WriteStep::kEnd)) break;
-    } else if (!session->HasBuffered()) {
+    if (!session->HasBuffered()) {
       session->evicting = false;
       session->pending.Clear();
       if (!co_await steps_.FlushWriter(node.ref(), session, /*sync=*/true)) break;

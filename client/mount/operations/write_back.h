@@ -1,4 +1,4 @@
-// The one way by which accepted bytes and attributes leave the mount. It turns calls and the passing of time into the
+// The one way by which accepted bytes leave the mount. It turns calls and the passing of time into the
 // events of write_back_rules.h, and has WriteSteps take the step that those rules choose.
 //
 // A session has up to two tasks: Drain sends full packets as they gather, and Tick looks after what stays behind, as
@@ -7,6 +7,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 
 #include "client/mount/operations/write_steps.h"
 
@@ -34,8 +35,8 @@ class WriteBack {
   Status CheckNothingLost(const NodeRef& source, const Node::Name& name) const;
   // Ends the session, so that other clients can write. It never waits for room.
   Task<Status> End(NodeRef node);
-  // Before a request that must not overtake the attributes of a file in WriteState::kFinished, or is judged by them.
-  Task<Status> StoreAttributes(NodeRef node);
+  // Stores buffered bytes and the file's times in one step, which saves a request. False: the times are not set.
+  Task<bool> EndWithTimes(NodeRef node, std::optional<int64_t> atime_ns, int64_t mtime_ns);
   // Tries once more to store refused bytes. Fails only with the refusal.
   Task<Status> StoreRefused(NodeRef node);
   // Whether a call that has failed is to be repeated, which it is after a pause. REQUIRES: it holds no turn.
@@ -48,9 +49,8 @@ class WriteBack {
   // Has the sessions give up their memory. False if that cannot help, because the cluster refuses all that they hold.
   bool Evict();
 
-  // These two require the node's session_turn.
+  // REQUIRES: the node's session_turn.
   Task<Status> TakeInTurn(NodeRef node, WriteStep step);
-  Task<Status> StoreAttributesInTurn(NodeRef node);
 
  private:
   static constexpr Nanos kUnwrittenTimeout = 1s;

@@ -100,7 +100,8 @@ Task<Status> WriteSteps::Store(NodeRef node, std::shared_ptr<Session> session, b
   }
   RandomWriter& writer = *session->writer;
   if (ends) {
-    proto::ClosingAttributes attributes = session->attributes.value_or(proto::ClosingAttributes());
+    proto::ClosingAttributes attributes;
+    if (const auto atime_ns = session->atime_ns) attributes.set_atime_ns(*atime_ns);
     // The kernel caches the change time, and programs take a new one for a change of the file.
     if (policy().caches) attributes.set_ctime_ns(session->ctime_ns);
     writer.set_attributes(attributes);
@@ -182,26 +183,6 @@ Task<Status> WriteSteps::StoreTime(NodeRef node, std::shared_ptr<Session> sessio
   if (status || !MayPass(status.error())) session->stored_mtime_ns = mtime_ns;
   if (!status) co_return Status();
   if (session->seen_mtime_ns) session->seen_mtime_ns = mtime_ns;
-  nodes_.Update(*node, std::move(*status), asked);
-  co_return Status();
-}
-
-// As at a close, they yield to another client's later change of the owner, mode or ACL.
-Task<Status> WriteSteps::StoreAttributes(NodeRef node, std::shared_ptr<Session> session) {
-  const proto::ClosingAttributes wanted = session->attributes.value_or(proto::ClosingAttributes());
-  const Mono asked = env_.Now();
-  // A condition cannot replace this look: the master fails every if_version of a file that is being written.
-  Result<proto::FileStatus> status = co_await session->client->Stat(node->Path());
-  if (status && (status->in_volume() || status->owner() == session->client->call().user)) {
-    proto::SetAttributesRequest request;
-    request.set_path(node->Path());
-    const bool outdated = status->extended_acl() || status->mode() != wanted.previous_mode();
-    if (wanted.has_mode() && !outdated) request.set_mode(wanted.mode());
-    if (wanted.has_atime_ns()) request.set_atime_ns(wanted.atime_ns());
-    status = co_await session->client->SetAttributes(std::move(request));
-  }
-  if (!status) co_return FailOfNode(std::move(status).error());
-  session->attributes.reset();
   nodes_.Update(*node, std::move(*status), asked);
   co_return Status();
 }

@@ -34,8 +34,6 @@ class WriteSteps {
   Task<Status> FlushWriter(NodeRef node, std::shared_ptr<Session> session, bool sync);
   // Makes the bytes below `length` readable, and leaves the buffer as it is.
   Task<Status> FlushBelow(NodeRef node, std::shared_ptr<Session> session, uint64_t length);
-  // Stores the mode and access time of a file in WriteState::kFinished by themselves.
-  Task<Status> StoreAttributes(NodeRef node, std::shared_ptr<Session> session);
   // Once the writes have paused, a time that another client sets is the later one, and must not be overwritten.
   Task<> FollowOthersTime(NodeRef node, std::shared_ptr<Session> session);
   // The outcome of a call of the writer. A failure ends the session, and a refusal does not.

@@ -34,7 +34,6 @@ Status CheckFileEnd(uint64_t offset, uint64_t size) {
 }
 
 Task<Status> Writes::OpenInTurn(Caller caller, NodeRef node, bool for_pages) {
-  PICKET_CO_TRY(co_await write_back_.StoreAttributesInTurn(node));
   if (const Session* session = node->session()) {
     if (Carries(session->client, caller.locks)) co_return Status();
     PICKET_CO_TRY(co_await write_back_.TakeInTurn(node, WriteStep::kEnd));
@@ -61,8 +60,7 @@ Task<Status> Writes::Admit(Caller caller, NodeRef node, bool for_pages) {
     if (!caller.locks.empty()) PICKET_CO_TRY(fence_.CheckJob(caller));
     PICKET_CO_TRY(CheckWanted(caller));
     const Session* session = node->session();
-    const bool finished = session != nullptr && session->attributes && !PICKET_MUTANT(mount_write_stores_attributes);
-    if (session == nullptr || session->committing || finished || !Carries(session->client, caller.locks)) {
+    if (session == nullptr || session->committing || !Carries(session->client, caller.locks)) {
       auto turn = co_await node->active->session_turn.Lock();
       const Status opened = co_await OpenInTurn(caller, node, for_pages);
       turn.Release();

@@ -111,10 +111,6 @@ Attributes ReportAttributes(Node& node, Mono now) {
   if (const Session* session = node.session()) {
     attributes.mtime_ns = session->mtime_ns;
     attributes.ctime_ns = node.owned ? session->ctime_ns : std::max(attributes.ctime_ns, session->written_ns);
-    if (const auto& set = session->attributes) {
-      if (set->has_mode() && set->previous_mode() == attributes.mode) attributes.mode = set->mode();
-      if (set->has_atime_ns()) attributes.atime_ns = set->atime_ns();
-    }
   }
   if (node.removed) attributes.links = 0;
   attributes.valid_for = std::max(node.valid_until - now, Nanos(0));

@@ -5,7 +5,6 @@
 namespace picket::mount {
 
 WriteState Session::state() const {
-  if (attributes) return WriteState::kFinished;
   if (close_refusal) return WriteState::kEndRefused;
   if (refusal) return WriteState::kRefused;
   if (written_ns == 0) return WriteState::kUnwritten;

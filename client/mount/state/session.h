@@ -18,7 +18,6 @@ struct Session {
   std::shared_ptr<RandomWriter> writer;
   std::optional<LengthPublisher> publisher;
   uint64_t generation = 0;
-  uint32_t creator = 0;  // the thread that has created the file with this session
 
   // The bytes.
   uint64_t length = 0;  // of the file, with all writes
@@ -36,7 +35,7 @@ struct Session {
   int64_t written_ns = 0;       // of the last write; 0: there was none
   // The master's time as seen after `mtime_ns` was last set. If it changes, another client has set a later one.
   std::optional<int64_t> seen_mtime_ns;
-  std::optional<proto::ClosingAttributes> attributes;  // in WriteState::kFinished
+  std::optional<int64_t> atime_ns;  // during WriteBack::EndWithTimes
 
   // What the cluster refuses for now.
   std::optional<Error> refusal;        // until a commit succeeds

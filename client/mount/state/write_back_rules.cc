@@ -12,7 +12,6 @@ WriteStep StepAtTick(const WriteFacts& facts, WritePolicy policy) {
     return facts.state == kEndRefused ? WriteStep::kEnd : WriteStep::kSync;
   }
   if (facts.nameless || facts.state == kUnwritten || PICKET_MUTANT(mount_writes_behind)) return WriteStep::kNothing;
-  if (facts.state == kFinished) return WriteStep::kEnd;
   if (policy.caches && facts.idle && !PICKET_MUTANT(volume_sessions_bounded)) return WriteStep::kEnd;
   if (facts.overdue) return WriteStep::kSyncAndDescribe;
   // A stream pushes its own bytes on, and a flush would only empty its window.
@@ -24,7 +23,7 @@ WriteStep StepAtClose(const WriteFacts& facts, WritePolicy policy) {
   using enum WriteState;
   // A shell closes one descriptor of a new file before the command writes to another.
   if (facts.nameless || facts.state == kUnwritten || PICKET_MUTANT(mount_close_commits)) return WriteStep::kNothing;
-  if (!policy.caches || facts.last_writer || facts.state == kFinished) return WriteStep::kEnd;
+  if (!policy.caches || facts.last_writer) return WriteStep::kEnd;
   // The processes of a database open and close its files all the time, while others go on writing.
   const bool durable = facts.state == kSynced || facts.state == kDescribed;
   return facts.wrote && !durable ? WriteStep::kSync : WriteStep::kNothing;
@@ -41,12 +40,11 @@ WriteStep NextStep(WriteEvent event, const WriteFacts& facts, WritePolicy policy
       return StepAtClose(facts, policy);
     case WriteEvent::kDataSync:
     case WriteEvent::kSync:
-      if (facts.state == kFinished && !PICKET_MUTANT(mount_sync_stores_attributes)) return WriteStep::kEnd;
       if (policy.caches) return WriteStep::kSync;
       return event == WriteEvent::kSync ? WriteStep::kSyncAndDescribe : WriteStep::kSyncAndPublish;
     case WriteEvent::kNewName:
       if (facts.nameless || facts.state == kUnwritten || facts.state == kDescribed) return WriteStep::kNothing;
-      return facts.state == kFinished ? WriteStep::kEnd : WriteStep::kSyncAndDescribe;
+      return WriteStep::kSyncAndDescribe;
     case WriteEvent::kSettle:
       return facts.nameless ? WriteStep::kNothing : WriteStep::kEnd;
   }

@@ -9,8 +9,7 @@
 //
 // 1. When close(2) has succeeded, all that was written through the descriptor is durable (I350).
 // 2. Written bytes leave the mount within two ticks, and are durable after Options::sync_period (I395).
-// 3. Attributes keep their order with bytes and names (I750). They go to the master at once, except in kFinished, and
-//    the only way out of that state stores them together with the file's content.
+// 3. Attributes keep their order with bytes and names (I750). None of them waits in the mount.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +22,6 @@ enum class WriteState : uint8_t {
   kFlushed,     // every replica has all bytes, but perhaps not on its disk
   kSynced,      // all bytes are durable, but the master has an earlier modification time
   kDescribed,   // the master has that time too
-  kFinished,    // a small new file is still wholly in the buffer, and has been given its final times or mode
   kRefused,     // the cluster has refused some bytes
   kEndRefused,  // the session should have ended
 };
@@ -44,7 +42,7 @@ enum class WriteStep : uint8_t {
   kSyncAndPublish,   // and tells the master of a greater length, at most once a second
   kSyncAndDescribe,  // and tells it of the length and the modification time at once
   kDescribe,         // tells it of the modification time
-  kEnd,              // stores the bytes, length, times and mode, and ends the session
+  kEnd,              // stores the bytes, length and times, and ends the session
 };
 
 // All that sets the only writer of a volume apart from other mounts.

@@ -94,10 +94,10 @@ class Rules(unittest.TestCase):
         self.assertEqual(self.found(b"ss", during=2, mode="0600"), set())
         self.assertEqual(self.found(b"ss", during=2), {"attribute-lost"})
 
-    def test_only_added_permissions_wait_for_the_first_bytes(self) -> None:
+    def test_no_mode_waits_for_the_first_bytes(self) -> None:
         self.write(0, b"aaaa")
         self.call("chmod", mode="0755")
-        self.assertEqual(self.found(b""), set())
+        self.assertEqual(self.found(b""), {"attribute-lost"})
         self.assertEqual(self.found(b"aaaa"), {"attribute-lost"})
         self.call("chmod", mode="0700")
         self.assertEqual(self.found(b""), {"attribute-lost"})

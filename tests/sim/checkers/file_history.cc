@@ -20,11 +20,6 @@ bool StoresBytes(const FileCall& call) {
 
 bool ChangesBytes(const FileCall& call) { return call.kind == CallKind::kWrite || call.kind == CallKind::kTruncate; }
 
-bool MayWaitForFirstBytes(const FileCall& call, uint64_t mode) {
-  if (call.kind == CallKind::kChmod) return (call.number & mode) == mode;
-  return call.kind == CallKind::kSetTimes || ChangesBytes(call);
-}
-
 bool ShowsEffect(const StoredFile& found, const FileCall& call) {
   constexpr size_t kTellingBytes = 8;  // fewer could match by chance
   if (call.kind == CallKind::kRename) return found.name == call.text;
@@ -113,17 +108,11 @@ std::optional<FileHistory::Fault> FileHistory::Judge(Look look, const StoredFile
 FileHistory::Progress FileHistory::ProgressAt(Look look, const StoredFile* found) const {
   Progress progress;
   size_t stored = 0;
-  size_t first_write = SIZE_MAX;
-  uint64_t mode = 0;
   for (const auto& [call, begun, succeeded] : calls_) {
     if (begun > look.end) break;
     ++progress.begun;
     if (StoresBytes(call)) stored = progress.begun;
-    if (call.kind == CallKind::kWrite) first_write = std::min(first_write, progress.begun);
-    const bool may_wait = first_write < progress.begun && stored < first_write && found != nullptr &&
-                          found->content.empty() && MayWaitForFirstBytes(call, mode);
-    if (call.kind == CallKind::kCreate || call.kind == CallKind::kChmod) mode = call.number;
-    if ((succeeded <= look.begin && !may_wait) || (found != nullptr && ShowsEffect(*found, call))) {
+    if (succeeded <= look.begin || (found != nullptr && ShowsEffect(*found, call))) {
       progress.counted = progress.begun;
       progress.stored = stored;
     }

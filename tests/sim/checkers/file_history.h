@@ -8,8 +8,6 @@
 // A call counts if it had returned when the look began, or if the file shows the effect of a later call. So a secret
 // that was written after a chmod never appears under the earlier mode. Any other call that had begun when the look
 // ended may have taken effect, and a write also in part.
-//
-// While a new file is still shown empty, its times and added permissions may wait for its first bytes (I750).
 #pragma once
 
 #include <cstdint>

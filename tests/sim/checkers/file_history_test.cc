@@ -97,10 +97,10 @@ TEST_F(FileHistoryTest, ASecretDoesNotOvertakeTheChmodBeforeIt) {
   EXPECT_EQ(FaultSince(begin), "");
 }
 
-TEST_F(FileHistoryTest, OnlyAddedPermissionsWaitForTheFirstBytes) {
+TEST_F(FileHistoryTest, NoModeWaitsForTheFirstBytes) {
   Call({kWrite, 0, "0123456789"});
   Call({kChmod, 0755});
-  EXPECT_EQ(FaultWith(""), "");
+  EXPECT_EQ(FaultWith(""), "attribute-lost");
   EXPECT_EQ(FaultWith("0123456789"), "attribute-lost");
   Call({kChmod, 0700});
   EXPECT_EQ(FaultWith(""), "attribute-lost");

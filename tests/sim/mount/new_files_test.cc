@@ -1,4 +1,4 @@
-// A new small file costs two requests, and what the mount delays for that does no harm (I750).
+// A new small file costs two requests, also with its times, and no attribute waits for its close (I750).
 #include "tests/sim/mount/mount_scene.h"
 
 namespace picket::sim {
@@ -11,12 +11,13 @@ class MountNewFiles : public MountScene {
     directory_ = Must(a_, a_.mount().Mkdir(thread_, mount::kRootNode, "d", {.mode = 0777})).node;
   }
 
-  void Unpack(const std::string& name, uint32_t mode = 0644) {
+  void Unpack(const std::string& name, std::optional<uint32_t> mode = 0644) {
     EXPECT_EQ(Try(a_, a_->Resolve(thread_, "d/" + name)), "NOT_FOUND");
     file_ = Must(a_, a_.mount().Create(thread_, directory_, name, {.mode = 0600}, kWrite));
     Must(a_, a_.mount().GetAttributes(thread_, directory_));
     Must(a_, a_.mount().Write(thread_, file_.opened.handle, 0, Buffer::Copy(name), {}));
     EXPECT_EQ(Set({.atime_ns = 5, .mtime_ns = 7}).atime_ns, 5);
+    if (!mode) return;
     EXPECT_EQ(Set({.mode = mode}).mode, mode);
   }
   mount::Attributes Set(mount::AttributeChange change) {
@@ -35,14 +36,42 @@ TEST_F(MountNewFiles, OnlyTheCreationAndTheCommitAreSent) {
   world_.RunFor(2s);
   for (const auto method : kOthers) Capture(method);
   for (const char* name : {"f", "g"}) {
-    Unpack(name);
+    Unpack(name, /*mode=*/std::nullopt);
+    const mount::Attributes made = Must(a_, a_.mount().GetAttributes(thread_, file_.entry.node));
+    Set({.owner = made.owner, .group = made.group});
     CloseFile();
     thread_.pid = mount::kHiddenProcess;  // as in a container
   }
   for (const auto method : kOthers) EXPECT_TRUE(TakeCaptured(method).empty()) << method;
   const proto::FileStatus stored = Do(fs_->Stat("/m/d/g")).value();
-  EXPECT_EQ(std::tuple(stored.mode(), stored.atime_ns(), stored.mtime_ns()), std::tuple(0644U, 5, 7));
+  EXPECT_EQ(std::tuple(stored.mode(), stored.atime_ns(), stored.mtime_ns()), std::tuple(0600U, 5, 7));
   EXPECT_EQ(Stored("d/g"), "g");
+}
+
+TEST_F(MountNewFiles, TheTimesAndTheModeAreStoredWhenTheirCallsReturn) {
+  Unpack("f", 0755);
+  const proto::FileStatus stored = Do(fs_->Stat("/m/d/f")).value();
+  EXPECT_EQ(std::tuple(stored.mode(), stored.atime_ns(), stored.mtime_ns()), std::tuple(0755U, 5, 7));
+  EXPECT_EQ(Stored("d/f"), "f");
+}
+
+// Mounts of release 0.6.0 send a mode with the close.
+TEST_F(MountNewFiles, TheModeOfACloseYieldsToAnotherClientsChange) {
+  const auto mode_after = [this](const std::string& name, const std::function<void(std::string)>& change) {
+    const std::string path = "/m/d/" + name;
+    const auto writer = Do(fs_->OpenForWrite(path, {.create = true, .made = {.mode = 0600}})).value();
+    proto::ClosingAttributes attributes;
+    attributes.set_mode(0644);
+    attributes.set_previous_mode(0600);
+    writer->set_attributes(attributes);
+    change(path);
+    EXPECT_TRUE(Do(writer->Close()));
+    return StoredMode(name);
+  };
+  EXPECT_EQ(mode_after("same", [](const std::string&) {}), 0644U);
+  EXPECT_EQ(mode_after("mode", [this](const std::string& path) { ASSERT_TRUE(Do(fs_->SetMode(path, 0400))); }), 0400U);
+  EXPECT_EQ(mode_after("owner", [this](const std::string& path) { ASSERT_TRUE(Do(fs_->SetOwner(path, "bob", ""))); }),
+            0600U);
 }
 
 TEST_F(MountNewFiles, ARightIsTakenAwayAtOnce) {
@@ -94,7 +123,7 @@ TEST_F(MountNewFiles, AnotherClientsLaterChangeStays) {
     ASSERT_TRUE(Do(fs_->SetOwner("/m/d/owner" + suffix, "bob", "")));
     world_.RunFor(delay);
     CloseFile();
-    EXPECT_EQ(StoredMode("owner" + suffix), 0600U);
+    EXPECT_EQ(Do(fs_->Stat("/m/d/owner" + suffix)).value().owner(), "bob");
   }
 }
 

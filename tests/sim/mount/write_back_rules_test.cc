@@ -15,9 +15,8 @@ namespace {
 
 constexpr WritePolicy kOrdinary;
 constexpr WritePolicy kVolume{.caches = true, .waits_for_room = true};
-constexpr std::array kStates{WriteState::kUnwritten, WriteState::kBuffered,  WriteState::kFlushed,
-                             WriteState::kSynced,    WriteState::kDescribed, WriteState::kFinished,
-                             WriteState::kRefused,   WriteState::kEndRefused};
+constexpr std::array kStates{WriteState::kUnwritten, WriteState::kBuffered, WriteState::kFlushed,   WriteState::kSynced,
+                             WriteState::kDescribed, WriteState::kRefused,  WriteState::kEndRefused};
 
 // The step for each state, in the order of kStates:
 // - nothing, f flush, s sync, p sync and publish, d sync and describe, t describe, E end.
@@ -40,20 +39,20 @@ TEST(WriteBackRules, EachEventTakesItsStepInEachState) {
     std::string_view volume;
   };
   const std::array rows{
-      Row{kTick, {}, "-f-t-EsE", "-f---EsE"},
-      Row{kTick, {.streaming = true}, "---t-EsE", "-----EsE"},
-      Row{kTick, {.streaming = true, .overdue = true}, "-ddddEsE", "-ddddEsE"},
-      Row{kTick, {.idle = true}, "-f-t-EsE", "-EEEEEsE"},
-      Row{kTick, {.nameless = true, .overdue = true, .idle = true}, "------sE", "------sE"},
-      Row{kDataSync, {}, "pppppEpp", "sssssEss"},
-      Row{kSync, {}, "dddddEdd", "sssssEss"},
-      Row{kClose, {.last_writer = true}, "-EEEEEEE", "-EEEEEEE"},
-      Row{kClose, {.wrote = true}, "-EEEEEEE", "-ss--Ess"},
-      Row{kClose, {}, "-EEEEEEE", "-----E--"},
-      Row{kClose, {.nameless = true, .last_writer = true, .wrote = true}, "--------", "--------"},
-      Row{kNewName, {}, "-ddd-Edd", "-ddd-Edd"},
-      Row{kSettle, {}, "EEEEEEEE", "EEEEEEEE"},
-      Row{kSettle, {.nameless = true}, "--------", "--------"},
+      Row{kTick, {}, "-f-t-sE", "-f---sE"},
+      Row{kTick, {.streaming = true}, "---t-sE", "-----sE"},
+      Row{kTick, {.streaming = true, .overdue = true}, "-ddddsE", "-ddddsE"},
+      Row{kTick, {.idle = true}, "-f-t-sE", "-EEEEsE"},
+      Row{kTick, {.nameless = true, .overdue = true, .idle = true}, "-----sE", "-----sE"},
+      Row{kDataSync, {}, "ppppppp", "sssssss"},
+      Row{kSync, {}, "ddddddd", "sssssss"},
+      Row{kClose, {.last_writer = true}, "-EEEEEE", "-EEEEEE"},
+      Row{kClose, {.wrote = true}, "-EEEEEE", "-ss--ss"},
+      Row{kClose, {}, "-EEEEEE", "-------"},
+      Row{kClose, {.nameless = true, .last_writer = true, .wrote = true}, "-------", "-------"},
+      Row{kNewName, {}, "-ddd-dd", "-ddd-dd"},
+      Row{kSettle, {}, "EEEEEEE", "EEEEEEE"},
+      Row{kSettle, {.nameless = true}, "-------", "-------"},
   };
   for (size_t number = 0; const Row& row : rows) {
     EXPECT_EQ(Steps(row.event, row.facts, kOrdinary), row.ordinary) << "row " << number;

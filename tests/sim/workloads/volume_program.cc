@@ -181,8 +181,7 @@ Task<> VolumeProgram::Allocate(Descriptor open) {
 Task<> VolumeProgram::SetMode(Descriptor open) {
   const auto mode = static_cast<uint32_t>(0600 + rng_.Below(0100));
   open.file->attempted_mode = mode;
-  // Permissions that the creator adds could wait (I750). The workload volume_closes covers that.
-  const auto set = co_await mount().SetAttributes({.pid = TheProcess().pid + 1}, open.node, {.mode = mode});
+  const auto set = co_await mount().SetAttributes(TheProcess(), open.node, {.mode = mode});
   if (!Succeeded(set)) co_return;
   open.file->mode = mode;
   CheckAttributes("a file with a new mode", *open.file, *set);

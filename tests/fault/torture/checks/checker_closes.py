@@ -3,8 +3,6 @@
 A call counts if it had returned when the snapshot was requested, or if the file shows the effect of a later call. So a
 secret that was written after a chmod never appears under the earlier mode. Any other call that had begun when the
 snapshot was taken may have taken effect, and a write also in part. The simulator's FileHistory has the same rules.
-
-While a new file is still shown empty, its times and added permissions may wait for its first bytes (I750).
 """
 
 from __future__ import annotations
@@ -38,25 +36,10 @@ def _shows_effect(shown: Shown, call: Operation) -> bool:
     return call.name == "rename" and shown["file_name"] == call.args["file_name"]
 
 
-def _may_wait(calls: list[Operation], shown: Shown) -> set[int]:
-    """The numbers of the calls whose return does not make them count."""
-    waiting: set[int] = set()
-    mode = 0
-    for number, call in enumerate([] if shown["runs"] else calls, 1):
-        if waiting and call.name in STORE_BYTES:
-            break
-        before, mode = mode, int(call.args["mode"], 8) if "mode" in call.args else mode
-        grants = call.name == "chmod" and mode & before == before
-        if call.name == "write" or (waiting and (grants or call.name in ("utimens", "truncate"))):
-            waiting.add(number)
-    return waiting
-
-
 def _progress(calls: list[Operation], look: Operation, shown: Shown) -> _Progress:
     begun = [call for call in calls if call.begin <= look.result["taken"]]
-    waiting = _may_wait(begun, shown)
     counted = max((number for number, call in enumerate(begun, 1) if _shows_effect(shown, call)
-                   or (call.ok and call.answered <= look.begin and number not in waiting)), default=0)
+                   or (call.ok and call.answered <= look.begin)), default=0)
     stored = max((number for number, call in enumerate(begun[:counted], 1) if call.name in STORE_BYTES), default=0)
     return _Progress(begun, counted, stored)
 
