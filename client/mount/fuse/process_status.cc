@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/mount/types.h"
 #include "common/env/posix/fd.h"
 
 namespace picket::fuse {
@@ -29,7 +30,7 @@ std::vector<uint32_t> NumbersAfter(std::string_view text, std::string_view label
     const auto [next, error] = std::from_chars(at, end, number);
     if (error != std::errc()) break;
     numbers.push_back(number);
-    if (next == end || *next != ' ') break;
+    if (next == end || (*next != ' ' && *next != '\t')) break;
     at = next + 1;
   }
   return numbers;
@@ -44,9 +45,19 @@ uint64_t NumberAfter(std::string_view text, std::string_view label, int base) {
   return number;
 }
 
-// The kernel turns most other fatal signals into a SIGKILL for each thread.
-constexpr uint64_t kEndingSignals =
-    1U << (SIGKILL - 1) | 1U << (SIGINT - 1) | 1U << (SIGTERM - 1) | 1U << (SIGHUP - 1) | 1U << (SIGQUIT - 1);
+constexpr uint64_t SignalBit(int number) { return uint64_t{1} << (number - 1); }
+
+// The signals that would end the process whose status this is. The kernel turns such a signal into a SIGKILL for each
+// thread, but not if it dumps core, or if another signal is already pending.
+uint64_t FatalSignalsOf(std::string_view status) {
+  constexpr uint64_t kHarmlessByDefault = SignalBit(SIGCHLD) | SignalBit(SIGCONT) | SignalBit(SIGURG) |
+                                          SignalBit(SIGWINCH) | SignalBit(SIGSTOP) | SignalBit(SIGTSTP) |
+                                          SignalBit(SIGTTIN) | SignalBit(SIGTTOU);
+  // A debugger may discard any other signal, and the kernel does so for the first process of a PID namespace.
+  const std::vector<uint32_t> ids = NumbersAfter(status, "\nNStgid:\t");
+  if (NumberAfter(status, "\nTracerPid:\t", 10) != 0 || (!ids.empty() && ids.back() == 1)) return SignalBit(SIGKILL);
+  return ~(kHarmlessByDefault | NumberAfter(status, "\nSigCgt:\t", 16) | NumberAfter(status, "\nSigIgn:\t", 16));
+}
 
 // Empty if it cannot be read.
 std::string ReadProcFile(const std::string& path) {
@@ -66,13 +77,28 @@ bool ProcIsOwn() {
   return ::readlink("/proc/self", link.data(), link.size() - 1) > 0 && std::to_string(::getpid()) == link.data();
 }
 
+// A number of `stat`, by its position in proc_pid_stat(5). REQUIRES: `field` comes after the command's name.
+std::optional<int64_t> ReadStatField(uint32_t thread, int field) {
+  constexpr int kFirstAfterName = 3;
+  std::string text = ReadProcFile("/proc/" + std::to_string(thread) + "/stat");
+  std::istringstream fields(text.substr(text.rfind(')') + 1));
+  for (int i = kFirstAfterName; i < field; ++i) fields >> text;
+  int64_t number = 0;
+  return fields >> number ? std::optional(number) : std::nullopt;
+}
+
 }  // namespace
+
+bool HasTerminal(uint32_t thread) {
+  constexpr int kTerminalField = 7;
+  return ReadStatField(thread, kTerminalField).value_or(0) != 0;
+}
 
 // The kernel counts a process's start in ticks. Within one tick, a later process has a greater ID.
 std::optional<mount::Birth> ReadBirth(uint32_t process) {
-  constexpr int kFieldsBeforeStartTime = 19;  // after the command's name
-  std::string line;
+  constexpr int kStartTimeField = 22;
   if (process == 0) {
+    std::string line;
     timespec now{};
     ::clock_gettime(CLOCK_BOOTTIME, &now);
     std::getline(std::ifstream("/proc/loadavg"), line);
@@ -81,24 +107,21 @@ std::optional<mount::Birth> ReadBirth(uint32_t process) {
     const int64_t ticks_per_second = ::sysconf(_SC_CLK_TCK);
     return mount::Birth(now.tv_sec * ticks_per_second + now.tv_nsec / (1'000'000'000 / ticks_per_second), last + 1);
   }
-  std::getline(std::ifstream("/proc/" + std::to_string(process) + "/stat"), line, '\0');
-  std::istringstream fields(line.substr(line.rfind(')') + 1));
-  for (int i = 0; i < kFieldsBeforeStartTime; ++i) fields >> line;
-  uint64_t ticks = 0;
-  return fields >> ticks ? std::optional(mount::Birth(ticks, process)) : std::nullopt;
+  const auto ticks = ReadStatField(process, kStartTimeField);
+  return ticks ? std::optional(mount::Birth(*ticks, process)) : std::nullopt;
 }
 
 ProcessStatus ReadProcessStatus(uint32_t thread) {
   static const bool kProcIsOwn = ProcIsOwn();
-  if (thread == 0 || !kProcIsOwn) return {};
+  if (thread == 0 || thread == mount::kHiddenProcess || !kProcIsOwn) return {};
   const std::string text = ReadProcFile("/proc/" + std::to_string(thread) + "/status");
   const uint64_t pending = NumberAfter(text, "\nSigPnd:\t", 16) | NumberAfter(text, "\nShdPnd:\t", 16);
-  const uint64_t ending = pending & ~NumberAfter(text, "\nSigBlk:\t", 16) & kEndingSignals;
+  const uint64_t due = pending & ~NumberAfter(text, "\nSigBlk:\t", 16);
   return {.process = static_cast<uint32_t>(NumberAfter(text, "\nTgid:\t", 10)),
           .parent = static_cast<uint32_t>(NumberAfter(text, "\nPPid:\t", 10)),
           .groups = NumbersAfter(text, "\nGroups:\t"),
-          .asked_to_end = ending != 0,
-          .ending = (ending & ~NumberAfter(text, "\nSigCgt:\t", 16)) != 0,
+          .ending = (due & FatalSignalsOf(text)) != 0,
+          .handles_sigint = (due & NumberAfter(text, "\nSigCgt:\t", 16) & SignalBit(SIGINT)) != 0,
           .exiting = !text.empty() && !text.contains("\nVmSize:")};
 }
 

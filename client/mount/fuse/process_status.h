@@ -16,14 +16,17 @@ struct ProcessStatus {
   uint32_t process = 0;  // the thread group; 0: unknown
   uint32_t parent = 0;
   std::vector<uint32_t> groups;  // supplementary
-  bool asked_to_end = false;     // SIGKILL, SIGINT, SIGTERM, SIGHUP or SIGQUIT is pending and not blocked
-  bool ending = false;           // one of those has no handler
+  bool ending = false;           // a pending signal will end the process as soon as the thread's call returns
+  bool handles_sigint = false;   // SIGINT is pending and not blocked, and has a handler
   bool exiting = false;          // it has given up its memory, and no signal can reach it any more
 };
 
 // Empty if the thread is gone or in a PID namespace that this process cannot see, or if /proc is of
 // another namespace.
 ProcessStatus ReadProcessStatus(uint32_t thread);
+// Whether the thread has a controlling terminal, and so can get Ctrl-C. It reads `stat`.
+// REQUIRES: the thread does not wait for a change. Only those, such as a close, come under that lock.
+bool HasTerminal(uint32_t thread);
 // See mount::Options::birth_of.
 std::optional<mount::Birth> ReadBirth(uint32_t process);
 

@@ -97,17 +97,17 @@ Request::Request(fuse_req_t request, std::string_view operation)
 
 // Not at once: the operation may not have said yet which signals it heeds.
 void Request::CheckSignalsSoon(Nanos delay) {
-  signal_check_.emplace(services_.env, delay, [this] { CheckSignals(); });
+  signal_check_.emplace(services_.env, delay,
+                        [this] { ShouldEnd() ? caller_.interrupt->Raise() : CheckSignalsSoon(kSignalCheckPeriod); });
 }
 
-void Request::CheckSignals() {
+bool Request::ShouldEnd() const {
+  if (ended_by_ == EndedBy::kAnySignal) return true;
   const ProcessStatus status = ReadProcessStatus(caller_.pid);
-  const bool hidden = status.process == 0;
-  const bool overdue = services_.env.Now() >= heed_signals_from_;
-  if (changes_ ? status.ending || (hidden && overdue) : status.asked_to_end || hidden || overdue) {
-    return caller_.interrupt->Raise();
-  }
-  CheckSignalsSoon(kSignalCheckPeriod);
+  if (status.ending) return true;
+  if (ended_by_ != EndedBy::kCtrlC || !status.handles_sigint) return false;
+  // Volumes hold databases, and PostgreSQL's processes send each other SIGINT to cancel a query or start a checkpoint.
+  return services_.identity != Identity::kNumbers || HasTerminal(caller_.pid);
 }
 
 void Request::LetExitingJobGo() {
@@ -187,7 +187,8 @@ Task<Status> Request::ReplyAttributes(Result<mount::Attributes> attributes) {
 
 void Request::ReplyError(const Error& error) {
   int error_number = ErrnoOf(error);
-  if (changes_ && error_number == EINTR) error_number = EIO;  // a hidden process may live on, and must not repeat it
+  // Another thread may have saved the process with a handler, and it must not repeat a change.
+  if (ended_by_ == EndedBy::kFatalSignal && error_number == EINTR) error_number = EIO;
   // From fcntl(2), EACCES means that another process has the lock, so programs would wait for it.
   if (error.subdetail == ErrorDetail::kInVolume && std::string_view(operation_) == "setlk") error_number = EPERM;
   fuse_reply_err(request_, error_number);

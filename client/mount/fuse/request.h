@@ -1,4 +1,10 @@
 // One request of the kernel, from its arrival to its reply. Everything here runs on the loop.
+//
+// Signals. The kernel reports the first signal that a waiting thread gets, but not which it was. It then waits for the
+// reply, even if the process is killed, and passes EINTR on in spite of SA_RESTART (request_wait_answer in
+// fs/fuse/dev.c). A lookup may be the first half of a rename, and a read may be a page fault, for which an error is
+// SIGBUS. So a request ends early only for the reasons of EndedBy, which the mount finds in /proc. Of a caller that it
+// cannot see there, it knows no such reason, and the request waits for the cluster.
 #pragma once
 
 #include <sys/stat.h>
@@ -48,9 +54,6 @@ inline double SecondsOf(Nanos duration) { return std::chrono::duration<double>(d
 class Request {
  public:
   static constexpr size_t kMaxRecentUsers = 1024;
-  // FUSE's EINTR ignores SA_RESTART, so a timer or a child's exit would turn a fail-over into an error. A signal that
-  // does not ask the process to end therefore interrupts only a call that has waited this long.
-  static constexpr Nanos kIgnoreSignalsFor = 30s;
 
   // `operation` must be a literal.
   Request(fuse_req_t request, std::string_view operation);
@@ -59,11 +62,13 @@ class Request {
 
   // Finds the caller's names. Without it, caller() has no user, as for a call on an open file.
   Task<Status> Identify();
+  // The default of an operation. It may call one of the next two before it first waits.
+  void HeedCtrlC() { ended_by_ = EndedBy::kCtrlC; }
   // For a wait that programs expect any signal to end.
-  void HeedAllSignals() { heed_signals_from_ = began_; }
+  void HeedAllSignals() { ended_by_ = EndedBy::kAnySignal; }
   // For a call that changes something. It may take effect after it was interrupted, and a program repeats a call that
   // has failed with EINTR. So only the end of its process interrupts it.
-  void MarkAsChange() { changes_ = true; }
+  void MarkAsChange() { ended_by_ = EndedBy::kFatalSignal; }
   // For a close. That of an exiting process cannot be interrupted, so it would wait for the cluster without a limit. If
   // the process is a job's command, it is let go, because the supervisor waits for its writes and reports their loss.
   void LetExitingJobGo();
@@ -82,16 +87,19 @@ class Request {
   void ReplyError(const Error& error);
 
  private:
-  // The kernel reports only the first signal, and not which it was, so this repeats until it has interrupted the call.
-  void CheckSignals();
+  // Each includes those before it.
+  enum class EndedBy : uint8_t { kFatalSignal, kCtrlC, kAnySignal };
+
+  // For a request whose thread has got a signal.
+  bool ShouldEnd() const;
+  // Repeats until it has interrupted the call.
   void CheckSignalsSoon(Nanos delay = {});
 
   fuse_req_t const request_;  // libfuse frees it with the reply
   Services& services_;
   const std::string_view operation_;
   const Mono began_;
-  Mono heed_signals_from_ = began_ + kIgnoreSignalsFor;
-  bool changes_ = false;
+  EndedBy ended_by_ = EndedBy::kFatalSignal;  // until the operation starts, it may be a change
   std::optional<ScopedTimer> signal_check_;
   std::optional<ScopedTimer> exit_check_;
   mount::Caller caller_;
@@ -106,6 +114,7 @@ Task<> RunOperation(std::unique_ptr<Request> request, Needs needs, Task<Status> 
   if (needs == Needs::kUser && request->services().identity != Identity::kMountUser) {
     outcome = co_await request->Identify();
   }
+  request->HeedCtrlC();
   if (outcome) outcome = co_await operation(request.get(), std::move(args)...);
   if (!outcome) request->ReplyError(outcome.error());
 }

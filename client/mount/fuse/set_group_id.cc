@@ -18,7 +18,10 @@ bool IsUnprivilegedInVolume(const Request& r) {
 
 bool LosesSetGroupId(const Request& r, const mount::Attributes& file) {
   if ((file.mode & kSetGroupIdBit) == 0) return false;
-  std::vector<uint32_t> groups = ReadProcessStatus(r.caller().pid).groups;
+  ProcessStatus caller = ReadProcessStatus(r.caller().pid);
+  // A hidden caller may be in the group, as a pod is in its fsGroup. Only a file's bit would give an outsider anything.
+  if (caller.process == 0 && file.kind == mount::Kind::kDirectory) return false;
+  std::vector<uint32_t>& groups = caller.groups;
   groups.push_back(fuse_req_ctx(r.raw())->gid);
   return std::ranges::none_of(groups, [&file](uint32_t id) { return std::to_string(id) == file.group; });
 }
