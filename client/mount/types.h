@@ -198,6 +198,8 @@ class KernelCache {
   virtual void InvalidateEntry(NodeId parent, std::string name, Fn done) = 0;
   // Drops the node's names unless they are in use. False: this kernel cannot do that.
   virtual bool Prune(NodeId node) = 0;
+  // For such a kernel: soon drops all names that are not in use. False: this mount cannot do that either.
+  virtual bool PruneAll() { return false; }
 
   enum class Visited : uint8_t {
     kReached,

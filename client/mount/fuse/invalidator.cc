@@ -10,6 +10,8 @@ namespace {
 // Several, so that a file whose chunkservers are slow does not hold up the others.
 constexpr size_t kPageThreads = 4;
 constexpr Nanos kStopPollPeriod = 10ms;
+// Bounds the work while more than `max_nodes` files are in use, and so stay.
+constexpr Nanos kPruneAllDelay = 100ms;
 
 // FUSE_NOTIFY_PRUNE of Linux 6.18, which Debian's libfuse cannot send yet. An older kernel refuses it with EINVAL.
 bool SendPrune(fuse_session* session, mount::NodeId node) {
@@ -69,6 +71,25 @@ bool Invalidator::Prune(mount::NodeId node) {
     env_.Post([this] { --queued_names_; });
   });
   return true;
+}
+
+bool Invalidator::PruneAll() {
+  if (prune_all_ == PruneAllState::kIdle && !place_.path.empty()) {
+    prune_all_ = PruneAllState::kDue;
+    env_.Spawn(RunPruneAll());
+  }
+  return prunes_all_;
+}
+
+Task<> Invalidator::RunPruneAll() {
+  co_await env_.Sleep(kPruneAllDelay);
+  if (stopped_) co_return;
+  prune_all_ = PruneAllState::kRunning;
+  ++queued_nodes_;
+  std::move_only_function<bool()> drop = [place = place_] { return DropUnusedNames(place); };
+  prunes_all_ = co_await page_threads_.Run(std::move(drop));
+  --queued_nodes_;
+  prune_all_ = PruneAllState::kIdle;
 }
 
 void Invalidator::Visit(std::string path, uint64_t inode, std::function<void(Visited)> done) {

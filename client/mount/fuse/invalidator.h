@@ -2,7 +2,7 @@
 //
 // A notification waits for locks that the kernel holds during requests, so it is never sent from the loop that answers
 // them. Names and pages have separate threads: a name waits for its directory, which a call that waits for pages may
-// hold. Visits have a third, because they go on while an invalidation waits.
+// hold. Visits have a third, because they go on while an invalidation waits. PruneAll waits for dirty pages.
 #pragma once
 
 #include <optional>
@@ -25,8 +25,11 @@ class Invalidator final : public mount::KernelCache {
   void InvalidateNode(mount::NodeId node, int64_t offset, int64_t length, Fn done) override;
   void InvalidateEntry(mount::NodeId parent, std::string name, Fn done) override;
   bool Prune(mount::NodeId node) override;
+  bool PruneAll() override;
   void Visit(std::string path, uint64_t inode, std::function<void(Visited)> done) override;
   bool IsVisitor(uint32_t pid) const override { return pid != 0 && pid == visitor_; }
+  // Meanwhile the kernel keeps the connection, even after the last unmount.
+  bool IsPruningAll() const { return prune_all_ == PruneAllState::kRunning; }
   // Until then, visits are refused.
   void SetPlace(MountPlace place) { place_ = std::move(place); }
 
@@ -35,6 +38,10 @@ class Invalidator final : public mount::KernelCache {
   Task<> Stop(Nanos timeout);
 
  private:
+  enum class PruneAllState : uint8_t { kIdle, kDue, kRunning };
+
+  Task<> RunPruneAll();
+
   PosixEnv& env_;
   Device& device_;
   posix::WorkerPool page_threads_;
@@ -45,6 +52,8 @@ class Invalidator final : public mount::KernelCache {
   size_t queued_nodes_ = 0;
   size_t queued_names_ = 0;
   std::optional<bool> prunes_;
+  bool prunes_all_ = true;  // as the last attempt has shown
+  PruneAllState prune_all_ = PruneAllState::kIdle;
   std::atomic<bool> stopped_ = false;
 };
 

@@ -215,14 +215,17 @@ void NodeTable::Touch(Node& node) {
 }
 
 void NodeTable::EvictOne() {
+  if (!prunes_ && kernel_.PruneAll()) return;
   std::list<NodeId>& candidates = by_use_[prunes_ && by_use_[1].size() > by_use_[0].size() ? 1 : 0];
   if (candidates.empty()) return;
   const NodeRef node = Find(candidates.front());
   Touch(*node);
   if (node->active || node->children) return;
   prunes_ = kernel_.Prune(node->id);
-  // The mount cannot tell whether a directory is in use. An older kernel forgets them when it is short of memory.
-  if (prunes_ || (node->is_directory() && !PICKET_MUTANT(mount_keeps_directories))) return;
+  if (prunes_ || kernel_.PruneAll()) return;
+  // The last resort detaches what is mounted on the name. The mount cannot tell whether a directory is in use, so it
+  // leaves them to the kernel, which forgets them when it is short of memory.
+  if (node->is_directory() && !PICKET_MUTANT(mount_keeps_directories)) return;
   for (const Node::Name& name : node->names) kernel_.InvalidateEntry(name.parent, name.name, nullptr);
 }
 

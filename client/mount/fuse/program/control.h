@@ -1,8 +1,9 @@
 // How `picket umount` learns whether everything was written: an abstract Unix socket named after the mount's device.
 //
 // Each byte from a client asks whether the kernel still has the mount, and the answer is the line "mounted" or
-// "stopping". When the mount has stopped, it sends one line for each loss, and then "finished". Only the mount's user
-// and root may connect. The socket is not a file of the mount, so it answers even when the cluster does not.
+// "stopping", after which the client asks again. When the mount has stopped, it sends one line for each loss, and then
+// "finished". Only the mount's user and root may connect. The socket is not a file of the mount, so it answers even
+// when the cluster does not.
 #pragma once
 
 #include <functional>

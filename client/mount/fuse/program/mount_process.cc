@@ -103,7 +103,7 @@ MountProcess::MountProcess(FileSystem& files, Identity identity, Settings settin
       mount_(files, invalidator_,
              MountOptionsOf(settings_, &mount_id_claim_, std::bind_front(&MountProcess::VolumeLost, this))),
       services_{env_, mount_, device_, users_, groups_, stats_, identity, [this] { ready_.Set(true); }},
-      control_(env_, [this] { return device_.Connected(); }),
+      control_(env_, [this] { return device_.Connected() && !invalidator_.IsPruningAll(); }),
       http_(env_, [this](std::string path, const auto&) { return AnswerHttp(std::move(path)); }) {
   services_.job_supervisor = settings_.mount.job_supervisor;
   // A certificate may name the user differently than this machine does, and git insists on owning its files.
