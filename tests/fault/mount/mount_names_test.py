@@ -89,10 +89,13 @@ class Names(MountTest):
         archive = origin.with_suffix(".tar")
         self.command("tar", "-cf", archive, "-C", origin, "src")
         objects = sum(path.is_file() for path in (origin / ".git/objects").rglob("*"))
-        for name in "unpacked", "made":
+        for name in "unpacked", "restored", "made":
             (mount / name).mkdir()
-        self.assert_requests(2.6 * FILES, "untar",
-                             lambda: self.command("tar", "-xf", archive, "-C", mount / "unpacked"))
+        self.assert_requests(2.6 * FILES, "untar", lambda: self.command(
+            "tar", "--no-same-owner", "--no-same-permissions", "-xf", archive, "-C", mount / "unpacked"))
+        # As root, tar makes each file private at first, and its chmod is stored before it returns.
+        self.assert_requests(3.6 * FILES, "untar with owners",
+                             lambda: self.command("tar", "-xf", archive, "-C", mount / "restored"))
         self.assert_requests(100, "mkdir", lambda: [(mount / f"made/{number}").mkdir() for number in range(100)])
         self.assert_requests(3.5 * FILES, "clone by URL",
                              lambda: self.command(*GIT, "clone", f"file://{origin}", mount / "fetched"))
