@@ -58,7 +58,8 @@
         (select($surplus_is_active | not) | $members[] | select(.name | is_surplus)
           | "retire-master \(.address) \(.name)"),
         ($all[] | select(.note == "empty") | member | select(.role == "unreachable") | "remove-master \(.address)"),
-        ($all[] | select(.deleted and .note != "stop" and [member] == []) | note("stop")),
+        ($all[] | select(.deleted and .note != "stop" and [member] == [])
+          | if .surplus then "dismiss-master \(.name) \(.uid)" else note("stop") end),
         (select(all($all[]; .note != "join" or .ready))
           | $all[] | select(.note == "empty" and (.deleted or .surplus | not) and [member] == []) | note("join")),
         (select(all($all[]; .note != "stop"))

@@ -108,6 +108,9 @@ release_master() {
   write_note "$1" "$2" stop
 }
 
+# delete_claim POD: a removed master's directory is useless, and has the CA's key.
+delete_claim() { api DELETE "$CORE/persistentvolumeclaims/data-$1" >/dev/null || (($? == NOT_FOUND)); }
+
 act() {
   case $1 in
     note) write_note "${@:2}" && echo "$2: $4" ;;
@@ -119,8 +122,8 @@ act() {
     fail-over) admin admin failover --to "$2" ;;
     release-master) release_master "${@:2}" && echo "$2: stop" ;;
     remove-master) admin cluster remove "$2" | sed -n 1p ;;
-    # A removed master's directory is useless, and has the CA's key.
-    retire-master) act remove-master "$2" && api DELETE "$CORE/persistentvolumeclaims/data-$3" >/dev/null ;;
+    retire-master) act remove-master "$2" && delete_claim "$3" ;;
+    dismiss-master) delete_claim "$2" && act note "$2" "$3" stop ;; # in case the API server has failed retire-master
     soon) pause=$BUSY_SECONDS ;;
   esac
 }

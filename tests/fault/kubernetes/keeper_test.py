@@ -1,11 +1,16 @@
-"""The decisions of the chart's keeper, as a table."""
+"""The decisions of the chart's keeper, as a table, and of the hook that holds a deleted pod."""
 
+import base64
 import json
 import os
 import pathlib
 import subprocess
+import tempfile
+import time
 import unittest
 from typing import Any
+
+from kubernetes.api_stub import ApiStub, Request, Response
 
 RULES = pathlib.Path(os.environ["PICKET_SOURCE_DIR"], "deploy/container/keeper.jq")
 DOMAIN = "p.n.svc"
@@ -107,7 +112,8 @@ class Keeper(unittest.TestCase):
     def test_scaling_down_removes_masters(self) -> None:
         self.assertEqual(decide(m3=DELETED), ["retire-master p-master-3 p-master-3"])
         self.assertEqual(decide(m0={"role": "standby"}, m3=DELETED | {"role": "active"}), ["fail-over p-master-0"])
-        self.assertEqual(decide(m3=DELETED | {"role": None}), ["note p-master-3 m3 stop"])
+        self.assertEqual(decide(m3=DELETED | {"role": None}), ["dismiss-master p-master-3 m3"])
+        self.assertEqual(decide(m2=DELETED | {"role": None}), ["note p-master-2 m2 stop"])
 
     def test_scaling_down_goes_on_while_a_surplus_master_is_active(self) -> None:
         def with_first_master(**facts: Any) -> list[str]:
@@ -120,6 +126,91 @@ class Keeper(unittest.TestCase):
         self.assertEqual(with_first_master(**EMPTY), ["note p-master-0 m0 join"])
         self.assertEqual(decide(m0=DELETED | {"role": "standby"}, m3=DELETED | {"role": "active"}),
                          ["fail-over p-master-1"])
+
+
+def token_for(seconds: int) -> str:
+    claims = json.dumps({"exp": int(time.time()) + seconds, "sub": "???>>>"}).encode()
+    return f"header.{base64.urlsafe_b64encode(claims).decode().rstrip('=')}.signature"
+
+
+class Hook(unittest.TestCase):
+    def setUp(self) -> None:
+        self.account = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.token = token_for(3600)
+        (self.account / "token").write_text(self.token)
+        self.objects: Facts = {"p-chunkserver-0": {"metadata": {"uid": "u", "deletionTimestamp": "now"}},
+                               "p-chunkserver": {"spec": {"replicas": 3}}, "p-pods": {}, "readyz": b"ok"}
+        self.api = ApiStub(self.account, self.answer)
+        self.addCleanup(self.api.stop)
+
+    def answer(self, request: Request) -> Response:
+        name = request.path.rpartition("/")[2]
+        if name != "readyz" and request.token != self.token:
+            return Response(401, {"message": "Unauthorized"})
+        return Response(200, self.objects[name]) if name in self.objects else Response(404, {"message": "not found"})
+
+    def stops(self, *pauses: int, between: str = ":") -> bool:
+        """Whether the hook ends at its first look, or after one of these pauses, which take no time."""
+        variables = {"PATH": os.environ["PATH"], "RELEASE": "p", "POD_NAMESPACE": "n", "POD_NAME": "p-chunkserver-0",
+                     "POD_UID": "u", "POD_DOMAIN": "invalid", "NODE_NAME": "node", "MASTERS": "none",
+                     "KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(self.api.port)}
+        done = subprocess.run(["bash", "-euo", "pipefail", "-c", f"""
+            for part in servers pod-api pod-stop; do . "{RULES.parent}/$part.sh"; done
+            ACCOUNT={self.account} STOP_TOKEN={self.account}/stop-token
+            find_pod
+            for pause in 0 {' '.join(map(str, pauses))}; do
+              SECONDS=$((SECONDS + pause))
+              if may_stop; then echo yes; exit; fi
+              {between}
+            done"""], env=variables, capture_output=True, text=True, timeout=99)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.said = done.stderr
+        return done.stdout == "yes\n"
+
+    def refuse(self, status: int, readiness: int) -> None:
+        self.api.answer = lambda request: Response(readiness if request.path == "/readyz" else status, {})
+
+    def test_a_server_that_is_starting_gives_no_leave(self) -> None:
+        for status, readiness, pause in ((403, 403, 300), (401, 401, 300), (403, 500, 9999), (503, 200, 9999)):
+            self.refuse(status, readiness)
+            self.assertFalse(self.stops(pause), (status, readiness))
+
+    def test_lasting_refusals_mean_that_the_release_is_uninstalled(self) -> None:
+        for status, readiness, pause in ((401, 200, 20), (403, 200, 20), (401, 401, 600)):
+            self.refuse(status, readiness)
+            self.assertFalse(self.stops(1))
+            self.assertTrue(self.stops(pause), (status, readiness))
+
+    def test_refusals_with_a_break_do_not_add_up(self) -> None:
+        (self.account / "next").write_text("refused")
+        self.assertFalse(self.stops(60, 60, 60, 60, between="(cd $ACCOUNT; mv token old; mv next token; mv old next)"))
+        self.assertEqual(self.said.count("with 401"), 2)
+
+    def test_an_expired_token_gives_no_leave_and_the_stop_token_takes_over(self) -> None:
+        (self.account / "token").write_text(token_for(-1))
+        self.assertFalse(self.stops(9999))
+        self.assertIn("token has expired", self.said)
+        (self.account / "stop-token").write_text(self.token)
+        self.assertFalse(self.stops(9999))
+        self.objects["p-pods"] = {"data": {"p-chunkserver-0": "stop u"}}
+        self.assertTrue(self.stops())
+
+    def test_only_a_missing_pod_or_set_gives_leave(self) -> None:
+        del self.objects["p-pods"]
+        self.assertFalse(self.stops())
+        del self.objects["p-chunkserver"]
+        self.assertTrue(self.stops())
+        for response in (Response(404, b"a proxy's page"), Response(200, b"a proxy's page"), Response(200, b"")):
+            self.api.answer = lambda _: response
+            self.assertFalse(self.stops(), response)
+        self.api.answer = lambda _: Response(404, {"message": "not found"})
+        self.assertTrue(self.stops())
+
+    def test_retry_after_is_honoured(self) -> None:
+        self.api.answer = lambda _: Response(429, b"Too many requests", retry_after=2)
+        self.assertFalse(self.stops(0))
+        first, second = self.api.requests
+        self.assertGreaterEqual(second.time - first.time, 2)
 
 
 if __name__ == "__main__":
