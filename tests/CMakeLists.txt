@@ -107,7 +107,7 @@ function(picket_test_folder dir)
   add_subdirectory(${dir})
 endfunction()
 
-foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/fragments unit/chunkserver unit/cli unit/client unit/gateway contract fault compat lint)
+foreach(dir model sim fuzz unit/base unit/rpc unit/master unit/fragments unit/chunkserver unit/cli unit/client unit/csi unit/gateway contract fault compat lint)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
     picket_test_folder(${dir})
   endif()

@@ -43,10 +43,18 @@ target_compile_options(picket_csi_proto PRIVATE -w ${PICKET_COLD_OPTIONS})
 # Otherwise gRPC's headers change its classes for a sanitizer, and do not fit the system's library.
 target_compile_definitions(picket_csi_proto PUBLIC GRPC_ASAN_SUPPRESSED GRPC_TSAN_SUPPRESSED)
 
+# The pure part is a library of its own, so that its test needs neither the client nor gRPC.
+set(failover_sources failover.cc placement.cc pods.cc)
+list(TRANSFORM failover_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/)
+picket_library(picket_csi_failover COLD
+  SOURCES ${failover_sources}
+  LINK picket_base nlohmann_json::nlohmann_json)
+
 file(GLOB kubernetes_sources CONFIGURE_DEPENDS kubernetes/*.cc)
+list(REMOVE_ITEM kubernetes_sources ${failover_sources})
 picket_library(picket_csi_kubernetes COLD
   SOURCES ${kubernetes_sources}
-  LINK picket_client nlohmann_json::nlohmann_json PkgConfig::CSI_LIBRARIES)
+  LINK picket_csi_failover picket_client PkgConfig::CSI_LIBRARIES)
 
 file(GLOB csi_sources CONFIGURE_DEPENDS *.cc base/*.cc controller/*.cc node/*.cc)
 picket_executable(picket-csi COLD

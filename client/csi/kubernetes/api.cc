@@ -5,10 +5,11 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <ctime>
+#include <thread>
 
 #include "client/csi/base/log.h"
+#include "client/csi/kubernetes/pods.h"
 #include "common/base/check.h"
 #include "common/base/text_input.h"
 #include "common/env/posix/process/config_file.h"
@@ -17,7 +18,9 @@ namespace picket::csi {
 namespace {
 
 constexpr size_t kMaxResponseBytes = 256 << 20;
-constexpr int kItemsPerPage = 100;
+constexpr int kItemsPerPage = 500;
+constexpr int kMaxAttempts = 4;
+constexpr curl_off_t kMaxRetryAfterSeconds = 300;
 constexpr long kConnectTimeoutSeconds = 5;
 constexpr long kRequestTimeoutSeconds = 15;
 
@@ -36,17 +39,6 @@ Code CodeOfHttp(long status) {
 
 }  // namespace
 
-const Json& At(const Json& object, const char* pointer) {
-  static const Json kNull;
-  const Json::json_pointer where(pointer);
-  return object.contains(where) ? object.at(where) : kNull;
-}
-
-std::string TextAt(const Json& object, const char* pointer) {
-  const Json& value = At(object, pointer);
-  return value.is_string() ? value.get<std::string>() : "";
-}
-
 KubernetesApi::KubernetesApi(KubernetesOptions options)
     : options_(std::move(options)), curl_(curl_easy_init(), curl_easy_cleanup) {
   PICKET_CHECK(curl_ != nullptr);
@@ -54,6 +46,15 @@ KubernetesApi::KubernetesApi(KubernetesOptions options)
 
 Result<Json> KubernetesApi::Send(const char* method, const std::string& path, const Json& body,
                                  const char* content_type) {
+  for (int attempt = 1;; ++attempt) {
+    std::this_thread::sleep_until(answered_at_ + std::exchange(retry_after_, {}));
+    auto answer = SendOnce(method, path, body, content_type);
+    if (answer || retry_after_ == 0s || attempt == kMaxAttempts) return answer;
+  }
+}
+
+Result<Json> KubernetesApi::SendOnce(const char* method, const std::string& path, const Json& body,
+                                     const char* content_type) {
   const auto token = ReadConfigFile(options_.service_account + "/token");  // the kubelet replaces it every hour
   if (!token) return Fail(Code::kUnavailable, token.error().message);
   std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers(nullptr, curl_slist_free_all);
@@ -90,10 +91,15 @@ Result<Json> KubernetesApi::Send(const char* method, const std::string& path, co
   if (sent != CURLE_OK) return failure(Code::kUnavailable, cause[0] != 0 ? cause.data() : curl_easy_strerror(sent));
   long status = 0;
   curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+  curl_off_t retry_after = 0;
+  curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &retry_after);
+  retry_after_ = std::chrono::seconds(std::clamp<curl_off_t>(retry_after, 0, kMaxRetryAfterSeconds));
+  answered_at_ = std::chrono::steady_clock::now();
   Json answer = Json::parse(response, nullptr, /*allow_exceptions=*/false);
   if (!answer.is_object()) return failure(Code::kUnavailable, fmt::format("HTTP status {}, without JSON", status));
   if (status / 100 == 2) return answer;
-  return failure(CodeOfHttp(status), TextAt(answer, "/message"));
+  // A server that is starting may not know a path yet, and then asks for a retry.
+  return failure(retry_after_ > 0s ? Code::kUnavailable : CodeOfHttp(status), TextAt(answer, "/message"));
 }
 
 std::string KubernetesApi::Escaped(const std::string& text) const {
@@ -102,12 +108,21 @@ std::string KubernetesApi::Escaped(const std::string& text) const {
   return escaped.get();
 }
 
-Status KubernetesApi::List(const std::string& path, const std::string& field_selector,
+Result<Json> KubernetesApi::Find(const std::string& path) {
+  auto found = Send("GET", path, nullptr);
+  if (!found && found.error().code == Code::kNotFound) return Json();
+  return found;
+}
+
+Status KubernetesApi::List(const std::string& path, const Selectors& selectors,
                            const std::function<void(Json&)>& visit) {
+  const std::string query = fmt::format("{}?limit={}&fieldSelector={}&labelSelector={}&continue=", path, kItemsPerPage,
+                                        Escaped(selectors.fields), Escaped(selectors.labels));
   for (std::string next;;) {
-    auto page = Get(fmt::format("{}?limit={}&fieldSelector={}&continue={}", path, kItemsPerPage,
-                                Escaped(field_selector), Escaped(next)));
+    auto page = Send("GET", query + Escaped(next), nullptr);
     if (!page) return Fail(page.error());
+    // Otherwise a proxy's answer would read as a node without pods.
+    if (!page->contains("items")) return Fail(Code::kUnavailable, fmt::format("GET {}: the answer is no list", path));
     for (Json& item : (*page)["items"]) visit(item);
     next = TextAt(*page, "/metadata/continue");
     if (next.empty()) return {};
@@ -128,11 +143,12 @@ Status KubernetesApi::Patch(const std::string& path, const Json& json_patch) {
   return {};
 }
 
-void KubernetesApi::Warn(const Json& pod, const std::string& reason, const std::string& message) {
+Status KubernetesApi::Warn(const Json& pod, const std::string& reason, const std::string& message,
+                           const std::string& occasion) {
   const std::string space = TextAt(pod, "/metadata/namespace");
-  Log("pod {}/{}: {}", space, TextAt(pod, "/metadata/name"), message);
-  std::string name = TextAt(pod, "/metadata/uid") + "." + reason;
-  std::ranges::transform(name, name.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  Log("pod {}: {}", FullNameOf(pod), message);
+  const std::string name =
+      fmt::format("{}.{:x}", TextAt(pod, "/metadata/uid"), std::hash<std::string>()(occasion + message));
   const std::string now = fmt::format("{:%FT%TZ}", fmt::gmtime(std::time(nullptr)));
   Json event = {{"apiVersion", "v1"}, {"kind", "Event"},       {"type", "Warning"},    {"reason", reason},
                 {"message", message}, {"firstTimestamp", now}, {"lastTimestamp", now}, {"count", 1}};
@@ -144,7 +160,15 @@ void KubernetesApi::Warn(const Json& pod, const std::string& reason, const std::
                              {"name", At(pod, "/metadata/name")},
                              {"uid", At(pod, "/metadata/uid")}};
   const auto sent = Send("POST", fmt::format("/api/v1/namespaces/{}/events", space), event);
-  if (!sent && sent.error().code != Code::kConflict) Log("{}", sent.error().message);
+  if (!sent && sent.error().code != Code::kConflict) return Fail(sent.error());
+  return {};
+}
+
+Result<std::vector<Json>> PodsOfNode(KubernetesApi& api, const std::string& node) {
+  std::vector<Json> pods;
+  PICKET_TRY(api.List("/api/v1/pods", {.fields = fmt::format("{},spec.nodeName={}", kUnfinishedPods, node)},
+                      [&pods](Json& pod) { pods.push_back(std::move(pod)); }));
+  return pods;
 }
 
 }  // namespace picket::csi

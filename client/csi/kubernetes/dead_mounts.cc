@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "client/csi/kubernetes/api.h"
 #include "client/csi/kubernetes/pods.h"
 #include "client/csi/kubernetes/repeat.h"
 
@@ -54,12 +55,14 @@ class DeadMounts {
  private:
   Status Restart(const Json& pod, const std::string& trouble) {
     if (IsTerminating(pod)) return {};
-    const bool is_replaced = !ControllerOf(pod).empty();
-    api_.Warn(pod, "MountDied",
-              trouble + ", and writes that were not synced may be lost; " +
-                  (is_replaced ? "the pod is deleted, so that its successor gets a new mount"
-                               : "no controller owns the pod, so delete it and create it again"));
-    return is_replaced ? api_.Delete(PathOfPod(pod), pod) : Status();
+    const bool is_replaced = HasController(pod);
+    const Status told = api_.Warn(pod, "MountDied",
+                                  trouble + ", and writes that were not synced may be lost; " +
+                                      (is_replaced ? "the pod is deleted, so that its successor gets a new mount"
+                                                   : "no controller owns the pod, so delete it and create it again"));
+    if (!is_replaced) return told;  // the event is all that its owner gets, so a failed one is repeated
+    if (!told) Log("{}", told.error().message);
+    return api_.Delete(PathOfPod(pod), pod);
   }
 
   KubernetesApi api_;

@@ -16,7 +16,7 @@ struct KubernetesOptions {
   Nanos interval{};
 };
 
-// In the controller: fences the volumes of a node that is not ready, and then deletes their pods.
+// In the controller: fences the volumes of a silent or deleted node, and then deletes their pods.
 [[noreturn]] void MoveVolumesFromLostNodes(const KubernetesOptions& options, Connection& connection);
 // In the node plugin: deletes the pods whose mount has died, so that their controllers replace them.
 [[noreturn]] void RestartPodsOfDeadMounts(const KubernetesOptions& options, const std::string& node, MountProbe& probe);

@@ -3,65 +3,70 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 namespace picket::csi {
-namespace {
 
-constexpr const char* kHarmlessVolumeKinds[] = {
-    "persistentVolumeClaim", "ephemeral", "configMap", "secret", "projected",
-    "downwardAPI",           "emptyDir",  "hostPath",  "image"};
-
-}  // namespace
-
-Result<std::vector<Json>> PodsOfNode(KubernetesApi& api, const std::string& node) {
-  std::vector<Json> pods;
-  PICKET_TRY(api.List("/api/v1/pods", "status.phase!=Succeeded,status.phase!=Failed,spec.nodeName=" + node,
-                      [&pods](Json& pod) { pods.push_back(std::move(pod)); }));
-  return pods;
-}
+std::string FullNameOf(const Json& pod) { return TextAt(pod, "/metadata/namespace") + "/" + NameOf(pod); }
 
 std::string PathOfPod(const Json& pod) {
-  return fmt::format("/api/v1/namespaces/{}/pods/{}", TextAt(pod, "/metadata/namespace"),
-                     TextAt(pod, "/metadata/name"));
+  return fmt::format("/api/v1/namespaces/{}/pods/{}", TextAt(pod, "/metadata/namespace"), NameOf(pod));
 }
 
 bool IsTerminating(const Json& pod) { return !At(pod, "/metadata/deletionTimestamp").is_null(); }
 
-std::string ControllerOf(const Json& pod) {
-  for (const Json& owner : At(pod, "/metadata/ownerReferences")) {
-    if (At(owner, "/controller") == true) return TextAt(owner, "/kind");
+bool HasController(const Json& pod) {
+  return AnyOf(At(pod, "/metadata/ownerReferences"),
+               [](const Json& owner) { return At(owner, "/controller") == true; });
+}
+
+const Json* TolerationOf(const Json& pod, const Json& taint) {
+  for (const Json& toleration : At(pod, "/spec/tolerations")) {
+    const auto is_open_or_equal = [&](const char* field) {
+      return TextAt(toleration, field).empty() || TextAt(toleration, field) == TextAt(taint, field);
+    };
+    if (!is_open_or_equal("/effect") || !is_open_or_equal("/key")) continue;
+    const std::string test = TextAt(toleration, "/operator");
+    if (test == "Exists") return &toleration;
+    if ((test.empty() || test == "Equal") && TextAt(toleration, "/value") == TextAt(taint, "/value")) {
+      return &toleration;
+    }
   }
-  return "";
+  return nullptr;
 }
 
-bool StaysOnLostNode(const Json& pod) {
-  const Json& tolerations = At(pod, "/spec/tolerations");
-  return !IsTerminating(pod) && std::any_of(tolerations.begin(), tolerations.end(), [](const Json& toleration) {
-    const std::string key = TextAt(toleration, "/key");
-    const std::string effect = TextAt(toleration, "/effect");
-    return (key.empty() || key == "node.kubernetes.io/unreachable") && (effect.empty() || effect == "NoExecute") &&
-           At(toleration, "/tolerationSeconds").is_null();
-  });
+std::string ClaimOf(const Json& pod, const Json& volume) {
+  const std::string name = volume.contains("ephemeral") ? NameOf(pod) + "-" + TextAt(volume, "/name")
+                                                        : TextAt(volume, "/persistentVolumeClaim/claimName");
+  return name.empty() ? "" : PathOfClaim(TextAt(pod, "/metadata/namespace"), name);
 }
 
-std::vector<std::string> ClaimsOf(const Json& pod) {
-  std::vector<std::string> claims;
-  for (const Json& volume : At(pod, "/spec/volumes")) {
-    const std::string name = volume.contains("ephemeral")
-                                 ? TextAt(pod, "/metadata/name") + "-" + TextAt(volume, "/name")
-                                 : TextAt(volume, "/persistentVolumeClaim/claimName");
-    if (name.empty()) continue;
-    claims.push_back(
-        fmt::format("/api/v1/namespaces/{}/persistentvolumeclaims/{}", TextAt(pod, "/metadata/namespace"), name));
+std::string PathOfClaim(const std::string& space, const std::string& name) {
+  return fmt::format("/api/v1/namespaces/{}/persistentvolumeclaims/{}", space, name);
+}
+
+bool IsReadOnly(const Json& pod, const Json& volume) {
+  const auto is_read_only = [](const Json& part) { return At(part, "/readOnly") == true; };
+  if (AnyOf(volume, is_read_only)) return true;  // every kind of source has the flag under that name
+  bool is_mounted = false;
+  for (const char* containers : {"/spec/containers", "/spec/initContainers", "/spec/ephemeralContainers"}) {
+    for (const Json& container : At(pod, containers)) {
+      for (const char* uses : {"/volumeMounts", "/volumeDevices"}) {
+        for (const Json& use : At(container, uses)) {
+          if (At(use, "/name") != At(volume, "/name")) continue;
+          if (!is_read_only(use)) return false;
+          is_mounted = true;
+        }
+      }
+    }
   }
-  return claims;
+  return is_mounted;
 }
 
-bool HasInlineStorage(const Json& pod) {
-  const Json& volumes = At(pod, "/spec/volumes");
-  return std::any_of(volumes.begin(), volumes.end(), [](const Json& volume) {
-    return std::ranges::none_of(kHarmlessVolumeKinds, [&volume](const char* kind) { return volume.contains(kind); });
-  });
+bool IsNodeLocal(const Json& volume) {
+  constexpr std::array kKinds = {"configMap", "secret",   "projected", "downwardAPI",
+                                 "emptyDir",  "hostPath", "image",     "gitRepo"};
+  return std::ranges::any_of(kKinds, [&volume](const char* kind) { return volume.contains(kind); });
 }
 
 }  // namespace picket::csi

@@ -1,25 +1,27 @@
-// What the loops need to know about a pod.
+// What the loops need to know about a pod. Pure.
 #pragma once
 
-#include <optional>
 #include <string>
-#include <vector>
 
-#include "client/csi/kubernetes/api.h"
+#include "client/csi/kubernetes/json.h"
 
 namespace picket::csi {
 
-// Without those that have finished.
-Result<std::vector<Json>> PodsOfNode(KubernetesApi& api, const std::string& node);
+// NAMESPACE/NAME
+std::string FullNameOf(const Json& pod);
 std::string PathOfPod(const Json& pod);
 bool IsTerminating(const Json& pod);
-// The kind of the controller that would replace it; empty if there is none.
-std::string ControllerOf(const Json& pod);
-// It has asked to stay on an unreachable node without a limit, as the pods of a DaemonSet do.
-bool StaysOnLostNode(const Json& pod);
-// The API paths of its PersistentVolumeClaims.
-std::vector<std::string> ClaimsOf(const Json& pod);
-// Whether it names storage without a claim that another node could reach too, such as an iSCSI disk.
-bool HasInlineStorage(const Json& pod);
+bool HasController(const Json& pod);
+// The first toleration that matches the taint, which is the one that Kubernetes uses; or null.
+const Json* TolerationOf(const Json& pod, const Json& taint);
+
+// These take an entry of the pod's spec.volumes.
+//
+// The API path of its PersistentVolumeClaim; empty for an inline volume.
+std::string ClaimOf(const Json& pod, const Json& volume);
+std::string PathOfClaim(const std::string& space, const std::string& name);
+bool IsReadOnly(const Json& pod, const Json& volume);
+// Whether no other node can reach it, as with an emptyDir, and unlike an iSCSI disk.
+bool IsNodeLocal(const Json& volume);
 
 }  // namespace picket::csi

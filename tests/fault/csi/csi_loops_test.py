@@ -3,26 +3,32 @@
 No kubelet or controller runs, so the tests write what those would.
 """
 
+import datetime
 import os
 import pathlib
 import shutil
+import tempfile
 import time
 from collections.abc import Sequence
 
 from csi.driver import PROGRAM, RWO, Attachment, DriverTest, Json, Part, store
 from harness import KIB, MIB, eventually
 from kubernetes import api_server
+from kubernetes.api_stub import ApiStub, Request, Response
 from mount import mount_case
 
 IDLE_SECONDS = int(os.environ.get("IDLE_SECONDS", "5"))
 NODES = "/api/v1/nodes"
 PODS = "/api/v1/namespaces/default/pods"
 ATTACHMENTS = "/apis/storage.k8s.io/v1/volumeattachments"
+LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
+CSI_NODES = "/apis/storage.k8s.io/v1/csinodes"
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
 OWNER = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "db", "uid": "1", "controller": True}
 NODE_RIGHTS = {"pods": "list delete", "events": "create"}
 CONTROLLER_RIGHTS = NODE_RIGHTS | {"nodes": "get list", "nodes/status": "patch", "persistentvolumeclaims": "get",
-                                   "persistentvolumes": "get", "volumeattachments": "list delete"}
+                                   "persistentvolumes": "get", "volumeattachments": "list delete", "leases": "list",
+                                   "csinodes": "list"}
 
 
 def cpu_seconds(pid: int) -> float:
@@ -58,7 +64,7 @@ class Loops(DriverTest):
         named = {"metadata": {"name": name}}
         cls.api.request("POST", "/api/v1/namespaces/default/serviceaccounts", named)
         cls.api.request("POST", f"{RBAC}/clusterroles", named | {"rules": [
-            {"apiGroups": ["", "storage.k8s.io"], "resources": [kind], "verbs": verbs.split()}
+            {"apiGroups": ["*"], "resources": [kind], "verbs": verbs.split()}
             for kind, verbs in rights.items()]})
         cls.api.request("POST", f"{RBAC}/clusterrolebindings", named | {
             "roleRef": {"kind": "ClusterRole", "name": name},
@@ -71,17 +77,35 @@ class Loops(DriverTest):
 
     def setUp(self) -> None:
         super().setUp()
-        for path in (PODS + "?gracePeriodSeconds=0", NODES, ATTACHMENTS):
+        for path in (PODS + "?gracePeriodSeconds=0", NODES, ATTACHMENTS, LEASES, CSI_NODES):
             self.api.request("DELETE", path)
         for name in ("lost", "second", "third"):
             self.api.request("POST", NODES, {"metadata": {"name": name}})
+            self.api.request("PATCH", f"{NODES}/{name}", {"spec": {"taints": None}})  # not-ready, from its creation
             self.set_ready(name, "True")
 
     def new_name(self) -> str:
         return super().new_name().replace("_", "-")
 
-    def loop(self) -> Part:
-        part = self.new_controller(*self.controller_flags)
+    def forward(self, request: Request) -> Response:
+        if request.method == "PATCH":  # ApiServer sends only merge patches
+            return Response(200, self.api.request("PATCH", request.target, {"status": {"volumesInUse": []}}))
+        try:
+            return Response(200, self.api.request(request.method, request.target, request.body, request.token))
+        except api_server.ApiError as error:
+            return Response(error.status, {"message": str(error)})
+
+    def loop_behind_stub(self) -> ApiStub:
+        account = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (account / "token").write_text(self.api.token_of("default", "controller"))
+        stub = ApiStub(account, self.forward)
+        self.addCleanup(stub.stop)
+        self.loop("--kubernetes", "--api-server", f"https://127.0.0.1:{stub.port}", "--service-account", account,
+                  "--interval", "100ms")
+        return stub
+
+    def loop(self, *flags: object) -> Part:
+        part = self.new_controller(*(flags or self.controller_flags))
         self.addCleanup(part.stop)
         self.parts.append(part.start())
         return part
@@ -89,6 +113,12 @@ class Loops(DriverTest):
     def set_ready(self, node: str, status: str) -> None:
         self.api.request("PATCH", f"{NODES}/{node}/status",
                          {"status": {"conditions": [{"type": "Ready", "status": status}]}})
+
+    def renew_lease(self) -> None:
+        if "lost" not in self.objects(LEASES):
+            self.api.request("POST", LEASES, {"metadata": {"name": "lost"}})
+        now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        self.api.request("PATCH", f"{LEASES}/lost", {"spec": {"renewTime": now}})
 
     def claim(self, used: Attachment | None = None, name: str = "", after: str = "0s", mode: str = "ReadWriteOnce",
               driver: str = "picket.csi") -> Json:
@@ -131,6 +161,18 @@ class Loops(DriverTest):
     def await_gone(self, pod: str) -> None:
         eventually(lambda: pod not in self.objects(PODS), f"the pod {pod} is deleted")
 
+    def await_event(self, uid: str, text: str) -> None:
+        eventually(lambda: any(text in event for event in self.events_of(uid)), f"an event says: {text}")
+
+    def await_free(self, volume: str) -> None:
+        eventually(lambda: volume not in self.objects(ATTACHMENTS), f"the attachment of {volume} is deleted")
+        self.assertEqual(self.listed(volume)["state"], "free")
+
+    def await_requests(self, stub: ApiStub, count: int) -> list[Request]:
+        first = len(stub.requests)
+        eventually(lambda: len(stub.requests) >= first + count, "the loop goes on")
+        return stub.requests[first:]
+
     def test_a_pod_leaves_a_lost_node_only_when_its_volume_is_fenced(self) -> None:
         old = self.staged(self.node("lost"))
         writer = self.program(old.publish())
@@ -143,54 +185,152 @@ class Loops(DriverTest):
         self.assertEqual([len(found) for found in (self.objects(PODS), self.objects(ATTACHMENTS), self.in_use())],
                          [1, 1, 1])
         self.cluster.up()
-        self.await_gone("db-0")
-        self.assertEqual((self.listed(old.volume)["state"], self.objects(ATTACHMENTS), self.in_use()), ("free", {}, []))
+        self.await_free(old.volume)
+        self.assertEqual((self.objects(PODS), self.in_use()), ({}, []))
         self.assertEqual(writer.errno("os.write(f, b'late'), os.fsync(f)"), "ESTALE")
         self.assertEqual((self.staged(self.node("second"), old.volume).publish() / "f").read_text(), "old")
         event, = self.events_of(uid)
-        self.assertIn("VolumesFenced: the node lost is not ready", event)
+        self.assertIn("VolumesFenced: the node lost is silent", event)
         taints = self.api.request("GET", f"{NODES}/lost")["spec"].get("taints", [])
         self.assertNotIn("NoExecute", [taint["effect"] for taint in taints])
 
     def test_only_pods_that_can_be_fenced_and_replaced_are_moved(self) -> None:
-        self.pod("bare", shared := self.claim(), owners=[])
-        self.pod("beside-bare", shared, linked := self.claim())
-        self.pod("a-step-further", linked)
-        self.pod("not-enabled", self.claim(), self.claim(after=""))
-        self.pod("not-yet", self.claim(after="1h"))
-        self.pod("many", self.claim(), self.claim(mode="ReadWriteMany"))
-        self.pod("foreign", self.claim(), self.claim(driver="other.example"))
-        self.pod("unbound", self.claim(), {"name": "x", "persistentVolumeClaim": {"claimName": "missing"}})
-        self.pod("inline", self.claim(), {"name": "x", "fc": {"wwids": ["1"]}})
-        self.pod("tolerant", self.claim(), tolerations=[{"operator": "Exists"}])
-        self.pod("no-claim")
-        self.pod("elsewhere", self.claim(), nodeName="second")
+        reasons = {
+            self.pod("bare", shared := self.claim(), owners=[]): "default/bare has no controller",
+            self.pod("beside-bare", shared, linked := self.claim()): "default/bare has no controller",
+            self.pod("a-step-further", linked): "default/bare has no controller",
+            self.pod("not-enabled", self.claim(), self.claim(after="")): "has no failoverAfter",
+            self.pod("not-yet", self.claim(after="1h")): "failoverAfter of 3600 s",
+            self.pod("many", self.claim(), self.claim(mode="ReadWriteMany")): "is shared",
+            self.pod("foreign", self.claim(), self.claim(driver="other.example")): "another driver",
+            self.pod("unbound", self.claim(), {"name": "x", "persistentVolumeClaim": {"claimName": "missing"}}):
+                "no bound claim",
+            self.pod("inline", self.claim(), {"name": "x", "fc": {"wwids": ["1"]}}): "inline storage",
+            self.pod("tolerant", self.claim(), tolerations=[{"operator": "Exists"}]): "without a limit",
+            self.pod("pinned", self.claim(), nodeSelector={"disk": "ssd"}): "no other node",
+            self.pod("apart", self.claim(), affinity={"podAntiAffinity": {
+                "requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": "zone", "labelSelector": {
+                    "matchLabels": {"app": "db"},
+                    "matchExpressions": [{"key": "app", "operator": "In", "values": ["db", "web"]}]}}]}}):
+                "no other node"}
+        unconcerned = [self.pod("no-claim"), self.pod("rival", nodeName="second")]
+        self.api.request("PATCH", f"{PODS}/rival", {"metadata": {"labels": {"app": "db"}}})
+        for node in ("second", "third"):
+            self.api.request("PATCH", f"{NODES}/{node}", {"metadata": {"labels": {"zone": "1"}}})
         staying, attached, in_use = set(self.objects(PODS)), set(self.objects(ATTACHMENTS)), self.in_use()
         template = {"spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}
         self.claim(name="z-data")
         self.pod("z", self.claim(mode="ReadWriteOncePod"),
-                 {"name": "data", "ephemeral": {"volumeClaimTemplate": template}})
-        self.set_ready("lost", "False")
+                 {"name": "data", "ephemeral": {"volumeClaimTemplate": template}},
+                 {"name": "password", "csi": {"driver": "secrets.example", "readOnly": True}})
+        self.set_ready("lost", "Unknown")
         self.loop()
-        self.await_gone("z")  # the last in order
+        for uid, reason in reasons.items():
+            self.await_event(uid, reason)
+        eventually(lambda: set(self.objects(ATTACHMENTS)) <= attached, "the pod z has moved")
+        self.assertEqual([len(self.events_of(uid)) for uid in (*reasons, *unconcerned)], [1] * len(reasons) + [0, 0])
         self.assertEqual((set(self.objects(PODS)), set(self.objects(ATTACHMENTS)), self.in_use()),
                          (staying, attached, in_use))
         volumes = self.cluster.ok("volume", "ls", *attached, "--json").json["volumes"]
         self.assertEqual({volume["state"] for volume in volumes}, {"granted"})
 
     def test_nothing_moves_while_most_nodes_are_lost_and_then_the_wait_begins_anew(self) -> None:
-        self.pod("db-0", self.claim(after="1s"))
+        uid = self.pod("db-0", self.claim(after="1s"))
         self.set_ready("lost", "Unknown")
         self.set_ready("second", "Unknown")
-        loop = self.loop()
-        eventually(lambda: "2 of 3 nodes are not ready, so no volume is moved" in loop.log.read_text(),
-                   "it has noticed")
+        self.loop()
+        self.await_event(uid, "2 of the 3 nodes that could run the pod default/db-0 are silent")
         time.sleep(1.5)
         self.assertIn("db-0", self.objects(PODS))
         begun = time.monotonic()
         self.set_ready("second", "True")
         self.await_gone("db-0")
         self.assertGreaterEqual(time.monotonic() - begun, 1)
+
+    def test_a_kubelet_that_reports_or_renews_its_lease_keeps_its_volumes(self) -> None:
+        uid = self.pod("db-0", entry := self.claim())
+        self.set_ready("lost", "False")
+        self.renew_lease()
+        stub = self.loop_behind_stub()
+        self.assertNotIn(NODES, [request.path for request in self.await_requests(stub, 30)])
+        self.renew_lease()
+        self.await_requests(stub, 6)
+        self.set_ready("lost", "Unknown")
+        self.assertEqual({request.path for request in self.await_requests(stub, 10)}, {LEASES, ATTACHMENTS})
+        self.assertEqual((self.listed(entry["name"])["state"], self.events_of(uid)), ("granted", []))
+        self.await_free(entry["name"])  # when the renewals have ceased
+
+    def test_a_deleted_node_and_a_deleted_pod_free_their_volumes(self) -> None:
+        self.pod("tolerant", tolerant := self.claim(), tolerations=[{"operator": "Exists"}])
+        without_pod = self.claim()
+        self.set_ready("lost", "Unknown")
+        self.loop()
+        self.await_free(without_pod["name"])
+        self.assertEqual(self.listed(tolerant["name"])["state"], "granted")
+        self.api.request("DELETE", f"{NODES}/lost")
+        self.await_free(tolerant["name"])
+        self.assertEqual(self.objects(PODS), {})
+
+    def test_a_pod_waits_for_a_node_with_the_driver_and_nodes_are_seldom_listed(self) -> None:
+        uid = self.pod("db-0", self.claim())
+        self.api.request("POST", CSI_NODES, {"metadata": {"name": "second"}, "spec": {"drivers": []}})
+        self.set_ready("lost", "Unknown")
+        stub = self.loop_behind_stub()
+        self.await_event(uid, "no other node")
+        lists = [request.time for request in self.await_requests(stub, 80) if request.path == NODES]
+        self.assertGreaterEqual(min(later - earlier for earlier, later in zip(lists, lists[1:])), 0.6)
+        self.api.request("PATCH", f"{CSI_NODES}/second", {"spec": {"drivers": [{"name": "picket.csi", "nodeID": "x"}]}})
+        self.await_gone("db-0")
+
+    def test_retry_after_is_honoured(self) -> None:
+        self.pod("db-0", entry := self.claim())
+        stub = self.loop_behind_stub()
+        refused: list[Request] = []
+
+        def throttle(request: Request) -> Response:
+            refused.append(request)
+            return Response(429, b"Too many requests, please try again later.", retry_after=1)
+        stub.answer = throttle
+        eventually(lambda: len(refused) >= 6, "a request is given up, and the next round begins")
+        self.assertGreaterEqual(min(later.time - earlier.time for earlier, later in zip(refused, refused[1:])), 1)
+        stub.answer = self.forward
+        self.set_ready("lost", "Unknown")
+        self.await_free(entry["name"])
+
+    def test_no_refusal_reads_as_a_deleted_node_or_pod(self) -> None:
+        self.pod("bare", entry := self.claim(), owners=[])
+        self.set_ready("lost", "Unknown")
+        stub = self.loop_behind_stub()
+        for path in (f"{NODES}/lost", "/api/v1/pods"):
+            for response in (Response(403, {}), Response(404, b"a proxy's page"), Response(200, {})):
+                stub.answer = lambda request: response if request.path == path else self.forward(request)
+                self.await_requests(stub, 20)
+        self.assertEqual(self.listed(entry["name"])["state"], "granted")
+        self.assertNotIn("deleted", self.parts[-1].log.read_text())
+
+    def test_the_wait_begins_anew_after_an_outage_of_the_api_server(self) -> None:
+        uid = self.pod("db-0", self.claim(after="3s"))
+        self.set_ready("lost", "Unknown")
+        stub = self.loop_behind_stub()
+        self.await_event(uid, "failoverAfter")
+        stub.answer = lambda _: Response(403, {"message": "forbidden"})
+        time.sleep(4)
+        begun = time.monotonic()
+        stub.answer = self.forward
+        self.await_gone("db-0")
+        self.assertGreaterEqual(time.monotonic() - begun, 3)
+
+    def test_a_move_that_has_ended_a_grant_is_completed_though_the_node_returns(self) -> None:
+        self.pod("db-0", entry := self.claim())
+        stub = self.loop_behind_stub()
+        stub.answer = lambda request: self.forward(request) if request.method == "GET" else Response(503, {})
+        self.set_ready("lost", "Unknown")
+        eventually(lambda: self.listed(entry["name"])["state"] == "free", "the volume is fenced")
+        self.set_ready("lost", "True")
+        self.await_requests(stub, 10)
+        stub.answer = self.forward
+        self.await_free(entry["name"])
+        self.assertEqual(self.objects(PODS), {})
 
     def test_a_move_is_completed_after_a_kill_at_each_step(self) -> None:
         self.set_ready("lost", "Unknown")
@@ -199,13 +339,12 @@ class Loops(DriverTest):
             loop.stop()
             self.pod("db-0", entry := self.claim())
             loop.spawn(die_at_step=step)
-            eventually(lambda: not loop.running or "db-0" not in self.objects(PODS), "it dies or succeeds")
-            finished = "db-0" not in self.objects(PODS)
+            eventually(lambda: not loop.running or not self.objects(ATTACHMENTS), "it dies or succeeds")
+            finished = not self.objects(ATTACHMENTS)
             if not finished:
                 loop.restart()
-                self.await_gone("db-0")
-            self.assertEqual((self.listed(entry["name"])["state"], self.objects(ATTACHMENTS), self.in_use()),
-                             ("free", {}, []))
+            self.await_free(entry["name"])
+            self.assertEqual((self.objects(PODS), self.in_use()), ({}, []))
             if finished:
                 return self.assertGreater(step, 10)
         self.fail("the move has no end")

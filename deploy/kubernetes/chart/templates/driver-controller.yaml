@@ -17,6 +17,7 @@
 - {apiGroups: [snapshot.storage.k8s.io], resources: [volumesnapshotcontents/status], verbs: [update, patch]}
 # For moving volumes off a lost node.
 - {apiGroups: [""], resources: [pods], verbs: [list, delete]}
+- {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [list]}
 - {apiGroups: [""], resources: [nodes/status], verbs: [patch]}
 - {apiGroups: [storage.k8s.io], resources: [volumeattachments], verbs: [delete]}
 {{- end }}
