@@ -8,6 +8,7 @@ import subprocess
 import threading
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -56,8 +57,9 @@ class ApiStub:
                 self.send_header("Content-Length", str(len(text)))
                 if response.retry_after:
                     self.send_header("Retry-After", str(response.retry_after))
-                self.end_headers()
-                self.wfile.write(text)
+                with suppress(OSError):  # the test has killed the caller
+                    self.end_headers()
+                    self.wfile.write(text)
 
             do_GET = do_POST = do_PATCH = do_DELETE = serve
 
