@@ -48,7 +48,7 @@ set(failover_sources failover.cc placement.cc pods.cc)
 list(TRANSFORM failover_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/)
 picket_library(picket_csi_failover COLD
   SOURCES ${failover_sources}
-  LINK picket_base nlohmann_json::nlohmann_json)
+  LINK picket_env nlohmann_json::nlohmann_json)
 
 file(GLOB kubernetes_sources CONFIGURE_DEPENDS kubernetes/*.cc)
 list(REMOVE_ITEM kubernetes_sources ${failover_sources})
