@@ -2,7 +2,7 @@
 
 # Picket publishes no image. Build deploy/container/Containerfile, and push it to your registry.
 image:
-  repository: picket
+  repository: "" # required, such as registry.example.com/picket
   tag: "" # the chart's appVersion
   pullPolicy: IfNotPresent # also of the sidecars
   pullSecrets: [] # names of Secrets
@@ -74,11 +74,11 @@ driver:
     nodeSelector: {}
     tolerations: [{operator: Exists}]
   images:
-    provisioner: registry.k8s.io/sig-storage/csi-provisioner:v6.3.0
-    attacher: registry.k8s.io/sig-storage/csi-attacher:v4.12.0
-    resizer: registry.k8s.io/sig-storage/csi-resizer:v2.2.1
-    snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.6.0
-    registrar: registry.k8s.io/sig-storage/csi-node-driver-registrar:v2.17.0
+    provisioner: registry.k8s.io/sig-storage/csi-provisioner:v6.4.1
+    attacher: registry.k8s.io/sig-storage/csi-attacher:v4.13.1
+    resizer: registry.k8s.io/sig-storage/csi-resizer:v2.3.1
+    snapshotter: registry.k8s.io/sig-storage/csi-snapshotter:v8.7.1
+    registrar: registry.k8s.io/sig-storage/csi-node-driver-registrar:v2.18.1
 
 storageClass:
   enabled: true

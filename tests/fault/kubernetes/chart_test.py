@@ -16,8 +16,17 @@ SOURCE = pathlib.Path(os.environ["PICKET_SOURCE_DIR"])
 CHART = SOURCE / "deploy/kubernetes/chart"
 OPTIONAL_KINDS = {"snapshot.storage.k8s.io": {"VolumeSnapshotClass": "Cluster"},
                   "monitoring.coreos.com": {"ServiceMonitor": "Namespaced", "PrometheusRule": "Namespaced"}}
+IMAGE = ("--set", "image.repository=registry.example.com/picket")
+CRITICAL_CLASSES = ["system-node-critical", "system-cluster-critical"]
+# As in GKE, and in Kubernetes' manual under "Limit Priority Class consumption by default".
+ADMISSION = {"apiVersion": "apiserver.config.k8s.io/v1", "kind": "AdmissionConfiguration", "plugins": [{
+    "name": "ResourceQuota", "configuration": {
+        "apiVersion": "apiserver.config.k8s.io/v1", "kind": "ResourceQuotaConfiguration", "limitedResources": [{
+            "resource": "pods",
+            "matchScopes": [{"scopeName": "PriorityClass", "operator": "In", "values": CRITICAL_CLASSES}]}]}}]}
 OUTSIDE = "cluster.enabled=false,driver.outside.masters={10.0.0.1:7400}"
 WRONG_VALUES = {
+    "image.repository=a b": "image/repository",
     "masters.replicas=2": "masters/replicas",
     "masters.replica=3": "'replica' not allowed",
     "chunkservers.replicas=2": "chunkservers/replicas",
@@ -43,7 +52,10 @@ api = api_server.ApiServer(scratch.name)
 def setUpModule() -> None:
     unittest.addModuleCleanup(scratch.cleanup)
     unittest.addModuleCleanup(api.stop)
-    api.start()
+    admission = api.directory / "admission.json"
+    admission.write_text(json.dumps(ADMISSION))
+    api.start("--disable-admission-plugins=ServiceAccount", "--endpoint-reconciler-type=none",
+              f"--admission-control-config-file={admission}")
 
 
 class Release(unittest.TestCase):
@@ -59,17 +71,39 @@ class Release(unittest.TestCase):
         return api.run("helm", "--namespace", self.namespace, *arguments).stdout
 
     def install(self, values: str = "cluster.enabled=true") -> str:
-        return self.helm("upgrade", "--install", "picket", CHART, "--set", values)
+        return self.helm("upgrade", "--install", "picket", CHART, *IMAGE, "--set", values)
 
     def pod_specs(self) -> dict[str, Json]:
         return {each["metadata"]["name"].removeprefix("picket-"): each["spec"]["template"]["spec"]
                 for kind in ("statefulsets", "deployments", "daemonsets")
                 for each in api.request("GET", f"/apis/apps/v1/namespaces/{self.namespace}/{kind}")["items"]}
 
+    def start_counting_quotas(self) -> None:
+        """Kubernetes' controller would do this. Until then, the API server applies no quota."""
+        for quota in api.request("GET", f"{self.core}/resourcequotas")["items"]:
+            api.request("PATCH", f"{self.core}/resourcequotas/{quota['metadata']['name']}/status",
+                        {"status": {"hard": quota["spec"]["hard"], "used": {"pods": "0"}}})
+
+    def try_pod(self, name: str, spec: Json) -> Json:
+        """The pod as the API server would admit it, or its refusal."""
+        if name in ("master", "chunkserver"):
+            spec = spec | {"volumes": [*spec["volumes"], {"name": "data", "persistentVolumeClaim": {"claimName": "a"}}]}
+        try:
+            return api.request("POST", f"{self.core}/pods?dryRun=All", {"metadata": {"name": name}, "spec": spec})
+        except api_server.ApiError as error:
+            return {"refusal": str(error)}
+
+    def try_pods(self) -> dict[str, Json]:
+        """One of each kind that the release has, once the API server knows its quota."""
+        self.start_counting_quotas()
+        specs = self.pod_specs()
+        eventually(lambda: "refusal" not in self.try_pod("csi-controller", specs["csi-controller"]), "a pod passes")
+        return {name: self.try_pod(name, spec) for name, spec in specs.items()}
+
 
 class Chart(Release):
     def test_lint_and_version(self) -> None:
-        self.assertEqual(api.run("helm", "lint", "--strict", CHART).stderr, "")
+        self.assertEqual(api.run("helm", "lint", "--strict", CHART, *IMAGE).stderr, "")
         [version] = re.findall(r"^project\(picket VERSION (\S+)", (SOURCE / "CMakeLists.txt").read_text(), re.M)
         self.assertIn(f"\nversion: {version}\nappVersion: {version}\n", (CHART / "Chart.yaml").read_text())
 
@@ -81,9 +115,24 @@ class Chart(Release):
         for name, values, cause in [("a.b", "cluster.enabled=true", "the release's name"),
                                     *(("picket", *each) for each in WRONG_VALUES.items())]:
             with self.subTest(values):
-                done = api.run("helm", "template", name, CHART, "--set", values, check=False)
+                done = api.run("helm", "template", name, CHART, *IMAGE, "--set", values, check=False)
                 self.assertNotEqual(done.returncode, 0)
                 self.assertIn(cause, done.stderr)
+
+    def test_an_installation_needs_an_image(self) -> None:
+        with self.assertRaisesRegex(AssertionError, "image.repository is not set"):
+            self.helm("install", "picket", CHART)
+        self.assertEqual(self.pod_specs(), {})
+
+    def test_a_template_has_all_that_an_installation_has(self) -> None:
+        groups = [group["name"] for group in api.request("GET", "/apis")["groups"]]
+        optional = [f"--api-versions={group}/v1" for group in OPTIONAL_KINDS if group in groups]
+        rendered = self.helm("template", "picket", CHART, *IMAGE, *optional)
+        self.assertIn("\nkind: ValidatingAdmissionPolicyBinding\n", rendered)
+        self.install()
+        self.assertEqual(rendered.split(), self.helm("get", "manifest", "picket").split())
+        with self.assertRaisesRegex(AssertionError, "kubeVersion"):
+            self.helm("template", "picket", CHART, *IMAGE, "--kube-version=1.29.0")
 
     def test_another_domain_replaces_no_pod(self) -> None:
         self.install()
@@ -96,16 +145,22 @@ class Chart(Release):
     def test_only_the_mounts_need_privileges(self) -> None:
         api.request("PATCH", self.core, {"metadata": {"labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
         self.install("socketDir=")
-        refused = set()
-        for name, spec in self.pod_specs().items():
-            if name in ("master", "chunkserver"):
-                spec["volumes"].append({"name": "data", "persistentVolumeClaim": {"claimName": "data"}})
-            try:
-                api.request("POST", f"{self.core}/pods", {"metadata": {"name": name}, "spec": spec})
-            except api_server.ApiError as error:
-                self.assertIn("violates PodSecurity", str(error))
-                refused.add(name)
-        self.assertEqual(refused, {"csi-node", "csi-mounter"})
+        refused = {name: pod["refusal"] for name, pod in self.try_pods().items() if "refusal" in pod}
+        self.assertEqual(set(refused), {"csi-node", "csi-mounter"})
+        for refusal in refused.values():
+            self.assertIn("violates PodSecurity", refusal)
+
+    def test_all_pods_are_admitted_and_outrank_those_of_users(self) -> None:
+        critical = {"priorityClassName": CRITICAL_CLASSES[0], "containers": [{"name": "main", "image": "none"}]}
+        self.assertIn("insufficient quota", self.try_pod("early", critical)["refusal"])
+        highest_of_users = 1_000_000_000
+        for values, kinds in (("cluster.enabled=true", 6), (OUTSIDE, 3)):
+            self.install(values)
+            pods = self.try_pods()
+            self.assertEqual(len(pods), kinds)
+            for name, pod in pods.items():
+                self.assertNotIn("refusal", pod, name)
+                self.assertGreater(pod["spec"]["priority"], highest_of_users, name)
 
     def test_a_node_plugin_deletes_only_the_pods_of_its_node(self) -> None:
         self.install()

@@ -4,6 +4,9 @@
 {{- if not (regexMatch "^[a-z]([-a-z0-9]{0,28}[a-z0-9])?$" .Release.Name) }}
   {{- fail "the release's name becomes part of host names; use a letter and then up to 29 letters, digits and hyphens" }}
 {{- end }}
+{{- if not .Values.image.repository }}
+  {{- fail "image.repository is not set, and Picket publishes no image; build deploy/container/Containerfile, push it to your registry, and pass --set image.repository=REGISTRY/picket" }}
+{{- end }}
 {{- if .Values.cluster.enabled }}
   {{- if or $outside.masters $outside.controllerSecret $outside.nodeSecret }}
     {{- fail "driver.outside is for a cluster outside this release; remove it, or set cluster.enabled=false" }}

@@ -96,7 +96,6 @@ spec:
         {{- end }}
 {{- end }}
 {{- include "picket.account" (list . "csi-node" "" (include "picket.rules.node" .)) }}
-{{- if .Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy" }}
 {{- $policy := printf "%s.%s-csi-node" .Release.Namespace .Release.Name }}
 ---
 # A role cannot be limited to one node. A pod's token names its node.
@@ -120,5 +119,4 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata: {name: {{ quote $policy }}}
 spec: {policyName: {{ quote $policy }}, validationActions: [Deny]}
-{{- end }}
 {{- end }}

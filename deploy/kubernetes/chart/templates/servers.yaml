@@ -59,6 +59,7 @@ spec:
         picket/server: "true"
     spec:
       serviceAccountName: {{ $.Release.Name }}-{{ $role }}
+      priorityClassName: system-cluster-critical # the pods that use Picket must not displace it
       terminationGracePeriodSeconds: {{ $isGateway | ternary 60 (int $.Values.cluster.stopSeconds) }}
       {{- include "picket.pod" (list $ $role $values) | nindent 6 }}
       {{- include "picket.podSecurity" $ | nindent 6 }}
