@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/core/snapshot_restore.h"
+#include "common/base/clone_source.h"
 #include "common/base/shell_word.h"
 #include "common/base/volume_paths.h"
 #include "common/obs/log.h"
@@ -67,6 +68,11 @@ Task<Result<proto::VolumeResponse>> Fill(FileSystem* files, CloneSpec spec, std:
   // An earlier clone that was killed holds the volume until its lease ends.
   const auto attached = co_await Attach(files, std::move(claim), kCloneLeaseMs * 2ms, &asked);
   if (!attached) co_return Fail(attached.error());
+  // Before FINISH_CLONE, so that no complete clone lacks it.
+  const bool of_present = spec.snapshot == SnapshotForClone(spec.name);
+  std::string source = CloneSourceText(spec.source, of_present ? "" : spec.snapshot);
+  PICKET_CO_TRY(co_await files->SetXattr(VolumePath(spec.name), std::string(kCloneSourceAttribute), std::move(source),
+                                         /*must_exist=*/std::nullopt, proto::Conditions()));
   CallContext call = files->call();
   call.attachment = attached->attachment();
   call.volume = attached->volume();
