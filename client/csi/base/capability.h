@@ -13,6 +13,8 @@ namespace picket::csi {
 namespace v1 = ::csi::v1;
 
 struct Capability {
+  // The same for two capabilities that differ only in their group, which is each pod's own.
+  std::string key;
   bool several_nodes = false;  // it needs a shared volume
   bool one_pod = false;
   bool read_only = false;
@@ -20,7 +22,9 @@ struct Capability {
   std::optional<uint32_t> group;           // the pod's fsGroup
 };
 
-// INVALID_ARGUMENT for one that is missing, or that Picket does not have.
-Outcome<Capability> ParseCapability(const v1::VolumeCapability& given);
+// INVALID_ARGUMENT for one that is missing or malformed. `unsupported` is the code for one that Picket does not have,
+// which the specification gives for each call.
+Outcome<Capability> ParseCapability(const v1::VolumeCapability& given,
+                                    grpc::StatusCode unsupported = grpc::INVALID_ARGUMENT);
 
 }  // namespace picket::csi

@@ -14,6 +14,7 @@ namespace {
 constexpr std::string_view kNamePrefix = "csi-";
 constexpr std::string_view kHashPrefix = "csi.";
 constexpr std::string_view kGrantPrefix = "csi/";
+constexpr std::string_view kReadOnlySuffix = "/ro";
 constexpr size_t kMaxIdBytes = 128;
 constexpr size_t kNameHashBytes = 20;
 constexpr size_t kDirectoryHashBytes = 8;
@@ -52,9 +53,11 @@ std::optional<NodeId> NodeId::Parse(std::string_view id) {
   return NodeId{std::string(id.substr(0, at)), std::string(id.substr(at + 1))};
 }
 
-std::string GrantId(std::string_view node, uint64_t random) {
-  return fmt::format("{}{}/{:016x}", kGrantPrefix, node, random);
+std::string GrantId(std::string_view node, uint64_t random, bool read_only) {
+  return fmt::format("{}{}/{:016x}{}", kGrantPrefix, node, random, read_only ? kReadOnlySuffix : "");
 }
+
+bool IsReadOnlyGrant(std::string_view grant) { return grant.ends_with(kReadOnlySuffix); }
 
 std::string NodeOfGrant(std::string_view grant) {
   if (!grant.starts_with(kGrantPrefix)) return "";

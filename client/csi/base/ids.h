@@ -4,6 +4,7 @@
 //   snapshot   VOLUME@NAME
 //   node       NODE/HOST, where HOST is the fingerprint of the node's key, or its name on a cluster without security
 //   grant      csi/NODE/RANDOM, so a late revocation cannot end the next grant, and a node's new key finds the old one
+//              A grant for reading only ends with /ro.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +42,8 @@ struct NodeId {
   std::string host;
 };
 
-std::string GrantId(std::string_view node, uint64_t random);
+std::string GrantId(std::string_view node, uint64_t random, bool read_only);
+bool IsReadOnlyGrant(std::string_view grant);
 // Empty if the driver has not made that grant.
 std::string NodeOfGrant(std::string_view grant);
 // The name of a grant's mount point within the staging directory.

@@ -67,7 +67,8 @@ grpc::Status ControllerService::ListVolumes(Context*, const v1::ListVolumesReque
 
 grpc::Status ControllerService::CreateSnapshot(Context*, const v1::CreateSnapshotRequest* request,
                                                v1::CreateSnapshotResponse* response) {
-  return calls_.Change(__func__, "@" + OwnName(request->name()), Bind(snapshots::Create, request, response));
+  return calls_.Change(__func__, "@" + OwnName(request->name()),
+                       Bind(snapshots::Create, request, response, &snapshot_sizes_));
 }
 
 grpc::Status ControllerService::DeleteSnapshot(Context*, const v1::DeleteSnapshotRequest* request, v1::Empty*) {

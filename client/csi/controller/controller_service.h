@@ -1,6 +1,8 @@
 // CSI's Controller service. It keeps no state: each call reads what Picket has, and does what is missing.
 #pragma once
 
+#include <mutex>
+
 #include "client/csi/base/capability.h"
 #include "client/csi/base/connection.h"
 #include "client/csi/csi.grpc.pb.h"
@@ -40,6 +42,7 @@ class ControllerService final : public v1::Controller::Service {
 
   Connection& connection_;
   Calls calls_;
+  std::mutex snapshot_sizes_;
 };
 
 }  // namespace picket::csi

@@ -26,6 +26,17 @@ Outcome<> RevokeGrantsOf(client::Client& picket, const client::Volume& volume, c
   return {};
 }
 
+// The master would refuse too, but cannot name the node.
+Outcome<> CheckNoOtherNode(const client::Volume& volume, const std::string& node) {
+  for (const client::VolumeGrant& grant : volume.grants) {
+    const NodeId holder{NodeOfGrant(grant.id), grant.host};
+    if (volume.shared || holder.name.empty() || holder.name == node) continue;
+    return Refuse(grpc::FAILED_PRECONDITION, fmt::format("the volume {} is granted to the node {}; stop its pods there",
+                                                         volume.name, holder.ToString()));
+  }
+  return {};
+}
+
 std::string NodeNameIn(const std::string& node_id) { return node_id.substr(0, node_id.find('/')); }
 
 }  // namespace
@@ -37,28 +48,35 @@ std::string Subject(const std::string& volume_id, const std::string& node_id) {
 Outcome<> Publish(client::Client& picket, const v1::ControllerPublishVolumeRequest& request,
                   v1::ControllerPublishVolumeResponse& response) {
   PICKET_CSI_TRY(Require(!request.node_id().empty(), "the ID of a node"));
-  PICKET_CSI_TRY(ParseCapability(request.volume_capability()));
+  const auto capability = ParseCapability(request.volume_capability());
+  PICKET_CSI_TRY(capability);
+  const bool read_only = request.readonly() || capability->read_only;
   // A PersistentVolume that was written by hand is first seen here.
   if (const auto after = request.volume_context().find(kFailoverAfterKey); after != request.volume_context().end()) {
     PICKET_CSI_TRY(ParseFailoverAfter(after->second));
   }
   const auto volume = GetReadyVolume(picket, request.volume_id());
   PICKET_CSI_TRY(volume);
-  PICKET_CSI_TRY(CheckFits(*volume, request.volume_capability()));
   const auto node = NodeId::Parse(request.node_id());
   if (!node) {
     return Refuse(grpc::NOT_FOUND, fmt::format("no node of this driver has the ID {}", Abbreviated(request.node_id())));
   }
   std::string& id = (*response.mutable_publish_context())[kGrantKey];
+  const Outcome<> fits = CheckFits(*volume, *capability);
   for (const client::VolumeGrant& grant : volume->grants) {
-    if (NodeOfGrant(grant.id) == node->name && grant.host == node->host) id = grant.id;
+    if (NodeOfGrant(grant.id) != node->name || grant.host != node->host) continue;
+    id = grant.id;
+    if (fits && IsReadOnlyGrant(id) == read_only) return {};
+    return Refuse(grpc::ALREADY_EXISTS,
+                  fmt::format("the volume {} is attached to the node {} with another access mode; detach it first",
+                              volume->name, node->name));
   }
-  if (id.empty()) {
-    PICKET_CSI_TRY(RevokeGrantsOf(picket, *volume, node->name));  // to a key that the node had before
-    std::random_device random;
-    id = GrantId(node->name, std::uniform_int_distribution<uint64_t>()(random));
-    PICKET_CSI_TRY(picket.GrantVolume(volume->name, node->host, id));
-  }
+  PICKET_CSI_TRY(fits);
+  PICKET_CSI_TRY(CheckNoOtherNode(*volume, node->name));
+  PICKET_CSI_TRY(RevokeGrantsOf(picket, *volume, node->name));  // to a key that the node had before
+  std::random_device random;
+  id = GrantId(node->name, std::uniform_int_distribution<uint64_t>()(random), read_only);
+  PICKET_CSI_TRY(picket.GrantVolume(volume->name, node->host, id));
   return {};
 }
 

@@ -28,10 +28,8 @@ Outcome<client::Volume> GetReadyVolume(client::Client& picket, const std::string
   return Refuse(grpc::NOT_FOUND, fmt::format("Picket has no volume {}; see: picket volume ls --all", Abbreviated(id)));
 }
 
-Outcome<> CheckFits(const client::Volume& volume, const v1::VolumeCapability& given) {
-  const auto capability = ParseCapability(given);
-  PICKET_CSI_TRY(capability);
-  if (volume.shared || !capability->several_nodes) return {};
+Outcome<> CheckFits(const client::Volume& volume, const Capability& capability) {
+  if (volume.shared || !capability.several_nodes) return {};
   return Refuse(grpc::INVALID_ARGUMENT,
                 fmt::format("the volume {} is for one node at a time; use ReadWriteOnce, or a clone that was made with "
                             "--shared",

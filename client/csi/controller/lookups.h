@@ -14,7 +14,7 @@ Outcome<std::optional<client::Volume>> FindVolume(client::Client& picket, const 
 // NOT_FOUND also if it was removed, or is an incomplete clone.
 Outcome<client::Volume> GetReadyVolume(client::Client& picket, const std::string& id);
 // INVALID_ARGUMENT if the volume cannot be used in that way.
-Outcome<> CheckFits(const client::Volume& volume, const v1::VolumeCapability& given);
+Outcome<> CheckFits(const client::Volume& volume, const Capability& capability);
 
 // Entries come in the order of their IDs, and a token names the last one of its page.
 struct Page {

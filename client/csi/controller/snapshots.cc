@@ -4,9 +4,9 @@
 
 #include <map>
 
-#include "client/csi/base/ids.h"
 #include "client/csi/base/parameters.h"
 #include "client/csi/controller/lookups.h"
+#include "client/csi/controller/snapshot_sizes.h"
 #include "common/base/printable.h"
 #include "common/base/volume_paths.h"
 
@@ -33,37 +33,20 @@ Outcome<std::map<std::string, Taken>> ReadSnapshots(client::Client& picket, cons
   return found;
 }
 
-// Kubernetes restores a snapshot only to a claim of at least its size, so that is the volume's.
-void DescribeSnapshot(const Taken& taken, const client::Volume& volume, v1::Snapshot* shown) {
+void DescribeSnapshot(const Taken& taken, uint64_t size, v1::Snapshot* shown) {
   constexpr int64_t kNanosPerSecond = 1'000'000'000;
   shown->set_snapshot_id(taken.id.ToString());
-  shown->set_source_volume_id(volume.name);
-  shown->set_size_bytes(static_cast<int64_t>(volume.size));
+  shown->set_source_volume_id(taken.id.volume);
+  shown->set_size_bytes(static_cast<int64_t>(size));
   shown->mutable_creation_time()->set_seconds(taken.made_at_ns / kNanosPerSecond);
   shown->mutable_creation_time()->set_nanos(static_cast<int32_t>(taken.made_at_ns % kNanosPerSecond));
   shown->set_ready_to_use(true);
 }
 
-}  // namespace
-
-Outcome<> Create(client::Client& picket, const v1::CreateSnapshotRequest& request,
-                 v1::CreateSnapshotResponse& response) {
-  PICKET_CSI_TRY(Require(!request.name().empty(), "a name"));
-  PICKET_CSI_TRY(Require(!request.source_volume_id().empty(), "the ID of a volume"));
-  for (const auto& [key, value] : request.parameters()) {
-    if (IsKubernetesParameter(key)) continue;
-    return Refuse(grpc::INVALID_ARGUMENT,
-                  fmt::format("the VolumeSnapshotClass has the parameter \"{}\", but takes none", Abbreviated(key)));
-  }
-  const SnapshotId id{request.source_volume_id(), OwnName(request.name())};
+Outcome<Taken> TakeUnlessPresent(client::Client& picket, const SnapshotId& id) {
   const auto all = ReadSnapshots(picket, "");
   PICKET_CSI_TRY(all);
-  if (const auto earlier = all->find(id.ToString()); earlier != all->end()) {
-    const auto volume = picket.GetVolume(id.volume);
-    PICKET_CSI_TRY(volume);
-    DescribeSnapshot(earlier->second, *volume, response.mutable_snapshot());
-    return {};
-  }
+  if (const auto earlier = all->find(id.ToString()); earlier != all->end()) return earlier->second;
   for (const auto& [other, taken] : *all) {
     if (taken.id.name == id.name)
       return Refuse(grpc::ALREADY_EXISTS, "another volume has a snapshot of that name: " + other);
@@ -72,7 +55,29 @@ Outcome<> Create(client::Client& picket, const v1::CreateSnapshotRequest& reques
   PICKET_CSI_TRY(volume);
   const auto snapshot = picket.TakeSnapshot(volume->path, id.name);
   PICKET_CSI_TRY(snapshot);
-  DescribeSnapshot({id, snapshot->made_at_ns}, *volume, response.mutable_snapshot());
+  return Taken{id, snapshot->made_at_ns};
+}
+
+}  // namespace
+
+Outcome<> Create(client::Client& picket, const v1::CreateSnapshotRequest& request, v1::CreateSnapshotResponse& response,
+                 std::mutex& sizes_mutex) {
+  PICKET_CSI_TRY(Require(!request.name().empty(), "a name"));
+  PICKET_CSI_TRY(Require(!request.source_volume_id().empty(), "the ID of a volume"));
+  for (const auto& [key, value] : request.parameters()) {
+    if (IsKubernetesParameter(key)) continue;
+    return Refuse(grpc::INVALID_ARGUMENT,
+                  fmt::format("the VolumeSnapshotClass has the parameter \"{}\", but takes none", Abbreviated(key)));
+  }
+  const auto taken = TakeUnlessPresent(picket, {request.source_volume_id(), OwnName(request.name())});
+  PICKET_CSI_TRY(taken);
+  // Only now, because the volume may have grown until the snapshot was taken.
+  const auto volume = picket.GetVolume(taken->id.volume);
+  PICKET_CSI_TRY(volume);
+  const std::lock_guard lock(sizes_mutex);
+  const auto size = SnapshotSizes::Record(picket, *volume, taken->made_at_ns);
+  PICKET_CSI_TRY(size);
+  DescribeSnapshot(*taken, *size, response.mutable_snapshot());
   return {};
 }
 
@@ -104,18 +109,33 @@ Outcome<> List(client::Client& picket, const v1::ListSnapshotsRequest& request, 
   const auto all = ReadSnapshots(picket, of_named ? named->volume : request.source_volume_id());
   PICKET_CSI_TRY(all);
   Outcome<std::optional<client::Volume>> volume;
+  Outcome<SnapshotSizes> sizes;
   for (const auto& [id, taken] : *all) {
-    if (id <= page->after || (named ? id != only : !IsOwnName(taken.id.name))) continue;
-    if (!*volume || (*volume)->name != taken.id.volume) volume = FindVolume(picket, taken.id.volume);
-    PICKET_CSI_TRY(volume);
-    if (!*volume) continue;
+    if (id <= page->after || (named && id != only)) continue;
+    if (!*volume || (*volume)->name != taken.id.volume) {
+      volume = FindVolume(picket, taken.id.volume);
+      PICKET_CSI_TRY(volume);
+      if (!*volume) continue;
+      sizes = SnapshotSizes::Read(picket, taken.id.volume);
+      PICKET_CSI_TRY(sizes);
+    }
     if (page->IsFull(response.entries_size())) {
       response.set_next_token(Page::TokenAfter(response.entries().rbegin()->snapshot().snapshot_id()));
       break;
     }
-    DescribeSnapshot(taken, **volume, response.add_entries()->mutable_snapshot());
+    DescribeSnapshot(taken, sizes->Of(taken.made_at_ns), response.add_entries()->mutable_snapshot());
   }
   return {};
+}
+
+Outcome<uint64_t> SizeOf(client::Client& picket, const SnapshotId& id) {
+  const auto all = ReadSnapshots(picket, id.volume);
+  PICKET_CSI_TRY(all);
+  const auto taken = all->find(id.ToString());
+  if (taken == all->end()) return 0;
+  const auto sizes = SnapshotSizes::Read(picket, id.volume);
+  PICKET_CSI_TRY(sizes);
+  return sizes->Of(taken->second.made_at_ns);
 }
 
 }  // namespace picket::csi::snapshots

@@ -5,8 +5,12 @@
 #include <algorithm>
 
 #include "client/csi/base/ids.h"
+#include "client/csi/base/mount_program.h"
 #include "client/csi/base/parameters.h"
+#include "client/csi/controller/attributes.h"
 #include "client/csi/controller/lookups.h"
+#include "client/csi/controller/snapshots.h"
+#include "common/base/clone_source.h"
 #include "common/base/printable.h"
 
 namespace picket::csi::volumes {
@@ -17,6 +21,8 @@ using client::VolumeState;
 constexpr int64_t kMinVolumeBytes = 1 << 20;
 constexpr int64_t kMaxVolumeBytes = int64_t{1} << 60;
 constexpr uint64_t kDefaultVolumeBytes = 1 << 30;
+constexpr std::string_view kParametersAttribute = "user.csi.parameters";
+constexpr const char* kNoMutableParameters = "the driver takes no parameters from a VolumeAttributesClass";
 
 struct SizeRange {
   uint64_t Choose(uint64_t otherwise) const { return required ? least : std::clamp(otherwise, least, most); }
@@ -50,9 +56,7 @@ struct Order {
 Outcome<Order> ParseOrder(const v1::CreateVolumeRequest& request) {
   PICKET_CSI_TRY(Require(!request.name().empty(), "a name"));
   PICKET_CSI_TRY(Require(!request.volume_capabilities().empty(), "a volume capability"));
-  if (!request.mutable_parameters().empty()) {
-    return Refuse(grpc::INVALID_ARGUMENT, "the driver takes no parameters from a VolumeAttributesClass");
-  }
+  if (!request.mutable_parameters().empty()) return Refuse(grpc::INVALID_ARGUMENT, kNoMutableParameters);
   const auto range = ParseRange(request.capacity_range());
   PICKET_CSI_TRY(range);
   const auto parameters = ParseParameters({request.parameters().begin(), request.parameters().end()});
@@ -61,11 +65,17 @@ Outcome<Order> ParseOrder(const v1::CreateVolumeRequest& request) {
   for (const v1::VolumeCapability& given : request.volume_capabilities()) {
     const auto capability = ParseCapability(given);
     PICKET_CSI_TRY(capability);
+    PICKET_CSI_TRY(CheckMountOptions(capability->mount_options));
     order.shared = order.shared || capability->several_nodes;
   }
+  if (!request.has_volume_content_source()) return order;
   const v1::VolumeContentSource& source = request.volume_content_source();
-  if (source.has_volume()) order.source = SnapshotId{source.volume().volume_id(), ""};
-  if (!source.has_snapshot()) return order;
+  PICKET_CSI_TRY(Require(!source.volume().volume_id().empty() || !source.snapshot().snapshot_id().empty(),
+                         "the ID of the source"));
+  if (source.has_volume()) {
+    order.source = SnapshotId{source.volume().volume_id(), ""};
+    return order;
+  }
   order.source = SnapshotId::Parse(source.snapshot().snapshot_id());
   if (order.source) return order;
   return Refuse(grpc::NOT_FOUND, fmt::format("Picket has no snapshot {}; its ID would be VOLUME@NAME",
@@ -76,8 +86,12 @@ bool IsOwnVolume(const client::Client& picket, const client::Volume& volume) {
   return IsOwnName(volume.name) && volume.owner == picket.user();
 }
 
+std::string TextOf(const Parameters& parameters) {
+  return fmt::format("replication={} failoverAfter={}", parameters.replication, parameters.failover_after);
+}
+
 // Whether an earlier call with this order may have made it. A clone has the replication factor of its source.
-Outcome<> CheckIsAsOrdered(const client::Client& picket, const client::Volume& volume, const Order& order) {
+Outcome<> CheckIsAsOrdered(client::Client& picket, const client::Volume& volume, const Order& order) {
   const auto differs = [&volume](std::string_view how) {
     return Refuse(grpc::ALREADY_EXISTS, fmt::format("the volume {} exists, and {}", volume.name, how));
   };
@@ -87,7 +101,33 @@ Outcome<> CheckIsAsOrdered(const client::Client& picket, const client::Volume& v
   if (!order.range.Contains(volume.size)) return differs(fmt::format("has {} bytes", volume.size));
   if (volume.shared != order.shared) return differs("has another access mode");
   if (!order.source && volume.replication != order.parameters.replication) return differs("has another replication");
+  const auto source = ReadAttribute(picket, volume.name, kCloneSourceAttribute);
+  PICKET_CSI_TRY(source);
+  // The master itself compares the source of an incomplete clone.
+  if (!*source && order.source && volume.state == VolumeState::kReady) return differs("is no clone");
+  if (*source && (!order.source || **source != CloneSourceText(order.source->volume, order.source->name))) {
+    return differs("is a clone of " + Abbreviated(**source));
+  }
+  // They are missing until a call has succeeded.
+  const auto parameters = ReadAttribute(picket, volume.name, kParametersAttribute);
+  PICKET_CSI_TRY(parameters);
+  if (*parameters && **parameters != TextOf(order.parameters)) {
+    return differs("was created with other parameters: " + Abbreviated(**parameters));
+  }
   return {};
+}
+
+std::unexpected<Refusal> TooSmall(const SnapshotId& from, uint64_t needed, uint64_t size) {
+  return Refuse(grpc::OUT_OF_RANGE, fmt::format("{} needs a volume of at least {} bytes, and not {}; ask for more",
+                                                CloneSourceText(from.volume, from.name), needed, size));
+}
+
+Outcome<uint64_t> ChooseSizeOfClone(client::Client& picket, const Order& order, const client::Volume& source) {
+  const Outcome<uint64_t> needed = order.source->name.empty() ? source.size : snapshots::SizeOf(picket, *order.source);
+  PICKET_CSI_TRY(needed);
+  const uint64_t size = order.range.Choose(*needed != 0 ? *needed : source.size);
+  if (size < *needed) return TooSmall(*order.source, *needed, size);
+  return size;
 }
 
 Outcome<client::Volume> CloneAsOrdered(client::Client& picket, const Order& order,
@@ -107,10 +147,16 @@ Outcome<client::Volume> CloneAsOrdered(client::Client& picket, const Order& orde
   if (begun) {
     for (const client::VolumeMount& filler : begun->mounts) PICKET_CSI_TRY(picket.RevokeVolume(order.name, filler.id));
   }
-  auto clone =
-      picket.CloneVolume(from.volume, order.name, {from.name, order.range.Choose((*source)->size), order.shared});
-  PICKET_CSI_TRY(clone);
-  return std::move(*clone);
+  const Outcome<uint64_t> size = begun ? begun->size : ChooseSizeOfClone(picket, order, **source);
+  PICKET_CSI_TRY(size);
+  auto clone = picket.CloneVolume(from.volume, order.name, {from.name, *size, order.shared});
+  if (clone) return std::move(*clone);
+  // A snapshot of unknown size has not fitted, or else a quota above the volumes is used up.
+  if (clone.error().kind == client::ErrorKind::kNoSpace && !from.name.empty()) {
+    const auto content = picket.Summarize(fmt::format("{}/.snapshot/{}", (*source)->path, from.name));
+    if (content && content->stored_bytes > *size) return TooSmall(from, content->stored_bytes, *size);
+  }
+  return Refuse(clone.error());
 }
 
 Outcome<client::Volume> MakeAsOrdered(client::Client& picket, const Order& order) {
@@ -133,6 +179,16 @@ Outcome<client::Volume> MakeAsOrdered(client::Client& picket, const Order& order
   return std::move(*created);
 }
 
+// FAILED_PRECONDITION if the volume does not have that capability.
+Outcome<> CheckOffers(const client::Volume& volume, const v1::VolumeCapability& given) {
+  const auto capability = ParseCapability(given, grpc::FAILED_PRECONDITION);
+  PICKET_CSI_TRY(capability);
+  Outcome<> offers = CheckFits(volume, *capability);
+  if (offers) offers = CheckMountOptions(capability->mount_options);
+  if (!offers && offers.error().code == grpc::INVALID_ARGUMENT) offers.error().code = grpc::FAILED_PRECONDITION;
+  return offers;
+}
+
 void DescribeVolume(const client::Volume& volume, v1::Volume* shown) {
   shown->set_volume_id(volume.name);
   shown->set_capacity_bytes(static_cast<int64_t>(volume.size));
@@ -145,6 +201,7 @@ Outcome<> Create(client::Client& picket, const v1::CreateVolumeRequest& request,
   PICKET_CSI_TRY(order);
   const auto volume = MakeAsOrdered(picket, *order);
   PICKET_CSI_TRY(volume);
+  PICKET_CSI_TRY(WriteAttribute(picket, volume->name, kParametersAttribute, TextOf(order->parameters)));
   v1::Volume& shown = *response.mutable_volume();
   DescribeVolume(*volume, &shown);
   if (order->source) *shown.mutable_content_source() = request.volume_content_source();
@@ -171,11 +228,17 @@ Outcome<> Delete(client::Client& picket, const v1::DeleteVolumeRequest& request)
 
 Outcome<> Expand(client::Client& picket, const v1::ControllerExpandVolumeRequest& request,
                  v1::ControllerExpandVolumeResponse& response) {
-  PICKET_CSI_TRY(Require(request.has_capacity_range(), "a capacity"));
-  const auto range = ParseRange(request.capacity_range());
+  const v1::CapacityRange& asked = request.capacity_range();
+  PICKET_CSI_TRY(Require(asked.required_bytes() != 0 || asked.limit_bytes() != 0, "a capacity"));
+  const auto range = ParseRange(asked);
   PICKET_CSI_TRY(range);
   const auto volume = GetReadyVolume(picket, request.volume_id());
   PICKET_CSI_TRY(volume);
+  if (request.has_volume_capability()) {
+    const auto capability = ParseCapability(request.volume_capability());
+    PICKET_CSI_TRY(capability);
+    PICKET_CSI_TRY(CheckFits(*volume, *capability));
+  }
   if (volume->size > range->most) {
     return Refuse(grpc::OUT_OF_RANGE, fmt::format("the volume {} has {} bytes already", volume->name, volume->size));
   }
@@ -189,12 +252,20 @@ Outcome<> Validate(client::Client& picket, const v1::ValidateVolumeCapabilitiesR
   PICKET_CSI_TRY(Require(!request.volume_capabilities().empty(), "a volume capability"));
   const auto volume = GetReadyVolume(picket, request.volume_id());
   PICKET_CSI_TRY(volume);
-  PICKET_CSI_TRY(ParseParameters({request.parameters().begin(), request.parameters().end()}));
+  const auto parameters = ParseParameters({request.parameters().begin(), request.parameters().end()});
+  PICKET_CSI_TRY(parameters);
+  const auto deny = [&response](const std::string& why) {
+    response.set_message(WithValidUtf8(why));
+    return Outcome<>();
+  };
   for (const v1::VolumeCapability& given : request.volume_capabilities()) {
-    if (const auto fits = CheckFits(*volume, given); !fits) {
-      response.set_message(WithValidUtf8(fits.error().message));
-      return {};
-    }
+    const Outcome<> offers = CheckOffers(*volume, given);
+    if (!offers && offers.error().code == grpc::FAILED_PRECONDITION) return deny(offers.error().message);
+    PICKET_CSI_TRY(offers);
+  }
+  if (!request.mutable_parameters().empty()) return deny(kNoMutableParameters);
+  if (parameters->replication != 0 && parameters->replication != volume->replication) {
+    return deny(fmt::format("the volume {} has another replication", volume->name));
   }
   auto& confirmed = *response.mutable_confirmed();
   *confirmed.mutable_volume_capabilities() = request.volume_capabilities();

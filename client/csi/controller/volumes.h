@@ -6,7 +6,7 @@
 
 namespace picket::csi::volumes {
 
-// Completes a clone that was interrupted.
+// Completes a clone that was interrupted. ALREADY_EXISTS if the name has another size, access, source or parameter.
 Outcome<> Create(client::Client& picket, const v1::CreateVolumeRequest& request, v1::CreateVolumeResponse& response);
 // FAILED_PRECONDITION for a volume that this driver has not created, or that is in use.
 Outcome<> Delete(client::Client& picket, const v1::DeleteVolumeRequest& request);

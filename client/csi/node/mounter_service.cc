@@ -98,6 +98,14 @@ grpc::Status MounterService::Unmount(grpc::ServerContext* context, const mounter
   });
 }
 
+grpc::Status MounterService::GetCapability(grpc::ServerContext*, const mounter::CapabilityRequest* request,
+                                           mounter::CapabilityResponse* response) {
+  const Lock lock(mutex_);
+  const auto found = running_.find(request->directory());
+  if (found != running_.end()) response->set_capability(found->second->capability);
+  return grpc::Status::OK;
+}
+
 void MounterService::Stop() {
   Lock lock(mutex_);
   stopping_ = true;
@@ -136,6 +144,7 @@ Outcome<std::shared_ptr<MounterService::Process>> MounterService::Start(const mo
   }
   PICKET_CSI_TRY(DetachMounts(directory));  // a dead one would be taken for the new one
   auto process = std::make_shared<Process>();
+  process->capability = request.capability();
   std::vector<std::string> words{
       program_,         "--foreground", "-o", fmt::format("{}", fmt::join(request.options(), ",")),
       request.source(), directory};

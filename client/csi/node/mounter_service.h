@@ -25,12 +25,15 @@ class MounterService final : public mounter::Mounter::Service {
 
   grpc::Status Mount(grpc::ServerContext* context, const mounter::MountRequest* request, mounter::Done*) override;
   grpc::Status Unmount(grpc::ServerContext* context, const mounter::UnmountRequest* request, mounter::Done*) override;
+  grpc::Status GetCapability(grpc::ServerContext*, const mounter::CapabilityRequest* request,
+                             mounter::CapabilityResponse* response) override;
   // Refuses new mounts, and returns when all have stored their writes and ended.
   void Stop();
 
  private:
   using Lock = std::unique_lock<std::mutex>;
   struct Process {
+    std::string capability;
     pid_t pid = 0;
     bool has_mounted = false;
     bool stopping = false;

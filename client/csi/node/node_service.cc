@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <concepts>
 #include <filesystem>
+#include <ranges>
 
 #include "client/csi/node/mounter_service.h"
 #include "client/csi/node/targets.h"
@@ -32,10 +34,13 @@ Outcome<std::string> ResolvePath(const std::string& given, std::string_view fiel
 template <class Request>
 Outcome<Staging::Order> ParseStagingOrder(const Request& request) {
   PICKET_CSI_TRY(Require(!request.volume_id().empty(), "the ID of a volume"));
+  const auto capability = ParseCapability(request.volume_capability(), grpc::FAILED_PRECONDITION);
+  PICKET_CSI_TRY(capability);
+  if (std::same_as<Request, v1::NodePublishVolumeRequest> && request.staging_target_path().empty()) {
+    return Refuse(grpc::FAILED_PRECONDITION, "the request lacks a staging path; call NodeStageVolume first");
+  }
   const auto directory = ResolvePath(request.staging_target_path(), "a staging path");
   PICKET_CSI_TRY(directory);
-  const auto capability = ParseCapability(request.volume_capability());
-  PICKET_CSI_TRY(capability);
   if (!IsVolumeId(request.volume_id())) {
     return Refuse(grpc::NOT_FOUND, "Picket has no volume " + Abbreviated(request.volume_id()));
   }
@@ -44,7 +49,21 @@ Outcome<Staging::Order> ParseStagingOrder(const Request& request) {
     return Refuse(grpc::FAILED_PRECONDITION,
                   "the controller has not granted the volume to this node; its CSIDriver needs attachRequired: true");
   }
-  return Staging::Order{*directory, request.volume_id(), grant->second, capability->mount_options};
+  return Staging::Order{*directory, request.volume_id(), grant->second, *capability};
+}
+
+// The newest at a target or staging path. Without a path, the newest anywhere.
+Outcome<MountInfo> FindMount(const std::string& volume, const std::string& given) {
+  PICKET_CSI_TRY(Require(!volume.empty(), "the ID of a volume"));
+  const std::string path = ResolvePath(given, "a path").value_or("");
+  const auto mounts = ReadMountTable();
+  PICKET_CSI_TRY(mounts);
+  for (const MountInfo& mount : std::views::reverse(*mounts)) {
+    if (mount.volume != volume) continue;
+    if (given.empty() || mount.path == path || std::filesystem::path(mount.path).parent_path() == path) return mount;
+  }
+  return Refuse(grpc::NOT_FOUND, fmt::format("the volume {} is not mounted {}", Abbreviated(volume),
+                                             given.empty() ? "on this node" : "at " + Abbreviated(given)));
 }
 
 void AddUsage(v1::NodeGetVolumeStatsResponse::Usage::Unit unit, uint64_t total, uint64_t available,
@@ -60,7 +79,7 @@ void AddUsage(v1::NodeGetVolumeStatsResponse::Usage::Unit unit, uint64_t total, 
 
 grpc::Status NodeService::NodeGetCapabilities(Context*, const v1::Empty*, v1::NodeGetCapabilitiesResponse* response) {
   using Offers = v1::NodeGetCapabilitiesResponse;
-  for (const auto type : {Offers::STAGE_UNSTAGE_VOLUME, Offers::GET_VOLUME_STATS, Offers::VOLUME_CONDITION,
+  for (const auto type : {Offers::STAGE_UNSTAGE_VOLUME, Offers::GET_VOLUME_STATS, Offers::GET_VOLUME_HEALTH,
                           Offers::SINGLE_NODE_MULTI_WRITER, Offers::VOLUME_MOUNT_GROUP}) {
     response->add_capabilities()->mutable_rpc()->set_type(type);
   }
@@ -77,8 +96,9 @@ grpc::Status NodeService::NodeStageVolume(Context* call, const v1::NodeStageVolu
   return calls_.Change(__func__, request->volume_id(), [&]() -> Outcome<> {
     const auto order = ParseStagingOrder(*request);
     PICKET_CSI_TRY(order);
-    PICKET_CSI_TRY(staging_.Ensure(*call, *order));
-    return {};
+    const auto staged = staging_.Ensure(*call, *order);
+    PICKET_CSI_TRY(staged);
+    return staging_.CheckCapability(*call, *staged, *order, grpc::ALREADY_EXISTS);
   });
 }
 
@@ -110,63 +130,80 @@ grpc::Status NodeService::NodeGetVolumeStats(Context*, const v1::NodeGetVolumeSt
   return Calls::Query(__func__, request->volume_id(), [&] { return Measure(*request, *response); });
 }
 
+grpc::Status NodeService::NodeGetVolumeHealth(Context*, const v1::NodeGetVolumeHealthRequest* request,
+                                              v1::NodeGetVolumeHealthResponse* response) {
+  return Calls::Query(__func__, request->volume_id(),
+                      [&] { return Examine(*request, *response->mutable_volume_health()); });
+}
+
 Outcome<> NodeService::Publish(const Context& call, const v1::NodePublishVolumeRequest& request) {
   const auto target = ResolvePath(request.target_path(), "a target path");
   PICKET_CSI_TRY(target);
   const auto order = ParseStagingOrder(request);
   PICKET_CSI_TRY(order);
-  const Capability capability = ParseCapability(request.volume_capability()).value_or(Capability());
-  const bool read_only = request.readonly() || capability.read_only;
+  const Capability& capability = order->capability;
+  const bool read_only = request.readonly() || capability.read_only || IsReadOnlyGrant(order->grant);
   const Calls::Claim claim(calls_, request.target_path());
   PICKET_CSI_TRY(claim.outcome());
   const auto present = MountAt(*target);
   PICKET_CSI_TRY(present);
-  if (*present) return CheckPublished(**present, *order, read_only);
+  if (*present) return CheckPublished(call, **present, *order, read_only);
   // The kubelet skips NodeStageVolume for a pod that returns to a node which was cut off.
   const auto staged = staging_.Ensure(call, *order);
   PICKET_CSI_TRY(staged);
+  PICKET_CSI_TRY(staging_.CheckCapability(call, *staged, *order, grpc::FAILED_PRECONDITION));
   if (capability.one_pod) PICKET_CSI_TRY(targets::CheckUnused(*staged));
   if (capability.group && !read_only) PICKET_CSI_TRY(targets::GiveToGroup(staged->path, *capability.group));
   return targets::Bind(*staged, *target, read_only);
 }
 
 // A running container would keep the old mount, and one that restarts would not learn of lost writes.
-Outcome<> NodeService::CheckPublished(const MountInfo& target, const Staging::Order& order, bool read_only) {
+Outcome<> NodeService::CheckPublished(const Context& call, const MountInfo& target, const Staging::Order& order,
+                                      bool read_only) {
   if (target.volume != order.volume || target.read_only != read_only) {
     return Refuse(grpc::ALREADY_EXISTS, target.path + " holds another mount");
   }
   const auto staged = MountAt(order.directory + "/" + DirectoryOfGrant(order.grant));
   PICKET_CSI_TRY(staged);
   const MountHealth health = probe_.Ask(target, MountProbe::Depth::kProcess, kStatisticsTimeout);
-  if (*staged && (*staged)->device == target.device && !health.dead()) return {};
+  if (*staged && (*staged)->device == target.device && !health.dead()) {
+    return staging_.CheckCapability(call, **staged, order, grpc::ALREADY_EXISTS);
+  }
   return Refuse(grpc::FAILED_PRECONDITION,
                 fmt::format("this pod's mount of {} {}; delete the pod, and its successor gets a new mount",
                             order.volume, health.dead() ? health.Describe() : "is of another grant"));
 }
 
 Outcome<> NodeService::Measure(const v1::NodeGetVolumeStatsRequest& request, v1::NodeGetVolumeStatsResponse& response) {
-  PICKET_CSI_TRY(Require(!request.volume_id().empty(), "the ID of a volume"));
   PICKET_CSI_TRY(Require(!request.volume_path().empty(), "a path"));
-  const std::string path = ResolvePath(request.volume_path(), "a path").value_or("");
-  const auto mounts = ReadMountTable();
-  PICKET_CSI_TRY(mounts);
-  const auto mount = std::ranges::find_if(*mounts, [&](const MountInfo& one) {
-    return one.volume == request.volume_id() &&
-           (one.path == path || std::filesystem::path(one.path).parent_path() == path);
-  });
-  if (mount == mounts->end()) {
-    return Refuse(grpc::NOT_FOUND, fmt::format("the volume {} is not mounted at {}", Abbreviated(request.volume_id()),
-                                               Abbreviated(request.volume_path())));
-  }
+  const auto mount = FindMount(request.volume_id(), request.volume_path());
+  PICKET_CSI_TRY(mount);
   const MountHealth health = probe_.Ask(*mount, MountProbe::Depth::kMaster, kStatisticsTimeout);
-  auto& condition = *response.mutable_volume_condition();
-  condition.set_abnormal(health.error != 0);
-  condition.set_message(health.error != 0 ? "the mount " + health.Describe() : "the mount works");
-  if (health.error != 0) return {};
+  if (health.error != 0) {
+    return Refuse(health.dead() ? grpc::FAILED_PRECONDITION : grpc::UNAVAILABLE,
+                  fmt::format("the mount of {} {}", mount->volume, health.Describe()));
+  }
   using Usage = v1::NodeGetVolumeStatsResponse::Usage;
   const struct statfs& space = health.space;
   AddUsage(Usage::BYTES, space.f_blocks * space.f_frsize, space.f_bavail * space.f_frsize, response);
   AddUsage(Usage::INODES, space.f_files, space.f_ffree, response);
+  return {};
+}
+
+Outcome<> NodeService::Examine(const v1::NodeGetVolumeHealthRequest& request, v1::VolumeHealth& response) {
+  // A pod may still have a dead mount that the staging directory has replaced, or may not have got one yet.
+  auto mount = FindMount(request.volume_id(), request.volume_publish_path());
+  if (request.volume_publish_path().empty() || !mount) {
+    mount = FindMount(request.volume_id(), request.staging_target_path());
+  }
+  PICKET_CSI_TRY(mount);
+  response.set_volume_id(mount->volume);
+  const MountHealth health = probe_.Ask(*mount, MountProbe::Depth::kMaster, kStatisticsTimeout);
+  if (health.error == 0) return {};
+  v1::VolumeHealth::Entry& entry = *response.add_health_statuses();
+  entry.set_status(v1::VolumeHealth::INACCESSIBLE);
+  entry.set_reason(health.dead() ? "MountDied" : "MountStalled");
+  entry.set_message("the mount " + health.Describe());
   return {};
 }
 

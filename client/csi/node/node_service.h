@@ -24,11 +24,14 @@ class NodeService final : public v1::Node::Service {
   grpc::Status NodeUnpublishVolume(Context*, const v1::NodeUnpublishVolumeRequest* request, v1::Empty*) override;
   grpc::Status NodeGetVolumeStats(Context*, const v1::NodeGetVolumeStatsRequest* request,
                                   v1::NodeGetVolumeStatsResponse* response) override;
+  grpc::Status NodeGetVolumeHealth(Context*, const v1::NodeGetVolumeHealthRequest* request,
+                                   v1::NodeGetVolumeHealthResponse* response) override;
 
  private:
   Outcome<> Publish(const Context& call, const v1::NodePublishVolumeRequest& request);
-  Outcome<> CheckPublished(const MountInfo& target, const Staging::Order& order, bool read_only);
+  Outcome<> CheckPublished(const Context& call, const MountInfo& target, const Staging::Order& order, bool read_only);
   Outcome<> Measure(const v1::NodeGetVolumeStatsRequest& request, v1::NodeGetVolumeStatsResponse& response);
+  Outcome<> Examine(const v1::NodeGetVolumeHealthRequest& request, v1::VolumeHealth& response);
 
   const NodeId id_;
   Staging& staging_;

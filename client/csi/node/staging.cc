@@ -18,22 +18,18 @@ constexpr Nanos kConfirmationTimeout = 30s;
 // For the recovery of a dead predecessor's files, or a fail-over. The kubelet gives a call two minutes.
 constexpr const char* kWaitOption = "wait=60s";
 
-std::unexpected<Refusal> HoldsOther(const std::string& path, const std::string& volume, grpc::StatusCode code) {
-  return Refuse(code, fmt::format("{} holds something other than the volume {}", path, Abbreviated(volume)));
-}
-
 }  // namespace
 
 // A channel that was kept would be in gRPC's back-off after a restart of the mounter.
-template <class Method, class Request>
-Outcome<> Staging::AskMounter(const grpc::ServerContext& call, Method method, const Request& request) const {
+template <class Method, class Request, class Response>
+Outcome<> Staging::AskMounter(const grpc::ServerContext& call, Method method, const Request& request,
+                              Response* response) const {
   grpc::ChannelArguments arguments;
   arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
   const auto channel =
       grpc::CreateCustomChannel("unix:" + mounter_socket_, grpc::InsecureChannelCredentials(), arguments);
   mounter::Mounter::Stub stub(channel);
-  mounter::Done done;
-  const grpc::Status status = (stub.*method)(grpc::ClientContext::FromServerContext(call).get(), request, &done);
+  const grpc::Status status = (stub.*method)(grpc::ClientContext::FromServerContext(call).get(), request, response);
   if (status.ok()) return {};
   if (channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY) {
     return Refuse(status.error_code(), status.error_message());
@@ -47,7 +43,10 @@ Outcome<MountInfo> Staging::Ensure(const grpc::ServerContext& call, const Order&
   for (bool is_new = false;; is_new = true) {
     const auto mount = MountAt(path);
     PICKET_CSI_TRY(mount);
-    if (*mount && (*mount)->volume != order.volume) return HoldsOther(path, order.volume, grpc::ALREADY_EXISTS);
+    if (*mount && (*mount)->volume != order.volume) {
+      return Refuse(grpc::ALREADY_EXISTS,
+                    fmt::format("{} holds something other than the volume {}", path, order.volume));
+    }
     if (*mount) {
       const MountHealth health = probe_.Ask(**mount, MountProbe::Depth::kMaster, kConfirmationTimeout);
       if (health.error == 0) {
@@ -71,6 +70,20 @@ Outcome<MountInfo> Staging::Ensure(const grpc::ServerContext& call, const Order&
   }
 }
 
+Outcome<> Staging::CheckCapability(const grpc::ServerContext& call, const MountInfo& staged, const Order& order,
+                                   grpc::StatusCode code) const {
+  mounter::CapabilityRequest request;
+  request.set_directory(staged.path);
+  mounter::CapabilityResponse response;
+  const Outcome<> asked = AskMounter(call, &mounter::Mounter::Stub::GetCapability, request, &response);
+  // A mounter of release 0.6.0 does not know, and runs until its node is drained.
+  if (!asked && asked.error().code != grpc::UNIMPLEMENTED) return asked;
+  if (response.capability().empty() || response.capability() == order.capability.key) return {};
+  return Refuse(code, fmt::format("this node has mounted the volume {} with another access mode or other mount "
+                                  "options; stop its pods on this node first",
+                                  order.volume));
+}
+
 Outcome<> Staging::Clear(const grpc::ServerContext& call, const std::string& directory, const std::string& volume,
                          const std::string& except) {
   std::vector<std::string> paths;
@@ -84,7 +97,7 @@ Outcome<> Staging::Clear(const grpc::ServerContext& call, const std::string& dir
   for (const std::string& path : paths) {
     const auto mount = MountAt(path);
     PICKET_CSI_TRY(mount);
-    if (*mount && (*mount)->volume != volume) return HoldsOther(path, volume, grpc::FAILED_PRECONDITION);
+    if (*mount && (*mount)->volume != volume) continue;
     PICKET_CSI_TRY(Unmount(call, path));
   }
   return {};
@@ -95,11 +108,13 @@ Outcome<> Staging::Mount(const grpc::ServerContext& call, const Order& order, co
   mounter::MountRequest request;
   request.set_directory(path);
   request.set_source(masters_ + ":" + VolumeDataPath(order.volume));
-  request.mutable_options()->Assign(order.options.begin(), order.options.end());
+  request.set_capability(order.capability.key);
+  request.mutable_options()->Assign(order.capability.mount_options.begin(), order.capability.mount_options.end());
   request.add_options("grant=" + order.grant);
   request.add_options(kWaitOption);
   if (!login_.credentials.empty()) request.add_options("credentials=" + login_.credentials);
-  Outcome<> mounted = AskMounter(call, &mounter::Mounter::Stub::Mount, request);
+  mounter::Done done;
+  Outcome<> mounted = AskMounter(call, &mounter::Mounter::Stub::Mount, request, &done);
   const grpc::StatusCode code = mounted ? grpc::OK : mounted.error().code;
   // After these codes no process is left, and the kubelet expects an empty directory.
   if (code == grpc::INVALID_ARGUMENT || code == grpc::FAILED_PRECONDITION || code == grpc::INTERNAL) {
@@ -112,7 +127,8 @@ Outcome<> Staging::Mount(const grpc::ServerContext& call, const Order& order, co
 Outcome<> Staging::Unmount(const grpc::ServerContext& call, const std::string& path) {
   mounter::UnmountRequest request;
   request.set_directory(path);
-  Outcome<> ended = AskMounter(call, &mounter::Mounter::Stub::Unmount, request);
+  mounter::Done done;
+  Outcome<> ended = AskMounter(call, &mounter::Mounter::Stub::Unmount, request, &done);
   if (!ended && ended.error().code != grpc::DATA_LOSS) return ended;
   if (::rmdir(path.c_str()) != 0 && errno != ENOENT) return Refuse(posix::ErrnoError(errno, "remove", path));
   return ended;

@@ -5,9 +5,8 @@
 #include <grpcpp/server_context.h>
 
 #include <string>
-#include <vector>
 
-#include "client/csi/base/calls.h"
+#include "client/csi/base/capability.h"
 #include "client/csi/base/mount_probe.h"
 #include "client/csi/node/node_login.h"
 
@@ -19,7 +18,7 @@ class Staging {
     std::string directory;  // without symbolic links
     std::string volume;
     std::string grant;
-    std::vector<std::string> options;
+    Capability capability;
   };
 
   Staging(std::string mounter_socket, std::string masters, NodeLogin login, MountProbe& probe)
@@ -31,15 +30,20 @@ class Staging {
   // Returns a mount of that grant which the master has just confirmed. It replaces a dead one, and then ends
   // those of other grants.
   Outcome<MountInfo> Ensure(const grpc::ServerContext& call, const Order& order);
-  // Returns when the volume's mounts there have stored their writes. It removes only their empty directories.
+  // Fails with `code` if that mount was made for another capability.
+  Outcome<> CheckCapability(const grpc::ServerContext& call, const MountInfo& staged, const Order& order,
+                            grpc::StatusCode code) const;
+  // Returns when the volume's mounts there have stored their writes. It removes only their empty directories, and
+  // leaves other mounts alone.
   Outcome<> Clear(const grpc::ServerContext& call, const std::string& directory, const std::string& volume,
                   const std::string& except = "");
 
  private:
   Outcome<> Mount(const grpc::ServerContext& call, const Order& order, const std::string& path);
   Outcome<> Unmount(const grpc::ServerContext& call, const std::string& path);
-  template <class Method, class Request>
-  Outcome<> AskMounter(const grpc::ServerContext& call, Method method, const Request& request) const;
+  template <class Method, class Request, class Response>
+  Outcome<> AskMounter(const grpc::ServerContext& call, Method method, const Request& request,
+                       Response* response) const;
 
   const std::string mounter_socket_;
   const std::string masters_;

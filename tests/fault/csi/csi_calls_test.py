@@ -4,7 +4,7 @@ import os
 import signal
 import subprocess
 
-from csi.driver import PROGRAM, RWO, RWOP, RWX, Attachment, DriverTest, capability, mounts_under, store
+from csi.driver import PROGRAM, RWO, RWOP, RWX, Attachment, DriverTest, Json, capability, mounts_under, store
 from harness import GIB, MIB, Cluster, eventually, freeze
 from mount import mount_case
 
@@ -28,7 +28,7 @@ class Calls(DriverTest):
         self.assertEqual(statistics["usage"][0],
                          {"unit": "BYTES", "total": str(16 * MIB), "used": str(5 * MIB), "available": str(11 * MIB)})
         self.assertEqual(statistics["usage"][1]["unit"], "INODES")
-        self.assertNotIn("abnormal", statistics["volume_condition"])
+        self.assertEqual(used.troubles(), [])
         entries = {entry["volume"]["volume_id"]: entry for entry in self.controller("ListVolumes")["entries"]}
         self.assertEqual(entries[volume]["status"]["published_node_ids"], [node.id])
         with self.refused("FAILED_PRECONDITION", "is granted to"):
@@ -80,7 +80,9 @@ class Calls(DriverTest):
         taken = [self.controller("CreateSnapshot", source_volume_id=volume, name=self.new_name()) for _ in range(3)]
         self.cluster.ok("volume", "snapshot", volume, "by-hand")
         self.create()
-        self.assertEqual(self.controller("ListSnapshots", source_volume_id=volume)["entries"], taken)
+        by_hand, *own = self.controller("ListSnapshots", source_volume_id=volume)["entries"]
+        self.assertEqual((by_hand["snapshot"]["snapshot_id"], own), (f"{volume}@by-hand", taken))
+        self.assertIn(by_hand, self.controller("ListSnapshots")["entries"])
         for method in ("ListVolumes", "ListSnapshots"):
             whole = self.controller(method)["entries"]
             first = self.controller(method, max_entries=1)
@@ -163,6 +165,12 @@ class Calls(DriverTest):
             ("INVALID_ARGUMENT", "volumeMode", {"access": {"block": {}, "access_mode": RWO["access_mode"]}}),
             ("INVALID_ARGUMENT", "leave out fsType", {"access": capability(fs_type="ext4")}),
             ("INVALID_ARGUMENT", "belongs to the driver", {"access": capability(mount_flags=["noexec,log=/x"])}),
+            ("INVALID_ARGUMENT", "did you mean write_buffer?", {"access": capability(mount_flags=["write_bufer=64M"])}),
+            ("INVALID_ARGUMENT", "from 16M to 1T", {"access": capability(mount_flags=["noexec", "write_buffer=1"])}),
+            ("INVALID_ARGUMENT", "a volume takes none of", {"access": capability(mount_flags=["trash"])}),
+            ("INVALID_ARGUMENT", "NUL", {"access": capability(mount_flags=["noexec\0"])}),
+            ("INVALID_ARGUMENT", "4 KiB", {"access": capability(mount_flags=["noexec"] * 1000)}),
+            ("INVALID_ARGUMENT", "the ID of the source", {"volume_content_source": {"snapshot": {}}}),
             ("INVALID_ARGUMENT", "negative", {"size": -1}),
             ("OUT_OF_RANGE", "1 EiB", {"size": 1 << 62}),
             ("NOT_FOUND", "VOLUME@NAME", {"volume_content_source": {"snapshot": {"snapshot_id": "x"}}}),
@@ -207,6 +215,141 @@ class Calls(DriverTest):
         self.assertEqual(self.stored(used.volume, "f"), "never synced")
         with self.refused("UNAVAILABLE", "no mounter answers"):
             used.publish()
+
+
+class Rules(DriverTest):
+    """The tables of errors in the specification, version 1.14."""
+
+    def snapshot(self, volume: str) -> Json:
+        taken = self.controller("CreateSnapshot", source_volume_id=volume, name=self.new_name())["snapshot"]
+        return {"snapshot": {"snapshot_id": taken["snapshot_id"]}}
+
+    def test_a_name_has_one_source(self) -> None:
+        one, other = self.create(), self.create()
+        sources = [{}, *({"volume_content_source": source} for source in (
+            {"volume": {"volume_id": one}}, {"volume": {"volume_id": other}},
+            self.snapshot(one), self.snapshot(one), self.snapshot(other)))]
+        names = [self.new_name() for _ in sources]
+        for name, source in zip(names, sources):
+            self.create(name=name, **source)
+        self.controller.restart()
+        for name, own in zip(names, sources):
+            for source in sources:
+                if source is not own:
+                    with self.subTest(own=own, source=source), self.refused("ALREADY_EXISTS", "clone"):
+                        self.create(name=name, **source)
+        self.controller("DeleteVolume", volume_id=other)
+        self.controller("DeleteSnapshot", **sources[-1]["volume_content_source"]["snapshot"])
+        for name, source in zip(names, sources):
+            self.assertEqual(self.create(name=name, **source), f"csi-{name}")
+
+    def test_a_name_has_one_set_of_parameters(self) -> None:
+        parameters = {"replication": "1", "failoverAfter": "10s"}
+        sources: list[Json] = [{}, {"volume_content_source": {"volume": {"volume_id": self.create()}}}]
+        for source in sources:
+            name = self.new_name()
+            self.create(name=name, parameters=parameters, **source)
+            for other in ({"replication": "2"}, {"failoverAfter": "20s"}):
+                with self.refused("ALREADY_EXISTS"):
+                    self.create(name=name, parameters=parameters | other, **source)
+            self.create(name=name, parameters=parameters | {"csi.storage.k8s.io/pvc/name": "data"}, **source)
+
+    def test_a_restore_needs_the_size_that_the_volume_had_then(self) -> None:
+        used = self.staged(volume=self.create(size=8 * MIB))
+        store(used.publish() / "f", "x" * (3 * MIB))
+        early = self.snapshot(used.volume)
+        self.controller("ControllerExpandVolume", volume_id=used.volume, capacity_range={"required_bytes": 16 * MIB})
+        late = self.snapshot(used.volume)
+        self.cluster.ok("volume", "snapshot", used.volume, "by-hand")
+        listed = self.controller("ListSnapshots", source_volume_id=used.volume)["entries"]
+        self.assertEqual([entry["snapshot"].get("size_bytes") for entry in listed], [None, str(8 * MIB), str(16 * MIB)])
+        for source, needed in ((early, 8 * MIB), (late, 16 * MIB), ({"volume": {"volume_id": used.volume}}, 16 * MIB),
+                               ({"snapshot": {"snapshot_id": f"{used.volume}@by-hand"}}, 3 * MIB)):
+            with self.subTest(source):
+                name = self.new_name()
+                for asked in ({"required_bytes": needed - MIB}, {"limit_bytes": needed - MIB}):
+                    with self.refused("OUT_OF_RANGE", f"at least {needed} bytes"):
+                        self.controller("CreateVolume", name=name, volume_capabilities=[RWO], capacity_range=asked,
+                                        volume_content_source=source)
+                self.cluster.run("volume", "ls", f"csi-{name}", code=3)
+                restored = self.create(size=needed, name=name, volume_content_source=source)
+                self.assertEqual(len(self.stored(restored, "f")), 3 * MIB)
+
+    def test_a_repeated_attachment_has_the_same_access(self) -> None:
+        used = Attachment(self.controller, self.node(), self.create()).attach()
+        with self.refused("ALREADY_EXISTS", "another access mode"):
+            used.attach(readonly=True)
+        for access in (RWX, capability("SINGLE_NODE_READER_ONLY")):
+            with self.refused("ALREADY_EXISTS", "another access mode"):
+                Attachment(self.controller, used.node, used.volume, access).attach()
+        with self.refused("FAILED_PRECONDITION", used.node_id):
+            Attachment(self.controller, self.node(), used.volume).attach()
+        used.detach()
+        context = used.attach(readonly=True).context
+        self.assertEqual(used.attach(readonly=True).context, context)
+        with self.refused("ALREADY_EXISTS"):
+            used.attach()
+        with self.fails_with("EROFS"):
+            (used.stage().publish() / "f").touch()
+
+    def test_a_node_has_one_capability_for_a_volume(self) -> None:
+        access = capability(mount_flags=["noexec", "write_buffer=64M"])
+        used = self.staged(access=access)
+        target, pid = used.publish(), used.mount_pid
+        used.node.plugin.restart()
+        for used.access in (RWO, capability(mount_flags=["noexec", "write_buffer=64M", "ro"]),
+                            access | {"access_mode": RWOP["access_mode"]}):
+            with self.refused("ALREADY_EXISTS", "other mount options"):
+                used.stage()
+            with self.refused("ALREADY_EXISTS"):
+                used.publish(target)
+            with self.refused("FAILED_PRECONDITION", "other mount options"):
+                used.publish()
+        used.access = access
+        store(used.stage().publish(target) / "f", "undisturbed")
+        self.assertEqual(used.mount_pid, pid)
+
+    def test_the_older_modes_for_one_node_have_one_target(self) -> None:
+        node = self.node()
+        for mode in ("SINGLE_NODE_WRITER", "SINGLE_NODE_READER_ONLY"):
+            used = self.staged(node, access=capability(mode))
+            used.publish(used.publish())
+            with self.refused("FAILED_PRECONDITION", "for one pod at a time"):
+                used.publish()
+
+    def test_the_codes_of_a_node(self) -> None:
+        used = Attachment(self.controller, self.node(), self.create()).attach()
+        with self.refused("FAILED_PRECONDITION", "staging path"):
+            used.publish(staging_target_path="")
+        with self.refused("NOT_FOUND", "not mounted"):
+            used.troubles()
+        for code, used.access in (("FAILED_PRECONDITION", {"block": {}, "access_mode": RWO["access_mode"]}),
+                                  ("FAILED_PRECONDITION", capability(fs_type="ext4")),
+                                  ("INVALID_ARGUMENT", {"mount": {}})):
+            for call in (used.stage, used.publish):
+                with self.refused(code):
+                    call()
+
+    def test_an_expansion_needs_a_capacity_and_a_capability_of_the_volume(self) -> None:
+        volume = self.create()
+        for fields in ({"capacity_range": {}},
+                       {"capacity_range": {"required_bytes": 2 * GIB}, "volume_capability": RWX}):
+            with self.refused("INVALID_ARGUMENT"):
+                self.controller("ControllerExpandVolume", volume_id=volume, **fields)
+        self.assertEqual(self.listed(volume)["size"], GIB)
+
+    def test_only_what_a_volume_has_is_confirmed(self) -> None:
+        volume = self.create(parameters={"replication": "1"})
+
+        def validate(access: Json = RWO, **fields: Json) -> Json:
+            return self.controller("ValidateVolumeCapabilities", volume_id=volume, volume_capabilities=[RWO, access],
+                                   **fields)
+        self.assertIn("confirmed", validate(capability(mount_flags=["noexec"]), parameters={"replication": "1"}))
+        for response in (validate(RWX), validate(capability(fs_type="ext4")), validate(capability(mount_flags=["x"])),
+                         validate(parameters={"replication": "2"}), validate(mutable_parameters={"iops": "1"})):
+            self.assertEqual(list(response), ["message"])
+        with self.refused("INVALID_ARGUMENT", "lacks an access mode"):
+            validate({"mount": {}})
 
 
 class Outages(DriverTest):

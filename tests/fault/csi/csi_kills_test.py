@@ -67,6 +67,31 @@ class Kills(DriverTest):
             self.assertEqual((clone["state"], origin["snapshots"], self.stored(clone["name"], "f")),
                              ("free", 0, "content"))
 
+    def test_a_killed_clone_never_passes_for_one_of_another_source(self) -> None:
+        first, second = self.staged(), self.staged()
+        for source in (first, second):
+            store(source.publish() / "f", source.volume)
+        for step in range(1, MAX_STEPS):
+            name = self.new_name()
+
+            def clone(source: Attachment) -> str:
+                return self.create(name=name, volume_content_source={"volume": {"volume_id": source.volume}})
+            self.controller("ListVolumes", max_entries=1)
+            self.controller.die_at_step(step)
+            with contextlib.suppress(Refused):
+                clone(first)
+            if not self.controller.disarm():
+                self.assertGreater(step, 2)
+                return
+            self.controller.restart()
+            begun = self.cluster.run("volume", "ls", f"csi-{name}").code == 0
+            if begun:
+                with self.refused("ALREADY_EXISTS"):
+                    clone(second)
+            winner = first if begun else second
+            self.assertEqual(self.stored(clone(winner), "f"), winner.volume)
+        self.fail("the call has no end")
+
     def test_the_node_plugin(self) -> None:
         used = Attachment(self.controller, self.node(), self.create()).attach()
         for group, interrupted in enumerate(self.rounds(used.node.plugin), 1000):

@@ -34,9 +34,12 @@ class Peers(DriverTest):
             target = used.publish()
             store(target / "f", str(kill))
             kill()
-            self.assertEqual(used.statistics(target),
-                             {"volume_condition": {"abnormal": True, "message": "the mount has died"}})
+            with self.refused("FAILED_PRECONDITION", "has died"):
+                used.statistics(target)
             self.assertEqual((used.publish() / "f").read_text(), str(kill))
+            self.assertEqual(used.troubles(volume_publish_path=str(target), staging_target_path=str(used.staging)),
+                             [{"status": "INACCESSIBLE", "reason": "MountDied", "message": "the mount has died"}])
+            self.assertEqual(used.troubles(staging_target_path=str(used.staging)), [])
             used.unpublish(target)
 
     def test_blob_2509_the_dead_mount_of_a_pod_is_never_replaced_in_silence(self) -> None:
@@ -71,8 +74,9 @@ class Peers(DriverTest):
         with self.refused("FAILED_PRECONDITION", "holds another volume"):
             neighbour.unpublish(target)
         neighbour.staging = used.staging
-        with self.refused("FAILED_PRECONDITION", "holds something other"):
-            neighbour.unstage()
+        neighbour.unstage()  # it is not staged there
+        store(target / "f", "kept")
+        self.assertEqual(len(mounts_under(used.staging)), 1)
         freeze(used.mount_pid)  # a call on the mount would hang
         for _ in range(2):
             used.unpublish(target)

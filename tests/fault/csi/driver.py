@@ -200,9 +200,9 @@ class Attachment:
         self.node_id = node.id
         self.context: Json = {}
 
-    def attach(self) -> "Attachment":
+    def attach(self, **fields: Json) -> "Attachment":
         self.context = self.controller("ControllerPublishVolume", volume_id=self.volume, node_id=self.node_id,
-                                       volume_capability=self.access)["publish_context"]
+                                       volume_capability=self.access, **fields)["publish_context"]
         return self
 
     def detach(self) -> None:
@@ -234,6 +234,11 @@ class Attachment:
 
     def statistics(self, target: pathlib.Path) -> Json:
         return self.node.plugin("NodeGetVolumeStats", volume_id=self.volume, volume_path=str(target))
+
+    def troubles(self, **paths: str) -> Json:
+        health = self.node.plugin("NodeGetVolumeHealth", volume_id=self.volume, **paths)["volume_health"]
+        assert health["volume_id"] == self.volume, health
+        return health.get("health_statuses", [])
 
     @property
     def mount_pid(self) -> int:
