@@ -9,12 +9,11 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
-#include <ranges>
 #include <thread>
 
-#include "client/blocking/settings.h"
 #include "client/csi/base/identity_service.h"
 #include "client/csi/base/log.h"
+#include "client/csi/base/mount_program.h"
 #include "client/csi/command_line.h"
 #include "client/csi/controller/controller_service.h"
 #include "client/csi/node/mounter_service.h"
@@ -85,18 +84,6 @@ void RunNode(const Settings& settings) {
   }
 }
 
-// Beside this program, at its place in a build tree, or on the PATH.
-std::string FindMountProgram() {
-  std::error_code error;
-  const std::string own = std::filesystem::read_symlink("/proc/self/exe", error).parent_path();
-  const std::string directories = fmt::format("{0}:{0}/../mount:{1}", own, client::Variable("PATH"));
-  for (const auto directory : std::views::split(directories, ':')) {
-    std::string program = std::string(directory.begin(), directory.end()) + "/picket-mount";
-    if (::access(program.c_str(), X_OK) == 0) return program;
-  }
-  Quit("the program picket-mount is not installed; install the package picket-mount");
-}
-
 void RunMounter(const Settings& settings, const std::function<void()>& await_signal) {
   const char* const state = settings.state_directory.c_str();
   std::error_code ignored;
@@ -104,7 +91,9 @@ void RunMounter(const Settings& settings, const std::function<void()>& await_sig
   const posix::UniqueFd directory(::open(state, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
   if (!directory) Quit(posix::ErrnoError(errno, "open", state).message);
   if (::flock(directory.get(), LOCK_EX | LOCK_NB) != 0) Quit(fmt::format("another mounter uses {}", state));
-  MounterService mounter(FindMountProgram());
+  const auto program = MountProgramPath();
+  if (!program) Quit(program.error().message);
+  MounterService mounter(*program);
   const auto server = Serve(settings, {&mounter});
   await_signal();
   mounter.Stop();

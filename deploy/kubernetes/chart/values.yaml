@@ -86,7 +86,7 @@ storageClass:
   default: false
   reclaimPolicy: Delete
   replication: 3
-  failoverAfter: 10s # how long a node must be not Ready until its volumes are taken away; empty: never
+  failoverAfter: 10s # how long a node must be silent or deleted until its volumes are taken away; empty: never
   mountOptions: []
 
 monitoring:

@@ -105,7 +105,7 @@ S3_TOOLS = Environment("conda-s3", "MinIO, nginx and DuckDB's S3 client", (
     "duckdb-extension-httpfs=1.5.1"))
 ACTIONLINT = Environment("conda-actionlint", "actionlint", ("actionlint=1.7.12",))
 KUBERNETES = Environment("conda-kubernetes", "Kubernetes and Helm", (
-    "kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "kubernetes-helm=3.19.0", "coredns=1.8.4"))
+    "kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "kubernetes-helm=4.2.0", "coredns=1.8.4"))
 
 
 def skip_reason() -> str:

@@ -33,6 +33,7 @@ spec:
       {{- include "picket.pod" (append $this $driver.node) | nindent 6 }}
       {{- if $isMounter }}
       automountServiceAccountToken: false
+      hostPID: true # a mount must see that a waiting process was killed, or its pod cannot end during an outage
       terminationGracePeriodSeconds: 100 # for the mounts to store their writes
       {{- else }}
       serviceAccountName: {{ $.Release.Name }}-csi-node

@@ -127,11 +127,19 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
+            {{- if not $isGateway }}
+            - {name: stop-token, mountPath: /var/run/secrets/picket, readOnly: true}
+            {{- end }}
             {{- if $socketDir }}
             - {name: sockets, mountPath: /run/picket, readOnly: {{ $isGateway }}}
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {medium: Memory}}
+        {{- if not $isGateway }}
+        - name: stop-token # the kubelet renews it daily, but not once the pod is deleted; see pod-api.sh
+          projected:
+            sources: [{serviceAccountToken: {path: token, expirationSeconds: {{ add $.Values.cluster.stopSeconds 108000 }}}}]
+        {{- end }}
         {{- if $socketDir }}
         - {name: sockets, hostPath: {path: {{ $socketDir }}, type: DirectoryOrCreate}}
         {{- end }}
