@@ -30,9 +30,10 @@ Status VolumeMover::Move(const Verdict& group, const std::string& loss) {
 Status VolumeMover::Resume() {
   Status outcome;
   std::erase_if(unfinished_, [&](const auto& entry) {
-    const Status settled = HasEndedAGrant(entry.second.group).and_then([&](bool has_ended) {
-      return has_ended ? Complete(entry.second) : Status();
-    });
+    const auto has_ended = HasEndedAGrant(entry.second.group);
+    Status settled;
+    if (!has_ended) settled = std::unexpected(has_ended.error());
+    if (has_ended.value_or(false)) settled = Complete(entry.second);
     if (!settled) outcome = settled;
     return settled.has_value();
   });
@@ -63,7 +64,9 @@ Result<bool> VolumeMover::HasEndedAGrant(const Verdict& group) {
   for (const AttachedVolume& volume : group.volumes) {
     const std::string grant = GrantOf(volume);
     if (grant.empty()) continue;
-    const auto found = connection_.Get().and_then([&](client::Client* picket) { return picket->GetVolume(volume.id); });
+    const auto picket = connection_.Get();
+    if (!picket) return CannotFence(volume, picket.error());
+    const auto found = (*picket)->GetVolume(volume.id);
     if (!found && found.error().kind != client::ErrorKind::kNotFound) return CannotFence(volume, found.error());
     if (!found || std::ranges::count(found->grants, grant, &client::VolumeGrant::id) == 0) return true;
   }
@@ -74,8 +77,9 @@ Result<bool> VolumeMover::HasEndedAGrant(const Verdict& group) {
 Status VolumeMover::Fence(const AttachedVolume& volume) {
   const std::string grant = GrantOf(volume);
   if (grant.empty()) return {};
-  const auto revoked =
-      connection_.Get().and_then([&](client::Client* picket) { return picket->RevokeVolume(volume.id, grant); });
+  const auto picket = connection_.Get();
+  if (!picket) return CannotFence(volume, picket.error());
+  const auto revoked = (*picket)->RevokeVolume(volume.id, grant);
   if (revoked || revoked.error().kind == client::ErrorKind::kNotFound) return {};
   return CannotFence(volume, revoked.error());
 }

@@ -60,7 +60,7 @@ Task<> HistoryGuard::AskAll(std::vector<Contact> contacts) {
   calls.reserve(contacts.size());
   for (Contact& contact : contacts) calls.push_back(Ask(std::move(contact)));
   const std::vector<bool> stopped = co_await WhenAll(&env_, std::move(calls));
-  if (in_doubt && !std::ranges::contains(stopped, false)) serving_.confirmation().AllStopped(asked);
+  if (in_doubt && std::ranges::count(stopped, false) == 0) serving_.confirmation().AllStopped(asked);
   if (in_doubt && InDoubt()) patient_until_ = env_.Now();
   responded_.NotifyAll();
 }

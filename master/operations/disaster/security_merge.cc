@@ -14,7 +14,7 @@ namespace {
 // A rotation has two CAs, and its end drops the older one.
 bool HasRetiredOlderAuthority(const proto::SecurityState& ours, const proto::SecurityState& theirs) {
   const auto trusted = [&theirs](const proto::SecurityState::Authority& authority) {
-    return std::ranges::contains(theirs.authorities(), authority.id(), &proto::SecurityState::Authority::id);
+    return std::ranges::count(theirs.authorities(), authority.id(), &proto::SecurityState::Authority::id) > 0;
   };
   return ours.authorities_size() > 1 && !trusted(ours.authorities(0)) && trusted(ours.authorities(1));
 }
