@@ -1,17 +1,23 @@
 """Scenes of the chart: what an operator does to a running cluster."""
 
+import contextlib
 import dataclasses
 import io
 import re
 import subprocess
 import tarfile
+import time
 
 from kubelets import Kubernetes, eventually
+from machine import frozen
 from release import NAME, NAMESPACE, Release
+from torture.volumes.ledger import now
 from workloads import Bucket, Database
 
 IMAGE = "docker.io/library/picket"
 SERVERS = ("master", "chunkserver", "gateway")
+DRAIN_FLAGS = ("--ignore-daemonsets", "--delete-emptydir-data")
+STALL_SECONDS = 60
 
 
 @dataclasses.dataclass
@@ -37,9 +43,73 @@ def drain(site: Site) -> None:
     """Each node in turn, as soon as the last one is uncordoned."""
     with site.bucket.writing(), site.database.writing():
         for name in site.kubernetes.nodes:
-            site.release.kubectl("drain", name, "--ignore-daemonsets", "--delete-emptydir-data")
+            site.release.kubectl("drain", name, *DRAIN_FLAGS)
             site.release.kubectl("uncordon", name)
         site.release.settle()
+
+
+def api_restart(site: Site) -> None:
+    """The API server restarts during a drain whose servers must wait, because another node is still drained."""
+    kubernetes, release = site.kubernetes, site.release
+    database = site.database.pod()
+    first, second = (name for name in kubernetes.nodes if name != database["spec"]["nodeName"])
+    selector = "app.kubernetes.io/component in (master,chunkserver)"
+
+    def held() -> list[str]:
+        """The running containers of the second node's deleted servers."""
+        return [container["containerID"] for pod in release.pods("master") + release.pods("chunkserver")
+                if pod["spec"].get("nodeName") == second and "deletionTimestamp" in pod["metadata"]
+                for container in pod["status"]["containerStatuses"] if "running" in container["state"]]
+
+    def running() -> list[str]:
+        """By the runtime, because a kubelet reports nothing of a pod while it is stopping it."""
+        tasks = kubernetes.nodes[second].run("ctr", "-n", "k8s.io", "tasks", "list")
+        return [each for each in held() if re.search(rf"^{each.partition('://')[2]} .*RUNNING", tasks, re.M)]
+
+    with site.bucket.writing(), site.database.writing():
+        release.kubectl("drain", first, *DRAIN_FLAGS)
+        # Without eviction, no disruption budget protects them.
+        drain = kubernetes.api.run("kubectl", "drain", second, *DRAIN_FLAGS, "--disable-eviction", "--timeout=15s",
+                                   f"--pod-selector={selector}", check=False)
+        servers = running()
+        assert len(servers) == 2, f"the servers of {second} did not wait: {drain.stdout}{drain.stderr}"
+        with kubernetes.api.refusing():
+            time.sleep(10)
+        time.sleep(20)
+        assert running() == servers, f"a server of {second} has stopped, although the cluster needs it"
+        site.database.await_commits(now())
+        release.kubectl("uncordon", first)
+        release.kubectl("drain", second, *DRAIN_FLAGS)
+        release.kubectl("uncordon", second)
+        release.settle()
+    assert site.database.pod()["metadata"]["uid"] == database["metadata"]["uid"] and site.database.refusals == 0
+
+
+def stall(site: Site) -> None:
+    """All masters and chunkservers stand still. PostgreSQL handles signals meanwhile, and must see only a pause."""
+    kubernetes, database = site.kubernetes, site.database
+    before = database.pod()
+    with database.writing():
+        writers = database.query(
+            "select pid from pg_stat_activity where backend_type = 'walwriter' or query like 'insert %'")
+        assert len(writers) >= 2, writers
+        with contextlib.ExitStack() as faults:
+            for pod in site.release.pods("master") + site.release.pods("chunkserver"):
+                faults.enter_context(frozen(kubernetes.node_of(pod).pod_cgroup("freezer", pod)))
+            begun = now()
+            while now() < begun + STALL_SECONDS:
+                time.sleep(5)
+                # Its processes send each other this signal, and its timers have the same effect.
+                kubernetes.api.run("kubectl", "exec", before["metadata"]["name"], "--", "bash", "-c",
+                                   f"kill -USR1 {' '.join(writers)}")
+            ended = now()
+        seconds = database.await_commits(begun + 1) - ended
+        assert seconds > 0, "PostgreSQL has committed while Picket stood still"
+        print(f"    PostgreSQL commits {seconds:.0f} s after a stall of {ended - begun:.0f} s", flush=True)
+        site.release.settle()
+    log = kubernetes.kubectl("logs", before["metadata"]["name"], f"--since={now() - begun:.0f}s")
+    assert "PANIC" not in log and database.refusals == 0, log
+    assert database.pod()["metadata"]["uid"] == before["metadata"]["uid"]
 
 
 def upgrade(site: Site) -> None:

@@ -12,6 +12,7 @@ from release import DEPLOY, NAME
 from torture.volumes.ledger import now
 
 FAILOVER_SECONDS_MAX = 120
+SLOW_STOP_SECONDS = 30  # well over failoverAfter
 
 
 def claim(name: str, mode: str = "ReadWriteOnce", **spec: Json) -> Json:
@@ -126,6 +127,56 @@ def node_cut_off(site: Site) -> None:
 def node_frozen(site: Site) -> None:
     with losing_the_node(site) as (node, faults):
         faults.enter_context(node.frozen())
+
+
+def node_deleted(site: Site) -> None:
+    """The Node goes before it is ever marked as not ready, while its old pod runs on. Later the machine restarts."""
+    api = site.kubernetes.api
+    with losing_the_node(site) as (node, faults):
+        faults.callback(node.power_on, api)
+        faults.enter_context(node.cut_from_api_server(api))
+        faults.callback(node.power_off)
+        site.kubernetes.kubectl("delete", "node", node.name)
+    assert site.database.refusals > 0, "the old pod was not asked to commit"
+
+
+def slow_to_stop(name: str, node: Node) -> Json:
+    """A StatefulSet that prefers that node. Its pod writes /NAME/saved long after it is told to stop."""
+    spec = pod(name, node.name, name)["spec"]
+    del spec["nodeSelector"]
+    spec["affinity"] = {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": [{
+        "weight": 100, "preference": {"matchFields": [
+            {"key": "metadata.name", "operator": "In", "values": [node.name]}]}}]}}
+    spec["terminationGracePeriodSeconds"] = 2 * SLOW_STOP_SECONDS
+    spec["containers"][0]["command"] = ["sh", "-ec", f"""
+        trap 'if [ ! -e saved ]; then sleep {SLOW_STOP_SECONDS}; echo saved >saved; sync saved; fi; exit' TERM
+        cd /{name}; sleep 1d & wait"""]
+    return {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name}, "spec": {
+        "selector": {"matchLabels": {"app": name}}, "template": {"metadata": {"labels": {"app": name}}, "spec": spec}}}
+
+
+def node_shutdown(site: Site) -> None:
+    """The kubelet reports the node as not ready, but its pods keep their volumes until they have stopped."""
+    kubernetes = site.kubernetes
+    node = kubernetes.node_of(site.database.pod())
+
+    def slow_pod_runs_on(*names: str) -> bool:
+        return any(is_ready(each) and each["spec"]["nodeName"] in names
+                   for each in kubernetes.pods("default", "app=slow"))
+
+    with existing(site, claim("slow"), slow_to_stop("slow", node)):
+        eventually(lambda: slow_pod_runs_on(node.name), f"the slow pod runs on {node.name}")
+        with losing_the_node(site) as (_, faults):
+            begun = now()
+            node.shut_down()
+            print(f"    {node.name} is off after {now() - begun:.0f} s", flush=True)
+            faults.callback(node.power_on, kubernetes.api)
+            eventually(lambda: slow_pod_runs_on(*kubernetes.nodes.keys() - {node.name}), "the slow pod has moved",
+                       begun + FAILOVER_SECONDS_MAX - now())
+        assert shell(site, "slow-0", "cat /slow/saved") == "saved"
+    log = kubernetes.kubectl("logs", site.database.pod()["metadata"]["name"])
+    assert "database system was shut down at" in log, f"PostgreSQL did not stop cleanly:\n{log}"
+    await_volumes(site, 1)
 
 
 def driver_restart(site: Site) -> None:

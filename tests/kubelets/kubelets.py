@@ -12,12 +12,14 @@ from collections.abc import Callable, Iterator
 from typing import TypeVar
 
 from kubernetes.api_server import SERVICE_NETWORK, ApiServer, Json, program
-from machine import Cgroup
+from machine import Cgroup, frozen
 
 HERE = pathlib.Path(__file__).resolve().parent
 CONTROL_IP = "10.77.0.1"
 PAUSE_IMAGE = "registry.k8s.io/pause:3.10"
 DISKS_PER_NODE = 6
+BUS = "unix:path=/run/node-bus"  # each node has its own /run
+SHUTDOWN_SECONDS = 90
 Value = TypeVar("Value")
 
 
@@ -44,35 +46,75 @@ def is_ready(thing: Json) -> bool:
         each["type"] == "Ready" and each["status"] == "True" for each in thing["status"].get("conditions", ()))
 
 
+class ControlPlane(ApiServer):
+    @contextlib.contextmanager
+    def refusing(self) -> Iterator[None]:
+        """Restarts the API server before and after the body. In between, it answers 403 to all but administrators,
+        which prolongs the moment in which a new API server has not yet loaded the roles."""
+        command = self._processes["kube-apiserver"].args
+        assert isinstance(command, tuple) and "--authorization-mode=RBAC" in command
+        self._restart(*(each.replace("-mode=RBAC", "-mode=AlwaysDeny") for each in command))
+        try:
+            yield
+        finally:
+            self._restart(*command)
+
+    def _restart(self, *command: str) -> None:
+        self._processes["kube-apiserver"].kill()
+        self._processes["kube-apiserver"].wait()
+        self.spawn(*command)
+        eventually(self._is_ready, "the API server is back")
+
+
 class Node:
     def __init__(self, number: int, work: pathlib.Path, cgroup: Cgroup) -> None:
         self.name = f"node{number}"  # also of its interface in the caller's namespace
+        self.number = number
         self.directory = work / self.name
         self.cgroup = cgroup.child(self.name)
         self.router, self.ip = f"10.77.{number}.1", f"10.77.{number}.2"
         self.pod_network = f"10.244.{number}.0/24"
-        self.pid = 0
+        self._process: subprocess.Popen[bytes]
 
-    def start(self, api: ApiServer, images: pathlib.Path) -> None:
-        self._configure(api, images)
+    @property
+    def pid(self) -> int:
+        return self._process.pid
+
+    def power_on(self, api: ApiServer) -> None:
+        (self.directory / "started").unlink(missing_ok=True)
         self.cgroup.create()
         enter = "".join(f"echo $$ >'{each}/cgroup.procs' && " for each in self.cgroup.directories.values())
-        with open(self.directory / "node.log", "w") as log:
-            process = subprocess.Popen(
+        with open(self.directory / "node.log", "a") as log:
+            process = self._process = subprocess.Popen(
                 ["sh", "-c", enter + 'exec "$@"', "sh", "unshare", "--cgroup", "--net", "--mount", "--uts", "--ipc",
                  "--pid", "--kill-child", "--mount-proc", HERE / "node.sh", self.directory, *self.cgroup.directories],
                 stdin=subprocess.PIPE, stdout=log, stderr=log,
-                env={**api.environment, "NODE_IP": self.ip, "NODE_LABELS": f"topology.kubernetes.io/zone={self.name}"})
+                env={**api.environment, "DBUS_SYSTEM_BUS_ADDRESS": BUS, "NODE_IP": self.ip,
+                     "NODE_LABELS": f"topology.kubernetes.io/zone={self.name}"})
         eventually(lambda: (self.directory / "started").exists() or process.poll() is not None, f"{self.name} starts")
         assert process.poll() is None and process.stdin, (self.directory / "node.log").read_text()
-        self.pid = process.pid
         run("ip", "link", "add", self.name, "up", "type", "veth", "peer", "name", "eth0", "netns", self.pid)
         run("ip", "address", "add", f"{self.router}/24", "dev", self.name)
         self.run("sh", "-ec", f"ip link set lo up; ip link set eth0 up; ip address add {self.ip}/24 dev eth0; "
                               f"ip route add 10.0.0.0/8 via {self.router}")
         run("ip", "route", "add", self.pod_network, "via", self.ip)
+        run("ip", "route", "add", SERVICE_NETWORK, "via", self.ip, "metric", self.number)
         process.stdin.write(b"\n")
         process.stdin.close()
+
+    def power_off(self) -> None:
+        """Its disks keep even what was not synced."""
+        subprocess.run(["ip", "link", "delete", self.name], capture_output=True)  # it may have gone with the node
+        self._process.kill()
+        self._process.wait()
+        self.cgroup.remove()
+
+    def shut_down(self) -> None:
+        """As `systemctl poweroff`: the kubelet first stops the pods."""
+        self.run("dbus-send", f"--bus={BUS}", "--print-reply", "--dest=org.freedesktop.login1",
+                 "/org/freedesktop/login1", "org.freedesktop.login1.Manager.PowerOff", "boolean:false")
+        self._process.wait(SHUTDOWN_SECONDS + 30)
+        self.power_off()
 
     def run(self, *command: object) -> str:
         """In the node's network, mount and PID namespaces."""
@@ -94,19 +136,13 @@ class Node:
         """The caller still reaches its pods."""
         return self._dropping("FORWARD", "-i", self.name)
 
-    @contextlib.contextmanager
-    def frozen(self) -> Iterator[None]:
-        state = self.cgroup.of("freezer") / "freezer.state"
-        state.write_text("FROZEN")
-        try:
-            yield
-        finally:
-            state.write_text("THAWED")
+    def frozen(self) -> contextlib.AbstractContextManager[None]:
+        return frozen(self.cgroup.of("freezer"))
 
     def pod_cgroup(self, controller: str, pod: Json) -> pathlib.Path:
         return next(self.cgroup.of(controller).glob(f"kubepods/*/pod{pod['metadata']['uid']}"))
 
-    def _configure(self, api: ApiServer, images: pathlib.Path) -> None:
+    def configure(self, api: ApiServer, images: pathlib.Path) -> None:
         here = self.directory
         for name in ("log", "cni", *(f"lib/disks/{n}" for n in range(DISKS_PER_NODE))):
             (here / name).mkdir(parents=True)
@@ -128,6 +164,7 @@ class Node:
             "authorization": {"mode": "AlwaysAllow"}, "clusterDNS": [CONTROL_IP], "clusterDomain": "cluster.local",
             "resolvConf": "", "protectKernelDefaults": True, "oomScoreAdj": 0, "maxOpenFiles": 16384,
             "imageGCHighThresholdPercent": 100, "evictionHard": {"memory.available": "100Mi"}, "failSwapOn": False,
+            "shutdownGracePeriod": f"{SHUTDOWN_SECONDS}s", "shutdownGracePeriodCriticalPods": "30s",
             "volumePluginDir": "/var/lib/volume-plugins"}))
 
 
@@ -143,7 +180,7 @@ class Kubernetes:
         pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
         (work / "resolv.conf").write_text(f"nameserver {CONTROL_IP}\n")
         run("mount", "--bind", work / "resolv.conf", "/etc/resolv.conf")
-        self.api = ApiServer(work / "control", CONTROL_IP)
+        self.api = ControlPlane(work / "control", CONTROL_IP)
 
     def start(self) -> None:
         api = self.api
@@ -159,8 +196,8 @@ class Kubernetes:
             self.kubectl("create", "-f", (self.images / "snapshot-crds").resolve())
             api.spawn(f"{self.images}/snapshot-controller", f"--kubeconfig={api.kubeconfig}")
         for node in self.nodes.values():
-            node.start(api, self.images)
-        run("ip", "route", "add", SERVICE_NETWORK, "via", self.nodes["node1"].ip)
+            node.configure(api, self.images)
+            node.power_on(api)
         self._offer_disks()
         self.await_nodes()
 

@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import time
+from collections.abc import Iterator
 
 CGROUPS = pathlib.Path("/sys/fs/cgroup")
 SETTINGS = ("/proc/sys", "/sys/module", "/sys/kernel/mm")
@@ -34,6 +35,16 @@ def obstacle() -> str:
     return "" if (CGROUPS / "freezer").is_dir() else "needs cgroup v1"
 
 
+@contextlib.contextmanager
+def frozen(freezer: pathlib.Path) -> Iterator[None]:
+    """Stops all processes in and below that cgroup."""
+    (freezer / "freezer.state").write_text("FROZEN")
+    try:
+        yield
+    finally:
+        (freezer / "freezer.state").write_text("THAWED")
+
+
 class Cgroup:
     """A cgroup of one name in each hierarchy of version 1, by the hierarchy's controllers."""
 
@@ -59,7 +70,7 @@ class Cgroup:
 
     def remove(self) -> None:
         """With all below it. Their processes must have been killed, which takes effect once they are thawed."""
-        for state in self.of("freezer").glob("*/freezer.state"):
+        for state in self.of("freezer").rglob("freezer.state"):
             state.write_text("THAWED")
         for _ in range(120):
             for top in self.directories.values():

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # node.sh DIRECTORY HIERARCHY...: the first process of a node, in namespaces of its own for everything but users.
-# DIRECTORY has its configuration, and gets its files and logs.
+# DIRECTORY has its configuration, and gets its files and logs. The node ends with this process, and can start again.
 set -euo pipefail
 (($$ == 1)) || { echo "node.sh: only tests/kubelets/run starts this" >&2; exit 2; }
 cd "$1"
@@ -35,10 +35,19 @@ mount --make-rshared /
 : >started
 read -r _
 
-containerd --config containerd.toml 2>containerd.log &
-until ctr version >/dev/null 2>&1; do sleep 0.2; done
-for image in images/*.tar; do ctr --namespace k8s.io images import "$image"; done
+containerd --config containerd.toml 2>>containerd.log &
+dbus-daemon --session --fork --address "$DBUS_SYSTEM_BUS_ADDRESS"
+/usr/bin/python3 -I "${0%/*}/logind.py" "$DBUS_SYSTEM_BUS_ADDRESS" /run/logind-ready &
+logind=$!
+until [[ -e /run/logind-ready ]] && ctr version >/dev/null 2>&1; do
+  kill -0 "$logind"
+  sleep 0.2
+done
+if [[ ! -e imported ]]; then
+  for image in images/*.tar; do ctr --namespace k8s.io images import "$image"; done
+  : >imported
+fi
 kube-proxy --kubeconfig kubeconfig --cluster-cidr 10.244.0.0/16 --conntrack-max-per-core 0 --oom-score-adj 0 \
-  2>kube-proxy.log &
-kubelet --kubeconfig kubeconfig --config kubelet.json --node-ip "$NODE_IP" --node-labels "$NODE_LABELS" 2>kubelet.log &
-wait
+  2>>kube-proxy.log &
+kubelet --kubeconfig kubeconfig --config kubelet.json --node-ip "$NODE_IP" --node-labels "$NODE_LABELS" 2>>kubelet.log &
+wait "$logind"

@@ -1,6 +1,7 @@
 """Clients that write during a scene, from outside the nodes, and check afterwards what they were told."""
 
 import contextlib
+import http.client
 import itertools
 import os
 import subprocess
@@ -8,7 +9,7 @@ import threading
 from collections.abc import Iterator
 
 from kubelets import Kubernetes, eventually, is_ready, run
-from kubernetes.api_server import Json
+from kubernetes.api_server import ApiError, Json
 from release import DEPLOY, NAME, NAMESPACE, Release
 from torture.volumes.ledger import Ledger, now
 
@@ -78,7 +79,11 @@ class Database:
     def _follow_pods(self, stop: threading.Event) -> None:
         writers: dict[str, threading.Thread] = {}
         while not stop.wait(0.5):
-            for pod in self.kubernetes.pods("default", "app=postgres"):
+            try:
+                pods = self.kubernetes.pods("default", "app=postgres")
+            except (OSError, http.client.HTTPException, ApiError):  # the API server is restarting
+                continue
+            for pod in pods:
                 uid = pod["metadata"]["uid"]
                 if uid not in writers and "podIP" in pod["status"]:
                     self._starts.setdefault(self._numbers.setdefault(uid, len(self._numbers) + 1), now())
