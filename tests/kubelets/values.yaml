@@ -1,5 +1,5 @@
 # Small enough for three nodes on one machine. All else is the chart's default.
-image: {tag: test, pullPolicy: Never}
+image: {repository: picket, tag: test, pullPolicy: Never}
 masters: &server
   storage: {className: local}
   resources:
