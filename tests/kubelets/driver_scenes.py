@@ -149,7 +149,7 @@ def slow_to_stop(name: str, node: Node) -> Json:
             {"key": "metadata.name", "operator": "In", "values": [node.name]}]}}]}}
     spec["terminationGracePeriodSeconds"] = 2 * SLOW_STOP_SECONDS
     spec["containers"][0]["command"] = ["sh", "-ec", f"""
-        trap 'if [ ! -e saved ]; then sleep {SLOW_STOP_SECONDS}; echo saved >saved; sync saved; fi; exit' TERM
+        trap 'if [ ! -e saved ]; then sleep {SLOW_STOP_SECONDS}; echo saved >saved; sync saved; fi; exit' INT TERM
         cd /{name}; sleep 1d & wait"""]
     return {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name}, "spec": {
         "selector": {"matchLabels": {"app": name}}, "template": {"metadata": {"labels": {"app": name}}, "spec": spec}}}

@@ -209,7 +209,9 @@ class Kubernetes:
         return self.api.run("kubectl", *arguments, stdin=stdin, seconds=seconds).stdout
 
     def pods(self, namespace: str, selector: str = "") -> list[Json]:
-        return list(self.api.request("GET", f"/api/v1/namespaces/{namespace}/pods?labelSelector={selector}")["items"])
+        """Without those that have ended. A Deployment leaves them behind after a node's shutdown."""
+        pods = self.api.request("GET", f"/api/v1/namespaces/{namespace}/pods?labelSelector={selector}")["items"]
+        return [pod for pod in pods if pod["status"]["phase"] not in ("Succeeded", "Failed")]
 
     def node_of(self, pod: Json) -> Node:
         return self.nodes[pod["spec"]["nodeName"]]
