@@ -4,6 +4,7 @@
 # One line for each server: its role and its HTTP address. It exists once all have been started.
 HEALTH_FILE=/tmp/picket-health
 STOP_ORDER=(keeper gateway chunkserver master etcd)
+ETCD_STOP_SECONDS=10
 declare -A role_of=() # by process ID
 health_entries=()
 
@@ -64,6 +65,13 @@ stop_detached_servers() {
   done
 }
 
+# kill_if_stuck PID: etcd's stop can wait for ever for a peer whose machine has vanished. Its log is on disk already.
+kill_if_stuck() {
+  timeout "$ETCD_STOP_SECONDS" tail --pid="$1" --sleep-interval=0.1 -f /dev/null && return 1
+  say "etcd has not stopped within $ETCD_STOP_SECONDS s; killing it"
+  kill -KILL "$1" 2>/dev/null
+}
+
 # The container's runtime limits how long this takes.
 stop_and_exit() {
   local code=$? role pid ended
@@ -73,6 +81,7 @@ stop_and_exit() {
     for pid in "${!role_of[@]}"; do
       [[ ${role_of[$pid]} == "$role" ]] || continue
       kill "$pid" 2>/dev/null || true
+      if [[ $role == etcd ]] && kill_if_stuck "$pid"; then continue; fi
       wait "$pid" && ended=0 || ended=$?
       # etcd ends by the signal itself, and so does a server that has not yet installed its handler.
       if ((code == 0 && ended != 128 + 15)) && [[ $role != setup ]]; then code=$ended; fi

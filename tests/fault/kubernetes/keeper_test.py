@@ -213,5 +213,24 @@ class Hook(unittest.TestCase):
         self.assertGreaterEqual(second.time - first.time, 2)
 
 
+class Stop(unittest.TestCase):
+    def stop(self, etcd: str) -> subprocess.CompletedProcess[str]:
+        """Ends a container whose etcd is that shell command."""
+        script = """set -euo pipefail; source "$1"; HEALTH_FILE=$DATA/health ETCD_STOP_SECONDS=2
+                    stop_servers_at_exit; start_process etcd sh -c "$2"
+                    for _ in {1..300}; do [[ -e $DATA/ready ]] || sleep 0.1; done"""
+        servers = RULES.with_name("servers.sh")
+        with tempfile.TemporaryDirectory() as data:
+            return subprocess.run(["bash", "-c", script, "-", servers, etcd], env=os.environ | {"DATA": data},
+                                  capture_output=True, text=True, timeout=60)
+
+    def test_only_an_etcd_that_hangs_is_killed(self) -> None:
+        orderly = self.stop('touch "$DATA/ready"; exec sleep 90')
+        self.assertEqual((orderly.returncode, orderly.stderr), (0, ""))
+        hanging = self.stop('trap "" TERM; touch "$DATA/ready"; exec sleep 90')
+        self.assertEqual(hanging.returncode, 0, hanging.stderr)
+        self.assertIn("etcd has not stopped", hanging.stderr)
+
+
 if __name__ == "__main__":
     unittest.main(verbosity=2)

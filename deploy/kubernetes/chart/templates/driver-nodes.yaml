@@ -45,6 +45,8 @@ spec:
         - name: driver
           {{- include "picket.image" $ | nindent 10 }}
           securityContext: {privileged: true, runAsUser: 0, runAsGroup: 0}
+          # When a node shuts down, the kubelet stops these pods without waiting until it has unstaged the volumes.
+          lifecycle: {preStop: {sleep: {seconds: 10}}}
           terminationMessagePolicy: FallbackToLogsOnError
           {{- if $isMounter }}
           command: [picket-csi, mounter]
@@ -81,6 +83,7 @@ spec:
           {{- include "picket.containerSecurity" $ | nindent 10 }}
           args: [--csi-address=/csi/csi.sock, --kubelet-registration-path={{ $plugin }}/csi.sock]
           resources: {requests: {cpu: 5m, memory: 16Mi}}
+          lifecycle: {preStop: {sleep: {seconds: 10}}}
           volumeMounts: [{name: plugin, mountPath: /csi}, {name: registry, mountPath: /registration}]
         {{- end }}
       volumes:
