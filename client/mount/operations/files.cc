@@ -73,7 +73,7 @@ Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::strin
       co_return Fail(std::move(begun).error());
     }
     node->cached = node->content();
-    node->active->creator = caller.pid;
+    node->active->created = true;
     write_back_.EndUnlessWritten(node.ref());
   }
   co_return Created{names_.EntryOf(caller, *parent, name, *node), AddHandle(caller, node.ref(), flags)};

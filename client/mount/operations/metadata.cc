@@ -136,7 +136,7 @@ bool Metadata::IsOwnNewFile(const Caller& caller, const Node& node) const {
   const std::string& user = attachment_.NameOf(caller.user);
   if (!attachment_.in_volume() && node.status.owner() != user) return false;
   const Session* session = node.session();
-  if (session == nullptr) return node.active->creator == caller.pid && node.active->writers > 0 && caller.locks.empty();
+  if (session == nullptr) return node.active->created && node.active->writers > 0 && caller.locks.empty();
   return session->IsSmall() && node.active->session_turn.waiting() == 0 && Carries(session->client, caller.locks) &&
          (attachment_.in_volume() || session->client->call().user == user);
 }

@@ -52,8 +52,8 @@ struct Activity {
   int opening = 0;  // calls that may add a handle
   int readers = 0;
   int writers = 0;
-  std::optional<uint32_t> creator;  // the thread that has created the file
-  bool maps_pages = false;          // the kernel has written pages of a mapping back, through whichever handle it chose
+  bool created = false;     // by one of its handles
+  bool maps_pages = false;  // the kernel has written pages of a mapping back, through whichever handle it chose
   std::map<HandleId, CarriedLocks> mappable;  // the handles that can have a shared, writable mapping
   FifoLock write_turn;                        // keeps writes in the order of their arrival
   FifoLock session_turn;                      // held to open or close the session, and to call its writer
