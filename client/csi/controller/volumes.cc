@@ -105,12 +105,13 @@ Outcome<> CheckIsAsOrdered(client::Client& picket, const client::Volume& volume,
   PICKET_CSI_TRY(source);
   // The master itself compares the source of an incomplete clone.
   if (!*source && order.source && volume.state == VolumeState::kReady) return differs("is no clone");
-  if (*source && (!order.source || **source != CloneSourceText(order.source->volume, order.source->name))) {
-    return differs("is a clone of " + Abbreviated(**source));
-  }
   // They are missing until a call has succeeded.
   const auto parameters = ReadAttribute(picket, volume.name, kParametersAttribute);
   PICKET_CSI_TRY(parameters);
+  // A claim without a source may take over a clone that was made by hand, as it may any other volume.
+  const bool same_source =
+      order.source ? *source == CloneSourceText(order.source->volume, order.source->name) : !*parameters;
+  if (*source && !same_source) return differs("is a clone of " + Abbreviated(**source));
   if (*parameters && **parameters != TextOf(order.parameters)) {
     return differs("was created with other parameters: " + Abbreviated(**parameters));
   }
