@@ -62,7 +62,24 @@ Task<Status> RandomWriteSession::Reach(uint64_t offset) {
   co_return Status();
 }
 
+// The master may have opened the chunk before it refused. It would then let no other be opened, nor the file be closed.
+Task<Status> RandomWriteSession::SealRefused() {
+  if (!refused_) co_return Status();
+  const uint64_t index = *refused_;
+  const auto found = co_await file_.Locate(index, 1, file_.options.patience);
+  if (!found) co_return Fail(found.error());
+  const bool is_open = found->chunks_size() > 0 && found->chunks(0).index() == index && !found->chunks(0).sealed();
+  if (is_open) {
+    const Status begun = co_await chunks_.emplace_front(file_, index).Begin(found->chunks(0), waits_for_servers_);
+    if (!begun) chunks_.pop_front();
+    PICKET_CO_TRY(begun);
+  }
+  refused_.reset();
+  co_return co_await SealFirst(is_open ? 1 : 0);
+}
+
 Task<Status> RandomWriteSession::Open(uint64_t index) {
+  if (refused_ != index) PICKET_CO_TRY(co_await SealRefused());
   if (chunks_.size() == kMaxOpen) PICKET_CO_TRY(co_await SealFirst(1));
   std::optional<proto::ChunkLocation> there = std::exchange(put_, std::nullopt);
   if (index >= chunk_count_) {
@@ -85,8 +102,10 @@ Task<Status> RandomWriteSession::Open(uint64_t index) {
     PICKET_CO_TRY(co_await SealFirst(others));
     begun = co_await chunk.Begin(there, waits_for_servers_);
   }
+  if (begun) refused_.reset();
   if (!begun && (begun.error().code == Code::kQuotaExceeded || file_.Survives(begun.error()))) {
     chunks_.pop_back();
+    if (!there && begun.error().code != Code::kQuotaExceeded) refused_ = index;
   } else if (!begun && written_ == 0 && !chunk.acked()) {
     co_await file_.ReleaseUnused(begun.error().code);
   }
@@ -232,6 +251,7 @@ Task<Result<proto::FileStatus>> RandomWriteSession::Close(std::shared_ptr<Random
 }
 
 Task<Status> RandomWriteSession::Finish() {
+  PICKET_CO_TRY(co_await SealRefused());
   if (chunks_.empty()) co_return co_await file_.Close();
   PICKET_CO_TRY(co_await SealFirst(chunks_.size() - 1));
   co_return co_await chunks_.back().Seal(/*close=*/true);

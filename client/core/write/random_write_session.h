@@ -83,6 +83,7 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
   Task<Status> Reach(uint64_t offset);
   Task<Status> Open(uint64_t index);
   Task<Status> SealFirst(size_t count);
+  Task<Status> SealRefused();
 
   Env& env_;
   ChunkPuts& puts_;
@@ -94,6 +95,7 @@ class RandomWriteSession : public std::enable_shared_from_this<RandomWriteSessio
   std::list<RandomWriteChunk> chunks_;  // that are open, in the order of their last writes
   FifoLock turn_{env_};
   std::optional<proto::ChunkLocation> put_;  // the first chunk, from its put until another one or itself is opened
+  std::optional<uint64_t> refused_;          // the index of a new chunk that the master has refused for now
   bool watched_ = false;
   IdleWatch idle_{file_, std::bind_front(&RandomWriteSession::LastChunk, this),
                   std::bind_front(&RandomWriteSession::RecoverIdle, this)};

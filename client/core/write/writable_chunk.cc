@@ -127,7 +127,9 @@ Task<Status> WritableChunk::Seal(bool sync, bool close) {
     stream_->Break(std::move(sealed).error());
     co_return Status();
   }
-  Status committed = co_await file_.CommitSeal(stream_->CommitRequest(stream_->end(), *sealed, sync), close);
+  proto::CommitSealRequest request = stream_->CommitRequest(stream_->end(), *sealed, sync);
+  if (request.length() == 0) request.set_drop_empty(true);
+  Status committed = co_await file_.CommitSeal(std::move(request), close);
   if (!committed) {
     // The replicas are sealed, so the writer can go on only under a new grant.
     if (file_.Survives(committed.error())) stream_->Break(Error(Code::kSuperseded, "the master refused the seal"));
