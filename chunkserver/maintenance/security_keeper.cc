@@ -86,6 +86,7 @@ void SecurityKeeper::Learn(const std::string& bytes) {
   // A master that was restored from an older backup does not make this server more open.
   if (!PICKET_MUTANT(security_mode_stays)) state.set_mode(std::max(state.mode(), view_.state().mode()));
   if (!PICKET_MUTANT(revocations_stay)) KeepRevocations(view_.state(), env_.WallNanos(), &state);
+  KeepRemovedKeys(view_.state(), &state);
   view_.Set(std::move(state));
   if (const Status applied = Apply(); !applied) PICKET_LOG(env_, kError, "{}", applied.error().ToString());
   unsaved_ = true;

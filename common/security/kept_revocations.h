@@ -1,6 +1,7 @@
 // The revocations that outlast a restore of the master (I1461). Chunkservers keep them, and the master takes them over.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <set>
@@ -29,6 +30,25 @@ inline void KeepRevocations(const proto::SecurityState& from, int64_t now_ns, pr
       *to->add_revoked() = revocation;
     }
   }
+}
+
+inline constexpr int kMaxRemovedKeys = 1000;
+
+// Adds the removed access keys of `from` to those of `to`, and keeps the latest kMaxRemovedKeys.
+inline void KeepRemovedKeys(const proto::SecurityState& from, proto::SecurityState* to) {
+  const auto order = [](const proto::SecurityState::RemovedKey& key) {
+    return std::tuple(key.removed_ns(), key.number(), key.issued_ms());
+  };
+  auto& keys = *to->mutable_removed_keys();
+  keys.MergeFrom(from.removed_keys());
+  std::ranges::sort(keys, {}, order);
+  keys.erase(std::ranges::unique(keys, {}, order).begin(), keys.end());
+  keys.DeleteSubrange(0, std::max(keys.size() - kMaxRemovedKeys, 0));
+}
+
+inline bool WasRemoved(const proto::SecurityState& state, uint32_t number, int64_t issued_ms) {
+  return std::ranges::any_of(state.removed_keys(),
+                             [=](const auto& key) { return key.number() == number && key.issued_ms() == issued_ms; });
 }
 
 }  // namespace picket

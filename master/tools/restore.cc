@@ -81,8 +81,8 @@ Task<Result<std::string>> RestoreMaster(Env* env, RestoreOptions options, std::f
       "them with "
       "'picket admin adopt --dry-run'\n"
       "With TLS, first put the CA's key in place: 'install -D -m 600 COPY_OF_AUTHORITY_PEM {}/security/authority.pem'. "
-      "The master takes over later revocations from the chunkservers. They do not know of removed S3 keys, volume "
-      "grants, or changes to users, modes and ACLs, so repeat those made since the backup\n"
+      "The master takes over later revocations and removed S3 keys from the chunkservers. They do not know of volume "
+      "grants, or of changes to users, modes and ACLs, so repeat those made since the backup\n"
       "If the backup is from before that CA, or before TLS was required, run this instead of copying: "
       "'picket-master new-ca --dir {} --ca COPY_OF_AUTHORITY_PEM'",
       manifest->cluster, manifest->revision, manifest->epoch.number, options.dir, manifest->inodes, manifest->rows,

@@ -274,7 +274,7 @@ class ClusterRestore {
       report->add_warnings("chunkservers up to release 0.6.0 do not tell who was revoked since; revoke them again");
     }
     report->add_warnings(
-        "chunkservers do not know of these changes, so repeat any since that time: removing an S3 key, a volume's "
+        "chunkservers do not know of these changes, so repeat any since that time: removing a volume's "
         "grant or a master; changing a user's groups or rights; 'user import'; changing modes, ACLs or bucket "
         "policies");
   }

@@ -33,6 +33,7 @@ std::optional<proto::SecurityState> MergeSecurity(const proto::SecurityState& ou
                                                   int64_t now_ns) {
   proto::SecurityState merged = ours;
   for (const auto& revocation : MissedRevocations(ours, theirs, now_ns)) *merged.add_revoked() = revocation;
+  KeepRemovedKeys(theirs, &merged);
   merged.set_mode(std::max(ours.mode(), theirs.mode()));
   if (theirs.number() > ours.number()) {
     // Up to release 0.6.0, a chunkserver tells only its CAs.

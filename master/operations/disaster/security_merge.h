@@ -17,8 +17,8 @@ using Revocations = std::vector<proto::SecurityState::Revocation>;
 // Those of `theirs` that `ours` lacks, and has not dropped on purpose.
 Revocations MissedRevocations(const proto::SecurityState& ours, const proto::SecurityState& theirs, int64_t now_ns);
 
-// `ours` with the missed revocations and the stricter mode. If `theirs` is newer, also with its encryption of data, and
-// without the CA that it has retired. Nothing if that changes nothing.
+// `ours` with the missed revocations, the removed access keys and the stricter mode. If `theirs` is newer, also with
+// its encryption of data, and without the CA that it has retired. Nothing if that changes nothing.
 std::optional<proto::SecurityState> MergeSecurity(const proto::SecurityState& ours, const proto::SecurityState& theirs,
                                                   int64_t now_ns);
 

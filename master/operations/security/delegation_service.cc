@@ -79,6 +79,12 @@ Task<Result<RpcReply>> DelegationService::Serve(RpcRequest raw) {
   if (request.action() == Request::ISSUE || request.action() == Request::ISSUE_FENCED) {
     PICKET_CO_TRY(AddPassword(request.caller(), &*response));
   }
+  // A repeated request gets the remembered response, and so makes up for a crash before this. A restore ends the locks
+  // of fenced keys.
+  const proto::DelegationToken& key = response->token();
+  if (request.action() == Request::CANCEL_ACCESS_KEY && key.lock_paths().empty()) {
+    PICKET_CO_TRY(co_await options_.note_removed_key(key.number(), key.issued_ms()));
+  }
   if (issues_key) PICKET_CO_TRY(AddSecretAccessKey(request, &*response));
   co_return RpcReply(response->SerializeAsString(), Payload());
 }

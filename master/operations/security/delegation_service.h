@@ -2,6 +2,8 @@
 // Runs on the master's executor.
 #pragma once
 
+#include <functional>
+
 #include "common/identity/cluster_secret.h"
 #include "common/rpc/server.h"
 #include "master/metadata/tasks/task_runner.h"
@@ -18,6 +20,7 @@ class DelegationService {
     Nanos renew_interval;
     Nanos max_lifetime;
     int64_t max_per_user;
+    std::function<Task<Status>(uint32_t number, int64_t issued_ms)> note_removed_key;
   };
   DelegationService(Env& env, MetaStore& store, DutyHandle duty, Changes changes, const ClusterSecret& secret,
                     const Principals& principals, const LockFence& locks, Options options);

@@ -12,6 +12,7 @@
 #include "common/identity/sequencer_text.h"
 #include "common/security/access_key.h"
 #include "common/security/hadoop_token.h"
+#include "common/security/kept_revocations.h"
 #include "master/metadata/store/age_clock.h"
 #include "master/metadata/store/keys.h"
 
@@ -133,6 +134,11 @@ Status DelegationTable::CheckInForce(const proto::DelegationToken& token, int64_
   if (!salt) return Fail(salt.error());
   if (salt->key_id() != token.key_id() && !PICKET_MUTANT(delegation_salt)) {
     return Fail(InvalidToken(fmt::format("delegation token {} was cancelled with all of its owner's", token.number())));
+  }
+  // Its row is back after a restore (I1461).
+  if (kind_ == Kind::kAccessKeys && WasRemoved(principals_.state(), token.number(), token.issued_ms()) &&
+      !PICKET_MUTANT(restore_removed_keys)) {
+    return Fail(InvalidToken(fmt::format("access key {} was removed", token.number())));
   }
   const bool expires = kind_ == Kind::kTokens || token.expires_ms() != 0;
   if (expires && now_ms >= token.expires_ms() && !PICKET_MUTANT(delegation_expiry)) {

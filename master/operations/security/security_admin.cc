@@ -8,7 +8,9 @@
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
 #include "common/obs/log.h"
+#include "common/security/kept_revocations.h"
 #include "common/security/sealed_keys.h"
+#include "master/metadata/store/age_clock.h"
 #include "master/metadata/txn/load_rows.h"
 
 namespace picket {
@@ -118,6 +120,19 @@ Task<Status> SecurityAdmin::Commit(Batch batch, std::vector<proto::Principal> pr
   if (!revision) co_return Fail(revision.error());
   PICKET_CO_TRY(co_await store_.Durable(*revision));
   co_return changes_state ? Publish() : Status();
+}
+
+Task<Status> SecurityAdmin::NoteRemovedKey(uint32_t number, int64_t issued_ms) {
+  const FifoLock::Ticket turn = co_await turn_.Lock();
+  if (WasRemoved(principals_.state(), number, issued_ms)) co_return Status();
+  proto::SecurityState removal;
+  proto::SecurityState::RemovedKey& key = *removal.add_removed_keys();
+  key.set_number(number);
+  key.set_issued_ms(issued_ms);
+  key.set_removed_ns(store_.age_clock().Read().stamp_ns());
+  proto::SecurityState state = principals_.state();
+  KeepRemovedKeys(removal, &state);
+  co_return co_await Commit(Batch(), {}, std::move(state));
 }
 
 void SecurityAdmin::Register(RpcServer* server) {

@@ -48,6 +48,8 @@ class SecurityAdmin {
   // Whoever changes principals or the state holds this from reading them until Commit has returned.
   FifoLock& turn() { return turn_; }
   Task<Status> Commit(Batch batch, std::vector<proto::Principal> principals, std::optional<proto::SecurityState> state);
+  // Has the chunkservers remember that the access key is gone, so that no restore brings it back (I1461).
+  Task<Status> NoteRemovedKey(uint32_t number, int64_t issued_ms);
   // Ends the keys and tokens that the host could know and may no longer. REQUIRES: the turn.
   Task<Status> EndKeysLostByHost(proto::Principal before, const proto::Principal* after);
 

@@ -139,7 +139,7 @@ class Authority(unittest.TestCase):
         self.assertIn("withdrawn", Person(site.directory).run("login", stdin=invitation, code=EXIT_PERMISSION).err)
         eventually(lambda: site.admin.run("cluster", "restore-report").code == 0, "the restore is finished")
         self.assertRegex(site.admin.ok("cluster", "restore-report").out,
-                         r"(?s)still refused: user 'bob'.*removing an S3 key")
+                         r"(?s)still refused: user 'bob'.*removing a volume's grant")
 
     def test_a_restore_does_not_revive_a_used_invitation(self) -> None:
         site = self.site

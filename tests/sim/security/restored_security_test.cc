@@ -5,6 +5,7 @@
 #include "client/core/delegation.h"
 #include "client/core/metadata_backup.h"
 #include "common/security/credentials.h"
+#include "common/security/kept_revocations.h"
 #include "master/operations/disaster/security_merge.h"
 #include "master/tools/restore.h"
 #include "master/tools/restore_cluster.h"
@@ -112,6 +113,37 @@ class RestoredSecurity : public SecureScene {
 TEST_F(RestoredSecurity, RevocationsAfterTheBackupStayInForce) { ExpectRevocationsToOutlast(By::kRestore); }
 
 TEST_F(RestoredSecurity, AlsoAfterARestoreOfTheCluster) { ExpectRevocationsToOutlast(By::kRestoreCluster); }
+
+TEST_F(RestoredSecurity, ARemovedAccessKeyStaysRemoved) {
+  const std::string stolen = NewAccessKey(bob_);
+  const std::string kept = NewAccessKey(bob_);
+  BackUp();
+  const auto removal = FromText<proto::DelegationRequest>("action: CANCEL_ACCESS_KEY access_key_id: '" + stolen + "'");
+  ASSERT_EQ(Said(Do(bob_, CallDelegation(bob_.fs.get(), removal))), "");
+  world_.RunFor(10s);
+  Restore(By::kRestore);
+  StartRestored();
+  EXPECT_FALSE(Works(stolen));
+  EXPECT_TRUE(Works(kept));
+  EXPECT_TRUE(Works(NewAccessKey(bob_)));
+  const auto list = FromText<proto::DelegationRequest>("action: LIST_ACCESS_KEYS");
+  EXPECT_EQ(Do(bob_, CallDelegation(bob_.fs.get(), list)).value().tokens_size(), 2);
+}
+
+TEST(RemovedKeys, OnlyTheLatestAreKeptAndEachOnce) {
+  proto::SecurityState all;
+  for (int number = kMaxRemovedKeys + 1; number > 0; --number) {
+    proto::SecurityState::RemovedKey& key = *all.add_removed_keys();
+    key.set_number(number);
+    key.set_removed_ns(number);
+  }
+  proto::SecurityState kept;
+  for (int round = 0; round < 2; ++round) KeepRemovedKeys(all, &kept);
+  EXPECT_EQ(kept.removed_keys_size(), kMaxRemovedKeys);
+  EXPECT_FALSE(WasRemoved(kept, 1, 0));
+  EXPECT_TRUE(WasRemoved(kept, 2, 0));
+  EXPECT_FALSE(WasRemoved(kept, 2, 1));
+}
 
 TEST_F(RestoredSecurity, ARestoreOfTheClusterEndsDelegationTokens) {
   const HadoopToken token = Do(bob_, IssueDelegationToken(bob_.fs.get(), "")).value();
