@@ -148,6 +148,7 @@ void Drive(World& world, Cluster& cluster, Workload& workload, VerdictChecker& v
   }
   bool well = false;
   for (int i = 0; !well && i < 4 && !world.failed(); ++i) {
+    if (i > 0) world.RunFor(1s);  // a master sees only then that its disk has room again
     well = RunTask(world, cluster.observer(),
                    Probe(&cluster.observer(), cluster.master_endpoint(), fmt::format("/probe/{}", i)), kHealLimit)
                .value_or(false);
