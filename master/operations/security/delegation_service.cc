@@ -46,9 +46,9 @@ DelegationService::DelegationService(Env& env, MetaStore& store, DutyHandle duty
       changes_(changes),
       secret_(secret),
       principals_(principals),
-      options_(options),
+      options_(std::move(options)),
       table_(env, store, duty, principals, &locks),
-      access_keys_(env, store, duty, secret, principals, locks, options.max_per_user) {}
+      access_keys_(env, store, duty, secret, principals, locks, options_.max_per_user) {}
 
 void DelegationService::Register(RpcServer* server) {
   server->HandleWhole<proto::DELEGATION>([this](RpcRequest request) { return Serve(std::move(request)); });
