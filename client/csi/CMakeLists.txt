@@ -44,7 +44,7 @@ target_compile_options(picket_csi_proto PRIVATE -w ${PICKET_COLD_OPTIONS})
 target_compile_definitions(picket_csi_proto PUBLIC GRPC_ASAN_SUPPRESSED GRPC_TSAN_SUPPRESSED)
 
 # The pure part is a library of its own, so that its test needs neither the client nor gRPC.
-set(failover_sources failover.cc placement.cc pods.cc)
+set(failover_sources failover.cc placement.cc pods.cc selectors.cc topology.cc)
 list(TRANSFORM failover_sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes/)
 picket_library(picket_csi_failover COLD
   SOURCES ${failover_sources}

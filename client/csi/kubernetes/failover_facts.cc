@@ -5,6 +5,7 @@
 
 #include "client/csi/base/parameters.h"
 #include "client/csi/kubernetes/pods.h"
+#include "client/csi/kubernetes/topology.h"
 
 namespace picket::csi {
 namespace {
@@ -66,15 +67,16 @@ Status CompleteFacts(KubernetesApi& api, FailoverFacts& facts) {
       const auto has_claim = [&pod](const Json& volume) { return !ClaimOf(pod, volume).empty(); };
       if (!AnyOf(At(pod, "/spec/volumes"), has_claim)) continue;
       PICKET_TRY(ReadClaims(api, pod, facts));
-      selectors.merge(SelectorsOfRivals(pod));
+      selectors.merge(QueriesForNeighbours(pod));
       facts.pods.push_back(std::move(pod));
     }
   }
   Surroundings& around = facts.around;
   for (const std::string& labels : selectors) {
-    PICKET_TRY(ListFields(api, "/api/v1/pods", {.fields = kUnfinishedPods, .labels = labels},
-                          {"/metadata/name", "/metadata/namespace", "/metadata/labels", "/spec/nodeName"},
-                          around.rivals));
+    PICKET_TRY(ListFields(
+        api, "/api/v1/pods", {.fields = kUnfinishedPods, .labels = labels},
+        {"/metadata/name", "/metadata/namespace", "/metadata/labels", "/metadata/deletionTimestamp", "/spec/nodeName"},
+        around.neighbours));
   }
   PICKET_TRY(ListFields(api, "/apis/storage.k8s.io/v1/csinodes", {}, {"/metadata/name", "/spec"}, around.csi_nodes));
   return ListFields(api, "/api/v1/nodes", {},

@@ -1,11 +1,10 @@
 // Which nodes could run a pod's successor. Pure.
 //
 // It applies those filters of Kubernetes' scheduler that do not pass by themselves: cordons, taints, the node selector,
-// required node affinity, the volumes' node affinity, the node's size, and required anti-affinity. A node that is
+// required node affinity, the volumes' node affinity, the node's size, and the rules of topology.h. A node that is
 // merely full counts, because preemption or an autoscaler makes room only for a pod that is pending.
 #pragma once
 
-#include <set>
 #include <string>
 #include <vector>
 
@@ -18,13 +17,10 @@ namespace picket::csi {
 const Json& ReadinessOf(const Json& node);
 bool IsSilent(const Json& node);
 
-// Label selectors that find at least the pods which this one must not run beside.
-std::set<std::string> SelectorsOfRivals(const Json& pod);
-
 struct Surroundings {
   std::vector<Json> nodes;
   std::vector<Json> csi_nodes;
-  std::vector<Json> rivals;  // see SelectorsOfRivals
+  std::vector<Json> neighbours;  // see QueriesForNeighbours
 };
 
 // The nodes that suit a pod, apart from its own.

@@ -53,7 +53,7 @@ void AddPod(const std::string& name, const Json& patch, FailoverFacts& facts) {
     pod["spec"]["volumes"].push_back({{"name", claim}, {"persistentVolumeClaim", {{"claimName", claim}}}});
   }
   facts.pods.push_back(pod);
-  facts.around.rivals.push_back(pod);
+  facts.around.neighbours.push_back(pod);
 }
 
 void AddVolume(const std::string& name, const Json& patch, FailoverFacts& facts) {
@@ -242,6 +242,57 @@ TEST(FailoverTest, AntiAffinityRulesOutTheNodesOfRivals) {
        {kNoOtherNode}},
       {beside(R"("topologyKey": "zone")", "") + R"(, "nodes": {"c": null, "a": )" + zone + R"(, "b": )" + zone + "}",
        {kMove}},
+  });
+}
+
+TEST(FailoverTest, AffinityKeepsAPodWithItsPartners) {
+  const auto with = [](const std::string& wanted, const std::string& key, const std::string& node) {
+    return R"("pods": {"db": {"metadata": {"labels": {"app": "db"}}, "spec": {"affinity": {"podAffinity":
+                {"requiredDuringSchedulingIgnoredDuringExecution": [{"labelSelector": {"matchLabels": {"app": ")" +
+           wanted + R"("}}, "topologyKey": ")" + key + R"("}]}}}},
+              "other": {"claims": [], "metadata": {"labels": {"app": "web"}}, "spec": {"nodeName": ")" +
+           node + R"("}}})";
+  };
+  const std::string b_is_down = R"(, "nodes": {"b": {"ready": "False"}})";
+  const std::string zone = R"({"metadata": {"labels": {"zone": "1"}}})";
+  Check({
+      {with("web", "host", "b"), {kMove}},
+      {with("web", "host", "b") + b_is_down, {kNoOtherNode}},
+      {with("web", "host", "a") + b_is_down, {kMove}},
+      {with("db", "host", "b") + b_is_down, {kMove}},
+      {with("absent", "host", "b"), {kNoOtherNode}},
+      {with("web", "zone", "b"), {kNoOtherNode}},
+      {with("web", "zone", "b") + R"(, "nodes": {"b": )" + zone + "}", {kMove}},
+  });
+}
+
+TEST(FailoverTest, ASpreadConstraintCountsTheLostNodesDomain) {
+  // One replica is on each node.
+  const auto spread = [](const std::string& constraint, const std::string& metadata = "{}") {
+    const char* const replica = R"({"claims": [], "metadata": {"labels": {"app": "db", "rev": "1"}}})";
+    Json pods = {{"db", Patched(replica, {{"claims", {"data"}}})},
+                 {"db-b", Patched(replica, {{"spec", {{"nodeName", "b"}}}, {"metadata", Json::parse(metadata)}})},
+                 {"db-c", Patched(replica, {{"spec", {{"nodeName", "c"}}}})}};
+    pods["db"]["spec"]["topologySpreadConstraints"].push_back(
+        Patched(R"({"maxSkew": 1, "topologyKey": "host", "whenUnsatisfiable": "DoNotSchedule",
+                    "labelSelector": {"matchLabels": {"app": "db"}}})",
+                Json::parse("{" + constraint + "}")));
+    return R"("pods": )" + pods.dump();
+  };
+  const std::string honour = R"("nodeTaintsPolicy": "Honor")";
+  Check({
+      {spread(""), {kNoOtherNode}},
+      {spread("") + R"(, "nodes": {"d": {}})", {kMove}},
+      {spread("") + R"(, "nodes": {"a": null})", {kMove}},
+      {spread(R"("maxSkew": 2)"), {kMove}},
+      {spread(R"("whenUnsatisfiable": "ScheduleAnyway")"), {kMove}},
+      {spread(honour), {kMove}},
+      {spread(honour + R"(, "minDomains": 3)"), {kNoOtherNode}},
+      {spread(R"("topologyKey": "zone")"), {kNoOtherNode}},
+      {spread("", R"({"namespace": "m"})"), {kMove}},
+      {spread("", R"({"deletionTimestamp": "2027-01-01T00:00:00Z"})"), {kMove}},
+      {spread("", R"({"labels": {"rev": "2"}})"), {kNoOtherNode}},
+      {spread(R"("matchLabelKeys": ["rev"])", R"({"labels": {"rev": "2"}})"), {kMove}},
   });
 }
 
