@@ -40,6 +40,12 @@ bool ChangesNothing(const proto::FileStatus& status, const AttributeChange& chan
          change.group.value_or(status.group()) == status.group();
 }
 
+bool MayGiveRights(const proto::FileStatus& status, const AttributeChange& change) {
+  return (change.mode.value_or(0) & ~status.mode() & 0777) != 0 ||
+         change.owner.value_or(status.owner()) != status.owner() ||
+         change.group.value_or(status.group()) != status.group();
+}
+
 // utimensat(2): whoever may write a file may set both times to the present, and all else is left to its owner. The
 // kernel adds the present modification time to a truncation.
 bool NeedsOwner(const AttributeChange& change) {
@@ -161,6 +167,8 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   if (chooses_time && !PICKET_MUTANT(mount_chosen_time_stays)) {
     PICKET_CO_TRY(co_await write_back_.On(caller, node, WriteEvent::kSettle));
   }
+  // A secret that was overwritten must not show under the wider mode (I750).
+  if (MayGiveRights(node->status, change)) PICKET_CO_TRY(co_await write_back_.OnAll(caller, node, WriteEvent::kOpenUp));
   proto::SetAttributesRequest request;
   if (change.mode) request.set_mode(*change.mode & 07777);
   if (change.owner) request.set_owner(*change.owner);
@@ -319,6 +327,7 @@ Task<Status> Metadata::SetAcl(Caller caller, NodeId id, bool defaults, proto::Ac
     PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, *node));
     entries = AclOfMode((*node)->status.mode());
   }
+  PICKET_CO_TRY(co_await write_back_.OnAll(caller, *node, WriteEvent::kOpenUp));
   proto::AclRequest request;
   request.set_action(entries.entries().empty() ? proto::AclRequest::REMOVE_DEFAULT : proto::AclRequest::SET);
   request.set_path((*node)->Path());

@@ -27,6 +27,7 @@ WriteFacts WriteBack::FactsOf(const Node& node) const {
   const Nanos cached_for = counters_.write_sessions > kMaxCachedSessions ? options_.flush_period : kCachedTimeout;
   return {.state = session.state(),
           .nameless = node.kept(),
+          .fresh = session.untouched,
           .streaming = session.streaming || session.draining,
           .overdue = session.oldest_write && env_.Now() - *session.oldest_write >= options_.sync_period,
           .idle = env_.Now() - session.last_write >= cached_for,
@@ -53,8 +54,9 @@ Task<Status> WriteBack::On(Caller caller, NodeRef node, WriteEvent event, bool w
     const Status stored = co_await TakeInTurn(node, StepFor(*node, event, wrote));
     turn.Release();
     if (stored) co_return stored;
-    // During a rename the kernel keeps the directory locked, so nobody could delete a file there to make room.
-    if (!co_await Outwaits(node, stored.error(), /*needs_room=*/event != WriteEvent::kNewName)) co_return stored;
+    // During a rename or a chmod the kernel may keep a directory locked, so nobody could delete a file to make room.
+    const bool holds_directory = event == WriteEvent::kNewName || event == WriteEvent::kOpenUp;
+    if (!co_await Outwaits(node, stored.error(), /*needs_room=*/!holds_directory)) co_return stored;
     PICKET_CO_TRY(CheckWanted(caller));
   }
 }

@@ -45,6 +45,10 @@ WriteStep NextStep(WriteEvent event, const WriteFacts& facts, WritePolicy policy
     case WriteEvent::kNewName:
       if (facts.nameless || facts.state == kUnwritten || facts.state == kDescribed) return WriteStep::kNothing;
       return WriteStep::kSyncAndDescribe;
+    case WriteEvent::kOpenUp:
+      if (facts.nameless || facts.fresh || PICKET_MUTANT(mount_rights_follow_writes)) return WriteStep::kNothing;
+      return facts.state == kUnwritten || facts.state == kSynced || facts.state == kDescribed ? WriteStep::kNothing
+                                                                                              : WriteStep::kSync;
     case WriteEvent::kSettle:
       return facts.nameless ? WriteStep::kNothing : WriteStep::kEnd;
   }

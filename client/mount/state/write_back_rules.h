@@ -32,6 +32,7 @@ enum class WriteEvent : uint8_t {
   kSync,      // fsync(2) or syncfs(2)
   kClose,     // close(2) of a descriptor that is open for writing
   kNewName,   // before a rename or a link of the file, or a rename of a directory above it
+  kOpenUp,    // before others may get rights to the file, or to a directory above it
   kSettle,    // before a change of attributes that the rest of the session would undo
 };
 
@@ -57,6 +58,8 @@ struct WritePolicy {
 struct WriteFacts {
   WriteState state = WriteState::kUnwritten;
   bool nameless = false;  // the file is unlinked, so that nobody else can open it, and it ends with this mount
+  // For kOpenUp.
+  bool fresh = false;  // the cluster has no bytes of the file, so it cannot show outdated ones
   // For kTick.
   bool streaming = false;  // a full packet has left since the last tick
   bool overdue = false;    // the oldest write whose time the master lacks is Options::sync_period old

@@ -113,6 +113,17 @@ TEST_F(VolumeOrder, AModeIsStoredBeforeTheSecretThatFollowsIt) {
   EXPECT_EQ(AttributesAt("db").mode, 0600U);
 }
 
+TEST_F(VolumeOrder, AWiderModeDoesNotOvertakeTheWriteThatRemovesASecret) {
+  const mount::Created file = Database();
+  Set(file, {.mode = 0600});
+  Commit(file, "secret");
+  Must(holder_, WriteAt(file, 0, "xxxxxx"));
+  Set(file, {.mode = 0644});
+  PowerCutAndTakeOver();
+  EXPECT_EQ(AttributesAt("db").mode, 0644U);
+  EXPECT_EQ(Content("db"), "xxxxxx");
+}
+
 TEST_F(VolumeOrder, AChosenTimeOutlastsASnapshotAndATakeover) {
   const mount::Created file = Database();
   Set(file, {.mtime_ns = 7});
