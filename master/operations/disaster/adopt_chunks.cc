@@ -145,6 +145,11 @@ Status ChunkAdopter::PlaceIn(Batch* batch, ChunkId chunk, const record::Chunk& r
     if (before.id == chunk && before.record.sealed() && !same_content) {
       PICKET_TRY(KeepForSnapshots(batch, before.record));
     }
+    // Or programs that compare times and ETags would take it for the content of the backup.
+    if (before.id && !same_content && !PICKET_MUTANT(adopt_sets_mtime)) {
+      DropContentTag(&file->inode);
+      SetMtime(env_.WallNanos(), &file->inode);
+    }
     if (before.id && before.id != chunk) t_.chunks.TurnToGarbage(batch, before.id, before.record);
     NoteSealedLength(&file->inode, before.record, record.length());
     file->inode.set_chunk_count(std::max(file->inode.chunk_count(), record.index() + 1));

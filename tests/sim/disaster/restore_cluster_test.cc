@@ -210,6 +210,19 @@ class OlderBackup : public Disaster {
   }
 };
 
+TEST_F(OlderBackup, AFileWithNewerBytesGetsANewTimeAndIsNamed) {
+  Put("/d/same", 1000);
+  const int64_t changed_ns = Do(fs_->Stat("/d/f"))->mtime_ns();
+  const int64_t same_ns = Do(fs_->Stat("/d/same"))->mtime_ns();
+  BackUp();
+  Append("/d/f", 3 * kMiB, 1000);
+  Restore(FromBackup());
+  EXPECT_GT(Do(fs_->Stat("/d/f"))->mtime_ns(), changed_ns);
+  EXPECT_EQ(Do(fs_->Stat("/d/same"))->mtime_ns(), same_ns);
+  EXPECT_THAT(report_.warnings(), testing::Contains(HasSubstr("'/d/f' has newer content")).Times(1));
+  EXPECT_THAT(report_.warnings(), testing::Each(testing::Not(HasSubstr("/d/same"))));
+}
+
 TEST_F(OlderBackup, ASnapshotKeepsItsBytes) {
   ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE, "/d", "safe"));
   BackUp();
