@@ -150,7 +150,9 @@ Task<bool> CloneService::Ended(CopyPtr copy, Mono deadline) {
 
 Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
   if (Status prepared = PrepareSalvage(copy.get()); !prepared) co_return Refusal(std::move(prepared).error());
-  if (copy->stores() && (IsOneBlock(copy->order) || copy->FitsRecord()) && !store_.Find(copy->chunk())) {
+  const bool may_have_losses = copy->salvager && copy->kind() == CopyKind::kForWriter;  // which a record cannot hold
+  const bool is_small = IsOneBlock(copy->order) || copy->FitsRecord();
+  if (copy->stores() && is_small && !may_have_losses && !store_.Find(copy->chunk())) {
     const auto stored = co_await CopyWhole(copy);
     if (!stored) co_return Refusal(stored.error());
     if (*stored) co_return copy->response;
@@ -358,8 +360,18 @@ Task<Status> CloneService::Finish(CopyPtr copy) {
   PICKET_CO_TRY(Judge(*copy, locked.marks));
   PICKET_CO_TRY(co_await store_.Use(replica));
   PICKET_CO_TRY(CheckDigest(*copy, replica->file->BlockCrcs()));
-  PICKET_CO_TRY(co_await store_.SealCopy(replica, Generation(copy->order.generation()), !PICKET_MUTANT(sync_clone)));
+  const Generation generation(copy->order.generation());
+  if (!copy->has_lost_blocks()) {
+    PICKET_CO_TRY(co_await store_.SealCopy(replica, generation, !PICKET_MUTANT(sync_clone)));
+    Sealed(copy.get(), replica.get());
+    co_return Status();
+  }
+  PICKET_CO_TRY(co_await replica->file->Seal(generation, true));
   Sealed(copy.get(), replica.get());
+  if (PICKET_MUTANT(copy_marks_loss)) co_return Status();
+  co_await replica->file->MarkCorrupt("it is the copy of a chunk with a lost block", ReplicaFile::Damage::kBlocks);
+  changes_.Changed(copy->chunk());
+  copy->response.mutable_replica()->set_state(proto::CORRUPT);
   co_return Status();
 }
 

@@ -36,6 +36,8 @@ struct CloneService::Copy final : ProgressSink {
     if (!deadline.Expired(env.Now())) deadline.Restart(env.Now(), kReportEvery);
   }
   ChunkId chunk() const { return ChunkId(order.chunk()); }
+  ChunkId original() const { return ChunkId(order.of_chunk() != 0 ? order.of_chunk() : order.chunk()); }
+  bool has_lost_blocks() const { return salvager && salvager->stepped_over_loss(); }
   Version version() const { return Version(order.version()); }
   AttemptId attempt() const { return AttemptId(order.header().attempt()); }
   CopyKind kind() const { return KindOfCopy(order, build.get()); }
@@ -46,7 +48,7 @@ struct CloneService::Copy final : ProgressSink {
     return plain && order.length() > 0 && order.length() <= kMaxFramePayload && order.length() < order.chunk_size();
   }
   uint64_t FrameSize(uint64_t at) const {
-    if (salvager) return salvager->StepSize(chunk(), at);
+    if (salvager) return salvager->StepSize(original(), at);
     return build ? build->StepSize(at) : std::min<uint64_t>(kMaxFramePayload, order.length() - at);
   }
 

@@ -52,13 +52,15 @@ Task<> CloneService::Fetch(CopyPtr copy, uint64_t at, std::shared_ptr<OneShot<Re
   Result<Frame> frame;
   if (copy->build) {
     frame = co_await copy->build->Step(at, std::move(options));
+  } else if (copy->salvager && copy->kind() == CopyKind::kForWriter) {
+    frame = co_await copy->salvager->StepOverLosses(at, std::move(options));
   } else if (copy->salvager) {
     frame = co_await copy->salvager->Step(copy->chunk(), at, std::move(options));
   } else {
     const proto::CloneReplicaRequest& order = copy->order;
     const bool of_another = order.of_chunk() != 0;
     const ReplicaAddress source{.server = order.source(),
-                                .chunk = ChunkId(of_another ? order.of_chunk() : order.chunk()),
+                                .chunk = copy->original(),
                                 .version = Version(of_another ? order.of_version() : order.version()),
                                 .fragment = order.inode() == kFragmentInode.value};
     frame = co_await reader_.ReadRemote(source, at, copy->FrameSize(at), std::move(options));

@@ -13,7 +13,7 @@ Status CloneService::PrepareSalvage(Copy* copy) {
   if (!copy->order.has_salvage()) return {};
   auto salvager = Salvager::For(reader_, copy->order.salvage());
   if (!salvager) return Fail(std::move(salvager).error());
-  if ((*salvager)->LengthOf(copy->chunk()) != copy->order.length()) {
+  if ((*salvager)->LengthOf(copy->original()) != copy->order.length()) {
     return Fail(Code::kInvalidArgument,
                 "chunk " + ToString(copy->chunk()) + ": it is not the chunk to salvage, nor one of its fragments");
   }

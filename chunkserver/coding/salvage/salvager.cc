@@ -64,6 +64,7 @@ Salvager::Salvager(ReplicaReader& reader, const proto::ChunkCopies& copies, std:
       chunk_(copies.chunk()),
       length_(copies.length()),
       digest_(copies.digest()),
+      incomplete_(copies.incomplete()),
       coded_(std::move(coded)),
       table_(BlocksIn(length_)) {
   for (const proto::ChunkCopies::Copy& copy : copies.copies()) {
@@ -292,6 +293,21 @@ Task<Result<Blocks>> Salvager::Step(ChunkId id, uint64_t at, InputOptions option
   }
   if (blocks) blocks->cost = cost_;
   co_return blocks;
+}
+
+Task<Result<Blocks>> Salvager::StepOverLosses(uint64_t at, InputOptions options) {
+  co_await BeginCall(options);
+  Range range = co_await ReadOrDecode(at, StepSize(chunk_, at), std::move(options));
+  if (incomplete_ && !silence_) silence_ = Error(Code::kUnavailable, "one on a chunkserver that is down");
+  for (const uint64_t lost : range.lost) {
+    const std::optional<uint32_t> crc = table_[lost / kBlockSize];
+    const bool is_certain = !silence_ || PICKET_MUTANT(copy_loss_is_certain);
+    if (!crc || !is_certain) co_return Fail(Loss(fmt::format("the block at {}", lost)));
+    range.blocks.crcs[(lost - at) / kBlockSize] = *crc;
+    stepped_over_loss_ = true;
+  }
+  range.blocks.cost = cost_;
+  co_return std::move(range.blocks);
 }
 
 }  // namespace picket::cs

@@ -45,6 +45,10 @@ class Salvager {
   uint64_t StepSize(ChunkId id, uint64_t at) const;
   // The StepSize bytes at `at`. If a block is lost: kCorrupt, or kUnavailable unless heard_all.
   Task<Result<Blocks>> Step(ChunkId id, uint64_t at, InputOptions options);
+  // Step for a copy on write of the chunk. A block that is lost for certain comes as zeros with the CRC of its true
+  // bytes, so that it is lost in the copy too (I1301).
+  Task<Result<Blocks>> StepOverLosses(uint64_t at, InputOptions options);
+  bool stepped_over_loss() const { return stepped_over_loss_; }
 
   // This server's replica `id` is about to go.
   void LeaveOutLocal(ChunkId id);
@@ -93,12 +97,14 @@ class Salvager {
   const ChunkId chunk_;
   const uint64_t length_;
   const uint32_t digest_;
+  const bool incomplete_;  // a server that is not listed may have a copy
   const std::optional<CodedChunk> coded_;
   std::vector<Copy> copies_;
   VotedTable table_;
   bool table_is_final_ = false;   // asking again would not add to it
   std::optional<Error> silence_;  // of the first copy that could not be read in this call
   InputCost cost_;                // of this call
+  bool stepped_over_loss_ = false;
 };
 
 }  // namespace picket::cs

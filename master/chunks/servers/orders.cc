@@ -50,7 +50,9 @@ Result<const Server*> Orders::CheckCopy(ServerId server, const proto::CloneRepli
     return Fail(std::move(error));
   };
   const proto::ReplicaReport& report = response.replica();
-  if (report.state() != proto::SEALED || report.version() != expected.version.value ||
+  // The copy on write of a chunk with a lost block is marked corrupt, but reports the digest of its seal (I1301).
+  const bool was_sealed = report.state() == proto::SEALED || (report.state() == proto::CORRUPT && expected.digest);
+  if (!was_sealed || report.version() != expected.version.value ||
       report.length() != expected.length || report.digest() != expected.digest.value_or(report.digest())) {
     return blame(Code::kInternal, "made a copy that does not match the original");
   }

@@ -31,6 +31,11 @@ Error TooFew(ChunkId chunk, std::string_view kind, size_t servers, size_t wanted
   return std::move(error).WithNextStep("see which servers are missing with: picket admin report");
 }
 
+// Then each copy is put together from the intact blocks of the damaged replicas or fragments.
+bool NeedsSalvage(const Redundancy& redundancy) {
+  return !redundancy.CanBeRead(&Redundancy::valid) && redundancy.MayBeSalvaged() && !PICKET_MUTANT(copy_salvages);
+}
+
 bool HoldsTheSame(const record::Chunk& a, const record::Chunk& b) {
   if (PICKET_MUTANT(snapshot_copy_same)) return true;
   return a.inode() == b.inode() && a.index() == b.index() && a.sealed() && b.sealed() && a.current() == b.current() &&
@@ -292,15 +297,19 @@ Task<Status> ChunkCopier::Copy(Subject subject, JobPtr job) {
   auto original = Original(subject);
   if (!original) co_return Fail(original.error());
   if (!*original) co_return Status();
-  PICKET_CO_TRY(check_not_lost_(chunk));
+  const Redundancy redundancy = view_.RedundancyOf(chunk, **original);
+  const bool salvages = NeedsSalvage(redundancy);
+  if (!salvages) PICKET_CO_TRY(check_not_lost_(chunk));
   // No fewer than a writer needs: the snapshot is no worse off than the file.
   const size_t wanted = std::min<size_t>(job->min_replicas, std::max((*original)->replication(), 1U));
   std::string dead;
-  for (const ServerId server : view_.RedundancyOf(chunk, **original).offline) {
+  for (const ServerId server : redundancy.offline) {
     dead += fmt::format("; {} is dead", NameOf(server));
   }
   servers_.room_demand().Note({wanted, (*original)->chunk_size()});
-  auto holders = HoldersOf(subject, **original, wanted, dead);
+  // Repair cannot copy a lost block, so all replicas are made now.
+  auto holders = salvages ? Spares({}, {}, (*original)->replication(), (*original)->chunk_size())
+                          : HoldersOf(subject, **original, wanted, dead);
   if (!holders) co_return Fail(holders.error());
   const auto owner = shared ? names_.Get(subject.file) : Entry();
   if (!owner) co_return Fail(owner.error());
@@ -320,7 +329,7 @@ Task<Status> ChunkCopier::Copy(Subject subject, JobPtr job) {
   TraceChunk(env_, ProtocolEvent::Kind::kVersionMinted, id, copy);
 
   std::shared_ptr<Copies> copies;
-  if (subject.coded) {
+  if (subject.coded && !salvages) {
     copies = co_await FillByDecoding(job, {chunk, **original}, wanted, id, copy);
   } else {
     copies = co_await Fill(job, std::move(*holders), wanted, chunk, Version((*original)->current()), id, copy);
@@ -342,6 +351,7 @@ Task<Status> ChunkCopier::Copy(Subject subject, JobPtr job) {
     if (!same)
       co_return Fail(Error(Code::kSuperseded, "the chunk changed while it was being copied for a snapshot")
                          .WithNextStep("try again"));
+    if (salvages && made == 0 && !copies->failures.empty()) PICKET_CO_TRY(check_not_lost_(chunk));
     co_return Fail(TooFew(chunk, WhyCopied(shared, subject.coded), made, wanted, dead + copies->failures));
   }
   Batch batch;
@@ -453,6 +463,13 @@ Task<Status> ChunkCopier::CopyAt(JobPtr job, Holder holder, ChunkId from, Versio
   if (from != to) {
     request.set_of_chunk(from.value);
     request.set_of_version(version.value);
+    const auto original = chunks_.Get(from);
+    if (!original) co_return Fail(original.error());
+    // A mend, which has no file, must not pass a loss on.
+    if (job->file && *original && (*original)->current() == version.value &&
+        NeedsSalvage(view_.RedundancyOf(from, **original))) {
+      *request.mutable_salvage() = view_.CopiesOf(from, **original);
+    }
   }
   co_return co_await MakeReplica(std::move(job), proto::CLONE_REPLICA, holder, std::move(request), to, std::move(copy));
 }

@@ -69,6 +69,14 @@ class OneReplica(VolumeTest):
         self.assertTrue(self.cluster.ok("cat", self.table).raw == self.good)
         eventually(lambda: self.cluster.run("fsck", self.table).code == 0, "the file is healthy")
 
+    def test_a_snapshot_shares_the_bad_block(self) -> None:
+        holder = self.begin()
+        self.cluster.ok("volume", "snapshot", self.name, "before")
+        self.rot()
+        self.write(holder, MIB, 4096)
+        self.assertEqual(holder.end(), 0)
+        self.assert_only_the_block_is_lost()
+
     def test_a_block_that_rots_while_its_chunk_is_open(self) -> None:
         holder = self.begin()
         self.write(holder, MIB, 4096)

@@ -118,6 +118,15 @@ TEST_P(SalvageFragments, ALostRowIsListedAndMended) {
   ExpectRebuilt();
 }
 
+TEST_P(SalvageFragments, ALostRowCostsAWriterOnlyItsBlocks) {
+  for (const uint32_t fragment : {0, 3, 4}) DamageRow(fragment, 3);
+  const Status written = OverwriteBlock(0);
+  ASSERT_TRUE(written) << written.error().ToString();
+  EXPECT_EQ(CodeOf(ReadBlock(3)), Code::kCorrupt);
+  ASSERT_TRUE(OverwriteBlock(3 * kBlockSize));
+  ExpectFile(kBytes, kFile);
+}
+
 INSTANTIATE_TEST_SUITE_P(Servers, SalvageFragments, testing::Values(5, 6));
 
 }  // namespace

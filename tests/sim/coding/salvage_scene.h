@@ -66,6 +66,15 @@ class SalvageScene : public FragmentScene {
     for (const size_t i : OnDisks(chunk_)) EXPECT_TRUE(Bytes(i, chunk_) == PatternBuffer(1, 0, length).view());
     ExpectFile(length, kFile);
   }
+  // With the bytes that it had.
+  Status OverwriteBlock(uint64_t offset) {
+    const auto writer = Do(fs_->OpenForWrite(kFile, {}));
+    if (!writer) return Fail(writer.error());
+    PICKET_TRY(Do((*writer)->WriteAt(offset, PatternBuffer(1, offset, kBlockSize))));
+    PICKET_TRY(Do((*writer)->Sync()));
+    const auto closed = Do((*writer)->Close());
+    return closed ? Status() : Fail(closed.error());
+  }
   Result<Buffer> ReadBlock(uint64_t block) {
     const auto reader = Do(fs_->Open(kFile)).value();
     return Do(reader->ReadAt(block * kBlockSize, kBlockSize));

@@ -337,6 +337,21 @@ TEST_F(SalvageReplicas, ASnapshotGetsItsCopyOnWrite) {
   ExpectFile(kLength, kInSnapshot);
 }
 
+TEST_F(SalvageReplicas, ACopyOnWriteWaitsForADeadServerThatMayHaveTheBlock) {
+  TakeSnapshot();
+  Destroy(holders_[0]);
+  HoldRepair();
+  DamageBlock(1, 2);
+  DamageBlock(2, 2);
+  Scrub();
+  world_.RunFor(2min);
+  ResumeRepair();
+  EXPECT_FALSE(OverwriteBlock(0));
+  Revive(holders_[0]);
+  world_.RunFor(30s);
+  ExpectFile(kLength, kInSnapshot);
+}
+
 TEST_F(SalvageReplicas, AreConverted) {
   Scatter();
   SetPolicy(kRs21);
@@ -383,13 +398,23 @@ TEST_F(LostBlock, KeepsItsDamagedCopies) {
   EXPECT_FALSE(MayStop(holders_[0]));
 }
 
-TEST_F(LostBlock, RefusesChangesAtOnceAndLeavesTheFileClosed) {
+TEST_F(LostBlock, RefusesATruncationAtOnceAndLeavesTheFileClosed) {
   EXPECT_EQ(CodeOf(Do(fs_->Truncate(kFile, kMiB + 5, {}))), Code::kCorrupt);
   EXPECT_FALSE(Do(fs_->Stat(kFile))->open());
-  auto writer = Do(fs_->OpenForAppend(kFile, {}));
-  Status written = writer ? Do((*writer)->Write(PatternBuffer(1, kLength, 10))) : Fail(writer.error());
-  if (written) written = Do((*writer)->Flush());
-  EXPECT_EQ(CodeOf(written), Code::kCorrupt);
+}
+
+TEST_F(LostBlock, IsLostInItsCopyOnWriteToo) {
+  const Status written = OverwriteBlock(2 * kBlockSize);
+  ASSERT_TRUE(written) << written.error().ToString();
+  const proto::ChunkLocation copy = Chunk(0, kInSnapshot);
+  EXPECT_EQ(std::ranges::count(copy.replicas(), proto::CORRUPT, &proto::ReplicaLocation::state), 3);
+  const auto snapshot = Do(fs_->Open(kInSnapshot)).value();
+  EXPECT_EQ(CodeOf(Do(snapshot->ReadAt(2 * kBlockSize, kBlockSize))), Code::kCorrupt);
+  EXPECT_TRUE(Do(snapshot->ReadAt(kMiB, kMiB)).value().view() == PatternBuffer(1, kMiB, kMiB).view());
+
+  EXPECT_TRUE(Do(fs_->admin().MendChunk(copy.chunk(), chunk_.value)).value().needed());
+  ExpectFile(kLength, kInSnapshot);
+  ExpectFile(kLength, kFile);
 }
 
 TEST_F(LostBlock, IsMendedWithItsSnapshots) {
