@@ -28,7 +28,7 @@ class Workflow(unittest.TestCase):
             self.assertEqual(lint(path.read_text()), (0, ""), path)
 
     def test_actionlint_finds_mistakes_in_it_and_in_its_scripts(self) -> None:
-        for right, wrong, finding in (("fetch-depth", "fetch-dept", "fetch-dept"), ("df -h /", "df $HOME", "SC2086")):
+        for right, wrong, finding in (("runs-on", "run-on", "run-on"), ("df -h /", "df $HOME", "SC2086")):
             code, output = lint(WORKFLOW.read_text().replace(right, wrong))
             self.assertEqual(code, 1, output)
             self.assertIn(finding, output)
