@@ -46,13 +46,16 @@ set(cost_of_unit 9000)
 set(cost_of_contract 8000)
 set(cost_of_sim 200)
 
+# For add_test: a repetition that CI leaves to tests/release. It runs with `ctest -C gate`.
+set(in_the_gate CONFIGURATIONS gate long)
+
 # picket_suite(NAME SECONDS): the test NAME starts real processes, and may take that long. SECONDS is 300 or more.
 function(picket_suite name seconds)
   set_tests_properties(${name} PROPERTIES TIMEOUT ${seconds} COST ${seconds} RESOURCE_GROUPS suites:1)
 endfunction()
 
-# picket_background_test(NAME LABEL RANK COMMAND...): a test that only computes. It has a low priority, so that it does
-# not delay the suites. Long tests get a high RANK, up to 100, because they must not begin last.
+# picket_background_test(NAME LABEL RANK COMMAND... [${in_the_gate}]): a test that only computes. It has a low priority,
+# so that it does not delay the suites. Long tests get a high RANK, up to 100, because they must not begin last.
 function(picket_background_test name label rank)
   add_test(NAME ${name} COMMAND nice -n 5 ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS ${label} COST ${rank} TIMEOUT ${batch_seconds} ENVIRONMENT ${test_heap})

@@ -112,7 +112,7 @@ def short_steps(touched: list[str], suites: Suites) -> list[Step]:
         *step("fix-tests", SUITES | {"mutants"},
               [build("dist"), *(f"build/dist/{unit} --gtest_brief=1" for unit in units),
                *(f"{ON_DIST} tests/mutants --only {name}" for unit in units for name in mutants_of(unit)),
-               *run("tests/run --preset dist --no-build -j 4", tests)], (*CODE, "CHANGELOG.md"), "test-programs"),
+               *run("tests/run --preset dist --no-build -C gate -j 4", tests)], (*CODE, "CHANGELOG.md"), "test-programs"),
         *step("fix-asan", ASAN, [*(f"build/address/{unit} --gtest_brief=1" for unit in units),
                                  *run(UNDER_ASAN, suites.quick - with_bindings)], SANITIZED, "asan-build"),
         *step("fix-tsan", TSAN, run(UNDER_TSAN, SUITES_WITH_THREADS), SANITIZED, "tsan-build", share=HALF),

@@ -70,7 +70,7 @@ def default_suite(suites: Suites) -> list[Step]:
     """Its parts. The step `suite` reads all code, and runs every test that no other step does."""
     def part(name: str, selection: str, *inputs: str) -> Step:
         # The build compiles nothing, but finds new suites.
-        return Step(name, f"{build('dist')} && tests/run --preset dist --no-build {selection}", inputs,
+        return Step(name, f"{build('dist')} && tests/run --preset dist --no-build -C gate {selection}", inputs,
                     ("test-programs",))
 
     manual = set(tests_of_the_manual(ROOT))

@@ -29,9 +29,12 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
     list(FILTER scripts EXCLUDE REGEX "_native_test[.]py$")  # the jar of client/java is not built then
     list(FILTER scripts EXCLUDE REGEX "/python_[a-z]+_test[.]py$")  # nor is client/python
   endif()
-  # These run only with `ctest -C long`, as in tests/release.
+  # These run only with `ctest -C long`, as in `tests/release --long`.
   set(long_suites spark_native)
   set(needs_java "^(all_clients|java_|shell_parity|spark)")
+  # Each suite with a JVM takes about a minute of CPU. CI runs these, and the release gate the others (`ctest -C gate`).
+  set(java_suites_of_ci all_clients_defaults_native all_clients_guards_native java_api java_failover java_fencing
+    java_native java_tokens shell_parity spark)
   # The suites of the default tier: faults on real processes, then a round trip through each interface. They must need
   # only the packages of `deploy/install-deps --tests` and the programs of picket_quick. All others run with --full.
   set(quick_suites adopt demo failover group_failover lease lock_fence mount_fence primary_loss quarantine records repair
@@ -48,6 +51,8 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
     endif()
     if(name IN_LIST long_suites)
       set(only CONFIGURATIONS long)
+    elseif(name MATCHES "${needs_java}" AND NOT name IN_LIST java_suites_of_ci)
+      set(only ${in_the_gate})
     endif()
     add_test(NAME fault_${name} ${only}
              COMMAND ${Python3_EXECUTABLE} -X pycache_prefix=${CMAKE_BINARY_DIR}/pycache ${script})

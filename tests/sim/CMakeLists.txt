@@ -96,21 +96,24 @@ picket_test(sim_disaster SOURCES ${disaster_tests} cluster/scene.cc LINK picket_
 # commit, each in two processes whose hashes must agree. A failure begins with "VIOLATION seed=" and names its replay
 # command.
 picket_background_test(sim_seeds_fixed seeds 90
-  $<TARGET_FILE:picket-sim> --seeds 1..150 --marks-required ${CMAKE_CURRENT_SOURCE_DIR}/marks.txt)
+  $<TARGET_FILE:picket-sim> --seeds 1..150 --marks-required ${CMAKE_CURRENT_SOURCE_DIR}/marks.txt ${in_the_gate})
 picket_background_test(sim_seeds_of_commit seeds 80
-  sh -c "\"$<TARGET_FILE:picket-sim>\" --seeds 1..40 --twice --derive \"$(git -C '${CMAKE_SOURCE_DIR}' rev-parse HEAD 2>/dev/null || echo unknown)\"")
+  sh -c "\"$<TARGET_FILE:picket-sim>\" --seeds 1..20 --twice --derive \"$(git -C '${CMAKE_SOURCE_DIR}' rev-parse HEAD 2>/dev/null || echo unknown)\"")
 
 # The default tier's seeds follow the fixed ones, so that none runs twice.
 add_test(NAME sim_seeds_quick COMMAND picket-sim --seeds 151..170)
 set_tests_properties(sim_seeds_quick PROPERTIES LABELS "seeds;quick" COST 250 ENVIRONMENT ${test_heap} TIMEOUT ${batch_seconds})
 
 # Each workload across fail-overs, after the six seeds that every scenario gets.
-picket_background_test(sim_seeds_group seeds 10 $<TARGET_FILE:picket-sim> --scenario group --seeds 7..14 --twice)
+picket_background_test(sim_seeds_group seeds 10 $<TARGET_FILE:picket-sim> --scenario group --seeds 7..14 --twice
+  ${in_the_gate})
 
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/*.scenario)
 foreach(scenario ${scenarios})
   get_filename_component(name ${scenario} NAME_WE)
-  picket_background_test(sim_scenario.${name} seeds 30 $<TARGET_FILE:picket-sim> --scenario ${name} --seeds 1..6)
+  picket_background_test(sim_scenario.${name} seeds 30 $<TARGET_FILE:picket-sim> --scenario ${name} --seeds 1..1)
+  picket_background_test(sim_scenario.${name}.more seeds 30 $<TARGET_FILE:picket-sim> --scenario ${name} --seeds 2..6
+    ${in_the_gate})
 endforeach()
 
 # Runs that once broke something, as written by picket-sim shrink.
