@@ -50,7 +50,11 @@ Result<> Run(const std::string& step, const std::string& path, const std::string
     return WithoutValue(client.WriteFile(path, content, {.overwrite = true, .parents = true}));
   }
   if (step == "mkdir") return WithoutValue(client.Mkdir(path, /*parents=*/false));
-  if (step == "lock") return client.TakeLock(path).and_then([](const auto& lock) { return lock->Release(); });
+  if (step == "lock") {
+    const auto lock = client.TakeLock(path);
+    if (!lock) return std::unexpected(lock.error());
+    return (*lock)->Release();
+  }
   if (step == "copy") return WithoutValue(client.ReflinkFiles({{.source = path, .target = target}}).front());
   if (step == "rename") return client.Rename(path, target);
   if (step == "list")
