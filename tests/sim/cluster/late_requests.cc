@@ -174,6 +174,8 @@ Task<> LateRequests::Send(LateRequests* self, uint32_t node, Copy copy) {
   channel.Disconnect();
   --self->under_way_;
   if (!reply) ++self->refused_;
+  // That refusal is right, even if another order has raised the mark to the same version before the answer is here.
+  if (refuse && !reply) co_return;
   // What had to be refused when it left may have become a repeat on its way: the mark is its own by now.
   if (refuse) refuse = self->fence_.MustRefuse(*receiver.server, *copy.facts);
   if (copy.facts) self->Judge(*receiver.server, *copy.facts, refuse, reply ? nullptr : &reply.error());
