@@ -37,7 +37,12 @@
         | if $state == "dead" and ($pod.ready | not) then $pod | note("stop") else "await-contact \($name)" end
       elif $pod.deleted and $may_stop then $pod | note("stop")
       elif $pod.deleted and ($pod.surplus or $duty == "maintenance") then "await \($id)"
-      elif $pod.deleted then "maintain \($id)"
+      # A server in maintenance gets no new chunks, and by default a write needs two. Deleted pods go in order.
+      elif $pod.deleted then
+        [$report.servers[] | select(.id != $id and .state == "live" and .duty == "in service") | .address
+          | (address_of("chunkserver") // "") as $other
+          | select(all($all[]; .name != $other or (.deleted | not) or .name > $name))]
+        | if length >= 2 then "maintain \($id)" else "await-servers \($name)" end
       elif $pod.note == "serving" or $pod.surplus then empty
       elif $duty != "in service" then "server recommission \($id)"
       else $pod | note("serving") end;

@@ -118,6 +118,7 @@ act() {
     maintain) admin server maintenance --for "$MAINTENANCE" "$2" ;;
     await) jq -r --arg id "$2" '.servers[] | select(.id == $id) | "\(.address): \(.progress)"' "$KEEPER/duties" ;;
     await-contact) echo "$2 may not stop until it has contacted the master, or is dead; see picket admin report" ;;
+    await-servers) echo "$2 stays in service until two other chunkservers can take writes; see picket admin report" ;;
     await-standby) echo "the active master may not stop, because no standby can take over; see picket admin masters" ;;
     fail-over) admin admin failover --to "$2" ;;
     release-master) release_master "${@:2}" && echo "$2: stop" ;;

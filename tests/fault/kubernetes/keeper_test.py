@@ -57,6 +57,13 @@ class Keeper(unittest.TestCase):
         self.assertEqual(decide(c1=DELETED | {"duty": "maintenance", "may_stop": True}),
                          ["note p-chunkserver-1 c1 stop"])
 
+    def test_a_maintenance_leaves_two_chunkservers_for_new_chunks(self) -> None:
+        waits = "await-servers p-chunkserver-2"
+        self.assertEqual(decide(c1={"duty": "maintenance", "pod": False}, c2=DELETED), [waits])
+        self.assertEqual(decide(c1={"state": "dead", "ready": False}, c2=DELETED), [waits])
+        self.assertEqual(decide(c1=DELETED, c2=DELETED), ["maintain c1", waits])
+        self.assertEqual(decide(chunkservers=4, c1=DELETED, c2=DELETED, c3={}), ["maintain c1", "maintain c2"])
+
     def test_only_a_new_pod_ends_a_maintenance(self) -> None:
         self.assertEqual(decide(c1={"duty": "maintenance"}), [])
         self.assertEqual(decide(c1={"duty": "maintenance", "note": "stop", "noted_uid": "old"}),
