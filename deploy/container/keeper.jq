@@ -43,7 +43,8 @@
           | (address_of("chunkserver") // "") as $other
           | select(all($all[]; .name != $other or (.deleted | not) or .name > $name))]
         | if length >= 2 then "maintain \($id)" else "await-servers \($name)" end
-      elif $pod.note == "serving" or $pod.surplus then empty
+      # The server of a pod that has just stopped still counts as live for a while, and its successor may be pending.
+      elif $pod.note == "serving" or $pod.surplus or ($pod.ready | not) then empty
       elif $duty != "in service" then "server recommission \($id)"
       else $pod | note("serving") end;
 

@@ -68,6 +68,7 @@ class Keeper(unittest.TestCase):
         self.assertEqual(decide(c1={"duty": "maintenance"}), [])
         self.assertEqual(decide(c1={"duty": "maintenance", "note": "stop", "noted_uid": "old"}),
                          ["server recommission c1"])
+        self.assertEqual(decide(c1={"duty": "maintenance", "note": "stop", "noted_uid": "old", "ready": False}), [])
 
     def test_the_chunks_of_a_lost_node_are_repaired(self) -> None:
         self.assertEqual(decide(c1={"state": "dead", "ready": False}), [])
