@@ -34,7 +34,7 @@ master/metadata/tasks/ age_clock_keeper.cc:2 metadata_scrubber.cc:4
 master/operations/admin/ backup_schedule.cc:3 backup_service.cc:2 clock_service.cc:2 gateway_list.cc:3
   server_admin.cc:1
 master/operations/archive/ archive_stream.cc:3
-master/operations/disaster/ adopt_service.cc:1 database_filler.cc:1 security_recovery.cc:1
+master/operations/disaster/ adopt_chunks.cc:1 adopt_service.cc:1 database_filler.cc:1 security_recovery.cc:1
 master/operations/group/ etcd_files.cc:1 group_service.cc:1 member.cc:1 member_service.cc:1 term.cc:1
 master/operations/health/ activity_service.cc:1 coding_view.cc:1 event_service.cc:1
 master/operations/machines/ machine_invitations.cc:2 machine_service.cc:2
