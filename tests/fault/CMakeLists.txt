@@ -32,7 +32,7 @@ if(TARGET picket AND TARGET picket-master AND TARGET picket-chunkserver)
   # These run only with `ctest -C long`, as in `tests/release --long`.
   set(long_suites spark_native)
   set(needs_java "^(all_clients|java_|shell_parity|spark)")
-  # Each suite with a JVM takes about a minute of CPU. CI runs these, and the release gate the others (`ctest -C gate`).
+  # Suites with a JVM are slow. CI runs these, and the release gate the others (`ctest -C gate`).
   set(java_suites_of_ci all_clients_defaults_native all_clients_guards_native java_api java_failover java_fencing
     java_native java_tokens shell_parity spark)
   # The suites of the default tier: faults on real processes, then a round trip through each interface. They must need

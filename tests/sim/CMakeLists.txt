@@ -97,8 +97,10 @@ picket_test(sim_disaster SOURCES ${disaster_tests} cluster/scene.cc LINK picket_
 # command.
 picket_background_test(sim_seeds_fixed seeds 90
   $<TARGET_FILE:picket-sim> --seeds 1..150 --marks-required ${CMAKE_CURRENT_SOURCE_DIR}/marks.txt ${in_the_gate})
-picket_background_test(sim_seeds_of_commit seeds 80
-  sh -c "\"$<TARGET_FILE:picket-sim>\" --seeds 1..20 --twice --derive \"$(git -C '${CMAKE_SOURCE_DIR}' rev-parse HEAD 2>/dev/null || echo unknown)\"")
+set(twice_of_commit
+  "\"$<TARGET_FILE:picket-sim>\" --twice --derive \"$(git -C '${CMAKE_SOURCE_DIR}' rev-parse HEAD 2>/dev/null || echo unknown)\"")
+picket_background_test(sim_seeds_of_commit seeds 80 sh -c "${twice_of_commit} --seeds 1..20")
+picket_background_test(sim_seeds_of_commit.more seeds 80 sh -c "${twice_of_commit} --seeds 21..40" ${in_the_gate})
 
 # The default tier's seeds follow the fixed ones, so that none runs twice.
 add_test(NAME sim_seeds_quick COMMAND picket-sim --seeds 151..170)
