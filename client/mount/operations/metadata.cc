@@ -16,18 +16,6 @@ bool IsStoredXattr(const std::string& name) {
   return (name.starts_with("user.") || name.starts_with("trusted.")) && IsUtf8(name);
 }
 
-proto::Acl AclOfMode(uint32_t mode) {
-  proto::Acl acl;
-  int shift = 6;
-  for (const auto type : {proto::AclEntry::USER, proto::AclEntry::GROUP, proto::AclEntry::OTHER}) {
-    proto::AclEntry* const entry = acl.add_entries();
-    entry->set_type(type);
-    entry->set_rights(mode >> shift & 7);
-    shift -= 3;
-  }
-  return acl;
-}
-
 bool SetsTimes(const AttributeChange& change) { return change.atime_ns || change.mtime_ns; }
 
 // A change of owner clears set-ID bits, even if the owner stays. Repeating a mode that excludes others still ends
@@ -38,12 +26,6 @@ bool ChangesNothing(const proto::FileStatus& status, const AttributeChange& chan
                                            !status.extended_acl());
   return keeps_mode && change.owner.value_or(status.owner()) == status.owner() &&
          change.group.value_or(status.group()) == status.group();
-}
-
-bool MayGiveRights(const proto::FileStatus& status, const AttributeChange& change) {
-  return (change.mode.value_or(0) & ~status.mode() & 0777) != 0 ||
-         change.owner.value_or(status.owner()) != status.owner() ||
-         change.group.value_or(status.group()) != status.group();
 }
 
 // utimensat(2): whoever may write a file may set both times to the present, and all else is left to its owner. The
@@ -147,6 +129,16 @@ bool Metadata::IsOwnNewFile(const Caller& caller, const Node& node) const {
          (attachment_.in_volume() || session->client->call().user == user);
 }
 
+Task<Status> Metadata::StoreOverwrites(Caller caller, NodeRef node, RightsChange change) {
+  if (change.ExcludesOthers()) co_return Status();
+  const Status stored = co_await write_back_.OnAll(caller, node, WriteEvent::kOpenUp);
+  if (stored) co_return stored;
+  PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, node));
+  const auto acl = co_await GetAcl(caller, node->id);
+  if (!acl) co_return Fail(acl.error());
+  co_return change.MayGiveRights(node->status, *acl) ? stored : Status();
+}
+
 Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange change) {
   const bool chooses_time = change.mtime_ns.has_value();
   const int64_t now = env_.WallNanos();
@@ -167,8 +159,8 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   if (chooses_time && !PICKET_MUTANT(mount_chosen_time_stays)) {
     PICKET_CO_TRY(co_await write_back_.On(caller, node, WriteEvent::kSettle));
   }
-  // A secret that was overwritten must not show under the wider mode (I750).
-  if (MayGiveRights(node->status, change)) PICKET_CO_TRY(co_await write_back_.OnAll(caller, node, WriteEvent::kOpenUp));
+  const RightsChange rights{.mode = change.mode, .owner = change.owner, .group = change.group};
+  PICKET_CO_TRY(co_await StoreOverwrites(caller, node, rights));
   proto::SetAttributesRequest request;
   if (change.mode) request.set_mode(*change.mode & 07777);
   if (change.owner) request.set_owner(*change.owner);
@@ -327,7 +319,8 @@ Task<Status> Metadata::SetAcl(Caller caller, NodeId id, bool defaults, proto::Ac
     PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, *node));
     entries = AclOfMode((*node)->status.mode());
   }
-  PICKET_CO_TRY(co_await write_back_.OnAll(caller, *node, WriteEvent::kOpenUp));
+  const RightsChange rights{.acl = entries};
+  if (!defaults) PICKET_CO_TRY(co_await StoreOverwrites(caller, *node, rights));
   proto::AclRequest request;
   request.set_action(entries.entries().empty() ? proto::AclRequest::REMOVE_DEFAULT : proto::AclRequest::SET);
   request.set_path((*node)->Path());

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "client/mount/operations/files.h"
+#include "client/mount/state/rights_change.h"
 
 namespace picket::mount {
 
@@ -43,6 +44,9 @@ class Metadata {
   Task<Status> SetSize(Caller caller, NodeRef node, AttributeChange* change);
   Task<Status> CheckMaySetTimes(UserRef user, NodeRef node);
   Task<Status> SetOthers(Caller caller, NodeRef node, AttributeChange change);
+  // Before a change of the mode, the owner or the ACL. A secret that was overwritten must not show under wider rights,
+  // so the overwrite is stored first (I750). If the cluster refuses that, only a change that gives no rights goes on.
+  Task<Status> StoreOverwrites(Caller caller, NodeRef node, RightsChange change);
   // The caller is writing a new file, and the mount knows that it may change the file's attributes.
   bool IsOwnNewFile(const Caller& caller, const Node& node) const;
   // True if a current status says so.

@@ -27,7 +27,7 @@ WriteFacts WriteBack::FactsOf(const Node& node) const {
   const Nanos cached_for = counters_.write_sessions > kMaxCachedSessions ? options_.flush_period : kCachedTimeout;
   return {.state = session.state(),
           .nameless = node.kept(),
-          .fresh = session.untouched,
+          .outdated = session.overwrites && !session.untouched,
           .streaming = session.streaming || session.draining,
           .overdue = session.oldest_write && env_.Now() - *session.oldest_write >= options_.sync_period,
           .idle = env_.Now() - session.last_write >= cached_for,

@@ -127,6 +127,7 @@ Task<Status> WriteSteps::Sync(NodeRef node, std::shared_ptr<Session> session) {
   session->committing = false;
   session->refusal.reset();
   session->pending.Clear();
+  session->overwrites = false;
   session->uncommitted_bytes = session->unflushed_bytes = 0;
   NoteMemory(*session);
   co_return Status();

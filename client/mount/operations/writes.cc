@@ -139,6 +139,7 @@ void Writes::Accept(const NodeRef& node, uint64_t offset, Buffer bytes) {
   const uint64_t end = offset + bytes.size();
   session.uncommitted_bytes += bytes.size();
   session.pending.Add(env_, offset, std::move(bytes));
+  session.overwrites = session.overwrites || offset < session.length;
   session.length = std::max(session.length, end);
   session.written_ns = env_.WallNanos();
   session.Touch(session.written_ns);

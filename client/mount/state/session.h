@@ -27,6 +27,7 @@ struct Session {
   uint64_t uncommitted_bytes = 0;  // not yet durable
   uint64_t charged_bytes = 0;      // to the mount's bound of memory
   bool untouched = false;          // the file was empty, and the writer has been given nothing
+  bool overwrites = false;         // a write that is not yet durable has replaced bytes
 
   // The attributes.
   int64_t mtime_ns = 0;         // to be set when it is closed

@@ -46,7 +46,7 @@ WriteStep NextStep(WriteEvent event, const WriteFacts& facts, WritePolicy policy
       if (facts.nameless || facts.state == kUnwritten || facts.state == kDescribed) return WriteStep::kNothing;
       return WriteStep::kSyncAndDescribe;
     case WriteEvent::kOpenUp:
-      if (facts.nameless || facts.fresh || PICKET_MUTANT(mount_rights_follow_writes)) return WriteStep::kNothing;
+      if (facts.nameless || !facts.outdated || PICKET_MUTANT(mount_rights_follow_writes)) return WriteStep::kNothing;
       return facts.state == kUnwritten || facts.state == kSynced || facts.state == kDescribed ? WriteStep::kNothing
                                                                                               : WriteStep::kSync;
     case WriteEvent::kSettle:

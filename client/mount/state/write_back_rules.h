@@ -59,7 +59,7 @@ struct WriteFacts {
   WriteState state = WriteState::kUnwritten;
   bool nameless = false;  // the file is unlinked, so that nobody else can open it, and it ends with this mount
   // For kOpenUp.
-  bool fresh = false;  // the cluster has no bytes of the file, so it cannot show outdated ones
+  bool outdated = false;  // the cluster may have bytes that the program has overwritten
   // For kTick.
   bool streaming = false;  // a full packet has left since the last tick
   bool overdue = false;    // the oldest write whose time the master lacks is Options::sync_period old

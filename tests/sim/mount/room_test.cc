@@ -1,6 +1,7 @@
 // A mount never drops a write that it has accepted, and a full directory can be cleaned (I396, I940 to I943).
 #include "proto/chunkserver_master.pb.h"
 #include "proto/guards.pb.h"
+#include "client/core/acl.h"
 #include "tests/sim/mount/mount_scene.h"
 
 namespace picket::sim {
@@ -317,6 +318,36 @@ TEST_F(MountRoom, ACopyForASnapshotWaitsForAFullClusterWithoutHoldingUpItsWriter
   FillDisks(false);
   world_.RunFor(1min);
   ExpectStoredSoon("f", "new");
+}
+
+TEST_F(MountRoom, OnlyWiderRightsNeedARefusedOverwrite) {
+  Put(a_, "f", "secret");
+  Snapshot();
+  const File file = Open(a_, "f", kBoth);
+  const mount::NodeId node = Must(a_, a_->Resolve({}, "f"));
+  const auto set_acl = [&](const char* text) {
+    return Try(a_, a_.mount().SetAcl({}, node, /*defaults=*/false, ParseAclText(text, true).value()));
+  };
+  ASSERT_EQ(set_acl("u::rw,u:ann:r,u:bob:r,g::-,m::r,o::-"), "ok");
+  FillDisks(true);
+  world_.RunFor(10s);
+  Must(a_, a_->Write(file, 0, "public"));
+  EXPECT_EQ(set_acl("u::rw,u:ann:r,g::-,m::r,o::-"), "ok");
+  EXPECT_EQ(set_acl("u::rw,u:ann:r,u:bob:r,g::-,m::r,o::-"), kFull);
+  EXPECT_EQ(Try(a_, a_.mount().SetAttributes({}, node, {.mode = 0440})), "ok");
+  EXPECT_EQ(Try(a_, a_.mount().SetAttributes({}, node, {.mode = 0644})), kFull);
+  FillDisks(false);
+  world_.RunFor(1min);
+  EXPECT_EQ(Try(a_, a_.mount().SetAttributes({}, node, {.mode = 0644})), "ok");
+}
+
+TEST_F(MountRoom, ARefusedAppendHoldsUpNoRights) {
+  Put(a_, "f", Pattern(1, kMiB));
+  FillCluster();
+  const File file = Open(a_, "f", kBoth);
+  Must(a_, a_->Write(file, kMiB, "more"));
+  EXPECT_EQ(Try(a_, a_->Fsync(file)), kFull);
+  EXPECT_EQ(Try(a_, a_.mount().SetAttributes({}, Must(a_, a_->Resolve({}, "f")), {.mode = 0777})), "ok");
 }
 
 TEST_F(MountRoom, ARefusedFileCanBeCutOrDeleted) {

@@ -51,8 +51,8 @@ TEST(WriteBackRules, EachEventTakesItsStepInEachState) {
       Row{kClose, {}, "-EEEEEE", "-------"},
       Row{kClose, {.nameless = true, .last_writer = true, .wrote = true}, "-------", "-------"},
       Row{kNewName, {}, "-ddd-dd", "-ddd-dd"},
-      Row{kOpenUp, {}, "-ss--ss", "-ss--ss"},
-      Row{kOpenUp, {.fresh = true}, "-------", "-------"},
+      Row{kOpenUp, {.outdated = true}, "-ss--ss", "-ss--ss"},
+      Row{kOpenUp, {}, "-------", "-------"},
       Row{kSettle, {}, "EEEEEEE", "EEEEEEE"},
       Row{kSettle, {.nameless = true}, "-------", "-------"},
   };
