@@ -38,7 +38,8 @@ std::map<ServerId, ServerId> FindReplaced(const ServerTable& servers, const Know
   }
   std::map<ServerId, ServerId> replaced;
   for (const auto& [id, row] : known.recorded()) {
-    if (servers.LivenessOf(id) == Liveness::kLive || servers.DutyOf(id) != Duty::kInService) continue;
+    const Duty duty = servers.DutyOf(id);
+    if (servers.LivenessOf(id) == Liveness::kLive || (duty != Duty::kInService && duty != Duty::kMaintenance)) continue;
     const auto successor = live.find(Endpoint(row.hop().host(), static_cast<uint16_t>(row.hop().port())));
     if (successor != live.end()) replaced[id] = successor->second;
   }

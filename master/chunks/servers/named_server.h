@@ -16,8 +16,8 @@ const Server* FindNamed(const ServerTable& servers, const std::string& name);
 ServerId FindKnown(const ServerTable& servers, const KnownServers& known, const std::string& name);
 // Let go by an operator, and dead since: nobody waits for it, and no list of servers has it.
 bool IsGone(const ServerTable& servers, const Server& server);
-// The servers in service that are not live and whose address a live one has now, as after a disk swap; each with that
-// successor.
+// The servers in service or in maintenance that are not live and whose address a live one has now, as after a disk
+// swap; each with that successor.
 std::map<ServerId, ServerId> FindReplaced(const ServerTable& servers, const KnownServers& known);
 
 }  // namespace picket

@@ -160,8 +160,17 @@ void ServerAdmin::AddTasks(TaskRunner* tasks, LocationMap* locations) {
               .step = [this, locations](const TaskContext&) { return DropForgottenLocations(locations); }});
 }
 
-// Forgets each dead server whose address another has taken, once no chunk is missing.
+// Forgets each dead server whose address another has taken, once no chunk is missing. Its maintenance ends at once,
+// because repair would wait for a server that does not return.
 StepResult ServerAdmin::ForgetReplaced(const TaskContext& task) {
+  Batch ended;
+  for (const auto& [old, successor] : FindReplaced(servers_, known_)) {
+    if (servers_.DutyOf(old) != Duty::kMaintenance) continue;
+    PICKET_CO_TRY(duties_.Set(&ended, old, proto::ServerDuty::IN_SERVICE));
+    PICKET_LOG(env_, kInfo, "the maintenance of chunkserver {} ends: {} has replaced it at its address", ToString(old),
+               ToString(successor));
+  }
+  if (!ended.empty()) PICKET_CO_TRY(co_await task.duty().Commit(std::move(ended)));
   const auto dead = [this](const auto& replaced) { return IsDead(replaced.first); };
   if (std::ranges::none_of(FindReplaced(servers_, known_), dead)) co_return NextStep::Idle();
   const Status complete = co_await CheckNothingIsMissing();

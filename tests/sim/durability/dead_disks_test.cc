@@ -231,6 +231,18 @@ TEST_F(DeadDisks, AReplacedServerIsForgottenAndItsAddressMeansNeither) {
   EXPECT_EQ(Decommission(old), Code::kNotFound);
 }
 
+TEST_F(DeadDisks, AReplacementEndsTheMaintenance) {
+  proto::ServerAdminRequest maintain;
+  maintain.set_action(proto::ServerAdminRequest::MAINTAIN);
+  maintain.set_server(ToString(cluster_.server_id(victim_)));
+  maintain.set_maintenance_ms(1h / 1ms);
+  ASSERT_TRUE(Do(fs_->admin().ServerAdmin(maintain)));
+  ReplaceVictim();
+  world_.RunFor(2min);
+  EXPECT_EQ(Findings("chunkservers") + Findings("replication"), "");
+  EXPECT_EQ(Decommission(maintain.server()), Code::kNotFound);
+}
+
 TEST_F(DeadDisks, AReplacedServerStaysListedWhileAChunkIsMissing) {
   ClosedFile(1000, 1, "/single");
   victim_ = Holder("/single");
