@@ -1,15 +1,26 @@
 #include "master/operations/disaster/adopt_chunks.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 #include "master/metadata/namespace/content_tag.h"
+#include "master/metadata/namespace/public_access.h"
 #include "master/metadata/store/keys.h"
 #include "master/writing/leases/attempt.h"
 
 namespace picket {
+namespace {
+
+std::string NewMode(uint32_t mode, uint32_t old_mode) {
+  return fmt::format("mode is now {:04o} instead of {:04o}, because a later change of its rights would be lost", mode,
+                     old_mode);
+}
+
+}  // namespace
 
 std::vector<Replica> ChunkAdopter::AheadOf(ChunkId chunk, const record::Chunk* record) const {
   std::vector<Replica> replicas = t_.locations.Of(chunk);
@@ -101,7 +112,12 @@ Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, const Actor* actor, proto::Ad
   }
   if (!plan.possible || actor == nullptr) return plan.possible;
   TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, chunk, plan.record);
+  const auto mode = [&] { return t_.names.Get(InodeId(plan.record.inode())).value_or(Entry()).inode.mode(); };
+  const uint32_t old_mode = mode();
   PICKET_TRY(Place(actor, chunk, plan.record));
+  if (mode() != old_mode) {
+    *response->mutable_replicas()->rbegin()->mutable_action() += "; the file's " + NewMode(mode(), old_mode);
+  }
   return true;
 }
 
@@ -145,11 +161,7 @@ Status ChunkAdopter::PlaceIn(Batch* batch, ChunkId chunk, const record::Chunk& r
     if (before.id == chunk && before.record.sealed() && !same_content) {
       PICKET_TRY(KeepForSnapshots(batch, before.record));
     }
-    // Or programs that compare times and ETags would take it for the content of the backup.
-    if (before.id && !same_content && !PICKET_MUTANT(adopt_sets_mtime)) {
-      DropContentTag(&file->inode);
-      SetMtime(env_.WallNanos(), &file->inode);
-    }
+    if (before.id && !same_content) PICKET_TRY(NoteNewerContent(batch, &*file));
     if (before.id && before.id != chunk) t_.chunks.TurnToGarbage(batch, before.id, before.record);
     NoteSealedLength(&file->inode, before.record, record.length());
     file->inode.set_chunk_count(std::max(file->inode.chunk_count(), record.index() + 1));
@@ -161,6 +173,38 @@ Status ChunkAdopter::PlaceIn(Batch* batch, ChunkId chunk, const record::Chunk& r
   t_.leases.Void(chunk);
   PICKET_LOG(env_, kWarning, "chunk {}: version {}, which the restored metadata lacks, is adopted", ToString(chunk),
              Version(record.current()).ToString());
+  return {};
+}
+
+Result<bool> ChunkAdopter::HasAllMetadata() const {
+  const auto row = t_.store.GetAs<proto::RestoreReport>(keys::Counter(keys::kRestore));
+  if (!row) return Fail(row.error());
+  const proto::RestoreReport restore = row->value_or(proto::RestoreReport());
+  return restore.phase() == proto::RestoreReport::FENCED && restore.seen_revision() <= restore.revision();
+}
+
+Status ChunkAdopter::NoteNewerContent(Batch* batch, Entry* file) {
+  // Or programs that compare times and ETags would take it for the content of the backup.
+  if (!PICKET_MUTANT(adopt_sets_mtime)) {
+    DropContentTag(&file->inode);
+    SetMtime(env_.WallNanos(), &file->inode);
+  }
+  const auto complete = HasAllMetadata();
+  if (!complete) return Fail(complete.error());
+  if (*complete) return {};
+  const auto path = t_.names.PathOf(file->id);
+  if (!path) return Fail(path.error());
+  const std::string name = *path ? (*path)->Quoted() : "File " + ToString(file->id);
+  const uint32_t mode = file->inode.mode();
+  if (!PICKET_MUTANT(adopt_makes_private)) file->inode.set_mode(mode & 0700);
+  PICKET_TRY(FollowRightsOfOthers(t_.names, batch, /*sets_others=*/true, file));
+  std::string note = name + " has newer content.";
+  const bool is_noted = std::ranges::any_of(notes_, [&](const std::string& other) { return other.starts_with(note); });
+  if (mode != file->inode.mode()) {
+    note += " Its " + NewMode(file->inode.mode(), mode) + ".";
+    PICKET_LOG(env_, kWarning, "{}", note);
+  }
+  if (!is_noted && notes_.size() < kMaxNotes) notes_.push_back(std::move(note));
   return {};
 }
 

@@ -13,6 +13,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "master/chunks/servers/lease_table.h"
@@ -37,6 +38,7 @@ class ChunkAdopter {
     const ChunkView& view;
   };
   static constexpr size_t kItemsPerChunk = 4;  // what Adopt or Place costs a StepPacer
+  static constexpr size_t kMaxNotes = 50;
 
   ChunkAdopter(Env& env, Tables tables) : env_(env), t_(tables) {}
 
@@ -58,16 +60,23 @@ class ChunkAdopter {
   std::optional<record::Chunk> IfShorter(ChunkId chunk, record::Chunk planned) const;
   // For replicas without a record whose content exists elsewhere, or that have none.
   Status Release(const Actor* actor, ChunkId chunk, record::Chunk record);
+  // One sentence for each file that has got newer content since the last call, up to kMaxNotes.
+  std::vector<std::string> TakeNotes() { return std::exchange(notes_, {}); }
 
  private:
   Result<bool> AdoptNow(ChunkId chunk, const Actor* actor, proto::AdoptResponse* response);
   Status PlaceIn(Batch* batch, ChunkId chunk, const record::Chunk& record);
+  // The file's rights may have been narrowed before the content was written, so it is left to its owner (I457).
+  Status NoteNewerContent(Batch* batch, Entry* file);
+  // Whether a restore is under way that has brought back every change of which a chunkserver has heard.
+  Result<bool> HasAllMetadata() const;
   Status KeepForSnapshots(Batch* batch, const record::Chunk& before);
   Status CutAfter(Batch* batch, const record::Chunk& last, Entry* file);
   void Reopen(Batch* batch, ChunkId chunk, Entry* file);
 
   Env& env_;
   const Tables t_;
+  std::vector<std::string> notes_;
 };
 
 }  // namespace picket

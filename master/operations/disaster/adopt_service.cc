@@ -16,14 +16,6 @@
 namespace picket {
 namespace {
 
-// Half of the report's warnings are left for the later steps.
-void NoteAdopted(const std::string& path, proto::RestoreReport* report) {
-  report->set_adopted_chunks(report->adopted_chunks() + 1);
-  if (path.empty() || report->warnings_size() >= LeftoverAdopter::kMaxWarnings / 2) return;
-  std::string warning = Quoted(path) + " has newer content, but still the mode, owner and ACL of the backup.";
-  if (std::ranges::count(report->warnings(), warning) == 0) report->add_warnings(std::move(warning));
-}
-
 const Result<proto::CodedChunk>* HeaderIn(const FragmentAdopter::Headers& headers, ChunkId id) {
   const auto found = headers.find(id);
   return found == headers.end() ? nullptr : &found->second;
@@ -302,7 +294,7 @@ Task<Result<proto::AdoptResponse>> AdoptService::MakePage(const Actor* actor, pr
     } else {
       const auto adopted = co_await adopter_.Adopt(chunk, actor, &response);
       if (!adopted) co_return Fail(adopted.error());
-      if (*adopted) NoteAdopted(response.replicas().rbegin()->path(), report);
+      if (*adopted) report->set_adopted_chunks(report->adopted_chunks() + 1);
     }
   }
   for (uint64_t chunk : request.chunks()) {
@@ -327,6 +319,7 @@ Task<Status> AdoptService::AdoptAll(DutyHandle duty, proto::RestoreReport* repor
     PICKET_CO_TRY(co_await store_.ReadBarrier());
     request.set_after(page->next());
   } while (request.after() != 0);
+  for (std::string& note : adopter_.TakeNotes()) report->add_warnings(std::move(note));
   co_return Status();
 }
 

@@ -223,6 +223,18 @@ TEST_F(OlderBackup, AFileWithNewerBytesGetsANewTimeAndIsNamed) {
   EXPECT_THAT(report_.warnings(), testing::Each(testing::Not(HasSubstr("/d/same"))));
 }
 
+TEST_F(OlderBackup, ANewerSecretDoesNotGetTheModeOfTheBackup) {
+  Put("/d/same", 1000);
+  for (const char* path : {"/d/f", "/d/same"}) ASSERT_TRUE(Do(fs_->SetMode(path, 0754)));
+  BackUp();
+  ASSERT_TRUE(Do(fs_->SetMode("/d/f", 0600)));
+  Append("/d/f", 3 * kMiB, 1000);
+  Restore(FromBackup());
+  EXPECT_EQ(Do(fs_->Stat("/d/f"))->mode(), 0700U);
+  EXPECT_EQ(Do(fs_->Stat("/d/same"))->mode(), 0754U);
+  EXPECT_THAT(report_.warnings(), testing::Contains(HasSubstr("mode is now 0700 instead of 0754")).Times(1));
+}
+
 TEST_F(OlderBackup, ASnapshotKeepsItsBytes) {
   ASSERT_TRUE(Snapshot(proto::SnapshotRequest::CREATE, "/d", "safe"));
   BackUp();
