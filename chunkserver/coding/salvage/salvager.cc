@@ -139,7 +139,7 @@ Error Salvager::Loss(const std::string& what) const {
   Error error(Code::kCorrupt, fmt::format("chunk {}: no copy has {} intact", ToString(chunk_), what));
   if (!silence_) return std::move(error).WithNextStep("mend it from a local copy with 'picket chunk mend'");
   error.code = Code::kUnavailable;
-  error.message += ", unless this one does: " + silence_->message;
+  error.message += ", but not all could be read: " + silence_->message;
   error.server = silence_->server;
   return error;
 }
@@ -298,7 +298,7 @@ Task<Result<Blocks>> Salvager::Step(ChunkId id, uint64_t at, InputOptions option
 Task<Result<Blocks>> Salvager::StepOverLosses(uint64_t at, InputOptions options) {
   co_await BeginCall(options);
   Range range = co_await ReadOrDecode(at, StepSize(chunk_, at), std::move(options));
-  if (incomplete_ && !silence_) silence_ = Error(Code::kUnavailable, "one on a chunkserver that is down");
+  if (incomplete_ && !silence_) silence_ = Error(Code::kUnavailable, "a chunkserver that may have a copy is down");
   for (const uint64_t lost : range.lost) {
     const std::optional<uint32_t> crc = table_[lost / kBlockSize];
     const bool is_certain = !silence_ || PICKET_MUTANT(copy_loss_is_certain);

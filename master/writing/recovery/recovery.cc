@@ -252,11 +252,12 @@ Task<Status> Recoverer::CopyCutChunk(std::shared_ptr<Job> job) {
   if (!targets) co_return Fail(targets.error());
   // A truncation has one. Chunks that a writer opened again were copied before that.
   if (targets->size() != 1 || !targets->front().chunk.record.sealed()) co_return Status();
-  if (options_.rounds.is_lost(targets->front().chunk.id) && targets->front().limit) {
-    co_return co_await GiveUpTruncation(job);
-  }
   job->phase = kCopyingPhase;
-  co_return co_await options_.make_writable(job->ask.inode, {targets->front().chunk}, env_.Now() + kCopyTime);
+  const Target& cut = targets->front();
+  const Status copied = co_await options_.make_writable(job->ask.inode, {cut.chunk}, env_.Now() + kCopyTime);
+  const bool lost = !copied && (copied.error().code == Code::kCorrupt || copied.error().code == Code::kIntegrity);
+  if (lost && cut.limit) co_return co_await GiveUpTruncation(job);
+  co_return copied;
 }
 
 Task<Result<Recoverer::Begun>> Recoverer::Fence(std::shared_ptr<Job> job) {

@@ -24,6 +24,11 @@ bool HasNoReplica(const RecoverySeat& seat) {
   return seat.error.code == Code::kNotFound || seat.error.code == Code::kReplicaBehind;
 }
 
+// In a round of damaged members: the block to cut is bad, or the replica has other damage than bad blocks.
+bool CannotBeCut(const RecoverySeat& seat) {
+  return seat.error.code == Code::kCorrupt || seat.error.code == Code::kIntegrity;
+}
+
 // In a round of damaged members: it has refused or is dead, and may have blocks that the others lack.
 bool StaysOut(const RecoverySeat& seat) {
   const bool out = seat.answer.state == State::kGone || seat.answer.state == State::kFailed;
@@ -87,7 +92,10 @@ void RecoveryRounds::AddReportedSeats(const std::shared_ptr<RecoveryRound>& roun
     const bool between = replica.version.value > round->record.current() && replica.version <= round->attempt.to &&
                          (replica.state == proto::OPEN || replica.state == proto::RECOVERING ||
                           replica.state == proto::SEALED);
-    if (counted || between || all) AddSeat(round, replica.server, std::nullopt);
+    const bool revived = round->damaged == DamagedReplicas::kComplete &&
+                         IsSalvageSource(&round->record, FactsOf(replica, Incarnation()), Worth::kStale) &&
+                         servers_.LivenessOf(replica.server) != Liveness::kDead;
+    if (counted || between || revived || all) AddSeat(round, replica.server, std::nullopt);
   }
 }
 
@@ -227,11 +235,24 @@ std::optional<RecoveryPlan> RecoveryRounds::PlanWithoutIntactReplica(const Recov
     plan.step = RecoveryPlan::Step::kAllDamaged;
     return plan;
   }
-  if (round.damaged == DamagedReplicas::kComplete || !HasNoIntactReplica(round)) return std::nullopt;
   plan.step = RecoveryPlan::Step::kLost;
+  if (round.damaged == DamagedReplicas::kComplete) {
+    // All of them are cut or none, so that a salvage still finds every intact block (I1300).
+    const bool gives_up = std::ranges::any_of(round.seats, CannotBeCut) || std::ranges::all_of(round.seats, HasNoReplica);
+    return round.record.sealed() && gives_up ? std::optional(plan) : std::nullopt;
+  }
+  if (!HasNoIntactReplica(round)) return std::nullopt;
   if (round.record.sealed()) {
-    // No writer has a token for it, so there is nothing to fence. A truncation waits while a salvage may still help.
     const bool all_reported = env_.Now() >= servers_.complete_by() && !AnyIsReporting();
+    if (round.limit && round.damaged == DamagedReplicas::kNone && !PICKET_MUTANT(truncation_takes_damaged)) {
+      // A truncation waits while a salvage may still help. None can once an earlier attempt has cut a replica.
+      const bool was_cut = std::ranges::any_of(locations_.Of(chunk), [&](const Replica& replica) {
+        return replica.version.value > round.record.current() && replica.length == *round.limit;
+      });
+      plan.step = RecoveryPlan::Step::kAllDamaged;
+      return (was_cut && all_reported) || options_.is_lost(chunk) ? std::optional(plan) : std::nullopt;
+    }
+    // No writer has a token for it, so there is nothing to fence.
     const bool damaged = !round.limit && all_reported && locations_.AnyCorrupt(chunk, Version(round.record.current()));
     const bool ends = damaged || round.damaged == DamagedReplicas::kAny || options_.is_lost(chunk);
     return ends && !PICKET_MUTANT(recovery_leaves_sealed) ? std::optional(plan) : std::nullopt;

@@ -56,7 +56,11 @@ Result<TruncateService::Step> TruncateService::Look(const proto::TruncateRequest
     return step;
   }
   const bool cuts_a_chunk = request.length() < inode.length() && request.length() % inode.chunk_size() != 0;
-  if (cuts_a_chunk && check_not_lost_) PICKET_TRY(check_not_lost_(step.entry.id, request.length() / inode.chunk_size()));
+  if (cuts_a_chunk && check_not_lost_) {
+    // A lost block stops the truncation only if it is the one to cut, which the recovery finds out.
+    const Status present = check_not_lost_(step.entry.id, request.length() / inode.chunk_size());
+    if (!present && present.error().code != Code::kCorrupt) return Fail(present.error());
+  }
   PICKET_TRY(QuotaLimits(names_).CheckTruncation(step.entry, request.length()));
   ClearSetIdOnWrite(names_, request.caller(), &inode);
   inode.clear_write_clears_set_id();
@@ -146,9 +150,9 @@ Task<Result<proto::TruncateResponse>> TruncateService::Ended(const Mutation* mut
     };
     entry = co_await recover_(std::move(ask));
     if (entry && entry->inode.length() > request.length()) {
-      co_return Fail(Error(Code::kCorrupt, fmt::format("{} was not cut, because its chunk at byte {} is lost",
+      co_return Fail(Error(Code::kCorrupt, fmt::format("{} was not cut, because its block at byte {} is damaged",
                                                        Quoted(request.path()), request.length()))
-                         .WithNextStep("see 'picket explain' for the file"));
+                         .WithNextStep("cut it at a multiple of 64 KiB, or see 'picket explain' for the file"));
     }
   }
   if (!entry) co_return Fail(entry.error());

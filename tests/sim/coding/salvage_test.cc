@@ -287,12 +287,74 @@ TEST_F(SalvageReplicas, ALostBlockIsOverwrittenOnlyAsAWhole) {
   ExpectRepaired();
 }
 
-TEST_F(SalvageReplicas, ATruncationThatFindsALostBlockIsGivenUp) {
+TEST_F(SalvageReplicas, ATruncationKeepsALostBlock) {
+  for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);
+  DamageBlock(0, 3);
+  for (const size_t i : holders_) Reboot(server(i));
+  const auto cut = Do(fs_->Truncate(kFile, kMiB + 5, {}));
+  ASSERT_TRUE(cut) << cut.error().ToString();
+  EXPECT_EQ(cut->length(), kMiB + 5);
+  EXPECT_EQ(InState(proto::CORRUPT), 3U);
+  EXPECT_EQ(CodeOf(ReadBlock(2)), Code::kCorrupt);
+  EXPECT_TRUE(ReadBlock(3).value().view() == PatternBuffer(1, 3 * kBlockSize, kBlockSize).view());
+  EXPECT_TRUE(ReadBlock(16).value().view() == PatternBuffer(1, kMiB, 5).view());
+}
+
+TEST_F(SalvageReplicas, ATruncationInsideALostBlockIsGivenUp) {
   for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);
   for (const size_t i : holders_) Reboot(server(i));
-  EXPECT_EQ(CodeOf(Do(fs_->Truncate(kFile, kMiB + 5, {}))), Code::kCorrupt);
+  EXPECT_EQ(CodeOf(Do(fs_->Truncate(kFile, (2 * kBlockSize) + 100, {}))), Code::kCorrupt);
   EXPECT_TRUE(Eventually([&] { return !Do(fs_->Stat(kFile))->open(); }, 1min));
   EXPECT_EQ(Do(fs_->Stat(kFile))->length(), kLength);
+  EXPECT_TRUE(ReadBlock(20).value().view() == PatternBuffer(1, 20 * kBlockSize, kBlockSize).view());
+  ASSERT_TRUE(Do(fs_->Truncate(kFile, 2 * kBlockSize, {})));
+  ExpectRepaired(2 * kBlockSize);
+}
+
+// The cut would leave one replica out, and with it the only intact copy of block 1.
+TEST_F(SalvageReplicas, ATruncationCutsAllDamagedReplicasOrNone) {
+  for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);
+  for (size_t i = 1; i < 3; ++i) DamageBlock(i, 1);
+  DamageBlock(0, 16);
+  for (const size_t i : holders_) Reboot(server(i));
+  EXPECT_EQ(CodeOf(Do(fs_->Truncate(kFile, kMiB + 100, {}))), Code::kCorrupt);
+  world_.RunFor(1min);
+  for (const uint64_t block : {1, 16, 20}) {
+    EXPECT_TRUE(ReadBlock(block).value().view() == PatternBuffer(1, block * kBlockSize, kBlockSize).view()) << block;
+  }
+}
+
+TEST_F(SalvageReplicas, ATruncationOfDamagedReplicasOutlastsTheMaster) {
+  for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);
+  for (const size_t i : holders_) Reboot(server(i));
+  const auto cut = Spawn(fs_->Truncate(kFile, kMiB + 5, {}));
+  ASSERT_TRUE(world_.RunUntil([&] { return Bytes(holders_[0], chunk_).size() == kMiB + 5; }, 5min));
+  master().Crash(Node::Death::kPower);
+  world_.RunFor(5min);
+  EXPECT_FALSE(Do(fs_->Stat(kFile))->open());
+  EXPECT_EQ(Do(fs_->Stat(kFile))->length(), kMiB + 5);
+  EXPECT_TRUE(ReadBlock(16).value().view() == PatternBuffer(1, kMiB, 5).view());
+}
+
+TEST_F(SalvageReplicas, ALostBlockIsCutOffInOneOfTwoCopies) {
+  ASSERT_TRUE(Do(fs_->Reflink({kFile, "/copy", {}})).value());
+  for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);
+  Scrub();
+  const auto cut = Do(fs_->Truncate("/copy", kBlockSize + 5, {}));
+  ASSERT_TRUE(cut) << cut.error().ToString();
+  ExpectFile(kBlockSize + 5, "/copy");
+  EXPECT_TRUE(ReadBlock(20).value().view() == PatternBuffer(1, 20 * kBlockSize, kBlockSize).view());
+}
+
+TEST_F(SalvageReplicas, TheOnlyReplicaIsCutBesideItsBadBlock) {
+  ASSERT_TRUE(Do(fs_->SetReplication(kFile, 1, {})));
+  ASSERT_TRUE(Eventually([&] { return OnDisks(chunk_).size() == 1; }, 10min));
+  holders_ = OnDisks(chunk_);
+  DamageBlock(0, 2);
+  Scrub();
+  const auto cut = Do(fs_->Truncate(kFile, kBlockSize + 5, {}));
+  ASSERT_TRUE(cut) << cut.error().ToString();
+  ExpectFile(kBlockSize + 5, kFile);
 }
 
 TEST_F(SalvageReplicas, ALowerReplicationKeepsAnIntactReplica) {
@@ -398,9 +460,14 @@ TEST_F(LostBlock, KeepsItsDamagedCopies) {
   EXPECT_FALSE(MayStop(holders_[0]));
 }
 
-TEST_F(LostBlock, RefusesATruncationAtOnceAndLeavesTheFileClosed) {
-  EXPECT_EQ(CodeOf(Do(fs_->Truncate(kFile, kMiB + 5, {}))), Code::kCorrupt);
-  EXPECT_FALSE(Do(fs_->Stat(kFile))->open());
+TEST_F(LostBlock, IsCutOffAndStaysInItsSnapshot) {
+  const auto cut = Do(fs_->Truncate(kFile, kBlockSize + 5, {}));
+  ASSERT_TRUE(cut) << cut.error().ToString();
+  EXPECT_EQ(InState(proto::CORRUPT), 0U);
+  ExpectFile(kBlockSize + 5, kFile);
+  const auto snapshot = Do(fs_->Open(kInSnapshot)).value();
+  EXPECT_EQ(CodeOf(Do(snapshot->ReadAt(2 * kBlockSize, kBlockSize))), Code::kCorrupt);
+  EXPECT_TRUE(Do(snapshot->ReadAt(kMiB, kMiB)).value().view() == PatternBuffer(1, kMiB, kMiB).view());
 }
 
 TEST_F(LostBlock, IsLostInItsCopyOnWriteToo) {
