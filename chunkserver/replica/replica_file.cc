@@ -201,11 +201,17 @@ Task<Status> ReplicaFile::Reserve() {
 Task<Status> ReplicaFile::Append(Buffer bytes, std::vector<uint32_t> crcs, bool writeback) {
   PICKET_CO_TRY(Usable());
   // Bytes that continue a bad block could never be read.
-  if (revived_ && !bytes.empty() && length_ % kBlockSize != 0) {
+  const bool doubted = revived_ || (tail_unread_ && !PICKET_MUTANT(append_reads_tail));
+  if (doubted && !bytes.empty() && length_ % kBlockSize != 0) {
     const auto intact = co_await VerifyBlocks(length_ / kBlockSize, 1);
     if (!intact) co_return Fail(intact.error());
-    if (!*intact) co_return Fail(PartOfBadBlock(length_ / kBlockSize));
+    if (!*intact && revived_) co_return Fail(PartOfBadBlock(length_ / kBlockSize));
+    if (!*intact) {
+      co_await MarkCorrupt("its last block does not match its checksum", Damage::kBlocks);
+      co_return Fail(Code::kCorrupt, "chunk " + ToString(slot_.chunk) + ": the last block does not match its checksum");
+    }
   }
+  if (!bytes.empty()) tail_unread_ = false;
   // Many slow writers of short files must not fill the disk with reservations.
   if (!reserved_ && length_ + bytes.size() > std::max(kSmall, slot_.chunk_size / 16)) {
     // A reservation would fill the holes.
@@ -354,6 +360,7 @@ Task<Status> ReplicaFile::Mark(Marking m, uint64_t length, uint32_t tail_crc) {
   // Readers that hold a descriptor stop using it (I1205).
   if (slot_.state == ReplicaState::kSealed && open_->data && !PICKET_MUTANT(reopen_touches)) co_await open_->data->Touch();
   const bool cut = length < length_;
+  tail_unread_ = true;
   Slot next = slot_;
   const bool of_seal = slot_.state == ReplicaState::kSealed || slot_.state == ReplicaState::kRecovering;
   if (m.state != ReplicaState::kRecovering || !of_seal) next.sealed_generation = Generation();

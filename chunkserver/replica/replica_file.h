@@ -404,6 +404,7 @@ class ReplicaFile {
   bool given_up_ = false;
   bool lost_unsynced_ = false;
   bool revived_ = false;
+  bool tail_unread_ = true;  // nothing was appended since it was marked, so its last block may have rotted
 };
 
 }  // namespace picket::cs
