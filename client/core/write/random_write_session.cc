@@ -37,7 +37,9 @@ Task<Status> RandomWriteSession::InTurn(std::shared_ptr<RandomWriteSession> self
     // What was written stays, and the next writer does not have to wait for the lease.
     file.closed.reset();
   }
+  const bool recovered = co_await file.RecoverAfterDamage(error.code);
   file.GiveUp(std::move(error));
+  if (recovered) self->chunks_.clear();
   co_return Fail(*file.error);
 }
 

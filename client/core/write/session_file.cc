@@ -5,6 +5,7 @@
 #include "client/core/session/session_requests.h"
 #include "client/core/write/put_chunk.h"
 #include "client/core/write/write_failure.h"
+#include "common/base/inode_path.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 
@@ -168,6 +169,24 @@ Task<> SessionFile::ReleaseUnused(Code failure) {
   const bool granted = failure == Code::kIntegrity || failure == Code::kInternal;
   if (ended() || opened.created || granted || LosesSession(failure)) co_return;
   (void)co_await SendClose(opened.status.mtime_ns(), kTimeout);
+}
+
+Task<bool> SessionFile::RecoverAfterDamage(Code failure) const {
+  constexpr Nanos kTimeout = 20s;
+  const bool damaged = failure == Code::kIntegrity || failure == Code::kCorrupt;
+  if (ended() || !damaged || PICKET_MUTANT(writer_recovers_damage)) co_return false;
+  const Mono deadline = env.Now() + kTimeout;
+  proto::ShowLeaseRequest show;
+  show.set_path(PathAt(inode().value));
+  const auto shown = co_await master->Read<proto::ShowLeaseResponse>(proto::SHOW_LEASE, show, deadline);
+  if (!shown || shown->lease().generation() != generation().value || shown->lease().lock()) co_return false;
+  StopRenewing();
+  proto::RecoverLeaseRequest request;
+  request.set_path(show.path());
+  request.set_wait(true);
+  const auto recovered =
+      co_await master->Mutate<proto::RecoverLeaseResponse>(proto::RECOVER_LEASE, std::move(request), deadline);
+  co_return recovered && recovered->closed();
 }
 
 }  // namespace picket

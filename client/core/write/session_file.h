@@ -118,6 +118,9 @@ struct SessionFile {
   // For a writer that failed before it changed anything, so that the next one need not wait for its lease. Best effort.
   // It leaves a session that is lost already, and one that created its file, which the caller abandons.
   Task<> ReleaseUnused(Code failure);
+  // For a writer that has failed on a damaged block, and so cannot seal its chunk. Has the master recover the file, and
+  // returns whether that has closed it. Best effort, and only for such a failure.
+  Task<bool> RecoverAfterDamage(Code failure) const;
 };
 
 }  // namespace picket

@@ -46,6 +46,7 @@ Task<> WriteSession::Failed(Step step, Error error) {
   } else if (step == Step::kBegin && !stream_ && acked_ <= begin_ && !adopted()) {
     co_await file_.ReleaseUnused(error.code);
   }
+  if (!file_.opened.created && !adopted()) co_await file_.RecoverAfterDamage(error.code);
   file_.GiveUp(std::move(error));
 }
 

@@ -82,9 +82,10 @@ void Fence::Kill(const NodeRef& node, Error cause) {
   if (node->failure) return;
   const NodeTable::Use use(nodes_, node);
   const bool lost = LosesSession(cause.code) || cause.code == Code::kNotFound || cause.code == Code::kStaleTimeline;
-  // Damage costs only this file's open handles, if the recovery cannot change the length that a new node would cache.
-  const bool keeps_volume = (cause.code == Code::kCorrupt || cause.code == Code::kIntegrity) &&
-                            node->session() != nullptr && node->session()->length == node->status.length();
+  // Damage costs only this file's open handles, if no recovery can still change the length that a new node caches.
+  const Session* const session = node->session();
+  const bool keeps_volume = (cause.code == Code::kCorrupt || cause.code == Code::kIntegrity) && session != nullptr &&
+                            (session->length == node->status.length() || !session->writer->HasOpenChunk());
   const uint64_t bytes = Discard(*node);
   PICKET_LOG(env_, kWarning, "{} can no longer be written through its open handles; {} bytes were not committed: {}",
              node->Describe(), bytes, cause.ToString());
