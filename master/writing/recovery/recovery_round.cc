@@ -24,6 +24,8 @@ bool HasNoReplica(const RecoverySeat& seat) {
   return seat.error.code == Code::kNotFound || seat.error.code == Code::kReplicaBehind;
 }
 
+bool IsAwaited(const RecoverySeat& seat) { return seat.answer.state == State::kWaiting; }
+
 // In a round of damaged members: the block to cut is bad, or the replica has other damage than bad blocks.
 bool CannotBeCut(const RecoverySeat& seat) {
   return seat.error.code == Code::kCorrupt || seat.error.code == Code::kIntegrity;
@@ -225,6 +227,37 @@ bool RecoveryRounds::HasNoIntactReplica(const RecoveryRound& round) const {
   return std::ranges::all_of(round.seats, has_none);
 }
 
+// All damaged replicas get the new version or none does, so that a salvage still finds every intact block (I1300).
+std::optional<RecoveryPlan> RecoveryRounds::PlanForDamagedSeal(const RecoveryRound& round) const {
+  const auto take = [](bool due, RecoveryPlan::Step step) -> std::optional<RecoveryPlan> {
+    if (!due || PICKET_MUTANT(recovery_leaves_sealed)) return std::nullopt;
+    RecoveryPlan plan;
+    plan.step = step;
+    return plan;
+  };
+  if (round.damaged == DamagedReplicas::kComplete) {
+    // No writer has a token for it, so there is nothing to fence. Only a truncation waits for a server.
+    const bool fails = !round.limit || std::ranges::any_of(round.seats, CannotBeCut) ||
+                       std::ranges::all_of(round.seats, HasNoReplica);
+    return take(fails && std::ranges::none_of(round.seats, IsAwaited), RecoveryPlan::Step::kLost);
+  }
+  if (!HasNoIntactReplica(round)) return std::nullopt;
+  if (round.damaged == DamagedReplicas::kAny) return take(true, RecoveryPlan::Step::kLost);
+  const ChunkId chunk = round.attempt.writer.chunk;
+  // A truncation waits while a salvage may help. That cannot rewrite a replica whose version an attempt has raised.
+  const Version at_least(round.record.current() + (round.limit ? 1 : 0));
+  const bool all_reported = env_.Now() >= servers_.complete_by() && !AnyIsReporting();
+  const bool is_lost = options_.is_lost(chunk);
+  const bool due = is_lost || (all_reported && locations_.AnyCorrupt(chunk, at_least));
+  const bool all_take_part = std::ranges::all_of(locations_.Of(chunk), [&](const Replica& replica) {
+    return !IsSalvageSource(&round.record, FactsOf(replica, Incarnation()), Worth::kStale) ||
+           (replica.state == proto::CORRUPT && (is_lost || servers_.LivenessOf(replica.server) != Liveness::kDead));
+  });
+  const bool revives = all_take_part && !round.accept_loss && !PICKET_MUTANT(truncation_takes_damaged);
+  return take(due && (revives || is_lost || !round.limit),
+              revives ? RecoveryPlan::Step::kAllDamaged : RecoveryPlan::Step::kLost);
+}
+
 std::optional<RecoveryPlan> RecoveryRounds::PlanWithoutIntactReplica(const RecoveryRound& round) const {
   const ChunkId chunk = round.attempt.writer.chunk;
   RecoveryPlan plan;
@@ -235,28 +268,9 @@ std::optional<RecoveryPlan> RecoveryRounds::PlanWithoutIntactReplica(const Recov
     plan.step = RecoveryPlan::Step::kAllDamaged;
     return plan;
   }
+  if (round.record.sealed()) return PlanForDamagedSeal(round);
+  if (round.damaged == DamagedReplicas::kComplete || !HasNoIntactReplica(round)) return std::nullopt;
   plan.step = RecoveryPlan::Step::kLost;
-  if (round.damaged == DamagedReplicas::kComplete) {
-    // All of them are cut or none, so that a salvage still finds every intact block (I1300).
-    const bool gives_up = std::ranges::any_of(round.seats, CannotBeCut) || std::ranges::all_of(round.seats, HasNoReplica);
-    return round.record.sealed() && gives_up ? std::optional(plan) : std::nullopt;
-  }
-  if (!HasNoIntactReplica(round)) return std::nullopt;
-  if (round.record.sealed()) {
-    const bool all_reported = env_.Now() >= servers_.complete_by() && !AnyIsReporting();
-    if (round.limit && round.damaged == DamagedReplicas::kNone && !PICKET_MUTANT(truncation_takes_damaged)) {
-      // A truncation waits while a salvage may still help. None can once an earlier attempt has cut a replica.
-      const bool was_cut = std::ranges::any_of(locations_.Of(chunk), [&](const Replica& replica) {
-        return replica.version.value > round.record.current() && replica.length == *round.limit;
-      });
-      plan.step = RecoveryPlan::Step::kAllDamaged;
-      return (was_cut && all_reported) || options_.is_lost(chunk) ? std::optional(plan) : std::nullopt;
-    }
-    // No writer has a token for it, so there is nothing to fence.
-    const bool damaged = !round.limit && all_reported && locations_.AnyCorrupt(chunk, Version(round.record.current()));
-    const bool ends = damaged || round.damaged == DamagedReplicas::kAny || options_.is_lost(chunk);
-    return ends && !PICKET_MUTANT(recovery_leaves_sealed) ? std::optional(plan) : std::nullopt;
-  }
   // An earlier attempt has sealed a replica that then proved damaged. It takes part again only in such a round.
   if (locations_.AnyCorrupt(chunk, Version(round.record.current() + 1))) {
     plan.step = RecoveryPlan::Step::kAllDamaged;
@@ -279,7 +293,7 @@ RecoverySituation RecoveryRounds::SituationOf(const RecoveryRound& round, Mono b
   s.accept_loss = round.accept_loss;
   if (round.record.sealed()) {
     s.sealed_digest = round.record.digest();
-    s.more_may_report = MoreMayReport();
+    s.more_may_report = round.damaged != DamagedReplicas::kComplete && MoreMayReport();
   }
   for (const RecoverySeat& seat : round.seats) {
     s.members.push_back(seat.answer);
@@ -308,9 +322,8 @@ Task<Result<RecoveryPlan>> RecoveryRounds::Gather(std::shared_ptr<RecoveryRound>
       round->over = true;  // nobody is asked any more
       co_return std::move(*instead);
     }
-    const auto is_silent = [](const RecoverySeat& seat) { return seat.answer.state == State::kWaiting; };
     if (round->damaged == DamagedReplicas::kComplete && std::ranges::any_of(round->seats, StaysOut) &&
-        std::ranges::none_of(round->seats, is_silent)) {
+        std::ranges::none_of(round->seats, IsAwaited)) {
       plan.why = "all replicas are damaged, and not all can be trusted; 'picket chunk mend' closes the file anyway";
       round->give_way = env_.Now();
     } else if (!round->record.sealed() && !round->seats.empty() && std::ranges::all_of(round->seats, HasNoReplica)) {

@@ -116,6 +116,7 @@ class RecoveryRounds {
   bool AnyIsReporting() const;
   // For a round whose plan is to wait: what to do instead, if that would not end.
   std::optional<RecoveryPlan> PlanWithoutIntactReplica(const RecoveryRound& round) const;
+  std::optional<RecoveryPlan> PlanForDamagedSeal(const RecoveryRound& round) const;
   RecoverySituation SituationOf(const RecoveryRound& round, Mono begun, Mono* patient_until) const;
   std::string WaitingFor(const RecoveryRound& round, const RecoveryPlan& plan) const;
 

@@ -77,6 +77,15 @@ class OneReplica(VolumeTest):
         self.assertEqual(holder.end(), 0)
         self.assert_only_the_block_is_lost()
 
+    def test_an_append_to_a_bad_block_costs_only_its_descriptor(self) -> None:
+        holder = self.begin(BAD + 20_000)
+        self.cluster.ok("volume", "snapshot", self.name, "before")
+        self.rot()
+        self.assertEqual(holder.errno(f"os.pwrite(f, b'more', {len(self.good)}), os.fsync(f)"), "EIO")
+        self.assertEqual(holder("open('other').read()"), "fine\n")
+        eventually(lambda: holder.errno("os.stat('table').st_size") is None, "the file can be found again")
+        self.assertEqual(holder("os.stat('table').st_size"), len(self.good))
+
     def test_a_block_that_rots_while_its_chunk_is_open(self) -> None:
         holder = self.begin()
         self.write(holder, MIB, 4096)

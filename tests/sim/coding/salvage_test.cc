@@ -281,7 +281,7 @@ TEST_F(SalvageReplicas, ALostBlockIsOverwrittenOnlyAsAWhole) {
     return written ? CodeOf(Do(writer->Close())) : CodeOf(written);
   };
   EXPECT_EQ(overwrite(4), Code::kIntegrity);
-  Recover(kFile);
+  EXPECT_FALSE(Do(fs_->Stat(kFile))->open());
   EXPECT_EQ(CodeOf(ReadBlock(2)), Code::kCorrupt);
   EXPECT_EQ(overwrite(kBlockSize), Code::kOk);
   ExpectRepaired();
@@ -309,6 +309,35 @@ TEST_F(SalvageReplicas, ATruncationInsideALostBlockIsGivenUp) {
   EXPECT_TRUE(ReadBlock(20).value().view() == PatternBuffer(1, 20 * kBlockSize, kBlockSize).view());
   ASSERT_TRUE(Do(fs_->Truncate(kFile, 2 * kBlockSize, {})));
   ExpectRepaired(2 * kBlockSize);
+}
+
+TEST_F(SalvageReplicas, ATruncationThatFindsTheLossLeavesAChunkThatCanBeMended) {
+  for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    EXPECT_EQ(CodeOf(Do(fs_->Truncate(kFile, (2 * kBlockSize) + 100, {}))), Code::kCorrupt);
+    EXPECT_FALSE(Do(fs_->Stat(kFile))->open());
+  }
+  const auto mended = Do(fs_->admin().MendChunk(chunk_.value, PutFile(kLength, "/same").value));
+  ASSERT_TRUE(mended) << mended.error().ToString();
+  ExpectRepaired();
+}
+
+TEST_F(SalvageReplicas, AnAppendToALostBlockFailsAndLeavesTheFileClosed) {
+  for (size_t i = 0; i < 3; ++i) DamageBlock(i, kLength / kBlockSize);
+  Append({}, kFile);
+  Write(kLength, 10);
+  EXPECT_EQ(CodeOf(Close()), Code::kIntegrity);
+  EXPECT_FALSE(Do(fs_->Stat(kFile))->open());
+  EXPECT_EQ(Do(fs_->Stat(kFile))->length(), kLength);
+  EXPECT_EQ(CodeOf(ReadBlock(kLength / kBlockSize)), Code::kCorrupt);
+}
+
+TEST_F(SalvageReplicas, AnAppendDoesNotContinueABadBlock) {
+  DamageBlock(0, kLength / kBlockSize);
+  Append({}, kFile);
+  Write(kLength, 10);
+  ASSERT_TRUE(Close());
+  ExpectRepaired(kLength + 10);
 }
 
 // The cut would leave one replica out, and with it the only intact copy of block 1.
