@@ -291,6 +291,10 @@ Result<AdvanceStep> FenceAdvance(const Marks& m, const AdvanceTokens& o) {
   if (o.generation < m.generation && !PICKET_MUTANT(fence_advance_generation)) {
     return Fail(StaleGeneration(m, o.generation));
   }
+  // It may be a former member that is being filled again, and would pass for a complete one.
+  if (m.state == ReplicaState::kCreating && !o.set && !PICKET_MUTANT(fence_advance_state)) {
+    return Refuse(Code::kReplicaBehind, Name(m) + ": an incomplete replica cannot answer as a member", "fill it again");
+  }
   if (m.state == ReplicaState::kSealed && o.set && !o.reopen && !PICKET_MUTANT(fence_advance_sealed)) {
     return Refuse(Code::kConflict, Name(m) + ": a sealed replica must be reopened before it is changed",
                   "send the command with reopen set");

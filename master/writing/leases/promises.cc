@@ -154,7 +154,8 @@ void Promises::Take(Seat* seat, const Round& round, Incarnation asked, proto::Ad
     seat->error = Error(Code::kInternal, "its response does not match the request");
     return;
   }
-  seat->answer.state = response.state() == proto::CORRUPT ? State::kGone : State::kAnswered;
+  const bool is_usable = response.state() != proto::CORRUPT && response.state() != proto::CREATING;
+  seat->answer.state = is_usable ? State::kAnswered : State::kGone;
   seat->answer.clean = response.incarnation() == seat->committed.value && !response.partial();
   seat->answer.kept_power = HasKeptPower(response, seat->committed);
   seat->answer.length = response.length();

@@ -48,6 +48,16 @@ std::vector<ServerId> Reconciler::JoinerCandidates(const Round& round, const std
     std::erase_if(prepared, [&](const PlacementCandidate& c) { return std::ranges::count(round.prepared, c.server) == 0; });
     if (auto chosen = Place(request, prepared); chosen.size() == count) return chosen;
   }
+  std::vector<ServerId> chosen = Place(request, servers_.Candidates());
+  if (chosen.size() >= count || PICKET_MUTANT(member_joins_again)) return chosen;
+  // Where no other server is left, a member without a usable replica gets a new one. A damaged one is replaced only
+  // after the others were verified (I367).
+  for (const Seat& seat : round.seats) {
+    const Code code = seat.error.code;
+    const bool is_empty = code == Code::kNotFound || code == Code::kReplicaBehind || (code == Code::kCorrupt && round.verify);
+    const bool joins = seat.answer.state == MemberAnswer::State::kGone && is_empty;
+    if (joins && std::ranges::count(left_out, seat.answer.server) == 0) std::erase(request.exclude, seat.answer.server);
+  }
   return Place(request, servers_.Candidates());
 }
 

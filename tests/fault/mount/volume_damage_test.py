@@ -36,10 +36,10 @@ class OneReplica(VolumeTest):
         self.assertEqual(len(files), self.chunkservers)
         return files
 
-    def rot(self) -> None:
+    def rot(self, block: int = BAD) -> None:
         for path in self.data_files():
             with path.open("r+b") as file:
-                file.seek(BAD + 9000)
+                file.seek(block + 9000)
                 file.write(b"rotten bytes")
 
     def write(self, holder: Holder, offset: int, size: int) -> None:
@@ -78,9 +78,9 @@ class OneReplica(VolumeTest):
         self.assert_only_the_block_is_lost()
 
     def test_an_append_to_a_bad_block_costs_only_its_descriptor(self) -> None:
-        holder = self.begin(BAD + 20_000)
+        holder = self.begin(6 * MIB + 20_000)
         self.cluster.ok("volume", "snapshot", self.name, "before")
-        self.rot()
+        self.rot(6 * MIB)
         self.assertEqual(holder.errno(f"os.pwrite(f, b'more', {len(self.good)}), os.fsync(f)"), "EIO")
         self.assertEqual(holder("open('other').read()"), "fine\n")
         eventually(lambda: holder.errno("os.stat('table').st_size") is None, "the file can be found again")

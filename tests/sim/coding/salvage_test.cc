@@ -340,6 +340,29 @@ TEST_F(SalvageReplicas, AnAppendDoesNotContinueABadBlock) {
   ExpectRepaired(kLength + 10);
 }
 
+TEST_F(SalvageReplicas, TwoDamagedMembersOfThreeAreFilledAgain) {
+  for (size_t i = 0; i < 2; ++i) DamageBlock(i, kLength / kBlockSize);
+  Append({}, kFile);
+  Write(kLength, 10);
+  const Status closed = Close();
+  ASSERT_TRUE(closed) << closed.error().ToString();
+  ExpectRepaired(kLength + 10);
+}
+
+TEST_F(SalvageReplicas, AMemberThatIsFilledAgainOutlastsTheMaster) {
+  for (size_t i = 1; i < 3; ++i) DamageBlock(i, 2);
+  const auto writer = Do(fs_->OpenForWrite(kFile, {})).value();
+  ASSERT_TRUE(Do(writer->WriteAt((2 * kBlockSize) + 3, PatternBuffer(1, (2 * kBlockSize) + 3, 10))));
+  const uint64_t created = Marks("joiner_filled");
+  const auto synced = Spawn(writer->Sync());
+  ASSERT_TRUE(world_.RunUntil([&] { return Marks("joiner_filled") > created; }, 1min));
+  master().Crash(Node::Death::kProcess);
+  world_.RunFor(2min);
+  const auto closed = Do(writer->Close());
+  ASSERT_TRUE(closed) << closed.error().ToString();
+  ExpectRepaired();
+}
+
 // The cut would leave one replica out, and with it the only intact copy of block 1.
 TEST_F(SalvageReplicas, ATruncationCutsAllDamagedReplicasOrNone) {
   for (size_t i = 0; i < 3; ++i) DamageBlock(i, 2);

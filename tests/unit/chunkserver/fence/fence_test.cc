@@ -279,6 +279,12 @@ TEST(FenceAdvance, ReplacesSealedBytesOnlyWhenItReopens) {
   o.reopen = true;
   EXPECT_EQ(*FenceAdvance(Sealed(), o), AdvanceStep::kRaise);
 }
+TEST(FenceAdvance, AnIncompleteReplicaCanOnlyBeFilled) {
+  AdvanceTokens o = Advance();
+  EXPECT_EQ(CodeOf(FenceAdvance(With(ReplicaState::kCreating), o)), Code::kReplicaBehind);
+  o.set = true;
+  EXPECT_EQ(*FenceAdvance(With(ReplicaState::kCreating), o), AdvanceStep::kRaise);
+}
 TEST(FenceAdvance, RefusesWhatIsNotThere) {
   EXPECT_EQ(CodeOf(FenceAdvance(With(ReplicaState::kTombstone), Advance())), Code::kNotFound);
   EXPECT_EQ(CodeOf(FenceAdvance(With(ReplicaState::kCorrupt), Advance())), Code::kCorrupt);
