@@ -1,7 +1,7 @@
 // A mount never drops a write that it has accepted, and a full directory can be cleaned (I396, I940 to I943).
+#include "client/core/acl.h"
 #include "proto/chunkserver_master.pb.h"
 #include "proto/guards.pb.h"
-#include "client/core/acl.h"
 #include "tests/sim/mount/mount_scene.h"
 
 namespace picket::sim {
