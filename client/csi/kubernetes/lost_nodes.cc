@@ -22,6 +22,7 @@ using Clock = NodeWatch::Clock;
 constexpr int kRoundsPerSurvey = 3;
 constexpr int kRoundsPerDecision = 6;
 constexpr Nanos kSlowLook = 2s;
+constexpr Nanos kSilentWait = 30s;         // a pod that is about to move gets no event that it stays
 constexpr Nanos kEventRepetition = 10min;  // the API server drops an event after an hour
 
 bool LacksNodes(const Verdict& group) {
@@ -120,6 +121,7 @@ class LostNodes {
   }
 
   Status Explain(const Verdict& group) {
+    if (group.ruling == Ruling::kWait && group.wait <= kSilentWait) return {};
     const std::string& outage = watch_.OutageOf(group.node);
     const std::string message =
         fmt::format("{}, but the volumes stay there{}: {}", LossOf(group.node),
