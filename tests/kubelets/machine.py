@@ -9,7 +9,8 @@ from collections.abc import Iterator
 
 CGROUPS = pathlib.Path("/sys/fs/cgroup")
 SETTINGS = ("/proc/sys", "/sys/module", "/sys/kernel/mm")
-COUNTERS = re.compile(r"/proc/sys/kernel/ns_last_pid|/proc/sys/vm/stat_refresh|/sys/kernel/mm/damon/.*/regions/.*")
+COUNTERS = re.compile(r"/proc/sys/kernel/(ns_last_pid|hung_task_warnings)|/proc/sys/vm/stat_refresh"
+                      r"|/sys/kernel/mm/damon/.*/regions/.*")
 
 
 def settings() -> dict[str, bytes]:
