@@ -96,10 +96,23 @@ proto::Promises NameGrants::ForChange(const proto::Caller& caller, const Batch& 
   const auto holder = leases_.Find(caller.name_holder().id());
   std::vector keys{keys::Dentry(name.directory, name.name)};
   const Batch::Row* const row = LastRowOf(batch, keys.front());
-  std::optional<Entry> directory = EntryAfter(batch, name.directory);
-  if (!holder || row == nullptr || !directory || !MayHavePromisesIn(caller, *directory)) return {};
+  const std::optional<Entry> directory = EntryAfter(batch, name.directory);
+  if (row == nullptr || !directory || !MayHavePromisesIn(caller, *directory)) return {};
 
   proto::Promises promises;
+  // The request need not have told the names of its directories (I320).
+  const auto add_directories = [&] {
+    const bool moves = from && from->directory != name.directory;
+    for (std::optional<Entry> changed : {moves ? EntryAfter(batch, from->directory) : std::nullopt, directory}) {
+      if (!changed) continue;
+      changed->anonymous = true;
+      *promises.add_changed() = files_.StatusOf(*changed);
+    }
+  };
+  if (!holder) {
+    if (caller.volume() != 0) add_directories();
+    return promises;
+  }
   record::Dentry added;
   std::optional<Entry> entry;
   if (row->value && added.ParseFromString(*row->value)) {
@@ -113,14 +126,7 @@ proto::Promises NameGrants::ForChange(const proto::Caller& caller, const Batch& 
     promises.set_new_entries(leases_.PromiseEntries(*holder, entry->id));
   }
 
-  // The request need not have told the names of its directories (I320).
-  const auto add_directory = [&](std::optional<Entry> changed) {
-    if (!changed) return;
-    changed->anonymous = true;
-    *promises.add_changed() = files_.StatusOf(*changed);
-  };
-  if (from && from->directory != name.directory) add_directory(EntryAfter(batch, from->directory));
-  add_directory(std::move(directory));
+  add_directories();
   if (from && entry) {
     Namespace::SelectName(&*entry, name.directory, name.name);
     *promises.add_changed() = files_.StatusOf(*entry);

@@ -26,6 +26,7 @@ class NameGrantor {
   // `page` is a serialised ListResponse.
   virtual proto::Promises ForListing(const proto::Caller& caller, const Entry& directory, std::string_view page) = 0;
   // For a complete batch that is staged next. It adds or removes `name`, and in a rename removes `from`.
+  // A volume's holder needs no promises, but is told the changed directories, because it never fetches them again.
   virtual proto::Promises ForChange(const proto::Caller& caller, const Batch& batch, const Name& name,
                                     const std::optional<Name>& from) = 0;
 };
@@ -35,7 +36,7 @@ template <class Response>
 void PromiseAfterChange(NameGrantor* grantor, const proto::Caller& caller, const Batch& batch, InodeId directory,
                         std::string_view name, Response* response,
                         const std::optional<NameGrantor::Name>& from = std::nullopt) {
-  if (grantor == nullptr || !NameGrantor::IsAskedBy(caller)) return;
+  if (grantor == nullptr || (!NameGrantor::IsAskedBy(caller) && caller.volume() == 0)) return;
   *response->mutable_promises() = grantor->ForChange(caller, batch, {directory, std::string(name)}, from);
 }
 

@@ -124,6 +124,22 @@ TEST_F(VolumeOrder, AWiderModeDoesNotOvertakeTheWriteThatRemovesASecret) {
   EXPECT_EQ(Content("db"), "xxxxxx");
 }
 
+TEST_F(VolumeOrder, ADirectoryHasTheTimeThatIsStored) {
+  MakeDirectory("d");
+  const auto expect_stored = [this](const char* after) {
+    EXPECT_EQ(AttributesAt("d").mtime_ns, InSnapshot("d").mtime_ns()) << after;
+  };
+  WriteAndClose("d/f", "bytes");
+  expect_stored("a creation");
+  const mount::NodeId directory = Must(holder_, host().Lookup("d")).node;
+  Must(holder_, mounted().Rename({}, directory, "f", mount::kRootNode, "f", /*no_replace=*/false));
+  expect_stored("a rename");
+  host().Remember(Must(holder_, mounted().Mkdir({.pid = kPid}, directory, "sub", {.mode = 0755})));
+  expect_stored("a mkdir");
+  Must(holder_, mounted().Rmdir({.pid = kPid}, directory, "sub"));
+  expect_stored("a removal");
+}
+
 TEST_F(VolumeOrder, AChosenTimeOutlastsASnapshotAndATakeover) {
   const mount::Created file = Database();
   Set(file, {.mtime_ns = 7});
