@@ -153,6 +153,11 @@ TEST_F(OrderFence, AReplicaThatIsBeingFilled) {
   begin.set_to(chunk.version() + 1);
   begin.set_generation(chunk.generation());
   EXPECT_EQ(Ask(spare, proto::BEGIN_RECOVERY, begin), Code::kReplicaBehind);
+  auto advance = OrderFor<proto::AdvanceVersionRequest>(spare, chunk);
+  advance.set_from(chunk.version());
+  advance.set_to(chunk.version() + 1);
+  advance.set_generation(chunk.generation());
+  EXPECT_EQ(Ask(spare, proto::ADVANCE_VERSION, advance), Code::kReplicaBehind);
   proto::ReadRequest read;
   read.set_chunk(chunk.chunk());
   read.set_version(chunk.version());
