@@ -22,7 +22,6 @@ using Clock = NodeWatch::Clock;
 constexpr int kRoundsPerSurvey = 3;
 constexpr int kRoundsPerDecision = 6;
 constexpr Nanos kSlowLook = 2s;
-constexpr Nanos kSilentWait = 30s;         // a pod that is about to move gets no event that it stays
 constexpr Nanos kEventRepetition = 10min;  // the API server drops an event after an hour
 
 bool LacksNodes(const Verdict& group) {
@@ -121,7 +120,7 @@ class LostNodes {
   }
 
   Status Explain(const Verdict& group) {
-    if (group.ruling == Ruling::kWait && group.wait <= kSilentWait) return {};
+    const char* const reason = group.ruling == Ruling::kWait ? "VolumesWait" : "VolumesStay";
     const std::string& outage = watch_.OutageOf(group.node);
     const std::string message =
         fmt::format("{}, but the volumes stay there{}: {}", LossOf(group.node),
@@ -131,7 +130,7 @@ class LostNodes {
     for (const Json& pod : group.pods) {
       const std::string key = fmt::format("{} {} {}", TextAt(pod, "/metadata/uid"), outage, message);
       if (told_.contains(key)) continue;
-      const Status told = api_.Warn(pod, "VolumesStay", message, outage);
+      const Status told = api_.Warn(pod, reason, message, outage);
       if (told) told_[key] = Clock::now();
       if (!told) outcome = told;
     }
