@@ -11,6 +11,7 @@
 #include "master/metadata/namespace/public_access.h"
 #include "master/metadata/store/keys.h"
 #include "master/writing/leases/attempt.h"
+#include "proto/archive.pb.h"
 
 namespace picket {
 namespace {
