@@ -127,6 +127,13 @@ TEST_P(SalvageFragments, ALostRowCostsAWriterOnlyItsBlocks) {
   ExpectFile(kBytes, kFile);
 }
 
+TEST_P(SalvageFragments, ALostRowIsCutOff) {
+  for (const uint32_t fragment : {0, 3, 4}) DamageRow(fragment, 3);
+  const auto cut = Do(fs_->Truncate(kFile, kBlockSize + 5, {}));
+  ASSERT_TRUE(cut) << cut.error().ToString();
+  ExpectFile(kBlockSize + 5, kFile);
+}
+
 INSTANTIATE_TEST_SUITE_P(Servers, SalvageFragments, testing::Values(5, 6));
 
 }  // namespace
