@@ -189,8 +189,8 @@ Result<client::FileStatus> Append(Context& context, client::Client& client, Prog
   if (closed) {
     PrependNextStep(&error, fmt::format("{} bytes were appended and remain in the file", writer.bytes_written()));
   } else if (error.kind != ErrorKind::kFenced) {
-    PrependNextStep(&error, fmt::format("at least {} bytes were appended; if the file is still open, its lease runs "
-                                        "out, or: picket lease recover {}",
+    PrependNextStep(&error, fmt::format("at least {} bytes were appended; if the file is still open, wait for its "
+                                        "lease to end, or run: picket lease recover {}",
                                         writer.bytes_acknowledged(), ShellQuoted(path)));
   }
   return std::unexpected(std::move(error));
