@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 4.4)
 include(deploy/compiler.cmake)
 # As in the tested builds. CMake's default would also turn the libraries' assertions off.
 set(CMAKE_CXX_FLAGS_RELEASE -O2 CACHE STRING "compiler options of the build type Release")
-project(picket VERSION 0.6.0 LANGUAGES C CXX)
+project(picket VERSION 0.7.0 LANGUAGES C CXX)
 picket_check_compiler()
 
 set(CMAKE_C_STANDARD 23)

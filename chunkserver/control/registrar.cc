@@ -75,6 +75,8 @@ Task<Result<MasterSession>> Registrar::Register() {
                        .WithNextStep("check the master's address, or copy the master's cluster secret here"));
   }
 
+  // From its HELLO the channel learns whether such a master is too old, and then refuses the next call.
+  if (challenge->release() == 0) (void)co_await master_.Hello(kCallTimeout);
   store_.RequireEncryption(challenge->requires_encryption());
 
   proto::RegisterCompleteRequest complete;

@@ -124,6 +124,7 @@ enum class ErrorDetail : uint8_t {
   kNotPublic = 73,        // kPermissionDenied: an anonymous caller asks for what is not public
   kTlsHandshake = 74,     // of a connect: the TLS handshake failed; the message is "what, with the address: cause"
   kCertificateExpired = 75,  // kPermissionDenied: by the clock of the server that refuses
+  kWrongRelease = 76,     // kUnsupported: the releases of the caller and the server do not work together (I1470)
   kOutsideVolume = 90,    // kPermissionDenied: the mount of a volume asks for something else (I1003)
   kVolumeHeld = 91,       // kLeaseConflict: another mount or a grant has the volume (I1001)
   kNotGranted = 92,       // kPermissionDenied: the volume is not granted to that host with that ID (I1002)
@@ -183,15 +184,28 @@ inline std::unexpected<Error> Fail(Error e) { return std::unexpected<Error>(std:
 
 }  // namespace picket
 
-// Returns the error of a Status/Result expression from a function or, with _CO, from a coroutine.
-#define PICKET_TRY(expr)                                                        \
-  do {                                                                          \
-    if (auto picket_try = (expr); !picket_try)                                  \
-      return std::unexpected<::picket::Error>(std::move(picket_try).error());   \
+// Errors are passed on with these, from any std::expected whose error converts to that of the function.
+//
+//   PICKET_TRY(Flush());                     // returns the error, if there is one
+//   PICKET_ASSIGN(file, Open(path));         // the same, and declares `file` as a reference to the value
+//
+// A coroutine uses the forms with _CO. ASSIGN is several statements, so it needs braces after `if`.
+// NOLINTBEGIN(bugprone-macro-parentheses)
+#define PICKET_PASS_ON(leave, result, ...) \
+  auto result = (__VA_ARGS__);             \
+  if (!result) leave std::unexpected(std::move(result).error())
+#define PICKET_TRY(...)                              \
+  do {                                               \
+    PICKET_PASS_ON(return, picket_try, __VA_ARGS__); \
   } while (0)
-#define PICKET_CO_TRY(expr)                                                      \
-  do {                                                                           \
-    auto picket_try = (expr);                                                    \
-    if (!picket_try)                                                             \
-      co_return std::unexpected<::picket::Error>(std::move(picket_try).error()); \
+#define PICKET_CO_TRY(...)                              \
+  do {                                                  \
+    PICKET_PASS_ON(co_return, picket_try, __VA_ARGS__); \
   } while (0)
+#define PICKET_ASSIGN(name, ...)                        \
+  PICKET_PASS_ON(return, name##_or_error, __VA_ARGS__); \
+  auto& name = *name##_or_error
+#define PICKET_CO_ASSIGN(name, ...)                        \
+  PICKET_PASS_ON(co_return, name##_or_error, __VA_ARGS__); \
+  auto& name = *name##_or_error
+// NOLINTEND(bugprone-macro-parentheses)

@@ -1,6 +1,7 @@
 #include "common/rpc/client.h"
 
 #include "common/base/mutation.h"
+#include "common/base/release.h"
 #include "common/base/rng.h"
 #include "common/env/volume.h"
 #include "common/rpc/call_observer.h"
@@ -160,6 +161,7 @@ void Channel::Connection::Send(const std::shared_ptr<Connection>& self, PendingC
   proto::RpcHeader header;
   header.set_id(id);
   header.set_method(method);
+  header.set_release(kRelease);
   // Rounded up: 0 would mean that no time is left.
   header.set_timeout_ms(static_cast<uint32_t>(std::clamp<int64_t>((timeout + 999999ns) / 1ms, 1, UINT32_MAX)));
 

@@ -4,8 +4,10 @@
 #include <deque>
 
 #include "common/base/mutation.h"
+#include "common/base/release.h"
 #include "common/rpc/error_proto.h"
 #include "common/rpc/known_masters.h"
+#include "common/rpc/release_rule.h"
 #include "proto/group.pb.h"
 
 namespace picket {
@@ -32,7 +34,8 @@ struct MasterChannel::State : std::enable_shared_from_this<State> {
     uint64_t nonce = 0;              // of the epoch in which it was last found active
     bool history_lost = false;       // it has refused a call with HISTORY_LOST in that epoch
     Probed probed = Probed::kNotYet;
-    std::string denial = {};  // why it denied the last probe, if it did
+    std::string denial = {};      // why it denied the last probe, if it did
+    uint32_t release = kRelease;  // as it last said in HELLO
     bool configured = false;
     bool removed = false;  // from the group, so it is no longer asked
   };
@@ -74,6 +77,10 @@ struct MasterChannel::State : std::enable_shared_from_this<State> {
   bool UseKnownMasters();
   void ReportMembers(size_t peer, const proto::HelloResponse& hello);
   bool IsForeign(size_t peer, const proto::HelloResponse& hello) const;
+  // A master up to release 0.6.0 would serve any caller, so the caller applies the rule in its place.
+  Status CheckReleaseFor(proto::Method method) const {
+    return CheckRelease(method, kRelease, ServerKind::kMaster, peers[current].release);
+  }
   void Search();
   void WatchSilence();
   bool Consider(size_t peer, const proto::HelloResponse& hello);
@@ -182,6 +189,7 @@ bool MasterChannel::State::Consider(size_t peer, const proto::HelloResponse& hel
     return false;
   }
   heard = true;
+  peers[peer].release = ReleaseOf(hello.software()).value_or(kRelease);
   peers[peer].probed = Probed::kAnswers;
   AddAll(hello.members());
   if (!hello.members().empty()) cluster = hello.cluster();
@@ -222,11 +230,6 @@ Task<> MasterChannel::State::Ask(std::shared_ptr<State> self, size_t peer) {
     const Nanos timeout = std::chrono::milliseconds(request.wait_ms()) + margin;
     auto hello = co_await self->peers[peer].probe->Call<proto::HelloResponse>(proto::AWAIT_ACTIVE, request, timeout);
     if (self->closed) co_return;
-    if (!hello && hello.error().code == Code::kUnsupported) {  // a master of the first release
-      hello =
-          co_await self->peers[peer].probe->Call<proto::HelloResponse>(proto::HELLO, proto::HelloRequest(), timeout);
-      if (self->closed) co_return;
-    }
     // While the current master is down, this is the only word of why no other will serve this client.
     if (!hello && hello.error().code == Code::kPermissionDenied && !self->refusal) self->refusal = hello.error();
     self->peers[peer].denial = !hello && hello.error().code == Code::kPermissionDenied ? hello.error().message : "";
@@ -285,6 +288,12 @@ Task<Result<RpcReply>> MasterChannel::State::Call(std::shared_ptr<State> self, p
   State& s = *self;
   if (s.closed) co_return Fail(Code::kConnectionLost, "the channel to the master was closed");
   if (s.UseKnownMasters()) s.Search();
+  if (!s.CheckReleaseFor(method)) {  // it may have been upgraded or replaced since
+    PICKET_CO_ASSIGN(hello, co_await Hello(self, timeout));
+    if (s.closed) co_return Fail(Code::kConnectionLost, "the channel to the master was closed");
+    if (hello.has_not_active()) co_return Fail(FromProto(hello.not_active()));
+    PICKET_CO_TRY(s.CheckReleaseFor(method));
+  }
   const uint64_t switches = s.switches;
   const Mono deadline = s.env.Now() + timeout;
   const bool known_active = s.channel->connected() && !s.failed && s.epoch != 0;

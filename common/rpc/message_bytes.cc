@@ -53,6 +53,9 @@ std::optional<size_t> ParseUsualHeader(std::string_view bytes, proto::RpcHeader*
       case VarintTag(proto::RpcHeader::kAcceptsSparseFieldNumber):
         header->set_accepts_sparse(value != 0);
         break;
+      case VarintTag(proto::RpcHeader::kReleaseFieldNumber):
+        header->set_release(value);
+        break;
       default:
         return tag == kBodyTag && value == bytes.size() ? std::optional(bytes.size()) : std::nullopt;
     }

@@ -65,6 +65,7 @@ struct MethodRule {
     kStep = 256,         // one long, healthy library call consists of many of these
     kBackground = 512,   // an idle cluster or an open console causes it
     kInVolume = 1024,    // the mount of a volume may send it
+    kForUpgrade = 2048,  // a command needs it during an upgrade, and may be ahead of the master (release_rule.h)
   };
 
   uint8_t at_master = kNobody;

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 
+#include "common/base/release.h"
 #include "common/env/env.h"
 #include "common/env/sync.h"
 #include "common/rpc/client.h"
@@ -25,6 +26,7 @@ class FairScheduler;
 
 struct RpcRequest {
   proto::Method method = proto::METHOD_UNKNOWN;
+  uint32_t release = kRelease;  // of the caller
   std::string body;
   std::unique_ptr<google::protobuf::Message> message;  // `body`, parsed; null before the gate and for a raw handler
   Payload payload;       // always a buffer or empty

@@ -70,6 +70,7 @@ bool RpcServer::State::Read(const std::shared_ptr<Responder::Conn>& conn, Frame&
 
   RpcRequest& request = in->request;
   request.method = header.method();
+  request.release = header.release() != 0 ? header.release() : kLastUnstatedRelease;
   request.body = std::move(frame.header);
   request.payload = std::move(frame.payload);
   request.deadline.timeout = std::chrono::milliseconds(header.timeout_ms());

@@ -4,7 +4,9 @@
 
 #include "common/base/mutation.h"
 #include "common/base/printable.h"
+#include "common/base/release.h"
 #include "common/base/utc_time.h"
+#include "common/rpc/release_rule.h"
 
 namespace picket {
 namespace {
@@ -37,6 +39,7 @@ PeerGate::PeerGate(Env& env, SecurityView& security, RpcServer& server, ServerKi
 }
 
 Status PeerGate::Admit(const RpcRequest& request) {
+  PICKET_TRY(CheckRelease(request.method, request.release, kind_, kRelease));
   if (Exempts(request)) return {};
   const MethodRule rule = MethodRule::Of(request.method);
   if (request.identity == nullptr) return AdmitPlaintext(request.method);

@@ -15,9 +15,9 @@ class PeerGate {
   PeerGate(Env& env, SecurityView& security, RpcServer& server, ServerKind kind);
   PeerGate(const PeerGate&) = delete;
 
-  // A request without TLS in mode OFF, to which no rule applies.
+  // A request without TLS in mode OFF, to which only the rule on releases applies.
   bool Exempts(const RpcRequest& request) const { return request.identity == nullptr && security_.off(); }
-  // kPermissionDenied, with the reason and the next step.
+  // kPermissionDenied, or kUnsupported for the caller's release, with the reason and the next step.
   Status Admit(const RpcRequest& request);
 
  private:

@@ -49,7 +49,7 @@ class ServerMove {
       return DevFail(kExitUsage, to_.host, "other machines cannot reach a loopback address; correct --address");
     }
     std::map<std::string, std::string> settings = MovedAddresses();
-    if (role_ != "master") PICKET_SETUP_TRY(AddMasters(masters, replaced, &settings));
+    if (role_ != "master") PICKET_TRY(AddMasters(masters, replaced, &settings));
     const std::string path = server_.config_path();
     const auto text = WithSettings(FileText(path), settings, path);
     if (!text) return std::unexpected(text.error());
@@ -149,7 +149,7 @@ class ServerMove {
         others = {voter};
         const std::string text = fmt::format("https://{},https://{}\n", voter.ToString(), own.ToString());
         machine_->plan.Add("Update " + file, [*this, file, text]() -> DevResult<> {
-          PICKET_SETUP_TRY(server_.service().Stop());
+          PICKET_TRY(server_.service().Stop());
           return ReplaceFile(file, text);
         });
       }
@@ -181,11 +181,11 @@ class ServerMove {
     std::vector<Service> running = {server_.service()};
     if (managed_) running.push_back(etcd_);
     std::erase_if(running, [](const Service& service) { return !service.IsRunning(); });
-    PICKET_SETUP_TRY(server_.service().Stop());
-    if (managed_) PICKET_SETUP_TRY(etcd_.Stop());
+    PICKET_TRY(server_.service().Stop());
+    if (managed_) PICKET_TRY(etcd_.Stop());
     const auto prepared = RunMoveTool({"--prepare", "--etcd-listen", machine_->ip});
     if (prepared) return {};
-    for (const Service& service : running) PICKET_SETUP_TRY(service.Start());
+    for (const Service& service : running) PICKET_TRY(service.Start());
     return std::unexpected(prepared.error());
   }
 
@@ -258,7 +258,7 @@ DevResult<> PlanAddressChange(Context& context, Machine& machine) {
   }
   const LocalServers local = FindLocalServers(host);
   if (options.address.empty() && OwnIpOf(local.address)) options.address = local.address;
-  PICKET_SETUP_TRY(TakeAddress(machine, options.address.empty() ? OnlyAddress() : options.address));
+  PICKET_TRY(TakeAddress(machine, options.address.empty() ? OnlyAddress() : options.address));
   std::string masters;
   if (!context.options.master.empty()) {
     const auto named = ParseMasterList(context.options.master, client::kDefaultMasterPort);
@@ -271,7 +271,7 @@ DevResult<> PlanAddressChange(Context& context, Machine& machine) {
   if (!replaced) return std::unexpected(replaced.error());
   for (const std::string& role : options.roles) {
     ServerMove move(machine, role);
-    PICKET_SETUP_TRY(move.Plan(masters, *replaced));
+    PICKET_TRY(move.Plan(masters, *replaced));
     const ServerSetup server(machine, role);
     if (role == "master") {
       masters = MergeMasters(masters, move.to().ToString());

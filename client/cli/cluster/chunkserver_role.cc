@@ -9,15 +9,14 @@ namespace picket::cli::setup {
 DevResult<> CreateDataDirectory(Machine& machine, const std::string& program, const std::string& first,
                                 const std::string& directory) {
   const Account& owner = machine.host.server;
-  PICKET_SETUP_TRY(EnsureDirectory(directory, owner, 0700));
+  PICKET_TRY(EnsureDirectory(directory, owner, 0700));
   if (directory != first) {
-    PICKET_SETUP_TRY(RunAs(owner, {program, "add-disk", "--dir", first, "--disk", directory}));
+    PICKET_TRY(RunAs(owner, {program, "add-disk", "--dir", first, "--disk", directory}));
     return {};
   }
   const auto invitation = machine.redeem("chunkserver");
   if (!invitation) return std::unexpected(invitation.error());
-  PICKET_SETUP_TRY(
-      RunAs(owner, {program, "init", "--dir", first, "--master", machine.masters, "--join", "-"}, *invitation));
+  PICKET_TRY(RunAs(owner, {program, "init", "--dir", first, "--master", machine.masters, "--join", "-"}, *invitation));
   return {};
 }
 

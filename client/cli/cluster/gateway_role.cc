@@ -9,11 +9,10 @@ namespace {
 
 DevResult<> EnrolGateway(Machine& machine, const std::string& directory) {
   const Host& host = machine.host;
-  PICKET_SETUP_TRY(EnsureDirectory(directory, host.server, 0700));
+  PICKET_TRY(EnsureDirectory(directory, host.server, 0700));
   const auto invitation = machine.redeem("gateway");
   if (!invitation) return std::unexpected(invitation.error());
-  PICKET_SETUP_TRY(
-      RunAs(host.server, {host.cli, "login", "--master", machine.masters, "--out", directory}, *invitation));
+  PICKET_TRY(RunAs(host.server, {host.cli, "login", "--master", machine.masters, "--out", directory}, *invitation));
   return {};
 }
 

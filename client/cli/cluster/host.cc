@@ -44,7 +44,7 @@ DevResult<> SyncParent(const std::filesystem::path& path) {
 
 DevResult<> MakeDirectories(const std::filesystem::path& path) {
   if (PathExists(path)) return {};
-  PICKET_SETUP_TRY(MakeDirectories(path.parent_path()));
+  PICKET_TRY(MakeDirectories(path.parent_path()));
   if (mkdir(path.c_str(), 0755) != 0) return FailWith(LocalError(errno, path.string()));
   return SyncParent(path);
 }
@@ -52,11 +52,11 @@ DevResult<> MakeDirectories(const std::filesystem::path& path) {
 DevResult<> PublishFile(const std::string& path, const std::string& text, const Account& owner, mode_t mode,
                         bool replace) {
   const std::filesystem::path parent = std::filesystem::path(path).parent_path();
-  PICKET_SETUP_TRY(MakeDirectories(parent));
+  PICKET_TRY(MakeDirectories(parent));
   PendingFile::RemoveAbandoned(parent);
   auto file = PendingFile::Create(path);
   if (!file) return FailWith(file.error());
-  PICKET_SETUP_TRY(SetOwner(file->fd(), path, owner, mode));
+  PICKET_TRY(SetOwner(file->fd(), path, owner, mode));
   auto written = WriteLocalAt(file->fd(), 0, text);
   if (written) written = file->Commit(replace);
   if (!written) return FailWith(written.error());
@@ -109,7 +109,7 @@ DevResult<std::string> RunAs(const Account& account, const std::vector<std::stri
   const LocalFd out(memfd_create("output", MFD_CLOEXEC));
   const auto errors = std::make_shared<const LocalFd>(memfd_create("errors", MFD_CLOEXEC));
   if (!in || !out || !*errors) return FailWith(LocalError(errno, command.front()));
-  PICKET_SETUP_TRY(SetOwner(in.get(), command.front(), account, 0600));
+  PICKET_TRY(SetOwner(in.get(), command.front(), account, 0600));
   if (const auto written = WriteLocalAt(in.get(), 0, input, false); !written) return FailWith(written.error());
   const auto pid = dev::Spawn("/usr/bin/env", args, {in.get(), out.get(), errors->get()}, dev::Life::kOurs);
   if (!pid) return std::unexpected(pid.error());
@@ -138,7 +138,7 @@ bool IsEmptyDirectory(const std::string& path) {
 }
 
 DevResult<> EnsureDirectory(const std::string& path, const Account& owner, mode_t mode) {
-  PICKET_SETUP_TRY(MakeDirectories(path));
+  PICKET_TRY(MakeDirectories(path));
   // The servers' user may have made a link, so its target is never given away.
   const LocalFd directory(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
   if (!directory || !IsEmptyDirectory(path)) return {};

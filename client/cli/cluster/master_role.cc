@@ -115,7 +115,7 @@ class MasterSetup {
       machine_.plan.Add(
           "Join the group, and copy its metadata to " + dir_,
           [*this, joining]() -> DevResult<> {
-            PICKET_SETUP_TRY(server_.service().Stop());
+            PICKET_TRY(server_.service().Stop());
             return ConfigureMember(
                 {"group", "join", "--join", "-", "--token", machine_.token_file(), "--master", machine_.masters},
                 joining.invitation);
@@ -124,7 +124,7 @@ class MasterSetup {
     }
     if (manages_etcd()) {
       PlanEtcdStart([*this, joined]() -> DevResult<> {
-        PICKET_SETUP_TRY(etcd_.Start());
+        PICKET_TRY(etcd_.Start());
         // An existing member that fails must not keep the machine's other servers from starting.
         return joined ? DevResult<>() : AwaitEtcd();
       });
@@ -165,11 +165,11 @@ class MasterSetup {
   }
 
   DevResult<> RunTool(std::vector<std::string> args, const std::string& input = "") const {
-    PICKET_SETUP_TRY(EnsureDirectory(dir_, machine_.host.server, 0700));
+    PICKET_TRY(EnsureDirectory(dir_, machine_.host.server, 0700));
     args.insert(args.begin(), server_.program());
     args.insert(args.end(), {"--dir", dir_});
-    PICKET_SETUP_TRY(RunAs(machine_.host.server, args, input,
-                           [this](LastMessage message) { machine_.plan.Explain(std::move(message)); }));
+    PICKET_TRY(RunAs(machine_.host.server, args, input,
+                     [this](LastMessage message) { machine_.plan.Explain(std::move(message)); }));
     return {};
   }
 
@@ -239,7 +239,7 @@ class MasterSetup {
       if (user.empty()) return DevFail(kExitUsage, "", "the cluster has no superuser; name one with --superuser");
     }
     args.insert(args.end(), {"--user", user});
-    PICKET_SETUP_TRY(RunAs(machine_.host.server, {"rm", "-rf", first_credentials()}));
+    PICKET_TRY(RunAs(machine_.host.server, {"rm", "-rf", first_credentials()}));
     return RunTool(std::move(args));
   }
 
@@ -255,7 +255,7 @@ class MasterSetup {
     if (!ca) return machine_.plan.Refuse(kExitUsage, "--ca", ca.error().message);
     if (!options.ca.empty()) args.insert(args.end(), {"--ca", "/dev/stdin"});
     machine_.plan.Add("Create the cluster in " + dir_, [*this, args, ca]() -> DevResult<> {
-      PICKET_SETUP_TRY(RunTool(args, *ca));
+      PICKET_TRY(RunTool(args, *ca));
       machine_.cluster_id = OwnerOf(dir_).cluster_id;
       return {};
     });
@@ -266,8 +266,8 @@ class MasterSetup {
     args.insert(args.end(), {"--address", machine_.At("master").ToString()});
     if (manages_etcd()) {
       const std::string data = machine_.host.StatePath("etcd");
-      PICKET_SETUP_TRY(etcd_.Stop());
-      PICKET_SETUP_TRY(EnsureDirectory(data, machine_.host.server, 0700));
+      PICKET_TRY(etcd_.Stop());
+      PICKET_TRY(EnsureDirectory(data, machine_.host.server, 0700));
       args.insert(args.end(), {"--etcd-data", data, "--etcd-listen", machine_.ip, "--etcd-client-port",
                                std::to_string(machine_.At("etcd").port), "--etcd-peer-port",
                                std::to_string(machine_.At("etcd-peer").port)});
@@ -303,15 +303,15 @@ class MasterSetup {
     }
     const std::string mark = data + "/has-not-served";
     if (!PathExists(data + "/member")) {
-      PICKET_SETUP_TRY(RunAs(owner, {"install", "--directory", "--mode=0700", "--", data, mark}));
-      PICKET_SETUP_TRY(RunAs(owner, {"sync", "--", data}));
+      PICKET_TRY(RunAs(owner, {"install", "--directory", "--mode=0700", "--", data, mark}));
+      PICKET_TRY(RunAs(owner, {"sync", "--", data}));
     } else if (PathExists(mark) && !PathExists(dir_ + "/group")) {
-      PICKET_SETUP_TRY(RunAs(owner, {"rm", "-rf", "--", data + "/member"}));
+      PICKET_TRY(RunAs(owner, {"rm", "-rf", "--", data + "/member"}));
     }
-    PICKET_SETUP_TRY(etcd_.Start());
-    PICKET_SETUP_TRY(
+    PICKET_TRY(etcd_.Start());
+    PICKET_TRY(
         etcd_.Await(machine_, [this] { return CheckEtcdServes(machine_.At("etcd"), dir_ + "/etcd/member.pem"); }));
-    PICKET_SETUP_TRY(RunAs(owner, {"rm", "-df", "--", mark}));
+    PICKET_TRY(RunAs(owner, {"rm", "-df", "--", mark}));
     return {};
   }
 
@@ -325,7 +325,7 @@ class MasterSetup {
   }
 
   DevResult<> CreateGroup() const {
-    PICKET_SETUP_TRY(server_.service().Stop());
+    PICKET_TRY(server_.service().Stop());
     if (manages_etcd()) return RunTool({"group", "create"});
     return RunTool({"group", "create", "--etcd", server_.Value("etcd"), "--etcd-ca", server_.Value("etcd_ca"),
                     "--etcd-identity", server_.Value("etcd_identity")});
@@ -363,18 +363,18 @@ class MasterSetup {
     const std::string copy = host.ConfigPath(".superuser");
     const std::string key = fmt::format("{}/{}", source, kIdentityPem);
     if (PathExists(key)) {
-      PICKET_SETUP_TRY(RunAs(host.self, {"rm", "-rf", copy}));
-      PICKET_SETUP_TRY(EnsureDirectory(copy, host.self, 0711));
+      PICKET_TRY(RunAs(host.self, {"rm", "-rf", copy}));
+      PICKET_TRY(EnsureDirectory(copy, host.self, 0711));
       for (const std::string_view name : {kTrustedPem, kIdentityPem}) {
         const auto text = RunAs(host.server, {"cat", fmt::format("{}/{}", source, name)});
         if (!text) return std::unexpected(text.error());
-        PICKET_SETUP_TRY(EnsureFile(fmt::format("{}/{}", copy, name), *text, host.user, 0600));
+        PICKET_TRY(EnsureFile(fmt::format("{}/{}", copy, name), *text, host.user, 0600));
       }
       const auto done = RunAs(host.user, {host.cli, "login", "--master", machine_.masters, copy});
-      PICKET_SETUP_TRY(RunAs(host.self, {"rm", "-r", copy}));
+      PICKET_TRY(RunAs(host.self, {"rm", "-r", copy}));
       if (!done) return std::unexpected(done.error());
     }
-    PICKET_SETUP_TRY(RunAs(host.server, {"rm", "-rf", key, source}));
+    PICKET_TRY(RunAs(host.server, {"rm", "-rf", key, source}));
     return {};
   }
 

@@ -126,7 +126,7 @@ int TryToListen(const Endpoint& at) {
 }
 
 DevResult<> CheckReachable(const Endpoint& at) {
-  PICKET_SETUP_TRY(ConnectTo(at));
+  PICKET_TRY(ConnectTo(at));
   return {};
 }
 

@@ -185,11 +185,11 @@ DevResult<> PlanReplacement(Context& context, Machine& machine, const std::strin
   } else {
     const auto invitation = ObtainInvitation(context, machine, source);
     if (!invitation) return std::unexpected(invitation.error());
-    if (!invitation->empty()) PICKET_SETUP_TRY(TakeInvitation(machine, *invitation));
+    if (!invitation->empty()) PICKET_TRY(TakeInvitation(machine, *invitation));
     if (!present.role.empty()) CheckDataDirectory(machine, first, "chunkserver");
     PlanStateDirectory(machine);
     machine.plan.Add("Stop " + server.service().unit, [server] { return server.service().Stop(); });
-    PICKET_SETUP_TRY(PlanNewSettings(machine, server, wanted, wanted != configured));
+    PICKET_TRY(PlanNewSettings(machine, server, wanted, wanted != configured));
     for (const std::string& directory : empty) {
       machine.plan.Add("Create the data directory " + directory,
                        [=, &machine] { return CreateDataDirectory(machine, server.program(), first, directory); });

@@ -41,19 +41,19 @@ DevResult<> RestoreWithCopiedSecret(Machine& machine, const ServerSetup& master,
   const Account& owner = machine.host.server;
   const auto secret = ReadConfigFile(machine.options.restore.secret);
   if (!secret) return DevFail(kExitUsage, "--secret", secret.error().message);
-  PICKET_SETUP_TRY(EnsureFile(copy, *secret, owner, 0600));
-  PICKET_SETUP_TRY(EnsureFile(RestoreMark(machine), "", owner, 0644));
-  PICKET_SETUP_TRY(EnsureDirectory(master.Value("dir"), owner, 0700));
-  PICKET_SETUP_TRY(RunRestoreTool(machine, owner, master, copy, /*dry_run=*/false));
+  PICKET_TRY(EnsureFile(copy, *secret, owner, 0600));
+  PICKET_TRY(EnsureFile(RestoreMark(machine), "", owner, 0644));
+  PICKET_TRY(EnsureDirectory(master.Value("dir"), owner, 0700));
+  PICKET_TRY(RunRestoreTool(machine, owner, master, copy, /*dry_run=*/false));
   return {};
 }
 
 DevResult<> RestoreMetadata(Machine& machine, const ServerSetup& master) {
   const Account& owner = machine.host.server;
   const std::string copy = machine.host.StatePath("restore-secret");
-  PICKET_SETUP_TRY(RunAs(owner, {"rm", "-f", "--", copy}));
+  PICKET_TRY(RunAs(owner, {"rm", "-f", "--", copy}));
   auto restored = RestoreWithCopiedSecret(machine, master, copy);
-  PICKET_SETUP_TRY(RunAs(owner, {"rm", "-f", "--", copy}));
+  PICKET_TRY(RunAs(owner, {"rm", "-f", "--", copy}));
   machine.cluster_id = OwnerOf(master.Value("dir")).cluster_id;
   if (machine.cluster_id.empty()) {
     std::ignore = RunAs(owner, {"rm", "-df", "--", RestoreMark(machine), master.Value("dir")});
@@ -64,9 +64,8 @@ DevResult<> RestoreMetadata(Machine& machine, const ServerSetup& master) {
 // The journal of the lost group cannot continue the restored metadata. It is kept for the operator.
 DevResult<> SetOldEtcdAside(const Machine& machine, const Service& etcd) {
   const std::string data = machine.host.StatePath("etcd");
-  PICKET_SETUP_TRY(etcd.Stop());
-  PICKET_SETUP_TRY(
-      RunAs(machine.host.server, {"mv", "-T", "--", data, fmt::format("{}.lost-{}", data, std::time(nullptr))}));
+  PICKET_TRY(etcd.Stop());
+  PICKET_TRY(RunAs(machine.host.server, {"mv", "-T", "--", data, fmt::format("{}.lost-{}", data, std::time(nullptr))}));
   return {};
 }
 
@@ -105,13 +104,13 @@ void PlanEndOfRestore(Machine& machine, const ServerSetup& master) {
     const Account& superuser = machine.options.restore.ca.empty() ? host.server : host.user;
     std::vector<std::string> command = {host.cli, "cluster", "restore-report", "--master", machine.masters};
     if (machine.json) command.emplace_back("--json");
-    PICKET_SETUP_TRY(master.service().Await(machine, [&]() -> DevResult<> {
+    PICKET_TRY(master.service().Await(machine, [&]() -> DevResult<> {
       const auto report = RunAs(superuser, command);
       if (!report) return std::unexpected(report.error());
       machine.restore_report = *report;
       return {};
     }));
-    PICKET_SETUP_TRY(RunAs(host.server, {"rm", "-f", "--", RestoreMark(machine)}));
+    PICKET_TRY(RunAs(host.server, {"rm", "-f", "--", RestoreMark(machine)}));
     return {};
   });
 }

@@ -2,12 +2,7 @@
 #pragma once
 
 #include "client/cli/launch/result.h"
-
-// PICKET_TRY for a DevResult.
-#define PICKET_SETUP_TRY(expr)                                                          \
-  do {                                                                                  \
-    if (auto setup_try = (expr); !setup_try) return std::unexpected(setup_try.error()); \
-  } while (0)
+#include "common/base/error.h"
 
 namespace picket::cli::setup {
 

@@ -59,11 +59,11 @@ bool Service::IsRunning() const {
 DevResult<> Service::Start() const {
   if (const std::string present = FileText(environment_file); present.contains("ETCD_") && !IsRunning()) {
     const std::string fitting = dev::SettingsForEtcdVersion(present, dev::VersionOfEtcdProgram(command.front()));
-    if (fitting != present) PICKET_SETUP_TRY(ReplaceFile(environment_file, fitting));
+    if (fitting != present) PICKET_TRY(ReplaceFile(environment_file, fitting));
   }
   if (host->has_systemd()) {
     // This also reloads the drop-in files.
-    PICKET_SETUP_TRY(RunAs(host->self, {"systemctl", "enable", unit}));
+    PICKET_TRY(RunAs(host->self, {"systemctl", "enable", unit}));
     // A unit hides the master's directory, with the CA's key, only if that existed when the unit started.
     if (unit == "picket-master" && !IsRunning()) {
       std::ignore = RunAs(host->self, {"systemctl", "try-restart", "--no-block", "picket-gateway"});
@@ -73,18 +73,18 @@ DevResult<> Service::Start() const {
   }
   if (IsRunning()) return {};
   for (const char* directory : {"/run/picket", "/var/log/picket"}) {
-    PICKET_SETUP_TRY(EnsureDirectory(host->Path(directory), host->server, 0750));
+    PICKET_TRY(EnsureDirectory(host->Path(directory), host->server, 0750));
   }
   std::vector<std::string> args = VariablesOf(*this);
   args.insert(args.begin(), "--chdir=/");
   args.insert(args.end(), command.begin(), command.end());
-  PICKET_SETUP_TRY(dev::StartProcess("/usr/bin/env", args, LogFileOf(*this), dev::Life::kItsOwn, PidFileOf(*this)));
+  PICKET_TRY(dev::StartProcess("/usr/bin/env", args, LogFileOf(*this), dev::Life::kItsOwn, PidFileOf(*this)));
   return {};
 }
 
 DevResult<> Service::Stop() const {
   if (host->has_systemd()) {
-    PICKET_SETUP_TRY(RunAs(host->self, {"systemctl", "stop", unit}));
+    PICKET_TRY(RunAs(host->self, {"systemctl", "stop", unit}));
   } else if (const auto id = dev::ReadPidFile(PidFileOf(*this))) {
     dev::StopProcesses({*id}, kServiceStopTimeout);
   }

@@ -62,8 +62,8 @@ DevResult<> PlanFirstMachine(Machine& machine, const LocalServers& local) {
   SetupOptions& options = machine.options;
   const Host& host = machine.host;
   if (options.address.empty()) options.address = local.address;
-  PICKET_SETUP_TRY(CheckOptionsFitRoles(options));
-  PICKET_SETUP_TRY(TakeAddressBeside(machine, options.address.empty() ? OnlyAddress() : options.address, local));
+  PICKET_TRY(CheckOptionsFitRoles(options));
+  PICKET_TRY(TakeAddressBeside(machine, options.address.empty() ? OnlyAddress() : options.address, local));
   machine.masters = machine.At("master").ToString();
   // There is no other machine to compare with, but the clock cannot be much older than this program.
   const auto program = StatLocal(host.cli, /*follow_symlink=*/true);
@@ -79,7 +79,7 @@ DevResult<> PlanCreation(Machine& machine) {
   const SetupOptions& options = machine.options;
   const Host& host = machine.host;
   const LocalServers local = FindLocalServers(host);
-  PICKET_SETUP_TRY(PlanFirstMachine(machine, local));
+  PICKET_TRY(PlanFirstMachine(machine, local));
   const ServerSetup master = PlanFirstMaster(machine);
   if (!local.cluster_id.empty() && local.cluster_id != machine.cluster_id) {
     return DevFail(kExitConflict, "",
@@ -88,7 +88,7 @@ DevResult<> PlanCreation(Machine& machine) {
                                local.cluster_id));
   }
   machine.redeem = [&machine, &host, master](const std::string& role) -> DevResult<std::string> {
-    PICKET_SETUP_TRY(master.AwaitHealthy());
+    PICKET_TRY(master.AwaitHealthy());
     const auto invitation =
         RunAs(host.user, {host.cli, "cluster", "invite", role, "--expires=10m", "--master", machine.masters});
     return invitation ? RedeemFor(machine, *invitation, role) : invitation;
@@ -140,7 +140,7 @@ DevResult<> PlanJoining(Context& context, Machine& machine, const std::string& s
   if (!text) return FailWith(text.error());
   const auto invitation = ParseInvitation(*text);
   if (!invitation) return FailWith(client::Public(invitation.error()));
-  PICKET_SETUP_TRY(TakeRoles(options, *invitation));
+  PICKET_TRY(TakeRoles(options, *invitation));
   const std::string& named = context.options.master;
   const LocalServers local = FindLocalServers(machine.host);
   // The masters in the invitation may be gone by the time that the command is repeated.
@@ -153,7 +153,7 @@ DevResult<> PlanJoining(Context& context, Machine& machine, const std::string& s
   if (options.address.empty()) options.address = local.address;
   auto address = options.address.empty() ? AddressTowards(*masters) : options.address;
   if (!address) address.error().text += kOtherMastersHint;
-  PICKET_SETUP_TRY(TakeAddressBeside(machine, address, local));
+  PICKET_TRY(TakeAddressBeside(machine, address, local));
   machine.cluster_id = invitation->cluster();
   machine.masters = masters->ToString();
   machine.redeem = [&machine, text](const std::string& role) { return RedeemFor(machine, *text, role); };
@@ -203,7 +203,7 @@ void CreateCluster(Context& context, SetupOptions options) {
 void RestoreCluster(Context& context, SetupOptions options) {
   Machine machine(context, std::move(options));
   const auto plan = [&machine]() -> DevResult<> {
-    PICKET_SETUP_TRY(PlanFirstMachine(machine, FindLocalServers(machine.host)));
+    PICKET_TRY(PlanFirstMachine(machine, FindLocalServers(machine.host)));
     PlanRestoredMaster(machine);
     return {};
   };

@@ -27,7 +27,7 @@ void PlanStateDirectory(Machine& machine) {
   if (PathExists(machine.token_file())) return;
   const std::string directory = machine.host.Path("/var/lib/picket");
   machine.plan.Add("Prepare " + directory, [=, &machine]() -> DevResult<> {
-    PICKET_SETUP_TRY(EnsureDirectory(directory, machine.host.server, 0755));
+    PICKET_TRY(EnsureDirectory(directory, machine.host.server, 0755));
     std::random_device random("/dev/urandom");
     const std::string token = fmt::format("{:08x}{:08x}{:08x}{:08x}", random(), random(), random(), random());
     return EnsureFile(machine.token_file(), token, machine.host.server, 0600);

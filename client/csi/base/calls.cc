@@ -65,8 +65,8 @@ Calls::Claim::~Claim() {
 grpc::Status Calls::Change(std::string_view call, const std::string& object, const Work& work) {
   return Query(call, object, [&]() -> Outcome<> {
     const Claim claim(*this, object);
-    PICKET_CSI_TRY(claim.outcome());
-    PICKET_CSI_TRY(work());
+    PICKET_TRY(claim.outcome());
+    PICKET_TRY(work());
     Log("{} {}: done", call, Abbreviated(object));
     return {};
   });

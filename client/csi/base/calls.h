@@ -17,8 +17,9 @@ namespace picket::csi {
 // Its message is what a user reads in an event.
 struct Refusal {
   Refusal(grpc::StatusCode c, std::string m) : code(c), message(std::move(m)) {}
-  explicit Refusal(const client::Error& error);
-  explicit Refusal(const Error& error);
+  // Implicit, so that PICKET_TRY passes on the errors of either library.
+  Refusal(const client::Error& error);
+  Refusal(const Error& error);
 
   grpc::StatusCode code;
   std::string message;
@@ -31,12 +32,6 @@ template <class... Args>
 std::unexpected<Refusal> Refuse(Args&&... args) {
   return std::unexpected<Refusal>(std::in_place, std::forward<Args>(args)...);
 }
-
-// Returns the error of an Outcome, or of a Result of either library, from a function that returns an Outcome.
-#define PICKET_CSI_TRY(expr)                                                                         \
-  do {                                                                                               \
-    if (const auto& picket_csi_try = (expr); !picket_csi_try) return Refuse(picket_csi_try.error()); \
-  } while (0)
 
 // INVALID_ARGUMENT unless the request has that field.
 Outcome<> Require(bool present, std::string_view field);

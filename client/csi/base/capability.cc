@@ -34,8 +34,8 @@ Outcome<> AddMountOption(std::string_view option, Capability* capability) {
 Outcome<Capability> ParseCapability(const v1::VolumeCapability& given, grpc::StatusCode unsupported) {
   using Access = v1::VolumeCapability::AccessMode;
   const Access::Mode mode = given.access_mode().mode();
-  PICKET_CSI_TRY(Require(given.has_mount() || given.has_block(), "a volume capability"));
-  PICKET_CSI_TRY(Require(mode != Access::UNKNOWN, "an access mode"));
+  PICKET_TRY(Require(given.has_mount() || given.has_block(), "a volume capability"));
+  PICKET_TRY(Require(mode != Access::UNKNOWN, "an access mode"));
   if (given.has_block()) return Refuse(unsupported, "a Picket volume is no block device; use volumeMode: Filesystem");
   if (!Access::Mode_IsValid(mode)) {
     return Refuse(unsupported, fmt::format("the driver does not know the access mode {}", static_cast<int>(mode)));
@@ -54,7 +54,7 @@ Outcome<Capability> ParseCapability(const v1::VolumeCapability& given, grpc::Sta
     flags_bytes += flags.size();
     if (flags_bytes > kMaxMountFlagsBytes) return Refuse(grpc::INVALID_ARGUMENT, "the mount options have over 4 KiB");
     for (const auto option : std::views::split(flags, ',')) {
-      PICKET_CSI_TRY(AddMountOption(std::string_view(option.begin(), option.end()), &capability));
+      PICKET_TRY(AddMountOption(std::string_view(option.begin(), option.end()), &capability));
     }
   }
   capability.key = fmt::format("{},{},{}", static_cast<int>(mode), capability.read_only ? "ro" : "rw",

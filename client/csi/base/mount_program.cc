@@ -36,7 +36,7 @@ Outcome<std::string> MountProgramPath() {
 Outcome<> CheckMountOptions(const std::vector<std::string>& options) {
   if (options.empty()) return {};
   const auto program = MountProgramPath();
-  PICKET_CSI_TRY(program);
+  PICKET_TRY(program);
   const std::string joined = fmt::format("{},grant=any", fmt::join(options, ","));
   const std::string source = ":" + VolumeDataPath("any");
   // With -f, it only reads its arguments.

@@ -11,7 +11,7 @@ template <class Translation, class... Messages>
 Calls::Work ControllerService::Bind(Translation translation, Messages*... messages) {
   return [=, this]() -> Outcome<> {
     const auto picket = connection_.Get();
-    PICKET_CSI_TRY(picket);
+    PICKET_TRY(picket);
     return translation(**picket, *messages...);
   };
 }

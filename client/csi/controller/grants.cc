@@ -21,7 +21,7 @@ Outcome<> RevokeGrantsOf(client::Client& picket, const client::Volume& volume, c
   for (const client::VolumeMount& mount : volume.mounts) ids.insert(mount.id);
   for (const std::string& id : ids) {
     const std::string holder = NodeOfGrant(id);
-    if (!holder.empty() && (node.empty() || holder == node)) PICKET_CSI_TRY(picket.RevokeVolume(volume.name, id));
+    if (!holder.empty() && (node.empty() || holder == node)) PICKET_TRY(picket.RevokeVolume(volume.name, id));
   }
   return {};
 }
@@ -47,16 +47,16 @@ std::string Subject(const std::string& volume_id, const std::string& node_id) {
 
 Outcome<> Publish(client::Client& picket, const v1::ControllerPublishVolumeRequest& request,
                   v1::ControllerPublishVolumeResponse& response) {
-  PICKET_CSI_TRY(Require(!request.node_id().empty(), "the ID of a node"));
+  PICKET_TRY(Require(!request.node_id().empty(), "the ID of a node"));
   const auto capability = ParseCapability(request.volume_capability());
-  PICKET_CSI_TRY(capability);
+  PICKET_TRY(capability);
   const bool read_only = request.readonly() || capability->read_only;
   // A PersistentVolume that was written by hand is first seen here.
   if (const auto after = request.volume_context().find(kFailoverAfterKey); after != request.volume_context().end()) {
-    PICKET_CSI_TRY(ParseFailoverAfter(after->second));
+    PICKET_TRY(ParseFailoverAfter(after->second));
   }
   const auto volume = GetReadyVolume(picket, request.volume_id());
-  PICKET_CSI_TRY(volume);
+  PICKET_TRY(volume);
   const auto node = NodeId::Parse(request.node_id());
   if (!node) {
     return Refuse(grpc::NOT_FOUND, fmt::format("no node of this driver has the ID {}", Abbreviated(request.node_id())));
@@ -71,18 +71,18 @@ Outcome<> Publish(client::Client& picket, const v1::ControllerPublishVolumeReque
                   fmt::format("the volume {} is attached to the node {} with another access mode; detach it first",
                               volume->name, node->name));
   }
-  PICKET_CSI_TRY(fits);
-  PICKET_CSI_TRY(CheckNoOtherNode(*volume, node->name));
-  PICKET_CSI_TRY(RevokeGrantsOf(picket, *volume, node->name));  // to a key that the node had before
+  PICKET_TRY(fits);
+  PICKET_TRY(CheckNoOtherNode(*volume, node->name));
+  PICKET_TRY(RevokeGrantsOf(picket, *volume, node->name));  // to a key that the node had before
   std::random_device random;
   id = GrantId(node->name, std::uniform_int_distribution<uint64_t>()(random), read_only);
-  PICKET_CSI_TRY(picket.GrantVolume(volume->name, node->host, id));
+  PICKET_TRY(picket.GrantVolume(volume->name, node->host, id));
   return {};
 }
 
 Outcome<> Unpublish(client::Client& picket, const v1::ControllerUnpublishVolumeRequest& request) {
   const auto volume = FindVolume(picket, request.volume_id());
-  PICKET_CSI_TRY(volume);
+  PICKET_TRY(volume);
   const auto node = NodeId::Parse(request.node_id());
   if (!*volume || (!node && !request.node_id().empty())) return {};
   return RevokeGrantsOf(picket, **volume, node ? node->name : "");

@@ -13,7 +13,7 @@ constexpr std::string_view kTokenPrefix = "after:";
 }  // namespace
 
 Outcome<std::optional<client::Volume>> FindVolume(client::Client& picket, const std::string& id) {
-  PICKET_CSI_TRY(Require(!id.empty(), "the ID of a volume"));
+  PICKET_TRY(Require(!id.empty(), "the ID of a volume"));
   if (!IsVolumeId(id)) return std::nullopt;
   auto volume = picket.GetVolume(id);
   if (volume) return std::move(*volume);
@@ -23,7 +23,7 @@ Outcome<std::optional<client::Volume>> FindVolume(client::Client& picket, const 
 
 Outcome<client::Volume> GetReadyVolume(client::Client& picket, const std::string& id) {
   auto found = FindVolume(picket, id);
-  PICKET_CSI_TRY(found);
+  PICKET_TRY(found);
   if (*found && (*found)->state == client::VolumeState::kReady) return std::move(**found);
   return Refuse(grpc::NOT_FOUND, fmt::format("Picket has no volume {}; see: picket volume ls --all", Abbreviated(id)));
 }

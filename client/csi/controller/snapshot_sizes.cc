@@ -17,7 +17,7 @@ constexpr std::string_view kSizesAttribute = "user.csi.snapshot-sizes";
 
 Outcome<SnapshotSizes> SnapshotSizes::Read(client::Client& picket, const std::string& volume) {
   const auto text = ReadAttribute(picket, volume, kSizesAttribute);
-  PICKET_CSI_TRY(text);
+  PICKET_TRY(text);
   SnapshotSizes sizes;
   std::istringstream lines(text->value_or(""));
   for (std::pair<int64_t, uint64_t> entry; lines >> entry.first >> entry.second;) sizes.by_time_.insert(entry);
@@ -26,10 +26,10 @@ Outcome<SnapshotSizes> SnapshotSizes::Read(client::Client& picket, const std::st
 
 Outcome<uint64_t> SnapshotSizes::Record(client::Client& picket, const client::Volume& volume, int64_t made_at_ns) {
   auto sizes = Read(picket, volume.name);
-  PICKET_CSI_TRY(sizes);
+  PICKET_TRY(sizes);
   if (const uint64_t known = sizes->Of(made_at_ns); known != 0) return known;
   const auto present = picket.Snapshots(volume.path);
-  PICKET_CSI_TRY(present);
+  PICKET_TRY(present);
   std::map<int64_t, uint64_t>& by_time = sizes->by_time_;
   std::erase_if(by_time, [&](const auto& entry) {
     return std::ranges::find(*present, entry.first, &client::Snapshot::made_at_ns) == present->end();
@@ -38,7 +38,7 @@ Outcome<uint64_t> SnapshotSizes::Record(client::Client& picket, const client::Vo
   by_time[made_at_ns] = volume.size;
   std::string text;
   for (const auto& [time, size] : by_time) text += fmt::format("{} {}\n", time, size);
-  PICKET_CSI_TRY(WriteAttribute(picket, volume.name, kSizesAttribute, std::move(text)));
+  PICKET_TRY(WriteAttribute(picket, volume.name, kSizesAttribute, std::move(text)));
   return volume.size;
 }
 

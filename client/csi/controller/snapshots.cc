@@ -24,7 +24,7 @@ Outcome<std::map<std::string, Taken>> ReadSnapshots(client::Client& picket, cons
   if (!volume.empty() && !IsVolumeId(volume)) return found;
   const auto listed = picket.Snapshots(volume.empty() ? std::string(kVolumesPath) : VolumeDataPath(volume));
   if (!listed && listed.error().kind == client::ErrorKind::kNotFound) return found;
-  PICKET_CSI_TRY(listed);
+  PICKET_TRY(listed);
   for (const client::Snapshot& snapshot : *listed) {
     const size_t begin = std::min(snapshot.path.size(), kVolumesPath.size() + 1);
     const SnapshotId id{snapshot.path.substr(begin, snapshot.path.find('/', begin) - begin), snapshot.name};
@@ -45,16 +45,16 @@ void DescribeSnapshot(const Taken& taken, uint64_t size, v1::Snapshot* shown) {
 
 Outcome<Taken> TakeUnlessPresent(client::Client& picket, const SnapshotId& id) {
   const auto all = ReadSnapshots(picket, "");
-  PICKET_CSI_TRY(all);
+  PICKET_TRY(all);
   if (const auto earlier = all->find(id.ToString()); earlier != all->end()) return earlier->second;
   for (const auto& [other, taken] : *all) {
     if (taken.id.name == id.name)
       return Refuse(grpc::ALREADY_EXISTS, "another volume has a snapshot of that name: " + other);
   }
   const auto volume = GetReadyVolume(picket, id.volume);
-  PICKET_CSI_TRY(volume);
+  PICKET_TRY(volume);
   const auto snapshot = picket.TakeSnapshot(volume->path, id.name);
-  PICKET_CSI_TRY(snapshot);
+  PICKET_TRY(snapshot);
   return Taken{id, snapshot->made_at_ns};
 }
 
@@ -62,31 +62,31 @@ Outcome<Taken> TakeUnlessPresent(client::Client& picket, const SnapshotId& id) {
 
 Outcome<> Create(client::Client& picket, const v1::CreateSnapshotRequest& request, v1::CreateSnapshotResponse& response,
                  std::mutex& sizes_mutex) {
-  PICKET_CSI_TRY(Require(!request.name().empty(), "a name"));
-  PICKET_CSI_TRY(Require(!request.source_volume_id().empty(), "the ID of a volume"));
+  PICKET_TRY(Require(!request.name().empty(), "a name"));
+  PICKET_TRY(Require(!request.source_volume_id().empty(), "the ID of a volume"));
   for (const auto& [key, value] : request.parameters()) {
     if (IsKubernetesParameter(key)) continue;
     return Refuse(grpc::INVALID_ARGUMENT,
                   fmt::format("the VolumeSnapshotClass has the parameter \"{}\", but takes none", Abbreviated(key)));
   }
   const auto taken = TakeUnlessPresent(picket, {request.source_volume_id(), OwnName(request.name())});
-  PICKET_CSI_TRY(taken);
+  PICKET_TRY(taken);
   // Only now, because the volume may have grown until the snapshot was taken.
   const auto volume = picket.GetVolume(taken->id.volume);
-  PICKET_CSI_TRY(volume);
+  PICKET_TRY(volume);
   const std::lock_guard lock(sizes_mutex);
   const auto size = SnapshotSizes::Record(picket, *volume, taken->made_at_ns);
-  PICKET_CSI_TRY(size);
+  PICKET_TRY(size);
   DescribeSnapshot(*taken, *size, response.mutable_snapshot());
   return {};
 }
 
 Outcome<> Delete(client::Client& picket, const v1::DeleteSnapshotRequest& request) {
-  PICKET_CSI_TRY(Require(!request.snapshot_id().empty(), "the ID of a snapshot"));
+  PICKET_TRY(Require(!request.snapshot_id().empty(), "the ID of a snapshot"));
   const auto id = SnapshotId::Parse(request.snapshot_id());
   if (!id) return {};
   const auto present = ReadSnapshots(picket, id->volume);
-  PICKET_CSI_TRY(present);
+  PICKET_TRY(present);
   if (!present->contains(request.snapshot_id())) return {};
   if (!IsOwnName(id->name)) {
     return Refuse(grpc::FAILED_PRECONDITION,
@@ -101,23 +101,23 @@ Outcome<> Delete(client::Client& picket, const v1::DeleteSnapshotRequest& reques
 
 Outcome<> List(client::Client& picket, const v1::ListSnapshotsRequest& request, v1::ListSnapshotsResponse& response) {
   const auto page = Page::Parse(request.max_entries(), request.starting_token());
-  PICKET_CSI_TRY(page);
+  PICKET_TRY(page);
   const std::string& only = request.snapshot_id();
   const auto named = SnapshotId::Parse(only);
   if (!named && !only.empty()) return {};
   const bool of_named = named && request.source_volume_id().empty();
   const auto all = ReadSnapshots(picket, of_named ? named->volume : request.source_volume_id());
-  PICKET_CSI_TRY(all);
+  PICKET_TRY(all);
   Outcome<std::optional<client::Volume>> volume;
   Outcome<SnapshotSizes> sizes;
   for (const auto& [id, taken] : *all) {
     if (id <= page->after || (named && id != only)) continue;
     if (!*volume || (*volume)->name != taken.id.volume) {
       volume = FindVolume(picket, taken.id.volume);
-      PICKET_CSI_TRY(volume);
+      PICKET_TRY(volume);
       if (!*volume) continue;
       sizes = SnapshotSizes::Read(picket, taken.id.volume);
-      PICKET_CSI_TRY(sizes);
+      PICKET_TRY(sizes);
     }
     if (page->IsFull(response.entries_size())) {
       response.set_next_token(Page::TokenAfter(response.entries().rbegin()->snapshot().snapshot_id()));
@@ -130,11 +130,11 @@ Outcome<> List(client::Client& picket, const v1::ListSnapshotsRequest& request, 
 
 Outcome<uint64_t> SizeOf(client::Client& picket, const SnapshotId& id) {
   const auto all = ReadSnapshots(picket, id.volume);
-  PICKET_CSI_TRY(all);
+  PICKET_TRY(all);
   const auto taken = all->find(id.ToString());
   if (taken == all->end()) return 0;
   const auto sizes = SnapshotSizes::Read(picket, id.volume);
-  PICKET_CSI_TRY(sizes);
+  PICKET_TRY(sizes);
   return sizes->Of(taken->second.made_at_ns);
 }
 

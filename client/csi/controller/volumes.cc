@@ -54,24 +54,24 @@ struct Order {
 };
 
 Outcome<Order> ParseOrder(const v1::CreateVolumeRequest& request) {
-  PICKET_CSI_TRY(Require(!request.name().empty(), "a name"));
-  PICKET_CSI_TRY(Require(!request.volume_capabilities().empty(), "a volume capability"));
+  PICKET_TRY(Require(!request.name().empty(), "a name"));
+  PICKET_TRY(Require(!request.volume_capabilities().empty(), "a volume capability"));
   if (!request.mutable_parameters().empty()) return Refuse(grpc::INVALID_ARGUMENT, kNoMutableParameters);
   const auto range = ParseRange(request.capacity_range());
-  PICKET_CSI_TRY(range);
+  PICKET_TRY(range);
   const auto parameters = ParseParameters({request.parameters().begin(), request.parameters().end()});
-  PICKET_CSI_TRY(parameters);
+  PICKET_TRY(parameters);
   Order order{.name = OwnName(request.name()), .range = *range, .parameters = *parameters};
   for (const v1::VolumeCapability& given : request.volume_capabilities()) {
     const auto capability = ParseCapability(given);
-    PICKET_CSI_TRY(capability);
-    PICKET_CSI_TRY(CheckMountOptions(capability->mount_options));
+    PICKET_TRY(capability);
+    PICKET_TRY(CheckMountOptions(capability->mount_options));
     order.shared = order.shared || capability->several_nodes;
   }
   if (!request.has_volume_content_source()) return order;
   const v1::VolumeContentSource& source = request.volume_content_source();
-  PICKET_CSI_TRY(Require(!source.volume().volume_id().empty() || !source.snapshot().snapshot_id().empty(),
-                         "the ID of the source"));
+  PICKET_TRY(Require(!source.volume().volume_id().empty() || !source.snapshot().snapshot_id().empty(),
+                     "the ID of the source"));
   if (source.has_volume()) {
     order.source = SnapshotId{source.volume().volume_id(), ""};
     return order;
@@ -102,12 +102,12 @@ Outcome<> CheckIsAsOrdered(client::Client& picket, const client::Volume& volume,
   if (volume.shared != order.shared) return differs("has another access mode");
   if (!order.source && volume.replication != order.parameters.replication) return differs("has another replication");
   const auto source = ReadAttribute(picket, volume.name, kCloneSourceAttribute);
-  PICKET_CSI_TRY(source);
+  PICKET_TRY(source);
   // The master itself compares the source of an incomplete clone.
   if (!*source && order.source && volume.state == VolumeState::kReady) return differs("is no clone");
   // They are missing until a call has succeeded.
   const auto parameters = ReadAttribute(picket, volume.name, kParametersAttribute);
-  PICKET_CSI_TRY(parameters);
+  PICKET_TRY(parameters);
   // A claim without a source may take over a clone that was made by hand, as it may any other volume.
   const bool same_source =
       order.source ? *source == CloneSourceText(order.source->volume, order.source->name) : !*parameters;
@@ -125,7 +125,7 @@ std::unexpected<Refusal> TooSmall(const SnapshotId& from, uint64_t needed, uint6
 
 Outcome<uint64_t> ChooseSizeOfClone(client::Client& picket, const Order& order, const client::Volume& source) {
   const Outcome<uint64_t> needed = order.source->name.empty() ? source.size : snapshots::SizeOf(picket, *order.source);
-  PICKET_CSI_TRY(needed);
+  PICKET_TRY(needed);
   const uint64_t size = order.range.Choose(*needed != 0 ? *needed : source.size);
   if (size < *needed) return TooSmall(*order.source, *needed, size);
   return size;
@@ -140,16 +140,16 @@ Outcome<client::Volume> CloneAsOrdered(client::Client& picket, const Order& orde
     return *begun;
   }
   const auto source = FindVolume(picket, from.volume);
-  PICKET_CSI_TRY(source);
+  PICKET_TRY(source);
   if (!*source || (from.name.empty() && (*source)->state != VolumeState::kReady)) {
     return Refuse(grpc::NOT_FOUND, fmt::format("Picket has no volume {} to clone", Abbreviated(from.volume)));
   }
   // Whoever has begun it was killed, or is no longer the leader. Otherwise this would wait until its lease has ended.
   if (begun) {
-    for (const client::VolumeMount& filler : begun->mounts) PICKET_CSI_TRY(picket.RevokeVolume(order.name, filler.id));
+    for (const client::VolumeMount& filler : begun->mounts) PICKET_TRY(picket.RevokeVolume(order.name, filler.id));
   }
   const Outcome<uint64_t> size = begun ? begun->size : ChooseSizeOfClone(picket, order, **source);
-  PICKET_CSI_TRY(size);
+  PICKET_TRY(size);
   auto clone = picket.CloneVolume(from.volume, order.name, {from.name, *size, order.shared});
   if (clone) return std::move(*clone);
   // A snapshot of unknown size has not fitted, or else a quota above the volumes is used up.
@@ -162,28 +162,28 @@ Outcome<client::Volume> CloneAsOrdered(client::Client& picket, const Order& orde
 
 Outcome<client::Volume> MakeAsOrdered(client::Client& picket, const Order& order) {
   const auto found = FindVolume(picket, order.name);
-  PICKET_CSI_TRY(found);
-  if (*found) PICKET_CSI_TRY(CheckIsAsOrdered(picket, **found, order));
+  PICKET_TRY(found);
+  if (*found) PICKET_TRY(CheckIsAsOrdered(picket, **found, order));
   if (order.source) {
     auto clone = CloneAsOrdered(picket, order, *found);
     if (clone || !*found || clone.error().code != grpc::NOT_FOUND) return clone;
     // Without its source it can never be completed, and after this error nobody would delete it.
     const auto left = FindVolume(picket, order.name);
-    PICKET_CSI_TRY(left);
-    if (*left && (*left)->state == VolumeState::kCloning) PICKET_CSI_TRY(picket.RemoveVolume(order.name));
+    PICKET_TRY(left);
+    if (*left && (*left)->state == VolumeState::kCloning) PICKET_TRY(picket.RemoveVolume(order.name));
     return clone;
   }
   if (*found) return **found;
   auto created = picket.CreateVolume(
       order.name, {order.range.Choose(kDefaultVolumeBytes), order.shared, order.parameters.replication});
-  PICKET_CSI_TRY(created);
+  PICKET_TRY(created);
   return std::move(*created);
 }
 
 // FAILED_PRECONDITION if the volume does not have that capability.
 Outcome<> CheckOffers(const client::Volume& volume, const v1::VolumeCapability& given) {
   const auto capability = ParseCapability(given, grpc::FAILED_PRECONDITION);
-  PICKET_CSI_TRY(capability);
+  PICKET_TRY(capability);
   Outcome<> offers = CheckFits(volume, *capability);
   if (offers) offers = CheckMountOptions(capability->mount_options);
   if (!offers && offers.error().code == grpc::INVALID_ARGUMENT) offers.error().code = grpc::FAILED_PRECONDITION;
@@ -199,10 +199,10 @@ void DescribeVolume(const client::Volume& volume, v1::Volume* shown) {
 
 Outcome<> Create(client::Client& picket, const v1::CreateVolumeRequest& request, v1::CreateVolumeResponse& response) {
   const auto order = ParseOrder(request);
-  PICKET_CSI_TRY(order);
+  PICKET_TRY(order);
   const auto volume = MakeAsOrdered(picket, *order);
-  PICKET_CSI_TRY(volume);
-  PICKET_CSI_TRY(WriteAttribute(picket, volume->name, kParametersAttribute, TextOf(order->parameters)));
+  PICKET_TRY(volume);
+  PICKET_TRY(WriteAttribute(picket, volume->name, kParametersAttribute, TextOf(order->parameters)));
   v1::Volume& shown = *response.mutable_volume();
   DescribeVolume(*volume, &shown);
   if (order->source) *shown.mutable_content_source() = request.volume_content_source();
@@ -214,7 +214,7 @@ Outcome<> Create(client::Client& picket, const v1::CreateVolumeRequest& request,
 
 Outcome<> Delete(client::Client& picket, const v1::DeleteVolumeRequest& request) {
   const auto found = FindVolume(picket, request.volume_id());
-  PICKET_CSI_TRY(found);
+  PICKET_TRY(found);
   if (!*found || (*found)->state == VolumeState::kRemoved) return {};
   if (!IsOwnVolume(picket, **found)) {
     return Refuse(grpc::FAILED_PRECONDITION,
@@ -230,31 +230,31 @@ Outcome<> Delete(client::Client& picket, const v1::DeleteVolumeRequest& request)
 Outcome<> Expand(client::Client& picket, const v1::ControllerExpandVolumeRequest& request,
                  v1::ControllerExpandVolumeResponse& response) {
   const v1::CapacityRange& asked = request.capacity_range();
-  PICKET_CSI_TRY(Require(asked.required_bytes() != 0 || asked.limit_bytes() != 0, "a capacity"));
+  PICKET_TRY(Require(asked.required_bytes() != 0 || asked.limit_bytes() != 0, "a capacity"));
   const auto range = ParseRange(asked);
-  PICKET_CSI_TRY(range);
+  PICKET_TRY(range);
   const auto volume = GetReadyVolume(picket, request.volume_id());
-  PICKET_CSI_TRY(volume);
+  PICKET_TRY(volume);
   if (request.has_volume_capability()) {
     const auto capability = ParseCapability(request.volume_capability());
-    PICKET_CSI_TRY(capability);
-    PICKET_CSI_TRY(CheckFits(*volume, *capability));
+    PICKET_TRY(capability);
+    PICKET_TRY(CheckFits(*volume, *capability));
   }
   if (volume->size > range->most) {
     return Refuse(grpc::OUT_OF_RANGE, fmt::format("the volume {} has {} bytes already", volume->name, volume->size));
   }
-  if (volume->size < range->least) PICKET_CSI_TRY(picket.ResizeVolume(volume->name, range->least));
+  if (volume->size < range->least) PICKET_TRY(picket.ResizeVolume(volume->name, range->least));
   response.set_capacity_bytes(static_cast<int64_t>(std::max(volume->size, range->least)));
   return {};
 }
 
 Outcome<> Validate(client::Client& picket, const v1::ValidateVolumeCapabilitiesRequest& request,
                    v1::ValidateVolumeCapabilitiesResponse& response) {
-  PICKET_CSI_TRY(Require(!request.volume_capabilities().empty(), "a volume capability"));
+  PICKET_TRY(Require(!request.volume_capabilities().empty(), "a volume capability"));
   const auto volume = GetReadyVolume(picket, request.volume_id());
-  PICKET_CSI_TRY(volume);
+  PICKET_TRY(volume);
   const auto parameters = ParseParameters({request.parameters().begin(), request.parameters().end()});
-  PICKET_CSI_TRY(parameters);
+  PICKET_TRY(parameters);
   const auto deny = [&response](const std::string& why) {
     response.set_message(WithValidUtf8(why));
     return Outcome<>();
@@ -262,7 +262,7 @@ Outcome<> Validate(client::Client& picket, const v1::ValidateVolumeCapabilitiesR
   for (const v1::VolumeCapability& given : request.volume_capabilities()) {
     const Outcome<> offers = CheckOffers(*volume, given);
     if (!offers && offers.error().code == grpc::FAILED_PRECONDITION) return deny(offers.error().message);
-    PICKET_CSI_TRY(offers);
+    PICKET_TRY(offers);
   }
   if (!request.mutable_parameters().empty()) return deny(kNoMutableParameters);
   if (parameters->replication != 0 && parameters->replication != volume->replication) {
@@ -277,10 +277,10 @@ Outcome<> Validate(client::Client& picket, const v1::ValidateVolumeCapabilitiesR
 
 Outcome<> List(client::Client& picket, const v1::ListVolumesRequest& request, v1::ListVolumesResponse& response) {
   const auto page = Page::Parse(request.max_entries(), request.starting_token());
-  PICKET_CSI_TRY(page);
+  PICKET_TRY(page);
   for (std::string cursor = page->after;;) {
     const auto listed = picket.ListVolumes(cursor);
-    PICKET_CSI_TRY(listed);
+    PICKET_TRY(listed);
     for (const client::Volume& volume : listed->volumes) {
       if (volume.state != VolumeState::kReady) continue;
       if (page->IsFull(response.entries_size())) {

@@ -118,12 +118,12 @@ void MounterService::Stop() {
 Outcome<> MounterService::AwaitMount(grpc::ServerContext& context, const mounter::MountRequest& request) {
   Lock lock(mutex_);
   const auto process = Start(request, lock);
-  PICKET_CSI_TRY(process);
+  PICKET_TRY(process);
   for (Process& own = **process; !context.IsCancelled(); changed_.wait_for(lock, kCancellationPoll)) {
     if (own.status) return Refuse(CodeOfExit(*own.status), DescribeExit(*own.status, own.last_line));
     if (own.stopping || !own.has_mounted) continue;
     const auto mount = MountAt(request.directory());
-    PICKET_CSI_TRY(mount);
+    PICKET_TRY(mount);
     if (*mount) return {};
     AskToStop(&own);
     return Refuse(grpc::UNAVAILABLE, request.directory() + " was unmounted by somebody else, and its mount is ending");
@@ -142,7 +142,7 @@ Outcome<std::shared_ptr<MounterService::Process>> MounterService::Start(const mo
   if (running_.size() >= kMaxMounts) {
     return Refuse(grpc::RESOURCE_EXHAUSTED, fmt::format("this node has {} mounts, which is the limit", kMaxMounts));
   }
-  PICKET_CSI_TRY(DetachMounts(directory));  // a dead one would be taken for the new one
+  PICKET_TRY(DetachMounts(directory));  // a dead one would be taken for the new one
   auto process = std::make_shared<Process>();
   process->capability = request.capability();
   std::vector<std::string> words{
@@ -197,7 +197,7 @@ Outcome<> MounterService::End(grpc::ServerContext& context, const std::string& d
     if (!process->status) return Refuse(grpc::UNAVAILABLE, "picket-mount is still storing its writes");
   }
   if (running_.contains(directory)) return Refuse(grpc::ABORTED, directory + " has been mounted again");
-  PICKET_CSI_TRY(DetachMounts(directory));
+  PICKET_TRY(DetachMounts(directory));
   if (!process || !process->has_mounted || *process->status == 0) return {};
   return Refuse(grpc::DATA_LOSS,
                 "writes that were not synced may be lost: " + DescribeExit(*process->status, process->last_line));

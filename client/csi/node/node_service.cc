@@ -19,7 +19,7 @@ constexpr Nanos kStatisticsTimeout = 5s;
 
 // As the mount table has it. The last name is not looked at, because it may be a dead mount.
 Outcome<std::string> ResolvePath(const std::string& given, std::string_view field) {
-  PICKET_CSI_TRY(Require(!given.empty(), field));
+  PICKET_TRY(Require(!given.empty(), field));
   std::filesystem::path path = std::filesystem::path(given).lexically_normal();
   if (!path.has_filename()) path = path.parent_path();
   if (!path.is_absolute() || !path.has_filename() || given.contains('\0')) {
@@ -33,14 +33,14 @@ Outcome<std::string> ResolvePath(const std::string& given, std::string_view fiel
 
 template <class Request>
 Outcome<Staging::Order> ParseStagingOrder(const Request& request) {
-  PICKET_CSI_TRY(Require(!request.volume_id().empty(), "the ID of a volume"));
+  PICKET_TRY(Require(!request.volume_id().empty(), "the ID of a volume"));
   const auto capability = ParseCapability(request.volume_capability(), grpc::FAILED_PRECONDITION);
-  PICKET_CSI_TRY(capability);
+  PICKET_TRY(capability);
   if (std::same_as<Request, v1::NodePublishVolumeRequest> && request.staging_target_path().empty()) {
     return Refuse(grpc::FAILED_PRECONDITION, "the request lacks a staging path; call NodeStageVolume first");
   }
   const auto directory = ResolvePath(request.staging_target_path(), "a staging path");
-  PICKET_CSI_TRY(directory);
+  PICKET_TRY(directory);
   if (!IsVolumeId(request.volume_id())) {
     return Refuse(grpc::NOT_FOUND, "Picket has no volume " + Abbreviated(request.volume_id()));
   }
@@ -54,10 +54,10 @@ Outcome<Staging::Order> ParseStagingOrder(const Request& request) {
 
 // The newest at a target or staging path. Without a path, the newest anywhere.
 Outcome<MountInfo> FindMount(const std::string& volume, const std::string& given) {
-  PICKET_CSI_TRY(Require(!volume.empty(), "the ID of a volume"));
+  PICKET_TRY(Require(!volume.empty(), "the ID of a volume"));
   const std::string path = ResolvePath(given, "a path").value_or("");
   const auto mounts = ReadMountTable();
-  PICKET_CSI_TRY(mounts);
+  PICKET_TRY(mounts);
   for (const MountInfo& mount : std::views::reverse(*mounts)) {
     if (mount.volume != volume) continue;
     if (given.empty() || mount.path == path || std::filesystem::path(mount.path).parent_path() == path) return mount;
@@ -95,18 +95,18 @@ grpc::Status NodeService::NodeGetInfo(Context*, const v1::Empty*, v1::NodeGetInf
 grpc::Status NodeService::NodeStageVolume(Context* call, const v1::NodeStageVolumeRequest* request, v1::Empty*) {
   return calls_.Change(__func__, request->volume_id(), [&]() -> Outcome<> {
     const auto order = ParseStagingOrder(*request);
-    PICKET_CSI_TRY(order);
+    PICKET_TRY(order);
     const auto staged = staging_.Ensure(*call, *order);
-    PICKET_CSI_TRY(staged);
+    PICKET_TRY(staged);
     return staging_.CheckCapability(*call, *staged, *order, grpc::ALREADY_EXISTS);
   });
 }
 
 grpc::Status NodeService::NodeUnstageVolume(Context* call, const v1::NodeUnstageVolumeRequest* request, v1::Empty*) {
   return calls_.Change(__func__, request->volume_id(), [&]() -> Outcome<> {
-    PICKET_CSI_TRY(Require(!request->volume_id().empty(), "the ID of a volume"));
+    PICKET_TRY(Require(!request->volume_id().empty(), "the ID of a volume"));
     const auto directory = ResolvePath(request->staging_target_path(), "a staging path");
-    PICKET_CSI_TRY(directory);
+    PICKET_TRY(directory);
     return staging_.Clear(*call, *directory, request->volume_id());
   });
 }
@@ -118,9 +118,9 @@ grpc::Status NodeService::NodePublishVolume(Context* call, const v1::NodePublish
 // It does not wait for the volume's other calls, which may be waiting for the cluster.
 grpc::Status NodeService::NodeUnpublishVolume(Context*, const v1::NodeUnpublishVolumeRequest* request, v1::Empty*) {
   return calls_.Change(__func__, request->target_path(), [&]() -> Outcome<> {
-    PICKET_CSI_TRY(Require(!request->volume_id().empty(), "the ID of a volume"));
+    PICKET_TRY(Require(!request->volume_id().empty(), "the ID of a volume"));
     const auto target = ResolvePath(request->target_path(), "a target path");
-    PICKET_CSI_TRY(target);
+    PICKET_TRY(target);
     return targets::Remove(*target, request->volume_id());
   });
 }
@@ -138,22 +138,22 @@ grpc::Status NodeService::NodeGetVolumeHealth(Context*, const v1::NodeGetVolumeH
 
 Outcome<> NodeService::Publish(const Context& call, const v1::NodePublishVolumeRequest& request) {
   const auto target = ResolvePath(request.target_path(), "a target path");
-  PICKET_CSI_TRY(target);
+  PICKET_TRY(target);
   const auto order = ParseStagingOrder(request);
-  PICKET_CSI_TRY(order);
+  PICKET_TRY(order);
   const Capability& capability = order->capability;
   const bool read_only = request.readonly() || capability.read_only || IsReadOnlyGrant(order->grant);
   const Calls::Claim claim(calls_, request.target_path());
-  PICKET_CSI_TRY(claim.outcome());
+  PICKET_TRY(claim.outcome());
   const auto present = MountAt(*target);
-  PICKET_CSI_TRY(present);
+  PICKET_TRY(present);
   if (*present) return CheckPublished(call, **present, *order, read_only);
   // The kubelet skips NodeStageVolume for a pod that returns to a node which was cut off.
   const auto staged = staging_.Ensure(call, *order);
-  PICKET_CSI_TRY(staged);
-  PICKET_CSI_TRY(staging_.CheckCapability(call, *staged, *order, grpc::FAILED_PRECONDITION));
-  if (capability.one_pod) PICKET_CSI_TRY(targets::CheckUnused(*staged));
-  if (capability.group && !read_only) PICKET_CSI_TRY(targets::GiveToGroup(staged->path, *capability.group));
+  PICKET_TRY(staged);
+  PICKET_TRY(staging_.CheckCapability(call, *staged, *order, grpc::FAILED_PRECONDITION));
+  if (capability.one_pod) PICKET_TRY(targets::CheckUnused(*staged));
+  if (capability.group && !read_only) PICKET_TRY(targets::GiveToGroup(staged->path, *capability.group));
   return targets::Bind(*staged, *target, read_only);
 }
 
@@ -164,7 +164,7 @@ Outcome<> NodeService::CheckPublished(const Context& call, const MountInfo& targ
     return Refuse(grpc::ALREADY_EXISTS, target.path + " holds another mount");
   }
   const auto staged = MountAt(order.directory + "/" + DirectoryOfGrant(order.grant));
-  PICKET_CSI_TRY(staged);
+  PICKET_TRY(staged);
   const MountHealth health = probe_.Ask(target, MountProbe::Depth::kProcess, kStatisticsTimeout);
   if (*staged && (*staged)->device == target.device && !health.dead()) {
     return staging_.CheckCapability(call, **staged, order, grpc::ALREADY_EXISTS);
@@ -175,9 +175,9 @@ Outcome<> NodeService::CheckPublished(const Context& call, const MountInfo& targ
 }
 
 Outcome<> NodeService::Measure(const v1::NodeGetVolumeStatsRequest& request, v1::NodeGetVolumeStatsResponse& response) {
-  PICKET_CSI_TRY(Require(!request.volume_path().empty(), "a path"));
+  PICKET_TRY(Require(!request.volume_path().empty(), "a path"));
   const auto mount = FindMount(request.volume_id(), request.volume_path());
-  PICKET_CSI_TRY(mount);
+  PICKET_TRY(mount);
   const MountHealth health = probe_.Ask(*mount, MountProbe::Depth::kMaster, kStatisticsTimeout);
   if (health.error != 0) {
     return Refuse(health.dead() ? grpc::FAILED_PRECONDITION : grpc::UNAVAILABLE,
@@ -196,7 +196,7 @@ Outcome<> NodeService::Examine(const v1::NodeGetVolumeHealthRequest& request, v1
   if (request.volume_publish_path().empty() || !mount) {
     mount = FindMount(request.volume_id(), request.staging_target_path());
   }
-  PICKET_CSI_TRY(mount);
+  PICKET_TRY(mount);
   response.set_volume_id(mount->volume);
   const MountHealth health = probe_.Ask(*mount, MountProbe::Depth::kMaster, kStatisticsTimeout);
   if (health.error == 0) return {};

@@ -42,7 +42,7 @@ Outcome<MountInfo> Staging::Ensure(const grpc::ServerContext& call, const Order&
   const std::string path = order.directory + "/" + DirectoryOfGrant(order.grant);
   for (bool is_new = false;; is_new = true) {
     const auto mount = MountAt(path);
-    PICKET_CSI_TRY(mount);
+    PICKET_TRY(mount);
     if (*mount && (*mount)->volume != order.volume) {
       return Refuse(grpc::ALREADY_EXISTS,
                     fmt::format("{} holds something other than the volume {}", path, order.volume));
@@ -66,7 +66,7 @@ Outcome<MountInfo> Staging::Ensure(const grpc::ServerContext& call, const Order&
                                                    "kubelet's directory with mountPropagation: Bidirectional",
                                                    path));
     }
-    PICKET_CSI_TRY(Mount(call, order, path));
+    PICKET_TRY(Mount(call, order, path));
   }
 }
 
@@ -96,9 +96,9 @@ Outcome<> Staging::Clear(const grpc::ServerContext& call, const std::string& dir
   }
   for (const std::string& path : paths) {
     const auto mount = MountAt(path);
-    PICKET_CSI_TRY(mount);
+    PICKET_TRY(mount);
     if (*mount && (*mount)->volume != volume) continue;
-    PICKET_CSI_TRY(Unmount(call, path));
+    PICKET_TRY(Unmount(call, path));
   }
   return {};
 }

@@ -37,21 +37,21 @@ Status BindReadOnly(const MountInfo& staged, const std::string& target) {
 }  // namespace
 
 Outcome<> Bind(const MountInfo& staged, const std::string& target, bool read_only) {
-  PICKET_CSI_TRY(read_only ? BindReadOnly(staged, target) : BindDirectory(staged.path, target));
+  PICKET_TRY(read_only ? BindReadOnly(staged, target) : BindDirectory(staged.path, target));
   const auto bound = MountAt(target);
-  PICKET_CSI_TRY(bound);
+  PICKET_TRY(bound);
   if (*bound && (*bound)->device == staged.device) return {};
-  PICKET_CSI_TRY(DetachMounts(target));
+  PICKET_TRY(DetachMounts(target));
   return Refuse(grpc::UNAVAILABLE, fmt::format("the mount of {} has ended meanwhile", staged.volume));
 }
 
 Outcome<> Remove(const std::string& target, const std::string& volume) {
   const auto mount = MountAt(target);
-  PICKET_CSI_TRY(mount);
+  PICKET_TRY(mount);
   if (*mount && !(*mount)->volume.empty() && (*mount)->volume != volume) {
     return Refuse(grpc::FAILED_PRECONDITION, fmt::format("{} holds another volume, {}", target, (*mount)->volume));
   }
-  PICKET_CSI_TRY(DetachMounts(target));
+  PICKET_TRY(DetachMounts(target));
   if (::rmdir(target.c_str()) == 0 || errno == ENOENT) return {};
   if (errno != ENOTEMPTY) return Refuse(posix::ErrnoError(errno, "remove", target));
   return Refuse(grpc::FAILED_PRECONDITION,
@@ -61,7 +61,7 @@ Outcome<> Remove(const std::string& target, const std::string& volume) {
 // The staged mount may also be visible under other paths, but has the same name there.
 Outcome<> CheckUnused(const MountInfo& staged) {
   const auto mounts = ReadMountTable();
-  PICKET_CSI_TRY(mounts);
+  PICKET_TRY(mounts);
   const std::filesystem::path name = std::filesystem::path(staged.path).filename();
   for (const MountInfo& mount : *mounts) {
     if (mount.device != staged.device || std::filesystem::path(mount.path).stem() == name) continue;

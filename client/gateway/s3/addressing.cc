@@ -65,7 +65,7 @@ Task<S3Status> CheckNoBucketInHost(Context& context, const Request& request, boo
   if (!found.certain.empty()) co_return RefuseBucketInHost(request, found.certain);
   if (anonymous) co_return S3Status();
   for (const std::string& bucket : found.possible) {
-    S3_CO_ASSIGN(exists, co_await CachedBucketExists(context, bucket));
+    PICKET_CO_ASSIGN(exists, co_await CachedBucketExists(context, bucket));
     if (exists) co_return RefuseBucketInHost(request, bucket);
   }
   co_return S3Status();

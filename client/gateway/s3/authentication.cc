@@ -35,10 +35,10 @@ struct KeyRecheck {
 // Sets `user` once the key is known.
 Task<S3Result<SignedClient>> VerifyAccessKey(Context& context, Exchange& http, const Request& request,
                                              S3Result<Signature> parsed, std::string* user) {
-  S3_CO_ASSIGN(signature, std::move(parsed));
-  S3_CO_ASSIGN(key, co_await context.authenticator->FindAccessKey(signature.key_id, http.client_ip()));
+  PICKET_CO_ASSIGN(signature, std::move(parsed));
+  PICKET_CO_ASSIGN(key, co_await context.authenticator->FindAccessKey(signature.key_id, http.client_ip()));
   *user = key.caller.user;
-  S3_CO_ASSIGN(chain, signature.Verify(request, key.secret));
+  PICKET_CO_ASSIGN(chain, signature.Verify(request, key.secret));
   http.CheckEachPiece(KeyRecheck{&context, signature.key_id, key.secret, http.client_ip(), context.env.Now()});
   const bool fenced = key.caller.token_number >= kFirstFencedNumber;
   co_return SignedClient{std::move(key.caller), std::move(chain), fenced ? signature.key_id : ""};
@@ -71,7 +71,7 @@ Task<S3Result<SignedClient>> Authenticate(Context& context, Exchange& http, cons
     if (!client) context.authenticator->ReportFailure("s3", http.client_ip(), user, client.error().cause, "access_key");
     co_return client;
   }
-  S3_CO_ASSIGN(signature, std::move(parsed));
+  PICKET_CO_ASSIGN(signature, std::move(parsed));
   ClientLocks locks;
   locks.TakeFromName(&signature.key_id);
   auto caller = co_await context.users.Get(signature.key_id);
@@ -91,7 +91,7 @@ Task<S3Status> AddSequencers(Context& context, const Request& request, SignedCli
           "the session token is not the sequencer of a lock; unset AWS_SESSION_TOKEN, or set it to $PICKET_SEQUENCER");
     client->locks.Add(sequencer);
   }
-  if (!client->locks.sequencers().empty()) S3_CO_TRY(co_await client->locks.Apply(context.client, &client->caller));
+  if (!client->locks.sequencers().empty()) PICKET_CO_TRY(co_await client->locks.Apply(context.client, &client->caller));
   co_return S3Status();
 }
 

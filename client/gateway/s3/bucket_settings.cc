@@ -28,7 +28,7 @@ struct BucketRuleCache {
 Task<S3Result<proto::BucketSettings>> GetBucketSettings(Call& call) {
   proto::BucketRequest request;
   request.set_path(call.PathOfBucket(call.name.bucket));
-  S3_CO_ASSIGN(response, co_await CallBucket(&call.fs, std::move(request)));
+  PICKET_CO_ASSIGN(response, co_await CallBucket(&call.fs, std::move(request)));
   co_return std::move(*response.mutable_settings());
 }
 
@@ -37,7 +37,7 @@ Task<S3Status> SetBucketSettings(Call& call, proto::BucketRequest::Action action
   request.set_action(action);
   request.set_path(call.PathOfBucket(call.name.bucket));
   *request.mutable_settings() = std::move(settings);
-  S3_CO_TRY(co_await CallBucket(&call.fs, std::move(request)));
+  PICKET_CO_TRY(co_await CallBucket(&call.fs, std::move(request)));
   co_await ForgetBucketRules(call.context, call.name.bucket);
   co_return S3Status();
 }

@@ -43,7 +43,7 @@ struct Call {
   Task<S3Status> BeginStream(StreamKind kind = StreamKind::kLarge) {
     if (slot && slot.get_deleter().kind >= kind) co_return S3Status();
     slot.reset();
-    S3_CO_ASSIGN(begun, co_await context.BeginStream(fs.call().user, kind));
+    PICKET_CO_ASSIGN(begun, co_await context.BeginStream(fs.call().user, kind));
     slot = std::move(begun);
     co_return S3Status();
   }

@@ -13,7 +13,7 @@ namespace {
 Task<S3Result<proto::FileStatus>> StoreDirectory(Call& call, ObjectWrite write, ContentSource& source) {
   std::string content;
   while (std::max<uint64_t>(content.size(), source.length.value_or(0)) <= kMaxDirectoryContentBytes) {
-    S3_CO_ASSIGN(piece, co_await source.Read());
+    PICKET_CO_ASSIGN(piece, co_await source.Read());
     content += piece.view();
     if (!piece.empty()) continue;
     AddAttribute(kContentAttribute, content, &write.attributes);
@@ -27,7 +27,7 @@ Task<S3Result<proto::FileStatus>> StoreSmall(Call& call, ObjectWrite write, Cont
   const Buffer content = call.context.env.Allocate(*source.length);
   size_t filled = 0;
   for (;;) {
-    S3_CO_ASSIGN(piece, co_await source.Read());
+    PICKET_CO_ASSIGN(piece, co_await source.Read());
     if (piece.empty()) break;
     std::memcpy(content.Slice(filled, piece.size()).data(), piece.data(), piece.size());
     filled += piece.size();
@@ -38,9 +38,9 @@ Task<S3Result<proto::FileStatus>> StoreSmall(Call& call, ObjectWrite write, Cont
 
 Task<S3Result<proto::FileStatus>> WriteAndPublish(FileWriter& writer, ContentSource& source) {
   for (;;) {
-    S3_CO_ASSIGN(piece, co_await source.Read());
+    PICKET_CO_ASSIGN(piece, co_await source.Read());
     if (piece.empty()) break;
-    S3_CO_TRY(co_await writer.Write(std::move(piece)));
+    PICKET_CO_TRY(co_await writer.Write(std::move(piece)));
   }
   writer.set_content_tag(source.tag);
   co_return co_await writer.Close();
@@ -53,7 +53,7 @@ Task<S3Result<proto::FileStatus>> StoreBySize(Call& call, ObjectWrite write, Con
     co_return co_await StoreSmall(call, std::move(write), source);
   }
   write.expected_bytes = source.length.value_or(0);
-  S3_CO_ASSIGN(writer, co_await call.bucket.Create(std::move(write)));
+  PICKET_CO_ASSIGN(writer, co_await call.bucket.Create(std::move(write)));
   writer->set_reserve(std::move(reserve));
   auto published = co_await WriteAndPublish(*writer, source);
   if (!published) {
@@ -79,11 +79,11 @@ void RequestBody::HashInBackground(Context& context) {
 Task<S3Result<Buffer>> RequestBody::Read() {
   for (;;) {
     if (input_.empty()) {
-      S3_CO_ASSIGN(received, co_await http_.ReadBody());
+      PICKET_CO_ASSIGN(received, co_await http_.ReadBody());
       if (received.empty()) break;
       input_ = std::move(received);
     }
-    S3_CO_ASSIGN(step, decoder_.Feed(input_.view()));
+    PICKET_CO_ASSIGN(step, decoder_.Feed(input_.view()));
     Buffer piece = input_.Slice(0, step.consumed);
     input_ = input_.Slice(step.consumed, input_.size() - step.consumed);
     if (!step.body) continue;
@@ -92,7 +92,7 @@ Task<S3Result<Buffer>> RequestBody::Read() {
   }
   std::string md5;
   if (md5_) md5 = co_await md5_->Finish();
-  S3_CO_ASSIGN(digests, decoder_.Finish(std::move(md5)));
+  PICKET_CO_ASSIGN(digests, decoder_.Finish(std::move(md5)));
   SetTag(digests);
   co_return Buffer();
 }
@@ -116,19 +116,19 @@ Task<S3Result<Buffer>> ObjectReader::Read() {
 
 Task<S3Status> ReadDocument(Call& call, bool checksum_is_of_body) {
   constexpr size_t kUncountedBytes = 16 << 10;
-  S3_CO_ASSIGN(decoder, BodyDecoder::For(call.request, call.chain, {kMaxXmlBytes, checksum_is_of_body}));
+  PICKET_CO_ASSIGN(decoder, BodyDecoder::For(call.request, call.chain, {kMaxXmlBytes, checksum_is_of_body}));
   RequestBody body(call.http, std::move(decoder));
   for (;;) {
-    S3_CO_ASSIGN(piece, co_await body.Read());
+    PICKET_CO_ASSIGN(piece, co_await body.Read());
     if (piece.empty()) co_return S3Status();
     call.document += piece.view();
-    if (call.document.size() > kUncountedBytes) S3_CO_TRY(co_await call.BeginStream());
+    if (call.document.size() > kUncountedBytes) PICKET_CO_TRY(co_await call.BeginStream());
   }
 }
 
 Task<S3Result<proto::FileStatus>> Store(Call& call, ObjectWrite write, ContentSource& source) {
   const bool copies = call.request.headers.contains("x-amz-copy-source");
-  S3_CO_TRY(co_await call.BeginStream(copies ? StreamKind::kLarge : StreamKind::kUpload));
+  PICKET_CO_TRY(co_await call.BeginStream(copies ? StreamKind::kLarge : StreamKind::kUpload));
   auto published = co_await StoreBySize(call, std::move(write), source);
   // The directory or the upload was removed meanwhile.
   if (FailedWith(published, kNoSuchKey))

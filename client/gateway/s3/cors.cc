@@ -16,7 +16,7 @@ Task<S3Result<bool>> AddCorsHeaders(Context& context, const Request& request, Ex
   CorsQuestion question{request.Header("origin"), request.Header("access-control-request-method"),
                         request.Header("access-control-request-headers")};
   if (question.method.empty()) question.method = request.method;
-  S3_CO_ASSIGN(settings, co_await CachedBucketRules(context, request.name.bucket));
+  PICKET_CO_ASSIGN(settings, co_await CachedBucketRules(context, request.name.bucket));
   const bool open = settings->cors().rules().empty() && context.options.secure();
   const Fields headers = open ? AnswerCors(OpenCors(), question) : AnswerCors(settings->cors(), question);
   for (const auto& [name, value] : headers) http.AddHeader(name, value);
@@ -35,7 +35,7 @@ Task<S3Status> AdmitWebPage(Context& context, const Request& request, Exchange& 
   // Also without an Origin, or a cache would give a script the response that an <img> got.
   http.AddHeader("Vary", "Origin");
   if (!request.Header("origin").empty()) {
-    S3_CO_ASSIGN(allowed, co_await AddCorsHeaders(context, request, http));
+    PICKET_CO_ASSIGN(allowed, co_await AddCorsHeaders(context, request, http));
     if (allowed && StaysInItsBucket(request)) co_return S3Status();
   }
   if (context.options.secure()) co_return S3Status();
@@ -51,7 +51,7 @@ Task<S3Status> AnswerPreflight(Context& context, const Request& request, Reply& 
   if (origin.empty() || method.empty())
     co_return Refuse({"BadRequest"}, "OPTIONS needs the headers Origin and Access-Control-Request-Method");
   reply.http.AddHeader("Vary", "Origin, Access-Control-Request-Method, Access-Control-Request-Headers");
-  S3_CO_ASSIGN(allowed, co_await AddCorsHeaders(context, request, reply.http));
+  PICKET_CO_ASSIGN(allowed, co_await AddCorsHeaders(context, request, reply.http));
   if (allowed) co_return reply.SendEmpty(200);
   co_return Refuse(
       kAccessForbidden,
@@ -61,22 +61,22 @@ Task<S3Status> AnswerPreflight(Context& context, const Request& request, Reply& 
 }
 
 Task<S3Status> GetBucketCors(Call& call) {
-  S3_CO_ASSIGN(settings, co_await GetBucketSettings(call));
+  PICKET_CO_ASSIGN(settings, co_await GetBucketSettings(call));
   if (settings.cors().rules().empty()) co_return Refuse(kNoSuchCors, "the bucket has no CORS rules");
   XmlWriter xml = CorsXml(settings.cors());
   co_return co_await call.reply.SendXml(xml);
 }
 
 Task<S3Status> PutBucketCors(Call& call) {
-  S3_CO_ASSIGN(cors, ParseCors(call.document));
+  PICKET_CO_ASSIGN(cors, ParseCors(call.document));
   proto::BucketSettings settings;
   *settings.mutable_cors() = std::move(cors);
-  S3_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_CORS, std::move(settings)));
+  PICKET_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_CORS, std::move(settings)));
   co_return call.reply.SendEmpty(200);
 }
 
 Task<S3Status> DeleteBucketCors(Call& call) {
-  S3_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_CORS, {}));
+  PICKET_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_CORS, {}));
   co_return call.reply.SendEmpty(204);
 }
 

@@ -27,58 +27,58 @@ std::string RedirectOfForm(const Fields& form, const ObjectName& name, const std
 }  // namespace
 
 Task<S3Result<std::unique_ptr<FormUpload>>> FormUpload::ReadFields(Env& env, Exchange& http) {
-  S3_CO_ASSIGN(decoder, FormDecoder::For(http.request().Header("content-type")));
+  PICKET_CO_ASSIGN(decoder, FormDecoder::For(http.request().Header("content-type")));
   auto upload = std::make_unique<FormUpload>(http, std::move(decoder));
   for (const Mono deadline = env.Now() + kRequestTimeout; !upload->form_.file_begun();) {
     if (env.Now() > deadline)
       co_return Refuse({"RequestTimeout"},
                        fmt::format("the form's fields did not arrive within {} s", kRequestTimeout / 1s));
-    S3_CO_TRY(co_await upload->Receive());
+    PICKET_CO_TRY(co_await upload->Receive());
   }
   co_return upload;
 }
 
 S3Result<Request> FormUpload::Admit(const Request& post, int64_t now_seconds) {
-  S3_ASSIGN(put, PutRequestOfForm(post, fields()));
-  S3_ASSIGN(policy, FormPolicy::Parse(std::string(FieldIn(fields(), "policy"))));
-  S3_TRY(policy.Check(fields(), put.name.bucket, now_seconds));
-  S3_ASSIGN(checksum, ChecksumPlan::Parse(put.Header("x-amz-checksum-algorithm"), ""));
+  PICKET_ASSIGN(put, PutRequestOfForm(post, fields()));
+  PICKET_ASSIGN(policy, FormPolicy::Parse(std::string(FieldIn(fields(), "policy"))));
+  PICKET_TRY(policy.Check(fields(), put.name.bucket, now_seconds));
+  PICKET_ASSIGN(checksum, ChecksumPlan::Parse(put.Header("x-amz-checksum-algorithm"), ""));
   if (put.Header("x-amz-content-sha256").starts_with("STREAMING-"))
     return Refuse(kInvalidArgument, "a form's file cannot be sent in aws-chunked encoding");
   const BodyRules rules{.max_bytes = std::min(policy.max_bytes, kMaxPutBytes), .checksum = checksum.algorithm};
-  S3_ASSIGN(decoder, BodyDecoder::For(put, std::nullopt, rules));
+  PICKET_ASSIGN(decoder, BodyDecoder::For(put, std::nullopt, rules));
   file_.emplace(std::move(decoder));
   min_bytes_ = policy.min_bytes;
   return std::move(put);
 }
 
 Task<S3Result<bool>> FormUpload::Receive() {
-  S3_CO_ASSIGN(input, co_await http_.ReadBody());
-  if (input.empty()) S3_CO_TRY(form_.Finish());
-  S3_CO_ASSIGN(content, form_.Feed(input.view()));
+  PICKET_CO_ASSIGN(input, co_await http_.ReadBody());
+  if (input.empty()) PICKET_CO_TRY(form_.Finish());
+  PICKET_CO_ASSIGN(content, form_.Feed(input.view()));
   content_ = std::move(content);
   co_return !input.empty();
 }
 
 Task<S3Result<Buffer>> FormUpload::Read() {
   while (content_.empty()) {
-    S3_CO_ASSIGN(more, co_await Receive());
+    PICKET_CO_ASSIGN(more, co_await Receive());
     if (more) continue;
     if (read_bytes_ < min_bytes_)
       co_return Refuse(kEntityTooSmall,
                        fmt::format("the file has {} bytes, but the form's policy needs {}", read_bytes_, min_bytes_));
-    S3_CO_ASSIGN(digests, file_->Finish());
+    PICKET_CO_ASSIGN(digests, file_->Finish());
     SetTag(digests);
     co_return Buffer();
   }
-  S3_CO_TRY(file_->Feed(content_));
+  PICKET_CO_TRY(file_->Feed(content_));
   read_bytes_ += content_.size();
   co_return Buffer::Copy(std::exchange(content_, {}));
 }
 
 Task<S3Status> PostObject(Call& call) {
   FormUpload& form = *call.form;
-  S3_CO_TRY(co_await StoreObject(call, form));
+  PICKET_CO_TRY(co_await StoreObject(call, form));
   const std::string etag = '"' + form.tag.etag() + '"';
   const std::string redirect = RedirectOfForm(form.fields(), call.name, etag);
   const std::string location =

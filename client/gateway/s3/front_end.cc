@@ -20,7 +20,7 @@ S3Status CheckNames(const Request& request, const Operation& operation) {
   if (operation.scope == Scope::kService) return {};
   if (!IsBucketName(request.name.bucket))
     return Refuse(kInvalidBucketName, Quote(request.name.bucket) + " cannot be a bucket's name");
-  if (request.parameters.contains("versionId")) S3_TRY(CheckVersionId(request.Parameter("versionId")));
+  if (request.parameters.contains("versionId")) PICKET_TRY(CheckVersionId(request.Parameter("versionId")));
   // The other operations look the key up with FindObject, or delete it, and treat a bad one as missing.
   const bool writes = request.method == "PUT" || request.method == "POST" || request.parameters.contains("uploadId");
   return operation.scope == Scope::kObject && writes ? CheckKey(request.name.key) : S3Status();
@@ -39,20 +39,20 @@ Task<S3Status> CheckBucketOwner(Call& call, std::string bucket, std::string_view
 
 Task<S3Status> RunOperation(Call& call, const Operation& operation) {
   const Request& request = call.request;
-  S3_CO_TRY(co_await AdmitAnonymous(call, operation));
-  S3_CO_ASSIGN(conditions, request.reads() ? Preconditions::OfRead(request.headers, operation.conditional)
-                                           : Preconditions::Of(request.headers));
+  PICKET_CO_TRY(co_await AdmitAnonymous(call, operation));
+  PICKET_CO_ASSIGN(conditions, request.reads() ? Preconditions::OfRead(request.headers, operation.conditional)
+                                               : Preconditions::Of(request.headers));
   if (!conditions.empty() && !operation.conditional)
     co_return Refuse(kNotImplemented, std::string(operation.name) + " takes no conditions");
   call.conditions = std::move(conditions);
   if (const auto owner = request.Header("x-amz-expected-bucket-owner"); !owner.empty())
-    S3_CO_TRY(co_await CheckBucketOwner(call, call.name.bucket, owner));
+    PICKET_CO_TRY(co_await CheckBucketOwner(call, call.name.bucket, owner));
   if (const auto owner = request.Header("x-amz-source-expected-bucket-owner"); !owner.empty()) {
-    S3_CO_ASSIGN(source, ParseCopySource(request.Header("x-amz-copy-source")));
-    S3_CO_TRY(co_await CheckBucketOwner(call, source.bucket, owner));
+    PICKET_CO_ASSIGN(source, ParseCopySource(request.Header("x-amz-copy-source")));
+    PICKET_CO_TRY(co_await CheckBucketOwner(call, source.bucket, owner));
   }
   if (operation.body == Body::kDocument || operation.body == Body::kPartList)
-    S3_CO_TRY(co_await ReadDocument(call, operation.body == Body::kDocument));
+    PICKET_CO_TRY(co_await ReadDocument(call, operation.body == Body::kDocument));
   if (operation.copies && !call.document.empty())
     co_return Refuse(kInvalidRequest, "a copy takes no body; send either x-amz-copy-source or content");
   co_return co_await RunOrReadPublicly(call, operation);
@@ -65,30 +65,30 @@ Task<S3Status> HandleOperation(Context& context, Reply& reply, Request& request,
   std::unique_ptr<FormUpload> form;
   if (routed && (*routed)->body == Body::kForm) {
     info->operation = (*routed)->name;
-    S3_CO_ASSIGN(begun, co_await FormUpload::ReadFields(context.env, http));
+    PICKET_CO_ASSIGN(begun, co_await FormUpload::ReadFields(context.env, http));
     form = std::move(begun);
   }
   info->operation = "refused";
   const auto* const fields = form ? &form->fields() : nullptr;
-  S3_CO_ASSIGN(client, co_await Authenticate(context, http, request, fields));
+  PICKET_CO_ASSIGN(client, co_await Authenticate(context, http, request, fields));
   *info = {"unsupported", client.caller.user, "/" + request.name.bucket + "/" + request.name.key, http.client_ip()};
   const bool anonymous = IsAnonymous(client.caller);
   if (!form && (!anonymous || http.proxied())) limits.Lift(http);
   if (anonymous && request.reads()) limits.AllowNextRequest(http);
-  S3_CO_TRY(co_await CheckNoBucketInHost(context, request, anonymous));
-  S3_CO_ASSIGN(operation, std::move(routed));
+  PICKET_CO_TRY(co_await CheckNoBucketInHost(context, request, anonymous));
+  PICKET_CO_ASSIGN(operation, std::move(routed));
   info->operation = operation->name;
-  S3_CO_TRY(CheckNames(request, *operation));
+  PICKET_CO_TRY(CheckNames(request, *operation));
   if (form) {
-    S3_CO_ASSIGN(put, form->Admit(request, SecondsOf(context.env.WallNanos())));
+    PICKET_CO_ASSIGN(put, form->Admit(request, SecondsOf(context.env.WallNanos())));
     limits.Lift(http);
     request = std::move(put);
     info->path += request.name.key;
-    S3_CO_ASSIGN(as_put, Route(request));
-    S3_CO_TRY(CheckNames(request, *as_put));
+    PICKET_CO_ASSIGN(as_put, Route(request));
+    PICKET_CO_TRY(CheckNames(request, *as_put));
   }
   const bool changes = !request.reads() && !anonymous;
-  if (changes) S3_CO_TRY(co_await AddSequencers(context, request, &client));
+  if (changes) PICKET_CO_TRY(co_await AddSequencers(context, request, &client));
   Call call{context, reply, request, std::move(client.chain), context.client.As(std::move(client.caller))};
   call.form = form.get();
   S3Status done = co_await RunOperation(call, *operation);
@@ -98,20 +98,20 @@ Task<S3Status> HandleOperation(Context& context, Reply& reply, Request& request,
 
 Task<S3Status> Handle(Context& context, Reply& reply, HttpPeerLimits& limits, RequestInfo* info) {
   Exchange& http = reply.http;
-  S3_CO_ASSIGN(request, Request::Parse(http.request(), context.options.s3_domain));
+  PICKET_CO_ASSIGN(request, Request::Parse(http.request(), context.options.s3_domain));
   reply.resource = request.path;
   if (IsHealthCheck(request)) {
     info->operation = "HealthCheck";
     co_return AnswerHealthCheck(context, request, reply);
   }
   info->operation = "refused";
-  S3_CO_TRY(CheckConnection(context, http, request));
+  PICKET_CO_TRY(CheckConnection(context, http, request));
   info->operation = "CORS";
   if (request.method == "OPTIONS") {
     limits.AllowNextRequest(http);
     co_return co_await AnswerPreflight(context, request, reply);
   }
-  S3_CO_TRY(co_await AdmitWebPage(context, request, http));
+  PICKET_CO_TRY(co_await AdmitWebPage(context, request, http));
   co_return co_await HandleOperation(context, reply, request, limits, info);
 }
 

@@ -36,7 +36,7 @@ Task<bool> IsLockOfVolume(Call& call) {
 }  // namespace
 
 Task<S3Status> GetBucketLifecycle(Call& call) {
-  S3_CO_ASSIGN(settings, co_await GetBucketSettings(call));
+  PICKET_CO_ASSIGN(settings, co_await GetBucketSettings(call));
   if (settings.lifecycle().rules().empty())
     co_return Refuse({"NoSuchLifecycleConfiguration", 404}, "the bucket has no lifecycle rules");
   call.http.AddHeader(kMinimumSizeHeader, MinimumSizeName(settings.lifecycle().minimum_size_varies()));
@@ -45,7 +45,7 @@ Task<S3Status> GetBucketLifecycle(Call& call) {
 }
 
 Task<S3Status> PutBucketLifecycle(Call& call) {
-  S3_CO_ASSIGN(lifecycle, ParseLifecycle(call.document));
+  PICKET_CO_ASSIGN(lifecycle, ParseLifecycle(call.document));
   const std::string_view minimum = call.request.Header(kMinimumSizeHeader);
   const bool varies = minimum == MinimumSizeName(true);
   if (!minimum.empty() && minimum != MinimumSizeName(varies)) {
@@ -55,13 +55,13 @@ Task<S3Status> PutBucketLifecycle(Call& call) {
   lifecycle.set_minimum_size_varies(varies);
   proto::BucketSettings settings;
   *settings.mutable_lifecycle() = std::move(lifecycle);
-  S3_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_LIFECYCLE, std::move(settings)));
+  PICKET_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_LIFECYCLE, std::move(settings)));
   call.http.AddHeader(kMinimumSizeHeader, MinimumSizeName(varies));
   co_return call.reply.SendEmpty(200);
 }
 
 Task<S3Status> DeleteBucketLifecycle(Call& call) {
-  S3_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_LIFECYCLE, {}));
+  PICKET_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_LIFECYCLE, {}));
   co_return call.reply.SendEmpty(204);
 }
 

@@ -26,7 +26,7 @@ Task<S3Result<proto::Conditions>> JudgeConditions(Call& call) {
     co_return absent;
   }
   if (!present) co_return std::unexpected(present.error());
-  S3_CO_TRY(conditions.Check(*present));
+  PICKET_CO_TRY(conditions.Check(*present));
   co_return present->Pin();
 }
 
@@ -47,9 +47,9 @@ void AddAttribute(std::string_view name, std::string_view value, ObjectAttribute
 }
 
 S3Result<ObjectAttributes> AttributesOf(const Request& request) {
-  S3_ASSIGN(headers, EncodeHeaders(request.headers));
-  S3_ASSIGN(tags, ParseQuery(request.Header("x-amz-tagging")));
-  S3_ASSIGN(stored_tags, EncodeTags(tags, kMaxObjectTags));
+  PICKET_ASSIGN(headers, EncodeHeaders(request.headers));
+  PICKET_ASSIGN(tags, ParseQuery(request.Header("x-amz-tagging")));
+  PICKET_ASSIGN(stored_tags, EncodeTags(tags, kMaxObjectTags));
   ObjectAttributes attributes;
   AddAttribute(kHeadersAttribute, headers, &attributes);
   AddAttribute(kTagsAttribute, stored_tags, &attributes);
@@ -57,8 +57,8 @@ S3Result<ObjectAttributes> AttributesOf(const Request& request) {
 }
 
 S3Result<proto::CannedAcl> CannedAclOf(const Call& call) {
-  S3_ASSIGN(acl, ParseCannedAcl(call.request.Header("x-amz-acl")));
-  if (acl == proto::CANNED_PUBLIC_READ) S3_TRY(CheckPublicAllowed(call.context));
+  PICKET_ASSIGN(acl, ParseCannedAcl(call.request.Header("x-amz-acl")));
+  if (acl == proto::CANNED_PUBLIC_READ) PICKET_TRY(CheckPublicAllowed(call.context));
   return PICKET_MUTANT(s3_private) ? proto::CANNED_NONE : acl;
 }
 
@@ -110,7 +110,7 @@ Task<S3Result<proto::FileStatus>> FindBucket(Call& call) {
   if (!status && status.error().code != Code::kNotFound) co_return Fail(status.error());
   if (!status || status->type() != proto::DIRECTORY)
     co_return Refuse(kNoSuchBucket, "there is no directory " + Quote(path));
-  S3_CO_TRY(co_await call.fs.Access(path, 1));
+  PICKET_CO_TRY(co_await call.fs.Access(path, 1));
   co_return std::move(*status);
 }
 
@@ -119,13 +119,13 @@ Task<S3Result<Object>> FindObject(Call& call, ObjectName name, bool to_read) {
   if (const S3Status valid = CheckKey(name.key); !valid) co_return Refuse(kNoSuchKey, valid.error().cause.message);
   Bucket bucket(&call.fs, call.PathOfBucket(name.bucket));
   if (!to_read || name.is_directory()) {
-    S3_CO_ASSIGN(found, co_await bucket.Head(name.key));
+    PICKET_CO_ASSIGN(found, co_await bucket.Head(name.key));
     if (!found.open() || name.is_directory()) co_return Object{Summarize(call.context.env, found), std::move(found)};
   }
-  S3_CO_ASSIGN(reader, co_await bucket.Open(name.key));
+  PICKET_CO_ASSIGN(reader, co_await bucket.Open(name.key));
   proto::FileStatus status = reader->status();
   if (status.open()) {
-    S3_CO_ASSIGN(summary, co_await SummarizeOpenFile(call, *reader));
+    PICKET_CO_ASSIGN(summary, co_await SummarizeOpenFile(call, *reader));
     co_return Object{std::move(summary), std::move(status)};
   }
   co_return Object{Summarize(call.context.env, status), std::move(status)};
@@ -133,7 +133,7 @@ Task<S3Result<Object>> FindObject(Call& call, ObjectName name, bool to_read) {
 
 Task<S3Result<proto::FileStatus>> FindBucketOrObject(Call& call) {
   if (call.name.key.empty()) co_return co_await FindBucket(call);
-  S3_CO_ASSIGN(object, co_await FindObject(call, call.name));
+  PICKET_CO_ASSIGN(object, co_await FindObject(call, call.name));
   co_return std::move(object.status);
 }
 
@@ -158,7 +158,7 @@ Task<S3Status> ExplainFailedWrite(Call& call, S3Error error) {
   const Code code = error.cause.code;
   if (IsFenced(code) || code == Code::kNotLeaseHolder || code == Code::kNotFound) {
     for (const std::string& sequencer : call.fs.call().sequencers) {
-      S3_CO_ASSIGN(checked, co_await call.fs.CheckSequencer(sequencer));
+      PICKET_CO_ASSIGN(checked, co_await call.fs.CheckSequencer(sequencer));
       if (checked.verdict() != proto::CheckSequencerResponse::VALID)
         co_return Refuse(kStaleSequencer,
                          "the lock of the request has ended, and nothing was written; take the lock again");

@@ -16,11 +16,11 @@ namespace {
 
 // The digest that the chunk would have if it were sealed now, so that its seal keeps the ETag.
 Task<S3Result<uint32_t>> ReadChunkDigest(Call& call, const proto::FileStatus& file, PieceStream::Range chunk) {
-  S3_CO_TRY(co_await call.BeginStream(StreamKind::kDownload));
+  PICKET_CO_TRY(co_await call.BeginStream(StreamKind::kDownload));
   ObjectReader reader(call, file, chunk);
   std::string table;
   for (;;) {
-    S3_CO_ASSIGN(piece, co_await reader.Read());
+    PICKET_CO_ASSIGN(piece, co_await reader.Read());
     if (piece.empty()) co_return Crc32c(table);
     for (const uint32_t crc : PieceCrcs(0, piece.view())) PutFixed(&table, crc);
   }
@@ -32,12 +32,12 @@ Task<S3Result<ObjectSummary>> SummarizeOpenFile(Call& call, FileReader& file) {
   const proto::FileStatus& status = file.status();
   ObjectSummary summary = Summarize(call.context.env, status);
   if (status.has_content_tag()) co_return summary;  // nothing has been written
-  S3_CO_ASSIGN(readable, co_await file.Length());
+  PICKET_CO_ASSIGN(readable, co_await file.Length());
   summary.size = readable;
   Hasher version(Algorithm::kMd5);
   version.Update(fmt::format("open {} {} {}", status.inode(), status.generation(), readable));
   for (uint64_t next = 0; next * status.chunk_size() < readable;) {
-    S3_CO_ASSIGN(page, co_await call.fs.chunks()->Locate(FileView(status), next, 0));
+    PICKET_CO_ASSIGN(page, co_await call.fs.chunks()->Locate(FileView(status), next, 0));
     for (const proto::ChunkLocation& chunk : page.chunks()) {
       next = chunk.index() + 1;
       const uint64_t begin = chunk.index() * status.chunk_size();
@@ -47,7 +47,7 @@ Task<S3Result<ObjectSummary>> SummarizeOpenFile(Call& call, FileReader& file) {
         const uint64_t size = std::min(status.chunk_size(), readable - begin);
         if (size > call.etag_read_budget) co_return summary;
         call.etag_read_budget -= size;
-        S3_CO_ASSIGN(read, co_await ReadChunkDigest(call, status, {begin, begin + size}));
+        PICKET_CO_ASSIGN(read, co_await ReadChunkDigest(call, status, {begin, begin + size}));
         digest = read;
       }
       version.Update(fmt::format(" {}:{}", chunk.index(), digest));

@@ -31,7 +31,7 @@ constexpr auto kAbsentConfigurations = std::to_array<AbsentConfiguration>({
 }  // namespace
 
 Task<S3Status> GetAbsentConfiguration(Call& call) {
-  S3_CO_TRY(co_await FindBucket(call));
+  PICKET_CO_TRY(co_await FindBucket(call));
   for (const auto& [subresource, error, root] : kAbsentConfigurations) {
     if (!call.request.parameters.contains(subresource)) continue;
     if (root.empty())
@@ -45,12 +45,12 @@ Task<S3Status> GetAbsentConfiguration(Call& call) {
 }
 
 Task<S3Status> DeleteAbsentConfiguration(Call& call) {
-  S3_CO_TRY(co_await GetBucketSettings(call));  // which only the owner may
+  PICKET_CO_TRY(co_await GetBucketSettings(call));  // which only the owner may
   co_return call.reply.SendEmpty(204);
 }
 
 Task<S3Status> GetAbsentObjectLock(Call& call) {
-  S3_CO_TRY(co_await FindObject(call, call.name));
+  PICKET_CO_TRY(co_await FindObject(call, call.name));
   co_return Refuse(kInvalidRequest, "Bucket is missing Object Lock Configuration");  // clients look for AWS's words
 }
 

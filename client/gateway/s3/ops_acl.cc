@@ -41,26 +41,26 @@ void AddGrantsOfOthers(const proto::AclResponse& found, XmlWriter* xml) {
 }
 
 Task<S3Result<proto::CannedAcl>> RequestedAcl(Call& call) {
-  S3_CO_ASSIGN(named, CannedAclOf(call));
+  PICKET_CO_ASSIGN(named, CannedAclOf(call));
   if ((named == proto::CANNED_NONE) == call.document.empty())
     co_return Refuse(kInvalidRequest, "give either the header x-amz-acl or an AccessControlPolicy");
   if (call.document.empty()) co_return named;
-  S3_CO_ASSIGN(document, ParseAclDocument(call.document));
-  S3_CO_ASSIGN(target, co_await FindBucketOrObject(call));
+  PICKET_CO_ASSIGN(document, ParseAclDocument(call.document));
+  PICKET_CO_ASSIGN(target, co_await FindBucketOrObject(call));
   if (document.owner != target.owner())
     co_return Refuse(kNotImplemented, "an ACL cannot change the owner " + Quote(target.owner()) + "; use picket chown");
-  if (document.acl == proto::CANNED_PUBLIC_READ) S3_CO_TRY(CheckPublicAllowed(call.context));
+  if (document.acl == proto::CANNED_PUBLIC_READ) PICKET_CO_TRY(CheckPublicAllowed(call.context));
   co_return document.acl;
 }
 
 }  // namespace
 
 Task<S3Status> GetAcl(Call& call) {
-  S3_CO_ASSIGN(bucket, co_await FindBucket(call));
-  if (!call.name.key.empty()) S3_CO_TRY(co_await FindObject(call, call.name));
-  S3_CO_ASSIGN(found, co_await CallAcl(&call.fs, call.bucket.PathOf(call.name.key), proto::AclRequest::GET));
+  PICKET_CO_ASSIGN(bucket, co_await FindBucket(call));
+  if (!call.name.key.empty()) PICKET_CO_TRY(co_await FindObject(call, call.name));
+  PICKET_CO_ASSIGN(found, co_await CallAcl(&call.fs, call.bucket.PathOf(call.name.key), proto::AclRequest::GET));
   const std::string& owner = found.status().owner();
-  S3_CO_ASSIGN(is_public, co_await call.bucket.HasPublicAcl(call.name.key));
+  PICKET_CO_ASSIGN(is_public, co_await call.bucket.HasPublicAcl(call.name.key));
   XmlWriter xml("AccessControlPolicy");
   xml.AddUser("Owner", owner).Open("AccessControlList");
   if (is_public)
@@ -73,8 +73,8 @@ Task<S3Status> GetAcl(Call& call) {
 }
 
 Task<S3Status> PutAcl(Call& call) {
-  S3_CO_ASSIGN(acl, co_await RequestedAcl(call));
-  S3_CO_TRY(co_await call.bucket.SetAcl(call.name.key, acl));
+  PICKET_CO_ASSIGN(acl, co_await RequestedAcl(call));
+  PICKET_CO_TRY(co_await call.bucket.SetAcl(call.name.key, acl));
   co_return call.reply.SendEmpty(200);
 }
 

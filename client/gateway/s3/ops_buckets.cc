@@ -39,15 +39,15 @@ Task<Result<proto::ListResponse>> PageOfRoot(Call& call, std::string after) {
 
 // Does nothing if the name has been taken meanwhile.
 Task<S3Status> MakeBucket(Call& call, proto::CannedAcl acl) {
-  S3_CO_TRY(CheckNewBucketName(call.name.bucket));
+  PICKET_CO_TRY(CheckNewBucketName(call.name.bucket));
   const bool is_public = acl == proto::CANNED_PUBLIC_READ;
-  if (is_public) S3_CO_TRY(co_await call.fs.RequireFeature(proto::HelloResponse::BUCKETS, "make buckets public"));
+  if (is_public) PICKET_CO_TRY(co_await call.fs.RequireFeature(proto::HelloResponse::BUCKETS, "make buckets public"));
   const auto made = co_await call.fs.Mkdir(call.PathOfBucket(call.name.bucket), /*parents=*/false, 0700);
   if (!made && made.error().code == Code::kNotFound)
     co_return Refuse(kInvalidRequest, "the gateway's s3_root " + Quote(call.context.options.s3_root) +
                                           " does not exist; create it with picket mkdir");
   if (!made && made.error().code != Code::kAlreadyExists) co_return Fail(made.error());
-  if (made && is_public) S3_CO_TRY(co_await call.bucket.SetAcl("", acl));
+  if (made && is_public) PICKET_CO_TRY(co_await call.bucket.SetAcl("", acl));
   co_return S3Status();
 }
 
@@ -57,7 +57,7 @@ Task<S3Status> CheckHasAcl(Call& call, const proto::FileStatus& bucket, proto::C
   if ((!wants_private && acl != proto::CANNED_PUBLIC_READ) || bucket.owner() != call.fs.call().user)
     co_return S3Status();
   if (!HasScopedKey(call)) {
-    S3_CO_ASSIGN(is_public, co_await call.bucket.HasPublicAcl(""));
+    PICKET_CO_ASSIGN(is_public, co_await call.bucket.HasPublicAcl(""));
     if (wants_private ? !is_public && (bucket.mode() & 0077) == 0 : is_public) co_return S3Status();
   }
   co_return Refuse(kBucketAlreadyOwnedByYou, "the bucket " + Quote(call.name.bucket) +
@@ -65,17 +65,17 @@ Task<S3Status> CheckHasAcl(Call& call, const proto::FileStatus& bucket, proto::C
 }
 
 Task<S3Status> SendEmptyConfiguration(Call& call, std::string_view root) {
-  S3_CO_TRY(co_await FindBucket(call));
+  PICKET_CO_TRY(co_await FindBucket(call));
   XmlWriter xml(root);
   co_return co_await call.reply.SendXml(xml);
 }
 
 Task<S3Status> AbortUploads(Call& call) {
   for (KeyQuery query;;) {
-    S3_CO_ASSIGN(page, co_await call.bucket.ListUploads(query));
+    PICKET_CO_ASSIGN(page, co_await call.bucket.ListUploads(query));
     for (const proto::Upload& upload : page.entries) {
       const S3Status aborted = co_await call.bucket.AbortUpload(upload.key(), upload.id());
-      if (!FailedWith(aborted, kNoSuchUpload)) S3_CO_TRY(aborted);
+      if (!FailedWith(aborted, kNoSuchUpload)) PICKET_CO_TRY(aborted);
       query = {.start_after = upload.key(), .start_after_id = upload.id()};
     }
     if (!page.more) co_return S3Status();
@@ -83,7 +83,7 @@ Task<S3Status> AbortUploads(Call& call) {
 }
 
 Task<S3Status> CheckNoKeys(Call& call) {
-  S3_CO_ASSIGN(keys, co_await call.bucket.List({.limit = 1}));
+  PICKET_CO_ASSIGN(keys, co_await call.bucket.List({.limit = 1}));
   if (keys.entries.empty()) co_return S3Status();
   co_return Refuse(kBucketNotEmpty, "the bucket still has the key " + Quote(keys.entries.front().key()));
 }
@@ -99,7 +99,7 @@ Task<S3Result<std::vector<FoundDirectory>>> DirectoriesOfEmptyBucket(Call& call,
   std::vector<FoundDirectory> found{{call.PathOfBucket(call.name.bucket), bucket}};
   std::string after;
   for (size_t next = 0; next < found.size();) {
-    S3_CO_ASSIGN(page, co_await call.fs.List(found[next].path, after, 0));
+    PICKET_CO_ASSIGN(page, co_await call.fs.List(found[next].path, after, 0));
     for (const proto::FileStatus& entry : page.entries()) {
       std::string path = found[next].path + "/" + entry.name();
       if (entry.type() != proto::DIRECTORY || entry.snapshottable() || found.size() == kMaxDirectories)
@@ -113,10 +113,10 @@ Task<S3Result<std::vector<FoundDirectory>>> DirectoriesOfEmptyBucket(Call& call,
 }
 
 Task<S3Status> RemoveEmptyBucket(Call& call, InodeId bucket) {
-  S3_CO_ASSIGN(directories, co_await DirectoriesOfEmptyBucket(call, bucket));
+  PICKET_CO_ASSIGN(directories, co_await DirectoriesOfEmptyBucket(call, bucket));
   if (directories.size() > 1) {
-    S3_CO_TRY(co_await CheckNoKeys(call));  // one of them may be a new object
-    S3_CO_TRY(co_await call.fs.Access(call.context.options.s3_root, 2));
+    PICKET_CO_TRY(co_await CheckNoKeys(call));  // one of them may be a new object
+    PICKET_CO_TRY(co_await call.fs.Access(call.context.options.s3_root, 2));
   }
   for (const FoundDirectory& directory : std::views::reverse(directories)) {
     const auto removed =
@@ -131,7 +131,7 @@ Task<S3Status> RemoveEmptyBucket(Call& call, InodeId bucket) {
 
 Task<S3Status> ListBuckets(Call& call) {
   constexpr uint64_t kMaxBuckets = 10'000;
-  S3_CO_ASSIGN(room, CountIn(call.request.parameters, "max-buckets", kMaxBuckets, kMaxBuckets));
+  PICKET_CO_ASSIGN(room, CountIn(call.request.parameters, "max-buckets", kMaxBuckets, kMaxBuckets));
   if (room == 0) co_return Refuse(kInvalidArgument, "max-buckets must be at least 1");
   XmlWriter xml("ListAllMyBucketsResult");
   if (call.request.parameters.contains("prefix")) xml.Add("Prefix", call.request.Parameter("prefix"));
@@ -145,7 +145,7 @@ Task<S3Status> ListBuckets(Call& call) {
     const auto judge = [&](size_t i) { return JudgeBucket(call, page->entries(static_cast<int>(i)), &listed[i]); };
     co_await InLanes(&call.context.env, kMasterRequestsInFlight, listed.size(), judge);
     for (size_t i = 0; const proto::FileStatus& entry : page->entries()) {
-      S3_CO_ASSIGN(is_listed, listed[i++]);
+      PICKET_CO_ASSIGN(is_listed, listed[i++]);
       if (is_listed) {
         if (room-- == 0) co_return co_await call.reply.SendXml(xml.Close().Add("ContinuationToken", after));
         xml.Open("Bucket").Add("Name", entry.name()).Add("CreationDate", IsoDate(SecondsOf(entry.mtime_ns()))).Close();
@@ -160,30 +160,30 @@ Task<S3Status> ListBuckets(Call& call) {
 // An existing bucket that the caller can enter is a success, because rclone creates the bucket before it uploads.
 Task<S3Status> CreateBucket(Call& call) {
   if (!call.document.empty()) {
-    S3_CO_ASSIGN(configuration, ParseXml(call.document, "CreateBucketConfiguration"));
+    PICKET_CO_ASSIGN(configuration, ParseXml(call.document, "CreateBucketConfiguration"));
     for (const XmlElement& element : configuration.children) {
       if (element.name != "LocationConstraint")
         co_return Refuse(kNotImplemented, "Picket does not support a bucket's " + Quote(element.name));
     }
   }
-  S3_CO_ASSIGN(acl, CannedAclOf(call));
+  PICKET_CO_ASSIGN(acl, CannedAclOf(call));
   auto found = co_await FindBucket(call);
   if (!found && found.error().cause.detail == ErrorDetail::kOutsideScope) co_return std::unexpected(found.error());
   if (FailedWith(found, kNoSuchBucket)) {
-    S3_CO_TRY(co_await MakeBucket(call, acl));
+    PICKET_CO_TRY(co_await MakeBucket(call, acl));
     found = co_await FindBucket(call);
   }
   if (FailedWith(found, kNoSuchBucket) || FailedWith(found, kAccessDenied))
     co_return Refuse(kBucketAlreadyExists,
                      "the name " + Quote(call.name.bucket) + " is not available: " + found.error().cause.message);
-  S3_CO_ASSIGN(bucket, std::move(found));
-  S3_CO_TRY(co_await CheckHasAcl(call, bucket, acl));
+  PICKET_CO_ASSIGN(bucket, std::move(found));
+  PICKET_CO_TRY(co_await CheckHasAcl(call, bucket, acl));
   call.http.AddHeader("Location", "/" + PercentEncoded(call.name.bucket));
   co_return call.reply.SendEmpty(200);
 }
 
 Task<S3Status> HeadBucket(Call& call) {
-  S3_CO_TRY(co_await FindBucket(call));
+  PICKET_CO_TRY(co_await FindBucket(call));
   call.http.AddHeader("x-amz-bucket-region", "us-east-1");
   co_return call.reply.SendEmpty(200);
 }
@@ -191,14 +191,14 @@ Task<S3Status> HeadBucket(Call& call) {
 Task<S3Status> DeleteBucket(Call& call) {
   // The master would refuse only the last step, after the uploads have been aborted.
   if (HasScopedKey(call)) co_return Refuse(kAccessDenied, "a key that is limited to a bucket cannot delete a bucket");
-  S3_CO_ASSIGN(directory, co_await FindBucket(call));
-  S3_CO_TRY(co_await CheckNoKeys(call));
-  S3_CO_TRY(co_await AbortUploads(call));
+  PICKET_CO_ASSIGN(directory, co_await FindBucket(call));
+  PICKET_CO_TRY(co_await CheckNoKeys(call));
+  PICKET_CO_TRY(co_await AbortUploads(call));
   S3Status removed = co_await RemoveEmptyBucket(call, InodeId(directory.inode()));
   co_await ForgetBucketRules(call.context, call.name.bucket);
   if (removed) co_return call.reply.SendEmpty(204);
   if (!FailedWith(removed, kNoSuchKey)) co_return removed;
-  S3_CO_TRY(co_await FindBucket(call));
+  PICKET_CO_TRY(co_await FindBucket(call));
   co_return Refuse(kOperationAborted, "the bucket changed while it was being deleted; try again");
 }
 

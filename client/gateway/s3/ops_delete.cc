@@ -14,8 +14,8 @@ namespace {
 Task<S3Status> DeleteOnce(Call& call, const std::string& key, const Preconditions& conditions) {
   proto::Conditions pinned;
   if (!conditions.empty()) {
-    S3_CO_ASSIGN(object, co_await FindObject(call, {call.name.bucket, key}));
-    S3_CO_TRY(conditions.Check(object));
+    PICKET_CO_ASSIGN(object, co_await FindObject(call, {call.name.bucket, key}));
+    PICKET_CO_TRY(conditions.Check(object));
     pinned = object.Pin();
   }
   co_return co_await call.bucket.Delete(key, !call.context.options.trash, std::move(pinned));
@@ -39,12 +39,12 @@ Task<S3Status> DeleteListed(Call& call, const XmlElement& object) {
     } else if (field.name == "Size") {
       headers["x-amz-if-match-size"] = field.text;
     } else if (field.name == "VersionId") {
-      if (!field.text.empty()) S3_CO_TRY(CheckVersionId(field.text));
+      if (!field.text.empty()) PICKET_CO_TRY(CheckVersionId(field.text));
     } else if (field.name != "Key") {
       co_return Refuse(kNotImplemented, "Picket does not support the element " + Quote(field.name));
     }
   }
-  S3_CO_ASSIGN(conditions, Preconditions::Of(headers));
+  PICKET_CO_ASSIGN(conditions, Preconditions::Of(headers));
   co_return co_await DeleteKey(call, std::string(object.TextOf("Key")), std::move(conditions));
 }
 
@@ -60,12 +60,12 @@ Task<> DeleteInLane(Call& call, const XmlElement& object, S3Status* result, S3St
 }  // namespace
 
 Task<S3Status> DeleteObject(Call& call) {
-  S3_CO_TRY(co_await DeleteKey(call, call.name.key, call.conditions));
+  PICKET_CO_TRY(co_await DeleteKey(call, call.name.key, call.conditions));
   co_return call.reply.SendEmpty(204);
 }
 
 Task<S3Status> DeleteObjects(Call& call) {
-  S3_CO_ASSIGN(root, ParseXml(call.document, "Delete"));
+  PICKET_CO_ASSIGN(root, ParseXml(call.document, "Delete"));
   const bool quiet = Lowered(Trim(root.TextOf("Quiet"))) == "true";
   std::vector<XmlElement>& objects = root.children;
   std::erase_if(objects, [](const XmlElement& element) { return element.name == "Quiet"; });

@@ -18,7 +18,7 @@ struct Listing {
 S3Result<Listing> ListingOf(const Request& request, std::string_view marker, std::string_view limit_name = "max-keys") {
   const std::string_view encoding = request.Parameter("encoding-type");
   if (!encoding.empty() && encoding != "url") return Refuse(kInvalidArgument, "encoding-type must be 'url'");
-  S3_ASSIGN(limit, CountIn(request.parameters, limit_name, kMaxPageEntries, kMaxPageEntries));
+  PICKET_ASSIGN(limit, CountIn(request.parameters, limit_name, kMaxPageEntries, kMaxPageEntries));
   return Listing{{.prefix = std::string(request.Parameter("prefix")),
                   .delimiter = std::string(request.Parameter("delimiter")),
                   .start_after = std::string(request.Parameter(marker)),
@@ -56,7 +56,7 @@ Task<> RefreshOpenFiles(Call& call, std::vector<proto::KeyEntry>& entries) {
 }
 
 Task<S3Result<KeyPage<proto::KeyEntry>>> FetchKeys(Call& call, KeyQuery query) {
-  S3_CO_ASSIGN(page, co_await call.bucket.List(std::move(query)));
+  PICKET_CO_ASSIGN(page, co_await call.bucket.List(std::move(query)));
   page.more = page.more && !page.entries.empty();
   co_await RefreshOpenFiles(call, page.entries);
   co_return std::move(page);
@@ -87,8 +87,8 @@ Task<S3Status> SendKeys(Call& call, XmlWriter& xml, const Listing& listing, cons
 }  // namespace
 
 Task<S3Status> ListObjects(Call& call) {
-  S3_CO_ASSIGN(listing, ListingOf(call.request, "marker"));
-  S3_CO_ASSIGN(page, co_await FetchKeys(call, listing.query));
+  PICKET_CO_ASSIGN(listing, ListingOf(call.request, "marker"));
+  PICKET_CO_ASSIGN(page, co_await FetchKeys(call, listing.query));
   XmlWriter xml = BeginListing("ListBucketResult", listing, page.more, SurvivesWithoutEncoding(listing.query.prefix));
   xml.Add("Marker", listing.Encode(listing.query.start_after));
   if (page.more) xml.Add("NextMarker", listing.Encode(page.entries.back().key()));
@@ -98,7 +98,7 @@ Task<S3Status> ListObjects(Call& call) {
 Task<S3Status> ListObjectsV2(Call& call) {
   const Request& request = call.request;
   if (request.Parameter("list-type") != "2") co_return Refuse(kInvalidArgument, "list-type must be 2");
-  S3_CO_ASSIGN(listing, ListingOf(request, "start-after"));
+  PICKET_CO_ASSIGN(listing, ListingOf(request, "start-after"));
   const std::string_view token = request.Parameter("continuation-token");
   if (!token.empty()) {
     // The slash tells a token from most other texts, which would be valid Base64 too.
@@ -106,7 +106,7 @@ Task<S3Status> ListObjectsV2(Call& call) {
     if (!decoded.starts_with('/')) co_return Refuse(kInvalidArgument, "the continuation token is not from a listing");
     listing.query.start_after = decoded.substr(1);
   }
-  S3_CO_ASSIGN(page, co_await FetchKeys(call, listing.query));
+  PICKET_CO_ASSIGN(page, co_await FetchKeys(call, listing.query));
   XmlWriter xml = BeginListing("ListBucketResult", listing, page.more);
   xml.Add("KeyCount", page.entries.size());
   if (request.parameters.contains("continuation-token")) xml.Add("ContinuationToken", token);
@@ -118,8 +118,8 @@ Task<S3Status> ListObjectsV2(Call& call) {
 }
 
 Task<S3Status> ListObjectVersions(Call& call) {
-  S3_CO_ASSIGN(listing, ListingOf(call.request, "key-marker"));
-  S3_CO_ASSIGN(page, co_await FetchKeys(call, listing.query));
+  PICKET_CO_ASSIGN(listing, ListingOf(call.request, "key-marker"));
+  PICKET_CO_ASSIGN(page, co_await FetchKeys(call, listing.query));
   XmlWriter xml = BeginListing("ListVersionsResult", listing, page.more);
   xml.Add("KeyMarker", listing.Encode(listing.query.start_after));
   xml.Add("VersionIdMarker", call.request.Parameter("version-id-marker"));
@@ -128,10 +128,10 @@ Task<S3Status> ListObjectVersions(Call& call) {
 }
 
 Task<S3Status> ListMultipartUploads(Call& call) {
-  S3_CO_ASSIGN(listing, ListingOf(call.request, "key-marker", "max-uploads"));
+  PICKET_CO_ASSIGN(listing, ListingOf(call.request, "key-marker", "max-uploads"));
   KeyQuery& query = listing.query;
   if (!query.start_after.empty()) query.start_after_id = call.request.Parameter("upload-id-marker");
-  S3_CO_ASSIGN(page, co_await call.bucket.ListUploads(query));
+  PICKET_CO_ASSIGN(page, co_await call.bucket.ListUploads(query));
   XmlWriter xml = BeginListing("ListMultipartUploadsResult", listing, page.more && !page.entries.empty());
   xml.Add("Bucket", call.name.bucket).Add("MaxUploads", query.limit);
   xml.Add("KeyMarker", listing.Encode(query.start_after)).Add("UploadIdMarker", query.start_after_id);

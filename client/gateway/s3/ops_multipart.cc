@@ -36,14 +36,14 @@ class JoinedParts final : public ContentSource {
 
   Task<S3Result<Buffer>> Read() override {
     for (; !rest_.empty(); rest_ = rest_.subspan(1)) {
-      S3_CO_TRY(co_await call_.reply.KeepAlive());
+      PICKET_CO_TRY(co_await call_.reply.KeepAlive());
       if (!reader_) {
-        S3_CO_ASSIGN(file, co_await OpenUnchanged(rest_.front()));
+        PICKET_CO_ASSIGN(file, co_await OpenUnchanged(rest_.front()));
         reader_.emplace(call_, file, PieceStream::Range{0, rest_.front().status.length()});
       }
-      S3_CO_ASSIGN(piece, co_await reader_->Read());
+      PICKET_CO_ASSIGN(piece, co_await reader_->Read());
       if (!piece.empty()) co_return std::move(piece);
-      S3_CO_TRY(co_await OpenUnchanged(rest_.front()));  // other interfaces can write in place
+      PICKET_CO_TRY(co_await OpenUnchanged(rest_.front()));  // other interfaces can write in place
       reader_.reset();
     }
     co_return Buffer();
@@ -51,7 +51,7 @@ class JoinedParts final : public ContentSource {
 
  private:
   Task<S3Result<proto::FileStatus>> OpenUnchanged(const UploadedPart& part) {
-    S3_CO_ASSIGN(file, co_await call_.bucket.Open(Bucket::PartKey(call_.name.key, tag.upload_id(), part.number)));
+    PICKET_CO_ASSIGN(file, co_await call_.bucket.Open(Bucket::PartKey(call_.name.key, tag.upload_id(), part.number)));
     if (file->status().mod_revision() == part.status.mod_revision()) co_return file->status();
     co_return Refuse(kInvalidPart, fmt::format("part {} was replaced during the completion", part.number));
   }
@@ -91,11 +91,11 @@ S3Result<Completion> MatchParts(const std::vector<ListedPart>& listed, std::vect
 // Checks all that the request states about the object.
 S3Result<Completion> PlanCompletion(const Request& request, const proto::Upload& upload,
                                     const std::vector<ListedPart>& listed, std::vector<UploadedPart> uploaded) {
-  S3_ASSIGN(stated, Checksum::Of(request));
-  S3_ASSIGN(plan, ChecksumPlanOf(upload));
+  PICKET_ASSIGN(stated, Checksum::Of(request));
+  PICKET_ASSIGN(plan, ChecksumPlanOf(upload));
   if (stated && !plan.algorithm) plan = {stated->algorithm, !IsCrc(stated->algorithm) || stated->value.contains('-')};
-  S3_ASSIGN(completion, MatchParts(listed, std::move(uploaded), plan));
-  S3_ASSIGN(size, CountIn(request.headers, "x-amz-mp-object-size", completion.size, UINT64_MAX));
+  PICKET_ASSIGN(completion, MatchParts(listed, std::move(uploaded), plan));
+  PICKET_ASSIGN(size, CountIn(request.headers, "x-amz-mp-object-size", completion.size, UINT64_MAX));
   if (size != completion.size)
     return Refuse(kInvalidRequest,
                   fmt::format("the parts have {} bytes, but x-amz-mp-object-size is {}", completion.size, size));
@@ -103,7 +103,7 @@ S3Result<Completion> PlanCompletion(const Request& request, const proto::Upload&
     if (const auto type = request.Header("x-amz-checksum-type"); !type.empty() && type != plan.type())
       return Refuse(kBadDigest, fmt::format("the upload has the checksum type {}", plan.type()));
     const Checksum checksum = Checksum::OfParts(*plan.algorithm, plan.composite, completion.table);
-    if (stated) S3_TRY(checksum.Verify(*stated));
+    if (stated) PICKET_TRY(checksum.Verify(*stated));
     completion.tag.set_checksum(checksum.Encode());
   }
   return std::move(completion);
@@ -111,11 +111,11 @@ S3Result<Completion> PlanCompletion(const Request& request, const proto::Upload&
 
 Task<S3Result<proto::ContentTag>> PublishParts(Call& call, const std::vector<ListedPart>& listed) {
   const std::string id = UploadIdOf(call);
-  S3_CO_ASSIGN(upload, co_await call.bucket.GetUpload(call.name.key, id));
-  S3_CO_ASSIGN(uploaded, co_await call.bucket.ListParts(call.name.key, id, 0, kMaxUploadParts));
-  S3_CO_ASSIGN(completion, PlanCompletion(call.request, upload, listed, std::move(uploaded.entries)));
+  PICKET_CO_ASSIGN(upload, co_await call.bucket.GetUpload(call.name.key, id));
+  PICKET_CO_ASSIGN(uploaded, co_await call.bucket.ListParts(call.name.key, id, 0, kMaxUploadParts));
+  PICKET_CO_ASSIGN(completion, PlanCompletion(call.request, upload, listed, std::move(uploaded.entries)));
   completion.tag.set_upload_id(id);
-  S3_CO_ASSIGN(pinned, co_await PinConditions(call));
+  PICKET_CO_ASSIGN(pinned, co_await PinConditions(call));
   ObjectWrite write{.key = call.name.key, .conditions = std::move(pinned)};
   write.acl = AclOfUpload(upload);
   for (const std::string_view name : {kHeadersAttribute, kTagsAttribute})
@@ -124,10 +124,10 @@ Task<S3Result<proto::ContentTag>> PublishParts(Call& call, const std::vector<Lis
   for (const auto& attribute : write.attributes) room -= std::min(room, attribute.value().size());
   AddAttribute(kPartsAttribute, EncodePartTable(completion.table, std::min(room, kMaxPartTableBytes)),
                &write.attributes);
-  S3_CO_ASSIGN(shared, co_await call.bucket.CompleteUpload(write, completion.parts, completion.tag));
+  PICKET_CO_ASSIGN(shared, co_await call.bucket.CompleteUpload(write, completion.parts, completion.tag));
   if (!shared) {
     JoinedParts content(call, completion);
-    S3_CO_ASSIGN(copied, co_await Store(call, std::move(write), content));
+    PICKET_CO_ASSIGN(copied, co_await Store(call, std::move(write), content));
     shared = std::move(copied);
   }
   co_await AddExpirationHeader(call, *shared, AttributeIn(upload.attributes(), kTagsAttribute));
@@ -137,18 +137,18 @@ Task<S3Result<proto::ContentTag>> PublishParts(Call& call, const std::vector<Lis
 }  // namespace
 
 Task<S3Status> CreateMultipartUpload(Call& call) {
-  S3_CO_TRY(CheckKeyDepth(call.name.key));
-  S3_CO_ASSIGN(attributes, AttributesOf(call.request));
-  S3_CO_ASSIGN(plan, ChecksumPlan::Parse(call.request.Header("x-amz-checksum-algorithm"),
-                                         call.request.Header("x-amz-checksum-type")));
+  PICKET_CO_TRY(CheckKeyDepth(call.name.key));
+  PICKET_CO_ASSIGN(attributes, AttributesOf(call.request));
+  PICKET_CO_ASSIGN(plan, ChecksumPlan::Parse(call.request.Header("x-amz-checksum-algorithm"),
+                                             call.request.Header("x-amz-checksum-type")));
   if (plan.algorithm) {
     AddAttribute(kChecksumAttribute, fmt::format("{} {}", NameOf(*plan.algorithm), plan.type()), &attributes);
     call.http.AddHeader("x-amz-checksum-algorithm", NameOf(*plan.algorithm));
     call.http.AddHeader("x-amz-checksum-type", plan.type());
   }
-  S3_CO_ASSIGN(acl, CannedAclOf(call));
+  PICKET_CO_ASSIGN(acl, CannedAclOf(call));
   AddUploadAcl(acl, &attributes);
-  S3_CO_ASSIGN(upload, co_await call.bucket.BeginUpload(call.name.key, std::move(attributes)));
+  PICKET_CO_ASSIGN(upload, co_await call.bucket.BeginUpload(call.name.key, std::move(attributes)));
   co_await AddAbortHeaders(call, upload);
   XmlWriter xml("InitiateMultipartUploadResult");
   xml.Add("Bucket", call.name.bucket).Add("Key", call.name.key).Add("UploadId", upload.id());
@@ -156,12 +156,12 @@ Task<S3Status> CreateMultipartUpload(Call& call) {
 }
 
 Task<S3Status> ListParts(Call& call) {
-  S3_CO_ASSIGN(limit, CountIn(call.request.parameters, "max-parts", kMaxPageEntries, kMaxPageEntries));
-  S3_CO_ASSIGN(marker, CountIn(call.request.parameters, "part-number-marker", 0, kMaxUploadParts));
-  S3_CO_ASSIGN(upload, co_await call.bucket.GetUpload(call.name.key, UploadIdOf(call)));
-  S3_CO_ASSIGN(plan, ChecksumPlanOf(upload));
-  S3_CO_ASSIGN(page, co_await call.bucket.ListParts(call.name.key, UploadIdOf(call), static_cast<uint32_t>(marker),
-                                                    static_cast<uint32_t>(limit)));
+  PICKET_CO_ASSIGN(limit, CountIn(call.request.parameters, "max-parts", kMaxPageEntries, kMaxPageEntries));
+  PICKET_CO_ASSIGN(marker, CountIn(call.request.parameters, "part-number-marker", 0, kMaxUploadParts));
+  PICKET_CO_ASSIGN(upload, co_await call.bucket.GetUpload(call.name.key, UploadIdOf(call)));
+  PICKET_CO_ASSIGN(plan, ChecksumPlanOf(upload));
+  PICKET_CO_ASSIGN(page, co_await call.bucket.ListParts(call.name.key, UploadIdOf(call), static_cast<uint32_t>(marker),
+                                                        static_cast<uint32_t>(limit)));
   co_await AddAbortHeaders(call, upload);
   XmlWriter xml("ListPartsResult");
   xml.Add("Bucket", call.name.bucket).Add("Key", call.name.key).Add("UploadId", UploadIdOf(call));
@@ -180,8 +180,8 @@ Task<S3Status> ListParts(Call& call) {
 }
 
 Task<S3Status> CompleteMultipartUpload(Call& call) {
-  S3_CO_TRY(co_await call.BeginStream());
-  S3_CO_ASSIGN(listed, ParseCompletion(call.document));
+  PICKET_CO_TRY(co_await call.BeginStream());
+  PICKET_CO_ASSIGN(listed, ParseCompletion(call.document));
   auto tag = co_await PublishParts(call, listed);
   if (!tag && tag.error().kind.status >= 403 && tag.error().kind.status < 500) {
     // An earlier or concurrent attempt of this request may have succeeded. A key that may not overwrite gets 403 then.
@@ -201,7 +201,7 @@ Task<S3Status> CompleteMultipartUpload(Call& call) {
 }
 
 Task<S3Status> AbortMultipartUpload(Call& call) {
-  S3_CO_TRY(co_await call.bucket.AbortUpload(call.name.key, UploadIdOf(call)));
+  PICKET_CO_TRY(co_await call.bucket.AbortUpload(call.name.key, UploadIdOf(call)));
   co_return call.reply.SendEmpty(204);
 }
 

@@ -8,30 +8,30 @@
 namespace picket::gateway::s3 {
 
 Task<S3Status> GetBucketPolicy(Call& call) {
-  S3_CO_ASSIGN(settings, co_await GetBucketSettings(call));
+  PICKET_CO_ASSIGN(settings, co_await GetBucketSettings(call));
   if (!settings.has_policy()) co_return Refuse(kNoSuchBucketPolicy, "the bucket has no policy");
   call.http.Respond(200, "application/json", settings.policy().document());
   co_return S3Status();
 }
 
 Task<S3Status> PutBucketPolicy(Call& call) {
-  S3_CO_ASSIGN(policy, ParseBucketPolicy(call.document, call.name.bucket));
+  PICKET_CO_ASSIGN(policy, ParseBucketPolicy(call.document, call.name.bucket));
   if (!policy.keys().empty() || !policy.prefixes().empty() || policy.location())
-    S3_CO_TRY(CheckPublicAllowed(call.context));
+    PICKET_CO_TRY(CheckPublicAllowed(call.context));
   proto::BucketSettings settings;
   *settings.mutable_policy() = std::move(policy);
-  S3_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_POLICY, std::move(settings)));
+  PICKET_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_POLICY, std::move(settings)));
   co_return call.reply.SendEmpty(204);
 }
 
 Task<S3Status> DeleteBucketPolicy(Call& call) {
-  S3_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_POLICY, {}));
+  PICKET_CO_TRY(co_await SetBucketSettings(call, proto::BucketRequest::SET_POLICY, {}));
   co_return call.reply.SendEmpty(204);
 }
 
 Task<S3Status> GetBucketPolicyStatus(Call& call) {
-  S3_CO_TRY(co_await FindBucket(call));
-  S3_CO_ASSIGN(is_public, co_await call.bucket.IsPublic());
+  PICKET_CO_TRY(co_await FindBucket(call));
+  PICKET_CO_ASSIGN(is_public, co_await call.bucket.IsPublic());
   XmlWriter xml("PolicyStatus");
   co_return co_await call.reply.SendXml(xml.AddFlag("IsPublic", is_public));
 }

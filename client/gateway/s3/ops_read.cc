@@ -28,7 +28,7 @@ std::optional<Checksum> ChecksumOfPart(const Object& object, const PartDigest& p
 
 S3Result<Selection> SelectPart(const Request& request, const Object& object) {
   if (request.headers.contains("range")) return Refuse(kInvalidRequest, "give either Range or partNumber");
-  S3_ASSIGN(number, ParsePartNumber(request.Parameter("partNumber")));
+  PICKET_ASSIGN(number, ParsePartNumber(request.Parameter("partNumber")));
   // Without a table the object counts as one part, so that a download by parts still gets all of it.
   const std::vector<PartDigest> parts = object.parts();
   if (parts.empty() && number == 1) return Selection{{0, object.size}, object.size > 0, object.checksum()};
@@ -98,17 +98,17 @@ void AddObjectHeaders(Call& call, const Object& object, const Selection& selecte
 
 Task<S3Status> SendObject(Call& call) {
   Exchange& http = call.http;
-  S3_CO_ASSIGN(object, co_await FindObject(call, call.name, !http.head_only()));
+  PICKET_CO_ASSIGN(object, co_await FindObject(call, call.name, !http.head_only()));
   if (!call.conditions.Matches(object)) co_return call.conditions.Check(object);
-  S3_CO_ASSIGN(headers, StoredHeaders(call.request, object));
+  PICKET_CO_ASSIGN(headers, StoredHeaders(call.request, object));
   if (!call.conditions.Differs(object)) {
     AddCacheHeaders(call, object, &headers);
     co_return call.reply.SendEmpty(304);
   }
-  S3_CO_ASSIGN(selected, Select(call, object));
+  PICKET_CO_ASSIGN(selected, Select(call, object));
   ObjectReader reader(call, object.status, http.head_only() ? PieceStream::Range() : selected.range);
   // Until the first piece is here, a failure can still be reported.
-  S3_CO_ASSIGN(piece, co_await reader.Read());
+  PICKET_CO_ASSIGN(piece, co_await reader.Read());
   co_await AddExpirationHeader(call, object.status, object.attribute(kTagsAttribute));
   AddCacheHeaders(call, object, &headers);
   AddObjectHeaders(call, object, selected);
@@ -123,8 +123,8 @@ Task<S3Status> SendObject(Call& call) {
   http.Begin(status, "", length);
   while (!piece.empty()) {
     call.context.counters.bytes_read += piece.size();
-    S3_CO_TRY(co_await http.Send(std::move(piece)));
-    S3_CO_ASSIGN(next, co_await reader.Read());
+    PICKET_CO_TRY(co_await http.Send(std::move(piece)));
+    PICKET_CO_ASSIGN(next, co_await reader.Read());
     piece = std::move(next);
   }
   http.End();
@@ -134,8 +134,8 @@ Task<S3Status> SendObject(Call& call) {
 S3Status AddObjectParts(const Request& request, const Object& object, XmlWriter& xml) {
   const std::vector<PartDigest> parts = object.parts();
   if (parts.empty()) return {};
-  S3_ASSIGN(limit, CountIn(request.headers, "x-amz-max-parts", kMaxPageEntries, kMaxPageEntries));
-  S3_ASSIGN(marker, CountIn(request.headers, "x-amz-part-number-marker", 0, parts.size()));
+  PICKET_ASSIGN(limit, CountIn(request.headers, "x-amz-max-parts", kMaxPageEntries, kMaxPageEntries));
+  PICKET_ASSIGN(marker, CountIn(request.headers, "x-amz-part-number-marker", 0, parts.size()));
   const uint64_t end = std::min<uint64_t>(marker + limit, parts.size());
   xml.Open("ObjectParts").Add("PartsCount", parts.size()).Add("PartNumberMarker", marker);
   xml.Add("NextPartNumberMarker", end).Add("MaxParts", limit).AddFlag("IsTruncated", end < parts.size());
@@ -152,7 +152,7 @@ S3Status AddObjectParts(const Request& request, const Object& object, XmlWriter&
 
 Task<S3Status> GetObject(Call& call) {
   constexpr int kAttempts = 5;
-  if (!call.http.head_only()) S3_CO_TRY(co_await call.BeginStream(StreamKind::kDownload));
+  if (!call.http.head_only()) PICKET_CO_TRY(co_await call.BeginStream(StreamKind::kDownload));
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     S3Status sent = co_await SendObject(call);
     if (!FailedWith(sent, kOperationAborted) || call.http.begun()) co_return sent;
@@ -163,14 +163,14 @@ Task<S3Status> GetObject(Call& call) {
 Task<S3Status> GetObjectAttributes(Call& call) {
   const std::string_view wanted = call.request.Header("x-amz-object-attributes");
   if (wanted.empty()) co_return Refuse(kInvalidRequest, "the header x-amz-object-attributes is missing");
-  S3_CO_ASSIGN(object, co_await FindObject(call, call.name));
+  PICKET_CO_ASSIGN(object, co_await FindObject(call, call.name));
   if (!call.conditions.Matches(object)) co_return call.conditions.Check(object);
   if (!call.conditions.Differs(object)) co_return call.reply.SendEmpty(304);
   XmlWriter xml("GetObjectAttributesResponse");
   if (ListContains(wanted, ',', "ETag")) xml.Add("ETag", object.etag);
   if (const auto checksum = object.checksum(); checksum && ListContains(wanted, ',', "Checksum"))
     xml.Open("Checksum").Add(checksum->element(), checksum->value).Add("ChecksumType", checksum->type()).Close();
-  if (ListContains(wanted, ',', "ObjectParts")) S3_CO_TRY(AddObjectParts(call.request, object, xml));
+  if (ListContains(wanted, ',', "ObjectParts")) PICKET_CO_TRY(AddObjectParts(call.request, object, xml));
   if (ListContains(wanted, ',', "StorageClass")) xml.Add("StorageClass", "STANDARD");
   if (ListContains(wanted, ',', "ObjectSize")) xml.Add("ObjectSize", object.size);
   call.http.AddHeader("Last-Modified", HttpDate(object.modified_seconds));

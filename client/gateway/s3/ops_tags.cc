@@ -13,14 +13,14 @@ std::string TagsXattr() { return std::string(kObjectAttributePrefix).append(kTag
 Task<S3Result<proto::FileStatus>> FindToTag(Call& call) {
   auto found = co_await FindBucketOrObject(call);
   if (found || found.error().cause.detail != ErrorDetail::kOutsideScope) co_return found;
-  S3_CO_ASSIGN(status, co_await call.fs.Stat(call.bucket.PathOf(call.name.key)));
+  PICKET_CO_ASSIGN(status, co_await call.fs.Stat(call.bucket.PathOf(call.name.key)));
   if ((status.type() == proto::DIRECTORY) != call.name.is_directory() || status.implicit() || status.has_special())
     co_return Refuse(kNoSuchKey, Quote(call.name.key) + " is not an object");
   co_return std::move(status);
 }
 
 Task<S3Status> ReplaceTags(Call& call, std::string stored) {
-  S3_CO_ASSIGN(target, co_await FindToTag(call));
+  PICKET_CO_ASSIGN(target, co_await FindToTag(call));
   proto::Conditions same;
   same.set_if_revision(target.create_revision());
   const std::string path = call.bucket.PathOf(call.name.key);
@@ -33,10 +33,10 @@ Task<S3Status> ReplaceTags(Call& call, std::string stored) {
 }  // namespace
 
 Task<S3Status> GetTagging(Call& call) {
-  S3_CO_ASSIGN(target, co_await FindBucketOrObject(call));
+  PICKET_CO_ASSIGN(target, co_await FindBucketOrObject(call));
   std::string stored(AttributeIn(target.object_attributes(), kTagsAttribute));
   if (call.name.key.empty()) {
-    S3_CO_ASSIGN(all, co_await call.fs.GetXattrs(call.PathOfBucket(call.name.bucket)));
+    PICKET_CO_ASSIGN(all, co_await call.fs.GetXattrs(call.PathOfBucket(call.name.bucket)));
     for (const proto::Xattr& xattr : all.xattrs()) {
       if (xattr.name() == TagsXattr()) stored = xattr.value();
     }
@@ -50,14 +50,14 @@ Task<S3Status> GetTagging(Call& call) {
 }
 
 Task<S3Status> PutTagging(Call& call) {
-  S3_CO_ASSIGN(tags, ParseTagging(call.document));
-  S3_CO_ASSIGN(stored, EncodeTags(tags, call.name.key.empty() ? kMaxBucketTags : kMaxObjectTags));
-  S3_CO_TRY(co_await ReplaceTags(call, std::move(stored)));
+  PICKET_CO_ASSIGN(tags, ParseTagging(call.document));
+  PICKET_CO_ASSIGN(stored, EncodeTags(tags, call.name.key.empty() ? kMaxBucketTags : kMaxObjectTags));
+  PICKET_CO_TRY(co_await ReplaceTags(call, std::move(stored)));
   co_return call.reply.SendEmpty(200);
 }
 
 Task<S3Status> DeleteTagging(Call& call) {
-  S3_CO_TRY(co_await ReplaceTags(call, ""));
+  PICKET_CO_TRY(co_await ReplaceTags(call, ""));
   co_return call.reply.SendEmpty(204);
 }
 

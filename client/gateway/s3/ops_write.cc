@@ -24,8 +24,8 @@ class CopiedRange final : public ContentSource {
   }
 
   Task<S3Result<Buffer>> Read() override {
-    S3_CO_TRY(co_await reply_.KeepAlive());
-    S3_CO_ASSIGN(piece, co_await reader_.Read());
+    PICKET_CO_TRY(co_await reply_.KeepAlive());
+    PICKET_CO_ASSIGN(piece, co_await reader_.Read());
     hasher_.Update(piece.view());
     if (piece.empty()) SetTag(hasher_.Finish());
     co_return std::move(piece);
@@ -38,21 +38,21 @@ class CopiedRange final : public ContentSource {
 };
 
 Task<S3Result<WritePlan>> PlanObject(Call& call) {
-  S3_CO_TRY(CheckKeyDepth(call.name.key));
-  S3_CO_ASSIGN(attributes, AttributesOf(call.request));
-  S3_CO_ASSIGN(checksum, ChecksumPlan::Parse(call.request.Header("x-amz-checksum-algorithm"), ""));
-  S3_CO_ASSIGN(acl, CannedAclOf(call));
-  S3_CO_ASSIGN(pinned, co_await PinConditions(call));
+  PICKET_CO_TRY(CheckKeyDepth(call.name.key));
+  PICKET_CO_ASSIGN(attributes, AttributesOf(call.request));
+  PICKET_CO_ASSIGN(checksum, ChecksumPlan::Parse(call.request.Header("x-amz-checksum-algorithm"), ""));
+  PICKET_CO_ASSIGN(acl, CannedAclOf(call));
+  PICKET_CO_ASSIGN(pinned, co_await PinConditions(call));
   ObjectWrite write{call.name.key, std::move(attributes), std::move(pinned)};
   write.acl = acl;
   co_return WritePlan{std::move(write), checksum.algorithm};
 }
 
 Task<S3Result<WritePlan>> PlanPart(Call& call) {
-  S3_CO_ASSIGN(number, ParsePartNumber(call.request.Parameter("partNumber")));
+  PICKET_CO_ASSIGN(number, ParsePartNumber(call.request.Parameter("partNumber")));
   const std::string id(call.request.Parameter("uploadId"));
-  S3_CO_ASSIGN(upload, co_await call.bucket.GetUpload(call.name.key, id));
-  S3_CO_ASSIGN(checksum, ChecksumPlanOf(upload));
+  PICKET_CO_ASSIGN(upload, co_await call.bucket.GetUpload(call.name.key, id));
+  PICKET_CO_ASSIGN(checksum, ChecksumPlanOf(upload));
   co_return WritePlan{{.key = call.name.key, .upload_id = id, .part_number = number}, checksum.algorithm};
 }
 
@@ -79,10 +79,10 @@ Task<S3Status> StoreBody(Call& call, WritePlan plan) {
   if (call.request.length && !call.request.headers.contains("content-length"))
     co_return Refuse(kMissingContentLength, "the header Content-Length is missing");
   const BodyRules rules{.max_bytes = kMaxPutBytes, .checksum = plan.checksum};
-  S3_CO_ASSIGN(decoder, BodyDecoder::For(call.request, call.chain, rules));
+  PICKET_CO_ASSIGN(decoder, BodyDecoder::For(call.request, call.chain, rules));
   RequestBody body(call.http, std::move(decoder));
   body.HashInBackground(call.context);
-  S3_CO_TRY(co_await StoreAndDescribe(call, std::move(plan.write), body));
+  PICKET_CO_TRY(co_await StoreAndDescribe(call, std::move(plan.write), body));
   co_return call.reply.SendEmpty(200);
 }
 
@@ -91,7 +91,7 @@ struct CopySource : Object {
 };
 
 Task<S3Result<CopySource>> FindSource(Call& call, ObjectName name) {
-  S3_CO_ASSIGN(conditions, Preconditions::Of(call.request.headers, "x-amz-copy-source-"));
+  PICKET_CO_ASSIGN(conditions, Preconditions::Of(call.request.headers, "x-amz-copy-source-"));
   auto found = co_await FindObject(call, name, /*to_read=*/true);
   std::unique_ptr<Call> anonymous;
   if (FailedWith(found, kAccessDenied)) anonymous = co_await WithoutSignature(call, name.bucket);
@@ -99,8 +99,8 @@ Task<S3Result<CopySource>> FindSource(Call& call, ObjectName name) {
     auto is_public = co_await FindObject(*anonymous, name, /*to_read=*/true);
     if (is_public) found = std::move(is_public);
   }
-  S3_CO_ASSIGN(source, std::move(found));
-  S3_CO_TRY(conditions.Check(source));
+  PICKET_CO_ASSIGN(source, std::move(found));
+  PICKET_CO_TRY(conditions.Check(source));
   co_return CopySource{std::move(source), std::move(anonymous)};
 }
 
@@ -134,10 +134,10 @@ S3Result<bool> Replaces(const Request& request, std::string_view directive) {
 }
 
 Task<S3Status> CopyOnce(Call& call, const ObjectName& from) {
-  S3_CO_ASSIGN(new_headers, Replaces(call.request, "x-amz-metadata-directive"));
-  S3_CO_ASSIGN(new_tags, Replaces(call.request, "x-amz-tagging-directive"));
-  S3_CO_ASSIGN(source, co_await FindSource(call, from));
-  S3_CO_ASSIGN(plan, co_await PlanObject(call));
+  PICKET_CO_ASSIGN(new_headers, Replaces(call.request, "x-amz-metadata-directive"));
+  PICKET_CO_ASSIGN(new_tags, Replaces(call.request, "x-amz-tagging-directive"));
+  PICKET_CO_ASSIGN(source, co_await FindSource(call, from));
+  PICKET_CO_ASSIGN(plan, co_await PlanObject(call));
   if (from == call.name && !new_headers && !new_tags && !plan.checksum &&
       !call.request.headers.contains("x-amz-storage-class"))
     co_return Refuse(kInvalidRequest, "a copy of an object onto itself must replace its metadata, tags or checksum");
@@ -176,17 +176,17 @@ S3Result<PieceStream::Range> SourceRange(const Request& request, uint64_t size) 
 }  // namespace
 
 Task<S3Status> PutObject(Call& call) {
-  S3_CO_ASSIGN(plan, co_await PlanObject(call));
+  PICKET_CO_ASSIGN(plan, co_await PlanObject(call));
   co_return co_await StoreBody(call, std::move(plan));
 }
 
 Task<S3Status> StoreObject(Call& call, ContentSource& content) {
-  S3_CO_ASSIGN(plan, co_await PlanObject(call));
+  PICKET_CO_ASSIGN(plan, co_await PlanObject(call));
   co_return co_await StoreAndDescribe(call, std::move(plan.write), content);
 }
 
 Task<S3Status> UploadPart(Call& call) {
-  S3_CO_ASSIGN(plan, co_await PlanPart(call));
+  PICKET_CO_ASSIGN(plan, co_await PlanPart(call));
   co_return co_await StoreBody(call, std::move(plan));
 }
 
@@ -194,7 +194,7 @@ Task<S3Status> CopyObject(Call& call) {
   constexpr int kAttempts = 5;
   if (call.request.headers.contains("x-amz-copy-source-range"))
     co_return Refuse(kInvalidRequest, "only UploadPartCopy takes x-amz-copy-source-range");
-  S3_CO_ASSIGN(from, ParseCopySource(call.request.Header("x-amz-copy-source")));
+  PICKET_CO_ASSIGN(from, ParseCopySource(call.request.Header("x-amz-copy-source")));
   for (int attempt = 1;; ++attempt) {
     S3Status copied = co_await CopyOnce(call, from);
     if (copied || copied.error().cause.detail != ErrorDetail::kSourceChanged || attempt == kAttempts) co_return copied;
@@ -202,10 +202,10 @@ Task<S3Status> CopyObject(Call& call) {
 }
 
 Task<S3Status> UploadPartCopy(Call& call) {
-  S3_CO_ASSIGN(from, ParseCopySource(call.request.Header("x-amz-copy-source")));
-  S3_CO_ASSIGN(plan, co_await PlanPart(call));
-  S3_CO_ASSIGN(source, co_await FindSource(call, from));
-  S3_CO_ASSIGN(range, SourceRange(call.request, source.size));
+  PICKET_CO_ASSIGN(from, ParseCopySource(call.request.Header("x-amz-copy-source")));
+  PICKET_CO_ASSIGN(plan, co_await PlanPart(call));
+  PICKET_CO_ASSIGN(source, co_await FindSource(call, from));
+  PICKET_CO_ASSIGN(range, SourceRange(call.request, source.size));
   if (range.end - range.begin > kMaxPutBytes)
     co_return Refuse(kEntityTooLarge, fmt::format("a part may have at most {} bytes", kMaxPutBytes));
   co_return co_await CopyBytes(call, std::move(plan), source, range);

@@ -18,7 +18,7 @@ S3Status Reply::SendEmpty(unsigned status) {
 
 Task<S3Status> Reply::SendDocument(unsigned status, std::string document) {
   if (kept_alive_) {
-    S3_CO_TRY(co_await http.Send(Buffer::Copy(document.substr(kXmlDeclaration.size()))));
+    PICKET_CO_TRY(co_await http.Send(Buffer::Copy(document.substr(kXmlDeclaration.size()))));
     http.End();
   } else if (!http.begun()) {
     http.RespondWithBytes(status, kXmlType, Buffer::Copy(document));

@@ -154,7 +154,7 @@ S3Status CheckSupported(const Request& request, const Operation& operation) {
     return Refuse(kNotImplemented,
                   fmt::format("Picket does not support {} with the parameter {}", operation.method, Quote(name)));
   }
-  if (!request.reads()) S3_TRY(CheckHeadersSupported(request, kForeignWriteHeaders));
+  if (!request.reads()) PICKET_TRY(CheckHeadersSupported(request, kForeignWriteHeaders));
   return CheckHeadersSupported(request, kUnsupportedHeaders);
 }
 
@@ -163,7 +163,7 @@ S3Result<const Operation*> RouteInScope(const Request& request, Scope scope) {
   for (const Operation& operation : kOperations) {
     if (operation.scope != scope || operation.method != request.method || operation.copies != copies) continue;
     if (!operation.subresource.empty() && !request.parameters.contains(operation.subresource)) continue;
-    S3_TRY(CheckSupported(request, operation));
+    PICKET_TRY(CheckSupported(request, operation));
     return &operation;
   }
   if (!ListContains("GET HEAD PUT POST DELETE", ' ', request.method))

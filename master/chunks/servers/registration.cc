@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "common/base/release.h"
 #include "common/obs/log.h"
 #include "common/rpc/client.h"
 #include "master/metadata/store/age_clock.h"
@@ -64,6 +65,7 @@ Result<proto::RegisterBeginResponse> Registration::Begin(const proto::RegisterBe
 
   proto::RegisterBeginResponse response;
   response.set_challenge(pending.challenge);
+  response.set_release(kRelease);
   response.set_requires_encryption(servers_.requires_encryption());
   response.set_proof(MasterProof(secret_, pending.nonce, pending.challenge, server));
   response.mutable_epoch()->set_number(store_.epoch().number);

@@ -218,13 +218,6 @@ TEST_F(TlsHandshakeTest, BytesThatArriveWithTheEndOfTheHandshakeAreCounted) {
   EXPECT_EQ(conn->ReceivedBytes(), records.size());
 }
 
-TEST_F(TlsHandshakeTest, AMasterOfTheFirstReleaseIsRecognised) {
-  const auto first_release = [](std::string_view bytes) {
-    return bytes.starts_with("PICKET") ? std::nullopt : std::optional<std::string>("");
-  };
-  EXPECT_THAT(ConnectToScripted(first_release), AllOf(StartsWith("PERMISSION_DENIED"), HasSubstr("older release")));
-}
-
 TEST_F(TlsHandshakeTest, AnotherProtocolIsNamed) {
   EXPECT_THAT(ConnectToScripted([](std::string_view) { return "HTTP/1.1 400 Bad Request\r\n\r\n"; }),
               AllOf(StartsWith("PERMISSION_DENIED"), HasSubstr("does not speak TLS")));

@@ -44,8 +44,8 @@ def frame(header, payload=b"", crc=None, header_size=None, payload_size=None, ma
                        crc32c(header) if crc is None else crc) + header + payload
 
 
-def request(method, body, id=1, timeout_ms=5000):
-    return field(1, ("fixed64", id)) + field(3, method) + field(4, timeout_ms) + field(6, body)
+def request(method, body, id=1, timeout_ms=5000, release=7):
+    return field(1, ("fixed64", id)) + field(3, method) + field(4, timeout_ms) + field(13, release) + field(6, body)
 
 
 def nested(depth):

@@ -77,10 +77,9 @@ TEST_F(Roles, EveryMethodAgainstEveryRole) {
                 !ExpectedAtChunkserver(method).contains(initial));
     }
     EXPECT_EQ(CodeOf(Send(client, MasterAddress(), proto::METHOD_UNKNOWN, "")), kDenied);
-    // The client says this only of a method that the master's gate has denied.
     for (const int unknown : {99, 4000, -1}) {
       EXPECT_THAT(Said(Send(client, MasterAddress(), static_cast<proto::Method>(unknown), "")),
-                  HasSubstr("this master is too old"));
+                  HasSubstr("may not call method"));
     }
   }
 }

@@ -13,21 +13,21 @@ constexpr std::string_view kExampleSecret = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMP
 
 S3Result<SignatureChain> Verified(const HttpRequest& http, int64_t now = kSignedAt,
                                   std::string_view secret = kExampleSecret) {
-  S3_ASSIGN(request, Request::Parse(http, "s3.amazonaws.com"));
-  S3_ASSIGN(signature, Signature::Parse(request, http, now));
+  PICKET_ASSIGN(request, Request::Parse(http, "s3.amazonaws.com"));
+  PICKET_ASSIGN(signature, Signature::Parse(request, http, now));
   return signature.Verify(request, secret);
 }
 
 S3Result<std::string> Decoded(const HttpRequest& http, std::string_view body,
                               const std::optional<SignatureChain>& chain = {}, size_t piece = 4096) {
-  S3_ASSIGN(decoder, BodyDecoder::For(Request::Parse(http, "").value(), chain, {.max_bytes = 100'000}));
+  PICKET_ASSIGN(decoder, BodyDecoder::For(Request::Parse(http, "").value(), chain, {.max_bytes = 100'000}));
   std::string content;
   while (!body.empty()) {
-    S3_ASSIGN(step, decoder.Feed(body.substr(0, piece)));
+    PICKET_ASSIGN(step, decoder.Feed(body.substr(0, piece)));
     if (step.body) content += body.substr(0, step.consumed);
     body.remove_prefix(step.consumed);
   }
-  S3_TRY(decoder.Finish());
+  PICKET_TRY(decoder.Finish());
   return content;
 }
 

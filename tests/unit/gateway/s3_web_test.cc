@@ -18,13 +18,13 @@ std::string FormPart(const std::string& name, const std::string& value) {
 
 // KEY=CONTENT
 S3Result<std::string> DecodedForm(std::string_view body, size_t piece = 4096) {
-  S3_ASSIGN(decoder, FormDecoder::For("Multipart/Form-Data; charset=utf-8; boundary=\"B\""));
+  PICKET_ASSIGN(decoder, FormDecoder::For("Multipart/Form-Data; charset=utf-8; boundary=\"B\""));
   std::string content;
   for (size_t at = 0; at < body.size(); at += piece) {
-    S3_ASSIGN(more, decoder.Feed(body.substr(at, piece)));
+    PICKET_ASSIGN(more, decoder.Feed(body.substr(at, piece)));
     content += more;
   }
-  S3_TRY(decoder.Finish());
+  PICKET_TRY(decoder.Finish());
   return std::string(FieldIn(decoder.fields(), "key")) + "=" + content;
 }
 

@@ -60,58 +60,5 @@ TEST(ErrorProto, ASubdetailComesBackAndLeavesTheDetailToEarlierReleases) {
   EXPECT_EQ(RoundTrip(wait).subdetail, ErrorDetail::kExaminingLinks);
 }
 
-TEST(ErrorProto, OnlyTheTextOfAnEarlierReleaseGivesASubdetail) {
-  const auto check = [](const Error& error, ErrorDetail expected) {
-    EXPECT_EQ(RoundTrip(error).subdetail, ErrorDetail::kNone) << error.ToString();
-    proto::Error wire;
-    ToProto(error, &wire);
-    wire.clear_subdetail();
-    EXPECT_EQ(FromProto(wire).subdetail, expected) << error.ToString();
-  };
-  const auto wait = [](const char* message) {
-    return Error(Code::kWaitingFor, message).WithDetail(ErrorDetail::kInProgress);
-  };
-  const auto denial = [](ErrorDetail detail, const char* next_step) {
-    return Error(Code::kPermissionDenied, "m").WithDetail(detail).WithNextStep(next_step);
-  };
-  check(wait("the master is reading the paths of a file's hard links"), ErrorDetail::kExaminingLinks);
-  check(wait("open files and snapshots are being counted for a quota"), ErrorDetail::kNone);
-  check(denial(ErrorDetail::kGuarded, "change the source, or fail over with: picket mirror promote /d"),
-        ErrorDetail::kMirrorDestination);
-  check(denial(ErrorDetail::kGuarded, "run it under the lock"), ErrorDetail::kNone);
-  check(denial(ErrorDetail::kNone, "ask its owner or a superuser for permission (picket chmod, chown, chgrp)"),
-        ErrorDetail::kDeniedByMode);
-  check(denial(ErrorDetail::kNotOwner, "ask a superuser"), ErrorDetail::kNone);
-}
-
-TEST(ErrorProto, AMethodThatAnEarlierReleaseLacksIsUnsupported) {
-  const auto from_old = [](Code code, const char* message) {
-    proto::Error wire;
-    wire.set_code(static_cast<uint32_t>(code));
-    wire.set_message(message);
-    return FromProto(wire).ToString();
-  };
-  const char* const unknown = "user 'ann' may not call method 151 at a master";
-  EXPECT_EQ(from_old(Code::kPermissionDenied, unknown),
-            "UNSUPPORTED: this master is too old: it does not know method 151; upgrade the master");
-  EXPECT_EQ(from_old(Code::kUnsupported, "this server does not serve method 151"),
-            "UNSUPPORTED: this server is too old: it does not know method 151; "
-            "upgrade the master and the chunkservers");
-  for (const char* denial : {"user 'a method b' may not call HEARTBEAT at a master", "a method ", ""}) {
-    EXPECT_TRUE(from_old(Code::kPermissionDenied, denial).starts_with("PERMISSION_DENIED")) << denial;
-  }
-  EXPECT_EQ(RoundTrip(Error(Code::kPermissionDenied, unknown)).code, Code::kPermissionDenied);
-}
-
-TEST(ErrorProto, AMethodThatASecureServerLacksIsUnsupported) {
-  const auto from_gate = [](const char* message) {
-    const char* const next_step = "check the address, and which credentials are in use ('picket whoami')";
-    return RoundTrip(Error(Code::kPermissionDenied, message).WithNextStep(next_step)).code;
-  };
-  EXPECT_EQ(from_gate("user 'admin' may not call method 168 at a master"), Code::kUnsupported);
-  EXPECT_EQ(from_gate("master 'm1' may not call method 185 at a chunkserver"), Code::kUnsupported);
-  EXPECT_EQ(from_gate("user 'admin' may not call HEARTBEAT at a master"), Code::kPermissionDenied);
-}
-
 }  // namespace
 }  // namespace picket

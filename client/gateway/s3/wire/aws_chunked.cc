@@ -22,7 +22,7 @@ S3Result<HttpParser::Step> AwsChunkedDecoder::Feed(std::string_view input) {
     return Refuse(kInvalidRequest, fmt::format("a chunk's header or the trailers exceed {} bytes", kMaxLineBytes));
   line_ += input.substr(0, size);
   if (state_ != State::kTrailers && line_.ends_with('\n')) {
-    S3_TRY(EndLine());
+    PICKET_TRY(EndLine());
     line_.clear();
   }
   return HttpParser::Step{size, false};
@@ -66,7 +66,7 @@ S3Result<Fields> AwsChunkedDecoder::Finish() {
     if (!trailers.emplace(name, Trim(line)).second) return Refuse(kMalformedTrailer, "a trailer is given twice");
     signed_text += fmt::format("{}:{}\n", name, Trim(line));
   }
-  if (chain_ && !trailers.empty()) S3_TRY(chain_->VerifyTrailer(signed_text, signature));
+  if (chain_ && !trailers.empty()) PICKET_TRY(chain_->VerifyTrailer(signed_text, signature));
   return trailers;
 }
 

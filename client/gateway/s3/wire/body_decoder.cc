@@ -24,9 +24,9 @@ S3Result<BodyDecoder> BodyDecoder::For(const Request& request, const std::option
                                        BodyRules rules) {
   BodyDecoder decoder;
   decoder.rules_ = rules;
-  S3_TRY(decoder.ExpectPayload(request, chain));
-  S3_TRY(decoder.CheckLimit(decoder.length_.value_or(0)));
-  S3_TRY(decoder.ExpectChecksums(request));
+  PICKET_TRY(decoder.ExpectPayload(request, chain));
+  PICKET_TRY(decoder.CheckLimit(decoder.length_.value_or(0)));
+  PICKET_TRY(decoder.ExpectChecksums(request));
   return decoder;
 }
 
@@ -55,13 +55,13 @@ S3Status BodyDecoder::ExpectChecksums(const Request& request) {
     stated_md5_ = FromBase64(request.Header("content-md5")).value_or("");
     if (stated_md5_.size() != 16) return Refuse(kInvalidDigest, "Content-MD5 is not the Base64 of 16 bytes");
   }
-  S3_ASSIGN(in_header, Checksum::Of(request));
+  PICKET_ASSIGN(in_header, Checksum::Of(request));
   if (rules_.checksum_is_of_body) stated_checksum_ = in_header;
   trailer_ = Lowered(request.Header("x-amz-trailer"));
   if (!trailer_.empty()) {
     if (!chunks_ || stated_checksum_ || !trailer_.starts_with(kChecksumHeaderPrefix))
       return Refuse(kInvalidRequest, "x-amz-trailer must name the only checksum of an aws-chunked body");
-    S3_ASSIGN(algorithm, ParseAlgorithm(trailer_.substr(kChecksumHeaderPrefix.size())));
+    PICKET_ASSIGN(algorithm, ParseAlgorithm(trailer_.substr(kChecksumHeaderPrefix.size())));
     stated_checksum_ = Checksum{algorithm};
   }
   const auto computed = stated_checksum_ ? stated_checksum_->algorithm : rules_.checksum;
@@ -79,12 +79,12 @@ S3Status BodyDecoder::CheckLimit(uint64_t bytes) const {
 }
 
 S3Result<HttpParser::Step> BodyDecoder::Feed(std::string_view input) {
-  S3_ASSIGN(step, chunks_ ? chunks_->Feed(input) : HttpParser::Step{input.size(), true});
+  PICKET_ASSIGN(step, chunks_ ? chunks_->Feed(input) : HttpParser::Step{input.size(), true});
   if (!step.body) return step;
   received_ += step.consumed;
   if (length_ && received_ > *length_)
     return Refuse(kIncompleteBody, fmt::format("the body has more than the stated {} bytes", *length_));
-  S3_TRY(CheckLimit(received_));
+  PICKET_TRY(CheckLimit(received_));
   content_.Update(input.substr(0, step.consumed));
   if (sha256_) sha256_->Update(input.substr(0, step.consumed));
   return step;
@@ -92,7 +92,7 @@ S3Result<HttpParser::Step> BodyDecoder::Feed(std::string_view input) {
 
 S3Result<ContentDigests> BodyDecoder::Finish(std::string md5) {
   if (chunks_) {
-    S3_ASSIGN(trailers, chunks_->Finish());
+    PICKET_ASSIGN(trailers, chunks_->Finish());
     if (trailer_.empty() ? !trailers.empty() : trailers.size() != 1 || !trailers.contains(trailer_))
       return Refuse(kMalformedTrailer, "the body's trailers are not those that x-amz-trailer announces");
     if (!trailer_.empty()) stated_checksum_->value = trailers[trailer_];
@@ -104,7 +104,7 @@ S3Result<ContentDigests> BodyDecoder::Finish(std::string md5) {
   ContentDigests digests = content_.Finish(std::move(md5));
   if (!stated_md5_.empty() && digests.md5 != stated_md5_)
     return Refuse(kBadDigest, "the body does not match Content-MD5");
-  if (stated_checksum_) S3_TRY(digests.checksum->Verify(*stated_checksum_));
+  if (stated_checksum_) PICKET_TRY(digests.checksum->Verify(*stated_checksum_));
   return digests;
 }
 

@@ -114,7 +114,7 @@ S3Result<KeyPattern> KeyPatternOf(std::string_view text, bool has_wildcards) {
 }
 
 S3Status CheckAllowsEverybody(const Json& statement) {
-  S3_ASSIGN(effects, PolicyTexts(statement, "Effect"));
+  PICKET_ASSIGN(effects, PolicyTexts(statement, "Effect"));
   for (const std::string& effect : effects) {
     if (effect == "Deny") return BeyondPublicReading("Deny");
     if (effect != "Allow") return Refuse(kMalformedPolicy, Quote(effect) + " is not an Effect");
@@ -122,7 +122,7 @@ S3Status CheckAllowsEverybody(const Json& statement) {
   const auto principal = statement.find("Principal");
   const bool by_kind = principal != statement.end() && principal->is_object();
   if (by_kind && (principal->size() != 1 || !principal->contains("AWS"))) return BeyondPublicReading("that Principal");
-  S3_ASSIGN(names, by_kind ? PolicyTexts(*principal, "AWS") : PolicyTexts(statement, "Principal"));
+  PICKET_ASSIGN(names, by_kind ? PolicyTexts(*principal, "AWS") : PolicyTexts(statement, "Principal"));
   for (const std::string& name : names) {
     if (name != "*") return BeyondPublicReading("the principal " + Quote(name));
   }
@@ -136,19 +136,19 @@ struct PolicyResources {
 
 S3Result<PolicyResources> ResourcesOf(const Json& statement, std::string_view bucket) {
   constexpr std::string_view kArn = "arn:aws:s3:::";
-  S3_ASSIGN(texts, PolicyTexts(statement, "Resource"));
+  PICKET_ASSIGN(texts, PolicyTexts(statement, "Resource"));
   PolicyResources resources;
   for (const std::string& text : texts) {
     std::string_view key = text.starts_with(kArn) ? std::string_view(text).substr(kArn.size()) : "";
     const bool has_key = key.contains('/');
-    S3_ASSIGN(name, KeyPatternOf(TakeUntil('/', &key), true));
+    PICKET_ASSIGN(name, KeyPatternOf(TakeUntil('/', &key), true));
     if (name.exact() ? bucket != name.text() : !bucket.starts_with(name.text()))
       return Refuse(kMalformedPolicy,
                     fmt::format("the resource {} is not in the bucket {}", Quote(text), Quote(bucket)));
     // A '*' in the bucket's name also matches slashes.
     if (!name.exact() && has_key && key != "*") return BeyondPublicReading("the resource " + Quote(text));
     resources.bucket = resources.bucket || !has_key;
-    S3_ASSIGN(pattern, KeyPatternOf(name.exact() ? key : "*", true));
+    PICKET_ASSIGN(pattern, KeyPatternOf(name.exact() ? key : "*", true));
     if (has_key || !name.exact()) resources.keys.push_back(std::move(pattern));
   }
   return resources;
@@ -162,23 +162,23 @@ S3Result<std::vector<KeyPattern>> AllowedPrefixes(const Json& condition) {
       !has_one_member(*test) || Lowered(test->begin().key()) != "s3:prefix") {
     return BeyondPublicReading("a condition other than one StringEquals or StringLike on s3:prefix");
   }
-  S3_ASSIGN(texts, PolicyTexts(*test, test->begin().key()));
+  PICKET_ASSIGN(texts, PolicyTexts(*test, test->begin().key()));
   std::vector<KeyPattern> prefixes;
   for (const std::string& text : texts) {
-    S3_ASSIGN(pattern, KeyPatternOf(text, test.key() == "StringLike"));
+    PICKET_ASSIGN(pattern, KeyPatternOf(text, test.key() == "StringLike"));
     prefixes.push_back(std::move(pattern));
   }
   return prefixes;
 }
 
 S3Status AddStatement(const Json& statement, std::string_view bucket, proto::PublicPolicy* policy) {
-  S3_TRY(CheckPolicyElements(statement, "Sid Effect Principal Action Resource Condition"));
-  S3_TRY(CheckAllowsEverybody(statement));
-  S3_ASSIGN(actions, PolicyTexts(statement, "Action"));
-  S3_ASSIGN(resources, ResourcesOf(statement, bucket));
+  PICKET_TRY(CheckPolicyElements(statement, "Sid Effect Principal Action Resource Condition"));
+  PICKET_TRY(CheckAllowsEverybody(statement));
+  PICKET_ASSIGN(actions, PolicyTexts(statement, "Action"));
+  PICKET_ASSIGN(resources, ResourcesOf(statement, bucket));
   const auto condition = statement.find("Condition");
   const bool conditional = condition != statement.end() && !condition->empty();
-  S3_ASSIGN(prefixes, conditional ? AllowedPrefixes(*condition) : std::vector<KeyPattern>(1));
+  PICKET_ASSIGN(prefixes, conditional ? AllowedPrefixes(*condition) : std::vector<KeyPattern>(1));
   bool applies = false;
   for (std::set<std::string> seen; const std::string& given : actions) {
     const std::string action = Lowered(given);
@@ -205,17 +205,17 @@ S3Status AddStatement(const Json& statement, std::string_view bucket, proto::Pub
 }  // namespace
 
 S3Result<proto::PublicPolicy> ParseBucketPolicy(std::string_view document, std::string_view bucket) {
-  S3_ASSIGN(root, ParsePolicyJson(document));
-  S3_TRY(CheckPolicyElements(root, "Version Id ID Statement"));  // MinIO writes ID
+  PICKET_ASSIGN(root, ParsePolicyJson(document));
+  PICKET_TRY(CheckPolicyElements(root, "Version Id ID Statement"));  // MinIO writes ID
   if (root.contains("Version") && root["Version"] != "2012-10-17" && root["Version"] != "2008-10-17")
     return Refuse(kMalformedPolicy, "the policy's Version must be 2012-10-17");
   const Json& statements = root["Statement"];
   if (!statements.is_structured()) return Refuse(kMalformedPolicy, "the policy needs a Statement, or a list of them");
   proto::PublicPolicy policy;
   if (statements.is_object()) {
-    S3_TRY(AddStatement(statements, bucket, &policy));
+    PICKET_TRY(AddStatement(statements, bucket, &policy));
   } else {
-    for (const Json& statement : statements) S3_TRY(AddStatement(statement, bucket, &policy));
+    for (const Json& statement : statements) PICKET_TRY(AddStatement(statement, bucket, &policy));
   }
   policy.set_document(std::string(document));
   return policy;

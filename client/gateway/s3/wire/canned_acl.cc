@@ -32,7 +32,7 @@ S3Result<proto::CannedAcl> ParseCannedAcl(std::string_view name) {
 S3Result<AclDocument> ParseAclDocument(std::string_view document) {
   if (document.size() > kMaxAclDocumentBytes)
     return Refuse(kMalformedAcl, fmt::format("the ACL exceeds {} bytes", kMaxAclDocumentBytes));
-  S3_ASSIGN(root, ParseXml(document, "AccessControlPolicy"));
+  PICKET_ASSIGN(root, ParseXml(document, "AccessControlPolicy"));
   const XmlElement* const owner = root.Find("Owner");
   const XmlElement* const list = root.Find("AccessControlList");
   if (owner == nullptr || list == nullptr || root.children.size() != 2)

@@ -34,7 +34,7 @@ S3Result<std::optional<Checksum>> Checksum::Of(const Request& request) {
     // The SDK for JavaScript puts the CRC32 of an empty body into each URL that it presigns for an upload.
     if (suffix == "crc32" && request.method == "PUT" && request.Parameter(name) == "AAAAAA==") continue;
     if (stated) return Refuse(kInvalidRequest, "the request has more than one x-amz-checksum header");
-    S3_ASSIGN(named, ParseAlgorithm(suffix));
+    PICKET_ASSIGN(named, ParseAlgorithm(suffix));
     stated = Checksum{named, text};
   }
   return stated;
@@ -67,7 +67,7 @@ S3Status Checksum::Verify(const Checksum& stated) const {
 S3Result<ChecksumPlan> ChecksumPlan::Parse(std::string_view algorithm, std::string_view type) {
   if (algorithm.empty() && type.empty()) return ChecksumPlan{};
   if (algorithm.empty()) return Refuse(kInvalidRequest, "x-amz-checksum-type needs x-amz-checksum-algorithm");
-  S3_ASSIGN(named, ParseAlgorithm(algorithm));
+  PICKET_ASSIGN(named, ParseAlgorithm(algorithm));
   if ((type.empty() || type == "COMPOSITE") && named != Algorithm::kCrc64Nvme) return ChecksumPlan{named, true};
   if ((type.empty() || type == "FULL_OBJECT") && IsCrc(named)) return ChecksumPlan{named, false};
   return Refuse(kInvalidRequest,

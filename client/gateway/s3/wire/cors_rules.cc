@@ -69,13 +69,13 @@ bool CorsRuleAllows(const proto::CorsRule& rule, CorsQuestion question) {
 S3Result<proto::CorsConfiguration> ParseCors(std::string_view document) {
   if (document.size() > kMaxCorsBytes)
     return Refuse(kMalformedXml, fmt::format("the CORS configuration exceeds {} bytes", kMaxCorsBytes));
-  S3_ASSIGN(root, ParseXml(document, "CORSConfiguration"));
+  PICKET_ASSIGN(root, ParseXml(document, "CORSConfiguration"));
   if (root.children.empty() || root.children.size() > kMaxCorsRules)
     return Refuse(kMalformedXml, fmt::format("a CORS configuration needs 1 to {} rules", kMaxCorsRules));
   proto::CorsConfiguration configuration;
   for (const XmlElement& given : root.children) {
     proto::CorsRule* const rule = configuration.add_rules();
-    for (const XmlElement& element : given.children) S3_TRY(AddToCorsRule(element, rule));
+    for (const XmlElement& element : given.children) PICKET_TRY(AddToCorsRule(element, rule));
     if (given.name != "CORSRule" || rule->origins().empty() || rule->methods().empty())
       return Refuse(kMalformedXml, "each element must be a CORSRule with an AllowedOrigin and an AllowedMethod");
   }

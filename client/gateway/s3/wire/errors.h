@@ -96,25 +96,4 @@ bool FailedWith(const S3Result<T>& result, ErrorKind kind) {
   return !result && result.error().kind == kind;
 }
 
-// As PICKET_TRY, for a Result or an S3Result. ASSIGN also declares `name` as a reference to the value.
-// NOLINTBEGIN(bugprone-macro-parentheses)
-#define S3_PROPAGATE(leave, result, ...) \
-  auto result = (__VA_ARGS__);           \
-  if (!result) leave std::unexpected<S3Error>(std::move(result).error())
-#define S3_TRY(...)                               \
-  do {                                            \
-    S3_PROPAGATE(return, s3_result, __VA_ARGS__); \
-  } while (0)
-#define S3_CO_TRY(...)                               \
-  do {                                               \
-    S3_PROPAGATE(co_return, s3_result, __VA_ARGS__); \
-  } while (0)
-#define S3_ASSIGN(name, ...)                        \
-  S3_PROPAGATE(return, name##_result, __VA_ARGS__); \
-  auto& name = *name##_result
-#define S3_CO_ASSIGN(name, ...)                        \
-  S3_PROPAGATE(co_return, name##_result, __VA_ARGS__); \
-  auto& name = *name##_result
-// NOLINTEND(bugprone-macro-parentheses)
-
 }  // namespace picket::gateway::s3

@@ -52,9 +52,9 @@ S3Result<std::string> FormDecoder::Feed(std::string_view input) {
   size_t used = 0;
   for (;;) {
     const bool in_file = state_ == State::kFile;
-    S3_ASSIGN(size, Step(std::string_view(pending_).substr(used), &content));
+    PICKET_ASSIGN(size, Step(std::string_view(pending_).substr(used), &content));
     if (size == 0) break;
-    if (!in_file) S3_TRY(Count(size));
+    if (!in_file) PICKET_TRY(Count(size));
     used += size;
   }
   pending_.erase(0, used);
@@ -70,7 +70,7 @@ S3Result<size_t> FormDecoder::Step(std::string_view input, std::string* content)
     if (end == input.npos && input.size() < kMaxFormPartHeadBytes) return 0;
     if (end == input.npos)
       return Refuse(kMalformedPost, fmt::format("the headers of a form's part exceed {} bytes", kMaxFormPartHeadBytes));
-    S3_TRY(BeginPart(input.substr(0, end)));
+    PICKET_TRY(BeginPart(input.substr(0, end)));
     return end + kEmptyLine.size();
   }
   const size_t end = input.find(delimiter_);
@@ -112,7 +112,7 @@ S3Status FormDecoder::InsertFileName(std::string_view name) {
   constexpr std::string_view kVariable = "${filename}";
   for (auto& [field, value] : fields_) {
     for (size_t at = value.find(kVariable); at != value.npos; at = value.find(kVariable, at + name.size())) {
-      S3_TRY(Count(name.size()));
+      PICKET_TRY(Count(name.size()));
       value.replace(at, kVariable.size(), name);
     }
   }

@@ -48,16 +48,16 @@ S3Result<std::string> ConditionText(const nlohmann::json& value) {
 S3Status AddFormCondition(const nlohmann::json& given, FormPolicy* policy) {
   if (given.is_object() && !given.empty()) {
     for (auto member = given.begin(); member != given.end(); ++member) {
-      S3_ASSIGN(value, ConditionText(*member));
+      PICKET_ASSIGN(value, ConditionText(*member));
       policy->conditions.push_back({Lowered(member.key()), std::move(value)});
     }
     return {};
   }
   if (!given.is_array() || given.size() != 3)
     return BadFormPolicy("has a condition that is neither {FIELD: VALUE} nor a list of three elements");
-  S3_ASSIGN(name, ConditionText(given[0]));
-  S3_ASSIGN(first, ConditionText(given[1]));
-  S3_ASSIGN(second, ConditionText(given[2]));
+  PICKET_ASSIGN(name, ConditionText(given[0]));
+  PICKET_ASSIGN(first, ConditionText(given[1]));
+  PICKET_ASSIGN(second, ConditionText(given[2]));
   const std::string test = Lowered(name);
   if (test == "content-length-range" && ParseNumber(first) && ParseNumber(second)) {
     policy->min_bytes = std::max(policy->min_bytes, *ParseNumber(first));
@@ -94,12 +94,12 @@ S3Result<FormPolicy> FormPolicy::Parse(std::string encoded) {
   if (!root.contains("expiration") || !root.contains("conditions") || root.size() != 2 ||
       !root["conditions"].is_array())
     return BadFormPolicy("must be a JSON object with only 'expiration' and the list 'conditions'");
-  S3_ASSIGN(expiration, ConditionText(root["expiration"]));
+  PICKET_ASSIGN(expiration, ConditionText(root["expiration"]));
   const auto expiry = ParseDate(expiration);
   if (!expiry) return BadFormPolicy("has the expiration " + Quote(expiration) + "; write it as 2030-01-31T12:00:00Z");
   FormPolicy policy{.expiry_seconds = *expiry};
   for (const nlohmann::json& condition : root["conditions"]) {
-    S3_TRY(AddFormCondition(condition, &policy));
+    PICKET_TRY(AddFormCondition(condition, &policy));
     if (condition.is_object()) members -= condition.size();
   }
   if (members != root.size()) return BadFormPolicy("repeats a name within one object");
@@ -140,8 +140,8 @@ S3Result<Request> PutRequestOfForm(const Request& post, const Fields& form) {
   }
   for (auto [field, value] : form) {
     if (field == "tagging" && !value.empty()) {
-      S3_ASSIGN(tags, ParseTagging(value));
-      S3_ASSIGN(query, EncodeTags(tags, kMaxObjectTags));
+      PICKET_ASSIGN(tags, ParseTagging(value));
+      PICKET_ASSIGN(query, EncodeTags(tags, kMaxObjectTags));
       value = std::move(query);
     }
     const std::string name = field == "acl" || field == "tagging" ? "x-amz-" + field : field;

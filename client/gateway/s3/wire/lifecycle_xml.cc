@@ -62,18 +62,18 @@ S3Status NarrowPrefix(std::string_view prefix, LifecycleRule* rule) {
 
 // AWS wants And around several conditions. Ceph does not, and they can only mean the same without it.
 S3Status ReadFilter(const XmlElement& filter, LifecycleRule* rule) {
-  S3_TRY(CheckShape(filter, {"Prefix", "ObjectSizeGreaterThan", "ObjectSizeLessThan"}, {"Tag", "And"}));
-  S3_TRY(NarrowPrefix(filter.TextOf("Prefix"), rule));
+  PICKET_TRY(CheckShape(filter, {"Prefix", "ObjectSizeGreaterThan", "ObjectSizeLessThan"}, {"Tag", "And"}));
+  PICKET_TRY(NarrowPrefix(filter.TextOf("Prefix"), rule));
   if ((rule->has_larger_than() && filter.Find("ObjectSizeGreaterThan") != nullptr) ||
       (rule->has_smaller_than() && filter.Find("ObjectSizeLessThan") != nullptr))
     return Refuse(kMalformedXml, "a filter states the same limit of the size twice");
-  S3_TRY(ReadRuleNumber(filter, "ObjectSizeGreaterThan", &LifecycleRule::set_larger_than, rule));
-  S3_TRY(ReadRuleNumber(filter, "ObjectSizeLessThan", &LifecycleRule::set_smaller_than, rule));
+  PICKET_TRY(ReadRuleNumber(filter, "ObjectSizeGreaterThan", &LifecycleRule::set_larger_than, rule));
+  PICKET_TRY(ReadRuleNumber(filter, "ObjectSizeLessThan", &LifecycleRule::set_smaller_than, rule));
   for (const XmlElement& child : filter.children) {
-    if (child.name == "And") S3_TRY(ReadFilter(child, rule));
+    if (child.name == "And") PICKET_TRY(ReadFilter(child, rule));
     if (child.name != "Tag") continue;
-    S3_TRY(CheckShape(child, {"Key", "Value"}));
-    S3_ASSIGN(tag, EncodeTags({{std::string(child.TextOf("Key")), std::string(child.TextOf("Value"))}}, 1));
+    PICKET_TRY(CheckShape(child, {"Key", "Value"}));
+    PICKET_ASSIGN(tag, EncodeTags({{std::string(child.TextOf("Key")), std::string(child.TextOf("Value"))}}, 1));
     const std::string key = tag.substr(0, tag.find('=') + 1);
     if (std::cmp_equal(rule->tags_size(), kMaxObjectTags) ||
         std::ranges::any_of(rule->tags(), [&key](const std::string& other) { return other.starts_with(key); }))
@@ -84,7 +84,7 @@ S3Status ReadFilter(const XmlElement& filter, LifecycleRule* rule) {
 }
 
 S3Status ReadExpiration(const XmlElement& element, LifecycleRule* rule) {
-  S3_TRY(CheckShape(element, {"Days", "Date", "ExpiredObjectDeleteMarker"}));
+  PICKET_TRY(CheckShape(element, {"Days", "Date", "ExpiredObjectDeleteMarker"}));
   size_t choices = element.children.size();
   if (const XmlElement* markers = element.Find("ExpiredObjectDeleteMarker")) {
     const std::string_view flag = Trim(markers->text);
@@ -94,7 +94,7 @@ S3Status ReadExpiration(const XmlElement& element, LifecycleRule* rule) {
   }
   if (choices != 1) return Refuse(kMalformedXml, "Expiration needs one of Days, Date and ExpiredObjectDeleteMarker");
   if (element.Find("Date") != nullptr) {
-    S3_ASSIGN(date, ParseRuleDate(element.TextOf("Date")));
+    PICKET_ASSIGN(date, ParseRuleDate(element.TextOf("Date")));
     rule->set_date(date);
   }
   return ReadRuleNumber(element, "Days", &LifecycleRule::set_days, rule);
@@ -103,27 +103,27 @@ S3Status ReadExpiration(const XmlElement& element, LifecycleRule* rule) {
 S3Status ReadLifecycleRule(const XmlElement& element, LifecycleRule* rule) {
   for (const XmlElement& child : element.children) {
     if (child.name != "Transition" && child.name != "NoncurrentVersionTransition") continue;
-    if (child.Find("Date") != nullptr) S3_TRY(ParseRuleDate(child.TextOf("Date")));
+    if (child.Find("Date") != nullptr) PICKET_TRY(ParseRuleDate(child.TextOf("Date")));
     return Refuse(kNotImplemented, "there are no storage classes; remove " + child.name + " from the rules");
   }
-  S3_TRY(CheckShape(element, {"ID", "Status", "Prefix"},
-                    {"Filter", "Expiration", "AbortIncompleteMultipartUpload", "NoncurrentVersionExpiration"}));
+  PICKET_TRY(CheckShape(element, {"ID", "Status", "Prefix"},
+                        {"Filter", "Expiration", "AbortIncompleteMultipartUpload", "NoncurrentVersionExpiration"}));
   rule->set_id(std::string(element.TextOf("ID")));
   const std::string_view status = Trim(element.TextOf("Status"));
   if (status != "Enabled" && status != "Disabled") return Refuse(kMalformedXml, "Status must be Enabled or Disabled");
   rule->set_enabled(status == "Enabled");
   rule->set_prefix(std::string(element.TextOf("Prefix")));
   rule->set_without_filter(element.Find("Filter") == nullptr);
-  if (const XmlElement* filter = element.Find("Filter")) S3_TRY(ReadFilter(*filter, rule));
-  if (const XmlElement* expiration = element.Find("Expiration")) S3_TRY(ReadExpiration(*expiration, rule));
+  if (const XmlElement* filter = element.Find("Filter")) PICKET_TRY(ReadFilter(*filter, rule));
+  if (const XmlElement* expiration = element.Find("Expiration")) PICKET_TRY(ReadExpiration(*expiration, rule));
   if (const XmlElement* uploads = element.Find("AbortIncompleteMultipartUpload")) {
-    S3_TRY(CheckShape(*uploads, {"DaysAfterInitiation"}));
-    S3_TRY(ReadRuleNumber(*uploads, "DaysAfterInitiation", &LifecycleRule::set_upload_days, rule));
+    PICKET_TRY(CheckShape(*uploads, {"DaysAfterInitiation"}));
+    PICKET_TRY(ReadRuleNumber(*uploads, "DaysAfterInitiation", &LifecycleRule::set_upload_days, rule));
   }
   if (const XmlElement* versions = element.Find("NoncurrentVersionExpiration")) {
-    S3_TRY(CheckShape(*versions, {"NoncurrentDays", "NewerNoncurrentVersions"}));
-    S3_TRY(ReadRuleNumber(*versions, "NoncurrentDays", &LifecycleRule::set_noncurrent_days, rule));
-    S3_TRY(ReadRuleNumber(*versions, "NewerNoncurrentVersions", &LifecycleRule::set_noncurrent_versions, rule));
+    PICKET_TRY(CheckShape(*versions, {"NoncurrentDays", "NewerNoncurrentVersions"}));
+    PICKET_TRY(ReadRuleNumber(*versions, "NoncurrentDays", &LifecycleRule::set_noncurrent_days, rule));
+    PICKET_TRY(ReadRuleNumber(*versions, "NewerNoncurrentVersions", &LifecycleRule::set_noncurrent_versions, rule));
   }
   return {};
 }
@@ -171,14 +171,14 @@ void WriteActions(const LifecycleRule& rule, XmlWriter& xml) {
 }  // namespace
 
 S3Result<proto::Lifecycle> ParseLifecycle(std::string_view document) {
-  S3_ASSIGN(root, ParseXml(document, "LifecycleConfiguration"));
-  S3_TRY(CheckShape(root, {}, {"Rule"}));
+  PICKET_ASSIGN(root, ParseXml(document, "LifecycleConfiguration"));
+  PICKET_TRY(CheckShape(root, {}, {"Rule"}));
   if (root.children.empty() || std::cmp_greater(root.children.size(), kMaxLifecycleRules))
     return Refuse(kMalformedXml, fmt::format("a lifecycle configuration needs 1 to {} rules", kMaxLifecycleRules));
   proto::Lifecycle lifecycle;
-  for (const XmlElement& rule : root.children) S3_TRY(ReadLifecycleRule(rule, lifecycle.add_rules()));
+  for (const XmlElement& rule : root.children) PICKET_TRY(ReadLifecycleRule(rule, lifecycle.add_rules()));
   NameRules(&lifecycle);
-  S3_TRY(CheckLifecycle(lifecycle));
+  PICKET_TRY(CheckLifecycle(lifecycle));
   return lifecycle;
 }
 

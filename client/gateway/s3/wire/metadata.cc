@@ -102,7 +102,7 @@ S3Result<std::string> EncodeTags(const Fields& tags, size_t max_tags) {
 }
 
 S3Result<Fields> ParseTagging(std::string_view document) {
-  S3_ASSIGN(root, ParseXml(document, "Tagging"));
+  PICKET_ASSIGN(root, ParseXml(document, "Tagging"));
   const XmlElement* set = root.Find("TagSet");
   if (set == nullptr) return Refuse(kMalformedXml, "the element TagSet is missing");
   Fields tags;

@@ -65,13 +65,13 @@ S3Status CheckVersionId(std::string_view id) {
 }
 
 S3Result<ObjectName> ParseCopySource(std::string_view header) {
-  S3_ASSIGN(decoded, PercentDecoded(TakeUntil('?', &header), /*plus_is_space=*/true, "x-amz-copy-source"));
+  PICKET_ASSIGN(decoded, PercentDecoded(TakeUntil('?', &header), /*plus_is_space=*/true, "x-amz-copy-source"));
   std::string_view key = decoded;
   if (key.starts_with('/')) key.remove_prefix(1);
   const std::string_view bucket = TakeUntil('/', &key);
   if (bucket.empty() || key.empty() || (!header.empty() && !header.starts_with("versionId=")))
     return Refuse(kInvalidArgument, "x-amz-copy-source must be BUCKET/KEY, percent-encoded");
-  if (!header.empty()) S3_TRY(CheckVersionId(header.substr(header.find('=') + 1)));
+  if (!header.empty()) PICKET_TRY(CheckVersionId(header.substr(header.find('=') + 1)));
   return ObjectName{std::string(bucket), std::string(key)};
 }
 

@@ -19,12 +19,12 @@ S3Result<uint32_t> ParsePartNumber(std::string_view text) {
 
 S3Result<std::vector<ListedPart>> ParseCompletion(std::string_view document) {
   constexpr std::string_view kPrefix = "Checksum";
-  S3_ASSIGN(root, ParseXml(document, "CompleteMultipartUpload"));
+  PICKET_ASSIGN(root, ParseXml(document, "CompleteMultipartUpload"));
   std::vector<ListedPart> parts;
   for (const XmlElement& element : root.children) {
     if (element.name != "Part" || element.Find("ETag") == nullptr)
       return Refuse(kMalformedXml, "each element must be a Part with an ETag");
-    S3_ASSIGN(number, ParsePartNumber(Trim(element.TextOf("PartNumber"))));
+    PICKET_ASSIGN(number, ParsePartNumber(Trim(element.TextOf("PartNumber"))));
     if (!parts.empty() && number < parts.back().number)
       return Refuse(kInvalidPartOrder, fmt::format("part {} is listed after part {}", number, parts.back().number));
     if (!parts.empty() && number == parts.back().number) parts.pop_back();
@@ -32,7 +32,7 @@ S3Result<std::vector<ListedPart>> ParseCompletion(std::string_view document) {
     for (const XmlElement& field : element.children) {
       if (!field.name.starts_with(kPrefix) || field.text.empty()) continue;
       if (parts.back().checksum) return Refuse(kInvalidPart, fmt::format("part {} has more than one checksum", number));
-      S3_ASSIGN(algorithm, ParseAlgorithm(field.name.substr(kPrefix.size())));
+      PICKET_ASSIGN(algorithm, ParseAlgorithm(field.name.substr(kPrefix.size())));
       parts.back().checksum = Checksum{algorithm, field.text};
     }
   }

@@ -14,8 +14,8 @@ S3Result<Fields> ParseQuery(std::string_view query, FieldList* repeated) {
   while (!query.empty()) {
     std::string_view field = TakeUntil('&', &query);
     if (field.empty()) continue;
-    S3_ASSIGN(name, PercentDecoded(TakeUntil('=', &field), true, "a parameter's name"));
-    S3_ASSIGN(value, PercentDecoded(field, true, "a parameter's value"));
+    PICKET_ASSIGN(name, PercentDecoded(TakeUntil('=', &field), true, "a parameter's name"));
+    PICKET_ASSIGN(value, PercentDecoded(field, true, "a parameter's value"));
     if (!IsUtf8(name) || !IsUtf8(value)) return Refuse(kInvalidArgument, Quote(name) + " is not UTF-8");
     if (!fields.contains(name)) {
       fields.emplace(std::move(name), std::move(value));
@@ -36,7 +36,7 @@ S3Result<Request> Request::Parse(const HttpRequest& http, std::string_view domai
   request.path = PercentDecoded(TakeUntil('?', &query), false, "").value_or("");
   if (!request.path.starts_with('/') || !IsUtf8(request.path))
     return Refuse(kInvalidUri, "the URL's path must begin with '/', and be percent-encoded UTF-8");
-  S3_ASSIGN(fields, ParseQuery(query, request.reads() ? &request.repeated_parameters : nullptr));
+  PICKET_ASSIGN(fields, ParseQuery(query, request.reads() ? &request.repeated_parameters : nullptr));
   request.parameters = std::move(fields);
   for (const auto& [parameter, value] : request.parameters) {
     const std::string header = Lowered(parameter);

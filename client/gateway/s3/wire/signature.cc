@@ -54,7 +54,8 @@ S3Result<int64_t> CheckSigningTime(const Request& request, bool presigned, int64
   if (!lifetime || std::cmp_greater(*lifetime, kMaxPresignedSeconds))
     return Refuse(kAuthorizationQueryParametersError,
                   fmt::format("X-Amz-Expires must be at most {} seconds", kMaxPresignedSeconds));
-  S3_TRY(CheckNotExpired(negative || *lifetime == 0 ? INT64_MIN : *signed_at + static_cast<int64_t>(*lifetime), now));
+  PICKET_TRY(
+      CheckNotExpired(negative || *lifetime == 0 ? INT64_MIN : *signed_at + static_cast<int64_t>(*lifetime), now));
   return *signed_at;
 }
 
@@ -67,7 +68,7 @@ S3Result<Signature> ParseVersion2(const Request& request, std::optional<std::str
     const size_t colon = credentials->rfind(':');
     if (colon == credentials->npos)
       return Refuse(kInvalidArgument, "the header Authorization must be AWS KEY:SIGNATURE");
-    S3_TRY(CheckSigningTime(request, /*presigned=*/false, now));
+    PICKET_TRY(CheckSigningTime(request, /*presigned=*/false, now));
     signature.key_id = credentials->substr(0, colon);
     signature.value = credentials->substr(colon + 1);
     signature.timestamp = request.Header("date");
@@ -82,7 +83,7 @@ S3Result<Signature> ParseVersion2(const Request& request, std::optional<std::str
   if (!expiry || signature.value.empty() ||
       std::cmp_greater(*expiry, now + kMaxPresignedSeconds + kMaxClockSkewSeconds))
     return Refuse(kAuthorizationQueryParametersError, "a presigned URL needs Signature, and Expires within 7 days");
-  S3_TRY(CheckNotExpired(static_cast<int64_t>(*expiry), now));
+  PICKET_TRY(CheckNotExpired(static_cast<int64_t>(*expiry), now));
   return signature;
 }
 
@@ -208,7 +209,7 @@ S3Result<Signature> Signature::Parse(const Request& request, const HttpRequest& 
   const auto field = [&](const std::string& name) {
     return presigned ? request.Parameter("X-Amz-" + name) : AuthorizationField(header, name);
   };
-  S3_ASSIGN(signed_at, CheckSigningTime(request, presigned, now_seconds));
+  PICKET_ASSIGN(signed_at, CheckSigningTime(request, presigned, now_seconds));
   Signature signature;
   std::string_view credential = field("Credential");
   signature.key_id = TakeUntil('/', &credential);
@@ -223,7 +224,7 @@ S3Result<Signature> Signature::Parse(const Request& request, const HttpRequest& 
   }
   if (!presigned && request.Header("x-amz-content-sha256").empty())
     return Refuse(kInvalidRequest, "the header x-amz-content-sha256 is missing; it may be UNSIGNED-PAYLOAD");
-  S3_TRY(CheckSignedHeaders(signature.signed_headers, sent));
+  PICKET_TRY(CheckSignedHeaders(signature.signed_headers, sent));
   return signature;
 }
 

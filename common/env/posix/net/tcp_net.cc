@@ -31,7 +31,6 @@ constexpr Nanos kAcceptWarningInterval = 1min;
 // Most errors of accept(2) concern one connection. So many in a row concern the listener.
 constexpr int kAcceptFailuresMax = 16;
 // A server that keeps a connection open for so long is not closing all of them.
-constexpr Nanos kPlaintextProbeWait = 250ms;
 
 std::string ToText(const tcp::endpoint& e) { return Endpoint(e.address().to_string(), e.port()).ToString(); }
 
@@ -314,45 +313,20 @@ Task<Result<std::unique_ptr<FrameConn>>> TcpNet::ConnectLocally(Endpoint to, Uni
   co_return std::move(conn);
 }
 
-// A master of release 0.1.0 closes a TLS connection without a word, and so does one that is just ending, or a proxy whose
-// server is down. Only the first does it every time, and yet keeps a plaintext connection open.
 Task<Result<std::unique_ptr<FrameConn>>> TcpNet::ConnectForFrames(Endpoint to, Nanos timeout, bool master_only) {
   const Mono deadline = env_.Now() + timeout;
-  for (int attempt = 1;; ++attempt) {
-    const Mono begun = env_.Now();
-    auto socket = co_await Dial(&to, deadline);
-    if (!socket) co_return Fail(std::move(socket).error());
-    const uint64_t generation = tls_.generation();
-    const auto stream = tls_.connects() ? tls_.NewClient(to.host, master_only) : nullptr;
-    Status done;
-    if (stream) done = co_await tls_.handshaker().Run(&*socket, stream, deadline);
-    if (done) {
-      auto conn = Wrap(std::move(*socket), TcpConn::Side::kConnecting, stream != nullptr);
-      conn->UseTls(tls_, generation, stream);
-      co_return std::move(conn);
-    }
-    if (master_only && done.error().code == Code::kConnectionLost && !stream->heard()) {
-      if (attempt == 1) continue;
-      if (attempt == 3) {
-        done = Fail(Error(Code::kPermissionDenied, "that server has no TLS: it is of an older release")
-                        .WithNextStep("check the address; to use a cluster without security, connect without credentials"));
-      } else if (co_await KeepsPlaintextOpen(&to, kPlaintextProbeWait + 2 * (env_.Now() - begun), deadline)) {
-        continue;
-      }
-    }
-    co_return HandshakeFailure(to, std::move(done).error(), master_only ? Code::kPermissionDenied : Code::kUnavailable);
+  auto socket = co_await Dial(&to, deadline);
+  if (!socket) co_return Fail(std::move(socket).error());
+  const uint64_t generation = tls_.generation();
+  const auto stream = tls_.connects() ? tls_.NewClient(to.host, master_only) : nullptr;
+  if (stream) {
+    Status done = co_await tls_.handshaker().Run(&*socket, stream, deadline);
+    const Code refusal = master_only ? Code::kPermissionDenied : Code::kUnavailable;
+    if (!done) co_return HandshakeFailure(to, std::move(done).error(), refusal);
   }
-}
-
-// Sends the preface, and no request.
-Task<bool> TcpNet::KeepsPlaintextOpen(const Endpoint* to, Nanos wait, Mono deadline) {
-  auto socket = co_await Dial(to, deadline);
-  if (!socket || env_.Now() + wait >= deadline) co_return false;
-  const auto preface = EncodePreface();
-  if (::send(socket->native_handle(), preface.data(), preface.size(), MSG_NOSIGNAL) < 0) co_return false;
-  (void)co_await SocketReady(env_, *socket, asio::socket_base::wait_read, wait);
-  std::byte byte{};
-  co_return ::recv(socket->native_handle(), &byte, 1, MSG_DONTWAIT) < 0 && errno == EAGAIN;
+  auto conn = Wrap(std::move(*socket), TcpConn::Side::kConnecting, stream != nullptr);
+  conn->UseTls(tls_, generation, stream);
+  co_return std::move(conn);
 }
 
 Task<Result<std::unique_ptr<FrameConn>>> TcpNet::ConnectForStream(Endpoint to, Nanos timeout,

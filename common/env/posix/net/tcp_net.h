@@ -86,7 +86,6 @@ class TcpNet final : public Net {
   // Without TLS if `stream` is null.
   Task<Result<std::unique_ptr<FrameConn>>> ConnectForStream(Endpoint to, Nanos timeout,
                                                             Result<std::shared_ptr<TlsStream>> stream);
-  Task<bool> KeepsPlaintextOpen(const Endpoint* to, Nanos wait, Mono deadline);
   Task<Result<asio::ip::tcp::socket>> Dial(const Endpoint* to, Mono deadline);
   Task<Result<asio::ip::tcp::socket>> DialOne(const Endpoint* to, Address address, Mono deadline);
 

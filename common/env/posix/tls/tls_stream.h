@@ -54,8 +54,6 @@ class TlsStream {
   void Filled(size_t size);
   bool has_input() const { return input_begin_ < input_end_; }
   size_t input_size() const { return input_end_ - input_begin_; }
-  // Any byte has ever come.
-  bool heard() const { return heard_; }
   // The last read filled its space, so more is probably waiting.
   bool space_was_filled() const { return heard_ && input_end_ == input_.size(); }
   bool space_was_large() const { return input_.size() > kSmallSpace; }
