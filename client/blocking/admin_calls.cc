@@ -160,21 +160,24 @@ Result<std::vector<DiskInfo>> AdminCalls::Disks(std::string_view server, DiskAct
 
 Result<std::vector<GatewayInfo>> AdminCalls::Gateways() {
   auto answer = Run<proto::GatewaysResponse>([](FileSystem& files) { return files.Gateways(); });
-  if (!answer && answer.error().code == Code::kUnsupported) {
-    return PublicFailure(picket::Error(Code::kUnsupported, "this master does not support gateways; upgrade it"));
-  }
   if (!answer) return PublicFailure(answer.error());
   std::vector<GatewayInfo> gateways;
   for (const proto::GatewayInfo& from : answer->gateways()) {
     const auto address = [&from](uint32_t port) {
       return Endpoint(from.host(), static_cast<uint16_t>(port)).ToString();
     };
-    gateways.push_back({address(from.rpc_port()), address(from.data_port()), address(from.http_port()), from.rack(),
-                        from.tls(), !from.hadoop_off() || from.sasl(), from.ip(), !from.hadoop_off(), from.sasl(),
-                        from.kerberos_principal()});
+    gateways.push_back({.rpc_address = address(from.rpc_port()),
+                        .data_address = address(from.data_port()),
+                        .http_address = address(from.http_port()),
+                        .rack = from.rack(),
+                        .tls = from.tls(),
+                        .ip = from.ip(),
+                        .simple = !from.hadoop_off(),
+                        .tokens = from.sasl(),
+                        .kerberos_principal = from.kerberos_principal()});
     if (from.s3_port() == 0) continue;
     GatewayInfo& gateway = gateways.back();
-    if (!from.s3_root().empty()) gateway.s3_root = from.s3_root();
+    gateway.s3_root = from.s3_root();
     gateway.s3_own_certificate = !from.s3_host().empty();
     gateway.s3_names.assign(from.s3_names().begin(), from.s3_names().end());
     const Endpoint s3(gateway.s3_own_certificate ? from.s3_host() : from.host(), static_cast<uint16_t>(from.s3_port()));

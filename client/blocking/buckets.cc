@@ -47,14 +47,4 @@ Result<std::vector<BucketInfo>> ListBuckets(const Options& options, std::string_
   return buckets;
 }
 
-Result<> CheckReportsPublic(const Options& options) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  const auto reports = RunOrStop<picket::Status>(**loop, [](FileSystem& files) {
-    return files.RequireFeature(proto::HelloResponse::PUBLIC_STATUS, "report what is public");
-  });
-  if (!reports) return PublicFailure(reports.error());
-  return {};
-}
-
 }  // namespace picket::client

@@ -164,12 +164,6 @@ class BlockingClient final : public AdminCalls {
 
   void Stop() override { loop_->thread()->Stop(); }
 
-  Result<bool> CanPublishAtClose() override {
-    const auto can = Run<bool>([](FileSystem& files) { return files.CanPublishAtClose(); });
-    if (!can) return PublicFailure(can.error());
-    return *can;
-  }
-
   Result<SequencerState> CheckSequencer(std::string_view text, std::string_view server) override {
     if (auto good = CheckText("sequencer", text); !good) return PublicFailure(good.error());
     if (auto good = CheckText("server", server); !good) return PublicFailure(good.error());

@@ -127,8 +127,8 @@ Result<FileStatus> NameCalls::SetDefaults(std::string_view path, const Directory
 }
 
 Result<DirectoryPolicy> NameCalls::GetPolicy(std::string_view path) {
-  const auto response = Run<proto::CodingResponse>(
-      path, [&](FileSystem& files) { return GetDirectoryPolicy(&files, std::string(path)); });
+  const auto response =
+      Run<proto::CodingResponse>(path, [&](FileSystem& files) { return GetCodingPolicy(&files, std::string(path)); });
   auto coding = PublicCodingInfo(response);
   if (!coding) return std::unexpected(coding.error());
   DirectoryPolicy policy{.defaults = {}, .coding = std::move(*coding)};

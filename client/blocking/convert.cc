@@ -4,7 +4,6 @@
 #include <cctype>
 
 #include "client/blocking/settings.h"
-#include "client/core/cluster_space.h"
 #include "common/base/ids.h"
 #include "common/env/net.h"
 
@@ -142,7 +141,7 @@ ClusterInfo Public(const proto::ClusterReportResponse& from, std::string master)
   to.chunks_missing = from.chunks_missing();
   to.chunks_misplaced = from.chunks_misplaced();
   to.chunks_counted = !from.counting();
-  const proto::ClusterSpace space = ClusterSpaceOf(from);
+  const proto::ClusterSpace& space = from.space();
   to.total_bytes = space.total_bytes();
   to.free_bytes = space.free_bytes();
   to.replica_bytes = space.replica_bytes();

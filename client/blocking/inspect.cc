@@ -72,8 +72,7 @@ FsckPage Public(const proto::FsckResponse& from) {
   to.totals.chunks_above_goal = totals.chunks_above_goal();
   to.totals.chunks_in_one_rack = totals.chunks_in_one_rack();
   to.totals.open_files = totals.open_files();
-  // A master of the first release counts racks only.
-  to.totals.chunks_misreplicated = std::max(totals.chunks_misreplicated(), totals.chunks_in_one_rack());
+  to.totals.chunks_misreplicated = totals.chunks_misreplicated();
   to.totals.chunks_on_one_host = totals.chunks_on_one_host();
   to.totals.coding = Public(totals.coding());
   to.totals.fragments = totals.fragments();

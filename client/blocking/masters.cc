@@ -42,18 +42,11 @@ struct GroupSurvey {
   Signal answered;
 };
 
-// For a server without GROUP_STATUS: a master of release 0.1.0, or no master at all.
-picket::Result<GroupStatus> StatusFromHello(const picket::Result<RpcReply>& reply) {
-  if (!reply) return Fail(reply.error());
+// A server that refuses GROUP_STATUS as unsupported may be no master at all.
+picket::Error ExplainByHello(picket::Error refusal, const picket::Result<RpcReply>& reply) {
   proto::HelloResponse hello;
-  if (!hello.ParseFromString(reply->body)) return Fail(Code::kCorrupt, "its answer does not parse");
-  if (hello.role() != "master") return Fail(Code::kInvalidArgument, "it is a " + hello.role() + ", not a master");
-  GroupStatus status;
-  status.set_cluster(hello.cluster());
-  status.mutable_self()->set_role("active");
-  status.mutable_self()->set_epoch(hello.epoch().number());
-  status.mutable_self()->set_software(hello.software());
-  return status;
+  if (!reply || !hello.ParseFromString(reply->body) || hello.role() == "master") return refusal;
+  return {Code::kInvalidArgument, "it is a " + hello.role() + ", not a master"};
 }
 
 void StartAsking(Env* env, const std::shared_ptr<GroupSurvey>& survey, const Endpoint& master);
@@ -63,7 +56,8 @@ Task<> AskForGroupStatus(Env* env, std::shared_ptr<GroupSurvey> survey, Endpoint
   const auto reply = co_await channel.Call(proto::GROUP_STATUS, "", Payload(), survey->timeout);
   picket::Result<GroupStatus> status;
   if (!reply && reply.error().code == Code::kUnsupported) {
-    status = StatusFromHello(co_await channel.Call(proto::HELLO, "", Payload(), survey->timeout));
+    const auto hello = co_await channel.Call(proto::HELLO, "", Payload(), survey->timeout);
+    status = Fail(ExplainByHello(reply.error(), hello));
   } else if (!reply) {
     status = Fail(reply.error());
   } else if (!status->ParseFromString(reply->body)) {

@@ -13,20 +13,11 @@ namespace {
 static_assert(static_cast<int>(MirrorEvent::kBegun) == proto::MirrorRequest::BEGIN &&
               static_cast<int>(MirrorEvent::kForgotten) == proto::MirrorRequest::FORGET);
 
-picket::Error TooOldForMirrors(const std::string& what) {
-  return picket::Error(Code::kUnsupported, "this master does not " + what)
-      .WithNextStep("upgrade the master to a release after 0.4.0");
-}
-
 Task<picket::Result<proto::MirrorResponse>> CallMirror(FileSystem* files, proto::MirrorRequest request) {
   const bool changes = request.action() != proto::MirrorRequest::LIST &&
                        request.action() != proto::MirrorRequest::LIST_SETTINGS &&
                        request.action() != proto::MirrorRequest::GET_DORMANT;
-  auto response = co_await files->ChangeIf<proto::MirrorResponse>(changes, proto::MIRROR, request);
-  if (response || response.error().code != Code::kUnsupported || request.action() > proto::MirrorRequest::FORGET) {
-    co_return response;
-  }
-  co_return Fail(TooOldForMirrors("keep records of mirrors"));
+  co_return co_await files->ChangeIf<proto::MirrorResponse>(changes, proto::MIRROR, request);
 }
 
 template <class Response, class Make>
@@ -131,7 +122,6 @@ Result<std::string> NameCalls::GetObjectState(std::string_view path) {
   request.mutable_object();
   const auto response = Run<proto::XattrResponse>(path, [&](FileSystem& files) { return files.Xattr(request); });
   if (!response) return PublicFailure(response.error());
-  if (!response->has_object()) return PublicFailure(TooOldForMirrors("let ETags be copied"));
   return response->object().SerializeAsString();
 }
 

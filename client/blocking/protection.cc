@@ -18,10 +18,6 @@ namespace {
 
 using SnapshotAnswer = picket::Result<proto::SnapshotResponse>;
 
-picket::Error MasterTooOldFor(const std::string& feature) {
-  return picket::Error(Code::kUnsupported, "this master is too old for " + feature).WithNextStep("upgrade the master");
-}
-
 Result<proto::SnapshotResponse> CallScheduler(const Options& options, proto::SnapshotRequest request) {
   if (const auto valid = CheckText("path", request.path()); !valid) return PublicFailure(valid.error());
   const auto loop = StartClient(options, Contact::kMaster);
@@ -29,9 +25,8 @@ Result<proto::SnapshotResponse> CallScheduler(const Options& options, proto::Sna
   auto response = RunOrStop<SnapshotAnswer>(**loop, [&request](FileSystem& files) {
     return request.limit() != 0 ? snapshots::AllPages(files, request) : files.Snapshot(request);
   });
-  if (response) return std::move(*response);
-  if (response.error().code != Code::kUnsupported) return PublicFailure(response.error());
-  return PublicFailure(MasterTooOldFor(request.name().empty() ? "snapshot schedules" : "schedules with names"));
+  if (!response) return PublicFailure(response.error());
+  return std::move(*response);
 }
 
 SnapshotSchedule PublicSchedule(const proto::SnapshotSchedule& one) {
@@ -94,7 +89,6 @@ Result<std::vector<SnapshotChange>> ExactSnapshotDiff(const Options& options, st
       return snapshots::ExactDiff(files, std::string(path), std::string(from), std::string(to), cursor);
     });
     if (!page) return PublicFailure(page.error());
-    if (!page->exact()) return PublicFailure(MasterTooOldFor("a mirror"));
     for (const proto::SnapshotChange& change : page->changes()) changes.push_back(PublicChange(change));
     cursor = page->cursor();
   } while (!cursor.empty() && (!only_first || changes.empty()));

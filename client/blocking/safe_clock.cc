@@ -11,9 +11,7 @@ Task<picket::Result<proto::AgeClockResponse>> CallAgeClock(FileSystem* files, Cl
   proto::AgeClockRequest request;
   request.set_action(accepts ? proto::AgeClockRequest::ACCEPT : proto::AgeClockRequest::SHOW);
   request.set_force(action == ClockAction::kForceAccept);
-  auto response = co_await files->ChangeIf<proto::AgeClockResponse>(accepts, proto::AGE_CLOCK, request);
-  if (response || response.error().code != Code::kUnsupported) co_return response;
-  co_return Fail(picket::Error(Code::kUnsupported, "this master has no safe clock").WithNextStep("upgrade it"));
+  co_return co_await files->ChangeIf<proto::AgeClockResponse>(accepts, proto::AGE_CLOCK, request);
 }
 
 }  // namespace

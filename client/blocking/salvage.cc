@@ -60,10 +60,8 @@ Result<bool> CallMendChunk(const Options& options, uint64_t chunk, uint64_t sour
   if (!loop) return PublicFailure(loop.error());
   const auto response = RunOrStop<picket::Result<proto::MendChunkResponse>>(
       **loop, [=](FileSystem& files) { return files.admin().MendChunk(chunk, source, recover); });
-  if (response) return response->needed();
-  if (response.error().code != Code::kUnsupported) return PublicFailure(response.error());
-  return PublicFailure(
-      picket::Error(Code::kUnsupported, "this master is too old to mend chunks").WithNextStep("upgrade the master"));
+  if (!response) return PublicFailure(response.error());
+  return response->needed();
 }
 
 }  // namespace

@@ -25,12 +25,6 @@ std::vector<UserLoad> PublicUserLoads(const google::protobuf::RepeatedPtrField<p
   return loads;
 }
 
-picket::Error ExplainNoAccounts(const picket::Error& error) {
-  if (error.code != Code::kUnsupported) return error;
-  return picket::Error(Code::kUnsupported, "this master keeps no accounts or limits of users")
-      .WithNextStep("upgrade it");
-}
-
 }  // namespace
 
 Result<TopUsers> GetTopUsers(const Options& options) {
@@ -38,7 +32,7 @@ Result<TopUsers> GetTopUsers(const Options& options) {
   if (!loop) return PublicFailure(loop.error());
   const auto response = RunOrStop<picket::Result<proto::TopUsersResponse>>(
       **loop, [](FileSystem& files) { return CallTopUsers(&files); });
-  if (!response) return PublicFailure(ExplainNoAccounts(response.error()));
+  if (!response) return PublicFailure(response.error());
   TopUsers top;
   top.master = PublicUserLoads(response->master());
   top.disks = PublicUserLoads(response->disks());
@@ -60,7 +54,7 @@ Result<UserLimit> SetUserLimit(const Options& options, const UserLimit& change) 
   if (!loop) return PublicFailure(loop.error());
   const auto response = RunOrStop<picket::Result<proto::UserLimitResponse>>(
       **loop, [limit](FileSystem& files) { return CallUserLimit(&files, limit); });
-  if (!response) return PublicFailure(ExplainNoAccounts(response.error()));
+  if (!response) return PublicFailure(response.error());
   return PublicUserLimit(response->limit());
 }
 

@@ -19,8 +19,7 @@ static_assert(kWatchPoll < WaitMonitor::kFirstReport);
 constexpr std::array<std::string_view, 6> kWatchKindNames = {"create",     "close",  "truncate",
                                                              "attributes", "rename", "delete"};
 
-std::unexpected<Error> WatchFailure(picket::Error cause) {
-  if (cause.code == Code::kUnsupported) cause.message = "this master does not support watches; upgrade it";
+std::unexpected<Error> WatchFailure(const picket::Error& cause) {
   Error error = Public(cause);
   // Elsewhere this code says that the master needs an operator. Here it concerns only the cursor.
   if (cause.code == Code::kHistoryLost) error.kind = ErrorKind::kCursorExpired;
@@ -67,10 +66,6 @@ Result<WatchPage> WatchPath(LoopThread& loop, std::string_view path, const Watch
     if (!page.events.empty() || options.cursor.empty() || posix::Loop::Now() >= until) return page;
     request.cursor = std::move(page.cursor);
   }
-}
-
-Result<WatchPage> Client::Watch(std::string_view, const WatchOptions&) {
-  return PublicFailure(picket::Error(Code::kUnsupported, "this subclass of Client does not watch"));
 }
 
 }  // namespace picket::client

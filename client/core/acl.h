@@ -10,7 +10,6 @@
 
 namespace picket {
 
-// These are kUnsupported with a master before release 0.3.0.
 Task<Result<proto::AclResponse>> CallAcl(FileSystem* fs, std::string path, proto::AclRequest::Action action,
                                          proto::Acl entries = {}, proto::Conditions conditions = {});
 // Whether new_file_group is `directory`, after setting that if a value is given.

@@ -29,7 +29,6 @@ Bucket::Bucket(FileSystem* files, std::string path) : files_(files), path_(std::
 std::string Bucket::PathOf(std::string_view key) const { return (path_ + "/").append(key); }
 
 Task<Result<proto::FileStatus>> Bucket::Head(std::string key) {
-  PICKET_CO_TRY(co_await CheckMaster());
   proto::StatRequest request;
   request.set_path(PathOf(key));
   *request.mutable_from_s3() = origin_;
@@ -43,7 +42,6 @@ Task<Result<proto::FileStatus>> Bucket::Head(std::string key) {
 }
 
 Task<Result<std::unique_ptr<FileReader>>> Bucket::Open(std::string key) {
-  PICKET_CO_TRY(co_await CheckMaster());
   auto status = co_await files_->chunks()->Open(PathOf(key), files_->Deadline(), &origin_);
   if (!status) co_return Fail(AsMissingKey(std::move(status).error()));
   co_return std::make_unique<FileReader>(files_->env(), files_->chunks(), std::move(*status));
@@ -80,7 +78,6 @@ Result<proto::CreateRequest> Bucket::CreateRequestOf(ObjectWrite write) const {
 }
 
 Task<Result<proto::FileStatus>> Bucket::Put(ObjectWrite write, Buffer bytes, proto::ContentTag tag) {
-  PICKET_CO_TRY(co_await CheckMaster(write));
   write.expected_bytes = bytes.size();
   auto request = CreateRequestOf(std::move(write));
   if (!request) co_return Fail(request.error());
@@ -89,14 +86,12 @@ Task<Result<proto::FileStatus>> Bucket::Put(ObjectWrite write, Buffer bytes, pro
 }
 
 Task<Result<std::unique_ptr<FileWriter>>> Bucket::Create(ObjectWrite write) {
-  PICKET_CO_TRY(co_await CheckMaster(write));
   auto request = CreateRequestOf(std::move(write));
   if (!request) co_return Fail(request.error());
   co_return co_await files_->Create(std::move(*request), /*sync=*/true, ServerId());
 }
 
 Task<Result<proto::FileStatus>> Bucket::PutDirectory(ObjectWrite write) {
-  PICKET_CO_TRY(co_await CheckMaster(write));
   proto::MkdirRequest request;
   request.set_path(PathOf(write.key));
   request.set_parents(true);
@@ -123,7 +118,6 @@ Task<FileSystem::Reflinked> Bucket::Copy(ObjectWrite write, std::string source_p
 
 Task<FileSystem::Reflinked> Bucket::SendCopy(ObjectWrite write, proto::CopyFileRequest request,
                                              std::optional<proto::ContentTag> tag) {
-  PICKET_CO_TRY(co_await CheckMaster(write));
   auto create = CreateRequestOf(std::move(write));
   if (!create) co_return Fail(create.error());
   if (tag) *create->mutable_content_tag() = std::move(*tag);
@@ -136,7 +130,6 @@ Task<FileSystem::Reflinked> Bucket::SendCopy(ObjectWrite write, proto::CopyFileR
 }
 
 Task<Status> Bucket::Delete(std::string key, bool skip_trash, proto::Conditions conditions) {
-  PICKET_CO_TRY(co_await CheckMaster());
   proto::DeleteRequest request;
   request.set_path(PathOf(key));
   request.set_only_type(TypeOfKey(key));

@@ -2,7 +2,7 @@
 //
 // A key is a path below the bucket, and ends with "/" if it means a directory. The caller has checked that it has no
 // empty, "." or ".." component. Every change is durable on return, and is made under the sequencers of the FileSystem.
-// Any call can fail with ErrorDetail::kNoBucket, or with kUnsupported if the master is too old. Runs on one executor.
+// Any call can fail with ErrorDetail::kNoBucket. Runs on one executor.
 #pragma once
 
 #include <cstdint>
@@ -91,7 +91,7 @@ class Bucket {
 
   // For these two, an empty key is the bucket itself.
   Task<Status> SetAcl(std::string key, proto::CannedAcl acl);
-  Task<Result<bool>> HasPublicAcl(std::string key);  // a master of release 0.5.0 also counts the policy
+  Task<Result<bool>> HasPublicAcl(std::string key);
   // By the bucket's ACL or its policy.
   Task<Result<bool>> IsPublic();
 
@@ -109,12 +109,6 @@ class Bucket {
   Task<FileSystem::Reflinked> CompleteUpload(ObjectWrite write, std::vector<UploadedPart> parts, proto::ContentTag tag);
 
  private:
-  Task<Status> CheckMaster() { return files_->RequireFeature(proto::HelloResponse::OBJECTS, "serve S3"); }
-  // An older master would ignore public-read.
-  Task<Status> CheckMaster(const ObjectWrite& write) {
-    if (write.acl != proto::CANNED_PUBLIC_READ) return CheckMaster();
-    return files_->RequireFeature(proto::HelloResponse::BUCKETS, "make objects public");
-  }
   proto::BucketRequest AclRequestOf(proto::BucketRequest::Action action, const std::string& key) const;
   Result<proto::CreateRequest> CreateRequestOf(ObjectWrite write) const;
   Task<FileSystem::Reflinked> SendCopy(ObjectWrite write, proto::CopyFileRequest request,

@@ -39,13 +39,11 @@ Task<Result<KeyPage<Item>>> FillKeyPage(FileSystem* files, std::string path, Key
 }  // namespace
 
 Task<Result<KeyPage<proto::KeyEntry>>> Bucket::List(KeyQuery query) {
-  PICKET_CO_TRY(co_await CheckMaster());
-  co_return co_await FillKeyPage<proto::LIST_KEYS, proto::KeyEntry>(files_, path_, std::move(query));
+  return FillKeyPage<proto::LIST_KEYS, proto::KeyEntry>(files_, path_, std::move(query));
 }
 
 Task<Result<KeyPage<proto::Upload>>> Bucket::ListUploads(KeyQuery query) {
-  PICKET_CO_TRY(co_await CheckMaster());
-  co_return co_await FillKeyPage<proto::LIST_UPLOADS, proto::Upload>(files_, path_, std::move(query));
+  return FillKeyPage<proto::LIST_UPLOADS, proto::Upload>(files_, path_, std::move(query));
 }
 
 Task<Result<KeyPage<UploadedPart>>> Bucket::ListParts(std::string key, std::string id, uint32_t after_number,

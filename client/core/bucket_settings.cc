@@ -6,7 +6,6 @@
 namespace picket {
 
 Task<Result<proto::BucketResponse>> CallBucket(FileSystem* files, proto::BucketRequest request) {
-  PICKET_CO_TRY(co_await files->RequireFeature(proto::HelloResponse::BUCKETS, "keep the settings of buckets"));
   const bool changes = request.action() >= proto::BucketRequest::SET_CORS;
   co_return co_await files->ChangeIf<proto::BucketResponse>(changes, proto::BUCKET, request);
 }
@@ -22,29 +21,18 @@ proto::BucketRequest Bucket::AclRequestOf(proto::BucketRequest::Action action, c
 Task<Status> Bucket::SetAcl(std::string key, proto::CannedAcl acl) {
   proto::BucketRequest request = AclRequestOf(proto::BucketRequest::SET_ACL, key);
   request.set_canned_acl(acl);
-  const auto set = co_await CallBucket(files_, std::move(request));
-  if (set) co_return Status();
-  if (set.error().code != Code::kUnsupported || acl == proto::CANNED_PUBLIC_READ) co_return Fail(set.error());
-  // A master of release 0.4.0 has only the mode.
-  auto stat = key.empty() ? files_->Stat(path_) : Head(key);
-  const auto target = co_await std::move(stat);
-  if (!target) co_return Fail(target.error());
-  proto::Conditions same;
-  same.set_if_revision(target->create_revision());
-  if (acl == proto::CANNED_PRIVATE) PICKET_CO_TRY(co_await files_->SetMode(PathOf(key), target->mode() & 07700, same));
+  PICKET_CO_TRY(co_await CallBucket(files_, std::move(request)));
   co_return Status();
 }
 
 Task<Result<bool>> Bucket::HasPublicAcl(std::string key) {
-  const auto response = co_await CallBucket(files_, AclRequestOf(proto::BucketRequest::IS_PUBLIC, key));
-  if (!response && response.error().code != Code::kUnsupported) co_return Fail(response.error());
-  co_return response.has_value() && (response->has_public_by_acl() ? response->public_by_acl() : response->is_public());
+  PICKET_CO_ASSIGN(response, co_await CallBucket(files_, AclRequestOf(proto::BucketRequest::IS_PUBLIC, key)));
+  co_return response.public_by_acl();
 }
 
 Task<Result<bool>> Bucket::IsPublic() {
-  const auto response = co_await CallBucket(files_, AclRequestOf(proto::BucketRequest::IS_PUBLIC, ""));
-  if (!response && response.error().code != Code::kUnsupported) co_return Fail(response.error());
-  co_return response.has_value() && response->is_public();
+  PICKET_CO_ASSIGN(response, co_await CallBucket(files_, AclRequestOf(proto::BucketRequest::IS_PUBLIC, "")));
+  co_return response.is_public();
 }
 
 }  // namespace picket

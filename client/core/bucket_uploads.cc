@@ -22,7 +22,6 @@ std::string Bucket::PartKey(std::string_view key, std::string_view upload_id, ui
 
 Task<Result<proto::Upload>> Bucket::SendUpload(proto::UploadRequest::Action action, std::string key, std::string id,
                                                ObjectAttributes attributes) {
-  PICKET_CO_TRY(co_await CheckMaster());
   if (key.ends_with('/')) co_return Fail(Code::kIsDirectory, PathOf(key) + " cannot have content");
   proto::UploadRequest request;
   request.set_action(action);
@@ -53,7 +52,6 @@ Task<Result<proto::Upload>> Bucket::GetUpload(std::string key, std::string id) {
 Task<Result<std::optional<proto::ContentTag>>> Bucket::FindCompletedUpload(std::string key, std::string id,
                                                                            std::string etag) {
   if (!IsUploadId(id)) co_return std::nullopt;
-  PICKET_CO_TRY(co_await CheckMaster());
   proto::UploadRequest request;
   request.set_path(PathOf(key));
   *request.mutable_from_s3() = origin_;
@@ -63,11 +61,7 @@ Task<Result<std::optional<proto::ContentTag>>> Bucket::FindCompletedUpload(std::
   if (response && !response->has_completed()) co_return std::nullopt;
   if (response) co_return std::move(*response->mutable_completed());
   if (response.error().detail != ErrorDetail::kNoUpload) co_return Fail(std::move(response).error());
-  // A master up to release 0.5.0 ignores completed_etag.
-  const auto object = co_await Head(std::move(key));
-  if (!object) co_return Fail(object.error());
-  if (object->content_tag().upload_id() != id || object->content_tag().etag() != etag) co_return std::nullopt;
-  co_return object->content_tag();
+  co_return std::nullopt;
 }
 
 Task<Status> Bucket::AbortUpload(std::string key, std::string id) {

@@ -13,16 +13,11 @@ namespace picket {
 namespace {
 
 Task<Result<proto::QuarantineResponse>> AllPages(FileSystem* fs, proto::QuarantineRequest request) {
-  constexpr int kUnpagedLimit = 20'000;  // where a master up to release 0.2.0 ends the list
   proto::QuarantineResponse all;
   do {
     request.set_after(all.next());
     auto page = co_await fs->Change<proto::QuarantineResponse>(proto::QUARANTINE, request);
     if (!page) co_return page;
-    if (!page->has_next() && page->entries_size() >= kUnpagedLimit) {
-      co_return Fail(Error(Code::kUnsupported, "this master handles only the first 20000 entries of a quarantine")
-                         .WithNextStep("upgrade the master, or repeat 'picket quarantine purge' until fewer are left"));
-    }
     all.clear_next();
     all.MergeFrom(*page);
   } while (!all.next().empty());
@@ -39,15 +34,6 @@ Task<Result<proto::AdoptResponse>> AllPages(FileSystem* fs, proto::AdoptRequest 
     all.MergeFrom(*page);
   } while (all.next() != 0);
   co_return all;
-}
-
-// For a method that release 0.2.0 lacks.
-template <class Response>
-Task<Result<Response>> WithUpgradeHint(Task<Result<Response>> call) {
-  auto response = co_await std::move(call);
-  if (response || response.error().code != Code::kUnsupported) co_return response;
-  co_return Fail(Error(Code::kUnsupported, "this master is too old to check the cluster and to remember its gateways")
-                     .WithNextStep("upgrade the master; until then, use 'picket admin report'"));
 }
 
 }  // namespace
@@ -120,13 +106,13 @@ Task<Result<proto::GroupStatusResponse>> ClusterAdmin::GroupStatus() {
 Task<Result<proto::ClusterStatusResponse>> ClusterAdmin::ClusterStatus(bool with_gateways) {
   proto::ClusterStatusRequest request;
   request.set_gateways(with_gateways);
-  return WithUpgradeHint(fs_->Ask<proto::ClusterStatusResponse>(proto::CLUSTER_STATUS, request));
+  return fs_->Ask<proto::ClusterStatusResponse>(proto::CLUSTER_STATUS, request);
 }
 
 Task<Result<proto::ForgetGatewayResponse>> ClusterAdmin::ForgetGateway(std::string address) {
   proto::ForgetGatewayRequest request;
   request.set_address(std::move(address));
-  return WithUpgradeHint(fs_->Change<proto::ForgetGatewayResponse>(proto::FORGET_GATEWAY, std::move(request)));
+  return fs_->Change<proto::ForgetGatewayResponse>(proto::FORGET_GATEWAY, std::move(request));
 }
 
 Task<Result<proto::SummaryResponse>> ClusterAdmin::BoundedSummary(std::string path, uint64_t max_entries) {

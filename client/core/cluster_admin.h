@@ -65,7 +65,6 @@ class ClusterAdmin {
   Task<Result<proto::ActivityResponse>> Activity(const ActivityQuery& query);
   Task<Result<proto::EventsResponse>> Events(const EventsQuery& query);
   Task<Result<proto::GroupStatusResponse>> GroupStatus();
-  // kUnsupported: a master of release 0.2.0 or earlier.
   Task<Result<proto::ClusterStatusResponse>> ClusterStatus(bool with_gateways);
   Task<Result<proto::ForgetGatewayResponse>> ForgetGateway(std::string address);
   // See SummaryRequest.max_entries.

@@ -1,7 +1,6 @@
 // Requests about delegation tokens, and a gateway's checks of its clients (docs/protocol/security.md).
 //
-// A bad token is kPermissionDenied with ErrorDetail::kInvalidToken; an unreachable master never is. A master before
-// release 0.3.0 is kUnsupported.
+// A bad token is kPermissionDenied with ErrorDetail::kInvalidToken; an unreachable master never is.
 #pragma once
 
 #include <cstdint>

@@ -44,7 +44,6 @@ struct FileSystem::Shared {
   ChunkPuts puts{env, sessions->channels(), master->peers};
   // By serialised caller. With one client ID for all, a user's slow mutation would hold up the others' (MutationIds).
   std::map<std::string, std::tuple<decltype(master_), decltype(records_), decltype(chunks_)>> users;
-  std::set<int> features;  // of the active master; its format keeps older ones out
 };
 
 FileSystem::FileSystem(Env& env, FileSystemOptions options)
@@ -77,28 +76,20 @@ FileSystem::FileSystem(std::shared_ptr<Shared> shared, CallContext call)
 
 Task<Status> FileSystem::Connect() { return master_->FirstContact(Deadline()); }
 
-Task<Status> FileSystem::RequireFeature(proto::HelloResponse::Feature feature, const char* what) {
-  if (shared_->features.contains(feature)) co_return Status();
-  const Mono deadline = Deadline();
-  auto hello = co_await Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
-  while (hello && hello->has_not_active()) {
-    if (env_.Now() >= deadline) co_return Fail(Code::kUnavailable, hello->not_active().message());
-    PICKET_CO_TRY(co_await Stat("/"));  // waits for an active one
-    hello = co_await Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
-  }
-  if (!hello) co_return Fail(hello.error());
-  shared_->features.insert(hello->features().begin(), hello->features().end());
-  if (shared_->features.contains(feature)) co_return Status();
-  co_return Fail(Error(Code::kUnsupported, "the master at " + master_->endpoint().ToString() + " is too old to " + what)
-                     .WithNextStep("upgrade the master"));
-}
-
 // ---- names -----------------------------------------------------------------------------------------
 
 Task<Result<proto::FileStatus>> FileSystem::Stat(std::string path) {
   proto::StatRequest request;
   request.set_path(std::move(path));
   return StatusIn(Ask<proto::StatResponse>(proto::STAT, request));
+}
+
+Task<Status> FileSystem::Access(std::string path, uint32_t rights) {
+  proto::AccessRequest request;
+  request.set_path(std::move(path));
+  request.set_rights(rights);
+  PICKET_CO_TRY(co_await Ask<proto::AccessResponse>(proto::ACCESS, request));
+  co_return Status();
 }
 
 Task<Result<std::string>> FileSystem::StatBytes(std::string path) {
@@ -212,16 +203,6 @@ Task<Result<proto::WatchResponse>> FileSystem::Watch(WatchQuery query) {
 
 // ---- files -----------------------------------------------------------------------------------------
 
-Task<Status> FileSystem::RequirePublishing() {
-  return RequireFeature(proto::HelloResponse::PUBLISH_AT_CLOSE, "give a file its name and its mode when it is closed");
-}
-
-Task<Result<bool>> FileSystem::CanPublishAtClose() {
-  const Status supported = co_await RequirePublishing();
-  if (!supported && supported.error().code != Code::kUnsupported) co_return Fail(supported.error());
-  co_return supported.has_value();
-}
-
 proto::CreateRequest FileSystem::CreateRequestOf(std::string path, const CreateFileOptions& options) const {
   proto::CreateRequest request;
   request.set_path(std::move(path));
@@ -249,9 +230,7 @@ proto::CreateRequest FileSystem::CreateRequestOf(std::string path, const CreateF
 }
 
 Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(std::string path, CreateFileOptions options) {
-  proto::CreateRequest request = CreateRequestOf(std::move(path), options);
-  if (UsesPublishing(request)) PICKET_CO_TRY(co_await RequirePublishing());
-  co_return co_await Create(std::move(request), options.sync, ServerId());
+  co_return co_await Create(CreateRequestOf(std::move(path), options), options.sync, ServerId());
 }
 
 Task<Result<std::unique_ptr<FileWriter>>> FileSystem::Create(proto::CreateRequest request, bool sync, ServerId failed) {

@@ -82,9 +82,8 @@ struct CreateFileOptions {
   SessionOptions session = {};      // with overwrite, the conditions are judged again by Close
   uint64_t expected_bytes = 0;      // 0: unknown
   bool keep_attributes = false;     // of the file that an overwrite replaces
-  bool hides_partial_file = false;  // for WriteFile: publish_at_close, if the master can
-  // See CreateRequest. Either of these is kUnsupported unless CanPublishAtClose. But with keep_attributes, an older
-  // master applies that instead of `keep`.
+  bool hides_partial_file = false;  // for WriteFile: publish_at_close, unless the file is put whole
+  // For these two, see CreateRequest.
   bool publish_at_close = false;
   proto::KeepRule keep = proto::KEEP_NOTHING;
 };
@@ -177,9 +176,6 @@ class FileSystem {
   // First contact. kUnavailable within connect_timeout when nobody answers; every other operation
   // makes it by itself when it has not happened yet.
   Task<Status> Connect();
-  // kUnsupported, saying that the master cannot do `what`, unless the active one has the feature. Success is remembered.
-  Task<Status> RequireFeature(proto::HelloResponse::Feature feature, const char* what);
-  Task<Result<bool>> CanPublishAtClose();
 
   Task<Result<proto::FileStatus>> Stat(std::string path);
   // kPermissionDenied unless the user has all of `rights`: 4 read, 2 write, 1 execute.
@@ -279,10 +275,10 @@ class FileSystem {
   // ---- locks
   // The lock of a path, which is made if it is missing; renewed until it is released, lost or detached.
   Task<Result<std::shared_ptr<LockSession>>> Lock(std::string path, LockOptions options);
-  // The same user under one more lock, with a client ID of its own. kUnsupported if the master would ignore the lock;
+  // The same user under one more lock, with a client ID of its own.
   // kWrongCluster; kTokenForged for what is no sequencer.
   Task<Result<std::unique_ptr<FileSystem>>> UnderLock(std::string sequencer);
-  // SET creates a missing lock file. kUnsupported with a master of release 0.4.0 or older.
+  // SET creates a missing lock file.
   Task<Result<proto::GuardResponse>> Guard(proto::GuardRequest request);
   // Of the master, or, if `server` names one, of a chunkserver.
   Task<Result<proto::CheckSequencerResponse>> CheckSequencer(std::string text, Endpoint server = {});
@@ -311,11 +307,6 @@ class FileSystem {
   FileSystem(std::shared_ptr<Shared> shared, CallContext call);
   proto::OpenRequest OpenRequestOf(std::string path, proto::SessionMode mode, const AppendFileOptions& options) const;
   proto::CreateRequest CreateRequestOf(std::string path, const CreateFileOptions& options) const;
-  // An older master would ignore these fields of the request, which RequirePublishing prevents.
-  static bool UsesPublishing(const proto::CreateRequest& r) {
-    return r.publish_at_close() || (r.keep() != proto::KEEP_NOTHING && !r.keep_attributes());
-  }
-  Task<Status> RequirePublishing();
   // `failed`: a server that the file's chunks had better avoid.
   Task<Result<std::unique_ptr<FileWriter>>> Create(proto::CreateRequest request, bool sync, ServerId failed);
   Task<Result<proto::FileStatus>> WriteRequested(proto::CreateRequest request, Buffer bytes, bool sync,

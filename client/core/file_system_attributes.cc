@@ -50,12 +50,7 @@ Task<Result<proto::SnapshotResponse>> FileSystem::Snapshot(proto::SnapshotReques
   const Request::Action action = request.action();
   const bool reads = action == Request::LIST || action == Request::DIFF || action == Request::LIST_OWN ||
                      action == Request::LIST_DIRECTORIES || action == Request::LIST_SCHEDULES;
-  auto response = co_await ChangeIf<proto::SnapshotResponse>(!reads, proto::SNAPSHOT, request);
-  if (response && action > Request::REMOVE && response->action() != action) {
-    co_return Fail(Error(Code::kUnsupported, "this master can only create, list and remove snapshots")
-                       .WithNextStep("upgrade the master to release 0.3.0 or later"));
-  }
-  co_return response;
+  return ChangeIf<proto::SnapshotResponse>(!reads, proto::SNAPSHOT, request);
 }
 
 }  // namespace picket

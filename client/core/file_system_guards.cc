@@ -29,9 +29,7 @@ Task<Result<proto::GuardResponse>> FileSystem::Guard(proto::GuardRequest request
     PICKET_CO_TRY(co_await CreateLockFile(this, request, options_.allowed_mode()));
     response = co_await Change<proto::GuardResponse>(proto::GUARD, request);
   }
-  if (response || response.error().code != Code::kUnsupported) co_return response;
-  co_return Fail(Error(Code::kUnsupported, "this master does not support guards")
-                     .WithNextStep("upgrade the master to a release after 0.4.0"));
+  co_return response;
 }
 
 }  // namespace picket

@@ -23,23 +23,11 @@ Task<Result<std::shared_ptr<LockSession>>> FileSystem::Lock(std::string path, Lo
 Task<Result<std::unique_ptr<FileSystem>>> FileSystem::UnderLock(std::string sequencer) {
   const auto lock = ParseSequencer(sequencer);
   if (!lock) co_return Fail(lock.error());
-  // Only the active master's word counts. Once one with the feature has been active, its format keeps older ones out.
-  const Mono deadline = Deadline();
-  auto hello = co_await Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
-  while (hello && hello->has_not_active()) {
-    if (env_.Now() >= deadline) co_return Fail(Code::kUnavailable, hello->not_active().message());
-    PICKET_CO_TRY(co_await CheckSequencer(sequencer));  // waits for an active one
-    hello = co_await Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
-  }
-  if (!hello) co_return Fail(hello.error());
-  const std::string master = "the master at " + master_->endpoint().ToString();
-  if (hello->cluster() != lock->cluster()) {
+  PICKET_CO_ASSIGN(hello, co_await Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest()));
+  if (hello.cluster() != lock->cluster()) {
+    const std::string master = "the master at " + master_->endpoint().ToString();
     co_return Fail(Error(Code::kWrongCluster, master + " cannot judge the lock, which belongs to another cluster")
                        .WithNextStep("take a lock in the cluster that is to be changed"));
-  }
-  if (std::ranges::count(hello->features(), proto::HelloResponse::LOCK_FENCE) == 0) {
-    co_return Fail(Error(Code::kUnsupported, master + " cannot fence changes by a lock")
-                       .WithNextStep("upgrade the master to a release after 0.3.0"));
   }
   CallContext call = call_;
   if (std::ranges::count(call.sequencers, sequencer) == 0) call.sequencers.push_back(std::move(sequencer));

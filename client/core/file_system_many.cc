@@ -30,7 +30,7 @@ struct Way {
 // Nothing was done, and for a reason that a single call says better, or does not have.
 bool PassesOver(Code code) {
   return code == Code::kNotFound || code == Code::kNotDirectory || code == Code::kPermissionDenied ||
-         code == Code::kInvalidArgument || code == Code::kUnsupported;
+         code == Code::kInvalidArgument;
 }
 
 // With its last slash.

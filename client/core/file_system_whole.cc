@@ -91,10 +91,9 @@ Task<FileSystem::Reflinked> FileSystem::Reflink(FileReflink copy) {
   proto::CopyFileRequest request;
   request.set_source(std::move(copy.source));
   *request.mutable_create() = CreateRequestOf(std::move(copy.target), copy.options);
-  if (UsesPublishing(request.create())) PICKET_CO_TRY(co_await RequirePublishing());
   auto copied = co_await master_->Mutate<proto::CommitFileResponse>(proto::COPY_FILE, std::move(request), Deadline());
-  if (!copied && copied.error().code != Code::kUnsupported) co_return Fail(std::move(copied).error());
-  if (!copied || !copied->has_status()) co_return std::nullopt;
+  if (!copied) co_return Fail(std::move(copied).error());
+  if (!copied->has_status()) co_return std::nullopt;
   co_return std::move(*copied->mutable_status());
 }
 
@@ -139,7 +138,6 @@ Task<Result<bool>> FileSystem::CanWriteFile(std::string path, CreateFileOptions 
   const auto writing = spare.Enter();
   create.set_check_only(spare.IsHeld(env_.Now()) || !spare.HasOneWriter());
   auto answer = co_await master_->Read<proto::ReserveFileResponse>(proto::RESERVE_FILE, create, Deadline());
-  if (!answer && answer.error().code == Code::kUnsupported) co_return false;
   if (!answer) co_return Fail(std::move(answer).error());
   if (answer->has_reserved() && answer->missing_replicas() == 0) spare.Keep(place, answer->reserved(), env_.Now());
   if (state != nullptr && answer->has_name_state()) *state = answer->name_state();
@@ -148,11 +146,9 @@ Task<Result<bool>> FileSystem::CanWriteFile(std::string path, CreateFileOptions 
 
 Task<Result<proto::FileStatus>> FileSystem::WriteRequested(proto::CreateRequest request, Buffer bytes, bool sync,
                                                            std::vector<std::string>* warnings, bool hides_partial_file) {
-  // A master of release 0.4.0 also hides an object until it is closed, and its mode alone makes it private.
-  if (UsesPublishing(request) && !request.has_from_s3()) PICKET_CO_TRY(co_await RequirePublishing());
   request.set_expected_bytes(bytes.size());
   std::optional<ServerId> failed;
-  if (puts_->WorthReserving(bytes.size()) && request.writer_id().empty()) {
+  if (!bytes.empty() && bytes.size() <= kMaxPutPayload && request.writer_id().empty()) {
     const auto writing = master_->spare().Enter();
     auto put = co_await PutWhole(request, bytes, sync, &failed, warnings);
     if (!put) co_return Fail(std::move(put).error());
@@ -187,16 +183,13 @@ Task<Result<std::optional<proto::FileStatus>>> FileSystem::PutWhole(proto::Creat
   } else {
     answer = co_await master_->Read<proto::ReserveFileResponse>(proto::RESERVE_FILE, create, Deadline());
   }
-  if (!answer && answer.error().code != Code::kUnsupported) co_return Fail(std::move(answer).error());
-  if (!answer || answer->reserved().chain_size() == 0) co_return std::nullopt;
+  if (!answer) co_return Fail(std::move(answer).error());
+  if (answer->reserved().chain_size() == 0) co_return std::nullopt;
   const proto::WriteGrant& reserved = answer->reserved();
-  // A master of release 0.2.0 offers the failed server again.
+  // The reservations of one batch share their members, so the failed server can be among them again.
   if (*failed && std::ranges::count(reserved.chain(), (*failed)->value, &proto::Hop::server) > 0) co_return std::nullopt;
   const uint64_t length = bytes.size();
-  if (length > PutLimit(reserved)) {
-    puts_->NoteUnusedReservation();
-    co_return std::nullopt;
-  }
+  if (length > PutLimit(reserved)) co_return std::nullopt;
   auto sealed = co_await puts_->Put({&reserved, WholeChunk(bytes), sync, id()});
   if (!sealed) {
     const bool again = puts_->NoteFailure(reserved, sealed.error()) && !*failed;

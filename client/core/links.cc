@@ -1,6 +1,5 @@
 #include "client/core/links.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "common/base/printable.h"
@@ -9,24 +8,10 @@
 namespace picket::links {
 namespace {
 
-Error LinksNotSupported() {
-  return Error(Code::kUnsupported, "links, special files and growing a file need a master of release 0.3.0 or later")
-      .WithNextStep("upgrade the master");
-}
-
-// An older master refuses an unknown method as unsupported, and a greater length as invalid.
 template <class Response, class Request>
-Task<Result<proto::FileStatus>> ChangeWithLinks(FileSystem* files, proto::Method method, Request request) {
-  auto response = co_await files->Change<Response>(method, std::move(request));
-  if (response) co_return std::move(*response->mutable_status());
-  const Code code = response.error().code;
-  if (code == Code::kUnsupported || code == Code::kInvalidArgument) {
-    const auto hello = co_await files->Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
-    if (hello && std::ranges::count(hello->features(), proto::HelloResponse::LINKS) == 0) {
-      co_return Fail(LinksNotSupported());
-    }
-  }
-  co_return Fail(std::move(response).error());
+Task<Result<proto::FileStatus>> ChangeForStatus(FileSystem* files, proto::Method method, Request request) {
+  PICKET_CO_ASSIGN(response, co_await files->Change<Response>(method, std::move(request)));
+  co_return std::move(*response.mutable_status());
 }
 
 }  // namespace
@@ -43,7 +28,7 @@ Task<Result<proto::FileStatus>> MakeNode(FileSystem* files, std::string path, pr
   request.set_mtime_ns(options.mtime_ns);
   request.set_overwrite(options.overwrite);
   request.set_parents(options.parents);
-  return ChangeWithLinks<proto::NewNameResponse>(files, proto::MAKE_NODE, std::move(request));
+  return ChangeForStatus<proto::NewNameResponse>(files, proto::MAKE_NODE, std::move(request));
 }
 
 Task<Result<proto::FileStatus>> Link(FileSystem* files, std::string existing, std::string path, bool overwrite) {
@@ -51,7 +36,7 @@ Task<Result<proto::FileStatus>> Link(FileSystem* files, std::string existing, st
   request.set_existing(std::move(existing));
   request.set_path(std::move(path));
   request.set_overwrite(overwrite);
-  return ChangeWithLinks<proto::NewNameResponse>(files, proto::LINK, std::move(request));
+  return ChangeForStatus<proto::NewNameResponse>(files, proto::LINK, std::move(request));
 }
 
 Task<Result<proto::FileStatus>> Resize(FileSystem* files, std::string path, uint64_t length, TruncateOptions options) {
@@ -62,7 +47,7 @@ Task<Result<proto::FileStatus>> Resize(FileSystem* files, std::string path, uint
   request.set_holder((options.holder ? options.holder : files->id()).value);
   request.set_writer_id(std::move(options.writer_id));
   *request.mutable_conditions() = std::move(options.conditions);
-  return ChangeWithLinks<proto::TruncateResponse>(files, proto::TRUNCATE, std::move(request));
+  return ChangeForStatus<proto::TruncateResponse>(files, proto::TRUNCATE, std::move(request));
 }
 
 Error NotASymlink(std::string_view path) {

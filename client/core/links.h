@@ -1,5 +1,5 @@
-// Special files, hard links and holes at the end of a file (links.proto). Each call answers kUnsupported if the master
-// is older than release 0.3.0, and its change is durable on return. Runs on one executor.
+// Special files, hard links and holes at the end of a file (links.proto). A change is durable on return.
+// Runs on one executor.
 #pragma once
 
 #include <cstdint>

@@ -47,10 +47,7 @@ Answer Rename(FileSystem& files, std::string path, std::string name, std::string
 
 Answer Mark(FileSystem& files, std::string path, bool snapshottable) {
   const auto action = snapshottable ? SnapshotRequest::ALLOW : SnapshotRequest::DISALLOW;
-  auto marked = co_await files.Snapshot(RequestOf(action, std::move(path)));
-  // An older master keeps no marks, and allows snapshots all the same.
-  if (snapshottable && !marked && marked.error().code == Code::kUnsupported) co_return proto::SnapshotResponse();
-  co_return marked;
+  return files.Snapshot(RequestOf(action, std::move(path)));
 }
 
 Answer Diff(FileSystem& files, std::string path, std::string from, std::string to, std::string cursor) {

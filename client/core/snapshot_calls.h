@@ -1,5 +1,4 @@
-// The snapshot operations of the library and the gateway (snapshot.proto). All but Take, Remove, List and marking a
-// directory answer kUnsupported if the master is older than release 0.3.0. Runs on one executor.
+// The snapshot operations of the library and the gateway (snapshot.proto). Runs on one executor.
 #pragma once
 
 #include <string>

@@ -119,10 +119,7 @@ class TreeRestore {
     request.set_as_of(as_of_);
     request.set_filling(filling);
     request.set_version(version);
-    auto response = co_await files_.Change<Response>(proto::RESTORE_ENTRY, std::move(request));
-    if (response || response.error().code != Code::kUnsupported) co_return response;
-    co_return Fail(Error(Code::kUnsupported, "this master cannot restore from a snapshot")
-                       .WithNextStep("upgrade the master, or copy the files out of the snapshot"));
+    co_return co_await files_.Change<Response>(proto::RESTORE_ENTRY, std::move(request));
   }
 
   // ---- the check
@@ -170,7 +167,7 @@ class TreeRestore {
   }
 
   Task<Status> CheckAll(Item top) {
-    // A master of release 0.5.0 refuses every check. Any other error comes again with the first change.
+    // A refusal comes again with the first change.
     const auto first = co_await Ask(CheckOf(top, /*removal=*/false));
     if (!first && IsRetryable(first.error().code)) co_return Fail(first.error());
     checks_ = first.has_value() && !PICKET_MUTANT(restore_checks_first);

@@ -79,10 +79,7 @@ Task<Status> PublishLength(FileSystem* fs, proto::StreamName name, uint64_t at_l
   if (request.length() <= std::max(file.length(), file.published_length())) co_return Status();
   const auto published = co_await fs->Change<proto::StreamState>(proto::PUBLISH_LENGTH, std::move(request));
   if (published) co_return Status();
-  const Code code = published.error().code;
-  // Find has accepted this caller, so a denial is how an older secure master refuses the method.
-  if (code == Code::kUnsupported || code == Code::kPermissionDenied) co_return Status();
-  if (code != Code::kStaleGeneration) co_return Fail(published.error());
+  if (published.error().code != Code::kStaleGeneration) co_return Fail(published.error());
   // A takeover has sealed these bytes in the meantime, unless the session has ended.
   PICKET_CO_TRY(co_await Find(fs, name));
   co_return Status();

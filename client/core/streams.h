@@ -21,7 +21,7 @@ Result<std::shared_ptr<WriteSession>> Adopt(FileSystem* fs, ClientId holder, pro
 // Gives the session a new generation, which fences every earlier writer.
 Task<Result<proto::StreamState>> TakeOver(FileSystem* fs, const proto::StreamName& name);
 // Makes what the replicas show to readers the file's published length, durably. A writer that may not read its file
-// publishes `at_least` instead. Does nothing if the master is older than release 0.3.0.
+// publishes `at_least` instead.
 Task<Status> PublishLength(FileSystem* fs, proto::StreamName name, uint64_t at_least);
 // kConflict unless the file has that length.
 Task<Result<proto::CloseResponse>> Close(FileSystem* fs, const proto::StreamName& name, std::optional<uint64_t> length);

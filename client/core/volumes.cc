@@ -18,26 +18,11 @@ namespace {
 constexpr Nanos kPauseAfterOutage = 200ms;
 constexpr uint32_t kCloneLeaseMs = 10'000;
 
-Error LacksVolumes() {
-  return Error(Code::kUnsupported, "the master does not support volumes")
-      .WithNextStep("upgrade it to release 0.6.0 or later");
-}
-
 proto::VolumeRequest RequestOn(proto::VolumeRequest::Action action, const std::string& name) {
   proto::VolumeRequest request;
   request.set_action(action);
   request.set_name(name);
   return request;
-}
-
-// An older master would ignore the volume, and give an ordinary attachment.
-Task<Result<proto::AttachResponse>> AttachOnce(FileSystem* files, proto::AttachRequest request) {
-  const auto hello = co_await files->Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
-  if (!hello) co_return Fail(hello.error());
-  if (std::ranges::count(hello->features(), proto::HelloResponse::VOLUMES) == 0) co_return Fail(LacksVolumes());
-  auto attached = co_await files->Change<proto::AttachResponse>(proto::ATTACH, std::move(request));
-  if (attached && attached->volume() == 0) co_return Fail(LacksVolumes());
-  co_return attached;
 }
 
 Task<Status> ChangeSnapshot(FileSystem* files, proto::SnapshotRequest::Action action, CloneSpec spec) {
@@ -119,14 +104,8 @@ Task<Result<proto::VolumeResponse>> CloneSnapshot(FileSystem* files, CloneSpec s
 }  // namespace
 
 Task<Result<proto::VolumeResponse>> Call(FileSystem* files, proto::VolumeRequest request) {
-  Result<proto::VolumeResponse> response;
-  if (request.action() == proto::VolumeRequest::LIST || request.action() == proto::VolumeRequest::GET) {
-    response = co_await files->Ask<proto::VolumeResponse>(proto::VOLUME, request);
-  } else {
-    response = co_await files->Change<proto::VolumeResponse>(proto::VOLUME, std::move(request));
-  }
-  if (!response && response.error().code == Code::kUnsupported) co_return Fail(LacksVolumes());
-  co_return response;
+  const bool reads = request.action() == proto::VolumeRequest::LIST || request.action() == proto::VolumeRequest::GET;
+  co_return co_await files->ChangeIf<proto::VolumeResponse>(!reads, proto::VOLUME, request);
 }
 
 Task<Result<proto::AttachResponse>> Attach(FileSystem* files, proto::AttachRequest request, Nanos wait, Mono* asked) {
@@ -135,7 +114,7 @@ Task<Result<proto::AttachResponse>> Attach(FileSystem* files, proto::AttachReque
   for (std::optional<Code> told;;) {
     *asked = env.Now();
     request.mutable_volume()->set_will_wait(*asked < end);
-    auto attached = co_await AttachOnce(files, request);
+    auto attached = co_await files->Change<proto::AttachResponse>(proto::ATTACH, request);
     if (attached || env.Now() >= end) co_return attached;
     const Error& error = attached.error();
     const bool held = error.detail == ErrorDetail::kVolumeHeld;

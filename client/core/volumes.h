@@ -1,4 +1,4 @@
-// The calls on volumes (docs/protocol/volumes.md). Each is kUnsupported with a master of release 0.5.0 or older.
+// The calls on volumes (docs/protocol/volumes.md).
 #pragma once
 
 #include <optional>

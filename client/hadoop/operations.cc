@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <bit>
 
-#include "client/core/cluster_space.h"
 #include "client/core/links.h"
 #include "client/hadoop/java_exception.h"
 #include "client/hadoop/reserved_paths.h"
@@ -183,7 +182,7 @@ Task<Result<bool>> RecoverLease(Actor& actor) {
 }
 
 Capacity CapacityOf(const proto::ClusterReportResponse& report) {
-  const proto::ClusterSpace space = ClusterSpaceOf(report);
+  const proto::ClusterSpace& space = report.space();
   return {.total = space.total_bytes(), .used = space.replica_bytes(), .remaining = space.free_bytes()};
 }
 

@@ -11,7 +11,7 @@
 
 namespace picket::hadoop_rules {
 
-inline constexpr uint32_t kSnapshotQuota = 1000;  // the master's limit, which is for the whole cluster
+inline constexpr uint32_t kSnapshotQuota = 65'536;  // the master's limit, which is for the whole cluster
 
 template <bool kAllow>
 Task<Status> AllowSnapshots(Actor& actor) {

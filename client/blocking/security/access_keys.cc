@@ -44,16 +44,11 @@ picket::Result<proto::DelegationResponse> IssueKey(const Options& options, const
     scope.set_may_write(key.scope->may_write);
     scope.set_may_delete(key.scope->may_delete);
   }
-  const bool custom = key.scope || !request.access_key_id().empty();
-  if (custom) {
+  if (key.scope || !request.access_key_id().empty()) {
     request.set_action(proto::DelegationRequest::ISSUE_CUSTOM_ACCESS_KEY);
     request.set_fenced(!key.sequencers.empty());
   }
-  auto response = SendDelegation(options, request, key.sequencers);
-  if (!response && custom && response.error().code == Code::kUnsupported) {
-    response.error().message.insert(0, key.scope ? "cannot limit a key to a bucket: " : "cannot import a key: ");
-  }
-  return response;
+  return SendDelegation(options, request, key.sequencers);
 }
 
 // A secret that was given by mistake must not reach the master's audit log.

@@ -18,11 +18,7 @@ Task<DelegationResult> CallUnderLocks(FileSystem own, proto::DelegationRequest r
     if (!fenced) co_return Fail(fenced.error());
     files = std::move(*fenced);
   }
-  auto response = co_await CallDelegation(files.get(), std::move(request));
-  if (!response && !sequencers.empty() && response.error().code == Code::kUnsupported) {
-    response.error().message.insert(0, "cannot create a fenced credential: ");
-  }
-  co_return response;
+  co_return co_await CallDelegation(files.get(), std::move(request));
 }
 
 DelegationResult RunDelegation(LoopThread* loop, const proto::DelegationRequest& request,

@@ -256,18 +256,17 @@ Task<picket::Result<Identity>> AskWhoAmI(FileSystem* files, const CredentialKeep
   const Mono deadline = files->env().Now() + options.operation_timeout;
   const proto::WhoAmIRequest request;
   const auto answer = co_await files->master().Read<proto::WhoAmIResponse>(proto::WHO_AM_I, request, deadline);
-  const bool old_master = !answer && answer.error().code == Code::kUnsupported;
-  if (!answer && !old_master) co_return Fail(answer.error());
+  if (!answer) co_return Fail(answer.error());
   Identity identity{.principal = {.name = options.user, .groups = options.groups}};
-  if (keeper != nullptr && answer) {
+  if (keeper != nullptr) {
     identity = IdentityOf(keeper->credentials(), keeper->directory());
     identity.principal = PublicPrincipal(answer->principal());
     if (!keeper->renewal())
       identity.warning = "the certificate is due for renewal: " + keeper->renewal().error().message;
   }
   identity.master = options.master.ToString();
-  identity.cluster_id = answer ? answer->cluster() : "";
-  identity.mode = ModeName(answer ? answer->mode() : proto::SecurityState::OFF);
+  identity.cluster_id = answer->cluster();
+  identity.mode = ModeName(answer->mode());
   co_return identity;
 }
 

@@ -71,22 +71,10 @@ picket::Result<AdminRequest> RequestAbout(AdminRequest::Action action, const Pri
   return request;
 }
 
-// An older master would store the flag and ignore it.
-Task<picket::Status> CheckMountOnlyIsEnforced(FileSystem* files) {
-  const auto hello = co_await files->Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
-  if (!hello) co_return Fail(hello.error());
-  if (std::ranges::count(hello->features(), proto::HelloResponse::ATTACHMENTS) > 0) co_return picket::Status();
-  co_return Fail(picket::Error(Code::kUnsupported, "this master cannot restrict a host to mounts")
-                     .WithNextStep("upgrade the masters to release 0.3.0"));
-}
-
 AdminAnswer Administer(const Options& options, const picket::Result<AdminRequest>& request) {
   if (!request) return Fail(request.error());
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return Fail(loop.error());
-  if (request->principal().mount_only() || request->change().mount_only()) {
-    PICKET_TRY(RunOrStop<picket::Status>(**loop, [](FileSystem& files) { return CheckMountOnlyIsEnforced(&files); }));
-  }
   return SendAdmin(loop->get(), *request);
 }
 
@@ -124,12 +112,9 @@ Result<SecurityStatus> AddAuthority(const Options& options, AdminRequest::Action
 }  // namespace
 
 AdminAnswer SendAdmin(LoopThread* loop, const AdminRequest& request) {
-  auto answer = RunOrStop<AdminAnswer>(*loop, [&request](FileSystem& files) {
+  return RunOrStop<AdminAnswer>(*loop, [&request](FileSystem& files) {
     return files.Ask<proto::SecurityAdminResponse>(proto::SECURITY_ADMIN, request);
   });
-  if (answer || answer.error().code != Code::kUnsupported || !answer.error().next_step.empty()) return answer;
-  if (request.action() >= AdminRequest::MODIFY) return answer;  // release 0.2.0 asks for an upgrade itself
-  return Fail(std::move(answer.error()).WithNextStep("upgrade the master if it is of release 0.1.0"));
 }
 
 Principal PublicPrincipal(const proto::Principal& from) {

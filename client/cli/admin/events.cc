@@ -68,9 +68,6 @@ Status PrintFencingEvents(Context& context, const EventsArguments& arguments) {
   for (uint64_t dropped = 0;;) {
     const auto page = (*loop)->Run<picket::Result<proto::EventsResponse>>(
         [&request](FileSystem& files) { return files.admin().Events(request); });
-    if (!page && page.error().code == Code::kUnsupported) {
-      return Fail(Code::kUnsupported, "this master does not record fencing events; upgrade it");
-    }
     if (!page) return Fail(page.error());
     if (request.epoch == 0 && !context.options.json) {
       context.out.Print(kEventRow, "TIME", "EVENT", "TYPE", "TOKEN", "CURRENT", "CLIENT", "SERVER", "DETAIL");

@@ -137,12 +137,10 @@ int RunGateway(Context& context, const std::vector<std::string>& args) {
     // A client that fails over must not come to a gateway that refuses it.
     std::erase_if(*gateways, [auth](const client::GatewayInfo& gateway) { return !Accepts(gateway, auth); });
     if (auth_word.empty() && auth == HadoopAuth::kCertificate) {
-      context.Warn("", std::ranges::any_of(*gateways, &client::GatewayInfo::tokens)
-                           ? fmt::format("the default file system is swebhdfs://{0}, which needs a certificate. A "
-                                         "token works with hdfs://{0}, but use --auth token for it: only then does "
-                                         "Java refuse a gateway that skips authentication",
-                                         nameservice)
-                           : "the gateways are too old to accept tokens, so this configures swebhdfs:// only");
+      context.Warn("", fmt::format("the default file system is swebhdfs://{0}, which needs a certificate. A token "
+                                   "works with hdfs://{0}, but use --auth token for it: only then does Java refuse a "
+                                   "gateway that skips authentication",
+                                   nameservice));
     }
     if (gateways->empty()) {
       context.Fail(client->master(), kExitFailure,

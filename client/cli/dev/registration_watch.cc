@@ -73,10 +73,6 @@ DevResult<> WaitUntilRegistered(const State& state, client::Options options,
         waiting_for = Missing(state, started, *cluster);
         if (waiting_for.empty() && state.gateways() > 0) {
           const auto listed = client->Gateways();
-          if (!listed && listed.error().kind == client::ErrorKind::kUnsupported) {
-            return DevFail(kExitConflict, "master",
-                           "this master does not support gateways; restart it: picket dev down, then picket dev up");
-          }
           waiting_for = listed ? MissingGateways(state, *listed) : "master";
         }
         if (waiting_for.empty()) return {};

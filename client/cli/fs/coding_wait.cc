@@ -83,7 +83,6 @@ void WaitForCoding(Context& context, client::Client& client, const std::vector<s
       timeout_ms == 0 ? CodingClock::time_point::max() : CodingClock::now() + std::chrono::milliseconds(timeout_ms);
   Json entries = Json::array();
   for (const std::string& path : paths) {
-    // An older master would report that nothing is left.
     const auto coding = client.GetCoding(path);
     if (!coding) {
       context.Fail(path, coding.error());

@@ -88,7 +88,7 @@ class Lister {
     const std::string directory = own ? entry.path : ParentPath(entry.path);
     if (directory == coded_directory_) return code_;
     const auto coding = client_.GetCoding(directory);
-    if (!coding && coding.error().kind != client::ErrorKind::kUnsupported) context_.Fail(directory, coding.error());
+    if (!coding) context_.Fail(directory, coding.error());
     coded_directory_ = directory;
     code_ = coding && coding->policy ? coding->policy->code : "";
     return code_;

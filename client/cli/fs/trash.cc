@@ -147,7 +147,7 @@ void List(Context& context, const TrashCan& can, bool whole) {
   context.out.Write(table.Render());
 }
 
-// For --to, and for a master that does not restore parents. Former ones may have been private, and so become private.
+// For --to, and for parents that the master does not restore. Former ones may have been private, and so become private.
 client::Result<FileStatus> MakeParents(Client& client, const std::string& target, const std::string& former_path) {
   std::string former = ParentPath(target);
   while (former != "/" && !IsWithin(former_path, former)) former = ParentPath(former);

@@ -4,7 +4,6 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/remote_walk.h"
-#include "picket/buckets.h"
 
 namespace picket::cli {
 
@@ -22,12 +21,6 @@ int RunFind(Context& context, const std::vector<std::string>& args) {
   if (auto code = arguments.Parse(rest)) return *code;
   client::Client* client = context.Connect();
   if (client == nullptr) return context.Finish();
-  if (expression->tests_public()) {
-    if (const auto reported = client::CheckReportsPublic(context.ClientOptions()); !reported) {
-      context.Fail("", reported.error());
-      return context.Finish();
-    }
-  }
   if (paths.empty()) paths.emplace_back(".");
 
   if (context.options.json) {

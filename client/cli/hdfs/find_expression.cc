@@ -115,10 +115,6 @@ std::expected<FindExpression, std::string> FindExpression::Take(std::vector<std:
   return expression;
 }
 
-bool FindExpression::tests_public() const {
-  return std::ranges::any_of(primaries_, [](const Primary& primary) { return primary.by_acl || primary.by_policy; });
-}
-
 std::string FindExpression::Evaluate(const client::FileStatus& entry) const {
   std::string terminators;
   const std::string name(BaseName(entry.path));

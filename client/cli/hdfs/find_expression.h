@@ -18,7 +18,6 @@ class FindExpression {
 
   // One byte for each time that the entry's path is to be printed: the byte that ends the path.
   std::string Evaluate(const client::FileStatus& entry) const;
-  bool tests_public() const;
 
  private:
   struct Primary {

@@ -51,11 +51,8 @@ void WarnIfNested(Context& context, Client& client, const std::string& path) {
 }
 
 // The sequencers that the command's changes carry, separated by spaces.
-std::string FenceOf(Context& context, Client& client, const Lock& lock) {
+std::string FenceOf(Context& context, const Lock& lock) {
   if (context.options.no_fence) return "";
-  if (const auto view = client.UnderLock(lock.sequencer()); !view && view.error().kind == client::ErrorKind::kUnsupported) {
-    context.Warn(lock.path(), "the command's changes are not fenced: " + view.error().ToString());
-  }
   std::string fence;
   for (const std::string& outer : client::InheritedSequencers()) fence += outer + ' ';
   return fence + lock.sequencer();
@@ -153,7 +150,7 @@ int RunLock(Context& context, const std::vector<std::string>& args) {
   if (!lock) return context.Finish();
   context.Note(fmt::format("{} is locked under generation {}", path, TokenText(lock->generation())));
 
-  const std::string fence = FenceOf(context, *client, *lock);
+  const std::string fence = FenceOf(context, *lock);
   if (const int code = mount.Start(fence.empty() ? lock->sequencer() : fence); code != 0) {
     std::ignore = lock->Release();
     return code;

@@ -35,9 +35,8 @@ client::Result<> SettingsCarrier::Load() {
   at_target_ = std::move(*target);
   if (at_source_.changing) return RoleIsChanging("source", options_.source);
   if (at_target_.changing) return RoleIsChanging("destination", options_.target);
-  rules_.settings = at_source_.supported && at_target_.supported;
   rules_.replication = context_.options.replication;
-  return rules_.settings ? LoadRules() : client::Result<>();
+  return LoadRules();
 }
 
 client::Result<> SettingsCarrier::LoadRules() {
@@ -104,8 +103,8 @@ client::Result<> SettingsCarrier::CheckQuotas() const {
 }
 
 bool SettingsCarrier::needs_full_round(const std::string& base) const {
-  // A demoted directory has its own settings. Otherwise, a mirror of release 0.5.0 may have run since.
-  if (!rules_.settings || at_target_.own()) return false;
+  // A demoted directory has its own settings. Otherwise, the last round may have been one of release 0.5.0.
+  if (at_target_.own()) return false;
   const proto::DormantVersion version = at_target_.version.value_or(proto::DormantVersion());
   return version.round() != base || version.max_replication() != rules_.max_replication;
 }
@@ -154,11 +153,6 @@ void SettingsCarrier::NameWhatIsLost() const {
 }
 
 client::Result<> SettingsCarrier::Begin(const std::string& snapshot) {
-  if (!rules_.settings) {
-    context_.Warn(at_source_.supported ? site_ + options_.target : options_.source,
-                  "not carried: guards and other settings, since its master is of release 0.5.0 or older");
-    return {};
-  }
   auto done = List(snapshot);
   if (done) done = FollowVolumes();
   if (!done || at_target_.version) return done;
@@ -168,7 +162,6 @@ client::Result<> SettingsCarrier::Begin(const std::string& snapshot) {
 }
 
 client::Result<> SettingsCarrier::Store(const std::string& snapshot) {
-  if (!rules_.settings) return {};
   NameWhatIsLost();
   proto::DormantVersion version;
   version.set_round(snapshot);
@@ -182,7 +175,6 @@ client::Result<> SettingsCarrier::Store(const std::string& snapshot) {
 }
 
 client::Result<> SettingsCarrier::Update(const std::string& base) {
-  if (!rules_.settings) return {};
   if (auto begun = Begin(base); !begun) return begun;
   const bool same = !at_target_.own() && settings_.size() == at_target_.settings.size() &&
                     SettingsNotIn(settings_, at_target_.settings).empty();

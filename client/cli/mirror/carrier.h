@@ -1,5 +1,4 @@
-// The part of a round that carries settings. With a master of release 0.5.0 on either side it carries none, and says
-// so.
+// The part of a round that carries settings.
 #pragma once
 
 #include <string>

@@ -15,10 +15,6 @@ constexpr char kRoundGuardNote[] = "user.picket.mirror.guard";
 constexpr char kHolderNote[] = "user.picket.mirror.holder";
 constexpr std::string_view kInterruptedPrefix = "interrupted-";
 
-bool IsMissingOrUnsupported(const client::Error& error) {
-  return error.kind == client::ErrorKind::kNotFound || error.kind == client::ErrorKind::kUnsupported;
-}
-
 }  // namespace
 
 std::string HolderNote(const client::Guard& guard) { return fmt::format("{} {}", guard.set_at_ns, guard.times_locked); }
@@ -38,7 +34,7 @@ client::Result<std::string> ReadMirrorNote(client::Client& client, const std::st
 client::Result<std::optional<client::MirrorEnd>> FindDestinationRecord(client::Client& client,
                                                                        const std::string& path) {
   const auto ends = client.ListMirrors(path);
-  if (!ends && IsMissingOrUnsupported(ends.error())) return std::nullopt;
+  if (!ends && ends.error().kind == client::ErrorKind::kNotFound) return std::nullopt;
   if (!ends) return std::unexpected(ends.error());
   for (const client::MirrorEnd& end : *ends) {
     if (end.path == path && !end.is_source) return end;
@@ -56,7 +52,7 @@ client::Result<> MirrorDestination::Load() {
   round_ = note(kRoundNote);
   guard_is_for_round_ = note(kRoundGuardNote) == path_;
   const auto guard = client_.GetGuard(path_);
-  if (!guard && !IsMissingOrUnsupported(guard.error())) return std::unexpected(guard.error());
+  if (!guard && guard.error().kind != client::ErrorKind::kNotFound) return std::unexpected(guard.error());
   guard_ = guard.value_or(std::nullopt);
   if (guard_ && (guard_->lock != lock_ || guard_->arming)) guard_.reset();
   if (round_.empty() || MustKeepInterrupted(note(kHolderNote), guard_)) return {};
@@ -88,7 +84,7 @@ client::Result<> MirrorDestination::ClearRoundGuard() {
   if (!guard_is_for_round_ || !round_.empty()) return {};
   if (guard_) {
     const auto cleared = client_.ClearGuard(path_);
-    if (!cleared && !IsMissingOrUnsupported(cleared.error())) return std::unexpected(cleared.error());
+    if (!cleared && cleared.error().kind != client::ErrorKind::kNotFound) return std::unexpected(cleared.error());
   }
   guard_.reset();
   guard_is_for_round_ = false;

@@ -34,20 +34,19 @@ class EntryCopy {
     request_.set_action(proto::XattrRequest::SET_OBJECT);
     request_.set_path(target);
     *request_.mutable_object() = source_.object();
-    if (rules.settings) *request_.mutable_settings() = source_.settings();
+    *request_.mutable_settings() = source_.settings();
   }
 
   client::Result<> Run(bool directory) {
     const uint32_t factor = FactorOf(source_.settings());
     const bool is_minimum = !directory && source_.settings().replication() == 0 && factor == rules_.source_servers;
-    if (rules_.settings && !rules_.as_stored) {
+    if (!rules_.as_stored) {
       request_.mutable_settings()->set_replication(
           directory ? factor : rules_.WantedFactor(source_.settings().replication(), factor));
       request_.mutable_settings()->clear_local_replication();
     }
     const auto copy = CallMaster(to_, request_);
     if (!copy) return std::unexpected(copy.error());
-    if (!rules_.settings) return {};
     if (is_minimum && copy->settings().actual_replication() > request_.settings().replication()) {
       request_.mutable_settings()->set_replication(copy->settings().actual_replication());
       changed_ = true;
@@ -134,8 +133,8 @@ client::Result<> CopyEntryState(Context& context, client::Client& from, client::
   proto::XattrRequest request;
   request.set_path(source);
   request.mutable_object();
-  if (rules.settings) request.mutable_settings();
-  if (rules.settings && directory && present) request.set_earlier(rules.base);
+  request.mutable_settings();
+  if (directory && present) request.set_earlier(rules.base);
   auto state = CallMaster(from, request);
   if (!state) return std::unexpected(state.error());
   if (!present && state->object().ByteSizeLong() + state->settings().ByteSizeLong() == 0) return {};
@@ -144,16 +143,12 @@ client::Result<> CopyEntryState(Context& context, client::Client& from, client::
 
 void AddObjectSteps(Context& context, client::Client& from, client::Client& to, const EntryRules& rules,
                     const std::string& source, const std::string& target, PlanSteps* steps) {
-  for (const auto& state : {from.GetObjectState(source), to.GetObjectState(target)}) {
-    if (!state && state.error().kind == client::ErrorKind::kUnsupported) return;
-  }
   // It comes last, because any other change turns a prefix into a directory.
   for (auto* step : {&steps->finish_file, &steps->finish_directory}) {
     *step = [&context, &from, &to, rules, source, target,
              rest = std::move(*step)](const PlannedItem& item) -> client::Result<> {
       auto finished = rest(item);
       if (!finished || IsSpecial(item.special) || !IsWithin(item.source, source)) return finished;
-      if (item.source == source && !rules.settings) return finished;
       // A directory that was made under a temporary name has its own by now.
       const std::string path = item.directory ? target + item.source.substr(source.size()) : item.target;
       return CopyEntryState(context, from, to, rules, item.source, path, item.directory, item.present);

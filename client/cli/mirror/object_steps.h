@@ -10,7 +10,6 @@
 namespace picket::cli {
 
 struct EntryRules {
-  bool settings = false;  // both masters can carry them
   // The copy is to be as the source is stored, which is its own snapshot. The rest is ignored then.
   bool as_stored = false;
   uint32_t max_replication = UINT32_MAX;
@@ -35,8 +34,7 @@ struct EntryRules {
 client::Result<> CopyEntryState(Context& context, client::Client& from, client::Client& to, const EntryRules& rules,
                                 const std::string& source, const std::string& target, bool directory, bool present);
 
-// For steps that finish files and directories, and that copy the tree `source` to `target`. Does nothing if one of the
-// masters is too old.
+// For steps that finish files and directories, and that copy the tree `source` to `target`.
 void AddObjectSteps(Context& context, client::Client& from, client::Client& to, const EntryRules& rules,
                     const std::string& source, const std::string& target, PlanSteps* steps);
 

@@ -122,7 +122,7 @@ client::Result<> RestoreEntrySettings(Context& context, const ClusterSide& side,
     if (!shown && shown.error().kind != client::ErrorKind::kNotFound) return std::unexpected(shown.error());
     if (!shown || shown->special.kind != client::SpecialKind::kNone) continue;
     const bool directory = shown->type == client::FileType::kDirectory;
-    auto done = CopyEntryState(context, *side.client, *side.client, {.settings = true, .as_stored = true}, source,
+    auto done = CopyEntryState(context, *side.client, *side.client, {.as_stored = true}, source,
                                PathInTree(last.path, name), directory, /*present=*/true);
     if (done && directory && whole) {
       done = side.client->ForEachEntry(source, [&](const client::FileStatus& entry) {
@@ -308,7 +308,7 @@ client::Result<> DemoteMirror(Context& context, const ClusterSide& side, const M
   const client::Guard present = guard->value_or(client::Guard());
   const bool is_copy = present.path == path && present.lock == *lock && !dormant->changing;
   client::Result<> done;
-  if (!dormant->supported || is_copy) {
+  if (is_copy) {
     done = OutcomeOf(client.SetGuard(path, *lock, force));
   } else {
     done = OutcomeOf(client.Mkdir(ParentPath(*lock), /*parents=*/true));

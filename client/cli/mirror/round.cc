@@ -168,21 +168,15 @@ class MirrorRound {
 
   bool wants_lasting_guard() const { return options_.guard.value_or(apart_ && base_.empty()); }
 
-  // Without a guard, a round could overwrite what others change meanwhile. Only a master of release 0.4.0, which has no
-  // guards, is mirrored to without one.
+  // Without a guard, a round could overwrite what others change meanwhile.
   client::Result<> Guard(MirrorDestination& destination) {
     auto guarded = destination.Guard(/*force=*/options_.overwrite);
     if (guarded) return guarded;
     client::Error& error = guarded.error();
     if (error.kind == client::ErrorKind::kLeaseHeld)
       error.next_step = "stop those writers, or fence them with --overwrite";
-    if (error.kind != client::ErrorKind::kUnsupported || options_.guard.value_or(false)) {
-      error.message = "a round must keep other writers out: " + error.message;
-      return guarded;
-    }
-    context_.Warn(There(options_.target),
-                  "it has no guard, so what others change there during a round can be lost: " + error.ToString());
-    return {};
+    error.message = "a round must keep other writers out: " + error.message;
+    return guarded;
   }
 
   // The files of the destination that cannot be read, as changes.
@@ -289,7 +283,7 @@ class MirrorRound {
       end.pair = prefix_;
       end.max_lag_ms = options_.max_lag_ms;
       const auto told = client.ReportMirror(event, end, round_ms);
-      if (told || told.error().kind == client::ErrorKind::kUnsupported || event == client::MirrorEvent::kBegun) return;
+      if (told || event == client::MirrorEvent::kBegun) return;
       context_.Warn(UriIn(client, end.path),
                     "the cluster's status will not show this round: " + told.error().ToString());
     };

@@ -48,14 +48,12 @@ client::Result<DormantState> LoadDormant(client::Client& client, const std::stri
   MirrorRequest request = MirrorRequestFor(MirrorRequest::GET_DORMANT, path, "");
   for (DormantState state;;) {
     const auto page = CallMaster(client, request);
-    if (!page && page.error().kind == client::ErrorKind::kUnsupported) return state;
     if (!page) return std::unexpected(page.error());
     if (state.version && state.version->digest() != page->version().digest()) {
       state = {};  // a round has replaced them
       request.set_page(0);
       continue;
     }
-    state.supported = true;
     state.superuser = page->superuser();
     state.max_replication = page->max_replication();
     if (page->has_version()) state.version = page->version();

@@ -13,7 +13,6 @@ namespace picket::cli {
 using TreeSettings = std::vector<proto::TreeSetting>;
 
 struct DormantState {
-  bool supported = false;                             // the master is newer than release 0.5.0
   bool superuser = false;                             // the client's user is one
   std::optional<proto::DormantVersion> version = {};  // unset: the directory is not dormant
   bool changing = false;

@@ -252,9 +252,6 @@ constexpr Subcommand kSubcommands[] = {
     {"dev", "wipe", "[OPTIONS]", "Delete a stopped local cluster with all its data", "dev wipe"},
 };
 
-// For compatibility, the other subcommands of dev accept these and ignore them.
-constexpr std::string_view kToleratedOptions[] = {"--masters", "--etcd-members"};
-
 // The outermost subcommands below `parent` that list `option`.
 std::vector<std::string> SubcommandsListing(std::string_view parent, std::string_view option) {
   std::vector<std::string> names;
@@ -315,7 +312,7 @@ std::string SubcommandMistake(std::string_view command, const std::vector<std::s
     return fmt::format("{}{} is required", choices.size() == 1 ? "" : "one of ", fmt::join(choices, ", "));
   }
   for (const std::string& option : given) {
-    if (OptionApplies(command, found, option) || std::ranges::count(kToleratedOptions, option) > 0) continue;
+    if (OptionApplies(command, found, option)) continue;
     return fmt::format("{} goes with {}", option, fmt::join(SubcommandsListing(command, option), " or "));
   }
   return "";

@@ -109,13 +109,12 @@ std::optional<std::string> LocalPathOfUri(std::string_view text) {
 
 client::Result<> CheckOwnGateway(client::Client& client, const Uri& uri) {
   const auto gateways = client.Gateways();
-  // A master that does not know gateways has none.
-  if (!gateways && gateways.error().kind != client::ErrorKind::kUnsupported) return std::unexpected(gateways.error());
+  if (!gateways) return std::unexpected(gateways.error());
   const bool http = uri.scheme == "webhdfs";
   auto named = NameserviceAddresses(uri.authority, http);
   if (!named) return std::unexpected(named.error());
   if (named->empty()) named->emplace_back(uri.authority);
-  for (const client::GatewayInfo& gateway : gateways.value_or(std::vector<client::GatewayInfo>())) {
+  for (const client::GatewayInfo& gateway : *gateways) {
     const HostAndPort own = SplitAuthority(http ? gateway.http_address : gateway.rpc_address, "");
     for (const std::string& address : *named) {
       if (IsSameAddress(SplitAuthority(address, http ? "9870" : "8020"), own)) return {};

@@ -38,7 +38,7 @@ class ReadReports : public std::enable_shared_from_this<ReadReports> {
 
   explicit ReadReports(Env& env) : env_(env) {}
 
-  // As the master states it. Nothing is reported while it is 0, as it is with a master of release 0.4.0 or older.
+  // As the master states it. Nothing is reported while it is 0.
   void SetReadGrace(Nanos period);
   std::shared_ptr<Reader> Begin(std::shared_ptr<MasterClient> user, FileView file);
 

@@ -97,7 +97,6 @@ class RecordSession {
   struct Place : Pipeline {
     uint64_t index = 0;
     uint64_t known_end = 0;  // every byte below is acknowledged
-    bool takes_runs = true;  // as far as is known: its primary may be of an older release
   };
   using PlacePtr = std::shared_ptr<Place>;
   struct Record {

@@ -100,15 +100,10 @@ Task<Result<std::vector<Result<uint64_t>>>> RecordSession::DeliverRun(std::share
       PICKET_CO_TRY(co_await Move(self, nullptr, std::nullopt));
       continue;
     }
-    if (!place->takes_runs) break;
     for (Record& record : run.records) record.home = {place->index, place->chunk(), place->known_end};
     auto answer = co_await self->Send(place, proto::APPEND_RECORDS, &run.records.front(), run.frames);
     if (answer && !answer->singly()) co_return self->Acknowledged(run, place, answer->offset());
     if (answer || IsOwnFault(answer.error().code)) break;
-    if (answer.error().code == Code::kUnsupported) {
-      place->takes_runs = false;
-      break;
-    }
     if (answer.error().code == Code::kChunkFull) {
       for (Record& record : run.records) record.home.reset();  // definitely not there
     }

@@ -20,25 +20,6 @@ proto::RenewRequest RenewalOf(const proto::OpenResponse& opened, ClientId holder
   return request;
 }
 
-// An older master would ignore the token, and grant the lock to a replaced leader. Only the active master's word counts.
-// Once one with the feature has been active, its format keeps older ones out.
-Task<Status> CheckTokensAreKnown(Env* env, std::shared_ptr<MasterClient> master, Mono deadline) {
-  for (;;) {
-    const auto hello = co_await master->Read<proto::HelloResponse>(proto::HELLO, proto::HelloRequest(), deadline);
-    if (!hello) co_return Fail(hello.error());
-    if (!hello->has_not_active()) {
-      const bool known = std::ranges::count(hello->features(), proto::HelloResponse::OUTSIDE_TOKENS) > 0;
-      if (known || PICKET_MUTANT(token_needs_feature)) co_return Status();
-      co_return Fail(Error(Code::kUnsupported, "the master at " + master->endpoint().ToString() + " cannot check outside tokens")
-                         .WithNextStep("upgrade the master to a release after 0.4.0"));
-    }
-    if (env->Now() >= deadline) co_return Fail(Code::kUnavailable, hello->not_active().message());
-    proto::StatRequest root;  // waits for an active master
-    root.set_path("/");
-    PICKET_CO_TRY(co_await master->ReadBytes(proto::STAT, root, deadline));
-  }
-}
-
 }  // namespace
 
 LockSession::LockSession(Env& env, std::shared_ptr<MasterClient> master, proto::OpenResponse opened, Mono asked)
@@ -52,7 +33,6 @@ Nanos LockSession::Valid() const {
 Task<Result<std::shared_ptr<LockSession>>> LockSession::Acquire(Env* env, std::shared_ptr<MasterClient> master,
                                                                 proto::OpenRequest request, LockOptions options,
                                                                 Nanos timeout) {
-  if (request.has_outside_token()) PICKET_CO_TRY(co_await CheckTokensAreKnown(env, master, env->Now() + timeout));
   Requester* const requester = co_await CurrentRequester();
   LockWait wait(*env, master, options.wait, timeout, [&] {
     return (requester == nullptr || !requester->HasLeft()) && (!options.keep_waiting || options.keep_waiting());

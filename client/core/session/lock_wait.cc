@@ -11,7 +11,7 @@ namespace picket {
 namespace {
 
 constexpr Nanos kLockLongPoll = 5s;
-constexpr Nanos kLockRetryPause = 500ms;  // without a place: the queue is full, or the master is of 0.4.0 or older
+constexpr Nanos kLockRetryPause = 500ms;  // without a place, because the queue is full
 constexpr Nanos kLockCancelCheck = 100ms;
 constexpr Nanos kLockLeaveTimeout = 1s;  // the place expires anyway
 constexpr int kLockRefusalsWithoutPause = 8;

@@ -32,8 +32,7 @@ struct MasterConnection {
   PeerTable peers;
   const Nanos connect_timeout;
   bool reached = false;
-  uint64_t revision = 0;       // the newest that a response has had
-  bool serves_batches = true;  // a master of release 0.1.0 does not
+  uint64_t revision = 0;  // the newest that a response has had
 };
 
 // One user's requests, mutation IDs and batches.

@@ -28,7 +28,7 @@ int BatchFieldOf(proto::Method method) {
 }  // namespace
 
 Task<Result<std::string>> MasterClient::Send(proto::Method method, Queued request) {
-  if (BatchFieldOf(method) == 0 || !connection_->serves_batches) return SendAlone(method, std::move(request));
+  if (BatchFieldOf(method) == 0) return SendAlone(method, std::move(request));
   const size_t bytes = request.body.size();
   return batches_.Add(method, std::move(request), bytes);
 }
@@ -48,8 +48,6 @@ Task<std::vector<Result<std::string>>> MasterClient::SendBatch(proto::Method met
         answers[i++] = outcome.has_error() ? Result<std::string>(Fail(FromProto(outcome.error())))
                                            : std::move(*outcome.mutable_response());
       }
-    } else if (response.error().code == Code::kUnsupported) {
-      connection_->serves_batches = false;
     } else if (response.error().code != Code::kInvalidArgument) {  // which may be the fault of a single request
       // A request that has much more time than the batch had is not failed by its deadline.
       for (size_t i = 0; i < requests.size(); ++i) {

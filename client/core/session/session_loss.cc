@@ -8,7 +8,7 @@ namespace picket {
 Task<Error> ExplainLoss(Env* env, std::shared_ptr<MasterClient> master, InodeId inode, Generation generation,
                         Error error, LossText text) {
   if (error.token == 0) error.token = generation.value;
-  // A server of the first release blames another writer whatever raised the generation.
+  // A chunkserver does not know what has raised the generation, so its advice is replaced.
   if (error.code == Code::kStaleGeneration || error.next_step.empty()) error.next_step = text.next_step;
   if (!error.holder.empty() || error.code == Code::kStaleAttachment || error.code == Code::kStaleLock) co_return error;
   proto::GetFileRequest request;

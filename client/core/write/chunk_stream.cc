@@ -67,20 +67,12 @@ void ChunkStream::Send(const Packet& packet, bool sync, bool flush) {
 }
 
 void ChunkStream::SendGap(std::span<const uint32_t> crcs) {
-  PICKET_CHECK(gaps_ == Gaps::kTaken && end_ % kBlockSize == 0);
+  PICKET_CHECK(end_ % kBlockSize == 0);
   proto::WritePacketRequest request;
   request.mutable_piece_crcs()->Assign(crcs.begin(), crcs.end());
   request.set_offset(end_);
   end_ += crcs.size() * kBlockSize;
   TransmitNext(std::move(request), Payload());
-}
-
-void ChunkStream::AskForGaps() {
-  gaps_ = Gaps::kAsked;
-  proto::WritePacketRequest request;
-  request.add_piece_crcs(0);
-  request.set_offset(end_);
-  Transmit(std::move(request), Payload(), {.asks_for_gaps = true});
 }
 
 void ChunkStream::Overwrite(const Packet& packet, bool sync) {
@@ -152,11 +144,6 @@ Task<> ChunkStream::AwaitAnswer(std::shared_ptr<ChunkStream> self, std::unique_p
   --self->in_flight_;
   self->Rest(answer.has_value());
   if ((self->broken_ && !self->expired()) || self->stopped()) co_return;
-  if (sent.asks_for_gaps && (answer || answer.error().code == Code::kInvalidArgument)) {
-    self->gaps_ = answer ? Gaps::kTaken : Gaps::kRefused;
-    self->news_->NotifyAll();
-    co_return;
-  }
   if (!answer) {
     // Behind a packet that was refused for its token, the next ones are out of order too.
     const bool follows = self->expired() && answer.error().code == Code::kOutOfOrder;
@@ -237,7 +224,6 @@ void ChunkStream::Renew(proto::WriteToken token) {
   serial_ = acked_serial_;
   end_ = acked_;
   sync_asked_ = synced_;
-  if (gaps_ == Gaps::kAsked) gaps_ = Gaps::kUnknown;
 }
 
 void ChunkStream::Stop() { loan_.Close(); }

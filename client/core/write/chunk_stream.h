@@ -38,9 +38,6 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
   static constexpr Nanos kSyncTimeout = 40s;       // a packet or seal that waits for disks
   static constexpr Nanos kShortageTimeout = 5s;    // for a descriptor, if the process has none left
 
-  // Whether every member takes SendGap. Releases up to 0.5.0 do not. A member that restarts breaks the stream.
-  enum class Gaps { kUnknown, kAsked, kTaken, kRefused };
-
   // sync_at_seal: what the writer means to do, for the replicas' disks to begin early.
   // `news` is notified whenever acked, synced or broken changed.
   ChunkStream(Env& env, proto::WriteGrant granted, bool sync_at_seal, std::shared_ptr<Signal> news,
@@ -52,10 +49,8 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
   // With flush: told() may reach its end together with acked().
   void Send(const Packet& packet, bool sync, bool flush = false);
   // Appends whole blocks of zeros without sending them. `crcs` has one checksum for each.
-  // REQUIRES: gaps() is kTaken, and end() is a block boundary.
+  // REQUIRES: end() is a block boundary.
   void SendGap(std::span<const uint32_t> crcs);
-  // No bytes, and outside the sequence: finds out gaps(), unless the stream breaks.
-  void AskForGaps();
   // Replaces bytes: the packet must end at or below end().
   void Overwrite(const Packet& packet, bool sync);
   // No bytes: all that was sent so far is made durable.
@@ -92,7 +87,6 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
   uint64_t synced_serial() const { return synced_serial_; }
   // What the last answer to a packet said; nothing before the first.
   std::optional<bool> congested() const { return congested_; }
-  Gaps gaps() const { return gaps_; }
   const std::optional<Error>& broken() const { return broken_; }
   // Broken because the primary does not honour the token's key: nothing that was refused so was applied.
   bool expired() const { return broken_ && broken_->code == Code::kTokenExpired; }
@@ -106,7 +100,6 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
     uint64_t acked = 0;   // when it was sent
     uint64_t bytes = 0;
     Mono at = {};
-    bool asks_for_gaps = false;
     bool local = false;   // the primary is on this machine
   };
   struct Request {
@@ -143,7 +136,6 @@ class ChunkStream : public Pipeline, public std::enable_shared_from_this<ChunkSt
   size_t in_flight_ = 0;
   bool reusable_ = true;  // the channel has the usual probe time-out
   std::optional<bool> congested_;
-  Gaps gaps_ = Gaps::kUnknown;
   WriteWindow window_;
   std::optional<Error> broken_;
 };

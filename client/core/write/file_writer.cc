@@ -21,7 +21,7 @@ Task<Result<FileWriter::Replaced>> FileWriter::CloseReplacing(proto::ReplaceRule
   PICKET_CO_TRY(file.Usable());
   if (!file.opened.name_state) {
     co_return Fail(Error(Code::kUnsupported, file.options.path + ": the master takes no rules for the close of this file")
-                       .WithNextStep("create it with publish_at_close, on a master newer than release 0.5.0"));
+                       .WithNextStep("create it with publish_at_close"));
   }
   file.replace = std::move(rules);
   auto status = co_await WriteSession::Close(session);

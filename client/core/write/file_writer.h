@@ -63,7 +63,7 @@ class FileWriter {
   uint64_t bytes_acknowledged() const;
   // As at Create.
   const proto::FileStatus& status() const;
-  // Also as at Create. Unset without publish_at_close, or with a master of release 0.5.0 or older.
+  // Also as at Create. Unset without publish_at_close.
   const std::optional<proto::NameState>& name_state() const;
   // "2 live servers for a goal of 3", …
   const std::vector<std::string>& warnings() const;

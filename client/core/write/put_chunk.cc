@@ -106,7 +106,7 @@ Task<Result<proto::SealResponse>> PutChunk(Env* env, std::shared_ptr<SpareChanne
 
 Task<Result<proto::SealResponse>> ChunkPuts::Put(ReservedPut put) {
   const size_t bytes = put.content.data.size();
-  if (bytes > kBlockSize || !served_) return PutChunk(&env_, spares_, *put.reserved, std::move(put.content), put.sync);
+  if (bytes > kBlockSize) return PutChunk(&env_, spares_, *put.reserved, std::move(put.content), put.sync);
   Route route{{put.user, put.sync}, {}};
   for (const proto::Hop& member : put.reserved->chain()) route.second.emplace_back(member.server(), member.incarnation());
   std::ranges::sort(route.second);
@@ -143,26 +143,8 @@ void ChunkPuts::NameUnreachable(proto::CreateRequest* request) {
   }
 }
 
-bool ChunkPuts::WorthReserving(uint64_t bytes) const {
-  return bytes > 0 && bytes <= (env_.Now() < only_small_until_ ? kMaxPacketSize : kMaxPutPayload);
-}
-
-void ChunkPuts::NoteUnusedReservation() {
-  constexpr Nanos kAskAgainAfter = 10min;
-  only_small_until_ = env_.Now() + kAskAgainAfter;
-}
-
 Task<std::vector<Result<proto::SealResponse>>> ChunkPuts::Send(Route, std::vector<ReservedPut> puts) {
   auto reply = co_await PutTogether(&env_, spares_.get(), puts);
-  if (!reply && reply.error().code == Code::kUnsupported && puts.size() > 1) {
-    served_ = false;
-    // If a later member refused, the first has stored the chunks, and would refuse them now. No server is to blame.
-    if (std::exchange(reply.error().server, 0) == 0) {
-      std::vector<Task<Result<proto::SealResponse>>> alone;
-      for (ReservedPut& put : puts) alone.push_back(Put(std::move(put)));
-      co_return co_await WhenAll(&env_, std::move(alone));
-    }
-  }
   if (!reply) co_return std::vector<Result<proto::SealResponse>>(puts.size(), Fail(reply.error()));
   auto& sealed = *reply->mutable_sealed();
   co_return std::vector<Result<proto::SealResponse>>(std::make_move_iterator(sealed.begin()),

@@ -52,11 +52,6 @@ class ChunkPuts {
   bool NoteFailure(const proto::WriteGrant& reserved, const Error& error);
   void NameUnreachable(proto::CreateRequest* request);
 
-  // Whether a file of this size should ask for a reservation. A master of release 0.5.0 grants one for any size, and
-  // then counts it as a backlog although it is too small to be used.
-  bool WorthReserving(uint64_t bytes) const;
-  void NoteUnusedReservation();
-
  private:
   // User and sync; servers and their incarnations.
   using Route = std::pair<std::pair<ClientId, bool>, std::vector<std::pair<uint64_t, uint64_t>>>;
@@ -67,8 +62,6 @@ class ChunkPuts {
   PeerTable& peers_;
   SendWindow window_{1s};
   Signal room_{env_};
-  Mono only_small_until_ = Mono::min();
-  bool served_ = true;  // PUT_CHUNKS, which a chunkserver of release 0.1.0 does not know
   Batcher<Route, ReservedPut, Result<proto::SealResponse>> batches_{env_, std::bind_front(&ChunkPuts::Send, this)};
 };
 

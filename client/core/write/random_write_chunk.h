@@ -4,7 +4,7 @@
 //    acknowledged. When the set goes on from L (D6), what was appended below L is there, and all else that was
 //    not acknowledged is sent again in its order: the same bytes, so it may be applied twice.
 // 2. At most the stream's window of packets is held, and those of one gap, which share their zeros. These are sent as
-//    one if every member takes that (ChunkStream::SendGap).
+//    one (ChunkStream::SendGap).
 // 3. A failure that is returned is final. Only D18 names a server as failed.
 // 4. A resumable writer keeps what was acknowledged until it is durable, and sends it again if all members have
 //    restarted.
@@ -83,7 +83,7 @@ class RandomWriteChunk {
   // Where the packets of a gap that begin at the next unsent one end, in ops_. sent_ if they are too short to pay.
   size_t GapEnd() const;
   void SendGap(size_t end);
-  // Sends the next packet or gap, or asks whether the members take gaps. REQUIRES: that question is not under way.
+  // Sends the next packet or gap.
   void SendNext();
   void Absorb();
   Status Rewind();

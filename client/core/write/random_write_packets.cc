@@ -10,7 +10,7 @@
 namespace picket {
 namespace {
 
-// Fewer zeros cost less to send than the question whether the members take gaps.
+// Fewer zeros are sent as bytes.
 constexpr uint64_t kMinGapBytes = 256 << 10;
 // A file system without holes must write them within a packet's time.
 constexpr uint64_t kMaxGapBytes = 64 << 20;
@@ -118,8 +118,8 @@ void RandomWriteChunk::SendGap(size_t end) {
 }
 
 void RandomWriteChunk::SendNext() {
-  const size_t gap_end = stream_->gaps() == ChunkStream::Gaps::kRefused ? sent_ : GapEnd();
-  if (gap_end > sent_) return stream_->gaps() == ChunkStream::Gaps::kTaken ? SendGap(gap_end) : stream_->AskForGaps();
+  const size_t gap_end = GapEnd();
+  if (gap_end > sent_) return SendGap(gap_end);
   Op& op = ops_[sent_];
   // The last packet carries the sync that is being waited for.
   const bool sync = sync_wanted_ && tell_wanted_ && sent_ + 1 == ops_.size();
@@ -145,7 +145,7 @@ Task<Status> RandomWriteChunk::Drive(Condition done) {
       co_await news_->Wait();
     } else if (stream_->broken()) {
       PICKET_CO_TRY(co_await chunk_.Recover(file_.options.resumable ? durable_ : UINT64_MAX));
-    } else if (!AllSent() && stream_->room() && stream_->gaps() != ChunkStream::Gaps::kAsked) {
+    } else if (!AllSent() && stream_->room()) {
       SendNext();
     } else if (sync_wanted_ && AllSent() && stream_->room() && sync_serial_ == 0) {
       stream_->SendSync();

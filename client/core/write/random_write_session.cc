@@ -100,7 +100,7 @@ Task<Status> RandomWriteSession::Open(uint64_t index) {
   RandomWriteChunk& chunk = chunks_.emplace_back(file_, index);
   Status begun = co_await chunk.Begin(there, waits_for_servers_);
   if (!begun && begun.error().code == Code::kConflict && others > 0) {
-    // A master of an older release allows one.
+    // The master opens no other chunk beside one that was never sealed.
     PICKET_CO_TRY(co_await SealFirst(others));
     begun = co_await chunk.Begin(there, waits_for_servers_);
   }

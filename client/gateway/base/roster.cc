@@ -71,8 +71,7 @@ void Roster::Update(const proto::GatewaysResponse& response) {
   for (const proto::GatewayInfo& gateway : response.gateways()) {
     if (gateway.host() == self_.host() && gateway.rpc_port() == self_.rpc_port()) {
       all_.front() = gateway;
-    } else if (gateway.tls() == self_.tls() && gateway.hadoop_off() == self_.hadoop_off() &&
-               (gateway.sasl() || !gateway.hadoop_off())) {
+    } else if (gateway.tls() == self_.tls() && gateway.hadoop_off() == self_.hadoop_off()) {
       all_.push_back(gateway);  // any other might refuse this one's clients
     }
   }

@@ -18,7 +18,7 @@ class LocalConsole {
 
   explicit LocalConsole(FileSystem& fs);
 
-  // Listens on 127.0.0.1; 0 is any free port. Returns the one-time link. kUnsupported if the master is too old.
+  // Listens on 127.0.0.1; 0 is any free port. Returns the one-time link. kUnsupported if the master's release is wrong.
   Task<Result<std::string>> Start(uint16_t port);
   // Never ends.
   Task<Status> Run();

@@ -134,12 +134,7 @@ Task<Result<std::string>> RunConsoleQuery(FileSystem* fs, std::string name, Url 
   call.deadline = fs->env().Now() + kConsoleQueryTimeout;
   FileSystem timed = fs->As(std::move(call));
   QueryBuilder query(&timed, &url);
-  auto json = co_await query.Build(name);
-  if (!json && json.error().code == Code::kUnsupported) {
-    co_return Fail(
-        Error(Code::kUnsupported, "this master does not support this part of the console").WithNextStep("upgrade it"));
-  }
-  co_return json;
+  co_return co_await query.Build(name);
 }
 
 }  // namespace picket::gateway

@@ -13,12 +13,11 @@
 namespace picket::gateway {
 namespace {
 
-// A master before release 0.3.0 has no policies, and neither has the gateway's own directory.
+// The gateway's own directory has no policy.
 Task<Result<proto::CodingResponse>> PolicyOrNone(Actor& actor, std::string path) {
   if (path == kReservedDirectory) co_return proto::CodingResponse();
   auto response = co_await GetCodingPolicy(&actor.fs, std::move(path));
   if (response) co_return response;
-  if (response.error().code == Code::kUnsupported) co_return proto::CodingResponse();
   if (IsAbsent(response.error())) response.error().code = Code::kNotFound;
   co_return response;
 }

@@ -61,7 +61,7 @@ Task<Result<std::shared_ptr<const proto::BucketSettings>>> LookUpBucketRules(Con
   if (response) {
     // For a missing bucket in a root that not all users may enter, the master sends an empty response.
     if (response->has_settings()) settings = std::make_shared<proto::BucketSettings>(response->settings());
-  } else if (response.error().detail != ErrorDetail::kNoBucket && response.error().code != Code::kUnsupported) {
+  } else if (response.error().detail != ErrorDetail::kNoBucket) {
     co_return Fail(response.error());
   }
   if (cache.buckets.size() >= BucketRuleCache::kMaxBuckets) cache.buckets.clear();

@@ -40,14 +40,12 @@ Task<Result<proto::ListResponse>> PageOfRoot(Call& call, std::string after) {
 // Does nothing if the name has been taken meanwhile.
 Task<S3Status> MakeBucket(Call& call, proto::CannedAcl acl) {
   PICKET_CO_TRY(CheckNewBucketName(call.name.bucket));
-  const bool is_public = acl == proto::CANNED_PUBLIC_READ;
-  if (is_public) PICKET_CO_TRY(co_await call.fs.RequireFeature(proto::HelloResponse::BUCKETS, "make buckets public"));
   const auto made = co_await call.fs.Mkdir(call.PathOfBucket(call.name.bucket), /*parents=*/false, 0700);
   if (!made && made.error().code == Code::kNotFound)
     co_return Refuse(kInvalidRequest, "the gateway's s3_root " + Quote(call.context.options.s3_root) +
                                           " does not exist; create it with picket mkdir");
   if (!made && made.error().code != Code::kAlreadyExists) co_return Fail(made.error());
-  if (made && is_public) PICKET_CO_TRY(co_await call.bucket.SetAcl("", acl));
+  if (made && acl == proto::CANNED_PUBLIC_READ) PICKET_CO_TRY(co_await call.bucket.SetAcl("", acl));
   co_return S3Status();
 }
 

@@ -94,7 +94,7 @@ Task<S3Result<CopySource>> FindSource(Call& call, ObjectName name) {
   PICKET_CO_ASSIGN(conditions, Preconditions::Of(call.request.headers, "x-amz-copy-source-"));
   auto found = co_await FindObject(call, name, /*to_read=*/true);
   std::unique_ptr<Call> anonymous;
-  if (FailedWith(found, kAccessDenied)) anonymous = co_await WithoutSignature(call, name.bucket);
+  if (FailedWith(found, kAccessDenied)) anonymous = WithoutSignature(call, name.bucket);
   if (anonymous) {
     auto is_public = co_await FindObject(*anonymous, name, /*to_read=*/true);
     if (is_public) found = std::move(is_public);

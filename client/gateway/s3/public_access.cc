@@ -24,11 +24,6 @@ std::unexpected<S3Error> RefuseUnsigned() {
                 "the request is not signed, and what it asks for is not public; sign it with an access key");
 }
 
-// An older master would take the caller for a user, and ignore its scope.
-Task<Status> RequirePublicAccess(Call& call) {
-  return call.fs.RequireFeature(proto::HelloResponse::BUCKETS, "serve requests without a key");
-}
-
 }  // namespace
 
 CallContext AnonymousCaller(const Context& context, const std::string& bucket, std::string address) {
@@ -57,14 +52,14 @@ S3Status CheckPublicAllowed(const Context& context) {
                 "nothing can be made public, because the gateway has s3_public = false; use presigned URLs");
 }
 
-Task<std::unique_ptr<Call>> WithoutSignature(Call& call, std::string bucket) {
+std::unique_ptr<Call> WithoutSignature(Call& call, const std::string& bucket) {
   Context& context = call.context;
-  if (!context.options.s3_public || !co_await RequirePublicAccess(call)) co_return nullptr;
+  if (!context.options.s3_public) return nullptr;
   std::unique_ptr<Call> anonymous(
       new Call{context, call.reply, call.request, std::nullopt,
                context.client.As(AnonymousCaller(context, bucket, call.fs.call().client_address))});
   anonymous->conditions = call.conditions;
-  co_return anonymous;
+  return anonymous;
 }
 
 Task<S3Status> AdmitAnonymous(Call& call, const Operation& operation) {
@@ -78,9 +73,7 @@ Task<S3Status> AdmitAnonymous(Call& call, const Operation& operation) {
   }
   if (OverridesHeaders(call.request))
     co_return Refuse(kInvalidRequest, "only a signed request may have response- parameters");
-  Status served = co_await RequirePublicAccess(call);
-  if (!served && served.error().code == Code::kUnsupported) co_return RefuseUnsigned();
-  co_return served;
+  co_return S3Status();
 }
 
 Task<S3Status> RunOrReadPublicly(Call& call, const Operation& operation) {
@@ -88,7 +81,7 @@ Task<S3Status> RunOrReadPublicly(Call& call, const Operation& operation) {
   if (!FailedWith(done, kAccessDenied) || call.http.begun()) co_return done;
   if (IsAnonymous(call.fs.call())) co_return RefuseUnsigned();  // the cause may name users and paths
   if (!CanBePublic(operation) || OverridesHeaders(call.request)) co_return done;
-  const auto anonymous = co_await WithoutSignature(call, call.name.bucket);
+  const auto anonymous = WithoutSignature(call, call.name.bucket);
   if (!anonymous) co_return done;
   anonymous->slot = std::move(call.slot);
   S3Status again = co_await operation.run(*anonymous);

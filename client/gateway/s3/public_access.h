@@ -19,7 +19,7 @@ Task<Result<proto::BucketResponse>> AskForBucketRules(Context& context, std::str
 // AccessDenied if the gateway has s3_public = false.
 S3Status CheckPublicAllowed(const Context& context);
 // The same request without its signature, for reading in `bucket`. Null if nothing can be public.
-Task<std::unique_ptr<Call>> WithoutSignature(Call& call, std::string bucket);
+std::unique_ptr<Call> WithoutSignature(Call& call, const std::string& bucket);
 
 // Refuses an anonymous call, before its body is read, unless the operation can be public.
 Task<S3Status> AdmitAnonymous(Call& call, const Operation& operation);

@@ -49,7 +49,7 @@ Task<Result<VerifiedClient>> VerifyWebCredential(Context& context, Exchange& htt
       co_return co_await VerifySpnego(context, http, url, credential);
     case proto::Caller::CERTIFICATE:
       PICKET_CO_TRY(context.admission.CheckCertificate(*http.peer(), Role::kUser));
-      // This needs no check at the master, which one of release 0.2.0 could not make.
+      // This needs no check at the master.
       if (url.Text("doas", credential->user) == credential->user) {
         const auto named = co_await NamedWebCaller(context, http, url);
         co_return named ? Result<VerifiedClient>(VerifiedClient{*named}) : Fail(named.error());

@@ -73,8 +73,7 @@ const proto::GatewayInfo* GatewayBeside(const WebCall& call, const proto::ChunkL
   };
   if (has_replica(roster.self())) return nullptr;
   const proto::GatewayInfo* best = roster.ForRead(call.actor.client_address(), chunk).front().gateway;
-  // A gateway of release 0.2.0 does not know tickets.
-  return has_replica(*best) && (best->sasl() || !NeedsTicket(call)) ? best : nullptr;
+  return has_replica(*best) ? best : nullptr;
 }
 
 Error BeyondTheEnd(const WebCall& call, uint64_t offset, uint64_t length) {
@@ -235,29 +234,11 @@ Task<Result<proto::FileStatus>> Upload(WebCall& call, CreateFileOptions options)
   co_return closed;
 }
 
-// KEEP_IF_PRIVATE, for a master of release 0.4.0 or older.
-Task<Status> KeepPrivate(WebCall& call, CreateFileOptions* options) {
-  proto::FileStatus old;
-  const Status found = co_await Stat(call.actor, &old);
-  if (!found) co_return found.error().code == Code::kNotFound ? Status() : found;
-  if (old.type() == proto::REGULAR && !old.has_special() && ((old.mode() & 0044) != 0044 || old.extended_acl())) {
-    options->mode = old.mode() & 0777;
-    options->keep_attributes = true;
-  }
-  co_return Status();
-}
-
-Task<Status> ChoosePublishing(WebCall& call, CreateFileOptions* options) {
+void ChoosePublishing(WebCall& call, CreateFileOptions* options) {
   // The default mode would publish a file that not everybody may read, so such a file passes its attributes on.
-  const bool keeps = options->overwrite && !call.url.Has("permission");
-  const auto supported = co_await call.actor.fs.CanPublishAtClose();
-  if (!supported) co_return Fail(supported.error());
-  if (!*supported && keeps) co_return co_await KeepPrivate(call, options);
-  if (!*supported) co_return Status();
-  if (keeps) options->keep = proto::KEEP_IF_PRIVATE;
+  if (options->overwrite && !call.url.Has("permission")) options->keep = proto::KEEP_IF_PRIVATE;
   // A body without a length may be Hadoop's output stream, whose file others can see while it is open.
   options->publish_at_close = call.http.request().length || IsUnderLock(call.actor.fs.call());
-  co_return Status();
 }
 
 Task<Status> CreateOp(WebCall& call) {
@@ -279,7 +260,7 @@ Task<Status> CreateOp(WebCall& call) {
   PICKET_CO_TRY(call.url.problem());
   const auto slot = co_await call.actor.context.BeginStream(call.actor.fs.call().user, StreamKind::kUpload);
   if (!slot) co_return Fail(slot.error());
-  PICKET_CO_TRY(co_await ChoosePublishing(call, &options));
+  ChoosePublishing(call, &options);
   const auto created = co_await Upload(call, std::move(options));
   // An overwrite may inherit permissions, so it would not have undone those that the request states.
   const bool overwritten =

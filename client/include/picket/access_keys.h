@@ -1,5 +1,5 @@
 // Access keys, with which S3 clients authenticate at the gateways of a secure cluster. See docs/s3.md.
-// The calls are kUnsupported without TLS, and with a master of release 0.3.0 or earlier.
+// The calls are kUnsupported without TLS.
 #pragma once
 
 #include <cstdint>
@@ -38,9 +38,8 @@ struct AccessKeyOptions {
   std::string comment = {};  // printable, at most 255 bytes
   uint64_t lifetime_ms = 0;  // 0: unlimited
   // Of held locks. The key then makes every change under them and any inherited ones, and ends with each of them.
-  // kUnsupported with a master of release 0.4.0.
   std::vector<std::string> sequencers = {};
-  std::optional<AccessKeyScope> scope = {};  // likewise kUnsupported
+  std::optional<AccessKeyScope> scope = {};
 };
 
 struct IssuedAccessKey {
@@ -51,7 +50,7 @@ struct IssuedAccessKey {
 Result<IssuedAccessKey> CreateAccessKey(const Options& options = {}, const AccessKeyOptions& key = {});
 
 // The same for a key that an application has already. The ID has 3 to 128 letters, digits and characters of "-_.@", and
-// the secret 8 to 128 bytes. kAlreadyExists; kUnsupported with a master of release 0.4.0.
+// the secret 8 to 128 bytes. kAlreadyExists.
 Result<AccessKeyInfo> ImportAccessKey(const Options& options, std::string_view id, std::string_view secret,
                                       const AccessKeyOptions& key = {});
 

@@ -37,8 +37,4 @@ enum class AclChange : uint8_t {
 // The group of what Hadoop clients create.
 enum class NewFileGroup : uint8_t { kCreator, kDirectory };
 
-namespace internal {
-inline Error NoAcls() { return {ErrorKind::kUnsupported, "UNSUPPORTED", "this client has no ACLs", "", 0, 0, ""}; }
-}  // namespace internal
-
 }  // namespace picket::client

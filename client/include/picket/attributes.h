@@ -24,7 +24,6 @@ struct Quota {
     uint64_t names = 0;
     uint64_t bytes = 0;
   };
-  // Masters before release 0.3.0 report none of these.
   Amount in_snapshots = {};   // the part of the usage that only snapshots hold
   Amount in_overwrites = {};  // unfinished overwrites, which join the usage when they close
   Amount in_trash = {};       // not part of the usage: it is deleted when the quota needs the room

@@ -24,10 +24,7 @@ struct BucketInfo {
 // name another. kAlreadyExists.
 Result<BucketInfo> CreateBucket(const Options& options, std::string_view path, std::string_view owner = {});
 
-// Those that the caller owns or may list, by name. kUnsupported with a master of release 0.4.0 or earlier.
+// Those that the caller owns or may list, by name.
 Result<std::vector<BucketInfo>> ListBuckets(const Options& options = {}, std::string_view root = "/");
-
-// kUnsupported with a master of release 0.5.0 or earlier, whose statuses never say that something is public.
-Result<> CheckReportsPublic(const Options& options = {});
 
 }  // namespace picket::client

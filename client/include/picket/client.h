@@ -69,15 +69,15 @@ class Writer {
   // Things a user should hear about: "2 live servers for a replication factor of 3".
   virtual const std::vector<std::string>& warnings() const = 0;
   // hsync(UPDATE_LENGTH): Sync, and Hadoop's statuses, listings and block locations show the new length.
-  virtual Result<> SyncAndPublishLength();
+  virtual Result<> SyncAndPublishLength() = 0;
   // Replaces bytes that this writer has written, in the order given; Write goes on at the end. Each call reopens and
   // syncs the chunks that it touches, so collect the patches. An append, or a patch beyond the end, is kInvalidArgument.
-  virtual Result<> Overwrite(const std::vector<FilePatch>& patches);
-  // The state of the name at Create. Unset without publish_at_close, or with a master of release 0.5.0 or older.
-  virtual std::optional<NameState> name_state() const { return std::nullopt; }
+  virtual Result<> Overwrite(const std::vector<FilePatch>& patches) = 0;
+  // The state of the name at Create. Unset without publish_at_close.
+  virtual std::optional<NameState> name_state() const = 0;
   // Close, with rules that the master applies in the same step. kUnsupported, which leaves the writer usable, if
   // name_state() is unset. After kConflict, abandon the file.
-  virtual Result<Replacement> CloseReplacing(const ReplaceRules& rules);
+  virtual Result<Replacement> CloseReplacing(const ReplaceRules& rules) = 0;
 };
 
 // A file being written at any offset by this client, which holds its write lease until Close. A write beyond the
@@ -118,10 +118,10 @@ class Reader {
   virtual const FileStatus& status() const = 0;
   // Waits up to `timeout_ms` for the next sequential bytes. True: the next Read or Next returns at once, with bytes,
   // the end or an error. False: the read continues in the background, and Read, Next and Seek would wait for it.
-  virtual bool Poll(uint32_t /*timeout_ms*/) { return true; }
+  virtual bool Poll(uint32_t timeout_ms) = 0;
   // ReadAt without its copy: `take` gets the bytes in order, in the caller's thread. No piece is empty, and each is
   // valid until `take` returns.
-  virtual Result<size_t> ReadPiecesAt(uint64_t offset, size_t size, const std::function<void(std::string_view)>& take);
+  virtual Result<size_t> ReadPiecesAt(uint64_t offset, size_t size, const std::function<void(std::string_view)>& take) = 0;
 };
 
 class Client {
@@ -133,9 +133,8 @@ class Client {
 
   virtual Result<std::unique_ptr<Writer>> Create(std::string_view path, const CreateOptions& options) = 0;
   // Create, Write and Close in one call: the quickest way to a small file. The file appears only with all its bytes.
-  // With a writer_id, or a master of release 0.4.0 or older, a new one may be open for a while as any other, and is
-  // abandoned after a failure. When the master was not heard from, the file may have been made, as with any change.
-  // `warnings` gets those of a Writer.
+  // With a writer_id, a new one may be open for a while as any other, and is abandoned after a failure. When the master
+  // was not heard from, the file may have been made, as with any change. `warnings` gets those of a Writer.
   virtual Result<FileStatus> WriteFile(std::string_view path, std::string_view bytes, const CreateOptions& options = {},
                                        std::vector<std::string>* warnings = nullptr) = 0;
   virtual Result<std::unique_ptr<Reader>> Open(std::string_view path) = 0;
@@ -281,160 +280,147 @@ class Client {
   virtual const std::string& user() const = 0;
 
   // The running gateways, ordered by host and port. One that has crashed stays listed for a few seconds.
-  // kUnsupported: the master is of release 0.1.0. Not pure, so that subclasses written for that release still compile.
-  virtual Result<std::vector<GatewayInfo>> Gateways();
+  virtual Result<std::vector<GatewayInfo>> Gateways() = 0;
 
   // The changes at a path after options.cursor, each once and in order, also across restarts and fail-overs of the
   // master. Waits up to options.wait_ms for the first one. Without a cursor it returns the present one at once: list
   // the path after that, and watch from it, to miss nothing. The path need not exist.
-  // kCursorExpired: the events after the cursor are not known; start again. kUnsupported: the master is of release 0.1.0.
-  virtual Result<WatchPage> Watch(std::string_view path, const WatchOptions& options);
+  // kCursorExpired: the events after the cursor are not known; start again.
+  virtual Result<WatchPage> Watch(std::string_view path, const WatchOptions& options) = 0;
 
   // Moves an entry of the trash, or something inside one, back to `path`, where it was. Missing parents are created in
-  // the same step with the mode, owner, group and defaults that they had; a master before release 0.3.0 answers
-  // kNotFound instead. kConflict: another user has replaced a private parent.
-  virtual Result<> RestoreFromTrash(std::string_view trash_path, std::string_view path) {
-    return Rename(trash_path, path);
-  }
+  // the same step with the mode, owner, group and defaults that they had.
+  // kConflict: another user has replaced a private parent.
+  virtual Result<> RestoreFromTrash(std::string_view trash_path, std::string_view path) = 0;
 
   // WriteFile and ReadFile of many files, kFilesInFlight of them under way at a time, so that they share system calls
   // and syncs. Each succeeds or fails for itself, in no promised order; the results are in the order of the arguments.
   // Once the master, or for a write the cluster, is unavailable, what was not begun fails with the same error.
   static constexpr size_t kFilesInFlight = 128;
-  virtual std::vector<WrittenFile> WriteFiles(const std::vector<NewFile>& files);
+  virtual std::vector<WrittenFile> WriteFiles(const std::vector<NewFile>& files) = 0;
   // Each status is that at which the file was opened.
-  virtual std::vector<Result<FileContent>> ReadFiles(const std::vector<std::string>& paths, uint64_t max_bytes_each);
+  virtual std::vector<Result<FileContent>> ReadFiles(const std::vector<std::string>& paths, uint64_t max_bytes_each) = 0;
   // Copies files without moving data, in the same manner: each copy shares the chunks of its source until one of them is
   // changed, and is durable on return. nullopt: nothing was done, and the file is to be read and written. That is so
   // unless the source is a closed, synced and fully replicated file without holes (docs/protocol/writes.md).
-  virtual std::vector<Result<std::optional<FileStatus>>> ReflinkFiles(const std::vector<Reflink>& copies);
+  virtual std::vector<Result<std::optional<FileStatus>>> ReflinkFiles(const std::vector<Reflink>& copies) = 0;
 
   // Like access(2): kPermissionDenied unless this user has all of `rights` to the path. 0 asks only whether it exists.
   static constexpr uint32_t kMayRead = 4, kMayWrite = 2, kMayExecute = 1;
-  virtual Result<> Access(std::string_view path, uint32_t rights);
+  virtual Result<> Access(std::string_view path, uint32_t rights) = 0;
 
-  // These three are kUnsupported with a master before release 0.3.0.
   // All entries, including those that the mode holds, in the order of getfacl.
-  virtual Result<std::vector<AclEntry>> GetAcl(std::string_view /*path*/) { return std::unexpected(internal::NoAcls()); }
+  virtual Result<std::vector<AclEntry>> GetAcl(std::string_view path) = 0;
   // For the owner and superusers. A mask that is not given is computed anew.
-  virtual Result<FileStatus> ChangeAcl(std::string_view /*path*/, AclChange, const std::vector<AclEntry>& = {},
-                                       const Conditions& = {}) {
-    return std::unexpected(internal::NoAcls());
-  }
+  virtual Result<FileStatus> ChangeAcl(std::string_view path, AclChange change, const std::vector<AclEntry>& entries = {},
+                                       const Conditions& conditions = {}) = 0;
   // Returns the cluster's setting, after changing it if a value is given (superusers only).
-  virtual Result<NewFileGroup> NewFileGroupRule(std::optional<NewFileGroup> = {}) { return std::unexpected(internal::NoAcls()); }
+  virtual Result<NewFileGroup> NewFileGroupRule(std::optional<NewFileGroup> rule = {}) = 0;
   // The clock by which the cluster deletes what is old. Accepting is for superusers, and is durable on return.
-  // kUnsupported from a master up to release 0.5.0.
-  virtual Result<ClockStatus> SafeClock(ClockAction action = ClockAction::kShow);
+  virtual Result<ClockStatus> SafeClock(ClockAction action = ClockAction::kShow) = 0;
 
-  // These three answer kUnsupported if the master is older than release 0.3.0, except that a new mark is ignored.
-  virtual Result<> RenameSnapshot(std::string_view path, std::string_view name, std::string_view new_name);
+  virtual Result<> RenameSnapshot(std::string_view path, std::string_view name, std::string_view new_name) = 0;
   // Whether Hadoop's tools see the directory as snapshottable while it has no snapshots. TakeSnapshot does not need it.
-  virtual Result<> MarkSnapshottable(std::string_view path, bool marked);
+  virtual Result<> MarkSnapshottable(std::string_view path, bool marked) = 0;
   // One page of the changes at and below `path` between two snapshots; an empty name means the present state. A created
   // or deleted directory is one change. `cursor` is empty at first, and then that of the previous page.
   virtual Result<SnapshotDiffPage> SnapshotDiff(std::string_view path, std::string_view from, std::string_view to,
-                                                std::string_view cursor);
+                                                std::string_view cursor) = 0;
 
-  // These three answer kUnsupported if the master is older than release 0.3.0. The new name is durable on return.
+  // The new name is durable on return, also for Symlink and Link.
   virtual Result<FileStatus> MakeNode(std::string_view path, const SpecialFile& special,
-                                      const NodeOptions& options = {});
+                                      const NodeOptions& options = {}) = 0;
   // As symlink(2). The target is only text: it need not exist.
   Result<FileStatus> Symlink(std::string_view target, std::string_view path, const NodeOptions& options = {}) {
     return MakeNode(path, {.kind = SpecialKind::kSymlink, .target = std::string(target)}, options);
   }
   // As link(2): gives the file `existing` the further name `path`. With overwrite, it replaces a file there atomically.
-  virtual Result<FileStatus> Link(std::string_view existing, std::string_view path, bool overwrite = false);
+  virtual Result<FileStatus> Link(std::string_view existing, std::string_view path, bool overwrite = false) = 0;
   // The target of a symbolic link. kInvalidArgument if the path is something else.
   Result<std::string> ReadLink(std::string_view path);
 
-  // These two answer kUnsupported if the master is older than release 0.3.0.
   // The erasure coding policy that applies to a file or a directory.
-  virtual Result<CodingInfo> GetCoding(std::string_view path);
+  virtual Result<CodingInfo> GetCoding(std::string_view path) = 0;
   // For the directory's owner and superusers. Without a policy it inherits again. The change is durable on return, and
   // the files are converted in the background. Returns the policy that applies afterwards.
-  virtual Result<CodingInfo> SetCoding(std::string_view path, const std::optional<CodingPolicy>& policy);
+  virtual Result<CodingInfo> SetCoding(std::string_view path, const std::optional<CodingPolicy>& policy) = 0;
 
   // A view of this client under a lock, given as Lock::sequencer(). Once the lock has ended, every change through the
   // view fails with kFenced, and its writers are stopped before anybody else gets the lock. Reads go on. A view shares
   // the client's thread and connections and may outlive it; its own views are under up to 16 locks at once.
-  // kUnsupported: the master is too old to fence.
-  virtual Result<std::unique_ptr<Client>> UnderLock(std::string_view sequencer);
+  virtual Result<std::unique_ptr<Client>> UnderLock(std::string_view sequencer) = 0;
 
   // Report, but the master need not count the chunks, which can take it a second.
-  virtual Result<ClusterInfo> ReportServers() { return Report(); }
+  virtual Result<ClusterInfo> ReportServers() = 0;
 
   // The defaults and the coding policy that apply to a file or a directory, each with its source.
-  virtual Result<DirectoryPolicy> GetPolicy(std::string_view path);
-  // SetDefaults and SetCoding as one atomic change. With a master of release 0.3.0 they are two changes, and the first
-  // is undone if the second fails.
+  virtual Result<DirectoryPolicy> GetPolicy(std::string_view path) = 0;
+  // SetDefaults and SetCoding as one atomic change.
   virtual Result<CodingInfo> SetPolicy(std::string_view path, const DirectoryDefaults& defaults,
-                                       const std::optional<CodingPolicy>& coding);
+                                       const std::optional<CodingPolicy>& coding) = 0;
 
-  // Whether the master supports CreateOptions::publish_at_close; those up to release 0.4.0 do not. A yes is remembered.
-  virtual Result<bool> CanPublishAtClose() { return false; }
   // Whether a lock fences this client's changes, through UnderLock or an inherited one.
-  virtual bool IsUnderLock() { return false; }
+  virtual bool IsUnderLock() = 0;
 
   // From now on only the exclusive holder of `lock` can change the directory and all below it; others get kFenced. A
   // missing lock file is created. kLeaseHeld if files there are being written without the lock; `force` recovers them.
-  virtual Result<Guard> SetGuard(std::string_view directory, std::string_view lock, bool force = false);
+  virtual Result<Guard> SetGuard(std::string_view directory, std::string_view lock, bool force = false) = 0;
   // Returns the former guard. For superusers, and the owners of the directory, its lock or an ancestor.
-  virtual Result<Guard> ClearGuard(std::string_view directory);
+  virtual Result<Guard> ClearGuard(std::string_view directory) = 0;
   // The guard that covers a path, which need not exist.
-  virtual Result<std::optional<Guard>> GetGuard(std::string_view path);
+  virtual Result<std::optional<Guard>> GetGuard(std::string_view path) = 0;
   // That guard, and those whose directory or lock file is at or below the path.
-  virtual Result<GuardPage> ListGuards(std::string_view path, uint64_t cursor = 0);
+  virtual Result<GuardPage> ListGuards(std::string_view path, uint64_t cursor = 0) = 0;
   // The marks of the locks at or below a path.
-  virtual Result<LockMarkPage> ListLockMarks(std::string_view path, std::string_view cursor = "");
+  virtual Result<LockMarkPage> ListLockMarks(std::string_view path, std::string_view cursor = "") = 0;
   // Sets a lock's mark to `token`, also a lower one, or removes it. Returns the former mark.
-  virtual Result<std::optional<LockMark>> ResetLockMark(std::string_view lock, std::optional<uint64_t> token);
+  virtual Result<std::optional<LockMark>> ResetLockMark(std::string_view lock, std::optional<uint64_t> token) = 0;
 
   // Like ReadFiles, for parts of files. It opens each file once, and fetches only the checksum blocks of the ranges.
-  virtual std::vector<Result<std::string>> ReadRanges(const std::vector<FileRange>& ranges);
+  virtual std::vector<Result<std::string>> ReadRanges(const std::vector<FileRange>& ranges) = 0;
   // For a superuser, after a restore of the metadata: ends the suspension of the locks that have no mark.
-  virtual Result<> ResumeLocks();
+  virtual Result<> ResumeLocks() = 0;
 
   // Brings back `source`, a file or a tree in a snapshot, at `target`, with its attributes, links and ETags. The files
   // share their chunks with the snapshot. The target must not exist, unless `overwrite` is given: then whatever differs
   // from the snapshot goes to the trash. It is not atomic, and can be repeated with `overwrite`.
   virtual Result<SnapshotRestore> RestoreSnapshot(std::string_view source, std::string_view target,
-                                                  bool overwrite = false);
+                                                  bool overwrite = false) = 0;
 
-  // These four need a master after release 0.4.0. The ends of mirrors at or below a path:
-  virtual Result<std::vector<MirrorEnd>> ListMirrors(std::string_view path);
+  // The ends of mirrors at or below a path.
+  virtual Result<std::vector<MirrorEnd>> ListMirrors(std::string_view path) = 0;
   // For the directory's owner. `round_ms`: with kSucceeded, the age of the state that was copied.
-  virtual Result<> ReportMirror(MirrorEvent event, const MirrorEnd& end, uint32_t round_ms = 0);
+  virtual Result<> ReportMirror(MirrorEvent event, const MirrorEnd& end, uint32_t round_ms = 0) = 0;
   // What S3 shows besides content and attributes, as opaque bytes: a file's ETag and checksum, or that a directory is
   // only a prefix. Empty for an ordinary directory. The owner of an exact, closed copy can give it that state.
-  virtual Result<std::string> GetObjectState(std::string_view path);
-  virtual Result<> SetObjectState(std::string_view path, const std::string& state);
+  virtual Result<std::string> GetObjectState(std::string_view path) = 0;
+  virtual Result<> SetObjectState(std::string_view path, const std::string& state) = 0;
 
   // Whether WriteFile could make a small file there now. It changes nothing. False gives no reason, which Create does.
-  virtual Result<bool> CanWriteFile(std::string_view /*path*/, const CreateOptions& = {}) { return false; }
+  virtual Result<bool> CanWriteFile(std::string_view path, const CreateOptions& options = {}) = 0;
 
   // Ends the threads of this client, which its views and handles share, without waiting for the cluster. Their running
   // and later calls fail with kUnavailable. Open files and locks are left to expire. Not for use inside on_wait.
-  virtual void Stop() {}
+  virtual void Stop() = 0;
 
   // CanWriteFile, together with the state of the name.
-  virtual Result<WriteCheck> CheckWriteFile(std::string_view /*path*/, const CreateOptions& = {}) { return WriteCheck(); }
+  virtual Result<WriteCheck> CheckWriteFile(std::string_view path, const CreateOptions& options = {}) = 0;
 
-  // These need a master of release 0.6.0. To take a snapshot of a volume, give its path to TakeSnapshot.
-  virtual Result<Volume> CreateVolume(std::string_view name, const VolumeOptions& options);
-  virtual Result<Volume> GetVolume(std::string_view name);
+  // To take a snapshot of a volume, give its path to TakeSnapshot.
+  virtual Result<Volume> CreateVolume(std::string_view name, const VolumeOptions& options) = 0;
+  virtual Result<Volume> GetVolume(std::string_view name) = 0;
   // Those that the caller may enter, including removed ones.
-  virtual Result<VolumePage> ListVolumes(std::string_view cursor = "");
-  virtual Result<Volume> ResizeVolume(std::string_view name, uint64_t size);
+  virtual Result<VolumePage> ListVolumes(std::string_view cursor = "") = 0;
+  virtual Result<Volume> ResizeVolume(std::string_view name, uint64_t size) = 0;
   // Deletes it for good. kLeaseHeld while it is held or granted. Returns the volume if it stays for its snapshots.
-  virtual Result<std::optional<Volume>> RemoveVolume(std::string_view name);
+  virtual Result<std::optional<Volume>> RemoveVolume(std::string_view name) = 0;
   // The clone shares its chunks with the source, whose holder goes on. After a crash, the same call completes it.
-  virtual Result<Volume> CloneVolume(std::string_view source, std::string_view name, const VolumeCloneOptions& options = {});
+  virtual Result<Volume> CloneVolume(std::string_view source, std::string_view name, const VolumeCloneOptions& options = {}) = 0;
   // Lets that host mount the volume with that ID, until RevokeVolume. A repetition changes nothing. kLeaseHeld while
   // somebody else has it, unless it is shared.
-  virtual Result<Volume> GrantVolume(std::string_view name, std::string_view host, std::string_view id);
+  virtual Result<Volume> GrantVolume(std::string_view name, std::string_view host, std::string_view id) = 0;
   // Ends the grant and the mounts with that ID, if there are any, and returns when nothing of theirs can land any more.
-  virtual Result<> RevokeVolume(std::string_view name, std::string_view id);
+  virtual Result<> RevokeVolume(std::string_view name, std::string_view id) = 0;
 };
 
 // The library's version, such as "0.2.0".

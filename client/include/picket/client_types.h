@@ -36,8 +36,7 @@ struct Options {
   // They start when first needed. Not set: $PICKET_IO_THREADS, else the usable cores less one, at most 16.
   std::optional<uint32_t> io_threads = {};
   // Inside `picket lock`, fences every change by its locks, as the command line does. Locks of other clusters are left
-  // out, and a master of release 0.3.0 or older ignores them all. Client::UnderLock fails in both cases. Turn it off
-  // in a program that is meant to outlive the job that starts it.
+  // out, whereas Client::UnderLock fails for them. Turn it off in a program that is to outlive the job that starts it.
   bool inherit_locks = true;
 };
 
@@ -70,7 +69,7 @@ struct FileStatus {
   SpecialFile special = {};      // of a symbolic link, FIFO, socket or device
   uint32_t link_count = 1;       // how many names it has
   int64_t ctime_ns = 0;          // the last change of content or attributes; mtime_ns before release 0.3.0
-  // Why anybody may read it through S3 without a key (docs/s3.md). Masters up to release 0.5.0 report neither.
+  // Why anybody may read it through S3 without a key (docs/s3.md).
   bool public_by_acl = false;     // it has S3's ACL public-read
   bool public_by_policy = false;  // its bucket's policy covers it; only known to calls that look up or list names
 };
@@ -101,9 +100,8 @@ struct CreateOptions {
   uint64_t expected_bytes = 0;  // the file's size, if known: kNoSpace at once if that exceeds a quota
   // With overwrite: the file keeps the permissions, owner, group, ACL and extended attributes of the one that it
   // replaces, and its replication factor unless one is given. A given `mode` can only take permissions away. False: it
-  // is made like a new file. Masters of release 0.2.0 and older ignore this.
+  // is made like a new file.
   bool keep_attributes = true;
-  // The next three fail with kUnsupported unless Client::CanPublishAtClose.
   // The file gets its name only from Close, and is discarded if its writer dies or is fenced. Without overwrite, the
   // name is reserved meanwhile: other exclusive creations fail with kAlreadyExists.
   bool publish_at_close = false;
@@ -127,7 +125,7 @@ struct AppendOptions {
 struct TruncateOptions {
   Conditions conditions = {};
   std::string writer_id = {};
-  bool may_grow = false;  // a greater length adds a hole; kUnsupported with a master before release 0.3.0
+  bool may_grow = false;  // a greater length adds a hole
 };
 
 struct RemoveOptions {

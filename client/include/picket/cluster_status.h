@@ -42,14 +42,13 @@ struct ClusterStatus {
   std::string cluster_id;            // empty if no master answers
   std::string active_master;         // empty if none is active
   std::vector<ClusterCheck> checks;  // the most severe first
-  // Empty if it is not known: the chunks have not been counted yet, or no master is active, or it is of release 0.3.0.
+  // Empty if it is not known: the chunks have not been counted yet, or no master is active.
   std::optional<ClusterMargin> margin = {};
   std::string margin_text = {};  // the same as a sentence; can be empty if the margin is not known
 };
 
 // Does not wait for a master to become active. Without one, the verdict is "critical" and the only check is
-// "active_master", whose findings say what is wrong with each master. kUnsupported: the master is of release 0.2.0 or
-// earlier.
+// "active_master", whose findings say what is wrong with each master.
 Result<ClusterStatus> GetClusterStatus(const Options& options = {});
 
 // Removes the record of a retired gateway, so that the status no longer misses it, and returns its address. `address`

@@ -51,7 +51,7 @@ struct CodingProgress {
 
 // The master's conversion between replicas and fragments. The counts are of chunks, since it started.
 struct ConversionInfo {
-  std::string state = {};  // "running", or what keeps the master from it; empty before release 0.3.0
+  std::string state = {};  // "running", or what keeps the master from it
   uint64_t running = 0;
   uint64_t encoded = 0;
   uint64_t decoded = 0;

@@ -23,7 +23,7 @@ struct GatewayInfo {
 
   std::string s3_url = {};                 // such as "https://node1:9878"; empty if S3 is off
   bool s3_own_certificate = false;         // S3 has a certificate that is not from the cluster's CA
-  std::vector<std::string> s3_names = {};  // in the certificate of S3; empty if the gateway does not report them
+  std::vector<std::string> s3_names = {};  // in the certificate of S3
   std::string s3_root = "/";               // the directory of the buckets
 };
 

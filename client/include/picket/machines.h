@@ -63,7 +63,7 @@ struct JoinOffer {
   bool etcd_managed = false;      // by Picket
   std::string waiting_for;        // with `master_address`: why that master is not a full member yet; empty if it is
   std::string etcd_version = {};  // if Picket manages etcd: that of its oldest member; empty if it is not known
-  std::string group_id = {};      // empty for a single master, and for masters up to 0.3.0
+  std::string group_id = {};      // empty for a single master
 };
 // Whether the machine could join. Changes nothing.
 Result<JoinOffer> CheckMachineInvitation(const JoiningMachine& machine);

@@ -1,5 +1,4 @@
 // The mounts of a cluster, as the master knows them. See docs/protocol/mount.md.
-// The calls are kUnsupported with a master before release 0.3.0.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Protection against mistakes and disasters: snapshot schedules, the exact changes that a mirror needs, and the report
-// of a restore. Each function makes a connection of its own, and fails with kUnsupported for a master up to 0.3.0.
+// of a restore. Each function makes a connection of its own.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +30,7 @@ struct ScheduleChange {
   uint32_t released = 0;                   // snapshots that now stay until somebody removes them
 };
 // The same for one of a directory's several schedules; SetSnapshotSchedule means the one whose name is empty. A change
-// removes no earlier snapshot, unless `prune` is given or the master is of release 0.4.0.
+// removes no earlier snapshot, unless `prune` is given.
 Result<ScheduleChange> ChangeSnapshotSchedule(const Options& options, std::string_view directory, std::string_view name,
                                               const std::optional<SnapshotSchedule>& schedule, bool prune = false);
 // Those at and below the path.

@@ -18,7 +18,7 @@ struct NameState {
 struct WriteCheck {
   // As CanWriteFile. Also false where S3 or expiry could remove the directory or the old file, which Create prevents.
   bool acceptable = false;
-  std::optional<NameState> name_state = {};  // if CanWriteFile is true, and the master is newer than release 0.5.0
+  std::optional<NameState> name_state = {};  // if CanWriteFile is true
 };
 
 struct ReplaceRules {

@@ -1,5 +1,5 @@
 // Delegation tokens, with which Hadoop and WebHDFS clients authenticate at the gateways of a secure cluster.
-// See docs/hdfs/security.md. The calls are kUnsupported without TLS, and with a master before release 0.3.0.
+// See docs/hdfs/security.md. The calls are kUnsupported without TLS.
 #pragma once
 
 #include <cstdint>
@@ -31,7 +31,6 @@ struct IssuedToken {
 // token_max_lifetime if that is less. kInvalidArgument for a lifetime above that setting.
 Result<IssuedToken> CreateToken(const Options& options = {}, uint64_t lifetime_ms = 0);
 // The same, but the token makes every change under these held locks and any inherited ones, and ends with each of them.
-// kUnsupported with a master of release 0.4.0.
 Result<IssuedToken> CreateFencedToken(const Options& options, const std::vector<std::string>& sequencers,
                                       uint64_t lifetime_ms = 0);
 

@@ -1,4 +1,4 @@
-// Who uses a cluster, and the limits of its users. A master up to release 0.4.0 answers kUnsupported.
+// Who uses a cluster, and the limits of its users.
 #pragma once
 
 #include <cstdint>

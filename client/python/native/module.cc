@@ -238,7 +238,6 @@ void DefineClient(py::module_& module) {
       .def("reflink_files", Blocking(&Client::ReflinkFiles))
       .def("update", Update)
       .def("stat", Blocking(&Client::Stat))
-      .def("can_publish_at_close", Blocking(&Client::CanPublishAtClose))
       .def("safe_time_ns", SafeTime)
       .def("check_write_file", Blocking(&Client::CheckWriteFile))
       .def("stat_many", Blocking(&Client::StatMany))

@@ -24,13 +24,8 @@ inline std::string NoticeOf(const client::Replacement& done) {
   return "has replaced a file, which is now in the trash as " + done.trash_path;
 }
 
-// What an older master cannot check is left to picket/_old_masters.py, which gives its states no directory.
+// A state without a directory is not the master's, and picket/_name_state.py has checked it.
 inline client::Result<UnaskedClose> CloseUnasked(client::Writer& writer, std::optional<client::NameState> opened) {
-  if (!writer.name_state()) {
-    const auto status = writer.Close();
-    if (!status) return std::unexpected(status.error());
-    return UnaskedClose{{.inode = status->inode, .version = status->mod_revision}, ""};
-  }
   if (opened && opened->directory == 0) opened.reset();
   const auto done = writer.CloseReplacing({.if_unchanged = opened, .trash_replaced = true});
   if (!done) return std::unexpected(done.error());

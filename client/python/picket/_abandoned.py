@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator
 
 from ._upload import TEMPORARY_PREFIX, is_temporary
 from .client import Client
-from .errors import UnsupportedError
 from .values import FileStatus
 
 DEFAULT_AGE_SECONDS = 7 * 86400
@@ -22,19 +21,12 @@ def _temporary_files(client: Client, directory: str) -> Iterator[FileStatus]:
             yield entry
 
 
-def _safe_time_ns(client: Client, otherwise_ns: int) -> int:
-    try:
-        return client._call(lambda native: native.safe_time_ns())
-    except UnsupportedError:  # a master up to release 0.5.0
-        return otherwise_ns
-
-
 def remove_older(client: Client, directory: str, now_ns: int, age_ns: int) -> list[str]:
     """The cluster's safe clock must confirm the age, because `now_ns` may be from a wrong one."""
     removed = []
     for entry in _temporary_files(client, directory):
         due_ns = entry.mtime_ns + age_ns
-        if due_ns < now_ns and (age_ns == 0 or due_ns < _safe_time_ns(client, now_ns)):
+        if due_ns < now_ns and (age_ns == 0 or due_ns < client._call(lambda native: native.safe_time_ns())):
             with contextlib.suppress(FileNotFoundError):
                 client.remove(entry.path, skip_trash=True)
                 removed.append(entry.path)

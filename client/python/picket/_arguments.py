@@ -79,7 +79,3 @@ class CreateOptions(NamedTuple):
     def publishing(self) -> "CreateOptions":
         """As with the built-in open(), a file that is written again keeps its permissions and its owner."""
         return self._replace(publish_at_close=True, keep_attributes=True, keep_mode=True)
-
-    def replacing(self, old_mode: int | None) -> "CreateOptions":
-        """The nearest to `publishing` that a master of release 0.4.0 or older can do."""
-        return self._replace(mode=old_mode, keep_attributes=True)

@@ -131,17 +131,8 @@ class ContentCalls(NamespaceCalls):
         """Writes many small files, given by their paths, with shared syncs. Returns a status or an error for each."""
         return self._write_files(files, CreateOptions(overwrite, parents))
 
-    def _options_for(self, paths: list[str], options: CreateOptions) -> list[CreateOptions]:
-        if self._call(lambda native: native.can_publish_at_close()):
-            return [options.publishing()] * len(paths)
-        if not options.overwrite:
-            return [options] * len(paths)
-        # Without the old mode, a replacement can only lose permissions.
-        return [options.replacing(old.mode if isinstance(old, FileStatus) else None) for old in self.stat_many(paths)]
-
     def _write_files(self, files: Mapping[Any, Bytes], options: CreateOptions) -> list[FileStatus | PicketError]:
-        paths = as_paths(files)
-        batch = list(zip(paths, map(as_bytes, files.values()), self._options_for(paths, options)))
+        batch = [(path, as_bytes(data), options.publishing()) for path, data in zip(as_paths(files), files.values())]
         results = self._call(lambda native: native.write_files(batch))
         for warning in sorted({warning for _, of_file in results for warning in of_file}):
             warn(warning)
@@ -152,7 +143,7 @@ class ContentCalls(NamespaceCalls):
 
         A new copy gives the group and others no right that the source lacks.
         """
-        options, = self._options_for([as_path(target)], CreateOptions(parents=parents))
+        options = CreateOptions(parents=parents).publishing()
         shared, = self._call(lambda native: native.reflink_files([(as_path(source), as_path(target), options)]))
         if checked(shared) is not None:
             return

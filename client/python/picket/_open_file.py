@@ -18,7 +18,7 @@ from typing import Any, TypeVar
 from . import _calls, _endings, _native, _unclosed
 from ._draft import Draft
 from ._upload import Upload
-from .errors import ConflictError, PicketError, warn, warn_of_loss
+from .errors import ConflictError, PicketError, translate, warn, warn_of_loss
 
 T = TypeVar("T")
 
@@ -66,9 +66,9 @@ class OpenFile:
                 self._busy = True
                 return step(*arguments)
             except _native.Failure as failure:
-                self._failure = self.draft.upload.translate(failure)
+                self._failure = translate(failure)
                 self.draft.upload.has_failed = True
-                raise self.draft.upload.translate(failure) from None
+                raise translate(failure) from None
             except BaseException as error:
                 if changes:
                     self._failure = PicketError(errno.ECANCELED, f"{self.path}: an earlier write was interrupted by "

@@ -11,10 +11,10 @@ from . import _abandoned
 from ._calls import call, clean_up
 from ._connection import Handle
 from ._endings import is_failure
-from ._old_masters import NameState
+from ._name_state import NameState, observe
 from ._open_file import LEFT_BY_GENERATOR, OpenFile
 from ._unclosed import finalize_at_exit
-from ._upload import SMALL_FILE_BYTES, observe, remove_temporary
+from ._upload import SMALL_FILE_BYTES, remove_temporary
 from .client import Client
 from .errors import make_error, warn_of_loss
 from .values import FileStatus

@@ -1,8 +1,6 @@
 """The blocking steps of writing one file.
 
-The master hides the file until it is closed, and discards that of a dead writer. Up to release 0.4.0 it does so only
-for a replacement. With such a master, a new file is written as the replacement of an empty temporary file, which is
-removed at once. Closing brings the temporary name back, and a rename publishes the file.
+The master hides the file until it is closed, and discards that of a dead writer.
 """
 
 import contextlib
@@ -11,12 +9,12 @@ import os
 import posixpath
 import re
 
-from . import _native, _old_masters
+from . import _native
 from ._arguments import CreateOptions
 from ._calls import clean_up
 from ._connection import Connection
-from ._old_masters import NameState, status_if_exists
-from .errors import FencedError, PicketError, make_error, translate, warn_of_loss
+from ._name_state import NameState, check_unchanged
+from .errors import FencedError, translate, warn_of_loss
 from .values import FileStatus
 
 SMALL_FILE_BYTES = 1 << 20  # up to this size, a file is kept in memory, and read in one request
@@ -48,11 +46,6 @@ def remove_temporary(connection: Connection, path: str) -> None:
             raise failure if isinstance(translate(second), FencedError) else second from None
 
 
-def observe(client: _native.Client, path: str) -> NameState:
-    _, state = client.check_write_file(path, CreateOptions().publishing())
-    return NameState(*state) if state else _old_masters.state_of(status_if_exists(client, path))
-
-
 class Upload:
     """A file that the master would accept is created only when it outgrows one request, which saves a sync.
 
@@ -71,7 +64,6 @@ class Upload:
         self.has_failed = False  # and the program has got the error
         self.sequencers = connection.sequencers
         self._connection, self._options = connection, options
-        self._temporary = ""
         self._native: _native.Writer | None = None
         self._space, self._unsent = _NO_SPACE, 0  # the library's next packet, and how much of it is filled
         try:
@@ -84,7 +76,7 @@ class Upload:
         if self.appends:
             self._native = client.append(path, (True, options, options.sync, options.if_version))
             self.start = FileStatus(*client.stat(path)).size
-        elif client.can_publish_at_close():
+        else:
             # Only creating a file reserves its name.
             acceptable, state = (client.check_write_file(path, options.publishing()) if options.overwrite
                                  else (False, None))
@@ -92,17 +84,7 @@ class Upload:
                 self._options = options._replace(parents=False)  # a directory that is moved away must not come back
             else:
                 state = self._writer().name_state()
-            self.opened = NameState(*state) if state else _old_masters.state_of(status_if_exists(client, path))
-        elif (old := status_if_exists(client, path)) or options.if_version is not None:
-            self.opened = _old_masters.state_of(old)
-            self._native = client.create(path, options.replacing(old.mode) if old else options)
-        else:
-            self.opened = NameState()
-            self._temporary = temporary_name(path)
-            try:
-                self._create_unnamed(client, options)
-            except _native.Failure as failure:
-                raise self.translate(failure) from None
+            self.opened = NameState(*state) if state else None
 
     def again(self) -> "Upload":
         upload = Upload(self._connection, self.path, self._options, self.appends)
@@ -116,26 +98,6 @@ class Upload:
         if self._native is None:
             self._native = self._connection.get().create(self.path, self._options.publishing())
         return self._native
-
-    def _create_unnamed(self, client: _native.Client, options: CreateOptions) -> None:
-        # Replacing needs write permission, whatever the umask.
-        (made, _), = client.write_files([(self._temporary, b"", CreateOptions(parents=options.parents, mode=0o600))])
-        if isinstance(made, _native.Failure):
-            raise made
-        try:
-            self._directory = self._directory_inode()
-            self._native = client.create(self._temporary, options._replace(overwrite=True))
-        finally:
-            with contextlib.suppress(_native.Failure):  # closing replaces it anyway
-                remove_temporary(self._connection, self._temporary)
-
-    def _directory_inode(self) -> int | None:
-        status = status_if_exists(self._connection.get(), posixpath.dirname(self._temporary))
-        return status.inode if status else None
-
-    def translate(self, failure: _native.Failure) -> PicketError:
-        kind, code, text = failure.args[0]
-        return make_error(kind, code, text.replace(self._temporary or self.path, self.path))
 
     def write(self, data: memoryview) -> None:
         while data:
@@ -159,31 +121,22 @@ class Upload:
         client = self._connection.get()
         if self.is_unasked and not self.appends:
             if self.opened and not self.opened.directory:
-                _old_masters.check_unchanged(client, self.path, self.opened)
-            if not self._temporary:
-                self.write(memoryview(last))
-                return self._publish_unasked(client, self.drained())
+                check_unchanged(client, self.path, self.opened)
+            self.write(memoryview(last))
+            return self._publish_unasked(self.drained())
         if self._native is None:
             (status, self.warnings), = client.write_files([(self.path, last, self._options.publishing())])
             if isinstance(status, _native.Failure):
                 raise _native.Failure(*status.args)
             return
         self.write(memoryview(last))
-        # Closed in a directory that has moved, the file would stay there under its temporary name.
-        if self._temporary and self._directory_inode() != self._directory:
-            raise make_error("not found", "NOT_FOUND", f"{self.path} is discarded, because its directory "
-                             "was moved or removed while it was open; write it again")
         self.drained().close()
-        if self._temporary:
-            client.rename(self._temporary, self.path, self._options.overwrite, (None,))
         self.warnings = self._native.warnings()
         self._native = None
 
-    def _publish_unasked(self, client: _native.Client, writer: _native.Writer) -> None:
-        if writer.name_state() is None:
-            self.notice = _old_masters.copy_to_trash(client, self.path, temporary_name(self.path))
-        state, notice = writer.close_unasked(self.opened)
-        self.published, self.notice, self.warnings = NameState(*state), self.notice or notice, writer.warnings()
+    def _publish_unasked(self, writer: _native.Writer) -> None:
+        state, self.notice = writer.close_unasked(self.opened)
+        self.published, self.warnings = NameState(*state), writer.warnings()
         self._native = None
 
     def follow(self, earlier: "Upload") -> None:
@@ -200,8 +153,5 @@ class Upload:
         self._space, self._native = _NO_SPACE, None
 
     def _abandon(self) -> None:
-        try:
+        with contextlib.suppress(_native.Failure):
             self._writer().abandon()
-        except _native.Failure:
-            if self._temporary:
-                remove_temporary(self._connection, self._temporary)

@@ -51,7 +51,7 @@ class Client(ContentCalls, GuardCalls, S3Calls, VolumeCalls):
             self._open_connection = self.under_lock(sequencer)._connection
         except PicketError as error:
             # The library has inherited it anyway, and a malformed one makes each change fail.
-            if error.code not in ("WRONG_CLUSTER", "UNSUPPORTED", "TOKEN_FORGED"):
+            if error.code not in ("WRONG_CLUSTER", "TOKEN_FORGED"):
                 raise
 
     @property

@@ -77,7 +77,7 @@ class PermissionDeniedError(PicketError, PermissionError):
 
 
 class UnsupportedError(PicketError, io.UnsupportedOperation):
-    """The cluster cannot do this, usually because its release is too old."""
+    """Picket cannot do this, or the releases of the client and the cluster do not work together."""
 
 
 # By ErrorKindName of the C++ library.

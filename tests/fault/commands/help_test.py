@@ -109,7 +109,7 @@ class Help(unittest.TestCase):
 
     def test_released_and_habitual_forms_are_accepted(self) -> None:
         for line in ("admin --dry-run adopt", "admin -report", "admin safemode", "admin repair", "dfsadmin report",
-                     "admin security --timeout 1s", "admin safemode --timeout 1s wait", "dev status --masters 3",
+                     "admin security --timeout 1s", "admin safemode --timeout 1s wait",
                      "ls -l /", "cp -r /a /b", "put -r a /b", "get -r /a b"):
             self.assertNotIn(USAGE_HINT, self.errors(line), line)
 

@@ -264,10 +264,5 @@ TEST_F(UnderALock, ALockOfAnotherClusterIsLeftOutButMakesNoView) {
   EXPECT_EQ(Outcome(Do(fs_->UnderLock(SequencerText(foreign)))), "WRONG_CLUSTER");
 }
 
-TEST_F(UnderALock, AnOlderMasterGivesNoView) {
-  AlterAnswers<proto::HelloResponse>(proto::HELLO, [](auto& hello, Message&) { hello.clear_features(); });
-  EXPECT_EQ(Outcome(Do(fs_->UnderLock(SequencerText(lock_->sequencer())))), "UNSUPPORTED");
-}
-
 }  // namespace
 }  // namespace picket::sim

@@ -28,7 +28,7 @@ class DirectoryPolicies : public ConversionScene {
   }
   // "VALUE SOURCE" of the replication factor, chunk size and trash retention, and the source of the coding policy.
   std::string Applied(const std::string& path) {
-    const auto response = Do(GetDirectoryPolicy(fs_.get(), path));
+    const auto response = Do(GetCodingPolicy(fs_.get(), path));
     if (!response) return response.error().ToString();
     std::string text;
     for (const std::string name : {"replication", "chunk_size", "trash_retention_ms"}) {
@@ -97,23 +97,6 @@ TEST_F(DirectoryPolicies, BothChangeOrNeither) {
   Reboot(master(), Node::Death::kPower);
   EXPECT_EQ(Applied(kDirectory), "4 /cold, -, 9 /cold, -");
   EXPECT_TRUE(TakeCaptured(proto::SET_ATTRIBUTES).empty());
-}
-
-TEST_F(DirectoryPolicies, AnOldMasterIsAskedStepByStep) {
-  // Release 0.3.0 lists no defaults, and refuses the new action as unknown.
-  AlterAnswers<proto::CodingResponse>(proto::CODING, [](proto::CodingResponse& response, Message&) {
-    response.clear_defaults();
-    response.clear_lists_defaults();
-  });
-  AlterRequests<proto::CodingRequest>(proto::CODING, [](proto::CodingRequest& request, Message&) {
-    if (request.action() != proto::CodingRequest::SET_WITH_DEFAULTS) return;
-    request.set_action(static_cast<proto::CodingRequest::Action>(proto::CodingRequest::Action_ARRAYSIZE));
-  });
-  MakeTree();
-  Capture(proto::STAT);
-  EXPECT_EQ(Applied(kDirectory), "4 /cold, -, 0 /, /cold");
-  EXPECT_EQ(TakeCaptured(proto::STAT).size(), 2U);
-  ExpectRefusalsToChangeNothing();
 }
 
 }  // namespace

@@ -38,13 +38,6 @@ class FileBatch : public FenceScene {
     }
   }
   size_t Sent(proto::Method method) { return TakeCaptured(method).size(); }
-  // The receivers behave as those of a release without that method.
-  template <class Request>
-  void MakeUnknown(proto::Method method, const std::function<bool(const Request&)>& when) {
-    AlterRequests<Request>(method, [when](Request& request, Message& message) {
-      if (when(request)) message.header.set_method(proto::METHOD_UNKNOWN);
-    });
-  }
   // A put that has not arrived, and its first receiver.
   Captured LostPut() {
     LoseRequests(proto::PUT_CHUNKS, "");
@@ -196,28 +189,6 @@ TEST_F(FileBatch, ALatePutIsStoredOnceAndCollected) {
   const auto request = Newest<proto::PutChunksRequest>({put});
   for (const auto& chunk : request.chunks()) EXPECT_EQ(ReplicasOf(chunk), 0U);
   EXPECT_EQ(CodeOf(SendAgain(put)), Code::kStaleVersion);
-}
-
-TEST_F(FileBatch, AnOlderMasterIsAskedForEachFile) {
-  MakeUnknown<proto::FileBatchRequest>(proto::FILE_BATCH, [](const auto&) { return true; });
-  ExpectAll(Do(WritesAll()));
-  EXPECT_EQ(Sent(proto::COMMIT_FILE), kFiles);
-}
-
-TEST_F(FileBatch, OlderChunkserversGetEachChunk) {
-  MakeUnknown<proto::PutChunksRequest>(proto::PUT_CHUNKS, [](const auto&) { return true; });
-  ExpectAll(Do(WritesAll()));
-  EXPECT_EQ(Sent(proto::PUT_CHUNK), 3 * kFiles);
-  EXPECT_EQ(Sent(proto::CREATE), 0U);
-}
-
-TEST_F(FileBatch, NoServerIsBlamedForOlderOnesBehindIt) {
-  MakeUnknown<proto::PutChunksRequest>(proto::PUT_CHUNKS, [](const auto& put) { return put.others().empty(); });
-  Capture(proto::ADD_CHUNK);
-  ExpectAll(Do(WritesAll()));
-  const std::vector<Captured> added = TakeCaptured(proto::ADD_CHUNK);
-  EXPECT_FALSE(added.empty());
-  for (const Captured& request : added) EXPECT_EQ(Newest<proto::AddChunkRequest>({request}).exclude_servers_size(), 0);
 }
 
 }  // namespace

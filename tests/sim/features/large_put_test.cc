@@ -79,16 +79,6 @@ TEST_F(LargePut, NoneGoesToAServerOfAnEarlierRelease) {
   EXPECT_EQ(Count(proto::PUT_CHUNK), 6U);
 }
 
-TEST_F(LargePut, AnEarlierMasterIsAskedInVainOnlyOnce) {
-  const auto forget_limit = [](auto& response, Message&) { response.mutable_reserved()->clear_max_put_bytes(); };
-  AlterAnswers<proto::ReserveFileResponse>(proto::RESERVE_FILE, forget_limit);
-  AlterAnswers<proto::CreateResponse>(proto::CREATE, forget_limit);
-  WriteBothWays(2 * kPacket);
-  WriteBothWays(3 * kPacket);
-  EXPECT_EQ(Count(proto::PUT_CHUNK), 0U);
-  EXPECT_EQ(Count(proto::RESERVE_FILE), 1U);
-}
-
 TEST_F(LargePut, AFailedOneIsStreamed) {
   LoseAnswers(proto::PUT_CHUNK, "");
   Stream(kLimit, "/f");

@@ -480,15 +480,6 @@ TEST_F(RecordRun, ThoseInFlightAtTheEndOfAChunkAreStoredOnce) {
   EXPECT_GT(*offsets.back(), kChunkSize);
 }
 
-TEST_F(RecordRun, APrimaryThatKnowsOfNoRunsIsAskedOnce) {
-  AlterRequests<proto::AppendRecordRequest>(proto::APPEND_RECORDS, [](auto&, Message& message) {
-    message.header.set_method(proto::METHOD_UNKNOWN);
-  });
-  Fill(200, 100);
-  ExpectEachOnce(Do(appender_->AppendAll(records_, false)));
-  EXPECT_EQ(TakeCaptured(proto::APPEND_RECORDS).size(), 1u);
-}
-
 TEST_F(RecordRun, ALostAnswerCostsNoSecondRecordAlsoWhenTheChunkIsSealedMeanwhile) {
   Append(*appender_, "first");
   Fill(5, 100);

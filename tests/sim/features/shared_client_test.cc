@@ -159,7 +159,7 @@ TEST_F(SharedClient, AFencedWriterIsToldThePathAndWhoTookOver) {
   EXPECT_THAT(closed.error().message, testing::HasSubstr(me().host()));
 }
 
-TEST_F(SharedClient, AccessIsAnsweredAlikeByReleasedMasters) {
+TEST_F(SharedClient, AccessFollowsTheModeAndRefusesWritesToSnapshots) {
   ASSERT_TRUE(Do(ann_.WriteFile("/f", Buffer::Copy("x"), {.mode = 0640})));
   proto::SnapshotRequest snapshot;
   snapshot.set_action(proto::SnapshotRequest::CREATE);
@@ -167,30 +167,14 @@ TEST_F(SharedClient, AccessIsAnsweredAlikeByReleasedMasters) {
   snapshot.set_name("s");
   ASSERT_TRUE(Do(fs_->Snapshot(snapshot)));
   FileSystem member = fs_->As({.user = "cat", .group = "cats", .groups = {"staff"}});
-  const auto check = [&](const char* release) {
-    SCOPED_TRACE(release);
-    for (const auto& [fs, given] : {std::pair(&ann_, 6U), {&member, 4U}, {&bob_, 0U}, {fs_.get(), 7U}}) {
-      for (uint32_t rights = 0; rights < 8; ++rights) {
-        EXPECT_EQ(CodeOf(Do(fs->Access("/f", rights))), (rights & ~given) == 0 ? Code::kOk : Code::kPermissionDenied)
-            << fs->call().user << " " << rights;
-      }
-      EXPECT_EQ(CodeOf(Do(fs->Access("/missing", 0))), Code::kNotFound);
-      EXPECT_EQ(CodeOf(Do(fs->Access("/.snapshot/s/f", 2))), Code::kPermissionDenied);
+  for (const auto& [fs, given] : {std::pair(&ann_, 6U), {&member, 4U}, {&bob_, 0U}, {fs_.get(), 7U}}) {
+    for (uint32_t rights = 0; rights < 8; ++rights) {
+      EXPECT_EQ(CodeOf(Do(fs->Access("/f", rights))), (rights & ~given) == 0 ? Code::kOk : Code::kPermissionDenied)
+          << fs->call().user << " " << rights;
     }
-  };
-  Capture(proto::STAT);
-  check("this one");
-  EXPECT_TRUE(TakeCaptured(proto::STAT).empty()) << "the master decides";
-  AlterAnswers<proto::AccessResponse>(proto::ACCESS, [](auto&, Message& answer) {
-    answer.header.mutable_error()->set_code(static_cast<uint32_t>(Code::kPermissionDenied));
-    answer.header.mutable_error()->set_message("user 'ann' may not call method 132 at a master");
-  });
-  check("0.2.0 with TLS");
-  const auto unknown = [](auto&, Message& sent) { sent.header.set_method(proto::METHOD_UNKNOWN); };
-  AlterRequests<proto::AccessRequest>(proto::ACCESS, unknown);
-  check("0.2.0");
-  AlterRequests<proto::GatewaysRequest>(proto::GATEWAYS, unknown);
-  check("0.1.0");
+    EXPECT_EQ(CodeOf(Do(fs->Access("/missing", 0))), Code::kNotFound);
+    EXPECT_EQ(CodeOf(Do(fs->Access("/.snapshot/s/f", 2))), Code::kPermissionDenied);
+  }
 }
 
 }  // namespace

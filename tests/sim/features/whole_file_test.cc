@@ -138,14 +138,6 @@ TEST_F(WholeFile, AServerThatFailsItIsNotWaitedForTwice) {
   EXPECT_FALSE(Counted(Chunk(0, "/g"), IndexOf(puts[0].to)));
 }
 
-TEST_F(WholeFile, AnOlderMasterIsAskedToCreateIt) {
-  AlterRequests<proto::CreateRequest>(proto::RESERVE_FILE, [](auto&, Message& message) {
-    message.header.set_method(proto::METHOD_UNKNOWN);
-  });
-  ASSERT_TRUE(Do(Writes()));
-  ExpectFile(kSize);
-}
-
 TEST_F(WholeFile, ReservationsThatNobodyUsesAreBoundedAndGo) {
   const proto::CreateRequest create = StoredOnly().create();
   const auto granted = [&] { return AnswerOfMaster<proto::ReserveFileResponse>(proto::RESERVE_FILE, create).has_reserved(); };

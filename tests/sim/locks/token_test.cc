@@ -194,11 +194,5 @@ TEST_F(OutsideTokens, UsersListTheirOwnMarks) {
   EXPECT_EQ(CountMarks(NewClient("bob"), "/"), 0);
 }
 
-TEST_F(OutsideTokens, AMasterThatWouldIgnoreTheTokenIsNotAsked) {
-  AlterAnswers<proto::HelloResponse>(proto::HELLO, [](auto& hello, Message&) { hello.clear_features(); });
-  EXPECT_EQ(Take({.token = 5}).state(), "UNSUPPORTED");
-  EXPECT_EQ(Outcome(Do(fs_->Stat(kLock))), "NOT_FOUND");
-}
-
 }  // namespace
 }  // namespace picket::sim

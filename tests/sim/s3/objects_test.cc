@@ -65,12 +65,6 @@ TEST_F(Objects, BadRequestsChangeNothing) {
   EXPECT_FALSE(HasPath("e"));
 }
 
-TEST_F(Objects, AnOlderMasterIsNotAsked) {
-  AlterAnswers<proto::HelloResponse>(proto::HELLO, [](auto& hello, Message&) { hello.clear_features(); });
-  EXPECT_EQ(CodeOf(Do(bucket_.Create({"f"}))), Code::kUnsupported);
-  EXPECT_FALSE(HasPath("f"));
-}
-
 TEST_F(Objects, TheTagGoesBeforeOtherContentIsReadable) {
   PutObject("f");
   Must(fs_->SetMode(kFile, 0600));

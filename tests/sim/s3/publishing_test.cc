@@ -200,13 +200,5 @@ TEST_F(Publishing, ARestartedWriterTakesItsReservationOver) {
   Must(Begin(options)->Close());
 }
 
-TEST_F(Publishing, AnOlderMasterIsNotAsked) {
-  AlterAnswers<proto::HelloResponse>(proto::HELLO, [](auto& hello, Message&) { hello.clear_features(); });
-  EXPECT_FALSE(Must(fs_->CanPublishAtClose()));
-  EXPECT_EQ(CodeOf(Do(fs_->Create(path_, Keeping()))), Code::kUnsupported);
-  EXPECT_EQ(CodeOf(Do(fs_->WriteFile(path_, Buffer::Copy("x"), Keeping()))), Code::kUnsupported);
-  EXPECT_FALSE(HasPath("d/f"));
-}
-
 }  // namespace
 }  // namespace picket::sim

@@ -20,6 +20,7 @@
 #include "common/base/crc32c.h"
 #include "proto/client_master.pb.h"
 #include "proto/data.pb.h"
+#include "proto/whole_file.pb.h"
 #include "tests/sim/world/node.h"
 #include "tests/unit/client/fake_state.h"
 
@@ -267,6 +268,7 @@ class FakeCluster : public testing::Test {
         *found.mutable_status() = file(request.path()).status;
         return Say(found);
       }
+      case proto::RESERVE_FILE: return Say(proto::ReserveFileResponse());  // without a reservation
       case proto::CREATE:
         return Once<proto::CreateRequest>(r, [this](const auto& request) -> Result<RpcReply> {
           proto::CreateResponse created;
@@ -494,7 +496,6 @@ class FakeCluster : public testing::Test {
   Result<RpcReply> Packet(FakeChunkserver& self, const RpcRequest& r, const std::optional<Twist>& twist) {
     const auto request = Parse<proto::WritePacketRequest>(r);
     const bool gap = r.payload.size() == 0 && request.piece_crcs_size() > 0;
-    if (gap && !self.takes_gaps) return Fail(Code::kInvalidArgument, "checksums without bytes");
     const Buffer payload = gap ? Buffer::Zeros(request.piece_crcs().size() * kBlock) : r.payload.buffer();
     auto members = Members(request.token().chunk());
     size_t apply_on = members.size();

@@ -35,7 +35,6 @@ struct FakeChunkserver {
   std::map<uint64_t, FakeReplica> replicas;
   bool congested = false;         // says so in its answers to packets
   bool forgets_a_member = false;  // its next seal leaves the last member out
-  bool takes_gaps = true;         // as a primary, for all members
 };
 
 struct FakeFile {

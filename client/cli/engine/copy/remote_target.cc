@@ -110,7 +110,7 @@ client::Result<> CopyRemoteXattrs(client::Client& client, const CopyRules& rules
     }
   }
   for (const client::Xattr& xattr : *xattrs) {
-    if (xattr.name == kPublicAttribute) continue;  // an older master would store it
+    if (xattr.name == kPublicAttribute) continue;  // setting it has no effect
     if (auto set = client.SetXattr(target, xattr); !set) return set;
   }
   return {};
@@ -156,8 +156,6 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
                                                                     const client::CreateOptions& base,
                                                                     const Items& files) {
   const Preserved& preserved = rules.preserved;
-  const auto publishes = client.CanPublishAtClose();
-  if (!publishes) return {files.size(), std::unexpected(publishes.error())};
   const bool as_new = !rules.keep_existing || context.options.hadoop_shell;
   std::vector<client::Result<client::CreateOptions>> results(files.size(), base);
   std::vector<std::string> paths;
@@ -174,10 +172,10 @@ std::vector<client::Result<client::CreateOptions>> OptionsForCopies(const Contex
     if (preserved.time) create.mtime_ns = file.mtime_ns;
     // Others may follow or continue a stream. But after losing a lock, the command could not remove half a file.
     const bool stream = file.source == "-" || !base.writer_id.empty();
-    if (*publishes && (!stream || client.IsUnderLock())) create.publish_at_close = true;
+    if (!stream || client.IsUnderLock()) create.publish_at_close = true;
     // A sparse file is written under another name, and a read-only one is writable while it is replaced.
     const bool read_only = file.existing && (file.existing->mode & 0200) == 0;
-    if (*publishes && base.overwrite && !preserved.owner && !file.sparse && !read_only) {
+    if (base.overwrite && !preserved.owner && !file.sparse && !read_only) {
       create.keep_attributes = !as_new;
       create.keep_mode = !as_new && !preserved.mode;
       create.keep_restrictions = as_new && !preserved.mode;

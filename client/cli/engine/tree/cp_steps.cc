@@ -32,7 +32,6 @@ client::Error OfSource(const std::string& source, client::Error error) {
 Result<bool> IsClosedToOthers(Client& from, const PlannedItem& file) {
   if ((file.mode & 0004) != 0) return false;
   const auto bytes = from.GetObjectState(file.source);
-  if (!bytes && bytes.error().kind == client::ErrorKind::kUnsupported) return false;
   if (!bytes) return std::unexpected(OfSource(file.source, bytes.error()));
   proto::ObjectState state;
   return !state.ParseFromString(*bytes) || state.closed_to_others();

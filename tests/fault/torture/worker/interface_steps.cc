@@ -23,10 +23,8 @@ client::Result<std::string> WithoutText(const client::Result<T>& result) {
 }
 
 client::Result<std::string> PutStep(client::Client& cluster, const StepLine& step) {
-  const auto hidden = cluster.CanPublishAtClose();
-  if (!hidden) return WithoutText(hidden);
   const client::CreateOptions options{
-      .overwrite = true, .parents = true, .keep_attributes = true, .publish_at_close = *hidden};
+      .overwrite = true, .parents = true, .keep_attributes = true, .publish_at_close = true};
   if (step.stall_ms == 0) return WithoutText(cluster.WriteFile(step.path, step.argument, options));
   const auto writer = cluster.Create(step.path, options);
   if (!writer) return WithoutText(writer);

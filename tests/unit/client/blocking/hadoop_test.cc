@@ -28,13 +28,12 @@ TEST(HadoopSession, SharesFilesAndHandlesWithAClient) {
     ASSERT_TRUE(writer->Write(content) && writer->SyncAndPublishLength());
     EXPECT_EQ(session.GetFileInfo("/log").value().value().length, content.size());
 
-    // The reader outlives its session. The second read is what a subclass gets that does not override the call.
+    // The reader outlives its session.
     const auto file = hadoop::Session::Connect({.client = options}).value().Open("/log").value();
     std::string read;
     const auto take = [&](std::string_view piece) { read += piece; };
     EXPECT_EQ(file.reader->ReadPiecesAt(1, SIZE_MAX, take).value(), content.size() - 1);
-    EXPECT_EQ(file.reader->Reader::ReadPiecesAt(2, SIZE_MAX, take).value(), content.size() - 2);
-    EXPECT_TRUE(read == content.substr(1) + content.substr(2));
+    EXPECT_TRUE(read == content.substr(1));
 
     // Other writers need not ask for the length. Their sync waits for it only briefly.
     const auto comes_to_list = [&](uint64_t length) {

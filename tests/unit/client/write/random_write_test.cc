@@ -6,7 +6,6 @@
 namespace picket {
 namespace {
 
-using testing::Each;
 using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::SizeIs;
@@ -125,11 +124,11 @@ class LongGapTest : public RandomWriteTest {
     ASSERT_TRUE(closed) << closed.error().ToString();
     EXPECT_TRUE(Stored("/f") == content_);
   }
-  // How many blocks each packet has, with 0 for the question whether the members take gaps.
+  // How many blocks each packet has.
   std::vector<int> Blocks() const {
     std::vector<int> blocks;
     for (const auto& packet : Packets()) {
-      if (!packet.piece_crcs().empty()) blocks.push_back(packet.serial() == 0 ? 0 : packet.piece_crcs_size());
+      if (!packet.piece_crcs().empty()) blocks.push_back(packet.piece_crcs_size());
     }
     return blocks;
   }
@@ -138,40 +137,30 @@ class LongGapTest : public RandomWriteTest {
   std::unique_ptr<RandomWriter> writer_;
 };
 
-TEST_F(LongGapTest, IsOnePacketAfterOneQuestion) {
+TEST_F(LongGapTest, IsOnePacket) {
   WriteFarAndClose();
-  EXPECT_THAT(Blocks(), testing::ElementsAre(1, 0, 95, 1, 1, 1, 95, 1));
+  EXPECT_THAT(Blocks(), testing::ElementsAre(1, 95, 1, 1, 1, 95, 1));
 }
 
-TEST_F(LongGapTest, IsSentAsZerosToOlderServersWithoutANewGrant) {
-  chunkservers[0]->takes_gaps = false;
-  WriteFarAndClose();
-  EXPECT_EQ(std::ranges::count(Blocks(), 0), 1);
-  EXPECT_THAT(Blocks(), Each(testing::Le(16)));
-  EXPECT_THAT(Grants(), SizeIs(1));
-}
-
-TEST_F(LongGapTest, GoesOnFromItsMiddleAndTheNewSetIsAskedAgain) {
-  Twists(0) = {std::nullopt, std::nullopt, Twist::Refuse(Error(Code::kConnectionLost, "broke"), 3)};
+TEST_F(LongGapTest, GoesOnFromItsMiddle) {
+  Twists(0) = {std::nullopt, Twist::Refuse(Error(Code::kConnectionLost, "broke"), 3)};
   choose_length = [](const proto::GrantRequest& request, uint64_t common) {
     return request.reopen() ? common : std::min<uint64_t>(common, 2 * kMiB + 77);
   };
   WriteFarAndClose();
-  EXPECT_EQ(std::ranges::count(Blocks(), 0), 2);
+  EXPECT_THAT(Blocks(), testing::Contains(48)) << "from 3 MiB to 6 MiB";
 }
 
-TEST_F(LongGapTest, AQuestionThatFailsIsRepeatedAndIsNoRefusal) {
+TEST_F(LongGapTest, IsSentAgainAfterAFailure) {
   Twists(0) = {std::nullopt, Twist::Refuse(Error(Code::kConnectionLost, "broke"))};
   WriteFarAndClose();
-  EXPECT_EQ(std::ranges::count(Blocks(), 0), 2);
-  EXPECT_EQ(std::ranges::count(Blocks(), 95), 2);
+  EXPECT_GE(std::ranges::count(Blocks(), 95), 3);
 }
 
-TEST_F(LongGapTest, AQuestionWithAnExpiredTokenIsRepeated) {
+TEST_F(LongGapTest, IsSentAgainWithANewToken) {
   Twists(0) = {std::nullopt, Twist::Refuse(Error(Code::kTokenExpired, "an old key"))};
   WriteFarAndClose();
-  EXPECT_EQ(std::ranges::count(Blocks(), 0), 2);
-  EXPECT_EQ(std::ranges::count(Blocks(), 95), 2);
+  EXPECT_GE(std::ranges::count(Blocks(), 95), 3);
 }
 
 TEST_F(RandomWriteTest, ChunksThatWereNeverWrittenAreAHoleThatReadsAsZeros) {
