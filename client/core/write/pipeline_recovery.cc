@@ -19,14 +19,7 @@ WriteFailure PipelineRecovery::Classify(const Error& cause, const Pipeline& pipe
   // The master leaves out a member that does not answer it either.
   const bool excused = patience_.failures() == 0 && IsExcusedTimeout(env_, cause, pipeline.grant());
   if (excused) return {WriteVerdict::kAskAgain, {}};
-  // The master keeps a member that answers it, even if the writer or another member cannot connect to it. That happens
-  // when the member's name has gone from the name service, while the master still knows its address.
-  constexpr int kGrantsBeforeBlame = 3;
-  const bool is_cut_off = cause.code == Code::kUnavailable || cause.code == Code::kConnectionLost;
-  if (is_cut_off && patience_.failures() >= kGrantsBeforeBlame) {
-    return {WriteVerdict::kBlame, cause.server != 0 ? ServerId(cause.server) : pipeline.primary()};
-  }
-  return JudgeWriteFailure(cause, pipeline.primary(), patience_.failures() > 0);
+  return JudgeWriteFailure(cause, pipeline.primary(), patience_.failures());
 }
 
 Task<std::optional<ServerId>> PipelineRecovery::Blame(WriteFailure failure, const Pipeline* broken) {

@@ -4,7 +4,9 @@
 
 namespace picket {
 
-WriteFailure JudgeWriteFailure(const Error& error, ServerId primary, bool repeated) {
+WriteFailure JudgeWriteFailure(const Error& error, ServerId primary, int earlier_failures) {
+  constexpr int kGrantsBeforeBlame = 3;
+  const bool repeated = earlier_failures > 0;
   const ServerId named(error.server);
   // If the certificate has really expired, the master refuses the next grant. Otherwise that server's clock is wrong.
   const bool expired = error.detail == ErrorDetail::kCertificateExpired;
@@ -24,6 +26,10 @@ WriteFailure JudgeWriteFailure(const Error& error, ServerId primary, bool repeat
       return {WriteVerdict::kAskAgain, {}};
     case Code::kUnavailable:
     case Code::kConnectionLost:
+      // The master keeps a member that answers it, even if the writer or another member cannot connect to it. That
+      // happens when the member's name has gone from the name service, while the master still knows its address.
+      if (earlier_failures >= kGrantsBeforeBlame) return {WriteVerdict::kBlame, named ? named : primary};
+      return {WriteVerdict::kAskAgain, {}};
     case Code::kShort:
     case Code::kInternal:
     case Code::kStaleVersion:

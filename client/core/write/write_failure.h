@@ -24,9 +24,9 @@ struct WriteFailure {
 };
 
 // `primary` answered `error`, or failed to. The server that failed is named by Error::server. Bytes that
-// arrived damaged at the primary say nothing about who damaged them: it is named when that happens again
-// (`repeated`: nothing was acknowledged since the last failure).
-WriteFailure JudgeWriteFailure(const Error& error, ServerId primary, bool repeated);
+// arrived damaged at the primary say nothing about who damaged them: it is named when that happens again.
+// `earlier_failures` counts those since the last acknowledgement.
+WriteFailure JudgeWriteFailure(const Error& error, ServerId primary, int earlier_failures);
 
 // The request was in order, another one is needed: the next attempt gets it (D17).
 bool NeedsNewToken(Code code);

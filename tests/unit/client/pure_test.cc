@@ -89,16 +89,26 @@ TEST_P(WriteFailureTest, Verdict) {
   const Blame& row = GetParam();
   Error error(row.code, "");
   error.server = row.named;
-  const WriteFailure failure = JudgeWriteFailure(error, ServerId(1), row.repeated);
+  const WriteFailure failure = JudgeWriteFailure(error, ServerId(1), row.repeated ? 1 : 0);
   EXPECT_EQ(failure.verdict, row.verdict) << CodeName(row.code);
   EXPECT_EQ(failure.blamed.value, row.blamed) << CodeName(row.code);
 }
 
 TEST(WriteBlame, OnlyARefusalThatDependsOnTheServersClockIsThatServersFault) {
   Error refusal(Code::kPermissionDenied, "");
-  EXPECT_EQ(JudgeWriteFailure(refusal, ServerId(1), false).verdict, WriteVerdict::kFinal);
+  EXPECT_EQ(JudgeWriteFailure(refusal, ServerId(1), 0).verdict, WriteVerdict::kFinal);
   refusal.detail = ErrorDetail::kCertificateExpired;
-  EXPECT_EQ(JudgeWriteFailure(refusal, ServerId(1), false).blamed, ServerId(1));
+  EXPECT_EQ(JudgeWriteFailure(refusal, ServerId(1), 0).blamed, ServerId(1));
+}
+
+TEST(WriteBlame, AMemberThatIsCutOffIsNamedAfterThreeGrants) {
+  for (const Code code : {Code::kUnavailable, Code::kConnectionLost}) {
+    Error error(code, "");
+    EXPECT_EQ(JudgeWriteFailure(error, ServerId(1), 2).verdict, WriteVerdict::kAskAgain);
+    EXPECT_EQ(JudgeWriteFailure(error, ServerId(1), 3).blamed, ServerId(1));
+    error.server = 2;
+    EXPECT_EQ(JudgeWriteFailure(error, ServerId(1), 3).blamed, ServerId(2));
+  }
 }
 
 TEST(WritePatienceTest, TheErrorOfADiskExplainsWhatComesAfterIt) {
