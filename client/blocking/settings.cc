@@ -51,8 +51,7 @@ std::string Variable(const char* name) {
 }
 
 std::vector<std::string> InheritedSequencers() {
-  // `picket lock` up to release 0.3.0 sets only the second.
-  std::istringstream words(Variable(std::getenv("PICKET_FENCE") != nullptr ? "PICKET_FENCE" : "PICKET_SEQUENCER"));
+  std::istringstream words(Variable("PICKET_FENCE"));
   return {std::istream_iterator<std::string>(words), {}};
 }
 
