@@ -31,7 +31,7 @@ class Mount {
   ~Mount();
   Mount(const Mount&) = delete;
 
-  // Checks the master's features and the root directory, and attaches unless the mount is read-only. Unlike the other
+  // Checks the root directory, and attaches unless the mount is read-only. Unlike the other
   // calls it fails when no master answers.
   Task<Status> Start();
   // Commits all that was written, and detaches. Returns one line for each file whose writes were lost without any call

@@ -221,7 +221,7 @@ Task<Result<proto::GetFileResponse>> Files::AskAt(Caller caller, NodeRef node, s
   proto::StatRequest request;
   request.set_path(path);
   while (true) {
-    PICKET_CO_TRY(co_await lease_.AdmitAct(caller, node));
+    PICKET_CO_TRY(co_await lease_.AdmitAct(caller, node, NameLease::Reach::kByPath));
     const uint64_t holder = lease_.Stamp(caller, request.mutable_caller());
     Result<proto::GetFileResponse> file;
     if (locate) {

@@ -149,7 +149,7 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
   if (IsOwnNewFile(caller, *node)) {
     if (ChangesNothing(node->status, change)) co_return Status();
     const bool only_times = change.mtime_ns && !change.mode && !change.owner && !change.group;
-    if (only_times && attachment_.has_closing_attributes()) {
+    if (only_times) {
       const bool stored = co_await write_back_.EndWithTimes(node, change.atime_ns, *change.mtime_ns);
       if (stored) co_return Status();
       PICKET_CO_TRY(fence_.Check(node));

@@ -32,9 +32,8 @@ Task<> OpenFileReports::Run() {
       if (const Status sent = co_await Send(nullptr, {}, nullptr); !sent) count = Fail(sent.error());
       idle_until = env_.Now() + kIdlePeriod;
     }
-    const bool old_master = !count && count.error().code == Code::kUnsupported;
     if (count) period = std::clamp(kPeriodPerFile * static_cast<int64_t>(*count), kShortestPeriod, kLongestPeriod);
-    co_await env_.Sleep(old_master ? kIdlePeriod : period);
+    co_await env_.Sleep(period);
     if (unreported_root_ && !stopped_) co_await SendRoot();
   }
 }

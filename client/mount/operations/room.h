@@ -19,7 +19,7 @@ class Room {
 
   Room(Env& env, NodeTable& nodes, KeptReleases& releases) : env_(env), nodes_(nodes), releases_(releases) {}
 
-  // Gives a new session its account. Masters up to release 0.5.0 tell no room, and their sessions have none.
+  // Gives a new session its account.
   void Begin(Session& session, const proto::FileStatus& file, const proto::Room& room, uint64_t revision);
   static bool Fits(const Session& session, Range write);
   // Asks the master. Returns the quota's refusal, unless the write may fit now or the session is ending.

@@ -29,19 +29,9 @@ Task<Status> Attachment::Connect() {
   if (const auto& claim = options_.volume) {
     const Status connected = co_await fs_.Connect();
     if (!connected && (claim->wait == 0ns || !IsRetryable(connected.error().code))) co_return connected;
-    has_closing_attributes_ = true;
     co_return co_await Ensure();
   }
   PICKET_CO_TRY(co_await fs_.Connect());
-  const auto hello = co_await fs_.Ask<proto::HelloResponse>(proto::HELLO, proto::HelloRequest());
-  if (!hello) co_return Fail(hello.error());
-  has_closing_attributes_ = std::ranges::count(hello->features(), proto::HelloResponse::ROUTES) > 0;
-  for (const auto feature : {proto::HelloResponse::LINKS, proto::HelloResponse::ATTACHMENTS}) {
-    if (std::ranges::count(hello->features(), feature) > 0) continue;
-    co_return Fail(Error(Code::kUnsupported,
-                         fmt::format("the master at {} does not support mounts", fs_.master().endpoint().ToString()))
-                       .WithNextStep("upgrade the master to release 0.3.0 or later"));
-  }
   for (const std::string& sequencer : options_.sequencers) PICKET_CO_TRY(co_await CheckHeld(sequencer));
   co_return Status();
 }

@@ -29,7 +29,7 @@ class Attachment {
  public:
   Attachment(const FileSystem& fs, const Options& options, std::function<void(const Error&)> on_loss);
 
-  // Checks that a master answers, that it has the features that a mount needs, and that the given locks are held.
+  // Checks that a master answers, and that the given locks are held.
   Task<Status> Connect();
   // Attaches unless it is attached.
   Task<Status> Ensure();
@@ -56,8 +56,6 @@ class Attachment {
   bool in_volume() const { return options_.volume.has_value(); }
   // The volume is not shared, so nobody else changes it for as long as this attachment lasts.
   bool sole_writer() const { return sole_writer_; }
-  // The master stores attributes with a file's close. That came with its feature ROUTES.
-  bool has_closing_attributes() const { return has_closing_attributes_; }
   const std::string& NameOf(const UserRef& user) const { return user ? user->name : fs_.call().user; }
 
  private:
@@ -77,7 +75,6 @@ class Attachment {
   uint64_t id_ = 0;
   uint64_t volume_ = 0;
   bool sole_writer_ = false;
-  bool has_closing_attributes_ = false;
   bool detached_ = false;  // for good
   Mono valid_until_;
   Signal changed_{env_};

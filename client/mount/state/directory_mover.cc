@@ -20,11 +20,7 @@ Task<DirectoryMover::Outcome> DirectoryMover::Move(NodeRef directory) {
   const FifoLock::Ticket turn = co_await turn_.Lock();
   Named named;
   Outcome outcome = co_await Locate(directory, &named);
-  if (outcome == Outcome::kMoved) {
-    outcome = co_await Place(directory);
-  } else if (outcome == Outcome::kInLimbo || outcome == Outcome::kInLimboForNow) {
-    if (const Outcome hidden = co_await Hide(directory); hidden != Outcome::kInLimbo) outcome = hidden;
-  }
+  if (outcome == Outcome::kMoved) outcome = co_await Place(directory);
   for (const NodeRef& node : named.known) {
     if (outcome == Outcome::kMoved || node->names.empty() || node->named_under) continue;
     const Node::Name name = node->names.back();
@@ -42,24 +38,24 @@ Task<DirectoryMover::Outcome> DirectoryMover::MoveAgain(NodeRef directory) {
 Task<DirectoryMover::Outcome> DirectoryMover::Locate(NodeRef directory, Named* named) {
   const Ticket ticket = promises_.Issue(/*period=*/0);
   const uint64_t own_renames = own_renames_;
-  if (ticket.holder == 0) co_return Outcome::kInLimboForNow;
+  if (ticket.holder == 0) co_return Outcome::kBusy;
   proto::NameLeaseRequest request;
   request.set_holder(ticket.holder);
   request.set_wish(proto::NameLeaseRequest::LOCATE);
   request.set_root(nodes_.Get(kRootNode).value()->key.first);
   request.set_directory(directory->key.first);
   const Client client = attachment_.As(directory->named_by);
+  if (!unanswered_since_) unanswered_since_ = env_.Now();
   const auto answer =
       co_await client->master().Read<proto::NameLeaseResponse>(proto::NAME_LEASE, request, env_.Now() + kLocateTimeout);
-  if (!answer) {
-    const bool may_pass = IsRetryable(answer.error().code) || answer.error().detail == ErrorDetail::kNameMoved;
-    co_return may_pass ? Outcome::kInLimboForNow : Outcome::kInLimbo;
-  }
+  if (!answer && IsRetryable(answer.error().code)) co_return Outcome::kBusy;
+  unanswered_since_.reset();
+  if (!answer) co_return answer.error().detail == ErrorDetail::kNameMoved ? Outcome::kBusy : Outcome::kUnreachable;
   directory->removed = answer->gone();
   if (answer->gone() || directory->lookups == 0) co_return Outcome::kGone;
   const auto& steps = answer->place();
   const bool is_retired = nodes_.OfInode(directory->key.first) != directory;
-  if (is_retired || steps.empty() || !nodes_.OfInode(steps[0].directory())) co_return Outcome::kInLimbo;
+  if (is_retired || steps.empty() || !nodes_.OfInode(steps[0].directory())) co_return Outcome::kUnreachable;
   const auto is_overtaken = [&](const proto::NameLeaseResponse::Step& step) {
     // A directory on the way may have moved too, and its recall needs the old name.
     const NodeRef known = nodes_.OfInode(step.entry().inode());
@@ -103,11 +99,12 @@ Task<DirectoryMover::Outcome> DirectoryMover::Place(NodeRef directory) {
     const Visited visited = co_await Visit(std::move(path), InodeNumber(directory->key));
     if (visited != Visited::kRefused) co_return visited == Visited::kReached ? Outcome::kMoved : Outcome::kBusy;
   }
-  co_return co_await Hide(std::move(directory));
+  co_return Outcome::kUnreachable;
 }
 
 Task<DirectoryMover::Outcome> DirectoryMover::Hide(NodeRef directory) {
   if (PICKET_MUTANT(mount_hides_unreachable)) co_return Outcome::kRefused;
+  const FifoLock::Ticket turn = co_await turn_.Lock();
   const std::string limbo(kLimboName);
   const std::string path = limbo + "/" + limbo;
   limbo_ = Kind::kDirectory;
@@ -145,7 +142,9 @@ std::optional<Entry> DirectoryMover::Lookup(NodeId parent, const std::string& na
   const NodeRef node = parent == kLimbo ? in_limbo_ : directory ? nodes_.Child(*directory, name) : nullptr;
   if (!node || node->lookups == 0) return std::nullopt;
   Entry entry = nodes_.Revisit(*node);
-  if (parent == kLimbo) entry = {.node = entry.node, .attributes = std::move(entry.attributes)};  // without any time
+  // A visit is no use of the name. If it counted as one, a lost holder would retire a directory that is in use.
+  entry.naming = 0;
+  if (parent == kLimbo) entry.valid_for = 0ns;
   return entry;
 }
 

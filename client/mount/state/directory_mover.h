@@ -21,11 +21,11 @@ class DirectoryMover {
   static constexpr NodeId kLimbo = UINT64_MAX - 1;
   enum class Outcome : uint8_t {
     kMoved,
+    kUnreachable,  // its place cannot be shown, so it should be hidden
     kInLimbo,
-    kInLimboForNow,  // the master has not answered
-    kGone,           // it has been deleted, so it stays where it was
-    kBusy,           // another try may succeed
-    kRefused,        // the mount cannot reach its own files
+    kGone,     // it has been deleted, so it stays where it was
+    kBusy,     // the kernel or the master cannot do it now, but another try may succeed
+    kRefused,  // the mount cannot reach its own files
   };
 
   DirectoryMover(Env& env, KernelCache& kernel, Attachment& attachment, NodeTable& nodes, const Promises& promises)
@@ -33,8 +33,12 @@ class DirectoryMover {
 
   // Asks the master where the directory is, gives it that name, and moves it there.
   Task<Outcome> Move(NodeRef directory);
-  // Moves it to the name that it has, or without one into the limbo.
+  // Moves it to the name that it has.
   Task<Outcome> MoveAgain(NodeRef directory);
+  // Moves it into the limbo. The directories below it must be detached, or getcwd(3) would show the made-up names.
+  Task<Outcome> Hide(NodeRef directory);
+  // Whether the master has left a question for a directory's place unanswered for that long.
+  bool AwaitsMasterFor(Nanos time) const { return unanswered_since_ && env_.Now() >= *unanswered_since_ + time; }
   // This mount has renamed a directory, which an answer that is on its way may not show.
   void NoteOwnRename() { ++own_renames_; }
 
@@ -54,7 +58,6 @@ class DirectoryMover {
   // Returns kMoved if the directory has its name now.
   Task<Outcome> Locate(NodeRef directory, Named* named);
   Task<Outcome> Place(NodeRef directory);
-  Task<Outcome> Hide(NodeRef directory);
   Task<KernelCache::Visited> Visit(std::string path, uint64_t inode);
   Attributes LimboAttributes() const;
 
@@ -65,6 +68,7 @@ class DirectoryMover {
   const Promises& promises_;
   FifoLock turn_{env_};
   uint64_t own_renames_ = 0;
+  std::optional<Mono> unanswered_since_;
   // What the visitor finds.
   NodeRef in_limbo_;
   std::optional<Kind> limbo_;

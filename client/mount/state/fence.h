@@ -87,9 +87,11 @@ class Fence {
   Task<Result<Response>> Change(Caller caller, NodeRef subject, proto::Method method, Request request,
                                 Client* used = nullptr) {
     const auto process = std::make_shared<CallingProcess>(caller);
+    // A link has a second node, its new directory.
+    const auto reach = method == proto::LINK ? NameLease::Reach::kByPath : NameLease::Reach::kByPathOrDescriptor;
     while (true) {
       if (attachment_.id() == 0) PICKET_CO_TRY(co_await attachment_.Ensure());
-      PICKET_CO_TRY(co_await lease_.AdmitAct(caller, subject));
+      PICKET_CO_TRY(co_await lease_.AdmitAct(caller, subject, reach));
       if (subject) PICKET_CO_TRY(Check(subject));
       PICKET_CO_TRY(CheckProcess(caller));
       const Client client = attachment_.For(caller);

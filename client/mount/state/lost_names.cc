@@ -86,17 +86,18 @@ Task<> LostNames::RunMove(NodeRef directory) {
     const uint64_t recalls = move.recalls;
     if (!late) late.emplace(env_, kInvalidateAfter, [this, directory] { InvalidateUnmoved(directory); });
     outcome = co_await mover_.Move(directory);
+    if (outcome == kUnreachable) outcome = co_await Hide(directory);
     if (outcome == kMoved) late.reset();
     // A lookup of the old name may have been answered before the recall, and move it back when its thread runs.
     if ((outcome == kMoved || outcome == kInLimbo) && settled < move.old_names.size()) {
       while (settled < move.old_names.size()) co_await AwaitLookupsIn(move.old_names[settled++].parent);
       if (recalls == move.recalls) outcome = co_await mover_.MoveAgain(directory);
+      if (outcome == kUnreachable) outcome = co_await Hide(directory);
     }
     if (recalls != move.recalls) {
       outcome = kBusy;
-    } else if (outcome == kBusy || outcome == kInLimboForNow) {
-      if (std::exchange(outcome, kBusy) == kInLimboForNow) EndPending(move);
-      co_await env_.Sleep(std::clamp<Nanos>((env_.Now() - begun) / 4, 1ms, kRetryDelay));
+    } else if (outcome == kBusy) {
+      co_await BackOff(begun);
     }
   }
   directory->moving = false;
@@ -110,6 +111,28 @@ Task<> LostNames::RunMove(NodeRef directory) {
   }
   EndPending(move);
   moves_.erase(directory->id);
+}
+
+Task<DirectoryMover::Outcome> LostNames::Hide(NodeRef directory) {
+  Drop(directory, {}, std::make_shared<size_t>());
+  co_await AwaitInvalidationsBelow(directory);
+  co_return co_await mover_.Hide(std::move(directory));
+}
+
+// The kernel forgets a detached directory unless it is in use, so this one is probably a working directory. A visit
+// gives it its name back, and Delivered then does the same for the directories below it.
+Task<> LostNames::Reattach(NodeRef directory, NodeId parent) {
+  co_await AwaitLookupsIn(parent);  // and with them for the invalidation that detaches it
+  const Mono begun = env_.Now();
+  while (directory->detached && directory->lookups > 0 && env_.Now() < begun + kLongestMove) {
+    const DirectoryMover::Outcome outcome = co_await mover_.MoveAgain(directory);
+    if (outcome != DirectoryMover::Outcome::kBusy) break;
+    co_await BackOff(begun);
+  }
+}
+
+Task<> LostNames::BackOff(Mono begun) {
+  return env_.Sleep(std::clamp<Nanos>((env_.Now() - begun) / 4, 1ms, kRetryDelay));
 }
 
 Task<> LostNames::AwaitMoves(Mono end) {
@@ -133,7 +156,7 @@ void LostNames::InvalidateUnmoved(const NodeRef& directory) {
     if (!parent || !nodes_.Child(**parent, name.name)) names.push_back(name);
   }
   Drop(directory, names, move.pending.empty() ? std::make_shared<size_t>() : move.pending.back());
-  EndPending(move);
+  if (!mover_.AwaitsMasterFor(kProgressPeriod)) EndPending(move);
 }
 
 void LostNames::EndPending(Move& move) {
@@ -173,15 +196,27 @@ void LostNames::Drop(const NodeRef& node, const std::vector<Node::Name>& names, 
     });
   };
   if (!PICKET_MUTANT(mount_invalidates_below)) {
-    for (const NodeRef& below : DirectoriesBelow(*node)) invalidate(below->names.back(), node);
+    for (const NodeRef& below : DirectoriesBelow(*node)) {
+      below->detached = true;
+      invalidate(below->names.back(), node);
+    }
   }
+  node->detached = node->is_directory();
   TakeNames(*node, names);
   for (const Node::Name& name : names) invalidate(name, nullptr);
 }
 
 void LostNames::Delivered(const NodeRef& node) {
-  if (!node->is_directory() || node->owned || node->names.empty() || nodes_.HasPath(*node)) return;
+  if (!node->is_directory() || node->owned || node->names.empty()) return;
+  if (nodes_.HasPath(*node)) {
+    if (!std::exchange(node->detached, false) || PICKET_MUTANT(mount_reattaches)) return;
+    for (const NodeRef& below : DirectoriesBelow(*node)) {
+      if (below->detached && below->names.back().parent == node->id) env_.Spawn(Reattach(below, node->id));
+    }
+    return;
+  }
   if (PICKET_MUTANT(mount_invalidates_delivered)) return;
+  node->detached = true;
   ++node->own_invalidations;
   kernel_.InvalidateEntry(node->names.back().parent, node->names.back().name, [this, node] {
     --node->own_invalidations;
@@ -203,13 +238,20 @@ Task<> LostNames::AwaitNone(NodeRef directory, uint32_t Node::* invalidations) {
 }
 
 Task<> LostNames::AwaitKernel(Pending pending, Mono end) {
-  const Mono latest = env_.Now() + kLongestProgress;
-  const auto advances = [&](size_t before) {
-    const bool call_waits = !waiting_.empty() && *waiting_.begin() + kProgressPeriod <= env_.Now();
-    const auto is_awaited = [&](const auto& move) { return std::ranges::count(move.second.pending, pending) > 0; };
-    return *pending < before || (!call_waits && std::ranges::any_of(moves_, is_awaited));
+  Mono latest = env_.Now() + kLongestProgress;
+  const auto awaits_move = [&] {
+    return std::ranges::any_of(moves_,
+                               [&](const auto& move) { return std::ranges::count(move.second.pending, pending) > 0; });
   };
-  for (size_t before = SIZE_MAX; *pending > 0 && (env_.Now() < end || (env_.Now() < latest && advances(before)));) {
+  for (size_t before = SIZE_MAX; *pending > 0;) {
+    if (mover_.AwaitsMasterFor(kProgressPeriod) && awaits_move()) {
+      end = std::max(end, env_.Now() + 2 * kProgressPeriod);
+      latest = env_.Now() + kLongestProgress;
+    } else if (env_.Now() >= end) {
+      const bool call_waits = !waiting_.empty() && *waiting_.begin() + kProgressPeriod <= env_.Now();
+      const bool advances = *pending < before || (!call_waits && awaits_move());
+      if (!advances || env_.Now() >= latest) break;
+    }
     before = *pending;
     const Mono next = env_.Now() < end ? std::min(end, env_.Now() + kProgressPeriod) : env_.Now() + kProgressPeriod;
     while (*pending > 0 && env_.Now() < next) co_await news_.WaitFor(next - env_.Now());
@@ -294,19 +336,21 @@ Task<> LostNames::DoubtOwnChanges(std::vector<NodeRef> used, Mono since) {
   }
 }
 
-bool LostNames::RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono now) {
+void LostNames::RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono now) {
+  if (lost.empty()) return;
   std::set<NodeId> tops;
-  bool symlink = false;  // which may have led anywhere
-  bool directory = false;
-  for (const NodeRef& node : lost) {
-    tops.insert(node->id);
-    symlink = symlink || node->status.special().kind() == proto::SpecialFile::SYMLINK;
-    directory = directory || node->is_directory();
-  }
+  for (const NodeRef& node : lost) tops.insert(node->id);
   std::vector<NodeRef> misdirected = used;
   const auto is_top = [&tops](const Node& node) { return tops.contains(node.id); };
-  if (!symlink) {
+  // A symbolic link may have led anywhere.
+  if (std::ranges::none_of(lost, &Node::is_symlink)) {
     std::erase_if(misdirected, [&](const NodeRef& node) { return nodes_.FindAtOrAbove(*node, is_top) == nullptr; });
+  }
+  // So may one below a lost directory. PathFence refuses the calls that have begun, except those on open files.
+  if (std::ranges::any_of(misdirected, &Node::is_symlink)) {
+    for (const NodeRef& node : used) {
+      if (node->in_use()) node->misdirected_until = std::max(node->misdirected_until, now + kQueuedCallsFor);
+    }
   }
   for (const NodeRef& node : misdirected) {
     node->misdirected_until = now + kQueuedCallsFor;
@@ -315,7 +359,6 @@ bool LostNames::RetireMisdirected(const std::vector<NodeRef>& used, const std::v
     for (const Node::Name& name : node->names) kernel_.InvalidateEntry(name.parent, name.name, nullptr);
     nodes_.Retire(*node);
   }
-  return symlink || directory;
 }
 
 }  // namespace picket::mount

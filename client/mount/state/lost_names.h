@@ -26,7 +26,8 @@ class LostNames {
 
   // Returns whether it has told the kernel to drop the name of a name promise.
   bool Apply(const proto::NameRecall& recall, uint64_t revision, const Pending& pending);
-  // Returns when nothing is pending, or after `end` once the kernel seems to wait for a call.
+  // Returns when nothing is pending, or after `end` once the kernel seems to wait for a call. It does not return while
+  // a move waits for the master, which then has to forget the holder if it wants to go on.
   Task<> AwaitKernel(Pending pending, Mono end);
   // For the lookup of a directory by its new name. An invalidation below it would otherwise undo that of a
   // subdirectory.
@@ -39,8 +40,8 @@ class LostNames {
   // Counts the directories that have moved to another parent.
   uint64_t changed_parents() const { return changed_parents_; }
 
-  // The kernel has been given the node. If that is a directory below one whose name is gone, it would have the old
-  // path.
+  // The kernel has been given the node. A directory below one whose name is gone is detached again, because it would
+  // have the old path. One that is back in its place gets its detached subdirectories back too.
   void Delivered(const NodeRef& node);
   // Returns when the kernel has dropped that name again. chdir(2) asks for the directory's rights, and must wait for
   // it.
@@ -53,8 +54,8 @@ class LostNames {
   // one.
   Task<std::vector<NodeRef>> Check(std::vector<NodeRef> nodes, proto::NameHolder holder);
   // The kernel may have found `used` after `lost` had lost their names. Retires those of them that it may have found by
-  // such a name, except open files (I1087). Returns whether the nodes of any call are in doubt.
-  bool RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono now);
+  // such a name, except open files (I1087).
+  void RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono now);
   // The kernel uses a name until this mount's own rename or removal of it has returned, while another client may
   // already have reused it. Fails the waiting calls on those of `used` that such a change since that time concerns.
   Task<> DoubtOwnChanges(std::vector<NodeRef> used, Mono since);
@@ -119,6 +120,9 @@ class LostNames {
   // Takes the names from the directory, and has the kernel move it.
   void Follow(const NodeRef& directory, const std::vector<Node::Name>& names, const Pending& pending);
   Task<> RunMove(NodeRef directory);
+  Task<DirectoryMover::Outcome> Hide(NodeRef directory);
+  Task<> Reattach(NodeRef directory, NodeId parent);
+  Task<> BackOff(Mono begun);
   Task<> AwaitLookupsIn(NodeId directory);
   // The kernel still has the directory at its old place.
   void InvalidateUnmoved(const NodeRef& directory);

@@ -8,7 +8,15 @@
 namespace picket::mount {
 namespace {
 
-constexpr Nanos kStopTimeout = 1s;
+constexpr Nanos kKernelTime = 100ms;  // for which the kernel may cache a name (I610)
+constexpr Nanos kKernelSlack = 30ms;  // it counts in ticks
+constexpr Nanos kShortestPoll = 100ms;
+constexpr Nanos kIdlePoll = 10s;
+constexpr Nanos kRenewalMargin = 400ms;  // a poll is answered this long before the lease ends
+constexpr Nanos kRoundTrip = 10ms;
+constexpr Nanos kAnswerTimeout = 1s;  // of a renewal for which a call waits, and of the last request
+constexpr Nanos kPauseAfterRefusal = 1s;
+constexpr Nanos kPauseWithoutHolder = 10s;
 
 Nanos Milliseconds(uint32_t count) { return std::chrono::milliseconds(count); }
 
@@ -29,36 +37,30 @@ Task<Status> NameLease::Stop() {
   request.set_sequence(++sequence_);
   request.set_wish(proto::NameLeaseRequest::END);
   ++turn_;
-  parked_ = checking_ = false;
-  until_ = Mono();
+  term_.Drop();
+  fence_ = PathFence();
   promises_.SetHolder(0);
   news_.NotifyAll();
   if (request.holder() == 0) co_return Status();
   // Otherwise the next change would wait for the lease.
   const Client client = attachment_.As(nullptr);
   const auto ended =
-      co_await client->master().Read<proto::NameLeaseResponse>(proto::NAME_LEASE, request, env_.Now() + kStopTimeout);
+      co_await client->master().Read<proto::NameLeaseResponse>(proto::NAME_LEASE, request, env_.Now() + kAnswerTimeout);
   co_return ended ? Status() : Fail(ended.error());
 }
 
 // ---- using names -----------------------------------------------------------------------------------
 
-bool NameLease::Wanted() const {
-  return options_.cache_timeout > 0ns && last_use_ != Mono() && env_.Now() < last_use_ + kIdleAfter &&
-         env_.Now() >= paused_until_;
-}
-
 bool NameLease::Use() {
-  last_use_ = env_.Now();
-  if (parked_ && Wanted()) Restart();
-  return last_use_ < until_ || PICKET_MUTANT(mount_needs_lease);
+  if (options_.cache_timeout > 0ns && term_.Use(env_.Now())) Restart();
+  return term_.IsValid(env_.Now()) || PICKET_MUTANT(mount_needs_lease);
 }
 
 Task<bool> NameLease::Obtain() {
   const LostNames::Waiting waiting = Waits();
   while (!Use()) {
-    const Nanos left = asked_ + kLongestWait - env_.Now();
-    if (promises_.holder() == 0 || !Wanted() || left <= 0ns) co_return false;
+    const Nanos left = asked_ + kAnswerTimeout - env_.Now();
+    if (promises_.holder() == 0 || !term_.IsWanted(env_.Now()) || left <= 0ns) co_return false;
     co_await news_.WaitFor(left);
   }
   co_return true;
@@ -68,16 +70,16 @@ Task<bool> NameLease::Obtain() {
 void NameLease::Deliver(std::span<Entry* const> entries, const std::function<void()>& reply) {
   const Mono now = env_.Now();
   const Mono end =
-      PICKET_MUTANT(mount_kernel_time) ? now + kKernelTime : std::min(now + kKernelTime, until_ - kKernelSlack);
+      PICKET_MUTANT(mount_kernel_time) ? now + kKernelTime : std::min(now + kKernelTime, term_.end() - kKernelSlack);
   std::vector<std::tuple<NodeRef, PromiseRef, Nanos>> given;
   for (Entry* const entry : entries) {
     NodeRef node = entry->node != 0 ? nodes_.Get(entry->node).value_or(nullptr) : nullptr;
-    if (!node || node->naming != entry->naming || !IsHeld(node->named_under) || now >= until_) continue;
+    if (node) node->found = now;
+    if (!node || node->naming != entry->naming || !IsHeld(node->named_under) || !term_.IsValid(now)) continue;
     const bool brief = node->named_under->period != 0;
-    if (brief) brief_used_ = now;
-    const Nanos time = brief || now < std::max(deaf_until_, uncached_until_)
-                           ? 0ns
-                           : std::max<Nanos>(std::min(end, node->name_valid_until) - now, 0ns);
+    if (brief) periods_.NoteUse(now);
+    const Nanos time =
+        brief || now < uncached_until_ ? 0ns : std::max<Nanos>(std::min(end, node->name_valid_until) - now, 0ns);
     entry->valid_for = std::max(entry->valid_for, time);
     given.emplace_back(node, node->named_under, time);
   }
@@ -87,9 +89,10 @@ void NameLease::Deliver(std::span<Entry* const> entries, const std::function<voi
     if (const auto node = nodes_.Get(entry->node)) lost_.Delivered(*node);
   }
   if (given.empty()) return;
-  last_use_ = env_.Now();
+  Use();
+  const Mono replied = env_.Now();
   for (const auto& [node, promise, time] : given) {
-    const Mono expired = last_use_ + time + kKernelSlack;
+    const Mono expired = replied + time + kKernelSlack;
     node->used_until = std::max(node->used_until, expired);
     used_until_ = std::max(used_until_, expired);
     if (time == 0ns) continue;
@@ -111,31 +114,33 @@ Task<> NameLease::Carry(NodeRef node) {
 
 Task<Status> NameLease::Admit(std::optional<Mono> by_path, NodeRef subject) {
   if (!by_path) co_return Status();
-  while (true) {
-    while (checking_) co_await news_.Wait();
-    const Mono doubted = std::max(misdirected_until_, subject ? subject->misdirected_until : Mono());
-    if (*by_path < doubted && !PICKET_MUTANT(mount_refuses_misdirected)) co_return Misdirected();
-    if (catching_up_until_ <= env_.Now()) break;
-    co_await news_.WaitFor(catching_up_until_ - env_.Now());
-  }
-  EndCatchUp();
-  co_return Status();
+  co_return co_await AwaitFence({.begun = *by_path}, std::move(subject));
 }
 
-// Refusing the lookup would not do: the kernel would drop that name, and ask for it again in the same directory.
-Task<Status> NameLease::AdmitAct(const Caller& caller, NodeRef subject) {
-  PICKET_CO_TRY(co_await Admit(caller.by_path, subject));
-  if (!caller.by_path || PICKET_MUTANT(mount_refuses_misplaced)) co_return Status();
-  const auto thread = misplaced_threads_.find(caller.pid);
-  const bool has_looked_up = thread != misplaced_threads_.end() && *caller.by_path < thread->second;
-  const bool is_open = subject && subject->in_use();  // the kernel would not repeat a call by descriptor
-  if (!has_looked_up && (is_open || *caller.by_path >= misplaced_until_)) co_return Status();
-  if (caller.pid != kHiddenProcess) misplaced_threads_.erase(caller.pid);
+Task<Status> NameLease::AdmitAct(const Caller& caller, NodeRef subject, Reach reach) {
+  if (!caller.by_path) co_return Status();
+  PathFence::Call call{.begun = *caller.by_path, .thread = caller.pid, .node_is_open = subject && subject->in_use()};
+  if (reach == Reach::kByPathOrDescriptor && call.node_is_open && subject->active->handles > 0) {
+    call.descriptor_found = subject->found;
+  }
+  PICKET_CO_TRY(co_await AwaitFence(call, std::move(subject)));
+  if (!fence_.IsMisplaced(call) || PICKET_MUTANT(mount_refuses_misplaced)) co_return Status();
+  // All hidden processes have the same ID, so the mark may be that of another one.
+  if (caller.pid != kHiddenProcess) fence_.Forgive(caller.pid);
   co_return Misdirected();
 }
 
-void NameLease::LookupEnded(uint32_t pid, Mono begun) {
-  if (begun < misplaced_until_) misplaced_threads_[pid] = env_.Now() + kRestOfCall;
+Task<Status> NameLease::AwaitFence(PathFence::Call call, NodeRef subject) {
+  using enum PathFence::State;
+  while (true) {
+    while (fence_.state() == kChecking) co_await news_.Wait();
+    const bool misdirected = fence_.IsMisdirected(call) || (subject && call.begun < subject->misdirected_until);
+    if (misdirected && !PICKET_MUTANT(mount_refuses_misdirected)) co_return Misdirected();
+    if (fence_.state() == kOpen || env_.Now() >= fence_.catch_up_end()) break;
+    co_await news_.WaitFor(fence_.catch_up_end() - env_.Now());
+  }
+  EndCatchUp();
+  co_return Status();
 }
 
 uint64_t NameLease::Stamp(const Caller& caller, proto::Caller* sent) const {
@@ -154,16 +159,15 @@ bool NameLease::WasRefused(uint64_t holder, const Error& error) {
 
 void NameLease::Abandon(uint64_t holder) {
   if (holder == 0 || holder != promises_.holder()) return;
-  paused_until_ = env_.Now() + kPauseWithoutHolder;
+  term_.Deny(env_.Now() + kPauseWithoutHolder);
   Lose(holder);
 }
 
 void NameLease::Lose(uint64_t holder) {
   if (holder != promises_.holder()) return;
   promises_.SetHolder(0);
-  until_ = Mono();
-  checking_ = true;
-  if (catching_up_until_ == Mono()) changed_parents_ = lost_.changed_parents();
+  term_.Drop();
+  fence_.HolderLost(env_.Now(), moves());
   Restart();
   news_.NotifyAll();
 }
@@ -182,53 +186,51 @@ Task<> NameLease::CheckUsedNames() {
     if (node->lost_name_used_until > answered_ && !PICKET_MUTANT(mount_doubts_corrected)) lost.push_back(node);
   }
   co_await lost_.DoubtOwnChanges(used, answered_);
-  if (!lost.empty() && lost_.RetireMisdirected(used, lost, env_.Now())) misdirected_until_ = env_.Now();
-  has_lost_directory_ = has_lost_directory_ || std::ranges::any_of(lost, &Node::is_directory);
-  if (env_.Now() >= paused_until_) catching_up_until_ = env_.Now() + kLongestCatchUp;
-  checking_ = false;
+  lost_.RetireMisdirected(used, lost, env_.Now());
+  fence_.Checked(env_.Now(), {.directory = std::ranges::any_of(lost, &Node::is_directory),
+                              .symlink = std::ranges::any_of(lost, &Node::is_symlink)});
+  if (env_.Now() < term_.denied_until()) EndCatchUp();  // there will be no new holder to wait for
   news_.NotifyAll();
 }
 
-// Any of them may be a working directory, whose old path getcwd(3) must not give.
+// Has the master confirm and promise the name of each known directory. Any of them may be a working directory, whose
+// old path getcwd(3) must not give.
 Task<> NameLease::PresentDirectories() {
-  presents_again_ = !PICKET_MUTANT(mount_presents_directories);
-  if (std::exchange(presenting_, true)) co_return;
-  while (std::exchange(presents_again_, false) && promises_.holder() != 0) {
+  if (PICKET_MUTANT(mount_presents_directories)) co_return;
+  if (std::exchange(presenting_, Presenting::kAnotherRound) != Presenting::kNo) co_return;
+  while (presenting_ == Presenting::kAnotherRound && promises_.holder() != 0) {
+    presenting_ = Presenting::kLastRound;
     proto::NameHolder holder;
     holder.set_id(promises_.holder());
-    holder.set_period(Period());
+    holder.set_period(periods_.At(env_.Now()));
     co_await lost_.Check(nodes_.Select([](const Node& node) { return node.is_directory(); }), holder);
   }
-  presenting_ = false;
+  presenting_ = Presenting::kNo;
 }
 
 Task<> NameLease::CatchUp() {
-  if (presenting_) co_return co_await PresentDirectories();
+  const bool joins = presenting_ != Presenting::kNo;
   co_await PresentDirectories();
-  co_await lost_.AwaitMoves(catching_up_until_);
+  if (joins) co_return;
+  co_await lost_.AwaitMoves(fence_.catch_up_end());
   if (promises_.holder() != 0) EndCatchUp();
 }
 
-// A call that waits may hold the lock that a move needs. It gets ESTALE, and so does the kernel's second attempt.
 void NameLease::EndCatchUp() {
-  if (std::exchange(catching_up_until_, Mono()) == Mono()) return;
-  if (std::exchange(has_lost_directory_, false) || lost_.HasMoves() || lost_.changed_parents() != changed_parents_) {
-    misplaced_until_ = env_.Now() + (lost_.HasMoves() ? kRestOfCall : 0ns);
-    std::erase_if(misplaced_threads_, [this](const auto& thread) { return thread.second < env_.Now(); });
-  }
+  if (fence_.state() != PathFence::State::kCatchingUp) return;
+  fence_.CaughtUp(env_.Now(), moves());
   news_.NotifyAll();
 }
 
 // ---- the poll --------------------------------------------------------------------------------------
 
 void NameLease::Restart() {
-  parked_ = false;
   asked_ = env_.Now();
   env_.Spawn(Run(++turn_));
 }
 
 Task<> NameLease::Run(uint64_t turn) {
-  if (checking_) co_await CheckUsedNames();
+  if (fence_.state() == PathFence::State::kChecking) co_await CheckUsedNames();
   while (turn == turn_) {
     if (promises_.holder() == 0) {
       co_await Register(turn);
@@ -239,19 +241,18 @@ Task<> NameLease::Run(uint64_t turn) {
 }
 
 Task<> NameLease::Register(uint64_t turn) {
-  if (env_.Now() < paused_until_) co_return co_await env_.Sleep(paused_until_ - env_.Now());
+  const Mono sent = env_.Now();
+  if (sent < term_.denied_until()) co_return co_await env_.Sleep(term_.denied_until() - sent);
   proto::NameLeaseRequest request;
-  const bool wanted = Wanted();
+  const bool wanted = term_.IsWanted(sent);
   request.set_sequence(++sequence_);
   request.set_wish(wanted ? proto::NameLeaseRequest::RENEW : proto::NameLeaseRequest::RETURN);
   request.set_root(root_);
   const Client client = attachment_.As(nullptr);
-  const Mono sent = env_.Now();
   const auto response = co_await client->Ask<proto::NameLeaseResponse>(proto::NAME_LEASE, request);
   if (turn != turn_) co_return;
-  if (!response || response->holder() == 0) {
-    // A master of release 0.5.0 or older gives none.
-    paused_until_ = env_.Now() + kPauseWithoutHolder;
+  if (!response) {
+    term_.Deny(env_.Now() + kPauseWithoutHolder);
     EndCatchUp();
     co_return;
   }
@@ -262,67 +263,66 @@ Task<> NameLease::Register(uint64_t turn) {
 }
 
 Task<> NameLease::Poll(uint64_t turn) {
-  const bool wanted = Wanted();
-  if (!wanted) until_ = Mono();
-  if (!wanted && used_until_ > env_.Now() && !PICKET_MUTANT(mount_returns_unused)) {
-    co_return co_await env_.Sleep(used_until_ - env_.Now());
-  }
   const Mono sent = env_.Now();
-  const Nanos period = std::clamp(options_.cache_timeout / 2, kShortestPoll, kPeriod);
-  const Nanos left = until_ > sent + kRenewalMargin ? until_ - sent - kRenewalMargin : 0ns;
+  const bool wanted = term_.IsWanted(sent);
+  if (!wanted) {
+    term_.Drop();
+    if (used_until_ > sent && !PICKET_MUTANT(mount_returns_unused)) co_return co_await env_.Sleep(used_until_ - sent);
+    term_.Park();
+  }
+  const Nanos period = std::clamp(options_.cache_timeout / 2, kShortestPoll, BriefPeriods::kLength);
+  const Nanos left = term_.IsValid(sent + kRenewalMargin) ? term_.end() - sent - kRenewalMargin : 0ns;
   proto::NameLeaseRequest request;
   request.set_holder(promises_.holder());
   request.set_sequence(++sequence_);
   request.set_wish(wanted ? proto::NameLeaseRequest::RENEW : proto::NameLeaseRequest::RETURN);
   request.set_cursor(cursor_);
   request.set_wait_ms(static_cast<uint32_t>((wanted ? std::min(period, left) : kIdlePoll) / 1ms));
-  request.set_first_period(promises_.EndPeriods(Period() - 1, sent));
+  request.set_first_period(promises_.EndPeriods(periods_.At(sent) - 1, sent));
   request.set_root(root_);
-  parked_ = !wanted;
   asked_ = sent;
   const Client client = attachment_.As(nullptr);
   const auto response = co_await client->Ask<proto::NameLeaseResponse>(proto::NAME_LEASE, request);
   if (turn != turn_) co_return;
-  parked_ = false;
-  if (!response) {
-    if (WasRefused(request.holder(), response.error())) co_return;
-    paused_until_ = env_.Now() + kPauseAfterRefusal;
-    news_.NotifyAll();
-    co_return co_await env_.Sleep(kPauseAfterRefusal);
-  }
+  if (!wanted) term_.Drop();
+  if (response) co_return co_await ApplyRecalls(*response, sent, wanted);
+  if (WasRefused(request.holder(), response.error())) co_return;
+  term_.Deny(env_.Now() + kPauseAfterRefusal);
+  news_.NotifyAll();
+  co_await env_.Sleep(kPauseAfterRefusal);
+}
 
+// Returns when the next poll may confirm the recalls (I1086).
+Task<> NameLease::ApplyRecalls(const proto::NameLeaseResponse& response, Mono sent, bool wanted) {
   const auto pending = std::make_shared<size_t>();
   Mono expired;  // of the names under the recalled promises that the kernel is not told to drop
   unconfirmed_.clear();
-  for (const proto::NameRecall& recall : response->recalls()) {
+  for (const proto::NameRecall& recall : response.recalls()) {
     NodeRef named = recall.pruned() ? nullptr : nodes_.OfInode(recall.inode());
     // The invalidation of a file's expired name is not awaited. It may wait for a listing that waits for this recall.
     const bool has_expired =
         named && !named->is_directory() && named->kernel_until <= env_.Now() && !options_.cache_names;
     if (named && named->used_until > sent) unconfirmed_.push_back(std::move(named));
     const PromiseRef promise = promises_.Recall(recall.directory(), recall.name());
-    if (promise && promise->period != 0) NoteBriefRecall();
-    if (!lost_.Apply(recall, response->revision(), has_expired ? std::make_shared<size_t>() : pending) && promise)
+    if (promise && promise->period != 0) periods_.NoteRecall(env_.Now());
+    if (!lost_.Apply(recall, response.revision(), has_expired ? std::make_shared<size_t>() : pending) && promise)
       expired = std::max(expired, promise->kernel_until);
   }
-  if (response->moves_lost()) env_.Spawn(PresentDirectories());
-  ApplyNotices(*response);
-  Renew(*response, sent, wanted);
-  // The next poll confirms the recalls (I1086). An invalidation may wait for a change that waits for another mount.
-  const bool awaited = wanted || std::ranges::any_of(response->recalls(), &proto::NameRecall::moved);
+  if (response.moves_lost()) env_.Spawn(PresentDirectories());
+  ApplyNotices(response);
+  Renew(response, sent, wanted);
+  // Without a lease the kernel has no name, but it may have a working directory that has moved.
+  const bool awaited = wanted || std::ranges::any_of(response.recalls(), &proto::NameRecall::moved);
   if (!awaited || PICKET_MUTANT(mount_confirms_when_unused)) co_return;
+
+  // No further recall arrives during this wait. If the kernel got time for names meanwhile, the next recall would have
+  // to wait for that time as well.
   const Mono heard = env_.Now();
-  if (!PICKET_MUTANT(mount_waits_do_not_add)) deaf_until_ = used_until_;
+  const Mono asked_by_master = uncached_until_;
+  if (!PICKET_MUTANT(mount_waits_do_not_add)) uncached_until_ = std::max(asked_by_master, used_until_);
   co_await lost_.AwaitKernel(pending, std::max(used_until_, heard + kKernelSlack));
   if (expired > env_.Now()) co_await env_.Sleep(expired - env_.Now());
-  deaf_until_ = env_.Now() + std::min(env_.Now() - heard, kRoundTrip);
-}
-
-// Each of them would cost another client a round trip, so those that the mount no longer uses end with the next poll.
-void NameLease::NoteBriefRecall() {
-  if (++brief_recalls_ < kManyBriefRecalls || env_.Now() < brief_used_ + kBriefUnusedAfter) return;
-  brief_recalls_ = 0;
-  skipped_periods_ += 2;
+  uncached_until_ = std::max(asked_by_master, env_.Now() + std::min(env_.Now() - heard, kRoundTrip));
 }
 
 void NameLease::ApplyNotices(const proto::NameLeaseResponse& response) {
@@ -353,10 +353,9 @@ void NameLease::Renew(const proto::NameLeaseResponse& response, Mono sent, bool 
   noticed_ = std::min(sent + shortened(Milliseconds(response.held_ms())), env_.Now());
   asked_ = env_.Now();
   if (wanted && response.lease_ms() == 0) {
-    until_ = Mono();
-    paused_until_ = env_.Now() + kPauseAfterRefusal;
+    term_.Deny(env_.Now() + kPauseAfterRefusal);
   } else if (wanted) {
-    until_ = std::max(until_, noticed_ + shortened(Milliseconds(response.lease_ms())));
+    term_.Grant(noticed_ + shortened(Milliseconds(response.lease_ms())));
   }
   news_.NotifyAll();
 }

@@ -106,6 +106,7 @@ struct Node {
   UserRef named_by;
   PromiseRef named_under;
   Mono name_valid_until;             // the master's answer to one user serves all until then
+  Mono found;                        // when the kernel was last given it for a name
   Mono kernel_until;                 // the kernel may use it without a lookup
   Mono used_until;                   // a call may begin that has passed it as a cached name
   Mono misdirected_until;            // calls that have begun earlier fail; the maximum: the node is retired
@@ -114,6 +115,7 @@ struct Node {
   uint32_t invalidations_below = 0;  // of a moved directory, that have not returned
   uint32_t own_invalidations = 0;    // the same for the name of a directory below it
   bool moving = false;               // the kernel is about to learn the directory's new place
+  bool detached = false;             // the kernel has dropped the directory's name, so getcwd(3) fails in it
 
   proto::FileStatus status;
   Mono valid_until;                      // of `status`
@@ -146,6 +148,7 @@ struct Node {
 
   bool in_snapshot() const { return !snapshot_path.empty(); }
   bool is_directory() const { return status.type() == proto::DIRECTORY; }
+  bool is_symlink() const { return status.special().kind() == proto::SpecialFile::SYMLINK; }
   uint32_t name_count() const { return is_directory() ? 1 : std::max(status.link_count(), 1U); }
   Session* session() const { return active ? active->session.get() : nullptr; }
   bool kept() const { return active && active->kept_by; }

@@ -160,15 +160,6 @@ TEST_F(MountCache, TheBoundChangesNoResult) {
   ExpectEveryChangeToShow();
 }
 
-TEST_F(MountCache, AMasterWithoutLeasesIsAskedForEachName) {
-  AlterAnswers<proto::NameLeaseResponse>(proto::NAME_LEASE, [](auto& answer, Message&) { answer.Clear(); });
-  MountB({});
-  Questions();
-  for (int i = 0; i < 3; ++i) Must(b_, b_->Resolve({}, "d/e/g"));
-  EXPECT_EQ(Questions(), 9U);
-  ExpectEveryChangeToShow();
-}
-
 TEST_F(MountCache, AShortTimeoutBoundsTheAgeOfAttributes) {
   MountB({.cache_timeout = 20ms});
   for (uint32_t mode = 0700; mode < 0710; ++mode) {

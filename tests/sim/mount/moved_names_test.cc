@@ -281,6 +281,37 @@ TEST_F(MountMovedNames, ADirectoryThatTheKernelCannotMoveYetLosesItsOldPathAndMo
   EXPECT_EQ(b_->PathOf(working), "/moved1");
 }
 
+TEST_F(MountMovedNames, TheDirectoriesBelowALateMoveGetTheirPathsBack) {
+  const NodeId working = Cache("a/b/c");
+  b_->in_use = {Walk("a"), Walk("a/b"), working};
+  b_->visits_end = mount::KernelCache::Visited::kBusy;
+  Move("a");
+  world_.RunFor(1s);
+  EXPECT_EQ(b_->PathOf(working), "?");
+  b_->visits_end.reset();
+  world_.RunFor(1s);
+  EXPECT_EQ(b_->PathOf(working), "/moved1/b/c");
+}
+
+TEST_F(MountMovedNames, AMoveWhosePlaceTheMasterDoesNotTellIsNotConfirmedAndShowsNoMadeUpPath) {
+  const NodeId working = Cache("a/b/c");
+  b_->in_use = {Walk("a"), Walk("a/b"), working};
+  world_.RunFor(3s);
+  AlterAnswers<proto::NameLeaseResponse>(proto::NAME_LEASE, [](auto& answer, Message& message) {
+    if (answer.place_size() > 0) message.PutOff();
+  });
+  const auto rename = Spawn(fs_->Rename("/m/a", "/m/moved", false));
+  for (int step = 0; step < 300; ++step) {
+    world_.RunFor(10ms);
+    ASSERT_THAT(b_->PathOf(working), testing::Not(testing::HasSubstr("(moved)")));
+    ASSERT_FALSE(step < 80 && rename->value) << "the master must wait until it may forget the holder";
+  }
+  ASSERT_TRUE(Await(rename));
+  NothingIsLostAnyMore();
+  world_.RunFor(3s);
+  EXPECT_EQ(b_->PathOf(working), "/moved/b/c");
+}
+
 TEST_F(MountMovedNames, WhenMovesWereLostItAsksForAllItsDirectories) {
   const NodeId working = Cache("a/b/c");
   b_->in_use = {working};
@@ -459,6 +490,17 @@ TEST_F(MountMovedNames, ADoubtedNameDoesNotFailATruncationByDescriptor) {
   NothingIsLostAnyMore();
   ASSERT_EQ(Outcome(Await(rename)), "ok");
   EXPECT_EQ(Try(b_, b_->Truncate(file, length)), "ok") << "it sets only the time";
+}
+
+TEST_F(MountMovedNames, ALostDirectoryFailsNoCallOnAnOpenFileOutsideIt) {
+  ASSERT_TRUE(Do(fs_->WriteFile("/m/other", Buffer::Copy("x"), {.mode = 0666})));
+  StopClocks("a/b/c/f");
+  const File file = Open(b_, "other", kBoth);
+  Move("a");
+  const NodeId directory = Walk("a/b/c");
+  b_->in_use = {directory};
+  EXPECT_EQ(Try(b_, b_.mount().SetAttributes(thread_, file.node, {.atime_now = true, .mtime_now = true})), "ok");
+  EXPECT_EQ(Try(b_, b_.mount().Unlink(thread_, directory, "f")), "ESTALE");
 }
 
 TEST_F(MountMovedNames, ALostHolderFailsNoCallIfItsNamesHold) {
