@@ -91,7 +91,7 @@ def default_suite(suites: Suites) -> list[Step]:
 
 def gate() -> list[Step]:
     suites = Suites(ROOT)
-    last = runpy.run_path(str(ROOT / "tests/compat/releases.py"))["RELEASES"][-1]
+    last = runpy.run_path(str(ROOT / "tests/compat/releases.py"))["LAST_COMMIT"]
     other_linters = sorted(set(runpy.run_path(str(ROOT / "tests/lint/new-code"))["TOOLS"]) - {"clang-tidy"})
     tools, programs, tests = ("tools",), ("programs",), ("test-programs",)
     return [
@@ -110,7 +110,7 @@ def gate() -> list[Step]:
 
         # These use the processor time that the other steps leave. A build also delays syncs by seconds, whatever its
         # priority. Busy chunks then keep losing their slowest replica, and a torture run never finds all at their goal.
-        Step("last-release", f"tests/upgrade --release {last} --build-only", ("tests/upgrade",), tools,
+        Step("last-release", "tests/upgrade --build-only", ("tests/upgrade", "tests/compat/releases.py"), tools,
              programs_in(f"build/{last}/build/release"), SPARE, "torture"),
         Step("asan-build", f"cmake --preset address && {build('address')} -t picket_quick", COMPILED, tools,
              programs_in("build/address"), SPARE, "torture"),
@@ -156,7 +156,6 @@ def long_campaigns() -> list[Step]:
     return [
         Step("spark", "tests/run --preset dist -C long -R fault_spark_native", (*CODE, "docs/hdfs.md"), tests,
              obstacle=NEEDS_CONDA),
-        Step("all-upgrades", "tests/upgrade --new-build build/dist", CODE, ("last-release", *tests)),
         Step("wheel-source", "tests/packages/wheel build/dist", CODE, ("programs",)),
         Step("python-versions", "tests/packages/python-versions build/dist", CODE, tests, exclusive="build/dist",
              obstacle=NEEDS_CONDA),

@@ -1,4 +1,4 @@
-"""Runs the Python and Java programs that were written against a release, with the package and the jar of any build."""
+"""Runs the Python and Java programs of the last release with the package and the jar of any build."""
 
 import contextlib
 import pathlib
@@ -8,7 +8,6 @@ from collections.abc import Iterator
 
 from fixtures import HERE
 from local_cluster import MASTER, LocalCluster, Programs, expect
-from releases import Release
 
 sys.path.append(str(HERE.parent / "fault/hdfs"))
 
@@ -28,29 +27,27 @@ def _new_cluster(servers: Programs) -> Iterator[LocalCluster]:
         yield cluster
 
 
-def _built(client: Programs, name: str, target: str) -> pathlib.Path:
-    path = client.picket.parents[1] / name
+def _built(path: pathlib.Path, target: str) -> pathlib.Path:
     if not path.exists():
         raise RuntimeError(f"{path} does not exist; build the target {target}")
     return path
 
 
-def run_python(release: Release, client: Programs, servers: Programs) -> None:
-    package = _built(client, "python/site", "picket-python")
+def run_python(client: Programs, servers: Programs) -> None:
+    package = _built(client.python_package, "picket-python")
     with _new_cluster(servers) as cluster:
         cluster.environment["PYTHONPATH"] = str(package)
-        program = HERE / f"released_program_{release}.py"
+        program = HERE / "released_program.py"
         expect(cluster.tool(package.with_name("interpreter").read_text(), "-B", program), "passed\n", program.name)
 
 
-def run_java(release: Release, client: Programs, servers: Programs) -> None:
-    jar = _built(client, "java/picket-hadoop.jar", "picket-hadoop")
+def run_java(client: Programs, servers: Programs) -> None:
+    jar = _built(client.jar, "picket-hadoop")
     with _new_cluster(servers) as cluster:
-        program = HERE / f"ReleasedProgram_{release}.java"
+        program = HERE / "ReleasedProgram.java"
         ended = cluster.run("lock", "/ended", "--", "printenv", "PICKET_SEQUENCER").decode().strip()
-        if release.has("guards"):
-            cluster.run("mkdir", "-p", "/guarded", "/times/12:30")
-            cluster.run("guard", "set", "--lock=/held", "/guarded")
+        cluster.run("mkdir", "-p", "/guarded", "/times/12:30")
+        cluster.run("guard", "set", "--lock=/held", "/guarded")
         command = hadoop.java_command(program, cluster.directory, more=(jar,))
         expect(cluster.run("lock", "/held", "--", *command, cluster.addresses[MASTER], ended), b"passed\n",
                program.name)

@@ -1,4 +1,4 @@
-"""Compares the command line of a build with that of a release. Additions are allowed, removals are not."""
+"""Compares the command line of a build with that of the last release. Additions are allowed, removals are not."""
 
 import json
 import pathlib
@@ -9,10 +9,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from local_cluster import LocalCluster, Programs
-from releases import RELEASES, Release
 from secure_group import SecureGroup
 
 HERE = pathlib.Path(__file__).resolve().parent
+SCRIPT, RECORD = HERE / "released-cli.sh", HERE / "released-interface.json"
 SCRIPT_SECONDS_MAX = 400
 
 
@@ -34,24 +34,25 @@ def missing_keys(recorded: list[str], found: set[str]) -> Iterator[str]:
             yield entry
 
 
-def run_script(release: Release, client: Programs, servers: Programs) -> dict[str, set[str]]:
-    """Runs the release's script on a new cluster. Returns the keys of each JSON document that it saved."""
-    script, cluster_class = release.script, SecureGroup if release.has("groups") else LocalCluster
+def run_script(client: Programs, servers: Programs, secure: bool = True) -> dict[str, set[str]]:
+    """Runs the script on a new cluster, and returns the keys of each JSON document that it saved.
+
+    Without `secure`, the cluster has a single master, and the script ends early.
+    """
     # The script expects no fail-over but its own, even on a busy machine.
-    flags = ["--lease-duration=30s", "--renew-deadline=20s"] if release.has("groups") else []
-    if release.has("coding"):
-        flags.append("--coding-interval=200ms")
+    flags = ["--lease-duration=30s", "--renew-deadline=20s", "--coding-interval=200ms"] if secure else []
+    cluster_class = SecureGroup if secure else LocalCluster
     with tempfile.TemporaryDirectory(prefix="picket-compat-") as name:
         scratch = pathlib.Path(name)
         (scratch / "work").mkdir()
         with cluster_class(scratch, client, *flags) as cluster:
             cluster.create(servers, [f"chunkserver-{i}" for i in (1, 2, 3)])
             done = subprocess.run(
-                [str(HERE / script), str(client.picket), cluster.addresses["chunkserver-1"]],
+                [str(SCRIPT), str(client.picket), cluster.addresses["chunkserver-1"]],
                 cwd=scratch / "work", env=cluster.environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                 stderr=subprocess.STDOUT, text=True, timeout=SCRIPT_SECONDS_MAX)
         if done.returncode != 0:
-            raise RuntimeError(f"{script} failed:\n{done.stdout}")
+            raise RuntimeError(f"{SCRIPT.name} failed:\n{done.stdout}")
         return {path.stem: key_types(json.loads(path.read_text())) for path in sorted(scratch.glob("work/*.json"))}
 
 
@@ -94,27 +95,25 @@ def options(programs: Programs) -> dict[str, list[str]]:
     return found
 
 
-def record(release: Release, programs: Programs, path: pathlib.Path) -> None:
+def record(programs: Programs) -> None:
     sections: dict[str, Mapping[str, Iterable[str]]] = {
-        "options": options(programs), "json": run_script(release, programs, programs)}
+        "options": options(programs), "json": run_script(programs, programs)}
     recorded = {section: {name: " ".join(sorted(entries)) for name, entries in items.items()}
                 for section, items in sections.items()}
-    path.write_text(json.dumps(recorded, indent=1) + "\n")
+    RECORD.write_text(json.dumps(recorded, indent=1) + "\n")
 
 
-def _recorded(release: Release, section: str) -> Any:
-    return json.loads((HERE / f"{release}-interface.json").read_text())[section].items()
+def _recorded(section: str) -> Any:
+    return json.loads(RECORD.read_text())[section].items()
 
 
 def lost_options(programs: Programs) -> list[str]:
     found = options(programs)
-    return [f"{command}: {option}" for release in RELEASES for command, recorded in _recorded(release, "options")
+    return [f"{command}: {option}" for command, recorded in _recorded("options")
             for option in recorded.split() if option not in found.get(command, [])]
 
 
-def lost_json_keys(release: Release, client: Programs, servers: Programs) -> list[str]:
-    """The release's script contains the earlier ones, so their keys are checked too if they ran on such a cluster."""
-    covered = [other for other in release.with_earlier() if other.has("groups") == release.has("groups")]
-    found = run_script(release, client, servers)
-    return [f"{name}: {entry}" for other in covered for name, recorded in _recorded(other, "json")
+def lost_json_keys(client: Programs, servers: Programs) -> list[str]:
+    found = run_script(client, servers)
+    return [f"{name}: {entry}" for name, recorded in _recorded("json")
             for entry in missing_keys(recorded.split(), found[name])]

@@ -1,10 +1,9 @@
 """The clients that work while tests/upgrade replaces the servers."""
 
-import contextlib
 import random
 import subprocess
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 
 import guards
@@ -61,7 +60,6 @@ class Load:
             s3.call("PUT", "/bucket")
             steps.append(self._use_s3)
         self.rounds = {step.__name__.lstrip("_"): 0 for step in steps}
-        self._turns = {step.__name__: threading.Lock() for step in steps}
         self._pool = ThreadPoolExecutor(len(steps))
         self._workers: list[Future[None]] = [self._pool.submit(self._repeat, step) for step in steps]
 
@@ -74,8 +72,7 @@ class Load:
 
     def _repeat(self, step: Callable[[int], None]) -> None:
         for number in range(ROUNDS_MAX):
-            with self._turns[step.__name__]:
-                step(number)
+            step(number)
             self.rounds[step.__name__.lstrip("_")] += 1
             if self._stop.wait(PAUSE_SECONDS):
                 return
@@ -171,14 +168,6 @@ class Load:
             self._s3.complete(path, upload, [self._s3.put_part(path, upload, 1, data)])
         self._changed[path] = data
         expect(self._s3.call("GET", path).body == data, True, f"{path} holds what was written")
-
-    @contextlib.contextmanager
-    def between_rounds(self) -> Iterator[None]:
-        """No command starts meanwhile. The long-running writers keep their files and their lock."""
-        with contextlib.ExitStack() as stack:
-            for turn in self._turns.values():
-                stack.enter_context(turn)
-            yield
 
     def wait_for_progress(self) -> None:
         """Waits until each client has begun and finished another round."""

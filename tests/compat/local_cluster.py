@@ -12,8 +12,6 @@ import time
 from collections.abc import Callable
 from typing import Any, TypeVar
 
-from releases import BY_VERSION, RELEASES, Release
-
 T = TypeVar("T")
 
 MASTER = "master"
@@ -35,6 +33,14 @@ class Programs:
     def mount(self) -> pathlib.Path:
         return self.picket.parents[1] / "mount/picket-mount"
 
+    @property
+    def python_package(self) -> pathlib.Path:
+        return self.picket.parents[1] / "python/site"
+
+    @property
+    def jar(self) -> pathlib.Path:
+        return self.picket.parents[1] / "java/picket-hadoop.jar"
+
     @classmethod
     def of_build(cls, build: pathlib.Path) -> "Programs":
         build = build.resolve()
@@ -51,13 +57,8 @@ class Programs:
         variables = ("PICKET", "PICKET_MASTER_PROGRAM", "PICKET_CHUNKSERVER_PROGRAM")
         return cls(*(pathlib.Path(os.environ[variable]).resolve() for variable in variables))
 
-    def release(self) -> Release:
-        """The release whose version these programs have."""
-        version = subprocess.run([self.picket, "version"], check=True, capture_output=True, text=True).stdout.split()[1]
-        if version not in BY_VERSION:
-            commits = " or ".join(map(str, RELEASES))
-            raise RuntimeError(f"{self.picket} has version {version}; name a build of {commits}")
-        return BY_VERSION[version]
+    def version(self) -> str:
+        return subprocess.run([self.picket, "version"], check=True, capture_output=True, text=True).stdout.split()[1]
 
 
 def expect(actual: object, expected: object, what: str) -> None:
@@ -164,13 +165,13 @@ class LocalCluster:
         with socket.socket() as probe:
             return probe.connect_ex((host, int(port))) == 0
 
-    def wait_for_refusal(self, name: str, cause: str) -> None:
-        """The server must fail by itself, and give that cause in its last lines."""
+    def wait_for_refusal(self, name: str, *words: str) -> None:
+        """The server must fail by itself, with those words in its last lines."""
         code = self._servers[name].wait(COMMAND_SECONDS_MAX)
         del self._servers[name]
         log = (self.directory / f"{name}.log").read_text()[-1000:]
-        if code <= 0 or cause not in log:
-            raise RuntimeError(f"{name} did not refuse with '{cause}'; exit code {code}: {log}")
+        if code <= 0 or not all(word in log for word in words):
+            raise RuntimeError(f"{name} did not refuse with {words}; exit code {code}: {log}")
 
     def check_running(self) -> None:
         for name, process in self._servers.items():
@@ -213,9 +214,10 @@ class LocalCluster:
     def act_as(self, user: str) -> None:
         self.environment["PICKET_CREDENTIALS"] = str(self.directory / user)
 
-    def fail_over_to(self, address: str) -> None:
+    def fail_over_to(self, address: str, client: Programs | None = None) -> None:
         """On a busy machine another member may win the election, so the command is repeated."""
-        eventually(lambda: self.attempt("admin", "failover", "--to", address).returncode == 0, f"{address} takes over")
+        eventually(lambda: self.attempt("admin", "failover", "--to", address, client=client).returncode == 0,
+                   f"{address} takes over")
 
     def spawn(self, *words: str) -> subprocess.Popen[bytes]:
         """Starts a command with unbuffered pipes to its standard input and output."""

@@ -1,15 +1,35 @@
-// Every field and enumerator in the public headers of release ff9bc61, with its type. Checked at compile time.
+// The fields and enumerators in the public headers of release 0.6.0, with their types. Checked at compile time.
+// It leaves out some that the program's other files use.
+#include <picket/access_keys.h>
+#include <picket/buckets.h>
 #include <picket/client.h>
+#include <picket/cluster_status.h>
+#include <picket/gateways.h>
+#include <picket/guards.h>
+#include <picket/hadoop.h>
+#include <picket/machines.h>
+#include <picket/masters.h>
+#include <picket/mirrors.h>
+#include <picket/mounts.h>
+#include <picket/protection.h>
+#include <picket/salvage.h>
+#include <picket/security.h>
+#include <picket/tokens.h>
+#include <picket/user_load.h>
 
 #include <type_traits>
 
 namespace {
 
 using namespace picket::client;
+using Texts = std::vector<std::string>;
+using Authority = SecurityStatus::Authority;
+using PlaintextUse = SecurityStatus::PlaintextUse;
 using PerHealth = uint64_t[kHealths];
 
-template <class Type, class... Members, class Struct>
-consteval bool Fields(Members Struct::*...) {
+// Whether all these members have exactly that type.
+template <class Type, class... Members, class... Structs>
+consteval bool Fields(Members Structs::*...) {
   return (std::is_same_v<Members, Type> && ...);
 }
 
@@ -299,5 +319,128 @@ static_assert(Fields<std::vector<ScrubFinding>>(&ScrubInfo::findings));
 static_assert(Fields<std::string>(&DiskInfo::path, &DiskInfo::state, &DiskInfo::reason));
 static_assert(Fields<uint64_t>(&DiskInfo::total_bytes, &DiskInfo::free_bytes, &DiskInfo::replica_count,
                                &DiskInfo::replica_bytes));
+
+static_assert(Fields<std::string>(&GatewayInfo::rpc_address, &GatewayInfo::data_address, &GatewayInfo::http_address,
+                                  &GatewayInfo::rack, &MasterInfo::address, &MasterInfo::role, &MasterInfo::software,
+                                  &MasterInfo::problem, &MastersInfo::cluster_id, &MastersInfo::group,
+                                  &MastersInfo::active, &FailoverResult::previous, &FailoverResult::active,
+                                  &Identity::cluster_id, &Identity::master, &Identity::credentials, &Identity::mode,
+                                  &Identity::warning, &Authority::id, &PlaintextUse::user, &PlaintextUse::host,
+                                  &WatchEvent::path, &WatchEvent::to, &WatchEvent::cursor));
+static_assert(Fields<uint64_t>(&RepairInfo::starts_in_ms, &CreateOptions::expected_bytes,
+                               &FsckTotals::chunks_misreplicated, &FsckTotals::chunks_on_one_host,
+                               &CertificateInfo::serial, &PlaintextUse::seconds_ago, &WatchEvent::inode,
+                               &WatchEvent::length, &WatchEvent::revision));
+static_assert(Fields<int64_t>(&CertificateInfo::expires_ns, &Authority::expires_ns, &WatchEvent::time_ns));
+static_assert(Fields<uint32_t>(&Quota::default_replication, &FailoverResult::epoch));
+static_assert(Fields<bool>(&ServerDutyInfo::too_few_servers, &GatewayInfo::tls, &GatewayInfo::hadoop,
+                           &CertificateInfo::renewed, &Authority::signing, &WatchEvent::is_directory,
+                           &WatchEvent::overwrite, &WatchPage::more));
+static_assert(Fields<Texts>(&WrittenFile::warnings, &MastersInfo::etcd, &Authority::holders,
+                            &SecurityStatus::waiting_for));
+static_assert(Fields<std::optional<uint32_t>>(&MasterInfo::epoch));
+static_assert(Fields<std::optional<uint64_t>>(&MasterInfo::applied, &MasterInfo::lag));
+static_assert(Fields<std::vector<PlaintextUse>>(&SecurityStatus::plaintext));
+static_assert(Client::kFilesInFlight > 0 && ErrorKind::kCursorExpired > ErrorKind::kInternal);
+
+static_assert(Fields<std::string>(&LeaseHolder::user, &LeaseHolder::host, &ClusterCheck::name, &ClusterCheck::severity,
+                                  &ClusterCheck::alert, &ClusterCheck::summary, &ClusterCheck::remedy,
+                                  &ClusterCheck::command, &ClusterStatus::cluster_id, &CodingProgress::waiting_for,
+                                  &ConversionInfo::state, &ConversionInfo::last_failure, &GatewayInfo::ip,
+                                  &GatewayInfo::kerberos_principal, &MachineInvitation::created_by,
+                                  &MasterRemoval::etcd_member, &JoinOffer::cluster_id, &JoinOffer::masters,
+                                  &JoinOffer::software, &JoinOffer::waiting_for, &MountInfo::principal,
+                                  &MountInfo::address, &MountInfo::mount_point, &MountInfo::root, &ImportResult::name,
+                                  &ImportResult::reason, &TokenInfo::renewer, &TokenInfo::real_user));
+static_assert(Fields<uint64_t>(&ChunkInfo::fragment_of, &Quota::Amount::names, &Quota::Amount::bytes,
+                               &ClusterCheck::failures, &CodingProgress::chunks_to_encode,
+                               &CodingProgress::bytes_to_encode, &CodingProgress::chunks_to_decode,
+                               &CodingProgress::bytes_to_decode, &CodingProgress::chunks_with_replicas,
+                               &ConversionInfo::running, &ConversionInfo::encoded, &ConversionInfo::decoded,
+                               &ConversionInfo::failed, &FragmentInfo::length, &FsckTotals::fragment_goals,
+                               &MountInfo::attachment, &MountInfo::sessions, &MountInfo::locks,
+                               &MountInfo::kept_files));
+static_assert(Fields<int64_t>(&FileStatus::ctime_ns, &MachineInvitation::expires_ns, &JoinOffer::master_time_ns,
+                              &JoinOffer::expires_ns, &MountInfo::renewed_ms_ago, &TokenInfo::issued_ns,
+                              &TokenInfo::expires_ns, &TokenInfo::max_expires_ns));
+static_assert(Fields<uint32_t>(&ReplicaInfo::fragment_index, &ChunkInfo::snapshot_replication, &FragmentInfo::index,
+                               &MachineInvitation::count));
+static_assert(Fields<bool>(&GatewayInfo::simple, &GatewayInfo::tokens, &JoinOffer::etcd_managed, &MountInfo::ending,
+                           &SnapshotChange::directory, &Principal::imported));
+static_assert(Fields<Texts>(&ClusterCheck::findings, &MachineInvitation::roles, &MasterRemoval::masters,
+                            &MasterRemoval::warnings, &JoinOffer::etcd, &MastersInfo::warnings,
+                            &Principal::proxy_from));
+static_assert(Fields<Quota::Amount>(&Quota::in_snapshots, &Quota::in_overwrites, &Quota::in_trash));
+static_assert(Fields<CodingTotals>(&ClusterInfo::coded));
+static_assert(Fields<std::optional<CodingProgress>>(&ConversionInfo::progress));
+static_assert(Client::kMayRead == 4 && Client::kMayWrite == 2 && Client::kMayExecute == 1);
+static_assert(SpecialKind::kNone < SpecialKind::kUnknown && AclType::kMask < AclType::kOther);
+static_assert(SnapshotChange::Kind::kCreated < SnapshotChange::Kind::kDeleted);
+
+static_assert(Fields<std::string>(&ClusterStatus::margin_text, &GatewayInfo::s3_url, &JoinOffer::etcd_version,
+                                  &JoinOffer::group_id, &SnapshotSchedule::failure, &RestoreReport::waiting_for,
+                                  &RestoreReport::source, &RestoreReport::text, &hadoop::Exception::message,
+                                  &hadoop::FileInfo::link_target, &hadoop::Block::Server::host,
+                                  &hadoop::Block::Server::address, &hadoop::Block::Server::rack,
+                                  &hadoop::Usage::coding_policy, &hadoop::ServerDefaults::user));
+static_assert(Fields<uint64_t>(
+    &ClusterInfo::chunks_misplaced, &FsckTotals::chunks_misplaced, &FsckTotals::trash_chunks_unreadable,
+    &FsckTotals::trash_chunks_at_risk, &ClusterMargin::chunks, &ClusterMargin::unreadable_chunks,
+    &ClusterMargin::Level::chunks, &LostRange::offset, &LostRange::length, &RestoreReport::revision,
+    &RestoreReport::lost_changes, &RestoreReport::ended_sessions, &RestoreReport::adopted_chunks,
+    &RestoreReport::unquarantined_chunks, &RestoreReport::found_files, &RestoreReport::missing_chunks,
+    &RestoreReport::unadopted_replicas, &hadoop::FileInfo::file_id, &hadoop::Block::offset,
+    &hadoop::Checksum::crcs_per_block, &hadoop::Usage::Counts::files, &hadoop::Usage::Counts::directories,
+    &hadoop::Usage::Counts::space, &hadoop::ServerDefaults::block_size, &hadoop::Capacity::used_bytes,
+    &hadoop::Capacity::remaining_bytes));
+static_assert(Fields<uint32_t>(&AccessKeyInfo::number, &ClusterMargin::Level::losses, &ClusterMargin::Level::total,
+                               &SnapshotSchedule::snapshots, &hadoop::Checksum::bytes_per_crc,
+                               &hadoop::ServerDefaults::bytes_per_crc, &hadoop::ServerDefaults::packet_bytes,
+                               &hadoop::ServerDefaults::buffer_bytes, &hadoop::ServerDefaults::storage_policy));
+static_assert(Fields<int64_t>(&ClusterMargin::age_ms, &SnapshotSchedule::newest_ns, &RestoreReport::revision_ns,
+                              &hadoop::Usage::space_quota));
+static_assert(Fields<bool>(&ClusterInfo::chunks_counted, &Error::cluster_full, &LostRange::may_return,
+                           &RestoreReport::finished, &hadoop::FileInfo::directory, &hadoop::FileInfo::snapshottable,
+                           &hadoop::Block::hole, &hadoop::Listing::more));
+static_assert(Fields<std::vector<std::string>>(&RestoreReport::damaged_files, &RestoreReport::reverted_files,
+                                               &RestoreReport::absent_servers, &RestoreReport::warnings));
+static_assert(Fields<ClusterMargin::Level>(&ClusterMargin::servers, &ClusterMargin::hosts, &ClusterMargin::racks));
+static_assert(Fields<std::optional<ClusterMargin>>(&ClusterStatus::margin));
+static_assert(Fields<hadoop::Usage::Counts>(&hadoop::Usage::in_snapshots));
+
+static_assert(Fields<std::string>(&GatewayInfo::s3_root, &Guard::set_by, &Guard::holder, &LockMarkPage::next,
+                                  &SnapshotRestore::Failure::path, &UserLoad::user));
+static_assert(Fields<uint64_t>(&GuardPage::next, &RestoreReport::guards, &SnapshotRestore::reassigned,
+                               &SnapshotRestore::failed));
+static_assert(Fields<uint32_t>(&BucketInfo::cors_rules, &BucketInfo::expiry_rules, &ScheduleChange::released,
+                               &UserLoad::waiting));
+static_assert(Fields<int64_t>(&Guard::set_at_ns, &MirrorEnd::as_of_ns));
+static_assert(Fields<double>(&UserLoad::busy_1m, &UserLoad::busy_15m, &UserLoad::requests_1m, &UserLoad::requests_15m));
+static_assert(Fields<bool>(&BucketInfo::public_listing, &CreateOptions::keep_restrictions,
+                           &GatewayInfo::s3_own_certificate, &Guard::arming, &Guard::suspended, &LockMark::suspended,
+                           &MirrorEnd::late, &hadoop::SessionSettings::escape_colons));
+static_assert(Fields<std::vector<std::string>>(&GatewayInfo::s3_names, &RestoreReport::guarded_directories));
+static_assert(Fields<std::vector<UserLoad>>(&TopUsers::master, &TopUsers::disks, &TopUsers::gateways));
+static_assert(Fields<Error>(&SnapshotRestore::Failure::error));
+
+static_assert(Enumerators(ClockAction::kShow, ClockAction::kAccept, ClockAction::kForceAccept));
+static_assert(Enumerators(VolumeState::kReady, VolumeState::kCloning, VolumeState::kRemoved));
+static_assert(Fields<std::string>(&DiskInfo::encryption, &Identity::fingerprint, &Replacement::trash_path,
+                                  &SnapshotRestore::Omission::path, &SnapshotRestore::Omission::setting, &Volume::name,
+                                  &Volume::owner, &VolumeGrant::id, &VolumeMount::id, &VolumeMount::user,
+                                  &VolumeMount::address, &VolumeMount::mount_point, &VolumePage::next));
+static_assert(Fields<uint64_t>(&ClusterInfo::total_bytes, &ClusterInfo::free_bytes, &ClusterInfo::replica_bytes,
+                               &NameState::revision, &NameState::directory, &NameState::inode, &NameState::version,
+                               &Replacement::trash_retention_ms, &SnapshotRestore::omitted, &Volume::used));
+static_assert(Fields<uint32_t>(&ClockStatus::agreeing_hosts, &Volume::replication, &Volume::snapshots));
+static_assert(Fields<int64_t>(&ClockStatus::master_ns, &ClockStatus::safe_ns, &ClockStatus::moved_ns,
+                              &VolumeMount::renewed_ms_ago));
+static_assert(Fields<bool>(&Error::denied_by_mode, &FileStatus::public_by_acl, &FileStatus::public_by_policy,
+                           &Replacement::history_forgotten, &VolumeMount::silent, &VolumeMount::ending));
+static_assert(Fields<std::optional<uint64_t>>(&ClockStatus::accepted_in_ms));
+static_assert(Fields<NameState>(&Replacement::name_state));
+static_assert(Fields<std::optional<NameState>>(&WriteCheck::name_state));
+static_assert(Fields<std::vector<SnapshotRestore::Omission>>(&SnapshotRestore::omissions));
+static_assert(Fields<std::vector<VolumeMount>>(&Volume::mounts));
 
 }  // namespace

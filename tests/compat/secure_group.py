@@ -127,5 +127,5 @@ class SecureGroup(LocalCluster):
             return names.get(active_master(self, set(names)), "")
         return eventually(active, "a master is active, and the others follow it")
 
-    def fail_over(self, to: str) -> None:
-        self.fail_over_to(self.addresses[to])
+    def fail_over(self, to: str, client: Programs | None = None) -> None:
+        self.fail_over_to(self.addresses[to], client)

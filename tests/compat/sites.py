@@ -23,7 +23,6 @@ class Sites(LocalCluster):
         super().__init__(directory, client, f"--default-replication={len(CHUNKSERVERS)}", *master_flags)
         self.act_as(SUPERUSER)
         self.offsite = LocalCluster(directory / OFFSITE, client, "--default-replication=1")
-        self._s3_client = S3Client
 
     def __enter__(self) -> "Sites":
         return self
@@ -67,12 +66,11 @@ class Sites(LocalCluster):
         return f"{key['access_key_id']}:{key['secret_access_key']}"
 
     def s3(self, key: str) -> S3Client:
-        return self._s3_client(self, f"https://{self.address('gateway-s3')}", key,
-                               ("--cacert", str(self.directory / SUPERUSER / "ca.pem")))
+        return S3Client(self, f"https://{self.address('gateway-s3')}", key,
+                        ("--cacert", str(self.directory / SUPERUSER / "ca.pem")))
 
     @contextlib.contextmanager
-    def gateway(self, programs: Programs, s3_client: type[S3Client] = S3Client) -> Iterator[None]:
-        self._s3_client = s3_client
+    def gateway(self, programs: Programs) -> Iterator[None]:
         with running_gateway(self, programs, f"--credentials={self.directory / GATEWAY_HOST}",
                              f"--s3={self.address('gateway-s3')}"):
             eventually(lambda: self.s3("unknown:key").attempt("GET", "/").status == 403, f"{programs.gateway} serves")

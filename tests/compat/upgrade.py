@@ -1,29 +1,30 @@
-"""The checks of tests/upgrade, on two existing builds: upgrade.py OLD_BUILD NEW_BUILD."""
+"""The checks of tests/upgrade, on two existing builds: upgrade.py OLD_BUILD NEW_BUILD [PART...]."""
 
 import contextlib
 import getpass
-import json
 import pathlib
 import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 
 import bindings
+import coding
 import interface
+import links
 import mixed_sites
-from delayed_requests import RepeatingS3Client, RepeatingWebHdfs
 from gateways import WebHdfs, gateway
 from load import STALL_SECONDS_MAX, Load
 from local_cluster import MASTER, LocalCluster, Programs, eventually, expect
 from machines import CHUNKSERVER_UNIT, ETCD_UNIT, FOUNDERS, GATEWAY_UNIT, MASTER_UNIT, Machines, master_of
 from mounts import Mount, require_fuse
+from releases import LAST_VERSION
 from s3_client import S3Client
 from secure_group import MASTERS, SecureGroup
 
-MASTER_SETTINGS = ("suspect_after=8s", "dead_after=15s", "repair_grace=0s")
-CODING_SETTINGS = ("coding_interval=2s", "excess_settle=1s")
+MASTER_SETTINGS = ("suspect_after=8s", "dead_after=15s", "repair_grace=0s", "coding_interval=2s", "excess_settle=1s")
+MASTER_FLAGS = [f"--{setting.replace('_', '-')}" for setting in MASTER_SETTINGS]
 CHUNKSERVERS = [f"chunkserver-{i}" for i in (1, 2, 3, 4)]
 EXIT_PERMISSION, EXIT_CONFLICT = 4, 9
 
@@ -32,12 +33,15 @@ def say(text: str) -> None:
     print(f"==> {text}", flush=True)
 
 
-def master_settings(old: Programs) -> tuple[str, ...]:
-    return MASTER_SETTINGS + (CODING_SETTINGS if old.release().has("coding") else ())
+def is_built(path: pathlib.Path, user: str) -> bool:
+    if not path.exists():
+        say(f"SKIPPED: {user}, because there is no {path}")
+    return path.exists()
 
 
-def master_flags(old: Programs) -> list[str]:
-    return [f"--{setting.replace('_', '-')}" for setting in master_settings(old)]
+def release_of(programs: Programs) -> str:
+    """As refusals name it: 0.6 for version 0.6.0."""
+    return programs.version().rpartition(".")[0]
 
 
 @contextlib.contextmanager
@@ -47,17 +51,12 @@ def load_of(old: Programs, cluster: LocalCluster, with_gateway: bool = False) ->
         mount: Mount | None = None
         web: WebHdfs | None = None
         s3: S3Client | None = None
-        flags = []
-        if with_gateway and old.release().has("s3"):
-            s3 = RepeatingS3Client(cluster, f"http://{cluster.address('gateway-s3')}", f"{getpass.getuser()}:unchecked")
-            flags.append(f"--s3={cluster.address('gateway-s3')}")
-        if old.release().has("mounts"):
+        if is_built(old.mount, "the load on a mount"):
             mount = stack.enter_context(Mount(cluster, old))
-            if with_gateway:
-                plain = stack.enter_context(gateway(cluster, old, *flags))
-                web = RepeatingWebHdfs(cluster, plain.url, plain.login)
-        load = stack.enter_context(Load(cluster, coded=old.release().has("coding"), guarded=old.release().has("guards"),
-                                        mount=mount, web=web, s3=s3))
+        if with_gateway and is_built(old.gateway, "the load on a gateway"):
+            s3 = S3Client(cluster, f"http://{cluster.address('gateway-s3')}", f"{getpass.getuser()}:unchecked")
+            web = stack.enter_context(gateway(cluster, old, f"--s3={cluster.address('gateway-s3')}"))
+        load = stack.enter_context(Load(cluster, coded=True, guarded=True, mount=mount, web=web, s3=s3))
         load.wait_for_progress()
         yield load
         load.finish()
@@ -92,56 +91,45 @@ def require_security(cluster: LocalCluster, old: Programs, new: Programs) -> Non
         raise RuntimeError(f"the old client was not refused with one line and exit code 4: {refused!r}")
 
 
-def check_access(cluster: LocalCluster, old: Programs, new: Programs) -> None:
-    """A new client learns from an old master that a superuser may write, and whether it has ACLs."""
-    cluster.run("put", "-", "/read-only")
-    cluster.run("chmod", "400", "/read-only")
-    cluster.run("test", "-w", "/read-only", client=new)
-    cluster.run("getfacl", "/read-only", client=new)
-    done = cluster.attempt("setfacl", "-m", "user:bob:r--", "/read-only", client=new)
-    if old.release().has("acls"):
-        expect(b"user:bob:r--" in cluster.run("getfacl", "/read-only", client=old), True, f"the ACL after {done!r}")
-    elif b"upgrade the master" not in done.stderr:
-        raise RuntimeError(f"setfacl did not name the old master as the cause: {done!r}")
+def check_early_client(cluster: LocalCluster, old: Programs, new: Programs) -> None:
+    """Before the master is upgraded, a new client can only run the commands of the upgrade."""
+    for command in (("mkdir", "/early"), ("put", "-", "/early"), ("ls", "/")):
+        done = cluster.attempt(*command, client=new)
+        named = [release_of(programs).encode() in done.stderr for programs in (old, new)]
+        expect((done.returncode != 0, done.stdout, named), (True, b"", [True, True]), repr(done))
+    expect(cluster.attempt("test", "-e", "/early").returncode, 1, "the test for what a refused client has made")
+    for command in (("report",), ("repair", "status"), ("safemode", "wait"), ("backup", f"{cluster.directory}/backup")):
+        cluster.run("admin", *command, client=new)
+    status = cluster.attempt("cluster", "status", "--json", client=new)
+    expect(b'"verdict"' in status.stdout, True, repr(status))
 
 
-def check_attributes(cluster: LocalCluster, old: Programs, new: Programs) -> None:
-    """A new client sets the defaults of directories on an old master, and finds where each one is inherited from."""
-    def expect_below(*expected: tuple[object, str | None]) -> None:
-        for client in (new, old) if old.release().has("coding") else (new,):
-            entry, = json.loads(cluster.run("attr", "get", "--json", "/attr/a/b", client=client))["entries"]
-            names = ("replication", "chunk_size", "trash_retention_ms", "coding")
-            expect(tuple((entry[name]["value"], entry[name]["from"]) for name in names), expected,
-                   f"the attributes of /attr/a/b that {client.picket} shows")
-
-    unset, size = (None, None), (4 << 20, "/attr")
-    cluster.run("mkdir", "-p", "/attr/a/b")
-    cluster.run("attr", "set", "--replication=2", "--chunk-size=4M", "/attr", client=new)
-    cluster.run("attr", "set", "--replication=1", "--trash=0s", "/attr/a", client=new)
-    expect_below((1, "/attr/a"), size, (0, "/attr/a"), unset)
-
-    # The master takes the defaults and then refuses the policy, so the client must undo the defaults.
-    change = ("attr", "set", "--replication=inherit", "--trash=inherit", "--coding=rs-2-1")
-    refused = cluster.attempt(*change, "--coding-after=9999d", "/attr/a", client=new)
-    cause = b"at most 3650d" if old.release().has("coding") else b"upgrade"
-    expect((refused.returncode != 0, cause in refused.stderr), (True, True), repr(refused))
-    expect_below((1, "/attr/a"), size, (0, "/attr/a"), unset)
-
-    if old.release().has("coding"):
-        cluster.run(*change, "/attr/a", client=new)
-        expect_below((2, "/attr"), size, unset, ("rs-2-1", "/attr/a"))
-    cluster.run("rm", "-r", "-skipTrash", "/attr")
+def parts_upgraded_too_early(old: Programs, new: Programs, directory: pathlib.Path) -> None:
+    """A master that finds old chunkservers exits, and leaves its directory to the old release."""
+    with LocalCluster(directory, old) as cluster:
+        cluster.create(old, CHUNKSERVERS[:3])
+        cluster.run("put", "-", "/file", stdin=b"content")
+        check_early_client(cluster, old, new)
+        cluster.stop(MASTER)
+        (directory / f"{MASTER}.log").rename(directory / "old-master.log")
+        cluster.start(MASTER, new)
+        cluster.wait_for_refusal(MASTER, "chunkserver", release_of(old), release_of(new))
+        cluster.start(MASTER, old)
+        cluster.wait_until_serving()
+        cluster.run("appendToFile", "-", "/file", stdin=b" and more")
+        expect(cluster.run("cat", "/file"), b"content and more", "the file under the old master")
 
 
 def upgrade_chunkservers(cluster: LocalCluster, load: Load, new: Programs) -> None:
+    """With the new `picket`, which the package of a chunkserver brings with it."""
     for name in CHUNKSERVERS:
         say(f"upgrading {name} under load")
-        cluster.run("server", "maintenance", "--wait", "--timeout=2m", cluster.addresses[name])
+        cluster.run("server", "maintenance", "--wait", "--timeout=2m", cluster.addresses[name], client=new)
         cluster.stop(name)
         load.wait_for_progress()
         cluster.start(name, new)
         cluster.wait_until_serving()
-        cluster.run("server", "recommission", cluster.addresses[name])
+        cluster.run("server", "recommission", cluster.addresses[name], client=new)
         load.wait_for_progress()
 
 
@@ -153,10 +141,8 @@ def upgrade_master(cluster: LocalCluster, load: Load, name: str, new: Programs) 
 
 def rolling_upgrade(old: Programs, new: Programs, directory: pathlib.Path) -> None:
     """Follows docs/upgrading.md: one chunkserver at a time, in maintenance, then the master. Then security."""
-    with LocalCluster(directory, old, *master_flags(old)) as cluster:
+    with LocalCluster(directory, old, *MASTER_FLAGS) as cluster:
         cluster.create(old, CHUNKSERVERS)
-        check_access(cluster, old, new)
-        check_attributes(cluster, old, new)
         with load_of(old, cluster, with_gateway=True) as load:
             upgrade_chunkservers(cluster, load, new)
             upgrade_master(cluster, load, MASTER, new)
@@ -176,48 +162,29 @@ def rolling_upgrade(old: Programs, new: Programs, directory: pathlib.Path) -> No
 
 
 def rolling_upgrade_of_a_group(old: Programs, new: Programs, directory: pathlib.Path) -> None:
-    """The standbys go first. Once one of them has led, the old release serves again only if the format is its own."""
-    say("a secure group")
-    directory.mkdir()
-    group = SecureGroup(directory, old, *master_flags(old))
+    """The standbys go first. The format is unchanged, so the old release can lead again after one of them."""
+    group = SecureGroup(directory, old, *MASTER_FLAGS)
     with group:
         group.create(old, CHUNKSERVERS)
-        check_access(group, old, new)
+        check_early_client(group, old, new)
         with load_of(old, group) as load:
             upgrade_chunkservers(group, load, new)
             active = group.wait_for_group()
             first, second = (name for name in MASTERS if name != active)
             for standby in (first, second):
                 upgrade_master(group, load, standby, new)
-            say(f"failing over to {first}")
+            for name in (first, active, second):
+                say(f"failing over to {name}")
+                group.wait_for_group()
+                group.fail_over(name, new)
+                load.wait_for_progress()
+            group.stop(active)
+            group.run("mkdir", "/meanwhile", client=new)
+            group.start(active, new)
             group.wait_for_group()
-            group.fail_over(first)
-            if raised := old.release().raised_format(directory / first):
-                group.wait_for_refusal(active, f"writes format {raised}")
-            else:
-                say(f"failing back to the old release on {active}")
-                load.wait_for_progress()
-                group.wait_for_group()
-                group.fail_over(active)
-                load.wait_for_progress()
-                group.stop(active)
-            group.run("setfacl", "-m", "user:ann:r--", "/read-only", client=new)
-            load.wait_for_progress()
-            with load.between_rounds():  # a new command gives up within seconds if no master listens
-                for standby in (second, first):
-                    group.stop(standby)
-                if raised:
-                    say("starting the old release alone")
-                    for name, cause in ((active, f"writes format {raised}"), (first, f"has format {raised}")):
-                        group.start(name, old)
-                        group.wait_for_refusal(name, cause)
-                for name in MASTERS:
-                    group.start(name, new)
-                group.wait_for_group()
-            group.fail_over(active)
+            group.fail_over(active, new)
             group.wait_until_serving()
-            if b"user:ann:r--" not in group.run("getfacl", "/read-only", client=new):
-                raise RuntimeError(f"{active} lacks the ACL that was set while it was down")
+            group.run("test", "-d", "/meanwhile", client=new)
             load.wait_for_progress()
             say("rotating the CA under load")
             group.run("admin", "security", "rotate-ca", client=new)
@@ -227,9 +194,7 @@ def rolling_upgrade_of_a_group(old: Programs, new: Programs, directory: pathlib.
 
 def rolling_upgrade_of_machines(old: Programs, new: Programs, directory: pathlib.Path) -> None:
     """Each server is stopped, and started by the new `picket cluster`. Then a new machine replaces a master."""
-    say("a group that picket cluster made")
-    directory.mkdir()
-    with Machines(directory, old, *master_settings(old)) as machines:
+    with Machines(directory, old, *MASTER_SETTINGS) as machines:
         machines.found(old)
         machines.add_user("ann")
         machines.run("put", "-", "/by-token", stdin=b"content")
@@ -253,7 +218,7 @@ def rolling_upgrade_of_machines(old: Programs, new: Programs, directory: pathlib
             for number in standbys:
                 restart(number, MASTER_UNIT, new.master)
             machines.wait_for_group()
-            machines.fail_over_to(master_of(standbys[0]))
+            machines.fail_over_to(master_of(standbys[0]), new)
             restart(active, MASTER_UNIT, new.master)
             restart(1, GATEWAY_UNIT, new.gateway)
             say("replacing a master under load")
@@ -265,39 +230,49 @@ def rolling_upgrade_of_machines(old: Programs, new: Programs, directory: pathlib
         verify(machines, load, old, new)
 
 
+def old_programs(old: Programs, new: Programs, _: pathlib.Path) -> None:
+    """The released script and programs, with the old client, package and jar, on the new servers."""
+    if is_built(old.gateway, "the script") and (lost := interface.lost_json_keys(old, new)):
+        raise RuntimeError(f"JSON keys are missing: {', '.join(lost)}")
+    if is_built(old.python_package, "the Python program"):
+        bindings.run_python(old, new)
+    if reason := bindings.java_skip_reason():
+        say(f"SKIPPED: the Java program: {reason}")
+    elif is_built(old.jar, "the Java program"):
+        bindings.run_java(old, new)
+
+
+# With the programs that each needs in the old build, besides `picket`, the master and the chunkserver.
+PARTS: dict[str, tuple[Callable[[Programs, Programs, pathlib.Path], None], tuple[str, ...]]] = {
+    "refusals": (parts_upgraded_too_early, ()),
+    "rolling": (rolling_upgrade, ()),
+    "group": (rolling_upgrade_of_a_group, ()),
+    "machines": (rolling_upgrade_of_machines, ("gateway",)),
+    "sites": (mixed_sites.old_clients_during_an_upgrade, ("gateway",)),
+    "coding": (coding.coded_file_during_an_upgrade, ()),
+    "links": (links.shared_links, ("gateway", "mount")),
+    "programs": (old_programs, ()),
+}
+
+
 def main() -> None:
+    if unknown := set(sys.argv[3:]) - set(PARTS):
+        sys.exit(f"tests/upgrade: there is no part '{unknown.pop()}'; the parts are {', '.join(PARTS)}")
     directory = None
     try:
-        old, new = (Programs.of_build(pathlib.Path(build)) for build in sys.argv[1:])
-        release = old.release()
-        say(f"from release {release}")
-        if release.has("mounts"):
+        old, new = (Programs.of_build(pathlib.Path(build)) for build in sys.argv[1:3])
+        expect(old.version(), LAST_VERSION, f"the version of {old.picket}")
+        if old.mount.exists():
             require_fuse()
-        for what, client, servers in (("the old client against the new servers", old, new),
-                                      ("the new client against the old servers", new, old)):
-            say(what)
-            if lost := interface.lost_json_keys(release, client, servers):
-                raise RuntimeError(f"JSON keys are missing: {', '.join(lost)}")
-            for earlier in filter(lambda other: other.has("bindings"), release.with_earlier()):
-                bindings.run_python(earlier, client, servers)
-                if reason := bindings.java_skip_reason():
-                    say(f"SKIPPED: the Java program: {reason}")
-                else:
-                    bindings.run_java(earlier, client, servers)
-        directory = pathlib.Path(tempfile.mkdtemp(prefix="picket-upgrade-"))
-        if release.has("sites"):
-            say("a new gateway and a new mirror with the old servers")
-            mixed_sites.new_clients_of_old_servers(old, new, directory / "old-sites")
-            say("an old gateway and an old mirror during an upgrade, and a restore from the archive")
-            mixed_sites.old_clients_during_an_upgrade(old, new, directory / "upgraded-sites")
-        rolling_upgrade(old, new, directory)
-        if release.has("groups"):
-            rolling_upgrade_of_a_group(old, new, directory / "group")
-        if release.has("machines"):
-            rolling_upgrade_of_machines(old, new, directory / "machines")
+        for name in sys.argv[3:] or PARTS:
+            run, needed = PARTS[name]
+            if all(is_built(getattr(old, program), f"the part '{name}'") for program in needed):
+                say(f"the part '{name}'")
+                directory = pathlib.Path(tempfile.mkdtemp(prefix="picket-upgrade-"))
+                run(old, new, directory)
+                shutil.rmtree(directory)
     except (RuntimeError, OSError, subprocess.SubprocessError) as error:
         sys.exit(f"tests/upgrade: {error}" + (f"\nThe servers' logs and data are in {directory}" if directory else ""))
-    shutil.rmtree(directory)
     say("passed")
 
 

@@ -1,4 +1,4 @@
-"""Scripts written against a released command line keep working: flags, output, JSON keys and exit codes."""
+"""The script written against the last release keeps working: flags, output, JSON keys and exit codes."""
 
 import os
 import sys
@@ -10,17 +10,16 @@ sys.path.insert(0, os.environ["PICKET_SOURCE_DIR"] + "/tests/compat")
 
 import interface  # noqa: E402
 from local_cluster import Programs  # noqa: E402
-from releases import RELEASES  # noqa: E402
 from secure_group import ETCD  # noqa: E402
 
 
 class CommandLine(unittest.TestCase):
-    def test_the_first_script_passes_without_security_and_finds_its_json_keys(self) -> None:
-        self.assertEqual(interface.lost_json_keys(RELEASES[0], Programs.under_test(), Programs.under_test()), [])
+    def test_the_first_part_of_the_script_passes_without_security(self) -> None:
+        self.assertIn("report", interface.run_script(Programs.under_test(), Programs.under_test(), secure=False))
 
     @unittest.skipUnless(ETCD, "etcd is not installed (Debian: etcd-server)")
-    def test_all_scripts_pass_on_a_secure_group_and_find_their_json_keys(self) -> None:
-        self.assertEqual(interface.lost_json_keys(RELEASES[-1], Programs.under_test(), Programs.under_test()), [])
+    def test_the_script_passes_on_a_secure_group_and_finds_its_json_keys(self) -> None:
+        self.assertEqual(interface.lost_json_keys(Programs.under_test(), Programs.under_test()), [])
 
     def test_every_released_option_and_configuration_key_exists(self) -> None:
         self.assertEqual(interface.lost_options(Programs.under_test()), [])

@@ -1,7 +1,7 @@
-// The assertions of the programs that were written against a release's library.
+// The parts of released_program.cc, and their assertions.
 #pragma once
 
-#include <picket/status.h>
+#include <picket/client.h>
 
 #include <cstdlib>
 #include <iostream>
@@ -10,11 +10,10 @@
 #include <type_traits>
 #include <utility>
 
-// Whether all these members have exactly that type.
-template <class Type, class... Members, class... Structs>
-consteval bool Fields(Members Structs::*...) {
-  return (std::is_same_v<Members, Type> && ...);
-}
+void UseFiles(picket::client::Client& client);
+void UseLocks(picket::client::Client& client, const picket::client::Options& options);
+void UseHadoop(picket::client::Client& client, const picket::client::Options& options);
+void Administer(picket::client::Client& client, const picket::client::Options& options);
 
 inline void Expect(bool condition, std::string_view what = "unexpected result",
                    std::source_location at = std::source_location::current()) {

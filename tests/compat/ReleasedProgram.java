@@ -1,5 +1,6 @@
-// A program written against picket-hadoop.jar of release dc8070d2. It must keep passing unchanged. It runs inside
-// `picket lock` on a new cluster without security. Arguments: the master's address, and an ended lock's sequencer.
+// A program written against picket-hadoop.jar of release 0.6.0. It must keep passing unchanged. It runs inside
+// `picket lock` on a new cluster without security, where that lock guards /guarded, and /times/12:30 is a directory.
+// Arguments: the master's address, and an ended lock's sequencer.
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.FileNotFoundException;
@@ -21,11 +22,14 @@ import org.apache.hadoop.fs.Options;
 import org.apache.hadoop.fs.Path;
 import org.apache.hadoop.fs.permission.AclEntry;
 import org.apache.hadoop.fs.permission.FsPermission;
+import org.apache.hadoop.security.UserGroupInformation;
 
-public final class ReleasedProgram_dc8070d2 {
+public final class ReleasedProgram {
   private static final URI STORE = URI.create("picket://store/");
   private static final Path DIRECTORY = new Path("/java");
   private static final Path FILE = new Path(DIRECTORY, "file");
+  private static final Path GUARDED = new Path("/guarded");
+  private static final Path RESULT = new Path(GUARDED, "file");
   private static final long BLOCK_BYTES = 1 << 20;
 
   private static void equal(Object actual, Object expected) {
@@ -104,10 +108,10 @@ public final class ReleasedProgram_dc8070d2 {
     equal(files.delete(DIRECTORY, true), false);
   }
 
-  public static void main(String[] arguments) throws Exception {
+  private static void withSettings(String master, String ended) throws Exception {
     Configuration settings = new Configuration();
     settings.set("fs.AbstractFileSystem.picket.impl", "picket.hadoop.PicketFs");
-    settings.set("fs.picket.master.store", arguments[0]);
+    settings.set("fs.picket.master.store", master);
     settings.set("fs.picket.sequencer", System.getenv("PICKET_SEQUENCER"));
     settings.set("fs.picket.local.host", "127.0.0.1");
     settings.set("fs.picket.timeout", "120s");
@@ -119,11 +123,55 @@ public final class ReleasedProgram_dc8070d2 {
       attributes(files);
       names(files, FileContext.getFileContext(STORE, settings));
     }
-    settings.set("fs.picket.sequencer", arguments[1]);
-    try (FileSystem late = FileSystem.get(URI.create("picket://" + arguments[0]), settings)) {
+    settings.set("fs.picket.sequencer", ended);
+    try (FileSystem late = FileSystem.get(URI.create("picket://" + master), settings)) {
       fails(IOException.class, "STALE_LOCK", () -> late.mkdirs(DIRECTORY));
       equal(late.exists(DIRECTORY), false);
     }
+  }
+
+  private static FileSystem with(URI store, String key, String value) throws IOException {
+    Configuration settings = new Configuration();
+    settings.set(key, value);
+    return FileSystem.get(store, settings);
+  }
+
+  private static void locks(URI store, FileSystem inheriting, String ended) throws Exception {
+    try (FSDataOutputStream out = inheriting.create(RESULT)) {
+      out.writeBytes("in time");
+    }
+    try (FileSystem outsider = with(store, "fs.picket.inherit.locks", "false");
+        FileSystem late = with(store, "fs.picket.sequencer", ended)) {
+      fails(IOException.class, "/held", () -> outsider.create(RESULT));
+      fails(IOException.class, "STALE_LOCK", () -> late.create(RESULT));
+      equal(outsider.getFileStatus(RESULT).getLen(), 7L);
+    }
+  }
+
+  private static void workingDirectoryAndColons(URI store, FileSystem files) throws IOException {
+    files.setWorkingDirectory(GUARDED);
+    try (FileSystem second = FileSystem.get(store, new Configuration())) {
+      equal(second == files, false);
+      equal(second.getFileStatus(new Path("file")).getLen(), 7L);
+    }
+    equal(FileContext.getFileContext(store, new Configuration()).getFileStatus(RESULT).getLen(), 7L);
+    Path listed = files.listStatus(new Path("/times"))[0].getPath();
+    equal(listed.getName(), "12~u003A30");
+    equal(files.delete(listed, false), true);
+  }
+
+  private static void withDefaults(String master, String ended) throws Exception {
+    URI store = URI.create("picket://" + master);
+    FileSystem files = FileSystem.get(store, new Configuration());
+    locks(store, files, ended);
+    workingDirectoryAndColons(store, files);
+    FileSystem.closeAllForUGI(UserGroupInformation.getCurrentUser());
+    fails(IOException.class, "closed", () -> files.getFileStatus(RESULT));
+  }
+
+  public static void main(String[] arguments) throws Exception {
+    withSettings(arguments[0], arguments[1]);
+    withDefaults(arguments[0], arguments[1]);
     System.out.println("passed");
   }
 }
