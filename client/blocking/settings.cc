@@ -51,7 +51,8 @@ std::string Variable(const char* name) {
 }
 
 std::vector<std::string> InheritedSequencers() {
-  std::istringstream words(Variable("PICKET_FENCE"));
+  // A script that passes on only the second must not lose its fence.
+  std::istringstream words(Variable(std::getenv("PICKET_FENCE") != nullptr ? "PICKET_FENCE" : "PICKET_SEQUENCER"));
   return {std::istream_iterator<std::string>(words), {}};
 }
 

@@ -31,7 +31,7 @@ def dev_config_file() -> str:
 
 def inherited_sequencers() -> list[str]:
     """Those of a surrounding `picket lock`, as in client/blocking/settings.cc."""
-    return os.getenv("PICKET_FENCE", "").split()
+    return os.getenv("PICKET_FENCE", os.getenv("PICKET_SEQUENCER", "")).split()
 
 
 class Connection:
