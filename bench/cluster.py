@@ -7,17 +7,16 @@ import shutil
 import subprocess
 import tempfile
 
-from programs import BUILD, USER
+from programs import USER
 from scratch import uninterrupted
 
 TCP_ONLY = {"PICKET_SOCKET_DIR": "none"}  # as between machines
 
 
 class Cluster:
-    def __init__(self, picket, parent, chunkservers, gateways=0, build=BUILD, user=USER, **settings):
-        """settings: master_lease="5s" is the master's setting `lease`. `build` has the picket-load for this cluster,
-        which runs as `user`. The commands of `run` and `ask` act as the superuser."""
-        self.build = build
+    def __init__(self, picket, parent, chunkservers, gateways=0, user=USER, **settings):
+        """settings: master_lease="5s" is the master's setting `lease`. picket-load runs as `user`.
+        The commands of `run` and `ask` act as the superuser."""
         self.user = user
         self._picket = picket
         self.load_environment = self.environment = dict(os.environ)

@@ -1,6 +1,5 @@
 """What erasure coding with RS(6,3) costs, next to replication on the same cluster."""
 
-import copy
 import dataclasses
 import os
 import pathlib
@@ -26,8 +25,6 @@ SETTINGS = IMPATIENT | {"master_suspect_after": "3s", "master_dead_after": "4s",
 PLAIN, CODED, ONE_CHUNK = "/plain/f", "/coded/f", "/one-chunk/f"
 
 SEQUENTIAL = rows.Bulk("coded_read", "read", "all fragments there, cached", baseline="replicated", speed_ratio_min=0.9)
-RELEASED = dataclasses.replace(SEQUENTIAL, name="coded_read_released", guarantee="by the client of --previous",
-                               baseline="replicated_released", speed_ratio_min=0.35)
 DEGRADED = dataclasses.replace(SEQUENTIAL, name="coded_read_degraded", guarantee="one data fragment is lost",
                                baseline="replicated_degraded", speed_ratio_min=0.35)
 RANDOM = rows.Small("coded_read_4k", "read-random", 5_000, "all fragments there, cached", baseline="replicated_4k",
@@ -81,7 +78,7 @@ def compare_reads(cluster: Cluster, row: rows.Bulk | rows.Small, coded: str, rou
     return result
 
 
-def reads(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None) -> list[Result]:
+def reads(parent: pathlib.Path, rounds: int) -> list[Result]:
     with Cluster(PICKET, parent, chunkservers=SERVERS, **SETTINGS) as cluster:
         write(cluster, PLAIN)
         write(cluster, CODED)
@@ -93,10 +90,6 @@ def reads(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None) -> l
         for file in replica_files(cluster):
             file.read_bytes()  # into the page cache
         results = [compare_reads(cluster, SEQUENTIAL, CODED, rounds), compare_reads(cluster, RANDOM, CODED, rounds)]
-        if previous:
-            released = copy.copy(cluster)
-            released.build = previous
-            results.append(compare_reads(released, RELEASED, CODED, rounds))
         cluster.run("admin", "safemode", "enter")  # nothing is rebuilt
         kill_first_holder(cluster, ONE_CHUNK)
         return [*results, compare_reads(cluster, DEGRADED, ONE_CHUNK, rounds)]
@@ -156,5 +149,5 @@ def moving(parent: pathlib.Path, rounds: int) -> list[Result]:
             cpu_row("rebuild", "the servers' CPU per byte rebuilt", 5)]
 
 
-def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None) -> list[Result]:
-    return [*reads(parent, rounds, previous), *moving(parent, rounds)]
+def measure(parent: pathlib.Path, rounds: int) -> list[Result]:
+    return [*reads(parent, rounds), *moving(parent, rounds)]

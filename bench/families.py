@@ -67,12 +67,7 @@ def _library(options: Options) -> list[Result]:
     # `copies` is no row's baseline, and is shown only in a full run.
     baselines = [baseline for baseline in rows.BASELINES
                  if "library" in options.selected or any(baseline.name == row.baseline for row in bulk)]
-    results = _rounds(options, baselines, [*bulk, *small])
-    if options.previous and bulk:
-        results += comparisons.previous(options.dir, options.rounds, options.previous, bulk)
-    if options.previous and small:
-        results += comparisons.previous_small(options.dir, options.rounds, options.previous, small)
-    return results
+    return _rounds(options, baselines, [*bulk, *small])
 
 
 def _event(name: str) -> Family:
@@ -90,11 +85,11 @@ FAMILIES = (
     Family("cold", "a read from the disk next to a plain read and a cached read",
            lambda o: cold_reads.measure(o.dir, o.rounds)),
     Family("coding", "space, reads, conversion and rebuilding with RS(6,3), next to replication",
-           lambda o: coding.measure(o.dir, o.rounds, o.previous)),
+           lambda o: coding.measure(o.dir, o.rounds)),
     Family("gateway", "Hadoop's client through the HDFS gateway", lambda o: gateway.measure(o.dir, o.rounds),
            missing=gateway.missing, targets=("picket-gateway",)),
-    Family("hadoop", "its times, and those of picket://; with --previous, next to an earlier build's",
-           lambda o: hadoop_times.measure(o.dir, o.rounds, o.previous, o.selected), missing=gateway.missing,
+    Family("hadoop", "its times, and those of picket://",
+           lambda o: hadoop_times.measure(o.dir, o.rounds, o.selected), missing=gateway.missing,
            targets=("picket-gateway", "picket-hadoop"), row_names=hadoop_times.ROW_NAMES),
     Family("hadoop_sync", "its writes with the sync of every close and without",
            lambda o: hadoop_sync.measure(o.dir, o.rounds), by_default=False, missing=gateway.missing,
@@ -105,14 +100,14 @@ FAMILIES = (
     Family("python_files", "fsspec's put and get of 10,000 files, next to s3fs on MinIO",
            lambda o: python_files.measure(o.dir, o.rounds), missing=python_rows.missing, targets=("picket-python",),
            by_default=False),
-    Family("tls", "clusters with TLS", lambda o: tls.measure(o.dir, o.rounds, o.previous)),
+    Family("tls", "clusters with TLS", lambda o: tls.measure(o.dir, o.rounds)),
     Family("threads", "the event loops' CPU with I/O threads and without", lambda o: threads.measure(o.dir, o.rounds),
            targets=("picket-gateway",)),
     Family("secure_hadoop", "Hadoop's client with tokens and Kerberos",
            lambda o: secure_hadoop.measure(o.dir, o.rounds), missing=secure_hadoop.missing,
            targets=("picket-gateway",)),
     Family("access", "stat with an ACL and with the audit log",
-           lambda o: secure_hadoop.measure_native(o.dir, o.rounds, o.previous)),
+           lambda o: secure_hadoop.measure_native(o.dir, o.rounds)),
     Family("archive", "the lag and the cost of the metadata archive", lambda o: archive.measure(o.dir, o.rounds)),
     Family("trees", "put, get, cp and sync of small files", lambda o: trees.measure(o.dir, o.rounds, False, o.tree),
            missing=trees.missing),

@@ -83,10 +83,10 @@ def set_native_sync(cluster: Cluster, synced: bool) -> None:
 
 @contextlib.contextmanager
 def java_client(cluster: Cluster, config: str = "", flags: tuple[str, ...] = (),
-                variables: dict[str, str] | None = None, build: pathlib.Path = BUILD) -> Iterator[JavaClient]:
+                variables: dict[str, str] | None = None) -> Iterator[JavaClient]:
     """`config` names a folder of the cluster's directory with Hadoop's settings."""
     command = [*hadoop.java_command(ROOT / "bench/HdfsLoad.java", cluster.directory / config, flags,
-                                    more=(build / "client/java/picket-hadoop.jar",)), cluster.hdfs]
+                                    more=(BUILD / "client/java/picket-hadoop.jar",)), cluster.hdfs]
     log = cluster.directory / config / "java.log"
     with log.open("w") as errors, subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True,

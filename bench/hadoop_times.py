@@ -1,7 +1,6 @@
 """The hadoop rows of bench/run: the time that Hadoop's Java client takes through a gateway, next to its time over
-picket:// and on an earlier build."""
+picket://."""
 
-import contextlib
 import dataclasses
 import pathlib
 import statistics
@@ -10,15 +9,13 @@ from collections.abc import Collection
 import gateway
 import rows
 from cluster import Cluster
-from comparisons import LOSS_MAX
 from gateway import JavaClient, Run
-from programs import BUILD, say
+from programs import PICKET, say
 from result import Result
 
 READ_FILE = "/bench/read"
 LARGE_WRITE = rows.Gateway("", "write", "", 0)
-KEPT = 1 + LOSS_MAX
-# The JVM's compiler needs some ten thousand calls, which both clusters share. One large file has that many packets.
+# The JVM's compiler needs some ten thousand calls. One large file has that many packets.
 WARM_UP_ROUNDS = 2
 
 
@@ -27,7 +24,6 @@ class Row:
     name: str
     workload: str
     what: str
-    time_ratio_max: float  # next to release 0.2.0
     speedup_min: float     # of picket://, next to the gateway
     operations: int = 0    # none: one large file
     directory: str = ""    # of small operations
@@ -37,18 +33,15 @@ class Row:
 
 
 ROWS = (
-    Row("hadoop_mkdir_8", "mkdir", "4,000 mkdirs, 8 threads", 0.75, 2.3, 4_000, "names"),
-    Row("hadoop_stat_8", "stat", "getFileStatus of each, 8 threads", 0.75, 2.3, 4_000, "names", "hadoop_mkdir_8"),
-    Row("hadoop_write", "write", "write 512 MiB", 0.8, 1.7),
-    Row("hadoop_read_cold", "read", "read 512 MiB from the disk", 0.7, 1.3, cold=True),
-    Row("hadoop_read_cached", "read", "read 512 MiB from the page cache", KEPT, 1.3),
-    Row("hadoop_hflush_1k", "hflush", "3,000 records of 1 KB, each followed by hflush", 0.4, 3, 3_000, "log",
-        mixed=True),
-    Row("hadoop_pread_16k_8", "read-positional", "8,000 cached reads of 16 KiB, 8 threads", 0.8, 1.5, 8_000),
-    Row("hadoop_file_write_4k_8", "write-whole", "write 1,000 files of 4 KiB, 8 threads", KEPT, 1.5, 1_000,
-        "files"),
-    Row("hadoop_file_read_4k_8", "read-small", "read each, 8 threads", KEPT, 1.5, 1_000, "files",
-        "hadoop_file_write_4k_8"),
+    Row("hadoop_mkdir_8", "mkdir", "4,000 mkdirs, 8 threads", 2.3, 4_000, "names"),
+    Row("hadoop_stat_8", "stat", "getFileStatus of each, 8 threads", 2.3, 4_000, "names", "hadoop_mkdir_8"),
+    Row("hadoop_write", "write", "write 512 MiB", 1.7),
+    Row("hadoop_read_cold", "read", "read 512 MiB from the disk", 1.3, cold=True),
+    Row("hadoop_read_cached", "read", "read 512 MiB from the page cache", 1.3),
+    Row("hadoop_hflush_1k", "hflush", "3,000 records of 1 KB, each followed by hflush", 3, 3_000, "log", mixed=True),
+    Row("hadoop_pread_16k_8", "read-positional", "8,000 cached reads of 16 KiB, 8 threads", 1.5, 8_000),
+    Row("hadoop_file_write_4k_8", "write-whole", "write 1,000 files of 4 KiB, 8 threads", 1.5, 1_000, "files"),
+    Row("hadoop_file_read_4k_8", "read-small", "read each, 8 threads", 1.5, 1_000, "files", "hadoop_file_write_4k_8"),
 )
 ROW_NAMES = tuple(row.name for row in ROWS)
 
@@ -81,9 +74,7 @@ def _run(java: JavaClient, cluster: Cluster, native: bool, row: Row, number: int
     return java.run(work, READ_FILE)
 
 
-def summarize(row: Row, runs: list[Run], native: list[Run], previous: list[Run],
-              previous_native: list[Run] | None = None) -> Result:
-    """Without runs of an earlier build, only picket:// has a target."""
+def summarize(row: Row, runs: list[Run], native: list[Run]) -> Result:
     def figures(of: list[Run], prefix: str) -> Run:
         seconds = [run["seconds"] for run in of]
         shares = {role: statistics.median(run["cpu_s_by_role"][role] / run["cpu_s"] for run in of)
@@ -92,43 +83,25 @@ def summarize(row: Row, runs: list[Run], native: list[Run], previous: list[Run],
                 f"{prefix}cpu_s": statistics.median(run["cpu_s"] for run in of), f"{prefix}cpu_share": shares}
     result = figures(runs, "") | figures(native, "native_")
     result["native_speedup"] = result["seconds"] / result["native_seconds"]
-    at_least = {"native_speedup": row.speedup_min}
-    if not previous:
-        return Result("hadoop", row.name, row.what, result, at_least=at_least)
-    result |= figures(previous, "previous_")
-    result["time_ratio"] = result["seconds"] / result["previous_seconds"]
-    at_most = {"time_ratio": row.time_ratio_max}
-    if previous_native:
-        result |= figures(previous_native, "previous_native_")
-        result["native_time_ratio"] = result["native_seconds"] / result["previous_native_seconds"]
-        at_most = {"time_ratio": KEPT, "native_time_ratio": KEPT}
-    return Result("hadoop", row.name, row.what, result, at_most=at_most, at_least=at_least)
+    return Result("hadoop", row.name, row.what, result, at_least={"native_speedup": row.speedup_min})
 
 
-def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None, names: Collection[str]) -> list[Result]:
-    """One JVM does all the work, except that of an earlier build's jar. The sides take turns at going first. `names`
-    are those of --only."""
+def measure(parent: pathlib.Path, rounds: int, names: Collection[str]) -> list[Result]:
+    """One JVM does all the work. The two sides take turns at going first. `names` are those of --only."""
     wanted = _selected(names)
-    builds = [BUILD, previous] if previous else [BUILD]
-    runs: dict[str, list[list[Run]]] = {row.name: [[], [], [], []] for row in wanted}
-    with contextlib.ExitStack() as stack:
-        clusters = [stack.enter_context(Cluster(str(build / "client/cli/picket"), parent, chunkservers=3, gateways=3,
-                                                build=build, chunkserver_quarantine="0s",
-                                                gateway_sync_on_close="false")) for build in builds]
-        for cluster in clusters:
-            gateway.set_native_sync(cluster, False)
-        java = stack.enter_context(gateway.java_client(clusters[0]))
-        for cluster in clusters if any(map(_reads_large_file, wanted)) else ():
-            java.use(cluster)
-            java.run(LARGE_WRITE, READ_FILE)
-        sides = [(java, clusters[0], False), (java, clusters[0], True), *((java, old, False) for old in clusters[1:])]
-        if previous and (previous / "client/java/picket-hadoop.jar").exists():
-            sides.append((stack.enter_context(gateway.java_client(clusters[1], build=previous)), clusters[1], True))
-        for number in range(1 - WARM_UP_ROUNDS, rounds + 1):
-            say(f"==> hadoop: round {number} of {rounds}" if number > 0 else "==> hadoop: warming up")
-            for row in (row for row in wanted if row.operations or number >= 0):
-                for side, (jvm, cluster, native) in list(enumerate(sides))[::1 if number % 2 else -1]:
-                    run = _run(jvm, cluster, native, row, number)
-                    if number > 0:
-                        runs[row.name][side].append(run)
-    return [summarize(row, *runs[row.name]) for row in wanted]
+    runs: dict[tuple[str, bool], list[Run]] = {}
+    with Cluster(PICKET, parent, chunkservers=3, gateways=3, chunkserver_quarantine="0s",
+                 gateway_sync_on_close="false") as cluster:
+        gateway.set_native_sync(cluster, False)
+        with gateway.java_client(cluster) as java:
+            if any(map(_reads_large_file, wanted)):
+                java.use(cluster)
+                java.run(LARGE_WRITE, READ_FILE)
+            for number in range(1 - WARM_UP_ROUNDS, rounds + 1):
+                say(f"==> hadoop: round {number} of {rounds}" if number > 0 else "==> hadoop: warming up")
+                for row in (row for row in wanted if row.operations or number >= 0):
+                    for native in (False, True)[::1 if number % 2 else -1]:
+                        run = _run(java, cluster, native, row, number)
+                        if number > 0:
+                            runs.setdefault((row.name, native), []).append(run)
+    return [summarize(row, runs[row.name, False], runs[row.name, True]) for row in wanted]

@@ -42,18 +42,16 @@ def as_user():
     prefix = ("unshare", f"--map-user={USER}", "--map-group=65534")
     if shutil.which("unshare") and subprocess.run([*prefix, "true"], capture_output=True).returncode == 0:
         return prefix
-    say("warning: no user namespaces here, so the picket command and an earlier build are measured as the superuser")
+    say("warning: no user namespaces here, so the picket command is measured as the superuser")
     return ()
 
 
 def load(servers, workload, *arguments):
     """One run of picket-load: what it says of it. `servers` have a master, a directory, and pids whose CPU counts.
-    They may have a build, a user and an environment for it."""
-    built, environment = getattr(servers, "build", BUILD), getattr(servers, "load_environment", None)
+    They may have a user and an environment for it."""
+    environment = getattr(servers, "load_environment", None)
     user = ("--user", servers.user) if getattr(servers, "user", None) else ()
-    # A release's picket-load has no --user.
-    prefix, user = ((), user) if built == BUILD else (as_user(), ())
-    command = [*prefix, built / "bench" / "picket-load", workload, "--master", servers.master, "--directory", servers.directory,
+    command = [BUILD / "bench" / "picket-load", workload, "--master", servers.master, "--directory", servers.directory,
                *(word for pid in servers.pids for word in ("--server-pid", pid)), *user, *arguments]
     try:
         done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=RUN_SECONDS_MAX, env=environment)

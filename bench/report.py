@@ -151,17 +151,11 @@ def _gateway_table(results):
 
 def _hadoop_table(results):
     roles = ("jvm", "gateway", "chunkserver", "master")
-    lines = [["HADOOP'S CLIENT", "TIME", "RANGE", "EARLIER BUILD", "RATIO", "TARGET", "", "picket://", "SPEEDUP",
-              "TARGET", "", "TO EARLIER picket://", "TARGET", "", "CPU: " + "/".join(roles), ""]]
+    lines = [["HADOOP'S CLIENT", "TIME", "RANGE", "picket://", "SPEEDUP", "TARGET", "", "CPU: " + "/".join(roles), ""]]
     for result in results:
-        compared = "time_ratio" in result
         lines.append([result["name"], f"{result['seconds']:.3f} s", "{:.3f}..{:.3f}".format(*result["seconds_range"]),
-                      f"{result['previous_seconds']:.3f} s" if compared else "",
-                      f"{result['time_ratio']:.2f} x" if compared else "", *_verdict(result, "time_ratio"),
                       f"{result['native_seconds']:.3f} s", f"{result['native_speedup']:.2f} x",
                       *_verdict(result, "native_speedup"),
-                      f"{result['native_time_ratio']:.2f} x" if "native_time_ratio" in result else "",
-                      *_verdict(result, "native_time_ratio"),
                       " / ".join(f"{result['cpu_share'][role]:.0%}" for role in roles), result["guarantee"]])
     return aligned(lines)
 
@@ -316,7 +310,7 @@ def table(baselines, results, machine):
 _LABELS = {"cpu_ratio": "CPU", "speed_ratio": "speed", "rate_ratio": "rate", "lease_ratio": "time",
            "time_ratio": "time", "unwanted_failovers": "fail-overs", "start_ratio": "time", "bytes_ratio": "space",
            "inodes": "inodes", "scan_ratio": "time", "loop_ratio": "loop", "busiest_share": "thread",
-           "lag_s": "lag", "native_speedup": "picket://", "native_time_ratio": "picket:// time"}
+           "lag_s": "lag", "native_speedup": "picket://"}
 _LEFT, _WIDTH, _BAR, _STEP = 210, 420, 16, 26
 
 

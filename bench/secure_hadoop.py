@@ -17,7 +17,7 @@ from gateway import JavaClient, Run
 from programs import PICKET, ROOT, USER, load, say
 from result import Result
 from runs import alternate
-from tls import OFF_MIN, LevelCluster
+from tls import LevelCluster
 
 sys.path.append(str(ROOT / "tests/fault/hdfs"))
 
@@ -120,8 +120,8 @@ def measure(parent: pathlib.Path, rounds: int) -> list[Result]:
     return summarize(runs)
 
 
-def measure_native(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None) -> list[Result]:
-    """The library's stat with an ACL and with the audit log, next to neither; and that next to an earlier build."""
+def measure_native(parent: pathlib.Path, rounds: int) -> list[Result]:
+    """The library's stat with an ACL and with the audit log, next to neither."""
     stat = rows.Small("stat_plain", "stat", 20_000, "no ACL and no audit log", 8, "/bench/plain/names")
     acl = dataclasses.replace(stat, name="stat_acl", guarantee="8 named ACL entries on the inode and two ancestors",
                               path="/bench/acl/names", baseline=stat.name, rate_ratio_min=ACL_RATE_MIN)
@@ -132,10 +132,6 @@ def measure_native(parent: pathlib.Path, rounds: int, previous: pathlib.Path | N
         plain = stack.enter_context(Cluster(PICKET, parent, 1))
         cases = [(stat.name, plain, stat), (acl.name, plain, acl),
                  (audit.name, stack.enter_context(Cluster(PICKET, parent, 1, master_audit_log=log)), audit)]
-        if previous:
-            earlier = stack.enter_context(Cluster(str(previous / "client/cli/picket"), parent, 1, build=previous))
-            cases.append(("stat_previous", earlier, stat))
-            stat = dataclasses.replace(stat, baseline="stat_previous", rate_ratio_min=OFF_MIN)
         # The superuser owns the directories, so that the entries decide. The user's is the last of them.
         entries = [f"{scope}user:{name}:rwx" for scope in ("", "default:") for name in (*"abcdefg", USER)]
         plain.mkdir("/bench")

@@ -1,5 +1,5 @@
-"""The rows of bench/run that measure TLS: both levels of protection next to a cluster without it, and that cluster next
-to one of an earlier release. All use TCP, because a local socket does not encrypt file data."""
+"""The rows of bench/run that measure TLS: both levels of protection next to a cluster without it.
+All use TCP, because a local socket does not encrypt file data."""
 
 import contextlib
 import dataclasses
@@ -9,7 +9,7 @@ from typing import Any
 import report
 import rows
 from cluster import TCP_ONLY, Cluster
-from programs import BUILD, USER
+from programs import PICKET, USER
 from result import Result
 from runs import alternate, prepare
 
@@ -21,7 +21,6 @@ AUTHENTICATE_SPEED_MIN = 0.9   # of plaintext
 ENCRYPT_READ_CPU_MAX = 1.25    # of raw TLS from a file
 ENCRYPT_WRITE_CPU_MAX = 1.2    # of plaintext plus what raw TLS adds to three hops
 SMALL_RATE_MIN = 0.65          # of plaintext
-OFF_MIN = 0.98                 # of the earlier release
 HOPS = 3
 
 _BYTES = ("--bytes", str(1024 * rows.MIB))
@@ -44,12 +43,11 @@ class LevelCluster(Cluster):
     """A cluster with TLS at that level of protection, or without TLS. Its login is stored in its own directory."""
 
     def __init__(self, parent: pathlib.Path, user: str, level: str | None = None,
-                 build: pathlib.Path = BUILD, variables: dict[str, str] | None = None,
+                 variables: dict[str, str] | None = None,
                  settings: Json | None = None, chunkservers: int = CHUNKSERVERS) -> None:
         self._variables = variables or {}
         self.level = level
-        super().__init__(str(build / "client" / "cli" / "picket"), parent, chunkservers, build=build, user=user,
-                         **(settings or {}))
+        super().__init__(PICKET, parent, chunkservers, user=user, **(settings or {}))
 
     def own_variables(self) -> dict[str, str]:
         return self._variables | {"HOME": str(self.directory)}
@@ -105,22 +103,15 @@ def summarize(runs: Runs) -> list[Result]:
     for name in _SMALL:
         results += [row("plain", name, "without TLS", None),
                     row("encrypt", name, "everything inside TLS", f"plain_{name}", rate_ratio_min=SMALL_RATE_MIN)]
-    for name in _names("off") if "previous_write_r3" in runs else ():
-        runs[f"off_{name}"] = runs[f"plain_{name}"]
-        target = {"speed_ratio_min" if name in _BULK else "rate_ratio_min": OFF_MIN}
-        results.append(row("off", name, "without TLS, next to the earlier release", f"previous_{name}", **target))
     return results
 
 
-def measure(parent: pathlib.Path, rounds: int, previous: pathlib.Path | None) -> list[Result]:
-    """`previous` is the build directory of an earlier release."""
+def measure(parent: pathlib.Path, rounds: int) -> list[Result]:
     with contextlib.ExitStack() as stack:
         clusters = [("plain", stack.enter_context(LevelCluster(parent, USER, variables=TCP_ONLY)))]
         for level in ("authenticate", "encrypt"):
             clusters.append((level, stack.enter_context(LevelCluster(parent, USER, level, variables=TCP_ONLY))))
             clusters[-1][1].run("admin", "security", "protection", level)
-        if previous:
-            clusters.append(("previous", stack.enter_context(LevelCluster(parent, USER, None, previous, TCP_ONLY))))
         plain = clusters[0][1]
         for _, cluster in clusters:
             prepare(cluster, [_ROWS[name] for name in _BULK])

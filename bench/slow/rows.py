@@ -6,7 +6,6 @@ import itertools
 import math
 import os
 import pathlib
-import re
 import secrets
 import shutil
 import statistics
@@ -19,7 +18,7 @@ import lone_etcd
 import trees
 from events import START_SECONDS_MAX, wait_until
 from peer_stores import MooseFs
-from programs import BUILD, RUN_SECONDS_MAX, say
+from programs import BUILD, RUN_SECONDS_MAX
 from s3_load import Client
 from slow import link
 from slow.disk import Disk, evict
@@ -33,7 +32,6 @@ class Plan:
     directory: pathlib.Path
     rounds: int
     scale: int
-    before: pathlib.Path | None
 
 
 @dataclasses.dataclass(frozen=True)
@@ -264,51 +262,6 @@ def untar(plan: Plan) -> Iterator[Figure]:
             yield _ratio("MooseFS's time / ours for untar", took[0], took[1], "s", least=0.9)
 
 
-# The options of each workload. One that reads follows the one that writes its path.
-LONE_JOBS = {"write": ("large", {"bytes": 1 << 27}),
-             "read": ("large", {"bytes": 1 << 27}),
-             "write-whole": ("small", {"clients": 8, "operations": 1000}),
-             "read-small": ("small", {"clients": 8, "operations": 3000, "files": 1000}),
-             "mkdir": ("names", {"clients": 8, "operations": 3000}),
-             "stat": ("names", {"clients": 8, "operations": 12_000, "files": 3000}),
-             "list": ("names", {"operations": 100_000})}
-LONE_PASSES = 4  # in a round; a single one varies by much more than the target allows
-
-
-def _optimisation(build: pathlib.Path) -> str:
-    settings = r"^(?:CMAKE_BUILD_TYPE|CMAKE_CXX_FLAGS_RELEASE|PICKET_COLD_OPTIONS|PICKET_PROFILE):\w+=(.+)"
-    cache = build / "CMakeCache.txt"
-    return " ".join(re.findall(settings, cache.read_text(), re.MULTILINE)) if cache.exists() else "unknown"
-
-
-def _lone_pass(plan: Plan, clusters: tuple[Servers, Servers], number: int) -> dict[tuple[str, int], float]:
-    """The seconds of each workload on each cluster."""
-    took = {}
-    for (workload, (place, options)), i in itertools.product(LONE_JOBS.items(), _alternating(number)):
-        scaled = {name: value * (1 if name == "clients" else plan.scale) for name, value in options.items()}
-        run("sync", "--file-system", plan.directory)
-        measured = clusters[i].load(workload, "ann", path=f"/{place}{number}", replication=3, **scaled)
-        took[workload, i] = measured["seconds"]
-    return took
-
-
-def lone_job(plan: Plan) -> Iterator[Figure]:
-    assert plan.before
-    theirs, ours = _optimisation(plan.before), _optimisation(BUILD)
-    if theirs != ours:
-        say(f"warning: the builds are optimised differently, which distorts these ratios: '{theirs}' and '{ours}'")
-    with Servers(plan.directory, plan.before) as earlier, Servers(plan.directory) as present:
-        for servers in earlier, present:
-            servers.start(None, None, None)
-        passes = (_lone_pass(plan, (earlier, present), number) for number in itertools.count())
-        next(passes)  # warms up
-        for _ in range(plan.rounds):
-            taken = list(itertools.islice(passes, LONE_PASSES))
-            for workload in LONE_JOBS:
-                before, now = (statistics.median(took[workload, i] for took in taken) for i in (0, 1))
-                yield _ratio(f"The earlier build's time / ours, {workload}", before, now, "s", least=0.95)
-
-
 ROWS = {"cold": cold_listers, "connections": many_connections, "listing": listing_job, "reading": reading_job,
-        "syncs": syncs, "minio": minio, "untar": untar, "lone": lone_job}
+        "syncs": syncs, "minio": minio, "untar": untar}
 PROGRAMS = {"cold": ("etcd",), "minio": ("minio",), "untar": ("mfsmaster", "mfschunkserver", "mfsmount")}

@@ -31,11 +31,11 @@ def run(*command: object) -> str:
 class Servers(contextlib.ExitStack):
     """Leaving it ends its processes and removes its directory."""
 
-    def __init__(self, parent: pathlib.Path, build: pathlib.Path = BUILD, host: str = "127.0.0.1") -> None:
+    def __init__(self, parent: pathlib.Path, host: str = "127.0.0.1") -> None:
         super().__init__()
         self.directory: pathlib.Path = self.enter_context(scratch.directory(parent, "picket-disks-"))
-        self.build, self.host = build, host
-        self.master_program = build / "master/picket-master"
+        self.host = host
+        self.master_program = BUILD / "master/picket-master"
         self.masters: list[str] = []
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
 
@@ -80,7 +80,7 @@ class Servers(contextlib.ExitStack):
         """A master, and for each disk a chunkserver that holds a replica of every file."""
         self.add_master("master", f"--default-replication={len(disks)}", f"--min-write-replicas={min(len(disks), 2)}",
                         disk=master_disk)
-        program = self.build / "chunkserver/picket-chunkserver"
+        program = BUILD / "chunkserver/picket-chunkserver"
         for number, disk in enumerate(disks):
             name = f"chunkserver{number}"
             run(program, "init", "--dir", self.directory / name, "--secret", self.directory / "master/cluster.secret")
@@ -93,19 +93,18 @@ class Servers(contextlib.ExitStack):
 
     def add_gateway(self) -> Client:
         ports = {name: next(PORTS) for name in ("listen", "data", "http", "s3")}
-        self.spawn("gateway", self.build / "client/gateway/picket-gateway", f"--master={self.masters[0]}",
+        self.spawn("gateway", BUILD / "client/gateway/picket-gateway", f"--master={self.masters[0]}",
                    *(f"--{name}={self.host}:{port}" for name, port in ports.items()))
         return Client(self.await_port("gateway", ports["s3"]), "ann", "unchecked", RUN_SECONDS_MAX)
 
     def picket(self, *words: object) -> str:
-        return run(self.build / "client/cli/picket", "--master", ",".join(self.masters), *words)
+        return run(BUILD / "client/cli/picket", "--master", ",".join(self.masters), *words)
 
     def ask(self, *words: object) -> Any:
         return json.loads(self.picket(*words, "--json"))
 
     def _load_command(self, workload: str, user: str, options: dict[str, object]) -> list[object]:
-        program = self.build / "bench/picket-load"
-        return [program if program.exists() else BUILD / "bench/picket-load", workload, "--user", user,
+        return [BUILD / "bench/picket-load", workload, "--user", user,
                 "--master", ",".join(self.masters), "--directory", self.directory,
                 *(f"--{name}={value}" for name, value in options.items())]
 

@@ -131,7 +131,7 @@ class Run(unittest.TestCase):
             self.skipTest("unshare cannot create namespaces")
         build = str(pathlib.Path(MASTER_PROGRAM).parent.parent)
         done = subprocess.run([sys.executable, BENCH / "local", "--dir=.", "--tiny", "--rounds=1", "--only=reads",
-                               f"--previous={build}", "--json=figures"], cwd=self.dir,
+                               "--json=figures"], cwd=self.dir,
                               env=os.environ | {"PICKET_BUILD_DIR": build}, capture_output=True, text=True)
         self.assertEqual((done.returncode, os.listdir(self.dir)), (0, ["figures"]), done.stderr)
         moved = json.loads((self.dir / "figures").read_text())["results"][-1]
@@ -149,7 +149,7 @@ class Run(unittest.TestCase):
 
     def test_what_is_wrong_is_said_before_anything_is_measured(self):
         for wrong in ("--json=nowhere/figures", "--chart=.", "--rounds=0", "--dir=nowhere", "--only=nothing", "--soak=0",
-                      "--soak=nan", "--etcd-members=2", "--previous=.", "--chunks=0", "--only=soak"):
+                      "--soak=nan", "--etcd-members=2", "--chunks=0", "--only=soak"):
             done = self.bench(wrong)
             self.assertEqual((done.returncode, done.stdout), (2, ""), wrong)
 
@@ -200,17 +200,15 @@ class Verdicts(unittest.TestCase):
         self.assertRegex(report.table([], results, {"cpus": 2, "busy": 0, "stolen": 0, "load": 0}),
                          r"hdfs_stat_8 +11000 us \(1000..50000\) +2000 us .* 5.50 x +≤ 5 +MISSED +50% +25%")
 
-    def test_a_hadoop_row_has_a_target_for_the_native_file_system_and_one_for_the_gateway(self):
+    def test_a_hadoop_row_has_a_target_for_the_native_file_system(self):
         def runs(seconds):
             roles = dict.fromkeys(("jvm", "gateway", "chunkserver", "master"), 1)
             return [{"seconds": seconds, "cpu_s": 4, "cpu_s_by_role": roles}]
         row = hadoop_times.ROWS[hadoop_times.ROW_NAMES.index("hadoop_hflush_1k")]
-        self.assertEqual([hadoop_times.summarize(row, runs(6), runs(1), runs(6), runs(earlier))["missed"]
-                          for earlier in (1, 0.9)], [False, True])
-        results = [hadoop_times.summarize(row, runs(6), runs(native), runs(20)) for native in (1, 3)]
+        results = [hadoop_times.summarize(row, runs(6), runs(native)) for native in (1, 3)]
         self.assertEqual([result["missed"] for result in results], [False, True])
         self.assertRegex(report.table([], results, {"cpus": 2, "busy": 0, "stolen": 0, "load": 0}),
-                         r"0.30 x +≤ 0.4 +met +3.000 s +2.00 x +≥ 3 +MISSED")
+                         r"3.000 s +2.00 x +≥ 3 +MISSED")
         self.assertIn("hadoop_hflush_1k, picket://", report.chart(results))
 
     def test_a_failover_is_held_to_its_share_of_the_lease_and_a_soak_to_none(self):
@@ -225,26 +223,21 @@ class Verdicts(unittest.TestCase):
         def missed(cpu):
             def runs(cpu_s, size=1):
                 return [{"bytes": size, "operations": 1, "cpu_s": cpu_s, "seconds": 1}]
-            even = {f"{kind}_{row.name}": runs(1) for kind in ("plain", "authenticate", "encrypt", "previous")
+            even = {f"{kind}_{row.name}": runs(1) for kind in ("plain", "authenticate", "encrypt")
                     for row in (*rows.BULK, *rows.SMALL)}
             results = tls.summarize(even | {"loopback": runs(4, 4), "raw_tls": runs(16, 4), "raw_tls_file": runs(1),
                                             "encrypt_write_r3": runs(cpu)})
-            self.assertIn("off_stat_1, rate", report.chart(results))
+            self.assertIn("encrypt_stat_1, rate", report.chart(results))
             return [result["name"] for result in results if result["missed"]]
         self.assertEqual([missed(11.9), missed(12.1)], [[], ["encrypt_write_r3"]])
 
-    def test_many_streams_and_this_build_are_held_to_their_share_of_the_other_side(self):
+    def test_many_streams_are_held_to_their_share_of_one(self):
         def runs(cpu, seconds):
             return [{"bytes": 1, "cpu_s": each * cpu, "seconds": each * seconds} for each in (0.5, 1, 9)]
 
         def streams(cpu):
             return report.summarize(comparisons.MANY_STREAMS, {"write_64_streams": runs(cpu, 5), "write_1_stream": runs(1, 1)})
-
-        def previous(cpu, seconds):
-            return comparisons.summarize_previous(rows.BULK[-1], {"read_cold_vs_previous": runs(cpu, seconds),
-                                                                  "previous_read_cold": runs(1, 1)})
-        results = [streams(1.29), streams(1.31), previous(1.04, 1.05), previous(1.06, 1), previous(1, 1.06)]
-        self.assertEqual([result["missed"] for result in results], [False, True, False, True, True])
+        self.assertEqual([streams(cpu)["missed"] for cpu in (1.29, 1.31)], [False, True])
 
     def test_the_repair_scan_is_held_to_the_time_of_the_reports(self):
         results = [repair.summarize([{"scan_s": each, "reports_s": 2} for each in (1, median, 60)], 1000) for median in (1.9, 2.2)]
