@@ -371,7 +371,7 @@ ok lock /d/lock -- "$picket" put --chunk-size 3M small /d/source/file
 ok lock /d/lock -- printenv PICKET_FENCE
 ended=$(cat out)
 PICKET_FENCE=$ended exits 5 rm /d/source/file
-PICKET_FENCE=$ended exits 5 put -f large /d/source/file
+PICKET_SEQUENCER=$ended exits 5 put -f large /d/source/file
 PICKET_FENCE=$ended prints hello cat /d/source/file
 PICKET_FENCE=$ended ok --no-fence touch /d/unfenced
 prints '/d/source /d/source/below' find /d/source -type d

@@ -142,7 +142,7 @@ class ReleasedData(unittest.TestCase):
             self.exits(EXIT_CONFLICT, "lock", path, "--", "true")
         self.cluster.run("lock", "--shared", "/locks/shared", "--", "true")
         # The release's lock fences changes, although its row has no sequencer.
-        self.cluster.environment["PICKET_FENCE"] = self.manifest["sequencer"]
+        self.cluster.environment["PICKET_SEQUENCER"] = self.manifest["sequencer"]
         self.cluster.run("touch", "/locks/shared")
         generation = self.cluster.run("lock", "--no-fence", "--writer-id=holder", "/locks/held", "--", "sh", "-c",
                                       '"$0" sequencer show --json "$PICKET_SEQUENCER"', str(self.programs.picket))
@@ -150,7 +150,7 @@ class ReleasedData(unittest.TestCase):
                            self.cluster.json("sequencer", "show", self.manifest["sequencer"])["generation"])
         self.exits(EXIT_FENCED, "sequencer", "check", self.manifest["sequencer"])
         self.exits(EXIT_FENCED, "touch", "/locks/shared")
-        del self.cluster.environment["PICKET_FENCE"]
+        del self.cluster.environment["PICKET_SEQUENCER"]
 
     def write_on(self) -> None:
         """Changes files of each kind. The snapshot must keep its content."""
