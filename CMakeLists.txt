@@ -64,6 +64,8 @@ find_package(nlohmann_json REQUIRED)
 find_package(tomlplusplus REQUIRED)
 # Its core only: Debian's CMake file wants the libraries of its HTTP server too.
 find_library(PROMETHEUS_CORE_LIBRARY prometheus-cpp-core REQUIRED)
+# Abseil's CMake file would link every program with seven more of its libraries.
+find_library(ABSEIL_STRINGS_LIBRARY absl_strings REQUIRED)
 
 # Other versions have warnings of their own, which must not keep a user from building.
 set(tested_tools OFF)

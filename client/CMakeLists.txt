@@ -32,10 +32,10 @@ add_custom_command(TARGET picket_client_archive POST_BUILD
   COMMAND ${CMAKE_OBJCOPY} --remove-section=.llvm.lto $<TARGET_FILE:picket_client_archive>)
 
 # The system libraries behind the archive. deploy/debian/control names their packages.
-set(PICKET_SYSTEM_LIBRARIES protobuf leveldb isal boost_filesystem spdlog fmt tomlplusplus ssl crypto)
+set(PICKET_SYSTEM_LIBRARIES protobuf absl_strings leveldb isal boost_filesystem spdlog fmt tomlplusplus ssl crypto)
 if(PICKET_PROTOBUF_HAS_ABSEIL)
   # Protobuf's own package files name the libraries of Abseil.
-  list(REMOVE_ITEM PICKET_SYSTEM_LIBRARIES protobuf)
+  list(REMOVE_ITEM PICKET_SYSTEM_LIBRARIES protobuf absl_strings)
   set(PICKET_PC_REQUIRES protobuf)
 endif()
 

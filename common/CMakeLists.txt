@@ -9,12 +9,11 @@ target_compile_options(picket_cold_pch PRIVATE ${PICKET_COLD_OPTIONS})
 add_library(picket_strings OBJECT pch/strings.cc)
 target_link_libraries(picket_strings PRIVATE picket_options)
 
-# std only
 picket_library(picket_base
-  SOURCES base/base64.cc base/check.cc base/crc32c.cc base/erasure/code.cc base/error.cc base/hex.cc base/ids.cc
-          base/mutation.cc base/piece_crcs.cc base/printable.cc base/quiet_parse.cc base/record_frame.cc
+  SOURCES base/ascii.cc base/base64.cc base/check.cc base/crc32c.cc base/erasure/code.cc base/error.cc base/hex.cc
+          base/ids.cc base/mutation.cc base/piece_crcs.cc base/printable.cc base/quiet_parse.cc base/record_frame.cc
           base/http_text.cc base/text_input.cc base/utc_time.cc base/utf8.cc
-  LINK isal fmt::fmt protobuf::libprotobuf)
+  LINK ${ABSEIL_STRINGS_LIBRARY} Boost::headers isal fmt::fmt protobuf::libprotobuf)
 
 # the seam
 picket_library(picket_env

@@ -1,9 +1,8 @@
 #include "client/blocking/admin_calls.h"
 
-#include <charconv>
-
 #include "client/blocking/inspect.h"
 #include "client/blocking/upkeep.h"
+#include "common/base/number.h"
 #include "proto/gateways.pb.h"
 
 namespace picket::client {
@@ -17,9 +16,7 @@ auto Translated(const picket::Result<Response>& answer) -> Result<decltype(Publi
 
 picket::Result<uint64_t> ParseServer(std::string_view server) {
   PICKET_TRY(CheckText("server id", server, 256));
-  uint64_t id = 0;
-  const auto [end, bad] = std::from_chars(server.data(), server.data() + server.size(), id, 16);
-  if (server.size() == 16 && bad == std::errc() && end == server.data() + server.size()) return id;
+  if (const auto id = ParseNumber<uint64_t>(server, 16); id && server.size() == 16) return *id;
   return Fail(picket::Error(Code::kInvalidArgument, std::string(server) + ": not the id of a server")
                   .WithNextStep("16 hex digits, as in: picket admin report"));
 }

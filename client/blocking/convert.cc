@@ -1,19 +1,14 @@
 #include "client/blocking/convert.h"
 
 #include <algorithm>
-#include <cctype>
 
 #include "client/blocking/settings.h"
+#include "common/base/ascii.h"
 #include "common/base/ids.h"
 #include "common/env/net.h"
 
 namespace picket::client {
 namespace {
-
-std::string Lowered(std::string name) {
-  std::ranges::transform(name, name.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return name;
-}
 
 std::string StateName(proto::ReplicaState state) {
   return state == proto::REPLICA_STATE_UNKNOWN ? "unknown" : Lowered(proto::ReplicaState_Name(state));

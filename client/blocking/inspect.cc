@@ -1,9 +1,9 @@
 #include "client/blocking/inspect.h"
 
 #include <algorithm>
-#include <cctype>
 
 #include "client/blocking/convert.h"
+#include "common/base/ascii.h"
 #include "common/base/ids.h"
 
 namespace picket::client {
@@ -102,9 +102,7 @@ Explanation Public(const proto::ExplainResponse& from) {
   for (const auto& fact : from.facts()) to.facts.push_back({fact.name(), fact.value()});
   to.reasons.assign(from.reasons().begin(), from.reasons().end());
   for (const auto& replica : from.replicas()) {
-    std::string state = replica.state();
-    std::ranges::transform(state, state.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-    to.replicas.push_back({ToHex(replica.server()), replica.address(), std::move(state), replica.version(),
+    to.replicas.push_back({ToHex(replica.server()), replica.address(), Lowered(replica.state()), replica.version(),
                            replica.length(), replica.counts(), replica.reason()});
   }
   for (const auto& step : from.steps()) to.steps.push_back({step.command(), step.effect()});

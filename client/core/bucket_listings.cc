@@ -1,10 +1,10 @@
 // The part of a Bucket that lists keys, uploads and parts.
 #include <algorithm>
-#include <charconv>
 #include <concepts>
 #include <utility>
 
 #include "client/core/bucket.h"
+#include "common/base/number.h"
 #include "common/base/object_names.h"
 #include "common/rpc/methods.h"
 
@@ -60,11 +60,10 @@ Task<Result<KeyPage<UploadedPart>>> Bucket::ListParts(std::string key, std::stri
   page.more = names->more;
   for (proto::KeyEntry& entry : names->entries) {
     const std::string& name = entry.key();
-    uint32_t number = 0;
-    const bool numeric = std::from_chars(name.data(), name.data() + name.size(), number).ec == std::errc();
+    const auto number = ParseNumber<uint32_t>(name);
     // Other interfaces can put anything there.
-    if (!numeric || number > kMaxUploadParts || UploadPartName(number) != name) continue;
-    page.entries.push_back({number, std::move(*entry.mutable_status())});
+    if (!number || *number > kMaxUploadParts || UploadPartName(*number) != name) continue;
+    page.entries.push_back({*number, std::move(*entry.mutable_status())});
   }
   co_return page;
 }

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <ranges>
 
+#include "common/base/ascii.h"
 #include "common/base/printable.h"
 #include "common/identity/fenced_credential.h"
 
@@ -146,19 +146,11 @@ constexpr auto kWordings = std::to_array<Wording>({
     {Code::kSafeMode, kAnyDetail, "", "Name node is in safe mode."},
 });
 
-static_assert(std::ranges::none_of(kWordings,
-                                   [](const Wording& wording) {
-                                     return wording.operations.find_first_of("ABCDEFGHIJKLMNOPQRSTUVWXYZ") !=
-                                            std::string_view::npos;
-                                   }),
-              "IsOneOf takes names in lower case");
-
 }  // namespace
 
 bool IsOneOf(std::string_view operation, std::string_view names) {
-  const auto lower = [](unsigned char c) { return std::tolower(c); };
-  return std::ranges::any_of(std::views::split(names, ' '),
-                             [&](const auto& name) { return std::ranges::equal(operation, name, {}, lower); });
+  const auto same = [operation](const auto& name) { return SameIgnoringCase(operation, {name.data(), name.size()}); };
+  return std::ranges::any_of(std::views::split(names, ' '), same);
 }
 
 JavaException ToJava(const Error& error, const RequestInfo& request) {

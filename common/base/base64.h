@@ -14,7 +14,7 @@ std::optional<std::string> FromBase64(std::string_view text);
 
 // With the alphabet for URLs, and without padding (section 5).
 std::string Base64Url(std::string_view bytes);
-// Nothing if `text` has other characters. Bits that do not fill a byte are dropped.
+// Nothing if `text` has other characters, or a length that no encoding has. Bits that do not fill a byte are dropped.
 std::optional<std::string> FromBase64Url(std::string_view text);
 
 }  // namespace picket

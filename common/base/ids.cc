@@ -1,7 +1,8 @@
 #include "common/base/ids.h"
 
-#include <charconv>
 #include <string_view>
+
+#include "common/base/number.h"
 
 namespace picket {
 
@@ -13,11 +14,9 @@ std::string ToHex(uint64_t v) {
 }
 
 bool FromHex(std::string_view text, uint64_t* out) {
-  if (text.empty() || text.size() > 16) return false;
-  uint64_t v = 0;
-  auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), v, 16);
-  if (ec != std::errc() || end != text.data() + text.size()) return false;
-  *out = v;
+  const auto v = ParseNumber<uint64_t>(text, 16);
+  if (!v || text.size() > 16) return false;
+  *out = *v;
   return true;
 }
 

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/locale/utf.hpp>
 #include <cstdint>
+#include <iterator>
 
 namespace picket {
 namespace {
@@ -10,13 +12,6 @@ namespace {
 constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
 constexpr std::array<std::string_view, 6> kWhiteSpace = {" ", "\t", "\r", "\n", "\xc2\xa0", kByteOrderMark};
 constexpr size_t kPemLineLength = 64;
-
-void AppendCodePoint(uint32_t point, std::string* out) {
-  constexpr std::array<uint32_t, 4> kLeadBits = {0, 0xc0, 0xe0, 0xf0};
-  size_t rest = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-  *out += static_cast<char>(kLeadBits[rest] | point >> (6 * rest));
-  while (rest-- > 0) *out += static_cast<char>(0x80 | (point >> (6 * rest) & 0x3f));
-}
 
 std::vector<std::string> SplitAtAny(std::string_view text, std::string_view separators) {
   std::vector<std::string> elements;
@@ -59,7 +54,8 @@ std::string DecodeText(std::string_view bytes) {
       at += 2;
       point = 0x10000 + ((point & 0x3ff) << 10 | (unit(at) & 0x3ff));
     }
-    AppendCodePoint(point, &text);
+    // A lone surrogate becomes invalid UTF-8, which the reader reports. utf_to_utf would drop it.
+    boost::locale::utf::utf_traits<char>::encode(point, std::back_inserter(text));
   }
   return text;
 }

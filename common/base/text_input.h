@@ -1,4 +1,4 @@
-// Undoes what editors, shells and clipboards do to text. std only.
+// Undoes what editors, shells and clipboards do to text.
 #pragma once
 
 #include <string>

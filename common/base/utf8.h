@@ -1,4 +1,4 @@
-// UTF-8 as RFC 3629 has it: no overlong forms, no surrogates, at most U+10FFFF. std only.
+// UTF-8 as RFC 3629 has it: no overlong forms, no surrogates, at most U+10FFFF.
 #pragma once
 
 #include <cstddef>

@@ -1,10 +1,10 @@
 // Lists of addresses as people write and paste them.
 #pragma once
 
-#include <algorithm>
-#include <cctype>
 #include <string_view>
 #include <vector>
+
+#include "common/base/ascii.h"
 
 namespace picket {
 
@@ -13,8 +13,7 @@ inline std::string_view TrimAddress(std::string_view text) {
   constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
   constexpr std::string_view kPadding = " \t\r\n\"'`";
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
-  text.remove_prefix(std::min(text.find_first_not_of(kPadding), text.size()));
-  return text.substr(0, text.find_last_not_of(kPadding) + 1);
+  return Trim(text, kPadding);
 }
 
 // The trimmed, non-empty items between commas, semicolons and line breaks. A space separates only after a port, so
@@ -42,8 +41,7 @@ inline std::vector<std::string_view> SplitAddressList(std::string_view text) {
 
 // If `address` begins with `scheme`, such as "https://", in either case, removes that and a final slash.
 inline bool RemoveScheme(std::string_view* address, std::string_view scheme) {
-  const auto same = [](unsigned char given, char wanted) { return std::tolower(given) == wanted; };
-  if (!std::ranges::equal(address->substr(0, scheme.size()), scheme, same)) return false;
+  if (!SameIgnoringCase(address->substr(0, scheme.size()), scheme)) return false;
   address->remove_prefix(scheme.size());
   if (address->ends_with('/')) address->remove_suffix(1);
   return true;

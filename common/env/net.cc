@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 
+#include "common/base/number.h"
 #include "common/base/printable.h"
 #include "common/env/address_list.h"
 
@@ -70,14 +70,10 @@ Result<Endpoint> ParseEndpoint(std::string_view text, uint16_t default_port) {
   if (host.empty()) return bad("the host is missing");
   if (host.size() > 255) return bad("the host is longer than 255 bytes");
   if (!IsPrintable(host) || host.contains(' ')) return bad("the host must be UTF-8 without spaces or control characters");
-  uint16_t number = default_port;
-  if (!port.empty()) {
-    auto [end, ec] = std::from_chars(port.data(), port.data() + port.size(), number);
-    if (ec != std::errc() || end != port.data() + port.size()) return bad("the port is not 0 to 65535");
-  } else if (default_port == 0) {
-    return bad("the port is missing");
-  }
-  return Endpoint(std::string(host), number);
+  if (port.empty() && default_port == 0) return bad("the port is missing");
+  const auto number = port.empty() ? std::optional(default_port) : ParseNumber<uint16_t>(port);
+  if (!number) return bad("the port is not 0 to 65535");
+  return Endpoint(std::string(host), *number);
 }
 
 Buffer Payload::buffer() const {

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "common/base/number.h"
 #include "common/obs/toml.h"
 
 namespace picket {
@@ -29,9 +29,9 @@ template <class T>
 bool ReadInteger(const std::map<std::string, TomlValue>& values, const char* name, T* out) {
   auto it = values.find(name);
   if (it == values.end() || it->second.kind != TomlValue::Kind::kInteger) return false;
-  const std::string& text = it->second.text;
-  auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), *out);
-  return ec == std::errc() && end == text.data() + text.size();
+  const auto number = ParseNumber<T>(it->second.text);
+  if (number) *out = *number;
+  return number.has_value();
 }
 
 bool ReadString(const std::map<std::string, TomlValue>& values, const char* name, std::string* out) {

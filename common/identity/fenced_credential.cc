@@ -1,7 +1,8 @@
 #include "common/identity/fenced_credential.h"
 
 #include <algorithm>
-#include <charconv>
+
+#include "common/base/number.h"
 
 namespace picket {
 namespace {
@@ -23,8 +24,7 @@ uint32_t FencedNumberOf(const proto::Caller& client) {
       method == proto::Caller::TOKEN || method == proto::Caller::BLOCK_TOKEN || method == proto::Caller::TICKET;
   const std::string& mark = client.real_user();
   if (!signed_by_cluster || !mark.starts_with(kTokenMarkPrefix)) return 0;
-  uint32_t number = 0;
-  std::from_chars(mark.data() + kTokenMarkPrefix.size(), mark.data() + mark.size(), number);
+  const uint32_t number = ParseNumber<uint32_t>(std::string_view(mark).substr(kTokenMarkPrefix.size())).value_or(0);
   return mark == FencedTokenMark(number) ? number : 0;
 }
 

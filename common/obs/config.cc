@@ -4,10 +4,11 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 
+#include "common/base/ascii.h"
 #include "common/base/check.h"
+#include "common/base/number.h"
 #include "common/base/printable.h"
 #include "common/obs/bare_size.h"
 #include "common/obs/nearest.h"
@@ -45,8 +46,7 @@ std::vector<std::string> ListElements(const TomlValue& value) {
   for (std::string_view rest = value.text; !rest.empty() && elements.size() <= Config::kMaxListElements;) {
     std::string_view element = rest.substr(0, rest.find(','));
     rest.remove_prefix(std::min(rest.size(), element.size() + 1));
-    while (element.starts_with(' ')) element.remove_prefix(1);
-    while (element.ends_with(' ')) element.remove_suffix(1);
+    element = Trim(element, " ");
     if (!element.empty()) elements.emplace_back(element);
   }
   return elements;
@@ -144,10 +144,9 @@ void Config::Integer(std::string name, int64_t* field, int64_t low, int64_t high
   key.accepts = fmt::format("a whole number from {} to {}", low, high);
   key.initial = std::to_string(*field);
   key.assign = [field, low, high](std::string_view text) {
-    int64_t value = 0;
-    auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (ec != std::errc() || end != text.data() + text.size() || value < low || value > high) return false;
-    *field = value;
+    const auto value = ParseNumber<int64_t>(text);
+    if (!value || *value < low || *value > high) return false;
+    *field = *value;
     return true;
   };
   key.name = std::move(name);
@@ -161,10 +160,9 @@ void Config::Fraction(std::string name, double* field, std::string doc) {
   key.initial = fmt::format("{}", *field);
   key.accepts = fmt::format("a number from 0 to 1, such as {}", key.initial);
   key.assign = [field](std::string_view text) {
-    double value = 0;
-    auto [end, ec] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (ec != std::errc() || end != text.data() + text.size() || !(value >= 0 && value <= 1)) return false;
-    *field = value;
+    const auto value = ParseNumber<double>(text);
+    if (!value || !(*value >= 0 && *value <= 1)) return false;
+    *field = *value;
     return true;
   };
   key.name = std::move(name);

@@ -7,6 +7,7 @@
 #include <charconv>
 #include <optional>
 
+#include "common/base/ascii.h"
 #include "common/base/printable.h"
 
 namespace picket {
@@ -49,11 +50,6 @@ std::string TakeUnit(std::string_view* text) {
     text->remove_prefix(1);
   }
   return unit;
-}
-
-std::string LowerCase(std::string text) {
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return text;
 }
 
 // The power of two that a lower-case unit stands for.
@@ -112,7 +108,7 @@ Result<uint64_t> ParseSize(std::string_view text) {
   SkipSpaces(&rest);
   const auto number = TakeNumber(&rest);
   if (!number) return bad("write a number and a unit, such as 64MiB or 1.5G, below 16 EiB");
-  const auto shift = SizeShift(LowerCase(TakeUnit(&rest)));
+  const auto shift = SizeShift(Lowered(TakeUnit(&rest)));
   if (!shift || !rest.empty()) return bad("write one number and one of the units B, K, M, G, T, P and E (MB and MiB mean M)");
   const Scaled bytes = Scale(*number, uint64_t{1} << *shift);
   if (bytes.value > UINT64_MAX) return bad("it is not below 16 EiB");
@@ -163,7 +159,7 @@ Result<Nanos> ParseDuration(std::string_view text) {
       return bad("each number needs a unit, as in 60s or 1h30m");
     }
     if (alone && written == "M") return bad("M may mean minutes or months; write m for minutes, or use d for days");
-    const std::string name = LowerCase(written);
+    const std::string name = Lowered(written);
     const auto unit = std::ranges::find_if(
         kDurationUnits, [&name](const DurationUnit& u) { return std::ranges::find(u.names, name) != u.names.end(); });
     if (unit == kDurationUnits.end()) return bad("the units are ns, us, ms, s, m, h, d and w");

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <utility>
 
 #include "common/base/hex.h"
+#include "common/base/number.h"
 #include "common/security/hadoop_token.h"
 
 namespace picket {
@@ -40,10 +40,7 @@ Result<uint32_t> ParseAccessKeyId(std::string_view id) {
       id.find_first_not_of("0123456789ABCDEF", kKeyIdPrefix.size()) != std::string_view::npos) {
     return Fail(InvalidAccessKey("the access key ID is malformed: it must be PK and 18 upper-case hexadecimal digits"));
   }
-  const std::string_view digits = id.substr(kKeyIdPrefix.size(), kKeyNumberDigits);
-  uint32_t number = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);
-  return number;
+  return *ParseNumber<uint32_t>(id.substr(kKeyIdPrefix.size(), kKeyNumberDigits), 16);
 }
 
 std::string SecretAccessKey(std::string_view user_key, std::string_view id) {

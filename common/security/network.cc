@@ -4,9 +4,9 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
+#include "common/base/number.h"
 #include "common/base/printable.h"
 
 namespace picket {
@@ -49,8 +49,8 @@ Result<Network> Network::Parse(std::string_view text) {
     while (bits > 0 && FirstBits(ones, kIpv6Bits - most + bits) != netmask) --bits;
     valid = bits > 0;
   } else if (slash != std::string_view::npos) {
-    const auto [end, error] = std::from_chars(text.data() + slash + 1, text.data() + text.size(), bits);
-    valid = error == std::errc() && end == text.data() + text.size() && bits <= most;
+    bits = ParseNumber<uint32_t>(text.substr(slash + 1)).value_or(UINT32_MAX);
+    valid = bits <= most;
   }
   const auto invalid = [text](const char* why) {
     return Fail(Code::kInvalidArgument, fmt::format("'{}' {}", Printable(Abbreviated(text)), why));

@@ -3,11 +3,11 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <cctype>
 #include <cerrno>
 #include <filesystem>
 
 #include "client/blocking/settings.h"
+#include "common/base/ascii.h"
 #include "common/base/text_input.h"
 #include "common/env/posix/process/config_file.h"
 #include "common/rpc/known_masters.h"
@@ -24,7 +24,7 @@ bool MayHoldCredentials(const std::string& directory) {
 }
 
 Endpoint Canonical(Endpoint at) {
-  for (char& c : at.host) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  at.host = Lowered(at.host);
   if (at.host.ends_with('.')) at.host.pop_back();
   if (at.host == "localhost" || at.host == "::1" || at.host == "0.0.0.0" || at.host == "::") at.host = "127.0.0.1";
   return at;

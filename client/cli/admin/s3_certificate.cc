@@ -1,7 +1,8 @@
 #include "client/cli/admin/s3_certificate.h"
 
 #include <algorithm>
-#include <cctype>
+
+#include "common/base/ascii.h"
 
 namespace picket::cli {
 namespace {
@@ -11,8 +12,7 @@ bool CertifiedNameCovers(std::string_view name, std::string_view host) {
     name.remove_prefix(1);
     host.remove_prefix(host.find('.'));
   }
-  return std::ranges::equal(name, host,
-                            [](unsigned char a, unsigned char b) { return std::tolower(a) == std::tolower(b); });
+  return SameIgnoringCase(name, host);
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 
 #include "client/cli/admin/fenced_option.h"
@@ -13,6 +12,7 @@
 #include "client/cli/security/identity_text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
+#include "common/base/number.h"
 #include "common/obs/units.h"
 #include "common/security/network.h"
 #include "picket/tokens.h"
@@ -29,21 +29,14 @@ struct TokenCreation {
   client::TokenFileOptions file;
 };
 
-// 0 if it is none.
-uint32_t ParsePositive(std::string_view text) {
-  uint32_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() ? number : 0;
-}
-
 bool AddTokenAddress(const std::string& uri, client::TokenFileOptions* file) {
   const bool rpc = uri.starts_with("hdfs://");
   if (!rpc && !uri.starts_with("swebhdfs://")) return false;
   const std::string address = uri.substr(uri.find('/') + 2);
   const size_t colon = address.rfind(':');
-  const uint32_t port = ParsePositive(address.substr(colon + 1));
+  const uint16_t port = ParseNumber<uint16_t>(address.substr(colon + 1)).value_or(0);
   (rpc ? file->rpc_addresses : file->http_addresses).push_back(address);
-  return port != 0 && port <= UINT16_MAX && !address.contains('/') && Network::Parse(address.substr(0, colon));
+  return port != 0 && !address.contains('/') && Network::Parse(address.substr(0, colon));
 }
 
 Json TokenAsJson(const client::TokenInfo& token) {
@@ -229,7 +222,7 @@ int RunToken(Context& context, const std::vector<std::string>& args) {
     PrintTokens(context, all ? "*" : user);
   } else {
     std::vector<uint32_t> numbers;
-    for (size_t i = 1; i < words.size(); ++i) numbers.push_back(ParsePositive(words[i]));
+    for (size_t i = 1; i < words.size(); ++i) numbers.push_back(ParseNumber<uint32_t>(words[i]).value_or(0));
     if (numbers.empty() == user.empty() || std::ranges::count(numbers, 0U) > 0) {
       return context.UsageError("cancel: give either numbers from picket token ls, or --user NAME");
     }

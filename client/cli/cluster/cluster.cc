@@ -3,7 +3,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 
 #include "client/cli/cluster/commands.h"
@@ -13,6 +12,7 @@
 #include "client/cli/security/invitation_input.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
+#include "common/base/number.h"
 #include "common/base/text_input.h"
 #include "common/env/net.h"
 #include "common/obs/units.h"
@@ -51,10 +51,8 @@ std::string ParsePorts(const std::vector<std::string>& ports, setup::SetupOption
     if (equals == std::string::npos || port == options.ports.end()) {
       return fmt::format("--port {}: write NAME=N, where NAME is one of {}", text, fmt::join(names, ", "));
     }
-    const auto [end, error] = std::from_chars(text.data() + equals + 1, text.data() + text.size(), port->second);
-    if (error != std::errc() || end != text.data() + text.size() || port->second < 1024) {
-      return fmt::format("--port {}: give a number from 1024 to 65535", text);
-    }
+    port->second = ParseNumber<uint16_t>(text.substr(equals + 1)).value_or(0);
+    if (port->second < 1024) return fmt::format("--port {}: give a number from 1024 to 65535", text);
   }
   std::map<uint16_t, std::string> taken;
   for (const auto& [name, port] : options.ports) {

@@ -4,8 +4,9 @@
 
 #include <toml++/toml.h>
 
-#include <charconv>
 #include <sstream>
+
+#include "common/base/number.h"
 
 namespace picket::cli::dev {
 namespace {
@@ -23,12 +24,10 @@ void Set(toml::table& table, std::string_view dotted_key, const std::string& val
     if (at == nullptr) return;
     dotted_key.remove_prefix(dot + 1);
   }
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
   if (value == "true" || value == "false") {
     at->insert_or_assign(dotted_key, value == "true");
-  } else if (error == std::errc() && end == value.data() + value.size()) {
-    at->insert_or_assign(dotted_key, number);
+  } else if (const auto number = ParseNumber<int64_t>(value)) {
+    at->insert_or_assign(dotted_key, *number);
   } else {
     at->insert_or_assign(dotted_key, value);
   }

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 
 #include "client/cli/fs/coding_options.h"
@@ -16,6 +15,7 @@
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/remote_walk.h"
 #include "common/base/erasure/code.h"
+#include "common/base/number.h"
 #include "common/obs/units.h"
 
 namespace picket::cli {
@@ -32,8 +32,8 @@ std::string TimeText(uint64_t ms) { return FormatDuration(std::chrono::milliseco
 
 // Each fills in `out`, also for "inherit", and returns whether `text` is a value.
 bool TakeFactor(const std::string& text, DirectoryDefaults* out) {
-  const auto [end, bad] = std::from_chars(text.data(), text.data() + text.size(), out->replication.emplace(0));
-  return bad == std::errc() && end == text.data() + text.size() && out->replication != 0U;
+  out->replication = ParseNumber<uint32_t>(text).value_or(0);
+  return out->replication != 0U;
 }
 bool TakeChunkSize(const std::string& text, DirectoryDefaults* out) {
   out->chunk_size = ParseBytes(text).value_or(0);

@@ -1,6 +1,5 @@
 #include <fmt/format.h>
 
-#include <charconv>
 #include <optional>
 
 #include "client/cli/output/facts.h"
@@ -9,6 +8,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_walk.h"
+#include "common/base/number.h"
 #include "common/obs/bare_size.h"
 
 namespace picket::cli {
@@ -77,13 +77,11 @@ bool Understand(Context& context, const std::string& names, const std::string& b
   if (names == kNone) {
     change->clear_names = true;
   } else if (!names.empty()) {
-    uint64_t value = 0;
-    const auto [end, bad] = std::from_chars(names.data(), names.data() + names.size(), value);
-    if (bad != std::errc() || end != names.data() + names.size()) {
+    change->max_names = ParseNumber<uint64_t>(names);
+    if (!change->max_names) {
       context.Fail("", kExitUsage, fmt::format("--names: \"{}\" is neither a number nor none", names));
       return false;
     }
-    change->max_names = value;
   }
   if (bytes == kNone) {
     change->clear_bytes = true;

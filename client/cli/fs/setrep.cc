@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 
 #include "client/cli/output/facts.h"
@@ -11,6 +10,7 @@
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/wait_notice.h"
+#include "common/base/number.h"
 
 namespace picket::cli {
 namespace {
@@ -123,10 +123,9 @@ int RunSetrep(Context& context, const std::vector<std::string>& args) {
       .Flag("-w,--wait", wait, "Wait until every chunk has that many replicas; removing replicas takes a minute")
       .Positionals("words", words, 2, Arguments::kAnyNumber, "A number of replicas, then files and directories");
   if (auto code = arguments.Parse(args)) return *code;
-  uint32_t replication = 0;
   const std::string number = words.front();
-  const auto [end, bad] = std::from_chars(number.data(), number.data() + number.size(), replication);
-  if (bad != std::errc() || end != number.data() + number.size() || replication < 1 || replication > kMaxReplication) {
+  const uint32_t replication = ParseNumber<uint32_t>(number).value_or(0);
+  if (replication < 1 || replication > kMaxReplication) {
     return context.UsageError(fmt::format("\"{}\" is not a number of replicas from 1 to {}", number, kMaxReplication));
   }
   words.erase(words.begin());

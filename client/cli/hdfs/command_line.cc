@@ -5,12 +5,12 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
 #include <optional>
 
 #include "client/cli/hdfs/environment.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/uri.h"
+#include "common/base/number.h"
 
 namespace picket::cli {
 namespace {
@@ -55,13 +55,6 @@ constexpr struct {
 } kDeprecatedCommands[] = {{"lsr", "ls", "-R"}, {"dus", "du", "-s"}, {"rmr", "rm", "-r"}};
 
 std::string_view WithoutDash(std::string_view word) { return word.starts_with('-') ? word.substr(1) : word; }
-
-std::optional<uint32_t> NumberInBase(const std::string& text, int base) {
-  uint32_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number, base);
-  return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
-}
 
 }  // namespace
 
@@ -122,7 +115,7 @@ std::string HdfsPrefix::Define(const std::string& definition) {
   const std::string value = definition.substr(equals + 1);
   if (key == "fs.defaultFS" || key == "fs.default.name") return SetFileSystem(value);
   if (key == "dfs.replication") {
-    const uint32_t replicas = NumberInBase(value, 10).value_or(0);
+    const uint32_t replicas = ParseNumber<uint32_t>(value).value_or(0);
     if (replicas < 1 || replicas > kMostReplicas) return fmt::format("expected a number from 1 to {}", kMostReplicas);
     options_.replication = replicas;
   } else if (key == "dfs.blocksize" || key == "dfs.block.size") {
@@ -131,7 +124,7 @@ std::string HdfsPrefix::Define(const std::string& definition) {
     // The nearest valid chunk size above, as through a gateway.
     options_.chunk_size = std::bit_ceil(std::clamp(bytes, kSmallestChunkBytes, kLargestChunkBytes));
   } else if (key == "fs.permissions.umask-mode") {
-    const auto mask = NumberInBase(value, 8);
+    const auto mask = ParseNumber<uint32_t>(value, 8);
     if (!mask || *mask > 0777) return "expected an octal umask such as 022";
     umask(*mask);
     has_umask_ = true;

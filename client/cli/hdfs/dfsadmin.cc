@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <map>
 
@@ -15,6 +14,7 @@
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/subcommands.h"
 #include "client/cli/shell/wait_notice.h"
+#include "common/base/number.h"
 
 namespace picket::cli {
 namespace {
@@ -98,9 +98,8 @@ int ChangeQuotas(Context& context, const Words& words) {
     change.max_bytes = ParseBytes(limit);
     if (!change.max_bytes) return context.UsageError(fmt::format("\"{}\" is not a size such as 10g", limit));
   } else if (verb == "setQuota") {
-    const char* const end = limit.data() + limit.size();
-    const auto [stop, error] = std::from_chars(limit.data(), end, change.max_names.emplace());
-    if (error != std::errc() || stop != end) return context.UsageError(fmt::format("\"{}\" is not a number", limit));
+    change.max_names = ParseNumber<uint64_t>(limit);
+    if (!change.max_names) return context.UsageError(fmt::format("\"{}\" is not a number", limit));
   }
   Client* client = context.Connect();
   if (client == nullptr) return context.Finish();

@@ -2,29 +2,22 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <optional>
 
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
+#include "common/base/number.h"
 #include "picket/mounts.h"
 
 namespace picket::cli {
 namespace {
 
-template <class Number>
-std::optional<Number> WholeDecimal(std::string_view text) {
-  Number number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  return error == std::errc() && end == text.end() ? std::optional(number) : std::nullopt;
-}
-
 // "3.17" as in the table, or the number in JSON. 0 if it is neither.
 uint64_t ParseAttachment(std::string_view text) {
   const size_t dot = text.find('.');
-  if (dot == std::string_view::npos) return WholeDecimal<uint64_t>(text).value_or(0);
-  const auto epoch = WholeDecimal<uint32_t>(text.substr(0, dot));
-  const auto counter = WholeDecimal<uint32_t>(text.substr(dot + 1));
+  if (dot == std::string_view::npos) return ParseNumber<uint64_t>(text).value_or(0);
+  const auto epoch = ParseNumber<uint32_t>(text.substr(0, dot));
+  const auto counter = ParseNumber<uint32_t>(text.substr(dot + 1));
   return epoch && counter ? uint64_t{*epoch} << 32 | *counter : 0;
 }
 

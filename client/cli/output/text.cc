@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <charconv>
 #include <ctime>
 #include <vector>
 
 #include "client/cli/output/timespec.h"
+#include "common/base/number.h"
 #include "common/base/shell_word.h"
 #include "common/obs/units.h"
 
@@ -142,10 +142,7 @@ std::string DurationText(int64_t seconds) {
 }
 
 std::optional<uint64_t> ParseHexId(std::string_view text) {
-  uint64_t id = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id, 16);
-  if (text.size() != 16 || error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return id;
+  return text.size() == 16 ? ParseNumber<uint64_t>(text, 16) : std::nullopt;
 }
 
 std::string HexId(uint64_t id) { return fmt::format("{:016x}", id); }

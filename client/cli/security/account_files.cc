@@ -2,11 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <map>
-#include <optional>
 #include <set>
 
+#include "common/base/number.h"
 #include "common/base/text_input.h"
 
 namespace picket::cli {
@@ -23,13 +22,6 @@ AccountFields SplitAccountText(std::string_view text, char separator) {
   return fields;
 }
 
-std::optional<int64_t> ParseAccountId(std::string_view text) {
-  int64_t id = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return id;
-}
-
 // Each entry has a name, a password, `ids` numbers and further fields.
 std::expected<std::vector<AccountFields>, std::string> AccountEntries(std::string_view text, std::string_view database,
                                                                       size_t field_count, size_t ids) {
@@ -41,7 +33,7 @@ std::expected<std::vector<AccountFields>, std::string> AccountEntries(std::strin
     const AccountFields& fields = entries.emplace_back(SplitAccountText(line, ':'));
     // A spreadsheet puts quotes around lines, which would make every user a new one.
     bool valid = fields.size() == field_count && !fields[0].empty() && !fields[0].starts_with('"');
-    for (size_t i = 0; valid && i < ids; ++i) valid = ParseAccountId(fields[2 + i]).has_value();
+    for (size_t i = 0; valid && i < ids; ++i) valid = ParseNumber<int64_t>(fields[2 + i]).has_value();
     if (valid) continue;
     return std::unexpected(
         fmt::format("line {0} of the {1} file is malformed; give the output of: getent {1}", number, database));
@@ -62,13 +54,13 @@ std::expected<std::vector<client::Account>, std::string> ParseAccountFiles(std::
   std::map<int64_t, std::string_view> group_names;
   std::map<std::string_view, std::set<std::string_view>> memberships;  // sorted, since a directory's order varies
   for (const AccountFields& entry : *groups) {
-    group_names.try_emplace(*ParseAccountId(entry[2]), entry[0]);
+    group_names.try_emplace(*ParseNumber<int64_t>(entry[2]), entry[0]);
     for (const std::string_view member : SplitAccountText(entry[3], ',')) memberships[member].insert(entry[0]);
   }
   std::vector<client::Account> accounts;
   for (const AccountFields& entry : *users) {
-    if (*ParseAccountId(entry[2]) < min_uid) continue;
-    const auto named = group_names.find(*ParseAccountId(entry[3]));
+    if (*ParseNumber<int64_t>(entry[2]) < min_uid) continue;
+    const auto named = group_names.find(*ParseNumber<int64_t>(entry[3]));
     const std::string_view primary = named != group_names.end() ? named->second : entry[3];
     accounts.push_back({std::string(entry[0]), {std::string(primary)}});
     for (const std::string_view name : memberships[entry[0]]) {

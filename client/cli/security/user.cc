@@ -3,7 +3,6 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "client/cli/output/table.h"
@@ -13,6 +12,7 @@
 #include "client/cli/security/user_limit.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
+#include "common/base/number.h"
 #include "common/base/text_input.h"
 
 namespace picket::cli {
@@ -93,9 +93,7 @@ uint64_t ParseSerial(std::string_view typed) {
   if (text.starts_with("serial=")) text.erase(0, text.find('=') + 1);
   if (text.starts_with("0x")) return ParseHexId(text.substr(2)).value_or(0);
   if (std::erase(text, ':') > 0 || text.size() == 16) return ParseHexId(text).value_or(0);
-  uint64_t serial = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), serial);
-  return error == std::errc() && end == text.data() + text.size() ? serial : 0;
+  return ParseNumber<uint64_t>(text).value_or(0);
 }
 
 void PrintUsers(Context& context, const std::vector<client::Principal>& principals) {

@@ -3,28 +3,24 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "client/cli/output/table.h"
+#include "common/base/number.h"
 #include "picket/security.h"
 
 namespace picket::cli {
 namespace {
 
 std::optional<double> ParseWeight(const std::string& text) {
-  double weight = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), weight);
-  const bool valid = error == std::errc() && end == text.data() + text.size() && weight >= 0.01 && weight <= 100;
-  return valid ? std::optional(weight) : std::nullopt;
+  const double weight = ParseNumber<double>(text).value_or(0);
+  return weight >= 0.01 && weight <= 100 ? std::optional(weight) : std::nullopt;
 }
 
 // Above 100 if it is no percentage.
 uint32_t ParseDiskPercent(std::string_view text) {
   constexpr uint32_t kInvalid = 101;
   if (text.ends_with('%')) text.remove_suffix(1);
-  uint32_t percent = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), percent);
-  return error == std::errc() && end == text.data() + text.size() ? std::min(percent, kInvalid) : kInvalid;
+  return std::min(ParseNumber<uint32_t>(text).value_or(kInvalid), kInvalid);
 }
 
 void ShowUserLimits(Context& context, const std::vector<client::UserLimit>& limits) {

@@ -4,7 +4,6 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <map>
 
@@ -14,6 +13,7 @@
 #include "client/cli/shell/help_text.h"
 #include "client/cli/shell/subcommands.h"
 #include "client/cli/shell/uri.h"
+#include "common/base/number.h"
 #include "common/obs/bare_size.h"
 #include "common/obs/units.h"
 
@@ -156,11 +156,9 @@ Arguments& Arguments::Bytes(const std::string& names, uint64_t& into, const std:
 
 Arguments& Arguments::Number(const std::string& names, std::optional<uint64_t>& into, const std::string& help) {
   auto parse = [&into](const std::string& text) {
-    uint64_t value = 0;
-    const char* const end = text.data() + text.size();
     // Digits only: CLI11 would take "-1" for the largest number.
-    const auto [stop, error] = std::from_chars(text.data(), end, value);
-    if (error != std::errc() || stop != end) throw CLI::ValidationError(fmt::format("\"{}\" is not a number", text));
+    const auto value = ParseNumber<uint64_t>(text);
+    if (!value) throw CLI::ValidationError(fmt::format("\"{}\" is not a number", text));
     into = value;
   };
   impl_->app.add_option_function<std::string>(names, parse, help)->type_name("N");

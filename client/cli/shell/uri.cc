@@ -6,11 +6,12 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <charconv>
 #include <set>
 
 #include "client/cli/output/text.h"
 #include "client/cli/shell/hadoop_site.h"
+#include "common/base/ascii.h"
+#include "common/base/number.h"
 
 namespace picket::cli {
 namespace {
@@ -74,10 +75,9 @@ std::optional<Uri> ParseUri(std::string_view text) {
     return std::nullopt;
   }
   Uri uri;
-  for (const char c : text.substr(0, colon)) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (std::isalnum(byte) == 0 && c != '+' && c != '-' && c != '.') return std::nullopt;
-    uri.scheme += static_cast<char>(std::tolower(byte));
+  uri.scheme = Lowered(text.substr(0, colon));
+  for (const unsigned char c : uri.scheme) {
+    if (std::isalnum(c) == 0 && c != '+' && c != '-' && c != '.') return std::nullopt;
   }
   text.remove_prefix(colon + 1);
   if (text.starts_with("//")) {
@@ -98,8 +98,8 @@ std::optional<std::string> LocalPathOfUri(std::string_view text) {
     auto byte = static_cast<unsigned char>(rest.front());
     if (byte == '%') {
       if (rest.size() < 3) return std::nullopt;
-      const char* const end = rest.data() + 3;
-      if (std::from_chars(rest.data() + 1, end, byte, 16).ptr != end || byte == 0) return std::nullopt;
+      byte = ParseNumber<unsigned char>(rest.substr(1, 2), 16).value_or(0);
+      if (byte == 0) return std::nullopt;
       rest.remove_prefix(2);
     }
     path += static_cast<char>(byte);

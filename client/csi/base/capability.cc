@@ -3,9 +3,9 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
 #include <ranges>
 
+#include "common/base/number.h"
 #include "common/base/printable.h"
 
 namespace picket::csi {
@@ -60,8 +60,8 @@ Outcome<Capability> ParseCapability(const v1::VolumeCapability& given, grpc::Sta
   capability.key = fmt::format("{},{},{}", static_cast<int>(mode), capability.read_only ? "ro" : "rw",
                                fmt::join(capability.mount_options, ","));
   if (const std::string& text = given.mount().volume_mount_group(); !text.empty()) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), capability.group.emplace());
-    if (error != std::errc() || end != text.data() + text.size() || capability.group == UINT32_MAX) {
+    capability.group = ParseNumber<uint32_t>(text);
+    if (!capability.group || capability.group == UINT32_MAX) {
       return Refuse(grpc::INVALID_ARGUMENT, fmt::format("the mount group \"{}\" is no group ID", Abbreviated(text)));
     }
   }

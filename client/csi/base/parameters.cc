@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <charconv>
 
+#include "common/base/number.h"
 #include "common/base/printable.h"
 #include "common/obs/nearest.h"
 #include "common/obs/units.h"
@@ -34,9 +34,8 @@ Result<Parameters> ParseParameters(const std::map<std::string, std::string>& giv
   Parameters parameters;
   for (const auto& [key, value] : given) {
     if (key == kReplicationKey) {
-      uint32_t& count = parameters.replication;
-      const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), count);
-      if (error != std::errc() || end != value.data() + value.size() || count < 1 || count > kMaxReplication) {
+      parameters.replication = ParseNumber<uint32_t>(value).value_or(0);
+      if (parameters.replication < 1 || parameters.replication > kMaxReplication) {
         return BadParameter(key, value, fmt::format("use a number from 1 to {}", kMaxReplication));
       }
     } else if (key == kFailoverAfterKey) {

@@ -3,21 +3,16 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <vector>
+
+#include "common/base/number.h"
 
 namespace picket::csi {
 namespace {
 
 constexpr const char* kNodeAffinity = "/spec/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution";
-
-std::optional<int64_t> IntegerIn(const std::string& text) {
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(value) : std::nullopt;
-}
 
 bool MeetsAll(const Json& labels, const Json& requirements) {
   return AllOf(requirements, [&labels](const Json& requirement) {
@@ -26,8 +21,8 @@ bool MeetsAll(const Json& labels, const Json& requirements) {
     if (label == labels.end()) return test == "NotIn" || test == "DoesNotExist";
     if (test == "In" || test == "NotIn") return Holds(At(requirement, "/values"), *label) == (test == "In");
     if (test != "Gt" && test != "Lt") return test == "Exists";
-    const auto value = IntegerIn(TextAt(*label, ""));
-    const auto bound = IntegerIn(TextAt(requirement, "/values/0"));
+    const auto value = ParseNumber<int64_t>(TextAt(*label, ""));
+    const auto bound = ParseNumber<int64_t>(TextAt(requirement, "/values/0"));
     return value && bound && (test == "Gt" ? *value > *bound : *value < *bound);
   });
 }

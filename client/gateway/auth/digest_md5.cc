@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <cctype>
 #include <map>
 
+#include "common/base/ascii.h"
 #include "common/base/coding.h"
 #include "common/base/hex.h"
 #include "common/base/mutation.h"
@@ -68,8 +68,7 @@ Result<Directives> ParseDirectives(std::string_view text) {
   if (text.size() > kMaxDigestMessageBytes) return BadDigest(fmt::format("exceeds {} bytes", kMaxDigestMessageBytes));
   Directives directives;
   for (SkipAnyOf(&text, ", \t\r\n"); !text.empty(); SkipAnyOf(&text, ", \t\r\n")) {
-    std::string name = TakePrefix(&text, text.find_first_of("=, \t"));
-    for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    std::string name = Lowered(TakePrefix(&text, text.find_first_of("=, \t")));
     SkipAnyOf(&text, " \t");
     if (TakePrefix(&text, 1) != "=") return BadDigest("has a directive without a value");
     SkipAnyOf(&text, " \t");

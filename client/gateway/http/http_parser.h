@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/base/ascii.h"
 #include "common/base/error.h"
 
 namespace picket::gateway {
@@ -51,7 +52,5 @@ class HttpParser {
   struct Impl;
   const std::unique_ptr<Impl> impl_;
 };
-
-std::string Lowered(std::string_view text);
 
 }  // namespace picket::gateway

@@ -3,10 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
-#include "client/gateway/http/http_parser.h"
-#include "common/base/ids.h"
+#include "common/base/ascii.h"
+#include "common/base/number.h"
 #include "common/base/printable.h"
 
 namespace picket::gateway {
@@ -18,13 +17,13 @@ Result<std::string> PercentDecoded(std::string_view text, bool plus_is_space, st
       decoded += plus_is_space && text[i] == '+' ? ' ' : text[i];
       continue;
     }
-    uint64_t byte = 0;
-    if (text.size() - i < 3 || !FromHex(Lowered(text.substr(i + 1, 2)), &byte)) {
+    const auto byte = ParseNumber<unsigned char>(text.substr(i + 1, 2), 16);
+    if (text.size() - i < 3 || !byte) {
       return Fail(Error(Code::kInvalidArgument,
                         fmt::format("'{}' has a '%' without two hex digits", Printable(Abbreviated(label))))
                       .WithNextStep("write '%' as %25"));
     }
-    decoded += static_cast<char>(byte);
+    decoded += static_cast<char>(*byte);
     i += 2;
   }
   return decoded;
@@ -97,9 +96,7 @@ bool Url::Boolean(std::string_view name, bool fallback) {
 int64_t Url::Number(std::string_view name, int64_t fallback, int64_t least, int64_t most, int base) {
   const std::string text = Text(name);
   if (text.empty()) return fallback;
-  int64_t value = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  if (failure == std::errc() && end == text.data() + text.size() && value >= least && value <= most) return value;
+  if (const auto value = ParseNumber<int64_t>(text, base); value && *value >= least && *value <= most) return *value;
   Refuse(name, base == 8 ? fmt::format("an octal number up to {:o}", most)
                          : fmt::format("a number from {} to {}", least, most));
   return fallback;

@@ -165,8 +165,8 @@ S3Result<PieceStream::Range> SourceRange(const Request& request, uint64_t size) 
   if (!request.headers.contains("x-amz-copy-source-range")) return PieceStream::Range{0, size};
   std::string_view text = request.Header("x-amz-copy-source-range");
   const std::string_view unit = TakeUntil('=', &text);
-  const auto first = ParseNumber(TakeUntil('-', &text));
-  const auto last = ParseNumber(text);
+  const auto first = ParseNumber<uint64_t>(TakeUntil('-', &text));
+  const auto last = ParseNumber<uint64_t>(text);
   if (unit != "bytes" || !first || !last || *first > *last)
     return Refuse(kInvalidArgument, "x-amz-copy-source-range must be bytes=FIRST-LAST");
   if (*last >= size) return Refuse(kInvalidRange, fmt::format("the range is outside the source's {} bytes", size));

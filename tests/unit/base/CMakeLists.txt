@@ -1,6 +1,6 @@
 picket_test(unit_base
   SOURCES coding_test.cc crc32c_test.cc error_test.cc ids_test.cc piece_crcs_test.cc record_frame_test.cc rng_test.cc
-          etcd_version_test.cc printable_test.cc
+          encodings_test.cc etcd_version_test.cc printable_test.cc
   LINK picket_base picket_env)  # g++ emits the coroutines of the precompiled header, even unused ones
 picket_test(unit_obs
   SOURCES config_input_test.cc config_test.cc metrics_test.cc nearest_test.cc text_input_test.cc toml_test.cc units_test.cc

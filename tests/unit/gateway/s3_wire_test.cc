@@ -30,7 +30,7 @@ TEST(S3Digest, CrcsAgreeWithBoostAndCombine) {
     Hasher hasher(Algorithm::kCrc64Nvme);
     hasher.Update(head);
     hasher.Update(tail);
-    EXPECT_EQ(ParseNumber(BytesToHex(hasher.Finish()), 16), expected.checksum());
+    EXPECT_EQ(ParseNumber<uint64_t>(BytesToHex(hasher.Finish()), 16), expected.checksum());
     for (const Algorithm crc : {Algorithm::kCrc32, Algorithm::kCrc32c, Algorithm::kCrc64Nvme}) {
       const std::vector<PartDigest> parts = {{head.size(), DigestOf(crc, head)}, {tail.size(), DigestOf(crc, tail)}};
       EXPECT_EQ(CombineCrcs(crc, parts), DigestOf(crc, bytes));

@@ -4,11 +4,12 @@
 #include <pwd.h>
 
 #include <cerrno>
-#include <charconv>
 #include <cstdint>
 #include <map>
 #include <mutex>
 #include <vector>
+
+#include "common/base/number.h"
 
 namespace picket::cli {
 namespace {
@@ -52,11 +53,9 @@ std::optional<Account> CachedAccount(const Key& key, Find find) {
 
 std::optional<uint32_t> IdOrNumber(const std::optional<Account>& account, const std::string& name) {
   if (account) return account->id;
-  uint32_t id = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), id);
+  const auto id = ParseNumber<uint32_t>(name);
   // chown takes the largest id for "unchanged".
-  if (error != std::errc() || end != name.data() + name.size() || id == UINT32_MAX) return std::nullopt;
-  return id;
+  return id == UINT32_MAX ? std::nullopt : id;
 }
 
 }  // namespace

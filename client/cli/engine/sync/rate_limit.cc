@@ -1,30 +1,28 @@
 #include "client/cli/engine/sync/rate_limit.h"
 
 #include <algorithm>
-#include <cctype>
-#include <charconv>
 #include <cmath>
 #include <string>
 
 #include "client/cli/shell/interrupt.h"
+#include "common/base/ascii.h"
+#include "common/base/number.h"
 
 namespace picket::cli {
 
 std::optional<uint64_t> ParseRate(std::string_view text) {
   constexpr double kMaxRate = 1e18;
   const std::string digits(text.substr(0, text.find_first_not_of("0123456789.")));
-  double number = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-  if (error != std::errc() || end != digits.data() + digits.size()) return std::nullopt;
-  std::string unit(text.substr(digits.size()));
-  std::ranges::transform(unit, unit.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  const auto number = ParseNumber<double>(digits);
+  if (!number) return std::nullopt;
+  std::string unit = Lowered(text.substr(digits.size()));
   if (unit.empty()) unit = "k";
   const size_t power = std::string_view("bkmgtp").find(unit.front());
   const std::string_view rest = std::string_view(unit).substr(1);
   if (power == std::string_view::npos || !(rest.empty() || (power > 0 && (rest == "b" || rest == "ib")))) {
     return std::nullopt;
   }
-  const double bytes = number * std::pow(rest == "b" ? 1000 : 1024, power);
+  const double bytes = *number * std::pow(rest == "b" ? 1000 : 1024, power);
   if (bytes > kMaxRate || (bytes > 0 && bytes < 512)) return std::nullopt;
   return static_cast<uint64_t>(std::llround(bytes / 1024)) * 1024;
 }

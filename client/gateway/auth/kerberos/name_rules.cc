@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "common/base/ascii.h"
 #include "common/base/printable.h"
 
 namespace picket::gateway {
@@ -159,10 +160,7 @@ std::optional<std::string> ApplyNameRule(const NameRule& rule, const KerberosPri
   if (name.size() > NameRules::kMaxNameBytes) return name;
   if (rule.filter && !boost::regex_match(name, *rule.filter)) return std::nullopt;
   if (rule.pattern) name = SubstituteName(rule, name);
-  for (char& c : name) {
-    if (rule.lower_case && c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return name;
+  return rule.lower_case ? Lowered(name) : name;
 }
 
 bool IsPlainName(std::string_view name) {

@@ -35,7 +35,7 @@ S3Status AwsChunkedDecoder::EndLine() {
     return EndChunk();
   }
   std::string_view rest = Trim(line_);
-  const auto size = ParseNumber(TakeUntil(';', &rest), 16);
+  const auto size = ParseNumber<uint64_t>(TakeUntil(';', &rest), 16);
   if (!size || !line_.ends_with("\r\n"))
     return Refuse(kInvalidRequest, "the body is not aws-chunked: a chunk's size is missing");
   signature_ = TakeUntil('=', &rest) == "chunk-signature" ? rest : "";

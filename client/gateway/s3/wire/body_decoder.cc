@@ -39,7 +39,7 @@ S3Status BodyDecoder::ExpectPayload(const Request& request, const std::optional<
   if (!chunked) length_ = request.length;
   // It counts without chunks too, so that framing which was not announced is never stored as content.
   if (request.headers.contains("x-amz-decoded-content-length")) {
-    length_ = ParseNumber(request.Header("x-amz-decoded-content-length"));
+    length_ = ParseNumber<uint64_t>(request.Header("x-amz-decoded-content-length"));
     if (!length_) return Refuse(kInvalidArgument, "x-amz-decoded-content-length is not a number");
   }
   if (chunked || form.empty() || form == kUnsignedPayload) return {};

@@ -30,7 +30,7 @@ S3Status AddToCorsRule(const XmlElement& element, proto::CorsRule* rule) {
     if (!IsHeaderName(Lowered(text)) || (text != "*" && text.contains('*'))) return invalid("the name of a header");
     rule->add_exposed_headers(text);
   } else if (name == "MaxAgeSeconds" && !rule->has_max_age_seconds()) {
-    const auto seconds = ParseNumber(text);
+    const auto seconds = ParseNumber<uint64_t>(text);
     if (!seconds || *seconds > INT32_MAX) return invalid("a number of seconds");
     rule->set_max_age_seconds(static_cast<uint32_t>(*seconds));
   } else if (name == "ID" && rule->id().empty()) {
@@ -39,10 +39,6 @@ S3Status AddToCorsRule(const XmlElement& element, proto::CorsRule* rule) {
     return Refuse(kMalformedXml, "a CORS rule has the unknown or repeated element " + Quote(name));
   }
   return {};
-}
-
-bool SameIgnoringCase(std::string_view a, std::string_view b) {
-  return a.size() == b.size() && Lowered(a) == Lowered(b);
 }
 
 bool AnyPatternMatches(const google::protobuf::RepeatedPtrField<std::string>& patterns, std::string_view text) {

@@ -59,9 +59,9 @@ S3Status AddFormCondition(const nlohmann::json& given, FormPolicy* policy) {
   PICKET_ASSIGN(first, ConditionText(given[1]));
   PICKET_ASSIGN(second, ConditionText(given[2]));
   const std::string test = Lowered(name);
-  if (test == "content-length-range" && ParseNumber(first) && ParseNumber(second)) {
-    policy->min_bytes = std::max(policy->min_bytes, *ParseNumber(first));
-    policy->max_bytes = std::min(policy->max_bytes, *ParseNumber(second));
+  if (test == "content-length-range" && ParseNumber<uint64_t>(first) && ParseNumber<uint64_t>(second)) {
+    policy->min_bytes = std::max(policy->min_bytes, *ParseNumber<uint64_t>(first));
+    policy->max_bytes = std::min(policy->max_bytes, *ParseNumber<uint64_t>(second));
   } else if ((test == "eq" || test == "starts-with") && first.starts_with('$')) {
     policy->conditions.push_back({Lowered(first.substr(1)), std::move(second), test != "eq"});
   } else {

@@ -38,7 +38,7 @@ template <class Number>
 S3Status ReadRuleNumber(const XmlElement& parent, std::string_view name, void (LifecycleRule::*set)(Number),
                         LifecycleRule* rule) {
   if (parent.Find(name) == nullptr) return {};
-  const auto number = ParseNumber(Trim(parent.TextOf(name)));
+  const auto number = ParseNumber<uint64_t>(Trim(parent.TextOf(name)));
   if (!number || !std::in_range<std::make_signed_t<Number>>(*number))
     return Refuse(kInvalidArgument, fmt::format("{} is not a valid number for {}", Quote(parent.TextOf(name)), name));
   (rule->*set)(static_cast<Number>(*number));

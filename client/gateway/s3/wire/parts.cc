@@ -11,7 +11,7 @@
 namespace picket::gateway::s3 {
 
 S3Result<uint32_t> ParsePartNumber(std::string_view text) {
-  const uint64_t number = ParseNumber(text).value_or(0);
+  const uint64_t number = ParseNumber<uint64_t>(text).value_or(0);
   if (number >= 1 && number <= kMaxUploadParts) return static_cast<uint32_t>(number);
   return Refuse(kInvalidArgument,
                 fmt::format("the part number {} is not between 1 and {}", Quote(text), kMaxUploadParts));
@@ -65,8 +65,8 @@ std::vector<PartDigest> DecodePartTable(std::string_view stored, uint64_t object
   uint64_t total = 0;
   for (std::string_view runs = TakeUntil(';', &stored); !runs.empty();) {
     std::string_view run = TakeUntil(',', &runs);
-    const auto size = ParseNumber(TakeUntil('*', &run));
-    const auto count = ParseNumber(run);
+    const auto size = ParseNumber<uint64_t>(TakeUntil('*', &run));
+    const auto count = ParseNumber<uint64_t>(run);
     if (!size || !count || *size > kMaxPutBytes || *count > kMaxUploadParts - parts.size()) return {};
     parts.resize(parts.size() + *count, PartDigest{*size});
     total += *size * *count;

@@ -39,7 +39,7 @@ S3Result<Preconditions> Preconditions::Of(const Fields& headers, std::string_vie
     } else if (name == "x-amz-if-match-last-modified-time") {
       valid = (conditions.modified_at = ParseDate(value)).has_value();
     } else if (name == "x-amz-if-match-size") {
-      valid = (conditions.size = ParseNumber(value)).has_value();
+      valid = (conditions.size = ParseNumber<uint64_t>(value)).has_value();
     } else {
       continue;
     }

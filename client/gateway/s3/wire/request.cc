@@ -69,7 +69,7 @@ std::string_view FieldIn(const Fields& fields, std::string_view name) {
 S3Result<uint64_t> CountIn(const Fields& fields, std::string_view name, uint64_t fallback, uint64_t most) {
   const auto found = fields.find(name);
   if (found == fields.end() || found->second.empty()) return fallback;
-  if (const auto count = ParseNumber(found->second)) return std::min(*count, most);
+  if (const auto count = ParseNumber<uint64_t>(found->second)) return std::min(*count, most);
   return Refuse(kInvalidArgument, std::string(name) + " must be a whole number, not " + Quote(found->second));
 }
 

@@ -50,7 +50,7 @@ S3Result<int64_t> CheckSigningTime(const Request& request, bool presigned, int64
   if (!presigned) return *signed_at;
   std::string_view expires = request.Parameter("X-Amz-Expires");
   const bool negative = expires.starts_with('-');
-  const auto lifetime = ParseNumber(expires.substr(negative ? 1 : 0));
+  const auto lifetime = ParseNumber<uint64_t>(expires.substr(negative ? 1 : 0));
   if (!lifetime || std::cmp_greater(*lifetime, kMaxPresignedSeconds))
     return Refuse(kAuthorizationQueryParametersError,
                   fmt::format("X-Amz-Expires must be at most {} seconds", kMaxPresignedSeconds));
@@ -73,13 +73,13 @@ S3Result<Signature> ParseVersion2(const Request& request, std::optional<std::str
     signature.value = credentials->substr(colon + 1);
     signature.timestamp = request.Header("date");
     // A number would be the Expires of a presigned URL, whose signature must not serve in a header.
-    if (ParseNumber(signature.timestamp)) return Refuse(kAccessDenied, "the request has no valid Date");
+    if (ParseNumber<uint64_t>(signature.timestamp)) return Refuse(kAccessDenied, "the request has no valid Date");
     return signature;
   }
   signature.key_id = request.Parameter("AWSAccessKeyId");
   signature.value = request.Parameter("Signature");
   signature.timestamp = request.Parameter("Expires");
-  const auto expiry = ParseNumber(signature.timestamp);
+  const auto expiry = ParseNumber<uint64_t>(signature.timestamp);
   if (!expiry || signature.value.empty() ||
       std::cmp_greater(*expiry, now + kMaxPresignedSeconds + kMaxClockSkewSeconds))
     return Refuse(kAuthorizationQueryParametersError, "a presigned URL needs Signature, and Expires within 7 days");

@@ -1,29 +1,16 @@
 #include "client/gateway/s3/wire/text.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 
 #include "client/gateway/http/url.h"
+#include "common/base/utc_time.h"
 
 namespace picket::gateway::s3 {
 namespace {
 
 constexpr std::string_view kMonthNames = "JanFebMarAprMayJunJulAugSepOctNovDec";
-
-struct CivilTime {
-  explicit CivilTime(std::chrono::seconds since_epoch)
-      : day(std::chrono::floor<std::chrono::days>(since_epoch)),
-        date(day),
-        of_day(since_epoch - day.time_since_epoch()) {}
-
-  std::chrono::sys_days day;
-  std::chrono::year_month_day date;
-  std::chrono::hh_mm_ss<std::chrono::seconds> of_day;
-};
 
 // In `layout`, the letters of kFields stand for digits, "bbb" for a month's name and '?' for anything.
 std::optional<int64_t> MatchDate(std::string_view text, std::string_view layout) {
@@ -60,19 +47,6 @@ std::optional<int64_t> MatchZone(std::string_view text) {
 
 }  // namespace
 
-std::optional<uint64_t> ParseNumber(std::string_view text, int base) {
-  uint64_t value = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  if (failure != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
-std::string_view Trim(std::string_view text) {
-  constexpr std::string_view kSpace = " \t\r\n";
-  text.remove_prefix(std::min(text.find_first_not_of(kSpace), text.size()));
-  return text.substr(0, text.find_last_not_of(kSpace) + 1);
-}
-
 bool ListContains(std::string_view list, char separator, std::string_view element) {
   while (!list.empty()) {
     if (Trim(TakeUntil(separator, &list)) == element) return true;
@@ -88,12 +62,7 @@ bool IsHeaderValue(std::string_view text) {
   return std::ranges::none_of(text, [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; });
 }
 
-std::string IsoDate(int64_t seconds) {
-  const CivilTime t{std::chrono::seconds(seconds)};
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.000Z", int{t.date.year()}, unsigned{t.date.month()},
-                     unsigned{t.date.day()}, t.of_day.hours().count(), t.of_day.minutes().count(),
-                     t.of_day.seconds().count());
-}
+std::string IsoDate(int64_t seconds) { return FormatUtc(std::chrono::seconds(seconds), "%FT%T.000Z"); }
 
 std::optional<int64_t> ParseDate(std::string_view text) {
   for (const std::string_view layout : {"yyyyooddThhmmssZ", "??? bbb dd hh:mm:ss yyyy", "??? bbb  d hh:mm:ss yyyy"}) {

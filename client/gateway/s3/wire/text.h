@@ -1,4 +1,4 @@
-// Numbers, lists and times as S3 writes them. Times are seconds since the Unix epoch. Pure.
+// Lists and times as S3 writes them. Times are seconds since the Unix epoch. Pure.
 #pragma once
 
 #include <cstdint>
@@ -6,14 +6,12 @@
 #include <string>
 #include <string_view>
 
+#include "common/base/ascii.h"
 #include "common/base/http_text.h"
+#include "common/base/number.h"
 
 namespace picket::gateway::s3 {
 
-// Nothing unless `text` is only digits, and fits.
-std::optional<uint64_t> ParseNumber(std::string_view text, int base = 10);
-// Without leading and trailing ASCII white space.
-std::string_view Trim(std::string_view text);
 // Whether `element` is one of the trimmed elements of `list`.
 bool ListContains(std::string_view list, char separator, std::string_view element);
 bool IsHeaderName(std::string_view text);  // in lower case
