@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -12,8 +11,11 @@
 #include <cerrno>
 #include <cstring>
 
+#include "common/base/ascii.h"
 #include "common/base/printable.h"
 #include "common/base/utf8.h"
+#include "common/env/posix/fd.h"
+#include "common/env/posix/process/spawn.h"
 
 namespace picket {
 namespace {
@@ -54,49 +56,32 @@ Result<std::string> FirstLineOf(const std::string& command, std::chrono::millise
   const auto refuse = [&](const std::string& why) {
     return Fail(Code::kInvalidArgument, fmt::format("the program \"{}\" {}", command, why));
   };
+  const posix::UniqueFd no_input(open("/dev/null", O_RDONLY | O_CLOEXEC));
   int ends[2];
-  if (pipe2(ends, O_CLOEXEC) != 0) return refuse(fmt::format("cannot be run: {}", std::strerror(errno)));
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-  posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-  // A group of its own, so that what the shell starts ends with it.
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  // Signals that the server ignores would stay ignored across exec.
-  sigset_t ignored;
-  sigemptyset(&ignored);
-  for (const int number : {SIGPIPE, SIGHUP, SIGXFSZ}) sigaddset(&ignored, number);
-  posix_spawnattr_setsigdefault(&attributes, &ignored);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGDEF);
-  std::string shell = "/bin/sh", flag = "-c", text = command;
-  char* argv[] = {shell.data(), flag.data(), text.data(), nullptr};
-  pid_t pid = 0;
-  const int spawned = posix_spawn(&pid, shell.c_str(), &actions, &attributes, argv, environ);
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&actions);
+  if (!no_input || pipe2(ends, O_CLOEXEC) != 0) return refuse(fmt::format("cannot be run: {}", std::strerror(errno)));
+  // A group of its own, so that what the shell starts ends with it. Signals that the server ignores would stay ignored
+  // across exec.
+  const auto child = posix::SpawnProgram(
+      "/bin/sh", {"/bin/sh", "-c", command},
+      {.input = no_input.get(), .output = ends[1], .flags = POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGDEF});
   close(ends[1]);
-  if (spawned != 0) {
+  if (!child) {
     close(ends[0]);
-    return refuse(fmt::format("cannot be run: {}", std::strerror(spawned)));
+    return refuse(fmt::format("cannot be run: {}", std::strerror(child.error())));
   }
   std::string said;
   const auto end = Clock::now() + timeout;
   bool in_time = ReadAll(ends[0], end, &said);
   close(ends[0]);
   std::string line = said.substr(0, said.find('\n'));
-  if (in_time && line.size() <= kMaxFirstLineBytes) in_time = AwaitExit(pid, end);
-  if (!in_time || line.size() > kMaxFirstLineBytes) kill(-pid, SIGKILL);
-  int status = 0;
-  while (waitpid(pid, &status, 0) < 0 && errno == EINTR) {
-  }
+  if (in_time && line.size() <= kMaxFirstLineBytes) in_time = AwaitExit(*child, end);
+  if (!in_time || line.size() > kMaxFirstLineBytes) kill(-*child, SIGKILL);
+  const int status = posix::AwaitExitStatus(*child);
   if (!in_time) return refuse(fmt::format("did not end within {} ms", timeout.count()));
   if (line.size() > kMaxFirstLineBytes) return refuse(fmt::format("printed more than {} bytes", kMaxFirstLineBytes));
   if (WIFSIGNALED(status)) return refuse(fmt::format("was ended by signal {}", WTERMSIG(status)));
   if (WEXITSTATUS(status) != 0) return refuse(fmt::format("failed with exit code {}", WEXITSTATUS(status)));
-  constexpr const char* kSpaces = " \t\r";
-  line.erase(0, line.find_first_not_of(kSpaces));
-  line.erase(line.find_last_not_of(kSpaces) + 1);
+  line = std::string(Trim(line, " \t\r"));
   if (line.empty()) return refuse("printed nothing in its first line");
   if (!IsUtf8(line)) return refuse("printed a line that is not UTF-8");
   if (!IsPrintable(line)) return refuse("printed control characters");

@@ -14,6 +14,7 @@
 
 #include "client/cli/locks/descendants.h"
 #include "common/env/posix/boot_clock.h"
+#include "common/env/posix/process/spawn.h"
 
 namespace picket::cli {
 namespace {
@@ -39,13 +40,6 @@ sigset_t HeldSet() {
   const int why = errno;
   [[maybe_unused]] const ssize_t ignored = write(report, &why, sizeof why);
   _exit(127);
-}
-
-std::vector<char*> Pointers(std::vector<std::string>& strings) {
-  std::vector<char*> out;
-  for (std::string& s : strings) out.push_back(s.data());
-  out.push_back(nullptr);
-  return out;
 }
 
 // Returns the descendants that this process has already.
@@ -80,7 +74,6 @@ int HeldSignals::Take(bool* from_terminal) {
 
 std::expected<Child, int> Child::Start(const std::vector<std::string>& command,
                                        const std::vector<std::pair<std::string, std::string>>& variables) {
-  std::vector<std::string> args = command;
   std::vector<std::string> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string_view text = *entry;
@@ -89,8 +82,8 @@ std::expected<Child, int> Child::Start(const std::vector<std::string>& command,
     if (!replaced) environment.emplace_back(text);
   }
   for (const auto& [name, value] : variables) environment.push_back(name + "=" + value);
-  const std::vector<char*> argv = Pointers(args);
-  const std::vector<char*> envp = Pointers(environment);
+  const std::vector<char*> argv = posix::NullTerminated(command);
+  const std::vector<char*> envp = posix::NullTerminated(environment);
 
   int report[2];
   if (pipe2(report, O_CLOEXEC) != 0) return std::unexpected(errno);

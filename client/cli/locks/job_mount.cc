@@ -2,30 +2,21 @@
 
 #include <fmt/format.h>
 #include <poll.h>
-#include <spawn.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 
 #include <array>
-#include <csignal>
 #include <cstring>
 
 #include "client/cli/launch/process.h"
 #include "common/base/volume_paths.h"
 #include "common/env/posix/passed_descriptor.h"
+#include "common/env/posix/process/spawn.h"
 
 namespace picket::cli {
 namespace {
 
 constexpr int kQuietStopMs = 5000;  // a longer wait for the mount's last writes is reported
-
-std::vector<char*> NullTerminated(std::vector<std::string>& words) {
-  std::vector<char*> pointers;
-  pointers.reserve(words.size() + 1);
-  for (std::string& word : words) pointers.push_back(word.data());
-  pointers.push_back(nullptr);
-  return pointers;
-}
 
 // Unlike an argument, the environment is hidden from other users.
 std::vector<std::string> MountEnvironment(const std::string& fence, pid_t supervisor) {
@@ -35,31 +26,6 @@ std::vector<std::string> MountEnvironment(const std::string& fence, pid_t superv
     if (!std::string_view(*entry).starts_with(prefix)) variables.emplace_back(*entry);
   }
   return variables;
-}
-
-// Returns an errno.
-int SpawnInOwnSession(const std::string& program, std::vector<std::string> args, std::vector<std::string> variables,
-                      int input, pid_t* child) {
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-  posix_spawnattr_t attributes;
-  posix_spawnattr_init(&attributes);
-  sigset_t none;
-  sigemptyset(&none);
-  posix_spawnattr_setsigmask(&attributes, &none);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
-  const int error = posix_spawn(child, program.c_str(), &actions, &attributes, NullTerminated(args).data(),
-                                NullTerminated(variables).data());
-  posix_spawnattr_destroy(&attributes);
-  posix_spawn_file_actions_destroy(&actions);
-  return error;
-}
-
-int AwaitExitStatus(pid_t child) {
-  int status = -1;
-  posix::RetryOnEintr([&] { return waitpid(child, &status, 0); });
-  return status;
 }
 
 }  // namespace
@@ -89,13 +55,14 @@ pid_t JobMount::Spawn(std::vector<std::string> args) {
     args.insert(args.begin(), {"picket volume", "--holder", holder_});
   }
   args.push_back(directory_.starts_with('-') ? "./" + directory_ : directory_);
-  int error = other_end_ ? 0 : OpenSocket();
+  const int error = other_end_ ? 0 : OpenSocket();
   const posix::UniqueFd input = std::exchange(other_end_, {});
-  pid_t child = 0;
-  if (error == 0)
-    error = SpawnInOwnSession(*program, std::move(args), MountEnvironment(fence_, supervisor_), input.get(), &child);
-  if (error == 0) return child;
-  context_.Fail(*program, kExitFailure, fmt::format("could not be started: {}", std::strerror(error)));
+  const posix::SpawnOptions options{.input = input.get(),
+                                    .flags = POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK,
+                                    .environment = MountEnvironment(fence_, supervisor_)};
+  const auto child = error == 0 ? posix::SpawnProgram(*program, args, options) : std::unexpected(error);
+  if (child) return *child;
+  context_.Fail(*program, kExitFailure, fmt::format("could not be started: {}", std::strerror(child.error())));
   return 0;
 }
 
@@ -135,13 +102,13 @@ int JobMount::Launch(std::vector<std::string> args, HeldSignals* signals) {
     bool from_terminal = false;
     if (const int signal = signals->Take(&from_terminal); signal != 0) {
       shutdown(socket_.get(), SHUT_WR);
-      AwaitExitStatus(process_);
+      posix::AwaitExitStatus(process_);
       return 128 + signal;
     }
     if (events[0].revents != 0) break;
   }
   if (AwaitReady()) return 0;
-  const int status = AwaitExitStatus(process_);
+  const int status = posix::AwaitExitStatus(process_);
   return WIFEXITED(status) && WEXITSTATUS(status) != 0 ? WEXITSTATUS(status) : Stop();
 }
 
@@ -169,7 +136,7 @@ int JobMount::Stop(bool ended_early) {
   }
   const std::optional<char> outcome = was_ready ? AwaitByte() : std::nullopt;
   if (outcome == 'F') {
-    AwaitExitStatus(process_);
+    posix::AwaitExitStatus(process_);
     context_.Fail(
         directory_, kExitFenced,
         "the volume was lost, and with it what the command had neither closed nor synced; run the command again");
@@ -178,7 +145,7 @@ int JobMount::Stop(bool ended_early) {
   if (outcome && !ended_early) return 0;
   // A process that was killed has left its mount behind.
   died_ = true;
-  if (const pid_t child = Spawn({"--unmount"})) AwaitExitStatus(child);
+  if (const pid_t child = Spawn({"--unmount"})) posix::AwaitExitStatus(child);
   context_.Fail(directory_, kExitFailure,
                 ended_early ? "the mount has ended before the job, which was therefore stopped; run the job again"
                             : "the mount has failed, or could not store all that the job wrote; run the job again");

@@ -1,7 +1,6 @@
 // picket mount and picket umount. The program picket-mount does the work, so that only it depends on libfuse.
 #include <fmt/format.h>
 #include <mntent.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -13,6 +12,7 @@
 #include "client/cli/output/table.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
+#include "common/env/posix/process/spawn.h"
 
 namespace picket::cli {
 namespace {
@@ -49,19 +49,14 @@ int RunMountProgram(Context& context, std::vector<std::string> args, const std::
   }
   args.insert(args.begin(), fmt::format("picket {}", context.command.name));  // the prefix of its messages
   args.push_back(directory.starts_with('-') ? "./" + directory : directory);
-  std::vector<char*> argv;
-  argv.reserve(args.size() + 1);
-  for (std::string& arg : args) argv.push_back(arg.data());
-  argv.push_back(nullptr);
-  pid_t child = 0;
+  const std::vector<char*> argv = posix::NullTerminated(args);
   if (replace) execv(program->c_str(), argv.data());
-  const int error = replace ? errno : posix_spawn(&child, program->c_str(), nullptr, nullptr, argv.data(), environ);
-  if (error != 0) {
-    context.Fail(*program, kExitFailure, fmt::format("could not be started: {}", strerror(error)));
+  const auto child = replace ? std::unexpected(errno) : posix::SpawnProgram(*program, args);
+  if (!child) {
+    context.Fail(*program, kExitFailure, fmt::format("could not be started: {}", strerror(child.error())));
     return context.Finish();
   }
-  int status = -1;
-  while (waitpid(child, &status, 0) < 0 && errno == EINTR) continue;
+  const int status = posix::AwaitExitStatus(*child);
   if (WIFEXITED(status) && WEXITSTATUS(status) != 0) return WEXITSTATUS(status);
   if (status != 0) {
     context.Fail(directory, kExitFailure, "picket-mount was killed");

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <fmt/ranges.h>
-#include <spawn.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -13,6 +12,7 @@
 #include "client/blocking/settings.h"
 #include "common/base/volume_paths.h"
 #include "common/env/posix/fd.h"
+#include "common/env/posix/process/spawn.h"
 
 namespace picket::csi {
 namespace {
@@ -40,20 +40,14 @@ Outcome<> CheckMountOptions(const std::vector<std::string>& options) {
   const std::string joined = fmt::format("{},grant=any", fmt::join(options, ","));
   const std::string source = ":" + VolumeDataPath("any");
   // With -f, it only reads its arguments.
-  const std::array<const char*, 7> argv{program->c_str(), "-f", "-o", joined.c_str(), source.c_str(), "/any", nullptr};
+  const std::vector<std::string> args{*program, "-f", "-o", joined, source, "/any"};
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC | O_NONBLOCK) != 0) return Refuse(posix::ErrnoError(errno, "run", *program));
   const posix::UniqueFd output(ends[0]);
   const posix::UniqueFd input(ends[1]);
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, input.get(), STDERR_FILENO);
-  pid_t child = 0;
-  const int failure = ::posix_spawn(&child, argv[0], &actions, nullptr, const_cast<char**>(argv.data()), environ);
-  posix_spawn_file_actions_destroy(&actions);
-  if (failure != 0) return Refuse(grpc::INTERNAL, posix::ErrnoError(failure, "run", *program).message);
-  int status = -1;
-  posix::RetryOnEintr([&] { return ::waitpid(child, &status, 0); });
+  const auto child = posix::SpawnProgram(*program, args, {.errors = input.get()});
+  if (!child) return Refuse(grpc::INTERNAL, posix::ErrnoError(child.error(), "run", *program).message);
+  const int status = posix::AwaitExitStatus(*child);
   if (status == 0) return {};
   std::string said(kMaxComplaintBytes, '\0');
   said.resize(static_cast<size_t>(std::max<ssize_t>(::read(output.get(), said.data(), said.size()), 0)));

@@ -13,6 +13,7 @@
 #include "client/csi/base/log.h"
 #include "client/csi/base/mount_table.h"
 #include "common/env/posix/fd.h"
+#include "common/env/posix/process/spawn.h"
 #include "common/env/task.h"
 
 namespace picket::csi {
@@ -45,11 +46,8 @@ std::string DescribeExit(int status, const std::string& last_line) {
 }
 
 // The child is killed when the calling thread ends, so a later mounter never meets a mount whose end it cannot await.
-pid_t Spawn(std::vector<std::string>& words, int log) {
-  std::vector<char*> argv;
-  argv.reserve(words.size() + 1);
-  for (std::string& word : words) argv.push_back(word.data());
-  argv.push_back(nullptr);
+pid_t Spawn(const std::vector<std::string>& words, int log) {
+  const std::vector<char*> argv = posix::NullTerminated(words);
   sigset_t none;
   sigemptyset(&none);
   const pid_t parent = ::getpid();

@@ -3,10 +3,8 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <spawn.h>
 #include <sys/mount.h>
 #include <sys/vfs.h>
-#include <sys/wait.h>
 
 #include <array>
 #include <cstring>
@@ -19,6 +17,7 @@
 #include "client/mount/fuse/program/job_tag.h"
 #include "common/base/shell_word.h"
 #include "common/env/posix/mount_info.h"
+#include "common/env/posix/process/spawn.h"
 
 namespace picket::fuse {
 namespace {
@@ -57,23 +56,14 @@ std::unexpected<Error> AlreadyMounted(const std::string& path) {
 Status RunFusermount(const std::string& path, bool lazily) {
   const std::string program = FindFusermount();
   if (program.empty()) return Refusal(Code::kUnsupported, "fusermount3 is not installed", "install the package fuse3");
-  const std::array<const char*, 5> argv{program.c_str(), lazily ? "-uz" : "-u", "--", path.c_str(), nullptr};
-  const std::array<const char*, 2> environment{"LC_ALL=C", nullptr};
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return Fail(posix::ErrnoError(errno, "run", program));
   const posix::UniqueFd errors(ends[0]);
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, ends[1], STDERR_FILENO);
-  pid_t child = 0;
-  const int failure = ::posix_spawn(&child, program.c_str(), &actions, nullptr, const_cast<char**>(argv.data()),
-                                    const_cast<char**>(environment.data()));
-  posix_spawn_file_actions_destroy(&actions);
+  const auto child = posix::SpawnProgram(program, {program, lazily ? "-uz" : "-u", "--", path},
+                                         {.errors = ends[1], .environment = std::vector<std::string>{"LC_ALL=C"}});
   ::close(ends[1]);
-  if (failure != 0) return Fail(posix::ErrnoError(failure, "run", program));
-  int status = -1;
-  posix::RetryOnEintr([&] { return ::waitpid(child, &status, 0); });
-  if (status == 0) return {};
+  if (!child) return Fail(posix::ErrnoError(child.error(), "run", program));
+  if (posix::AwaitExitStatus(*child) == 0) return {};
   std::string said(8192, '\0');
   said.resize(static_cast<size_t>(std::max<ssize_t>(::read(errors.get(), said.data(), said.size()), 0)));
   if (said.ends_with("Device or resource busy\n")) return BusyMount(path);
