@@ -92,7 +92,7 @@ Task<> LostNames::RunMove(NodeRef directory) {
     if ((outcome == kMoved || outcome == kInLimbo) && settled < move.old_names.size()) {
       while (settled < move.old_names.size()) co_await AwaitLookupsIn(move.old_names[settled++].parent);
       if (recalls == move.recalls) outcome = co_await mover_.MoveAgain(directory);
-      if (outcome == kUnreachable) outcome = co_await Hide(directory);
+      if (outcome == kUnreachable) outcome = kBusy;  // a timer may have taken a name on its path, so ask the master
     }
     if (recalls != move.recalls) {
       outcome = kBusy;
@@ -114,20 +114,24 @@ Task<> LostNames::RunMove(NodeRef directory) {
 }
 
 Task<DirectoryMover::Outcome> LostNames::Hide(NodeRef directory) {
+  directory->moving = false;
   Drop(directory, {}, std::make_shared<size_t>());
   co_await AwaitInvalidationsBelow(directory);
   co_return co_await mover_.Hide(std::move(directory));
 }
 
-// The kernel forgets a detached directory unless it is in use, so this one is probably a working directory. A visit
-// gives it its name back, and Delivered then does the same for the directories below it.
-Task<> LostNames::Reattach(NodeRef directory, NodeId parent) {
-  co_await AwaitLookupsIn(parent);  // and with them for the invalidation that detaches it
+// The kernel forgets a detached directory unless it is in use, so those that are left are probably working directories
+// and their ancestors. A visit gives each of them its name back.
+Task<> LostNames::ReattachBelow(NodeRef top) {
+  co_await AwaitLookupsIn(top->id);  // invalidations run in order, so those that detach them are done afterwards
   const Mono begun = env_.Now();
-  while (directory->detached && directory->lookups > 0 && env_.Now() < begun + kLongestMove) {
-    const DirectoryMover::Outcome outcome = co_await mover_.MoveAgain(directory);
-    if (outcome != DirectoryMover::Outcome::kBusy) break;
-    co_await BackOff(begun);
+  const std::vector<NodeRef> directories = DirectoriesBelow(*top);
+  for (const NodeRef& directory : directories) {
+    while (directory->detached && directory->lookups > 0 && env_.Now() < begun + kLongestMove) {
+      const DirectoryMover::Outcome outcome = co_await mover_.MoveAgain(directory);
+      if (outcome != DirectoryMover::Outcome::kBusy) break;
+      co_await BackOff(begun);
+    }
   }
 }
 
@@ -155,6 +159,8 @@ void LostNames::InvalidateUnmoved(const NodeRef& directory) {
     const auto parent = nodes_.Get(name.parent);
     if (!parent || !nodes_.Child(**parent, name.name)) names.push_back(name);
   }
+  // A visit to the new name may be about to succeed. The invalidation undoes it, so RunMove must visit again.
+  move.old_names.insert(move.old_names.end(), directory->names.begin(), directory->names.end());
   Drop(directory, names, move.pending.empty() ? std::make_shared<size_t>() : move.pending.back());
   if (!mover_.AwaitsMasterFor(kProgressPeriod)) EndPending(move);
 }
@@ -187,18 +193,19 @@ std::vector<NodeRef> LostNames::DirectoriesBelow(const Node& top) const {
 // getcwd(3) checks only the working directory itself, so it would give the old path of one below a moved directory
 // (I398). The node's own names come last, because a lookup that waits for the others may hold their directory.
 void LostNames::Drop(const NodeRef& node, const std::vector<Node::Name>& names, const Pending& pending) {
-  const auto invalidate = [&](const Node::Name& name, const NodeRef& above) {
+  const auto invalidate = [&](const Node::Name& name, const NodeRef& below) {
     ++*pending;
-    if (above) ++above->invalidations_below;
-    kernel_.InvalidateEntry(name.parent, name.name, [this, pending, above] {
-      const bool last_below = above && --above->invalidations_below == 0;
+    if (below) ++node->invalidations_below;
+    kernel_.InvalidateEntry(name.parent, name.name, [this, pending, node, below] {
+      if (below) below->detached = true;  // again, because a lookup may have overtaken the invalidation
+      const bool last_below = below && --node->invalidations_below == 0;
       if (--*pending == 0 || last_below) news_.NotifyAll();
     });
   };
   if (!PICKET_MUTANT(mount_invalidates_below)) {
     for (const NodeRef& below : DirectoriesBelow(*node)) {
       below->detached = true;
-      invalidate(below->names.back(), node);
+      invalidate(below->names.back(), below);
     }
   }
   node->detached = node->is_directory();
@@ -209,16 +216,15 @@ void LostNames::Drop(const NodeRef& node, const std::vector<Node::Name>& names, 
 void LostNames::Delivered(const NodeRef& node) {
   if (!node->is_directory() || node->owned || node->names.empty()) return;
   if (nodes_.HasPath(*node)) {
-    if (!std::exchange(node->detached, false) || PICKET_MUTANT(mount_reattaches)) return;
-    for (const NodeRef& below : DirectoriesBelow(*node)) {
-      if (below->detached && below->names.back().parent == node->id) env_.Spawn(Reattach(below, node->id));
-    }
+    const bool was_detached = std::exchange(node->detached, false);
+    if (was_detached && node->children && !PICKET_MUTANT(mount_reattaches)) env_.Spawn(ReattachBelow(node));
     return;
   }
   if (PICKET_MUTANT(mount_invalidates_delivered)) return;
   node->detached = true;
   ++node->own_invalidations;
   kernel_.InvalidateEntry(node->names.back().parent, node->names.back().name, [this, node] {
+    node->detached = true;
     --node->own_invalidations;
     news_.NotifyAll();
   });
@@ -346,11 +352,13 @@ void LostNames::RetireMisdirected(const std::vector<NodeRef>& used, const std::v
   if (std::ranges::none_of(lost, &Node::is_symlink)) {
     std::erase_if(misdirected, [&](const NodeRef& node) { return nodes_.FindAtOrAbove(*node, is_top) == nullptr; });
   }
-  // So may one below a lost directory. PathFence refuses the calls that have begun, except those on open files.
-  if (std::ranges::any_of(misdirected, &Node::is_symlink)) {
-    for (const NodeRef& node : used) {
-      if (node->in_use()) node->misdirected_until = std::max(node->misdirected_until, now + kQueuedCallsFor);
-    }
+  // PathFence spares open files. But a symbolic link below a lost directory may have led to any of them, and a file
+  // with hard links may have been reached by another name than the one that was followed above.
+  const bool by_symlink = std::ranges::any_of(misdirected, &Node::is_symlink);
+  const bool by_directory = std::ranges::any_of(lost, &Node::is_directory);
+  for (const NodeRef& node : used) {
+    if (!node->in_use() || !(by_symlink || (by_directory && node->names.size() > 1))) continue;
+    node->misdirected_until = std::max(node->misdirected_until, now + kQueuedCallsFor);
   }
   for (const NodeRef& node : misdirected) {
     node->misdirected_until = now + kQueuedCallsFor;

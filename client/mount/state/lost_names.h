@@ -121,7 +121,7 @@ class LostNames {
   void Follow(const NodeRef& directory, const std::vector<Node::Name>& names, const Pending& pending);
   Task<> RunMove(NodeRef directory);
   Task<DirectoryMover::Outcome> Hide(NodeRef directory);
-  Task<> Reattach(NodeRef directory, NodeId parent);
+  Task<> ReattachBelow(NodeRef top);
   Task<> BackOff(Mono begun);
   Task<> AwaitLookupsIn(NodeId directory);
   // The kernel still has the directory at its old place.

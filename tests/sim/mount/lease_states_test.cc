@@ -78,7 +78,7 @@ TEST(PathFence, EachEventInEachState) {
   using enum PathFence::State;
   // The events are HolderLost, Checked and CaughtUp, by the first letters of "lost", "checked" and "up".
   const std::vector<std::pair<std::string_view, PathFence::State>> rows = {
-      {"", kOpen},       {"c", kOpen},      {"u", kOpen},       {"l", kChecking},     {"ll", kChecking},
+      {"", kOpen},       {"c", kOpen},        {"u", kOpen},       {"l", kChecking},     {"ll", kChecking},
       {"lu", kChecking}, {"lc", kCatchingUp}, {"lcl", kChecking}, {"lcc", kCatchingUp}, {"lcu", kOpen},
   };
   for (const auto& [events, state] : rows) {
