@@ -3,11 +3,11 @@
 #include <grp.h>
 #include <pwd.h>
 
-#include <charconv>
 #include <system_error>
 #include <vector>
 
 #include "common/base/crc32c.h"
+#include "common/base/number.h"
 #include "common/base/utf8.h"
 
 namespace picket::fuse {
@@ -47,8 +47,7 @@ Result<std::string> AskForName(AccountMap::Database database, const uint32_t& id
 }
 
 std::optional<uint32_t> IdOfNumber(const std::string& name) {
-  uint32_t id = 0;
-  std::from_chars(name.data(), name.data() + name.size(), id);
+  const uint32_t id = ParseNumber<uint32_t>(name).value_or(UINT32_MAX);
   // "007" is another user than "7", and the kernel takes -1 for no ID at all.
   if (std::to_string(id) != name || id == UINT32_MAX) return std::nullopt;
   return id;

@@ -4,11 +4,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <functional>
 #include <map>
 #include <ranges>
 
+#include "common/base/number.h"
 #include "common/base/printable.h"
 #include "common/base/utf8.h"
 #include "common/base/volume_paths.h"
@@ -48,9 +48,10 @@ constexpr std::string_view kIgnoredOptions[] = {
     "nouser",   "owner",      "group",       "comment",  "atime",      "noatime", "diratime", "nodiratime",
     "relatime", "norelatime", "strictatime", "lazytime", "nolazytime", "silent",  "loud"};
 
+// REQUIRES: `min` is at least 1.
 Status ParseCount(std::string_view text, uint64_t min, uint64_t max, uint64_t* into) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *into);
-  if (error == std::errc() && end == text.data() + text.size() && *into >= min && *into <= max) return {};
+  *into = ParseNumber<uint64_t>(text).value_or(0);
+  if (*into >= min && *into <= max) return {};
   return Fail(Code::kInvalidArgument, fmt::format("use a number from {} to {}", min, max));
 }
 
@@ -207,7 +208,7 @@ void ApplyHolder(std::string_view text, Settings* s) {
   s->volume.id = text.substr(0, text.find(','));
   s->wait = kLongestWait;
   text.remove_prefix(std::min(text.size(), s->volume.id.size() + 1));
-  if (uint64_t token = 0; ParseCount(text, 0, UINT64_MAX, &token)) s->volume.token = token;
+  s->volume.token = ParseNumber<uint64_t>(text);
 }
 
 Status ApplyVolume(Settings* s) {

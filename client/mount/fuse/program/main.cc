@@ -5,10 +5,8 @@
 #include <pwd.h>
 #include <syslog.h>
 
-#include <charconv>
 #include <csignal>
 #include <cstdlib>
-#include <cstring>
 #include <filesystem>
 
 #include "client/blocking/error_map.h"
@@ -21,6 +19,7 @@
 #include "client/mount/fuse/program/job_tag.h"
 #include "client/mount/fuse/program/mount_point.h"
 #include "client/mount/fuse/program/mount_process.h"
+#include "common/base/number.h"
 #include "common/base/printable.h"
 #include "common/env/posix/net/inbound_conns.h"
 #include "common/env/posix/passed_descriptor.h"
@@ -230,7 +229,7 @@ Status AdoptLocks(Settings* settings) {
   // On a volume, the kernel judges who may write.
   if (settings->volume.id.empty()) settings->mount.job_process = static_cast<uint32_t>(::getppid());
   if (const char* const supervisor = std::getenv("PICKET_JOB_SUPERVISOR"))
-    std::from_chars(supervisor, supervisor + std::strlen(supervisor), settings->mount.job_supervisor);
+    settings->mount.job_supervisor = ParseNumber<uint32_t>(supervisor).value_or(0);
   return TagJob(settings);
 }
 
