@@ -68,10 +68,12 @@ class MountGuards : public MountScene {
 TEST_F(MountGuards, FlockAndTheNativeLockExcludeEachOther) {
   ASSERT_NO_FATAL_FAILURE(ExpectOneLock(LockType::kExclusive));
   ASSERT_NO_FATAL_FAILURE(ExpectOneLock(LockType::kShared));
+  const File file = Open(a_, "lock", kRead);
   AlterRequests<proto::LockRangeRequest>(proto::LOCK_RANGE,
                                          [](auto& request, Message&) { request.clear_knows_guards(); });
-  ExpectOneLock(LockType::kExclusive);
-  Hold(a_);
+  EXPECT_EQ(Try(a_, Flock(a_, file, LockType::kExclusive)), "UNSUPPORTED") << "the request is outdated";
+  NothingIsLostAnyMore();
+  Must(a_, Flock(a_, file, LockType::kShared));
   EXPECT_EQ(Change(a_, kPid), kDenied);
   a_.node.Pause();
   EXPECT_EQ(Outcome(LockNatively(3 * kSoftLimit)), "ok");

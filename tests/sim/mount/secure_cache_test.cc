@@ -1,8 +1,6 @@
-// A mount's known answers on a secure group of masters: changes of users, and fail-overs (I480, I481).
+// A mount's known answers on a secure group of masters: changes of users, and fail-overs (I481).
 #include <fmt/format.h>
 
-#include "common/base/inode_watch.h"
-#include "proto/watch.pb.h"
 #include "tests/sim/security/secure_scene.h"
 #include "tests/sim/workloads/mounted_host.h"
 
@@ -39,13 +37,8 @@ class SecureMountCache : public SecureScene {
 TEST_F(SecureMountCache, AUserWhoLeavesAGroupLosesItsAnswers) {
   const auto request = FromText<proto::SecurityAdminRequest>(
       "action: MODIFY principal { role: USER name: 'ann' } change { remove_groups: 'staff' }");
-  const auto watch = [this](const std::string& cursor) {
-    return Do(admin_, admin_.fs->Watch({.path = std::string(kEveryInode), .cursor = cursor})).value();
-  };
-  const std::string cursor = watch("").cursor();
   ASSERT_EQ(Said(Ask<proto::SecurityAdminResponse>(admin_, proto::SECURITY_ADMIN, request)), "");
   EXPECT_EQ(ModeASecondLater("f"), kDenied);
-  EXPECT_EQ(watch(cursor).events_size(), 1);  // for older mounts
 }
 
 TEST_F(SecureMountCache, AUsersOwnMountGetsNoContentForTheRightX) {
