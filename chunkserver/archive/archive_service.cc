@@ -60,7 +60,7 @@ Task<Result<proto::WriteArchiveResponse>> ArchiveService::Update(const proto::Wr
   if (request->complete()) {
     const uint64_t timeline = request->header().timeline();
     const bool listed = std::ranges::count(directory.servers(), gate_.self().server.value, &proto::Hop::server) > 0;
-    // A master up to release 0.5.0 does not tell the age. A timeline's number is the time at which it began.
+    // The master may not know the age. A timeline's number is the time at which it began.
     const bool expired = request->has_timeline_age_ns() && !PICKET_MUTANT(archive_timeline_age)
                              ? Nanos(request->timeline_age_ns()) >= quarantined_for_
                              : static_cast<int64_t>(timeline) <= ages_.Read().CutoffNs(quarantined_for_);

@@ -75,18 +75,8 @@ Task<Result<std::optional<RpcReply>>> CodedReader::ReadNamed(const proto::ReadRe
   return ReadOwn(request, ChunkId(request->fragment()), std::move(progress));
 }
 
-Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* request, Deadline deadline, Error refusal) {
-  const ChunkId chunk(request->chunk());
-  const Version version(request->version());
-  FragmentLocationsPtr locations;
-  if (ExpectedBy(*request) == Expected::kFragment) {
-    auto found = co_await locator_.Find(chunk, version);
-    if (!found) co_return Fail(std::move(found).error());
-    locations = std::move(*found);
-  } else {
-    locations = co_await locator_.Probe(chunk, version);
-    if (!locations) co_return Fail(std::move(refusal));
-  }
+Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* request, Deadline deadline) {
+  PICKET_CO_ASSIGN(locations, co_await locator_.Find(ChunkId(request->chunk()), Version(request->version())));
   const CodedChunk& of = locations->of();
   const ServedRange range = RangeToServe(request->offset(), request->length(), of.length);
   if (range.empty()) co_return CodedReadReply(of.length, range.begin, {}, Payload());
@@ -107,20 +97,9 @@ Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* reque
   co_return CodedReadReply(of.length, range.begin, blocks->crcs, Payload(std::move(blocks->bytes)));
 }
 
-Task<Result<proto::VerifyReplicaRequest>> CodedReader::ForOwnFragment(proto::VerifyReplicaRequest request,
-                                                                      Error refusal) {
-  const ChunkId chunk(request.chunk());
-  const Version version(request.version());
-  ChunkId fragment(request.fragment());
-  if (ExpectedBy(request) != Expected::kFragment) {
-    const FragmentLocationsPtr locations = co_await locator_.Probe(chunk, version);
-    if (!locations) co_return Fail(std::move(refusal));
-    const auto& all = locations->of().fragments;
-    fragment = all[locations->of().layout().FragmentAt(request.offset())].id;
-    for (size_t i = 0; i < all.size() && !Has(fragment); ++i) fragment = all[i].id;
-    if (!Has(fragment)) co_return Fail(std::move(refusal));
-  }
-  const auto open = co_await fragments_.Open(fragment, chunk, version);
+Task<Result<proto::VerifyReplicaRequest>> CodedReader::ForOwnFragment(proto::VerifyReplicaRequest request) {
+  const ChunkId fragment(request.fragment());
+  const auto open = co_await fragments_.Open(fragment, ChunkId(request.chunk()), Version(request.version()));
   if (!open) co_return Fail(open.error());
   const CodedChunk& of = open->header->of;
   const uint32_t index = open->header->index;

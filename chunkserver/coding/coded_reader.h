@@ -14,16 +14,8 @@
 
 namespace picket::cs {
 
-// What a READ or VERIFY_REPLICA expects this server to have.
-enum class Expected : uint8_t {
-  kUnknown,  // the client knows no erasure coding
-  kWholeReplica,
-  kFragment,
-};
-Expected ExpectedBy(const auto& request) {
-  if (request.fragment() == 0) return Expected::kUnknown;
-  return request.fragment() == request.chunk() ? Expected::kWholeReplica : Expected::kFragment;
-}
+// Whether a READ or VERIFY_REPLICA expects this server to have a fragment, and not a whole replica.
+bool NamesFragment(const auto& request) { return request.fragment() != 0 && request.fragment() != request.chunk(); }
 
 class CodedReader {
  public:
@@ -36,13 +28,13 @@ class CodedReader {
   //
   // The response from the fragment that the request names. Nothing if that is in order, but lacks the piece.
   Task<Result<std::optional<RpcReply>>> ReadNamed(const proto::ReadRequest* request, ProgressReport progress);
-  // The response from wherever the piece is. `refusal` is why no whole replica here serves the request, and is
-  // returned if the request names no fragment and the chunk is not known to be coded.
-  Task<Result<RpcReply>> ReadAnywhere(const proto::ReadRequest* request, Deadline deadline, Error refusal);
-  // The same request for the replica of this server's fragment: its part of the range, or all of it if the range is
-  // the whole chunk. `refusal` as above.
-  Task<Result<proto::VerifyReplicaRequest>> ForOwnFragment(proto::VerifyReplicaRequest request, Error refusal);
-  // Searches the chunk's record frames. `refusal` as above.
+  // The response from wherever the piece is.
+  Task<Result<RpcReply>> ReadAnywhere(const proto::ReadRequest* request, Deadline deadline);
+  // The same request for the replica of the named fragment: its part of the range, or all of it if the range is the
+  // whole chunk.
+  Task<Result<proto::VerifyReplicaRequest>> ForOwnFragment(proto::VerifyReplicaRequest request);
+  // Searches the chunk's record frames. `refusal` is why no whole replica here serves the request, and is returned if
+  // the chunk is not known to be coded.
   Task<Result<proto::LookupRecordResponse>> LookupRecord(proto::LookupRecordRequest request, ProgressReport progress,
                                                          Error refusal);
 

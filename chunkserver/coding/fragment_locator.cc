@@ -43,7 +43,7 @@ FragmentLocator::EntryPtr FragmentLocator::EntryFor(ChunkId chunk, Version versi
 
 void FragmentLocator::AskIfOlder(const EntryPtr& entry, Nanos age) {
   const Mono now = env_.Now();
-  if (entry->asking || lookups_ >= kMaxLookups || now < old_master_until_) return;
+  if (entry->asking || lookups_ >= kMaxLookups) return;
   if (entry->asked_at && now - *entry->asked_at < age && !PICKET_MUTANT(locate_fragments_paced)) return;
   entry->asking = true;
   entry->asked_at = now;
@@ -66,7 +66,6 @@ Task<> FragmentLocator::Ask(EntryPtr entry) {
 Status FragmentLocator::Learn(Entry* entry, const Result<RpcReply>& reply) {
   master_silent_ = !reply && reply.error().code != Code::kNotFound;
   if (!reply) {
-    if (reply.error().code == Code::kUnsupported) old_master_until_ = env_.Now() + kOldMasterFor;
     if (reply.error().code == Code::kNotFound) entry->locations.reset();
     return Fail(reply.error());
   }

@@ -39,7 +39,6 @@ class FragmentLocator {
   static constexpr Nanos kAskEvery = 1s;
   static constexpr Nanos kFreshFor = 30s;  // then a use of the answer asks again, without waiting
   static constexpr Nanos kShortWait = 300ms;
-  static constexpr Nanos kOldMasterFor = 1min;
 
   FragmentLocator(Env& env, const Self& self, const ClusterSecret& secret, MasterChannel& master, ReplicaReader& reader)
       : env_(env), self_(self), secret_(secret), master_(master), reader_(reader), entries_(kMaxChunks) {}
@@ -82,7 +81,6 @@ class FragmentLocator {
   RecentCache<std::pair<ChunkId, Version>, EntryPtr> entries_;
   size_t lookups_ = 0;
   bool master_silent_ = false;
-  Mono old_master_until_;  // it does not know the RPC, so it has no coded chunks
 };
 
 }  // namespace picket::cs

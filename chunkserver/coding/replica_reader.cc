@@ -115,9 +115,8 @@ Task<Result<std::vector<uint32_t>>> ReplicaReader::CrcTable(ReplicaAddress from,
   if (!reply) co_return Fail(BlameSource(std::move(reply).error(), from.server));
   proto::ReadReplicaResponse response;
   if (!response.ParseFromString(reply->body) || response.block_crcs().empty()) {
-    // Releases up to 0.2.0 ignore `crc_table`.
-    Error error(Code::kUnsupported, fmt::format("chunk {}: the server sends no CRC table", ToString(from.chunk)));
-    co_return Fail(BlameSource(std::move(error).WithNextStep("upgrade that chunkserver"), from.server));
+    Error error(Code::kInternal, fmt::format("chunk {}: the server sends no CRC table", ToString(from.chunk)));
+    co_return Fail(BlameSource(std::move(error), from.server));
   }
   co_return std::vector<uint32_t>(response.block_crcs().begin(), response.block_crcs().end());
 }
@@ -129,7 +128,6 @@ Task<Result<Unverified>> ReplicaReader::ReadUnverified(ReplicaAddress from, uint
     if (!found) co_return Fail(BlameSource(std::move(found).error(), from.server));
     co_return found;
   }
-  // Releases up to 0.3.0 ignore `unverified`: they answer for an intact range, and refuse otherwise.
   proto::ReadReplicaRequest request = RequestFor(from);
   request.set_unverified(true);
   request.set_crc_table(size == 0);

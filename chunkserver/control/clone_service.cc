@@ -150,7 +150,7 @@ Task<bool> CloneService::Ended(CopyPtr copy, Mono deadline) {
 
 Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
   if (Status prepared = PrepareSalvage(copy.get()); !prepared) co_return Refusal(std::move(prepared).error());
-  const bool may_have_losses = copy->salvager && copy->kind() == CopyKind::kForWriter;  // which a record cannot hold
+  const bool may_have_losses = copy->steps_over_losses();  // which a record cannot hold
   const bool is_small = IsOneBlock(copy->order) || copy->FitsRecord();
   if (copy->stores() && is_small && !may_have_losses && !store_.Find(copy->chunk())) {
     const auto stored = co_await CopyWhole(copy);

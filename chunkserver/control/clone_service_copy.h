@@ -41,6 +41,8 @@ struct CloneService::Copy final : ProgressSink {
   Version version() const { return Version(order.version()); }
   AttemptId attempt() const { return AttemptId(order.header().attempt()); }
   CopyKind kind() const { return KindOfCopy(order, build.get()); }
+  // A writer's copy goes on past blocks that no source has intact.
+  bool steps_over_losses() const { return salvager && kind() == CopyKind::kForWriter; }
   bool stores() const { return !build || build->stores(); }
   // The repair of a small file, which comes in one frame and goes to the put log.
   bool FitsRecord() const {

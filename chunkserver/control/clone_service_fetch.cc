@@ -52,7 +52,7 @@ Task<> CloneService::Fetch(CopyPtr copy, uint64_t at, std::shared_ptr<OneShot<Re
   Result<Frame> frame;
   if (copy->build) {
     frame = co_await copy->build->Step(at, std::move(options));
-  } else if (copy->salvager && copy->kind() == CopyKind::kForWriter) {
+  } else if (copy->steps_over_losses()) {
     frame = co_await copy->salvager->StepOverLosses(at, std::move(options));
   } else if (copy->salvager) {
     frame = co_await copy->salvager->Step(copy->chunk(), at, std::move(options));

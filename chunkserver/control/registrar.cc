@@ -10,6 +10,7 @@
 #include "common/base/printable.h"
 #include "common/base/replica_digest.h"
 #include "common/identity/shared_space.h"
+#include "common/rpc/previous_release.h"
 
 namespace picket::cs {
 namespace {
@@ -88,8 +89,7 @@ Task<Result<MasterSession>> Registrar::Register() {
   complete.set_rack(options_.rack);
   complete.set_software(PICKET_VERSION);
   complete.set_security(options_.security_number());
-  complete.set_takes_fragments(true);
-  complete.set_takes_whole_mib(true);
+  previous_release::CompleteRegistration(&complete);
   complete.set_takes_large_puts(options_.takes_large_puts);
   // The mark as it was: the master judges by it whether its metadata is the newest (F12).
   const EpochMark mark = state_.mark();
@@ -116,7 +116,7 @@ Task<Result<MasterSession>> Registrar::Register() {
   session.clock_offset_ms = ClockOffsetMs(env_.WallNanos(), env_.Now() - sent, registered->wall_ns());
   options_.learn_security(registered->security());
   const Epoch epoch{registered->epoch().number(), registered->epoch().nonce()};
-  // A master that has accepted the mark continues its timeline, even if it runs release 0.2.0 and names none.
+  // A master that has accepted the mark continues its timeline, even if its metadata are too old to name one.
   const uint64_t timeline = std::max(mark.timeline, registered->timeline());
   if (!PICKET_MUTANT(mark_before_report)) PICKET_CO_TRY(co_await state_.RaiseEpoch(epoch, timeline));
   state_.SeeRevision(epoch, registered->revision());

@@ -11,6 +11,7 @@
 #include "common/env/zeros.h"
 #include "common/obs/log.h"
 #include "common/rpc/hop.h"
+#include "common/rpc/previous_release.h"
 #include "common/rpc/sparse_payload.h"
 
 namespace picket::cs {
@@ -92,7 +93,7 @@ Status MutationService::Judge(const Replica& replica, Packet* packet) const {
     PICKET_TRY(FenceSequence(marks, replica.last_serial, r.serial(), r.offset(), packet->size() == 0));
   }
   if (packet->gap()) {
-    if (packet->announcement()) return {};
+    if (previous_release::AsksForGaps(*packet)) return {};
     if (marks.length % kBlockSize != 0 || std::ranges::count(r.piece_crcs(), ZeroBlockCrc()) != r.piece_crcs_size()) {
       return Fail(Code::kInvalidArgument, "chunk " + ToString(packet->chunk()) + ": the gap at " +
                                               std::to_string(marks.length) + " is not one of whole blocks of zeros");
@@ -123,7 +124,7 @@ bool MutationService::AppliesFirst(const Packet& packet) {
   // Readers must not see a synced packet before it is durable on every member.
   if (!r.flush() || (r.sync() && !PICKET_MUTANT(flush_not_synced)) || r.overwrite()) return false;
   if (packet.bytes.empty() || packet.bytes.size() > kMaxFlushPacketBytes) return false;
-  return !r.forwarded() || r.applied_upstream() == r.forward_proof() || PICKET_MUTANT(flush_names_receiver);
+  return !r.forwarded() || r.applied_upstream() == r.forward_proof();
 }
 
 Task<Status> MutationService::PassOn(Replica* replica, Packet* packet, uint64_t acked, Route route,
@@ -192,7 +193,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     Trace(ProtocolEvent::Kind::kMutationRefused, packet, 0, static_cast<uint64_t>(judged.error().code));
     co_return Fail(BlameSelf(std::move(judged).error(), self_.server));
   }
-  if (packet.gap() && packet.announcement()) co_return co_await AskForGaps(std::move(ticket), std::move(packet));
+  if (previous_release::AsksForGaps(packet)) co_return proto::WritePacketResponse();
   if (Status ready = co_await store_.Use(replica); !ready) {
     if (ready.error().code == Code::kCorrupt) changes_.Changed(packet.chunk());
     co_return Fail(BlameSelf(std::move(ready).error(), self_.server));
@@ -217,7 +218,7 @@ Task<Result<proto::WritePacketResponse>> MutationService::Process(ReplicaPtr rep
     if (!route) replica->route = route = std::make_shared<Route>(packet.small && !LinkFull() ? Route::kStar : Route::kChain);
   }
   const bool star = route && *route == Route::kStar;
-  // The hop to a server that is sent the zeros, as older ones are, would seem slow beside the others.
+  // The hop to a server that is still sent the zeros would seem slow beside the others.
   if (packet.arrived && ZeroParts(packet.bytes.view()) != 0) packet.arrived.reset();
   const bool flushes = AppliesFirst(packet);
   const bool forward_last = flushes && !PICKET_MUTANT(flush_applies_first);
@@ -349,23 +350,6 @@ Task<Result<proto::WritePacketResponse>> MutationService::Announce(ReplicaPtr re
   proto::WritePacketResponse response;
   response.set_length(acked);
   co_return response;
-}
-
-Task<Result<proto::WritePacketResponse>> MutationService::AskForGaps(FifoLock::Ticket ticket, Packet packet) {
-  ticket.Release();
-  if (PICKET_MUTANT(gap_asks_members)) packet.request.clear_chain();
-  const auto& others = packet.request.chain();
-  std::vector<std::unique_ptr<PendingCall>> calls;
-  for (int hop = 0; hop < others.size(); ++hop) {
-    auto started = co_await Forward(&packet, /*acked=*/0, hop, Route::kStar);
-    if (!started) co_return Fail(BlameHop(std::move(started).error(), others[hop], self_.server));
-    calls.push_back(std::move(*started));
-  }
-  for (int hop = 0; hop < others.size(); ++hop) {
-    auto answered = co_await calls[hop]->Wait();
-    if (!answered) co_return Fail(BlameHop(std::move(answered).error(), others[hop], self_.server));
-  }
-  co_return proto::WritePacketResponse();
 }
 
 void MutationService::Trace(ProtocolEvent::Kind kind, const Packet& packet, uint64_t length, uint64_t value) const {

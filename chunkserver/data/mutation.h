@@ -17,8 +17,7 @@
 //    Schneider, 2004). A member that knows this of all earlier ones shows it once the later ones have answered (I317).
 // 9. A small packet with `sync` takes the route of small records. If it asks for a flush, the primary announces it once
 //    it is durable on every member, and then responds (I319).
-// 10. Checksums without a payload are a gap: they append that many blocks of zeros. Releases up to 0.5.0 refuse such a
-//    packet, so a writer first sends one outside the sequence, which changes nothing and goes to every member.
+// 10. Checksums without a payload are a gap: they append that many blocks of zeros.
 // Runs on the chunkserver's executor.
 #pragma once
 
@@ -75,7 +74,7 @@ class MutationService {
     bool announcement() const {
       return !own && bytes.empty() && !request.overwrite() && !request.sync() && request.serial() == 0;
     }
-    // Rule 10. One that is also an announcement only asks whether the members take gaps.
+    // Rule 10.
     bool gap() const { return bytes.empty() && !request.piece_crcs().empty(); }
     // Of what it appends or replaces.
     uint64_t size() const;
@@ -105,7 +104,6 @@ class MutationService {
  private:
   Task<> Run(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet, Responder responder);
   Task<Result<proto::WritePacketResponse>> Announce(ReplicaPtr replica, FifoLock::Ticket ticket, Packet packet);
-  Task<Result<proto::WritePacketResponse>> AskForGaps(FifoLock::Ticket ticket, Packet packet);
   // Whether the packet takes the way of rule 8 here.
   static bool AppliesFirst(const Packet& packet);
   // Sends the packet on its route, and adds a call for each hop to `onward`. REQUIRES: the lock.

@@ -21,11 +21,6 @@ std::optional<Version> ReadableFrom(const LockedReplica& l) {
 
 ByteRange RangeOfRead(const auto& r) { return {r.offset(), std::min<uint64_t>(r.length(), ReadService::kMaxRead)}; }
 
-// Whether fragments may serve a request that the chunk's own replica has refused.
-bool MayBeCoded(Expected expected, const Error& refusal) {
-  return expected == Expected::kFragment || (expected == Expected::kUnknown && refusal.code == Code::kNotFound);
-}
-
 }  // namespace
 
 Error ReadService::Blame(Error e) const { return BlameSelf(std::move(e), self_.server); }
@@ -43,8 +38,8 @@ Task<Error> ReadService::FoundCorrupt(ReplicaPtr replica, std::string why) {
       Error(Code::kCorrupt, "chunk " + ToString(replica->chunk) + ": " + why).WithNextStep("read another replica"));
 }
 
-Task<Result<RpcReply>> ReadService::ReadCoded(const RpcRequest* request, Error refusal) {
-  auto reply = co_await coded_.ReadAnywhere(&request->As<proto::ReadRequest>(), request->deadline, std::move(refusal));
+Task<Result<RpcReply>> ReadService::ReadCoded(const RpcRequest* request) {
+  auto reply = co_await coded_.ReadAnywhere(&request->As<proto::ReadRequest>(), request->deadline);
   if (!reply) co_return Fail(Blame(std::move(reply).error()));
   co_return reply;
 }
@@ -59,8 +54,7 @@ Task<Result<RpcReply>> ReadService::Read(RpcRequest request) {
 
 Task<Result<RpcReply>> ReadService::ReadBlocks(const RpcRequest* request) {
   const auto& r = request->As<proto::ReadRequest>();
-  const Expected expected = ExpectedBy(r);
-  if (expected == Expected::kFragment) {
+  if (NamesFragment(r)) {
     auto own = co_await coded_.ReadNamed(&r, request->deadline.progress);
     if (!own) co_return Fail(Blame(std::move(own).error()));
     if (*own) co_return std::move(**own);
@@ -69,10 +63,10 @@ Task<Result<RpcReply>> ReadService::ReadBlocks(const RpcRequest* request) {
                                                  RangeOfRead(r));
   if (l.turn.waited() && request->deadline.Abandoned(env_.Now())) co_return Fail(Blame(CallerLeftQueue()));
   if (Status judged = FenceRead(l.marks, self_, ReadableFrom(l), Version(r.version())); !judged) {
-    if (!MayBeCoded(expected, judged.error())) co_return Fail(Blame(std::move(judged).error()));
+    if (!NamesFragment(r)) co_return Fail(Blame(std::move(judged).error()));
     l.ticket.Release();
     l.turn.Release();
-    co_return co_await ReadCoded(request, std::move(judged).error());
+    co_return co_await ReadCoded(request);
   }
   if (Status ready = co_await Use(l.replica); !ready) co_return Fail(Blame(std::move(ready).error()));
   auto file = l.replica->file;
@@ -209,14 +203,8 @@ Task<Result<RpcReply>> ReadService::ReadReplica(RpcRequest request) {
 }
 
 Task<Result<proto::VerifyReplicaResponse>> ReadService::Verify(proto::VerifyReplicaRequest r, Deadline deadline) {
-  const Expected expected = ExpectedBy(r);
-  Error refusal;
-  if (expected != Expected::kFragment) {
-    auto verdict = co_await VerifyStored(r, deadline.at);
-    if (verdict || !MayBeCoded(expected, verdict.error())) co_return verdict;
-    refusal = std::move(verdict).error();
-  }
-  auto own = co_await coded_.ForOwnFragment(std::move(r), std::move(refusal));
+  if (!NamesFragment(r)) co_return co_await VerifyStored(std::move(r), deadline.at);
+  auto own = co_await coded_.ForOwnFragment(std::move(r));
   if (own) co_return co_await VerifyStored(std::move(*own), deadline.at);
   if (own.error().code != Code::kCorrupt || own.error().detail == ErrorDetail::kWrongFragment) {
     co_return Fail(Blame(std::move(own).error()));

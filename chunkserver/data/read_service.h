@@ -44,7 +44,7 @@ class ReadService {
  private:
   // `request` outlives the task.
   Task<Result<RpcReply>> ReadBlocks(const RpcRequest* request);
-  Task<Result<RpcReply>> ReadCoded(const RpcRequest* request, Error refusal);
+  Task<Result<RpcReply>> ReadCoded(const RpcRequest* request);
   Task<Result<RpcReply>> ReadUnverified(const proto::ReadReplicaRequest* request);
   Task<Result<proto::VerifyReplicaResponse>> VerifyStored(proto::VerifyReplicaRequest request, Mono deadline);
   Task<Status> Use(ReplicaPtr replica);

@@ -24,7 +24,7 @@ namespace picket::cs {
 inline constexpr char kRepairAccount[] = "(repair)";
 inline constexpr char kScrubAccount[] = "(scrub)";
 inline constexpr char kDeletionAccount[] = "(deletion)";
-inline constexpr char kUnknownAccount[] = "(unknown)";  // a master of release 0.4.0 names users only with TLS
+inline constexpr char kUnknownAccount[] = "(unknown)";
 
 // The weights of background work, unless an operator sets others.
 FairLimits BackgroundLimits();

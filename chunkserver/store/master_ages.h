@@ -18,15 +18,9 @@ class MasterAges {
   // From the response to a registration or heartbeat that was sent at `sent`.
   template <class Response>
   void Learn(const Response& response, Mono sent) {
-    if (response.has_ages() && !PICKET_MUTANT(age_of_master)) {
-      earlier_ = Heard{response.ages().earlier_ns(), env_.Now()};
-      later_ = Heard{response.ages().later_ns(), sent};
-      return;
-    }
-    // A master up to release 0.5.0 has only its wall clock, so this machine's is the other one.
-    earlier_.reset();
-    later_.reset();
-    if (response.wall_ns() > 0 && !PICKET_MUTANT(age_of_master)) later_ = Heard{response.wall_ns(), sent};
+    if (!response.has_ages() || PICKET_MUTANT(age_of_master)) return;
+    earlier_ = Heard{response.ages().earlier_ns(), env_.Now()};
+    later_ = Heard{response.ages().later_ns(), sent};
   }
 
   // Before the first registration this is the wall clock. Nothing is deleted for its age until then.

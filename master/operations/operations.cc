@@ -4,12 +4,13 @@
 #include <vector>
 
 #include "common/base/mutation.h"
+#include "common/identity/fenced_credential.h"
 #include "common/obs/log.h"
 #include "common/rpc/methods.h"
+#include "common/rpc/release_rule.h"
 #include "common/rpc/stats_metrics.h"
 #include "master/metadata/namespace/request_preloader.h"
 #include "master/metadata/txn/fence_rule.h"
-#include "master/operations/admin/chunk_size_support.h"
 #include "master/operations/audit/request_audit.h"
 #include "master/operations/disaster/metadata_replay.h"
 #include "master/operations/gate/claims.h"
@@ -328,6 +329,8 @@ Status Operations::AdmitCaller(RpcRequest& request) {
   }
   proto::Caller* const caller = SetCallerHost(request);
   if (caller == nullptr) return {};
+  // A gateway up to release 0.4.0 passes on "ann+SEQUENCER" as a name, and its change would not be fenced.
+  if (!TakeSequencers(caller->mutable_user()).empty()) return Fail(OutdatedRequest("has a sequencer in its user name"));
   PICKET_TRY(writing_.attachment_service.Admit(request, caller));
   return caller->has_name_holder() ? name_lease_service.Admit(request, caller, ClaimsOf(request).mutation) : Status();
 }
@@ -349,10 +352,6 @@ Status Operations::MayChange(proto::Method method) const {
   PICKET_TRY(restore.MayChange(method));
   PICKET_TRY(chunks_.safe_mode.MayChange(method));
   return NeedsConfirmation(method) ? chunks_.registration.history().CheckConfirmed() : Status();
-}
-
-Status Operations::CheckServersTakeWholeMib() const {
-  return picket::CheckServersTakeWholeMib(chunks_.servers, chunks_.known, gateways);
 }
 
 proto::GroupStatusResponse Operations::GroupStatus() const {

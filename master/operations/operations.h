@@ -88,7 +88,6 @@ class Operations final : MetadataUpcalls, ChunksUpcalls, WritingUpcalls {
   Status MayChange(proto::Method method) const override;
   void OnActivity(const Server& from, const std::string& figures) override { activity.OnHeartbeat(from, figures); }
   Status CheckNotLost(ChunkId chunk) const override { return health.CheckNotLost(chunk); }
-  Status CheckServersTakeWholeMib() const override;
   std::string ReasonToEnd(const SessionTable::Session& session) const override {
     return security_admin.ReasonToEnd(session);
   }

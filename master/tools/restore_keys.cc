@@ -11,7 +11,7 @@
 namespace picket {
 namespace {
 
-// A server that is down or of an older release adds nothing. The survey reports it later.
+// A server that is down adds nothing. The survey reports it later.
 Task<> AskForSealedKeys(Env* env, const ClusterSecret* secret, Endpoint server, RestoreKeys* keys,
                         std::set<Endpoint>* archive_servers) {
   constexpr Nanos kTimeout = 5s;

@@ -179,10 +179,7 @@ Status Writing::CheckNotLost(const ChunkTable& chunks, InodeId file, uint64_t in
   return chunk && *chunk ? upcalls_->CheckNotLost((*chunk)->id) : Status();
 }
 
-void Writing::Connect(const WritingUpcalls* upcalls) {
-  upcalls_ = upcalls;
-  files.SetWholeMibCheck([upcalls] { return upcalls->CheckServersTakeWholeMib(); });
-}
+void Writing::Connect(const WritingUpcalls* upcalls) { upcalls_ = upcalls; }
 
 Task<Status> Writing::Load() {
   PICKET_CO_TRY(co_await LoadInSteps(&env_, &sessions));

@@ -65,8 +65,6 @@ class WritingUpcalls {
   virtual ~WritingUpcalls() = default;
   // An error if no replica of the chunk can come back.
   virtual Status CheckNotLost(ChunkId chunk) const = 0;
-  // Whether every server takes chunk sizes that are not powers of two.
-  virtual Status CheckServersTakeWholeMib() const = 0;
   // Why a session or an attachment must end although it may be renewed; else empty.
   virtual std::string ReasonToEnd(const SessionTable::Session& session) const = 0;
   virtual std::string ReasonToDetach(const record::Attachment& attachment) const = 0;

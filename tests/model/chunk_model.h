@@ -119,7 +119,7 @@ class ChunkModel {
   // writers.cc
   bool AdmitsPacket(const World& w, const Message& message) const;
   void PacketArrives(const World& w, const Message& message);
-  void PassFlushOn(World* w, Message packet, bool applied_upstream) const;
+  void PassFlushOn(World* w, Message packet) const;
   void FlushIsAnswered(const World& w, const Message& message);
   void PacketIsAnswered(const World& w, const Message& message);
   void WriterSteps(const World& w);

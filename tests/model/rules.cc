@@ -35,7 +35,6 @@ constexpr Field<Bounds> kBounds[] = {
     {"outsider", &Bounds::outsider},
     {"stray", &Bounds::stray},
     {"flush", &Bounds::flush},
-    {"old_member", &Bounds::old_member},
     {"isolate_last", &Bounds::isolate_last},
     {"reads", &Bounds::reads},
     {"cached_reader", &Bounds::cached_reader},
@@ -92,7 +91,6 @@ constexpr Field<Rules> kRules[] = {
     {"readable_from", &Rules::readable_from},
     {"read_acknowledged", &Rules::read_acknowledged},
     {"flush_applies_first", &Rules::flush_applies_first},
-    {"flush_names_receiver", &Rules::flush_names_receiver},
     {"unread_after_restart", &Rules::unread_after_restart},
 };
 static_assert(sizeof(Rules) == std::size(kRules) * sizeof(int), "a field is missing here");

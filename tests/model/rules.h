@@ -44,7 +44,6 @@ struct Bounds {
   int outsider = 0;        // begin with the last replica outside of the set
   int stray = 0;           // packets also reach servers that are outside of the set
   int flush = 0;           // packets carry a flush, and go from member to member
-  int old_member = 0;      // ... and server B, of an earlier release, may forward one before it applies it
   int isolate_last = 0;    // ADVANCE never reaches the last replica: shortens what concerns recovery
   // What is checked besides the invariants of every step.
   int reads = 0;           // 1: what a reader sees; 2: also that one replica can be read
@@ -109,7 +108,6 @@ struct Rules {
   int readable_from = 1;        // a reader's version is between what was committed and the mark
   int read_acknowledged = 1;    // a reader of an open chunk sees what is known to be acknowledged only (F16)
   int flush_applies_first = 1;  // a member applies a packet with a flush before it forwards it (I317)
-  int flush_names_receiver = 1; // the claim that all earlier members did so holds for one receiver only (I317)
   int unread_after_restart = 1; // a restarted replica is read by nobody before somebody acts on it
 };
 

@@ -20,12 +20,12 @@ bool ChunkModel::AdmitsPacket(const World& w, const Message& m) const {
   return rules.unclean == 0 || m.incarnations[m.server] == w.servers[m.server].incarnation;
 }
 
-// In a packet with a flush, `members` are the hops after its receiver, and `from` is the mask of the one server to
-// which it says that all earlier members have applied it. In the answer, `from` is set if the last member shows it.
-void ChunkModel::PassFlushOn(World* w, Message packet, bool applied_upstream) const {
+// In a packet with a flush, `members` are the hops after its receiver, and `from` is set: all earlier members
+// have applied it. In the answer, `from` is set if the last member shows it.
+void ChunkModel::PassFlushOn(World* w, Message packet) const {
   packet.server = static_cast<uint8_t>(std::countr_zero(packet.members));
   packet.members &= ~Bit(packet.server);
-  if (applied_upstream) packet.from = Bit(packet.server);
+  packet.from = 1;
   w->Send(packet);
 }
 
@@ -42,11 +42,9 @@ void ChunkModel::FlushIsAnswered(const World& w, const Message& m) {
 
 void ChunkModel::PacketArrives(const World& w, const Message& m) {
   if (!AdmitsPacket(w, m)) return;
-  const bool old = config_.bounds.old_member != 0 && m.server == 1;
-  const bool applied_upstream = !old && (config_.rules.flush_names_receiver != 0 ? Has(m.from, m.server) : m.from != 0);
-  if (m.members != 0 && (!applied_upstream || config_.rules.flush_applies_first == 0)) {
+  if (m.members != 0 && config_.rules.flush_applies_first == 0) {
     World early = w;
-    PassFlushOn(&early, m, applied_upstream);
+    PassFlushOn(&early, m);
     Add({"forwarded before it is applied:", -1, -1, true, m}, std::move(early));
   }
   World next = w;
@@ -72,8 +70,8 @@ void ChunkModel::PacketArrives(const World& w, const Message& m) {
   answer.version = m.version;
   answer.operation = m.operation;
   if (m.members != 0) {
-    PassFlushOn(&next, m, applied_upstream);
-  } else if (applied_upstream) {
+    PassFlushOn(&next, m);
+  } else if (m.from != 0) {
     // The last member shows it at once, so from here on it must last as if it were acknowledged.
     r.known_acked = std::max(r.known_acked, static_cast<uint8_t>(m.position + 1));
     if (!Has(w.truth.cut[m.chunk], m.operation)) next.truth.acked[m.chunk] |= Bit(m.operation);
@@ -151,7 +149,7 @@ void ChunkModel::Write(const World& w, int chunk, int at, int op) {
   primary.readable_from = primary.lease.version;
   primary.lease.applied_at[op - 1] = Bit(at);
   if (b.flush != 0) packet.members = primary.lease.members & ~Bit(at);
-  if (packet.members != 0) PassFlushOn(&next, packet, true);
+  if (packet.members != 0) PassFlushOn(&next, packet);
   for (int i = 0; i < kServers && b.flush == 0; ++i) {
     if (i == at || !(Has(primary.lease.members, i) || config_.bounds.stray != 0)) continue;
     packet.server = static_cast<uint8_t>(i);

@@ -16,8 +16,7 @@ Task<Result<proto::ChunkCopies>> SalvageReader::AskMaster(uint64_t chunk, uint64
   if (!reply) co_return Fail(reply.error());
   proto::LocateFragmentsResponse response;
   if (!response.ParseFromString(reply->body) || response.copies().chunk() != chunk) {
-    co_return Fail(Error(Code::kUnsupported, "chunk " + ToHex(chunk) + ": the master names no copies to salvage from")
-                       .WithNextStep("upgrade the master"));
+    co_return Fail(Code::kInternal, "chunk " + ToHex(chunk) + ": the master names no copies to salvage from");
   }
   co_return response.copies();
 }

@@ -25,9 +25,7 @@ proto::BuildFragmentRequest BuildRequestFor(const ChunkView& view, const ServerT
     return !IsGood(replica.worth) || servers.LivenessOf(replica.server) == Liveness::kDead;
   });
   std::ranges::sort(inputs, {}, [&](const JudgedReplica& replica) {
-    // A server of an older release cannot send a replica's CRC table.
-    return std::tuple(!servers.Find(replica.server)->takes_fragments,
-                      std::ranges::find(preferred, replica.server) - preferred.begin(),
+    return std::tuple(std::ranges::find(preferred, replica.server) - preferred.begin(),
                       servers.LivenessOf(replica.server), replica.index, replica.server);
   });
   proto::BuildFragmentRequest request;

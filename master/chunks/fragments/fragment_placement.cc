@@ -55,7 +55,7 @@ class FragmentPlacer {
   }
 
   bool IsFit(const PlacementCandidate& candidate) const {
-    return candidate.live && candidate.takes_fragments && candidate.free_bytes >= fragment_bytes_ &&
+    return candidate.live && candidate.free_bytes >= fragment_bytes_ &&
            std::ranges::count(request_.exclude, candidate.server) == 0;
   }
 
@@ -63,7 +63,7 @@ class FragmentPlacer {
     const auto has_room_afterwards = [&](const PlacementCandidate& candidate) {
       const uint64_t needed = fragment_bytes_ * (std::ranges::count(targets, candidate.server) > 0 ? 2 : 1);
       const uint64_t freed = HasReplica(candidate) ? request_.chunk_length : 0;
-      return candidate.live && candidate.takes_fragments && candidate.free_bytes + freed >= needed;
+      return candidate.live && candidate.free_bytes + freed >= needed;
     };
     return static_cast<size_t>(std::ranges::count_if(candidates_, has_room_afterwards)) >= code_.fragments();
   }
@@ -95,17 +95,15 @@ class FragmentPlacer {
 
   // The live servers that can take no fragment.
   std::string DescribeLeftOut() const {
-    size_t old = 0, full = 0;
+    size_t full = 0;
     for (const PlacementCandidate& candidate : candidates_) {
-      if (candidate.live && !candidate.takes_fragments) ++old;
-      if (candidate.live && candidate.takes_fragments && candidate.free_bytes < fragment_bytes_) ++full;
+      if (candidate.live && candidate.free_bytes < fragment_bytes_) ++full;
     }
     std::string text;
     const auto live = static_cast<size_t>(std::ranges::count_if(candidates_, &PlacementCandidate::live));
     if (request_.layout.servers > live) {
       text += fmt::format("; chunkservers that are down or in maintenance: {}", request_.layout.servers - live);
     }
-    if (old > 0) text += fmt::format("; chunkservers that need an upgrade to store fragments: {}", old);
     if (full > 0) text += fmt::format("; chunkservers without free space: {}", full);
     return text;
   }

@@ -29,7 +29,6 @@ struct PlacementCandidate {
   std::string no_room = {};      // why free_bytes is 0, if not for lack of bytes
   uint32_t writes = 0;           // in progress (write_load.h)
   uint64_t backlog = 0;          // of whole files (put_backlog.h), if one is to be placed
-  bool takes_fragments = false;
 };
 
 struct PlacementRequest {

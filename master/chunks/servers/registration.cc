@@ -179,9 +179,7 @@ Result<proto::RegisterCompleteResponse> Registration::Complete(const proto::Regi
   server.software = request.software();
   server.epoch_mark = seen.epoch.number;
   server.space = request.space();
-  if (request.has_security()) server.security = request.security();
-  server.takes_fragments = request.takes_fragments();
-  server.takes_whole_mib = request.takes_whole_mib();
+  server.security = request.security();
   server.takes_large_puts = request.takes_large_puts();
   const uint64_t session = servers_.Register(std::move(server)).session;
   if (const auto duplicate = duplicates_.find(id); duplicate != duplicates_.end() && duplicate->second == endpoint) {

@@ -153,7 +153,7 @@ std::vector<PlacementCandidate> ServerTable::Candidates() const {
     out.push_back(PlacementCandidate{id, s.rack, TakesReplicas(s), s.space.total_bytes(), RoomOf(s), s.recent_creations,
                                      IsSlow(s), s.endpoint.host,
                                      s.unencrypted ? "it has no encrypted disk, which is required" : s.no_room,
-                                     writes_.Of(id) + s.recent_creations / kCreationsPerWrite, 0, s.takes_fragments});
+                                     writes_.Of(id) + s.recent_creations / kCreationsPerWrite, 0});
   }
   return out;
 }
@@ -177,12 +177,9 @@ ClusterLayout ServerTable::Layout() const {
   return {.servers = servers, .hosts = hosts.size(), .racks = racks.size()};
 }
 
-// A server of release 0.5.0 or older reports no encryption, and would not refuse a replica by itself (I1064).
 void ServerTable::JudgeEncryption(Server* server) const {
   const auto usable = [](const auto& directory) { return IsEncrypted(directory) && !directory.locked(); };
-  server->unencrypted = options_.requires_encryption && std::ranges::none_of(server->space.encryption(), usable) &&
-                        !PICKET_MUTANT(server_needs_encryption);
-  if (server->unencrypted) server->space.set_free_bytes(0);
+  server->unencrypted = options_.requires_encryption && std::ranges::none_of(server->space.encryption(), usable);
 }
 
 void ServerTable::Heard(Server* server, const proto::Space& space) {

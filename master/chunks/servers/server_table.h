@@ -59,10 +59,8 @@ struct Server {
   std::optional<Mono> slow;     // it was much slower than its peers
   uint64_t beat = 0;      // the newest heartbeat of this session
   uint64_t key_ring = 0;  // the number of the ring that its last heartbeat named (token_keys.h)
-  std::optional<uint64_t> security = {};  // the number of its SecurityState; nothing: a release without TLS
-  bool takes_fragments = false;  // its release knows erasure coding
-  bool takes_whole_mib = false;  // and chunk sizes that are not powers of two
-  bool takes_large_puts = false;  // of up to kMaxPutPayload
+  uint64_t security = 0;  // the number of its SecurityState
+  bool takes_large_puts = false;  // its memory budget allows puts of up to kMaxPutPayload
   bool must_report = false;      // the master has dropped some of its replicas, so it has to register again
   bool forgotten = false;  // by an operator, until it registers again: it has no name, and is in no list
   Mono unreported_since = {};  // unless `reported`: the first of the registrations that have brought no whole report
@@ -73,7 +71,7 @@ struct Server {
 
   uint64_t archive_reserve = 0;
   bool unwritable = false;  // each of its disks has failed, hangs or is read-only (DiskService)
-  bool unencrypted = false;  // encryption is required, and it has reported no disk with it; its free space counts as 0
+  bool unencrypted = false;  // encryption is required, and it has reported no disk with it
   bool displaced = false;    // another server has registered at its address since it was last heard
   // Of the latest series of replicas that it did not create in time for a writer.
   Mono first_timeout = Mono::min();

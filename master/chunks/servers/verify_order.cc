@@ -18,8 +18,8 @@ Task<Status> VerifyReplica(Orders* orders, const ServerTable* servers, SealedRep
   const auto answer = co_await orders->Send<proto::ScrubReplicasResponse>(
       proto::SCRUB_REPLICAS, replica.server, server->incarnation, orders->NewAttempt(), std::move(order),
       Orders::TimeFor(replica.length, 0));
-  if (!answer && answer.error().code != Code::kUnsupported) co_return Fail(answer.error());
-  if (!answer || !answer->corrupt()) co_return Status();
+  if (!answer) co_return Fail(answer.error());
+  if (!answer->corrupt()) co_return Status();
   co_return Fail(Code::kCorrupt, "the replica on chunkserver " + ToString(replica.server) + " is corrupt");
 }
 

@@ -13,7 +13,7 @@ struct SealedReplica {
   uint64_t length = 0;
 };
 
-// kCorrupt if it is damaged. A server of release 0.3.0 or older reads nothing, and passes.
+// kCorrupt if it is damaged.
 Task<Status> VerifyReplica(Orders* orders, const ServerTable* servers, SealedReplica replica);
 
 }  // namespace picket

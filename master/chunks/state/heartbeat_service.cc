@@ -113,7 +113,7 @@ proto::HeartbeatResponse HeartbeatService::Beat(Server* server, const proto::Hea
   proto::HeartbeatResponse response;
   if (!late) {
     server->beat = request.beat();
-    if (request.has_security()) server->security = request.security();
+    server->security = request.security();
     reports_.Changes(*server, request.changed(), request.removed());
     if (on_activity_) on_activity_(*server, request.activity());
     for (uint64_t slow : request.slow_servers()) servers_.NoteSlow(ServerId(slow));

@@ -19,10 +19,6 @@ namespace {
 // Of the servers on one host, the greatest counts.
 enum class ClockVote : uint8_t { kSilent, kAgrees, kDisagrees };
 
-bool ReportsItsClock(const Server& server) {
-  return !server.software.empty() && !server.software.starts_with("0.1.") && !server.software.starts_with("0.2.");
-}
-
 }  // namespace
 
 void ClockService::Register(RpcServer* server) {
@@ -48,7 +44,7 @@ ClockVotes ClockService::CountVotes() const {
     if (servers_.DutyOf(id) != Duty::kLetGo) hosts.try_emplace(server.hop().host(), ClockVote::kSilent);
   }
   for (const auto& [id, server] : servers_.all()) {
-    if (servers_.LivenessOf(server) != Liveness::kLive || !ReportsItsClock(server)) continue;
+    if (servers_.LivenessOf(server) != Liveness::kLive) continue;
     const int64_t offset_ms = activity_.ClockOffsetMsOf(id);
     const bool close = offset_ms >= -kMaxClockOffsetMs && offset_ms <= kMaxClockOffsetMs;
     ClockVote& vote = hosts[server.endpoint.host];

@@ -5,10 +5,10 @@
 
 #include "common/env/step_pacer.h"
 #include "common/obs/log.h"
+#include "common/rpc/release_rule.h"
 #include "master/chunks/state/consent.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
-#include "master/operations/health/quarantine_page.h"
 
 namespace picket {
 
@@ -40,7 +40,8 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::ListPage(ServerId ser
                                                                     proto::ListQuarantineRequest order) {
   auto boot = BootOf(server);
   if (!boot) co_return Fail(boot.error());
-  auto listed = co_await ReadQuarantinePage(&orders_, server, *boot, order, kOrderTimeout);
+  auto listed = co_await orders_.Send<proto::ListQuarantineResponse>(proto::LIST_QUARANTINE, server, *boot,
+                                                                     orders_.NewAttempt(), order, kOrderTimeout);
   if (!listed) co_return Fail(listed.error());
   proto::QuarantineResponse page;
   page.set_next(listed->next());
@@ -98,11 +99,7 @@ Task<Result<proto::QuarantineResponse>> QuarantineService::Serve(proto::Quaranti
   if (request.action() == proto::QuarantineRequest::LIST) {
     auto page = co_await Select(request);
     if (!page) co_return page;
-    if (!request.has_after() && !page->next().empty()) {
-      co_return Fail(Error(Code::kUnsupported, "this client can list only the first " +
-                                                   std::to_string(page->entries_size()) + " entries of the quarantine")
-                         .WithNextStep("upgrade the client"));
-    }
+    if (!request.has_after() && !page->next().empty()) co_return Fail(OutdatedRequest("cannot ask for a next page"));
     proto::QuarantineResponse response = std::move(*page);
     StepPacer pacer(env_);
     co_await HidePaths(&pacer, &names_, request.caller(), response.mutable_entries());

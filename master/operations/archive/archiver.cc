@@ -102,13 +102,11 @@ Task<> Archiver::Tell(ServerId id, bool routine) {
   Surveyed& known = surveyed_[id];
   known.asking = false;
   --asking_;
-  const bool too_old = !response && response.error().code == Code::kUnsupported;
-  known.due = in_.env.Now() + (response || too_old ? kSurveyPeriod : kFailingFor / 2);
-  if (too_old) known.capable = false;
+  known.due = in_.env.Now() + (response ? kSurveyPeriod : kFailingFor / 2);
   if (response) {
     const ArchiveListing files = ListingOf(response->files());
     known.has_base = NewestFile(files, in_.timeline(), ArchiveName::Kind::kBase).has_value();
-    if (!std::exchange(known.capable, true) && response->directory().timeline() == in_.timeline()) {
+    if (!std::exchange(known.answered, true) && response->directory().timeline() == in_.timeline()) {
       for (const proto::Hop& hop : response->directory().servers()) former_.emplace(hop.server());
     }
     if (const auto stream = streams_.find(id); stream != streams_.end()) stream->second->Compare(files, asked);
@@ -122,7 +120,7 @@ Task<> Archiver::Tell(ServerId id, bool routine) {
 bool Archiver::MayKeep(ServerId id) const {
   const Server* server = in_.servers.Find(id);
   const auto known = surveyed_.find(id);
-  if (server == nullptr || known == surveyed_.end() || known->second.capable != true) return false;
+  if (server == nullptr || known == surveyed_.end() || !known->second.answered) return false;
   const Duty duty = in_.servers.DutyOf(id);
   return in_.servers.LivenessOf(*server) != Liveness::kDead && duty != Duty::kLeaving && duty != Duty::kLetGo &&
          server->space.disks() == proto::Space::DISKS_WORK && !server->unencrypted;
@@ -162,7 +160,7 @@ bool Archiver::AwaitsFormerServers() const {
                                                           former_,
                                                           [this](ServerId id) {
                                                             const auto known = surveyed_.find(id);
-                                                            return known == surveyed_.end() || !known->second.capable;
+                                                            return known == surveyed_.end() || !known->second.answered;
                                                           });
 }
 
@@ -224,17 +222,11 @@ size_t Archiver::WantedCopies() const {
   size_t able = 0;
   for (const auto& [id, known] : surveyed_) {
     if (able == copies_) break;
-    const bool fit = known.capable == true && in_.servers.DutyOf(id) == Duty::kInService &&
-                     in_.servers.LivenessOf(id) == Liveness::kLive;
+    const bool fit =
+        known.answered && in_.servers.DutyOf(id) == Duty::kInService && in_.servers.LivenessOf(id) == Liveness::kLive;
     if (fit || streams_.contains(id)) ++able;
   }
   return able;
-}
-
-bool Archiver::IsPossible() const {
-  return copies_ > 0 && (surveyed_.empty() || std::ranges::any_of(surveyed_, [](const auto& entry) {
-                           return entry.second.capable.value_or(true);
-                         }));
 }
 
 bool Archiver::HasNoRoom() const {
@@ -254,9 +246,9 @@ bool Archiver::HasNoRoom() const {
 }
 
 Task<bool> Archiver::AwaitArchived(Nanos patience) {
+  if (copies_ == 0) co_return true;
   const uint64_t revision = recent_.end().revision;
-  for (const Mono end = in_.env.Now() + patience; IsPossible();
-       (void)co_await progressed_.WaitFor(end - in_.env.Now())) {
+  for (const Mono end = in_.env.Now() + patience;; (void)co_await progressed_.WaitFor(end - in_.env.Now())) {
     size_t done = 0;
     size_t behind = 0;
     size_t without_base = 0;
@@ -273,12 +265,10 @@ Task<bool> Archiver::AwaitArchived(Nanos patience) {
     if (done + behind == 0 && HasNoRoom() && !PICKET_MUTANT(purge_without_room)) co_return true;
     if (behind + without_base == 0 || in_.env.Now() >= end) co_return false;
   }
-  co_return true;
 }
 
 ArchiveStatus Archiver::Describe() const {
   if (copies_ == 0) return {"there is no metadata archive, because archive_copies is 0", ""};
-  if (!IsPossible()) return {"the chunkservers need an upgrade to keep a metadata archive", ""};
   ArchiveStatus status;
   bool damaged = false;
   std::vector<std::string> current;

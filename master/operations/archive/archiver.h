@@ -52,7 +52,7 @@ class Archiver {
     uint64_t directory = 0;  // the version that it was told
     Mono due;
     bool asking = false;
-    std::optional<bool> capable;  // false: a release without the archive
+    bool answered = false;
     bool has_base = false;
     Mono avoided_until;
   };
@@ -77,7 +77,6 @@ class Archiver {
   bool IsCurrent(const ArchiveStream& stream) const;
   size_t CurrentCopies() const;
   size_t WantedCopies() const;
-  bool IsPossible() const;
   bool HasNoRoom() const;
   StepResult FollowProgress();
   StepResult Step();

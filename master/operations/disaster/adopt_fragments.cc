@@ -28,7 +28,7 @@ std::optional<FragmentSite> SiteForMissing(const FragmentRules& rules, uint64_t 
                                            const std::vector<PlacementCandidate>& candidates) {
   std::optional<FragmentSite> best;
   for (const PlacementCandidate& candidate : candidates) {
-    if (!candidate.live || !candidate.takes_fragments || candidate.free_bytes < bytes) continue;
+    if (!candidate.live || candidate.free_bytes < bytes) continue;
     const FragmentSite site{.server = candidate.server, .host = candidate.host, .rack = candidate.rack};
     const auto rank = [&](const FragmentSite& one) {
       return std::pair(std::ranges::count(siblings, one.server, &FragmentSite::server),

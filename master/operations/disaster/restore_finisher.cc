@@ -116,8 +116,7 @@ std::map<ServerId, Endpoint> RestoreFinisher::Absent() const {
 
 Task<> RestoreFinisher::Announce(ServerId id, Endpoint at) {
   const Status told = co_await AnnounceMaster(&env_, &in_.secret, std::move(at), in_.advertised);
-  // An older release has to be configured with the address.
-  if (told || told.error().code == Code::kUnsupported) {
+  if (told) {
     unreachable_.erase(id);
   } else {
     unreachable_.insert(id);

@@ -36,8 +36,7 @@ std::optional<proto::SecurityState> MergeSecurity(const proto::SecurityState& ou
   KeepRemovedKeys(theirs, &merged);
   merged.set_mode(std::max(ours.mode(), theirs.mode()));
   if (theirs.number() > ours.number()) {
-    // Up to release 0.6.0, a chunkserver tells only its CAs.
-    if (theirs.mode() != proto::SecurityState::OFF && !theirs.clear_payloads()) merged.set_clear_payloads(false);
+    if (!theirs.clear_payloads()) merged.set_clear_payloads(false);
     if (HasRetiredOlderAuthority(ours, theirs)) {
       merged.mutable_authorities()->DeleteSubrange(0, 1);
       merged.mutable_authorities(0)->clear_cross_certificate();

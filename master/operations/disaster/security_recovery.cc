@@ -82,7 +82,6 @@ Task<Status> SecurityRecovery::AskKnownServers() {
 Task<> SecurityRecovery::Read(Endpoint at, std::optional<proto::SecurityState>* state) {
   auto stored = co_await ReadStoredSecurity(&env_, &in_.secret, std::move(at), kStoredSecurityTimeout);
   if (stored) *state = std::move(stored->state);
-  if (!stored && stored.error().code == Code::kUnsupported) state->emplace();  // it will never tell
 }
 
 Task<> SecurityRecovery::Consult(ServerId server, Endpoint at) {

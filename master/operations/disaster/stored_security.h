@@ -9,11 +9,11 @@
 namespace picket {
 
 struct SecurityOfServer {
-  proto::SecurityState state;  // up to release 0.6.0 only its number, CAs and sealed keys
+  proto::SecurityState state;
   proto::ArchiveDirectory directory;
 };
 
-// kUnsupported from releases up to 0.4.0; kCorrupt if the response cannot be decrypted.
+// kCorrupt if the response cannot be decrypted.
 Task<Result<SecurityOfServer>> ReadStoredSecurity(Env* env, const ClusterSecret* secret, Endpoint server,
                                                   Nanos timeout);
 

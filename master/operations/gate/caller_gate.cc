@@ -35,7 +35,6 @@ proto::Caller VerifiedCaller(const proto::Principal& row) {
   proto::Caller caller;
   caller.set_user(row.name());
   *caller.mutable_groups() = row.groups();
-  caller.set_in_session_steps(true);
   caller.set_verified(true);
   caller.set_superuser(row.superuser());
   caller.set_authentication(proto::Caller::CERTIFICATE);

@@ -97,18 +97,6 @@ struct CallerSetter {
   }
 };
 
-// Gateways up to release 0.4.0 take "ann+SEQUENCER" for a user, who is the only member of a group of that name.
-void MoveSequencersOutOfName(const RpcRequest& request, const proto::Caller& claimed) {
-  std::string user = claimed.user();
-  const std::vector<std::string> sequencers = TakeSequencers(&user);
-  if (sequencers.empty()) return;
-  proto::Caller caller = claimed;
-  caller.set_user(user);
-  std::ranges::replace(*caller.mutable_groups(), claimed.user(), user);
-  caller.mutable_sequencers()->Add(sequencers.begin(), sequencers.end());
-  SetCaller(request, caller);
-}
-
 }  // namespace
 
 Claims ClaimsOf(const RpcRequest& request) {
@@ -161,10 +149,9 @@ void SetCaller(const RpcRequest& request, const proto::Caller& verified) {
 
 proto::Caller* SetCallerHost(const RpcRequest& request) {
   proto::Caller* caller = nullptr;
-  VisitMasterRequest(request, [&request, &peer = request.peer, &caller](auto& message) {
+  VisitMasterRequest(request, [&peer = request.peer, &caller](auto& message) {
     if constexpr (requires { message.caller(); }) {
       if (!message.has_caller()) return;
-      if (message.caller().user().contains('.')) MoveSequencersOutOfName(request, message.caller());
       caller = message.mutable_caller();
       std::string host = peer.substr(0, peer.rfind(':'));
       // The client's address may be only a claim, so the peer stays visible.

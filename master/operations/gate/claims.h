@@ -22,8 +22,7 @@ std::optional<std::string_view> UserOfRequest(const RpcRequest& request);
 // Sets the caller of the request and of each request inside it. An owner or group that only repeats the claimed caller
 // follows it, and no group means the primary one.
 void SetCaller(const RpcRequest& request, const proto::Caller& verified);
-// Records in the request's caller, if it has one, from which host it came, and the sequencers in its user's name.
-// Returns that caller, or null.
+// Records in the request's caller, if it has one, from which host it came. Returns that caller, or null.
 proto::Caller* SetCallerHost(const RpcRequest& request);
 
 }  // namespace picket

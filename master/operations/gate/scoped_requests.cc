@@ -32,7 +32,6 @@ Status CheckBucketLookup(const CallerScope& scope, std::string_view path) {
 bool MayRetag(const CallerScope& scope) { return scope.rights().may_write() && scope.rights().may_delete(); }
 
 Status CheckScoped(const CallerScope& scope, const proto::StatRequest& request) {
-  PICKET_TRY(scope.Require(!request.has_route(), "use a mount"));
   if (request.has_from_s3() || request.path() == "/") return {};  // by the root, clients wait for an active master
   if (MayRetag(scope) && scope.Contains(request.path(), request.path().ends_with('/'))) return {};
   return CheckBucketLookup(scope, request.path());

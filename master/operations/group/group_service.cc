@@ -1,5 +1,6 @@
 #include "master/operations/group/group_service.h"
 
+#include "common/rpc/previous_release.h"
 #include "proto/group.pb.h"
 
 namespace picket {
@@ -11,19 +12,7 @@ proto::HelloResponse MasterHello(const ClusterSecret& secret, Epoch epoch) {
   response.set_cluster(secret.cluster);
   response.mutable_epoch()->set_number(epoch.number);
   response.mutable_epoch()->set_nonce(epoch.nonce);
-  response.add_features(proto::HelloResponse::LINKS);
-  response.add_features(proto::HelloResponse::ATTACHMENTS);
-  response.add_features(proto::HelloResponse::CODING);
-  response.add_features(proto::HelloResponse::LOCK_FENCE);
-  response.add_features(proto::HelloResponse::OBJECTS);
-  response.add_features(proto::HelloResponse::ROUTES);
-  response.add_features(proto::HelloResponse::VOLUMES);
-  response.add_features(proto::HelloResponse::PUBLISH_AT_CLOSE);
-  response.add_features(proto::HelloResponse::GUARDS);
-  response.add_features(proto::HelloResponse::OUTSIDE_TOKENS);
-  response.add_features(proto::HelloResponse::BUCKETS);
-  response.add_features(proto::HelloResponse::PUBLIC_STATUS);
-  response.add_features(proto::HelloResponse::NAME_LEASES);
+  previous_release::AddFeatures(&response);
   return response;
 }
 

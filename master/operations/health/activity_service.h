@@ -41,7 +41,7 @@ class ActivityService {
 
   // Before server->Start.
   void Register(RpcServer* server);
-  // `activity`: a serialised ServerActivity; empty from a chunkserver of the first release.
+  // `activity`: a serialised ServerActivity.
   void OnHeartbeat(const Server& server, const std::string& activity);
   // The totals of the chunkservers, and either all of them or the first few that are missed.
   void AddServers(bool all, proto::ActivityResponse* response) const;

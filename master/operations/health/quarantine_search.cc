@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "common/env/sync.h"
-#include "master/operations/health/quarantine_page.h"
 
 namespace picket {
 
@@ -29,7 +28,8 @@ Task<> QuarantineSearch::Ask(QuarantineSearch* self, std::shared_ptr<Search> sea
     request.set_limit(kPage);
     for (const ChunkId chunk : search->wanted) request.add_chunks(chunk.value);
     while (self->env_.Now() < search->end) {
-      const auto page = co_await ReadQuarantinePage(&self->orders_, server, incarnation, request, kTimeout);
+      const auto page = co_await self->orders_.Send<proto::ListQuarantineResponse>(
+          proto::LIST_QUARANTINE, server, incarnation, self->orders_.NewAttempt(), request, kTimeout);
       if (!page) break;
       for (const proto::QuarantinedReplica& replica : page->replicas()) {
         search->entries.push_back({ChunkId(replica.chunk()), server, replica.name(), Version(replica.version())});

@@ -10,6 +10,7 @@
 #include "common/identity/fenced_credential.h"
 #include "common/identity/sequencer_text.h"
 #include "common/obs/units.h"
+#include "common/rpc/release_rule.h"
 #include "common/security/hadoop_token.h"
 #include "master/operations/security/impersonation.h"
 
@@ -313,9 +314,7 @@ Result<proto::CheckCredentialResponse> DelegationService::CheckAccessKey(const p
   client.set_user(key->owner());
   if (!PICKET_MUTANT(access_key_of_host)) PICKET_TRY(EffectiveUser(principals_, host, client));
   if (key->has_scope() && !knows_scopes && !PICKET_MUTANT(scope_old_gateway)) {
-    return Fail(
-        Error(Code::kPermissionDenied, fmt::format("access key {} has a scope, which this gateway does not know", id))
-            .WithNextStep("upgrade the gateway"));
+    return Fail(OutdatedRequest("would ignore the scope of an access key"));
   }
   const auto secret = access_keys_.SecretOf(id);
   if (!secret) return Fail(secret.error());

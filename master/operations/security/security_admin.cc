@@ -161,18 +161,12 @@ Task<Result<RpcReply>> SecurityAdmin::Enable(RpcRequest raw) {
           Error(Code::kUnsupported, "security cannot be enabled on a group of masters")
               .WithNextStep("dissolve the group, enable security on the single master, and create the group again"));
     }
-    std::vector<std::string> old;
     std::vector<proto::Principal> enrolling = {user};
     for (const auto& [id, server] : servers_.all()) {
       proto::Principal& chunkserver = enrolling.emplace_back();
       chunkserver.set_role(proto::Principal::CHUNKSERVER);
       chunkserver.set_name(ToString(id));
       if (pki::IsAddress(server.endpoint.host)) chunkserver.add_addresses(server.endpoint.host);
-      if (!server.security && servers_.LivenessOf(server) != Liveness::kDead) old.push_back(server.endpoint.ToString());
-    }
-    if (!old.empty() && !PICKET_MUTANT(enable_needs_new_servers)) {
-      co_return Fail(Error(Code::kConflict, "these chunkservers run a release without TLS: " + AbbreviatedList(old))
-                         .WithNextStep("upgrade them first"));
     }
     const auto authority = co_await rotation_.NextAuthority(std::move(enrolling));
     if (!authority) co_return Fail(authority.error());

@@ -68,7 +68,7 @@ class WriteProbe {
     ServerId last_peer;
     bool asking = false;
     bool written = false;
-    std::optional<Mono> answered = {};          // never by an older release
+    std::optional<Mono> answered = {};          // when the last answered probe began
     std::map<ServerId, Failure> failures = {};  // by peer; the server's own ID stands for its test chunk
   };
 

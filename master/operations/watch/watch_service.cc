@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/inode_watch.h"
 #include "common/base/mutation.h"
 #include "common/base/rows_touched.h"
 #include "master/metadata/namespace/access/access.h"
@@ -79,24 +78,7 @@ class EventScan {
 }  // namespace
 
 void WatchService::Register(RpcServer* server) {
-  server->Handle<proto::WATCH>([this](auto request, Mono deadline) {
-    return request.path() == kEveryInode ? WatchInodes(request.cursor()) : Watch(std::move(request), deadline);
-  });
-}
-
-Task<Result<proto::WatchResponse>> WatchService::WatchInodes(std::string cursor) {
-  PICKET_CO_TRY(store_.CheckReadable());
-  const WatchPosition present{.revision = store_.revision()};
-  Result<WatchPosition> from = present;
-  if (!cursor.empty()) from = ResolveCursor(store_.activations(), present.revision, cursor);
-  if (!from) co_return Fail(from.error());
-  proto::WatchResponse response;
-  PICKET_CO_TRY(inodes_.Read(from->revision, &response));
-  response.set_cursor(FormatCursor(store_.activations(), present));
-  response.set_revision(present.revision);
-  response.set_newest_revision(present.revision);
-  PICKET_CO_TRY(co_await store_.ReadBarrier());
-  co_return response;
+  server->Handle<proto::WATCH>([this](auto request, Mono deadline) { return Watch(std::move(request), deadline); });
 }
 
 Status WatchService::Step(const proto::WatchRequest& request, std::optional<WatchPosition>* position,

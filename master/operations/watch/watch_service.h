@@ -8,7 +8,6 @@
 #include "master/metadata/namespace/namespace.h"
 #include "master/operations/watch/event_log.h"
 #include "master/operations/watch/held_changes.h"
-#include "master/operations/watch/inode_log.h"
 #include "master/operations/watch/parked_watches.h"
 
 namespace picket {
@@ -22,7 +21,7 @@ struct WatchPosition;
 class WatchService {
  public:
   WatchService(Env& env, MetaStore& store, const Namespace& names, EventLog& log, HeldChanges& held)
-      : env_(env), store_(store), names_(names), log_(log), held_(held), inodes_(store), parked_(env, store) {
+      : env_(env), store_(store), names_(names), log_(log), held_(held), parked_(env, store) {
     store_.OnFailure([this] { ++failures_; });
   }
 
@@ -37,15 +36,12 @@ class WatchService {
   // cursor. If there are no events yet, it parks the watch.
   Status Step(const proto::WatchRequest& request, std::optional<WatchPosition>* position,
               proto::WatchResponse* response, std::optional<ParkedWatches::Watch>* parked);
-  // For the path kEveryInode. It does not wait for a change.
-  Task<Result<proto::WatchResponse>> WatchInodes(std::string cursor);
 
   Env& env_;
   MetaStore& store_;
   const Namespace& names_;
   EventLog& log_;
   HeldChanges& held_;
-  InodeLog inodes_;
   ParkedWatches parked_;
   uint64_t failures_ = 0;  // of the store, which then uses its undone revisions again
   int64_t pausing_ = 0;    // requests

@@ -9,6 +9,7 @@
 
 #include "common/base/mutation.h"
 #include "common/obs/units.h"
+#include "common/rpc/previous_release.h"
 #include "master/chunks/fragments/fragment_placement.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/events.h"
@@ -72,7 +73,7 @@ Status ListDefaults(const Namespace& names, const Path& path, const Entry& entry
     listed->set_value(applied.value);
     listed->set_source(*text);
   }
-  response->set_lists_defaults(true);
+  previous_release::CompleteCodingResponse(response);
   return {};
 }
 

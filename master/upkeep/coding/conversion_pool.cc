@@ -114,11 +114,6 @@ std::vector<PlacementCandidate> ConversionPool::CandidatesAfterWork() const {
 Result<std::vector<ServerId>> ConversionPool::ChooseServers(const Conversion::Subject& subject) {
   const Redundancy redundancy = view_.RedundancyOf(subject.chunk.id, subject.chunk.record);
   if (!redundancy.CanBeRead(&Redundancy::confirmed)) return Fail(Code::kUnavailable, "the chunk cannot be read now");
-  const auto is_upgraded = [this](ServerId id) { return servers_.Find(id)->takes_fragments; };
-  if (!redundancy.coded() && std::ranges::none_of(redundancy.confirmed, is_upgraded)) {
-    lack_ = "some chunks have replicas only on chunkservers of an older release, which cannot convert them";
-    return Fail(Code::kUnsupported, lack_);
-  }
   std::vector<ServerId> busy;
   for (const auto& [server, load] : load_) {
     if (load >= options_.max_per_server) busy.push_back(server);

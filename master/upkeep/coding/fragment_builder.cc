@@ -24,9 +24,7 @@ Error BuilderFailed(ServerId server, Code code, std::string_view what) {
 }  // namespace
 
 Task<Status> FragmentBuilder::Build(ChunkRow* chunk, std::map<uint32_t, ServerId> targets, StillWanted wanted) {
-  std::vector<ServerId> sources = view_.RedundancyOf(chunk->id, chunk->record).confirmed;
-  // Older releases cannot send a replica's CRC table.
-  std::erase_if(sources, [this](ServerId id) { return !servers_.Find(id)->takes_fragments; });
+  const std::vector<ServerId> sources = view_.RedundancyOf(chunk->id, chunk->record).confirmed;
   auto round = std::make_shared<Round>(env_);
   for (const auto& [index, target] : targets) {
     std::vector<ServerId> preferred = {target};

@@ -87,8 +87,7 @@ std::vector<uint32_t> FragmentStanding::Lacking() const {
 
 bool FragmentStanding::CanTake(const RepairServer& server, uint32_t index) const {
   const auto priority = redundancy_.survivable_losses() == 0 ? RepairPriority::kLastCopy : RepairPriority::kBelowGoal;
-  return server.is_there() && server.in_service() && server.takes_fragments &&
-         RoomForCopy(server, priority) >= layout_.FragmentLength(index);
+  return server.is_there() && server.in_service() && RoomForCopy(server, priority) >= layout_.FragmentLength(index);
 }
 
 FragmentStanding::Targets FragmentStanding::BestTargets(uint32_t index) const {

@@ -49,7 +49,6 @@ struct RepairServer : ServerAvailability {
   size_t copies_in = 0;
   size_t large_out = 0;  // those of them with more than one block
   size_t large_in = 0;
-  bool takes_fragments = false;
   uint64_t headroom_bytes = 0;  // of free_bytes, which copies leave free (repair_room.h)
   uint64_t incoming_bytes = 0;  // copies and deletions that were ordered too lately to show in the figures above
   uint64_t outgoing_bytes = 0;

@@ -16,7 +16,6 @@ RepairServers RepairView::Servers() const {
     s.free_bytes = servers_.RoomOf(server);
     s.replica_bytes = server.space.replica_bytes();
     s.recent_creations = server.recent_creations;
-    s.takes_fragments = server.takes_fragments;
     s.headroom_bytes = HeadroomOf(s);
     s.incoming_bytes = server.incoming_bytes();
     s.outgoing_bytes = server.bytes_to_delete;

@@ -4,6 +4,7 @@
 
 #include "common/base/inode_path.h"
 #include "common/base/mutation.h"
+#include "common/rpc/release_rule.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/guards/guard_table.h"
 #include "master/writing/files/lock_marks.h"
@@ -35,7 +36,8 @@ Result<std::string> FlockExclusion::GuardLockFor(const proto::LockRangeRequest& 
   const auto& path = *found;
   if (!path) return "";  // a guard's lock file is pinned, so it has one
   const bool visible = IsVisible(names_, request.caller(), *path);
-  if (request.lock().type() == proto::RangeLock::EXCLUSIVE && request.knows_guards()) {
+  if (request.lock().type() == proto::RangeLock::EXCLUSIVE) {
+    if (!request.knows_guards()) return Fail(OutdatedRequest("would take a guard's lock for an ordinary flock"));
     return visible ? path->ToString() : PathAt(file.value);
   }
   // A range lock cannot be taken away, so it would hold back the next leader.

@@ -1,7 +1,7 @@
 // Keeps a range lock of flock(2) and a lock session from being held at once on a guard's lock file (I710).
 //
-// A mount takes an exclusive flock of such a file as a lock session. Range locks remain for shared flocks, for those
-// that are older than the guard, and for mounts up to release 0.4.0. Runs on the master's executor.
+// A mount takes an exclusive flock of such a file as a lock session. Range locks remain for shared flocks, and for
+// those that are older than the guard. Runs on the master's executor.
 #pragma once
 
 #include <optional>

@@ -21,7 +21,7 @@ bool LockQueue::HasExpired(const Waiter& waiter) const {
 
 bool LockQueue::Counts(const Waiter& waiter) const {
   const bool disconnected = waiter.poll && waiter.poll->Abandoned(env_.Now());
-  return !disconnected && !HasExpired(waiter) && (waiter.requests > 0 || waiter.returns);
+  return !disconnected && !HasExpired(waiter);
 }
 
 bool LockQueue::HasRoom(const Waiter& waiter) const {
@@ -68,12 +68,9 @@ LockQueue::Place LockQueue::Enter(Waiter waiter, uint32_t epoch) {
   RemoveExpired();
   const auto found = places_.find(waiter.id);
   Place place = found != places_.end() ? found->second : nullptr;
-  if (place && place->path == waiter.path && !HasExpired(*place) && (place->first || !waiter.first)) {
-    place->returns = true;
-  } else {
+  if (!place || place->path != waiter.path || HasExpired(*place) || (waiter.first && !place->first)) {
     if (place) Remove(place);
     place = std::make_shared<Waiter>(std::move(waiter));
-    place->returns = place->id.waiter != 0;
     if (HasRoom(*place)) Add(place, epoch);
   }
   ++place->requests;

@@ -30,9 +30,8 @@ class LockQueue {
 
   struct Id {
     ClientId client;
-    uint64_t waiter = 0;  // 0: a client up to release 0.4.0, which does not say whether it will ask again
+    uint64_t waiter = 0;  // tells the calls of one client apart
     std::string user = {};
-    std::string lock = {};  // tells the calls of such a client apart
     auto operator<=>(const Id&) const = default;
   };
   struct Waiter {
@@ -43,8 +42,7 @@ class LockQueue {
     bool first = false;  // it is taking over its own lock
     // The queue sets the rest.
     bool listed = false;
-    bool returns = false;  // it is expected to ask again
-    int requests = 0;      // in progress
+    int requests = 0;  // in progress
     Mono asked = {};
     Mono answered = {};
     std::optional<Deadline> poll = {};  // of its last request, if that was a long poll

@@ -144,7 +144,6 @@ Result<OpenFiles::Site> OpenFiles::Survey(const CreateSpec& spec, Resolved* at) 
   }
   const auto layout = LayoutOf(spec, *at->directory);
   if (!layout) return Fail(layout.error());
-  if (std::popcount(layout->chunk_size) > 1) PICKET_TRY(CheckWholeMib());
   Result<std::vector<Entry>> expired;
   if (spec.exclusive) expired = CheckNotReserved(names_, sessions_, *at, leftovers);
   if (!expired) return Fail(expired.error());

@@ -11,7 +11,6 @@
 // Runs on the master's executor; every change goes into the caller's batch (namespace.h, 3).
 #pragma once
 
-#include <functional>
 #include <utility>
 #include <vector>
 
@@ -131,10 +130,6 @@ class OpenFiles {
   bool IsSnapshottable(InodeId directory) const { return names_.snapshots().snapshottable().contains(directory); }
   UploadTable uploads() const;
 
-  // Whether all servers support chunk sizes that are not powers of two.
-  Status CheckWholeMib() const { return check_whole_mib_ ? check_whole_mib_() : Status(); }
-  void SetWholeMibCheck(std::function<Status()> check) { check_whole_mib_ = std::move(check); }
-
  private:
   // The spec's replication and chunk size, or what the directories say.
   Result<FileLayout> LayoutOf(const CreateSpec& spec, const Entry& directory) const;
@@ -153,7 +148,6 @@ class OpenFiles {
   ChunkTable& chunks_;
   AttributeKeeper* keeper_ = nullptr;
   const ReplaceGuard* replace_guard_ = nullptr;
-  std::function<Status()> check_whole_mib_;
 };
 
 }  // namespace picket

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/base/mutation.h"
+#include "common/rpc/previous_release.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/guards/volume_check.h"
@@ -36,7 +37,7 @@ record::SessionUser SessionUserOf(const Namespace& names, const proto::Caller& c
   user.set_name(caller.user());
   user.set_host(caller.host());
   user.set_superuser(IsSuperuser(names.superusers(), caller));
-  user.set_in_session_steps(caller.in_session_steps());
+  previous_release::CompleteSessionUser(&user);
   return user;
 }
 
@@ -63,7 +64,6 @@ Status CheckSessionUser(const Namespace& names, const SessionTable& sessions, In
   const SessionTable::Holder* held = sessions.FindHolder(inode, holder);
   if (caller != nullptr && caller->verified()) return CheckVerifiedUser(names, held, inode, *caller);
   if (held == nullptr || !held->user) return {};
-  if (caller == nullptr && !held->user->in_session_steps()) return {};
   const proto::Caller& stated = caller != nullptr ? *caller : proto::Caller::default_instance();
   if (stated.user() == held->user->name() || IsSuperuser(names.superusers(), stated)) return {};
   return Fail(Error(Code::kPermissionDenied,

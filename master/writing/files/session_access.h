@@ -2,9 +2,8 @@
 // who names them: ADD_CHUNK, GRANT, REFRESH_TOKEN, COMMIT_SEAL, CLOSE, ABANDON, RELEASE and RENEW are for that user and
 // for superusers.
 //
-// Clients of the first release state no caller in these requests. A request without one is accepted only for a session
-// that such a client opened. Sessions that the first release stored are bound to no user. A verified caller
-// cannot use those, and learns nothing about a session from a refusal. Runs on the master's executor.
+// Sessions that the first release stored are bound to no user. A verified caller cannot use those, and learns nothing
+// about a session from a refusal. Runs on the master's executor.
 #pragma once
 
 #include "master/metadata/namespace/namespace.h"

@@ -18,8 +18,7 @@ using State = MemberAnswer::State;
 constexpr Nanos kReportPoll = 100ms;
 // For a member whose heartbeats have stopped, when the set can be formed without it.
 constexpr Nanos kSuspectWait = 200ms;
-// Chunkservers register within a second of each other after a restart of the master, and those of the first release
-// within one heartbeat interval of the restart.
+// Chunkservers register within a second of each other after a restart of the master.
 constexpr Nanos kRegistrationSpread = 1500ms;
 constexpr Nanos kRegistrationLimit = 4s;
 

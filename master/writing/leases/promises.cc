@@ -15,12 +15,11 @@ constexpr Nanos kRetryPause = 250ms;
 // A member that could not be reached this often in a row is left out unless it answers after all.
 constexpr int kUnreachableMax = 3;
 
-// The member says that it has no usable replica of this chunk any more.
-bool IsGone(Code code) {
+}  // namespace
+
+bool LacksUsableReplica(Code code) {
   return code == Code::kNotFound || code == Code::kCorrupt || code == Code::kReplicaBehind;
 }
-
-}  // namespace
 
 bool IsUnreached(Code code) {
   // A server that has registered knows the secret: the order, or its proof, was damaged on the way.
@@ -35,7 +34,7 @@ bool HasKeptPower(const proto::AdvanceVersionResponse& promise, Incarnation comm
 }
 
 bool AreAllDamaged(std::span<const Error> refusals) {
-  return std::ranges::all_of(refusals, IsGone, &Error::code) &&
+  return std::ranges::all_of(refusals, LacksUsableReplica, &Error::code) &&
          std::ranges::count(refusals, Code::kCorrupt, &Error::code) > 0;
 }
 
@@ -52,8 +51,6 @@ Task<Status> Promises::Revive(std::shared_ptr<Round> round, record::Member membe
       proto::BEGIN_RECOVERY, ServerId(member.server()), Incarnation(member.incarnation()), round->attempt.id,
       std::move(request), options_.order_timeout);
   if (!response) co_return Fail(response.error());
-  // A chunkserver of release 0.6.0 or older revives any replica, and vouches for none.
-  if (response->promise().partial()) co_return Fail(Code::kIntegrity, "its replica may lack acknowledged writes");
   co_return Status();
 }
 
@@ -137,7 +134,7 @@ Task<> Promises::AskSeat(Promises* self, std::shared_ptr<Round> round, size_t i)
       co_await self->env_.Sleep(kRetryPause);
       continue;
     }
-    after.answer.state = IsGone(code) ? State::kGone : State::kFailed;
+    after.answer.state = LacksUsableReplica(code) ? State::kGone : State::kFailed;
     PICKET_LOG(self->env_, kWarning, "chunk {}: member {} refuses version {}: {}",
                ToString(round->attempt.writer.chunk), ToString(id), round->attempt.to.ToString(),
                after.error.ToString());
@@ -154,8 +151,7 @@ void Promises::Take(Seat* seat, const Round& round, Incarnation asked, proto::Ad
     seat->error = Error(Code::kInternal, "its response does not match the request");
     return;
   }
-  const bool is_usable = response.state() != proto::CORRUPT && response.state() != proto::CREATING;
-  seat->answer.state = is_usable ? State::kAnswered : State::kGone;
+  seat->answer.state = response.state() == proto::CORRUPT ? State::kGone : State::kAnswered;
   seat->answer.clean = response.incarnation() == seat->committed.value && !response.partial();
   seat->answer.kept_power = HasKeptPower(response, seat->committed);
   seat->answer.length = response.length();

@@ -43,6 +43,9 @@ struct Round {
 // was (kConflict); it registers again and is asked again.
 bool IsUnreached(Code code);
 
+// The server says that it has no usable replica of this chunk, or one that missed a committed version (F3).
+bool LacksUsableReplica(Code code);
+
 // All that a boot of the server acknowledged is in the replica that promises this, though another boot answers: the
 // machine has kept its power since (I130).
 bool HasKeptPower(const proto::AdvanceVersionResponse& promise, Incarnation committed);

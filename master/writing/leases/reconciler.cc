@@ -54,7 +54,7 @@ std::vector<ServerId> Reconciler::JoinerCandidates(const Round& round, const std
   // after the others were verified (I367).
   for (const Seat& seat : round.seats) {
     const Code code = seat.error.code;
-    const bool is_empty = code == Code::kNotFound || code == Code::kReplicaBehind || (code == Code::kCorrupt && round.verify);
+    const bool is_empty = LacksUsableReplica(code) && (code != Code::kCorrupt || round.verify);
     const bool joins = seat.answer.state == MemberAnswer::State::kGone && is_empty;
     if (joins && std::ranges::count(left_out, seat.answer.server) == 0) std::erase(request.exclude, seat.answer.server);
   }

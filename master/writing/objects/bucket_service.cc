@@ -131,7 +131,7 @@ Result<proto::BucketResponse> BucketService::IsPublic(const Request& request) co
   const Entry& entry = *at->target;
   Response response;
   if (NamesObject(request)) {
-    // Never by a policy, also for older gateways: they show this as the ACL, which tools copy to other keys (I865).
+    // Never by a policy: gateways show this as the ACL, which tools copy to other keys (I865).
     response.set_public_by_acl(entry.inode.public_read() && entry.as_of == kNow);
     response.set_is_public(response.public_by_acl());
     return response;

@@ -15,11 +15,6 @@ namespace {
 
 using State = MemberAnswer::State;
 
-// The server says that it has no usable replica of this chunk, or one that missed a committed version (F3).
-bool IsGone(Code code) {
-  return code == Code::kNotFound || code == Code::kCorrupt || code == Code::kReplicaBehind;
-}
-
 bool HasNoReplica(const RecoverySeat& seat) {
   return seat.error.code == Code::kNotFound || seat.error.code == Code::kReplicaBehind;
 }
@@ -166,7 +161,7 @@ Task<bool> RecoveryRounds::Begin(std::shared_ptr<RecoveryRound> round, size_t i,
   }
   seat.error = response.error();
   const bool unreached = IsUnreached(seat.error.code);
-  seat.answer.state = unreached ? State::kWaiting : IsGone(seat.error.code) ? State::kGone : State::kFailed;
+  seat.answer.state = unreached ? State::kWaiting : LacksUsableReplica(seat.error.code) ? State::kGone : State::kFailed;
   if (!unreached) {
     PICKET_LOG(env_, kWarning, "chunk {}: {} refuses the recovery under version {}: {}",
                ToString(round->attempt.writer.chunk), ToString(id), round->attempt.to.ToString(), seat.error.ToString());
@@ -186,12 +181,6 @@ void RecoveryRounds::Take(RecoverySeat* seat, const RecoveryRound& round, Incarn
       (round.limit && promise.length() > *round.limit)) {
     seat->answer.state = State::kFailed;
     seat->error = Error(Code::kInternal, "its response does not match the request");
-    return;
-  }
-  // A chunkserver of release 0.6.0 or older revives any replica, and vouches for none.
-  if (round.damaged == DamagedReplicas::kComplete && promise.partial()) {
-    seat->answer.state = State::kFailed;
-    seat->error = Error(Code::kIntegrity, "its replica may lack acknowledged writes");
     return;
   }
   seat->answer.state = promise.state() == proto::CORRUPT ? State::kGone : State::kAnswered;
@@ -220,7 +209,7 @@ bool RecoveryRounds::AnyIsReporting() const {
 bool RecoveryRounds::HasNoIntactReplica(const RecoveryRound& round) const {
   const auto has_none = [&](const RecoverySeat& seat) {
     if (seat.answer.state == State::kAnswered) return round.damaged == DamagedReplicas::kComplete;
-    if (IsGone(seat.error.code) || seat.error.code == Code::kIntegrity) return true;
+    if (LacksUsableReplica(seat.error.code) || seat.error.code == Code::kIntegrity) return true;
     const Duty duty = servers_.DutyOf(seat.answer.server);
     return seat.answer.state == State::kGone && (duty == Duty::kLeaving || duty == Duty::kLetGo);
   };

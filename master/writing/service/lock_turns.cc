@@ -52,7 +52,6 @@ LockQueue::Turn LockTurns::Join(const proto::OpenRequest& request, const Session
                              .shared = spec.mode == proto::SHARED_LOCK,
                              .position = request.queue_position(),
                              .first = own_writer};
-    if (request.waiter() == 0) waiter.id.lock = proto::SessionMode_Name(spec.mode) + waiter.path;
     *place = queue_.Enter(std::move(waiter), epoch());
   }
   const LockQueue::Turn turn = queue_.TurnOf(**place, epoch());
@@ -74,7 +73,7 @@ void LockTurns::Finish(const proto::OpenRequest& request, const LockQueue::Place
     refusal->message += fmt::format("; earlier waiters: {}", ahead);
   }
   if (request.will_wait() && place->listed) refusal->detail = ErrorDetail::kQueued;
-  queue_.End(place, /*keep=*/request.will_wait() || request.waiter() == 0);
+  queue_.End(place, /*keep=*/request.will_wait());
 }
 
 Nanos LockTurns::BlockedFor(const LockQueue::Waiter& waiter, InodeId* file) const {

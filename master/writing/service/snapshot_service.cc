@@ -10,6 +10,7 @@
 #include "common/base/mutation.h"
 #include "common/base/rows_touched.h"
 #include "common/base/utc_time.h"
+#include "common/rpc/previous_release.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/events.h"
@@ -139,7 +140,7 @@ Task<Result<proto::SnapshotResponse>> SnapshotService::Run(proto::SnapshotReques
     if (response) response->set_revision(store_.revision());
     PICKET_CO_TRY(co_await store_.ReadBarrier());
   }
-  if (response) response->set_action(action);
+  if (response) previous_release::EchoSnapshotAction(action, &*response);
   co_return response;
 }
 

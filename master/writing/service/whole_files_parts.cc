@@ -48,8 +48,7 @@ Result<proto::CommitFileResponse> WholeFiles::PublishParts(proto::CreateRequest 
   create.set_expected_bytes(parts->content().length());
   const auto plan = Judge(create, &*at, /*charged_already=*/!*retained);
   if (!plan) return Fail(plan.error());
-  if (!parts->IsShareable(sessions_) || plan->layout.replication != parts->content().replication() ||
-      (parts->changes_chunk_size() && !files_.CheckWholeMib())) {
+  if (!parts->IsShareable(sessions_) || plan->layout.replication != parts->content().replication()) {
     return proto::CommitFileResponse();
   }
 

@@ -9,6 +9,7 @@
 #include "common/base/object_names.h"
 #include "common/base/utf8.h"
 #include "common/identity/derived_etag.h"
+#include "common/rpc/previous_release.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/access/access_judge.h"
 #include "master/metadata/namespace/content_tag.h"
@@ -133,7 +134,7 @@ Result<proto::XattrResponse> XattrService::Get(const proto::XattrRequest& reques
   PICKET_TRY(CheckXattrUser(names_, request.caller(), at->path, name));
   if (name.empty() || name == kPublicAttribute) PICKET_TRY(AddPublicAttribute(names_, *at->target, &*present));
   proto::XattrResponse response;
-  response.set_knows_must_exist(true);
+  previous_release::CompleteXattrResponse(&response);
   if (request.has_object()) *response.mutable_object() = ObjectStateOf(*at->target);
   if (request.has_settings()) PICKET_TRY(AddEntrySettings(names_, request, *at->target, &response));
   for (auto& xattr : *present->mutable_xattrs()) {

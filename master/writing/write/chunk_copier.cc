@@ -412,11 +412,9 @@ Task<std::shared_ptr<ChunkCopier::Copies>> ChunkCopier::FillByDecoding(JobPtr jo
     env_.Spawn(Count(copies, holder, NameOf(holder.server), std::move(making)));
   };
   for (int round = 0; round < kMaxSpareRounds && copies->made == 0; ++round) {
-    const std::vector<Holder> fit = Spares(asked, {}, ServerTable::kMaxServers, copy.chunk_size());
-    const auto decoder =
-        std::ranges::find_if(fit, [this](const Holder& h) { return servers_.Find(h.server)->takes_fragments; });
-    if (decoder == fit.end()) break;
-    order(*decoder, DecodeAt(job, *decoder, coded, to, copy));
+    const std::vector<Holder> fit = Spares(asked, {}, 1, copy.chunk_size());
+    if (fit.empty()) break;
+    order(fit.front(), DecodeAt(job, fit.front(), coded, to, copy));
     co_await Await(copies, 1);
   }
   const ServerId source = copies->source;

@@ -43,8 +43,8 @@ class ChunkSuspender {
   // The same for one chunk, but it may return after the deadline. REQUIRES: the file's turn (StandingGrants::Turn).
   Task<Status> SuspendInTurn(InodeId file, ChunkId chunk, Mono deadline);
   bool IsResuming(InodeId file) const { return standing_.IsResuming(file); }
-  // Whether only a lease recovery helps after this error: flushed bytes may be lost, or a chunkserver of release 0.2.0
-  // refuses the master's seal.
+  // Whether only a lease recovery helps after this error: flushed bytes may be lost, or a chunkserver refuses the
+  // master's seal.
   static bool NeedsRecovery(const Error& error) {
     return error.code == Code::kIntegrity || error.code == Code::kPermissionDenied;
   }

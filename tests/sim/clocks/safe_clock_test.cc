@@ -292,23 +292,6 @@ TEST_F(SafeClock, AChunkserverAgesItsQuarantineByTheMaster) {
   EXPECT_EQ(Quarantined(), 0);
 }
 
-TEST_F(SafeClock, WithAnOlderMasterAChunkserverNeedsBothWallClocks) {
-  AlterAnswers<proto::HeartbeatResponse>(proto::HEARTBEAT, [](auto& response, Message&) { response.clear_ages(); });
-  server(0).JumpWall(-kJump);
-  world_.RunFor(5s);
-  FillQuarantine();
-  server(0).JumpWall(2 * kJump);
-  world_.RunFor(20s);
-  EXPECT_EQ(Quarantined(), 1);
-  server(0).JumpWall(-kJump);
-  master().JumpWall(kJump);
-  world_.RunFor(20s);
-  EXPECT_EQ(Quarantined(), 1);
-  server(0).JumpWall(kJump);
-  world_.RunFor(20s);
-  EXPECT_EQ(Quarantined(), 0);
-}
-
 class SafeClockOfGroup : public SafeClock {
  protected:
   SafeClockOfGroup() : SafeClock(3) {}

@@ -135,21 +135,6 @@ TEST_F(CodedOperations, SafeModeNeedsKFragments) {
   EXPECT_TRUE(Eventually([&] { return Marks("fragment_rebuilt") == 1; }, 1min));
 }
 
-TEST_F(CodedOperations, AServerOfAnOlderReleaseGetsNoFragment) {
-  AlterRequests<proto::RegisterCompleteRequest>(proto::REGISTER_COMPLETE,
-                                                [](auto& request, Message&) { request.set_takes_fragments(false); });
-  Reboot(server(0));
-  CodedFile(kRs32, kBytes);
-  Destroy(HolderOf(0));
-  ASSERT_TRUE(Eventually([&] { return RepairStatus().blocked_count() == 1; }, 2min));
-  const proto::ChunkLocation chunk = Coded();
-  for (const auto& fragment : chunk.coding().fragments()) EXPECT_NE(OnDisks(ChunkId(fragment.id())).at(0), 0U);
-  NothingIsLostAnyMore();
-  Destroy(0);
-  Revive(0);
-  EXPECT_TRUE(AwaitHealthy());
-}
-
 // I384.
 TEST_F(CodedRacks, ARebuildKeepsTheRackRule) {
   CodedFile(kRs32, kBytes);

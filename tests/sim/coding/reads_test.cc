@@ -1,4 +1,4 @@
-// Reading coded chunks: healthy, with holders that are dead, hung or corrupt, and by clients that know no coding.
+// Reading coded chunks: healthy, and with holders that are dead, hung or corrupt.
 #include <gmock/gmock.h>
 
 #include <algorithm>
@@ -33,8 +33,7 @@ class CodedReads : public CodingScene {
     for (uint32_t i = 0; i < kRs32.fragments(); ++i) holders_.push_back(HolderOf(i));
   }
 
-  // As the clients of releases 0.1.0 and 0.2.0 ask.
-  static proto::ReadRequest OldRequest(const proto::ChunkLocation& chunk, uint64_t offset, uint32_t size = 1000) {
+  static proto::ReadRequest RequestFor(const proto::ChunkLocation& chunk, uint64_t offset, uint32_t size = 1000) {
     proto::ReadRequest request;
     request.set_chunk(chunk.chunk());
     request.set_version(chunk.version());
@@ -44,7 +43,7 @@ class CodedReads : public CodingScene {
     return request;
   }
   proto::ReadRequest NamedRequest(uint32_t fragment, uint64_t offset, uint32_t size = 1000) const {
-    proto::ReadRequest request = OldRequest(chunk_, offset, size);
+    proto::ReadRequest request = RequestFor(chunk_, offset, size);
     request.set_fragment(FragmentId(chunk_, fragment).value);
     return request;
   }
@@ -242,15 +241,15 @@ TEST_F(CodedReads, AHungHolderCostsAnotherServerOneWait) {
   server(holders_[0]).Pause();
   server(holders_[1]).Pause();  // an input
   const Nanos begun = world_.now();
-  ExpectServed(holders_[4], OldRequest(chunk_, 0));
+  ExpectServed(holders_[4], NamedRequest(4, 0));
   const Nanos first = world_.now();
   EXPECT_LT(first - begun, 1500ms);
-  for (uint64_t block = 1; block <= 4; ++block) ExpectServed(holders_[4], OldRequest(chunk_, block * kBlockSize));
+  for (uint64_t block = 1; block <= 4; ++block) ExpectServed(holders_[4], NamedRequest(4, block * kBlockSize));
   EXPECT_LT(world_.now() - first, 400ms);
   // Their late responses harm nothing.
   server(holders_[0]).Resume();
   server(holders_[1]).Resume();
-  ExpectServed(holders_[4], OldRequest(chunk_, 0));
+  ExpectServed(holders_[4], NamedRequest(4, 0));
 }
 
 TEST_F(CodedReads, DecodingIsSpreadOverTheHolders) {
@@ -274,20 +273,20 @@ TEST_F(CodedReads, DegradedReadsGoOnWithoutAMaster) {
   for (int i = 0; i < 3; ++i) {
     world_.RunFor(40s);
     ExpectServed(holders_[3], NamedRequest(3, 0));
-    ExpectServed(holders_[3], OldRequest(chunk_, kMiB));
+    ExpectServed(holders_[3], NamedRequest(3, kMiB));
   }
   cluster_.Boot(&master());
 }
 
 TEST_F(CodedReads, VerifyReplicaChecksTheFragment) {
   Prepare();
-  const auto verify = [&](uint32_t fragment, bool named, uint64_t offset, uint32_t size) {
+  const auto verify = [&](uint32_t fragment, uint64_t offset, uint32_t size) {
     proto::VerifyReplicaRequest request;
     request.set_chunk(chunk_.chunk());
     request.set_version(chunk_.version());
     request.set_offset(offset);
     request.set_length(size);
-    if (named) request.set_fragment(FragmentId(chunk_, fragment).value);
+    request.set_fragment(FragmentId(chunk_, fragment).value);
     const auto reply = Send(proto::VERIFY_REPLICA, holders_[fragment], request);
     proto::VerifyReplicaResponse response;
     EXPECT_TRUE(reply && response.ParseFromString(reply->body));
@@ -295,11 +294,11 @@ TEST_F(CodedReads, VerifyReplicaChecksTheFragment) {
   };
   Corrupt(holders_[2], FragmentId(chunk_, 2), HeaderLength() + kMiB + 10);
   Corrupt(holders_[4], FragmentId(chunk_, 4), HeaderLength() + 10);
-  EXPECT_FALSE(verify(0, true, 0, kSize));
-  EXPECT_FALSE(verify(2, true, 0, 1000));
-  EXPECT_FALSE(verify(2, false, 2 * kMiB, 1000));
-  EXPECT_TRUE(verify(2, false, 3 * kMiB, 1000));
-  EXPECT_TRUE(verify(4, true, 0, kSize));
+  EXPECT_FALSE(verify(0, 0, kSize));
+  EXPECT_FALSE(verify(2, 0, 1000));
+  EXPECT_FALSE(verify(2, 2 * kMiB, 1000));
+  EXPECT_TRUE(verify(2, 3 * kMiB, 1000));
+  EXPECT_TRUE(verify(4, 0, kSize));
 }
 
 TEST_F(CodedReads, ARecordIsFoundInACodedChunk) {
@@ -349,29 +348,26 @@ class CodedReadsWithASpare : public CodedReads {
   CodedReadsWithASpare() : CodedReads(Servers(6)) {}
 };
 
-TEST_F(CodedReadsWithASpare, EveryServerServesAnOldClient) {
+TEST_F(CodedReadsWithASpare, EveryHolderServesEveryPiece) {
   Prepare();
-  for (size_t by = 0; by < cluster_.servers().size(); ++by) {
-    for (const uint64_t offset : {uint64_t{0}, kMiB + 70'000, kSize - 10}) ExpectServed(by, OldRequest(chunk_, offset));
-    ExpectServed(by, OldRequest(chunk_, 0, 0));
+  for (uint32_t i = 0; i < kRs32.fragments(); ++i) {
+    for (const uint64_t at : {uint64_t{0}, kMiB + 70'000, kSize - 10}) ExpectServed(holders_[i], NamedRequest(i, at));
+    ExpectServed(holders_[i], NamedRequest(i, 0, 0));
   }
-  ExpectServed(holders_[4], OldRequest(chunk_, 2 * kMiB, kMiB));
+  ExpectServed(holders_[4], NamedRequest(4, 2 * kMiB, kMiB));
   EXPECT_EQ(Marks("coded_read_decoded"), 0);
 }
 
 TEST_F(CodedReadsWithASpare, LocationsFromBeforeTheConversionStillServe) {
-  const ChunkId id = PutFile(kSize);
-  const proto::ChunkLocation before = Chunk(0, kFile);
-  const std::vector<size_t> replicas = OnDisks(id);
+  PutFile(kSize);
   const auto reader = OpenReader();
   ExpectRead(*reader, 0, 1000);
   SetPolicy(kRs32);
   ASSERT_TRUE(AwaitHealthy());
 
-  // A new client asks the master again, and has no server fetch for it.
+  // The client asks the master again, and has no server fetch for it.
   ExpectRead(*reader, 0, kSize);
   EXPECT_EQ(Indirect(), 0);
-  for (const size_t by : replicas) ExpectServed(by, OldRequest(before, kMiB));
 }
 
 TEST_F(CodedReadsWithASpare, AReaderFindsARebuiltFragment) {
@@ -406,17 +402,21 @@ TEST_F(CodedReads, OrdinaryRefusalsStayAndDoNotFloodTheMaster) {
   while (std::ranges::find(replicas, other) != replicas.end()) ++other;
   Capture(proto::LOCATE_FRAGMENTS);
 
-  proto::ReadRequest stale = OldRequest(plain, 0);
+  proto::ReadRequest stale = RequestFor(plain, 0);
   stale.set_version(plain.version() - 1);
   EXPECT_EQ(CodeOf(Send(proto::READ, replicas.front(), stale)), Code::kStaleVersion);
-  proto::ReadRequest whole = OldRequest(plain, 0);
+  proto::ReadRequest whole = RequestFor(plain, 0);
   whole.set_fragment(plain.chunk());
   EXPECT_EQ(CodeOf(Send(proto::READ, other, whole)), Code::kNotFound);
   EXPECT_TRUE(TakeCaptured(proto::LOCATE_FRAGMENTS).empty());
 
+  // This request names no fragment, so the server must ask whether the chunk is coded.
+  proto::LookupRecordRequest lookup;
+  lookup.set_chunk(plain.chunk());
+  lookup.set_version(plain.version());
   Nanos begun = world_.now();
   for (int i = 0; i < 20; ++i) {
-    const auto reply = Send(proto::READ, other, OldRequest(plain, 0));
+    const auto reply = Send(proto::LOOKUP_RECORD, other, lookup);
     ASSERT_EQ(CodeOf(reply), Code::kNotFound);
     EXPECT_THAT(reply.error().message, HasSubstr("no replica here"));
   }
@@ -426,9 +426,8 @@ TEST_F(CodedReads, OrdinaryRefusalsStayAndDoNotFloodTheMaster) {
   master().Pause();
   begun = world_.now();
   for (uint64_t i = 1; i <= 5; ++i) {
-    proto::ReadRequest unknown = OldRequest(plain, 0);
-    unknown.set_chunk(plain.chunk() + i);
-    EXPECT_EQ(CodeOf(Send(proto::READ, other, unknown)), Code::kNotFound);
+    lookup.set_chunk(plain.chunk() + i);
+    EXPECT_EQ(CodeOf(Send(proto::LOOKUP_RECORD, other, lookup)), Code::kNotFound);
   }
   EXPECT_LT(world_.now() - begun, 600ms);
   master().Resume();
@@ -453,10 +452,10 @@ TEST_F(SecureCodedReads, ATokenOpensOnlyTheFragmentsOfItsChunk) {
   chunk_ = WithToken(kFile);
   ASSERT_TRUE(chunk_.has_token());
   ExpectServed(holders_[0], NamedRequest(0, 0));
-  ExpectServed(holders_[4], OldRequest(chunk_, 0));
+  ExpectServed(holders_[4], NamedRequest(4, 0));
   const ChunkId plain = PutFile(1000, "/own");
 
-  proto::ReadRequest request = OldRequest(WithToken("/own"), 0);
+  proto::ReadRequest request = RequestFor(WithToken("/own"), 0);
   request.set_fragment(FragmentId(chunk_, 0).value);
   for (const uint64_t version : {request.version(), chunk_.version()}) {
     request.set_version(version);
@@ -474,7 +473,7 @@ TEST_F(SecureCodedReads, ATokenOpensOnlyTheFragmentsOfItsChunk) {
   EXPECT_EQ(reply.error().detail, ErrorDetail::kWrongFragment);
   EXPECT_EQ(OnDisks(plain).size(), 3);
 
-  request = OldRequest(chunk_, 0);
+  request = RequestFor(chunk_, 0);
   request.set_chunk(FragmentId(chunk_, 0).value);
   request.set_version(chunk_.coding().version());
   EXPECT_EQ(CodeOf(Send(proto::READ, holders_[0], request)), Code::kPermissionDenied);
@@ -507,7 +506,7 @@ TEST_F(LocalCodedReads, AFragmentGivesAnExactRangeAndNoDescriptor) {
 
 TEST_F(CodedReads, AFragmentCannotBeReadByItsOwnId) {
   Prepare();
-  proto::ReadRequest request = OldRequest(chunk_, 0);
+  proto::ReadRequest request = RequestFor(chunk_, 0);
   request.set_chunk(FragmentId(chunk_, 0).value);
   request.set_version(chunk_.coding().version());
   EXPECT_EQ(CodeOf(Send(proto::READ, holders_[0], request)), Code::kPermissionDenied);

@@ -58,30 +58,12 @@ class CodingOnSlowLinks : public CodingScene, public testing::WithParamInterface
     return SendAgain(
         {.method = proto::READ, .body = FirstPieceOf(chunk).SerializeAsString(), .to = server(holder).name()});
   }
-  // The client then sees and says as much about coding as those of releases 0.1.0 and 0.2.0.
-  void ReadAsARelease() {
-    AlterAnswers<proto::GetFileResponse>(proto::GET_FILE, [](auto& response, Message&) {
-      for (proto::ChunkLocation& chunk : *response.mutable_chunks()) {
-        chunk.clear_coding();
-        for (proto::ReplicaLocation& replica : *chunk.mutable_replicas()) replica.clear_fragment();
-      }
-    });
-    AlterRequests<proto::ReadRequest>(proto::READ, [](auto& request, Message&) { request.clear_fragment(); });
-  }
 };
 
 TEST_P(CodingOnSlowLinks, AHealthyReadSendsEachByteOnce) {
   CodedFile(kRs63, kSize, kFile, kChunk);
   SlowDown();
   EXPECT_LT(TrafficOfRead(), 1.1);
-}
-
-TEST_P(CodingOnSlowLinks, AReleasedClientsReadSendsEachByteTwice) {
-  CodedFile(kRs63, kSize, kFile, kChunk);
-  SlowDown();
-  ReadAsARelease();
-  EXPECT_LT(TrafficOfRead(), 2.2);
-  EXPECT_EQ(Marks("coded_read_decoded"), 0);
 }
 
 // Each of the two lost pieces needs five inputs from other servers: 22 MiB in all.

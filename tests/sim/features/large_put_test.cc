@@ -68,7 +68,7 @@ TEST_F(LargePut, ConcurrentOnesShareTheirSyncs) {
   EXPECT_LT(me().Now() - begun, kFiles / 2 * kSync) << "each log takes about 18 files, and syncs one group at a time";
 }
 
-TEST_F(LargePut, NoneGoesToAServerOfAnEarlierRelease) {
+TEST_F(LargePut, NoneGoesToAServerThatDoesNotTakeThem) {
   AlterRequests<proto::RegisterCompleteRequest>(proto::REGISTER_COMPLETE,
                                                 [](auto& request, Message&) { request.clear_takes_large_puts(); });
   Reboot(server(0));

@@ -65,13 +65,12 @@ class Overreach : public FenceScene {
   }
 
   // A session of ann's, opened by hand; the request that closes it, without a caller.
-  proto::CloseRequest OpenAsAnn(const std::string& path, bool in_session_steps) {
+  proto::CloseRequest OpenAsAnn(const std::string& path) {
     proto::CreateRequest create;
     create.set_path(path);
     create.set_owner("ann");
     create.set_holder(7);
     create.mutable_caller()->set_user("ann");
-    create.mutable_caller()->set_in_session_steps(in_session_steps);
     const auto created = AnswerOfMaster<proto::CreateResponse>(proto::CREATE, create);
     proto::CloseRequest close;
     close.set_inode(created.status().inode());
@@ -190,16 +189,10 @@ TEST_F(Overreach, AWriterIdTakesOverOnlyFromTheSameUser) {
 }
 
 TEST_F(Overreach, ASessionStaysBoundToItsUserOverARestart) {
-  const proto::CloseRequest close = OpenAsAnn("/shared/f", true);
+  const proto::CloseRequest close = OpenAsAnn("/shared/f");
   Reboot(master());
   EXPECT_EQ(AskMaster(proto::CLOSE, close, [](auto& r) { r.mutable_caller()->set_user("bob"); }), kDenied);
   EXPECT_EQ(AskMaster(proto::CLOSE, close, [](auto& r) { r.mutable_caller()->set_user("ann"); }), Code::kOk);
-}
-
-TEST_F(Overreach, AClientOfTheFirstReleaseStatesNoUserInItsSession) {
-  const proto::CloseRequest close = OpenAsAnn("/shared/f", false);
-  EXPECT_EQ(AskMaster(proto::CLOSE, close, [](auto& r) { r.mutable_caller()->set_user("bob"); }), kDenied);
-  EXPECT_EQ(AskMaster(proto::CLOSE, close), Code::kOk);
 }
 
 TEST_F(Overreach, NobodyActsAsTheMasterThatRecoversAFile) {

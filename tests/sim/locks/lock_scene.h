@@ -58,15 +58,6 @@ class LockScene : public FenceScene {
   std::unique_ptr<FileSystem> Under(const Contender& holder) {
     return Do(fs_->UnderLock(SequencerText(holder.taken().value()->sequencer()))).value();
   }
-  // One attempt, as clients up to release 0.4.0 make it.
-  Result<proto::OpenResponse> AskAsOldClient(proto::SessionMode mode = proto::EXCLUSIVE) {
-    proto::OpenRequest request;
-    request.set_path(kLock);
-    request.set_mode(mode);
-    request.set_lock(true);
-    request.set_holder(fs_->master().client().value);
-    return Do(fs_->master().Mutate<proto::OpenResponse>(proto::OPEN_FILE, request, me().Now() + 1min));
-  }
 
  private:
   std::deque<Contender> contenders_;

@@ -10,12 +10,6 @@ namespace {
 class LockQueues : public LockScene {
  protected:
   Contender& TakeShared() { return Take({.shared = true, .wait = 10min}); }
-  void PollAsOldClient(int times) {
-    for (int i = 0; i < times; ++i) {
-      ASSERT_EQ(Outcome(AskAsOldClient()), "LEASE_CONFLICT");
-      world_.RunFor(500ms);
-    }
-  }
 };
 
 TEST_F(LockQueues, WaitersAreServedInOrderWithoutPolling) {
@@ -37,7 +31,6 @@ TEST_F(LockQueues, ReadersDoNotStarveAWriter) {
   const Contender& third = TakeShared();
   EXPECT_EQ(second.state(), "waits");
   EXPECT_EQ(Take({.shared = true}).state(), "LEASE_CONFLICT");
-  EXPECT_EQ(Outcome(AskAsOldClient(proto::SHARED_LOCK)), "LEASE_CONFLICT");
   Release(reader);
   Release(writer);
   EXPECT_EQ(second.state(), "OK");
@@ -133,31 +126,6 @@ TEST_F(LockQueues, TheOrderSurvivesANewMaster) {
   Release(first);
   Release(second);
   Release(newcomer);
-}
-
-TEST_F(LockQueues, AnOldClientKeepsItsPlaceByPolling) {
-  const Contender& holder = Take();
-  const Contender& before = Take();
-  PollAsOldClient(1);
-  const Contender& after = Take();
-  PollAsOldClient(20);
-  Release(holder);
-  PollAsOldClient(1);
-  Release(before);
-  EXPECT_EQ(after.state(), "waits");
-  EXPECT_EQ(Outcome(AskAsOldClient()), "OK");
-}
-
-TEST_F(LockQueues, AnOldClientThatHasGivenUpMakesNobodyFail) {
-  const Contender& holder = Take();
-  PollAsOldClient(1);
-  Release(holder);
-  const Contender& next = Take({});
-  PollAsOldClient(2);
-  Release(next);
-  const Contender& last = Take({});
-  world_.RunFor(LockQueue::kGrace);
-  EXPECT_EQ(last.state(), "OK");
 }
 
 TEST_F(LockQueues, ThoseBeyondALimitComeLastUntilThereIsRoom) {

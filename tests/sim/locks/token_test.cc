@@ -97,7 +97,7 @@ TEST_F(OutsideTokens, AClaimWithoutOneIsRefused) {
   Release(Take({.token = 5}));
   EXPECT_EQ(waiter.state(), "PERMISSION_DENIED");
   EXPECT_EQ(RefusalOf({.shared = true}), ErrorDetail::kTokenRequired);
-  EXPECT_EQ(Outcome(AskAsOldClient()), "PERMISSION_DENIED");
+  EXPECT_EQ(Take({}).state(), "PERMISSION_DENIED");
   EXPECT_EQ(Take({.shared = true, .token = 6}).state(), "INVALID_ARGUMENT");
 }
 

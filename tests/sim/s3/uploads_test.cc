@@ -161,26 +161,8 @@ TEST_F(Uploads, APartThatGoesWhileTheOthersAreReadIsNoticed) {
   EXPECT_EQ(DetailOf(Await(completion)), ErrorDetail::kSourceChanged);
 }
 
-TEST_F(Uploads, NewChunkSizesWaitForEveryServer) {
-  AlterRequests<proto::RegisterCompleteRequest>(proto::REGISTER_COMPLETE,
-                                                [](auto& request, Message&) { request.clear_takes_whole_mib(); });
-  Reboot(server(0));
-  const std::string id = UploadParts("f", {3 * kMiB, 5});
-  ASSERT_FALSE(Complete("f", id));
-  EXPECT_EQ(CodeOf(Do(fs_->Create("/native", {.chunk_size = 3 * kMiB}))), Code::kInvalidArgument);
-  NothingIsLostAnyMore();
-  Reboot(server(0));
-  world_.RunFor(5s);
-  proto::GatewaysRequest old;
-  old.mutable_self()->set_host("h");
-  old.mutable_self()->set_ip("h");
-  old.mutable_self()->set_rpc_port(1);
-  old.mutable_self()->set_data_port(2);
-  old.mutable_self()->set_http_port(3);
-  Must(fs_->Ask<proto::GatewaysResponse>(proto::GATEWAYS, old));
-  ASSERT_FALSE(Complete("f", id));
-  world_.RunFor(20s);
-  EXPECT_TRUE(Complete("f", id));
+TEST_F(Uploads, AChunkSizeMayBeAnyWholeNumberOfMib) {
+  EXPECT_TRUE(Complete("f", UploadParts("f", {3 * kMiB, 5})));
   PutFile(4 * kMiB, "/native", 3 * kMiB);
   ExpectFile(4 * kMiB, "/native");
 }

@@ -26,21 +26,6 @@ TEST_F(Certificates, ServersUseTlsOnlyWhenAllHaveEnrolled) {
   EXPECT_EQ(Admin("action: LIST").value().principals_size(), 4);
 }
 
-TEST_F(Certificates, AChunkserverOfTheFirstReleaseKeepsSecurityOff) {
-  Node& old = NewNode();
-  proto::RegisterBeginRequest begin;
-  begin.set_cluster(cluster_.secret().cluster);
-  begin.set_server(9);
-  begin.set_nonce(std::string(kNonceBytes, 'n'));
-  begin.set_protocol(1);
-  const auto challenge = Call<proto::RegisterBeginResponse>(old, proto::REGISTER_BEGIN, begin).value();
-  auto complete = FromText<proto::RegisterCompleteRequest>("server: 9 incarnation: 1 host: 'old' port: 7500");
-  complete.set_proof(
-      ChunkserverProof(cluster_.secret(), challenge.challenge(), begin.nonce(), ServerId(9), Incarnation(1)));
-  ASSERT_EQ(Said(Call<proto::RegisterCompleteResponse>(old, proto::REGISTER_COMPLETE, complete)), "");
-  EXPECT_THAT(Said(Enable(cluster_.master_endpoint())), HasSubstr("a release without TLS: old:7500"));
-}
-
 TEST_F(Certificates, AResponseMustProveTheSecretForThisVeryKey) {
   const Result<proto::CertificateResponse> recorded = Enable(cluster_.master_endpoint()).value().response;
   Node& other = NewNode();

@@ -262,7 +262,6 @@ TEST(SecurityMerge, OnlyCloses) {
   const std::string clear = "number: 5 mode: REQUIRED clear_payloads: true";
   EXPECT_EQ(merged(clear, "number: 6 mode: REQUIRED"), "number: 5 mode: REQUIRED");
   EXPECT_EQ(merged(clear, "number: 4 mode: REQUIRED"), "same");
-  EXPECT_EQ(merged(clear, "number: 6"), "same") << "release 0.6.0 does not tell";
   const std::string expired = " revoked { role: USER name: 'ann' forget_ns: 99 }";
   EXPECT_EQ(merged(clear, "number: 4" + expired), "same");
   EXPECT_THAT(merged(clear, "number: 6" + expired), testing::HasSubstr("ann"));

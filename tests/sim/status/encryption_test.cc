@@ -60,20 +60,6 @@ TEST_F(RequiredEncryption, OfTwoDisksOnlyTheEncryptedOneIsUsed) {
   EXPECT_EQ(FilesIn(3, "/second/replicas"), 0U);
 }
 
-TEST_F(RequiredEncryption, AServerOfAnOlderReleaseGetsNothing) {
-  server(3).disk().storage["/"] = kOnLuks;
-  AlterRequests<proto::HeartbeatRequest>(proto::HEARTBEAT, [this](proto::HeartbeatRequest& beat, Message& message) {
-    if (&message.from != &server(3)) return;
-    beat.mutable_space()->clear_encryption();
-    beat.mutable_space()->clear_directories();
-  });
-  world_.RunFor(20s);
-  WriteFiles();
-  EXPECT_THAT(Findings("encryption"), HasSubstr("does not report its encryption"));
-  EXPECT_EQ(FilesIn(3, "/picket/replicas"), 0U);
-  EXPECT_LE(FilesIn(3, "/picket/archive"), 1U);
-}
-
 TEST_F(RequiredEncryption, WithoutAnyEncryptedDiskTheClusterIsNotCalledFull) {
   ClosedFile(1000);
   for (Node* node : cluster_.servers()) node->disk().storage["/"] = {};

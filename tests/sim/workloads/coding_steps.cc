@@ -28,7 +28,7 @@ Task<Status> SetSomePolicy(FileSystem* fs, std::string directory, Rng* rng) {
   co_return set ? Status() : Fail(set.error());
 }
 
-Task<bool> ReadAsReleasedClient(FileSystem* fs, std::string path, const std::string* content, Rng* rng) {
+Task<bool> ReadFromAnyHolder(FileSystem* fs, std::string path, const std::string* content, Rng* rng) {
   const auto chunks = co_await fs->Chunks(std::move(path));
   if (!chunks || chunks->empty()) co_return true;
   const proto::ChunkLocation& chunk = chunks->front();
@@ -40,6 +40,7 @@ Task<bool> ReadAsReleasedClient(FileSystem* fs, std::string path, const std::str
   proto::ReadRequest request;
   request.set_chunk(chunk.chunk());
   request.set_version(chunk.version());
+  request.set_fragment(replica.fragment());
   request.set_offset(rng->Below(BlocksIn(chunk.length())) * kBlockSize);
   const uint64_t to_boundary = FragmentLayout::kPieceSize - (request.offset() % FragmentLayout::kPieceSize);
   request.set_length(static_cast<uint32_t>(std::min(to_boundary, 3 * kBlockSize)));

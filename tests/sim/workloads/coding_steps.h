@@ -11,8 +11,8 @@ namespace picket::sim {
 // Mostly a small code that converts at once; sometimes a delay, or replication.
 Task<Status> SetSomePolicy(FileSystem* fs, std::string directory, Rng* rng);
 
-// Reads one piece of the file's first chunk as released clients do: from any listed server, naming no fragment. False
-// if that server sends bytes which are not `content`'s, or wrong checksums. An error is not wrong.
-Task<bool> ReadAsReleasedClient(FileSystem* fs, std::string path, const std::string* content, Rng* rng);
+// Reads one piece of the file's first chunk from any listed server, whichever fragment that has. False if that
+// server sends bytes which are not `content`'s, or wrong checksums. An error is not wrong.
+Task<bool> ReadFromAnyHolder(FileSystem* fs, std::string path, const std::string* content, Rng* rng);
 
 }  // namespace picket::sim

@@ -116,8 +116,8 @@ Task<> Snapshots::CodingStep(FileSystem* fs, Directory* directory) {
       *std::next(directory->files.begin(), static_cast<ptrdiff_t>(rng_.Below(directory->files.size())));
   const std::string path = directory->path + "/" + name;
   if (rng_.Chance(0.5)) co_return co_await Look(fs, path, content, false);
-  if (!co_await ReadAsReleasedClient(fs, path, content.get(), &rng_)) {
-    in_.world->Fail("coded-bytes", path + ": a released client is sent the checksums of other bytes");
+  if (!co_await ReadFromAnyHolder(fs, path, content.get(), &rng_)) {
+    in_.world->Fail("coded-bytes", path + ": a reader is sent the checksums of other bytes");
   }
 }
 

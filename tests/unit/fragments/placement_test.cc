@@ -26,8 +26,7 @@ Candidates Grid(size_t racks, size_t hosts_per_rack, size_t servers_per_host) {
                    .live = true,
                    .total_bytes = 1ULL << 40,
                    .free_bytes = 1ULL << 39,
-                   .host = "host" + std::to_string(i / servers_per_host),
-                   .takes_fragments = true});
+                   .host = "host" + std::to_string(i / servers_per_host)});
   }
   return all;
 }
@@ -103,13 +102,12 @@ TEST(FragmentPlacement, HostsAndRacksOfTheLayoutCountWhileTheyAreDown) {
               testing::AllOf(HasSubstr("at least 3 racks"), HasSubstr("down or in maintenance: 9")));
 }
 
-TEST(FragmentPlacement, LeavesOutOldAndFullServersAndSaysSo) {
+TEST(FragmentPlacement, LeavesOutFullServersAndSaysSo) {
   Candidates all = Grid(1, 10, 1);
-  all[0].takes_fragments = false;
+  all[0].free_bytes = 1000;
   EXPECT_THAT(PlaceOn(all, kSixThree, {ServerId(1)}).value(), testing::Not(testing::Contains(ServerId(1))));
   all[1].free_bytes = 1000;
-  EXPECT_THAT(LackOf(kSixThree, all),
-              testing::AllOf(HasSubstr("upgrade to store fragments: 1"), HasSubstr("without free space: 1")));
+  EXPECT_THAT(LackOf(kSixThree, all), HasSubstr("without free space: 2"));
 }
 
 TEST(FragmentPlacement, PrefersEmptyDisks) {

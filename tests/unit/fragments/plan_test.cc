@@ -37,7 +37,7 @@ class FragmentPlan : public testing::Test {
     const uint64_t id = servers_.size() + 1;
     RepairServer& added = servers_[ServerId(id)];
     added.liveness = Liveness::kLive;
-    added.reported = added.takes_fragments = true;
+    added.reported = true;
     added.host = host.empty() ? "h" + std::to_string(id) : host;
     added.rack = rack;
     added.total_bytes = added.free_bytes = 1 << 30;
@@ -121,8 +121,6 @@ TEST_F(FragmentPlan, ACorruptFragmentIsReplacedInPlaceOnlyIfNoOtherHostIsFree) {
   replicas_[2].worth = Worth::kStale;
   replicas_[2].state = proto::CORRUPT;
   Lose(1);
-  AddServer();
-  server(6).takes_fragments = false;
   // Either fragment can go to the corrupt one's server.
   EXPECT_EQ(Plan().target, ServerId(3));
   server(1) = server(2);

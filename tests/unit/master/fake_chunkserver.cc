@@ -7,6 +7,7 @@
 #include "master/writing/leases/grant_plan.h"
 #include "proto/data.pb.h"
 #include "proto/quarantine.pb.h"
+#include "proto/scrub.pb.h"
 
 namespace picket::test {
 
@@ -57,6 +58,7 @@ FakeChunkserver::FakeChunkserver(Env& env, FakeFleet* fleet, FakeDisk* disk)
   server_.Handle<proto::MANAGE_DISKS, ServerKind::kChunkserver>(
       [this](auto request, Mono) { return Disks(this, std::move(request)); });
   server_.Handle<proto::SEAL>([this](auto request, Mono) { return SealEverywhere(fleet_, std::move(request)); });
+  server_.HandleAtOnce<proto::SCRUB_REPLICAS>([](const auto&) { return Result<proto::ScrubReplicasResponse>(); });
   server_.SetGate([this](const RpcRequest& r) -> Status {
     if (r.method == proto::SEAL) return {};
     return VerifyServerProof(fleet_->secret, r.method, r.body, r.payload.buffer().view());
@@ -337,9 +339,16 @@ Task<Result<proto::ManageDisksResponse>> FakeChunkserver::Disks(FakeChunkserver*
   co_return response;
 }
 
-Result<proto::ListQuarantineResponse> FakeChunkserver::ListQuarantine(const proto::ListQuarantineRequest&) {
+Result<proto::ListQuarantineResponse> FakeChunkserver::ListQuarantine(const proto::ListQuarantineRequest& r) {
+  const int limit = r.limit() > 0 ? static_cast<int>(r.limit()) : 20'000;
+  const std::set<uint64_t> chunks(r.chunks().begin(), r.chunks().end());
   proto::ListQuarantineResponse response;
   for (const auto& [name, entry] : disk_->quarantine) {
+    if (name <= r.after() || (!chunks.empty() && !chunks.contains(entry.chunk))) continue;
+    if (response.replicas_size() == limit) {
+      response.set_next(response.replicas().rbegin()->name());
+      break;
+    }
     proto::QuarantinedReplica* out = response.add_replicas();
     out->set_name(name);
     out->set_chunk(entry.chunk);
@@ -416,6 +425,7 @@ Task<Result<proto::RegisterCompleteResponse>> FakeChunkserver::Register() {
   request.set_host(disk_->host);
   request.set_port(kPort);
   request.set_rack(disk_->rack);
+  request.set_software(PICKET_VERSION);
   *request.mutable_mark() = disk_->mark;
   *request.mutable_space() = Space();
   auto done = co_await master_.Call<proto::RegisterCompleteResponse>(proto::REGISTER_COMPLETE, request, 5s);

@@ -46,7 +46,6 @@ class FakeRecoverer {
 // In the place of Operations: it objects to nothing.
 struct NoObjections final : WritingUpcalls {
   Status CheckNotLost(ChunkId) const override { return {}; }
-  Status CheckServersTakeWholeMib() const override { return {}; }
   std::string ReasonToEnd(const SessionTable::Session&) const override { return ""; }
   std::string ReasonToDetach(const record::Attachment&) const override { return ""; }
 };

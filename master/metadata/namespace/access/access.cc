@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "common/base/mutation.h"
+#include "common/rpc/release_rule.h"
 #include "master/metadata/namespace/access/access_judge.h"
 #include "master/metadata/namespace/access/acl.h"
 #include "master/metadata/namespace/access/object_access.h"
-#include "master/metadata/namespace/access/route.h"
 #include "master/metadata/namespace/access/set_id.h"
 #include "master/metadata/namespace/access/visibility.h"
 #include "master/metadata/namespace/guards/guard_check.h"
@@ -168,7 +168,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::MkdirManyReque
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::CreateRequest& request) {
-  if (request.has_route()) PICKET_TRY(CheckRoute(names, request.caller(), request.route()));
+  if (request.has_route()) return Fail(OutdatedRequest("relies on a route"));
   return CheckCreation(names, request, Purpose::kInPlace);
 }
 
@@ -287,7 +287,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::SetAttributesR
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::StatRequest& request) {
-  if (request.has_route()) PICKET_TRY(CheckRoute(names, request.caller(), request.route()));
+  if (request.has_route()) return Fail(OutdatedRequest("relies on a route"));
   if (RulesOfRequest(request).describes_object) return CheckStatOfObject(names, request);
   const Resolved none;
   return CheckStat(names, request.caller(), request.path(), none, "");
@@ -309,7 +309,7 @@ Result<Resolved> CheckAccess(const Namespace& names, const proto::AccessRequest&
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::ListRequest& request) {
-  if (request.has_route()) PICKET_TRY(CheckRoute(names, request.caller(), request.route()));
+  if (request.has_route()) return Fail(OutdatedRequest("relies on a route"));
   const auto rule = [&](const Judge& judge, const Entry& entry) -> Status {
     return entry.is_directory() ? judge.MayRead(entry) : Status();
   };

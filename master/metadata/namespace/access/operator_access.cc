@@ -85,11 +85,7 @@ Status CheckAccess(const Namespace& names, const proto::ScrubRequest& request) {
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::ExplainRequest& request) {
   if (!request.subject().starts_with('/')) return {};
-  auto allowed = names.Resolve(&request.caller(), request.subject(), Purpose::kRead);
-  if (!allowed && !request.has_caller() && allowed.error().code == Code::kPermissionDenied) {
-    allowed.error().next_step = "this client does not state its user for 'explain': upgrade it";
-  }
-  return allowed;
+  return names.Resolve(&request.caller(), request.subject(), Purpose::kRead);
 }
 
 Result<Resolved> CheckAccess(const Namespace& names, const proto::FsckRequest& request) {

@@ -11,6 +11,7 @@
 #include "common/base/mutation.h"
 #include "common/base/shell_word.h"
 #include "common/env/cache_misses.h"
+#include "common/rpc/previous_release.h"
 #include "master/metadata/namespace/access/access.h"
 #include "master/metadata/namespace/snapshots/write_search.h"
 #include "master/metadata/namespace/upload_directories.h"
@@ -143,7 +144,7 @@ Result<proto::SnapshotResponse> DiffWalk::Page(const ChangedNames* changed,
                                                std::optional<proto::SnapshotResponse> begun, size_t max_reads) {
   if (begun) page_.mutable_changes()->Swap(begun->mutable_changes());
   PICKET_TRY(request_.cursor().empty() ? Compare(earlier_, later_, "") : Resume(request_.cursor()));
-  page_.set_exact(request_.exact());
+  previous_release::EchoExactDiff(request_, &page_);
   if (earlier_.as_of == later_.as_of) {
     page_.clear_changes();
     undecided_.clear();

@@ -23,7 +23,7 @@ class FlushPacket : public ::testing::Test {
   Cluster c_{3};
 };
 
-// Makes the server behind it act as one of release 0.2.0, which ignores the request for a flush.
+// Removes the request for a flush, so that the server behind it does not show the packet.
 struct FlushRemover final : sim::Process {
   FlushRemover(Env& env, Endpoint onward) : server(env), channel(env, std::move(onward)) {
     server.Handle(proto::WRITE_PACKET, [this](RpcRequest request) { return Relay(this, std::move(request)); });
@@ -73,18 +73,6 @@ TEST_F(FlushPacket, IsNotShownWhileALaterMemberLacksIt) {  // I317
   EXPECT_EQ(ShownBy(0), "aaaa");
   EXPECT_EQ(ShownBy(1), "aaaa");
   c_.nodes[2]->Resume();
-}
-
-// A middle member of release 0.2.0 forwards before it writes, and leaves the fields that it does not know as they are.
-TEST_F(FlushPacket, AClaimThatWasMadeToAnotherMemberShowsNothing) {  // I317
-  c_.Open({0, 1, 2});
-  proto::WritePacketRequest packet = c_.Packet(2, 1, 0, "aaaa");
-  c_.Forward(2, &packet);
-  packet.set_applied_upstream(c_.ProofFor(1, packet.token(), c_.Hop(1).incarnation()));
-  const auto applied = Send(2, packet, "aaaa");
-  ASSERT_TRUE(applied) << applied.error().ToString();
-  EXPECT_FALSE(applied->visible());
-  EXPECT_EQ(ShownBy(2), "");
 }
 
 TEST_F(FlushPacket, IsNotReportedVisibleIfAMemberIgnoresIt) {  // I318

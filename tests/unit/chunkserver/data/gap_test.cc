@@ -1,5 +1,4 @@
 // Packets that append blocks of zeros without a payload, through a chain of real chunkservers.
-#include "common/rpc/server.h"
 #include "tests/unit/chunkserver/cluster.h"
 
 namespace picket::cs {
@@ -26,16 +25,6 @@ class GapPacket : public ::testing::Test {
   }
 
   Cluster c_{3};
-};
-
-// Answers as a chunkserver of release 0.5.0 does to checksums without a payload.
-struct GapRefuser final : sim::Process {
-  explicit GapRefuser(Env& env) : server(env) {
-    server.Handle(proto::WRITE_PACKET, [](const RpcRequest& /*request*/) { return Refuse(); });
-    EXPECT_TRUE(server.Start(Endpoint("", kPort)));
-  }
-  static Task<Result<RpcReply>> Refuse() { co_return Fail(Code::kInvalidArgument, "a packet of 0 bytes does not fit"); }
-  RpcServer server;
 };
 
 TEST_F(GapPacket, IsAHoleWithTheChecksumsOfZerosOnEveryMember) {
@@ -116,25 +105,6 @@ TEST_F(GapPacket, OutsideTheSequenceChangesNothing) {
   ASSERT_TRUE(Send(Question()));
   ASSERT_TRUE(c_.Write(0, 2, 4, "bbbb"));
   ExpectEverywhere("aaaabbbb");
-}
-
-TEST_F(GapPacket, IsNotOfferedIfTheLastMemberIsOlder) {
-  Node& older = c_.world.AddNode("older");
-  older.Start([](Env& env) { return std::make_unique<GapRefuser>(env); });
-  proto::GrantLeaseRequest grant;
-  *grant.mutable_header() = c_.Header(0);
-  grant.set_chunk(kChunk);
-  grant.set_version(kFirst.value);
-  grant.set_generation(kSession.value);
-  grant.set_lease_ms(60000);
-  for (size_t i = 0; i < 3; ++i) {
-    ASSERT_TRUE(c_.Create(i));
-    *grant.add_members() = c_.Hop(i);
-  }
-  grant.mutable_members(2)->set_host(older.host());
-  ASSERT_TRUE(c_.Call<proto::GrantLeaseResponse>(0, proto::GRANT_LEASE, grant));
-  EXPECT_EQ(CodeOf(Send(Question())), Code::kInvalidArgument);
-  older.Crash(Node::Death::kProcess);
 }
 
 }  // namespace

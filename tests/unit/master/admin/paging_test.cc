@@ -1,4 +1,4 @@
-// Operators' commands on more entries than one page has. The fake chunkservers list as release 0.2.0 does.
+// Operators' commands on more entries than one page has.
 #include "client/core/file_system.h"
 #include "master/operations/admin/quarantine_service.h"
 #include "master/operations/disaster/adopt_service.h"
@@ -43,19 +43,13 @@ TEST_F(PagingTest, APurgeReachesEveryPage) {
   EXPECT_TRUE(disk(0).quarantine.empty());
 }
 
-TEST_F(PagingTest, TheCutListOfAnOldServerIsNotTakenForComplete) {
-  Fill(0, 20'000);
-  proto::FsckRequest find;
-  find.add_find(20'001);
-  EXPECT_EQ(Do(files_->admin().Fsck(find)).value().not_searched(), 1U);
-  proto::QuarantineRequest purge = Purge();
-  purge.add_entries(NameOf(20'001));
-  const auto beyond = Do(files_->admin().Quarantine(purge));
-  ASSERT_FALSE(beyond);
-  EXPECT_EQ(beyond.error().code, Code::kUnsupported);
-  purge.set_entries(0, NameOf(19'000));
-  ASSERT_TRUE(Do(files_->admin().Quarantine(purge)));
-  EXPECT_FALSE(disk(0).quarantine.contains(NameOf(19'000)));
+TEST_F(PagingTest, AClientThatKnowsNoPagesGetsNoCutList) {
+  Fill(0, 20'001);
+  proto::QuarantineRequest list;
+  list.set_server(disk(0).id.value);
+  const auto refused = Do(files_->Ask<proto::QuarantineResponse>(proto::QUARANTINE, list));
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().detail, ErrorDetail::kWrongRelease);
 }
 
 TEST_F(PagingTest, FsckFindsEveryChunkThoughEachHasSeveralReplicas) {

@@ -16,12 +16,11 @@ class SessionAccessTest : public MetadataTest {
     return CodeOf(CheckSessionUser(*named_, half().sessions, InodeId(inode), ClientId(kClient),
                                    user != nullptr ? &caller : nullptr));
   }
-  uint64_t OpenAsAnn(bool in_session_steps) {
+  uint64_t OpenAsAnn() {
     EXPECT_TRUE(Mkdir("/d"));
     proto::CreateRequest request = CreateRequestFor("/d/f");
     request.mutable_caller()->set_user("ann");
     request.mutable_caller()->add_groups("staff");
-    request.mutable_caller()->set_in_session_steps(in_session_steps);
     return Call<proto::CreateResponse>(proto::CREATE, request).value().status().inode();
   }
 
@@ -29,22 +28,16 @@ class SessionAccessTest : public MetadataTest {
   std::optional<Namespace> named_{std::in_place, client, unopened_, Namespace::Superusers{"picket", ""}};
 };
 
-TEST_F(SessionAccessTest, LeavingOutTheCallerDoesNotOpenTheSessionOfANewClient) {
-  const uint64_t inode = OpenAsAnn(true);
+TEST_F(SessionAccessTest, LeavingOutTheCallerDoesNotOpenTheSession) {
+  const uint64_t inode = OpenAsAnn();
   EXPECT_EQ(StepBy(nullptr, inode), Code::kPermissionDenied);
   EXPECT_EQ(StepBy("bob", inode), Code::kPermissionDenied);
   EXPECT_EQ(StepBy("ann", inode), Code::kOk);
   EXPECT_EQ(StepBy("picket", inode), Code::kOk);
 }
 
-TEST_F(SessionAccessTest, AClientOfTheFirstReleaseStatesNoCaller) {
-  const uint64_t inode = OpenAsAnn(false);
-  EXPECT_EQ(StepBy(nullptr, inode), Code::kOk);
-  EXPECT_EQ(StepBy("bob", inode), Code::kPermissionDenied);
-}
-
 TEST_F(SessionAccessTest, ARowOfTheFirstReleaseIsBoundToNobody) {
-  const uint64_t inode = OpenAsAnn(true);
+  const uint64_t inode = OpenAsAnn();
   record::Session row = half().store.GetAs<record::Session>(keys::Session(InodeId(inode))).value().value();
   row.clear_user();
   Batch batch;
