@@ -2,6 +2,7 @@
 
 #include "common/base/check.h"
 #include "common/base/mutation.h"
+#include "master/chunks/servers/upgrade_order.h"
 #include "master/master_parts.h"
 #include "master/operations/group/etcd_files.h"
 #include "master/start_checks.h"
@@ -66,6 +67,13 @@ Task<Status> Master::Start() {
   co_return co_await StartAlone(*expected);
 }
 
+Task<Status> Master::CheckUpgradeOrder(const proto::SecurityState* security) {
+  std::vector<Endpoint> servers = ChunkserversToAsk(*base_->store.database());
+  if (servers.empty()) co_return Status();
+  (void)base_->authority.Adopt(*security);
+  co_return co_await CheckChunkserversAreUpgraded(&env_, base_->secret.cluster, std::move(servers));
+}
+
 Task<Status> Master::StartAlone(ExpectedMetadata expected) {
   parts_ = std::make_unique<Parts>(env_, options_, *base_);
   Base& b = *base_;
@@ -74,6 +82,7 @@ Task<Status> Master::StartAlone(ExpectedMetadata expected) {
   // Everything that can refuse the start comes before the first change to the directory. The port is only tried here:
   // nothing may be served until the metadata are durable.
   PICKET_CO_TRY(env_.net().Listen(options_.listen));
+  PICKET_CO_TRY(co_await CheckUpgradeOrder(&parts_->operations.principals.state()));
   PICKET_CO_TRY(co_await DataDir::Claim(&env_, &b.dir));
   PICKET_CO_TRY(co_await b.store.Persist());
   if (expected != ExpectedMetadata::kAcknowledged)
@@ -110,10 +119,14 @@ Task<Status> Master::StartMember(GroupFile group) {
     return FetchKeptEntries(&env_, base_->secret, std::move(from), std::move(request));
   };
   PICKET_CO_TRY(env_.net().Listen(options_.listen));
-  PICKET_CO_TRY(co_await DataDir::Claim(&env_, &b.dir));
+  // Claim also raises an older format, which must wait until the chunkservers have been asked.
+  const bool converts = b.dir.identity().format < kMasterFormat;
+  if (!converts) PICKET_CO_TRY(co_await DataDir::Claim(&env_, &b.dir));
   b.member = std::make_unique<Member>(env_, b.store, b.secret, b.security, std::move(member));
   Status opened = co_await InstallMemberCopy(&env_, b.secret, b.dir.path());
   if (opened) opened = co_await b.store.Recover(ExpectedMetadata::kAcknowledged);
+  if (opened) PICKET_CO_TRY(co_await CheckUpgradeOrder(&b.authority.saved_state()));
+  if (converts) PICKET_CO_TRY(co_await DataDir::Claim(&env_, &b.dir));
   if (opened) opened = co_await b.store.PersistRecovered();
   if (opened) env_.Spawn(b.metadata_scrubber.Run());
   // Without a usable key it still follows the journal, from which it learns the present CAs.

@@ -16,6 +16,10 @@
 
 namespace picket {
 
+namespace proto {
+class SecurityState;
+}  // namespace proto
+
 class SecurityView;
 struct ChunkRow;
 
@@ -54,6 +58,8 @@ class Master {
   struct Parts;
   Task<Status> StartAlone(ExpectedMetadata expected);
   Task<Status> StartMember(GroupFile group);
+  // See upgrade_order.h. `security` gives the certificate with which it asks. Changes nothing on the disk.
+  Task<Status> CheckUpgradeOrder(const proto::SecurityState* security);
   Task<Status> BeginTerm();
 
   Env& env_;

@@ -69,6 +69,7 @@ class ClusterRestore {
 
   Task<Result<std::string>> Run() {
     co_await survey_.Ask(options_.chunkservers);
+    PICKET_CO_TRY(survey_.CheckReleases());
     PICKET_CO_TRY(CheckNamedServers());
     PICKET_CO_TRY(co_await survey_.CheckNoMaster({}));
     auto metadata = co_await FindNewest();
@@ -77,6 +78,7 @@ class ClusterRestore {
     // The metadata name further servers, which may have more.
     const size_t files = CountArchiveFiles();
     co_await survey_.Ask(ChunkserversIn(metadata->outline));
+    PICKET_CO_TRY(survey_.CheckReleases());
     PICKET_CO_TRY(co_await survey_.CheckNoMaster(MastersIn(metadata->outline)));
     if (survey_.answered().empty()) co_return Fail(NoChunkserver());
     if (CountArchiveFiles() != files && !options_.backup_only) metadata = co_await FindNewest();
@@ -270,8 +272,6 @@ class ClusterRestore {
     if (!loses_changes) return;
     if (keys_.present.authorities().empty()) {
       report->add_warnings("no chunkserver could be asked who was revoked since; revoke them again");
-    } else if (keys_.present.mode() == proto::SecurityState::OFF) {
-      report->add_warnings("chunkservers up to release 0.6.0 do not tell who was revoked since; revoke them again");
     }
     report->add_warnings(
         "chunkservers do not know of these changes, so repeat any since that time: removing a volume's "

@@ -3,7 +3,10 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/release.h"
 #include "common/obs/log.h"
+#include "common/rpc/previous_release.h"
+#include "master/chunks/servers/upgrade_order.h"
 #include "master/metadata/store/keys.h"
 
 namespace picket {
@@ -19,11 +22,13 @@ proto::ServerReport RowOf(const Server& server) {
   row.mutable_hop()->set_port(server.endpoint.port);
   row.set_rack(server.rack);
   row.set_software(server.software);
-  row.set_takes_whole_mib(server.takes_whole_mib);
+  previous_release::CompleteKnownServer(&row);
   return row;
 }
 
 }  // namespace
+
+bool IsExpectedServer(const proto::ServerReport& row) { return row.state() != kNotExpectedState; }
 
 KnownServers::KnownServers(Env& env, MetaStore& store, ServerTable& servers)
     : env_(env), store_(store), servers_(servers) {
@@ -34,6 +39,7 @@ KnownServers::KnownServers(Env& env, MetaStore& store, ServerTable& servers)
 }
 
 Status KnownServers::Load() {
+  release_noted_ = false;
   known_.clear();
   recorded_.clear();
   servers_.recorded_sites().clear();
@@ -59,7 +65,7 @@ void KnownServers::Forget(Batch* batch, ServerId server) {
 }
 
 void KnownServers::Remember(ServerId id, proto::ServerReport row) {
-  if (row.state() == kNotExpectedState) {
+  if (!IsExpectedServer(row)) {
     known_.erase(id);
   } else {
     known_[id] = row;
@@ -71,7 +77,12 @@ void KnownServers::Remember(ServerId id, proto::ServerReport row) {
 void KnownServers::Note(Batch* batch) {
   std::vector<ServerId> away;
   for (const auto& [id, row] : recorded_) {
-    if (servers_.Find(id) == nullptr) away.push_back(id);
+    if (servers_.Find(id) != nullptr) continue;
+    away.push_back(id);
+    if (!release_noted_ && IsExpectedServer(row) && IsOfEarlierRelease(row.software())) {
+      release_noted_ = true;
+      batch->Put(keys::Counter(keys::kServedRelease), keys::EncodeU64(kRelease));
+    }
   }
   if (std::exchange(stop_expecting_, false)) {
     for (ServerId id : away) {

@@ -19,6 +19,9 @@
 
 namespace picket {
 
+// Of a stored row; see rule 3.
+bool IsExpectedServer(const proto::ServerReport& row);
+
 class KnownServers {
  public:
   KnownServers(Env& env, MetaStore& store, ServerTable& servers);
@@ -50,6 +53,7 @@ class KnownServers {
   MetaStore& store_;
   ServerTable& servers_;
   bool stop_expecting_ = false;
+  bool release_noted_ = false;  // in keys::kServedRelease (upgrade_order.h)
   std::map<ServerId, proto::ServerReport> known_;
   std::map<ServerId, proto::ServerReport> recorded_;
 };

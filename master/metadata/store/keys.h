@@ -66,6 +66,8 @@ inline constexpr std::string_view kAdoptedTimeline = "adopted_timeline";
 inline constexpr std::string_view kRestoredTimeline = "restored_timeline";
 // In the same: the newest timeline in which the chunkservers' revocations were taken over (security_recovery.h).
 inline constexpr std::string_view kSecurityTimeline = "security_timeline";
+// In the same: the newest release whose master has served while chunkservers of an earlier one were expected.
+inline constexpr std::string_view kServedRelease = "served_release";
 // In the same: the RestoreReport (archive.proto) of the newest `restore-cluster`.
 inline constexpr std::string_view kRestore = "restore";
 // In the same: an operator has entered safe mode, and not left it.

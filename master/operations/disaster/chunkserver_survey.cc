@@ -8,6 +8,7 @@
 #include "common/base/printable.h"
 #include "common/env/sync.h"
 #include "common/obs/log.h"
+#include "master/chunks/servers/upgrade_order.h"
 #include "master/operations/archive/reconnecting.h"
 
 namespace picket {
@@ -24,7 +25,7 @@ Task<Result<proto::HelloResponse>> SurveyHello(Channel* channel) {
 
 }  // namespace
 
-Task<Status> ChunkserverSurvey::Describe(SurveyedServer* server) {
+Task<Status> ChunkserverSurvey::Describe(Endpoint at, SurveyedServer* server) {
   auto hello = co_await SurveyHello(server->channel.get());
   if (!hello) co_return Fail(hello.error());
   if (hello->cluster() != secret_.cluster) {
@@ -36,10 +37,9 @@ Task<Status> ChunkserverSurvey::Describe(SurveyedServer* server) {
     co_return Fail(Error(Code::kConflict, "it is a running master, not a chunkserver")
                        .WithNextStep("use that master, or stop it and give a chunkserver's address"));
   }
+  PICKET_CO_TRY(CheckChunkserverIsUpgraded(at, *hello));
   server->hello = std::move(*hello);
   auto listed = co_await ReadArchive(server->channel.get(), &secret_, {});
-  // An older release has no archive, but its marks count.
-  if (!listed && listed.error().code == Code::kUnsupported) co_return Status();
   if (!listed) co_return Fail(listed.error());
   server->files = ListingOf(listed->files());
   server->directory = listed->directory();
@@ -51,7 +51,7 @@ Task<Status> ChunkserverSurvey::Describe(SurveyedServer* server) {
 Task<> ChunkserverSurvey::AskOne(Endpoint at) {
   SurveyedServer server;
   server.channel = std::make_unique<Channel>(env_, at);
-  const Status described = co_await Describe(&server);
+  const Status described = co_await Describe(at, &server);
   if (described) {
     answered_[at] = std::move(server);
   } else {
@@ -69,6 +69,13 @@ Task<> ChunkserverSurvey::Ask(std::vector<Endpoint> servers) {
     servers.assign(wanted.begin(), wanted.end());
     co_await InLanes(&env_, kSurveyLanes, servers.size(), [&](size_t i) { return AskOne(servers[i]); });
   }
+}
+
+Status ChunkserverSurvey::CheckReleases() const {
+  for (const auto& [at, error] : failed_) {
+    if (error.detail == ErrorDetail::kWrongRelease) return Fail(error);
+  }
+  return {};
 }
 
 proto::ArchiveDirectory ChunkserverSurvey::Directory() const {

@@ -29,6 +29,8 @@ class ChunkserverSurvey {
   // Asks those that it has not asked yet, and the archive servers that they name.
   Task<> Ask(std::vector<Endpoint> servers);
   Task<> AskOne(Endpoint at);
+  // kUnsupported if one of those that were asked has a release that does not work with this one.
+  Status CheckReleases() const;
   // kConflict if one of `masters` runs, or a master with which a chunkserver is registered. It waits a while for
   // chunkservers to notice that theirs is gone.
   Task<Status> CheckNoMaster(std::set<Endpoint> masters);
@@ -39,7 +41,7 @@ class ChunkserverSurvey {
   proto::ArchiveDirectory Directory() const;
 
  private:
-  Task<Status> Describe(SurveyedServer* server);
+  Task<Status> Describe(Endpoint at, SurveyedServer* server);
   Task<Status> CheckStopped(Endpoint master);
 
   Env& env_;

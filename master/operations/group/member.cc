@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "common/base/mutation.h"
+#include "common/base/release.h"
 #include "common/base/shell_word.h"
 #include "common/identity/data_dir.h"
 #include "common/identity/server_proof.h"
@@ -10,6 +11,7 @@
 #include "common/obs/units.h"
 #include "common/rpc/error_proto.h"
 #include "common/rpc/methods.h"
+#include "common/rpc/release_rule.h"
 #include "master/metadata/database/meta_database.h"
 #include "master/metadata/store/keys.h"
 #include "master/metadata/txn/metadata_room.h"
@@ -36,6 +38,14 @@ proto::GroupStatusResponse::Takeover DescribeTakeover(const JournalView& view, M
                                    std::chrono::duration<double>(now - view.unchanged_since).count()));
   }
   return takeover;
+}
+
+// Of two members whose releases are too far apart, the one that is not active exits.
+Status CheckReleaseOfActive(const MemberRoster& roster, const JournalView& view) {
+  const auto active = roster.others().find(view.seat.address());
+  if (active == roster.others().end() || !roster.IsLive(active->second)) return {};
+  const uint32_t release = ReleaseOf(active->second.row.software()).value_or(kRelease);
+  return CheckRelease(proto::MEMBER_COPY, kRelease, ServerKind::kMaster, release);
 }
 
 }  // namespace
@@ -138,6 +148,7 @@ Task<bool> Member::FollowUntilElected() {
       co_return false;
     }
     if (followed) followed = ApplyRemovals();
+    if (followed) followed = CheckReleaseOfActive(roster_, view);
     // Only a member that has caught up can take over, so it cannot miss its removal (I301).
     removed_ = followed && roster_.IsRemoved(options_.address) && !PICKET_MUTANT(removed_master_exits);
     if (removed_) {

@@ -43,7 +43,7 @@ KEYS = {
              "kServerDuties kPurge kGoalChanges kKnownServers kLockDelays kAttachments kDeletedChunks kKeptFiles "
              "kGrace kGateways kQuotaTrash kYieldingTrash kUploadCounts kSentOrders kRestoredCopies kAdoptedEpoch "
              "kAdoptedTimeline kRestoredTimeline kSecurityTimeline kRestore kManualSafeMode kEverCoded kSnapshotSweep "
-             "kLockMarkCount kLocksResumed kRetained",
+             "kLockMarkCount kLocksResumed kRetained kServedRelease",
 }
 
 

@@ -31,7 +31,7 @@ OTHER_KEYS = set(
     "kLockMarkCount "
     # The history of the cluster.
     "kActivations kEvents kLog kTokenKeys kAdoptedEpoch kAdoptedTimeline kRestoredTimeline kRestore kLocksResumed "
-    "kSecurityTimeline "
+    "kSecurityTimeline kServedRelease "
     # What the procedures are meant to change: the machines, and the roles of a mirror's ends.
     "kServerDuties kKnownServers kGateways kMirrors kDormant".split())
 

@@ -33,6 +33,16 @@ class Disaster : public DisasterScene {
 
 TEST_F(Disaster, IsRefusedWhileAMasterRuns) { ExpectRefusal(FromArchive(), Code::kConflict, "still runs"); }
 
+TEST_F(Disaster, IsRefusedWithAChunkserverOfAnEarlierRelease) {  // I1471
+  LoseMasters();
+  world_.SetTap([old = &s(4)](Node& from, Node&, Frame& frame) {
+    const size_t version = &from == old ? frame.header.find(PICKET_VERSION) : std::string::npos;
+    if (version != std::string::npos) frame.header.replace(version, 3, "0.6");
+    return true;
+  });
+  ExpectRefusal(FromArchive(), Code::kUnsupported, "upgrade the chunkservers first");
+}
+
 // The restore cannot tell such a chunk from one whose commit the archive has just missed.
 TEST_F(Disaster, AFailedPutIsKeptInLostAndFoundButAReplacedFileIsNot) {
   Put("/replaced", 1000);

@@ -172,5 +172,19 @@ TEST_F(GroupOutage, AMemberStopsAtAFormatThatItCannotRead) {
   EXPECT_TRUE(Logged("upgrade this master"));
 }
 
+TEST_F(GroupOutage, AMemberStopsIfTheActiveOneIsTwoReleasesAway) {
+  const JournalClient journal(me(), group().Options({}), cluster_.secret(), StatusOf(member(0)).group());
+  member(0).Pause();
+  world_.RunFor(100ms);
+  proto::GroupMember row;
+  row.set_software("0.5.0");
+  const std::string key = journal.MemberKey(AddressOf(member(0)).ToString());
+  ASSERT_TRUE(etcd().store().Txn({.puts = {journal.Signed(key, row.SerializeAsString())}}));
+  world_.RunFor(1500ms);
+  EXPECT_FALSE(member(1).alive());
+  EXPECT_TRUE(Logged("cannot work with a master of release 0.5"));
+  member(0).Resume();
+}
+
 }  // namespace
 }  // namespace picket::sim
