@@ -2,33 +2,14 @@
 rule_files: [../../../deploy/monitoring/alerts.yml]
 evaluation_interval: 1m
 tests:
-  - name: thresholds of single processes, and of a master without checks
+  - name: thresholds of single processes
     interval: 1m
     input_series:
       - {series: 'up{job="picket-good", instance="m"}', values: 1x70}
       - {series: 'picket_metadata_revision{job="picket-good", instance="m"}', values: 1+1x70}
       - {series: 'picket_healthy{job="picket-good", instance="m"}', values: 1x70}
       - {series: 'picket_healthy{job="picket-good", instance="standby"}', values: 1x70}
-      - {series: 'picket_group_active{job="picket-good", instance="m"}', values: 1x70}
-      - {series: 'picket_group_active{job="picket-good", instance="standby"}', values: 0x70}
-      - {series: 'picket_metadata_writable{job="picket-good", instance="m"}', values: 1x70}
-      - {series: 'picket_metadata_free_bytes{job="picket-good", instance="m"}', values: 2147483648x70}
-      - {series: 'picket_group_etcd_used_bytes{job="picket-good", instance="m"}', values: 1073741824x70}
-      - {series: 'picket_chunks{job="picket-good", instance="m", health="healthy"}', values: 9x70}
-      - {series: 'picket_chunks{job="picket-good", instance="m", health="missing"}', values: 0x70}
-      - {series: 'picket_chunks{job="picket-good", instance="m", health="stuck"}', values: 0x70}
-      - {series: 'picket_repair_waiting_chunks{job="picket-good", instance="m", priority="below_the_goal"}', values: 9x70}
-      - {series: 'picket_repair_waiting_chunks{job="picket-good", instance="m", priority="one_replica_left"}', values: 0x70}
-      - {series: 'picket_repair_blocked_chunks{job="picket-good", instance="m"}', values: 0x70}
-      - {series: 'picket_chunkservers{job="picket-good", instance="m", state="live"}', values: 3x70}
-      - {series: 'picket_chunkservers{job="picket-good", instance="m", state="dead"}', values: 0x70}
-      - {series: 'picket_chunkserver_free_bytes{job="picket-good", instance="m", server="a"}', values: 0x70}
-      - {series: 'picket_chunkserver_free_bytes{job="picket-good", instance="m", server="b"}', values: 30x70}
-      - {series: 'picket_chunkserver_size_bytes{job="picket-good", instance="m", server="a"}', values: 100x70}
-      - {series: 'picket_chunkserver_size_bytes{job="picket-good", instance="m", server="b"}', values: 100x70}
       - {series: 'picket_certificate_days_left{job="picket-good", instance="m"}', values: 30x70}
-      - {series: 'picket_ca_days_left{job="picket-good", instance="m", ca="old"}', values: 10x70}
-      - {series: 'picket_ca_days_left{job="picket-good", instance="m", ca="new"}', values: 180x70}
       - {series: 'process_open_fds{job="picket-good", instance="m"}', values: 40x70}
       - {series: 'process_max_fds{job="picket-good", instance="m"}', values: 100x70}
 
@@ -45,22 +26,8 @@ tests:
       - {series: 'picket_healthy{job="picket-bad", instance="standby"}', values: 1x70}
       - {series: 'picket_healthy{job="picket-bad", instance="c1"}', values: 0x70}
       - {series: 'picket_healthy{job="picket-bad", instance="c2"}', values: 1x70}
-      - {series: 'picket_group_active{job="picket-bad", instance="m"}', values: 1x70}
-      - {series: 'picket_group_active{job="picket-bad", instance="standby"}', values: 0x70}
-      - {series: 'picket_metadata_writable{job="picket-bad", instance="m"}', values: 0x70}
-      - {series: 'picket_metadata_free_bytes{job="picket-bad", instance="m"}', values: 2147483647x70}
-      - {series: 'picket_group_etcd_used_bytes{job="picket-bad", instance="m"}', values: 1073741825x70}
-      - {series: 'picket_chunks{job="picket-bad", instance="m", health="missing"}', values: 1x70}
-      - {series: 'picket_chunks{job="picket-bad", instance="m", health="lost"}', values: 2x70}
-      - {series: 'picket_chunks{job="picket-bad", instance="m", health="contradictory"}', values: 4x70}
-      - {series: 'picket_chunks{job="picket-bad", instance="m", health="stuck"}', values: 1x70}
-      - {series: 'picket_repair_waiting_chunks{job="picket-bad", instance="m", priority="one_replica_left"}', values: 1x70}
-      - {series: 'picket_repair_blocked_chunks{job="picket-bad", instance="m"}', values: 1x70}
-      - {series: 'picket_chunkservers{job="picket-bad", instance="m", state="dead"}', values: 1x70}
-      - {series: 'picket_chunkserver_free_bytes{job="picket-bad", instance="m", server="a"}', values: 14x70}
-      - {series: 'picket_chunkserver_size_bytes{job="picket-bad", instance="m", server="a"}', values: 100x70}
+      - {series: 'picket_check_failures{job="picket-bad", instance="m", check="chunks_readable"}', values: 7x70}
       - {series: 'picket_certificate_days_left{job="picket-bad", instance="m"}', values: 29x70}
-      - {series: 'picket_ca_days_left{job="picket-bad", instance="m", ca="old"}', values: 179x70}
       - {series: 'process_open_fds{job="picket-bad", instance="m"}', values: 41x70}
       - {series: 'process_max_fds{job="picket-bad", instance="m"}', values: 100x70}
     alert_rule_test:
@@ -81,20 +48,10 @@ tests:
           - {labels: '{alertname="PicketNoActiveMaster", job="picket-down"}', value: 1}
           - {labels: '{alertname="PicketScrapeFailing", job="picket-down", instance="m"}', value: 1}
           - {labels: '{alertname="PicketMasterUnhealthy", job="picket-bad", instance="m"}', value: 1}
-          - {labels: '{alertname="PicketMetadataReadOnly", job="picket-bad", instance="m"}', value: 1}
           - {labels: '{alertname="PicketChunksUnreadable", job="picket-bad"}', value: 1}
-          - {labels: '{alertname="PicketChunksAtRisk", job="picket-bad"}', value: 1}
-          - {labels: '{alertname="PicketRepairBlocked", job="picket-bad"}', value: 1}
-          - {labels: '{alertname="PicketChunksStuck", job="picket-bad"}', value: 1}
-          - {labels: '{alertname="PicketChunkserverDead", job="picket-bad"}', value: 1}
-          - {labels: '{alertname="PicketNoStandby", job="picket-bad"}', value: 1}
           - {labels: '{alertname="PicketServerUnhealthy", job="picket-bad", instance="c1"}', value: 1}
-          - {labels: '{alertname="PicketMetadataDiskLow", job="picket-bad", instance="m"}', value: 1}
-          - {labels: '{alertname="PicketEtcdFilling", job="picket-bad", instance="m"}', value: 1}
           - {labels: '{alertname="PicketCertificateExpiring", job="picket-bad", instance="m"}', value: 1}
           - {labels: '{alertname="PicketDescriptorsLow", job="picket-bad", instance="m"}', value: 1}
-          - {labels: '{alertname="PicketCaExpiring", job="picket-bad"}', value: 1}
-          - {labels: '{alertname="PicketSpaceLow", job="picket-bad"}', value: 1}
 
   - name: a fail-over and the restart of a single master raise nothing
     interval: 1m
@@ -108,15 +65,6 @@ tests:
       - {series: 'picket_healthy{job="picket-single", instance="m"}', values: 1 1 stale 0 0 1x18}
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
-        eval_time: 20m
-
-  - name: a check replaces the threshold for a master without checks
-    interval: 1m
-    input_series:
-      - {series: 'picket_check_failures{job="picket", instance="m", check="chunkservers"}', values: 0x20}
-      - {series: 'picket_chunkservers{job="picket", instance="m", state="dead"}', values: 1x20}
-    promql_expr_test:
-      - expr: ALERTS
         eval_time: 20m
 
   - name: a margin that has fallen to nothing, and one that never was more

@@ -5,7 +5,6 @@ groups:
   - name: picket
     rules:
       # One alert for each check of `picket cluster status`, which names the affected servers. The master decides them.
-      # What ends in `unless on (job) picket_check_failures` is for a master of release 0.2.0, which has no checks.
       - alert: PicketNoActiveMaster
         expr: >-
           min by (job) (picket_check_failures{check="active_master"}) > 0
@@ -18,10 +17,7 @@ groups:
           action: Run `picket admin masters`.
 
       - alert: PicketMetadataReadOnly
-        expr: >-
-          max without (check) (picket_check_failures{check="metadata_writable"}) > 0
-          or picket_metadata_writable == 0
-          unless on (job) picket_check_failures
+        expr: max without (check) (picket_check_failures{check="metadata_writable"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -48,10 +44,7 @@ groups:
           action: Run `picket admin report`.
 
       - alert: PicketChunksUnreadable
-        expr: >-
-          max by (job) (picket_check_failures{check="chunks_readable"}) > 0
-          or sum by (job) (picket_chunks{health=~"missing|lost|contradictory"}) > 0
-          unless on (job) picket_check_failures
+        expr: max by (job) (picket_check_failures{check="chunks_readable"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -69,10 +62,7 @@ groups:
           action: Run `picket df -h`.
 
       - alert: PicketChunkserverDead
-        expr: >-
-          max by (job) (picket_check_failures{check="chunkservers"}) > 0
-          or sum by (job) (picket_chunkservers{state="dead"}) > 0
-          unless on (job) picket_check_failures
+        expr: max by (job) (picket_check_failures{check="chunkservers"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -117,10 +107,7 @@ groups:
           action: Run `picket cluster status`.
 
       - alert: PicketNoStandby
-        expr: >-
-          max by (job) (picket_check_failures{check="failover"}) > 0
-          or sum by (job) (picket_healthy and on (job, instance) picket_group_active) < 2
-          unless on (job) picket_check_failures
+        expr: max by (job) (picket_check_failures{check="failover"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -192,10 +179,7 @@ groups:
           action: Run `picket admin adopt --dry-run`.
 
       - alert: PicketChunksAtRisk
-        expr: >-
-          max by (job) (picket_check_failures{check="last_replica"}) > 0
-          or sum by (job) (picket_repair_waiting_chunks{priority="one_replica_left"}) > 0
-          unless on (job) picket_check_failures
+        expr: max by (job) (picket_check_failures{check="last_replica"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -213,10 +197,7 @@ groups:
           action: Run `picket admin repair status`.
 
       - alert: PicketRepairBlocked
-        expr: >-
-          max by (job) (picket_check_failures{check="repair"}) > 0
-          or sum by (job) (picket_repair_blocked_chunks) > 0
-          unless on (job) picket_check_failures
+        expr: max by (job) (picket_check_failures{check="repair"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -225,10 +206,7 @@ groups:
           action: Run `picket admin repair status`.
 
       - alert: PicketChunksStuck
-        expr: >-
-          max by (job) (picket_check_failures{check="open_chunks"}) > 0
-          or sum by (job) (picket_chunks{health="stuck"}) > 0
-          unless on (job) picket_check_failures
+        expr: max by (job) (picket_check_failures{check="open_chunks"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -246,10 +224,7 @@ groups:
           action: Run `picket df -h`.
 
       - alert: PicketMetadataDiskLow
-        expr: >-
-          max without (check) (picket_check_failures{check="metadata_space"}) > 0
-          or picket_metadata_free_bytes < 2 * 1024 ^ 3
-          unless on (job) picket_check_failures
+        expr: max without (check) (picket_check_failures{check="metadata_space"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -258,10 +233,7 @@ groups:
           action: Run `picket admin masters`.
 
       - alert: PicketEtcdFilling
-        expr: >-
-          max without (check) (picket_check_failures{check="etcd_space"}) > 0
-          or picket_group_etcd_used_bytes > 1024 ^ 3
-          unless on (job) picket_check_failures
+        expr: max without (check) (picket_check_failures{check="etcd_space"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -490,10 +462,7 @@ groups:
           action: Run `picket cluster status`.
 
       - alert: PicketCaExpiring
-        expr: >-
-          max by (job) (picket_check_failures{check="ca"}) > 0
-          or max by (job) (picket_ca_days_left) < 180
-          unless on (job) picket_check_failures
+        expr: max by (job) (picket_check_failures{check="ca"}) > 0
         for: 15m
         labels: {severity: info}
         annotations:
@@ -502,10 +471,7 @@ groups:
           action: Run `picket admin security rotate-ca`.
 
       - alert: PicketSpaceLow
-        expr: >-
-          max by (job) (picket_check_failures{check="space_headroom"}) > 0
-          or sum by (job) (picket_chunkserver_free_bytes) / sum by (job) (picket_chunkserver_size_bytes) < 0.15
-          unless on (job) picket_check_failures
+        expr: max by (job) (picket_check_failures{check="space_headroom"}) > 0
         for: 15m
         labels: {severity: info}
         annotations:
