@@ -56,6 +56,22 @@ may_stop() {
   return 1
 }
 
+# An upgraded master exits while a chunkserver of an earlier release runs. In a group, that halts the masters' rolling
+# update, and the other masters see the chunkservers through theirs. A single master leaves nobody to do that: no
+# chunkserver would get leave to stop, or become ready. The cluster is down meanwhile, so all are replaced at once.
+replace_outdated_chunkservers() {
+  local name uid selector=labelSelector=app.kubernetes.io/instance=$RELEASE
+  { api GET "$APPS/statefulsets" "$selector" && api GET "$CORE/pods" "$selector"; } | jq -rn --arg release "$RELEASE" '
+    [inputs] as [$sets, $pods] | def set($role): $sets.items[]? | select(.metadata.name == "\($release)-\($role)");
+    select(set("master").spec.replicas == 1) | set("chunkserver") as $set | $pods.items[]?.metadata
+    | select(.name | capture("^\($release)-chunkserver-(?<n>[0-9]+)$").n | tonumber < $set.spec.replicas)
+    | select(.labels["controller-revision-hash"] != $set.status.updateRevision) | "\(.name) \(.uid)"' |
+    while read -r name uid; do
+      say "replacing $name, which is outdated, while the only master is down"
+      write_note "$name" "$uid" stop && api DELETE "$CORE/pods/$name" >/dev/null
+    done
+}
+
 await_leave_to_stop() {
   [[ -e $HEALTH_FILE ]] && ! may_stop || return 0
   say "waiting until the cluster can do without this server; the active master's log says what for. To stop it \

@@ -221,6 +221,29 @@ class Hook(unittest.TestCase):
         self.assertGreaterEqual(second.time - first.time, 2)
 
 
+class MasterThatExits(unittest.TestCase):
+    def calls(self, masters: int) -> list[str]:
+        """What it changes while chunkserver 2 is updated, 0 and 1 are not, and 3 is surplus."""
+        sets = [{"metadata": {"name": f"p-{role}"}, "spec": {"replicas": count}, "status": {"updateRevision": "new"}}
+                for role, count in (("master", masters), ("chunkserver", 3))]
+        revisions = {"gateway-0": "old", **{f"chunkserver-{n}": "new" if n == 2 else "old" for n in range(4)}}
+        pods = [{"metadata": {"name": f"p-{name}", "uid": "u", "labels": {"controller-revision-hash": revision}}}
+                for name, revision in revisions.items()]
+        script = """. "$1"; RELEASE=p APPS=apps CORE=core
+                    api() { case $2 in apps/*) echo "$SETS" ;; core/pods) echo "$PODS" ;; *) echo "$*" >&3 ;; esac; }
+                    write_note() { echo "$*"; }; say() { :; }
+                    replace_outdated_chunkservers 3>&1"""
+        variables = {"SETS": json.dumps({"items": sets}), "PODS": json.dumps({"items": pods})}
+        return subprocess.run(["bash", "-euo", "pipefail", "-c", script, "-", RULES.with_name("pod-stop.sh")],
+                              env=os.environ | variables, stdout=subprocess.PIPE, text=True,
+                              check=True).stdout.splitlines()
+
+    def test_only_a_single_master_replaces_outdated_chunkservers(self) -> None:
+        self.assertEqual(self.calls(masters=1), ["p-chunkserver-0 u stop", "DELETE core/pods/p-chunkserver-0",
+                                                 "p-chunkserver-1 u stop", "DELETE core/pods/p-chunkserver-1"])
+        self.assertEqual(self.calls(masters=3), [])
+
+
 class Stop(unittest.TestCase):
     def stop(self, etcd: str) -> subprocess.CompletedProcess[str]:
         """Ends a container whose etcd is that shell command."""

@@ -32,6 +32,15 @@ recovery-key invitation-master invitation-chunkserver invitation-gateway
     - data-{{ $.Release.Name }}-master-{{ . }}
     {{- end }}
   verbs: [delete]
+{{- if eq (int .Values.masters.replicas) 1 }}
+- apiGroups: [""]
+  resources: [pods]
+  resourceNames: # see replace_outdated_chunkservers in pod-stop.sh
+    {{- range until (int .Values.chunkservers.replicas) }}
+    - {{ $.Release.Name }}-chunkserver-{{ . }}
+    {{- end }}
+  verbs: [delete]
+{{- end }}
 {{- end }}
 
 {{- define "picket.rules.chunkserver" }}
