@@ -39,8 +39,8 @@ struct Mount::Parts {
     if (!result && result.error().code == Code::kStaleAttachment) attachment.Lose(attachment.id(), result.error());
     co_return result;
   }
-  // For a change of those names, and of the node. The kernel takes an interrupted one for a failure, although it may go
-  // on, and would cache the old state for ever.
+  // Wraps a change of those names and of the node. The kernel takes an interrupted call for a failure, although the
+  // change may still happen. A volume's caches never expire, so they must be invalidated then.
   template <class T>
   Task<Result<T>> Uncaching(const Caller& caller, Task<Result<T>> call, std::vector<Node::Name> changed,
                             NodeId node = 0) {
@@ -78,8 +78,8 @@ struct Mount::Parts {
     PICKET_CO_TRY(co_await UnderLocks(&Names::Revive, &names, std::move(caller), std::move(directory)));
     co_return co_await std::move(call);
   }
-  // For a change by path. It is the only way for a call to get its caller's locks, and begins when it is known whether
-  // the files that were closed under them are stored (I716). Writes does the same for the locks of a handle.
+  // Runs a change by path with the locks that its process holds. It first waits until the files that were closed under
+  // those locks are stored, because it must fail if one of them is lost (I716). Writes does the same for a handle.
   template <class Part, class T, class... Parameters>
   Task<T> UnderLocks(Task<T> (Part::*change)(Caller, Parameters...), Part* part, Caller caller,
                      std::type_identity_t<Parameters>... arguments) {
@@ -88,7 +88,8 @@ struct Mount::Parts {
     PICKET_CO_TRY(CheckWanted(caller));
     co_return co_await (part->*change)(std::move(caller), std::move(arguments)...);
   }
-  // For the questions that the kernel asks before it enters a directory.
+  // The kernel checks a directory's rights before chdir(2). Holding that call until the directory's outdated name is
+  // invalidated keeps getcwd(3) from giving the old path.
   template <class T>
   Task<Result<T>> Examining(NodeId id, Task<Result<T>> call) {
     NodeRef node = nodes.Get(id).value_or(nullptr);
@@ -132,7 +133,7 @@ struct Mount::Parts {
   Task<Result<Entry>> Link(Caller caller, NodeId node, NodeId parent, std::string name);
   Task<Status> Rename(Caller caller, NodeId parent, std::string name, NodeId new_parent, std::string new_name,
                       bool no_replace);
-  // A lock in a guarded tree ends with the guard's lock. Those that the whole mount has end with its attachment.
+  // The master releases a lock in a guarded tree when the guard's lock ends, so the request names the caller's locks.
   Task<Status> Lock(Caller caller, HandleRef handle, FileLock lock, bool flock, bool wait) {
     if (lock.type != FileLock::Type::kUnlock) {
       caller.locks = handle->flags.write ? handle->locks : holders.WithLocks(caller).locks;
@@ -352,7 +353,7 @@ Task<Result<Entry>> Mount::Symlink(const Caller& caller, NodeId parent, std::str
   return parts_->RunForEntry(caller, parts_->Uncaching(caller, std::move(change), {{parent, std::move(name)}}));
 }
 
-// A new name may publish the file, as that of a rename does.
+// Like a rename, a link may be how a program publishes a finished file, so its writes are stored first.
 Task<Result<Entry>> Mount::Parts::Link(Caller caller, NodeId node, NodeId parent, std::string name) {
   if (const auto file = nodes.Get(node)) {
     PICKET_CO_TRY(co_await write_back.OnAll(caller, *file, WriteEvent::kNewName));

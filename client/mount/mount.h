@@ -31,15 +31,15 @@ class Mount {
   ~Mount();
   Mount(const Mount&) = delete;
 
-  // Checks the root directory, and attaches unless the mount is read-only. Unlike the other
-  // calls it fails when no master answers.
+  // Checks the root directory, and attaches unless the mount is read-only. Unlike the other calls, it fails when no
+  // master answers.
   Task<Status> Start();
   // Commits all that was written, and detaches. Returns one line for each file whose writes were lost without any call
   // having reported it. It gives up when no data has moved for `timeout`.
   Task<std::vector<std::string>> Stop(Nanos timeout);
   Counters counters() const;
-  // After Start: it holds a volume that is not shared. The kernel may then cache listings, open directories without
-  // OpenDirectory, and keep the file locks.
+  // Whether this mount holds a volume that is not shared. The kernel may then cache listings, open directories without
+  // OpenDirectory, and handle file locks itself. REQUIRES: Start has succeeded.
   bool sole_writer() const;
   // Why it has lost its volume, if it has.
   const std::optional<Error>& volume_lost() const;
@@ -48,8 +48,8 @@ class Mount {
   Task<Result<Entry>> Lookup(const Caller& caller, NodeId parent, std::string name);
   // The same for a recently seen name. Nothing: call Lookup.
   std::optional<Entry> LookupAtOnce(uint32_t pid, NodeId parent, const std::string& name);
-  // Raises the time for which the kernel may cache the names of entries that calls have returned. `reply` must give
-  // them to the kernel before it returns.
+  // Sets how long the kernel may cache the names of these entries, and calls `reply`, which must pass them to the
+  // kernel before it returns.
   void Deliver(std::span<Entry* const> entries, const std::function<void()>& reply);
   // For how long the kernel may cache that the name is missing, after a lookup has said so.
   Nanos MissingFor(NodeId parent, const std::string& name) const;
@@ -78,8 +78,8 @@ class Mount {
   // Writes all of `bytes`, and appends in the order of the calls.
   // The mount keeps the buffer, so nobody may change it afterwards. It copies small ones.
   Task<Status> Write(Caller caller, HandleId handle, uint64_t offset, Buffer bytes, WriteFlags flags);
-  // Whether a write through a descriptor with O_APPEND must go to the end of the file, which may not be at its offset.
-  // It must not if the offset cannot be the kernel's size, as with RWF_NOAPPEND.
+  // Whether a write through a descriptor with O_APPEND is a true append, which goes to the end of the file whatever its
+  // offset. It is not if the kernel cannot take that offset for the file's size, as with RWF_NOAPPEND.
   bool MayAppendAt(HandleId handle, uint64_t offset) const;
   // Makes the file at least `offset + length` bytes long. It reserves space only in a volume.
   Task<Status> Allocate(Caller caller, HandleId handle, uint64_t offset, uint64_t length);

@@ -22,8 +22,8 @@ struct VolumeClaim {
   Nanos wait = {};  // for another holder, and for the master
 };
 
-// The earliest moment at which a process can begin from now on, or that at which one has begun.
-using Birth = std::pair<uint64_t, uint32_t>;  // in clock ticks, and its ID
+// When a process began, in a form that orders processes: the clock tick, and within one tick the process ID.
+using Birth = std::pair<uint64_t, uint32_t>;
 
 struct Options {
   std::string root = "/";   // the directory of the cluster that is mounted
@@ -54,7 +54,7 @@ struct Options {
   std::function<bool(uint32_t process, uint64_t inode)> has_open = {};
   // Returns a test of whether the process still exists, and not another with its ID. Null: no ID is used twice.
   std::function<std::function<bool()>(uint32_t process)> watch_process = {};
-  // Of a process, or of the next one for 0. Null or nothing: unknown.
+  // When a process began. For 0, the earliest value that a future process can have. Null or nothing: unknown.
   std::function<std::optional<Birth>(uint32_t process)> birth_of = {};
 
   // With a volume, `root` must be its directory, and the kernel must check permissions. Users' names are numbers.

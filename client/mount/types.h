@@ -66,12 +66,12 @@ struct User {
 // Stands for every thread or process that the mount cannot see, such as one outside its PID namespace.
 inline constexpr uint32_t kHiddenProcess = UINT32_MAX;
 
-// A lock of the cluster under which changes are made.
+// A lock of the cluster whose sequencer is sent with a caller's changes, so that they fail once the lock has ended.
 struct CarriedLock {
   std::string sequencer;
   uint64_t inode = 0;                      // of its file, if it was taken with flock(2)
-  bool released = false;                   // by its holder, whose handles go on without it
-  mutable std::optional<Error> loss = {};  // of a write under it; every later change under it fails with this (I716)
+  bool released = false;                   // its holder has unlocked it; open handles go on without it
+  mutable std::optional<Error> loss = {};  // a write under it was lost, so later changes fail with this (I716)
 };
 using CarriedLocks = std::vector<std::shared_ptr<const CarriedLock>>;
 
@@ -80,7 +80,7 @@ struct Caller {
   uint32_t pid = 0;                           // of the thread, or kHiddenProcess; 0: the mount itself
   std::shared_ptr<Interrupt> interrupt = {};  // null: the call cannot be interrupted
   CarriedLocks locks = {};                    // set by the mount
-  std::optional<Mono> by_path = {};           // the same: when the call began, if a path may have led to its nodes
+  std::optional<Mono> by_path = {};           // set by the mount: when the call began, if it may have come by a path
 };
 
 enum class Kind : uint8_t { kFile, kDirectory, kSymlink, kFifo, kSocket, kCharacterDevice, kBlockDevice };
@@ -108,7 +108,7 @@ struct Entry {
   NodeId node = 0;
   Attributes attributes;
   Nanos valid_for = {};  // how long the kernel may cache the name; Mount::Deliver may raise it
-  uint64_t naming = 0;   // for that
+  uint64_t naming = 0;   // Node::naming, by which Mount::Deliver notices that the name has changed since
 };
 
 struct AttributeChange {

@@ -1,8 +1,9 @@
 // Tells the kernel to drop what it has cached.
 //
 // A notification waits for locks that the kernel holds during requests, so it is never sent from the loop that answers
-// them. Names and pages have separate threads: a name waits for its directory, which a call that waits for pages may
-// hold. Visits have a third, because they go on while an invalidation waits. PruneAll waits for dirty pages.
+// them. Names and pages have separate threads, because a name waits for its directory's lock, and the call that holds
+// that may wait for an invalidation of pages. Visits have a third thread, so that a blocked invalidation does not hold
+// them up. PruneAll runs on a thread for pages, because it waits for dirty ones.
 #pragma once
 
 #include <optional>
@@ -28,7 +29,8 @@ class Invalidator final : public mount::KernelCache {
   bool PruneAll() override;
   void Visit(std::string path, uint64_t inode, std::function<void(Visited)> done) override;
   bool IsVisitor(uint32_t pid) const override { return pid != 0 && pid == visitor_; }
-  // Meanwhile the kernel keeps the connection, even after the last unmount.
+  // While PruneAll runs, it holds a reference to the mount, so the kernel keeps the connection even after the last
+  // unmount.
   bool IsPruningAll() const { return prune_all_ == PruneAllState::kRunning; }
   // Until then, visits are refused.
   void SetPlace(MountPlace place) { place_ = std::move(place); }

@@ -51,8 +51,8 @@ Visited WalkOwnPath(const MountPlace& mount, const std::string& path, uint64_t i
 // Runs `call` on a new thread, unless the kernel is too old to give that its own descriptors. False: there is no thread
 // to be had now.
 //
-// Not even SIGKILL ends the wait for a request that the loop has read. Only the closing of /dev/fuse does, so this
-// thread must not share the descriptors of the others.
+// A thread that waits for a request which the loop has read cannot be killed. Only closing /dev/fuse wakes it. If it
+// shared that descriptor, a killed mount would hang for ever.
 bool RunWithoutDevice(Fn call) {
   const auto run = [](void* argument) -> void* {
     if (::syscall(SYS_close_range, STDERR_FILENO + 1, ~0U, CLOSE_RANGE_UNSHARE) == 0) (*static_cast<Fn*>(argument))();

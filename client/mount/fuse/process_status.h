@@ -25,7 +25,7 @@ struct ProcessStatus {
 // another namespace.
 ProcessStatus ReadProcessStatus(uint32_t thread);
 // Whether the thread has a controlling terminal, and so can get Ctrl-C. It reads `stat`.
-// REQUIRES: the thread does not wait for a change. Only those, such as a close, come under that lock.
+// REQUIRES: the thread is not waiting for a change, such as a close. execve(2) may hold the lock of `stat` during one.
 bool HasTerminal(uint32_t thread);
 // See mount::Options::birth_of.
 std::optional<mount::Birth> ReadBirth(uint32_t process);

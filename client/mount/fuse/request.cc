@@ -95,7 +95,7 @@ Request::Request(fuse_req_t request, std::string_view operation)
       request, [](fuse_req_t, void* self) { static_cast<Request*>(self)->CheckSignalsSoon(); }, this);
 }
 
-// Not at once: the operation may not have said yet which signals it heeds.
+// The check runs from a timer, because the operation may not have said yet which signals end it.
 void Request::CheckSignalsSoon(Nanos delay) {
   signal_check_.emplace(services_.env, delay,
                         [this] { ShouldEnd() ? caller_.interrupt->Raise() : CheckSignalsSoon(kSignalCheckPeriod); });
@@ -187,7 +187,8 @@ Task<Status> Request::ReplyAttributes(Result<mount::Attributes> attributes) {
 
 void Request::ReplyError(const Error& error) {
   int error_number = ErrnoOf(error);
-  // Another thread may have saved the process with a handler, and it must not repeat a change.
+  // The process may survive after all, if another thread has installed a handler. It would repeat the change after
+  // EINTR.
   if (ended_by_ == EndedBy::kFatalSignal && error_number == EINTR) error_number = EIO;
   // From fcntl(2), EACCES means that another process has the lock, so programs would wait for it.
   if (error.subdetail == ErrorDetail::kInVolume && std::string_view(operation_) == "setlk") error_number = EPERM;

@@ -69,8 +69,9 @@ class Request {
   // For a call that changes something. It may take effect after it was interrupted, and a program repeats a call that
   // has failed with EINTR. So only the end of its process interrupts it.
   void MarkAsChange() { ended_by_ = EndedBy::kFatalSignal; }
-  // For a close. That of an exiting process cannot be interrupted, so it would wait for the cluster without a limit. If
-  // the process is a job's command, it is let go, because the supervisor waits for its writes and reports their loss.
+  // For a close. No signal reaches an exiting process, so its close would wait for the cluster without a limit. If it
+  // is the command of a job, the close returns early, because the job's supervisor waits for the writes and reports a
+  // loss.
   void LetExitingJobGo();
   const mount::Caller& caller() const { return caller_; }
   mount::Mount& mount() const { return services_.mount; }

@@ -19,14 +19,16 @@ bool IsUnprivilegedInVolume(const Request& r) {
 bool LosesSetGroupId(const Request& r, const mount::Attributes& file) {
   if ((file.mode & kSetGroupIdBit) == 0) return false;
   ProcessStatus caller = ReadProcessStatus(r.caller().pid);
-  // A hidden caller may be in the group, as a pod is in its fsGroup. Only a file's bit would give an outsider anything.
+  // The groups of a hidden caller are unknown. It may well be in the group, as a pod is in its fsGroup, so a directory
+  // keeps the bit. A file loses it, because there it would give an outsider the group's rights.
   if (caller.process == 0 && file.kind == mount::Kind::kDirectory) return false;
   std::vector<uint32_t>& groups = caller.groups;
   groups.push_back(fuse_req_ctx(r.raw())->gid);
   return std::ranges::none_of(groups, [&file](uint32_t id) { return std::to_string(id) == file.group; });
 }
 
-// chown(2) with two IDs of -1 sends an empty change too, and the kernel lets everybody do that.
+// An empty SETATTR announces a write, but anybody can also cause one by chown(2) with two IDs of -1. So it clears the
+// bit only if the caller may write the file.
 bool OutsiderMayWrite(const Request& r, fuse_ino_t node, const mount::Attributes& file) {
   if (file.owner == std::to_string(fuse_req_ctx(r.raw())->uid) || (file.mode & S_IWOTH) != 0) return true;
   return (file.mode & S_IWGRP) != 0 && !r.mount().LacksAcl(node);
@@ -53,7 +55,8 @@ Task<Status> AddLossOfSetGroupId(Request* r, fuse_ino_t node, mount::AttributeCh
   const auto file = co_await r->mount().GetAttributes(r->caller(), node);
   if (!file) co_return Fail(file.error());
   const uint32_t mode = change->mode.value_or(file->mode);
-  // The kernel has judged a chmod(2). Before a write it takes away the set-user-ID bit, or else changes nothing.
+  // The kernel has already handled the bit for a chmod(2). The SETATTR before a write differs from one: it only removes
+  // the set-user-ID bit, or changes nothing.
   const bool before_write =
       change->mode ? mode != file->mode && (mode | kSetUserIdBit) == file->mode : OutsiderMayWrite(*r, node, *file);
   if (file->kind != mount::Kind::kDirectory && (always_clears || before_write) && LosesSetGroupId(*r, *file)) {

@@ -58,7 +58,7 @@ Task<Result<std::optional<std::string>>> Directories::PlaceOf(Caller caller, Lis
   ListingOffsets& offsets = *table;
   const ListingOffsets::Place place = offsets.Find(std::min(offset, offsets.newest()));
   std::string name = place.after;
-  // An offset from before a rewind, or of another handle, counts entries.
+  // The offset is unknown, because it is from before a rewind or from another handle. Take it as a number of entries.
   while (offsets.newest() < offset) {
     PICKET_CO_TRY(co_await Reach(caller, listing, name));
     int index = listing->IndexAfter(name);
@@ -171,7 +171,8 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::ReadFrom(Caller caller, L
     const proto::FileStatus& status = listing->entries[index];
     const std::string& name = status.name();
     if (!fits(name)) break;
-    // The kernel may fail to move a directory to its new name, and would repeat only a lookup.
+    // A renamed directory is listed without its node. The kernel may fail to move it to the new name, and repeats that
+    // attempt only for a lookup, not for a listing.
     const NodeRef known = status.type() == proto::DIRECTORY ? nodes_.OfInode(status.inode()) : nullptr;
     const bool moved = known && !known->owned && !parent->in_snapshot() && known != nodes_.Child(*parent, name);
     const bool is_entered = enters && !moved && (enters_files || status.type() == proto::DIRECTORY);

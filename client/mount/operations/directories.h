@@ -47,7 +47,7 @@ class Directories {
     Mono as_of = {};
     uint64_t entry_changes = 0;  // of the node, when the page was asked for
 
-    // Whether the page has what follows that name, which may be nothing.
+    // Whether the cached page has the next entry after that name, or shows that there is none.
     bool Follows(const std::string& name) const {
       return after && *after <= name && (!more || name < entries.rbegin()->name());
     }
@@ -57,7 +57,7 @@ class Directories {
   using ListingRef = std::shared_ptr<Listing>;
 
   Task<Status> Load(ListingRef listing, std::string after, uint32_t limit, std::optional<Mono> by_path = {});
-  // Makes the page follow that name.
+  // Loads the page after that name, unless the cached one serves.
   Task<Status> Reach(Caller caller, ListingRef listing, std::string name);
   // The name after which the listing goes on at `offset`. Nothing: that is beyond its end.
   Task<Result<std::optional<std::string>>> PlaceOf(Caller caller, ListingRef listing, uint64_t offset);

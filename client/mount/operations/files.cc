@@ -25,7 +25,8 @@ Status Reported(Node& node, Status outcome) {
 Opened Files::AddHandle(const Caller& caller, const NodeRef& node, OpenFlags flags) {
   const HandleRef handle = handles_.Add(node, caller, flags);
   if (flags.truncate) node->kernel_size.MayBecome(0);
-  // It saves a copy, but shared mappings need the page cache, and the kernel clears set-ID bits only in cached writes.
+  // Direct I/O saves a copy. But shared mappings need the page cache, and the kernel clears set-ID bits only in cached
+  // writes.
   const bool only_writes = flags.write && !flags.read && (node->status.mode() & kSetIdBits) == 0;
   handle->direct_io = flags.vanished || (only_writes && !node->owned);
   return {.handle = handle->id, .direct_io = handle->direct_io};
@@ -99,7 +100,8 @@ Task<Result<Created>> Files::OpenExisting(Caller caller, NodeId parent, std::str
 
 // ---- opening ---------------------------------------------------------------------------------------
 
-// If a cached name is gone, the kernel looks it up once more at once. The open ends only if that fails too.
+// Only for `cache_names`. If the revalidation of a cached name fails, the kernel looks it up once more at once. The
+// second attempt to open is over only if that lookup fails too.
 void Files::LookupEnded(uint32_t pid, Mono begun, bool found) {
   const auto told = told_stale_.find(pid);
   if (!options_.cache_names || told == told_stale_.end() || (found && !told->second.name_missing)) return;
@@ -117,7 +119,7 @@ void Files::NoteStale(uint32_t pid) {
   told_stale_[pid] = {env_.Now()};
 }
 
-// Without `cache_names`, each walk has passed only current names, and it is safe to take it for the last.
+// Without `cache_names`, every walk uses only current names, so a first attempt may safely be taken for a second.
 bool Files::MayBeLastWalk(uint32_t pid) const {
   const auto told = told_stale_.find(pid);
   if (told == told_stale_.end()) return false;
@@ -138,8 +140,8 @@ Task<Result<Opened>> Files::Open(Caller caller, NodeId id, OpenFlags flags) {
   if (opened || !IsFenced(opened.error().code)) co_return opened;
   if (!repeated) NoteStale(caller.pid);
   if (!repeated || flags.execute || !co_await HasVanished(caller, *node, opened.error())) co_return opened;
-  // The kernel does not say whether the open may create the file. It takes effect as of its lookup, just before the
-  // deletion, so that only its writes fail.
+  // The file was deleted after the second lookup. The kernel does not say whether the open has O_CREAT, so neither
+  // ENOENT nor a new file would be right. The open succeeds as if it had come just before the deletion.
   if ((*node)->session() == nullptr) (*node)->removed = true;
   co_return AddHandle(caller, *node, {.read = flags.read, .truncate = flags.truncate, .vanished = true});
 }
@@ -180,7 +182,7 @@ Task<Result<Opened>> Files::Prepare(Caller caller, NodeRef node, OpenFlags flags
   if (flags.write) co_await reports_.ReportOpening(caller.user, node);
   Result<uint64_t> revision = co_await Ask(caller, node, flags, /*by_name=*/!looked_up);
   if (!revision && revision.error().detail == ErrorDetail::kNameMoved) co_return Fail(revision.error());
-  // The file had the name during this call, and the kernel will not try again.
+  // The file was replaced after the lookup. The kernel will not try again, so open the one that the lookup found.
   if (!revision && IsFenced(revision.error().code) && looked_up && !PICKET_MUTANT(mount_opens_replaced)) {
     if (auto replaced = co_await AskForReplaced(caller, node, flags)) {
       revision = *replaced;
@@ -256,7 +258,7 @@ Task<Result<uint64_t>> Files::Ask(Caller caller, NodeRef node, OpenFlags flags, 
   }
   if (!file) co_return Fail(std::move(file).error());
   nodes_.Update(*node, std::move(*file->mutable_status()), asked);
-  // By inode, the master lets an owner read whatever the mode says.
+  // GET_FILE by name has checked the right to read. By inode it has not, because there an owner may always read.
   const uint32_t rights = RightsToOpen(flags) & ~(locate && parent ? kReadRight : 0);
   if (rights != 0 && !PICKET_MUTANT(mount_open_rights)) {
     PICKET_CO_TRY(co_await revalidation_.CheckRights(caller.user, node, rights));

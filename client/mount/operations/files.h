@@ -38,11 +38,12 @@ class Files {
   Task<Status> Flush(Caller caller, HandleRef handle, uint64_t lock_owner);
   Task<Status> Fsync(Caller caller, HandleRef handle, bool data_only);
   Task<> Release(HandleId id);
-  // Tells the repetition of an open from the thread's next one.
+  // After ESTALE, the kernel walks the path and repeats the open exactly once. These three track which threads are in
+  // that second attempt, where another ESTALE would reach the program (I947).
   void LookupEnded(uint32_t pid, Mono begun, bool found);
-  // The kernel will now walk the path of that thread for the last time.
+  // The thread has got ESTALE, so its second attempt follows.
   void NoteStale(uint32_t pid);
-  // Whether that may be so. ESTALE would then reach the program (I947).
+  // Whether the thread may be in its second attempt.
   bool MayBeLastWalk(uint32_t pid) const;
 
  private:
@@ -67,7 +68,7 @@ class Files {
   Task<Result<uint64_t>> Ask(Caller caller, NodeRef node, OpenFlags flags, bool by_name);
   // The same for a file that has just lost its name. Nothing if that is not possible.
   Task<std::optional<uint64_t>> AskForReplaced(Caller caller, NodeRef node, OpenFlags flags);
-  // Whether a failed open of a node that had the name during this call has failed only because the file is gone.
+  // Whether the open has failed only because the file was deleted after its lookup.
   Task<bool> HasVanished(Caller caller, NodeRef node, Error error);
   Opened AddHandle(const Caller& caller, const NodeRef& node, OpenFlags flags);
 

@@ -25,8 +25,9 @@ class GuardFlocks {
         revalidation_(revalidation),
         write_back_(write_back) {}
 
-  // `path` is LockRangeResponse.guard_lock. Null: ask for that again. Without `wait` a conflict is EAGAIN.
-  // The wait also ends with null when `is_held_back` says that this mount can pass the lock on itself.
+  // Takes the lock at `path`, which is LockRangeResponse.guard_lock. Without `wait` a conflict is EAGAIN. Null: the
+  // caller must start again with LOCK_RANGE. That is also the result once `is_held_back` is true, which means that this
+  // mount still has the lock from an earlier job, and can pass it on without the master.
   Task<Result<std::shared_ptr<GuardFlock>>> Acquire(Caller caller, HandleRef handle, std::string path, bool wait,
                                                     std::function<bool()> is_held_back);
   // The same lock of the cluster for another holder. The handles of the last one go on without it.

@@ -67,7 +67,7 @@ Task<Status> Holes::Fill(Caller caller, NodeRef node, uint64_t begin, uint64_t e
     const uint64_t index = begin / file.chunk_size();
     const uint64_t until = std::min(end, (index + 1) * file.chunk_size());
     PICKET_CO_TRY(co_await writes_.AdmitWrite(caller, node, until - 1, 1));
-    // The turn keeps the chunk from being sealed with bytes that the master's answer lacks.
+    // Holding session_turn keeps the chunk from being sealed meanwhile, which would outdate the master's response.
     const auto turn = co_await node->active->session_turn.Lock();
     if (node->session() != session.get()) continue;
     const auto page = co_await session->client->ChunkPage("", index, 1, &file);
@@ -96,7 +96,7 @@ Task<Status> Holes::Reserve(Caller caller, HandleRef handle, uint64_t begin, uin
       begin = length;
       continue;
     }
-    // Nothing of a range that does not fit is taken.
+    // Check the whole range first, so that none of it is reserved if it does not fit.
     const uint64_t last = std::min(end, (begin / chunk_size + kReservedChunksAtOnce) * chunk_size);
     PICKET_CO_TRY(co_await writes_.AdmitWrite(caller, node, begin, last - begin));
     if (node->length() > begin) continue;

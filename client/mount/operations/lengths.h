@@ -1,6 +1,6 @@
 // Truncation. The mount ends its session and has the master set the length, so the change is durable when it returns.
-// Only a mount that caches its sessions takes a small growth for a write of zeros, which a database may make per
-// commit. A file whose bytes the cluster refuses can still be shortened (I396).
+// The exception is the sole writer of a volume, which grows a file by a small step by writing zeros, because a database
+// may do so at each commit. A file whose bytes the cluster refuses can still be shortened (I396).
 #pragma once
 
 #include "client/mount/operations/writes.h"

@@ -91,8 +91,9 @@ Task<Status> Locks::Take(Caller caller, HandleRef handle, FileLock lock, bool fl
   }
 }
 
-// A guard's lock that waits for room passes to that user's next job on this mount, which may be the only one that can
-// make the room. A grant by the master would end the sessions for which it is held back (I943).
+// A guard's lock is held back after its unlock while the cluster refuses bytes that were written under it (I943). The
+// mount passes it directly to the same user's next job, which may be the only one that can free space. A new grant by
+// the master would end the sessions that hold those bytes.
 std::optional<LockOwner> Locks::HeldBackFor(const Handle& handle) const {
   if (!handle.node->active || PICKET_MUTANT(mount_guard_passes_on)) return std::nullopt;
   for (const auto& [owner, held] : handle.node->active->locks) {
@@ -116,7 +117,7 @@ Task<Result<bool>> Locks::TakeGuard(Caller caller, HandleRef handle, FileLock lo
   if (!*guard || !attachment_.Holds((*guard)->client)) co_return false;
   NoteHeld(caller, *handle, lock, /*flock=*/true).guard = *guard;
   if (previous && previous->owner != lock.owner) node->active->locks.erase(*previous);
-  // The last holder may have used any interface.
+  // The last holder may not have been a mount, so the time of its release is unknown. Assume that it was just now.
   if (!PICKET_MUTANT(mount_guard_catches_up)) co_await CatchUp(caller, env_.Now());
   if (!CheckWanted(caller) || handle->released) {
     std::ignore = co_await UnlockInTurn(node, lock, /*flock=*/true);
@@ -225,7 +226,8 @@ Task<Status> Locks::UnlockInTurn(NodeRef node, FileLock lock, bool flock) {
   if (!done && (!MayPass(unlocked.error()) || PICKET_MUTANT(mount_cleanup_retried))) co_return Fail(unlocked.error());
   held->second.ranges.Remove(lock.first, lock.last + 1);
   if (!done) {
-    // No program repeats an unlock, and close(2) cannot be repeated.
+    // No program repeats a failed unlock, and close(2) cannot be repeated. So report success, and retry in the
+    // background.
     held->second.unwanted.Add(lock.first, lock.last + 1);
     if (!std::exchange(node->active->retrying_unlocks, true)) env_.Spawn(RetryUnlocks(NodeTable::Use(nodes_, node)));
     co_return Status();

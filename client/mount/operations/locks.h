@@ -41,7 +41,7 @@ class Locks {
   Task<Status> Take(Caller caller, HandleRef handle, FileLock lock, bool flock, bool wait);
   // One request. Its answer has a conflict or names a guard's lock, or the lock is held.
   Task<Result<proto::LockRangeResponse>> Try(Caller caller, HandleRef handle, FileLock lock, bool flock, bool wait);
-  // The last owner of a guard's lock that the handle's user has given up, but that the mount has not released yet.
+  // The owner who has unlocked this guard's lock, if that was the handle's user and the mount has not released it yet.
   std::optional<LockOwner> HeldBackFor(const Handle& handle) const;
   // False: ask the master again what kind of lock the file has.
   Task<Result<bool>> TakeGuard(Caller caller, HandleRef handle, FileLock lock, std::string path, bool wait);

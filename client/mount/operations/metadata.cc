@@ -84,7 +84,8 @@ Task<Result<Attributes>> Metadata::Set(Caller caller, NodeId id, AttributeChange
   co_return ReportAttributes(**node, env_.Now());
 }
 
-// The master cannot tell the present from another time, and so asks only for the right to write.
+// POSIX lets only the owner set a time other than the present. The master cannot tell the two apart, and checks only
+// the right to write, so the mount checks the owner.
 Task<Status> Metadata::CheckMaySetTimes(UserRef user, NodeRef node) {
   const auto owns = [&] { return node->status.owner() == attachment_.NameOf(user); };
   if (!owns() || env_.Now() >= node->valid_until) PICKET_CO_TRY(co_await revalidation_.Fetch(user, node));
@@ -110,7 +111,7 @@ Task<Status> Metadata::SetSize(Caller caller, NodeRef node, AttributeChange* cha
   PICKET_CO_TRY(co_await lengths_.Truncate(std::move(caller), node, *change->size, /*only_grow=*/false));
   // The master has set the time, and has cleared the set-ID bits.
   if (node->length() != before) change->mtime_now = false;
-  // A database may set the length that its file has already, and then the time is stored as that of a write.
+  // A database may often set the length that its file has already. The new time is then buffered, as for a write.
   if (Session* const session = node->session(); session != nullptr && std::exchange(change->mtime_now, false)) {
     session->Touch(env_.WallNanos());
     write_back_.EndUnlessWritten(node);

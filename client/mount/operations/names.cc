@@ -25,8 +25,8 @@ proto::SpecialFile::Kind SpecialKindOf(Kind kind) {
   }
 }
 
-// The sole writer counts a file's names itself. An answer to its session must not cross such a change, or the change
-// would be counted twice or not at all.
+// The sole writer keeps a file's link count itself. If a response to the file's write session overlapped a link or an
+// unlink, that change would be counted twice or not at all. So those hold the session_turn.
 struct NameCountTurn {
   std::optional<NodeTable::Use> use;
   FifoLock::Ticket turn;
@@ -84,7 +84,8 @@ Task<Result<Entry>> Names::Lookup(Caller caller, NodeId parent_id, std::string n
   const uint64_t changes = (*parent)->entry_changes;
   auto answer = co_await cache_.Name(caller, *parent, name);
   if (!answer.value && answer.value.error().detail == ErrorDetail::kNameMoved) co_return Fail(answer.value.error());
-  // The kernel does not lock the directory for this. An answer must not undo what this mount has done to the name.
+  // The kernel does not lock the directory to revalidate a name, so this mount may have changed the name meanwhile. The
+  // older response must not undo that.
   if ((*parent)->entry_changes != changes && nodes_.Child(**parent, name) != before) {
     co_return co_await Lookup(std::move(caller), parent_id, std::move(name));
   }
@@ -318,7 +319,7 @@ void Names::NoteRenamed(const Caller& caller, const Question& from, const std::s
   moved->name_changed_here = env_.Now();
   nodes_.AddName(*to.directory, new_name, *moved);
   cache_.NoteName(caller.user, *to.directory, new_name, *moved);
-  // Only now, because it hides the promise, without which NameLease::Carry would wait.
+  // This must follow NoteName, which would otherwise not find the promise. NameLease::Carry would then have to wait.
   if (moved->is_directory() && from.directory != to.directory) cache_.RightsChanged(answer.revision());
   lost_names_.Renamed(moved);
 }

@@ -56,9 +56,9 @@ class Names {
   }
   // Makes the directory again if it was pruned.
   Task<Status> Revive(Caller caller, NodeRef directory);
-  // Before a request that adds a name. It does the same.
+  // Call it before a request that adds a name. It also revives the parent.
   Task<Result<Question>> BeginAddition(Caller caller, NodeRef parent);
-  // After it. Returns the node of what the master has created.
+  // Call it with the response to that request. Returns the node of what the master has created.
   template <class Response>
   Result<NodeRef> Added(const Caller& caller, const Question& question, const std::string& name,
                         const Result<Response>& answer) {
@@ -72,7 +72,8 @@ class Names {
   // The master has shown that the name no longer leads to the node.
   void NoteReplaced(Node& parent, const std::string& name, const NodeRef& node);
 
-  // Returns when no call is removing a name of the node. One that began before an open does not keep the file.
+  // Returns when no call is removing a name of the node. An open must wait for that, because a removal that began
+  // earlier has not asked the master to keep the file.
   Task<> AwaitRemovals(NodeRef node);
   // Has the master delete a file that it keeps for this mount, unless it is still open.
   Task<> ReleaseIfUnused(NodeRef node);

@@ -78,7 +78,7 @@ Task<Result<size_t>> OpenFileReports::SendAll(Refreshes* awaited) {
   Result<size_t> count = 0;
   for (const auto& [id, handle] : handles_.all()) {
     const NodeRef& node = handle->node.ref();
-    // It may be open only to be locked, and its session may end before the next report.
+    // A write session protects its file. But a write-only handle may have none, as when it is open only to be locked.
     const bool needed = handle->flags.read || node->session() == nullptr || files_expire_;
     if (!needed || node->failure || node->in_snapshot() || node->kept()) continue;
     ReportedFiles& reported = by_user[{attachment_.NameOf(handle->user), handle->user && handle->user->executes}];

@@ -26,7 +26,7 @@ class OpenFileReports {
   Task<Status> CatchUp(Mono changed);
   // Asks the master to keep the directory when S3 empties it. `finder` may look it up. Run repeats this if necessary.
   Task<> KeepRoot(const FileSystem& finder, uint64_t inode);
-  // Before an open for writing looks the file up, so that the file cannot expire before the next report.
+  // Call it before an open for writing, so that a bucket's expiry rule cannot delete the file before the next report.
   Task<> ReportOpening(UserRef user, NodeRef node);
 
  private:
@@ -35,7 +35,8 @@ class OpenFileReports {
   static constexpr Nanos kLongestPeriod = 4s;  // well within the time for which the master waits for a report
   static constexpr Nanos kPeriodPerFile = 250us;
   static constexpr Nanos kIdlePeriod = 20s;
-  static constexpr Nanos kForgottenWithin = 12s;  // of reports that do not name a file, the master lets it expire
+  // The master lets a file expire once the mount has sent reports without it for this long.
+  static constexpr Nanos kForgottenWithin = 12s;
 
   struct Root {
     FileSystem finder;

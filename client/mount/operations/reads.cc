@@ -103,7 +103,7 @@ Task<Result<std::vector<Buffer>>> Reads::Attempt(HandleRef handle, uint64_t offs
   if (wanted > node->length() && node->written_elsewhere()) {
     PICKET_CO_TRY(co_await revalidation_.Fetch(handle->user, node));
   }
-  // From here on no wait, until the buffered bytes and the stored length have been taken together.
+  // Do not suspend until both the buffered bytes and the stored length have been read, or they might not match.
   const uint64_t end = std::min(wanted, node->length());
   if (offset >= end) co_return std::vector<Buffer>();
   const Session* session = node->session();
@@ -170,7 +170,8 @@ void Reads::StartReadAhead(Handle& handle, uint64_t begin, uint64_t end) {
   // The kernel sends several requests of a sequential reader at once, and skips the pages that it has.
   const bool buffered = changes == run.content_changes && PieceAhead(handle, begin) != nullptr;
   const bool sequential = buffered || begin == run.end;
-  // Whole blocks come through a descriptor as cheaply when they are asked for, and are then in the processor's cache.
+  // A local replica that is read through a passed descriptor needs no read-ahead. Reading whole blocks on demand is as
+  // cheap, and leaves them in the processor's cache.
   const bool direct = run.by_descriptor && end - begin >= kBlockSize;
   run = {.end = sequential ? std::max(run.end, end) : end,
          .bytes = sequential && !direct ? run.bytes + (end - begin) : 0,
@@ -188,7 +189,7 @@ void Reads::StartReadAhead(Handle& handle, uint64_t begin, uint64_t end) {
 PieceStream& Reads::StreamOf(Handle& handle, uint64_t begin) {
   if (handle.ahead) return *handle.ahead;
   auto fetch = [this, user = handle.user, node = handle.node.ref()](uint64_t offset, uint64_t size) {
-    // One lane for the file: a change of servers would lose a connection that is up to speed.
+    // The inode is the lane, so the whole file is read from the same servers, over connections that are up to speed.
     return ReadPiece(user, node, offset, size, node->key.first);
   };
   return handle.ahead.emplace(env_, PieceStream::Range{begin, begin}, handle.node->status.chunk_size(),

@@ -57,7 +57,7 @@ void Room::Charge(const std::shared_ptr<Session>& session, Range write) {
   if (IsDue(*session)) StartRenewal(session);
 }
 
-// After a failure the account stays as it is, and the quota lets the accepted bytes pass.
+// If the request fails, the old figures stay. The master stores accepted bytes even if they then exceed the quota.
 Task<> Room::Renew(std::shared_ptr<Session> session) {
   std::ignore = co_await Ask(session, {});
   session->renewing_room = false;

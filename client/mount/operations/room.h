@@ -1,9 +1,9 @@
 // Keeps the sessions' accounts current, and refuses a write that a quota has no room for before it is accepted (I940).
 //
-// The answer that opens a session brings the room. While a file is written, its account is renewed in the background.
-// A write waits for the master if it does not seem to fit, and briefly if it is the first after a pause.
-// Where a volume's size is the only limit, one renewal serves all sessions.
-// In a volume, the master is told what the sessions owe, so that its figure of the usage includes open chunks.
+// The response that opens a write session also says how many bytes the quotas still allow (room_account.h). While the
+// file is written, the mount asks again in the background. A write waits for the master only if it does not seem to
+// fit, or briefly if it is the first after a pause. If a volume's size is the only limit, one request serves all
+// sessions. A volume's mount also reports its unsealed bytes, so that the master's figure of the usage includes them.
 #pragma once
 
 #include <memory>
@@ -36,11 +36,12 @@ class Room {
 
  private:
   static constexpr Nanos kValidFor = 1s;
-  static constexpr Nanos kServedFor = 10s;      // by other sessions' renewals: the file may get a quota of its own
-  static constexpr Nanos kRenewalWait = 200ms;  // an open chunk takes writes without a master
+  // A session that relies on the requests of others still asks this often, because its file may get a quota of its own.
+  static constexpr Nanos kServedFor = 10s;
+  static constexpr Nanos kRenewalWait = 200ms;  // short, because writes to an open chunk need no master
   static constexpr Nanos kReclaimPause = 100ms;
-  static constexpr Nanos kRepeatDebtEvery = 10s;  // a new master does not know it
-  static constexpr int kMaxQuestions = 3;         // an answer is useless if the mount has sealed a chunk since
+  static constexpr Nanos kRepeatDebtEvery = 10s;  // a new master must be told the debt again
+  static constexpr int kMaxQuestions = 3;         // a response is outdated if the mount has sealed a chunk since
 
   static void Settle(Session& session);
   Task<Status> Ask(std::shared_ptr<Session> session, Range write);
@@ -48,7 +49,7 @@ class Room {
   bool IsDue(const Session& session) const;
   void StartRenewal(const std::shared_ptr<Session>& session);
   Task<> Renew(std::shared_ptr<Session> session);
-  // The debts of other sessions may have been paid, or estimated too high.
+  // Updates the debts of the other sessions under that quota. They may have been sealed since, or estimated too high.
   Task<> ReviewOthers(std::shared_ptr<Session> session, Range write);
   // What the sessions owe to the volume's size. It asks anew for open chunks whose answer is older than `max_age`.
   Task<uint64_t> RecountSizeDebt(Nanos max_age);

@@ -51,7 +51,8 @@ Task<Status> Sessions::Open(Caller caller, NodeRef node, bool for_pages) {
     request.set_reopens_by_index(true);
     request.set_checks_room(true);
     *request.mutable_limits() = limits();
-    // The answer does not say whether another client has written since the pages were cached.
+    // The response does not say whether another client has written since the pages were cached. So the open is made
+    // conditional on the file's version.
     const bool keeps_pages = !node->owned && node->may_have_pages && node->PagesMissNothing();
     if (keeps_pages) request.mutable_conditions()->set_if_version(node->status.mod_revision());
     Client client;

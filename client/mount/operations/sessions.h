@@ -29,7 +29,8 @@ class Sessions {
   // `for_pages`: for the write-back of a mapping; see CheckPages.
   Task<Status> Open(Caller caller, NodeRef node, bool for_pages);
   Task<Status> Truncate(Caller caller, NodeRef node, uint64_t length);
-  // A shell truncates such a file before it calls flock(2), which must neither wait for the lock nor disturb it.
+  // Whether the node is the empty lock file of a guard. A shell opens that with O_TRUNC before it calls flock(2), and
+  // the truncation must neither wait for the lock's holder nor disturb it.
   Task<bool> IsEmptyGuardLock(Caller caller, NodeRef node);
   // Sends a CREATE. If it succeeds, the caller must call Begin without a wait.
   Task<Result<proto::CreateResponse>> Create(Caller caller, proto::CreateRequest request, Client* used);

@@ -45,7 +45,8 @@ Task<Status> SetIds::Run(Caller caller, NodeRef node, WriteFlags flags, bool hol
   turn.Release();
   if (outcome) outcome = co_await std::move(change);
   if (node->status.mode() == shown) co_return outcome;
-  // The kernel would go on to run the file with the old mode. An invalidation may queue behind one that needs a page.
+  // The kernel would go on running the file with its cached mode. A cached write must not wait for the invalidation,
+  // which may be queued behind one that needs a page that the write holds.
   if (holds_pages) {
     env_.Spawn(revalidation_.Invalidate(node->id, -1, 0));
   } else {
@@ -54,7 +55,8 @@ Task<Status> SetIds::Run(Caller caller, NodeRef node, WriteFlags flags, bool hol
   co_return outcome;
 }
 
-// Also if the file has no such bit yet: the master lets a superuser's session keep those that another client sets.
+// Ends a superuser's session before an ordinary user writes in it, because the master clears no set-ID bits for such a
+// session. This is needed even if the file has none yet, since another client may set them.
 Task<Status> SetIds::LeaveSuperusersSession(UserRef user, NodeRef node) {
   if (!IsOthersSession(user, *node) || PICKET_MUTANT(mount_superusers_session)) co_return Status();
   const auto keeps = co_await IsSuperuser(node->session()->client);
@@ -66,7 +68,8 @@ Task<Status> SetIds::LeaveSuperusersSession(UserRef user, NodeRef node) {
   co_return co_await write_back_.End(node);
 }
 
-// The process may have less rights than the user who has opened the handle, as whom the master sees it.
+// The master sees only the user who opened the handle, and the writing process may have fewer rights. So the mount
+// clears the bits itself.
 Task<Status> SetIds::Clear(Caller caller, NodeRef node) {
   const auto is_clear = [&node] { return ModeAfterWrite(node->status.mode()) == node->status.mode(); };
   if (!is_clear() && !node->owned) PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, node));

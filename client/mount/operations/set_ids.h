@@ -24,11 +24,12 @@ class SetIds {
         revalidation_(revalidation),
         write_back_(write_back) {}
 
-  // Runs a change of content through a handle, so that the bits are gone before it if its writer may not keep them.
+  // Runs a change of content through a handle. If the writer may not keep the set-ID bits, they are cleared first.
   Task<Status> Change(const Caller& caller, const HandleRef& handle, WriteFlags flags, Task<Status> change);
   // The same for the truncation of an open.
   Task<Status> Change(const Caller& caller, const NodeRef& node, Task<Status> change);
-  // Ends the session before a chmod sets such bits. The writes so far then leave them, and the next one is judged anew.
+  // Ends the session before a chmod sets such bits. Earlier writes then cannot clear them, and the next write opens a
+  // new session, for which the master checks them again.
   Task<Status> BeforeSetting(Caller caller, NodeRef node, uint32_t mode);
 
  private:
@@ -53,7 +54,7 @@ class SetIds {
   Fence& fence_;
   Revalidation& revalidation_;
   WriteBack& write_back_;
-  std::map<NodeId, std::shared_ptr<FifoLock>> turns_;  // while a change waits here, which no later one may pass
+  std::map<NodeId, std::shared_ptr<FifoLock>> turns_;  // keeps a node's changes in order while one of them waits
   std::map<std::string, KnownUser> known_;
 };
 

@@ -168,7 +168,7 @@ Task<bool> WriteBack::EndWithTimes(NodeRef node, std::optional<int64_t> atime_ns
 
 Task<Status> WriteBack::StoreRefused(NodeRef node) {
   const NodeTable::Use use(nodes_, node);
-  // An attempt that is under way, or that others wait for, answers for this caller too.
+  // If other callers are already waiting to try, their outcome serves this caller too.
   const bool joins = node->active->session_turn.waiting() > 1;
   const auto turn = co_await node->active->session_turn.Lock();
   if (node->session() != nullptr && node->session()->refusal && !joins) {

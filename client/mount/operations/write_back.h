@@ -1,8 +1,9 @@
 // The one way by which accepted bytes leave the mount. It turns calls and the passing of time into the
 // events of write_back_rules.h, and has WriteSteps take the step that those rules choose.
 //
-// A session has up to two tasks: Drain sends full packets as they gather, and Tick looks after what stays behind, as
-// the kernel does with dirty pages. No step waits for room, so other calls get the session_turn between two attempts.
+// A session has up to two background tasks. Drain sends packets as soon as they are full, and Tick periodically sends
+// the rest, as the kernel does with dirty pages. No step waits for free space, so other calls get the session_turn
+// between two attempts.
 #pragma once
 
 #include <map>
@@ -39,7 +40,8 @@ class WriteBack {
   Task<bool> EndWithTimes(NodeRef node, std::optional<int64_t> atime_ns, int64_t mtime_ns);
   // Tries once more to store refused bytes. Fails only with the refusal.
   Task<Status> StoreRefused(NodeRef node);
-  // Whether a call that has failed is to be repeated, which it is after a pause. REQUIRES: it holds no turn.
+  // Whether the failed call should be repeated, because the policy is to wait for free space or for the end of safe
+  // mode. If so, it pauses first. REQUIRES: the caller does not hold the session_turn.
   Task<bool> Outwaits(NodeRef node, Error cause, bool needs_room = true);
 
   // After a write has entered the session's buffer.
@@ -54,8 +56,8 @@ class WriteBack {
 
  private:
   static constexpr Nanos kUnwrittenTimeout = 1s;
-  // A takeover recovers each session, and nobody repairs an open chunk. So those that are only cached end when they
-  // have been idle for this long, and after one tick while there are too many.
+  // The sole writer keeps sessions open to save requests. But its successor must recover each of them, and open chunks
+  // are not re-replicated. So they end when they have been idle for this long, or for one tick if there are too many.
   static constexpr Nanos kCachedTimeout = 5s;
   static constexpr size_t kMaxCachedSessions = 256;
   static constexpr size_t kEndedForRoom = 8;

@@ -34,7 +34,7 @@ class WriteSteps {
   Task<Status> FlushWriter(NodeRef node, std::shared_ptr<Session> session, bool sync);
   // Makes the bytes below `length` readable, and leaves the buffer as it is.
   Task<Status> FlushBelow(NodeRef node, std::shared_ptr<Session> session, uint64_t length);
-  // Once the writes have paused, a time that another client sets is the later one, and must not be overwritten.
+  // Adopts a modification time that another client has set since the last write here, which the close must not undo.
   Task<> FollowOthersTime(NodeRef node, std::shared_ptr<Session> session);
   // The outcome of a call of the writer. A failure ends the session, and a refusal does not.
   Status Judge(const NodeRef& node, Session& session, const Status& outcome = {});
@@ -43,7 +43,7 @@ class WriteSteps {
   Task<Status> Flush(NodeRef node, std::shared_ptr<Session> session);
   Task<Status> Sync(NodeRef node, std::shared_ptr<Session> session);
   Task<Status> End(NodeRef node, std::shared_ptr<Session> session);
-  // The first half of Sync and of End. It leaves writes held back.
+  // The first half of Sync and of End. New writes wait until the caller clears Session::committing.
   Task<Status> Store(NodeRef node, std::shared_ptr<Session> session, bool ends);
   // REQUIRES: all that the writer was given is synced.
   static Task<> PublishLength(std::shared_ptr<Session> session, bool urgent);

@@ -1,7 +1,7 @@
 // Admits writes to a node's buffer, from where WriteBack takes them on.
 //
-// A write returns once its bytes are buffered under an open session. One that a quota has no room for is refused
-// (I940), because an accepted one is never dropped for a cause that MayPass (I396).
+// A write returns once its bytes are buffered under an open session. Accepted bytes are never dropped for a temporary
+// cause such as a full quota (I396), so a write that would exceed a quota is refused before it is accepted (I940).
 #pragma once
 
 #include "client/mount/operations/sessions.h"
@@ -26,8 +26,9 @@ class Writes {
         write_back_(write_back) {}
 
   Task<Status> Write(Caller caller, HandleRef handle, uint64_t offset, Buffer bytes, WriteFlags flags);
-  // Before an open for reading and writing. A handle without the locks of the others would make the write-back of
-  // their mappings fail in a guarded tree, so the master is asked at once whether the caller may write.
+  // Call it before an open for reading and writing. Dirty pages are written back only under the locks that all such
+  // handles share, so a handle with fewer locks could make that fail in a guarded tree. So the open of such a handle
+  // asks the master at once whether its caller may write.
   Task<Status> CheckMayMap(Caller caller, NodeRef node);
 
   // Gives the node a session under exactly the caller's locks (I712). REQUIRES: the node's session_turn.
@@ -42,7 +43,8 @@ class Writes {
  private:
   static constexpr size_t kMaxRefusedFiles = 64;  // beyond them no file grows
 
-  // The write-back of a mapping has nobody to refuse, so it passes a quota and waits for a session.
+  // No program would see the error of a mapping's write-back. So it is not checked against quotas, and waits for a
+  // session.
   Task<Result<uint64_t>> AdmitPages(Caller caller, NodeRef node, uint64_t offset, uint64_t size);
   // A file whose refused bytes must be stored before this one may grow to `end`, or null.
   NodeRef RefusedBefore(const NodeRef& node, uint64_t end) const;

@@ -37,8 +37,8 @@ class Attachment {
   // The master has refused a call under attachment `id`.
   void Lose(uint64_t id, const Error& cause);
 
-  // Whether the master may have ended it, because no renewal has succeeded for about the soft limit.
-  // The sole writer goes on without a master, because the chunkservers refuse it if it has been replaced.
+  // Whether the master may have ended the attachment, because no renewal has succeeded for about the soft limit. Never
+  // true for the sole writer of a volume: if it has been replaced, the chunkservers refuse its writes.
   bool InDoubt() const { return id_ != 0 && !sole_writer_ && env_.Now() >= valid_until_; }
   // Returns when it has been renewed or lost.
   Task<> Confirm();

@@ -1,7 +1,8 @@
 // For how long attributes may be cached, and names with `cache_names`.
 //
-// A mount cannot make every kernel drop a name without harm (I398). So when it takes over a lock from another mount, it
-// waits until what is cached has expired. It then caches nothing for a while, so that the next turn need not wait.
+// The new holder of a lock must see what its predecessor on another mount has changed. Invalidating all names would
+// break working directories and submounts (I398), so the mount waits until its caches have expired instead. It then
+// caches nothing for a while, so that it need not wait again if the lock keeps moving between mounts.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +15,7 @@ class CachePeriod {
  public:
   CachePeriod(Env& env, Nanos timeout) : env_(env), timeout_(timeout) {}
 
-  // The end of the validity of an answer to a request of that time.
+  // Until when the response to a request that was sent at `asked` may be cached.
   Mono ValidUntil(Mono asked) const { return asked + (suspended() ? 0s : timeout_); }
   // Returns when nothing from before `changed` is valid any more.
   Task<> Outlast(Mono changed) {

@@ -25,7 +25,7 @@ class CloseGroups {
     if (IsAnother(thread)) next_begun_ = true;
   }
   void Created(NodeId directory, uint32_t thread) {
-    // A thread cannot close a file between the lookup and the creation of another.
+    // One thread cannot close a file between the lookup and the creation of another, so several threads are at work.
     if (directory == directory_ && closed_since_lookup_) several_until_ = env_.Now() + kSeveralFor;
     closed_since_lookup_ = false;
     contended_ = directory == directory_ && IsAnother(thread) && env_.Now() - created_ < kMaxWait;
@@ -58,7 +58,7 @@ class CloseGroups {
   Env& env_;
   Signal departure_;
   std::optional<ScopedTimer> timer_;  // while closes wait
-  Mono several_until_;                // several threads count as writing files
+  Mono several_until_;                // until then, hidden callers count as different threads
   bool closed_since_lookup_ = false;  // in the directory of the latest creation
   // The latest creation.
   NodeId directory_ = 0;

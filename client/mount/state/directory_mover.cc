@@ -57,7 +57,7 @@ Task<DirectoryMover::Outcome> DirectoryMover::Locate(NodeRef directory, Named* n
   const bool is_retired = nodes_.OfInode(directory->key.first) != directory;
   if (is_retired || steps.empty() || !nodes_.OfInode(steps[0].directory())) co_return Outcome::kUnreachable;
   const auto is_overtaken = [&](const proto::NameLeaseResponse::Step& step) {
-    // A directory on the way may have moved too, and its recall needs the old name.
+    // A directory on the new path may have moved too. It keeps its old name until its own recall has been applied.
     const NodeRef known = nodes_.OfInode(step.entry().inode());
     const NodeRef parent = nodes_.OfInode(step.directory());
     const bool is_elsewhere = known && known != directory && !known->names.empty() &&

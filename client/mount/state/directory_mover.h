@@ -1,11 +1,12 @@
 // Moves a directory in the kernel's tree after another client has renamed it (I1102).
 //
 // The kernel answers getcwd(3) and follows ".." by itself, and moves a directory only when a lookup finds it elsewhere.
-// So a thread of the mount, the visitor, walks the new path. Its requests are answered from the nodes alone: the master
-// would hold them until the recall is confirmed.
+// So a thread of the mount, the visitor, walks the new path. Its lookups are answered from the node table, because the
+// master would not answer them until this mount has confirmed the move.
 //
-// A directory whose place cannot be shown is moved into a made-up one, the limbo. A lookup then gives that another
-// type, upon which the kernel fails every walk through it with EIO (fuse_make_bad), and so ".." leads nowhere.
+// If the new place is outside the mount or may not be listed, ".." must no longer lead to the old parent. So the
+// directory is moved into a made-up parent, the limbo. The next lookup reports the limbo as a file. The kernel marks an
+// inode whose type changes as bad (fuse_make_bad), and fails every walk through it with EIO.
 #pragma once
 
 #include <optional>
@@ -39,7 +40,7 @@ class DirectoryMover {
   Task<Outcome> Hide(NodeRef directory);
   // Whether the master has left a question for a directory's place unanswered for that long.
   bool AwaitsMasterFor(Nanos time) const { return unanswered_since_ && env_.Now() >= *unanswered_since_ + time; }
-  // This mount has renamed a directory, which an answer that is on its way may not show.
+  // This mount has renamed a directory, so a response about a directory's place that is in flight may be outdated.
   void NoteOwnRename() { ++own_renames_; }
 
   // For the visitor. Nothing: answer it as any other caller.

@@ -10,13 +10,13 @@
 namespace picket::mount {
 namespace {
 
-// Has the master end the file's session of that generation, if it still has it. One that the mount does not know
-// may be the lock of a guard, which stays.
+// Has the master end the file's session, if that still has this generation. `known`: the mount was writing in it.
+// Otherwise it may be the lock of a guard, which must stay.
 Task<Status> RecoverIfOpen(Client client, uint64_t inode, uint64_t generation, bool known) {
   const auto status = co_await client->Stat(PathAt(inode));
   if (!status) co_return status.error().code == Code::kNotFound ? Status() : Fail(status.error());
   if (!status->open() || status->generation() != generation) co_return Status();
-  const bool kept = status->has_link_count() && status->link_count() == 0;  // it is no lock, and has no lease to show
+  const bool kept = status->has_link_count() && status->link_count() == 0;  // an unlinked file is no guard's lock
   if (!known && !kept) {
     const auto shown = co_await client->ShowLease(PathAt(inode));
     if (!shown) co_return Fail(shown.error());
@@ -82,7 +82,8 @@ void Fence::Kill(const NodeRef& node, Error cause) {
   if (node->failure) return;
   const NodeTable::Use use(nodes_, node);
   const bool lost = LosesSession(cause.code) || cause.code == Code::kNotFound || cause.code == Code::kStaleTimeline;
-  // Damage costs only this file's open handles, if no recovery can still change the length that a new node caches.
+  // After corruption, only this file's open handles fail and the volume stays mounted, provided that no recovery can
+  // still change the file's length. A new node would cache the wrong length for ever.
   const Session* const session = node->session();
   const bool keeps_volume = (cause.code == Code::kCorrupt || cause.code == Code::kIntegrity) && session != nullptr &&
                             (session->length == node->status.length() || !session->writer->HasOpenChunk());
@@ -103,7 +104,7 @@ void Fence::Kill(const NodeRef& node, Error cause) {
   nodes_.Retire(*node);
   kernel_.InvalidateNode(node->id, 0, 0, nullptr);
   if (node->active->handles == 0) NoteUnreported(*node);
-  // No cache can be wrong about a file that has no name.
+  // The loss of an unlinked file cannot make the volume's caches wrong, so it does not end the volume.
   const bool named = !node->removed && node->removals == 0;
   if (keeps_volume) return;
   if (node->owned && named && !PICKET_MUTANT(volume_ends_with_session)) LoseVolume(node->failure.value_or(Error()));
@@ -112,7 +113,7 @@ void Fence::Kill(const NodeRef& node, Error cause) {
 void Fence::LoseVolume(const Error& cause) {
   if (volume_lost_) return;
   volume_lost_ = Error(Code::kStaleAttachment, "the mount has lost its volume: " + cause.message);
-  // Without the attributes of a directory, the kernel uses no name in it.
+  // The kernel needs a directory's attributes to walk through it, so from now on every path fails.
   for (const NodeId node : nodes_.Ids()) kernel_.InvalidateNode(node, 0, 0, nullptr);
   for (const NodeRef& node : nodes_.Active()) {
     if (node->holds_something()) Kill(node, *volume_lost_);
@@ -241,7 +242,7 @@ Status Fence::CheckJob(const Caller& caller) const {
 
 Task<> Fence::CommitReleased(HandleRef handle, Task<Status> commit) {
   const Session* session = handle->node->session();
-  // Bytes that are refused are kept, and the job's next change may be the one that makes room.
+  // Do not make the job wait for bytes that a full quota refuses. Its next change may be the one that frees space.
   if (session != nullptr && session->uncommitted_bytes > 0 && !session->refusal) {
     closing_.emplace(handle->id, handle.get());
   }
@@ -285,7 +286,7 @@ Task<bool> Fence::ShouldInsist(Client client, Error error) {
   co_return attachment_.Holds(client);
 }
 
-// A second recovery could arrive after the first, and hit the next session.
+// Only one recovery of a file runs at a time. A second could arrive late, and end the file's next session.
 void Fence::EndOrphan(const Client& client, uint64_t inode, uint64_t generation) {
   if (ending_.contains(inode) || PICKET_MUTANT(mount_ends_orphan)) return;
   StartEnding(client, inode, generation, /*known=*/false);

@@ -26,7 +26,7 @@ namespace picket::mount {
 
 inline std::unexpected<Error> Stale(std::string message) { return Fail(Code::kStaleGeneration, std::move(message)); }
 
-// The answer says nothing about the request, so a new one may succeed.
+// The error does not reject the request itself, so sending it again may succeed.
 inline bool IsTransient(const Error& error) { return IsRetryable(error.code) && error.code != Code::kSafeMode; }
 
 inline bool IsReadOnlyForNow(const Error& error) {
@@ -56,14 +56,15 @@ class Fence {
   void Kill(const NodeRef& node, Error cause);
   // The node's writer has failed. Its session ends, and the node dies.
   void WriterFailed(const NodeRef& node, Error cause);
-  // The write-back of a mapping has failed, which no program is waiting to hear.
+  // Dirty pages of a mapping could not be written. No call is waiting for that error, so it is recorded in the node.
   void LosePages(const NodeRef& node, uint64_t bytes, Error cause);
   void AttachmentLost(const Error& cause);
   // Why the mount has lost its volume, if it has.
   const std::optional<Error>& volume_lost() const { return volume_lost_; }
   // The node's failure, if it is dead. It notices a writer that has failed in the background.
   Status Check(const NodeRef& node);
-  // The same, but if the node holds something under an attachment that may have ended, it waits for the master's word.
+  // The same. But if the node has a session or a lock, and the attachment may have expired, it first waits until the
+  // attachment is renewed or known to be lost.
   Task<Status> Confirm(NodeRef node);
   // Fails if the node is read-only, or if the thread's process has lost a lock.
   Status MayChange(const Caller& caller, const Node& node) const;
@@ -71,8 +72,8 @@ class Fence {
   Status CheckProcess(const Caller& caller) const;
   // EACCES on the private mount of a job that the caller is no part of.
   Status CheckJob(const Caller& caller) const;
-  // Mapped pages can arrive after the last close(2), and no process waits for their commit. If it fails, so do the
-  // handle's locks.
+  // Runs the commit of a released handle. Mapped pages can arrive after the last close(2), so no process waits for it.
+  // If it fails, later changes under the handle's locks fail too.
   Task<> CommitReleased(HandleRef handle, Task<Status> commit);
   // Waits for such commits that have begun under one of those locks. They need their nodes' session_turn.
   Task<> AwaitReleased(CarriedLocks locks);
@@ -104,7 +105,8 @@ class Fence {
       auto answer = co_await client->Change<Response>(method, request).OnBehalfOf(process.get());
       if (!answer && answer.error().code == Code::kOvertaken && process->HasLeft()) co_return Interrupted();
       if (!answer && lease_.WasRefused(holder, answer.error())) continue;
-      // A duplicate of the request may be executed after safe mode, and the master would recall nothing for it.
+      // A duplicate of the request may be executed after safe mode. The master recalls nothing for a mount's own
+      // change, so the cached names would then stay wrong.
       const bool applies_itself = request.caller().name_holder().period() != 0;
       if (!answer && answer.error().code == Code::kSafeMode && applies_itself) lease_.Abandon(holder);
       if (used != nullptr) *used = client;
@@ -148,7 +150,7 @@ class Fence {
   Task<bool> ShouldRepeat(Client client, Error error, CallingProcess* process);
   void LoseVolume(const Error& cause);
   Task<> GiveUpVolume();
-  // The attachment would renew for ever the session of a writer that has failed.
+  // Has the master end the session of a failed writer, which the attachment would otherwise keep alive for ever.
   void StartEnding(Client client, uint64_t inode, uint64_t generation, bool known);
   Task<> EndSession(Client client, uint64_t inode, uint64_t generation, bool known);
 

@@ -22,7 +22,8 @@ inline Status CheckWanted(const Caller& caller) {
   return caller.interrupt && caller.interrupt->abandoned() ? Interrupted() : Status();
 }
 
-// The process that waits for a change. Once it has been killed, the change must not overtake a later one.
+// Tells the client library whether the process that asked for a change has been killed. A retry of its request must
+// then not take effect after a later change.
 class CallingProcess final : public Requester {
  public:
   explicit CallingProcess(const Caller& caller) : interrupt_(caller.interrupt) {}

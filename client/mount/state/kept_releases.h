@@ -14,7 +14,7 @@ class KeptReleases {
 
   // `client`: the one that has deleted it.
   void Add(Client client, uint64_t inode);
-  // Returns when the files so far no longer take room, or after kLongestWait.
+  // Returns when the master has deleted the files that were added so far, or after kLongestWait.
   Task<> Settle();
 
  private:

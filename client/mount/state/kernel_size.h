@@ -18,7 +18,7 @@ class KernelSize {
     MayGrowTo(size);
   }
   void MayGrowTo(uint64_t size) { most_ = std::max(most_, size); }
-  // The kernel is told that a call which makes the file this long has succeeded.
+  // A call that makes the file this long has succeeded, so the kernel's size is at least that.
   void HasGrownTo(uint64_t size) { least_ = std::max(least_, size); }
   bool MayBe(uint64_t size) const { return least_ <= size && size <= most_; }
 

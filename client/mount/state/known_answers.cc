@@ -41,7 +41,7 @@ std::optional<proto::FileStatus> KnownAnswers::StatusOf(const UserRef& user, uin
   proto::FileStatus status;
   if (record == nullptr || !record->HasStatus() || !status.ParseFromString(record->status)) return std::nullopt;
   status.set_name(name);
-  // It may have come under a bucket's policy, which shows as an attribute.
+  // Its bucket may have got a policy since then, which shows as an extended attribute.
   if (record->revision < rights_revision_) status.clear_no_xattrs();
   return status;
 }
@@ -131,7 +131,7 @@ void KnownAnswers::Allow(Record& record, uint32_t rights, uint64_t revision) con
 
 void KnownAnswers::SetStatus(Record& record, const proto::FileStatus& status, uint64_t revision) const {
   const bool changed = std::exchange(record.mod_revision, status.mod_revision()) != status.mod_revision();
-  // The loss of a right to a directory is reported by itself.
+  // A changed file may have a new mode. For directories the master reports lost rights separately (RightsChanged).
   if (changed && status.type() != proto::DIRECTORY) record.allowed &= 1U << kReachOnly;
   record.revision = revision;
   record.status.clear();
@@ -171,7 +171,7 @@ void KnownAnswers::KeepEntry(const UserRef& user, uint64_t directory, const std:
   Trim();
 }
 
-// It grants no right, because the answer is the same if the directory is in another user's trash.
+// A missing name does not prove that the user may enter the directory: another user's trash gives the same response.
 void KnownAnswers::KeepMissing(const UserRef& user, uint64_t directory, const std::string& name,
                                const PromiseRef& entries) {
   if (!entries) return ForgetName(directory, name);

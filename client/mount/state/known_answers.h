@@ -1,7 +1,8 @@
-// What the master has answered about names, attributes, listings and rights. Pure.
+// A cache of the master's responses about names, attributes, listings and rights. Pure.
 //
-// An answer is found only for the user who got it (I482), and only while the promise that came with it is held. A
-// status also goes when its inode is reported as changed. Beyond the bound, the records that were used longest ago go.
+// A response is served only to the user who got it (I482), and only while the mount holds the promise that came with it
+// (promises.h). A status is also dropped when the master reports a change of its inode. Beyond the size limit, the
+// least recently used records are dropped.
 #pragma once
 
 #include <list>
@@ -36,7 +37,7 @@ class KnownAnswers {
   std::optional<std::string> ListedTo(const UserRef& user, uint64_t directory, size_t limit);
   bool Allows(const UserRef& user, uint64_t inode, uint32_t rights);
 
-  // `revision`: the answer lacks no change up to it.
+  // `revision`: the response shows all changes up to this revision of the master.
   void KeepStatus(const UserRef& user, const proto::FileStatus& status, uint64_t revision, const PromiseRef& promise);
   void KeepEntry(const UserRef& user, uint64_t directory, const std::string& name, const proto::FileStatus& status,
                  uint64_t revision, const Promises::Grant& grant);
@@ -45,19 +46,20 @@ class KnownAnswers {
                 const Promises::Grant& grant);
   void KeepRights(const UserRef& user, uint64_t inode, uint32_t rights, uint64_t revision);
 
-  // Forgets the name. Only the listing of `user` outlasts that, if it is under `entries`, and the caller must then
-  // keep the name or its absence anew.
+  // Forgets the name, and with it the cached listings of the directory. The listing of `user` survives if it relies on
+  // the promise `entries`. The caller must then call KeepEntry or KeepMissing, to make it complete again.
   void ForgetName(uint64_t directory, const std::string& name, const UserRef& user = {},
                   const PromiseRef& entries = {});
   // Takes a status from any answer.
   void Update(const proto::FileStatus& status);
   // Forgets a status from before that revision.
   void InodeChanged(uint64_t inode, uint64_t revision);
-  // The same if the promise of that status may no longer concern the inode.
+  // Forgets the status whatever its age, because the master may no longer report its changes, as after a rename.
   void ForgetStatus(uint64_t inode, uint64_t revision);
-  // No status from before that revision is taken from now on.
+  // The master has not listed all changes up to that revision, so older responses that arrive later are not kept.
   void NoteGap(uint64_t revision) { changed_.NoteAll(revision); }
-  // Names and attributes stay, but are found again only after the master has let the user into their directory.
+  // A user may have lost a right. Names and attributes stay cached, but a user gets them again only after a new
+  // response has shown that the user may still enter their directory.
   void RightsChanged(uint64_t revision);
 
  private:
@@ -69,7 +71,7 @@ class KnownAnswers {
   };
   struct Directory {
     std::map<std::string, Name> names;
-    // The rest is true while this is held.
+    // The fields after `entries` are valid only while that promise is held.
     PromiseRef entries;
     std::string listed_to;  // `names` has all up to this one
     bool listed_to_end = false;
@@ -83,8 +85,8 @@ class KnownAnswers {
     std::string status;         // serialized, which takes a quarter of the memory; empty: there is none
     uint64_t revision = 0;      // of the answer that had it
     uint64_t mod_revision = 0;  // of the status
-    PromiseRef promise;         // for which the master reports the inode's changes
-    uint64_t gaps = 0;          // of that
+    PromiseRef promise;         // while it is held, the master reports changes of the inode
+    uint64_t gaps = 0;          // Promise::gaps when the status was stored
     uint64_t rights_era = 0;    // of `allowed`
     uint32_t allowed = 0;       // bit N: the master has granted the rights N; bit 0: the user can reach the inode
     uint64_t items = 0;
@@ -115,7 +117,7 @@ class KnownAnswers {
   const uint64_t max_items_;
   uint64_t items_ = 0;
   uint64_t rights_era_ = 0;
-  uint64_t rights_revision_ = 0;  // an earlier answer proves no right
+  uint64_t rights_revision_ = 0;  // older responses do not prove that a user has a right
   LatestChanges changed_;         // revisions, by inode
   Records records_;
   std::list<Key> by_use_;  // the latest last

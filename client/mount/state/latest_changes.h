@@ -1,5 +1,6 @@
-// The latest change of each of the keys that have changed last, by numbers that only rise. It tells whether an answer
-// was overtaken on its way. Beyond its bound it errs towards yes. Pure.
+// Remembers when each key last changed, as a number that only rises, such as a revision. The mount uses it to tell
+// whether a response became outdated while it was in flight. Once old changes have been dropped to save memory, all
+// keys count as changed at that time. Pure.
 #pragma once
 
 #include <algorithm>

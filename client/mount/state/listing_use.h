@@ -1,7 +1,7 @@
 // Whether programs use the files that they list, as ls -l does, or only their names. Pure.
 //
-// Other clients must wait until the kernel has dropped a file's name, and each brief promise may cost them a recall. So
-// a listing brings neither until a program has looked up a file of the directory that was just listed.
+// Caching the names of listed files has a cost for other clients: their changes must wait until this mount has given
+// those names up. So a listing caches them only after a program has looked up a file that was just listed.
 #pragma once
 
 #include "client/mount/types.h"

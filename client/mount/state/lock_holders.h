@@ -1,8 +1,8 @@
 // Decides which sequencers go with the changes of a process (I711).
 //
-// That this mount holds a lock is never enough, because the old and the new job may run on one machine. A lock of
-// flock(2) serves the processes that held its descriptor when it was granted, and their descendants.
-// A descendant that began while the same process held an earlier lock of that file belongs to that earlier job (I1006).
+// It is not enough that this mount holds the lock, because an old job and its successor may run on the same machine. So
+// a lock of flock(2) counts only for the processes that had its descriptor when it was granted, and for their
+// descendants. A descendant that began under an earlier lock of the same file belongs to that earlier job (I1006).
 #pragma once
 
 #include <functional>

@@ -48,7 +48,8 @@ bool LostNames::Apply(const proto::NameRecall& recall, uint64_t revision, const 
   return std::ranges::count(names, recalled) > 0;
 }
 
-// Programs such as git look their working directory up by its path, so one that is in use must be found.
+// S3 has removed this implicit directory with its last object. Programs such as git look their working directory up by
+// its path, so it must still be found if it is in use. It is, if the kernel keeps the node when asked to prune it.
 Task<> LostNames::FindOutIfUsed(NodeRef pruned) {
   co_await env_.Sleep(kPruneStep);
   if (!pruned->pruned || !kernel_.Prune(pruned->id)) co_return;
@@ -88,7 +89,8 @@ Task<> LostNames::RunMove(NodeRef directory) {
     outcome = co_await mover_.Move(directory);
     if (outcome == kUnreachable) outcome = co_await Hide(directory);
     if (outcome == kMoved) late.reset();
-    // A lookup of the old name may have been answered before the recall, and move it back when its thread runs.
+    // A lookup of the old name may have been answered before the recall. When its thread runs, the kernel moves the
+    // directory back. So wait for such lookups, and move it once more.
     if ((outcome == kMoved || outcome == kInLimbo) && settled < move.old_names.size()) {
       while (settled < move.old_names.size()) co_await AwaitLookupsIn(move.old_names[settled++].parent);
       if (recalls == move.recalls) outcome = co_await mover_.MoveAgain(directory);
@@ -143,7 +145,8 @@ Task<> LostNames::AwaitMoves(Mono end) {
   while (HasMoves() && env_.Now() < end) co_await news_.WaitFor(end - env_.Now());
 }
 
-// An invalidation takes the directory's lock, even for a name that no entry has.
+// Waits for the lookups that are running in the directory. An invalidation takes the directory's lock, even for a name
+// that cannot exist.
 Task<> LostNames::AwaitLookupsIn(NodeId directory) {
   const auto done = std::make_shared<OneShot<>>(env_);
   kernel_.InvalidateEntry(directory, "\xff", [done] { done->Set(); });

@@ -1,4 +1,8 @@
-// Takes the names that other clients have changed away from the nodes and from the kernel.
+// Applies the renames and deletions of other clients to the nodes and to the kernel's cache of names.
+//
+// A name is *lost* when another client has changed it. A renamed directory is moved in the kernel (directory_mover.h).
+// Any other lost name is invalidated, and so are the directories below it. Those are then *detached*: relative paths
+// work in them, but getcwd(3) fails until they are looked up again.
 #pragma once
 
 #include <map>
@@ -26,11 +30,12 @@ class LostNames {
 
   // Returns whether it has told the kernel to drop the name of a name promise.
   bool Apply(const proto::NameRecall& recall, uint64_t revision, const Pending& pending);
-  // Returns when nothing is pending, or after `end` once the kernel seems to wait for a call. It does not return while
-  // a move waits for the master, which then has to forget the holder if it wants to go on.
+  // Returns when nothing is pending. After `end` it gives up as soon as the kernel makes no progress, because the
+  // kernel may be waiting for a call that waits for this recall. While a move waits for the master it does not give up,
+  // so that the move is not confirmed. The master then has to forget this mount's holder to go on.
   Task<> AwaitKernel(Pending pending, Mono end);
-  // For the lookup of a directory by its new name. An invalidation below it would otherwise undo that of a
-  // subdirectory.
+  // The lookup of a moved directory by its new name waits for this. Otherwise a late invalidation could detach a
+  // subdirectory that a program has just entered by the new path.
   Task<> AwaitInvalidationsBelow(NodeRef directory) {
     return AwaitNone(std::move(directory), &Node::invalidations_below);
   }
@@ -40,24 +45,25 @@ class LostNames {
   // Counts the directories that have moved to another parent.
   uint64_t changed_parents() const { return changed_parents_; }
 
-  // The kernel has been given the node. A directory below one whose name is gone is detached again, because it would
-  // have the old path. One that is back in its place gets its detached subdirectories back too.
+  // Call it after the kernel has got an entry for the node. If a directory above it has lost its name, the node is
+  // invalidated again, because getcwd(3) would give the old path. If the node was detached and is back in its place,
+  // the detached directories below it are looked up again.
   void Delivered(const NodeRef& node);
-  // Returns when the kernel has dropped that name again. chdir(2) asks for the directory's rights, and must wait for
-  // it.
+  // Returns when an invalidation that Delivered has started is done.
   Task<> AwaitOwnInvalidation(NodeRef directory) { return AwaitNone(std::move(directory), &Node::own_invalidations); }
-  // The same for a node that this mount has renamed, with the directories below it.
+  // Like Delivered, for a node that this mount has renamed and for the directories below it.
   void Renamed(const NodeRef& node);
 
-  // Asks the master whether the nodes still have their names, and drops those that they do not. With a `holder`, the
-  // master promises the others, and the kernel is shown where directories have gone. Returns the nodes that have lost
-  // one.
+  // Asks the master whether the nodes still have their names, and invalidates the names that they have lost. With a
+  // `holder`, the master also promises the remaining names, and renamed directories are moved instead of invalidated.
+  // Returns the nodes that have lost a name.
   Task<std::vector<NodeRef>> Check(std::vector<NodeRef> nodes, proto::NameHolder holder);
-  // The kernel may have found `used` after `lost` had lost their names. Retires those of them that it may have found by
-  // such a name, except open files (I1087).
+  // The kernel may have reached the nodes in `used` after those in `lost` had lost their names. Those that it may have
+  // reached through such a name are retired, and so give ESTALE for good. Open files do so only briefly (I1087).
   void RetireMisdirected(const std::vector<NodeRef>& used, const std::vector<NodeRef>& lost, Mono now);
-  // The kernel uses a name until this mount's own rename or removal of it has returned, while another client may
-  // already have reused it. Fails the waiting calls on those of `used` that such a change since that time concerns.
+  // The kernel keeps using a name until this mount's own rename or removal of it has returned, and another client may
+  // have reused the name by then. So this fails the waiting calls on the nodes in `used` that are at or below a name
+  // which this mount has changed after `since`.
   Task<> DoubtOwnChanges(std::vector<NodeRef> used, Mono since);
 
   // Marks a request of this mount that may remove a name, until its answer is applied. Check waits for it.
@@ -77,8 +83,8 @@ class LostNames {
     const uint64_t number_;
   };
 
-  // Marks a call that waits for the master, and so perhaps for this mount's confirmation, while it holds the kernel's
-  // locks.
+  // Marks a call that waits for the master. The call may hold a lock of the kernel, and the master may be waiting for
+  // this mount to confirm a recall. AwaitKernel must then not wait for the kernel, or the three would deadlock.
   class Waiting {
    public:
     explicit Waiting(LostNames& names) : names_(names), since_(names.waiting_.insert(names.env_.Now())) {}

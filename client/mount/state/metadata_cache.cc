@@ -107,7 +107,8 @@ Task<Answer<proto::FileStatus>> MetadataCache::AskName(Caller caller, NodeRef pa
   request.set_path(parent->PathOf(name));
   Question question{.directory = parent};
   auto response = co_await Ask<proto::StatResponse>(caller, proto::STAT, request, &question);
-  // The recall has found no node, so nothing else would tell the kernel of a directory's move.
+  // The directory was renamed while the response was in flight. Its recall found no node to move, so the kernel would
+  // keep it at the old place. Ask again instead.
   for (int attempt = 0; attempt < kMaxOvertaken && response && response->status().type() == proto::DIRECTORY &&
                         lease_.promises().IsOvertaken(question.ticket, directory, name);
        ++attempt) {
@@ -170,7 +171,7 @@ void MetadataCache::NoteMoved(const UserRef& user, const Question& question, con
 // ---- attributes, listings and rights ---------------------------------------------------------------
 
 Task<Answer<proto::FileStatus>> MetadataCache::Stat(UserRef user, NodeRef node) {
-  // An fstat(2) now and then costs less than the lease.
+  // This takes no lease: asking the master for an occasional fstat(2) is cheaper than renewing one.
   const bool fresh = env_.Now() < nodes_.cache_period().ValidUntil(lease_.noticed());
   auto known = IsCached(*node) && fresh ? answers_.FindStatus(user, node->key.first) : std::nullopt;
   if (known && !IsWrittenElsewhere(*known)) co_return Answer<proto::FileStatus>{std::move(*known), lease_.noticed()};
@@ -227,7 +228,8 @@ Task<Answer<proto::ListResponse>> MetadataCache::AskPage(Caller caller, NodeRef 
   Question question{.directory = directory};
   auto page = co_await Ask<proto::ListResponse>(caller, proto::LIST, std::move(request), &question);
   if (!page && directory->pruned && page.error().code == Code::kNotFound) page = proto::ListResponse();
-  // Whether it counts as empty depends on what lies further down, which no promise on this directory covers.
+  // The master lists another user's prefix as empty if there are only unfinished uploads below it. That depends on
+  // deeper directories, which no promise on this one covers, so such a page is not cached.
   const bool may_hide = page && foreign_prefix && std::ranges::all_of(page->entries(), &proto::FileStatus::implicit);
   if (page && !may_hide && MayKeep(question)) {
     answers_.KeepPage(caller.user, inode, after, *page,

@@ -12,12 +12,12 @@ namespace picket::mount {
 template <class T>
 struct Answer {
   Result<T> value;
-  Mono as_of;  // it lacks no change from before this time
+  Mono as_of;  // the value shows all changes that were made before this time
 };
 
 class MetadataCache {
  public:
-  // The state before a request about the entries of a directory.
+  // Recorded before a request about a directory's entries, to tell afterwards whether its response may be cached.
   struct Question {
     NodeRef directory;
     Ticket ticket;  // without a period if the answer cannot be kept
@@ -71,7 +71,7 @@ class MetadataCache {
   static constexpr Nanos kListingPause = 10s;  // before it begins again, as in a busy directory
   static constexpr int kMaxOvertaken = 3;
 
-  // What `find` returns under the lease. It is called before that is obtained too, so that a miss waits for nothing.
+  // The result of `find`, if the lease allows its use. `find` runs first, so that a miss never waits for the lease.
   template <class T, class Find>
   Task<std::optional<Answer<T>>> Known(Find find);
   Task<Answer<proto::FileStatus>> FindName(Caller caller, NodeRef parent, std::string name);
@@ -81,7 +81,7 @@ class MetadataCache {
   Task<Answer<proto::FileStatus>> AskName(Caller caller, NodeRef parent, std::string name);
   Task<Answer<proto::ListResponse>> AskPage(Caller caller, NodeRef directory, std::string after, uint32_t limit,
                                             bool for_lookups);
-  // `question` is about the last attempt.
+  // Repeats the request if the master has forgotten the holder. `question` is renewed for each attempt.
   template <class Response, class Request>
   Task<Result<Response>> Ask(Caller caller, proto::Method method, Request request, Question* question);
   // An open file grows without any change at the master.

@@ -66,7 +66,8 @@ Task<bool> NameLease::Obtain() {
   co_return true;
 }
 
-// The kernel starts an entry's time when it has the reply, and this process may be paused before it writes that.
+// The kernel counts an entry's timeout from when it gets the reply, and this process may be paused before it sends
+// that. So the time of expiry is calculated after `reply`.
 void NameLease::Deliver(std::span<Entry* const> entries, const std::function<void()>& reply) {
   const Mono now = env_.Now();
   const Mono end =
@@ -172,7 +173,8 @@ void NameLease::Lose(uint64_t holder) {
   news_.NotifyAll();
 }
 
-// The machine's clocks may have stood still since the last poll, while the master gave those names away.
+// Checks the names that were used since the last answered poll. The machine may have been suspended, so that the lease
+// seemed valid here while the master let other clients change those names.
 Task<> NameLease::CheckUsedNames() {
   if (used_until_ > env_.Now()) co_await env_.Sleep(used_until_ - env_.Now());
   std::vector<NodeRef> used;

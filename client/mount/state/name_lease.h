@@ -54,22 +54,22 @@ class NameLease {
 
   // Gives the entries their time in the kernel's cache (I610), and calls `reply`.
   void Deliver(std::span<Entry* const> entries, const std::function<void()>& reply);
-  // This mount has renamed the node, and the kernel will cache the new name for the rest of the old name's time.
-  // Returns when a promise covers that time, or when it is over.
+  // This mount has renamed the node, and the kernel keeps the new name cached until the old one would have expired.
+  // Returns at once if the master has promised the new name, and otherwise when it has expired.
   Task<> Carry(NodeRef node);
 
-  // For each request of a call. ESTALE if an outdated name may have led the kernel to `subject`, which may be null, or
-  // to any other node of the call (I1087). Nothing may wait between this and Stamp.
+  // Call it before each request that a system call causes. ESTALE if an outdated name may have led the kernel to
+  // `subject`, which may be null, or to another node of the call (I1087). Do not suspend between this and Stamp.
   Task<Status> Admit(std::optional<Mono> by_path, NodeRef subject);
   // The same for an open or a change. ESTALE also if its thread may have followed ".." to an old parent (I1103).
   Task<Status> AdmitAct(const Caller& caller, NodeRef subject, Reach reach);
   // The thread's lookup, which began at that time, is about to be answered.
   void LookupEnded(uint32_t pid, Mono begun) { fence_.LookupEnded(pid, begun, env_.Now()); }
-  // Completes the holder of a request, and returns its ID. The request may have a period.
+  // Puts this mount's holder into a request that came by a path or asks for promises. Returns its ID, or 0.
   uint64_t Stamp(const Caller& caller, proto::Caller* sent) const;
-  // To be kept while that request is out.
+  // Keep the result until the response to that request has arrived.
   LostNames::Waiting Waits() const { return LostNames::Waiting(lost_); }
-  // Whether the master has refused a request with that stamp for its holder. The request is then to be repeated.
+  // Whether the master has refused the request because it no longer knows that holder. The caller must then repeat it.
   bool WasRefused(uint64_t holder, const Error& error);
   // Gives up the holder. The master recalls nothing for a holder's own change, so this is needed when such a change
   // has failed, but a duplicate of its request may still be executed.
@@ -82,7 +82,7 @@ class NameLease {
   PathFence::Moves moves() const { return {lost_.changed_parents(), lost_.HasMoves()}; }
   void Restart();
   void Lose(uint64_t holder);
-  // These end when `turn` is no longer the present one.
+  // These end when Restart or Stop has changed `turn_`.
   Task<> Run(uint64_t turn);
   Task<> Register(uint64_t turn);
   Task<> Poll(uint64_t turn);

@@ -71,7 +71,7 @@ void Node::Update(proto::FileStatus fresh, Mono until) {
   }
   if (fresh.name().empty()) fresh.mutable_name()->swap(*status.mutable_name());  // it was asked for by inode
   status = std::move(fresh);
-  kernel_size.MayBecome(length());  // a short read tells it too
+  kernel_size.MayBecome(length());  // the kernel also learns a size from a short read
   if (until > void_until) valid_until = std::max(valid_until, until);
 }
 

@@ -96,34 +96,35 @@ struct Node {
   uint64_t entry_changes = 0;  // of a directory: counts the known changes of its entries
   Mono listed;                 // when the master was last asked for a page of it
   uint32_t asked_lookups = 0;  // since then
-  // An implicit directory that has gone with its last object is addressed by its path, and made again for a change.
+  // Set for an implicit directory that S3 has removed with its last object. It may still be a working directory, so it
+  // is addressed by its path, and is created again when a program changes it.
   std::unique_ptr<Pruned> pruned;
   std::list<NodeId>::iterator use;
 
   // About the latest name (name_lease.h).
   uint64_t naming = 0;              // counts the changes of `names`
-  std::unique_ptr<Name> lost_name;  // to another client, but a call that has passed it may be yet to come
+  std::unique_ptr<Name> lost_name;  // the last one that another client took; a late call may have used it
   UserRef named_by;
   PromiseRef named_under;
-  Mono name_valid_until;             // the master's answer to one user serves all until then
+  Mono name_valid_until;             // until then, all users may use one user's lookup of it
   Mono found;                        // when the kernel was last given it for a name
-  Mono kernel_until;                 // the kernel may use it without a lookup
-  Mono used_until;                   // a call may begin that has passed it as a cached name
+  Mono kernel_until;                 // until then, the kernel may use the name without a lookup
+  Mono used_until;                   // until then, calls may arrive whose path used the cached name
   Mono misdirected_until;            // calls that have begun earlier fail; the maximum: the node is retired
   Mono lost_name_used_until;         // `used_until` when an answer last showed that a name was no longer its own
   Mono name_changed_here;            // when this mount last renamed or removed it
-  uint32_t invalidations_below = 0;  // of a moved directory, that have not returned
-  uint32_t own_invalidations = 0;    // the same for the name of a directory below it
+  uint32_t invalidations_below = 0;  // pending invalidations of the directories below it
+  uint32_t own_invalidations = 0;    // pending invalidations by LostNames::Delivered
   bool moving = false;               // the kernel is about to learn the directory's new place
-  bool detached = false;             // the kernel has dropped the directory's name, so getcwd(3) fails in it
+  bool detached = false;             // the kernel may have dropped its name, so that getcwd(3) fails in it
 
   proto::FileStatus status;
   Mono valid_until;                      // of `status`
-  Mono void_until;                       // a status valid no longer than this was asked for before a change of ours
+  Mono void_until;                       // a status that expires by then may lack a change of this mount
   uint64_t own_generation = 0;           // of this mount's last session
   uint64_t readable_length = 0;          // while another client writes: what was seen of its open chunk
   uint64_t kernel_length = 0;            // what the kernel takes for the size
-  KernelSize kernel_size;                // the same with its uncertainty
+  KernelSize kernel_size;                // the bounds of that, since the kernel ignores some sizes
   bool may_have_pages = false;           // in the kernel's cache
   std::optional<ContentVersion> cached;  // what the kernel's pages hold; unset: unknown
   uint64_t refused_writes = 0;           // that may have left their bytes in those pages

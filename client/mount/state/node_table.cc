@@ -111,7 +111,7 @@ NodeRef NodeTable::Enter(const NodeRef& parent, const std::string& name, proto::
     if (!node->owned || env_.Now() >= node->valid_until) Update(*node, std::move(status), asked);
     node->removed = node->kept();
   } else {
-    // Two for one, because the kernel keeps those that are in use.
+    // Evict two for each new node, because the kernel ignores the request for those that are in use.
     for (int i = 0; i < 2 && nodes_.size() >= options_.max_nodes; ++i) EvictOne();
     node = Add(key, std::move(status));
     const bool may_lack_change = !node->owned && asked <= last_forgotten_ && !PICKET_MUTANT(mount_forgotten_node);
@@ -163,7 +163,7 @@ void NodeTable::EntriesChanged(Node& directory, uint64_t revision, int subdirect
   if (!directory.owned) return;
   proto::FileStatus& status = directory.status;
   status.set_mtime_ns(status.ctime_ns());
-  // An answer that has overtaken that of the change has counted it.
+  // A newer status may have arrived before the response to the change. It counts the subdirectory already.
   if (status.has_subdirectories() && status.mod_revision() < revision) {
     status.set_subdirectories(status.subdirectories() + static_cast<uint32_t>(subdirectories));
   }
@@ -203,7 +203,7 @@ Entry NodeTable::Report(Node& node) const {
     entry.valid_for = std::max(node.name_valid_until - env_.Now(), Nanos(0));
   }
   if (node.owned) entry.valid_for = kForever;
-  // So that chdir(2) asks the mount (LostNames::Delivered).
+  // Without cached attributes, chdir(2) asks the mount, which can then hold it (LostNames::AwaitOwnInvalidation).
   if (node.is_directory() && !node.owned && !HasPath(node)) entry.attributes.valid_for = Nanos(0);
   // A listing has only the sealed length of an open file.
   if (node.written_elsewhere()) entry.attributes.valid_for = Nanos(0);

@@ -19,7 +19,8 @@ namespace picket::mount {
 
 class NodeTable {
  public:
-  // `master` tells the newest revision. What changes a node's status also changes that in `answers`.
+  // `master` gives the newest revision that any response has had. Updates of a node's status are passed on to
+  // `answers`.
   NodeTable(Env& env, KernelCache& kernel, const Options& options, const MasterClient& master, KnownAnswers& answers)
       : env_(env), kernel_(kernel), options_(options), master_(master), answers_(answers) {}
 
@@ -63,8 +64,8 @@ class NodeTable {
   void Update(Node& node, proto::FileStatus status, Mono asked) const;
   // This mount has changed the node without learning its new status.
   void Expire(Node& node) const;
-  // The same for a change of a directory's entries, at that revision, by which it has gained `subdirectories`. Its new
-  // status may be in `granted`, which was asked for at `asked`.
+  // This mount has changed the directory's entries at that revision, and so added `subdirectories` to their number.
+  // Takes the directory's new status from `granted`, whose request was sent at `asked`, or else expires the old one.
   void EntriesChanged(Node& directory, uint64_t revision, int subdirectories, const proto::Promises& granted,
                       Mono asked) const;
   // What an owned directory knows of the name: its node, or null if it is missing. Nothing: ask the master.
@@ -128,8 +129,9 @@ class NodeTable {
   bool sole_writer_ = false;
   static constexpr size_t kMaxRemovedNames = 1024;
   std::set<std::pair<NodeId, std::string>> removed_names_;  // of owned directories that are not complete
-  Mono last_forgotten_;  // of a node that had changed: an answer to an earlier request may lack that change
-  bool prunes_ = true;   // see KernelCache::Prune
+  // When a node that this mount had changed was last forgotten. The response to an earlier request may lack the change.
+  Mono last_forgotten_;
+  bool prunes_ = true;  // see KernelCache::Prune
   NodeId next_id_ = kRootNode;
   std::unordered_map<NodeId, NodeRef> nodes_;
   std::unordered_map<Node::Key, NodeId, KeyHash> by_key_;

@@ -30,7 +30,7 @@ class ProgressWatch final : public CallObserver {
   void Began(const void* call, const Endpoint& /*peer*/, proto::Method method) override {
     if (!StoresData(method)) other_calls_.push_back(call);
   }
-  // A call from before the watch counts whatever it was.
+  // The method of a call that began before the watch is not known, so its success counts as progress.
   void Ended(const void* call, const Error* error) override {
     const bool counts = std::erase(other_calls_, call) == 0;
     if (error == nullptr ? counts : error->detail == ErrorDetail::kInProgress) Progressed();

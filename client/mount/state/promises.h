@@ -1,4 +1,8 @@
-// The master's promises to this mount (proto::Promises). The master bounds their number. Pure.
+// The master's promises to this mount (docs/protocol/namespace.md, "Name leases"). Pure.
+//
+// A promise says that one name, or all entries of a directory, will not change without a recall, which is a message
+// that takes the promise back. The mount may cache a name only under a promise. The master knows the mount as a
+// *holder*, and limits the number of its promises.
 #pragma once
 
 #include <map>
@@ -13,16 +17,16 @@ namespace picket::mount {
 
 struct Promise {
   bool held = true;     // once false, it stays so
-  uint64_t period = 0;  // of a brief one
+  uint64_t period = 0;  // 0 unless it is brief (brief_periods.h)
   uint64_t taken = 0;   // see Ticket::position
-  uint64_t gaps = 0;    // counts the times that the master has not listed all changes of attributes under it
+  uint64_t gaps = 0;    // how often the master has skipped changes of attributes in its directory
   Mono kernel_until;    // the kernel may use a name under it until then
 };
 using PromiseRef = std::shared_ptr<Promise>;
 
 inline bool IsHeld(const PromiseRef& promise) { return promise && promise->held; }
 
-// Taken before a request is sent, to tell what has happened before its answer arrived.
+// Taken before a request is sent. When the response arrives, it shows which recalls and grants have come in between.
 struct Ticket {
   uint64_t holder = 0;
   uint64_t position = 0;  // among all grants and recalls
@@ -31,7 +35,7 @@ struct Ticket {
 
 class Promises {
  public:
-  // What one answer has granted in one directory. A promise that a recall has overtaken is null (I1085).
+  // The promises that one response has granted in one directory. One that was recalled meanwhile is null (I1085).
   class Grant {
    public:
     const PromiseRef& entries() const { return entries_; }
@@ -62,8 +66,8 @@ class Promises {
   // Returns the promise that has ended, or null.
   PromiseRef Recall(uint64_t directory, const std::string& name);
   void NoteGap(uint64_t directory);
-  // Gives up the brief promises from before `period`, as far as the kernel has no name under them. Returns the first
-  // period that is left.
+  // Gives up the brief promises from before `period`, but stops at a period whose names the kernel still caches.
+  // Returns the first period that is kept.
   uint64_t EndPeriods(uint64_t period, Mono now);
 
  private:

@@ -42,7 +42,7 @@ Task<> Revalidation::Measure(UserRef user, NodeRef node) {
 
 Task<> Revalidation::Revalidate(UserRef user, NodeRef node, uint64_t revision) {
   if (node->written_elsewhere()) {
-    // Neither its bytes nor its replicas change the status.
+    // Another client's writes and pipeline changes do not show in the status, so assume that both have happened.
     ++node->content_changes;
     node->locations_from = std::max(node->locations_from, revision);
     co_await Measure(std::move(user), node);
@@ -55,7 +55,8 @@ Task<> Revalidation::DropStalePages(NodeRef node) {
     const ContentVersion content = node->content();
     const bool changing = node->written_elsewhere();
     const uint64_t refused_writes = node->refused_writes;
-    // The kernel first writes dirty pages back, which a refused write must not make look stale.
+    // An invalidation first writes dirty pages back, and that is refused if `cached` is unset. So it stays set if the
+    // only reason to drop the pages is a failed write.
     if (!node->PagesMissNothing()) node->cached.reset();
     if (node->may_have_pages || node->kernel_length != node->length()) co_await Invalidate(node->id, 0, 0);
     node->dropped_writes = std::max(node->dropped_writes, refused_writes);
@@ -79,7 +80,7 @@ Task<> Revalidation::Invalidate(NodeId node, int64_t offset, int64_t length) {
 }
 
 Task<Status> Revalidation::CheckRights(UserRef user, NodeRef node, uint32_t rights) {
-  if (attachment_.in_volume()) co_return Status();  // the kernel has judged
+  if (attachment_.in_volume()) co_return Status();  // the kernel has checked them
   const proto::FileStatus& status = node->status;
   if (status.owner() == attachment_.NameOf(user) && (status.mode() >> 6 & rights) == rights) co_return Status();
   const Client client = attachment_.As(user);

@@ -21,8 +21,8 @@ class Revalidation {
   Task<Result<proto::GetFileResponse>> AskByInode(UserRef user, NodeRef node);
   // Asks a replica for the length of a file that another client is writing. A failure leaves the known length.
   Task<> Measure(UserRef user, NodeRef node);
-  // After an open or a lock, whose answer had that revision of the master: reads see all that was flushed before it.
-  // The caller must not hold the node's session_turn, because the kernel first writes dirty pages back.
+  // Makes reads see all that other clients have flushed before an open or a lock, whose response had that revision. The
+  // caller must not hold the node's session_turn, because the kernel first writes dirty pages back.
   Task<> Revalidate(UserRef user, NodeRef node, uint64_t revision);
   // Drops the kernel's pages and size, unless they are current.
   Task<> DropStalePages(NodeRef node);
@@ -30,7 +30,7 @@ class Revalidation {
   // waits and a write-back is refused. The write itself must not wait, because it may hold a page.
   void DropRefusedWrite(const NodeRef& node);
   Task<> Invalidate(NodeId node, int64_t offset, int64_t length);
-  // The master's decision, unless the status that it has just given to this user settles it.
+  // Asks the master whether the user has the rights, unless the user owns the file and its mode grants them.
   Task<Status> CheckRights(UserRef user, NodeRef node, uint32_t rights);
 
  private:

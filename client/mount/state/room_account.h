@@ -1,8 +1,9 @@
 // What the writes of one session will cost under its file's quotas, and whether a further one fits (I940).
 //
-// The master counts only sealed chunks. So the account keeps the chunks whose writes may not be sealed yet, each with
-// its debt: its growth, and the copy that a snapshot retains. Sessions under one quota subtract each other's debts.
-// What the master has not said of a chunk is estimated, and never too low. Pure.
+// The master counts only sealed chunks towards a quota. So the account keeps a *debt* for each chunk whose writes may
+// not be sealed yet: the bytes that the quota will be charged for its growth, and for the copy that a snapshot retains.
+// A write fits if it needs no more than the quota's free bytes (its *room*), less the debts of all sessions of this
+// mount. Chunk sizes that the master has not reported are estimated so that the debt is never too low. Pure.
 #pragma once
 
 #include <cstdint>
@@ -22,10 +23,10 @@ namespace picket::mount {
 struct QuotaRoom {
   bool size = false;  // it is the size of a volume, which counts one replica and no snapshot
   size_t accounts = 0;
-  uint64_t free_bytes = 0;  // the master's answer, less the debts that were paid after it
+  uint64_t free_bytes = 0;  // as the master last reported, less the debts that it has counted since
   uint64_t debt_bytes = 0;
   uint64_t answered_revision = 0;
-  uint64_t paid_revision = 0;  // an older answer is useless
+  uint64_t paid_revision = 0;  // a response from before it lacks some of those debts
   std::optional<Error> refusal;
 };
 using QuotaRooms = std::map<std::pair<uint64_t, bool>, std::shared_ptr<QuotaRoom>>;  // by directory and `size`
@@ -45,7 +46,7 @@ class RoomAccount {
   bool Fits(Range write) const { return !unknown_ && Exceeded(write) == nullptr; }
   // The quota that has no room for the write, or null.
   const QuotaRoom* Exceeded(Range write) const;
-  // Whether the cost of the write is the master's word.
+  // Whether the cost of the write is based on sizes from the master, and not on estimates.
   bool Knows(Range write) const;
   void Charge(Range write);
   void Cut(uint64_t length);
@@ -65,9 +66,10 @@ class RoomAccount {
   // What it owes to the size of a volume; 0 outside one.
   uint64_t SizeDebt() const;
   uint64_t dense_length() const { return dense_length_; }
-  // An answer might lower its debt.
+  // Whether asking the master might lower the debt.
   bool HasEstimates() const;
-  // The same if its writer has sealed a chunk at that revision and written to it again: the master counts it too.
+  // Whether the last response is from before that revision. If the writer has sealed a chunk since then and has written
+  // to it again, both the master and this account count it.
   bool IsOlderThan(uint64_t revision) const { return answered_revision_ < revision; }
 
  private:
@@ -94,7 +96,7 @@ class RoomAccount {
   Chunk Written(uint64_t index, Range write) const;
   uint64_t FirstOf(Range write) const { return write.begin / chunk_size_; }
   uint64_t EndOf(Range write) const { return (write.end + chunk_size_ - 1) / chunk_size_; }
-  // Recomputes the debt. What it has fallen by was counted by the master at `revision`.
+  // Recomputes the debt. If it has fallen, the master has counted the difference at `revision`, so the room shrinks.
   void Recount(uint64_t revision);
   void Join(const proto::Room& room, uint64_t revision);
   void Leave();

@@ -22,10 +22,10 @@ struct Session {
   // The bytes.
   uint64_t length = 0;  // of the file, with all writes
   Extents pending;
-  std::optional<Extent> in_hand;   // older than `pending`: the writer is taking it, or has refused it
+  std::optional<Extent> in_hand;   // taken from `pending`: the writer is sending it, or has refused it
   uint64_t unflushed_bytes = 0;    // given to the writer, and perhaps not yet readable
   uint64_t uncommitted_bytes = 0;  // not yet durable
-  uint64_t charged_bytes = 0;      // to the mount's bound of memory
+  uint64_t charged_bytes = 0;      // its share of Counters::buffered_bytes
   bool untouched = false;          // the file was empty, and the writer has been given nothing
   bool overwrites = false;         // a write that is not yet durable has replaced bytes
 
@@ -44,14 +44,14 @@ struct Session {
 
   // The work in progress.
   Mono last_write;
-  std::optional<Mono> oldest_write;  // whose time the master has not been told
+  std::optional<Mono> oldest_write;  // the first write whose modification time the master lacks
   std::optional<ScopedTimer> idle;   // ends a session that nobody has written to
   bool ticking = false;              // WriteBack::Tick runs
   bool draining = false;             // WriteBack::Drain runs
   bool streaming = false;            // it has sent a full packet since the last tick
   bool evicting = false;             // the mount needs its memory
   bool committing = false;           // writes must wait
-  bool cutting = false;              // the mount has the master end the session, to truncate the file
+  bool cutting = false;              // the master is ending the session for a truncation
 
   // For quotas (room.h). The account ends with the session.
   std::unique_ptr<RoomAccount> room;

@@ -14,7 +14,7 @@ WriteStep StepAtTick(const WriteFacts& facts, WritePolicy policy) {
   if (facts.nameless || facts.state == kUnwritten || PICKET_MUTANT(mount_writes_behind)) return WriteStep::kNothing;
   if (policy.caches && facts.idle && !PICKET_MUTANT(volume_sessions_bounded)) return WriteStep::kEnd;
   if (facts.overdue) return WriteStep::kSyncAndDescribe;
-  // A stream pushes its own bytes on, and a flush would only empty its window.
+  // A sequential writer sends full packets anyway, and a flush would only stall its pipeline.
   if (facts.state == kBuffered && !facts.streaming) return WriteStep::kFlush;
   return facts.state == kSynced && !policy.caches ? WriteStep::kDescribe : WriteStep::kNothing;
 }

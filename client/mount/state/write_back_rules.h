@@ -46,10 +46,10 @@ enum class WriteStep : uint8_t {
   kEnd,              // stores the bytes, length and times, and ends the session
 };
 
-// All that sets the only writer of a volume apart from other mounts.
+// How the only writer of a volume differs from other mounts.
 struct WritePolicy {
-  // No other client can change the files or wait for them. So the mount may keep a session, a modification time and its
-  // count of the free space to itself for a while, and the commit of a database needs no request to the master.
+  // No other client can change the files or wait for them. So the mount may keep sessions open, and delay storing
+  // modification times and asking for free space. A database's commit then needs no request to the master.
   bool caches = false;
   // Calls wait while the cluster refuses their bytes, because a database ends at once if a sync fails.
   bool waits_for_room = false;

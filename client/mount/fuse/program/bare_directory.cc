@@ -10,14 +10,14 @@ namespace {
 
 constexpr Nanos kClaimPoll = 50ms;
 
-// A run that waits for the claim leaves the owner's right to read.
+// Whether a job has taken the mode away. Another job that waits for the directory adds the owner's right to read.
 bool IsSealed(int directory) {
   struct stat status = {};
   return ::fstat(directory, &status) == 0 && status.st_uid == ::geteuid() && (status.st_mode & 0377) == 0;
 }
 
-// A directory takes only read locks, so the claim is such a lock that finds no other. A flock(2) would conflict with a
-// script's own. Where the file system has no locks, every claim succeeds.
+// A directory cannot be opened for writing, and so takes only read locks. The claim succeeds if this read lock is the
+// only one. flock(2) is not used, because a script may use it there. Without support for locks, every claim succeeds.
 bool TryClaim(int directory) {
   struct flock lock = {.l_type = F_RDLCK, .l_whence = SEEK_SET};
   struct flock other = {.l_type = F_WRLCK, .l_whence = SEEK_SET};

@@ -1,5 +1,6 @@
-// The local directory below a job's mount. picket lock keeps the job from writing there (I229), which for an ordinary
-// user means to take the directory's mode away. No other job may restore that mode while the first one can still run.
+// The local directory that a job's mount covers. If the mount dies, the job must not write there instead (I229). For an
+// ordinary user, picket lock ensures that by setting the directory's mode to 0. No other job may restore the mode while
+// the first one can still run.
 #pragma once
 
 #include <string>

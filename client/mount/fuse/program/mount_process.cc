@@ -28,8 +28,9 @@ std::string FirstLineOf(const char* path) {
   return line;
 }
 
-// The same for each mount of this user at this place until the machine restarts. Clones of one disk image share their
-// machine ID and host name, and containers their boot ID, and none of them may end another's attachment.
+// An ID that stays the same when this user mounts here again, until the machine restarts. A new mount ends the
+// attachment that has its ID. So the ID must differ between clones of a disk image, which share their machine ID and
+// host name, and between containers, which share their boot ID.
 std::string StableMountId(const std::string& mount_point) {
   struct stat mounts = {};
   struct stat network = {};
