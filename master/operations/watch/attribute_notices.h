@@ -1,5 +1,5 @@
-// What one holder has yet to learn about changed attributes and rights. Each notice has a number from the holder's
-// cursor, and stays until that is confirmed. Pure.
+// The changes of attributes and permissions that one mount has yet to hear of. They are repeated in each response to
+// its poll, until the mount confirms their number (NameLeases::Holder::cursor). No change waits for that. Pure.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,8 @@ class AttributeNotices {
  public:
   static constexpr size_t kMaxInodes = 256;
 
-  // `directories` stand for the inode if there are too many. They are at most those in which the holder has promises.
+  // Beyond kMaxInodes, the mount is told only that something in `directories` has changed. They are the inode's
+  // parents, and the inode itself if it is a directory.
   void NoteInode(uint64_t number, InodeId inode, uint64_t revision, std::span<const InodeId> directories);
   void NoteRights(uint64_t number) { rights_ = number; }
   void Confirm(uint64_t number);

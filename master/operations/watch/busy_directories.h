@@ -1,4 +1,8 @@
-// Directories whose entries promise a change has recalled, and which have been changed since (I1024). Pure.
+// Remembers which directories change so often that mounts should not cache their whole listing (I1024). Pure.
+//
+// A change of a directory waits until every mount that caches its listing has dropped that. After one such wait the
+// directory is busy, and mounts get only short promises on single names in it, until it has not changed for kQuiet.
+// A mount's own changes do not make the directory busy for that mount.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +18,8 @@ class BusyDirectories {
  public:
   static constexpr Nanos kQuiet = 10s;
 
-  // `author` is a holder, or 0. A change without a recall counts only where there has been one.
+  // `author`: the mount that makes the change, or 0. `recalled`: another mount had cached the listing. Only such a
+  // change makes a quiet directory busy, but any change keeps it so.
   void NoteChange(InodeId directory, uint64_t author, bool recalled, Mono now) {
     if (const auto known = changes_.find(directory); known != changes_.end()) {
       Last& last = known->second;

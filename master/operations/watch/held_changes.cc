@@ -8,7 +8,7 @@
 namespace picket {
 namespace {
 
-// Each of a client's changes reads its mark, which has sequence 0.
+// The row with sequence 0 is no response. Every change of that client reads it, and must not be delayed for that.
 bool IsStoredAnswer(const Batch::Row& row) {
   return row.value && row.key.starts_with(keys::kAnswers) && keys::LastNumber(row.key) != 0;
 }

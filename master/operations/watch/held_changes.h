@@ -1,7 +1,8 @@
-// Changes of names that are committed, but of which nobody may learn while a mount can still use the old name (I1022).
+// Delays the responses that would reveal a change of names, while a mount may still use the old name (I1022).
 //
-// A hold belongs to requests and not to handlers, so no handler can forget it: the response of a request waits if the
-// request has staged the batch, or has read one of its directory entries or its stored answer. Other responses do not.
+// A rename, for example, is committed at once. But its response waits until every mount that has cached the name has
+// dropped it. So does the response to any request that has read one of the changed directory entries, and to a retry of
+// the rename. Other responses are not delayed. The store reports these reads, so handlers need not know of this.
 // Runs on the master's executor.
 #pragma once
 
@@ -24,11 +25,12 @@ class HeldChanges {
   ~HeldChanges() { store_.ObserveReads({}); }
   HeldChanges(const HeldChanges&) = delete;
 
-  // From a hook of the batch. It is held until Release has been called `holders` times, with the ID that was next.
+  // Call it from a hook of the batch. The change gets the ID that next_id() returned before, and is held until Release
+  // has been called with that ID once for each of the `holders` mounts.
   void Hold(const Batch& batch, size_t holders);
   Id next_id() const { return last_id_ + 1; }
   void Release(Id id);
-  // The running request is about to tell of that revision.
+  // The running request is a watch whose response has an event of that revision, and so must wait for it too.
   void NoteTold(uint64_t revision);
 
   const Durations& waits() const { return waits_; }

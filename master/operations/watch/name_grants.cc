@@ -100,7 +100,7 @@ proto::Promises NameGrants::ForChange(const proto::Caller& caller, const Batch& 
   if (row == nullptr || !directory || !MayHavePromisesIn(caller, *directory)) return {};
 
   proto::Promises promises;
-  // The request need not have told the names of its directories (I320).
+  // Their statuses go without names, because the caller may know these directories only by inode (I320).
   const auto add_directories = [&] {
     const bool moves = from && from->directory != name.directory;
     for (std::optional<Entry> changed : {moves ? EntryAfter(batch, from->directory) : std::nullopt, directory}) {

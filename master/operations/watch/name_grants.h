@@ -1,5 +1,6 @@
-// Which promises an answer gives. They need the right to search the directory, and are given neither in a snapshot nor,
-// to the mount of a volume, outside it (I1029). Runs on the master's executor.
+// Decides which names a mount may cache from a response, and records those promises (name_leases.h). The caller needs
+// the right to search the directory. Nothing is promised in a snapshot, and the mount of a volume gets no promise
+// outside that volume (I1029). Runs on the master's executor.
 #pragma once
 
 #include "master/operations/watch/name_leases.h"
@@ -21,7 +22,8 @@ class NameGrants final : public NameGrantor {
 
  private:
   bool MayHavePromisesIn(const proto::Caller& caller, const Entry& directory) const;
-  // On the entries of its directory, and on the name itself if it is a directory's or they are not promised.
+  // Tries to promise the whole directory. The name gets a promise of its own if that fails, if it names a
+  // subdirectory, or if it is `needed` (see NameLeases::PromiseName).
   proto::Promises ForName(NameLeases::Holder& holder, const proto::Caller& caller, const Name& name, bool is_directory,
                           bool needed);
   // As the batch leaves it.

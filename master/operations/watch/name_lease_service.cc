@@ -235,11 +235,13 @@ proto::NameLeaseResponse NameLeaseService::Respond(Holder& holder, const proto::
     FollowRoot(holder, InodeId(request.root()));
   }
 
-  // Nobody has waited for the recalls from the time without a lease, so the next lease must bring them all.
+  // Changes did not wait for this mount while it had no lease. So it gets a new one only together with all of their
+  // recalls, or it would use names that are already wrong.
   const bool may_lease = MayLease(holder) && (has_all || holder.lease_end || PICKET_MUTANT(name_recalls_first));
   if (request.wish() != proto::NameLeaseRequest::RENEW || !may_lease) return response;
   const Mono now = env_.Now();
-  // If the mount is dead, the change that has ended this poll should not wait for a new lease.
+  // A lease is not extended early while a change waits for the mount. If the mount has died, that would only make the
+  // change wait longer.
   if (!holder.lease_end || holder.waits.empty() || now >= holder.renew_at) {
     leases_.Prolong(holder, tenure_end_ && !PICKET_MUTANT(name_within_tenure) ? tenure_end_() : Mono::max());
   }

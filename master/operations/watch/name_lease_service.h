@@ -1,4 +1,7 @@
-// NAME_LEASE, the fence of unknown holders (I1025), and what keeps leases from outliving their master unnoticed:
+// Serves NAME_LEASE, the long poll by which a mount renews its lease and learns what to drop (name_leases.h).
+//
+// Leases are only in memory, so a new master does not know what mounts have cached. It refuses the requests that an
+// unknown mount bases on cached names (I1025), and serves nobody while a lease of its predecessor may be running:
 //
 // I1026  A single master writes a row before its first lease. If it finds the row at its start, it begins no user's
 //        request until the earlier leases are over.
@@ -34,7 +37,8 @@ class NameLeaseService {
   void Register(RpcServer* server);
   void AddTasks(TaskRunner* tasks);
 
-  // The fence: kConflict with kNameMoved. A holder that is not the sender's counts as unknown, and is removed.
+  // kConflict with kNameMoved if the request relies on the cached names of a holder that this master does not know.
+  // Somebody else's holder counts as unknown. An unknown holder is removed from `caller`.
   Status Admit(const RpcRequest& request, proto::Caller* caller, const proto::MutationId* mutation);
   // How long users' requests must still wait for the leases of an earlier master.
   Nanos StartWait() const;
@@ -65,7 +69,7 @@ class NameLeaseService {
   NameLeases& leases_;
   const std::function<Mono()> tenure_end_;
   std::optional<uint64_t> row_revision_;
-  Mono row_needed_;  // when it was last
+  Mono row_needed_;  // when a mount last asked for a lease
   Mono earlier_leases_end_ = Mono::min();
   Mono no_leases_until_ = Mono::min();
 };

@@ -187,7 +187,7 @@ void NameLeases::AddRecall(Holder& holder, Recall recall, NamePromises::Row* pro
   recall.number = ++holder.cursor;
   holder.recalls.push_back(std::move(recall));
   if (promise == nullptr) return;
-  // Without a lease the holder uses nothing, and its next lease comes with this recall.
+  // A holder without a lease uses no cached name, and gets this recall with its next lease. So the promise can go now.
   if (!holder.lease_end || PICKET_MUTANT(name_promise_stands)) return promises_.Erase(promise);
   promises_.MarkRecalled(promise, holder.cursor);
 }

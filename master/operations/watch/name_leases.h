@@ -1,9 +1,15 @@
 // The mounts that cache names: their leases, promises and recalls (docs/protocol/namespace.md, "Name leases").
 //
+// A *holder* is such a mount. A *promise* says that one name, or all entries of a directory, will not change without
+// the holder being told. A *recall* takes a promise back. The holder may rely on its promises only while its *lease*
+// runs, which it renews twice a second. So when a client renames a file, the master recalls the promises on both names,
+// and delays the response until each holder has confirmed, or its lease has run out (held_changes.h).
+//
 // I1021  A recalled promise stands until its holder has confirmed that, has returned its lease, or is forgotten.
-// I1023  A lease ends at most kLease after the oldest change that waits for it. If one waits then, its holder is
-//        forgotten. Nothing else forgets a holder whose lease is running.
-// I1100  The move of a directory also waits for a holder that has returned its lease, as if it had got one then.
+// I1023  A change waits at most kLease for a holder, whose lease is not extended beyond that. A holder that has not
+//        confirmed by then is forgotten. Nothing else forgets a holder whose lease is running.
+// I1100  The move of a directory also waits, for at most kLease, for a holder that has no lease. The kernel uses the
+//        paths of working directories without asking the mount.
 // All of it is only in memory. Runs on the master's executor.
 #pragma once
 
@@ -37,8 +43,9 @@ class NameLeases {
   static constexpr size_t kMaxPromisesOfHolder = 16'384;
   static constexpr size_t kMaxHolders = 16'384;
   static constexpr size_t kMaxHoldersOfAccount = 1024;
-  // Unconfirmed recalls. From the first number on, a poll is answered and only what ends a promise is added. From the
-  // second on, the holder gets no promises. The third counts like a change that waits.
+  // Limits on a holder's unconfirmed recalls. At the first, its poll is answered at once, and a promise that is
+  // recalled already gets no further recall. At the second, it gets no new promises. At the third, it must confirm
+  // before its lease ends, or is forgotten.
   static constexpr size_t kManyRecalls = 256;
   static constexpr size_t kRecallsThatStopGrants = 4096;
   static constexpr size_t kMaxRecalls = 32'768;
@@ -85,12 +92,12 @@ class NameLeases {
 
     uint64_t cursor = 0;  // the number of the latest recall or notice
     uint64_t confirmed = 0;
-    uint64_t urgent = 0;  // the latest that ends a poll
-    uint64_t moves_lost = 0;
+    uint64_t urgent = 0;         // the latest number for which a waiting poll is answered at once
+    uint64_t moves_lost = 0;     // not 0: the number of a move that could not be listed, for too many recalls
     bool hears_of_move = false;  // in the batch that is about to be staged
     std::deque<Recall> recalls;
     std::deque<Wait> waits;
-    std::optional<ScopedTimer> lapse;  // while there are waits: at the end of the lease, or of the first one's patience
+    std::optional<ScopedTimer> lapse;  // forgets the holder if it leaves a change waiting for too long
     AttributeNotices notices;
     std::vector<InodeId> root_and_above;
 
@@ -107,11 +114,12 @@ class NameLeases {
   void Forget(Holder& holder);
   void SetRoot(Holder& holder, std::vector<InodeId> root_and_above);
   const std::map<uint64_t, std::shared_ptr<Holder>>& holders() const { return holders_; }
-  // Those that may know a directory's name without a promise, and so learn of all moves and lost rights.
+  // The holders whose kernel may know a directory's name although a promise on it was refused or dropped for lack of
+  // room. The master cannot tell which directories they know, so it tells them of every move and every lost right.
   const std::set<uint64_t>& unsure() const { return unsure_; }
   // Appends those whose root is at or below the directory.
   void AddHoldersBelow(InodeId directory, std::vector<uint64_t>* holders) const;
-  // Forgets silent holders, and makes the others keep to their shares.
+  // Forgets silent holders, and recalls the oldest promises of those that have more than their share.
   void Sweep();
 
   // ---- leases
@@ -139,7 +147,7 @@ class NameLeases {
   // Holds the batch for each of these that has a running lease or hears of a move, and forgets those whose lease has
   // run out.
   void AwaitRecalls(const Batch& batch, const std::set<uint64_t>& holders);
-  // Starts to forget a holder that lets too much pile up. `holder` may be destroyed.
+  // Enforces kMaxRecalls. If the holder has no running lease, it is forgotten at once, which may destroy `holder`.
   void LimitBacklog(Holder& holder);
 
   void Measure(MetricsPage* page) const;

@@ -118,7 +118,7 @@ void NameObserver::TellUnsure(const NameLeases::Recall& move, const std::vector<
   for (const uint64_t id : leases_.unsure()) {
     NameLeases::Holder& holder = *leases_.Find(id);
     const bool may_know = holder.owner.volume == 0 || (moved && moved->volume() == holder.owner.volume);
-    // A further recall of a promise is left out when there are many.
+    // A holder of a promise hears of the move through its recall, unless Break omits that because it has too many.
     const bool is_told = std::ranges::find(told, id) != told.end() && holder.recalls.size() < NameLeases::kManyRecalls;
     if (id == own || is_told || !may_know) continue;
     leases_.TellOfMove(holder, move);

@@ -1,6 +1,6 @@
-// Finds the promises that each batch breaks, and the holders that must hear of its attributes. It follows the rows and
-// not the events, so no handler or duty can go round it. Without holders it does nothing. Runs on the master's
-// executor.
+// Looks at every batch before it is staged. It recalls the promises on the names that the batch changes, and tells the
+// mounts concerned of changed attributes (name_leases.h). It examines the rows and not the events, so it also sees the
+// changes that make no event. It does nothing while no mount caches names. Runs on the master's executor.
 #pragma once
 
 #include <cstdint>
@@ -47,7 +47,7 @@ class NameObserver {
   MetaStore& store_;
   NameLeases& leases_;
   OwnChange own_;
-  // Their memory serves every row.
+  // Scratch space, kept here so that no row needs an allocation.
   std::vector<uint64_t> holders_;
   record::Inode inode_;
   record::Inode before_;

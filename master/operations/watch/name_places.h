@@ -7,8 +7,9 @@
 
 namespace picket {
 
-// Answers LOCATE, and promises the names in the answer to `holder`. It reads inodes and no entries, because a read of a
-// changed entry would wait for the confirmation that waits for this answer.
+// Answers LOCATE, and promises the names in the response to `holder`. It must not read directory entries, only inodes.
+// Reading a changed entry would delay this response until the mount confirms the move (held_changes.h), and the mount
+// confirms only after it has got this response.
 Result<proto::NameLeaseResponse> LocateDirectory(const Namespace& names, const proto::NameLeaseRequest& request,
                                                  NameLeases* leases, NameLeases::Holder* holder);
 

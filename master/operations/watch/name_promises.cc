@@ -65,7 +65,8 @@ void NamePromises::EraseAll(uint64_t holder) {
 NamePromises::Row* NamePromises::Excess(uint64_t holder, size_t share) {
   const auto& [entries, brief, lasting, recalled] = ages_[holder];
   if (entries.size() + brief.size() + lasting.size() <= share) return nullptr;
-  // The other kinds keep a part of the share, or after one large `find` each new promise would be the first to go.
+  // Promises on the names of directories go last. But each other kind keeps a quarter of the share. Otherwise one large
+  // `find` would fill the share with those names, and every new promise of another kind would be recalled at once.
   if (entries.size() > share / 4) return entries.front();
   return brief.size() > share / 4 ? brief.front() : lasting.front();
 }

@@ -1,5 +1,5 @@
-// The promises that mounts hold: by directory and name for the changes that meet them, and by age for each holder.
-// Runs on the master's executor.
+// The table of promises (name_leases.h). A change looks them up by directory and name. Each holder's are also kept in
+// order of age, so that the oldest can be recalled when it has too many. Runs on the master's executor.
 #pragma once
 
 #include <array>
@@ -16,7 +16,11 @@ namespace picket {
 
 class NamePromises {
  public:
-  enum class Kind : uint8_t { kEntries, kBrief, kLasting };
+  enum class Kind : uint8_t {
+    kEntries,  // on all names in a directory
+    kBrief,    // on the name of a file; it also ends when the mount gives up its `period`
+    kLasting,  // on the name of a directory
+  };
   template <class Text>
   struct KeyOf {
     uint64_t directory = 0;
@@ -29,7 +33,7 @@ class NamePromises {
   using Row = std::pair<const Key, Promise>;
   struct Promise {
     uint64_t period = 0;  // of a brief one
-    uint64_t recall = 0;  // whose confirmation ends it
+    uint64_t recall = 0;  // not 0: it is recalled, and ends when the holder confirms this number
     std::list<Row*>::iterator place;
     Kind kind = Kind::kEntries;
     bool names_directory = false;

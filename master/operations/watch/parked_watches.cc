@@ -47,7 +47,7 @@ void ParkedWatches::WakeAtAndBelow(std::string_view path) {
   }
 }
 
-// A key that is a prefix of `path` is also one of every key that sorts between the two.
+// A key that is a prefix of `path` is also a prefix of every key that sorts between the two.
 void ParkedWatches::WakeTreesAbove(std::string_view path) {
   for (auto it = trees_->upper_bound(path); it != trees_->begin(); it = trees_->upper_bound(path)) {
     --it;

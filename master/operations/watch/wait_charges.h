@@ -1,4 +1,7 @@
-// How long the mounts of one principal and address have made others wait lately (I1028). Pure.
+// Limits how long the mounts of one user on one host can delay other clients' changes (I1028). Pure.
+//
+// Each wait for these mounts is charged, except for its first kFreeWait. If the charges reach kAllowance within
+// kPeriod, the mounts are banned: they get no leases for kPeriod, and so have to ask the master for every name.
 #pragma once
 
 #include <algorithm>
@@ -28,7 +31,8 @@ class WaitCharges {
     return true;
   }
   bool IsBanned(Mono now) const { return charged_ >= kAllowance && now < period_end_; }
-  // For how much longer the account has used half of its allowance. An honest mount can then avoid further waits.
+  // Once half of the allowance is used: the rest of the period. The mount is told, and can avoid a ban by keeping names
+  // out of its kernel's cache for that long.
   Nanos WarnedFor(Mono now) const { return charged_ >= kAllowance / 2 && now < period_end_ ? period_end_ - now : 0ns; }
   bool IsClear(Mono now) const { return now >= period_end_; }
 

@@ -1,7 +1,9 @@
 // Names and bytes that count towards quotas because snapshots show them there, and their sums by quota (I225).
 //
-// A row counts once towards each quota that covers any of its places. Rows name directories and not quotas, so they
-// stay true when those directories move. Runs on the master's executor.
+// A row's *places* are the directories in which snapshots show its names and bytes. The row counts once towards each
+// quota at or above any of them. For example, a deleted file that snapshots of /a/x and /a/y show counts once towards a
+// quota on /a. Rows name directories and not quotas, so they stay true when those directories move. Runs on the
+// master's executor.
 #pragma once
 
 #include <compare>
@@ -39,13 +41,13 @@ class ChargeTable {
   // Whether a row names the directory. The sums do not depend on where any other one is.
   bool Mentions(InodeId directory) const { return mentioned_.contains(directory); }
 
-  // Not while a batch is being staged, like Step. Takes all the steps that are left.
+  // Calls Step until the sums are complete. Neither may be called while a batch is being staged.
   Result<QuotaUse> Of(InodeId quota) const;
-  // Whether that is at most one.
+  // Whether Of needs at most one step.
   bool IsKnown() const { return IsSummed() || rows_.size() <= kRowsPerStep; }
   // Sums further rows. It begins anew when Quotas::layout_version has changed.
   Status Step() const;
-  // Before many calls of Set, each of which would otherwise walk up from its places.
+  // Call it before many calls of Set. Otherwise each of them walks up the tree to keep the sums current.
   void ForgetSums() { summed_at_.reset(); }
   Result<std::set<InodeId>> QuotasOf(const Charge& charge) const;
 

@@ -1,6 +1,8 @@
-// What still exists, and has left a place where a snapshot shows it. It goes on counting there (I225).
+// Files and directories that have been moved away from where a snapshot shows them. They go on counting towards the
+// quotas of that old place (I225).
 //
-// 1. Without this, deleting a file elsewhere would raise the usage of the quota that it came from.
+// 1. Suppose that /a/f is in a snapshot of /a, moves to /b, and is deleted. Then only the snapshot keeps it, and it
+//    counts towards /a. If it had stopped counting there when it moved, a deletion in /b would raise the usage of /a.
 // 2. A tree that has moved is examined in steps (I247). A query takes at most one; the sweeper takes the rest.
 // 3. Until then the quotas that the tree has left count all of it, so their usage is never too low.
 // 4. The replicas that snapshots keep beyond a file's own factor count in the same way (snapshot_replication.h).
@@ -23,7 +25,7 @@ namespace picket {
 
 class Namespace;
 
-// A file has not left a place where it still has a further name, although it is not charged there.
+// Removes the places at which the file still has a hard link. It is not charged there, but has not left them either.
 Status ErasePlacesOfOtherNames(const Namespace& names, InodeId id, std::set<InodeId>* places);
 
 class DisplacedUsage {
@@ -31,7 +33,7 @@ class DisplacedUsage {
   DisplacedUsage(MetaStore& store, const Namespace& names, const Quotas& quotas)
       : store_(store), names_(names), table_(quotas) {}
 
-  // Not while a batch is being staged, like the next three.
+  // This and the next three must not be called while a batch is being staged.
   Result<QuotaUse> Of(InodeId quota);
   // Examines what has moved since the last call, or leaves it to Step if it is too much.
   Status Refresh();
@@ -53,7 +55,7 @@ class DisplacedUsage {
 
   // The inode has moved, or has another replication factor.
   void NoteChanged(InodeId id);
-  // Counts until the changes so far have been examined.
+  // Charges `use` to the quota for the time being, until the moves so far have been examined (rule 3).
   void Hold(InodeId quota, QuotaUse use) { fresh_.held[quota] += use; }
   // The same for each quota that the file counts towards here.
   void HoldForFile(InodeId id, QuotaUse use);

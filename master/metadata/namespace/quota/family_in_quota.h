@@ -1,5 +1,5 @@
-// What the other members of a file's family (restored_copies.h) keep in the usage of one quota. It tells the checks
-// whether a name or a chunk counts without the file, as restored_usage.h has it. True until the next change.
+// Tells whether a file's name or chunk already counts towards a quota through another member of its family
+// (restored_copies.h), by the rules of restored_usage.h. The answers hold only until the metadata next change.
 #pragma once
 
 #include <cstdint>

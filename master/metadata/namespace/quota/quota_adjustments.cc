@@ -59,7 +59,7 @@ std::vector<InodeId> QuotaAdjustments::OverwritesIn(InodeId quota) const {
 }
 
 void QuotaAdjustments::NoteBatch(const Batch& batch) {
-  // Although nobody has asked, so that the next use has little to read.
+  // Reads the marked inodes early if there are many, so that the next check of a quota need not read them all at once.
   if (!next_.all && stale_.size() > kInodesPerStep && !Refresh()) Invalidate();
   if (next_.all) {
     stale_.clear();

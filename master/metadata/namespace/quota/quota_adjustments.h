@@ -1,8 +1,10 @@
-// What distinguishes the usage that a quota enforces from the stored sum over its inodes.
+// The files of each quota that are still being written or purged. A quota's row stores only a plain sum over its
+// inodes, and the checks correct that sum by these figures.
 //
-// A cache, derived from the inodes and the write sessions. A batch only marks the inodes that it
-// changes, and they are read again before the next use. When more changes than a batch names, a pass reads all open
-// and deleted inodes again in steps, and only the quotas concerned wait for it. Runs on the master's executor.
+// It is a cache, derived from the inodes and the write sessions. A batch only marks the inodes that it changes, and
+// they are read again before the next use. Some changes also affect inodes that their batch does not name. Then a pass
+// reads all open and deleted inodes again in steps, and only the quotas concerned wait for it. Runs on the master's
+// executor.
 #pragma once
 
 #include <cstdint>
@@ -33,7 +35,7 @@ class QuotaAdjustments {
     Sum& operator-=(const Sum& less);
     bool operator==(const Sum&) const = default;
   };
-  // Not while a batch is being staged, like Step. Takes as many steps as IsKnown needs.
+  // Calls Step until IsKnown holds. Neither may be called while a batch is being staged.
   Result<Sum> Of(InodeId quota);
   bool IsKnown(InodeId quota) const { return !pass_.IsFor(quota) && !next_.IsFor(quota); }
   // There is work for Step.
@@ -59,7 +61,7 @@ class QuotaAdjustments {
   void Invalidate();
 
   static constexpr size_t kInodesPerStep = 256;
-  // No more of the purge queue is tracked.
+  // Only this many inodes of the purge queue are tracked.
   static constexpr size_t kMaxDeleted = 16'384;
 
  private:

@@ -131,7 +131,7 @@ Status QuotaLimits::CheckOvercommit(const Limit& limit, uint64_t more_bytes, uin
   return Fail(HeldByWriters(limit, "the chunks that are being written can grow to " + FormatSizeRounded(open)));
 }
 
-// A pending overwrite is judged when it closes, so nothing of it is accepted before.
+// A file that will replace another is checked when it closes, and can still fail then. Its bytes get no allowance.
 bool QuotaLimits::HasAccepted(const Entry& file) const {
   return accepted_ && file.inode.replaces() == 0 && !PICKET_MUTANT(quota_accepted_passes);
 }
@@ -251,7 +251,8 @@ Status QuotaLimits::CheckMove(const Entry& moved, InodeId to, const Entry* repla
   const auto entered = quotas_.Covering(to);
   if (!entered) return Fail(entered.error());
   if (*left == *entered) return CheckRoom(to, {.names = new_directories});
-  // A further name is not charged, but the file must fit, because that name may take over.
+  // A file with hard links is charged only at its first name. It must fit here too, because the moved name becomes the
+  // first if the others are deleted.
   const auto charged = moved.name_index != 0 ? quotas_.Covering(moved.id) : std::vector<InodeId>();
   if (!charged) return Fail(charged.error());
   const auto tree = quotas_.TreeOf(moved);
@@ -332,8 +333,9 @@ Status QuotaLimits::CheckWrite(const Entry& file, uint64_t min_bytes) const {
   return {};
 }
 
-// The master cannot tell whether the chunk will grow. So where the usage is far above the limit, as after the limit was
-// lowered, the bound counts from that usage. Overwrites do not raise it, and growth is still bounded.
+// The master cannot tell whether a chunk is reopened to be overwritten or to grow. Overwriting must work even if the
+// usage is far above the limit, as after the limit was lowered. So there kMaxOvercommitBytes counts from the lowest
+// usage seen above the limit, and not from the limit. Overwrites do not raise the usage, and growth is still bounded.
 Status QuotaLimits::CheckReopen(const Entry& file, uint64_t index) const {
   if (IsAdmitted(file, index)) return {};
   if (!HasAccepted(file)) return CheckRewrite(file);

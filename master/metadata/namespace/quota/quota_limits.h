@@ -4,8 +4,9 @@
 // while deleted trees, removed snapshots or dead overwrites are being reclaimed, which may make room. Runs on the
 // master's executor.
 //
-// Bytes that a writer has accepted within the room that it was told (proto::Room) are refused only beyond
-// kMaxOvercommitBytes, and its overwrites in place not even there (I941).
+// Some writers, such as a mount, are told how many bytes the quotas still allow (proto::Room), and then accept that
+// much from their program. They cannot take those bytes back if others use the space first. So these *accepted* bytes
+// may exceed a quota by up to kMaxOvercommitBytes, and such a writer may overwrite in place even beyond that (I941).
 #pragma once
 
 #include <cstdint>
@@ -77,7 +78,7 @@ class QuotaLimits {
   using Retained = std::map<InodeId, uint64_t>;  // bytes, by quota
   Status AddCopyOnWrite(const Entry& file, uint64_t index, Retained* retained) const;
   Status CheckRetained(const Entry& file, const Retained& retained) const;
-  // The mount of a volume keeps to its size, so this refuses only beyond kMaxOvercommitBytes.
+  // A volume's size is enforced by its mount. The master refuses only once it is exceeded by kMaxOvercommitBytes.
   Status CheckSize(const Entry& file) const;
   // No quota refuses the copies that an overwrite in a volume needs, because a database cannot survive that. So these
   // are bounded here: a volume gets no snapshot while a quota above it is exceeded.
@@ -87,11 +88,12 @@ class QuotaLimits {
   Status CheckTruncation(const Entry& file, uint64_t length) const;
   // A new file is complete. `file` is as the batch leaves it.
   Status CheckNewFile(const Entry& file) const;
-  // The least room of the file's quotas; UINT64_MAX without one.
+  // The free bytes of the file's fullest quota; UINT64_MAX without a quota.
   Result<uint64_t> FreeBytes(const Entry& file) const;
   // Adds the quotas that limit the bytes of a file or directory.
   Status AddQuotas(InodeId at, bool with_refusals, proto::Room* room) const;
-  // kQuotaExceeded: the last block of a stream was larger than the room that it was admitted with, and still is.
+  // A gateway's stream may finish a block that it was allowed to begin (Quotas::Admit). kQuotaExceeded if its last
+  // block turned out larger than the space that was free then, and still does not fit.
   Status CheckLastBlock(const Entry& file) const;
 
   // The master does not know how full an open chunk is. Their capacity may exceed a quota's free space by this much.
@@ -128,7 +130,8 @@ class QuotaLimits {
     return quotas_.AdmittedOf(file.id, file.inode).Contains(index);
   }
   Error Exceeded(const Limit& limit, bool names, uint64_t more_bytes) const;
-  // Open files hold the room. Pending overwrites whose writers are gone are made to give it up.
+  // The refusal for when open files take up the free space. It also starts to remove the unfinished overwrites whose
+  // writers are gone.
   Error HeldByWriters(const Limit& limit, std::string_view cause) const;
   // A refusal that the client retries.
   Error Postponed(const Limit& limit, std::string_view cause, std::string_view remedy) const;

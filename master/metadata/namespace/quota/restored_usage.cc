@@ -53,8 +53,8 @@ Result<uint64_t> NextPositionOf(MetaStore& store, InodeId file, uint64_t after) 
 
 }  // namespace
 
-// What is counted, less what is to be counted. "Snapshots show it, and no live reference is there" is the difference of
-// two rows.
+// The credit is what the other tables count, less what rule 2 allows. A row can only say "the quotas above these
+// places". So "the quotas where snapshots show it, but no live reference is" takes two rows, of which one is negative.
 void RestoredUsage::AddCredit(const Shape& shape, QuotaUse use, ChargeTable::Rows* rows) {
   std::set<InodeId> all;
   std::set<InodeId> live;
@@ -69,7 +69,7 @@ void RestoredUsage::AddCredit(const Shape& shape, QuotaUse use, ChargeTable::Row
   AddAtPlaces(std::move(live), use, rows);
 }
 
-// Where snapshots show the trashed reference itself, DisplacedUsage has it.
+// Leaves out the places where snapshots show the trashed reference itself, because DisplacedUsage counts those.
 void RestoredUsage::AddTrash(const Shape& shape, QuotaUse use, ChargeTable::Rows* rows) {
   std::set<InodeId> shown;
   for (const Reference& reference : shape) shown.insert(reference.shown.begin(), reference.shown.end());

@@ -1,15 +1,16 @@
-// Makes a restored name or chunk and the one that a snapshot shows count once (I1040).
+// Keeps a file that was restored from a snapshot from counting twice towards a quota (I1040).
 //
-// 1. The members of a family (restored_copies.h) have a name in common, and some chunks. Each member's name and each
-// row
-//    or image that names such a chunk is a *reference*, which Quotas, RetainedUsage and DisplacedUsage count.
-// 2. A quota is to count each live reference that it covers. If there is none, it counts one for all that snapshots
-// show
-//    there. The *credit* is the difference, and is subtracted from the usage.
-// 3. A batch takes away the credit of what it changes, until that is examined again. DisplacedUsage has it examined
-// when
-//    it moves. So the usage may be too high for a moment, and is then `shrinking`.
-// 4. The recount of RetainedUsage examines everything. What that changes takes effect when the recount ends.
+// The restored file shares its chunks with the one in the snapshot. Quotas counts the first and RetainedUsage the
+// second, although the bytes are stored once. This class works out the excess, which is subtracted.
+//
+// 1. The members of a family (restored_copies.h) have a name and some chunks in common. Each member's name, and each
+//    row or image that names such a chunk, is a *reference*. Quotas, RetainedUsage and DisplacedUsage count all
+//    references.
+// 2. A quota should count each live reference below it. If there is none, it should count a single one for all that
+//    snapshots show there. The *credit* is what is counted beyond that.
+// 3. When a batch changes or moves a member, its credit is dropped until it has been examined again. So the usage may
+//    be too high for a moment, and is then reported as `shrinking`.
+// 4. The recount of RetainedUsage examines everything. Its corrections take effect together when it ends.
 // A cache in memory, which the first recount fills. Runs on the master's executor.
 #pragma once
 
@@ -33,7 +34,7 @@ class RestoredUsage {
 
   RestoredCopies& copies() { return copies_; }
 
-  // Not while a batch is being staged, like all that take or return a quota's sum.
+  // No function that takes or returns a quota's sum may be called while a batch is being staged.
   Result<QuotaUse> CreditOf(InodeId quota);
   // Restored copies in the trash that the quota's usage includes already.
   Result<QuotaUse> TrashOf(InodeId quota) const { return in_trash_.Of(quota); }
@@ -59,7 +60,7 @@ class RestoredUsage {
   void BeginRecount();
   // Also prunes the families. False at the end. REQUIRES: the batch is staged in this turn.
   Result<bool> Recount(Batch* batch);
-  // Reads most of what that will (MetaStore::Preload).
+  // Reads most of the rows that the next Recount will need (MetaStore::Preload).
   void TouchRows() const;
   void FinishRecount();
 
