@@ -15,6 +15,7 @@ double Micros(Nanos time) { return std::chrono::duration<double, std::micro>(tim
 Clients::Clients(Env& env, Shape shape, const MasterList& masters, std::string user)
     : env_(env), shape_(shape), master_(env, masters), user_(std::move(user)) {
   sessions_.set_holder(kClient);
+  sessions_.mutable_caller()->set_user(user_);
 }
 
 template <class Request>

@@ -4,6 +4,7 @@
 #include "common/identity/server_proof.h"
 #include "master/chunks/state/location_map.h"
 #include "proto/disks.pb.h"
+#include "proto/scrub.pb.h"
 
 namespace picket::bench {
 namespace {
@@ -81,6 +82,7 @@ void Fleet::ServeOrders() {
   });
   orders_.Handle<proto::GRANT_LEASE>([](auto, Mono) { return Done(proto::GrantLeaseResponse()); });
   orders_.Handle<proto::DELETE_REPLICA>([](auto, Mono) { return Done(proto::DeleteReplicaResponse()); });
+  orders_.Handle<proto::SCRUB_REPLICAS>([](auto, Mono) { return Done(proto::ScrubReplicasResponse()); });
   orders_.Handle<proto::MANAGE_DISKS, ServerKind::kChunkserver>(
       [](auto, Mono) { return Done(proto::ManageDisksResponse()); });
 }
@@ -150,9 +152,7 @@ Task<Status> Fleet::Register(Server* server) {
   complete.set_host("127.0.0.1");
   complete.set_port(orders_.port());
   complete.set_rack("rack-" + std::to_string(server->index % 40));
-  complete.set_software("picket-fleet");
-  complete.set_takes_fragments(true);
-  complete.set_takes_whole_mib(true);
+  complete.set_software(PICKET_VERSION);
   *complete.mutable_space() = SpaceOf();
   auto registered =
       co_await server->master->Call<proto::RegisterCompleteResponse>(proto::REGISTER_COMPLETE, complete, kCallTimeout);
