@@ -14,7 +14,6 @@ inline Task<Result<proto::GatewaysResponse>> AnnounceGateway(MasterClient& maste
                                                              uint64_t limits_digest = 0,
                                                              proto::GatewaysRequest request = {}) {
   *request.mutable_self() = self;
-  request.mutable_self()->set_takes_whole_mib(true);
   request.set_known_version(known_version);
   request.set_software(PICKET_VERSION);
   request.set_clock_offset_ms(clock_offset_ms);

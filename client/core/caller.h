@@ -34,7 +34,6 @@ struct CallContext {
 inline proto::Caller CallerOf(const CallContext& call) {
   proto::Caller caller;
   caller.set_user(call.user);
-  caller.set_in_session_steps(true);
   if (!call.group.empty()) caller.add_groups(call.group);
   for (const std::string& group : call.groups) {
     if (group != call.group) caller.add_groups(group);

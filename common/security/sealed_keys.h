@@ -32,7 +32,7 @@ void SetUnsavedAuthority(const std::string& id, proto::SecurityState* state);
 // Replaces the CAs of `to`, and their sealed keys, by those of `from`.
 void CopyAuthorities(const proto::SecurityState& from, proto::SecurityState* to);
 
-// The whole state, for a connection without TLS; up to release 0.6.0 only that part and its number.
+// The whole state, for a connection without TLS.
 // Nothing if the secret is another.
 std::string EncryptAuthorities(Env& env, const ClusterSecret& secret, const proto::SecurityState& state);
 std::optional<proto::SecurityState> DecryptAuthorities(const ClusterSecret& secret, std::string_view bytes);

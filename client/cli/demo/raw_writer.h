@@ -42,6 +42,7 @@ class RawWriter {
     request->set_inode(inode_);
     request->set_generation(generation_);
     request->set_holder(id_);
+    request->mutable_caller()->set_user(stage_.client().user());
   }
 
   Stage& stage_;

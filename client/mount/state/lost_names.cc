@@ -129,7 +129,7 @@ Task<> LostNames::ReattachBelow(NodeRef top) {
   const Mono begun = env_.Now();
   const std::vector<NodeRef> directories = DirectoriesBelow(*top);
   for (const NodeRef& directory : directories) {
-    while (directory->detached && directory->lookups > 0 && env_.Now() < begun + kLongestMove) {
+    while (directory->is_detached && directory->lookups > 0 && env_.Now() < begun + kLongestMove) {
       const DirectoryMover::Outcome outcome = co_await mover_.MoveAgain(directory);
       if (outcome != DirectoryMover::Outcome::kBusy) break;
       co_await BackOff(begun);
@@ -200,18 +200,18 @@ void LostNames::Drop(const NodeRef& node, const std::vector<Node::Name>& names, 
     ++*pending;
     if (below) ++node->invalidations_below;
     kernel_.InvalidateEntry(name.parent, name.name, [this, pending, node, below] {
-      if (below) below->detached = true;  // again, because a lookup may have overtaken the invalidation
+      if (below) below->is_detached = true;  // again, because a lookup may have overtaken the invalidation
       const bool last_below = below && --node->invalidations_below == 0;
       if (--*pending == 0 || last_below) news_.NotifyAll();
     });
   };
   if (!PICKET_MUTANT(mount_invalidates_below)) {
     for (const NodeRef& below : DirectoriesBelow(*node)) {
-      below->detached = true;
+      below->is_detached = true;
       invalidate(below->names.back(), below);
     }
   }
-  node->detached = node->is_directory();
+  node->is_detached = node->is_directory();
   TakeNames(*node, names);
   for (const Node::Name& name : names) invalidate(name, nullptr);
 }
@@ -219,15 +219,15 @@ void LostNames::Drop(const NodeRef& node, const std::vector<Node::Name>& names, 
 void LostNames::Delivered(const NodeRef& node) {
   if (!node->is_directory() || node->owned || node->names.empty()) return;
   if (nodes_.HasPath(*node)) {
-    const bool was_detached = std::exchange(node->detached, false);
+    const bool was_detached = std::exchange(node->is_detached, false);
     if (was_detached && node->children && !PICKET_MUTANT(mount_reattaches)) env_.Spawn(ReattachBelow(node));
     return;
   }
   if (PICKET_MUTANT(mount_invalidates_delivered)) return;
-  node->detached = true;
+  node->is_detached = true;
   ++node->own_invalidations;
   kernel_.InvalidateEntry(node->names.back().parent, node->names.back().name, [this, node] {
-    node->detached = true;
+    node->is_detached = true;
     --node->own_invalidations;
     news_.NotifyAll();
   });

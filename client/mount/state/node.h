@@ -116,7 +116,7 @@ struct Node {
   uint32_t invalidations_below = 0;  // pending invalidations of the directories below it
   uint32_t own_invalidations = 0;    // pending invalidations by LostNames::Delivered
   bool moving = false;               // the kernel is about to learn the directory's new place
-  bool detached = false;             // the kernel may have dropped its name, so that getcwd(3) fails in it
+  bool is_detached = false;          // the kernel may have dropped its name, so that getcwd(3) fails in it
 
   proto::FileStatus status;
   Mono valid_until;                      // of `status`

@@ -261,7 +261,7 @@ void NodeTable::DropName(Node& parent, const std::string& name) {
 void NodeTable::DropLostName(Node& parent, const std::string& name) {
   if (const NodeRef node = Child(parent, name)) {
     node->lost_name_used_until = node->used_until;
-    node->detached = node->is_directory();  // the kernel drops the name when it gets the answer
+    node->is_detached = node->is_directory();  // the kernel drops the name when it gets the answer
   }
   DropName(parent, name);
 }

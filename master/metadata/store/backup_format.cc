@@ -2,12 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/hex.h"
 #include "common/base/mutation.h"
+#include "common/base/number.h"
 #include "common/identity/data_dir.h"
 #include "common/obs/toml.h"
 
@@ -35,9 +34,9 @@ template <class T>
 bool Take(const Values& values, const char* key, T* out) {
   const auto it = values.find(key);
   if (it == values.end() || it->second.kind != TomlValue::Kind::kInteger) return false;
-  const std::string& text = it->second.text;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *out);
-  return error == std::errc() && end == text.data() + text.size();
+  const auto number = ParseNumber<T>(it->second.text);
+  if (number) *out = *number;
+  return number.has_value();
 }
 
 bool TakeId(const Values& values, const char* key, uint64_t* out) {

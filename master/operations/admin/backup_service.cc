@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <utility>
 
+#include "common/base/number.h"
 #include "common/env/sync.h"
 #include "common/obs/log.h"
 #include "master/metadata/database/meta_database.h"
@@ -137,9 +137,7 @@ Task<> BackupService::LoadLastBackup(std::string file) {
   last_backup_file_ = std::move(file);
   const auto text = co_await ReadFile(&env_.fs(), last_backup_file_);
   if (!text) co_return;
-  const char* const end = text->data() + text->size();
-  int64_t time_ns = 0;
-  if (std::from_chars(text->data(), end, time_ns).ptr == end && time_ns > 0) last_served_ns_ = time_ns;
+  if (const int64_t time_ns = ParseNumber<int64_t>(*text).value_or(0); time_ns > 0) last_served_ns_ = time_ns;
 }
 
 Task<Result<proto::MetadataBackupResponse>> BackupService::NextPiece(proto::MetadataBackupRequest request,

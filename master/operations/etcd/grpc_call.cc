@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
+
+#include "common/base/number.h"
 
 namespace picket {
 namespace {
@@ -19,19 +20,13 @@ size_t PrefixedLength(std::string_view prefix) {
   return length;
 }
 
-std::optional<uint8_t> ParseByte(std::string_view digits, int base) {
-  uint8_t value = 0;
-  const auto [end, error] = std::from_chars(digits.begin(), digits.end(), value, base);
-  return error == std::errc() && end == digits.end() ? std::optional(value) : std::nullopt;
-}
-
 // An invalid escape stays as it is, as the specification asks. Control characters become spaces.
 std::string DecodeStatusMessage(std::string_view text) {
   std::string decoded;
   for (size_t i = 0; i < text.size() && decoded.size() < kMaxGrpcStatusMessage; ++i) {
     auto byte = static_cast<uint8_t>(text[i]);
     if (byte == '%' && i + 2 < text.size()) {
-      if (const auto escaped = ParseByte(text.substr(i + 1, 2), 16)) {
+      if (const auto escaped = ParseNumber<uint8_t>(text.substr(i + 1, 2), 16)) {
         byte = *escaped;
         i += 2;
       }
@@ -61,7 +56,7 @@ void GrpcCall::OnHeader(std::string_view name, std::string_view value) {
   if (name == ":status") {
     http_status_ = value;
   } else if (name == "grpc-status") {
-    if (const auto number = ParseByte(value, 10)) status_ = static_cast<GrpcStatus>(*number);
+    if (const auto number = ParseNumber<uint8_t>(value)) status_ = static_cast<GrpcStatus>(*number);
   } else if (name == "grpc-message") {
     message_ = DecodeStatusMessage(value);
   }

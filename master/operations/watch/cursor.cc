@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "common/base/mutation.h"
+#include "common/base/number.h"
 #include "master/metadata/namespace/path.h"
 
 namespace picket {
@@ -19,9 +19,9 @@ std::vector<uint64_t> CursorFields(std::string_view text) {
   while (fields.size() < 4) {
     const std::string_view field = text.substr(0, text.find('-'));
     const bool nonce = fields.size() == 1;
-    const char* const end = std::to_address(field.end());
-    const auto parsed = std::from_chars(std::to_address(field.begin()), end, fields.emplace_back(), nonce ? 16 : 10);
-    if (parsed.ec != std::errc() || parsed.ptr != end || (nonce && field.size() != kNonceDigits)) break;
+    const auto number = ParseNumber<uint64_t>(field, nonce ? 16 : 10);
+    if (!number || (nonce && field.size() != kNonceDigits)) break;
+    fields.push_back(*number);
     if (field.size() == text.size()) return nonce ? std::vector<uint64_t>() : fields;
     text.remove_prefix(field.size() + 1);
   }

@@ -51,6 +51,7 @@ Task<Status> Promises::Revive(std::shared_ptr<Round> round, record::Member membe
       proto::BEGIN_RECOVERY, ServerId(member.server()), Incarnation(member.incarnation()), round->attempt.id,
       std::move(request), options_.order_timeout);
   if (!response) co_return Fail(response.error());
+  if (response->promise().partial()) co_return Fail(Code::kIntegrity, "its replica may lack acknowledged writes");
   co_return Status();
 }
 

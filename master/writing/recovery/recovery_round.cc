@@ -183,6 +183,11 @@ void RecoveryRounds::Take(RecoverySeat* seat, const RecoveryRound& round, Incarn
     seat->error = Error(Code::kInternal, "its response does not match the request");
     return;
   }
+  if (round.damaged == DamagedReplicas::kComplete && promise.partial()) {
+    seat->answer.state = State::kFailed;
+    seat->error = Error(Code::kIntegrity, "its replica may lack acknowledged writes");
+    return;
+  }
   seat->answer.state = promise.state() == proto::CORRUPT ? State::kGone : State::kAnswered;
   seat->answer.clean = (!seat->committed || *seat->committed == asked) && !promise.partial() &&
                        round.damaged != DamagedReplicas::kComplete;
