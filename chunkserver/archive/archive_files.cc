@@ -94,15 +94,13 @@ Task<Status> ArchiveFiles::Append(ArchiveName name, uint64_t offset, Buffer data
 }
 
 Task<Status> ArchiveFiles::Write(ArchiveName name, DiskPtr disk, uint64_t offset, Buffer data) {
-  const auto file = co_await env_.fs().Open(ArchivePath(*disk, name), OpenMode::kCreate);
-  if (!file) co_return Fail(file.error());
-  const auto size = co_await (*file)->Size();
-  if (!size) co_return Fail(size.error());
-  if (*size < offset) {
-    co_return Fail(Code::kConflict, fmt::format("{} has {} bytes, not {}", name.ToString(), *size, offset));
+  PICKET_CO_ASSIGN(file, co_await env_.fs().Open(ArchivePath(*disk, name), OpenMode::kCreate));
+  PICKET_CO_ASSIGN(size, co_await file->Size());
+  if (size < offset) {
+    co_return Fail(Code::kConflict, fmt::format("{} has {} bytes, not {}", name.ToString(), size, offset));
   }
-  PICKET_CO_TRY(co_await (*file)->WriteAt(offset, std::move(data)));
-  PICKET_CO_TRY(co_await (*file)->Sync());
+  PICKET_CO_TRY(co_await file->WriteAt(offset, std::move(data)));
+  PICKET_CO_TRY(co_await file->Sync());
   if (offset == 0) PICKET_CO_TRY(co_await env_.fs().SyncDir(ArchiveDirOf(*disk)));
   co_return Status();
 }
@@ -121,12 +119,10 @@ Task<Result<std::string>> ArchiveFiles::Read(ArchiveName name, uint64_t offset, 
   const Listing files = co_await List();
   const auto found = files.find(name);
   if (found == files.end()) co_return NotInArchive(name);
-  const auto file = co_await env_.fs().Open(ArchivePath(*found->second, name), OpenMode::kReadOnly);
-  if (!file) co_return Fail(file.error());
+  PICKET_CO_ASSIGN(file, co_await env_.fs().Open(ArchivePath(*found->second, name), OpenMode::kReadOnly));
   const Buffer buffer = Buffer::Allocate(size);
-  const auto read = co_await (*file)->ReadAt(offset, buffer);
-  if (!read) co_return Fail(read.error());
-  co_return std::string(buffer.view().substr(0, *read));
+  PICKET_CO_ASSIGN(read, co_await file->ReadAt(offset, buffer));
+  co_return std::string(buffer.view().substr(0, read));
 }
 
 Task<Status> ArchiveFiles::Remove(ArchiveName name, DiskPtr disk) {

@@ -17,10 +17,9 @@ constexpr uint64_t kRounding = 8 << 10;  // two files may end within a block
 
 Task<Status> ArchiveRoom::Begin(Write write) {
   constexpr uint64_t kShareOfDisk = 1024;
-  const auto space = co_await fs_.Space(write.dir);
-  if (!space) co_return Fail(space.error());
-  const uint64_t free = space->free_bytes - std::min(space->free_bytes, keep_free_);
-  uint64_t wanted = std::min(keep_free_, std::clamp(space->total_bytes / kShareOfDisk, kLeastSpare, kMostSpare));
+  PICKET_CO_ASSIGN(space, co_await fs_.Space(write.dir));
+  const uint64_t free = space.free_bytes - std::min(space.free_bytes, keep_free_);
+  uint64_t wanted = std::min(keep_free_, std::clamp(space.total_bytes / kShareOfDisk, kLeastSpare, kMostSpare));
   if (PICKET_MUTANT(archive_spare_room)) wanted = 0;
   const uint64_t left = left_.value_or(write.newest_log.empty() ? 0 : wanted);
   const bool refills = left < wanted - (wanted / 8) && free >= wanted;
@@ -30,7 +29,7 @@ Task<Status> ArchiveRoom::Begin(Write write) {
   }
   if (write.size <= free && (!write.is_log || wanted == 0)) co_return Status();
   if (free + left < write.size + (write.is_log ? 0 : wanted / 2)) {
-    co_return Fail(Code::kNoSpace, fmt::format("{} has only {} bytes free", write.dir, space->free_bytes));
+    co_return Fail(Code::kNoSpace, fmt::format("{} has only {} bytes free", write.dir, space.free_bytes));
   }
   if (!write.newest_log.empty()) std::ignore = co_await Preallocate(write.newest_log, 0);
   holder_.clear();
@@ -59,12 +58,10 @@ Task<> ArchiveRoom::End(Write write, Status outcome) {
 }
 
 Task<Status> ArchiveRoom::Preallocate(std::string path, uint64_t bytes) {
-  const auto file = co_await fs_.Open(std::move(path), OpenMode::kReadWrite);
-  if (!file) co_return Fail(file.error());
-  const auto size = co_await (*file)->Size();
-  if (!size) co_return Fail(size.error());
-  if (bytes == 0) co_return co_await (*file)->Truncate(*size);
-  co_return co_await (*file)->Reserve(*size + bytes);
+  PICKET_CO_ASSIGN(file, co_await fs_.Open(std::move(path), OpenMode::kReadWrite));
+  PICKET_CO_ASSIGN(size, co_await file->Size());
+  if (bytes == 0) co_return co_await file->Truncate(size);
+  co_return co_await file->Reserve(size + bytes);
 }
 
 }  // namespace picket::cs

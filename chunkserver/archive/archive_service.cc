@@ -95,9 +95,8 @@ Task<Result<proto::ReadArchiveResponse>> ArchiveService::Read(proto::ReadArchive
   if (!name || request.size() > kMaxArchiveRead) {
     co_return Fail(Code::kInvalidArgument, "that is no file of the metadata archive, or too much of one");
   }
-  auto data = co_await files_.Read(*name, request.offset(), request.size());
-  if (!data) co_return Fail(data.error());
-  response.set_data(std::move(*data));
+  PICKET_CO_ASSIGN(data, co_await files_.Read(*name, request.offset(), request.size()));
+  response.set_data(std::move(data));
   co_return response;
 }
 

@@ -56,18 +56,16 @@ bool CodedReader::Has(ChunkId fragment) const {
 
 Task<Result<std::optional<RpcReply>>> CodedReader::ReadOwn(const proto::ReadRequest* request, ChunkId fragment,
                                                            ProgressReport progress) {
-  auto open = co_await fragments_.Open(fragment, ChunkId(request->chunk()), Version(request->version()),
-                                       {AccountOf(request->token()), std::move(progress)});
-  if (!open) co_return Fail(open.error());
-  const uint64_t length = open->header->of.length;
+  PICKET_CO_ASSIGN(open, co_await fragments_.Open(fragment, ChunkId(request->chunk()), Version(request->version()),
+                                                  {AccountOf(request->token()), std::move(progress)}));
+  const uint64_t length = open.header->of.length;
   const ServedRange range = RangeToServe(request->offset(), request->length(), length);
   if (range.empty()) co_return CodedReadReply(length, range.begin, {}, Payload());
-  if (!open->Stores(range.begin)) co_return std::nullopt;
-  auto payload = co_await fragments_.Slice(&*open, range.begin, range.end);
-  if (!payload) co_return Fail(std::move(payload).error());
-  co_await open->locked.UnlockAndLoad(&*payload);
-  const auto crcs = std::span(open->header->crcs).subspan(range.begin / kBlockSize, BlocksIn(range.end - range.begin));
-  co_return CodedReadReply(length, range.begin, crcs, std::move(*payload));
+  if (!open.Stores(range.begin)) co_return std::nullopt;
+  PICKET_CO_ASSIGN(payload, co_await fragments_.Slice(&open, range.begin, range.end));
+  co_await open.locked.UnlockAndLoad(&payload);
+  const auto crcs = std::span(open.header->crcs).subspan(range.begin / kBlockSize, BlocksIn(range.end - range.begin));
+  co_return CodedReadReply(length, range.begin, crcs, std::move(payload));
 }
 
 Task<Result<std::optional<RpcReply>>> CodedReader::ReadNamed(const proto::ReadRequest* request,
@@ -92,27 +90,25 @@ Task<Result<RpcReply>> CodedReader::ReadAnywhere(const proto::ReadRequest* reque
   piece.failed_servers.assign(failed.begin(), failed.begin() + std::min(failed.size(), kMaxFailedServers));
   piece.abandoned = [&env = reader_.env(), deadline] { return deadline.Abandoned(env.Now()); };
   piece.progress = std::move(deadline.progress);
-  auto blocks = co_await fetcher_.Get(locations, std::move(piece));
-  if (!blocks) co_return Fail(std::move(blocks).error());
-  co_return CodedReadReply(of.length, range.begin, blocks->crcs, Payload(std::move(blocks->bytes)));
+  PICKET_CO_ASSIGN(blocks, co_await fetcher_.Get(locations, std::move(piece)));
+  co_return CodedReadReply(of.length, range.begin, blocks.crcs, Payload(std::move(blocks.bytes)));
 }
 
 Task<Result<proto::VerifyReplicaRequest>> CodedReader::ForOwnFragment(proto::VerifyReplicaRequest request) {
   const ChunkId fragment(request.fragment());
-  const auto open = co_await fragments_.Open(fragment, ChunkId(request.chunk()), Version(request.version()));
-  if (!open) co_return Fail(open.error());
-  const CodedChunk& of = open->header->of;
-  const uint32_t index = open->header->index;
+  PICKET_CO_ASSIGN(open, co_await fragments_.Open(fragment, ChunkId(request.chunk()), Version(request.version())));
+  const CodedChunk& of = open.header->of;
+  const uint32_t index = open.header->index;
   proto::VerifyReplicaRequest own;
   own.set_chunk(fragment.value);
-  own.set_version(open->locked.marks.version.value);
+  own.set_version(open.locked.marks.version.value);
   if (request.offset() == 0 && request.length() >= of.length) {
-    own.set_length(static_cast<uint32_t>(open->locked.marks.length));
+    own.set_length(static_cast<uint32_t>(open.locked.marks.length));
   } else if (index < of.code.data && request.offset() < of.length) {
     const uint64_t begin = std::max(request.offset(), of.layout().Begin(index));
     const uint64_t end = std::min(request.offset() + request.length(), of.layout().Begin(index + 1));
     if (begin >= end) co_return own;
-    own.set_offset(open->PositionOf(begin));
+    own.set_offset(open.PositionOf(begin));
     own.set_length(static_cast<uint32_t>(end - begin));
   }
   co_return own;
@@ -137,9 +133,8 @@ Task<Result<proto::LookupRecordResponse>> CodedReader::LookupRecord(proto::Looku
         PieceFetcher::Request wanted;
         wanted.offset = piece_at = range.begin;
         wanted.size = range.end - range.begin;
-        auto blocks = co_await fetcher_.Get(locations, std::move(wanted));
-        if (!blocks) co_return Fail(std::move(blocks).error());
-        piece = std::move(blocks->bytes);
+        PICKET_CO_ASSIGN(blocks, co_await fetcher_.Get(locations, std::move(wanted)));
+        piece = std::move(blocks.bytes);
         progress();
       }
       head += piece.view().substr(next - piece_at, kRecordHeaderSize - head.size());

@@ -66,9 +66,8 @@ Error FragmentInputs::TooFew(size_t readable, const std::vector<Error>& failures
 
 Task<Result<FragmentHeader>> FragmentInputs::ReadHeader(size_t source, bool with_table, InputOptions options) {
   const uint64_t size = with_table ? of_.layout().HeaderLength() : FragmentLayout::kHeaderFixedBytes;
-  const auto blocks = co_await reader_.Read(AddressOf(source), 0, size, std::move(options));
-  if (!blocks) co_return Fail(blocks.error());
-  const std::string_view bytes = blocks->bytes.view();
+  PICKET_CO_ASSIGN(blocks, co_await reader_.Read(AddressOf(source), 0, size, std::move(options)));
+  const std::string_view bytes = blocks.bytes.view();
   auto header = FragmentHeader::ParseFixed(bytes);
   if (header) {
     if (Status same = header->CheckIs(of_, IndexOf(source)); !same) header = Fail(std::move(same).error());
@@ -100,17 +99,16 @@ Task<Status> FragmentInputs::CheckHeader(size_t source, InputOptions options) {
 Task<Status> FragmentInputs::ReadContent(size_t source, Stripe stripe, InputOptions options, Blocks* into) {
   const uint32_t index = IndexOf(source);
   const FragmentLayout layout = of_.layout();
-  auto blocks = co_await reader_.Read(AddressOf(source), layout.HeaderLength() + stripe.offset,
-                                      stripe.SizeIn(of_, index), std::move(options));
-  if (!blocks) co_return Fail(std::move(blocks).error());
-  if (index < of_.code.data && !MatchesTable(*header_, layout.Begin(index) + stripe.offset, blocks->crcs) &&
+  PICKET_CO_ASSIGN(blocks, co_await reader_.Read(AddressOf(source), layout.HeaderLength() + stripe.offset,
+                                                 stripe.SizeIn(of_, index), std::move(options)));
+  if (index < of_.code.data && !MatchesTable(*header_, layout.Begin(index) + stripe.offset, blocks.crcs) &&
       !PICKET_MUTANT(fragment_input_checked)) {
     Error error(Code::kCorrupt,
                 fmt::format("chunk {}: the bytes at {} of fragment {} do not match the chunk's checksums",
                             ToString(of_.chunk), stripe.offset, index));
     co_return Fail(BlameSource(std::move(error), sources_[source].server));
   }
-  *into = std::move(*blocks);
+  *into = std::move(blocks);
   co_return Status();
 }
 

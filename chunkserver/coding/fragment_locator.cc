@@ -71,17 +71,16 @@ Status FragmentLocator::Learn(Entry* entry, const Result<RpcReply>& reply) {
   }
   proto::LocateFragmentsResponse answer;
   if (!answer.ParseFromString(reply->body)) return Fail(Code::kCorrupt, "the master's response does not parse");
-  auto of = CodedChunk::From(answer.of());
-  if (!of) return Fail(std::move(of).error());
-  if (of->chunk != entry->chunk || of->version != entry->version) {
+  PICKET_ASSIGN(of, CodedChunk::From(answer.of()));
+  if (of.chunk != entry->chunk || of.version != entry->version) {
     return Fail(Code::kCorrupt, "the master's response is about another chunk");
   }
   if (entry->locations) {
-    if (std::cmp_less(answer.fragments_size(), of->code.data)) KeepKnownSources(entry->locations->answer, &answer);
+    if (std::cmp_less(answer.fragments_size(), of.code.data)) KeepKnownSources(entry->locations->answer, &answer);
     // The decoder knows the CRC table, and which sources have failed.
     if (entry->locations->answer.SerializeAsString() == answer.SerializeAsString()) return {};
   }
-  entry->locations = std::make_shared<FragmentLocations>(reader_, std::move(*of), std::move(answer));
+  entry->locations = std::make_shared<FragmentLocations>(reader_, std::move(of), std::move(answer));
   return {};
 }
 

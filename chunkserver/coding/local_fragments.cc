@@ -45,9 +45,8 @@ Task<Result<FragmentHeader>> LocalFragments::ReadHeader(ReplicaPtr replica) {
 Task<Result<OpenFragment>> LocalFragments::Open(ChunkId fragment, ChunkId chunk, Version version, DiskUser user) {
   const ReplicaPtr known = store_.Find(fragment);
   const Version stored = known ? known->marks().version : Version();
-  auto locked = co_await source_.Open(fragment, stored, std::move(user));
-  if (!locked) co_return Fail(std::move(locked).error());
-  OpenFragment open{.locked = std::move(*locked), .header = nullptr};
+  PICKET_CO_ASSIGN(locked, co_await source_.Open(fragment, stored, std::move(user)));
+  OpenFragment open{.locked = std::move(locked), .header = nullptr};
   const Marks marks = open.locked.marks;
   // A user's file could hold the image of a header.
   const bool is_fragment = open.locked.replica->file->slot().inode == kFragmentInode;
@@ -55,9 +54,8 @@ Task<Result<OpenFragment>> LocalFragments::Open(ChunkId fragment, ChunkId chunk,
   if (const Parsed* parsed = headers_.Find(fragment); parsed != nullptr && parsed->instance == marks.instance) {
     open.header = parsed->header;
   } else {
-    auto header = co_await ReadHeader(open.locked.replica);
-    if (!header) co_return Fail(std::move(header).error());
-    open.header = std::make_shared<const FragmentHeader>(std::move(*header));
+    PICKET_CO_ASSIGN(header, co_await ReadHeader(open.locked.replica));
+    open.header = std::make_shared<const FragmentHeader>(std::move(header));
     headers_.Put(fragment, {.instance = marks.instance, .header = open.header});
   }
   const CodedChunk& of = open.header->of;

@@ -156,8 +156,7 @@ Task<Result<Blocks>> RangeDecoder::Read(uint64_t offset, uint64_t size, InputOpt
 Task<Result<Blocks>> RangeDecoder::Rebuild(uint32_t index, uint64_t offset, uint64_t size, InputOptions options) {
   const ErasureCode code = of().code;
   PICKET_CHECK(index < code.fragments() && size <= FragmentLayout::kPieceSize);
-  const auto header = co_await Header(options);
-  if (!header) co_return Fail(header.error());
+  PICKET_CO_ASSIGN(header, co_await Header(options));
   Env& env = inputs_->reader().env();
   CodingCounters& counters = inputs_->reader().counters();
   const Stripe stripe = Stripe::Covering(of(), offset, size);
@@ -176,7 +175,7 @@ Task<Result<Blocks>> RangeDecoder::Rebuild(uint32_t index, uint64_t offset, uint
       co_return Fail(BlameParity(inputs_.get(), gatherer.inputs(), suspects, std::move(*mismatch)));
     }
     const bool flip_bit = !mismatch && offset == 0 && env.Buggify("decode_flips_bit");
-    auto outputs = co_await ComputeStripe(&env, *header, stripe, PartsOf(gatherer.inputs(), *chosen),
+    auto outputs = co_await ComputeStripe(&env, header, stripe, PartsOf(gatherer.inputs(), *chosen),
                                           OutputsFor(code, index, *chosen), flip_bit);
     if (outputs) {
       if (mismatch) BlameParity(inputs_.get(), gatherer.inputs(), suspects & ~*chosen, std::move(*mismatch));

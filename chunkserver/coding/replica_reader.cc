@@ -52,10 +52,9 @@ Task<Result<Blocks>> ReplicaReader::Read(ReplicaAddress from, uint64_t offset, u
 }
 
 Task<Result<Blocks>> ReplicaReader::ReadLocal(ReplicaAddress from, uint64_t offset, uint64_t size, DiskUser user) {
-  const auto locked = co_await local_.Open(from.chunk, from.version, std::move(user));
-  if (!locked) co_return Fail(locked.error());
-  if (locked->marks.length < offset + size) co_return EndsBefore(offset + size);
-  co_return co_await local_.Read(locked->replica, offset, size);
+  PICKET_CO_ASSIGN(locked, co_await local_.Open(from.chunk, from.version, std::move(user)));
+  if (locked.marks.length < offset + size) co_return EndsBefore(offset + size);
+  co_return co_await local_.Read(locked.replica, offset, size);
 }
 
 Task<Result<Blocks>> ReplicaReader::ReadRemote(ReplicaAddress from, uint64_t offset, uint64_t size,
@@ -81,12 +80,11 @@ Task<Result<Blocks>> ReplicaReader::ReadOnce(proto::Hop server, proto::ReadRepli
                                              InputOptions options) {
   const uint64_t offset = request.offset();
   const uint64_t size = request.length();
-  auto reply = co_await Call(std::move(server), std::move(request), std::move(options));
-  if (!reply) co_return Fail(std::move(reply).error());
+  PICKET_CO_ASSIGN(reply, co_await Call(std::move(server), std::move(request), std::move(options)));
   proto::ReadReplicaResponse response;
   Blocks blocks;
-  if (reply->payload.size() > 0) blocks.bytes = reply->payload.buffer();
-  if (!response.ParseFromString(reply->body) || blocks.bytes.size() != size ||
+  if (reply.payload.size() > 0) blocks.bytes = reply.payload.buffer();
+  if (!response.ParseFromString(reply.body) || blocks.bytes.size() != size ||
       std::cmp_not_equal(response.block_crcs_size(), BlocksIn(size))) {
     co_return EndsBefore(offset + size);
   }

@@ -52,12 +52,11 @@ Task<Error> ReplicaSource::FoundCorrupt(ReplicaPtr replica, std::string why) {
 }
 
 Task<Result<std::vector<uint32_t>>> ReplicaSource::CrcTable(ChunkId chunk, Version version) {
-  const auto locked = co_await Open(chunk, version);
-  if (!locked) co_return Fail(locked.error());
-  if (locked->marks.state != ReplicaState::kSealed) {
+  PICKET_CO_ASSIGN(locked, co_await Open(chunk, version));
+  if (locked.marks.state != ReplicaState::kSealed) {
     co_return Fail(Code::kConflict, fmt::format("chunk {}: the replica is not sealed", ToString(chunk)));
   }
-  co_return locked->replica->file->BlockCrcs();
+  co_return locked.replica->file->BlockCrcs();
 }
 
 Task<Result<Unverified>> ReplicaSource::ReadUnverified(ChunkId chunk, Version version, uint64_t offset, uint64_t size) {
@@ -75,13 +74,11 @@ Task<Result<Unverified>> ReplicaSource::ReadUnverified(ChunkId chunk, Version ve
   found.digest = locked.marks.digest;
   found.cost.bytes = size;
   if (size == 0) {
-    auto table = co_await file->StoredCrcs(&found.read_failed);
-    if (!table) co_return Fail(std::move(table).error());
-    found.table = std::move(*table);
+    PICKET_CO_ASSIGN(table, co_await file->StoredCrcs(&found.read_failed));
+    found.table = std::move(table);
   } else {
-    auto bytes = co_await file->ReadUnverified(offset, size, &found.read_failed);
-    if (!bytes) co_return Fail(std::move(bytes).error());
-    found.bytes = std::move(*bytes);
+    PICKET_CO_ASSIGN(bytes, co_await file->ReadUnverified(offset, size, &found.read_failed));
+    found.bytes = std::move(bytes);
   }
   if (locked.marks.state == ReplicaState::kCorrupt) found.read_failed = false;
   co_return found;

@@ -75,11 +75,10 @@ Task<Result<std::vector<Blocks>>> ComputeStripe(Env* env, HeaderPtr header, Stri
     indexes[i] = inputs[i].index;
     bytes[i] = std::move(inputs[i].blocks.bytes);
   }
-  auto codec = ErasureCodec::For(header->of.code, indexes, outputs);
-  if (!codec) co_return Fail(std::move(codec).error());
+  PICKET_CO_ASSIGN(codec, ErasureCodec::For(header->of.code, indexes, outputs));
   std::vector<Buffer> buffers(outputs.size());
   for (Buffer& buffer : buffers) buffer = env->Allocate(stripe.size).Slice(0, stripe.size);
-  StripeWork work{.codec = std::move(*codec),
+  StripeWork work{.codec = std::move(codec),
                   .header = std::move(header),
                   .stripe = stripe,
                   .inputs = std::move(bytes),

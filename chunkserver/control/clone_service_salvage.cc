@@ -11,13 +11,12 @@ namespace picket::cs {
 
 Status CloneService::PrepareSalvage(Copy* copy) {
   if (!copy->order.has_salvage()) return {};
-  auto salvager = Salvager::For(reader_, copy->order.salvage());
-  if (!salvager) return Fail(std::move(salvager).error());
-  if ((*salvager)->LengthOf(copy->original()) != copy->order.length()) {
+  PICKET_ASSIGN(salvager, Salvager::For(reader_, copy->order.salvage()));
+  if (salvager->LengthOf(copy->original()) != copy->order.length()) {
     return Fail(Code::kInvalidArgument,
                 "chunk " + ToString(copy->chunk()) + ": it is not the chunk to salvage, nor one of its fragments");
   }
-  copy->salvager = std::move(*salvager);
+  copy->salvager = std::move(salvager);
   return {};
 }
 
@@ -53,10 +52,9 @@ Task<Status> CloneService::ReadThrough(CopyPtr copy, InstanceId instance, Status
   std::vector<uint32_t> crcs;
   while (copy->length < copy->order.length()) {
     PICKET_CO_TRY(co_await Ask(copy, copy->length));
-    auto frame = co_await Receive(copy);
-    if (!frame) co_return Fail(std::move(frame).error());
-    crcs.insert(crcs.end(), frame->crcs.begin(), frame->crcs.end());
-    if (patched != nullptr && *patched) *patched = co_await PatchFrame(copy, instance, std::move(frame->bytes));
+    PICKET_CO_ASSIGN(frame, co_await Receive(copy));
+    crcs.insert(crcs.end(), frame.crcs.begin(), frame.crcs.end());
+    if (patched != nullptr && *patched) *patched = co_await PatchFrame(copy, instance, std::move(frame.bytes));
     copy->length += copy->FrameSize(copy->length);
     copy->OnProgress(0);
   }
@@ -78,18 +76,16 @@ Task<Result<LockedReplica>> CloneService::LockDamaged(CopyPtr copy, InstanceId i
 }
 
 Task<Status> CloneService::PatchFrame(CopyPtr copy, InstanceId instance, Buffer bytes) {
-  const auto locked = co_await LockDamaged(copy, instance);
-  if (!locked) co_return Fail(locked.error());
-  co_return co_await locked->replica->file->Patch(copy->length, std::move(bytes));
+  PICKET_CO_ASSIGN(locked, co_await LockDamaged(copy, instance));
+  co_return co_await locked.replica->file->Patch(copy->length, std::move(bytes));
 }
 
 Task<Status> CloneService::FinishPatch(CopyPtr copy, InstanceId instance) {
-  const auto locked = co_await LockDamaged(copy, instance);
-  if (!locked) co_return Fail(locked.error());
-  PICKET_CO_TRY(co_await store_.ClearCorrupt(locked->replica));
+  PICKET_CO_ASSIGN(locked, co_await LockDamaged(copy, instance));
+  PICKET_CO_TRY(co_await store_.ClearCorrupt(locked.replica));
   env_.Reached("salvaged_in_place");
   copy->response.set_incarnation(gate_.self().incarnation.value);
-  Sealed(copy.get(), locked->replica.get());
+  Sealed(copy.get(), locked.replica.get());
   co_return Status();
 }
 

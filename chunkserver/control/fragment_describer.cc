@@ -52,25 +52,21 @@ Task<Result<proto::DescribeFragmentsResponse>> FragmentDescriber::Describe(proto
 }
 
 Task<Result<uint32_t>> FragmentDescriber::PrefixDigest(ChunkId id, Version version, uint64_t length) {
-  const auto locked = co_await source_.Open(id, version);
-  if (!locked) co_return Fail(locked.error());
-  const auto file = locked->replica->file;
+  PICKET_CO_ASSIGN(locked, co_await source_.Open(id, version));
+  const auto file = locked.replica->file;
   if (file->length() < length) co_return Fail(Code::kInvalidArgument, "the replica is shorter");
   std::vector<uint32_t> crcs;
   crcs.reserve((length / kBlockSize) + 1);
   for (uint64_t block = 0; block < length / kBlockSize; ++block) crcs.push_back(file->BlockCrc(block));
-  const auto rest = co_await source_.Read(locked->replica, crcs.size() * kBlockSize, length % kBlockSize);
-  if (!rest) co_return Fail(rest.error());
-  crcs.insert(crcs.end(), rest->crcs.begin(), rest->crcs.end());
+  PICKET_CO_ASSIGN(rest, co_await source_.Read(locked.replica, crcs.size() * kBlockSize, length % kBlockSize));
+  crcs.insert(crcs.end(), rest.crcs.begin(), rest.crcs.end());
   co_return DigestOfCrcs(crcs);
 }
 
 Task<Result<FragmentHeader>> FragmentDescriber::ReadHeader(ChunkId id, Version version) {
-  const auto locked = co_await source_.Open(id, version);
-  if (!locked) co_return Fail(locked.error());
-  const auto blocks = co_await source_.Read(locked->replica, 0, FragmentLayout::kHeaderFixedBytes);
-  if (!blocks) co_return Fail(blocks.error());
-  auto header = FragmentHeader::ParseFixed(blocks->bytes.view());
+  PICKET_CO_ASSIGN(locked, co_await source_.Open(id, version));
+  PICKET_CO_ASSIGN(blocks, co_await source_.Read(locked.replica, 0, FragmentLayout::kHeaderFixedBytes));
+  auto header = FragmentHeader::ParseFixed(blocks.bytes.view());
   if (header && (header->of.fragments[header->index].id != id || header->of.fragment_version != version)) {
     co_return Fail(Error(Code::kCorrupt, fmt::format("fragment {}: its header is that of another", ToString(id)))
                        .WithDetail(ErrorDetail::kWrongFragment));

@@ -29,15 +29,13 @@ Task<Status> ReplicaIndex::Load(User use) {
 Task<Status> ReplicaIndex::ReadEntries(User use) {
   // An earlier process may have removed the file without living to sync that.
   PICKET_CO_TRY(co_await env_.fs().SyncDir(dir_));
-  auto file = co_await env_.fs().Open(path_, OpenMode::kReadWrite);
-  if (!file) co_return Fail(file.error());
-  file_ = std::move(*file);
+  PICKET_CO_ASSIGN(file, co_await env_.fs().Open(path_, OpenMode::kReadWrite));
+  file_ = std::move(file);
   const Buffer step = env_.Allocate(kIndexStep);
   for (size_t got = kIndexStep; got == kIndexStep;) {
     const uint64_t offset = uint64_t{size_} * kIndexEntrySize;
-    auto n = co_await file_->ReadAt(offset, step);
-    if (!n) co_return Fail(n.error());
-    got = *n / kIndexEntrySize * kIndexEntrySize;
+    PICKET_CO_ASSIGN(n, co_await file_->ReadAt(offset, step));
+    got = n / kIndexEntrySize * kIndexEntrySize;
     const size_t free_before = free_.size();
     for (size_t at = 0; at < got; at += kIndexEntrySize, ++size_) {
       auto entry = DecodeIndexEntry(step.view().substr(at, kIndexEntrySize), seed_, size_);
@@ -89,9 +87,8 @@ Task<> ReplicaIndex::Release(std::shared_ptr<ReplicaIndex> self) {
 Task<Status> ReplicaIndex::WriteAdded() {
   if (added_.empty() || failed_ || closed_) co_return Status();
   if (!file_) {
-    auto file = co_await env_.fs().Open(path_, OpenMode::kCreate);
-    if (!file) co_return Fail(file.error());
-    file_ = std::move(*file);
+    PICKET_CO_ASSIGN(file, co_await env_.fs().Open(path_, OpenMode::kCreate));
+    file_ = std::move(file);
   }
   const uint64_t first = added_.begin()->first;
   std::string run;

@@ -146,9 +146,8 @@ Task<Status> ProbeService::ReadBack(const proto::WriteToken& token, const Deadli
   RpcRequest call;
   call.message = std::move(read);
   call.deadline = deadline;
-  const auto reply = co_await in_.reads.Read(std::move(call));
-  if (!reply) co_return Fail(reply.error());
-  if (reply->payload.buffer().view() == ProbeContent(ChunkId(token.chunk()))) co_return Status();
+  PICKET_CO_ASSIGN(reply, co_await in_.reads.Read(std::move(call)));
+  if (reply.payload.buffer().view() == ProbeContent(ChunkId(token.chunk()))) co_return Status();
   co_return Fail(Code::kCorrupt, "it does not hold what was written");
 }
 
@@ -189,14 +188,12 @@ Task<Status> ProbeService::TryDirectories(ProgressReport progress) {
 
 Task<Status> ProbeService::TryFile(std::string path) {
   const std::string text = std::to_string(env_.WallNanos());
-  const auto file = co_await env_.fs().Open(path, OpenMode::kCreate);
-  if (!file) co_return Fail(file.error());
-  PICKET_CO_TRY(co_await (*file)->WriteAt(0, Buffer::Copy(text)));
-  PICKET_CO_TRY(co_await (*file)->Sync());
+  PICKET_CO_ASSIGN(file, co_await env_.fs().Open(path, OpenMode::kCreate));
+  PICKET_CO_TRY(co_await file->WriteAt(0, Buffer::Copy(text)));
+  PICKET_CO_TRY(co_await file->Sync());
   const Buffer read = Buffer::Allocate(text.size());
-  const auto size = co_await (*file)->ReadAt(0, read);
-  if (!size) co_return Fail(size.error());
-  if (read.view().substr(0, *size) != text) co_return Fail(Code::kCorrupt, path + " does not hold what was written");
+  PICKET_CO_ASSIGN(size, co_await file->ReadAt(0, read));
+  if (read.view().substr(0, size) != text) co_return Fail(Code::kCorrupt, path + " does not hold what was written");
   co_return Status();
 }
 

@@ -52,19 +52,18 @@ Task<Status> PutLog::Rewrite(ChangeGroup group) {
     next.slot = change->slot ? *change->slot : SlotOf(*change->packed);
     next.flags |= change->flags;
   }
-  auto file = co_await OpenFile(segment);
-  if (!file) co_return Fail(file.error());
+  PICKET_CO_ASSIGN(file, co_await OpenFile(segment));
   if (!PICKET_MUTANT(segment_index_outdated)) PICKET_CO_TRY(co_await WriteEntries(segment, group, true));
   bool any_written = false;
   for (size_t i = 0; i < group.size(); ++i) {
     const uint32_t at = group[i]->packed->at;
     const Buffer head = Buffer::Copy(EncodePut(records[i], segment->number, at));
-    const Status written = co_await (*file)->WriteAt(at, head);
+    const Status written = co_await file->WriteAt(at, head);
     if (!written) group[i]->result = written;
     any_written = any_written || written;
   }
   Status synced;
-  if (any_written && !PICKET_MUTANT(put_change_sync)) synced = co_await (*file)->Sync();
+  if (any_written && !PICKET_MUTANT(put_change_sync)) synced = co_await file->Sync();
 
   ChangeGroup changed;
   for (size_t i = 0; i < group.size(); ++i) {
@@ -92,10 +91,9 @@ Task<Status> PutLog::Patch(PackedPtr packed, uint64_t offset, Buffer bytes) {
     co_return Fail(Code::kNotFound, "chunk " + ToString(packed->record().slot.chunk) + " is no longer in " + dir_);
   }
   const SegmentPtr segment = packed->segment->shared_from_this();
-  auto file = co_await OpenFile(segment);
-  if (!file) co_return Fail(file.error());
-  Status done = co_await (*file)->WriteAt(offset + packed->at + packed->head, bytes);
-  if (done) done = co_await (*file)->Sync();
+  PICKET_CO_ASSIGN(file, co_await OpenFile(segment));
+  Status done = co_await file->WriteAt(offset + packed->at + packed->head, bytes);
+  if (done) done = co_await file->Sync();
   if (!done) Drain(segment);
   co_return done;
 }

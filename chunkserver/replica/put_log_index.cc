@@ -26,9 +26,8 @@ IndexEntry EntryOf(const Packed& packed) {
 // Reads a record's head, and writes it again: its last change may not have reached the disk (write_again.h).
 Task<Result<PutRecord>> SettleHead(File* file, uint64_t segment, uint64_t at) {
   const Buffer head = Buffer::Allocate(kPutHeadSize);
-  auto n = co_await file->ReadAt(at, head);
-  if (!n) co_return Fail(n.error());
-  auto record = DecodePut(head.view().substr(0, *n), segment, at);
+  PICKET_CO_ASSIGN(n, co_await file->ReadAt(at, head));
+  auto record = DecodePut(head.view().substr(0, n), segment, at);
   if (!record) co_return Fail(Code::kCorrupt, "the record at " + std::to_string(at) + " is damaged");
   PICKET_CO_TRY(co_await file->WriteAt(at, head));
   PICKET_CO_TRY(co_await file->Sync());
@@ -38,8 +37,7 @@ Task<Result<PutRecord>> SettleHead(File* file, uint64_t segment, uint64_t at) {
 }  // namespace
 
 Task<Status> PutLog::LoadIndex(SegmentPtr segment, File* file, uint64_t size) {
-  auto index = co_await env_.fs().Open(segment->index_path(), OpenMode::kReadOnly);
-  if (!index) co_return Fail(index.error());
+  PICKET_CO_ASSIGN(index, co_await env_.fs().Open(segment->index_path(), OpenMode::kReadOnly));
   const uint32_t seed = IndexSeed(cluster_, segment->number);
   const Buffer step = env_.Allocate(kMaxTransfer);
   std::string_view rest;
@@ -49,9 +47,8 @@ Task<Status> PutLog::LoadIndex(SegmentPtr segment, File* file, uint64_t size) {
   for (uint32_t position = 0, count = 1; position < count; ++position) {
     if (position % kRecordsPerTurn == kRecordsPerTurn - 1) co_await env_.Sleep(Nanos(0));
     if (rest.empty()) {
-      auto n = co_await (*index)->ReadAt(uint64_t{position} * kIndexEntrySize, step);
-      if (!n) co_return Fail(n.error());
-      rest = step.view().substr(0, *n);
+      PICKET_CO_ASSIGN(n, co_await index->ReadAt(uint64_t{position} * kIndexEntrySize, step));
+      rest = step.view().substr(0, n);
     }
     auto entry = DecodeIndexEntry(rest.substr(0, kIndexEntrySize), seed, position);
     if (!entry || entry->at < end) co_return Fail(Code::kCorrupt, "it is incomplete or damaged");
@@ -101,13 +98,12 @@ Task<Status> PutLog::WriteIndex(SegmentPtr segment) {
     if (packed->entry != kNoEntry) entries += EncodeIndexEntry(EntryOf(*packed), seed, packed->entry);
   }
   segment->index = Segment::Index::kUnusable;
-  auto file = co_await env_.fs().Open(segment->index_path(), OpenMode::kCreateNew);
-  if (!file) co_return Fail(file.error());
+  PICKET_CO_ASSIGN(file, co_await env_.fs().Open(segment->index_path(), OpenMode::kCreateNew));
   for (size_t at = 0; at < entries.size(); at += kMaxTransfer) {
     const Buffer bytes = Buffer::Copy(std::string_view(entries).substr(at, kMaxTransfer));
-    PICKET_CO_TRY(co_await (*file)->WriteAt(at, bytes));
+    PICKET_CO_TRY(co_await file->WriteAt(at, bytes));
   }
-  (*file)->StartWriteback(0, entries.size());
+  file->StartWriteback(0, entries.size());
   segment->index = Segment::Index::kValid;
   co_return Status();
 }

@@ -40,16 +40,15 @@ Task<Status> SettleLast(Env* env, File* file, PutScan* scan) {
 Task<Result<std::vector<PackedPtr>>> PutLog::Load() {
   // Names that an earlier process did not live to sync: what is served must not vanish.
   PICKET_CO_TRY(co_await env_.fs().SyncDir(dir_));
-  auto names = co_await env_.fs().List(dir_);
-  if (!names) co_return Fail(names.error());
-  for (const std::string& name : *names) {
+  PICKET_CO_ASSIGN(names, co_await env_.fs().List(dir_));
+  for (const std::string& name : names) {
     const std::string stem = name.substr(0, 16);
     uint64_t number = 0;
     const bool own = FromHex(stem, &number) && ToHex(number) == stem;
     if (own && name == stem) {
-      PICKET_CO_TRY(co_await TakeOver(number, std::ranges::binary_search(*names, name + ".index")));
+      PICKET_CO_TRY(co_await TakeOver(number, std::ranges::binary_search(names, name + ".index")));
     } else if (own && name == stem + ".index") {
-      if (std::ranges::binary_search(*names, stem)) continue;
+      if (std::ranges::binary_search(names, stem)) continue;
       PICKET_LOG(env_, kError, "{}/{} is missing: the replicas that were in it count as lost", dir_, stem);
       (void)co_await env_.fs().Unlink(dir_ + "/" + name);
     } else if (dir_ + "/" + name != SparePath() && name != "probe") {
@@ -94,14 +93,13 @@ Task<Status> PutLog::TakeOver(uint64_t number, bool has_index) {
 }
 
 Task<Status> PutLog::Scan(SegmentPtr segment, File* file, uint64_t size) {
-  auto bytes = co_await ReadAll(segment, file, size);
-  if (!bytes) co_return Fail(bytes.error());
+  PICKET_CO_ASSIGN(bytes, co_await ReadAll(segment, file, size));
   if (segment->kept) {
     kept_ = true;
     PICKET_LOG(env_, kError, "{} cannot be read everywhere: replicas in it may be missing here; check the disk",
                segment->path);
   }
-  PutScanner scanner(bytes->view(), segment->number);
+  PutScanner scanner(bytes.view(), segment->number);
   while (scanner.Advance(kBytesPerStep / 2)) co_await env_.Sleep(Nanos(0));
   PutScan scan = scanner.Finish();
   if (scan.lost > 0) {

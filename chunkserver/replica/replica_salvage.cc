@@ -84,22 +84,20 @@ bool ReplicaFile::MayBecomeWhole() const {
 Task<Status> ReplicaFile::Patch(uint64_t offset, Buffer bytes) {
   if (!MayBecomeWhole()) co_return StaysCorrupt(slot_.chunk, "it was not sealed, or its disk has failed");
   bool failed = false;
-  const auto own = co_await ReadUnverified(offset, bytes.size(), &failed);
-  if (!own) co_return Fail(own.error());
+  PICKET_CO_ASSIGN(own, co_await ReadUnverified(offset, bytes.size(), &failed));
   const auto ticket = co_await slot_lock_.Lock();
   if (packed_) {
     // A damaged record of one block has nothing worth keeping, and is replaced.
-    if (slot_.length <= kBlockSize || (!failed && bytes.view() == own->view())) co_return Status();
+    if (slot_.length <= kBlockSize || (!failed && bytes.view() == own.view())) co_return Status();
     co_return co_await PatchRecord(PutTableSize(slot_.length) + offset, std::move(bytes));
   }
-  auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite);
-  if (!data) co_return Fail(data.error());
+  PICKET_CO_ASSIGN(data, co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite));
   for (size_t at = 0; at < bytes.size(); at += kBlockSize) {
     const Buffer block = bytes.Slice(at, std::min<size_t>(kBlockSize, bytes.size() - at));
     // Zeros also stand for a block that could not be read, or that lies beyond the end of the file.
     const bool zeros = IsAllZeros(block.view());
-    if (!zeros && block.view() == own->view().substr(at, block.size())) continue;
-    PICKET_CO_TRY(co_await WriteWithHoles(data->get(), offset + at, block));
+    if (!zeros && block.view() == own.view().substr(at, block.size())) continue;
+    PICKET_CO_TRY(co_await WriteWithHoles(data.get(), offset + at, block));
   }
   co_return Status();
 }
@@ -112,20 +110,17 @@ Task<Status> ReplicaFile::PatchRecord(uint64_t offset, Buffer bytes) {
 
 Task<Result<std::vector<uint32_t>>> ReplicaFile::ComputeCrcs() {
   if (packed_) {
-    const auto record = co_await log_->Read(packed_);
-    if (!record) co_return Fail(record.error());
-    co_return PieceCrcs(0, record->view());
+    PICKET_CO_ASSIGN(record, co_await log_->Read(packed_));
+    co_return PieceCrcs(0, record.view());
   }
-  auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadOnly);
-  if (!data) co_return Fail(data.error());
+  PICKET_CO_ASSIGN(data, co_await env_.fs().Open(DataPath(), OpenMode::kReadOnly));
   std::vector<uint32_t> crcs;
   StepPacer pacer(env_, kBytesPerStep);
   for (uint64_t at = 0; at < slot_.length; at += kMaxFramePayload) {
     const size_t size = std::min<uint64_t>(kMaxFramePayload, slot_.length - at);
     const Buffer bytes = env_.Allocate(size).Slice(0, size);
-    const auto read = co_await (*data)->ReadAt(at, bytes);
-    if (!read) co_return Fail(read.error());
-    if (*read < size) co_return StaysCorrupt(slot_.chunk, "its data file is cut short");
+    PICKET_CO_ASSIGN(read, co_await data->ReadAt(at, bytes));
+    if (read < size) co_return StaysCorrupt(slot_.chunk, "its data file is cut short");
     const std::vector<uint32_t> part = co_await ComputePieceCrcs(&env_, at, bytes);
     crcs.insert(crcs.end(), part.begin(), part.end());
     if (pacer.Spend(size)) co_await pacer.Yield();
@@ -136,10 +131,9 @@ Task<Result<std::vector<uint32_t>>> ReplicaFile::ComputeCrcs() {
 // A slot that is damaged or cut off may have had higher marks, and no digest can show that.
 Task<Status> ReplicaFile::CheckSlots(File* meta) {
   const Buffer slots = Buffer::Allocate(2 * kSlotSize);
-  const auto read = co_await meta->ReadAt(0, slots);
-  if (!read) co_return Fail(read.error());
+  PICKET_CO_ASSIGN(read, co_await meta->ReadAt(0, slots));
   std::string damage;
-  const auto newest = NewestSlot(slots.view().substr(0, *read), &damage);
+  const auto newest = NewestSlot(slots.view().substr(0, read), &damage);
   const auto marks_of = [](const Slot& slot) { return std::tuple(slot.version, slot.generation, slot.instance); };
   const bool intact = newest && *newest && damage.empty() && marks_of(**newest) == marks_of(slot_);
   if (intact || PICKET_MUTANT(clear_corrupt_slots)) co_return Status();
@@ -153,33 +147,30 @@ Task<Status> ReplicaFile::SealAgain(std::vector<uint32_t> crcs) {
   next.tail_crc = next.length % kBlockSize == 0 ? 0 : crcs.back();
   if (packed_ && crcs.size() > 1) PICKET_CO_TRY(co_await PatchRecord(0, Buffer::Copy(EncodePutTable(crcs))));
   if (packed_) co_return co_await WriteRecord(std::move(next));
-  const auto meta = co_await OpenMeta();
-  if (!meta) co_return Fail(meta.error());
-  PICKET_CO_TRY(co_await CheckSlots(meta->get()));
-  auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite);
-  if (!data) co_return Fail(data.error());
-  PICKET_CO_TRY(co_await WriteDataAgain(&env_, data->get(), slot_.durable_length, slot_.length));
+  PICKET_CO_ASSIGN(meta, co_await OpenMeta());
+  PICKET_CO_TRY(co_await CheckSlots(meta.get()));
+  PICKET_CO_ASSIGN(data, co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite));
+  PICKET_CO_TRY(co_await WriteDataAgain(&env_, data.get(), slot_.durable_length, slot_.length));
   const Buffer table = Buffer::Zeros(TableBytes(slot_.chunk_size));
   std::ranges::copy(std::as_bytes(std::span(crcs)), table.data());
-  PICKET_CO_TRY(co_await (*meta)->WriteAt(kTableOffset, table));
+  PICKET_CO_TRY(co_await meta->WriteAt(kTableOffset, table));
   if (!PICKET_MUTANT(clear_corrupt_sync)) {
-    Status synced = co_await (*data)->Sync();
-    if (synced) synced = co_await (*meta)->Sync();
+    Status synced = co_await data->Sync();
+    if (synced) synced = co_await meta->Sync();
     if (!synced) co_return GiveUp("sync", synced.error());
   }
-  co_return co_await WriteSlot(*meta, std::move(next), true);
+  co_return co_await WriteSlot(meta, std::move(next), true);
 }
 
 Task<Status> ReplicaFile::ClearCorrupt() {
   const auto ticket = co_await slot_lock_.Lock();
   if (!MayBecomeWhole()) co_return StaysCorrupt(slot_.chunk, "it was not sealed, or its disk has failed");
-  auto crcs = co_await ComputeCrcs();
-  if (!crcs) co_return Fail(std::move(crcs).error());
-  if (Crc32c(crcs->data(), crcs->size() * sizeof(uint32_t)) != slot_.digest && !PICKET_MUTANT(clear_corrupt_digest)) {
+  PICKET_CO_ASSIGN(crcs, co_await ComputeCrcs());
+  if (Crc32c(crcs.data(), crcs.size() * sizeof(uint32_t)) != slot_.digest && !PICKET_MUTANT(clear_corrupt_digest)) {
     co_return StaysCorrupt(slot_.chunk, "its bytes do not have the digest of its seal");
   }
   open_.reset();
-  PICKET_CO_TRY(co_await SealAgain(std::move(*crcs)));
+  PICKET_CO_TRY(co_await SealAgain(std::move(crcs)));
   length_ = slot_.length;
   env_.Reached("corrupt_mark_cleared");
   PICKET_LOG(env_, kInfo, "chunk {}: the replica is whole again, and no longer marked corrupt", ToString(slot_.chunk));
@@ -196,9 +187,8 @@ Task<Result<bool>> ReplicaFile::HasOnlyBadBlocks() {
   }
   if (!slot_.sealed_generation) co_return static_cast<bool>(slot_.raised_in);
   bool failed = false;
-  const auto crcs = co_await StoredCrcs(&failed);
-  if (!crcs) co_return Fail(crcs.error());
-  co_return !failed && Crc32c(crcs->data(), crcs->size() * sizeof(uint32_t)) == slot_.digest;
+  PICKET_CO_ASSIGN(crcs, co_await StoredCrcs(&failed));
+  co_return !failed && Crc32c(crcs.data(), crcs.size() * sizeof(uint32_t)) == slot_.digest;
 }
 
 Task<Status> ReplicaFile::CheckRevived() {
@@ -219,14 +209,12 @@ Error ReplicaFile::PartOfBadBlock(uint64_t block) const {
 
 Task<Status> ReplicaFile::Revive(Marking marking) {
   bool failed = false;
-  const auto crcs = co_await StoredCrcs(&failed);
-  if (!crcs) co_return Fail(crcs.error());
+  PICKET_CO_ASSIGN(crcs, co_await StoredCrcs(&failed));
   const auto ticket = co_await slot_lock_.Lock();
   if (!MayBeRevived()) co_return StaysCorrupt(slot_.chunk, "its disk has failed");
   PICKET_CO_TRY(co_await OwnLocked());
-  const auto meta = co_await OpenMeta();
-  if (!meta) co_return Fail(meta.error());
-  PICKET_CO_TRY(co_await CheckSlots(meta->get()));
+  PICKET_CO_ASSIGN(meta, co_await OpenMeta());
+  PICKET_CO_TRY(co_await CheckSlots(meta.get()));
   Slot next = slot_;
   next.version = marking.version;
   next.generation = marking.generation;
@@ -236,18 +224,17 @@ Task<Status> ReplicaFile::Revive(Marking marking) {
   next.revision = marking.revision;
   if (slot_.sealed_generation && slot_.durable_length < slot_.length) {
     // It was sealed without a sync. What a power cut has taken of that fails its checksums like any bad block.
-    auto data = co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite);
-    if (!data) co_return Fail(data.error());
-    Status synced = co_await (*data)->Sync();
-    if (synced) synced = co_await (*meta)->Sync();
+    PICKET_CO_ASSIGN(data, co_await env_.fs().Open(DataPath(), OpenMode::kReadWrite));
+    Status synced = co_await data->Sync();
+    if (synced) synced = co_await meta->Sync();
     if (!synced) co_return GiveUp("sync", synced.error());
     next.durable_length = next.length;
-    next.tail_crc = next.length % kBlockSize == 0 ? 0 : crcs->back();
+    next.tail_crc = next.length % kBlockSize == 0 ? 0 : crcs.back();
   }
   next.sealed_generation = Generation();
   next.length = next.durable_length;
   ++next.lineage;
-  PICKET_CO_TRY(co_await WriteSlot(*meta, std::move(next), true));
+  PICKET_CO_TRY(co_await WriteSlot(meta, std::move(next), true));
   open_.reset();
   length_ = slot_.length;
   loose_ = revived_ = true;

@@ -18,14 +18,13 @@ constexpr Nanos kOverQuotaFor = 60s;
 }  // namespace
 
 Task<Result<SpaceInfo>> MeasureDisk(Env* env, DiskPtr disk) {
-  auto volume = co_await InspectVolume(&env->fs(), disk->dir);
-  if (!volume) co_return Fail(volume.error());
+  PICKET_CO_ASSIGN(volume, co_await InspectVolume(&env->fs(), disk->dir));
   std::string cause;
-  if (volume->read_only) {
+  if (volume.read_only) {
     cause = "the file system is read-only";
   } else if (!disk->fault.empty()) {
     cause = disk->fault;
-  } else if (volume->free_inodes < kReservedInodes && !PICKET_MUTANT(disk_inodes)) {
+  } else if (volume.free_inodes < kReservedInodes && !PICKET_MUTANT(disk_inodes)) {
     cause = "the file system has no free inodes";
   } else if (env->Now() < disk->over_quota_until) {
     cause = "the file system's disk quota is exceeded";
@@ -35,10 +34,10 @@ Task<Result<SpaceInfo>> MeasureDisk(Env* env, DiskPtr disk) {
   } else if (cause != disk->no_room) {
     PICKET_LOG(*env, kWarning, "{} takes no new replicas: {}; its replicas are still served", disk->dir, cause);
   }
-  if (!cause.empty()) volume->space.free_bytes = 0;
+  if (!cause.empty()) volume.space.free_bytes = 0;
   disk->no_room = std::move(cause);
-  disk->read_only = volume->read_only;
-  co_return volume->space;
+  disk->read_only = volume.read_only;
+  co_return volume.space;
 }
 
 Task<> ExamineDisk(Env* env, DiskPtr disk, std::vector<std::string> self_encrypting) {

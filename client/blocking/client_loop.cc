@@ -15,11 +15,10 @@ Task<CopiedView> CopyView(const FileSystem* own, const FileSystem* inherited) {
 picket::Result<ClientLoop*> ClientLoop::InThisProcess() {
   if (!thread_->forked()) return this;
   if (successor_.get() == nullptr) {
-    const auto thread = thread_->InThisProcess();
-    if (!thread) return Fail(thread.error());
-    auto view = (*thread)->Run<CopiedView>([this](FileSystem& own) { return CopyView(&own, view_.get()); });
+    PICKET_ASSIGN(thread, thread_->InThisProcess());
+    auto view = thread->Run<CopiedView>([this](FileSystem& own) { return CopyView(&own, view_.get()); });
     if (!view) return Fail(view.error());
-    successor_.Offer(std::make_shared<ClientLoop>(*thread, std::move(*view), keep_waiting_));
+    successor_.Offer(std::make_shared<ClientLoop>(thread, std::move(*view), keep_waiting_));
   }
   return successor_.get()->InThisProcess();
 }

@@ -42,9 +42,8 @@ class ClientLoop : public std::enable_shared_from_this<ClientLoop> {
  private:
   template <class T>
   T RunInView(const StartTask<T>& make, typename PendingCall<T>::Undo undo) {
-    const auto found = InThisProcess();
-    if (!found) return Fail(found.error());
-    const ClientLoop& loop = **found;
+    PICKET_ASSIGN(found, InThisProcess());
+    const ClientLoop& loop = *found;
     const auto start = [&](FileSystem& own) {
       return loop.view_ ? KeepingAlive(loop.view_, make(*loop.view_)) : make(own);
     };

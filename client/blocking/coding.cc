@@ -19,9 +19,8 @@ std::string CodeText(const proto::ErasureCode& code) {
 picket::Result<std::optional<proto::CodingPolicy>> WirePolicy(const std::optional<CodingPolicy>& policy) {
   if (!policy) return std::nullopt;
   proto::CodingPolicy wire;
-  const auto code = policy->code == kNoCode ? ErasureCode() : ErasureCode::Parse(policy->code);
-  if (!code) return Fail(code.error());
-  code->CopyTo(wire.mutable_code());
+  PICKET_ASSIGN(code, policy->code == kNoCode ? ErasureCode() : ErasureCode::Parse(policy->code));
+  code.CopyTo(wire.mutable_code());
   if (policy->after_ms) wire.set_after_ms(*policy->after_ms);
   wire.set_share_hosts(policy->share_hosts);
   wire.set_ignore_racks(policy->ignore_racks);
@@ -129,9 +128,8 @@ Result<FileStatus> NameCalls::SetDefaults(std::string_view path, const Directory
 Result<DirectoryPolicy> NameCalls::GetPolicy(std::string_view path) {
   const auto response =
       Run<proto::CodingResponse>(path, [&](FileSystem& files) { return GetCodingPolicy(&files, std::string(path)); });
-  auto coding = PublicCodingInfo(response);
-  if (!coding) return std::unexpected(coding.error());
-  DirectoryPolicy policy{.defaults = {}, .coding = std::move(*coding)};
+  PICKET_ASSIGN(coding, PublicCodingInfo(response));
+  DirectoryPolicy policy{.defaults = {}, .coding = std::move(coding)};
   for (const auto& wire : response->defaults()) policy.defaults[wire.name()] = {wire.value(), wire.source()};
   return policy;
 }

@@ -51,19 +51,17 @@ Result<Guard> NameCalls::ClearGuard(std::string_view directory) {
 }
 
 Result<std::optional<Guard>> NameCalls::GetGuard(std::string_view path) {
-  const auto response = CallGuard(proto::GuardRequest::GET, path);
-  if (!response) return std::unexpected(response.error());
-  if (response->guards().empty()) return std::nullopt;
-  return PublicGuard(response->guards(0));
+  PICKET_ASSIGN(response, CallGuard(proto::GuardRequest::GET, path));
+  if (response.guards().empty()) return std::nullopt;
+  return PublicGuard(response.guards(0));
 }
 
 Result<GuardPage> NameCalls::ListGuards(std::string_view path, uint64_t cursor) {
   proto::GuardRequest request;
   request.set_start_after(cursor);
-  const auto response = CallGuard(proto::GuardRequest::LIST, path, std::move(request));
-  if (!response) return std::unexpected(response.error());
-  GuardPage page{.guards = {}, .next = response->next()};
-  for (const proto::GuardInfo& guard : response->guards()) page.guards.push_back(PublicGuard(guard));
+  PICKET_ASSIGN(response, CallGuard(proto::GuardRequest::LIST, path, std::move(request)));
+  GuardPage page{.guards = {}, .next = response.next()};
+  for (const proto::GuardInfo& guard : response.guards()) page.guards.push_back(PublicGuard(guard));
   return page;
 }
 
@@ -71,10 +69,9 @@ Result<LockMarkPage> NameCalls::ListLockMarks(std::string_view path, std::string
   if (const auto valid = CheckText("cursor", cursor); !valid) return PublicFailure(valid.error());
   proto::GuardRequest request;
   request.set_after_path(std::string(cursor));
-  const auto response = CallGuard(proto::GuardRequest::LIST_MARKS, path, std::move(request));
-  if (!response) return std::unexpected(response.error());
-  LockMarkPage page{.marks = {}, .next = response->next_path()};
-  for (const proto::LockMarkInfo& mark : response->marks()) page.marks.push_back(PublicMark(mark));
+  PICKET_ASSIGN(response, CallGuard(proto::GuardRequest::LIST_MARKS, path, std::move(request)));
+  LockMarkPage page{.marks = {}, .next = response.next_path()};
+  for (const proto::LockMarkInfo& mark : response.marks()) page.marks.push_back(PublicMark(mark));
   return page;
 }
 
@@ -90,10 +87,9 @@ Result<> NameCalls::ResumeLocks() {
 Result<std::optional<LockMark>> NameCalls::ResetLockMark(std::string_view lock, std::optional<uint64_t> token) {
   proto::GuardRequest request;
   if (token) request.set_mark(*token);
-  const auto response = CallGuard(proto::GuardRequest::RESET, lock, std::move(request));
-  if (!response) return std::unexpected(response.error());
-  if (response->marks().empty()) return std::nullopt;
-  return PublicMark(response->marks(0));
+  PICKET_ASSIGN(response, CallGuard(proto::GuardRequest::RESET, lock, std::move(request)));
+  if (response.marks().empty()) return std::nullopt;
+  return PublicMark(response.marks(0));
 }
 
 }  // namespace picket::client

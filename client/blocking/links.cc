@@ -44,9 +44,8 @@ Result<FileStatus> NameCalls::Link(std::string_view existing, std::string_view p
 }
 
 Result<std::string> Client::ReadLink(std::string_view path) {
-  auto status = Stat(path);
-  if (!status) return std::unexpected(status.error());
-  if (status->special.kind == SpecialKind::kSymlink) return std::move(status->special.target);
+  PICKET_ASSIGN(status, Stat(path));
+  if (status.special.kind == SpecialKind::kSymlink) return std::move(status.special.target);
   return PublicFailure(links::NotASymlink(path));
 }
 

@@ -220,9 +220,8 @@ picket::Result<GroupStatus> EndTerm(LoopThread* loop, const Endpoint& active, co
         return Fail(reply.error());
     }
     // The round ends at any active master, so that a paused third member delays it only if there is none yet.
-    const auto answers = RunSurvey(loop, request.epoch(), delay);
-    if (!answers) return Fail(answers.error());
-    const auto* best = BestAnswer(*answers);
+    PICKET_ASSIGN(answers, RunSurvey(loop, request.epoch(), delay));
+    const auto* best = BestAnswer(answers);
     if (best != nullptr && IsActiveMaster(*best->second) && best->second->self().epoch() > request.epoch()) {
       return best->second;
     }

@@ -65,9 +65,8 @@ Result<uint32_t> DefaultReplication(Client& client, const std::string& path) {
   const auto list = [&](FileSystem& files) {
     return files.ChangeIf<proto::QuotaResponse>(false, proto::QUOTA, request);
   };
-  const auto response = RunOnLoopOf<proto::QuotaResponse>(client, path, list);
-  if (!response) return std::unexpected(response.error());
-  return response->default_replication();
+  PICKET_ASSIGN(response, RunOnLoopOf<proto::QuotaResponse>(client, path, list));
+  return response.default_replication();
 }
 
 Result<std::vector<MirrorEnd>> NameCalls::ListMirrors(std::string_view path) {
@@ -131,7 +130,7 @@ Result<> NameCalls::SetObjectState(std::string_view path, const std::string& sta
   if (!request.mutable_object()->ParseFromString(state)) {
     return PublicFailure(picket::Error(Code::kInvalidArgument, "this is not a result of GetObjectState"));
   }
-  if (auto set = CallXattr(path, std::move(request)); !set) return std::unexpected(set.error());
+  PICKET_TRY(CallXattr(path, std::move(request)));
   return {};
 }
 

@@ -37,17 +37,15 @@ Snapshot PublicSnapshot(const proto::SnapshotInfo& info) {
 }  // namespace
 
 Result<std::vector<Snapshot>> NameCalls::Snapshots(std::string_view path) {
-  const auto answer = RunSnapshotCall(*loop_, snapshots::List, path);
-  if (!answer) return std::unexpected(answer.error());
+  PICKET_ASSIGN(answer, RunSnapshotCall(*loop_, snapshots::List, path));
   std::vector<Snapshot> found;
-  for (const proto::SnapshotInfo& info : answer->snapshots()) found.push_back(PublicSnapshot(info));
+  for (const proto::SnapshotInfo& info : answer.snapshots()) found.push_back(PublicSnapshot(info));
   return found;
 }
 
 Result<Snapshot> NameCalls::TakeSnapshot(std::string_view path, std::string_view name) {
-  const auto answer = RunSnapshotCall(*loop_, snapshots::Take, path, name);
-  if (!answer) return std::unexpected(answer.error());
-  return PublicSnapshot(answer->snapshots(0));
+  PICKET_ASSIGN(answer, RunSnapshotCall(*loop_, snapshots::Take, path, name));
+  return PublicSnapshot(answer.snapshots(0));
 }
 
 Result<> NameCalls::RemoveSnapshot(std::string_view path, std::string_view name) {
@@ -84,11 +82,10 @@ Result<SnapshotDiffPage> NameCalls::SnapshotDiff(std::string_view path, std::str
   const auto diff = [cursor = std::string(cursor)](FileSystem& files, const auto&... texts) {
     return snapshots::Diff(files, texts..., cursor);
   };
-  const auto answer = RunSnapshotCall(*loop_, diff, path, from, to);
-  if (!answer) return std::unexpected(answer.error());
+  PICKET_ASSIGN(answer, RunSnapshotCall(*loop_, diff, path, from, to));
   SnapshotDiffPage page;
-  page.cursor = answer->cursor();
-  for (const proto::SnapshotChange& change : answer->changes()) page.changes.push_back(PublicChange(change));
+  page.cursor = answer.cursor();
+  for (const proto::SnapshotChange& change : answer.changes()) page.changes.push_back(PublicChange(change));
   return page;
 }
 

@@ -54,10 +54,9 @@ Result<ScheduleChange> ChangeSnapshotSchedule(const Options& options, std::strin
     request.mutable_schedule()->set_every_ms(schedule->every_ms);
     request.mutable_schedule()->set_keep(schedule->keep);
   }
-  const auto response = CallScheduler(options, std::move(request));
-  if (!response) return std::unexpected(response.error());
-  ScheduleChange change{std::nullopt, response->released()};
-  if (!response->schedules().empty()) change.former = PublicSchedule(response->schedules(0));
+  PICKET_ASSIGN(response, CallScheduler(options, std::move(request)));
+  ScheduleChange change{std::nullopt, response.released()};
+  if (!response.schedules().empty()) change.former = PublicSchedule(response.schedules(0));
   return change;
 }
 
@@ -66,10 +65,9 @@ Result<std::vector<SnapshotSchedule>> ListSnapshotSchedules(const Options& optio
   request.set_action(proto::SnapshotRequest::LIST_SCHEDULES);
   request.set_limit(snapshots::kListPage);
   request.set_path(std::string(path));
-  const auto response = CallScheduler(options, std::move(request));
-  if (!response) return std::unexpected(response.error());
+  PICKET_ASSIGN(response, CallScheduler(options, std::move(request)));
   std::vector<SnapshotSchedule> schedules;
-  for (const proto::SnapshotSchedule& one : response->schedules()) schedules.push_back(PublicSchedule(one));
+  for (const proto::SnapshotSchedule& one : response.schedules()) schedules.push_back(PublicSchedule(one));
   std::ranges::sort(schedules, {}, [](const SnapshotSchedule& one) { return std::tie(one.path, one.name); });
   return schedules;
 }

@@ -18,12 +18,11 @@ namespace {
 
 Task<picket::Result<std::unique_ptr<SalvagingReader>>> OpenForSalvage(FileSystem* files, std::string path,
                                                                       uint64_t inode) {
-  auto file = co_await files->Open(path);
-  if (!file) co_return Fail(std::move(file).error());
-  if ((*file)->status().inode() != inode) {
+  PICKET_CO_ASSIGN(file, co_await files->Open(path));
+  if (file->status().inode() != inode) {
     co_return Fail(picket::Error(Code::kConflict, path + " was replaced while it was read").WithNextStep("try again"));
   }
-  co_return std::make_unique<SalvagingReader>(std::move(*file), files->chunks());
+  co_return std::make_unique<SalvagingReader>(std::move(file), files->chunks());
 }
 
 void AddLostRange(const LostRange& range, std::vector<LostRange>* ranges) {
@@ -51,7 +50,7 @@ Result<std::vector<LostRange>> SalvageAll(LoopThread& loop, SalvagingReader* rea
     for (const uint64_t at : piece->lost) {
       AddLostRange({.offset = at, .length = std::min(kBlockSize, end - at), .may_return = !piece->final}, &lost);
     }
-    if (auto taken = take(piece->data.view()); !taken) return std::unexpected(std::move(taken).error());
+    PICKET_TRY(take(piece->data.view()));
   }
 }
 

@@ -62,10 +62,9 @@ Result<Volume> NameCalls::GetVolume(std::string_view name) {
 }
 
 Result<VolumePage> NameCalls::ListVolumes(std::string_view cursor) {
-  const auto response = CallVolume(proto::VolumeRequest::LIST, cursor);
-  if (!response) return std::unexpected(response.error());
-  VolumePage page{.next = response->next()};
-  for (const proto::VolumeInfo& info : response->volumes()) page.volumes.push_back(PublicVolume(info));
+  PICKET_ASSIGN(response, CallVolume(proto::VolumeRequest::LIST, cursor));
+  VolumePage page{.next = response.next()};
+  for (const proto::VolumeInfo& info : response.volumes()) page.volumes.push_back(PublicVolume(info));
   return page;
 }
 

@@ -59,10 +59,9 @@ Task<Result<proto::AclResponse>> CallAcl(FileSystem* fs, std::string path, proto
 Task<Result<bool>> CallNewFileGroup(FileSystem* fs, std::optional<bool> from_directory) {
   proto::NewFileGroupRequest request;
   if (from_directory) request.set_from_directory(*from_directory);
-  const auto response =
-      co_await fs->ChangeIf<proto::NewFileGroupResponse>(from_directory.has_value(), proto::NEW_FILE_GROUP, request);
-  if (!response) co_return Fail(response.error());
-  co_return response->from_directory();
+  PICKET_CO_ASSIGN(response, co_await fs->ChangeIf<proto::NewFileGroupResponse>(from_directory.has_value(),
+                                                                                proto::NEW_FILE_GROUP, request));
+  co_return response.from_directory();
 }
 
 std::string AclEntryText(const proto::AclEntry& entry) {

@@ -79,16 +79,14 @@ Result<proto::CreateRequest> Bucket::CreateRequestOf(ObjectWrite write) const {
 
 Task<Result<proto::FileStatus>> Bucket::Put(ObjectWrite write, Buffer bytes, proto::ContentTag tag) {
   write.expected_bytes = bytes.size();
-  auto request = CreateRequestOf(std::move(write));
-  if (!request) co_return Fail(request.error());
-  *request->mutable_content_tag() = std::move(tag);
-  co_return co_await files_->WriteRequested(std::move(*request), std::move(bytes), /*sync=*/true, nullptr);
+  PICKET_CO_ASSIGN(request, CreateRequestOf(std::move(write)));
+  *request.mutable_content_tag() = std::move(tag);
+  co_return co_await files_->WriteRequested(std::move(request), std::move(bytes), /*sync=*/true, nullptr);
 }
 
 Task<Result<std::unique_ptr<FileWriter>>> Bucket::Create(ObjectWrite write) {
-  auto request = CreateRequestOf(std::move(write));
-  if (!request) co_return Fail(request.error());
-  co_return co_await files_->Create(std::move(*request), /*sync=*/true, ServerId());
+  PICKET_CO_ASSIGN(request, CreateRequestOf(std::move(write)));
+  co_return co_await files_->Create(std::move(request), /*sync=*/true, ServerId());
 }
 
 Task<Result<proto::FileStatus>> Bucket::PutDirectory(ObjectWrite write) {
@@ -103,9 +101,8 @@ Task<Result<proto::FileStatus>> Bucket::PutDirectory(ObjectWrite write) {
   *request.mutable_from_s3() = origin_;
   request.mutable_from_s3()->set_acl(write.acl);
   *request.mutable_object_attributes() = std::move(write.attributes);
-  auto response = co_await files_->Change<proto::MkdirResponse>(proto::MKDIR, std::move(request));
-  if (!response) co_return Fail(std::move(response).error());
-  co_return std::move(*response->mutable_status());
+  PICKET_CO_ASSIGN(response, co_await files_->Change<proto::MkdirResponse>(proto::MKDIR, std::move(request)));
+  co_return std::move(*response.mutable_status());
 }
 
 Task<FileSystem::Reflinked> Bucket::Copy(ObjectWrite write, std::string source_path,
@@ -118,15 +115,13 @@ Task<FileSystem::Reflinked> Bucket::Copy(ObjectWrite write, std::string source_p
 
 Task<FileSystem::Reflinked> Bucket::SendCopy(ObjectWrite write, proto::CopyFileRequest request,
                                              std::optional<proto::ContentTag> tag) {
-  auto create = CreateRequestOf(std::move(write));
-  if (!create) co_return Fail(create.error());
-  if (tag) *create->mutable_content_tag() = std::move(*tag);
-  *request.mutable_create() = std::move(*create);
-  auto response = co_await files_->master().Mutate<proto::CommitFileResponse>(proto::COPY_FILE, std::move(request),
-                                                                              files_->Deadline());
-  if (!response) co_return Fail(std::move(response).error());
-  if (!response->has_status()) co_return std::nullopt;
-  co_return std::move(*response->mutable_status());
+  PICKET_CO_ASSIGN(create, CreateRequestOf(std::move(write)));
+  if (tag) *create.mutable_content_tag() = std::move(*tag);
+  *request.mutable_create() = std::move(create);
+  PICKET_CO_ASSIGN(response, co_await files_->master().Mutate<proto::CommitFileResponse>(
+                                 proto::COPY_FILE, std::move(request), files_->Deadline()));
+  if (!response.has_status()) co_return std::nullopt;
+  co_return std::move(*response.mutable_status());
 }
 
 Task<Status> Bucket::Delete(std::string key, bool skip_trash, proto::Conditions conditions) {

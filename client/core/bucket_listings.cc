@@ -24,10 +24,9 @@ Task<Result<KeyPage<Item>>> FillKeyPage(FileSystem* files, std::string path, Key
   KeyPage<Item> page;
   while (page.entries.size() <= query.limit) {
     request.set_limit(query.limit + 1 - static_cast<uint32_t>(page.entries.size()));
-    auto response = co_await files->Ask<typename proto::Messages<kMethod>::Response>(kMethod, request);
-    if (!response) co_return Fail(std::move(response).error());
-    for (Item& entry : *response->mutable_entries()) page.entries.push_back(std::move(entry));
-    if (!response->more() || response->entries().empty()) break;
+    PICKET_CO_ASSIGN(response, co_await files->Ask<typename proto::Messages<kMethod>::Response>(kMethod, request));
+    for (Item& entry : *response.mutable_entries()) page.entries.push_back(std::move(entry));
+    if (!response.more() || response.entries().empty()) break;
     request.set_start_after(page.entries.back().key());
     if constexpr (kOfUploads) request.set_start_after_id(page.entries.back().id());
   }

@@ -36,9 +36,8 @@ Task<Result<proto::Upload>> Bucket::SendUpload(proto::UploadRequest::Action acti
     request.set_id(std::move(id));
   }
   const bool changes = action != proto::UploadRequest::GET;
-  auto response = co_await files_->ChangeIf<proto::UploadResponse>(changes, proto::UPLOAD, request);
-  if (!response) co_return Fail(std::move(response).error());
-  co_return std::move(*response->mutable_upload());
+  PICKET_CO_ASSIGN(response, co_await files_->ChangeIf<proto::UploadResponse>(changes, proto::UPLOAD, request));
+  co_return std::move(*response.mutable_upload());
 }
 
 Task<Result<proto::Upload>> Bucket::BeginUpload(std::string key, ObjectAttributes attributes) {

@@ -44,9 +44,8 @@ Task<Result<std::string>> WhatClusterLacks(FileSystem* files, proto::CodingPolic
   proto::CodingRequest request;
   request.set_path("/");
   *request.mutable_policy() = std::move(policy);
-  const auto response = co_await CallCoding(files, std::move(request));
-  if (!response) co_return Fail(response.error());
-  co_return response->warning();
+  PICKET_CO_ASSIGN(response, co_await CallCoding(files, std::move(request)));
+  co_return response.warning();
 }
 
 Task<Result<proto::SummaryResponse>> SummaryWithCoding(FileSystem* files, std::string path, bool as_charged) {

@@ -25,18 +25,16 @@ Task<Result<HadoopToken>> IssueDelegationToken(FileSystem* fs, std::string renew
   const bool fenced = !fs->call().sequencers.empty();
   request.set_action(fenced ? proto::DelegationRequest::ISSUE_FENCED : proto::DelegationRequest::ISSUE);
   request.set_renewer(std::move(renewer));
-  const auto response = co_await CallDelegation(fs, std::move(request));
-  if (!response) co_return Fail(response.error());
-  co_return HadoopToken{EncodeTokenIdentifier(response->token()), response->password()};
+  PICKET_CO_ASSIGN(response, co_await CallDelegation(fs, std::move(request)));
+  co_return HadoopToken{EncodeTokenIdentifier(response.token()), response.password()};
 }
 
 Task<Result<int64_t>> RenewDelegationToken(FileSystem* fs, std::string identifier) {
   proto::DelegationRequest request;
   request.set_action(proto::DelegationRequest::RENEW);
   request.set_identifier(std::move(identifier));
-  const auto response = co_await CallDelegation(fs, std::move(request));
-  if (!response) co_return Fail(response.error());
-  co_return response->token().expires_ms();
+  PICKET_CO_ASSIGN(response, co_await CallDelegation(fs, std::move(request)));
+  co_return response.token().expires_ms();
 }
 
 Task<Status> CancelDelegationToken(FileSystem* fs, std::string identifier) {

@@ -20,14 +20,13 @@ class TreeRestore {
   explicit TreeRestore(FileSystem* files) : files_(*files) {}
 
   Task<Result<RestoreSummary>> Run(std::string source, std::string target, bool overwrite) {
-    auto shown = co_await files_.Stat(source);
-    if (!shown) co_return Fail(shown.error());
-    if (shown->as_of() == 0) {
+    PICKET_CO_ASSIGN(shown, co_await files_.Stat(source));
+    if (shown.as_of() == 0) {
       co_return Fail(Code::kInvalidArgument, fmt::format("'{}' is not in a snapshot", Printable(source)));
     }
-    as_of_ = shown->as_of();
+    as_of_ = shown.as_of();
     while (target.size() > 1 && target.ends_with('/')) target.pop_back();
-    Item top{std::move(source), std::move(target), std::move(*shown)};
+    Item top{std::move(source), std::move(target), std::move(shown)};
     PICKET_CO_TRY(co_await FindPresent(&top));
     if (top.present && IsTree(*top.present) && !IsTree(top.shown)) {
       co_return Fail(Error(Code::kIsDirectory, fmt::format("'{}' is a directory", Printable(top.target)))
@@ -176,9 +175,8 @@ class TreeRestore {
     PICKET_CO_TRY(co_await CheckItem(top));
     for (int waits = 0; needs_.Unsettled() != nullptr && waits < kMaxWaitsForRoom; ++waits) {
       co_await files_.env().Sleep(kWaitForRoom);
-      const auto again = co_await Ask(*needs_.Unsettled());
-      if (!again) co_return Fail(again.error());
-      needs_.Update(*again);
+      PICKET_CO_ASSIGN(again, co_await Ask(*needs_.Unsettled()));
+      needs_.Update(again);
     }
     co_return needs_.Check();
   }
@@ -187,9 +185,8 @@ class TreeRestore {
   Task<Result<bool>> IsUnchanged(Item item) {
     if (item.unchanged()) co_return true;
     if (!item.present || !checks_) co_return false;
-    const auto checked = co_await Ask(CheckOf(item, /*removal=*/false));
-    if (!checked) co_return Fail(checked.error());
-    co_return checked->unchanged();
+    PICKET_CO_ASSIGN(checked, co_await Ask(CheckOf(item, /*removal=*/false)));
+    co_return checked.unchanged();
   }
 
   // ---- the changes
@@ -202,9 +199,8 @@ class TreeRestore {
 
   Task<Status> ClearItem(Item item) {
     if (IsKeptTree(item)) co_return co_await ClearTree(std::move(item), /*is_top=*/false);
-    const auto unchanged = co_await IsUnchanged(item);
-    if (!unchanged) co_return Fail(unchanged.error());
-    if (*unchanged || !item.present) co_return Status();
+    PICKET_CO_ASSIGN(unchanged, co_await IsUnchanged(item));
+    if (unchanged || !item.present) co_return Status();
     co_return co_await MoveToTrash(item.target, item.present->inode());
   }
 
@@ -259,10 +255,9 @@ class TreeRestore {
       ++summary_.restored;
       co_return Status();
     }
-    const auto unchanged = co_await IsUnchanged(item);
-    if (!unchanged) co_return Fail(unchanged.error());
+    PICKET_CO_ASSIGN(unchanged, co_await IsUnchanged(item));
     Result<uint64_t> inode = item.present ? item.present->inode() : 0;
-    if (!*unchanged) {
+    if (!unchanged) {
       if (item.present && limited_) {
         PICKET_CO_TRY(co_await MoveToTrash(item.target, item.present->inode()));
         item.present.reset();
@@ -285,9 +280,8 @@ class TreeRestore {
     if (exists) PICKET_CO_TRY(co_await ForEachEntry(item, Pass::kRemove));
     PICKET_CO_TRY(co_await ForEachEntry(item, exists ? Pass::kReplace : Pass::kCreate));
     if (!prepares && changes() == before) co_return Status();
-    const auto finished = co_await Send(item.source, item.target, /*filling=*/false);
-    if (!finished) co_return Fail(finished.error());
-    NoteShortfalls(item, *finished);
+    PICKET_CO_ASSIGN(finished, co_await Send(item.source, item.target, /*filling=*/false));
+    NoteShortfalls(item, finished);
     co_return Status();
   }
 
@@ -299,12 +293,11 @@ class TreeRestore {
 
   Task<Status> ForEachEntry(Item directory, Pass pass) {
     for (std::string after;;) {
-      const auto page =
-          co_await files_.List(ListsPresent(pass) ? directory.target : directory.source, after, kPageSize);
-      if (!page) co_return Fail(page.error());
-      if (page->is_file()) co_return Fail(Code::kConflict, "a file has taken the place of the directory");
+      PICKET_CO_ASSIGN(
+          page, co_await files_.List(ListsPresent(pass) ? directory.target : directory.source, after, kPageSize));
+      if (page.is_file()) co_return Fail(Code::kConflict, "a file has taken the place of the directory");
       std::vector<Item> independent;
-      for (const proto::FileStatus& entry : page->entries()) {
+      for (const proto::FileStatus& entry : page.entries()) {
         after = entry.name();
         Item child = directory.Child(entry);
         if (child.target == "/.Trash") continue;
@@ -316,7 +309,7 @@ class TreeRestore {
       }
       co_await InLanes(&files_.env(), kAtOnce, independent.size(),
                        [&](size_t i) { return Visit(independent[i], pass); });
-      if (!going_ || !page->more()) co_return going_;
+      if (!going_ || !page.more()) co_return going_;
     }
   }
 
@@ -326,9 +319,8 @@ class TreeRestore {
     if (shown) co_return Status();
     if (shown.error().code != Code::kNotFound) co_return Fail(shown.error());
     // Everything seems to be missing from a snapshot that has been removed.
-    const auto directory = co_await files_.Stat(item.source.substr(0, item.source.rfind('/')));
-    if (!directory) co_return Fail(directory.error());
-    if (directory->as_of() != as_of_) co_return Fail(Code::kNotFound, "the snapshot has been replaced");
+    PICKET_CO_ASSIGN(directory, co_await files_.Stat(item.source.substr(0, item.source.rfind('/'))));
+    if (directory.as_of() != as_of_) co_return Fail(Code::kNotFound, "the snapshot has been replaced");
     item.present = item.shown;
     if (only_check) co_return co_await CheckEntry(std::move(item), /*removal=*/true);
     co_return co_await MoveToTrash(item.target, item.shown.inode());

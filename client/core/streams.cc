@@ -19,9 +19,8 @@ Task<Result<uint64_t>> ReadableLength(FileSystem* fs, const proto::StreamState& 
   const FileView file(state.status());
   const uint64_t last = state.status().chunk_count() - 1;
   fs->chunks()->ForgetOlder(file, last, state.revision());
-  const auto probe = co_await ChunkReader::Read(fs->chunks(), file, last, 0, 0);
-  if (!probe) co_return Fail(probe.error());
-  co_return last* state.status().chunk_size() + probe->readable;
+  PICKET_CO_ASSIGN(probe, co_await ChunkReader::Read(fs->chunks(), file, last, 0, 0));
+  co_return last* state.status().chunk_size() + probe.readable;
 }
 
 }  // namespace
@@ -66,15 +65,14 @@ Task<Result<proto::StreamState>> TakeOver(FileSystem* fs, const proto::StreamNam
 }
 
 Task<Status> PublishLength(FileSystem* fs, proto::StreamName name, uint64_t at_least) {
-  const auto state = co_await Find(fs, name);
-  if (!state) co_return Fail(state.error());
-  const proto::FileStatus& file = state->status();
-  if (!state->chunk_open() || file.chunk_count() == 0) co_return Status();
-  const auto readable = co_await ReadableLength(fs, *state);
+  PICKET_CO_ASSIGN(state, co_await Find(fs, name));
+  const proto::FileStatus& file = state.status();
+  if (!state.chunk_open() || file.chunk_count() == 0) co_return Status();
+  const auto readable = co_await ReadableLength(fs, state);
   if (!readable && readable.error().code != Code::kPermissionDenied) co_return Fail(readable.error());
   auto request = RequestFor<proto::PublishLengthRequest>(name);
   request.mutable_name()->set_inode(file.inode());
-  request.mutable_name()->set_generation(state->generation());
+  request.mutable_name()->set_generation(state.generation());
   request.set_length(readable.value_or(at_least));
   if (request.length() <= std::max(file.length(), file.published_length())) co_return Status();
   const auto published = co_await fs->Change<proto::StreamState>(proto::PUBLISH_LENGTH, std::move(request));

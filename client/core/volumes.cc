@@ -51,24 +51,22 @@ Task<Result<proto::VolumeResponse>> Fill(FileSystem* files, CloneSpec spec, std:
   claim.mutable_volume()->set_clones(true);
   Mono asked;
   // An earlier clone that was killed holds the volume until its lease ends.
-  const auto attached = co_await Attach(files, std::move(claim), kCloneLeaseMs * 2ms, &asked);
-  if (!attached) co_return Fail(attached.error());
+  PICKET_CO_ASSIGN(attached, co_await Attach(files, std::move(claim), kCloneLeaseMs * 2ms, &asked));
   // Before FINISH_CLONE, so that no complete clone lacks it.
   const bool of_present = spec.snapshot == SnapshotForClone(spec.name);
   std::string source = CloneSourceText(spec.source, of_present ? "" : spec.snapshot);
   PICKET_CO_TRY(co_await files->SetXattr(VolumePath(spec.name), std::string(kCloneSourceAttribute), std::move(source),
                                          /*must_exist=*/std::nullopt, proto::Conditions()));
   CallContext call = files->call();
-  call.attachment = attached->attachment();
-  call.volume = attached->volume();
+  call.attachment = attached.attachment();
+  call.volume = attached.volume();
   FileSystem inside = files->As(std::move(call));
-  const auto restored =
-      co_await snapshots::Restore(&inside, VolumeDataPath(spec.source) + "/.snapshot/" + spec.snapshot,
-                                  VolumeDataPath(spec.name), /*overwrite=*/true);
-  if (!restored) co_return Fail(restored.error());
-  if (!restored->failures.empty()) co_return Fail(restored->failures.front().second);
+  PICKET_CO_ASSIGN(restored,
+                   co_await snapshots::Restore(&inside, VolumeDataPath(spec.source) + "/.snapshot/" + spec.snapshot,
+                                               VolumeDataPath(spec.name), /*overwrite=*/true));
+  if (!restored.failures.empty()) co_return Fail(restored.failures.front().second);
   proto::VolumeRequest finish = RequestOn(proto::VolumeRequest::FINISH_CLONE, spec.name);
-  finish.set_attachment(attached->attachment());
+  finish.set_attachment(attached.attachment());
   co_return co_await Call(files, std::move(finish));
 }
 

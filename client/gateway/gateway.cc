@@ -98,14 +98,11 @@ Status Gateway::Start() {
     PICKET_LOG(context_.env, kWarning, "{}", ciphers.error().ToString());
   }
   // On one loop, concurrent calls share their requests to the master.
-  const auto rpc = ports_.Listen(options.listen, /*accept_tls=*/false, std::bind_front(ServeRpc, &hdfs_.front()));
-  if (!rpc) return Fail(rpc.error());
-  const auto data =
-      ports_.ListenOnEveryLoop(options.data, /*accept_tls=*/false, HandlerForEach(hdfs_.front().loops, &ServeData));
-  if (!data) return Fail(data.error());
-  const auto http = ports_.ListenOnEveryLoop(options.http, options.secure(),
-                                             HandlerForEach(context_.loops, std::bind_front(ServeHttp, WebSite())));
-  if (!http) return Fail(http.error());
+  PICKET_ASSIGN(rpc, ports_.Listen(options.listen, /*accept_tls=*/false, std::bind_front(ServeRpc, &hdfs_.front())));
+  PICKET_ASSIGN(data, ports_.ListenOnEveryLoop(options.data, /*accept_tls=*/false,
+                                               HandlerForEach(hdfs_.front().loops, &ServeData)));
+  PICKET_ASSIGN(http, ports_.ListenOnEveryLoop(options.http, options.secure(),
+                                               HandlerForEach(context_.loops, std::bind_front(ServeHttp, WebSite()))));
   Result<uint16_t> s3_port = 0;
   const bool own_certificate = !options.s3_host.empty();
   const bool s3_tls = options.secure() || own_certificate;
@@ -121,9 +118,9 @@ Status Gateway::Start() {
   proto::GatewayInfo self;
   self.set_host(options.host);
   self.set_ip(options.ip);
-  self.set_rpc_port(*rpc);
-  self.set_data_port(*data);
-  self.set_http_port(*http);
+  self.set_rpc_port(rpc);
+  self.set_data_port(data);
+  self.set_http_port(http);
   self.set_s3_port(*s3_port);
   self.set_s3_host(options.s3_host);
   if (*s3_port != 0) {
@@ -144,9 +141,9 @@ Status Gateway::Start() {
   }
   if (!extra_contexts_.empty() && context_.env.known_masters()) context_.env.Spawn(ShareKnownMasters());
   const std::string web =
-      fmt::format("{}://{}/webhdfs/v1", self.tls() ? "https" : "http", Endpoint(options.host, *http).ToString());
+      fmt::format("{}://{}/webhdfs/v1", self.tls() ? "https" : "http", Endpoint(options.host, http).ToString());
   PICKET_LOG(context_.env, kInfo, "the gateway serves hdfs://{} and {}, with data transfer on port {}",
-             Endpoint(options.host, *rpc).ToString(), web, *data);
+             Endpoint(options.host, rpc).ToString(), web, data);
   if (*s3_port != 0) {
     PICKET_LOG(context_.env, kInfo, "the gateway serves S3 at {}://{}", s3_tls ? "https" : "http",
                Endpoint(own_certificate ? options.s3_host : options.host, *s3_port).ToString());

@@ -254,15 +254,13 @@ Status ResolveKerberos(Settings* s, std::vector<std::string>* warnings) {
   if (!s->options.secure()) {
     return Fail(Code::kInvalidArgument, "keytab needs `credentials`; without those, the gateway is open to everybody");
   }
-  const auto held = posix::PrincipalsInKeytab(keytab);
-  if (!held) return Fail(held.error());
-  const auto principal = FindOwnPrincipal(s->kerberos_principal, s->host(), *held);
-  if (!principal) return Fail(principal.error());
-  s->gss.principal = *principal;
+  PICKET_ASSIGN(held, posix::PrincipalsInKeytab(keytab));
+  PICKET_ASSIGN(principal, FindOwnPrincipal(s->kerberos_principal, s->host(), held));
+  s->gss.principal = principal;
   s->gss.replay_cache = s->options.credentials + "/kerberos-replay-cache";
-  if (std::ranges::none_of(*held, [](const std::string& name) { return name.starts_with("HTTP/"); })) {
+  if (std::ranges::none_of(held, [](const std::string& name) { return name.starts_with("HTTP/"); })) {
     warnings->push_back(fmt::format("WebHDFS cannot accept Kerberos; for that, add HTTP/{}@{} to the keytab {}",
-                                    principal->host, principal->realm, keytab));
+                                    principal.host, principal.realm, keytab));
   }
   if (struct stat file = {}; ::stat(keytab.c_str(), &file) == 0 && (file.st_mode & S_IROTH) != 0) {
     warnings->push_back(
@@ -274,9 +272,8 @@ Status ResolveKerberos(Settings* s, std::vector<std::string>* warnings) {
 Status ResolveAuthentication(Settings* s, std::vector<std::string>* warnings) {
   Options& o = s->options;
   PICKET_TRY(ResolveKerberos(s, warnings));
-  const auto rules = NameRules::Parse(s->auth_to_local, s->gss.principal.realm);
-  if (!rules) return Fail(rules.error());
-  o.auth_to_local = std::make_shared<const NameRules>(*rules);
+  PICKET_ASSIGN(rules, NameRules::Parse(s->auth_to_local, s->gss.principal.realm));
+  o.auth_to_local = std::make_shared<const NameRules>(rules);
   for (const Protection level : {Protection::kAuthentication, Protection::kIntegrity}) {
     if (ProtectionName(level) != s->hadoop_protection) continue;
     o.hadoop_protection = level;
@@ -336,9 +333,8 @@ class GatewayDaemon final : public Daemon {
     Options options = settings_.options;
     options.host = settings_.host();
     options.hashes_on_threads = ResolveIoThreads(settings_.io_threads) > 0;
-    auto ip = AddressOf(options.host);
-    if (!ip) co_return Fail(std::move(ip).error());
-    options.ip = std::move(*ip);
+    PICKET_CO_ASSIGN(ip, AddressOf(options.host));
+    options.ip = std::move(ip);
     std::array<char, 256> machine{};
     if (gethostname(machine.data(), machine.size() - 1) == 0) options.allowed_hosts.emplace_back(machine.data());
     options.user = OsUser();

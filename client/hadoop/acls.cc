@@ -11,13 +11,12 @@ Task<Result<proto::AclResponse>> GetAclStatus(Actor& actor) {
   proto::AclResponse shown;
   PICKET_CO_TRY(co_await Stat(actor, shown.mutable_status()));
   if (!shown.status().extended_acl()) co_return shown;
-  const auto full = co_await CallAcl(&actor.fs, actor.path, proto::AclRequest::GET);
-  if (!full) co_return Fail(full.error());
-  *shown.mutable_status() = full->status();
-  const bool has_mask = std::ranges::any_of(full->acl().entries(), [](const proto::AclEntry& entry) {
+  PICKET_CO_ASSIGN(full, co_await CallAcl(&actor.fs, actor.path, proto::AclRequest::GET));
+  *shown.mutable_status() = full.status();
+  const bool has_mask = std::ranges::any_of(full.acl().entries(), [](const proto::AclEntry& entry) {
     return entry.type() == proto::AclEntry::MASK && !entry.is_default();
   });
-  for (const proto::AclEntry& entry : full->acl().entries()) {
+  for (const proto::AclEntry& entry : full.acl().entries()) {
     if (entry.is_default() || !entry.name().empty() || (has_mask && entry.type() == proto::AclEntry::GROUP)) {
       *shown.mutable_acl()->add_entries() = entry;
     }

@@ -20,9 +20,8 @@ Status CheckPath(std::string_view path);
 // Runs a call, and stores its value in `value` unless that is null.
 template <class T>
 Task<Status> AsStatus(Task<Result<T>> call, T* value = nullptr) {
-  auto result = co_await std::move(call);
-  if (!result) co_return Fail(std::move(result).error());
-  if (value != nullptr) *value = std::move(*result);
+  PICKET_CO_ASSIGN(result, co_await std::move(call));
+  if (value != nullptr) *value = std::move(result);
   co_return Status();
 }
 

@@ -74,13 +74,12 @@ Task<Result<std::string>> BlockChecksum(PieceStream* range, bool composite) {
   uint32_t whole = 0;
   std::string crcs;
   while (!range->done()) {
-    const auto piece = co_await range->Next();
-    if (!piece) co_return Fail(piece.error());
+    PICKET_CO_ASSIGN(piece, co_await range->Next());
     crcs.clear();
     if (composite) {
-      whole = Crc32c(piece->data.view(), whole);
+      whole = Crc32c(piece.data.view(), whole);
     } else {
-      AppendCrcs(piece->data.view(), kCrcUnit, {}, &crcs);
+      AppendCrcs(piece.data.view(), kCrcUnit, {}, &crcs);
       md5.Add(crcs);
     }
   }
@@ -98,13 +97,11 @@ Task<Result<FileChecksum>> ComputeFileChecksum(std::string path, uint64_t length
   std::string sums;
   for (uint64_t begin = 0; begin < length; begin += step) {
     PieceStream range = read({begin, std::min(begin + step, length)});
-    const auto sum = co_await BlockChecksum(&range, composite);
-    if (!sum) co_return Fail(sum.error());
-    sums += *sum;
+    PICKET_CO_ASSIGN(sum, co_await BlockChecksum(&range, composite));
+    sums += sum;
   }
-  const auto whole = composite ? Result<std::string>(sums) : FileMd5(sums);
-  if (!whole) co_return Fail(whole.error());
-  co_return FileChecksum{*whole, length > 0 ? kCrcUnit : 0, length > block_size ? block_size / kCrcUnit : 0};
+  PICKET_CO_ASSIGN(whole, composite ? Result<std::string>(sums) : FileMd5(sums));
+  co_return FileChecksum{whole, length > 0 ? kCrcUnit : 0, length > block_size ? block_size / kCrcUnit : 0};
 }
 
 }  // namespace picket::hadoop_rules

@@ -51,9 +51,8 @@ Task<Status> LocateBlocks(Actor& actor, std::string path, uint64_t offset, uint6
   if (status.open() && status.chunk_count() >= std::max<uint64_t>(blocks->count, 1)) {
     const uint64_t last = status.chunk_count() - 1;
     if (last >= known) {
-      auto tail = co_await reader.Locate(file, last, 1);
-      if (!tail) co_return Fail(std::move(tail).error());
-      TakeChunks(&*tail, blocks);
+      PICKET_CO_ASSIGN(tail, co_await reader.Locate(file, last, 1));
+      TakeChunks(&tail, blocks);
     }
     // If it was sealed after the status was read, its length must still be asked for.
     const proto::ChunkLocation* chunk = blocks->ChunkAt(last);

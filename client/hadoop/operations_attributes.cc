@@ -50,12 +50,10 @@ Task<Status> SetOwner(Actor& actor, std::string owner, std::string group) {
 }
 
 Task<Status> SetTimes(Actor& actor, int64_t mtime_ms, int64_t atime_ms) {
-  const auto mtime_ns = NanosOf(mtime_ms);
-  if (!mtime_ns) co_return Fail(mtime_ns.error());
-  const auto atime_ns = NanosOf(atime_ms);
-  if (!atime_ns) co_return Fail(atime_ns.error());
-  if (!*mtime_ns && !*atime_ns) co_return co_await CheckAccess(actor, kWriteRight);
-  co_return co_await AsStatus(actor.fs.SetTimes(actor.path, *mtime_ns, *atime_ns, actor.conditions));
+  PICKET_CO_ASSIGN(mtime_ns, NanosOf(mtime_ms));
+  PICKET_CO_ASSIGN(atime_ns, NanosOf(atime_ms));
+  if (!mtime_ns && !atime_ns) co_return co_await CheckAccess(actor, kWriteRight);
+  co_return co_await AsStatus(actor.fs.SetTimes(actor.path, mtime_ns, atime_ns, actor.conditions));
 }
 
 Status CheckStoragePolicy(std::string_view name) {

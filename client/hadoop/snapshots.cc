@@ -65,9 +65,8 @@ uint64_t GroupOf(const SnapshotChange& change) {
 
 Task<Result<std::string>> CreateSnapshot(Actor& actor, std::string name) {
   PICKET_CO_TRY(CheckText("the snapshot name", name));
-  const auto taken = co_await snapshots::Take(actor.fs, actor.path, actor.names.Stored(std::move(name)));
-  if (!taken) co_return Fail(taken.error());
-  co_return actor.names.Shown(taken->snapshots(0).content());
+  PICKET_CO_ASSIGN(taken, co_await snapshots::Take(actor.fs, actor.path, actor.names.Stored(std::move(name))));
+  co_return actor.names.Shown(taken.snapshots(0).content());
 }
 
 Task<Status> DeleteSnapshot(Actor& actor, std::string name) {
@@ -89,9 +88,8 @@ Task<Result<std::vector<SnapshotChange>>> WholeSnapshotDiff(Actor& actor, std::s
   std::string cursor;
   size_t bytes = 0;
   do {
-    auto page = co_await DiffPage(actor, from, to, cursor);
-    if (!page) co_return Fail(page.error());
-    for (SnapshotChange& change : *page->mutable_changes()) {
+    PICKET_CO_ASSIGN(page, co_await DiffPage(actor, from, to, cursor));
+    for (SnapshotChange& change : *page.mutable_changes()) {
       bytes += change.ByteSizeLong();
       if (change.kind() == SnapshotChange::MODIFIED) modified[change.inode()] = change.path();
       changes.push_back(std::move(change));
@@ -101,7 +99,7 @@ Task<Result<std::vector<SnapshotChange>>> WholeSnapshotDiff(Actor& actor, std::s
                                                                actor.path, changes.size()))
                          .WithNextStep("compare two snapshots page by page, or use picket snapshot diff"));
     }
-    cursor = page->cursor();
+    cursor = page.cursor();
   } while (!cursor.empty());
   std::ranges::sort(changes, {}, [&](const SnapshotChange& change) {
     return std::tuple(std::string_view(modified[GroupOf(change)]),

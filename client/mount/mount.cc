@@ -191,15 +191,14 @@ Mount::~Mount() = default;
 // ---- start and stop --------------------------------------------------------------------------------
 
 Task<Status> Mount::Parts::FindRoot(FileSystem* client) {
-  auto root = co_await client->Stat(options.root);
-  if (!root) co_return Fail(std::move(root).error());
-  if (root->type() != proto::DIRECTORY) {
+  PICKET_CO_ASSIGN(root, co_await client->Stat(options.root));
+  if (root.type() != proto::DIRECTORY) {
     co_return Fail(Error(Code::kNotDirectory, options.root + " is not a directory").WithNextStep("mount a directory"));
   }
   if (std::exchange(root_found, true)) co_return Status();
-  const uint64_t inode = root->inode();
-  const bool in_snapshot = root->as_of() != 0;
-  nodes.SetRoot(std::move(*root), attachment.sole_writer());
+  const uint64_t inode = root.inode();
+  const bool in_snapshot = root.as_of() != 0;
+  nodes.SetRoot(std::move(root), attachment.sole_writer());
   if (!in_snapshot && !attachment.sole_writer()) lease.Start(inode);
   if (!in_snapshot && !options.volume) co_await reports.KeepRoot(*client, inode);
   co_return Status();
@@ -433,15 +432,14 @@ Task<Result<std::vector<Buffer>>> Mount::Read(Caller caller, HandleId handle, ui
 }
 
 Task<Status> Mount::Parts::Write(Caller caller, HandleId id, uint64_t offset, Buffer bytes, WriteFlags flags) {
-  const auto handle = handles.Get(id);
-  if (!handle) co_return Fail(handle.error());
+  PICKET_CO_ASSIGN(handle, handles.Get(id));
   const uint64_t end = offset + bytes.size();
-  KernelSize& kernel_size = (*handle)->node->kernel_size;
+  KernelSize& kernel_size = handle->node->kernel_size;
   kernel_size.MayGrowTo(end);
   const Status written = co_await Run(
-      caller, Changing(caller, *handle, flags, writes.Write(caller, *handle, offset, std::move(bytes), flags)));
-  if (!written && !flags.from_cache && !(*handle)->direct_io) revalidation.DropRefusedWrite((*handle)->node.ref());
-  const bool in_place = !flags.append || (*handle)->node->length() == end;
+      caller, Changing(caller, handle, flags, writes.Write(caller, handle, offset, std::move(bytes), flags)));
+  if (!written && !flags.from_cache && !handle->direct_io) revalidation.DropRefusedWrite(handle->node.ref());
+  const bool in_place = !flags.append || handle->node->length() == end;
   if (written && in_place && !flags.from_cache) kernel_size.HasGrownTo(end);
   co_return written;
 }

@@ -78,11 +78,10 @@ Task<> DirectoryProbe::State::CountHang(std::shared_ptr<State> self, uint64_t ro
 
 Task<Result<std::string>> DirectoryProbe::State::ReadPage(std::string path) {
   waited = {};
-  const auto file = co_await env.fs().Open(std::move(path), OpenMode::kReadOnly);
-  if (!file) co_return Fail(file.error());
+  PICKET_CO_ASSIGN(file, co_await env.fs().Open(std::move(path), OpenMode::kReadOnly));
   waited = {};
   const Buffer page = Buffer::Allocate(kPageBytes);
-  const auto size = co_await (*file)->ReadAt(0, page);
+  const auto size = co_await file->ReadAt(0, page);
   waited = {};
   if (!size) co_return Fail(size.error());
   co_return std::string(page.view().substr(0, *size));
@@ -91,9 +90,8 @@ Task<Result<std::string>> DirectoryProbe::State::ReadPage(std::string path) {
 Task<Status> DirectoryProbe::State::WritePage(std::string path, std::string page) {
   waited = {};
   if (!kept) {
-    auto opened = co_await env.fs().Open(std::move(path), OpenMode::kCreate);
-    if (!opened) co_return Fail(opened.error());
-    kept = std::move(*opened);
+    PICKET_CO_ASSIGN(opened, co_await env.fs().Open(std::move(path), OpenMode::kCreate));
+    kept = std::move(opened);
   }
   const std::shared_ptr<File> file = kept;
   waited = {};

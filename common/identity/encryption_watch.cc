@@ -31,17 +31,15 @@ bool IsWithin(const std::string& path, std::string top) {
 }
 
 Task<Result<ExaminedDirectory>> ExaminePath(Fs* fs, std::string path, const std::vector<std::string>* self_encrypting) {
-  const auto storage = co_await InspectStorage(fs, path);
-  if (!storage) co_return Fail(storage.error());
-  ExaminedDirectory examined{.encryption = {}, .file_system = storage->file_system};
+  PICKET_CO_ASSIGN(storage, co_await InspectStorage(fs, path));
+  ExaminedDirectory examined{.encryption = {}, .file_system = storage.file_system};
   examined.encryption.set_path(WithValidUtf8(path));
-  examined.encryption.set_kind(KindOf(storage->encryption));
-  examined.encryption.set_locked(storage->locked);
+  examined.encryption.set_kind(KindOf(storage.encryption));
+  examined.encryption.set_locked(storage.locked);
   for (const std::string& declared : *self_encrypting) {
     if (IsEncrypted(examined.encryption) || !IsWithin(path, declared)) continue;
-    const auto disk = co_await InspectStorage(fs, declared);
-    if (!disk) co_return Fail(disk.error());
-    if (disk->file_system == storage->file_system) examined.encryption.set_kind(proto::DirectoryEncryption::DECLARED);
+    PICKET_CO_ASSIGN(disk, co_await InspectStorage(fs, declared));
+    if (disk.file_system == storage.file_system) examined.encryption.set_kind(proto::DirectoryEncryption::DECLARED);
   }
   co_return examined;
 }

@@ -149,24 +149,22 @@ Task<> AuditLog::Drain() {
 
 // The file is opened each time, so that an operator can move or delete it.
 Task<Status> AuditLog::WriteSome() {
-  const auto opened = co_await env_.fs().Open(options_.path, OpenMode::kCreate);
-  if (!opened) co_return Fail(opened.error());
-  File& file = **opened;
-  const auto size = co_await EndLastLine(&file);
-  if (!size) co_return Fail(size.error());
-  const uint64_t room = options_.rotate_bytes - std::min(*size, options_.rotate_bytes);
+  PICKET_CO_ASSIGN(opened, co_await env_.fs().Open(options_.path, OpenMode::kCreate));
+  File& file = *opened;
+  PICKET_CO_ASSIGN(size, co_await EndLastLine(&file));
+  const uint64_t room = options_.rotate_bytes - std::min(size, options_.rotate_bytes);
   size_t last = writing_.view().substr(0, room).rfind('\n');
   if (last == std::string_view::npos) {
-    if (*size > 0) co_return co_await Rotate();
+    if (size > 0) co_return co_await Rotate();
     last = writing_.view().find('\n');
   }
-  Status written = co_await file.WriteAt(*size, writing_.Slice(0, last + 1));
+  Status written = co_await file.WriteAt(size, writing_.Slice(0, last + 1));
   if (written) written = co_await file.Sync();
-  if (written && *size == 0) written = co_await env_.fs().SyncDir(EnclosingDirectory(options_.path));
+  if (written && size == 0) written = co_await env_.fs().SyncDir(EnclosingDirectory(options_.path));
   if (written) {
     writing_ = writing_.Slice(last + 1, writing_.size() - last - 1);
   } else {
-    [[maybe_unused]] const Status undone = co_await file.Truncate(*size);  // if not, lines appear twice
+    [[maybe_unused]] const Status undone = co_await file.Truncate(size);  // if not, lines appear twice
   }
   co_return written;
 }

@@ -50,13 +50,11 @@ Task<Status> MakeDirectoriesAbove(Fs* fs, std::string path, int levels) {
 // For a full disk, where the file's own block is the only room. A crash can tear a list that spans several sectors,
 // which then counts as none; the old list would not lead to the master either.
 Task<Status> OverwriteMasterSet(Fs* fs, std::string path, std::string text) {
-  const auto file = co_await fs->Open(path, OpenMode::kReadWrite);
-  if (!file) co_return Fail(file.error());
-  const auto size = co_await (*file)->Size();
-  if (!size) co_return Fail(size.error());
-  text.resize(std::max<uint64_t>(text.size(), std::min(*size, kMaxMasterSetBytes)), '\n');
-  PICKET_CO_TRY(co_await (*file)->WriteAt(0, Buffer::Copy(text)));
-  co_return co_await (*file)->Sync();
+  PICKET_CO_ASSIGN(file, co_await fs->Open(path, OpenMode::kReadWrite));
+  PICKET_CO_ASSIGN(size, co_await file->Size());
+  text.resize(std::max<uint64_t>(text.size(), std::min(size, kMaxMasterSetBytes)), '\n');
+  PICKET_CO_TRY(co_await file->WriteAt(0, Buffer::Copy(text)));
+  co_return co_await file->Sync();
 }
 
 }  // namespace

@@ -55,10 +55,9 @@ class MasterChannel {
   static Error Garbled(const Endpoint& from);
   template <class Response>
   static Task<Result<Response>> Parsed(Task<Result<RpcReply>> call, Endpoint from) {
-    auto reply = co_await std::move(call);
-    if (!reply) co_return Fail(std::move(reply).error());
+    PICKET_CO_ASSIGN(reply, co_await std::move(call));
     Response response;
-    if (!response.ParseFromString(reply->body)) co_return Fail(Garbled(from));
+    if (!response.ParseFromString(reply.body)) co_return Fail(Garbled(from));
     co_return response;
   }
 

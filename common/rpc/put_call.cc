@@ -6,11 +6,10 @@ namespace picket {
 namespace {
 
 Task<Result<proto::PutChunksResponse>> ParsedPut(Task<Result<RpcReply>> call, int chunks) {
-  auto reply = co_await std::move(call);
-  if (!reply) co_return Fail(std::move(reply).error());
+  PICKET_CO_ASSIGN(reply, co_await std::move(call));
   proto::PutChunksResponse response;
   const bool parsed =
-      chunks == 1 ? response.add_sealed()->ParseFromString(reply->body) : response.ParseFromString(reply->body);
+      chunks == 1 ? response.add_sealed()->ParseFromString(reply.body) : response.ParseFromString(reply.body);
   if (!parsed || response.sealed_size() != chunks) {
     co_return Fail(Code::kInternal, "the answer to a put does not parse");
   }

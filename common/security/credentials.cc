@@ -86,14 +86,13 @@ Result<proto::CertificateResponse> ParseCertificateResponse(const Result<std::st
 
 Result<Enrolment> VerifiedEnrolment(const std::string& key, const Result<proto::CertificateResponse>& response) {
   if (!response) return Fail(response.error());
-  auto credentials = MakeCredentials(key, *response);
-  if (!credentials) return Fail(credentials.error());
-  if (const Status verified = credentials->Verify(); !verified) {
+  PICKET_ASSIGN(credentials, MakeCredentials(key, *response));
+  if (const Status verified = credentials.Verify(); !verified) {
     return Fail(
         Error(Code::kIntegrity, "the master issued a certificate that does not verify: " + verified.error().message)
             .WithNextStep("no credentials were replaced; ask an administrator to check the cluster's CA"));
   }
-  return Enrolment{std::move(*credentials), *response};
+  return Enrolment{std::move(credentials), *response};
 }
 
 Task<Result<Enrolment>> Certify(Env* env, MasterChannel* master, proto::Method method,
@@ -111,13 +110,12 @@ Task<Result<Enrolment>> Certify(Env* env, MasterChannel* master, proto::Method m
 }
 
 Result<Credentials> ParseCredentials(std::string identity, std::string trusted, std::string masters) {
-  auto facts = pki::Inspect(identity);
-  if (!facts) return Fail(facts.error());
-  if (facts->identity.role == Role::kUnverified)
+  PICKET_ASSIGN(facts, pki::Inspect(identity));
+  if (facts.identity.role == Role::kUnverified)
     return Fail(Code::kInvalidArgument, "its certificate names no Picket identity");
-  std::string cluster = facts->identity.cluster;
+  std::string cluster = facts.identity.cluster;
   return Credentials{
-      {std::move(identity), std::move(trusted), std::move(cluster)}, std::move(*facts), std::move(masters)};
+      {std::move(identity), std::move(trusted), std::move(cluster)}, std::move(facts), std::move(masters)};
 }
 
 }  // namespace
@@ -143,9 +141,8 @@ Status AppliedCredentials::Apply(Net& net, TlsCredentials credentials, TlsPolicy
 }
 
 Task<Result<std::string>> ReadPemFile(Fs* fs, std::string path) {
-  const auto text = co_await ReadTextFile(fs, std::move(path), kMaxPemFileBytes);
-  if (!text) co_return Fail(text.error());
-  co_return NormalizePem(*text);
+  PICKET_CO_ASSIGN(text, co_await ReadTextFile(fs, std::move(path), kMaxPemFileBytes));
+  co_return NormalizePem(text);
 }
 
 Status CheckPrivate(Fs* fs, const std::string& path) {

@@ -31,10 +31,10 @@ Result<proto::Invitation> ParseMachineInvitation(std::string_view text, const st
 Task<Result<proto::JoinClusterResponse>> CallJoinCluster(Env* env, proto::Invitation invitation,
                                                          proto::JoinClusterRequest request) {
   request.set_secret(invitation.secret());
-  const auto body = co_await CallWithInvitation(env, invitation, proto::JOIN_CLUSTER, request.SerializeAsString());
-  if (!body) co_return Fail(body.error());
+  PICKET_CO_ASSIGN(body,
+                   co_await CallWithInvitation(env, invitation, proto::JOIN_CLUSTER, request.SerializeAsString()));
   proto::JoinClusterResponse response;
-  if (response.ParseFromString(*body)) co_return response;
+  if (response.ParseFromString(body)) co_return response;
   co_return Fail(Code::kCorrupt, "the master's response to the invitation does not parse");
 }
 

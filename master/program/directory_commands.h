@@ -12,9 +12,8 @@
 namespace picket {
 
 inline Task<Result<std::string>> InitPlainMaster(Env* env, std::string dir) {
-  auto secret = co_await InitMaster(env, dir);
-  if (!secret) co_return Fail(secret.error());
-  co_return "cluster " + secret->cluster + " made in " + dir + "; chunkservers need a copy of " + dir + "/" +
+  PICKET_CO_ASSIGN(secret, co_await InitMaster(env, dir));
+  co_return "cluster " + secret.cluster + " made in " + dir + "; chunkservers need a copy of " + dir + "/" +
       std::string(kSecretFile);
 }
 

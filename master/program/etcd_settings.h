@@ -43,22 +43,19 @@ struct EtcdSettings {
   // Reads the files. `dir` is the master's.
   Status Load(const std::string& dir) {
     if (managed) {
-      const auto listed = ReadConfigFile(EtcdFiles(dir).endpoints);
-      if (!listed) return Fail(listed.error());
-      addresses = *listed;
+      PICKET_ASSIGN(listed, ReadConfigFile(EtcdFiles(dir).endpoints));
+      addresses = listed;
     }
-    auto parsed = ParseEtcdAddresses(addresses, /*tls=*/!ca.empty());
-    if (!parsed) return Fail(parsed.error());
-    endpoints = std::move(*parsed);
+    PICKET_ASSIGN(parsed, ParseEtcdAddresses(addresses, /*tls=*/!ca.empty()));
+    endpoints = std::move(parsed);
     if (!ca.empty() && addresses.empty()) return Fail(Code::kInvalidArgument, "`etcd_ca` is set without `etcd`");
     if (!identity.empty() && ca.empty())
       return Fail(Code::kInvalidArgument, "`etcd_identity` is set without `etcd_ca`");
     if (!ca.empty()) {
-      const auto credentials = posix::LoadTlsFiles(ca, identity);
-      if (!credentials) return Fail(credentials.error());
-      tls = std::make_shared<TlsCredentials>(*credentials);
+      PICKET_ASSIGN(credentials, posix::LoadTlsFiles(ca, identity));
+      tls = std::make_shared<TlsCredentials>(credentials);
       connect = EtcdOverSharedTls(tls);
-      trusted = credentials->trusted;
+      trusted = credentials.trusted;
     }
     if (addresses.empty() || Into({}).etcd_tls || !HasSecurityState(dir)) return {};
     return Fail(Code::kInvalidArgument,

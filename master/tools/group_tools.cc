@@ -31,9 +31,8 @@ Task<Status> CheckAuthorityKey(StoppedMaster* m) {
   proto::SecurityState state = authority.saved_state();
   // After `init` or `new-ca`, the saved state replaces that of the metadata.
   if (!co_await m->env.fs().Exists(authority.Path(kBootstrapFile))) {
-    const auto row = m->store.database()->Get(Principals::StateKey());
-    if (!row) co_return Fail(row.error());
-    if (*row && !state.ParseFromString(**row)) {
+    PICKET_CO_ASSIGN(row, m->store.database()->Get(Principals::StateKey()));
+    if (row && !state.ParseFromString(*row)) {
       co_return Fail(Code::kCorrupt, "the security state in " + m->dir.Path(kMetadataDir) + " does not parse");
     }
   }
@@ -178,9 +177,8 @@ Task<Result<proto::GroupStatusResponse>> AskAnyMaster(Env* env, MasterList maste
 }  // namespace
 
 Task<Result<std::string>> CreateGroup(Env* env, std::string dir, GroupOptions options, bool anew, bool accept_loss) {
-  auto opened = co_await OpenStopped(env, dir, std::move(options));
-  if (!opened) co_return Fail(opened.error());
-  StoppedMaster& m = **opened;
+  PICKET_CO_ASSIGN(opened, co_await OpenStopped(env, dir, std::move(options)));
+  StoppedMaster& m = *opened;
   const GroupFile old = m.group.value_or(GroupFile{.pending = true});
   if (!old.pending && !anew) co_return co_await ConfirmMembership(&m, old.id);
   ClusterGroups groups(*env, m.options, m.secret);
@@ -198,8 +196,7 @@ Task<Result<std::string>> CreateGroup(Env* env, std::string dir, GroupOptions op
         "join that group with a new directory"));
   }
 
-  const auto closed = co_await groups.Close(old.id, m.closer());
-  if (!closed) co_return Fail(closed.error());
+  PICKET_CO_ASSIGN(closed, co_await groups.Close(old.id, m.closer()));
   if (!old.pending) timeline = co_await LeaveTimeline(&m);
   if (!timeline) co_return Fail(timeline.error());
   const std::string id = ToHex(env->Random());  // the group of an interrupted attempt is closed by now
@@ -209,14 +206,12 @@ Task<Result<std::string>> CreateGroup(Env* env, std::string dir, GroupOptions op
   co_return fmt::format(
       "{} is the first member of group {}, at revision {}\n"
       "Start the master{}, then run 'picket-master group join' for each further member{}{}",
-      dir, id, m.store.applied().revision, m.options.etcd_managed ? "" : " with `etcd` set", *closed,
-      losses.Describe());
+      dir, id, m.store.applied().revision, m.options.etcd_managed ? "" : " with `etcd` set", closed, losses.Describe());
 }
 
 Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secret_file, MasterList masters,
                                     std::string ca_file) {
-  const auto secret = co_await LoadClusterSecret(&env->fs(), secret_file);
-  if (!secret) co_return Fail(secret.error());
+  PICKET_CO_ASSIGN(secret, co_await LoadClusterSecret(&env->fs(), secret_file));
   Result<std::vector<pki::Authority>> authorities;
   if (!ca_file.empty()) {
     authorities = co_await LoadAuthorities(env, ca_file);
@@ -225,20 +220,19 @@ Task<Result<std::string>> JoinGroup(Env* env, std::string dir, std::string secre
     co_return Fail(Error(Code::kPermissionDenied, "the masters at " + masters.ToString() + " use TLS")
                        .WithNextStep("give --ca with a copy of security/authority.pem from one of them"));
   }
-  co_return co_await JoinGroupWithKeys(env, dir, *secret, masters, *authorities, secret_file);
+  co_return co_await JoinGroupWithKeys(env, dir, secret, masters, *authorities, secret_file);
 }
 
 Task<Result<std::string>> JoinGroupWithKeys(Env* env, std::string dir, ClusterSecret secret, MasterList masters,
                                             std::vector<pki::Authority> authorities, std::string secret_source) {
   if (!authorities.empty()) PICKET_CO_TRY(ActAsMaster(env, secret.cluster, authorities));
-  const auto status = co_await AskAnyMaster(env, masters);
-  if (!status) co_return Fail(status.error());
-  if (status->cluster() != secret.cluster) {
+  PICKET_CO_ASSIGN(status, co_await AskAnyMaster(env, masters));
+  if (status.cluster() != secret.cluster) {
     co_return Fail(Error(Code::kWrongCluster, fmt::format("{} is of cluster {}, the master at {} of another",
                                                           secret_source, secret.cluster, masters.ToString()))
                        .WithNextStep("copy cluster.secret from that master's directory"));
   }
-  if (!IsClusterId(status->group())) {
+  if (!IsClusterId(status.group())) {
     co_return Fail(Error(Code::kInvalidArgument, fmt::format("the master at {} is not in a group", masters.ToString()))
                        .WithNextStep("stop it, and run 'picket-master group create'"));
   }
@@ -247,36 +241,34 @@ Task<Result<std::string>> JoinGroupWithKeys(Env* env, std::string dir, ClusterSe
   std::map<std::string, std::string> files;
   files[std::string(kSecretFile)] = FormatClusterSecret(secret);
   files[std::string(kMetadataMarker)] = kMetadataMarkerText;
-  files[std::string(kGroupFile)] = FormatGroupFile({status->group()});
+  files[std::string(kGroupFile)] = FormatGroupFile({status.group()});
   std::function<Task<Status>()> fill = [&] { return SaveMemberSecurity(env, dir, authorities); };
   std::vector<std::string> filled = {std::string(kSecurityDir)};
   const Status made = co_await InitDataDir(env, dir, "master", secret.cluster, ServerId(), std::move(files),
                                            std::move(fill), std::move(filled));
   if (!made && made.error().code != Code::kAlreadyExists) co_return Fail(made.error());
-  auto opened = co_await OpenStopped(env, dir, {});
-  if (!opened) co_return Fail(opened.error());
-  StoppedMaster& m = **opened;
-  if (m.group.value_or(GroupFile()).id != status->group()) {
+  PICKET_CO_ASSIGN(opened, co_await OpenStopped(env, dir, {}));
+  StoppedMaster& m = *opened;
+  if (m.group.value_or(GroupFile()).id != status.group()) {
     co_return Fail(Error(Code::kAlreadyExists,
-                         fmt::format("{} is a master's directory that is not in group {}", dir, status->group()))
+                         fmt::format("{} is a master's directory that is not in group {}", dir, status.group()))
                        .WithNextStep("give a new directory, or move this one away"));
   }
   PICKET_CO_TRY(co_await DataDir::Claim(env, &m.dir));
   PICKET_CO_TRY(co_await InstallMemberCopy(env, secret, m.dir.path()));
   if (!co_await env->fs().Exists(m.dir.Path(kMetadataDir))) {
     proto::MemberCopyRequest request;
-    request.set_group(status->group());
+    request.set_group(status.group());
     PICKET_CO_TRY(co_await FetchMemberCopy(env, secret, masters, request, m.dir.path()));
     PICKET_CO_TRY(co_await InstallMemberCopy(env, secret, m.dir.path()));
   }
-  co_return fmt::format("{} is a member of group {}\nStart the master with etcd = \"{}\"", dir, status->group(),
-                        fmt::join(status->etcd(), ","));
+  co_return fmt::format("{} is a member of group {}\nStart the master with etcd = \"{}\"", dir, status.group(),
+                        fmt::join(status.etcd(), ","));
 }
 
 Task<Result<std::string>> DissolveGroup(Env* env, std::string dir, GroupOptions options, bool accept_loss) {
-  auto opened = co_await OpenStopped(env, dir, std::move(options));
-  if (!opened) co_return Fail(opened.error());
-  StoppedMaster& m = **opened;
+  PICKET_CO_ASSIGN(opened, co_await OpenStopped(env, dir, std::move(options)));
+  StoppedMaster& m = *opened;
   if (!m.group) co_return fmt::format("{} already is a single master's directory", dir);
   const GroupFile group = *m.group;
   PICKET_CO_TRY(co_await OpenStore(&m));
@@ -299,15 +291,13 @@ Task<Result<std::string>> DissolveGroup(Env* env, std::string dir, GroupOptions 
 
 Task<Result<std::string>> RestoreAndCloseGroups(Env* env, RestoreOptions restore, GroupOptions options) {
   if (options.etcd.empty()) co_return co_await RestoreMaster(env, std::move(restore));
-  const auto secret = co_await LoadClusterSecret(&env->fs(), restore.secret);
-  if (!secret) co_return Fail(secret.error());
-  ClusterGroups groups(*env, options, *secret);
+  PICKET_CO_ASSIGN(secret, co_await LoadClusterSecret(&env->fs(), restore.secret));
+  ClusterGroups groups(*env, options, secret);
   PICKET_CO_TRY(co_await groups.Survey());
   std::string closed;
   std::function<Task<Status>()> close = [&] { return CloseGroups(&groups, &closed); };
-  const auto restored = co_await RestoreMaster(env, restore, std::move(close));
-  if (!restored) co_return Fail(restored.error());
-  co_return *restored + (closed.empty() ? "\nThat etcd has no open group of this cluster" : closed);
+  PICKET_CO_ASSIGN(restored, co_await RestoreMaster(env, restore, std::move(close)));
+  co_return restored + (closed.empty() ? "\nThat etcd has no open group of this cluster" : closed);
 }
 
 }  // namespace picket

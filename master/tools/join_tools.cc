@@ -82,9 +82,8 @@ Task<Result<std::string>> LoadOrCreateToken(Env* env, std::string path) {
   if (!co_await env->fs().Exists(path)) {
     PICKET_CO_TRY(co_await WriteFileAtomic(&env->fs(), path, BytesToHex(env->RandomBytes(kNewTokenBytes)) + "\n"));
   }
-  const auto text = co_await ReadTextFile(&env->fs(), path, kMaxTokenFileBytes);
-  if (!text) co_return Fail(text.error());
-  co_return std::string(TrimSpace(*text));
+  PICKET_CO_ASSIGN(text, co_await ReadTextFile(&env->fs(), path, kMaxTokenFileBytes));
+  co_return std::string(TrimSpace(text));
 }
 
 // A wrong directory must not use up a place.
@@ -116,30 +115,27 @@ Task<Status> JoinEtcd(Env* env, MasterMachine machine, proto::Invitation invitat
   if (!lock) co_return Fail(lock.error());
   EtcdMemberSettings settings = EtcdSettingsOf(machine).value();
   request.set_etcd_peer_url(EtcdUrl(settings.peer));
-  const auto added = co_await AwaitLearner(env, std::move(invitation), std::move(request));
-  if (!added) co_return Fail(added.error());
-  settings.data_dir = machine.etcd_data + "/" + ToHex(added->etcd_member());
-  settings.initial_cluster = added->etcd_initial_cluster();
-  settings.quota = added->etcd_quota();
+  PICKET_CO_ASSIGN(added, co_await AwaitLearner(env, std::move(invitation), std::move(request)));
+  settings.data_dir = machine.etcd_data + "/" + ToHex(added.etcd_member());
+  settings.initial_cluster = added.etcd_initial_cluster();
+  settings.quota = added.etcd_quota();
   const EtcdFiles files(machine.dir);
-  if (added->etcd_member_started() && !co_await env->fs().Exists(settings.data_dir)) {
+  if (added.etcd_member_started() && !co_await env->fs().Exists(settings.data_dir)) {
     co_return Fail(
         Error(Code::kConflict, "this master's etcd member has run before, but its data are not in " + settings.data_dir)
             .WithNextStep("run 'picket cluster remove " + settings.name + "', and join with a new invitation"));
   }
-  const auto endpoints = ParseMasterList(fmt::format("{}", fmt::join(added->etcd(), ",")));
-  if (!endpoints) co_return Fail(endpoints.error());
-  if (added->etcd_member_started() && co_await env->fs().Exists(files.environment)) {
-    co_return co_await SaveEtcdEndpoints(env, files, endpoints->all());
+  PICKET_CO_ASSIGN(endpoints, ParseMasterList(fmt::format("{}", fmt::join(added.etcd(), ","))));
+  if (added.etcd_member_started() && co_await env->fs().Exists(files.environment)) {
+    co_return co_await SaveEtcdEndpoints(env, files, endpoints.all());
   }
-  co_return co_await SaveEtcdMember(env, files, authorities->back(), endpoints->all(), std::move(settings));
+  co_return co_await SaveEtcdMember(env, files, authorities->back(), endpoints.all(), std::move(settings));
 }
 
 }  // namespace
 
 Task<Result<std::string>> InitEtcd(Env* env, MasterMachine machine, bool anew) {
-  auto settings = EtcdSettingsOf(machine);
-  if (!settings) co_return Fail(settings.error());
+  PICKET_CO_ASSIGN(settings, EtcdSettingsOf(machine));
   const EtcdFiles files(machine.dir);
   const auto present = co_await ReadFile(&env->fs(), files.environment);
   if (!present && present.error().code != Code::kNotFound) co_return Fail(present.error());
@@ -147,11 +143,10 @@ Task<Result<std::string>> InitEtcd(Env* env, MasterMachine machine, bool anew) {
   // A single master may be running, because it does not use these files.
   const auto dir = co_await DataDir::Inspect(env, machine.dir, "master");
   if (!dir && (anew || dir.error().code != Code::kConflict)) co_return Fail(dir.error());
-  const auto state = co_await LoadSecurityState(&env->fs(), machine.dir + "/" + std::string(kSecurityDir));
-  if (!state) co_return Fail(state.error());
+  PICKET_CO_ASSIGN(state, co_await LoadSecurityState(&env->fs(), machine.dir + "/" + std::string(kSecurityDir)));
   // After a restore, the CA's key is there before the state.
   const bool has_key = co_await env->fs().Exists(fmt::format("{}/{}/{}", machine.dir, kSecurityDir, kAuthorityPem));
-  if (state->mode() == proto::SecurityState::OFF && !has_key) {
+  if (state.mode() == proto::SecurityState::OFF && !has_key) {
     co_return Fail(Error(Code::kInvalidArgument, machine.dir + " is not the directory of a master that uses TLS")
                        .WithNextStep("see 'picket admin security enable'; after a restore, put the CA's key in place"));
   }
@@ -159,11 +154,11 @@ Task<Result<std::string>> InitEtcd(Env* env, MasterMachine machine, bool anew) {
     co_return Fail(Error(Code::kAlreadyExists, machine.dir + " belongs to a group that already has an etcd")
                        .WithNextStep("dissolve the group first; if its etcd is lost for good, add --anew"));
   }
-  settings->new_cluster_token = ToHex(env->Random());
-  settings->data_dir = machine.etcd_data + "/" + settings->new_cluster_token;
-  settings->initial_cluster = settings->name + "=" + EtcdUrl(settings->peer);
-  const pki::Authority authority = pki::NewAuthority("Picket etcd " + settings->new_cluster_token, env->WallNanos());
-  PICKET_CO_TRY(co_await SaveEtcdMember(env, files, authority, {}, *settings));
+  settings.new_cluster_token = ToHex(env->Random());
+  settings.data_dir = machine.etcd_data + "/" + settings.new_cluster_token;
+  settings.initial_cluster = settings.name + "=" + EtcdUrl(settings.peer);
+  const pki::Authority authority = pki::NewAuthority("Picket etcd " + settings.new_cluster_token, env->WallNanos());
+  PICKET_CO_TRY(co_await SaveEtcdMember(env, files, authority, {}, settings));
   co_return fmt::format(
       "{} has the settings of a new etcd\nStart etcd with them, then run 'picket-master group create{}'",
       files.environment, anew ? " --anew" : "");
@@ -171,34 +166,30 @@ Task<Result<std::string>> InitEtcd(Env* env, MasterMachine machine, bool anew) {
 
 Task<Result<std::string>> JoinByInvitation(Env* env, MasterMachine machine, std::string invitation_text,
                                            std::string token_file, std::string masters) {
-  const auto invitation = ParseMachineInvitation(invitation_text, masters);
-  if (!invitation) co_return Fail(invitation.error());
+  PICKET_CO_ASSIGN(invitation, ParseMachineInvitation(invitation_text, masters));
   PICKET_CO_TRY(CheckMachineHost(machine.address.host));
-  const auto token = co_await LoadOrCreateToken(env, std::move(token_file));
-  if (!token) co_return Fail(token.error());
+  PICKET_CO_ASSIGN(token, co_await LoadOrCreateToken(env, std::move(token_file)));
   proto::JoinClusterRequest request;
-  request.set_token(*token);
+  request.set_token(token);
   request.set_host(machine.address.host);
   request.set_role(proto::Principal::MASTER);
   request.set_master(machine.address.ToString());
-  const auto offer = co_await CallJoinCluster(env, *invitation, request);
-  if (!offer) co_return Fail(offer.error());
-  if (offer->etcd_managed()) PICKET_CO_TRY(EtcdSettingsOf(machine));
-  PICKET_CO_TRY(co_await CheckJoiningDirectory(env, machine.dir, invitation->cluster()));
+  PICKET_CO_ASSIGN(offer, co_await CallJoinCluster(env, invitation, request));
+  if (offer.etcd_managed()) PICKET_CO_TRY(EtcdSettingsOf(machine));
+  PICKET_CO_TRY(co_await CheckJoiningDirectory(env, machine.dir, invitation.cluster()));
 
   request.set_action(proto::JoinClusterRequest::REDEEM);
-  const auto keys = co_await CallJoinCluster(env, *invitation, request);
-  if (!keys) co_return Fail(keys.error());
-  const ClusterSecret secret{invitation->cluster(), keys->cluster_key()};
-  const auto authorities = pki::ParseAuthorities(keys->authorities());
-  const auto members = ParseMasterList(keys->masters());
+  PICKET_CO_ASSIGN(keys, co_await CallJoinCluster(env, invitation, request));
+  const ClusterSecret secret{invitation.cluster(), keys.cluster_key()};
+  const auto authorities = pki::ParseAuthorities(keys.authorities());
+  const auto members = ParseMasterList(keys.masters());
   if (secret.key.size() != kSecretBytes || !authorities || !members) {
     co_return Fail(Code::kCorrupt, "the master sent no usable keys");
   }
   auto joined = co_await JoinGroupWithKeys(env, machine.dir, secret, *members, *authorities);
-  if (!joined || !offer->etcd_managed()) co_return joined;
+  if (!joined || !offer.etcd_managed()) co_return joined;
   // The learner comes after the copy, which can take long, because etcd accepts only one at a time.
-  PICKET_CO_TRY(co_await JoinEtcd(env, machine, *invitation, request, keys->etcd_authority()));
+  PICKET_CO_TRY(co_await JoinEtcd(env, machine, invitation, request, keys.etcd_authority()));
   co_return fmt::format("{} is a member of the group\nStart etcd with the settings in {}, then the master", machine.dir,
                         EtcdFiles(machine.dir).environment);
 }

@@ -63,19 +63,17 @@ Task<Status> FetchMemberCopy(Env* env, ClusterSecret secret, MasterList from, pr
   if (!piece) co_return Fail(piece.error());
   PICKET_CO_TRY(co_await fs.MakeDir(paths.dir));
   PICKET_CO_TRY(co_await EmptyDirectory(&fs, paths.dir));
-  const auto file = co_await fs.Open(paths.rows, OpenMode::kCreateNew);
-  if (!file) co_return Fail(file.error());
+  PICKET_CO_ASSIGN(file, co_await fs.Open(paths.rows, OpenMode::kCreateNew));
   for (;;) {
-    PICKET_CO_TRY(co_await (*file)->WriteAt(request.offset(), Buffer::Copy(piece->piece())));
+    PICKET_CO_TRY(co_await file->WriteAt(request.offset(), Buffer::Copy(piece->piece())));
     if (!piece->manifest().empty()) break;
     request.set_offset(request.offset() + piece->piece().size());
     piece = co_await FetchPiece(env, &secret, &master, request.SerializeAsString());
     if (!piece) co_return Fail(piece.error());
   }
-  PICKET_CO_TRY(co_await (*file)->Sync());
-  const auto manifest = ParseManifest(piece->manifest(), secret, "the copy from " + master.endpoint().ToString());
-  if (!manifest) co_return Fail(manifest.error());
-  PICKET_CO_TRY(co_await VerifyBackupRows(env, paths.rows, *manifest));
+  PICKET_CO_TRY(co_await file->Sync());
+  PICKET_CO_ASSIGN(manifest, ParseManifest(piece->manifest(), secret, "the copy from " + master.endpoint().ToString()));
+  PICKET_CO_TRY(co_await VerifyBackupRows(env, paths.rows, manifest));
   PICKET_CO_TRY(co_await fs.SyncDir(master_dir));
   PICKET_CO_TRY(co_await fs.SyncDir(paths.dir));
   co_return co_await WriteFileAtomic(&fs, paths.manifest, piece->manifest());
@@ -86,11 +84,10 @@ Task<Result<std::vector<std::string>>> FetchKeptEntries(Env* env, ClusterSecret 
   MasterChannel master(*env, from);
   request.set_log(true);
   request.set_offset(1);
-  const auto page = co_await FetchPiece(env, &secret, &master, request.SerializeAsString());
-  if (!page) co_return Fail(page.error());
+  PICKET_CO_ASSIGN(page, co_await FetchPiece(env, &secret, &master, request.SerializeAsString()));
   proto::LogEntries log;
-  if (!ConstantTimeEqual(page->log_mac(), LogEntriesMac(secret, request.group(), page->piece())) ||
-      !log.ParseFromString(page->piece())) {
+  if (!ConstantTimeEqual(page.log_mac(), LogEntriesMac(secret, request.group(), page.piece())) ||
+      !log.ParseFromString(page.piece())) {
     co_return Fail(Code::kIntegrity, "the log entries from " + master.endpoint().ToString() + " are not of this group");
   }
   co_return std::vector<std::string>(log.entries().begin(), log.entries().end());
@@ -102,12 +99,11 @@ Task<Status> InstallMemberCopy(Env* env, ClusterSecret secret, std::string maste
   const auto text = co_await ReadFile(&fs, paths.manifest);
   if (!text && text.error().code == Code::kNotFound) co_return co_await EmptyDirectory(&fs, paths.dir);
   if (!text) co_return Fail(text.error());
-  const auto manifest = ParseManifest(*text, secret, paths.manifest);
-  if (!manifest) co_return Fail(manifest.error());
-  PICKET_CO_TRY(co_await VerifyBackupRows(env, paths.rows, *manifest));
+  PICKET_CO_ASSIGN(manifest, ParseManifest(*text, secret, paths.manifest));
+  PICKET_CO_TRY(co_await VerifyBackupRows(env, paths.rows, manifest));
   const std::string meta = master_dir + "/" + std::string(kMetadataDir);
   PICKET_CO_TRY(co_await EmptyDirectory(&fs, meta));
-  PICKET_CO_TRY(co_await FillFromBackup(env, paths.rows, meta, *manifest));
+  PICKET_CO_TRY(co_await FillFromBackup(env, paths.rows, meta, manifest));
   PICKET_CO_TRY(co_await fs.SyncDir(master_dir));
   PICKET_CO_TRY(co_await fs.Unlink(paths.manifest));
   PICKET_CO_TRY(co_await fs.SyncDir(paths.dir));

@@ -25,9 +25,8 @@ constexpr size_t kMaxUntoldNamed = 10;
 
 // A missing row leaves `message` empty.
 Status ReadStoredRow(const StoppedMaster& m, const std::string& key, google::protobuf::MessageLite* message) {
-  const auto row = m.store.database()->Get(key);
-  if (!row) return Fail(row.error());
-  if (!*row || message->ParseFromString(**row)) return {};
+  PICKET_ASSIGN(row, m.store.database()->Get(key));
+  if (!row || message->ParseFromString(*row)) return {};
   return Fail(Code::kCorrupt, "a row in " + m.dir.Path(kMetadataDir) + " does not parse");
 }
 
@@ -53,46 +52,43 @@ Status CheckNewAddress(const StoppedMaster& m, const std::string& from, const st
 // The settings come last, because a repeat finds the former address in them.
 Task<Status> MoveEtcdFiles(Env* env, MasterMove move, std::vector<Endpoint> endpoints) {
   const EtcdFiles files(move.dir);
-  auto settings = co_await ReadEtcdSettings(env, files);
-  if (!settings) co_return Fail(settings.error());
-  settings->listen_host = move.etcd_listen.empty() ? move.to.host : move.etcd_listen;
-  if (!pki::IsIpAddress(settings->listen_host) && settings->listen_host != "localhost") {
-    co_return Fail(Error(Code::kInvalidArgument, "etcd cannot listen on the name " + settings->listen_host)
+  PICKET_CO_ASSIGN(settings, co_await ReadEtcdSettings(env, files));
+  settings.listen_host = move.etcd_listen.empty() ? move.to.host : move.etcd_listen;
+  if (!pki::IsIpAddress(settings.listen_host) && settings.listen_host != "localhost") {
+    co_return Fail(Error(Code::kInvalidArgument, "etcd cannot listen on the name " + settings.listen_host)
                        .WithNextStep("give an IP address of this machine in --etcd-listen"));
   }
-  std::erase(endpoints, settings->client);
-  settings->name = move.to.ToString();
-  settings->client.host = settings->peer.host = move.to.host;
-  if (std::ranges::count(endpoints, settings->client) == 0) endpoints.push_back(settings->client);
+  std::erase(endpoints, settings.client);
+  settings.name = move.to.ToString();
+  settings.client.host = settings.peer.host = move.to.host;
+  if (std::ranges::count(endpoints, settings.client) == 0) endpoints.push_back(settings.client);
   PICKET_CO_TRY(co_await RenewEtcdIdentity(env, files, move.to.host, MasterOptions().certificate_lifetime));
   PICKET_CO_TRY(co_await SaveEtcdEndpoints(env, files, std::move(endpoints)));
-  co_return co_await SaveEtcdSettings(env, files, std::move(*settings));
+  co_return co_await SaveEtcdSettings(env, files, std::move(settings));
 }
 
 // The member publishes its new name and client URL by itself, once it has reached a leader.
 Task<Status> TryToSetPeerUrl(EtcdAdmin* admin, Endpoint at, MasterMove move, std::string peer_url) {
-  const auto members = co_await admin->List(at, kMoveCallTimeout);
-  if (!members) co_return Fail(members.error());
-  auto own = std::ranges::find(*members, move.to.ToString(), &EtcdMember::name);
-  if (own == members->end()) own = std::ranges::find(*members, move.from.ToString(), &EtcdMember::name);
-  if (own == members->end()) co_return Fail(Code::kUnavailable, "it lists no member of " + move.from.ToString());
+  PICKET_CO_ASSIGN(members, co_await admin->List(at, kMoveCallTimeout));
+  auto own = std::ranges::find(members, move.to.ToString(), &EtcdMember::name);
+  if (own == members.end()) own = std::ranges::find(members, move.from.ToString(), &EtcdMember::name);
+  if (own == members.end()) co_return Fail(Code::kUnavailable, "it lists no member of " + move.from.ToString());
   if (own->peer_url == peer_url) co_return Status();
   co_return co_await admin->SetPeerUrl(at, own->id, std::move(peer_url));
 }
 
 Task<Status> SetEtcdPeerUrl(StoppedMaster* m, MasterMove move) {
   const EtcdFiles files(move.dir);
-  const auto settings = co_await ReadEtcdSettings(&m->env, files);
-  if (!settings) co_return Fail(settings.error());
-  if (settings->name != move.to.ToString()) {
-    co_return Fail(Error(Code::kInvalidArgument, files.environment + " is for the master at " + settings->name)
+  PICKET_CO_ASSIGN(settings, co_await ReadEtcdSettings(&m->env, files));
+  if (settings.name != move.to.ToString()) {
+    co_return Fail(Error(Code::kInvalidArgument, files.environment + " is for the master at " + settings.name)
                        .WithNextStep("stop etcd, run this command with --prepare, and start etcd"));
   }
   const std::unique_ptr<EtcdAdmin> admin = m->options.etcd_admin(m->env);
   for (const Mono end = m->env.Now() + kMovePatience;; co_await m->env.Sleep(500ms)) {
     std::string causes;
     for (const Endpoint& at : m->options.etcd) {
-      const Status done = co_await TryToSetPeerUrl(admin.get(), at, move, EtcdUrl(settings->peer));
+      const Status done = co_await TryToSetPeerUrl(admin.get(), at, move, EtcdUrl(settings.peer));
       if (done) co_return done;
       causes += fmt::format("; {}: {}", at.ToString(), done.error().message);
     }
@@ -136,18 +132,17 @@ Task<std::string> AnnounceTo(StoppedMaster* m, Endpoint server, Endpoint master)
 }
 
 Task<Result<std::string>> AnnounceMove(StoppedMaster* m, MasterMove move) {
-  const auto servers = RecordedChunkservers(*m, move.from.host);
-  if (!servers) co_return Fail(servers.error());
+  PICKET_CO_ASSIGN(servers, RecordedChunkservers(*m, move.from.host));
   const auto authorities =
       co_await LoadAuthorities(&m->env, m->dir.Path(kSecurityDir) + "/" + std::string(kAuthorityPem));
   if (!authorities && authorities.error().code != Code::kNotFound) co_return Fail(authorities.error());
   if (authorities) PICKET_CO_TRY(ActAsMaster(&m->env, m->secret.cluster, *authorities));
   std::string lines;
   size_t untold = 0;
-  for (size_t next = 0; next < servers->size();) {
+  for (size_t next = 0; next < servers.size();) {
     std::vector<Task<std::string>> calls;
-    while (next < servers->size() && calls.size() < kAnnouncedAtOnce) {
-      calls.push_back(AnnounceTo(m, (*servers)[next++], move.to));
+    while (next < servers.size() && calls.size() < kAnnouncedAtOnce) {
+      calls.push_back(AnnounceTo(m, servers[next++], move.to));
     }
     const auto answers = co_await WhenAll(&m->env, std::move(calls));
     for (const std::string& line : answers) {
@@ -169,9 +164,8 @@ Task<Result<std::unique_ptr<StoppedMaster>>> OpenForMove(Env* env, MasterMove mo
 }  // namespace
 
 Task<Result<std::string>> PrepareMove(Env* env, MasterMove move, GroupOptions options) {
-  const auto opened = co_await OpenForMove(env, move, std::move(options));
-  if (!opened) co_return Fail(opened.error());
-  const StoppedMaster& m = **opened;
+  PICKET_CO_ASSIGN(opened, co_await OpenForMove(env, move, std::move(options)));
+  const StoppedMaster& m = *opened;
   if (m.group) PICKET_CO_TRY(CheckNewAddress(m, move.from.ToString(), move.to.ToString()));
   if (m.options.etcd_managed) PICKET_CO_TRY(co_await MoveEtcdFiles(env, move, m.options.etcd));
   co_return fmt::format("{} can move to {}\n{} this command without --prepare", move.dir, move.to.ToString(),
@@ -179,9 +173,8 @@ Task<Result<std::string>> PrepareMove(Env* env, MasterMove move, GroupOptions op
 }
 
 Task<Result<std::string>> FinishMove(Env* env, MasterMove move, GroupOptions options) {
-  const auto opened = co_await OpenForMove(env, move, std::move(options));
-  if (!opened) co_return Fail(opened.error());
-  StoppedMaster* const m = opened->get();
+  PICKET_CO_ASSIGN(opened, co_await OpenForMove(env, move, std::move(options)));
+  StoppedMaster* const m = opened.get();
   if (m->options.etcd_managed) PICKET_CO_TRY(co_await SetEtcdPeerUrl(m, move));
   if (m->group && move.from != move.to) PICKET_CO_TRY(co_await LeaveForwardingRow(m, move));
   const auto untold = co_await AnnounceMove(m, move);

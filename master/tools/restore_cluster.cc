@@ -39,16 +39,14 @@ std::vector<Endpoint> ChunkserversIn(const MetadataOutline& outline) {
 
 Task<Result<RestoreKeys>> LoadRestoreKeys(Env* env, ClusterRestoreOptions options, ClusterSecret secret) {
   if (options.ca.empty()) co_return RestoreKeys();
-  auto saved = co_await LoadAuthorities(env, options.ca);
-  if (!saved) co_return Fail(saved.error());
+  PICKET_CO_ASSIGN(saved, co_await LoadAuthorities(env, options.ca));
   if (!options.from.empty()) {
     const ChunkserverSurvey nobody(*env, secret);
     MetadataReplay replay(*env, secret, {}, nobody, /*with_log=*/false);
-    const auto backup = co_await replay.Run({options.from}, nullptr);
-    if (!backup) co_return Fail(backup.error());
-    std::ranges::copy(ChunkserversIn(backup->outline), std::back_inserter(options.chunkservers));
+    PICKET_CO_ASSIGN(backup, co_await replay.Run({options.from}, nullptr));
+    std::ranges::copy(ChunkserversIn(backup.outline), std::back_inserter(options.chunkservers));
   }
-  co_return co_await RecoverKeys(env, std::move(secret), std::move(*saved), std::move(options.chunkservers));
+  co_return co_await RecoverKeys(env, std::move(secret), std::move(saved), std::move(options.chunkservers));
 }
 
 std::string SourceOf(const ReplayedMetadata& metadata) {
@@ -84,10 +82,9 @@ class ClusterRestore {
     if (CountArchiveFiles() != files && !options_.backup_only) metadata = co_await FindNewest();
     if (!metadata) co_return Fail(metadata.error());
     PICKET_CO_TRY(CheckAuthority(RestoredSecurity(metadata->outline)));
-    const auto report = Plan(*metadata);
-    if (!report) co_return Fail(report.error());
-    if (!options_.dry_run) PICKET_CO_TRY(co_await WriteDirectory(*metadata, *report));
-    co_return DescribeRestore(*report) +
+    PICKET_CO_ASSIGN(report, Plan(*metadata));
+    if (!options_.dry_run) PICKET_CO_TRY(co_await WriteDirectory(*metadata, report));
+    co_return DescribeRestore(report) +
         (options_.dry_run ? "Nothing was changed"
                           : fmt::format("Start the master on {}. It calls the chunkservers, and finishes the restore",
                                         options_.dir));
@@ -341,10 +338,9 @@ class ClusterRestore {
 
   Task<Status> Fill(DatabaseFiller* filler, ReplayedMetadata verified, proto::RestoreReport report) {
     PICKET_CO_TRY(co_await filler->Open());
-    const auto written = co_await replay_.Run(verified.base, filler);
-    if (!written) co_return Fail(written.error());
-    if (written->outline.position() != verified.outline.position()) {
-      const std::string why = written->damage.empty() ? "" : ": " + written->damage.back();
+    PICKET_CO_ASSIGN(written, co_await replay_.Run(verified.base, filler));
+    if (written.outline.position() != verified.outline.position()) {
+      const std::string why = written.damage.empty() ? "" : ": " + written.damage.back();
       co_return Fail(Error(Code::kUnavailable, "the archive could not be read again" + why).WithNextStep("try again"));
     }
     CommitGroup::Rows rows;
@@ -404,15 +400,13 @@ class ClusterRestore {
 }  // namespace
 
 Task<Result<std::string>> RestoreCluster(Env* env, ClusterRestoreOptions options) {
-  auto secret = co_await LoadClusterSecret(&env->fs(), options.secret);
-  if (!secret) co_return Fail(secret.error());
+  PICKET_CO_ASSIGN(secret, co_await LoadClusterSecret(&env->fs(), options.secret));
   if (!options.dry_run && co_await env->fs().Exists(options.dir + "/" + kIdentityFile)) {
     co_return Fail(Error(Code::kAlreadyExists, options.dir + " is already a server's directory")
                        .WithNextStep("if it was restored, start the master on it; if it is damaged, move it away"));
   }
-  auto keys = co_await LoadRestoreKeys(env, options, *secret);
-  if (!keys) co_return Fail(keys.error());
-  ClusterRestore restore(*env, std::move(options), std::move(*secret), std::move(*keys));
+  PICKET_CO_ASSIGN(keys, co_await LoadRestoreKeys(env, options, secret));
+  ClusterRestore restore(*env, std::move(options), std::move(secret), std::move(keys));
   co_return co_await restore.Run();
 }
 

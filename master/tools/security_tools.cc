@@ -42,11 +42,10 @@ Task<Status> SaveUserCredentials(Env* env, SecurityToolOptions options, std::str
                        .WithNextStep("see 'picket admin security enable'; after a restore, start the master once"));
   }
   const std::string key = pki::NewKey();
-  const auto issued = authority.Issue(view.state(), *user, pki::PublicKeyOf(key).value());
-  if (!issued) co_return Fail(issued.error());
-  *user->add_certificates() = issued->record;
+  PICKET_CO_ASSIGN(issued, authority.Issue(view.state(), *user, pki::PublicKeyOf(key).value()));
+  *user->add_certificates() = issued.record;
   proto::CertificateResponse response;
-  response.set_chain(issued->chain);
+  response.set_chain(issued.chain);
   response.set_trusted(view.Trusted());
   response.set_masters(options.masters);
   co_return co_await SaveCredentials(&env->fs(), OutOf(options), MakeCredentials(key, response).value());
@@ -55,18 +54,17 @@ Task<Status> SaveUserCredentials(Env* env, SecurityToolOptions options, std::str
 Task<Result<pki::Authority>> ChooseAuthority(Env* env, SecurityToolOptions options, std::string cluster,
                                              proto::Principal superuser) {
   if (options.ca.empty()) co_return pki::NewAuthority("Picket " + cluster, env->WallNanos());
-  const auto own = co_await LoadAuthorities(env, options.ca);
-  if (!own) co_return Fail(own.error());
+  PICKET_CO_ASSIGN(own, co_await LoadAuthorities(env, options.ca));
   std::vector<proto::Principal> principals = {std::move(superuser)};
   if (const auto masters = ParseMasterList(options.masters)) {
     for (const Endpoint& at : masters->all()) principals.push_back(MasterPrincipal(at.ToString()));
   }
   const CaTrial trial(std::move(cluster), env->WallNanos());
   for (const proto::Principal& principal : principals) {
-    const Status usable = trial.Check(own->back(), principal);
+    const Status usable = trial.Check(own.back(), principal);
     if (!usable) co_return Fail(UnusableAuthority(options.ca, usable.error().message));
   }
-  co_return own->back();
+  co_return own.back();
 }
 
 // The bootstrap file comes last: the master changes nothing before it exists.
@@ -133,14 +131,12 @@ Task<Result<std::string>> InitSecureMaster(Env* env, SecurityToolOptions options
     while (path->size() > 1 && path->ends_with('/')) path->pop_back();
   }
   const ClusterSecret secret = MintClusterSecret(*env);
-  const auto superuser = UserOf(options);
-  if (!superuser) co_return Fail(superuser.error());
-  const auto authority = co_await ChooseAuthority(env, options, secret.cluster, *superuser);
-  if (!authority) co_return Fail(authority.error());
+  PICKET_CO_ASSIGN(superuser, UserOf(options));
+  PICKET_CO_ASSIGN(authority, co_await ChooseAuthority(env, options, secret.cluster, superuser));
   if (!co_await env->fs().Exists(options.dir)) PICKET_CO_TRY(co_await CheckOut(env, options));
   std::map<std::string, std::string> files;
   files[std::string(kSecretFile)] = FormatClusterSecret(secret);
-  std::function<Task<Status>()> fill = [&] { return FillSecureMaster(env, options, secret, *authority, *superuser); };
+  std::function<Task<Status>()> fill = [&] { return FillSecureMaster(env, options, secret, authority, superuser); };
   std::vector<std::string> filled = {std::string(kSecurityDir)};
   if (const std::string out = OutOf(options); out.starts_with(options.dir + "/")) {
     // Only a plain name: "DIR/../x" is somebody else's directory.
@@ -155,20 +151,18 @@ Task<Result<std::string>> InitSecureMaster(Env* env, SecurityToolOptions options
 }
 
 Task<Result<std::string>> IssueCredentials(Env* env, SecurityToolOptions options) {
-  auto user = UserOf(options);
-  if (!user) co_return Fail(user.error());
-  const auto secret = co_await LoadClusterSecret(&env->fs(), options.dir + "/" + std::string(kSecretFile));
-  if (!secret) co_return Fail(secret.error());
+  PICKET_CO_ASSIGN(user, UserOf(options));
+  PICKET_CO_ASSIGN(secret, co_await LoadClusterSecret(&env->fs(), options.dir + "/" + std::string(kSecretFile)));
   const auto present = co_await LoadCredentials(&env->fs(), OutOf(options));
-  if (present && present->facts.identity.Uri() != SubjectFor(secret->cluster, *user).uri) {
+  if (present && present->facts.identity.Uri() != SubjectFor(secret.cluster, user).uri) {
     co_return Fail(Error(Code::kAlreadyExists, fmt::format("{} holds the credentials of {}", OutOf(options),
                                                            Printable(present->facts.identity.Uri())))
                        .WithNextStep("give another directory"));
   }
-  PICKET_CO_TRY(co_await SaveUserCredentials(env, options, secret->cluster, &*user));
+  PICKET_CO_TRY(co_await SaveUserCredentials(env, options, secret.cluster, &user));
   if (options.make_superuser) {
     const std::string grant = SecurityDirOf(options) + "/" + std::string(kSuperuserGrantFile);
-    PICKET_CO_TRY(co_await WriteFileAtomic(&env->fs(), grant, user->SerializeAsString()));
+    PICKET_CO_TRY(co_await WriteFileAtomic(&env->fs(), grant, user.SerializeAsString()));
     co_return fmt::format(
         "the credentials of superuser '{}' are in {}; they work if this master is active within an hour", options.user,
         OutOf(options));
@@ -178,11 +172,9 @@ Task<Result<std::string>> IssueCredentials(Env* env, SecurityToolOptions options
 }
 
 Task<Result<std::string>> ReplaceAuthority(Env* env, SecurityToolOptions options) {
-  const auto superuser = UserOf(options);
-  if (!superuser) co_return Fail(superuser.error());
-  const auto dir = co_await DataDir::Open(env, options.dir, "master");
-  if (!dir) co_return Fail(dir.error());
-  if (co_await env->fs().Exists(dir->Path(kGroupFile))) {
+  PICKET_CO_ASSIGN(superuser, UserOf(options));
+  PICKET_CO_ASSIGN(dir, co_await DataDir::Open(env, options.dir, "master"));
+  if (co_await env->fs().Exists(dir.Path(kGroupFile))) {
     co_return Fail(Error(Code::kInvalidArgument, options.dir + " belongs to a group of masters")
                        .WithNextStep("copy authority.pem from another member, or dissolve the group first"));
   }
@@ -192,14 +184,12 @@ Task<Result<std::string>> ReplaceAuthority(Env* env, SecurityToolOptions options
                        .WithNextStep("'picket admin security rotate-ca' replaces a CA without downtime; to void every "
                                      "certificate at once, move that file away first"));
   }
-  const auto authority = co_await ChooseAuthority(env, options, dir->identity().cluster, *superuser);
-  if (!authority) co_return Fail(authority.error());
+  PICKET_CO_ASSIGN(authority, co_await ChooseAuthority(env, options, dir.identity().cluster, superuser));
   PICKET_CO_TRY(co_await CheckOut(env, options));
-  PICKET_CO_TRY(
-      co_await WriteSecurity(env, options, dir->identity().cluster, *authority, *superuser, /*replaces=*/true));
+  PICKET_CO_TRY(co_await WriteSecurity(env, options, dir.identity().cluster, authority, superuser, /*replaces=*/true));
   co_return fmt::format(
       "{} requires TLS and trusts only CA {}; whoever has a certificate of another needs an invitation\n{}",
-      options.dir, authority->id.substr(0, 16),
+      options.dir, authority.id.substr(0, 16),
       AfterNewAuthority(options, "picket server invite ID | ssh HOST picket-chunkserver join --dir DIR --join -"));
 }
 

@@ -17,14 +17,12 @@ namespace picket {
 
 Task<Result<std::string>> CheckForSuccessor(Env* env, std::string dir, MasterList others) {
   constexpr Nanos kAnswerTime = 3s;
-  const auto secret = co_await LoadClusterSecret(&env->fs(), fmt::format("{}/{}", dir, kSecretFile));
-  if (!secret) co_return Fail(secret.error());
-  const auto file = co_await ReadGroupFile(&env->fs(), dir);
-  if (!file) co_return Fail(file.error());
-  const std::string group = file->value_or(GroupFile()).id;
+  PICKET_CO_ASSIGN(secret, co_await LoadClusterSecret(&env->fs(), fmt::format("{}/{}", dir, kSecretFile)));
+  PICKET_CO_ASSIGN(file, co_await ReadGroupFile(&env->fs(), dir));
+  const std::string group = file.value_or(GroupFile()).id;
   const auto authorities = co_await LoadAuthorities(env, fmt::format("{}/{}/{}", dir, kSecurityDir, kAuthorityPem));
   if (!authorities && authorities.error().code != Code::kNotFound) co_return Fail(authorities.error());
-  if (authorities) PICKET_CO_TRY(ActAsMaster(env, secret->cluster, *authorities));
+  if (authorities) PICKET_CO_TRY(ActAsMaster(env, secret.cluster, *authorities));
 
   std::optional<Endpoint> successor;
   std::string causes;
@@ -32,7 +30,7 @@ Task<Result<std::string>> CheckForSuccessor(Env* env, std::string dir, MasterLis
     Channel channel(*env, at, Channel::Peer::kMaster);
     const auto status = co_await channel.Call<proto::GroupStatusResponse>(proto::GROUP_STATUS,
                                                                           proto::GroupStatusRequest(), kAnswerTime);
-    if (!status || status->cluster() != secret->cluster) {
+    if (!status || status->cluster() != secret.cluster) {
       causes += fmt::format("; {}: {}", at.ToString(), status ? "it is of another cluster" : status.error().message);
     } else if (!group.empty() && status->group() == group) {
       co_return fmt::format("current: the master at {} is in the same group", at.ToString());

@@ -42,9 +42,8 @@ Error CodingProof::Wrong(size_t source, std::string_view why) const {
 }
 
 Task<Status> CodingProof::CheckTables(InputOptions options) {
-  auto header = co_await inputs_.Header(options);
-  if (!header) co_return Fail(std::move(header).error());
-  header_ = std::move(*header);
+  PICKET_CO_ASSIGN(header, co_await inputs_.Header(options));
+  header_ = std::move(header);
   std::vector<Task<Status>> checks;
   checks.reserve(stored_.size());
   for (uint32_t index = 0; index < stored_.size(); ++index) checks.push_back(ChooseSource(index, options));
@@ -69,22 +68,21 @@ Task<Status> CodingProof::ChooseSource(uint32_t index, InputOptions options) {
 
 Task<Status> CodingProof::CheckTable(size_t source, InputOptions options) {
   PICKET_CO_TRY(co_await inputs_.CheckHeader(source, options));
-  auto table = co_await inputs_.reader().CrcTable(inputs_.AddressOf(source), options);
-  if (!table) co_return Fail(std::move(table).error());
+  PICKET_CO_ASSIGN(table, co_await inputs_.reader().CrcTable(inputs_.AddressOf(source), options));
   const CodedChunk& of = inputs_.of();
   const uint32_t index = inputs_.IndexOf(source);
-  if (table->size() != BlocksIn(of.layout().FragmentLength(index)))
+  if (table.size() != BlocksIn(of.layout().FragmentLength(index)))
     co_return Fail(Wrong(source, "has the wrong length"));
   if (!PICKET_MUTANT(proof_tables)) {
     const std::vector<uint32_t> known = KnownCrcs(*header_, index);
-    if (!std::equal(known.begin(), known.end(), table->begin())) {
+    if (!std::equal(known.begin(), known.end(), table.begin())) {
       co_return Fail(Wrong(source, "does not match the chunk's checksums"));
     }
-    if (const auto digest = of.fragments[index].digest; digest && *digest != DigestOfCrcs(*table)) {
+    if (const auto digest = of.fragments[index].digest; digest && *digest != DigestOfCrcs(table)) {
       co_return Fail(Wrong(source, "does not have its recorded digest"));
     }
   }
-  const auto content = std::span(*table).subspan(of.layout().HeaderLength() / kBlockSize);
+  const auto content = std::span(table).subspan(of.layout().HeaderLength() / kBlockSize);
   stored_[index].source = source;
   stored_[index].crcs.assign(content.begin(), content.end());
   co_return Status();
@@ -120,11 +118,10 @@ Task<Result<std::vector<StripePart>>> CodingProof::ReadParts(uint32_t first, Str
 Task<Result<InputCost>> CodingProof::CheckStripe(Stripe stripe, InputOptions options) {
   const uint32_t m = inputs_.of().code.parity;
   Env& env = inputs_.reader().env();
-  auto parts = co_await ReadParts(m, stripe, options);
-  if (!parts) co_return Fail(std::move(parts).error());
+  PICKET_CO_ASSIGN(parts, co_await ReadParts(m, stripe, options));
   InputCost cost;
-  for (const StripePart& part : *parts) cost.Add(part.blocks.cost);
-  auto decoded = co_await ComputeStripe(&env, header_, stripe, std::move(*parts), IndexRun(0, m), false);
+  for (const StripePart& part : parts) cost.Add(part.blocks.cost);
+  auto decoded = co_await ComputeStripe(&env, header_, stripe, std::move(parts), IndexRun(0, m), false);
   if (decoded) co_return cost;
   ++inputs_.reader().counters().decode_mismatches;
   env.Reached("proof_mismatch");

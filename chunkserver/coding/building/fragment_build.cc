@@ -46,13 +46,12 @@ std::string_view FlawOf(const BuildRequest& request, const CodedChunk& of) {
 }  // namespace
 
 Result<std::shared_ptr<FragmentBuild>> FragmentBuild::For(ReplicaReader& reader, const BuildRequest& request) {
-  auto of = CodedChunk::From(request.of());
-  if (!of) return Fail(std::move(of).error());
-  if (const std::string_view flaw = FlawOf(request, *of); !flaw.empty()) {
+  PICKET_ASSIGN(of, CodedChunk::From(request.of()));
+  if (const std::string_view flaw = FlawOf(request, of); !flaw.empty()) {
     return Fail(Code::kInvalidArgument,
-                fmt::format("chunk {}: the command to build from it is invalid: {}", ToString(of->chunk), flaw));
+                fmt::format("chunk {}: the command to build from it is invalid: {}", ToString(of.chunk), flaw));
   }
-  return std::make_shared<FragmentBuild>(reader, request, std::move(*of));
+  return std::make_shared<FragmentBuild>(reader, request, std::move(of));
 }
 
 FragmentBuild::FragmentBuild(ReplicaReader& reader, const BuildRequest& request, CodedChunk of)
@@ -118,10 +117,9 @@ Task<Result<Blocks>> FragmentBuild::Prove(uint64_t at, InputOptions options) {
     PICKET_CO_TRY(co_await proof_->CheckTables(std::move(options)));
     co_return nothing;
   }
-  const auto cost =
-      co_await proof_->CheckStripe(Stripe::Covering(of_, at - HeaderLength(), StepSize(at)), std::move(options));
-  if (!cost) co_return Fail(cost.error());
-  nothing.cost = *cost;
+  PICKET_CO_ASSIGN(
+      cost, co_await proof_->CheckStripe(Stripe::Covering(of_, at - HeaderLength(), StepSize(at)), std::move(options)));
+  nothing.cost = cost;
   co_return nothing;
 }
 
@@ -129,9 +127,8 @@ Task<Result<Blocks>> FragmentBuild::FromReplicas(uint64_t at, InputOptions optio
   const uint64_t size = StepSize(at);
   if (output_ == BuildRequest::CHUNK) co_return co_await replicas_->Read(at, size, std::move(options));
   if (at < HeaderLength()) {
-    const auto header = co_await replicas_->Header(std::move(options));
-    if (!header) co_return Fail(header.error());
-    co_return HeaderBlocks(**header);
+    PICKET_CO_ASSIGN(header, co_await replicas_->Header(std::move(options)));
+    co_return HeaderBlocks(*header);
   }
   const uint64_t offset = at - HeaderLength();
   if (index_ < of_.code.data) {
@@ -144,9 +141,8 @@ Task<Result<Blocks>> FragmentBuild::FromFragments(uint64_t at, InputOptions opti
   const uint64_t size = StepSize(at);
   if (output_ == BuildRequest::CHUNK) co_return co_await fragments_->Read(at, size, std::move(options));
   if (at < HeaderLength()) {
-    const auto header = co_await fragments_->Header(std::move(options));
-    if (!header) co_return Fail(header.error());
-    co_return HeaderBlocks(**header);
+    PICKET_CO_ASSIGN(header, co_await fragments_->Header(std::move(options)));
+    co_return HeaderBlocks(*header);
   }
   co_return co_await fragments_->Rebuild(index_, at - HeaderLength(), size, std::move(options));
 }

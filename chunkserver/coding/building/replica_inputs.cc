@@ -87,10 +87,10 @@ Task<Result<Blocks>> ReplicaInputs::Encode(uint32_t index, Stripe stripe, InputO
     parts.push_back({.index = data, .blocks = std::move(*read[data])});
   }
   const bool flip_bit = stripe.offset == 0 && env.Buggify("encode_flips_bit");
-  auto outputs = co_await ComputeStripe(&env, header_, stripe, std::move(parts), std::vector{index}, flip_bit);
-  if (!outputs) co_return Fail(std::move(outputs).error());
-  outputs->front().cost = cost;
-  co_return std::move(outputs->front());
+  PICKET_CO_ASSIGN(outputs,
+                   co_await ComputeStripe(&env, header_, stripe, std::move(parts), std::vector{index}, flip_bit));
+  outputs.front().cost = cost;
+  co_return std::move(outputs.front());
 }
 
 }  // namespace picket::cs

@@ -12,10 +12,9 @@ Task<Result<proto::ChunkCopies>> SalvageReader::AskMaster(uint64_t chunk, uint64
   request.set_chunk(chunk);
   request.set_version(version);
   request.set_for_salvage(true);
-  const auto reply = co_await AskForLocations(&master_, self_.server, &secret_, std::move(request));
-  if (!reply) co_return Fail(reply.error());
+  PICKET_CO_ASSIGN(reply, co_await AskForLocations(&master_, self_.server, &secret_, std::move(request)));
   proto::LocateFragmentsResponse response;
-  if (!response.ParseFromString(reply->body) || response.copies().chunk() != chunk) {
+  if (!response.ParseFromString(reply.body) || response.copies().chunk() != chunk) {
     co_return Fail(Code::kInternal, "chunk " + ToHex(chunk) + ": the master names no copies to salvage from");
   }
   co_return response.copies();
@@ -34,30 +33,28 @@ Result<std::shared_ptr<Salvager>> SalvageReader::SalvagerOf(const proto::ChunkCo
 Task<Result<RpcReply>> SalvageReader::Read(const proto::ReadRequest* request, Deadline deadline) {
   const auto turn = co_await turn_.Lock();
   if (deadline.Abandoned(env_.Now())) co_return Fail(Code::kDeadlineExceeded, "the reader has gone");
-  const auto copies = co_await AskMaster(request->chunk(), request->version());
-  if (!copies) co_return Fail(copies.error());
-  const auto salvager = SalvagerOf(*copies);
-  if (!salvager) co_return Fail(salvager.error());
+  PICKET_CO_ASSIGN(copies, co_await AskMaster(request->chunk(), request->version()));
+  PICKET_CO_ASSIGN(salvager, SalvagerOf(copies));
 
   proto::ReadResponse response;
-  response.set_readable_length(copies->length());
+  response.set_readable_length(copies.length());
   response.set_sealed(true);
   const uint64_t begin = request->offset() / kBlockSize * kBlockSize;
   response.set_offset(begin);
-  if (request->offset() >= copies->length() || request->length() == 0) {
+  if (request->offset() >= copies.length() || request->length() == 0) {
     co_return RpcReply(response.SerializeAsString(), Payload());
   }
   constexpr uint64_t kPiece = FragmentLayout::kPieceSize;
   const uint64_t end = std::min(
-      {BlocksIn(request->offset() + request->length()) * kBlockSize, (begin / kPiece + 1) * kPiece, copies->length()});
+      {BlocksIn(request->offset() + request->length()) * kBlockSize, (begin / kPiece + 1) * kPiece, copies.length()});
   InputOptions options;
   options.progress = std::move(deadline.progress);
   options.for_client = true;
-  Salvager::Range range = co_await (*salvager)->Read(begin, end - begin, std::move(options));
+  Salvager::Range range = co_await salvager->Read(begin, end - begin, std::move(options));
   env_.Reached(range.lost.empty() ? "read_salvaged" : "read_found_lost_block");
   response.mutable_block_crcs()->Add(range.blocks.crcs.begin(), range.blocks.crcs.end());
   response.mutable_lost_blocks()->Add(range.lost.begin(), range.lost.end());
-  response.set_loss_is_final(!range.lost.empty() && (*salvager)->heard_all() && !copies->incomplete());
+  response.set_loss_is_final(!range.lost.empty() && salvager->heard_all() && !copies.incomplete());
   co_return RpcReply(response.SerializeAsString(), Payload(std::move(range.blocks.bytes)));
 }
 

@@ -54,9 +54,8 @@ Result<std::shared_ptr<Salvager>> Salvager::For(ReplicaReader& reader, const pro
                                                     ToHex(copies.chunk()), copies.length(), copies.chunk_size()));
   }
   if (!copies.has_coding()) return std::make_shared<Salvager>(reader, copies, std::nullopt);
-  auto coded = CodingOfCopies(copies);
-  if (!coded) return Fail(std::move(coded).error());
-  return std::make_shared<Salvager>(reader, copies, std::move(*coded));
+  PICKET_ASSIGN(coded, CodingOfCopies(copies));
+  return std::make_shared<Salvager>(reader, copies, std::move(coded));
 }
 
 Salvager::Salvager(ReplicaReader& reader, const proto::ChunkCopies& copies, std::optional<CodedChunk> coded)
@@ -272,9 +271,9 @@ Task<Result<Blocks>> Salvager::EncodeParity(uint32_t index, uint64_t offset, uin
     parts.push_back({.index = data, .blocks = std::move(*blocks)});
   }
   const auto header = std::make_shared<const FragmentHeader>(FragmentHeader{.of = *coded_, .index = index, .crcs = {}});
-  auto outputs = co_await ComputeStripe(&reader_.env(), header, stripe, std::move(parts), std::vector{index}, false);
-  if (!outputs) co_return Fail(std::move(outputs).error());
-  co_return std::move(outputs->front());
+  PICKET_CO_ASSIGN(outputs,
+                   co_await ComputeStripe(&reader_.env(), header, stripe, std::move(parts), std::vector{index}, false));
+  co_return std::move(outputs.front());
 }
 
 Task<Result<Blocks>> Salvager::Step(ChunkId id, uint64_t at, InputOptions options) {

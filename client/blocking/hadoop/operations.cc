@@ -25,21 +25,19 @@ Task<picket::Result<bool>> IsClosed(Actor& actor) {
 }
 
 Task<picket::Result<ServerDefaults>> DefaultsOf(Actor& actor) {
-  const auto cluster = co_await actor.fs.Gateways(/*defaults_only=*/true);
-  if (!cluster) co_return Fail(cluster.error());
+  PICKET_CO_ASSIGN(cluster, co_await actor.fs.Gateways(/*defaults_only=*/true));
   co_return ServerDefaults{.user = actor.user(),
-                           .block_size = cluster->default_chunk_size(),
+                           .block_size = cluster.default_chunk_size(),
                            .bytes_per_crc = rules::kCrcUnit,
                            .packet_bytes = rules::kWritePacketBytes,
-                           .replication = cluster->default_replication(),
+                           .replication = cluster.default_replication(),
                            .buffer_bytes = rules::kFileBufferBytes,
                            .storage_policy = rules::kHotPolicyId};
 }
 
 Task<picket::Result<Capacity>> ClusterCapacity(Actor& actor) {
-  const auto report = co_await actor.fs.ReportServers();
-  if (!report) co_return Fail(report.error());
-  const rules::Capacity capacity = rules::CapacityOf(*report);
+  PICKET_CO_ASSIGN(report, co_await actor.fs.ReportServers());
+  const rules::Capacity capacity = rules::CapacityOf(report);
   co_return Capacity{capacity.total, capacity.used, capacity.remaining};
 }
 
@@ -56,9 +54,8 @@ Task<picket::Result<Usage>> UsageOf(Actor& actor) {
 }
 
 Task<picket::Result<AclStatus>> AclOf(Actor& actor) {
-  const auto found = co_await rules::GetAclStatus(actor);
-  if (!found) co_return Fail(found.error());
-  co_return AclStatus{InfoOf(found->status()), PublicAcl(found->acl())};
+  PICKET_CO_ASSIGN(found, co_await rules::GetAclStatus(actor));
+  co_return AclStatus{InfoOf(found.status()), PublicAcl(found.acl())};
 }
 
 Task<Status> ApplyAcl(Actor& actor, AclChange change, const std::vector<AclEntry>& entries) {
@@ -76,28 +73,26 @@ Task<picket::Result<std::vector<Xattr>>> XattrsOf(Actor& actor, std::vector<std:
 }
 
 Task<picket::Result<std::vector<DiffEntry>>> DiffOf(Actor& actor, std::string from, std::string to) {
-  const auto changes = co_await rules::WholeSnapshotDiff(actor, std::move(from), std::move(to));
-  if (!changes) co_return Fail(changes.error());
+  PICKET_CO_ASSIGN(changes, co_await rules::WholeSnapshotDiff(actor, std::move(from), std::move(to)));
   std::vector<DiffEntry> entries;
-  for (const proto::SnapshotChange& change : *changes) {
+  for (const proto::SnapshotChange& change : changes) {
     entries.push_back({std::string(rules::LabelOf(change)), change.path(), change.target()});
   }
   co_return entries;
 }
 
 Task<picket::Result<Checksum>> ChecksumOf(Actor& actor, uint64_t wanted, bool composite) {
-  const auto opened = co_await rules::OpenReader(actor);
-  if (!opened) co_return Fail(opened.error());
-  const proto::FileStatus& file = (*opened)->status();
+  PICKET_CO_ASSIGN(opened, co_await rules::OpenReader(actor));
+  const proto::FileStatus& file = opened->status();
   PICKET_CO_TRY(rules::CheckHasChecksum(file, actor.path));
   const auto read = [&](PieceStream::Range range) {
     return PieceStream(actor.fs.env(), range, file.chunk_size(), {PieceStream::kMaxBytes}, actor.fs.chunks(),
                        FileView(file));
   };
   const uint64_t length = std::min(wanted, file.length());
-  const auto checksum = co_await rules::ComputeFileChecksum(actor.path, length, file.chunk_size(), composite, read);
-  if (!checksum) co_return Fail(checksum.error());
-  co_return Checksum{checksum->unit_bytes, checksum->units_per_block, checksum->sum};
+  PICKET_CO_ASSIGN(checksum,
+                   co_await rules::ComputeFileChecksum(actor.path, length, file.chunk_size(), composite, read));
+  co_return Checksum{checksum.unit_bytes, checksum.units_per_block, checksum.sum};
 }
 
 }  // namespace

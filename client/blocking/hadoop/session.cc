@@ -53,10 +53,9 @@ using View = picket::Result<std::unique_ptr<FileSystem>>;
 // The user gets the groups that a gateway would give.
 Task<View> MakeView(FileSystem own, bool secure, std::vector<std::string> sequencers) {
   Users users(own.env(), secure, [](const std::string& user) { return OsGroupsOf(user, kMaxSentGroups); });
-  auto call = co_await users.Get(own.call().user);
-  if (!call) co_return Fail(call.error());
-  call->sequencers = own.call().sequencers;  // the inherited ones
-  auto files = std::make_unique<FileSystem>(own.As(*call));
+  PICKET_CO_ASSIGN(call, co_await users.Get(own.call().user));
+  call.sequencers = own.call().sequencers;  // the inherited ones
+  auto files = std::make_unique<FileSystem>(own.As(call));
   for (const std::string& sequencer : sequencers) {
     auto fenced = co_await files->UnderLock(sequencer);
     if (!fenced) {
@@ -70,18 +69,15 @@ Task<View> MakeView(FileSystem own, bool secure, std::vector<std::string> sequen
 
 picket::Result<std::shared_ptr<ClientLoop>> StartSession(SessionSettings settings) {
   for (std::string& named : TakeSequencers(&settings.client.user)) settings.sequencers.push_back(std::move(named));
-  auto resolved = ResolveSettings(settings.client);
-  if (!resolved) return Fail(resolved.error());
-  resolved->local_host = settings.local_host;
-  resolved->umask = nullptr;  // Hadoop has a umask of its own
+  PICKET_ASSIGN(resolved, ResolveSettings(settings.client));
+  resolved.local_host = settings.local_host;
+  resolved.umask = nullptr;  // Hadoop has a umask of its own
   const Cancellation cancellation(settings.keep_waiting);
   const Cancellation::Scope scope(cancellation);
-  const auto thread = StartClient(settings.client, *resolved, Contact::kMaster);
-  if (!thread) return Fail(thread.error());
-  const auto make = [&](FileSystem& own) { return MakeView(own, (*thread)->keeper() != nullptr, settings.sequencers); };
-  auto view = RunInterruptibly<View>(**thread, make);
-  if (!view) return Fail(view.error());
-  return std::make_shared<ClientLoop>(*thread, std::move(*view), settings.keep_waiting);
+  PICKET_ASSIGN(thread, StartClient(settings.client, resolved, Contact::kMaster));
+  const auto make = [&](FileSystem& own) { return MakeView(own, thread->keeper() != nullptr, settings.sequencers); };
+  PICKET_ASSIGN(view, RunInterruptibly<View>(*thread, make));
+  return std::make_shared<ClientLoop>(thread, std::move(view), settings.keep_waiting);
 }
 
 }  // namespace

@@ -19,11 +19,9 @@ struct OpenedReader {
 };
 
 Task<picket::Result<OpenedReader>> OpenFile(rules::Actor& actor) {
-  auto opened = co_await rules::OpenReader(actor);
-  if (!opened) co_return Fail(opened.error());
-  const auto length = co_await (*opened)->Length();
-  if (!length) co_return Fail(length.error());
-  co_return OpenedReader{std::move(*opened), *length};
+  PICKET_CO_ASSIGN(opened, co_await rules::OpenReader(actor));
+  PICKET_CO_ASSIGN(length, co_await opened->Length());
+  co_return OpenedReader{std::move(opened), length};
 }
 
 Task<OpenedWriter> CreateFile(rules::Actor& actor, CreateSettings settings) {
@@ -34,12 +32,10 @@ Task<OpenedWriter> CreateFile(rules::Actor& actor, CreateSettings settings) {
                             .unmasked = settings.unmasked,
                             .replication = settings.replication,
                             .block_size = settings.block_size};
-  auto created = co_await rules::Create(actor, actor.fs.id(), file);
-  if (!created) co_return Fail(created.error());
-  auto session = actor.fs.StartSession(OpenedSession::Of(std::move(*created)),
-                                       {.path = actor.path, .sync = settings.sync_on_close});
-  if (!session) co_return Fail(session.error());
-  co_return std::make_unique<FileWriter>(std::move(*session));
+  PICKET_CO_ASSIGN(created, co_await rules::Create(actor, actor.fs.id(), file));
+  PICKET_CO_ASSIGN(session, actor.fs.StartSession(OpenedSession::Of(std::move(created)),
+                                                  {.path = actor.path, .sync = settings.sync_on_close}));
+  co_return std::make_unique<FileWriter>(std::move(session));
 }
 
 Task<OpenedWriter> AppendToFile(rules::Actor& actor, bool sync) {
@@ -62,12 +58,11 @@ Outcome<OutputFile> OutputOf(const std::shared_ptr<ClientLoop>& loop, std::strin
 }  // namespace
 
 Outcome<InputFile> Session::Open(std::string_view path) const {
-  auto opened = connection_->Call("open", path, OpenFile);
-  if (!opened) return std::unexpected(opened.error());
-  FileInfo info = InfoOf(opened->file->status());
+  PICKET_ASSIGN(opened, connection_->Call("open", path, OpenFile));
+  FileInfo info = InfoOf(opened.file->status());
   return InputFile{std::make_unique<BlockingReader>(connection_->loop->latest().shared_from_this(),
-                                                    std::move(opened->file), std::string(path)),
-                   std::move(info), opened->length};
+                                                    std::move(opened.file), std::string(path)),
+                   std::move(info), opened.length};
 }
 
 Outcome<OutputFile> Session::Create(std::string_view path, const CreateSettings& settings) const {

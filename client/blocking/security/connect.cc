@@ -110,9 +110,8 @@ StartedClient StartWithSettings(const Options& options, FileSystemOptions settin
                                 Contact contact, Approach approach = {});
 
 StartedClient StartLoopWith(const Options& options, const FileSystemOptions& settings, const std::string& directory) {
-  const auto io_threads = ResolveIoThreads(options);
-  if (!io_threads) return Fail(io_threads.error());
-  auto loop = StartLoop(settings, options.on_wait, *io_threads);
+  PICKET_ASSIGN(io_threads, ResolveIoThreads(options));
+  auto loop = StartLoop(settings, options.on_wait, io_threads);
   // With the resolved settings, so that a child keeps the cluster, user and locks whatever its environment says.
   if (loop) (*loop)->set_restart([=] { return StartWithSettings(options, settings, directory, Contact::kMaster); });
   return loop;
@@ -129,8 +128,7 @@ StartedClient StartWithSettings(const Options& options, FileSystemOptions settin
     PICKET_TRY(RunInterruptibly<Status>(**loop, [](FileSystem& files) { return ConnectAndFollow(&files); }));
     return loop;
   }
-  const auto insists = InsistsOnEncryption(options);
-  if (!insists) return Fail(insists.error());
+  PICKET_ASSIGN(insists, InsistsOnEncryption(options));
   // A host acts for the user whom the program names. The groups are the master's business.
   if (const PeerIdentity own = IdentityIn(directory); own.role != Role::kHost) settings.user = own.name;
   settings.group = options.group;
@@ -139,7 +137,7 @@ StartedClient StartWithSettings(const Options& options, FileSystemOptions settin
   auto loop = StartLoopWith(options, settings, directory);
   if (!loop) return loop;
   CredentialKeeper* const keeper = (*loop)->MakeKeeper(
-      {.directory = directory, .read_only = BelongsToAnother(directory), .insist_on_encryption = *insists});
+      {.directory = directory, .read_only = BelongsToAnother(directory), .insist_on_encryption = insists});
   // Whoever names the address of another cluster must not end up in that of the credentials.
   const bool restore = approach.stored_masters && IsForMasters(directory, (*loop)->options().master);
   PICKET_TRY((*loop)->Run<Status>([&](FileSystem& files) { return UseStoredMasters(&files, directory, restore); }));
@@ -181,15 +179,13 @@ StartedClient StartLoop(FileSystemOptions settings, const WaitMonitor::Report& o
 }
 
 StartedClient StartClientWith(const Options& options, const std::string& directory, Contact contact) {
-  auto settings = ResolveSettings(options);
-  if (!settings) return Fail(settings.error());
-  return StartWithSettings(options, std::move(*settings), directory, contact);
+  PICKET_ASSIGN(settings, ResolveSettings(options));
+  return StartWithSettings(options, std::move(settings), directory, contact);
 }
 
 StartedClient StartClient(const Options& options, Contact contact) {
-  const auto settings = ResolveSettings(options);
-  if (!settings) return Fail(settings.error());
-  return StartClient(options, *settings, contact);
+  PICKET_ASSIGN(settings, ResolveSettings(options));
+  return StartClient(options, settings, contact);
 }
 
 StartedClient StartClient(const Options& options, const FileSystemOptions& settings, Contact contact) {

@@ -14,9 +14,8 @@ Task<DelegationResult> CallUnderLocks(FileSystem own, proto::DelegationRequest r
                                       std::vector<std::string> sequencers) {
   auto files = std::make_unique<FileSystem>(own);
   for (const std::string& sequencer : sequencers) {
-    auto fenced = co_await files->UnderLock(sequencer);
-    if (!fenced) co_return Fail(fenced.error());
-    files = std::move(*fenced);
+    PICKET_CO_ASSIGN(fenced, co_await files->UnderLock(sequencer));
+    files = std::move(fenced);
   }
   co_return co_await CallDelegation(files.get(), std::move(request));
 }
@@ -33,26 +32,23 @@ DelegationResult RunDelegation(LoopThread* loop, const proto::DelegationRequest&
 
 DelegationResult SendDelegation(const Options& options, const proto::DelegationRequest& request,
                                 const std::vector<std::string>& sequencers) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return Fail(loop.error());
-  return RunDelegation(loop->get(), request, sequencers);
+  PICKET_ASSIGN(loop, StartClient(options, Contact::kMaster));
+  return RunDelegation(loop.get(), request, sequencers);
 }
 
 picket::Result<std::vector<proto::DelegationToken>> ListDelegations(const Options& options,
                                                                     proto::DelegationRequest::Action action,
                                                                     std::string_view user) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return Fail(loop.error());
+  PICKET_ASSIGN(loop, StartClient(options, Contact::kMaster));
   proto::DelegationRequest request;
   request.set_action(action);
   request.set_all_users(user == "*");
   if (!request.all_users()) request.set_user(std::string(user));
   std::vector<proto::DelegationToken> rows;
   do {
-    const auto page = RunDelegation(loop->get(), request);
-    if (!page) return Fail(page.error());
-    rows.insert(rows.end(), page->tokens().begin(), page->tokens().end());
-    request.set_cursor(page->cursor());
+    PICKET_ASSIGN(page, RunDelegation(loop.get(), request));
+    rows.insert(rows.end(), page.tokens().begin(), page.tokens().end());
+    request.set_cursor(page.cursor());
   } while (!request.cursor().empty());
   return rows;
 }

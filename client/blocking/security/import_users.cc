@@ -42,10 +42,9 @@ Result<std::vector<proto::ImportedUser>> UsersToPrune(const Options& options, co
                                                       const ImportOptions& how) {
   std::vector<proto::ImportedUser> gone;
   if (!how.prune) return gone;
-  const auto principals = ListPrincipals(options);
-  if (!principals) return std::unexpected(principals.error());
+  PICKET_ASSIGN(principals, ListPrincipals(options));
   size_t imported = 0;
-  for (const Principal& user : *principals) {
+  for (const Principal& user : principals) {
     if (user.role != "user" || !user.imported || user.revoked) continue;
     ++imported;
     if (present.contains(user.name)) continue;
@@ -70,9 +69,8 @@ picket::Status SendImports(LoopThread* loop, std::span<const proto::ImportedUser
       bytes += users.front().ByteSizeLong();
       users = users.subspan(1);
     }
-    const auto response = SendAdmin(loop, request);
-    if (!response) return Fail(response.error());
-    for (const proto::ImportedUser& user : response->imports()) {
+    PICKET_ASSIGN(response, SendAdmin(loop, request));
+    for (const proto::ImportedUser& user : response.imports()) {
       results->push_back({user.name(), ImportOutcomeName(user.outcome()), user.reason()});
     }
   }
@@ -95,12 +93,11 @@ Result<std::vector<ImportResult>> ImportUsers(const Options& options, const std:
     users.emplace_back().set_name(account.name);
     users.back().mutable_groups()->Assign(account.groups.begin(), account.groups.end());
   }
-  const auto gone = UsersToPrune(options, present, how);
-  if (!gone) return std::unexpected(gone.error());
+  PICKET_ASSIGN(gone, UsersToPrune(options, present, how));
   const auto loop = StartClient(options, Contact::kMaster);
   if (!loop) return PublicFailure(loop.error());
   auto sent = SendImports(loop->get(), users, kImportPageUsers, how.dry_run, &results);
-  if (sent) sent = SendImports(loop->get(), *gone, kPrunePageUsers, how.dry_run, &results);
+  if (sent) sent = SendImports(loop->get(), gone, kPrunePageUsers, how.dry_run, &results);
   if (!sent) return PublicFailure(sent.error());
   return results;
 }

@@ -164,13 +164,11 @@ std::string MakeDefault(const std::string& masters, const std::string& earlier) 
 picket::Result<Identity> ObtainCredentials(const LoginOptions& options) {
   std::string named;
   if (!options.master.empty()) {
-    const auto settings = ResolveSettings({.master = options.master});
-    if (!settings) return Fail(settings.error());
-    named = settings->master.ToString();
+    PICKET_ASSIGN(settings, ResolveSettings({.master = options.master}));
+    named = settings.master.ToString();
   }
-  const auto started = StartLoop({}, {});
-  if (!started) return Fail(started.error());
-  LoopThread* const loop = started->get();
+  PICKET_ASSIGN(started, StartLoop({}, {}));
+  LoopThread* const loop = started.get();
   picket::Result<Credentials> credentials;
   picket::Result<proto::Invitation> invitation;
   PeerIdentity who;
@@ -228,9 +226,8 @@ Task<picket::Result<Enrolment>> ProveSecret(FileSystem* files, ClusterSecret sec
 
 picket::Result<Identity> Enable(const Options& options, const std::string& secret_file, const std::string& directory) {
   // The exchange is authenticated by the secret, and reveals nothing that is not public.
-  const auto started = StartClientWith(options, "", Contact::kIfNeeded);
-  if (!started) return Fail(started.error());
-  LoopThread* const loop = started->get();
+  PICKET_ASSIGN(started, StartClientWith(options, "", Contact::kIfNeeded));
+  LoopThread* const loop = started.get();
   const auto secret = loop->Run<picket::Result<ClusterSecret>>(
       [&](FileSystem& files) { return LoadClusterSecret(&files.env().fs(), secret_file); });
   if (!secret) return Fail(secret.error());
@@ -241,12 +238,11 @@ picket::Result<Identity> Enable(const Options& options, const std::string& secre
       RunOrStop<picket::Result<Enrolment>>(*loop, [&](FileSystem& files) { return ProveSecret(&files, *secret); });
   if (!enrolled) return Fail(enrolled.error());
   // Stored any earlier, the credentials would make this user's other programs ask for TLS where there is none yet.
-  const auto status = AwaitSecurityState(loop, proto::SecurityState::OFFERED);
-  if (!status) return Fail(status.error());
+  PICKET_ASSIGN(status, AwaitSecurityState(loop, proto::SecurityState::OFFERED));
   enrolled->credentials.masters = MergeMasters(loop->options().master.ToString(), enrolled->credentials.masters);
   auto identity = Store(loop, &to, enrolled->credentials);
   if (!identity) return identity;
-  identity->mode = ModeName(status->mode());
+  identity->mode = ModeName(status.mode());
   identity->principal.superuser = true;
   return identity;
 }
@@ -255,18 +251,17 @@ Task<picket::Result<Identity>> AskWhoAmI(FileSystem* files, const CredentialKeep
   const FileSystemOptions& options = files->options();
   const Mono deadline = files->env().Now() + options.operation_timeout;
   const proto::WhoAmIRequest request;
-  const auto answer = co_await files->master().Read<proto::WhoAmIResponse>(proto::WHO_AM_I, request, deadline);
-  if (!answer) co_return Fail(answer.error());
+  PICKET_CO_ASSIGN(answer, co_await files->master().Read<proto::WhoAmIResponse>(proto::WHO_AM_I, request, deadline));
   Identity identity{.principal = {.name = options.user, .groups = options.groups}};
   if (keeper != nullptr) {
     identity = IdentityOf(keeper->credentials(), keeper->directory());
-    identity.principal = PublicPrincipal(answer->principal());
+    identity.principal = PublicPrincipal(answer.principal());
     if (!keeper->renewal())
       identity.warning = "the certificate is due for renewal: " + keeper->renewal().error().message;
   }
   identity.master = options.master.ToString();
-  identity.cluster_id = answer->cluster();
-  identity.mode = ModeName(answer->mode());
+  identity.cluster_id = answer.cluster();
+  identity.mode = ModeName(answer.mode());
   co_return identity;
 }
 

@@ -30,16 +30,14 @@ picket::Result<proto::Principal::Role> ParseMachineRole(std::string_view name) {
 
 picket::Result<std::string> OneMasterAddress(std::string_view text) {
   PICKET_TRY(CheckText("address", text));
-  const auto list = ParseMasterList(text, kDefaultMasterPort);
-  if (!list) return Fail(list.error());
-  if (!list->others.empty()) return Fail(Code::kInvalidArgument, "give the address of one master");
-  return list->ToString();
+  PICKET_ASSIGN(list, ParseMasterList(text, kDefaultMasterPort));
+  if (!list.others.empty()) return Fail(Code::kInvalidArgument, "give the address of one master");
+  return list.ToString();
 }
 
 MachineAnswer AdministerMachines(const Options& options, MachineRequest request) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return Fail(loop.error());
-  return RunOrStop<MachineAnswer>(**loop, [&request](FileSystem& files) {
+  PICKET_ASSIGN(loop, StartClient(options, Contact::kMaster));
+  return RunOrStop<MachineAnswer>(*loop, [&request](FileSystem& files) {
     if (request.action() == MachineRequest::INVITE) request.set_secret(files.env().RandomBytes(kMachineSecretBytes));
     return files.Ask<proto::MachineAdminResponse>(proto::MACHINE_ADMIN, request);
   });
@@ -56,12 +54,10 @@ MachineInvitation PublicInvitation(const proto::MachineInvitation& row) {
 JoinAnswer AskToJoin(const JoiningMachine& machine, proto::JoinClusterRequest request) {
   std::string masters;
   if (!machine.masters.empty()) {
-    const auto list = ParseMasterList(machine.masters, kDefaultMasterPort);
-    if (!list) return Fail(list.error());
-    masters = list->ToString();
+    PICKET_ASSIGN(list, ParseMasterList(machine.masters, kDefaultMasterPort));
+    masters = list.ToString();
   }
-  const auto invitation = ParseMachineInvitation(machine.invitation, masters);
-  if (!invitation) return Fail(invitation.error());
+  PICKET_ASSIGN(invitation, ParseMachineInvitation(machine.invitation, masters));
   PICKET_TRY(CheckMachineHost(machine.host));
   request.set_host(machine.host);
   request.set_token(machine.token);
@@ -69,10 +65,9 @@ JoinAnswer AskToJoin(const JoiningMachine& machine, proto::JoinClusterRequest re
     PICKET_TRY(CheckText("name", name));
     request.add_names(name);
   }
-  const auto loop = StartLoop({}, {});
-  if (!loop) return Fail(loop.error());
-  return RunOrStop<JoinAnswer>(**loop,
-                               [&](FileSystem& files) { return CallJoinCluster(&files.env(), *invitation, request); });
+  PICKET_ASSIGN(loop, StartLoop({}, {}));
+  return RunOrStop<JoinAnswer>(*loop,
+                               [&](FileSystem& files) { return CallJoinCluster(&files.env(), invitation, request); });
 }
 
 }  // namespace

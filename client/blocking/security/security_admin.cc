@@ -73,9 +73,8 @@ picket::Result<AdminRequest> RequestAbout(AdminRequest::Action action, const Pri
 
 AdminAnswer Administer(const Options& options, const picket::Result<AdminRequest>& request) {
   if (!request) return Fail(request.error());
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return Fail(loop.error());
-  return SendAdmin(loop->get(), *request);
+  PICKET_ASSIGN(loop, StartClient(options, Contact::kMaster));
+  return SendAdmin(loop.get(), *request);
 }
 
 Result<std::string> InvitationOf(const AdminAnswer& answer) {

@@ -61,12 +61,11 @@ void PrintFencingEvent(Context& context, const proto::FencingEvent& event) {
 }
 
 Status PrintFencingEvents(Context& context, const EventsArguments& arguments) {
-  const auto loop = client::StartClient(context.ClientOptions(), client::Contact::kMaster);
-  if (!loop) return Fail(loop.error());
+  PICKET_ASSIGN(loop, client::StartClient(context.ClientOptions(), client::Contact::kMaster));
   EventsQuery request{.without_grants = arguments.no_grants};
-  if (!arguments.under.empty()) request.under = ResolvePath(arguments.under, (*loop)->options().user);
+  if (!arguments.under.empty()) request.under = ResolvePath(arguments.under, loop->options().user);
   for (uint64_t dropped = 0;;) {
-    const auto page = (*loop)->Run<picket::Result<proto::EventsResponse>>(
+    const auto page = loop->Run<picket::Result<proto::EventsResponse>>(
         [&request](FileSystem& files) { return files.admin().Events(request); });
     if (!page) return Fail(page.error());
     if (request.epoch == 0 && !context.options.json) {

@@ -11,13 +11,12 @@ client::Result<bool> IsHeldInCluster(client::Client& cluster, const std::string&
     if (view.error().code == "WRONG_CLUSTER") return false;
     return std::unexpected(view.error());
   }
-  const auto state = cluster.CheckSequencer(sequencer);
-  if (!state) return std::unexpected(state.error());
-  if (state->verdict != client::Verdict::kStale) return true;  // the master judges the other cases at each change
+  PICKET_ASSIGN(state, cluster.CheckSequencer(sequencer));
+  if (state.verdict != client::Verdict::kStale) return true;  // the master judges the other cases at each change
   client::Error ended;
   ended.kind = client::ErrorKind::kFenced;
   ended.code = "STALE_LOCK";
-  ended.message = "the lock of '" + state->sequencer.value_or(client::Sequencer()).path + "' is no longer held";
+  ended.message = "the lock of '" + state.sequencer.value_or(client::Sequencer()).path + "' is no longer held";
   ended.next_step = "take the lock again and start over";
   return std::unexpected(ended);
 }

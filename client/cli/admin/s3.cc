@@ -145,9 +145,8 @@ client::Result<std::string> ReadSecretKey(Context& context) {
   if (isatty(STDIN_FILENO) != 0) context.diagnostics.Line("Paste the secret key, and press Enter:");
   std::string secret;
   for (char next = 0; secret.size() <= kMaxLineBytes; secret += next) {
-    const auto size = ReadLocal(STDIN_FILENO, &next, 1);
-    if (!size) return std::unexpected(size.error());
-    if (*size == 0 || next == '\n') break;
+    PICKET_ASSIGN(size, ReadLocal(STDIN_FILENO, &next, 1));
+    if (size == 0 || next == '\n') break;
   }
   secret = DecodeText(secret);
   if (secret.ends_with('\r')) secret.pop_back();

@@ -52,14 +52,12 @@ Json TokenAsJson(const client::TokenInfo& token) {
 }
 
 client::Result<> SaveTokenFile(const client::IssuedToken& token, const TokenCreation& how) {
-  const auto bytes = client::TokenFile(token.url_string, how.file);
-  if (!bytes) return std::unexpected(bytes.error());
+  PICKET_ASSIGN(bytes, client::TokenFile(token.url_string, how.file));
   const std::string directory = std::filesystem::path(how.out).parent_path();
   PendingFile::RemoveAbandoned(directory);
-  auto file = PendingFile::Create(how.out, 0600);
-  if (!file) return std::unexpected(file.error());
-  auto saved = WriteLocalAt(file->fd(), 0, *bytes);
-  if (saved) saved = file->Commit(how.force);
+  PICKET_ASSIGN(file, PendingFile::Create(how.out, 0600));
+  auto saved = WriteLocalAt(file.fd(), 0, bytes);
+  if (saved) saved = file.Commit(how.force);
   return saved ? SyncLocalDirectory(directory) : saved;
 }
 

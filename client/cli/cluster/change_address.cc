@@ -190,9 +190,8 @@ class ServerMove {
   }
 
   DevResult<> Announce() const {
-    const auto said = RunMoveTool({});
-    if (!said) return std::unexpected(said.error());
-    std::istringstream lines(said->substr(said->find('\n') + 1));
+    PICKET_ASSIGN(said, RunMoveTool({}));
+    std::istringstream lines(said.substr(said.find('\n') + 1));
     for (std::string line; std::getline(lines, line);) {
       machine_->plan.Warn("", line);
       if (line.contains("not told")) *some_untold_ = true;
@@ -263,15 +262,14 @@ DevResult<> PlanAddressChange(Context& context, Machine& machine) {
   if (!context.options.master.empty()) {
     const auto named = ParseMasterList(context.options.master, client::kDefaultMasterPort);
     if (!named) return FailWith(client::Public(named.error()));
-    if (const auto reached = AddressTowards(*named); !reached) return std::unexpected(reached.error());
+    PICKET_TRY(AddressTowards(*named));
     masters = named->ToString();
   }
   machine.cluster_id = local.cluster_id;
-  const auto replaced = LeaveOutOldMaster(machine, masters);
-  if (!replaced) return std::unexpected(replaced.error());
+  PICKET_ASSIGN(replaced, LeaveOutOldMaster(machine, masters));
   for (const std::string& role : options.roles) {
     ServerMove move(machine, role);
-    PICKET_TRY(move.Plan(masters, *replaced));
+    PICKET_TRY(move.Plan(masters, replaced));
     const ServerSetup server(machine, role);
     if (role == "master") {
       masters = MergeMasters(masters, move.to().ToString());

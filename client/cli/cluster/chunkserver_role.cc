@@ -14,9 +14,8 @@ DevResult<> CreateDataDirectory(Machine& machine, const std::string& program, co
     PICKET_TRY(RunAs(owner, {program, "add-disk", "--dir", first, "--disk", directory}));
     return {};
   }
-  const auto invitation = machine.redeem("chunkserver");
-  if (!invitation) return std::unexpected(invitation.error());
-  PICKET_TRY(RunAs(owner, {program, "init", "--dir", first, "--master", machine.masters, "--join", "-"}, *invitation));
+  PICKET_ASSIGN(invitation, machine.redeem("chunkserver"));
+  PICKET_TRY(RunAs(owner, {program, "init", "--dir", first, "--master", machine.masters, "--join", "-"}, invitation));
   return {};
 }
 

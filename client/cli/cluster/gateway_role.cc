@@ -10,9 +10,8 @@ namespace {
 DevResult<> EnrolGateway(Machine& machine, const std::string& directory) {
   const Host& host = machine.host;
   PICKET_TRY(EnsureDirectory(directory, host.server, 0700));
-  const auto invitation = machine.redeem("gateway");
-  if (!invitation) return std::unexpected(invitation.error());
-  PICKET_TRY(RunAs(host.server, {host.cli, "login", "--master", machine.masters, "--out", directory}, *invitation));
+  PICKET_ASSIGN(invitation, machine.redeem("gateway"));
+  PICKET_TRY(RunAs(host.server, {host.cli, "login", "--master", machine.masters, "--out", directory}, invitation));
   return {};
 }
 

@@ -111,11 +111,10 @@ DevResult<std::string> RunAs(const Account& account, const std::vector<std::stri
   if (!in || !out || !*errors) return FailWith(LocalError(errno, command.front()));
   PICKET_TRY(SetOwner(in.get(), command.front(), account, 0600));
   if (const auto written = WriteLocalAt(in.get(), 0, input, false); !written) return FailWith(written.error());
-  const auto pid = dev::Spawn("/usr/bin/env", args, {in.get(), out.get(), errors->get()}, dev::Life::kOurs);
-  if (!pid) return std::unexpected(pid.error());
+  PICKET_ASSIGN(pid, dev::Spawn("/usr/bin/env", args, {in.get(), out.get(), errors->get()}, dev::Life::kOurs));
   if (watch) watch([errors] { return dev::LastLine(PathOfCapture(*errors)); });
   int status = 0;
-  while (waitpid(*pid, &status, 0) < 0) {
+  while (waitpid(pid, &status, 0) < 0) {
     if (errno != EINTR) return FailWith(LocalError(errno, command.front()));
   }
   if (status == 0) return CapturedText(out);

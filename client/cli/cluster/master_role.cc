@@ -231,11 +231,10 @@ class MasterSetup {
     if (!user.empty()) {
       args.emplace_back("--make-superuser");
     } else {
-      const auto names =
-          RunAs(machine_.host.server, {"cat", fmt::format("{}/{}/{}", dir_, kSecurityDir, kRestoredSuperusersFile)});
-      if (!names) return std::unexpected(names.error());
-      const bool has_default = fmt::format("\n{}\n", *names).contains(fmt::format("\n{}\n", kDefaultSuperuser));
-      user = has_default ? kDefaultSuperuser : names->substr(0, names->find('\n'));
+      PICKET_ASSIGN(names, RunAs(machine_.host.server,
+                                 {"cat", fmt::format("{}/{}/{}", dir_, kSecurityDir, kRestoredSuperusersFile)}));
+      const bool has_default = fmt::format("\n{}\n", names).contains(fmt::format("\n{}\n", kDefaultSuperuser));
+      user = has_default ? kDefaultSuperuser : names.substr(0, names.find('\n'));
       if (user.empty()) return DevFail(kExitUsage, "", "the cluster has no superuser; name one with --superuser");
     }
     args.insert(args.end(), {"--user", user});
@@ -366,9 +365,8 @@ class MasterSetup {
       PICKET_TRY(RunAs(host.self, {"rm", "-rf", copy}));
       PICKET_TRY(EnsureDirectory(copy, host.self, 0711));
       for (const std::string_view name : {kTrustedPem, kIdentityPem}) {
-        const auto text = RunAs(host.server, {"cat", fmt::format("{}/{}", source, name)});
-        if (!text) return std::unexpected(text.error());
-        PICKET_TRY(EnsureFile(fmt::format("{}/{}", copy, name), *text, host.user, 0600));
+        PICKET_ASSIGN(text, RunAs(host.server, {"cat", fmt::format("{}/{}", source, name)}));
+        PICKET_TRY(EnsureFile(fmt::format("{}/{}", copy, name), text, host.user, 0600));
       }
       const auto done = RunAs(host.user, {host.cli, "login", "--master", machine_.masters, copy});
       PICKET_TRY(RunAs(host.self, {"rm", "-r", copy}));

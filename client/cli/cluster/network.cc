@@ -40,10 +40,9 @@ std::string IpText(const sockaddr* address) {
 }
 
 DevResult<LocalFd> ConnectTo(const Endpoint& at) {
-  const auto found = LookUp(at);
-  if (!found) return std::unexpected(found.error());
+  PICKET_ASSIGN(found, LookUp(at));
   int error = 0;
-  for (const addrinfo* one = found->get(); one != nullptr; one = one->ai_next) {
+  for (const addrinfo* one = found.get(); one != nullptr; one = one->ai_next) {
     LocalFd fd(socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
     if (fd) {
       for (const int option : {SO_SNDTIMEO, SO_RCVTIMEO}) {
@@ -95,10 +94,9 @@ DevResult<std::string> AddressTowards(const MasterList& masters) {
 }
 
 DevResult<std::string> OwnIpOf(const std::string& host) {
-  const auto found = LookUp({host, 0});
-  if (!found) return std::unexpected(found.error());
+  PICKET_ASSIGN(found, LookUp({host, 0}));
   std::string own;
-  for (const addrinfo* one = found->get(); one != nullptr; one = one->ai_next) {
+  for (const addrinfo* one = found.get(); one != nullptr; one = one->ai_next) {
     const std::string ip = IpText(one->ai_addr);
     if (ip == "0.0.0.0" || ip == "::" || TryToListen({ip, 0}) != 0) continue;
     // A broadcast address can be bound too. This sends nothing.
@@ -131,16 +129,14 @@ DevResult<> CheckReachable(const Endpoint& at) {
 }
 
 DevResult<> CheckHealthz(const Endpoint& at) {
-  const auto connection = ConnectTo(at);
-  if (!connection) return std::unexpected(connection.error());
-  if (dev::HttpGetOn(*connection, "/healthz").starts_with("HTTP/1.1 200")) return {};
+  PICKET_ASSIGN(connection, ConnectTo(at));
+  if (dev::HttpGetOn(connection, "/healthz").starts_with("HTTP/1.1 200")) return {};
   return DevFail(kExitUnavailable, "", fmt::format("http://{}/healthz reports that it is not healthy", at.ToString()));
 }
 
 DevResult<> CheckEtcdServes(const Endpoint& at, const std::string& identity) {
-  const auto connection = ConnectTo(at);
-  if (!connection) return std::unexpected(connection.error());
-  if (dev::HttpGetOn(*connection, "/health", identity).starts_with("HTTP/1.1 200")) return {};
+  PICKET_ASSIGN(connection, ConnectTo(at));
+  if (dev::HttpGetOn(connection, "/health", identity).starts_with("HTTP/1.1 200")) return {};
   return DevFail(kExitUnavailable, "", fmt::format("it listens at {}, but does not serve", at.ToString()));
 }
 

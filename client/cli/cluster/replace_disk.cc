@@ -183,9 +183,8 @@ DevResult<> PlanReplacement(Context& context, Machine& machine, const std::strin
                                          "disk, mount the new one in its place first",
                                          present.server));
   } else {
-    const auto invitation = ObtainInvitation(context, machine, source);
-    if (!invitation) return std::unexpected(invitation.error());
-    if (!invitation->empty()) PICKET_TRY(TakeInvitation(machine, *invitation));
+    PICKET_ASSIGN(invitation, ObtainInvitation(context, machine, source));
+    if (!invitation.empty()) PICKET_TRY(TakeInvitation(machine, invitation));
     if (!present.role.empty()) CheckDataDirectory(machine, first, "chunkserver");
     PlanStateDirectory(machine);
     machine.plan.Add("Stop " + server.service().unit, [server] { return server.service().Stop(); });

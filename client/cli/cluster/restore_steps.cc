@@ -105,9 +105,8 @@ void PlanEndOfRestore(Machine& machine, const ServerSetup& master) {
     std::vector<std::string> command = {host.cli, "cluster", "restore-report", "--master", machine.masters};
     if (machine.json) command.emplace_back("--json");
     PICKET_TRY(master.service().Await(machine, [&]() -> DevResult<> {
-      const auto report = RunAs(superuser, command);
-      if (!report) return std::unexpected(report.error());
-      machine.restore_report = *report;
+      PICKET_ASSIGN(report, RunAs(superuser, command));
+      machine.restore_report = report;
       return {};
     }));
     PICKET_TRY(RunAs(host.server, {"rm", "-f", "--", RestoreMark(machine)}));

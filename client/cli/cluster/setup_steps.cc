@@ -12,14 +12,13 @@ namespace picket::cli::setup {
 
 DevResult<> TakeAddress(Machine& machine, const DevResult<std::string>& address) {
   if (!address) return std::unexpected(address.error());
-  const auto ip = OwnIpOf(*address);
-  if (!ip) return std::unexpected(ip.error());
-  if (IsLoopbackHost(*ip) && !IsLoopbackHost(*address)) {
+  PICKET_ASSIGN(ip, OwnIpOf(*address));
+  if (IsLoopbackHost(ip) && !IsLoopbackHost(*address)) {
     return DevFail(kExitUsage, *address,
-                   "resolves to the loopback address " + *ip + " here; correct /etc/hosts, or give an IP address");
+                   "resolves to the loopback address " + ip + " here; correct /etc/hosts, or give an IP address");
   }
   machine.options.address = *address;
-  machine.ip = *ip;
+  machine.ip = ip;
   return {};
 }
 

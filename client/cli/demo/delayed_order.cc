@@ -11,23 +11,21 @@ Result<DelayedOrder> DelayedOrder::Make(Play& play) {
   const proto::Hop& hop = play.writer.grant().chain(0);
   proto::DescribeReplicaRequest describe;
   describe.set_chunk(play.writer.grant().token().chunk());
-  const auto held = stage.wire().Call<proto::DescribeReplicaResponse>(EndpointOf(hop), proto::DESCRIBE_REPLICA,
-                                                                      describe, kCallTimeout);
-  if (!held) return Fail(held.error());
+  PICKET_ASSIGN(held, stage.wire().Call<proto::DescribeReplicaResponse>(EndpointOf(hop), proto::DESCRIBE_REPLICA,
+                                                                        describe, kCallTimeout));
   proto::DeleteReplicaRequest request;
   request.mutable_header()->set_cluster(report->cluster_id);
   request.mutable_header()->mutable_epoch()->set_number(report->epoch);
   request.mutable_header()->mutable_epoch()->set_nonce(report->epoch_nonce);
   request.mutable_header()->set_revision(report->revision);
   request.mutable_header()->set_server(hop.server());
-  request.mutable_header()->set_incarnation(held->incarnation());
-  request.set_chunk(held->replica().chunk());
-  request.set_version(held->replica().version());
-  request.set_instance(held->replica().instance());
-  const auto secret = stage.wire().LoadSecret(stage.secret_file());
-  if (!secret) return Fail(secret.error());
+  request.mutable_header()->set_incarnation(held.incarnation());
+  request.set_chunk(held.replica().chunk());
+  request.set_version(held.replica().version());
+  request.set_instance(held.replica().instance());
+  PICKET_ASSIGN(secret, stage.wire().LoadSecret(stage.secret_file()));
   return DelayedOrder{*report, EndpointOf(hop), request,
-                      ServerProof(*secret, proto::DELETE_REPLICA, request.SerializeAsString())};
+                      ServerProof(secret, proto::DELETE_REPLICA, request.SerializeAsString())};
 }
 
 Status DelayedOrder::Send(Stage& stage, std::string_view signature) const {

@@ -48,21 +48,19 @@ Status PlayPausedJob(Play& play) {
   if (const auto made = unlocked.Mkdir(kJobOutput, /*parents=*/true); !made) return Fail(Of(made.error()));
   if (const auto guard = unlocked.SetGuard(kJobOutput, kJobLock); !guard) return Fail(Of(guard.error()));
   story.Tell("The owner", fmt::format("guards the output: picket guard set --lock {} {}", kJobLock, kJobOutput));
-  auto a = StartJob(play.stage);
-  if (!a) return Fail(a.error());
+  PICKET_ASSIGN(a, StartJob(play.stage));
   story.Tell("Job A", fmt::format("takes the lock {} and begins to compute", kJobLock));
-  a->lock.reset();
+  a.lock.reset();
   story.Tell("Job A", "is paused, so nothing renews its lock");
-  const auto b = StartJob(play.stage);
-  if (!b) return Fail(b.error());
-  if (const auto put = b->files->WriteFile(kJobResult, "result of B\n"); !put) return Fail(Of(put.error()));
-  if (const auto released = b->lock->Release(); !released) return Fail(Of(released.error()));
+  PICKET_ASSIGN(b, StartJob(play.stage));
+  if (const auto put = b.files->WriteFile(kJobResult, "result of B\n"); !put) return Fail(Of(put.error()));
+  if (const auto released = b.lock->Release(); !released) return Fail(Of(released.error()));
   story.Tell("Job B", fmt::format("gets the expired lock, writes {}, and releases the lock", kJobResult));
 
   story.Tell("Job A", "wakes up, and goes on as if it still held the lock");
   PICKET_TRY(ExpectFenced(story, "A's overwrite", Code::kStaleLock,
-                          a->files->WriteFile(kJobResult, "result of A\n", {.overwrite = true})));
-  PICKET_TRY(ExpectFenced(story, "A's delete", Code::kStaleLock, a->files->Remove(kJobResult, /*recursive=*/false)));
+                          a.files->WriteFile(kJobResult, "result of A\n", {.overwrite = true})));
+  PICKET_TRY(ExpectFenced(story, "A's delete", Code::kStaleLock, a.files->Remove(kJobResult, /*recursive=*/false)));
   story.Tell("Job A", "tries again with a tool that knows nothing of the lock");
   PICKET_TRY(ExpectFenced(story, "A's overwrite without a token", Code::kPermissionDenied,
                           unlocked.WriteFile(kJobResult, "result of A\n", {.overwrite = true})));

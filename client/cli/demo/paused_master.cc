@@ -39,31 +39,28 @@ Status PlayPausedMaster(Play& play) {
   PICKET_TRY(stage.FormGroup());
   story.Tell("The cluster", "is started again with etcd and two masters");
 
-  const auto order = DelayedOrder::Make(play);
-  if (!order) return Fail(order.error());
-  const auto old_master = ParseEndpoint(order->master.master);
-  if (!old_master) return Fail(old_master.error());
-  const uint32_t old_epoch = order->master.epoch;
-  const std::string name = stage.NameOf(*old_master);
-  const std::string chunkserver = stage.NameOf(order->chunkserver);
+  PICKET_ASSIGN(order, DelayedOrder::Make(play));
+  PICKET_ASSIGN(old_master, ParseEndpoint(order.master.master));
+  const uint32_t old_epoch = order.master.epoch;
+  const std::string name = stage.NameOf(old_master);
+  const std::string chunkserver = stage.NameOf(order.chunkserver);
   story.Tell(name,
              fmt::format("is active in epoch {}. In its name the demo signs a command for {}, and holds it back as a "
                          "slow network would: delete the replica of {} at version {}",
-                         old_epoch, chunkserver, play.writer.path(), TokenText(order->request.version())));
-  PICKET_TRY(stage.Pause(*old_master));
+                         old_epoch, chunkserver, play.writer.path(), TokenText(order.request.version())));
+  PICKET_TRY(stage.Pause(old_master));
   story.Tell(name, "is paused with SIGSTOP");
 
   if (const auto made = stage.client().Mkdir("/demo/after", /*parents=*/false); !made) return Fail(Of(made.error()));
   const auto after = stage.client().Report();
   if (!after) return Fail(Of(after.error()));
-  const auto successor = ParseEndpoint(after->master);
-  if (!successor) return Fail(successor.error());
+  PICKET_ASSIGN(successor, ParseEndpoint(after->master));
   if (after->epoch <= old_epoch) return Fail(NotAsTold("the successor serves in the old epoch"));
-  story.Tell(stage.NameOf(*successor),
+  story.Tell(stage.NameOf(successor),
              fmt::format("has taken over in epoch {}, and a client's mkdir of /demo/after succeeds", after->epoch));
-  PICKET_TRY(order->AwaitMark(stage, after->epoch));
+  PICKET_TRY(order.AwaitMark(stage, after->epoch));
 
-  PICKET_TRY(stage.Resume(*old_master));
+  PICKET_TRY(stage.Resume(old_master));
   story.Tell(name, "wakes and tries to renew its lease in the journal");
   std::string refusal;
   PICKET_TRY(Until("the old master logs the journal's refusal", [&] {
@@ -72,7 +69,7 @@ Status PlayPausedMaster(Play& play) {
   }));
   story.Refused(fmt::format("{} of epoch {}", name, old_epoch), "the journal", CodeName(Code::kStaleEpoch), refusal);
   PICKET_TRY(ExpectRefusal(story, fmt::format("the command of epoch {}", old_epoch), chunkserver,
-                           order->Send(stage, order->proof), Code::kStaleEpoch));
+                           order.Send(stage, order.proof), Code::kStaleEpoch));
 
   const auto content = ReadFile(stage, play.writer.path());
   if (!content || *content != "one\ntwo\nthree\n") return Fail(NotAsTold("the file was damaged by the fail-over"));

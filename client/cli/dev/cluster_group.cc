@@ -81,10 +81,9 @@ DevResult<> Cluster::CheckGroup(const UpOptions& options, const State& state) co
                      "picket dev chooses this for the members of a group; to choose it, run picket-master yourself");
     }
   }
-  const auto program = FindEtcdProgram();
-  if (!program) return std::unexpected(program.error());
-  const auto old = ShortcomingOfEtcdProgram(*program);
-  if (old && old->prevents_joins) return DevFail(kExitFailure, *program, old->text);
+  PICKET_ASSIGN(program, FindEtcdProgram());
+  const auto old = ShortcomingOfEtcdProgram(program);
+  if (old && old->prevents_joins) return DevFail(kExitFailure, program, old->text);
   return {};
 }
 
@@ -169,13 +168,12 @@ DevResult<> Cluster::Await(const State& state, std::chrono::milliseconds at_most
       if (!started_.contains(member.name)) continue;
       if (auto running = CheckRunning(member); !running) return running;
     }
-    const auto what = waits_for();
-    if (!what) return std::unexpected(what.error());
-    if (what->empty()) return {};
-    waits_for_(*what);
+    PICKET_ASSIGN(what, waits_for());
+    if (what.empty()) return {};
+    waits_for_(what);
     if (std::chrono::steady_clock::now() > until) {
       return DevFail(kExitUnavailable, "",
-                     fmt::format("timed out waiting for {}; see the logs that picket dev status names", *what));
+                     fmt::format("timed out waiting for {}; see the logs that picket dev status names", what));
     }
   } while (WaitFor(kGroupPollPeriod));
   return DevFail(kExitInterrupted, "", "interrupted; picket dev up continues from here");

@@ -61,9 +61,8 @@ DevResult<> Cluster::RestoreFirstMaster(const State& state, RestoreSource source
 DevResult<> Cluster::ReplaceMasters(const RestoreSource& source, std::chrono::milliseconds wait_at_most) {
   const auto lock = StateLock::Take(layout_);
   if (!lock) return std::unexpected(lock.error());
-  auto state = LoadState(layout_);
-  if (!state) return std::unexpected(state.error());
-  std::vector<Member> replaced = state->WithRole("master");
+  PICKET_ASSIGN(state, LoadState(layout_));
+  std::vector<Member> replaced = state.WithRole("master");
   for (const Member& master : replaced) {
     if (StatusOf(master).run != MemberStatus::Run::kRunning) continue;
     return DevFail(kExitConflict, master.name, "still runs; if its metadata are lost, stop it first: picket dev down");
@@ -71,9 +70,9 @@ DevResult<> Cluster::ReplaceMasters(const RestoreSource& source, std::chrono::mi
   // It is there if an earlier attempt was interrupted.
   const std::string restored = layout_.data("restored");
   if (std::error_code ignored; !std::filesystem::exists(restored + "/picket.toml", ignored)) {
-    if (auto made = RestoreFirstMaster(*state, source, restored, wait_at_most); !made) return made;
+    if (auto made = RestoreFirstMaster(state, source, restored, wait_at_most); !made) return made;
   }
-  const std::vector<Member> etcd = state->WithRole("etcd");
+  const std::vector<Member> etcd = state.WithRole("etcd");
   bool in_time = true;
   if (auto stopped = StopAll(etcd, &in_time); !stopped) return stopped;
   replaced.insert(replaced.end(), etcd.begin(), etcd.end());
@@ -81,22 +80,21 @@ DevResult<> Cluster::ReplaceMasters(const RestoreSource& source, std::chrono::mi
   for (const Member& member : replaced) {
     if (auto moved = MoveIfPresent(layout_.data(member.name), lost + member.name); !moved) return moved;
   }
-  state->group_created = false;
-  if (auto saved = SaveState(layout_, *state); !saved) return saved;
-  return MoveIfPresent(restored, layout_.data(state->master().name));
+  state.group_created = false;
+  if (auto saved = SaveState(layout_, state); !saved) return saved;
+  return MoveIfPresent(restored, layout_.data(state.master().name));
 }
 
 DevResult<client::RestoreReport> Cluster::Restore(const RestoreSource& source) {
   const UpOptions up;
-  if (const auto members = Status(); !members) return std::unexpected(members.error());
+  PICKET_TRY(Status());
   started_.clear();
-  if (auto replaced = ReplaceMasters(source, up.wait_at_most); !replaced) return std::unexpected(replaced.error());
-  if (auto started = Up(up); !started) return std::unexpected(started.error());
-  const auto state = LoadState(layout_);
-  if (!state) return std::unexpected(state.error());
+  PICKET_TRY(ReplaceMasters(source, up.wait_at_most));
+  PICKET_TRY(Up(up));
+  PICKET_ASSIGN(state, LoadState(layout_));
   client::RestoreReport report;
-  const auto finished = Await(*state, 2 * up.wait_at_most, [&]() -> DevResult<std::string> {
-    const auto asked = client::GetRestoreReport(ClientOptionsOf(layout_, *state, 3000));
+  const auto finished = Await(state, 2 * up.wait_at_most, [&]() -> DevResult<std::string> {
+    const auto asked = client::GetRestoreReport(ClientOptionsOf(layout_, state, 3000));
     if (!asked) return asked.error().message;
     report = *asked;
     return report.finished ? "" : "the restore, which waits for " + report.waiting_for;

@@ -25,14 +25,13 @@ client::Result<client::CodingProgress> CodingProgressOf(client::Client& client, 
   client::CodingProgress progress;
   uint64_t unreadable = 0;
   for (std::string cursor; !Interrupted();) {
-    auto page = client.Fsck(path, {}, cursor);
-    if (!page) return std::unexpected(page.error());
-    progress.Add(page->totals.coding);
+    PICKET_ASSIGN(page, client.Fsck(path, {}, cursor));
+    progress.Add(page.totals.coding);
     for (const client::Health health : {client::Health::kMissing, client::Health::kLost}) {
-      unreadable += page->totals.chunks[static_cast<size_t>(health)];
+      unreadable += page.totals.chunks[static_cast<size_t>(health)];
     }
-    *warning = std::move(page->warning);
-    cursor = std::move(page->cursor);
+    *warning = std::move(page.warning);
+    cursor = std::move(page.cursor);
     if (cursor.empty()) break;
   }
   if (unreadable > 0 && warning->empty()) {

@@ -55,9 +55,8 @@ int RunSetfacl(Context& context, const std::vector<std::string>& args) {
   ForEachNamed(context, *client, words, recursive, [&](const client::FileStatus& status) -> client::Result<Json> {
     const auto& given = status.type == client::FileType::kFile ? of_files : entries;
     if (takes_entries() && given.empty()) return Json();
-    const auto changed = client->ChangeAcl(status.path, change, given, OfObject(conditions, status));
-    if (!changed) return std::unexpected(changed.error());
-    return FactsOf(*changed);
+    PICKET_ASSIGN(changed, client->ChangeAcl(status.path, change, given, OfObject(conditions, status)));
+    return FactsOf(changed);
   });
   return context.Finish();
 }

@@ -19,11 +19,10 @@ int RunGetfacl(Context& context, const std::vector<std::string>& args) {
   if (client == nullptr) return context.Finish();
   Output& out = context.out;
   ForEachNamed(context, *client, paths, recursive, [&](const client::FileStatus& entry) -> client::Result<Json> {
-    const auto acl = entry.has_acl ? client->GetAcl(entry.path) : AclOfMode(entry.mode);
-    if (!acl) return std::unexpected(acl.error());
+    PICKET_ASSIGN(acl, entry.has_acl ? client->GetAcl(entry.path) : AclOfMode(entry.mode));
     if (context.options.json) {
       Json facts = FactsOf(entry);
-      for (const client::AclEntry& each : *acl) facts["acl"].push_back(each.ToString());
+      for (const client::AclEntry& each : acl) facts["acl"].push_back(each.ToString());
       return facts;
     }
     out.Print("# file: {}\n# owner: {}\n# group: {}\n", out.Name(entry.path), out.Name(entry.owner),
@@ -33,8 +32,8 @@ int RunGetfacl(Context& context, const std::vector<std::string>& args) {
                 (entry.mode & 01000) != 0 ? PermissionText(entry.mode).back() : '-');
     }
     if (IsPublic(entry)) out.Print("# public: {}\n", PublicText(entry));
-    for (const client::AclEntry& each : *acl) {
-      const uint32_t effective = EffectiveRights(*acl, each);
+    for (const client::AclEntry& each : acl) {
+      const uint32_t effective = EffectiveRights(acl, each);
       out.Print("{}{}\n", out.Name(each.ToString()),
                 effective == each.rights ? "" : "\t#effective:" + PermissionText(effective).substr(6));
     }

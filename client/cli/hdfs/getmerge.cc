@@ -28,9 +28,8 @@ struct FileMerge {
 
 // Adds what the argument names; of a directory, the files directly in it, in the order of their names.
 Result<> AddToMerge(Context& context, Client& client, const std::string& argument, FileMerge* merge) {
-  const auto found = Expand(client, argument, context.options.globbing());
-  if (!found) return std::unexpected(found.error());
-  for (const FileStatus& top : *found) {
+  PICKET_ASSIGN(found, Expand(client, argument, context.options.globbing()));
+  for (const FileStatus& top : found) {
     if (top.type == client::FileType::kFile) {
       merge->files.push_back(top);
       continue;
@@ -70,9 +69,8 @@ bool WriteMerged(Context& context, Client& client, const FileMerge& merge,
 
 // The file gets its name only when it is complete.
 Result<> MergeIntoFile(Context& context, Client& client, const FileMerge& merge, const std::string& target) {
-  const auto destination = LocalDestination(target, 1);
-  if (!destination) return std::unexpected(destination.error());
-  if (destination->is_directory) return std::unexpected(LocalError(EISDIR, "the destination must be a file"));
+  PICKET_ASSIGN(destination, LocalDestination(target, 1));
+  if (destination.is_directory) return std::unexpected(LocalError(EISDIR, "the destination must be a file"));
   const std::string directory = std::filesystem::path(target).parent_path();
   std::error_code error;
   if (!directory.empty()) std::filesystem::create_directories(directory, error);
@@ -82,12 +80,10 @@ Result<> MergeIntoFile(Context& context, Client& client, const FileMerge& merge,
   const Deferral deferral;
   uint32_t common_mode = 0666;
   for (const FileStatus& file : merge.files) {
-    const auto source = SourceItemOf(client, file, target);
-    if (!source) return std::unexpected(source.error());
-    common_mode &= source->mode;
+    PICKET_ASSIGN(source, SourceItemOf(client, file, target));
+    common_mode &= source.mode;
   }
-  auto local = BeginLocalCopy(target, NewCopyMode(context.options, {.mode = common_mode}));
-  if (!local) return std::unexpected(local.error());
+  PICKET_ASSIGN(local, BeginLocalCopy(target, NewCopyMode(context.options, {.mode = common_mode})));
   Progress progress(context.diagnostics);
   progress.SetName(target);
   for (const FileStatus& file : merge.files) progress.AddTotal(file.length);
@@ -95,11 +91,11 @@ Result<> MergeIntoFile(Context& context, Client& client, const FileMerge& merge,
   const bool complete = WriteMerged(context, client, merge, [&](std::string_view bytes) -> Result<> {
     if (Interrupted()) return std::unexpected(LocalError(EINTR, "stopped by a signal"));
     progress.AddDone(bytes.size());
-    return WriteLocalAt(local->fd(), std::exchange(length, length + bytes.size()), bytes);
+    return WriteLocalAt(local.fd(), std::exchange(length, length + bytes.size()), bytes);
   });
   if (!complete) return {};
-  if (auto kept = InheritLocalAttributes(local->fd(), target, /*permissions=*/true); !kept) return kept;
-  if (auto committed = local->Commit(/*replace=*/true); !committed) return committed;
+  if (auto kept = InheritLocalAttributes(local.fd(), target, /*permissions=*/true); !kept) return kept;
+  if (auto committed = local.Commit(/*replace=*/true); !committed) return committed;
   if (context.options.json) {
     context.out.PrintJson({{"target", target}, {"files", merge.files.size()}, {"bytes", length}});
   }

@@ -67,10 +67,9 @@ struct GuardCommand {
   client::Result<> ListGuards(client::Client& client, const std::string& path) {
     uint64_t cursor = 0;
     do {
-      auto page = client.ListGuards(path, cursor);
-      if (!page) return std::unexpected(page.error());
-      std::ranges::move(page->guards, std::back_inserter(guards));
-      cursor = page->next;
+      PICKET_ASSIGN(page, client.ListGuards(path, cursor));
+      std::ranges::move(page.guards, std::back_inserter(guards));
+      cursor = page.next;
     } while (cursor != 0);
     return {};
   }
@@ -78,10 +77,9 @@ struct GuardCommand {
   client::Result<> ListMarks(client::Client& client, const std::string& path) {
     std::string cursor;
     do {
-      auto page = client.ListLockMarks(path, cursor);
-      if (!page) return std::unexpected(page.error());
-      std::ranges::move(page->marks, std::back_inserter(marks));
-      cursor = page->next;
+      PICKET_ASSIGN(page, client.ListLockMarks(path, cursor));
+      std::ranges::move(page.marks, std::back_inserter(marks));
+      cursor = page.next;
     } while (!cursor.empty());
     return {};
   }
@@ -91,15 +89,14 @@ struct GuardCommand {
     if (verb == "marks") return ListMarks(client, path);
     if (verb == "resume") return client.ResumeLocks();
     if (verb == "reset") {
-      const auto former = client.ResetLockMark(path, token);
-      if (!former) return std::unexpected(former.error());
-      if (const auto& mark = *former) marks.push_back(*mark);
+      PICKET_ASSIGN(former, client.ResetLockMark(path, token));
+      if (const auto& mark = former) marks.push_back(*mark);
       return {};
     }
     const bool sets = verb == "set";
-    auto guard = sets ? client.SetGuard(path, ResolvePath(lock, client.user()), force) : client.ClearGuard(path);
-    if (!guard) return std::unexpected(guard.error());
-    if (sets) guards.push_back(std::move(*guard));
+    PICKET_ASSIGN(guard,
+                  sets ? client.SetGuard(path, ResolvePath(lock, client.user()), force) : client.ClearGuard(path));
+    if (sets) guards.push_back(std::move(guard));
     return {};
   }
 };

@@ -46,9 +46,8 @@ CarriedLocks::CarriedLocks(Context& context, client::Client& client, std::string
 client::Result<> CarriedLocks::Create(const std::string& path, bool directory,
                                       proto::CarriedLock::Permissions permissions) const {
   if (!limited_to_.empty()) {
-    const auto parent = client_.Stat(ParentPath(path));
-    if (!parent) return std::unexpected(parent.error());
-    const bool hers = parent->owner == limited_to_ || (parent->mode & 0002) != 0;
+    PICKET_ASSIGN(parent, client_.Stat(ParentPath(path)));
+    const bool hers = parent.owner == limited_to_ || (parent.mode & 0002) != 0;
     if (!hers)
       context_.Warn(path, fmt::format("not carried: its permissions, since {} could not create it", limited_to_));
     if (!hers) permissions.Clear();
@@ -82,9 +81,8 @@ client::Result<> CarriedLocks::CheckUsable(const client::FileStatus& file, const
 client::Result<> CarriedLocks::Provide(const proto::CarriedLock& lock) const {
   const std::string path = PathInTree(top_, lock.path());
   if (!IsWithin(path, top_)) {
-    const auto guard = client_.GetGuard(path);
-    if (!guard) return std::unexpected(guard.error());
-    if (const std::optional<client::Guard>& above = *guard) {
+    PICKET_ASSIGN(guard, client_.GetGuard(path));
+    if (const std::optional<client::Guard>& above = guard) {
       return UnusableLock(path, "lies in the guarded directory " + above->path,
                           "promote the mirror of that directory first, or clear its guard");
     }
@@ -123,9 +121,8 @@ client::Result<> CarriedLocks::RaiseMark(const proto::CarriedLock& lock) const {
   if (!lock.has_mark()) return {};
   const std::string path = PathInTree(top_, lock.path());
   if (!limited_to_.empty() && !IsWithin(path, top_)) {
-    const auto file = client_.Stat(path);
-    if (!file) return std::unexpected(file.error());
-    if (file->owner != limited_to_) {
+    PICKET_ASSIGN(file, client_.Stat(path));
+    if (file.owner != limited_to_) {
       context_.Warn(path, fmt::format("not carried: its mark, since {} does not own it; to set it, run 'picket guard "
                                       "reset --token {} {}'",
                                       limited_to_, lock.mark(), ShellQuoted(path)));

@@ -29,10 +29,9 @@ std::unexpected<client::Error> RoleIsChanging(std::string_view side, const std::
 
 client::Result<> SettingsCarrier::Load() {
   auto source = LoadDormant(source_, options_.source);
-  auto target = source ? LoadDormant(target_, options_.target) : source;
-  if (!target) return std::unexpected(target.error());
+  PICKET_ASSIGN(target, source ? LoadDormant(target_, options_.target) : source);
   at_source_ = std::move(*source);
-  at_target_ = std::move(*target);
+  at_target_ = std::move(target);
   if (at_source_.changing) return RoleIsChanging("source", options_.source);
   if (at_target_.changing) return RoleIsChanging("destination", options_.target);
   rules_.replication = context_.options.replication;
@@ -43,16 +42,14 @@ client::Result<> SettingsCarrier::LoadRules() {
   rules_.max_replication = at_target_.max_replication;
   rules_.top = options_.target;
   const auto usual = DefaultReplication(target_, options_.target);
-  const auto above = usual ? target_.GetPolicy(ParentPath(options_.target)) : std::unexpected(usual.error());
-  if (!above) return std::unexpected(above.error());
-  const auto inherited = above->defaults.find("replication");
-  if ((inherited != above->defaults.end() ? inherited->second.value : *usual) > rules_.max_replication) {
+  PICKET_ASSIGN(above, usual ? target_.GetPolicy(ParentPath(options_.target)) : std::unexpected(usual.error()));
+  const auto inherited = above.defaults.find("replication");
+  if ((inherited != above.defaults.end() ? inherited->second.value : *usual) > rules_.max_replication) {
     rules_.local_replication = rules_.max_replication;
   }
   if (at_source_.max_replication >= at_target_.max_replication) return {};
-  const auto record = FindDestinationRecord(source_, options_.source);
-  if (!record) return std::unexpected(record.error());
-  if (!*record) return {};
+  PICKET_ASSIGN(record, FindDestinationRecord(source_, options_.source));
+  if (!record) return {};
   rules_.source_servers = at_source_.max_replication;
   rules_.default_replication = *usual;
   return {};
@@ -75,20 +72,18 @@ client::Result<uint64_t> SettingsCarrier::UsageAtTarget(const std::string& direc
 
 client::Result<> SettingsCarrier::CheckQuotas() const {
   if (rules_.source_servers == 0) return {};
-  const auto live = ListSettings(source_, options_.source, "");
-  if (!live) return std::unexpected(live.error());
+  PICKET_ASSIGN(live, ListSettings(source_, options_.source, ""));
   const bool refuses = !at_source_.version && (at_target_.own() || !at_target_.version) && at_source_.superuser;
-  for (const TreeSetting& setting : MergeSettings(at_source_.settings, *live)) {
+  for (const TreeSetting& setting : MergeSettings(at_source_.settings, live)) {
     if (!setting.quota().has_max_bytes()) continue;
     const std::string directory = PathInTree(options_.source, setting.path());
-    const auto needed = UsageAtTarget(directory);
-    if (!needed) return std::unexpected(needed.error());
-    if (*needed <= setting.quota().max_bytes()) continue;
+    PICKET_ASSIGN(needed, UsageAtTarget(directory));
+    if (needed <= setting.quota().max_bytes()) continue;
     const std::string problem =
         fmt::format("with the destination's replicas, the files of {} will need {}, but its quota is {}", directory,
-                    FormatSizeRounded(*needed), FormatSizeRounded(setting.quota().max_bytes()));
+                    FormatSizeRounded(needed), FormatSizeRounded(setting.quota().max_bytes()));
     const std::string remedy =
-        fmt::format("delete files, or run 'picket quota set --bytes {} {}' {}", FormatSize(*needed),
+        fmt::format("delete files, or run 'picket quota set --bytes {} {}' {}", FormatSize(needed),
                     ShellQuoted(at_source_.version ? PathInTree(options_.target, setting.path()) : directory),
                     at_source_.version ? "at the destination after its promotion" : "at the source");
     if (refuses) {
@@ -110,14 +105,13 @@ bool SettingsCarrier::needs_full_round(const std::string& base) const {
 }
 
 client::Result<> SettingsCarrier::List(const std::string& snapshot) {
-  const auto live = ListSettings(source_, options_.source, snapshot);
-  if (!live) return std::unexpected(live.error());
+  PICKET_ASSIGN(live, ListSettings(source_, options_.source, snapshot));
   // The source may be a copy itself. Guards that it has in force are newer than those.
   TreeSettings guards;
-  for (const TreeSetting& setting : *live) {
+  for (const TreeSetting& setting : live) {
     if (setting.has_guard() || setting.has_volume()) guards.push_back(setting);
   }
-  settings_ = MergeSettings(guards, MergeSettings(at_source_.settings, *live));
+  settings_ = MergeSettings(guards, MergeSettings(at_source_.settings, live));
   return {};
 }
 

@@ -70,9 +70,8 @@ client::Result<> MirrorDestination::Guard(bool force) {
   if (guard_) return {};
   if (auto noted = client_.SetXattr(lock_, {kRoundGuardNote, path_}); !noted) return noted;
   guard_is_for_round_ = true;
-  const auto guard = client_.SetGuard(path_, lock_, force);
-  if (!guard) return std::unexpected(guard.error());
-  guard_ = *guard;
+  PICKET_ASSIGN(guard, client_.SetGuard(path_, lock_, force));
+  guard_ = guard;
   return {};
 }
 
@@ -93,9 +92,8 @@ client::Result<> MirrorDestination::ClearRoundGuard() {
 
 client::Result<> MirrorDestination::Keep(std::string_view prefix, std::string_view what) const {
   const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch());
-  const auto kept = client_.TakeSnapshot(path_, fmt::format("{}{}", prefix, now.count()));
-  if (!kept) return std::unexpected(kept.error());
-  context_.Warn(site_ + kept->content, fmt::format("has {}; remove it when you no longer need it", what));
+  PICKET_ASSIGN(kept, client_.TakeSnapshot(path_, fmt::format("{}{}", prefix, now.count())));
+  context_.Warn(site_ + kept.content, fmt::format("has {}; remove it when you no longer need it", what));
   return {};
 }
 
@@ -103,9 +101,8 @@ client::Result<> MirrorDestination::KeepOverwritten() { return Keep("overwritten
 
 client::Result<> MirrorDestination::KeepInterrupted(bool limited) {
   if (only_rounds_wrote_) return {};
-  const auto snapshots = client_.Snapshots(path_);
-  if (!snapshots) return std::unexpected(snapshots.error());
-  const auto count = std::ranges::count_if(*snapshots, [this](const client::Snapshot& snapshot) {
+  PICKET_ASSIGN(snapshots, client_.Snapshots(path_));
+  const auto count = std::ranges::count_if(snapshots, [this](const client::Snapshot& snapshot) {
     return snapshot.path == path_ && snapshot.name.starts_with(kInterruptedPrefix);
   });
   if (!limited || count < kMaxInterruptedSnapshots) {

@@ -45,14 +45,13 @@ class EntryCopy {
           directory ? factor : rules_.WantedFactor(source_.settings().replication(), factor));
       request_.mutable_settings()->clear_local_replication();
     }
-    const auto copy = CallMaster(to_, request_);
-    if (!copy) return std::unexpected(copy.error());
-    if (is_minimum && copy->settings().actual_replication() > request_.settings().replication()) {
-      request_.mutable_settings()->set_replication(copy->settings().actual_replication());
+    PICKET_ASSIGN(copy, CallMaster(to_, request_));
+    if (is_minimum && copy.settings().actual_replication() > request_.settings().replication()) {
+      request_.mutable_settings()->set_replication(copy.settings().actual_replication());
       changed_ = true;
     }
-    auto done = directory ? SetDefaults(copy->settings()) : SetFactor(copy->settings());
-    if (done && directory) done = SetCoding(copy->settings());
+    auto done = directory ? SetDefaults(copy.settings()) : SetFactor(copy.settings());
+    if (done && directory) done = SetCoding(copy.settings());
     if (!done || !changed_) return done;
     // Those changes have turned a prefix into a directory, and have outdated the note of the source's factor.
     return OutcomeOf(CallMaster(to_, request_));
@@ -135,10 +134,9 @@ client::Result<> CopyEntryState(Context& context, client::Client& from, client::
   request.mutable_object();
   request.mutable_settings();
   if (directory && present) request.set_earlier(rules.base);
-  auto state = CallMaster(from, request);
-  if (!state) return std::unexpected(state.error());
-  if (!present && state->object().ByteSizeLong() + state->settings().ByteSizeLong() == 0) return {};
-  return EntryCopy(context, to, rules, target, std::move(*state)).Run(directory);
+  PICKET_ASSIGN(state, CallMaster(from, request));
+  if (!present && state.object().ByteSizeLong() + state.settings().ByteSizeLong() == 0) return {};
+  return EntryCopy(context, to, rules, target, std::move(state)).Run(directory);
 }
 
 void AddObjectSteps(Context& context, client::Client& from, client::Client& to, const EntryRules& rules,

@@ -119,10 +119,9 @@ client::Result<client::FileStatus> Patcher::Clone(const Patch& patch, const Plan
   auto clone = to_.SetMode(path, 0600);
   if (clone && clone->owner != file.owner && clone->owner != to_.user()) clone = to_.SetOwner(path, file.owner, "");
   if (!clone) return clone;
-  const auto xattrs = to_.Xattrs(path);
-  if (!xattrs) return std::unexpected(xattrs.error());
-  for (const client::Xattr& xattr : *xattrs) {
-    if (const auto removed = to_.RemoveXattr(path, xattr.name); !removed) return std::unexpected(removed.error());
+  PICKET_ASSIGN(xattrs, to_.Xattrs(path));
+  for (const client::Xattr& xattr : xattrs) {
+    PICKET_TRY(to_.RemoveXattr(path, xattr.name));
   }
   return clone->length > patch.plan.keep_bytes ? to_.Truncate(path, patch.plan.keep_bytes) : clone;
 }

@@ -119,9 +119,8 @@ client::Result<> RoleChange::Store(const TreeSettings& settings, bool changing) 
   if (dormant_.version) version = *dormant_.version;
   version.clear_round();
   auto stored = StoreDormant(cluster(), path_, lock_, dormant_, settings, version, changing);
-  auto loaded = stored ? LoadDormant(cluster(), path_) : std::unexpected(stored.error());
-  if (!loaded) return std::unexpected(loaded.error());
-  dormant_ = std::move(*loaded);
+  PICKET_ASSIGN(loaded, stored ? LoadDormant(cluster(), path_) : std::unexpected(stored.error()));
+  dormant_ = std::move(loaded);
   return {};
 }
 
@@ -140,22 +139,21 @@ client::Result<TreeSettings> RoleChange::StoreSettingsInForce(bool prefer_stored
 
 client::Result<> RoleChange::FreeVolume(const std::string& directory, bool force) const {
   if (!dormant_.superuser) return NeedsSuperuser(fmt::format("only a superuser can demote the volume {}", directory));
-  const auto volume = cluster().GetVolume(VolumeNameOf(directory));
-  if (!volume) return std::unexpected(volume.error());
+  PICKET_ASSIGN(volume, cluster().GetVolume(VolumeNameOf(directory)));
   std::vector<std::string> ids;
-  for (const client::VolumeGrant& grant : volume->grants) ids.push_back(grant.id);
-  for (const client::VolumeMount& mount : volume->mounts) {
+  for (const client::VolumeGrant& grant : volume.grants) ids.push_back(grant.id);
+  for (const client::VolumeMount& mount : volume.mounts) {
     if (force || !mount.ending) ids.push_back(mount.id);
   }
   if (!force && !ids.empty()) {
     return std::unexpected(
         client::Error{.kind = client::ErrorKind::kLeaseHeld,
                       .code = "LEASE_CONFLICT",
-                      .message = fmt::format("the volume {} is held or granted", volume->name),
+                      .message = fmt::format("the volume {} is held or granted", volume.name),
                       .next_step = "stop its service and revoke its grants, or fence them with --force"});
   }
   for (const std::string& id : ids) {
-    if (auto revoked = cluster().RevokeVolume(volume->name, id); !revoked) return revoked;
+    if (auto revoked = cluster().RevokeVolume(volume.name, id); !revoked) return revoked;
   }
   return {};
 }
@@ -163,11 +161,10 @@ client::Result<> RoleChange::FreeVolume(const std::string& directory, bool force
 client::Result<> RoleChange::Cover(bool force, bool prefer_stored) {
   const bool was_dormant = dormant_.version.has_value();
   const bool was_changing = dormant_.changing;
-  const auto live = StoreSettingsInForce(prefer_stored);
-  if (!live) return std::unexpected(live.error());
+  PICKET_ASSIGN(live, StoreSettingsInForce(prefer_stored));
   client::Result<> done;
   bool is_volume = false;
-  for (const TreeSetting& setting : *live) {
+  for (const TreeSetting& setting : live) {
     if (done && setting.has_volume()) done = FreeVolume(PathInTree(path_, setting.path()), force);
     is_volume = is_volume || (setting.has_volume() && setting.path().empty());
   }
@@ -192,10 +189,9 @@ client::Result<> RoleChange::MoveTree(const std::string& directory, const std::s
     request.set_volume(volume);
     pending.pop_back();
     do {
-      const auto page = CallMaster(cluster(), request);
-      if (!page) return std::unexpected(page.error());
-      for (const std::string& name : page->directories()) pending.push_back(JoinPath(request.path(), name));
-      request.set_cursor(page->cursor());
+      PICKET_ASSIGN(page, CallMaster(cluster(), request));
+      for (const std::string& name : page.directories()) pending.push_back(JoinPath(request.path(), name));
+      request.set_cursor(page.cursor());
     } while (!request.cursor().empty());
   }
   return {};
@@ -221,9 +217,8 @@ client::Result<> RoleChange::Sleep(bool force) {
   if (auto covered = dormant_.guarded ? client::Result<>() : Cover(force, /*prefer_stored=*/false); !covered) {
     return covered;
   }
-  const auto live = StoreSettingsInForce(/*prefer_stored=*/false);
-  if (!live) return std::unexpected(live.error());
-  for (const TreeSetting& setting : *live) {
+  PICKET_ASSIGN(live, StoreSettingsInForce(/*prefer_stored=*/false));
+  for (const TreeSetting& setting : live) {
     if (auto withdrawn = Withdraw(setting); !withdrawn)
       return AboutSetting(setting, path_, std::move(withdrawn.error()));
   }
@@ -256,13 +251,12 @@ client::Result<> RoleChange::WakeVolume(const TreeSetting& setting, const Carrie
 
 client::Result<> RoleChange::WakeQuota(const TreeSetting& setting) const {
   const std::string path = PathInTree(path_, setting.path());
-  const auto quotas = cluster().Quotas(path);
-  if (!quotas) return std::unexpected(quotas.error());
+  PICKET_ASSIGN(quotas, cluster().Quotas(path));
   const TreeSetting::Quota& wanted = setting.quota();
   const client::QuotaChange change{wanted.has_max_names() ? std::optional(wanted.max_names()) : std::nullopt,
                                    wanted.has_max_bytes() ? std::optional(wanted.max_bytes()) : std::nullopt,
                                    !wanted.has_max_names(), !wanted.has_max_bytes()};
-  if (const auto own = std::ranges::find(*quotas, path, &client::Quota::path); own != quotas->end()) {
+  if (const auto own = std::ranges::find(quotas, path, &client::Quota::path); own != quotas.end()) {
     if (own->max_names == change.max_names && own->max_bytes == change.max_bytes) return {};
     if (!dormant_.version.value_or(proto::DormantVersion()).of_superuser()) {
       return NeedsSuperuser("only a superuser's mirror replaces the directory's own quota");
@@ -272,9 +266,8 @@ client::Result<> RoleChange::WakeQuota(const TreeSetting& setting) const {
     if (own->max_bytes) former.mutable_quota()->set_max_bytes(*own->max_bytes);
     context_.Warn(path, fmt::format("{} replaces {}", DescribeSetting(setting, path_), DescribeSetting(former, path_)));
   }
-  const auto set = cluster().SetQuota(path, change);
-  if (!set) return std::unexpected(set.error());
-  if (set->bytes > set->max_bytes.value_or(UINT64_MAX) || set->names > set->max_names.value_or(UINT64_MAX)) {
+  PICKET_ASSIGN(set, cluster().SetQuota(path, change));
+  if (set.bytes > set.max_bytes.value_or(UINT64_MAX) || set.names > set.max_names.value_or(UINT64_MAX)) {
     context_.Warn(path, fmt::format("it exceeds its quota, which counts older snapshots too; see 'picket quota ls {0}' "
                                     "and 'picket snapshot ls {1}', and keep the newest of the mirror",
                                     ShellQuoted(path), ShellQuoted(path_)));
@@ -285,11 +278,10 @@ client::Result<> RoleChange::WakeQuota(const TreeSetting& setting) const {
 client::Result<> RoleChange::WakeSchedule(const TreeSetting& setting) const {
   const std::string path = PathInTree(path_, setting.path());
   const TreeSetting::Schedule& wanted = setting.schedule();
-  const auto snapshots = cluster().Snapshots(path);
-  if (!snapshots) return std::unexpected(snapshots.error());
+  PICKET_ASSIGN(snapshots, cluster().Snapshots(path));
   // It goes on with those from before a demotion, unless it would remove some at once.
   const std::string prefix = wanted.name().empty() ? "auto-2" : fmt::format("auto-{}-", wanted.name());
-  const auto earlier = std::ranges::count_if(*snapshots, [&](const client::Snapshot& snapshot) {
+  const auto earlier = std::ranges::count_if(snapshots, [&](const client::Snapshot& snapshot) {
     return snapshot.path == path && snapshot.name.starts_with(prefix);
   });
   return OutcomeOf(client::ChangeSnapshotSchedule(side_.options, path, wanted.name(),

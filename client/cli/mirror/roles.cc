@@ -22,38 +22,35 @@ namespace picket::cli {
 namespace {
 
 client::Result<std::string> LockOfMirror(client::Client& client, const MirroredDirectory& directory) {
-  const auto record = FindDestinationRecord(client, directory.path);
-  if (!record) return std::unexpected(record.error());
-  if (!*record || (*record)->lock.empty())
+  PICKET_ASSIGN(record, FindDestinationRecord(client, directory.path));
+  if (!record || record->lock.empty())
     return directory.lock.empty() ? DefaultMirrorLock(directory.path) : directory.lock;
-  if (directory.lock.empty() || directory.lock == (*record)->lock) return (*record)->lock;
+  if (directory.lock.empty() || directory.lock == record->lock) return record->lock;
   return std::unexpected(client::Error{.kind = client::ErrorKind::kInvalidArgument,
                                        .code = "INVALID_ARGUMENT",
-                                       .message = "its mirror uses the lock " + (*record)->lock,
+                                       .message = "its mirror uses the lock " + record->lock,
                                        .next_step = "leave out --lock"});
 }
 
 // The directory can also have the snapshots of a mirror from it, which may show an unfinished round.
 client::Result<client::Snapshot> LastCompleteRound(client::Client& client, const std::string& path,
                                                    const std::string& lock) {
-  const auto snapshots = client.Snapshots(path);
-  if (!snapshots) return std::unexpected(snapshots.error());
+  PICKET_ASSIGN(snapshots, client.Snapshots(path));
   bool noted = false;
   const auto newest_with = [&](std::string_view prefix) {
-    return std::find_if(snapshots->rbegin(), snapshots->rend(), [&](const client::Snapshot& snapshot) {
+    return std::find_if(snapshots.rbegin(), snapshots.rend(), [&](const client::Snapshot& snapshot) {
       return snapshot.path == path && snapshot.name.starts_with(prefix);
     });
   };
   for (const char* name : {kRoundNote, kBaseNote}) {
-    const auto note = ReadMirrorNote(client, lock, name);
-    if (!note) return std::unexpected(note.error());
-    if (note->empty()) continue;
+    PICKET_ASSIGN(note, ReadMirrorNote(client, lock, name));
+    if (note.empty()) continue;
     noted = true;
-    const auto found = newest_with(note->substr(0, note->find('-', kMirrorSnapshotPrefix.size())));
-    if (found != snapshots->rend()) return *found;
+    const auto found = newest_with(note.substr(0, note.find('-', kMirrorSnapshotPrefix.size())));
+    if (found != snapshots.rend()) return *found;
   }
   // A former source has had no round if there was nothing to bring back.
-  if (const auto found = newest_with(kMirrorSnapshotPrefix); !noted && found != snapshots->rend()) return *found;
+  if (const auto found = newest_with(kMirrorSnapshotPrefix); !noted && found != snapshots.rend()) return *found;
   return std::unexpected(client::Error{
       .kind = client::ErrorKind::kNotFound,
       .code = "NOT_FOUND",
@@ -63,10 +60,9 @@ client::Result<client::Snapshot> LastCompleteRound(client::Client& client, const
 }
 
 client::Result<> ClearGuardOfMirror(client::Client& client, const std::string& path, const std::string& lock) {
-  const auto guard = client.GetGuard(path);
-  if (!guard) return std::unexpected(guard.error());
-  if (!*guard || (*guard)->path != path || (*guard)->lock != lock) return {};
-  if (const auto cleared = client.ClearGuard(path); !cleared) return std::unexpected(cleared.error());
+  PICKET_ASSIGN(guard, client.GetGuard(path));
+  if (!guard || guard->path != path || guard->lock != lock) return {};
+  PICKET_TRY(client.ClearGuard(path));
   return {};
 }
 
@@ -86,13 +82,12 @@ bool IsRefusal(const client::Error& error) {
 client::Result<> UnderMirrorLock(const ClusterSide& side, const std::string& lock,
                                  const std::function<client::Result<>(const ClusterSide&)>& work) {
   // After the reset, the token wins over an earlier promotion too, and is not refused because of a restore.
-  if (const auto reset = side.client->ResetLockMark(lock, 1); !reset) return std::unexpected(reset.error());
+  PICKET_TRY(side.client->ResetLockMark(lock, 1));
   constexpr uint32_t kWaitForWritersMs = 60'000;
-  const auto held = side.client->TakeLock(lock, {.wait_ms = kWaitForWritersMs, .token = 2});
-  if (!held) return std::unexpected(held.error());
-  const auto fenced = side.client->UnderLock((*held)->sequencer());
+  PICKET_ASSIGN(held, side.client->TakeLock(lock, {.wait_ms = kWaitForWritersMs, .token = 2}));
+  const auto fenced = side.client->UnderLock(held->sequencer());
   auto done = fenced ? work({fenced->get(), side.options}) : std::unexpected(fenced.error());
-  std::ignore = (*held)->Release();  // otherwise it runs out
+  std::ignore = held->Release();  // otherwise it runs out
   return done;
 }
 
@@ -106,10 +101,9 @@ client::Result<> ReportPromotion(client::Client& client, const std::string& path
 
 // A restore makes new inodes, which lack what is only for a mirror's copy.
 client::Result<> RestoreEntrySettings(Context& context, const ClusterSide& side, const client::Snapshot& last) {
-  const auto changes = client::ExactSnapshotDiff(side.options, last.path, last.name, "");
-  if (!changes) return std::unexpected(changes.error());
+  PICKET_ASSIGN(changes, client::ExactSnapshotDiff(side.options, last.path, last.name, ""));
   std::vector<std::pair<std::string, bool>> pending;  // a name, and whether all below it is new
-  for (const client::SnapshotChange& change : *changes) {
+  for (const client::SnapshotChange& change : changes) {
     if (change.kind == client::SnapshotChange::Kind::kDeleted) continue;
     const bool renamed = change.kind == client::SnapshotChange::Kind::kRenamed;
     pending.emplace_back(renamed ? change.target : change.path, change.kind != client::SnapshotChange::Kind::kModified);
@@ -186,9 +180,8 @@ class Promotion {
   // Reads the state, and fails unless there is something to promote.
   client::Result<> Load(client::Client& client) {
     const auto record = FindDestinationRecord(client, path_);
-    auto dormant = record ? LoadDormant(client, path_) : std::unexpected(record.error());
-    if (!dormant) return std::unexpected(dormant.error());
-    dormant_ = std::move(*dormant);
+    PICKET_ASSIGN(dormant, record ? LoadDormant(client, path_) : std::unexpected(record.error()));
+    dormant_ = std::move(dormant);
     promoted_ = record->value_or(client::MirrorEnd()).promoted;
     const auto last = LastCompleteRound(client, path_, lock_);
     last_ = last ? std::optional(*last) : std::nullopt;
@@ -243,11 +236,10 @@ client::Result<> WakeForgotten(Context& context, const ClusterSide& side, const 
                                const std::string& lock, const DormantState& before) {
   const auto guards = [](const proto::TreeSetting& setting) { return setting.has_guard() || setting.has_mark(); };
   const auto wake = [&](const ClusterSide& locked) -> client::Result<> {
-    const auto dormant = LoadDormant(*locked.client, path);
-    if (!dormant) return std::unexpected(dormant.error());
-    RoleChange change(context, locked, path, lock, *dormant);
+    PICKET_ASSIGN(dormant, LoadDormant(*locked.client, path));
+    RoleChange change(context, locked, path, lock, dormant);
     const auto begun = change.BeginWaking();
-    return begun ? OutcomeOf(change.Wake(/*only_guards=*/!dormant->own())) : begun;
+    return begun ? OutcomeOf(change.Wake(/*only_guards=*/!dormant.own())) : begun;
   };
   client::Result<> done;
   if (before.own() || std::ranges::any_of(before.settings, guards)) {
@@ -278,11 +270,10 @@ const char* StateOfMirror(const client::MirrorEnd& end) {
 
 client::Result<> PromoteMirror(Context& context, const ClusterSide& side, const MirroredDirectory& directory) {
   client::Client& client = *side.client;
-  const auto lock = LockOfMirror(client, directory);
-  if (!lock) return std::unexpected(lock.error());
-  Promotion promotion(context, directory.path, *lock);
+  PICKET_ASSIGN(lock, LockOfMirror(client, directory));
+  Promotion promotion(context, directory.path, lock);
   if (auto loaded = promotion.Load(client); !loaded) return loaded;
-  if (auto file = client.Stat(*lock); !file) {
+  if (auto file = client.Stat(lock); !file) {
     if (file.error().kind == client::ErrorKind::kNotFound) {
       file.error().next_step =
           "run this in the cluster of the mirror's destination, with the mirror's --lock if it has one";
@@ -290,9 +281,9 @@ client::Result<> PromoteMirror(Context& context, const ClusterSide& side, const 
     return std::unexpected(file.error());
   }
   if (auto prepared = PrepareWaking(context, client, directory.path, promotion.dormant()); !prepared) return prepared;
-  auto done = UnderMirrorLock(side, *lock, std::bind_front(&Promotion::RunLocked, &promotion));
+  auto done = UnderMirrorLock(side, lock, std::bind_front(&Promotion::RunLocked, &promotion));
   // It is still a copy, so its mirror may go on.
-  if (!done && IsRefusal(done.error()) && !promotion.promoted()) std::ignore = AdmitMirrors(client, *lock);
+  if (!done && IsRefusal(done.error()) && !promotion.promoted()) std::ignore = AdmitMirrors(client, lock);
   return done;
 }
 
@@ -303,8 +294,7 @@ client::Result<> DemoteMirror(Context& context, const ClusterSide& side, const M
   const auto lock = LockOfMirror(client, directory);
   const auto dormant = lock ? LoadDormant(client, path) : std::unexpected(lock.error());
   const auto guard = dormant ? client.GetGuard(path) : std::unexpected(dormant.error());
-  const auto record = guard ? FindDestinationRecord(client, path) : std::unexpected(guard.error());
-  if (!record) return std::unexpected(record.error());
+  PICKET_ASSIGN(record, guard ? FindDestinationRecord(client, path) : std::unexpected(guard.error()));
   const client::Guard present = guard->value_or(client::Guard());
   const bool is_copy = present.path == path && present.lock == *lock && !dormant->changing;
   client::Result<> done;
@@ -314,11 +304,10 @@ client::Result<> DemoteMirror(Context& context, const ClusterSide& side, const M
     done = OutcomeOf(client.Mkdir(ParentPath(*lock), /*parents=*/true));
     if (!done) return done;
     done = UnderMirrorLock(side, *lock, [&](const ClusterSide& locked) -> client::Result<> {
-      auto state = LoadDormant(*locked.client, path);
-      if (!state) return std::unexpected(state.error());
-      return RoleChange(context, locked, path, *lock, std::move(*state)).Sleep(force);
+      PICKET_ASSIGN(state, LoadDormant(*locked.client, path));
+      return RoleChange(context, locked, path, *lock, std::move(state)).Sleep(force);
     });
-    if (!done && IsRefusal(done.error()) && !record->value_or(client::MirrorEnd()).promoted) {
+    if (!done && IsRefusal(done.error()) && !record.value_or(client::MirrorEnd()).promoted) {
       std::ignore = AdmitMirrors(client, *lock);
     }
   }
@@ -329,11 +318,10 @@ client::Result<> DemoteMirror(Context& context, const ClusterSide& side, const M
 client::Result<> ForgetMirrors(Context& context, const ClusterSide& side, const std::string& path) {
   client::Client& client = *side.client;
   const auto record = FindDestinationRecord(client, path);
-  const auto dormant = record ? LoadDormant(client, path) : std::unexpected(record.error());
-  if (!dormant) return std::unexpected(dormant.error());
+  PICKET_ASSIGN(dormant, record ? LoadDormant(client, path) : std::unexpected(record.error()));
   const client::MirrorEnd end = record->value_or(client::MirrorEnd());
   const std::string lock = end.lock.empty() ? DefaultMirrorLock(path) : end.lock;
-  auto done = WakeForgotten(context, side, path, lock, *dormant);
+  auto done = WakeForgotten(context, side, path, lock, dormant);
   if (done) done = ClearGuardOfMirror(client, path, lock);
   if (done && !ReadMirrorNote(client, lock, kRoundNote).value_or("").empty())
     done = client.RemoveXattr(lock, kRoundNote);
@@ -341,18 +329,16 @@ client::Result<> ForgetMirrors(Context& context, const ClusterSide& side, const 
   if (done) done = client.ReportMirror(client::MirrorEvent::kForgotten, {.path = path});
   // A mirror that is started again by mistake still finds the promotion.
   if (!done || !end.promoted) return done;
-  return dormant->version ? ReportPromotion(client, path, lock)
-                          : client.ReportMirror(client::MirrorEvent::kPromoted, end);
+  return dormant.version ? ReportPromotion(client, path, lock)
+                         : client.ReportMirror(client::MirrorEvent::kPromoted, end);
 }
 
 client::Result<> ShowMirrors(Context& context, client::Client& client, const std::string& path) {
-  auto ends = client.ListMirrors(path);
-  if (!ends) return std::unexpected(ends.error());
-  std::ranges::sort(*ends, {},
-                    [](const client::MirrorEnd& end) { return std::tie(end.path, end.is_source, end.peer); });
+  PICKET_ASSIGN(ends, client.ListMirrors(path));
+  std::ranges::sort(ends, {}, [](const client::MirrorEnd& end) { return std::tie(end.path, end.is_source, end.peer); });
   Json entries = Json::array();
   Table table({{"DIRECTORY"}, {"MIRRORED"}, {"STATE"}, {"COMPLETE AS OF"}, {"MAX LAG"}, {"FAILURE"}});
-  for (const client::MirrorEnd& end : *ends) {
+  for (const client::MirrorEnd& end : ends) {
     table.Add({context.out.Name(end.path),
                end.peer.empty() ? "not yet" : (end.is_source ? "to " : "from ") + Escaped(end.peer), StateOfMirror(end),
                end.as_of_ns == 0 ? "-" : LocalTime(end.as_of_ns, "%F %T"),
@@ -368,7 +354,7 @@ client::Result<> ShowMirrors(Context& context, client::Client& client, const std
   if (context.options.json) {
     context.out.PrintJson({{"mirrors", std::move(entries)}});
   } else {
-    context.out.Write(ends->empty() ? "No mirror.\n" : table.Render());
+    context.out.Write(ends.empty() ? "No mirror.\n" : table.Render());
   }
   return {};
 }

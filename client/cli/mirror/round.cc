@@ -137,9 +137,8 @@ class MirrorRound {
 
   // The mark of the lock is what fences a mirror. This explains it, and also stops one that uses another lock.
   client::Result<> CheckNotPromoted() const {
-    const auto record = FindDestinationRecord(*target_.client, options_.target);
-    if (!record) return std::unexpected(record.error());
-    if (!*record || !(*record)->promoted) return {};
+    PICKET_ASSIGN(record, FindDestinationRecord(*target_.client, options_.target));
+    if (!record || !record->promoted) return {};
     return std::unexpected(
         client::Error{.kind = client::ErrorKind::kFenced,
                       .code = "STALE_LOCK",
@@ -151,9 +150,8 @@ class MirrorRound {
 
   // After a fail-back, the source may have files that an interrupted round has copied in part.
   client::Result<> CheckSourceIsComplete() const {
-    const auto record = FindDestinationRecord(*source_.client, options_.source);
-    if (!record) return std::unexpected(record.error());
-    std::set<std::string> locks{*record ? (*record)->lock : DefaultMirrorLock(options_.source)};
+    PICKET_ASSIGN(record, FindDestinationRecord(*source_.client, options_.source));
+    std::set<std::string> locks{record ? record->lock : DefaultMirrorLock(options_.source)};
     if (apart_) locks.insert(options_.lock);
     for (const std::string& lock : locks) {
       if ((!apart_ && lock == options_.lock) || MarkOn(source_, lock, kRoundNote) != RoundMark()) continue;
@@ -182,20 +180,18 @@ class MirrorRound {
   // The files of the destination that cannot be read, as changes.
   client::Result<std::vector<client::SnapshotChange>> DamagedFiles() const {
     std::vector<client::SnapshotChange> damaged;
-    const auto cluster = target_.client->Report();
-    if (!cluster) return std::unexpected(cluster.error());
-    if (cluster->chunks_missing == 0 && !options_.overwrite) return damaged;
+    PICKET_ASSIGN(cluster, target_.client->Report());
+    if (cluster.chunks_missing == 0 && !options_.overwrite) return damaged;
     const std::string top = JoinPath(options_.target, "");
     std::string cursor;
     do {
-      const auto page = target_.client->Fsck(options_.target, {}, cursor);
-      if (!page) return std::unexpected(page.error());
-      for (const client::FileCheck& file : page->files) {
+      PICKET_ASSIGN(page, target_.client->Fsck(options_.target, {}, cursor));
+      for (const client::FileCheck& file : page.files) {
         if (file.health < client::Health::kMissing || !file.path.starts_with(top) || file.path.contains("/.snapshot/"))
           continue;
         damaged.emplace_back().path = file.path.substr(top.size());
       }
-      cursor = page->cursor;
+      cursor = page.cursor;
     } while (!cursor.empty() && !Interrupted());
     if (!damaged.empty()) {
       context_.Warn(There(top + damaged.front().path),
@@ -254,9 +250,8 @@ class MirrorRound {
                          std::vector<client::SnapshotChange>* unexpected) {
     if (!destination.guarded()) {
       if (auto guarded = Guard(destination); !guarded) return guarded;
-      auto until_now = UnexpectedChanges(resumed || options_.overwrite);
-      if (!until_now) return std::unexpected(until_now.error());
-      *unexpected = std::move(*until_now);
+      PICKET_ASSIGN(until_now, UnexpectedChanges(resumed || options_.overwrite));
+      *unexpected = std::move(until_now);
     }
     client::Result<> done;
     if (!unexpected->empty())
@@ -294,10 +289,9 @@ class MirrorRound {
 
   // The directory's snapshots that this pair has made, the oldest first, with their times.
   client::Result<std::map<std::string, int64_t>> OwnSnapshots(const ClusterSide& side, const std::string& path) const {
-    const auto all = side.client->Snapshots(path);
-    if (!all) return std::unexpected(all.error());
+    PICKET_ASSIGN(all, side.client->Snapshots(path));
     std::map<std::string, int64_t> names;
-    for (const client::Snapshot& snapshot : *all) {
+    for (const client::Snapshot& snapshot : all) {
       if (snapshot.path == path && snapshot.name.starts_with(prefix_)) names[snapshot.name] = snapshot.made_at_ns;
     }
     return names;
@@ -351,12 +345,10 @@ class MirrorRound {
 
   // What has changed at the destination since the base. Without a base, one change stands for all its content.
   client::Result<std::vector<client::SnapshotChange>> UnexpectedChanges(bool accepted) const {
-    if (const auto behind = accepted ? client::Result<>() : CheckNotAhead(); !behind)
-      return std::unexpected(behind.error());
+    PICKET_TRY(accepted ? client::Result<>() : CheckNotAhead());
     if (base_.empty()) {
-      const auto page = target_.client->List(options_.target, {}, 1);
-      if (!page) return std::unexpected(page.error());
-      if (accepted || page->entries.empty()) return std::vector<client::SnapshotChange>(page->entries.size());
+      PICKET_ASSIGN(page, target_.client->List(options_.target, {}, 1));
+      if (accepted || page.entries.empty()) return std::vector<client::SnapshotChange>(page.entries.size());
       return std::unexpected(MirrorConflict("it is not empty, and has no snapshot in common with the source",
                                             "choose a new directory, or replace its content with --overwrite"));
     }

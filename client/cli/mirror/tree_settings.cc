@@ -47,22 +47,21 @@ MirrorRequest MirrorRequestFor(MirrorRequest::Action action, const std::string& 
 client::Result<DormantState> LoadDormant(client::Client& client, const std::string& path) {
   MirrorRequest request = MirrorRequestFor(MirrorRequest::GET_DORMANT, path, "");
   for (DormantState state;;) {
-    const auto page = CallMaster(client, request);
-    if (!page) return std::unexpected(page.error());
-    if (state.version && state.version->digest() != page->version().digest()) {
+    PICKET_ASSIGN(page, CallMaster(client, request));
+    if (state.version && state.version->digest() != page.version().digest()) {
       state = {};  // a round has replaced them
       request.set_page(0);
       continue;
     }
-    state.superuser = page->superuser();
-    state.max_replication = page->max_replication();
-    if (page->has_version()) state.version = page->version();
-    state.changing = page->changing();
-    state.guarded = page->guarded();
-    state.has_public_objects = page->has_public_objects();
-    state.settings.insert(state.settings.end(), page->settings().settings().begin(), page->settings().settings().end());
+    state.superuser = page.superuser();
+    state.max_replication = page.max_replication();
+    if (page.has_version()) state.version = page.version();
+    state.changing = page.changing();
+    state.guarded = page.guarded();
+    state.has_public_objects = page.has_public_objects();
+    state.settings.insert(state.settings.end(), page.settings().settings().begin(), page.settings().settings().end());
     request.set_page(request.page() + 1);
-    if (request.page() >= page->version().pages()) return state;
+    if (request.page() >= page.version().pages()) return state;
   }
 }
 
@@ -72,14 +71,13 @@ client::Result<TreeSettings> ListSettings(client::Client& client, const std::str
   request.set_snapshot(snapshot);
   TreeSettings settings;
   do {
-    const auto page = CallMaster(client, request);
-    if (!page) return std::unexpected(page.error());
-    for (const TreeSetting& setting : page->settings().settings()) {
+    PICKET_ASSIGN(page, CallMaster(client, request));
+    for (const TreeSetting& setting : page.settings().settings()) {
       if (settings.emplace_back(setting).kind_case() == TreeSetting::KIND_NOT_SET) {
         settings.back().set_omitted("a setting of a newer release");
       }
     }
-    request.set_cursor(page->cursor());
+    request.set_cursor(page.cursor());
   } while (!request.cursor().empty());
   return settings;
 }
@@ -93,7 +91,7 @@ client::Result<> StoreDormant(client::Client& client, const std::string& path, c
   request.set_same_pages(present.version && present.version->digest() == version.digest());
   for (size_t next = 0, bytes = 0; next < settings.size() && !request.same_pages(); ++next) {
     if (bytes >= kSettingsPageBytes) {
-      if (const auto stored = CallMaster(client, request); !stored) return std::unexpected(stored.error());
+      PICKET_TRY(CallMaster(client, request));
       request.set_page(request.page() + 1);
       request.clear_settings();
       bytes = 0;

@@ -147,29 +147,27 @@ struct VolumeCommand {
 
   client::Result<> ListAll(client::Client& client) {
     for (std::string cursor;;) {
-      auto page = client.ListVolumes(cursor);
-      if (!page) return std::unexpected(page.error());
-      std::ranges::copy_if(page->volumes, std::back_inserter(shown),
+      PICKET_ASSIGN(page, client.ListVolumes(cursor));
+      std::ranges::copy_if(page.volumes, std::back_inserter(shown),
                            [this](const Volume& volume) { return all || volume.state != VolumeState::kRemoved; });
-      cursor = page->next;
+      cursor = page.next;
       if (cursor.empty()) return {};
     }
   }
 
   client::Result<> Snapshot(Context& context, client::Client& client) const {
-    const auto volume = client.GetVolume(words[0]);
-    if (!volume) return std::unexpected(volume.error());
+    PICKET_ASSIGN(volume, client.GetVolume(words[0]));
     // `picket snapshot create` can also take one of the directory above, which keeps the volume just as well.
-    const std::string top = VolumePath(volume->name);
+    const std::string top = VolumePath(volume.name);
     if (remove) {
-      const auto removed = client.RemoveSnapshot(volume->path, words[1]);
+      const auto removed = client.RemoveSnapshot(volume.path, words[1]);
       const bool missing = !removed && removed.error().kind == client::ErrorKind::kNotFound;
       return missing && client.RemoveSnapshot(top, words[1]) ? client::Result<>() : removed;
     }
     client::Result<std::vector<client::Snapshot>> snapshots;
     if (list) {
       snapshots = client.Snapshots(top);
-    } else if (auto taken = client.TakeSnapshot(volume->path, words.size() > 1 ? words[1] : "")) {
+    } else if (auto taken = client.TakeSnapshot(volume.path, words.size() > 1 ? words[1] : "")) {
       snapshots->push_back(std::move(*taken));
     } else {
       return std::unexpected(taken.error());
@@ -179,9 +177,9 @@ struct VolumeCommand {
     Table table({{"SNAPSHOT"}, {"TAKEN"}, {"PATH"}});
     for (const client::Snapshot& snapshot : *snapshots) {
       const std::string taken = UtcTime(snapshot.made_at_ns);
-      table.Add({context.out.Name(volume->name + "@" + snapshot.name), taken, context.out.Name(snapshot.content)});
+      table.Add({context.out.Name(volume.name + "@" + snapshot.name), taken, context.out.Name(snapshot.content)});
       entries.push_back(
-          {{"volume", volume->name}, {"name", snapshot.name}, {"taken", taken}, {"path", snapshot.content}});
+          {{"volume", volume.name}, {"name", snapshot.name}, {"taken", taken}, {"path", snapshot.content}});
     }
     if (context.options.json) {
       context.out.PrintJson({{"snapshots", std::move(entries)}});
@@ -216,9 +214,8 @@ struct VolumeCommand {
                                                shared || exclusive ? std::optional(shared) : std::nullopt};
       return Show(client.CloneVolume(name.substr(0, at), words[1], options));
     }
-    const auto stays = client.RemoveVolume(name);
-    if (!stays) return std::unexpected(stays.error());
-    if (*stays) {
+    PICKET_ASSIGN(stays, client.RemoveVolume(name));
+    if (stays) {
       context.Warn(name,
                    "it is hidden, and is deleted with its last snapshot; see: picket volume snapshot --ls " + name);
     }

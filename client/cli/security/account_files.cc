@@ -46,19 +46,17 @@ std::expected<std::vector<AccountFields>, std::string> AccountEntries(std::strin
 
 std::expected<std::vector<client::Account>, std::string> ParseAccountFiles(std::string_view passwd,
                                                                            std::string_view group, uint32_t min_uid) {
-  const auto users = AccountEntries(passwd, "passwd", 7, 2);
-  if (!users) return std::unexpected(users.error());
-  const auto groups = AccountEntries(group, "group", 4, 1);
-  if (!groups) return std::unexpected(groups.error());
+  PICKET_ASSIGN(users, AccountEntries(passwd, "passwd", 7, 2));
+  PICKET_ASSIGN(groups, AccountEntries(group, "group", 4, 1));
 
   std::map<int64_t, std::string_view> group_names;
   std::map<std::string_view, std::set<std::string_view>> memberships;  // sorted, since a directory's order varies
-  for (const AccountFields& entry : *groups) {
+  for (const AccountFields& entry : groups) {
     group_names.try_emplace(*ParseNumber<int64_t>(entry[2]), entry[0]);
     for (const std::string_view member : SplitAccountText(entry[3], ',')) memberships[member].insert(entry[0]);
   }
   std::vector<client::Account> accounts;
-  for (const AccountFields& entry : *users) {
+  for (const AccountFields& entry : users) {
     if (*ParseNumber<int64_t>(entry[2]) < min_uid) continue;
     const auto named = group_names.find(*ParseNumber<int64_t>(entry[3]));
     const std::string_view primary = named != group_names.end() ? named->second : entry[3];

@@ -40,10 +40,9 @@ client::Result<std::string> ReadInvitation(Context& context, const std::string& 
   std::string text;
   std::array<char, 4096> piece{};
   while (text.size() <= kMaxInvitationInputBytes && !(typed && PasteHasEnded(fd, text))) {
-    const auto size = ReadLocal(fd, piece.data(), piece.size());
-    if (!size) return std::unexpected(size.error());
-    if (*size == 0) break;
-    text.append(piece.data(), *size);
+    PICKET_ASSIGN(size, ReadLocal(fd, piece.data(), piece.size()));
+    if (size == 0) break;
+    text.append(piece.data(), size);
   }
   if (typed) tcflush(fd, TCIFLUSH);  // the rest of a pasted mail must not reach the shell
   return text;

@@ -23,10 +23,9 @@ client::Result<std::string> ReadAccountFile(const std::string& path) {
   if (!file) return std::unexpected(file.error());
   std::string text;
   for (std::array<char, 16384> piece{}; text.size() <= kMaxAccountFileBytes;) {
-    const auto size = ReadLocal(path == "-" ? STDIN_FILENO : file->get(), piece.data(), piece.size());
-    if (!size) return std::unexpected(size.error());
-    if (*size == 0) return DecodeText(text);
-    text.append(piece.data(), *size);
+    PICKET_ASSIGN(size, ReadLocal(path == "-" ? STDIN_FILENO : file->get(), piece.data(), piece.size()));
+    if (size == 0) return DecodeText(text);
+    text.append(piece.data(), size);
   }
   return std::unexpected(LocalError(EFBIG, path));
 }

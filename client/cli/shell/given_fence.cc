@@ -39,7 +39,7 @@ std::string InheritGivenFence(const GlobalOptions& options) {
 
 client::Result<> CheckGivenFence(const GlobalOptions& options, client::Client& client) {
   for (const std::string& text : GivenSequencers(options)) {
-    if (const auto view = client.UnderLock(text); !view) return std::unexpected(view.error());
+    PICKET_TRY(client.UnderLock(text));
   }
   return {};
 }

@@ -58,10 +58,9 @@ bool IsSameAddress(const HostAndPort& a, const HostAndPort& b) {
 client::Result<std::vector<std::string>> NameserviceAddresses(std::string_view name, bool http) {
   std::vector<std::string> addresses;
   if (name.contains(':')) return addresses;
-  const auto site = ReadHadoopSite("hdfs-site.xml");
-  if (!site) return std::unexpected(site.error());
+  PICKET_ASSIGN(site, ReadHadoopSite("hdfs-site.xml"));
   const std::string key = fmt::format("dfs.namenode.{}-address.{}", http ? "http" : "rpc", name);
-  for (const auto& [property, value] : *site) {
+  for (const auto& [property, value] : site) {
     if (property == key || property.starts_with(key + ".")) addresses.push_back(value);
   }
   return addresses;
@@ -108,15 +107,13 @@ std::optional<std::string> LocalPathOfUri(std::string_view text) {
 }
 
 client::Result<> CheckOwnGateway(client::Client& client, const Uri& uri) {
-  const auto gateways = client.Gateways();
-  if (!gateways) return std::unexpected(gateways.error());
+  PICKET_ASSIGN(gateways, client.Gateways());
   const bool http = uri.scheme == "webhdfs";
-  auto named = NameserviceAddresses(uri.authority, http);
-  if (!named) return std::unexpected(named.error());
-  if (named->empty()) named->emplace_back(uri.authority);
-  for (const client::GatewayInfo& gateway : *gateways) {
+  PICKET_ASSIGN(named, NameserviceAddresses(uri.authority, http));
+  if (named.empty()) named.emplace_back(uri.authority);
+  for (const client::GatewayInfo& gateway : gateways) {
     const HostAndPort own = SplitAuthority(http ? gateway.http_address : gateway.rpc_address, "");
-    for (const std::string& address : *named) {
+    for (const std::string& address : named) {
       if (IsSameAddress(SplitAuthority(address, http ? "9870" : "8020"), own)) return {};
     }
   }
@@ -141,11 +138,9 @@ bool AreOfOneCluster(const client::ClusterInfo& one, const client::ClusterInfo& 
 
 client::Result<bool> AreSameCluster(client::Client& one, client::Client& other) {
   if (one.master() == other.master()) return true;
-  const auto ours = one.ReportServers();
-  if (!ours) return std::unexpected(ours.error());
-  const auto theirs = other.ReportServers();
-  if (!theirs) return std::unexpected(theirs.error());
-  return AreOfOneCluster(*ours, *theirs);
+  PICKET_ASSIGN(ours, one.ReportServers());
+  PICKET_ASSIGN(theirs, other.ReportServers());
+  return AreOfOneCluster(ours, theirs);
 }
 
 client::Result<> CheckSameMaster(client::Client& client, const std::string& authority, client::Options options) {
@@ -163,9 +158,8 @@ client::Result<> CheckSameMaster(client::Client& client, const std::string& auth
   if (!named) return refusal(named.error().message);
   const auto theirs = (*named)->ReportServers();
   if (!theirs) return refusal(theirs.error().message);
-  const auto ours = client.ReportServers();
-  if (!ours) return std::unexpected(ours.error());
-  if (AreOfOneCluster(*ours, *theirs)) return {};
+  PICKET_ASSIGN(ours, client.ReportServers());
+  if (AreOfOneCluster(ours, *theirs)) return {};
   return refusal(fmt::format("another master answers there, of cluster {}", theirs->cluster_id));
 }
 

@@ -81,9 +81,8 @@ Task<Status> CredentialKeeper::Renew() {
   const bool urgent = remaining() <= lifetime() / 4 || pki::BeginsAfter(credentials_.facts.issued_ns, env_.WallNanos());
   if (!lock && !locked_out && !(keeping_ && urgent)) co_return Fail(lock.error());
   MasterChannel channel(env_, masters_);
-  auto renewed = co_await RenewCredentials(&env_, &channel);
-  if (!renewed) co_return Fail(renewed.error());
-  Credentials& fresh = renewed->credentials;
+  PICKET_CO_ASSIGN(renewed, co_await RenewCredentials(&env_, &channel));
+  Credentials& fresh = renewed.credentials;
   const auto present = co_await LoadCredentials(&env_.fs(), directory());
   Status saved = lock ? Status() : Fail(lock.error());
   // A logout or a login under another name stays in force.
@@ -99,9 +98,9 @@ Task<Status> CredentialKeeper::Check(MasterClient* master, Nanos timeout) {
   // The master lets a host whose certificate has expired do nothing but renew it.
   if (credentials_.facts.identity.role == Role::kHost && remaining() <= 0ns) renewal_ = co_await Renew();
   const proto::WhoAmIRequest request;
-  auto answer = co_await master->Read<proto::WhoAmIResponse>(proto::WHO_AM_I, request, env_.Now() + timeout);
-  if (!answer) co_return Fail(answer.error());
-  answer_ = std::move(*answer);
+  PICKET_CO_ASSIGN(answer,
+                   co_await master->Read<proto::WhoAmIResponse>(proto::WHO_AM_I, request, env_.Now() + timeout));
+  answer_ = std::move(answer);
   masters_ = ParseMasterList(MergeMasters(master->endpoint().ToString(), masters_.ToString())).value_or(masters_);
   PICKET_CO_TRY(Apply(credentials_));
   // The master's clock decides, so that a client with a wrong one neither renews all the time nor too late.

@@ -72,10 +72,9 @@ Task<Result<SalvagedBytes>> ChunkReader::ReadWhatIsLeft(std::shared_ptr<ChunkRea
                                                         uint64_t index, uint64_t offset, uint64_t size) {
   Env& env = self->env_;
   bool cached = false;
-  auto place = co_await Find(self, file, index, env.Now() + self->master_patience_, &cached);
-  if (!place) co_return Fail(std::move(place).error());
+  PICKET_CO_ASSIGN(place, co_await Find(self, file, index, env.Now() + self->master_patience_, &cached));
   const auto race = std::make_shared<Race>(env);
-  race->place = std::move(*place);
+  race->place = std::move(place);
   race->offset = offset;
   race->size = size;
   if (auto found = co_await Salvage(self, race, env.Now() + kBusyServerTimeout)) co_return std::move(*found);

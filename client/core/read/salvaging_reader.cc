@@ -31,13 +31,12 @@ Task<Result<SalvagedPiece>> SalvagingReader::Next() {
     if (code != Code::kCorrupt && code != Code::kUnavailable) co_return Fail(std::move(bytes).error());
     damaged_chunk_ = index;
   }
-  const auto left =
-      co_await ChunkReader::ReadWhatIsLeft(chunks_, FileView(file_->status()), index, position_ % chunk_size, size);
-  if (!left) co_return Fail(left.error());
+  PICKET_CO_ASSIGN(left, co_await ChunkReader::ReadWhatIsLeft(chunks_, FileView(file_->status()), index,
+                                                              position_ % chunk_size, size));
   piece.data = Buffer::Zeros(size);
-  std::ranges::copy(left->bytes.data.span(), piece.data.data());
-  for (const uint64_t at : left->lost) piece.lost.push_back((index * chunk_size) + at);
-  piece.final = left->final;
+  std::ranges::copy(left.bytes.data.span(), piece.data.data());
+  for (const uint64_t at : left.lost) piece.lost.push_back((index * chunk_size) + at);
+  piece.final = left.final;
   position_ += size;
   co_return piece;
 }

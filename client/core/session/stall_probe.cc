@@ -11,9 +11,7 @@ namespace {
 
 // The first connection has no TLS, because a handshake that times out looks like a host that is unreachable.
 Task<Status> ProbeListener(Env* env, Endpoint master, Nanos timeout) {
-  if (const auto accepted = co_await env->net().ConnectForBytes(master, timeout); !accepted) {
-    co_return Fail(accepted.error());
-  }
+  PICKET_CO_TRY(co_await env->net().ConnectForBytes(master, timeout));
   Channel channel(*env, std::move(master), Channel::Peer::kMaster);
   const auto reply = co_await channel.Call(proto::HELLO, "", Payload(), timeout);
   if (!reply && reply.error().code != Code::kDeadlineExceeded) co_return Fail(reply.error());

@@ -42,9 +42,8 @@ Task<Result<std::optional<proto::WriteGrant>>> PipelineRecovery::Regrant(const P
   for (Mono end = patience_.Failed(); env_.Now() < end; end = patience_.Failed()) {
     if (patience_.failures() > 1 || conflict()) co_await patience_.BackOff(last);
     if (conflict()) {
-      auto sealed = co_await writer.sealed_by_another();
-      if (!sealed) co_return Fail(std::move(sealed).error());
-      if (*sealed) co_return std::nullopt;
+      PICKET_CO_ASSIGN(sealed, co_await writer.sealed_by_another());
+      if (sealed) co_return std::nullopt;
     }
     PICKET_CO_TRY(writer.usable());
     // At the master, a request for a shared chunk first waits for those of the other writers.

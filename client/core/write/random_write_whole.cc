@@ -14,9 +14,8 @@ Task<Status> RandomWriteSession::Whole(Buffer content, bool close) {
   if (reserved && content.size() <= PutLimit(*reserved)) {
     chunk_count_ = std::max<uint64_t>(chunk_count_, 1);
     auto put = puts_.Put({&*reserved, WholeChunk(content), true, file_.master->client()});
-    const auto committed = co_await file_.PutAndCommit(std::move(put), &*reserved, content.size(), true, close);
-    if (!committed) co_return Fail(committed.error());
-    if (*committed) {
+    PICKET_CO_ASSIGN(committed, co_await file_.PutAndCommit(std::move(put), &*reserved, content.size(), true, close));
+    if (committed) {
       written_ = position_ = content.size();
       put_.emplace().set_chunk(reserved->token().chunk());
       put_->set_version(reserved->token().version());

@@ -28,9 +28,8 @@ Status CheckGrantedLength(const proto::WriteGrant& grant, uint64_t acked, uint64
 Task<Status> WritableChunk::Begin(WantedChunk wanted) {
   waits_for_servers_ = wanted.waits_for_servers;
   sent_end_ = wanted.reopen ? wanted.reopen->acked_length() : 0;
-  auto grant = co_await AcquireChunk(&file_, &patience_, std::move(wanted));
-  if (!grant) co_return Fail(std::move(grant).error());
-  co_return co_await OpenStream(std::move(*grant), sent_end_);
+  PICKET_CO_ASSIGN(grant, co_await AcquireChunk(&file_, &patience_, std::move(wanted)));
+  co_return co_await OpenStream(std::move(grant), sent_end_);
 }
 
 Task<Status> WritableChunk::OpenStream(proto::WriteGrant grant, uint64_t acked) {

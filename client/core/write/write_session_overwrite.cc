@@ -33,24 +33,22 @@ Task<Status> WriteSession::Overwrite(std::shared_ptr<WriteSession> self, std::ve
 }
 
 Task<Result<proto::ChunkLocation>> WriteSession::LocateWritten(uint64_t index) const {
-  const auto found = co_await file_.Locate(index, 1, file_.options.patience);
-  if (!found) co_return Fail(found.error());
-  if (found->chunks_size() == 0 || found->chunks(0).index() != index) {
+  PICKET_CO_ASSIGN(found, co_await file_.Locate(index, 1, file_.options.patience));
+  if (found.chunks_size() == 0 || found.chunks(0).index() != index) {
     co_return Fail(Code::kNotFound, file_.options.path + " no longer has its chunk " + std::to_string(index));
   }
-  co_return found->chunks(0);
+  co_return found.chunks(0);
 }
 
 Task<Status> WriteSession::OverwriteChunk() {
   const uint64_t index = rewrites_.begin()->first;
   const std::vector<Rewrite> rewrites = rewrites_.begin()->second;
-  const auto before = co_await LocateWritten(index);
-  if (!before) co_return Fail(before.error());
+  PICKET_CO_ASSIGN(before, co_await LocateWritten(index));
   PICKET_CO_TRY(file_.Usable());
 
   const auto chunk = std::make_shared<RandomWriteChunk>(file_, index);
   rewriting_ = chunk;
-  Status done = co_await chunk->Begin(*before, /*waits_for_servers=*/true);
+  Status done = co_await chunk->Begin(before, /*waits_for_servers=*/true);
   for (const Rewrite& rewrite : rewrites) {
     if (done) done = co_await chunk->WriteAt(rewrite.offset, rewrite.bytes);
   }
@@ -59,9 +57,8 @@ Task<Status> WriteSession::OverwriteChunk() {
   if (!done) co_return done;
 
   if (index == index_) {  // the next write goes on in this chunk, which has a new version
-    const auto after = co_await LocateWritten(index);
-    if (!after) co_return Fail(after.error());
-    reopen_ = *after;
+    PICKET_CO_ASSIGN(after, co_await LocateWritten(index));
+    reopen_ = after;
   }
   rewrites_.erase(index);
   news_->NotifyAll();

@@ -36,17 +36,15 @@ MountInfo InfoOf(const posix::MountLine& line) {
 }  // namespace
 
 Result<std::vector<MountInfo>> ReadMountTable() {
-  const auto lines = posix::ReadMountInfo();
-  if (!lines) return Fail(lines.error());
+  PICKET_ASSIGN(lines, posix::ReadMountInfo());
   std::vector<MountInfo> mounts;
-  for (const posix::MountLine& line : *lines) mounts.push_back(InfoOf(line));
+  for (const posix::MountLine& line : lines) mounts.push_back(InfoOf(line));
   return mounts;
 }
 
 Result<std::optional<MountInfo>> MountAt(const std::string& path) {
-  auto mounts = ReadMountTable();
-  if (!mounts) return Fail(mounts.error());
-  for (MountInfo& mount : std::views::reverse(*mounts)) {
+  PICKET_ASSIGN(mounts, ReadMountTable());
+  for (MountInfo& mount : std::views::reverse(mounts)) {
     if (mount.path == path) return std::move(mount);
   }
   return std::nullopt;
@@ -54,9 +52,8 @@ Result<std::optional<MountInfo>> MountAt(const std::string& path) {
 
 Status DetachMounts(const std::string& path) {
   for (int stacked = 0; stacked < kMaxStackedMounts; ++stacked) {
-    const auto mount = MountAt(path);
-    if (!mount) return Fail(mount.error());
-    if (!*mount) return {};
+    PICKET_ASSIGN(mount, MountAt(path));
+    if (!mount) return {};
     // EINVAL: its own process has unmounted it meanwhile.
     if (::umount2(path.c_str(), UMOUNT_NOFOLLOW | MNT_DETACH) != 0 && errno != EINVAL) {
       return Fail(posix::ErrnoError(errno, "unmount", path));

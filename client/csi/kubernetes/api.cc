@@ -119,12 +119,11 @@ Status KubernetesApi::List(const std::string& path, const Selectors& selectors,
   const std::string query = fmt::format("{}?limit={}&fieldSelector={}&labelSelector={}&continue=", path, kItemsPerPage,
                                         Escaped(selectors.fields), Escaped(selectors.labels));
   for (std::string next;;) {
-    auto page = Send("GET", query + Escaped(next), nullptr);
-    if (!page) return Fail(page.error());
+    PICKET_ASSIGN(page, Send("GET", query + Escaped(next), nullptr));
     // Otherwise a proxy's answer would read as a node without pods.
-    if (!page->contains("items")) return Fail(Code::kUnavailable, fmt::format("GET {}: the answer is no list", path));
-    for (Json& item : (*page)["items"]) visit(item);
-    next = TextAt(*page, "/metadata/continue");
+    if (!page.contains("items")) return Fail(Code::kUnavailable, fmt::format("GET {}: the answer is no list", path));
+    for (Json& item : page["items"]) visit(item);
+    next = TextAt(page, "/metadata/continue");
     if (next.empty()) return {};
   }
 }

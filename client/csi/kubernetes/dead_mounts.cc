@@ -26,10 +26,9 @@ class DeadMounts {
       : api_(options), node_(std::move(node)), probe_(probe) {}
 
   Status Step() {
-    const auto mounts = ReadMountTable();
-    if (!mounts) return Fail(mounts.error());
+    PICKET_ASSIGN(mounts, ReadMountTable());
     std::map<std::string, std::string> troubles;  // by the UID of the pod
-    for (const MountInfo& mount : *mounts) {
+    for (const MountInfo& mount : mounts) {
       const std::string uid = PodOfTarget(mount.path);
       if (mount.volume.empty() || uid.empty()) continue;
       const MountHealth health = probe_.Ask(mount, MountProbe::Depth::kProcess, kDeathProbeTimeout);
@@ -37,10 +36,9 @@ class DeadMounts {
     }
     std::erase_if(handled_, [&troubles](const std::string& uid) { return !troubles.contains(uid); });
     if (handled_.size() == troubles.size()) return {};
-    const auto pods = PodsOfNode(api_, node_);
-    if (!pods) return Fail(pods.error());
+    PICKET_ASSIGN(pods, PodsOfNode(api_, node_));
     Status outcome;
-    for (const Json& pod : *pods) {
+    for (const Json& pod : pods) {
       const auto trouble = troubles.find(TextAt(pod, "/metadata/uid"));
       if (trouble == troubles.end() || handled_.contains(trouble->first)) continue;
       if (const Status restarted = Restart(pod, trouble->second); !restarted) {

@@ -21,12 +21,11 @@ Status ListFields(KubernetesApi& api, const std::string& path, const Selectors& 
 
 Status ReadVolume(KubernetesApi& api, const std::string& name, FailoverFacts& facts) {
   if (name.empty() || facts.volumes.contains(name)) return {};
-  auto volume = api.Find("/api/v1/persistentvolumes/" + name);
-  if (!volume) return Fail(volume.error());
-  if (volume->is_null()) return {};
+  PICKET_ASSIGN(volume, api.Find("/api/v1/persistentvolumes/" + name));
+  if (volume.is_null()) return {};
   const std::string pointer = fmt::format("/spec/csi/volumeAttributes/{}", kFailoverAfterKey);
-  const auto after = ParseFailoverAfter(TextAt(*volume, pointer.c_str()));
-  facts.volumes[name] = {std::move(*volume), after ? std::optional(*after) : std::nullopt};
+  const auto after = ParseFailoverAfter(TextAt(volume, pointer.c_str()));
+  facts.volumes[name] = {std::move(volume), after ? std::optional(*after) : std::nullopt};
   return {};
 }
 
@@ -34,9 +33,8 @@ Status ReadClaims(KubernetesApi& api, const Json& pod, FailoverFacts& facts) {
   for (const Json& volume : At(pod, "/spec/volumes")) {
     const std::string path = ClaimOf(pod, volume);
     if (path.empty() || facts.bindings.contains(path)) continue;
-    const auto claim = api.Find(path);
-    if (!claim) return Fail(claim.error());
-    facts.bindings[path] = TextAt(*claim, "/spec/volumeName");
+    PICKET_ASSIGN(claim, api.Find(path));
+    facts.bindings[path] = TextAt(claim, "/spec/volumeName");
     PICKET_TRY(ReadVolume(api, facts.bindings[path], facts));
   }
   return {};
@@ -61,9 +59,8 @@ Status CompleteFacts(KubernetesApi& api, FailoverFacts& facts) {
   }
   std::set<std::string> selectors;
   for (const auto& [node, absence] : facts.absences) {
-    auto pods = PodsOfNode(api, node);
-    if (!pods) return Fail(pods.error());
-    for (Json& pod : *pods) {
+    PICKET_ASSIGN(pods, PodsOfNode(api, node));
+    for (Json& pod : pods) {
       const auto has_claim = [&pod](const Json& volume) { return !ClaimOf(pod, volume).empty(); };
       if (!AnyOf(At(pod, "/spec/volumes"), has_claim)) continue;
       PICKET_TRY(ReadClaims(api, pod, facts));

@@ -39,10 +39,9 @@ class LostNodes {
     last_look_ += Clock::now() - resuming;  // a wait for Picket says nothing about the API server
     const bool decides = !watch_.Absences().empty() && Clock::now() >= next_decision_;
     if (decides || Clock::now() >= next_survey_) PICKET_TRY(Survey());
-    const auto changed = watch_.Look();
-    if (!changed) return Fail(changed.error());
+    PICKET_ASSIGN(changed, watch_.Look());
     NoteLook();
-    if (*changed) next_decision_ = Clock::now();
+    if (changed) next_decision_ = Clock::now();
     if (watch_.Absences().empty()) {
       lacking_nodes_.clear();
       told_.clear();
@@ -56,9 +55,8 @@ class LostNodes {
 
  private:
   Status Survey() {
-    auto attachments = ReadAttachments(api_, options_.driver_name);
-    if (!attachments) return Fail(attachments.error());
-    attachments_ = std::move(*attachments);
+    PICKET_ASSIGN(attachments, ReadAttachments(api_, options_.driver_name));
+    attachments_ = std::move(attachments);
     std::set<std::string> nodes;
     for (const Json& attachment : attachments_) nodes.insert(TextAt(attachment, "/spec/nodeName"));
     PICKET_TRY(watch_.Follow(nodes));

@@ -28,9 +28,8 @@ Result<bool> NodeWatch::Look() {
   std::map<std::string, std::string> outages;  // all are read first, so that a failure hides no change
   for (const auto& [name, node] : nodes_) {
     if (Clock::now() < node.alive_until) continue;
-    auto outage = ReadOutage(name);
-    if (!outage) return Fail(outage.error());
-    outages[name] = std::move(*outage);
+    PICKET_ASSIGN(outage, ReadOutage(name));
+    outages[name] = std::move(outage);
   }
   bool changed = false;
   for (auto& [name, node] : nodes_) {
@@ -45,9 +44,8 @@ Result<bool> NodeWatch::Look() {
 }
 
 Result<bool> NodeWatch::IsStillLost(const std::string& node) {
-  const auto outage = ReadOutage(node);
-  if (!outage) return Fail(outage.error());
-  return *outage == kDeleted || *outage == OutageOf(node);
+  PICKET_ASSIGN(outage, ReadOutage(node));
+  return outage == kDeleted || outage == OutageOf(node);
 }
 
 void NodeWatch::Disturb(const std::string& node) { nodes_.at(node).disturbed_at = Clock::now(); }
@@ -65,11 +63,10 @@ bool NodeWatch::IsDeleted(const std::string& node) const { return OutageOf(node)
 
 // With the time of the transition, a node that has reported between two looks begins a new outage.
 Result<std::string> NodeWatch::ReadOutage(const std::string& node) {
-  const auto found = api_.Find(PathOfNode(node));
-  if (!found) return Fail(found.error());
-  if (found->is_null()) return kDeleted;
-  if (!IsSilent(*found)) return "";
-  return TextAt(*found, "/metadata/uid") + " " + TextAt(ReadinessOf(*found), "/lastTransitionTime");
+  PICKET_ASSIGN(found, api_.Find(PathOfNode(node)));
+  if (found.is_null()) return kDeleted;
+  if (!IsSilent(found)) return "";
+  return TextAt(found, "/metadata/uid") + " " + TextAt(ReadinessOf(found), "/lastTransitionTime");
 }
 
 }  // namespace picket::csi

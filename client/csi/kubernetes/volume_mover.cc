@@ -86,12 +86,11 @@ Status VolumeMover::Fence(const AttachedVolume& volume) {
 
 // The kubelet would report that. Without it, Kubernetes takes up to a minute to notice that the attachment is gone.
 Status VolumeMover::MarkUnused(const std::string& node, const AttachedVolume& volume) {
-  const auto present = api_.Find(PathOfNode(node));
-  if (!present) return Fail(present.error());
-  const Json& in_use = At(*present, "/status/volumesInUse");
+  PICKET_ASSIGN(present, api_.Find(PathOfNode(node)));
+  const Json& in_use = At(present, "/status/volumesInUse");
   const Json name = fmt::format("kubernetes.io/csi/{}^{}", driver_, volume.id);
   const auto entry = std::find(in_use.begin(), in_use.end(), name);
-  if (entry == in_use.end() || !IsSilent(*present)) return {};
+  if (entry == in_use.end() || !IsSilent(present)) return {};
   const std::string path = fmt::format("/status/volumesInUse/{}", std::distance(in_use.begin(), entry));
   return api_.Patch(PathOfNode(node) + "/status", Json::array({{{"op", "test"}, {"path", path}, {"value", name}},
                                                                {{"op", "remove"}, {"path", path}}}));

@@ -23,9 +23,8 @@ std::string FingerprintIn(const std::string& credentials) {
 
 Result<NodeLogin> LogIn(const std::string& masters, const std::string& state_directory,
                         const std::string& invitation_file) {
-  const auto text = ReadConfigFile(invitation_file);
-  if (!text) return Fail(text.error());
-  const auto invitation = ParseInvitation(*text);
+  PICKET_ASSIGN(text, ReadConfigFile(invitation_file));
+  const auto invitation = ParseInvitation(text);
   if (!invitation) return Fail(invitation.error().code, invitation_file + ": " + invitation.error().message);
   if (invitation->role() != proto::Principal::HOST || !IsClusterId(invitation->cluster())) {
     return Fail(Error(Code::kInvalidArgument, invitation_file + " is no invitation for a host")
@@ -39,7 +38,7 @@ Result<NodeLogin> LogIn(const std::string& masters, const std::string& state_dir
     if (known || known.error().kind != client::ErrorKind::kPermissionDenied) return login;
     Log("logging in again: {}", known.error().message);
   }
-  const auto identity = client::Login({.invitation = *text, .master = masters, .directory = login.credentials});
+  const auto identity = client::Login({.invitation = text, .master = masters, .directory = login.credentials});
   if (identity) {
     login.host = identity->fingerprint;
   } else if (login.host.empty()) {

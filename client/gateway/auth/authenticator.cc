@@ -64,12 +64,11 @@ Result<VerifiedClient> ParseCredential(const Credential& credential) {
   VerifiedClient client{.caller = {.from_hadoop = true}};
   CallContext& caller = client.caller;
   if (credential.purpose == TokenPurpose::kDelegation) {
-    const auto token = ParseTokenIdentifier(credential.identifier);
-    if (!token) return Fail(token.error());
-    caller.user = token->owner();
-    caller.real_user = token->real_user();
+    PICKET_ASSIGN(token, ParseTokenIdentifier(credential.identifier));
+    caller.user = token.owner();
+    caller.real_user = token.real_user();
     caller.authentication = proto::Caller::TOKEN;
-    caller.token_number = token->number();
+    caller.token_number = token.number();
     return client;
   }
   hadoop::Claims& claims = client.claims;
@@ -174,9 +173,8 @@ Task<Result<VerifiedClient>> Authenticator::Verify(Credential credential, std::s
 }
 
 Task<Result<std::string>> Authenticator::PasswordOf(Credential credential, std::string address) {
-  const auto client = co_await Resolve(credential, std::move(address));
-  if (!client) co_return Fail(client.error());
-  co_return TokenPassword(client->user_key, credential.purpose, credential.identifier);
+  PICKET_CO_ASSIGN(client, co_await Resolve(credential, std::move(address)));
+  co_return TokenPassword(client.user_key, credential.purpose, credential.identifier);
 }
 
 Task<Result<VerifiedClient>> Authenticator::Admit(std::string user, std::string do_as,
@@ -197,12 +195,11 @@ Result<std::string> Authenticator::UserOf(std::string_view principal) const {
 }
 
 Task<Result<std::string>> Authenticator::IssueTicket(CallContext caller, std::string path, AccessMode mode) {
-  const auto client = co_await AskMaster({.caller = std::move(caller)});
-  if (!client) co_return Fail(client.error());
+  PICKET_CO_ASSIGN(client, co_await AskMaster({.caller = std::move(caller)}));
   hadoop::Claims granted;
   granted.set_object(TicketObject(path));
   granted.set_mode(static_cast<uint32_t>(mode));
-  const Credential ticket = client->Issue(TokenPurpose::kRedirect, std::move(granted));
+  const Credential ticket = client.Issue(TokenPurpose::kRedirect, std::move(granted));
   co_return EncodeTokenUrl({ticket.identifier, ticket.password});
 }
 

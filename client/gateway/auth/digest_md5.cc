@@ -72,9 +72,8 @@ Result<Directives> ParseDirectives(std::string_view text) {
     SkipAnyOf(&text, " \t");
     if (TakePrefix(&text, 1) != "=") return BadDigest("has a directive without a value");
     SkipAnyOf(&text, " \t");
-    auto value = TakeDirectiveValue(&text);
-    if (!value) return Fail(std::move(value).error());
-    if (!directives.emplace(std::move(name), std::move(*value)).second) return BadDigest("repeats a directive");
+    PICKET_ASSIGN(value, TakeDirectiveValue(&text));
+    if (!directives.emplace(std::move(name), std::move(value)).second) return BadDigest("repeats a directive");
   }
   return directives;
 }
@@ -104,9 +103,8 @@ std::string DigestExchange::Challenge(Protection lowest) const {
 }
 
 Result<std::string> DigestExchange::ReadResponse(std::string_view response, Protection lowest) {
-  auto parsed = ParseDirectives(response);
-  if (!parsed) return Fail(std::move(parsed).error());
-  Directives& said = *parsed;
+  PICKET_ASSIGN(parsed, ParseDirectives(response));
+  Directives& said = parsed;
   if (said["nonce"] != nonce || said["nc"] != kFirstNonceCount || said["realm"] != service.realm ||
       said["digest-uri"] != service.uri || said["cnonce"].empty()) {
     return BadDigest("does not answer this connection's challenge");
@@ -129,9 +127,8 @@ Result<std::string> DigestExchange::ReadResponse(std::string_view response, Prot
 }
 
 Result<std::string> DigestExchange::Respond(std::string_view challenge) {
-  auto parsed = ParseDirectives(challenge);
-  if (!parsed) return Fail(std::move(parsed).error());
-  nonce = (*parsed)["nonce"];
+  PICKET_ASSIGN(parsed, ParseDirectives(challenge));
+  nonce = parsed["nonce"];
   if (nonce.empty() || nonce.find_first_of("\"\\") != std::string::npos) return BadDigest("has no usable nonce");
   return fmt::format(
       R"(charset=utf-8,username="{}",realm="{}",nonce="{}",nc={},cnonce="{}",digest-uri="{}",response={},qop={}{})",

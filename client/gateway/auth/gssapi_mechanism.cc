@@ -36,36 +36,33 @@ class GssapiMechanism final : public SaslMechanism {
   static constexpr size_t kLevelsBytes = 4;  // a mask of levels, then a buffer size
 
   Task<Result<SaslStep>> TakeTicket(std::string token) {
-    auto client = co_await context_->Accept(std::move(token));
-    if (!client) co_return Fail(std::move(client).error());
-    outcome_.name = std::move(client->principal);
-    outcome_.clear_requests = !client->protects_messages;
-    if (client->reply.empty()) co_return co_await OfferLevels();
+    PICKET_CO_ASSIGN(client, co_await context_->Accept(std::move(token)));
+    outcome_.name = std::move(client.principal);
+    outcome_.clear_requests = !client.protects_messages;
+    if (client.reply.empty()) co_return co_await OfferLevels();
     awaited_ = Awaited::kEmpty;
-    co_return SaslStep{std::move(client->reply)};
+    co_return SaslStep{std::move(client.reply)};
   }
 
   Task<Result<SaslStep>> OfferLevels() {
     const unsigned levels = kAllLevels & ~(std::to_underlying(lowest_) - 1U);
     std::string offer{static_cast<char>(levels), 1, 0, 0};  // with a buffer of 64 KiB
-    auto token = co_await context_->Wrap(std::move(offer), false);
-    if (!token) co_return Fail(std::move(token).error());
+    PICKET_CO_ASSIGN(token, co_await context_->Wrap(std::move(offer), false));
     awaited_ = Awaited::kChoice;
-    co_return SaslStep{std::move(*token)};
+    co_return SaslStep{std::move(token)};
   }
 
   Task<Result<SaslStep>> TakeChoice(std::string token) {
-    const auto choice = co_await context_->Unwrap(std::move(token), false);
-    if (!choice) co_return Fail(choice.error());
-    if (choice->size() < kLevelsBytes) co_return Fail(Code::kPermissionDenied, "the client chose no protection level");
+    PICKET_CO_ASSIGN(choice, co_await context_->Unwrap(std::move(token), false));
+    if (choice.size() < kLevelsBytes) co_return Fail(Code::kPermissionDenied, "the client chose no protection level");
     // Go's client sends the whole offer back, and then expects the highest level.
-    const unsigned level = std::bit_floor(static_cast<uint8_t>(choice->front()) & kAllLevels);
+    const unsigned level = std::bit_floor(static_cast<uint8_t>(choice.front()) & kAllLevels);
     if (level < std::to_underlying(lowest_) && !PICKET_MUTANT(gssapi_level)) {
       co_return Fail(Error(Code::kPermissionDenied,
                            fmt::format("the client chose a protection level below {}", ProtectionName(lowest_)))
                          .WithNextStep("set hadoop.rpc.protection to privacy"));
     }
-    const std::string acts_as = choice->substr(kLevelsBytes);
+    const std::string acts_as = choice.substr(kLevelsBytes);
     if (!acts_as.empty() && acts_as != outcome_.name) {
       co_return Fail(
           Error(Code::kPermissionDenied, fmt::format("'{}' asks to be authorised as '{}'", Printable(outcome_.name),

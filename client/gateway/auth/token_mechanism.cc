@@ -33,16 +33,14 @@ TokenMechanism::TokenMechanism(Context& context, const DigestService& service, P
 
 Task<Result<SaslStep>> TokenMechanism::Step(std::string response) {
   PICKET_CO_TRY(CheckHadoopCiphers());
-  const auto proof = exchange_.ReadResponse(response, lowest_);
-  if (!proof) co_return Fail(proof.error());
+  PICKET_CO_ASSIGN(proof, exchange_.ReadResponse(response, lowest_));
   credential_ = CredentialNamed(exchange_.user, exchange_.service);
-  auto password = co_await authenticator_.PasswordOf(credential_, address_);
-  if (!password) co_return Fail(std::move(password).error());
-  exchange_.password = ToBase64(*password);
-  if (!ConstantTimeEqual(*proof, exchange_.ClientProof()) && !PICKET_MUTANT(gateway_digest_proof)) {
+  PICKET_CO_ASSIGN(password, co_await authenticator_.PasswordOf(credential_, address_));
+  exchange_.password = ToBase64(password);
+  if (!ConstantTimeEqual(proof, exchange_.ClientProof()) && !PICKET_MUTANT(gateway_digest_proof)) {
     co_return Fail(WrongPassword(credential_.purpose));
   }
-  credential_.password = std::move(*password);
+  credential_.password = std::move(password);
   incoming_.emplace(exchange_, DigestLayer::kToServer);
   outgoing_.emplace(exchange_, DigestLayer::kToClient);
   co_return SaslStep{exchange_.ServerProof(), SaslOutcome{exchange_.user, exchange_.level}};

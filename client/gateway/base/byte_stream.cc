@@ -17,13 +17,12 @@ ByteStream::ByteStream(Env& env, std::unique_ptr<FrameConn> conn)
 Task<Status> ByteStream::Fill() {
   while (input_.empty()) {
     const bool prompt = env_.Now() - waiting_since_ < patience;
-    auto frame = co_await conn_->Recv();
-    if (!frame) co_return Fail(std::move(frame).error());
+    PICKET_CO_ASSIGN(frame, co_await conn_->Recv());
     arrived_ = env_.Now();
     arrived_ -= conn_->InputAge();
     if (prompt) waiting_since_ = arrived_;
-    input_ = frame->payload.buffer();
-    if (!frame->header.empty()) input_ = Buffer::Copy(frame->header + std::string(input_.view()));
+    input_ = frame.payload.buffer();
+    if (!frame.header.empty()) input_ = Buffer::Copy(frame.header + std::string(input_.view()));
     if (incoming_) incoming_->Apply(input_.view(), input_.data());
   }
   co_return Status();

@@ -32,10 +32,9 @@ void Context::StreamEnd::operator()(Context* context) const {
 
 Task<Result<Context::StreamSlot>> Context::BeginStream(std::string user, StreamKind kind) {
   StreamPool* const pool = PICKET_MUTANT(gateway_streams_of_all_loops) ? &streams : &first().streams;
-  auto holder = co_await streams.Take(pool, std::move(user), LeastBytesOf(kind));
-  if (!holder) co_return Fail(std::move(holder).error());
+  PICKET_CO_ASSIGN(holder, co_await streams.Take(pool, std::move(user), LeastBytesOf(kind)));
   ++counters.streams;
-  co_return StreamSlot(this, {pool, std::move(*holder), kind});
+  co_return StreamSlot(this, {pool, std::move(holder), kind});
 }
 
 PieceStream Context::ReadRange(FileSystem& fs, const proto::FileStatus& file, PieceStream::Range range) const {

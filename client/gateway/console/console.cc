@@ -48,13 +48,12 @@ Task<Status> ServeGatewayConsoleApi(Context& context, Exchange& http, Url url) {
     admitted.error().next_step = "run 'picket console' on your own machine, or give the browser your certificate";
     co_return admitted;
   }
-  const auto caller = co_await NamedWebCaller(context, http, url);
-  if (!caller) co_return Fail(caller.error());
-  const auto download_url = [user = caller->user](const std::string& path) {
+  PICKET_CO_ASSIGN(caller, co_await NamedWebCaller(context, http, url));
+  const auto download_url = [user = caller.user](const std::string& path) {
     return fmt::format("{}{}?op=OPEN&datanode=true&user.name={}", kWebHdfsPrefix, PercentEncoded(path),
                        PercentEncoded(user));
   };
-  FileSystem fs = context.client.As(*caller);
+  FileSystem fs = context.client.As(caller);
   co_return co_await ServeConsoleApi({&fs, !context.options.secure(), download_url}, http, std::move(url));
 }
 

@@ -51,18 +51,17 @@ Task<Status> LocalConsole::Run() {
 
 Task<Status> LocalConsole::Route(Exchange& http) {
   PICKET_CO_TRY(CheckOwnHost(http.request(), options_));
-  auto url = Url::Parse(http.request().target);
-  if (!url) co_return Fail(url.error());
-  if (ServeConsoleAsset(http, *url)) co_return Status();
+  PICKET_CO_ASSIGN(url, Url::Parse(http.request().target));
+  if (ServeConsoleAsset(http, url)) co_return Status();
   PICKET_CO_TRY(CheckNotFromWebPage(http.request(), options_));
-  if (url->path() == "/console/login") co_return LogIn(http);
-  if (url->path() == "/console/download") co_return co_await Download(http, std::move(*url));
-  if (!url->path().starts_with(kConsoleApiPrefix)) co_return Fail(Code::kNotFound, "the console is at /");
+  if (url.path() == "/console/login") co_return LogIn(http);
+  if (url.path() == "/console/download") co_return co_await Download(http, std::move(url));
+  if (!url.path().starts_with(kConsoleApiPrefix)) co_return Fail(Code::kNotFound, "the console is at /");
   if (!Presents(http, secret_)) co_return RefuseViewer("this browser has not opened the console's one-time link");
   const auto download_url = [this](const std::string& path) {
     return fmt::format("/console/download?path={}&ticket={}", PercentEncoded(path), TicketFor(path));
   };
-  co_return co_await ServeConsoleApi({&fs_, false, download_url}, http, std::move(*url));
+  co_return co_await ServeConsoleApi({&fs_, false, download_url}, http, std::move(url));
 }
 
 Status LocalConsole::LogIn(Exchange& http) {
@@ -81,20 +80,17 @@ Task<Status> LocalConsole::Download(Exchange& http, Url url) {
   if (!ConstantTimeEqual(url.Text("ticket"), TicketFor(path))) {
     co_return RefuseViewer("this console did not issue the download link");
   }
-  const auto reader = co_await fs_.Open(path);
-  if (!reader) co_return Fail(reader.error());
-  const auto length = co_await (*reader)->Length();
-  if (!length) co_return Fail(length.error());
-  for (uint64_t left = *length; left > 0 || !http.begun();) {
-    auto piece = co_await (*reader)->Read();
-    if (!piece) co_return Fail(piece.error());
-    if (piece->empty() && left > 0) co_return Fail(Code::kShort, "the file was truncated while it was being read");
+  PICKET_CO_ASSIGN(reader, co_await fs_.Open(path));
+  PICKET_CO_ASSIGN(length, co_await reader->Length());
+  for (uint64_t left = length; left > 0 || !http.begun();) {
+    PICKET_CO_ASSIGN(piece, co_await reader->Read());
+    if (piece.empty() && left > 0) co_return Fail(Code::kShort, "the file was truncated while it was being read");
     if (!http.begun()) {
       http.AddHeader("Content-Disposition", "attachment");
-      http.Begin(200, kBytesType, *length);
+      http.Begin(200, kBytesType, length);
     }
-    const auto size = static_cast<size_t>(std::min<uint64_t>(piece->size(), left));
-    if (size > 0) PICKET_CO_TRY(co_await http.Send(piece->Slice(0, size)));
+    const auto size = static_cast<size_t>(std::min<uint64_t>(piece.size(), left));
+    if (size > 0) PICKET_CO_TRY(co_await http.Send(piece.Slice(0, size)));
     left -= size;
   }
   http.End();

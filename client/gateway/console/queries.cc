@@ -117,9 +117,8 @@ class QueryBuilder {
   Task<Result<std::string>> Run(Task<Result<Response>> call) {
     PICKET_CO_TRY(problem_);
     PICKET_CO_TRY(url_->problem());
-    const auto response = co_await std::move(call);
-    if (!response) co_return Fail(response.error());
-    co_return JsonText(MessageJson(*response));
+    PICKET_CO_ASSIGN(response, co_await std::move(call));
+    co_return JsonText(MessageJson(response));
   }
 
   FileSystem* const fs_;

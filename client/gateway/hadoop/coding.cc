@@ -39,15 +39,13 @@ Result<proto::CodingPolicy> PolicyNamed(std::string_view name) {
 }  // namespace
 
 Task<Result<const HadoopCodingPolicy*>> GetHadoopPolicy(Actor& actor) {
-  const auto response = co_await PolicyOrNone(actor, actor.path);
-  if (!response) co_return Fail(response.error());
-  co_return HadoopPolicyOf(ErasureCode::From(response->policy().code()));
+  PICKET_CO_ASSIGN(response, co_await PolicyOrNone(actor, actor.path));
+  co_return HadoopPolicyOf(ErasureCode::From(response.policy().code()));
 }
 
 Task<Status> SetHadoopPolicy(Actor& actor, std::string name) {
-  auto policy = PolicyNamed(name.empty() ? kHadoopCodingPolicies.front().name : name);
-  if (!policy) co_return Fail(policy.error());
-  co_return co_await AsStatus(SetCodingPolicy(&actor.fs, actor.path, std::move(*policy)));
+  PICKET_CO_ASSIGN(policy, PolicyNamed(name.empty() ? kHadoopCodingPolicies.front().name : name));
+  co_return co_await AsStatus(SetCodingPolicy(&actor.fs, actor.path, std::move(policy)));
 }
 
 Task<Status> UnsetHadoopPolicy(Actor& actor) {
@@ -58,8 +56,7 @@ Task<Status> UnsetHadoopPolicy(Actor& actor) {
 
 Task<Status> CheckPolicyOfNewFile(Actor& actor, std::string name) {
   if (name.empty()) co_return Status();
-  const auto policy = PolicyNamed(name);
-  if (!policy) co_return Fail(policy.error());
+  PICKET_CO_ASSIGN(policy, PolicyNamed(name));
   // Missing parents may be made with the file.
   for (std::string directory = actor.path;;) {
     const size_t slash = directory.rfind('/');
@@ -68,7 +65,7 @@ Task<Status> CheckPolicyOfNewFile(Actor& actor, std::string name) {
     const auto response = co_await PolicyOrNone(actor, directory);
     if (!response && response.error().code == Code::kNotFound && !last) continue;
     if (!response) co_return Fail(response.error());
-    if (ErasureCode::From(response->policy().code()) == ErasureCode::From(policy->code())) co_return Status();
+    if (ErasureCode::From(response->policy().code()) == ErasureCode::From(policy.code())) co_return Status();
     co_return Fail(Error(Code::kUnsupported,
                          fmt::format("a file has the erasure coding policy of its directory, which is not {}", name))
                        .WithNextStep("set that policy on the directory with 'hdfs ec -setPolicy'"));
@@ -81,9 +78,8 @@ Task<Status> EnableHadoopPolicy(Actor&, std::string name) {
 }
 
 Task<Result<std::string>> WhatPolicyLacks(Actor& actor, std::string name) {
-  auto policy = PolicyNamed(name);
-  if (!policy) co_return Fail(policy.error());
-  co_return co_await WhatClusterLacks(&actor.fs, std::move(*policy));
+  PICKET_CO_ASSIGN(policy, PolicyNamed(name));
+  co_return co_await WhatClusterLacks(&actor.fs, std::move(policy));
 }
 
 }  // namespace picket::gateway

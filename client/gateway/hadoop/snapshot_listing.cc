@@ -6,18 +6,17 @@ namespace picket::gateway {
 
 Task<Result<SnapshotDiffListing>> ListSnapshotDiff(Actor& actor, std::string from, std::string to, std::string cursor) {
   using proto::SnapshotChange;
-  const auto page = co_await DiffPage(actor, from, to, std::move(cursor));
-  if (!page) co_return Fail(page.error());
+  PICKET_CO_ASSIGN(page, co_await DiffPage(actor, from, to, std::move(cursor)));
   SnapshotDiffListing listing;
-  listing.set_from_is_earlier(!page->reversed());
-  listing.mutable_cursor()->set_path(page->cursor());
+  listing.set_from_is_earlier(!page.reversed());
+  listing.mutable_cursor()->set_path(page.cursor());
   listing.mutable_cursor()->set_index(-1);
-  for (const SnapshotChange& change : page->changes()) {
+  for (const SnapshotChange& change : page.changes()) {
     const bool modified = change.kind() == SnapshotChange::MODIFIED;
     const bool renamed = change.kind() == SnapshotChange::RENAMED;
-    const bool created = change.kind() == (page->reversed() ? SnapshotChange::DELETED : SnapshotChange::CREATED);
+    const bool created = change.kind() == (page.reversed() ? SnapshotChange::DELETED : SnapshotChange::CREATED);
     auto* entry = modified ? listing.add_modified() : created ? listing.add_created() : listing.add_deleted();
-    const bool swapped = renamed && page->reversed();
+    const bool swapped = renamed && page.reversed();
     entry->set_path(swapped ? change.target() : change.path());
     if (const std::string& target = swapped ? change.path() : change.target(); !target.empty())
       entry->set_target(target);

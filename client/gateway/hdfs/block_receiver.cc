@@ -184,14 +184,10 @@ Task<Status> BlockReceiver::ReadPackets() {
     while (!ended_ && unacknowledged_.size() >= kMaxUnacknowledged) co_await session_->news().Wait();
     stream_.ExpireAfter(context_.options.idle_timeout);
     if (stream_.queued() > kMaxAckBacklogBytes) co_await stream_.Drained(kMaxAckBacklogBytes);
-    const auto prefix = co_await stream_.Read(kPacketPrefixBytes);
-    if (!prefix) co_return Fail(prefix.error());
-    const auto size = PacketSize(prefix->view());
-    if (!size) co_return Fail(size.error());
-    const auto rest = co_await stream_.Read(*size);
-    if (!rest) co_return Fail(rest.error());
-    const auto length = ParsePacket(prefix->view(), rest->view(), type, request_.checksum().unit(), &header);
-    if (!length) co_return Fail(length.error());
+    PICKET_CO_ASSIGN(prefix, co_await stream_.Read(kPacketPrefixBytes));
+    PICKET_CO_ASSIGN(size, PacketSize(prefix.view()));
+    PICKET_CO_ASSIGN(rest, co_await stream_.Read(size));
+    PICKET_CO_ASSIGN(length, ParsePacket(prefix.view(), rest.view(), type, request_.checksum().unit(), &header));
     if (ended_) break;
     if (header.sequence() == kHeartbeat) {
       SendAck(kHeartbeat, kOpSuccess);
@@ -199,7 +195,7 @@ Task<Status> BlockReceiver::ReadPackets() {
       continue;
     }
     stream_.NeverExpire();
-    PICKET_CO_TRY(co_await Take(header, rest->Slice(rest->size() - *length, *length)));
+    PICKET_CO_TRY(co_await Take(header, rest.Slice(rest.size() - length, length)));
   }
   co_return Status();
 }
@@ -230,14 +226,12 @@ Status CheckWriteRequest(const hadoop::WriteBlock& request) {
 Task<Status> ReceiveBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::WriteBlock& request) {
   Context& context = hdfs.context;
   PICKET_CO_TRY(CheckWriteRequest(request));
-  const auto access = co_await AuthorizeBlock(context, stream, request.header().base(), AccessMode::kWrite);
-  if (!access) co_return Fail(access.error());
+  PICKET_CO_ASSIGN(access, co_await AuthorizeBlock(context, stream, request.header().base(), AccessMode::kWrite));
   if (IsWrittenElsewhere(hdfs, request)) co_return co_await ForwardBlock(hdfs, stream, request);
-  const auto writer = co_await BlockWriter::Join(hdfs, request, *access);
-  if (!writer) co_return Fail(writer.error());
-  BlockReceiver receiver(context, stream, request, *writer);
+  PICKET_CO_ASSIGN(writer, co_await BlockWriter::Join(hdfs, request, access));
+  BlockReceiver receiver(context, stream, request, writer);
   // The client does not send its last packet again, and that may have asked for a sync.
-  if (request.stage() == kCloseRecovery) PICKET_CO_TRY(co_await WriteSession::Sync((*writer)->session()));
+  if (request.stage() == kCloseRecovery) PICKET_CO_TRY(co_await WriteSession::Sync(writer->session()));
 
   hadoop::BlockOpResponse response;
   response.set_status(kOpSuccess);

@@ -70,12 +70,10 @@ Task<Status> BlockWriter::Adopt(const hadoop::WriteBlock& request, const BlockAc
   name.set_holder(holder.value);
   name.set_inode(access.pool.file.inode.value);
   name.set_generation(GenerationOf(request));
-  auto state = co_await streams::FindToWrite(&fs, name, block.id());
-  if (!state) co_return Fail(std::move(state).error());
-  PICKET_CO_TRY(CheckFileEnd(request, *state));
-  auto session = streams::Adopt(&fs, holder, std::move(*state), context_.options.sync_on_close);
-  if (!session) co_return Fail(std::move(session).error());
-  session_ = std::move(*session);
+  PICKET_CO_ASSIGN(state, co_await streams::FindToWrite(&fs, name, block.id()));
+  PICKET_CO_TRY(CheckFileEnd(request, state));
+  PICKET_CO_ASSIGN(session, streams::Adopt(&fs, holder, std::move(state), context_.options.sync_on_close));
+  session_ = std::move(session);
   session_->set_reserve(context_.FurtherBuffers());
   co_return Status();
 }

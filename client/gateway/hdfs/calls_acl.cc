@@ -9,15 +9,14 @@ namespace picket::gateway {
 namespace {
 
 Task<Status> GetAclStatusCall(Actor& actor, const PathRequest&, hadoop::AclResponse* response) {
-  const auto found = co_await GetAclStatus(actor);
-  if (!found) co_return Fail(found.error());
-  const proto::FileStatus& status = found->status();
+  PICKET_CO_ASSIGN(found, co_await GetAclStatus(actor));
+  const proto::FileStatus& status = found.status();
   hadoop::AclResponse::Acl* acl = response->mutable_acl();
   acl->set_owner(ShownName(status.owner()));
   acl->set_group(ShownName(status.group()));
   acl->set_sticky((status.mode() & kStickyBit) != 0);
   acl->mutable_permission()->set_value(PermissionOf(status));
-  for (const proto::AclEntry& entry : found->acl().entries()) DescribeAclEntry(entry, acl->add_entries());
+  for (const proto::AclEntry& entry : found.acl().entries()) DescribeAclEntry(entry, acl->add_entries());
   co_return Status();
 }
 

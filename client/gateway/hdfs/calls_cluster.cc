@@ -31,15 +31,14 @@ uint64_t CountedOrUnknown(const proto::ClusterReportResponse& report, uint64_t c
 }
 
 Task<Status> FsStatsCall(Actor& actor, const hadoop::Empty&, hadoop::SixNumbers* response) {
-  const auto report = co_await actor.fs.Report();
-  if (!report) co_return Fail(report.error());
-  const Capacity capacity = CapacityOf(*report);
+  PICKET_CO_ASSIGN(report, co_await actor.fs.Report());
+  const Capacity capacity = CapacityOf(report);
   response->set_first(capacity.total);
   response->set_second(capacity.used);
   response->set_third(capacity.remaining);
-  response->set_fourth(CountedOrUnknown(*report, report->chunks_under_goal()));
+  response->set_fourth(CountedOrUnknown(report, report.chunks_under_goal()));
   response->set_fifth(0);  // a chunk with only corrupt replicas counts as missing
-  response->set_sixth(CountedOrUnknown(*report, report->chunks_missing()));
+  response->set_sixth(CountedOrUnknown(report, report.chunks_missing()));
   co_return Status();
 }
 
@@ -67,10 +66,9 @@ Task<Status> CorruptFilesCall(GatewayActor& actor, const hadoop::PathAndText& re
   auto cursor = BytesFromHex(request.text());
   if (!cursor)
     co_return Fail(Code::kInvalidArgument, "the cookie is not from an earlier answer; start again without it");
-  const auto report = co_await actor.fs.Report();
-  if (!report) co_return Fail(report.error());
+  PICKET_CO_ASSIGN(report, co_await actor.fs.Report());
   // Saves the walk on a healthy cluster. A master that is still counting reports no chunks.
-  if (report->chunk_count() > 0 && report->chunks_missing() == 0) co_return Status();
+  if (report.chunk_count() > 0 && report.chunks_missing() == 0) co_return Status();
   Env& env = actor.context.env;
   for (const Mono end = env.Now() + actor.context.options.operation_timeout; env.Now() < end;) {
     const auto page = co_await actor.fs.admin().FsckPage(actor.path, *cursor);
@@ -94,10 +92,9 @@ Task<Status> DatanodeReportCall(GatewayActor& actor, const hadoop::Number& reque
   enum Type : uint8_t { kAll = 1, kLive = 2, kDead = 3, kDecommissioning = 4, kInMaintenance = 6 };
   constexpr std::array<std::string_view, 5> kAdminStates = {"in service", "decommissioning", "decommissioned", "",
                                                             "maintenance"};
-  const auto report = co_await actor.fs.ReportServers();
-  if (!report) co_return Fail(report.error());
+  PICKET_CO_ASSIGN(report, co_await actor.fs.ReportServers());
   const uint64_t type = request.value();
-  for (const proto::ServerReport& server : report->servers()) {
+  for (const proto::ServerReport& server : report.servers()) {
     const bool wanted = type == kAll || type == (server.state() == "dead" ? kDead : kLive) ||
                         (type == kDecommissioning && server.duty() == "decommissioning") ||
                         (type == kInMaintenance && server.duty() == "maintenance");

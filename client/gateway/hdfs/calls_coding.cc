@@ -26,9 +26,8 @@ void DescribeCodingPolicy(const HadoopCodingPolicy& policy, hadoop::CodingPolicy
 }
 
 Task<Status> GetCodingPolicyCall(Actor& actor, const PathRequest&, hadoop::CodingPolicies* response) {
-  const auto policy = co_await GetHadoopPolicy(actor);
-  if (!policy) co_return Fail(policy.error());
-  if (*policy != nullptr) DescribeCodingPolicy(**policy, response->add_policies());
+  PICKET_CO_ASSIGN(policy, co_await GetHadoopPolicy(actor));
+  if (policy != nullptr) DescribeCodingPolicy(*policy, response->add_policies());
   co_return Status();
 }
 
@@ -57,9 +56,8 @@ Task<Status> VerifyClusterCall(Actor& actor, const hadoop::CodingPolicyNames& re
   }
   std::vector<std::string> problems;
   for (const std::string& name : names) {
-    const auto lack = co_await WhatPolicyLacks(actor, name);
-    if (!lack) co_return Fail(lack.error());
-    if (!lack->empty()) problems.push_back(fmt::format("{}: {}", name, *lack));
+    PICKET_CO_ASSIGN(lack, co_await WhatPolicyLacks(actor, name));
+    if (!lack.empty()) problems.push_back(fmt::format("{}: {}", name, lack));
   }
   hadoop::TopologyResponse::Result* result = response->mutable_result();
   result->set_supported(problems.empty());

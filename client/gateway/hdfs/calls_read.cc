@@ -105,19 +105,16 @@ Task<Status> FileFactCall(Actor& actor, const PathRequest&, hadoop::Number* resp
 }
 
 Task<Status> VisibleLengthCall(GatewayActor& actor, const hadoop::BlockRequest& request, hadoop::Number* response) {
-  const auto access = co_await AuthorizeBlock(actor, request.block());
-  if (!access) co_return Fail(access.error());
-  const auto chunks = actor.context.client.As(access->caller).chunks();
-  const uint64_t index = request.block().id() / access->pool.chunk_size;
-  const auto file = co_await chunks->Locate(access->pool.file, index, 1);
-  if (!file) co_return Fail(file.error());
+  PICKET_CO_ASSIGN(access, co_await AuthorizeBlock(actor, request.block()));
+  const auto chunks = actor.context.client.As(access.caller).chunks();
+  const uint64_t index = request.block().id() / access.pool.chunk_size;
+  PICKET_CO_ASSIGN(file, co_await chunks->Locate(access.pool.file, index, 1));
   response->set_value(0);  // if a recovery has dropped the empty chunk
-  if (file->chunks().empty() || file->chunks(0).index() != index) co_return Status();
-  response->set_value(file->chunks(0).length());
-  if (file->chunks(0).sealed()) co_return Status();
-  const auto probe = co_await ChunkReader::Read(chunks, access->pool.file, index, 0, 0);
-  if (!probe) co_return Fail(probe.error());
-  response->set_value(probe->readable);
+  if (file.chunks().empty() || file.chunks(0).index() != index) co_return Status();
+  response->set_value(file.chunks(0).length());
+  if (file.chunks(0).sealed()) co_return Status();
+  PICKET_CO_ASSIGN(probe, co_await ChunkReader::Read(chunks, access.pool.file, index, 0, 0));
+  response->set_value(probe.readable);
   co_return Status();
 }
 
@@ -129,11 +126,10 @@ Task<> VerifyInBackground(HdfsContext* hdfs, Task<> verification) {
 // The chunkservers check the claim themselves (HDFS-1371), one chunk at a time. Scrubbing finds what is skipped.
 Task<Status> ReportBadBlocksCall(RpcActor& actor, const hadoop::BlockResponse& request, hadoop::Empty*) {
   const hadoop::Block& block = request.block().block();
-  const auto pool = Pool::Of(block);
-  if (!pool) co_return Fail(pool.error());
+  PICKET_CO_ASSIGN(pool, Pool::Of(block));
   if (std::exchange(actor.hdfs.verifying, true)) co_return Status();
   actor.context.env.Spawn(VerifyInBackground(
-      &actor.hdfs, ChunkReader::VerifyReplicas(actor.fs.chunks(), pool->file, block.id() / pool->chunk_size)));
+      &actor.hdfs, ChunkReader::VerifyReplicas(actor.fs.chunks(), pool.file, block.id() / pool.chunk_size)));
   co_return Status();
 }
 

@@ -8,13 +8,12 @@ namespace {
 
 Task<Status> SnapshotDiffCall(Actor& actor, const hadoop::TwoSnapshots& request,
                               hadoop::SnapshotDiffResponse* response) {
-  const auto changes = co_await WholeSnapshotDiff(actor, request.from(), request.to());
-  if (!changes) co_return Fail(changes.error());
+  PICKET_CO_ASSIGN(changes, co_await WholeSnapshotDiff(actor, request.from(), request.to()));
   auto* report = response->mutable_report();
   report->set_root(request.path());
   report->set_from(request.from());
   report->set_to(request.to());
-  for (const proto::SnapshotChange& change : *changes) {
+  for (const proto::SnapshotChange& change : changes) {
     auto* entry = report->add_entries();
     entry->set_path(change.path());
     entry->set_label(std::string(LabelOf(change)));
@@ -30,10 +29,9 @@ Task<Status> SnapshotDiffPageCall(Actor& actor, const hadoop::TwoSnapshots& requ
 }
 
 Task<Status> SnapshotsCall(Actor& actor, const PathRequest&, hadoop::SnapshotsResponse* response) {
-  const auto found = co_await ListSnapshots(actor);
-  if (!found) co_return Fail(found.error());
+  PICKET_CO_ASSIGN(found, co_await ListSnapshots(actor));
   auto* list = response->mutable_list();
-  for (const proto::SnapshotInfo& snapshot : found->snapshots()) {
+  for (const proto::SnapshotInfo& snapshot : found.snapshots()) {
     auto* entry = list->add_entries();
     Describe(snapshot.status(), entry->mutable_status());
     entry->mutable_status()->set_name(snapshot.name());
@@ -45,9 +43,8 @@ Task<Status> SnapshotsCall(Actor& actor, const PathRequest&, hadoop::SnapshotsRe
 }
 
 Task<Status> SnapshottableCall(Actor& actor, const hadoop::Empty&, hadoop::SnapshottableResponse* response) {
-  const auto found = co_await ListSnapshottable(actor);
-  if (!found) co_return Fail(found.error());
-  for (const proto::SnapshottableDirectory& directory : found->directories()) {
+  PICKET_CO_ASSIGN(found, co_await ListSnapshottable(actor));
+  for (const proto::SnapshottableDirectory& directory : found.directories()) {
     auto* entry = response->mutable_list()->add_entries();
     Describe(directory.status(), entry->mutable_status());
     entry->mutable_status()->set_name(directory.status().name());

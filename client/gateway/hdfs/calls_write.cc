@@ -32,9 +32,8 @@ Result<proto::StreamName> NameOf(const Actor& actor, const std::string& client, 
     name.set_first_generation(file_id);
     return name;
   }
-  const auto pool = Pool::Of(block);
-  if (!pool) return Fail(pool.error());
-  name.set_inode(pool->file.inode.value);
+  PICKET_ASSIGN(pool, Pool::Of(block));
+  name.set_inode(pool.file.inode.value);
   name.set_generation(block.stamp());
   return name;
 }
@@ -76,10 +75,8 @@ Task<Status> CreateCall(Actor& actor, const hadoop::CreateRequest& request, hado
                      .unmasked = ModeOf(request.unmasked()),
                      .replication = request.replication(),
                      .block_size = request.block_size()};
-  const auto created = co_await Create(actor, HolderOf(actor.user(), request.client()), file);
-  if (!created) co_return Fail(created.error());
-  co_return co_await DescribeOpened(actor, request.client(), *created, request.block_size(),
-                                    response->mutable_status());
+  PICKET_CO_ASSIGN(created, co_await Create(actor, HolderOf(actor.user(), request.client()), file));
+  co_return co_await DescribeOpened(actor, request.client(), created, request.block_size(), response->mutable_status());
 }
 
 // Answered without a block, so the client starts one at the end of the file.
@@ -170,19 +167,18 @@ Task<Status> FsyncCall(Actor& actor, const hadoop::FsyncRequest& request, hadoop
 }
 
 Task<Status> CompleteCall(Actor& actor, const hadoop::CompleteRequest& request, hadoop::Number* response) {
-  auto name = NameOf(actor, request.client(), request.last(), request.file_id());
-  if (!name) co_return Fail(std::move(name).error());
+  PICKET_CO_ASSIGN(name, NameOf(actor, request.client(), request.last(), request.file_id()));
   std::optional<uint64_t> length;
   // Go also calls this after a failed write, with a length that was never stored.
   if (request.has_last()) length = request.last().id() + request.last().length();
   response->set_value(1);
   proto::CloseResponse answer;
-  Status closed = co_await AsStatus(streams::Close(&actor.fs, *name, length), &answer);
+  Status closed = co_await AsStatus(streams::Close(&actor.fs, name, length), &answer);
   if (answer.has_over_quota()) co_return Fail(FromProto(answer.over_quota()));
   if (closed || closed.error().code != Code::kNotLeaseHolder) co_return closed;
   // HBase repeats this as a new call if the answer is lost. A recovery would have changed the generation.
   const auto file = co_await actor.fs.Stat(actor.path);
-  const bool repeated = file && !file->open() && file->generation() == name->generation() && file->length() == length;
+  const bool repeated = file && !file->open() && file->generation() == name.generation() && file->length() == length;
   co_return repeated ? Status() : closed;
 }
 

@@ -45,16 +45,15 @@ struct SentBlock {
 // [begin, end) of a block that a reader was shown.
 Task<Result<BlockRange>> OpenRange(Context& context, const ByteStream& stream, const hadoop::BaseHeader& header,
                                    uint64_t begin, uint64_t end) {
-  const auto access = co_await AuthorizeBlock(context, stream, header, AccessMode::kRead);
-  if (!access) co_return Fail(access.error());
-  const Pool& pool = access->pool;
+  PICKET_CO_ASSIGN(access, co_await AuthorizeBlock(context, stream, header, AccessMode::kRead));
+  const Pool& pool = access.pool;
   const uint64_t start = header.block().id();
   if (start % pool.chunk_size != 0 || begin > end || end > pool.chunk_size) {
     co_return Fail(Code::kInvalidArgument, fmt::format("block {} has no bytes from {} to {}", start, begin, end));
   }
-  const auto chunks = context.client.As(access->caller).chunks();
+  const auto chunks = context.client.As(access.caller).chunks();
   if (!PICKET_MUTANT(gateway_fresh_locations)) {
-    chunks->ForgetOlder(pool.file, start / pool.chunk_size, access->revision);
+    chunks->ForgetOlder(pool.file, start / pool.chunk_size, access.revision);
   }
   PieceStream pieces(context.env, {start + begin, start + end}, pool.chunk_size,
                      {.bytes = Context::kReadAheadBytes, .follows_reader = true, .reserve = context.FurtherBuffers()},
@@ -78,12 +77,11 @@ Task<Status> SendBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::Read
   const uint32_t unit = stored_crcs ? kBlockSize : kCrcUnit;
   const uint64_t offset = request.offset() - request.offset() % unit;
   const uint64_t end = request.offset() + std::min(request.length(), UINT64_MAX - request.offset());
-  auto range = co_await OpenRange(context, stream, request.header().base(), offset, end);
-  if (!range) co_return Fail(std::move(range).error());
+  PICKET_CO_ASSIGN(range, co_await OpenRange(context, stream, request.header().base(), offset, end));
   Result<ChunkBytes> piece;
-  if (!range->done()) piece = co_await range->Next();
+  if (!range.done()) piece = co_await range.Next();
   if (!piece) co_return Fail(std::move(piece).error());
-  sent->reading = range->chunks->BeginReading(range->file);
+  sent->reading = range.chunks->BeginReading(range.file);
   sent->reading->ReportOnce();
 
   hadoop::BlockOpResponse response;
@@ -110,16 +108,16 @@ Task<Status> SendBlock(HdfsContext& hdfs, ByteStream& stream, const hadoop::Read
     // The first piece was verified, and has chosen the replica. Nothing can be spliced out of TLS.
     const bool may_relay = stored_crcs && !context.options.secure();
     if (may_relay && header.sequence() == 1 && end - static_cast<uint64_t>(header.offset()) >= kMinRelayBytes) {
-      const auto chunk = range->chunks->Cached(range->file, range->index);
+      const auto chunk = range.chunks->Cached(range.file, range.index);
       if (chunk) sent->relayed = co_await BeginRelay(hdfs, request.header());
       if (sent->relayed != 0) PICKET_CO_TRY(co_await RelayPackets(context, stream, *chunk, bytes.from, end, &header));
-      range->Seek(request.header().base().block().id() + static_cast<uint64_t>(header.offset()));
+      range.Seek(request.header().base().block().id() + static_cast<uint64_t>(header.offset()));
     }
-    if (range->done()) continue;
+    if (range.done()) continue;
     stream.ExpireAfter(context.options.idle_timeout);
     co_await stream.Drained(0);
     stream.NeverExpire();
-    piece = co_await range->Next();
+    piece = co_await range.Next();
     if (!piece) {
       context.refusals.Add("data", {.operation = "readBlock", .host = stream.peer_host()}, piece.error());
       co_return Fail(Code::kConnectionLost, piece.error().message);
@@ -131,17 +129,15 @@ Task<Status> SendChecksum(Context& context, ByteStream& stream, const hadoop::Ch
   constexpr uint32_t kComposite = 2;
   if (request.options().stripe_length() != 0) co_return Fail(Code::kUnsupported, "erasure coding is not supported");
   const uint64_t length = request.header().block().length();
-  auto range = co_await OpenRange(context, stream, request.header(), 0, length);
-  if (!range) co_return Fail(std::move(range).error());
-  auto checksum = co_await BlockChecksum(&*range, request.options().type() == kComposite);
-  if (!checksum) co_return Fail(std::move(checksum).error());
-  range->chunks->BeginReading(range->file)->ReportOnce();
+  PICKET_CO_ASSIGN(range, co_await OpenRange(context, stream, request.header(), 0, length));
+  PICKET_CO_ASSIGN(checksum, co_await BlockChecksum(&range, request.options().type() == kComposite));
+  range.chunks->BeginReading(range.file)->ReportOnce();
   hadoop::BlockOpResponse response;
   response.set_status(kOpSuccess);
   hadoop::BlockOpResponse::BlockChecksum* out = response.mutable_block_checksum();
   out->set_unit(kCrcUnit);
   out->set_units((length + kCrcUnit - 1) / kCrcUnit);
-  out->set_checksum(std::move(*checksum));
+  out->set_checksum(std::move(checksum));
   out->set_type(static_cast<uint32_t>(CrcType::kCrc32c));
   *out->mutable_options() = request.options();
   stream.Send(Delimited(response));
@@ -160,35 +156,33 @@ Task<Status> AsStream(Context& context, const hadoop::BaseHeader& header, Stream
 // `name` is set to that of the operation.
 Task<Status> RunDataOp(HdfsContext& hdfs, ByteStream& stream, std::string_view* name, SentBlock* sent) {
   Context& context = hdfs.context;
-  const auto start = co_await stream.Read(3);
-  if (!start) co_return Fail(start.error());
-  if (start->view()[0] != 0 || start->view()[1] != kDataTransferVersion) {
+  PICKET_CO_ASSIGN(start, co_await stream.Read(3));
+  if (start.view()[0] != 0 || start.view()[1] != kDataTransferVersion) {
     co_return Fail(Code::kInvalidArgument,
                    "this port speaks version 28 of HDFS's data transfer protocol, without SASL");
   }
-  const auto op = static_cast<uint8_t>(start->view()[2]);
-  const auto bytes = co_await stream.ReadDelimited(kMaxDataRequestBytes);
-  if (!bytes) co_return Fail(bytes.error());
+  const auto op = static_cast<uint8_t>(start.view()[2]);
+  PICKET_CO_ASSIGN(bytes, co_await stream.ReadDelimited(kMaxDataRequestBytes));
   stream.NeverExpire();
   stream.at_stop = ByteStream::AtStop::kAwait;
   if (op == kWriteBlock) {
     *name = "writeBlock";
     hadoop::WriteBlock request;
-    PICKET_CO_TRY(ParseMessage("the request", bytes->view(), &request));
+    PICKET_CO_TRY(ParseMessage("the request", bytes.view(), &request));
     co_return co_await AsStream(context, request.header().base(), StreamKind::kUpload,
                                 ReceiveBlock(hdfs, stream, request));
   }
   if (op == kReadBlock) {
     *name = "readBlock";
     hadoop::ReadBlock request;
-    PICKET_CO_TRY(ParseMessage("the request", bytes->view(), &request));
+    PICKET_CO_TRY(ParseMessage("the request", bytes.view(), &request));
     co_return co_await AsStream(context, request.header().base(), StreamKind::kDownload,
                                 SendBlock(hdfs, stream, request, sent));
   }
   if (op == kBlockChecksum) {
     *name = "blockChecksum";
     hadoop::ChecksumBlock request;
-    PICKET_CO_TRY(ParseMessage("the request", bytes->view(), &request));
+    PICKET_CO_TRY(ParseMessage("the request", bytes.view(), &request));
     co_return co_await AsStream(context, request.header(), StreamKind::kDownload,
                                 SendChecksum(context, stream, request));
   }
@@ -199,7 +193,7 @@ Task<Status> RunDataOp(HdfsContext& hdfs, ByteStream& stream, std::string_view* 
   *name = "transferBlock";
   if (stream.encrypted()) {
     hadoop::TransferBlock request;
-    PICKET_CO_TRY(ParseMessage("the request", bytes->view(), &request));
+    PICKET_CO_TRY(ParseMessage("the request", bytes.view(), &request));
     PICKET_CO_TRY(co_await AuthorizeBlock(context, stream, request.header().base(), AccessMode::kWrite));
   }
   hadoop::BlockOpResponse response;

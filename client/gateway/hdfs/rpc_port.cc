@@ -223,10 +223,9 @@ Task<Status> ReadFrames(std::shared_ptr<RpcConnection> connection, hadoop::Reque
     } else {
       PICKET_CO_TRY(co_await stream.AwaitRequest(idle_timeout));
     }
-    auto bytes = co_await connection->transport.Read(kMaxRpcFrameBytes);
-    if (!bytes) co_return Fail(bytes.error());
+    PICKET_CO_ASSIGN(bytes, co_await connection->transport.Read(kMaxRpcFrameBytes));
     RpcFrame frame;
-    if (Status handled = co_await HandleFrame(connection, &frame, std::move(*bytes)); !handled) {
+    if (Status handled = co_await HandleFrame(connection, &frame, std::move(bytes)); !handled) {
       *failed = frame.header;
       co_return handled;
     }

@@ -62,9 +62,8 @@ Status ParseRpcFrame(std::string_view bytes, RpcFrame* frame) {
     return Fail(Code::kInvalidArgument, fmt::format("there is no call id {}", id));
   }
   if (id >= 0) PICKET_TRY(TakeMessage("the method header", &bytes, &frame->method));
-  const auto body = TakeDelimited("the request", &bytes);
-  if (!body) return Fail(body.error());
-  frame->body = *body;
+  PICKET_ASSIGN(body, TakeDelimited("the request", &bytes));
+  frame->body = body;
   return {};
 }
 

@@ -11,9 +11,8 @@ namespace picket::gateway {
 Task<Status> Exchange::ReadHead() {
   while (!parser_.head_done()) {
     PICKET_CO_TRY(co_await stream_.Fill());
-    const auto step = parser_.Feed(stream_.buffered());
-    if (!step) co_return Fail(step.error());
-    stream_.Skip(step->consumed);
+    PICKET_CO_ASSIGN(step, parser_.Feed(stream_.buffered()));
+    stream_.Skip(step.consumed);
   }
   stream_.NeverExpire();
   co_return Status();

@@ -15,12 +15,11 @@ Task<Status> AnswerRequest(const HttpSite& site, Context& context, Exchange& htt
   if (request.http11 && request.Header("host").empty())
     co_return Fail(Code::kInvalidArgument, "the request has no Host header");
   PICKET_CO_TRY(CheckOwnHost(request, context.options));
-  const auto url = Url::Parse(request.target);
-  if (!url) co_return Fail(url.error());
+  PICKET_CO_ASSIGN(url, Url::Parse(request.target));
   const Status same_site = CheckNotFromWebPage(request, context.options);
   for (const HttpRoute& route : site.routes) {
-    if (!url->path().starts_with(route.prefix) || (!same_site && !route.cross_site)) continue;
-    const bool responded = co_await route.serve({context, site, http, *url, limits});
+    if (!url.path().starts_with(route.prefix) || (!same_site && !route.cross_site)) continue;
+    const bool responded = co_await route.serve({context, site, http, url, limits});
     if (responded) co_return Status();
   }
   if (same_site) http.Respond(404, "text/plain; charset=utf-8", std::string(site.not_found));

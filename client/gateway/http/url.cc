@@ -38,9 +38,8 @@ std::string_view TakeUntil(char separator, std::string_view* text) {
 Result<Url> Url::Parse(std::string_view target) {
   Url url;
   const std::string_view encoded_path = TakeUntil('?', &target);
-  auto path = PercentDecoded(encoded_path, false, encoded_path);
-  if (!path) return Fail(std::move(path).error());
-  url.path_ = std::move(*path);
+  PICKET_ASSIGN(path, PercentDecoded(encoded_path, false, encoded_path));
+  url.path_ = std::move(path);
   while (!target.empty()) {
     std::string_view parameter = TakeUntil('&', &target);
     const std::string_view encoded_name = TakeUntil('=', &parameter);

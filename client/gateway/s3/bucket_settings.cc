@@ -78,9 +78,8 @@ Task<Result<std::shared_ptr<const proto::BucketSettings>>> CachedBucketRules(Con
 }
 
 Task<Result<bool>> CachedBucketExists(Context& context, std::string bucket) {
-  const auto settings = co_await LookUpBucketRules(context, std::move(bucket));
-  if (!settings) co_return Fail(settings.error());
-  co_return *settings != nullptr;
+  PICKET_CO_ASSIGN(settings, co_await LookUpBucketRules(context, std::move(bucket)));
+  co_return settings != nullptr;
 }
 
 Task<> ForgetBucketRules(Context& context, std::string bucket) {

@@ -30,10 +30,9 @@ Task<Result<proto::ListResponse>> PageOfRoot(Call& call, std::string after) {
   request.set_action(proto::BucketRequest::LIST);
   request.set_path(call.context.options.s3_root);
   request.set_start_after(std::move(after));
-  const auto own = co_await CallBucket(&call.fs, std::move(request));
-  if (!own) co_return Fail(own.error());
+  PICKET_CO_ASSIGN(own, co_await CallBucket(&call.fs, std::move(request)));
   proto::ListResponse page;
-  for (const proto::BucketSummary& bucket : own->buckets()) *page.add_entries() = bucket.status();
+  for (const proto::BucketSummary& bucket : own.buckets()) *page.add_entries() = bucket.status();
   co_return page;
 }
 

@@ -25,13 +25,11 @@ Task<Result<VerifiedClient>> VerifySpnego(Context& context, Exchange& http, cons
                        .WithNextStep("use a token or a certificate"));
   }
   const auto gss = context.options.kerberos->NewContext(GssAcceptor::Service::kHttp, http.client_ip());
-  const auto client = co_await gss->Accept(credential->secret);
-  if (!client) co_return Fail(client.error());
-  credential->user = client->principal;
-  if (!client->reply.empty()) http.AddHeader("WWW-Authenticate", "Negotiate " + ToBase64(client->reply));
-  const auto user = context.authenticator->UserOf(client->principal);
-  if (!user) co_return Fail(user.error());
-  co_return co_await context.authenticator->Admit(*user, url.Text("doas"), credential->method, http.client_ip());
+  PICKET_CO_ASSIGN(client, co_await gss->Accept(credential->secret));
+  credential->user = client.principal;
+  if (!client.reply.empty()) http.AddHeader("WWW-Authenticate", "Negotiate " + ToBase64(client.reply));
+  PICKET_CO_ASSIGN(user, context.authenticator->UserOf(client.principal));
+  co_return co_await context.authenticator->Admit(user, url.Text("doas"), credential->method, http.client_ip());
 }
 
 Task<Result<VerifiedClient>> VerifyWebCredential(Context& context, Exchange& http, const Url& url,

@@ -9,10 +9,9 @@ namespace picket::gateway {
 namespace {
 
 Task<Status> AclStatusOp(WebCall& call) {
-  const auto found = co_await GetAclStatus(call.actor);
-  if (!found) co_return Fail(found.error());
-  const proto::FileStatus& status = found->status();
-  Json acl = {{"entries", JsonArray(found->acl().entries(), AclEntryText)},
+  PICKET_CO_ASSIGN(found, co_await GetAclStatus(call.actor));
+  const proto::FileStatus& status = found.status();
+  Json acl = {{"entries", JsonArray(found.acl().entries(), AclEntryText)},
               {"group", ShownName(status.group())},
               {"owner", ShownName(status.owner())},
               {"permission", PermissionText(status)},
@@ -25,9 +24,8 @@ template <proto::AclRequest::Action kAction>
 Task<Status> AclEntriesOp(WebCall& call) {
   const std::string text = call.url.Required("aclspec");
   PICKET_CO_TRY(call.url.problem());
-  auto entries = ParseAclText(text, kAction != proto::AclRequest::REMOVE_ENTRIES);
-  if (!entries) co_return Fail(entries.error());
-  co_return co_await call.Run(ChangeAcl(call.actor, kAction, std::move(*entries)));
+  PICKET_CO_ASSIGN(entries, ParseAclText(text, kAction != proto::AclRequest::REMOVE_ENTRIES));
+  co_return co_await call.Run(ChangeAcl(call.actor, kAction, std::move(entries)));
 }
 
 }  // namespace

@@ -124,13 +124,12 @@ Task<Status> ListXattrsOp(WebCall& call) {
 Task<Status> SetXattrOp(WebCall& call) {
   const std::string name = call.url.Required("xattr.name");
   PICKET_CO_TRY(call.url.problem());
-  const auto value = DecodedXattr(call.url.Text("xattr.value"));
-  if (!value) co_return Fail(value.error());
+  PICKET_CO_ASSIGN(value, DecodedXattr(call.url.Text("xattr.value")));
   const std::string flags = Lowered(call.url.Text("flag", "create,replace"));
   if (!flags.contains("create") && !flags.contains("replace")) {
     co_return Fail(Code::kInvalidArgument, "the parameter \"flag\" must be CREATE, REPLACE or both");
   }
-  co_return co_await call.Run(SetXattr(call.actor, name, *value, flags.contains("create"), flags.contains("replace")));
+  co_return co_await call.Run(SetXattr(call.actor, name, value, flags.contains("create"), flags.contains("replace")));
 }
 
 }  // namespace

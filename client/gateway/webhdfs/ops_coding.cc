@@ -20,9 +20,8 @@ Json CodingPolicyJson(const HadoopCodingPolicy& policy) {
 }
 
 Task<Status> GetCodingPolicyOp(WebCall& call) {
-  const auto policy = co_await GetHadoopPolicy(call.actor);
-  if (!policy) co_return Fail(policy.error());
-  co_return call.Answer(*policy == nullptr ? Json() : CodingPolicyJson(**policy));
+  PICKET_CO_ASSIGN(policy, co_await GetHadoopPolicy(call.actor));
+  co_return call.Answer(policy == nullptr ? Json() : CodingPolicyJson(*policy));
 }
 
 Task<Status> CodingPoliciesOp(WebCall& call) {

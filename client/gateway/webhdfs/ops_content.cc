@@ -39,10 +39,9 @@ Task<Status> Redirect(WebCall& call, const proto::GatewayInfo* other = nullptr) 
     if (!value.empty()) location += fmt::format("&{}={}", name, PercentEncoded(value));
   };
   if (NeedsTicket(call)) {
-    const auto ticket = co_await call.actor.context.authenticator->IssueTicket(
-        call.actor.fs.call(), call.actor.request.path, TicketModeOf(call.url).value());
-    if (!ticket) co_return Fail(ticket.error());
-    add(kTicketParameter, *ticket);
+    PICKET_CO_ASSIGN(ticket, co_await call.actor.context.authenticator->IssueTicket(
+                                 call.actor.fs.call(), call.actor.request.path, TicketModeOf(call.url).value()));
+    add(kTicketParameter, ticket);
     call.http.AddHeader("Cache-Control", "no-store");
   }
   if (TicketModeOf(call.url) == AccessMode::kWrite) {
@@ -164,16 +163,15 @@ Task<Status> OpenOp(WebCall& call) {
 
 Task<Status> ChecksumOp(WebCall& call) {
   const bool second = IsSecondStep(call);
-  const auto file = co_await OpenForReading(call);
-  if (!file) co_return Fail(file.error());
-  if (call.Refused(&file->status)) co_return Status();
-  PICKET_CO_TRY(CheckHasChecksum(file->status, call.actor.path));
+  PICKET_CO_ASSIGN(file, co_await OpenForReading(call));
+  if (call.Refused(&file.status)) co_return Status();
+  PICKET_CO_TRY(CheckHasChecksum(file.status, call.actor.path));
   if (!second) co_return co_await Redirect(call);
   const auto slot = co_await call.actor.context.BeginStream(call.actor.fs.call().user, StreamKind::kDownload);
   if (!slot) co_return Fail(slot.error());
-  const auto read = [&](PieceStream::Range range) { return ReaderOf(call, file->status, range.begin, range.end); };
+  const auto read = [&](PieceStream::Range range) { return ReaderOf(call, file.status, range.begin, range.end); };
   const auto checksum =
-      co_await ComputeFileChecksum(call.actor.path, file->length, file->status.chunk_size(), /*composite=*/false, read);
+      co_await ComputeFileChecksum(call.actor.path, file.length, file.status.chunk_size(), /*composite=*/false, read);
   if (!checksum) co_return Fail(WhileReading(call, checksum.error()));
   const auto& [md5, unit, units] = *checksum;
   const std::string algorithm = fmt::format("MD5-of-{}MD5-of-{}{}", units, unit, unit > 0 ? "CRC32C" : "CRC32");
@@ -198,11 +196,10 @@ Status CheckPlainBody(WebCall& call) {
 Task<Status> CopyBody(WebCall& call, FileWriter* writer) {
   writer->set_reserve(call.actor.context.FurtherBuffers());
   for (;;) {
-    auto piece = co_await call.http.ReadBody();
-    if (!piece) co_return Fail(std::move(piece).error());
-    if (piece->empty()) co_return Status();
-    call.actor.context.counters.bytes_written += piece->size();
-    PICKET_CO_TRY(co_await writer->Write(std::move(*piece)));
+    PICKET_CO_ASSIGN(piece, co_await call.http.ReadBody());
+    if (piece.empty()) co_return Status();
+    call.actor.context.counters.bytes_written += piece.size();
+    PICKET_CO_TRY(co_await writer->Write(std::move(piece)));
   }
 }
 
@@ -214,23 +211,21 @@ Task<Result<proto::FileStatus>> Upload(WebCall& call, CreateFileOptions options)
   if (length && ReserveWholeFile(reserve, *length)) {
     const Buffer content = call.actor.context.env.Allocate(*length);
     for (size_t filled = 0; filled < *length;) {
-      const auto piece = co_await call.http.ReadBody();
-      if (!piece) co_return Fail(piece.error());
-      std::memcpy(content.data() + filled, piece->data(), piece->size());
-      filled += piece->size();
+      PICKET_CO_ASSIGN(piece, co_await call.http.ReadBody());
+      std::memcpy(content.data() + filled, piece.data(), piece.size());
+      filled += piece.size();
     }
     call.actor.context.counters.bytes_written += *length;
     co_return co_await fs.WriteFile(call.actor.path, content, std::move(options));
   }
   options.expected_bytes = length.value_or(0);
-  const auto writer = co_await fs.Create(call.actor.path, std::move(options));
-  if (!writer) co_return Fail(writer.error());
-  const Status copied = co_await CopyBody(call, writer->get());
+  PICKET_CO_ASSIGN(writer, co_await fs.Create(call.actor.path, std::move(options)));
+  const Status copied = co_await CopyBody(call, writer.get());
   Result<proto::FileStatus> closed = Fail(copied ? Error() : copied.error());
-  if (copied) closed = co_await (*writer)->Close();
+  if (copied) closed = co_await writer->Close();
   // If this fails too, the master recovers the file at its hard limit.
   if (!closed) [[maybe_unused]]
-    const Status abandoned = co_await (*writer)->Abandon();
+    const Status abandoned = co_await writer->Abandon();
   co_return closed;
 }
 

@@ -100,9 +100,8 @@ Task<Status> SetReplicationOp(WebCall& call) {
   int64_t replication = call.url.Number("replication", 0, 1, INT16_MAX);
   PICKET_CO_TRY(call.url.problem());
   if (replication == 0) {
-    const auto cluster = co_await call.actor.fs.Gateways(/*defaults_only=*/true);
-    if (!cluster) co_return Fail(cluster.error());
-    replication = cluster->default_replication();
+    PICKET_CO_ASSIGN(cluster, co_await call.actor.fs.Gateways(/*defaults_only=*/true));
+    replication = cluster.default_replication();
   }
   co_return co_await call.Run(SetReplication(call.actor, static_cast<uint64_t>(replication)));
 }
@@ -165,9 +164,8 @@ Task<Status> ServerDefaultsOp(WebCall& call) {
 }
 
 Task<Status> FsStatusOp(WebCall& call) {
-  const auto report = co_await call.actor.fs.ReportServers();
-  if (!report) co_return Fail(report.error());
-  const Capacity capacity = CapacityOf(*report);
+  PICKET_CO_ASSIGN(report, co_await call.actor.fs.ReportServers());
+  const Capacity capacity = CapacityOf(report);
   co_return call.Answer(
       {{"FsStatus", {{"capacity", capacity.total}, {"remaining", capacity.remaining}, {"used", capacity.used}}}});
 }

@@ -50,38 +50,35 @@ Task<Status> CreateSnapshotOp(WebCall& call) {
 Task<Status> SnapshotDiffOp(WebCall& call) {
   const std::string from = call.url.Text("oldsnapshotname");
   const std::string to = call.url.Text("snapshotname");
-  const auto changes = co_await WholeSnapshotDiff(call.actor, from, to);
-  if (!changes) co_return Fail(changes.error());
+  PICKET_CO_ASSIGN(changes, co_await WholeSnapshotDiff(call.actor, from, to));
   co_return call.Answer({{"SnapshotDiffReport",
-                          {{"diffList", SnapshotArray(*changes)},
+                          {{"diffList", SnapshotArray(changes)},
                            {"fromSnapshot", from},
                            {"snapshotRoot", call.actor.request.path},
                            {"toSnapshot", to}}}});
 }
 
 Task<Status> SnapshotDiffPageOp(WebCall& call) {
-  const auto page = co_await ListSnapshotDiff(call.actor, call.url.Text("oldsnapshotname"),
-                                              call.url.Text("snapshotname"), call.url.Text("snapshotdiffstartpath"));
-  if (!page) co_return Fail(page.error());
+  PICKET_CO_ASSIGN(
+      page, co_await ListSnapshotDiff(call.actor, call.url.Text("oldsnapshotname"), call.url.Text("snapshotname"),
+                                      call.url.Text("snapshotdiffstartpath")));
   co_return call.Answer({{"SnapshotDiffReportListing",
-                          {{"createList", SnapshotArray(page->created())},
-                           {"deleteList", SnapshotArray(page->deleted())},
-                           {"isFromEarlier", page->from_is_earlier()},
-                           {"lastIndex", page->cursor().index()},
-                           {"lastPath", page->cursor().path()},
-                           {"modifyList", SnapshotArray(page->modified())}}}});
+                          {{"createList", SnapshotArray(page.created())},
+                           {"deleteList", SnapshotArray(page.deleted())},
+                           {"isFromEarlier", page.from_is_earlier()},
+                           {"lastIndex", page.cursor().index()},
+                           {"lastPath", page.cursor().path()},
+                           {"modifyList", SnapshotArray(page.modified())}}}});
 }
 
 Task<Status> SnapshotsOp(WebCall& call) {
-  const auto found = co_await ListSnapshots(call.actor);
-  if (!found) co_return Fail(found.error());
-  co_return call.Answer({{"SnapshotList", SnapshotArray(found->snapshots())}});
+  PICKET_CO_ASSIGN(found, co_await ListSnapshots(call.actor));
+  co_return call.Answer({{"SnapshotList", SnapshotArray(found.snapshots())}});
 }
 
 Task<Status> SnapshottableOp(WebCall& call) {
-  const auto found = co_await ListSnapshottable(call.actor);
-  if (!found) co_return Fail(found.error());
-  co_return call.Answer({{"SnapshottableDirectoryList", SnapshotArray(found->directories())}});
+  PICKET_CO_ASSIGN(found, co_await ListSnapshottable(call.actor));
+  co_return call.Answer({{"SnapshottableDirectoryList", SnapshotArray(found.directories())}});
 }
 
 }  // namespace

@@ -56,17 +56,14 @@ Result<HadoopToken> TokenParameter(WebCall& call) {
 }
 
 Task<Status> RenewTokenOp(WebCall& call) {
-  const auto token = TokenParameter(call);
-  if (!token) co_return Fail(token.error());
-  const auto expires_ms = co_await RenewDelegationToken(&call.actor.fs, token->identifier);
-  if (!expires_ms) co_return Fail(expires_ms.error());
-  co_return call.Answer({{"long", *expires_ms}});
+  PICKET_CO_ASSIGN(token, TokenParameter(call));
+  PICKET_CO_ASSIGN(expires_ms, co_await RenewDelegationToken(&call.actor.fs, token.identifier));
+  co_return call.Answer({{"long", expires_ms}});
 }
 
 Task<Status> CancelTokenOp(WebCall& call) {
-  const auto token = TokenParameter(call);
-  if (!token) co_return Fail(token.error());
-  co_return co_await call.Run(CancelDelegationToken(&call.actor.fs, token->identifier));
+  PICKET_CO_ASSIGN(token, TokenParameter(call));
+  co_return co_await call.Run(CancelDelegationToken(&call.actor.fs, token.identifier));
 }
 
 }  // namespace

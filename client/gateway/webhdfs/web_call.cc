@@ -84,11 +84,10 @@ Task<Status> Dispatch(Context& context, Exchange& http, Url url, CallContext cal
                    fmt::format("Invalid value for webhdfs parameter \"op\": {} needs the method {}", op,
                                operation->second.method));
   }
-  auto conditions = WebConditions::Of(http.request(), url);
-  if (!conditions) co_return Fail(conditions.error());
+  PICKET_CO_ASSIGN(conditions, WebConditions::Of(http.request(), url));
   PICKET_CO_TRY(co_await context.roster.CheckMasterAround());
   if (!locks->sequencers().empty()) PICKET_CO_TRY(co_await locks->Apply(context.client, &caller));
-  WebCall call{GatewayActor(context, std::move(caller)), http, std::move(url), std::move(*conditions)};
+  WebCall call{GatewayActor(context, std::move(caller)), http, std::move(url), std::move(conditions)};
   info->user = call.actor.user();
   info->host = call.actor.client_address();
   call.actor.request.operation = info->operation;

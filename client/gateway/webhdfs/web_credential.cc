@@ -11,17 +11,15 @@ namespace picket::gateway {
 namespace {
 
 Result<WebCredential> DelegationOf(const Url& url) {
-  auto token = ParseTokenUrl(url.Text("delegation"));
-  if (!token) return Fail(token.error());
-  const auto fields = ParseTokenIdentifier(token->identifier);
-  if (!fields) return Fail(fields.error());
-  if (url.Text("doas", fields->owner()) != fields->owner() && !PICKET_MUTANT(web_token_doas)) {
+  PICKET_ASSIGN(token, ParseTokenUrl(url.Text("delegation")));
+  PICKET_ASSIGN(fields, ParseTokenIdentifier(token.identifier));
+  if (url.Text("doas", fields.owner()) != fields.owner() && !PICKET_MUTANT(web_token_doas)) {
     return Fail(Error(Code::kPermissionDenied, fmt::format("a token of '{}' cannot act for others, such as '{}'",
-                                                           fields->owner(), Abbreviated(url.Text("doas"))))
+                                                           fields.owner(), Abbreviated(url.Text("doas"))))
                     .WithDetail(ErrorDetail::kProxyDenied)
                     .WithNextStep("leave doas out, or use Kerberos or a certificate"));
   }
-  return WebCredential{proto::Caller::TOKEN, fields->owner(), std::move(token->identifier), std::move(token->password)};
+  return WebCredential{proto::Caller::TOKEN, fields.owner(), std::move(token.identifier), std::move(token.password)};
 }
 
 Result<WebCredential> TicketOf(const Url& url) {

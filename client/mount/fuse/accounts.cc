@@ -41,9 +41,8 @@ Result<std::optional<Account>> AskNss(int (*ask)(Key, Entry*, char*, size_t, Ent
 }
 
 Result<std::string> AskForName(AccountMap::Database database, const uint32_t& id) {
-  const auto found = database == AccountMap::Database::kUsers ? AskNss(getpwuid_r, id) : AskNss(getgrgid_r, id);
-  if (!found) return Fail(found.error());
-  return *found && IsUtf8((*found)->name) ? (*found)->name : std::to_string(id);
+  PICKET_ASSIGN(found, database == AccountMap::Database::kUsers ? AskNss(getpwuid_r, id) : AskNss(getgrgid_r, id));
+  return found && IsUtf8(found->name) ? found->name : std::to_string(id);
 }
 
 std::optional<uint32_t> IdOfNumber(const std::string& name) {
@@ -54,10 +53,9 @@ std::optional<uint32_t> IdOfNumber(const std::string& name) {
 }
 
 Result<std::optional<uint32_t>> AskForId(AccountMap::Database database, const std::string& name) {
-  const auto found =
-      database == AccountMap::Database::kUsers ? AskNss(getpwnam_r, name.c_str()) : AskNss(getgrnam_r, name.c_str());
-  if (!found) return Fail(found.error());
-  if (*found) return (*found)->id;
+  PICKET_ASSIGN(found, database == AccountMap::Database::kUsers ? AskNss(getpwnam_r, name.c_str())
+                                                                : AskNss(getgrnam_r, name.c_str()));
+  if (found) return found->id;
   return IdOfNumber(name);
 }
 
@@ -105,9 +103,8 @@ std::optional<uint32_t> AccountMap::CachedIdOf(const std::string& name, uint32_t
 }
 
 Task<Result<uint32_t>> AccountMap::IdInAcl(std::string name) {
-  const auto known = co_await IdOf(name);
-  if (!known) co_return Fail(known.error());
-  if (*known) co_return **known;
+  PICKET_CO_ASSIGN(known, co_await IdOf(name));
+  if (known) co_return *known;
   // It begins at a hash, so that mounts almost always agree.
   constexpr uint32_t kRange = UINT32_MAX - 1 - kFirstSubstitute;
   for (uint32_t at = Crc32c(name) % kRange;; at = (at + 1) % kRange) {

@@ -88,9 +88,8 @@ Task<Result<proto::Acl>> DecodeAcl(std::string value, bool defaults, AccountMap*
     }
     if (tag != ACL_USER && tag != ACL_GROUP) continue;
     AccountMap* const accounts = tag == ACL_USER ? users : groups;
-    auto name = co_await accounts->NameInAcl(le32toh(record.e_id));
-    if (!name) co_return Fail(std::move(name).error());
-    entry->set_name(std::move(*name));
+    PICKET_CO_ASSIGN(name, co_await accounts->NameInAcl(le32toh(record.e_id)));
+    entry->set_name(std::move(name));
   }
   co_return acl;
 }

@@ -33,14 +33,12 @@ Task<Status> SetAttributes(Request* r, fuse_ino_t node, struct stat wanted, int 
   if (has(FUSE_SET_ATTR_ATIME) && !change.atime_now) change.atime_ns = NanosOf(wanted.st_atim);
   if (has(FUSE_SET_ATTR_MTIME) && !change.mtime_now) change.mtime_ns = NanosOf(wanted.st_mtim);
   if (has(FUSE_SET_ATTR_UID)) {
-    const auto owner = co_await r->services().users.NameOf(wanted.st_uid);
-    if (!owner) co_return Fail(owner.error());
-    change.owner = *owner;
+    PICKET_CO_ASSIGN(owner, co_await r->services().users.NameOf(wanted.st_uid));
+    change.owner = owner;
   }
   if (has(FUSE_SET_ATTR_GID)) {
-    const auto group = co_await r->services().groups.NameOf(wanted.st_gid);
-    if (!group) co_return Fail(group.error());
-    change.group = *group;
+    PICKET_CO_ASSIGN(group, co_await r->services().groups.NameOf(wanted.st_gid));
+    change.group = group;
   }
   PICKET_CO_TRY(co_await AddLossOfSetGroupId(r, node, &change));
   co_return co_await r->ReplyAttributes(co_await r->mount().SetAttributes(r->caller(), node, std::move(change)));
@@ -51,15 +49,14 @@ Task<Status> Access(Request* r, fuse_ino_t node, int rights) {
 }
 
 Task<Status> StatFileSystem(Request* r) {
-  const auto space = co_await r->mount().StatFileSystem(r->caller());
-  if (!space) co_return Fail(space.error());
+  PICKET_CO_ASSIGN(space, co_await r->mount().StatFileSystem(r->caller()));
   struct statvfs status = {};
   status.f_bsize = status.f_frsize = kStatfsBlockBytes;
-  status.f_blocks = space->total_bytes / kStatfsBlockBytes;
-  status.f_bfree = status.f_bavail = space->free_bytes / kStatfsBlockBytes;
-  status.f_files = space->total_names;
-  status.f_ffree = space->free_names;
-  status.f_namemax = space->max_name_bytes;
+  status.f_blocks = space.total_bytes / kStatfsBlockBytes;
+  status.f_bfree = status.f_bavail = space.free_bytes / kStatfsBlockBytes;
+  status.f_files = space.total_names;
+  status.f_ffree = space.free_names;
+  status.f_namemax = space.max_name_bytes;
   fuse_reply_statfs(r->raw(), &status);
   co_return Status();
 }

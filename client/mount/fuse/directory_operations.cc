@@ -21,11 +21,10 @@ size_t AppendEntry(fuse_req_t req, std::string* reply, bool plus, const std::str
 }
 
 Task<Status> OpenDirectory(Request* r, fuse_ino_t node) {
-  const auto handle = co_await r->mount().OpenDirectory(r->caller(), node);
-  if (!handle) co_return Fail(handle.error());
+  PICKET_CO_ASSIGN(handle, co_await r->mount().OpenDirectory(r->caller(), node));
   fuse_file_info file{};
-  file.fh = *handle;
-  if (fuse_reply_open(r->raw(), &file) != 0) r->mount().ReleaseDirectory(*handle);
+  file.fh = handle;
+  if (fuse_reply_open(r->raw(), &file) != 0) r->mount().ReleaseDirectory(handle);
   co_return Status();
 }
 
@@ -39,12 +38,11 @@ Task<Status> ReadDirectory(Request* r, fuse_ino_t node, mount::HandleId handle, 
   };
   auto read = handle != 0 ? r->mount().ReadDirectory(r->caller(), handle, offset, plus, fits)
                           : r->mount().ReadSharedDirectory(r->caller(), node, offset, plus, fits);
-  auto entries = co_await std::move(read);
-  if (!entries) co_return Fail(entries.error());
+  PICKET_CO_ASSIGN(entries, co_await std::move(read));
   std::vector<fuse_entry_param> params;
   std::vector<mount::Entry*> delivered;
   Status outcome;
-  for (mount::DirectoryEntry& entry : *entries) {
+  for (mount::DirectoryEntry& entry : entries) {
     auto param = CachedParamOf(r->services(), entry.entry);
     if (!param) {
       const auto found = co_await r->ParamOf(entry.entry);
@@ -61,7 +59,7 @@ Task<Status> ReadDirectory(Request* r, fuse_ino_t node, mount::HandleId handle, 
   const auto reply = [&] {
     std::string bytes;
     bytes.reserve(size);
-    for (size_t i = 0; const mount::DirectoryEntry& entry : *entries) {
+    for (size_t i = 0; const mount::DirectoryEntry& entry : entries) {
       params[i].entry_timeout = SecondsOf(entry.entry.valid_for);
       AppendEntry(r->raw(), &bytes, plus, entry.name, params[i++], entry.next_offset);
     }
@@ -69,7 +67,7 @@ Task<Status> ReadDirectory(Request* r, fuse_ino_t node, mount::HandleId handle, 
   };
   if (outcome) r->mount().Deliver(delivered, reply);
   if (taken) co_return outcome;
-  for (const mount::DirectoryEntry& entry : *entries) {
+  for (const mount::DirectoryEntry& entry : entries) {
     if (entry.entry.node != 0) r->mount().Forget(entry.entry.node, 1);
   }
   co_return outcome;

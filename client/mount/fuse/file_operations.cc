@@ -33,13 +33,12 @@ fuse_file_info FileInfoOf(const mount::Opened& opened) {
 Task<Status> Create(Request* r, fuse_ino_t parent, std::string name, mode_t mode, int flags) {
   r->MarkAsChange();
   const mount::NewNode made{mount::Kind::kFile, mode & ALLPERMS, fuse_req_ctx(r->raw())->umask};
-  const auto created = co_await r->mount().Create(r->caller(), parent, std::move(name), made, OpenFlagsOf(flags));
-  if (!created) co_return Fail(created.error());
-  const auto param = co_await r->ParamOf(created->entry);
-  const fuse_file_info file = FileInfoOf(created->opened);
-  if (param && DeliverEntry(r->raw(), created->entry, *param, &file)) co_return Status();
+  PICKET_CO_ASSIGN(created, co_await r->mount().Create(r->caller(), parent, std::move(name), made, OpenFlagsOf(flags)));
+  const auto param = co_await r->ParamOf(created.entry);
+  const fuse_file_info file = FileInfoOf(created.opened);
+  if (param && DeliverEntry(r->raw(), created.entry, *param, &file)) co_return Status();
   co_await r->mount().Release(file.fh);
-  r->mount().Forget(created->entry.node, 1);
+  r->mount().Forget(created.entry.node, 1);
   if (!param) co_return Fail(param.error());
   co_return Status();
 }
@@ -47,25 +46,23 @@ Task<Status> Create(Request* r, fuse_ino_t parent, std::string name, mode_t mode
 Task<Status> Open(Request* r, fuse_ino_t node, int flags) {
   if ((flags & O_TRUNC) != 0) r->MarkAsChange();
   if ((flags & O_TRUNC) != 0) PICKET_CO_TRY(co_await ClearSetGroupIdOfOutsider(r, node));
-  const auto opened = co_await r->mount().Open(r->caller(), node, OpenFlagsOf(flags));
-  if (!opened) co_return Fail(opened.error());
-  const fuse_file_info file = FileInfoOf(*opened);
+  PICKET_CO_ASSIGN(opened, co_await r->mount().Open(r->caller(), node, OpenFlagsOf(flags)));
+  const fuse_file_info file = FileInfoOf(opened);
   if (fuse_reply_open(r->raw(), &file) != 0) co_await r->mount().Release(file.fh);
   co_return Status();
 }
 
 Task<Status> Read(Request* r, mount::HandleId handle, uint64_t offset, size_t size) {
-  const auto pieces = co_await r->mount().Read(r->caller(), handle, offset, size);
-  if (!pieces) co_return Fail(pieces.error());
-  if (pieces->size() >= IOV_MAX) {  // libfuse adds one for its header
+  PICKET_CO_ASSIGN(pieces, co_await r->mount().Read(r->caller(), handle, offset, size));
+  if (pieces.size() >= IOV_MAX) {  // libfuse adds one for its header
     std::string joined;
-    for (const Buffer& piece : *pieces) joined += piece.view();
+    for (const Buffer& piece : pieces) joined += piece.view();
     fuse_reply_buf(r->raw(), joined.data(), joined.size());
     co_return Status();
   }
   std::vector<iovec> parts;
-  parts.reserve(pieces->size());
-  for (const Buffer& piece : *pieces) parts.push_back({piece.data(), piece.size()});
+  parts.reserve(pieces.size());
+  for (const Buffer& piece : pieces) parts.push_back({piece.data(), piece.size()});
   fuse_reply_iov(r->raw(), parts.data(), static_cast<int>(parts.size()));
   co_return Status();
 }

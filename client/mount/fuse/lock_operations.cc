@@ -20,15 +20,14 @@ mount::FileLock FileLockOf(const struct flock& lock, uint64_t owner) {
 }
 
 Task<Status> GetLock(Request* r, mount::HandleId handle, mount::FileLock wanted) {
-  const auto held = co_await r->mount().GetLock(r->caller(), handle, wanted);
-  if (!held) co_return Fail(held.error());
+  PICKET_CO_ASSIGN(held, co_await r->mount().GetLock(r->caller(), handle, wanted));
   struct flock lock = {};
   lock.l_type = F_UNLCK;
-  if (held->type != LockType::kUnlock) {
-    lock.l_type = held->type == LockType::kShared ? F_RDLCK : F_WRLCK;
-    lock.l_start = static_cast<off_t>(held->first);
-    lock.l_len = held->last >= mount::FileLock::kToEnd ? 0 : static_cast<off_t>(held->last - held->first + 1);
-    lock.l_pid = static_cast<pid_t>(held->pid);
+  if (held.type != LockType::kUnlock) {
+    lock.l_type = held.type == LockType::kShared ? F_RDLCK : F_WRLCK;
+    lock.l_start = static_cast<off_t>(held.first);
+    lock.l_len = held.last >= mount::FileLock::kToEnd ? 0 : static_cast<off_t>(held.last - held.first + 1);
+    lock.l_pid = static_cast<pid_t>(held.pid);
   }
   fuse_reply_lock(r->raw(), &lock);
   co_return Status();

@@ -68,9 +68,8 @@ Task<Status> Symlink(Request* r, fuse_ino_t parent, std::string name, std::strin
 }
 
 Task<Status> ReadLink(Request* r, fuse_ino_t node) {
-  const auto target = co_await r->mount().ReadLink(r->caller(), node);
-  if (!target) co_return Fail(target.error());
-  fuse_reply_readlink(r->raw(), target->c_str());
+  PICKET_CO_ASSIGN(target, co_await r->mount().ReadLink(r->caller(), node));
+  fuse_reply_readlink(r->raw(), target.c_str());
   co_return Status();
 }
 

@@ -122,9 +122,8 @@ Request::~Request() { services_.stats.Ended(operation_, services_.env.Now() - be
 
 Task<Status> Request::Identify() {
   const fuse_ctx* const context = fuse_req_ctx(request_);
-  auto name = co_await services_.users.NameOf(context->uid);
-  if (!name) co_return Fail(std::move(name).error());
-  std::vector<std::string> names{std::move(*name)};
+  PICKET_CO_ASSIGN(name, co_await services_.users.NameOf(context->uid));
+  std::vector<std::string> names{std::move(name)};
   if (services_.identity == Identity::kNumbers) names.push_back(std::to_string(context->gid));
   if (services_.identity == Identity::kUserAndGroups) {
     // Read for each call, since a process may change its groups at any time.
@@ -133,9 +132,8 @@ Task<Status> Request::Identify() {
     ids.insert(ids.begin(), context->gid);
     ids.resize(std::min(ids.size(), kMaxSentGroups));
     for (const uint32_t id : ids) {
-      auto group = co_await services_.groups.NameOf(id);
-      if (!group) co_return Fail(std::move(group).error());
-      names.push_back(std::move(*group));
+      PICKET_CO_ASSIGN(group, co_await services_.groups.NameOf(id));
+      names.push_back(std::move(group));
     }
   }
   if (services_.recent_users.size() >= kMaxRecentUsers) services_.recent_users.clear();
@@ -149,18 +147,15 @@ Task<Status> Request::Identify() {
 }
 
 Task<Result<struct stat>> Request::StatOf(const mount::Attributes& attributes) {
-  const auto owner = co_await services_.users.IdOf(attributes.owner);
-  if (!owner) co_return Fail(owner.error());
-  const auto group = co_await services_.groups.IdOf(attributes.group);
-  if (!group) co_return Fail(group.error());
-  co_return StatWithIds(services_, attributes, owner->value_or(kNobody), group->value_or(kNobody));
+  PICKET_CO_ASSIGN(owner, co_await services_.users.IdOf(attributes.owner));
+  PICKET_CO_ASSIGN(group, co_await services_.groups.IdOf(attributes.group));
+  co_return StatWithIds(services_, attributes, owner.value_or(kNobody), group.value_or(kNobody));
 }
 
 Task<Result<fuse_entry_param>> Request::ParamOf(const mount::Entry& entry) {
   if (const auto param = CachedParamOf(services_, entry)) co_return *param;
-  const auto status = co_await StatOf(entry.attributes);
-  if (!status) co_return Fail(status.error());
-  co_return ParamWithStat(entry, *status);
+  PICKET_CO_ASSIGN(status, co_await StatOf(entry.attributes));
+  co_return ParamWithStat(entry, status);
 }
 
 Status Request::Reply(Status outcome) {
@@ -179,9 +174,8 @@ Task<Status> Request::ReplyEntry(Result<mount::Entry> entry) {
 
 Task<Status> Request::ReplyAttributes(Result<mount::Attributes> attributes) {
   if (!attributes) co_return Fail(std::move(attributes).error());
-  const auto status = co_await StatOf(*attributes);
-  if (!status) co_return Fail(status.error());
-  fuse_reply_attr(request_, &*status, SecondsOf(attributes->valid_for));
+  PICKET_CO_ASSIGN(status, co_await StatOf(*attributes));
+  fuse_reply_attr(request_, &status, SecondsOf(attributes->valid_for));
   co_return Status();
 }
 

@@ -38,10 +38,9 @@ bool OutsiderMayWrite(const Request& r, fuse_ino_t node, const mount::Attributes
 
 Task<Status> ClearSetGroupIdOfOutsider(Request* r, fuse_ino_t node) {
   if (!IsUnprivilegedInVolume(*r)) co_return Status();
-  const auto file = co_await r->mount().GetAttributes(r->caller(), node);
-  if (!file) co_return Fail(file.error());
-  if (!LosesSetGroupId(*r, *file)) co_return Status();
-  const mount::AttributeChange change{.mode = file->mode & ~kSetGroupIdBit};
+  PICKET_CO_ASSIGN(file, co_await r->mount().GetAttributes(r->caller(), node));
+  if (!LosesSetGroupId(*r, file)) co_return Status();
+  const mount::AttributeChange change{.mode = file.mode & ~kSetGroupIdBit};
   const auto changed = co_await r->mount().SetAttributes(r->caller(), node, change);
   if (!changed) co_return Fail(changed.error());
   co_return Status();
@@ -52,14 +51,13 @@ Task<Status> AddLossOfSetGroupId(Request* r, fuse_ino_t node, mount::AttributeCh
   const bool always_clears = change->size || change->owner || change->group;
   const bool keeps_bit = (change->mode.value_or(kSetGroupIdBit) & kSetGroupIdBit) != 0;
   if (!IsUnprivilegedInVolume(*r) || !keeps_bit || (sets_time && !always_clears)) co_return Status();
-  const auto file = co_await r->mount().GetAttributes(r->caller(), node);
-  if (!file) co_return Fail(file.error());
-  const uint32_t mode = change->mode.value_or(file->mode);
+  PICKET_CO_ASSIGN(file, co_await r->mount().GetAttributes(r->caller(), node));
+  const uint32_t mode = change->mode.value_or(file.mode);
   // The kernel has already handled the bit for a chmod(2). The SETATTR before a write differs from one: it only removes
   // the set-user-ID bit, or changes nothing.
   const bool before_write =
-      change->mode ? mode != file->mode && (mode | kSetUserIdBit) == file->mode : OutsiderMayWrite(*r, node, *file);
-  if (file->kind != mount::Kind::kDirectory && (always_clears || before_write) && LosesSetGroupId(*r, *file)) {
+      change->mode ? mode != file.mode && (mode | kSetUserIdBit) == file.mode : OutsiderMayWrite(*r, node, file);
+  if (file.kind != mount::Kind::kDirectory && (always_clears || before_write) && LosesSetGroupId(*r, file)) {
     change->mode = mode & ~kSetGroupIdBit;
   }
   co_return Status();

@@ -40,30 +40,26 @@ bool DenyAclAtOnce(fuse_req_t req, fuse_ino_t node) {
 }
 
 Task<Status> GetAcl(Request* r, fuse_ino_t node, bool defaults, size_t room) {
-  auto acl = co_await r->mount().GetAcl(r->caller(), node);
-  if (!acl) co_return Fail(std::move(acl).error());
+  PICKET_CO_ASSIGN(acl, co_await r->mount().GetAcl(r->caller(), node));
   Services& services = r->services();
-  co_return ReplySized(r, co_await EncodeAcl(std::move(*acl), defaults, &services.users, &services.groups), room);
+  co_return ReplySized(r, co_await EncodeAcl(std::move(acl), defaults, &services.users, &services.groups), room);
 }
 
 Task<Status> SetAcl(Request* r, fuse_ino_t node, bool defaults, std::string value) {
   r->MarkAsChange();
-  const auto acl = co_await DecodeAcl(std::move(value), defaults, &r->services().users, &r->services().groups);
-  if (!acl) co_return Fail(acl.error());
-  if (!defaults && !acl->entries().empty()) PICKET_CO_TRY(co_await ClearSetGroupIdOfOutsider(r, node));
-  co_return r->Reply(co_await r->mount().SetAcl(r->caller(), node, defaults, *acl));
+  PICKET_CO_ASSIGN(acl, co_await DecodeAcl(std::move(value), defaults, &r->services().users, &r->services().groups));
+  if (!defaults && !acl.entries().empty()) PICKET_CO_TRY(co_await ClearSetGroupIdOfOutsider(r, node));
+  co_return r->Reply(co_await r->mount().SetAcl(r->caller(), node, defaults, acl));
 }
 
 Task<Status> ListXattrs(Request* r, fuse_ino_t node, size_t room) {
-  const auto names = co_await r->mount().ListXattrs(r->caller(), node);
-  if (!names) co_return Fail(names.error());
+  PICKET_CO_ASSIGN(names, co_await r->mount().ListXattrs(r->caller(), node));
   std::string list;
-  for (const std::string& name : *names) list.append(name).push_back('\0');
+  for (const std::string& name : names) list.append(name).push_back('\0');
   // Newer versions of cp(1) copy an ACL only if it is listed.
-  const auto acl = co_await r->mount().GetAcl(r->caller(), node);
-  if (!acl) co_return Fail(acl.error());
-  if (HasAclXattr(*acl, false)) list.append(kAccessAclName).push_back('\0');
-  if (HasAclXattr(*acl, true)) list.append(kDefaultAclName).push_back('\0');
+  PICKET_CO_ASSIGN(acl, co_await r->mount().GetAcl(r->caller(), node));
+  if (HasAclXattr(acl, false)) list.append(kAccessAclName).push_back('\0');
+  if (HasAclXattr(acl, true)) list.append(kDefaultAclName).push_back('\0');
   co_return ReplySized(r, list, room);
 }
 

@@ -9,9 +9,8 @@
 namespace picket::mount {
 
 Task<Result<HandleId>> Directories::Open(Caller caller, NodeId id) {
-  const auto node = nodes_.Get(id);
-  if (!node) co_return Fail(node.error());
-  const auto listing = std::make_shared<Listing>(*node, Caller{.user = caller.user, .pid = caller.pid});
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
+  const auto listing = std::make_shared<Listing>(node, Caller{.user = caller.user, .pid = caller.pid});
   const Status loaded = co_await Load(listing, "", kFirstPageEntries, caller.by_path);
   if (!loaded) co_return FailOfNode(loaded.error());
   const HandleId handle = handles_.NewId();
@@ -118,19 +117,18 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::Read(Caller caller, Handl
 
 Task<Result<std::vector<DirectoryEntry>>> Directories::ReadShared(Caller caller, NodeId id, uint64_t offset, bool plus,
                                                                   Fits fits) {
-  const auto node = nodes_.Get(id);
-  if (!node) co_return Fail(node.error());
-  if (!(*node)->offsets) (*node)->offsets = std::make_unique<SharedOffsets>();
-  const uint64_t table = offset == 0 ? (*node)->offsets->Begin(env_.Now()) : offset >> SharedOffsets::kTableShift;
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
+  if (!node->offsets) node->offsets = std::make_unique<SharedOffsets>();
+  const uint64_t table = offset == 0 ? node->offsets->Begin(env_.Now()) : offset >> SharedOffsets::kTableShift;
   const uint64_t first = table << SharedOffsets::kTableShift;
-  auto listing = std::make_shared<Listing>(*node, Caller{.user = caller.user, .pid = caller.pid});
-  if (const auto known = std::ranges::find(shared_, *node, &Listing::node); known != shared_.end()) {
+  auto listing = std::make_shared<Listing>(node, Caller{.user = caller.user, .pid = caller.pid});
+  if (const auto known = std::ranges::find(shared_, node, &Listing::node); known != shared_.end()) {
     listing = *known;
     shared_.erase(known);
   }
   // The page may be that of a reader who began before a change.
-  if (listing->entry_changes != (*node)->entry_changes || (offset == 0 && !(*node)->owned)) DropPage(*listing);
-  listing->offsets = (*node)->offsets->Table(table);
+  if (listing->entry_changes != node->entry_changes || (offset == 0 && !node->owned)) DropPage(*listing);
+  listing->offsets = node->offsets->Table(table);
   Result<std::vector<DirectoryEntry>> entries = Stale("the listing has been paused for too long");
   if (listing->offsets) {
     entries = co_await ReadFrom(std::move(caller), listing, offset - (offset == 0 ? 0 : first), plus, std::move(fits));
@@ -149,10 +147,9 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::ReadShared(Caller caller,
 Task<Result<std::vector<DirectoryEntry>>> Directories::ReadFrom(Caller caller, ListingRef listing, uint64_t offset,
                                                                 bool plus, Fits fits) {
   std::vector<DirectoryEntry> entries;
-  auto place = co_await PlaceOf(caller, listing, std::max(offset, ListingOffsets::kStart));
-  if (!place) co_return Fail(std::move(place).error());
-  if (!*place) co_return entries;
-  PICKET_CO_TRY(co_await Reach(caller, listing, **place));
+  PICKET_CO_ASSIGN(place, co_await PlaceOf(caller, listing, std::max(offset, ListingOffsets::kStart)));
+  if (!place) co_return entries;
+  PICKET_CO_TRY(co_await Reach(caller, listing, *place));
 
   for (; offset < ListingOffsets::kStart; ++offset) {
     DirectoryEntry dots = Dots(*listing, offset);
@@ -164,7 +161,7 @@ Task<Result<std::vector<DirectoryEntry>>> Directories::ReadFrom(Caller caller, L
   cache_.listing_use().Listed(parent->id, env_.Now());
   const bool enters_files =
       parent->owned || parent->in_snapshot() || options_.cache_names || cache_.listing_use().UsesFiles(env_.Now());
-  const std::string* previous = &**place;
+  const std::string* previous = &*place;
   const bool continues = parent->owned && enters && *previous <= parent->known_to;
   int index = listing->IndexAfter(*previous);
   for (; index < listing->entries.size(); ++index) {

@@ -37,9 +37,8 @@ Opened Files::AddHandle(const Caller& caller, const NodeRef& node, OpenFlags fla
 Task<Result<Created>> Files::Create(Caller caller, NodeId parent_id, std::string name, NewNode made, OpenFlags flags) {
   if (caller.pid != kHiddenProcess) told_stale_.erase(caller.pid);
   while (true) {
-    const auto parent = names_.ParentToChange(caller, parent_id, name);
-    if (!parent) co_return Fail(parent.error());
-    auto created = co_await CreateNew(caller, *parent, name, made, flags);
+    PICKET_CO_ASSIGN(parent, names_.ParentToChange(caller, parent_id, name));
+    auto created = co_await CreateNew(caller, parent, name, made, flags);
     if (created) co_return created;
     const bool taken = created.error().code == Code::kIsDirectory ||
                        (created.error().code == Code::kConflict && RefusalOf(created.error()) == 0);
@@ -60,14 +59,12 @@ Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::strin
   request.set_checks_room(true);
   if (flags.exclusive) request.mutable_conditions()->set_if_absent(true);  // a hidden file may have reserved the name
   *request.mutable_limits() = sessions_.limits();
-  const auto question = co_await names_.BeginAddition(caller, parent);
-  if (!question) co_return Fail(question.error());
-  question->Stamp(request.mutable_caller());
+  PICKET_CO_ASSIGN(question, co_await names_.BeginAddition(caller, parent));
+  question.Stamp(request.mutable_caller());
   Client client;
   auto answer = co_await sessions_.Create(caller, std::move(request), &client);
-  const auto added = names_.Added(caller, *question, name, answer);
-  if (!added) co_return Fail(added.error());
-  const NodeTable::Use node(nodes_, *added);
+  PICKET_CO_ASSIGN(added, names_.Added(caller, question, name, answer));
+  const NodeTable::Use node(nodes_, added);
   if (attachment_.Holds(client) && node->session() == nullptr) {
     if (Status begun = sessions_.Begin(node.ref(), client, OpenedSession::Of(std::move(*answer))); !begun) {
       nodes_.Forget(node->id, 1);
@@ -81,12 +78,11 @@ Task<Result<Created>> Files::CreateNew(Caller caller, NodeRef parent, std::strin
 }
 
 Task<Result<Created>> Files::OpenExisting(Caller caller, NodeId parent, std::string name, OpenFlags flags) {
-  auto entry = co_await names_.Lookup(caller, parent, std::move(name));
-  if (!entry) co_return Fail(std::move(entry).error());
-  const NodeRef node = nodes_.Get(entry->node).value_or(nullptr);
+  PICKET_CO_ASSIGN(entry, co_await names_.Lookup(caller, parent, std::move(name)));
+  const NodeRef node = nodes_.Get(entry.node).value_or(nullptr);
   if (!node) co_return Misdirected();
   Result<Opened> opened = Stale("the name leads to a special file");
-  if (entry->attributes.kind == Kind::kFile) {
+  if (entry.attributes.kind == Kind::kFile) {
     opened = co_await OpenNode(caller, node, flags, /*looked_up=*/true);
     if (!opened && co_await HasVanished(caller, node, opened.error())) opened.error().code = Code::kNotFound;
   }
@@ -94,8 +90,8 @@ Task<Result<Created>> Files::OpenExisting(Caller caller, NodeId parent, std::str
     nodes_.Forget(node->id, 1);
     co_return Fail(std::move(opened).error());
   }
-  entry->attributes = ReportAttributes(*node, env_.Now());
-  co_return Created{std::move(*entry), *opened};
+  entry.attributes = ReportAttributes(*node, env_.Now());
+  co_return Created{std::move(entry), *opened};
 }
 
 // ---- opening ---------------------------------------------------------------------------------------
@@ -129,21 +125,20 @@ bool Files::MayBeLastWalk(uint32_t pid) const {
 }
 
 Task<Result<Opened>> Files::Open(Caller caller, NodeId id, OpenFlags flags) {
-  const auto node = nodes_.Get(id);
-  if (!node) co_return Fail(node.error());
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
   const bool repeated = MayBeLastWalk(caller.pid);
   // Hidden threads share one ID, and another one's last walk may be yet to come.
   const bool shared = caller.pid == kHiddenProcess && !options_.cache_names;
   if (!shared) told_stale_.erase(caller.pid);
   if (flags.execute) caller.user = attachment_.Executing(caller.user);
-  auto opened = co_await OpenNode(caller, *node, flags, repeated);
+  auto opened = co_await OpenNode(caller, node, flags, repeated);
   if (opened || !IsFenced(opened.error().code)) co_return opened;
   if (!repeated) NoteStale(caller.pid);
-  if (!repeated || flags.execute || !co_await HasVanished(caller, *node, opened.error())) co_return opened;
+  if (!repeated || flags.execute || !co_await HasVanished(caller, node, opened.error())) co_return opened;
   // The file was deleted after the second lookup. The kernel does not say whether the open has O_CREAT, so neither
   // ENOENT nor a new file would be right. The open succeeds as if it had come just before the deletion.
-  if ((*node)->session() == nullptr) (*node)->removed = true;
-  co_return AddHandle(caller, *node, {.read = flags.read, .truncate = flags.truncate, .vanished = true});
+  if (node->session() == nullptr) node->removed = true;
+  co_return AddHandle(caller, node, {.read = flags.read, .truncate = flags.truncate, .vanished = true});
 }
 
 Task<bool> Files::HasVanished(Caller caller, NodeRef node, Error error) {

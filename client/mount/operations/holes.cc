@@ -21,16 +21,15 @@ Task<Status> Holes::Punch(Caller caller, HandleRef handle, uint64_t begin, uint6
   while (begin < end) {
     const uint64_t first = begin / chunk_size;
     const auto count = static_cast<uint32_t>(std::min((end - 1) / chunk_size - first + 1, kChunksPerPage));
-    const auto page = co_await session->client->ChunkPage("", first, count, &file);
-    if (!page) co_return Fail(page.error());
-    for (const proto::ChunkLocation& chunk : page->chunks()) {
+    PICKET_CO_ASSIGN(page, co_await session->client->ChunkPage("", first, count, &file));
+    for (const proto::ChunkLocation& chunk : page.chunks()) {
       const uint64_t start = chunk.index() * chunk_size;
       const uint64_t held =
           session->writer->OpenLength(chunk.index()).value_or(chunk.sealed() ? chunk.length() : chunk_size);
       PICKET_CO_TRY(co_await WriteZeros(caller, handle, std::max(begin, start), std::min(end, start + held)));
       begin = start + chunk_size;
     }
-    if (!page->more() || page->chunks().empty()) break;
+    if (!page.more() || page.chunks().empty()) break;
   }
   co_return Status();
 }

@@ -37,9 +37,8 @@ bool NeedsOwner(const AttributeChange& change) {
 }  // namespace
 
 Task<Result<Attributes>> Metadata::Get(Caller caller, NodeId id) {
-  const auto found = nodes_.Get(id);
-  if (!found) co_return Fail(found.error());
-  const NodeRef& node = *found;
+  PICKET_CO_ASSIGN(found, nodes_.Get(id));
+  const NodeRef& node = found;
   const bool expired = env_.Now() >= node->valid_until && !PICKET_MUTANT(mount_attributes_expire);
   if ((expired || node->written_elsewhere()) && (!node->removed || node->kept()) && !node->pruned) {
     const Status fetched = co_await revalidation_.Renew(caller, node);
@@ -69,19 +68,18 @@ Task<Result<Attributes>> Metadata::Get(Caller caller, NodeId id) {
 }
 
 Task<Result<Attributes>> Metadata::Set(Caller caller, NodeId id, AttributeChange change) {
-  const auto node = nodes_.Get(id);
-  if (!node) co_return Fail(node.error());
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
   // No name has led to an open file, and the kernel would not repeat ftruncate(2) after ESTALE.
   if (handles_.Get(change.handle)) caller.by_path.reset();
-  PICKET_CO_TRY(fence_.MayChange(caller, **node));
-  PICKET_CO_TRY(fence_.Check(*node));
-  if (NeedsOwner(change) && !attachment_.in_volume()) PICKET_CO_TRY(co_await CheckMaySetTimes(caller.user, *node));
-  if (change.size) PICKET_CO_TRY(co_await SetSize(caller, *node, &change));
-  if (change.mode) PICKET_CO_TRY(co_await set_ids_.BeforeSetting(caller, *node, *change.mode));
+  PICKET_CO_TRY(fence_.MayChange(caller, *node));
+  PICKET_CO_TRY(fence_.Check(node));
+  if (NeedsOwner(change) && !attachment_.in_volume()) PICKET_CO_TRY(co_await CheckMaySetTimes(caller.user, node));
+  if (change.size) PICKET_CO_TRY(co_await SetSize(caller, node, &change));
+  if (change.mode) PICKET_CO_TRY(co_await set_ids_.BeforeSetting(caller, node, *change.mode));
   const bool resizes = change.size.has_value();
-  PICKET_CO_TRY(co_await SetOthers(caller, *node, std::move(change)));
-  if (resizes && CheckWanted(caller)) (*node)->kernel_size.HasGrownTo((*node)->length());
-  co_return ReportAttributes(**node, env_.Now());
+  PICKET_CO_TRY(co_await SetOthers(caller, node, std::move(change)));
+  if (resizes && CheckWanted(caller)) node->kernel_size.HasGrownTo(node->length());
+  co_return ReportAttributes(*node, env_.Now());
 }
 
 // POSIX lets only the owner set a time other than the present. The master cannot tell the two apart, and checks only
@@ -91,9 +89,8 @@ Task<Status> Metadata::CheckMaySetTimes(UserRef user, NodeRef node) {
   if (!owns() || env_.Now() >= node->valid_until) PICKET_CO_TRY(co_await revalidation_.Fetch(user, node));
   if (owns()) co_return Status();
   const Client client = attachment_.As(user);
-  const auto identity = co_await client->Gateways(/*defaults_only=*/true);
-  if (!identity) co_return Fail(identity.error());
-  if (identity->superuser()) co_return Status();
+  PICKET_CO_ASSIGN(identity, co_await client->Gateways(/*defaults_only=*/true));
+  if (identity.superuser()) co_return Status();
   co_return Refuse(std::errc::operation_not_permitted, "only the owner may set a time other than the present");
 }
 
@@ -135,9 +132,8 @@ Task<Status> Metadata::StoreOverwrites(Caller caller, NodeRef node, RightsChange
   const Status stored = co_await write_back_.OnAll(caller, node, WriteEvent::kOpenUp);
   if (stored) co_return stored;
   PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, node));
-  const auto acl = co_await GetAcl(caller, node->id);
-  if (!acl) co_return Fail(acl.error());
-  co_return change.MayGiveRights(node->status, *acl) ? stored : Status();
+  PICKET_CO_ASSIGN(acl, co_await GetAcl(caller, node->id));
+  co_return change.MayGiveRights(node->status, acl) ? stored : Status();
 }
 
 Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange change) {
@@ -191,12 +187,11 @@ Task<Status> Metadata::SetOthers(Caller caller, NodeRef node, AttributeChange ch
 }
 
 Task<Status> Metadata::Access(Caller caller, NodeId id, uint32_t rights) {
-  const auto node = nodes_.Get(id);
-  if (!node) co_return Fail(node.error());
-  if ((rights & kWriteRight) != 0) PICKET_CO_TRY(fence_.CheckWritable(**node));
-  Status allowed = co_await cache_.Access(caller.user, *node, rights);
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
+  if ((rights & kWriteRight) != 0) PICKET_CO_TRY(fence_.CheckWritable(*node));
+  Status allowed = co_await cache_.Access(caller.user, node, rights);
   // The file has been replaced. The kernel would look the name up again only once, and that file may be gone too.
-  const Node::Name* const last = (*node)->names.empty() ? (*node)->lost_name.get() : &(*node)->names.back();
+  const Node::Name* const last = node->names.empty() ? node->lost_name.get() : &node->names.back();
   if (!allowed && allowed.error().code == Code::kNotFound && last != nullptr) {
     const Node::Name name = *last;
     if (const auto parent = nodes_.Get(name.parent)) {
@@ -206,26 +201,24 @@ Task<Status> Metadata::Access(Caller caller, NodeId id, uint32_t rights) {
   }
   if (!allowed) co_return FailOfNode(allowed.error());
   // The master grants a superuser everything, but POSIX lets nobody execute a file without any x bit.
-  if ((rights & kExecuteRight) != 0 && !(*node)->is_directory() && ((*node)->status.mode() & 0111) == 0) {
+  if ((rights & kExecuteRight) != 0 && !node->is_directory() && (node->status.mode() & 0111) == 0) {
     co_return Fail(Code::kPermissionDenied, "the file is not executable");
   }
   co_return Status();
 }
 
 Task<Result<std::string>> Metadata::ReadLink(NodeId id) {
-  const auto node = nodes_.Get(id);
-  if (!node) co_return Fail(node.error());
-  const proto::SpecialFile& special = (*node)->status.special();
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
+  const proto::SpecialFile& special = node->status.special();
   if (special.kind() != proto::SpecialFile::SYMLINK)
     co_return Refuse(std::errc::invalid_argument, "not a symbolic link");
   co_return special.target();
 }
 
 Task<Result<Space>> Metadata::StatFileSystem(Caller caller) {
-  const auto root = nodes_.Get(kRootNode);
-  if (!root) co_return Fail(root.error());
+  PICKET_CO_ASSIGN(root, nodes_.Get(kRootNode));
   proto::StatFileSystemRequest request;
-  request.set_path((*root)->in_snapshot() ? "/" : (*root)->Path());
+  request.set_path(root->in_snapshot() ? "/" : root->Path());
   uint64_t uncounted = 0;
   if (attachment_.in_volume()) uncounted = co_await room_.UncountedSize();
   const Client client = attachment_.As(caller.user);
@@ -241,11 +234,10 @@ Task<Result<Space>> Metadata::StatFileSystem(Caller caller) {
 // ---- extended attributes ---------------------------------------------------------------------------
 
 Task<Result<std::string>> Metadata::GetXattr(Caller caller, NodeId id, std::string name) {
-  const auto node = nodes_.Get(id);
-  if (!node) co_return Fail(node.error());
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
   if (IsStoredXattr(name)) {
     proto::XattrRequest request;
-    request.set_path((*node)->Path());
+    request.set_path(node->Path());
     request.mutable_xattr()->set_name(std::move(name));
     const Client client = attachment_.As(caller.user);
     const auto answer = co_await client->Xattr(std::move(request));
@@ -264,12 +256,11 @@ Task<bool> Metadata::LacksXattrs(Caller caller, NodeRef node) {
 }
 
 Task<Result<std::vector<std::string>>> Metadata::ListXattrs(Caller caller, NodeId id) {
-  const auto node = nodes_.Get(id);
-  if (!node) co_return Fail(node.error());
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
   std::vector<std::string> names;
-  if (co_await LacksXattrs(caller, *node)) co_return names;
+  if (co_await LacksXattrs(caller, node)) co_return names;
   const Client client = attachment_.As(caller.user);
-  const auto answer = co_await client->GetXattrs((*node)->Path());
+  const auto answer = co_await client->GetXattrs(node->Path());
   // listxattr(2) needs no right to read the file. It leaves out what the caller may not see.
   if (!answer && answer.error().code == Code::kPermissionDenied) co_return names;
   if (!answer) co_return FailOfNode(answer.error());
@@ -281,30 +272,28 @@ Task<Result<std::vector<std::string>>> Metadata::ListXattrs(Caller caller, NodeI
 
 Task<Status> Metadata::ChangeXattr(Caller caller, NodeId id, std::string name, std::optional<std::string> value,
                                    XattrMode mode) {
-  const auto node = nodes_.Get(id);
-  if (!node) co_return Fail(node.error());
-  PICKET_CO_TRY(fence_.MayChange(caller, **node));
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
+  PICKET_CO_TRY(fence_.MayChange(caller, *node));
   if (!IsStoredXattr(name)) {
     co_return Refuse(std::errc::operation_not_supported, "only user.* and trusted.* attributes are stored");
   }
   proto::XattrRequest request;
   request.set_action(value ? proto::XattrRequest::SET : proto::XattrRequest::REMOVE);
-  request.set_path((*node)->Path());
+  request.set_path(node->Path());
   request.mutable_xattr()->set_name(std::move(name));
   if (value) request.mutable_xattr()->set_value(std::move(*value));
   if (mode != XattrMode::kCreateOrReplace) request.set_must_exist(mode == XattrMode::kReplace);
-  const auto answer = co_await fence_.Change<proto::XattrResponse>(caller, *node, proto::XATTR, std::move(request));
+  const auto answer = co_await fence_.Change<proto::XattrResponse>(caller, node, proto::XATTR, std::move(request));
   if (!answer) co_return FailOfNode(answer.error());
-  nodes_.Expire(**node);
+  nodes_.Expire(*node);
   co_return Status();
 }
 
 Task<Result<proto::Acl>> Metadata::GetAcl(Caller caller, NodeId id) {
-  const auto node = nodes_.Get(id);
-  if (!node) co_return Fail(node.error());
-  if (!(*node)->status.extended_acl()) co_return proto::Acl();
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
+  if (!node->status.extended_acl()) co_return proto::Acl();
   const Client client = attachment_.As(caller.user);
-  auto answer = co_await CallAcl(client.get(), (*node)->Path(), proto::AclRequest::GET);
+  auto answer = co_await CallAcl(client.get(), node->Path(), proto::AclRequest::GET);
   // A kernel that checks permissions asks this too on its way to an open, and then walks the path once more (I947).
   if (!answer && answer.error().code == Code::kNotFound) files_.NoteStale(caller.pid);
   if (!answer) co_return FailOfNode(std::move(answer).error());
@@ -312,26 +301,25 @@ Task<Result<proto::Acl>> Metadata::GetAcl(Caller caller, NodeId id) {
 }
 
 Task<Status> Metadata::SetAcl(Caller caller, NodeId id, bool defaults, proto::Acl entries) {
-  const auto node = nodes_.Get(id);
-  if (!node) co_return Fail(node.error());
-  PICKET_CO_TRY(fence_.MayChange(caller, **node));
+  PICKET_CO_ASSIGN(node, nodes_.Get(id));
+  PICKET_CO_TRY(fence_.MayChange(caller, *node));
   if (entries.entries().empty() && !defaults) {
     // As on Linux, the mode stays.
-    PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, *node));
-    entries = AclOfMode((*node)->status.mode());
+    PICKET_CO_TRY(co_await revalidation_.Fetch(caller.user, node));
+    entries = AclOfMode(node->status.mode());
   }
   const RightsChange rights{.acl = entries};
-  if (!defaults) PICKET_CO_TRY(co_await StoreOverwrites(caller, *node, rights));
+  if (!defaults) PICKET_CO_TRY(co_await StoreOverwrites(caller, node, rights));
   proto::AclRequest request;
   request.set_action(entries.entries().empty() ? proto::AclRequest::REMOVE_DEFAULT : proto::AclRequest::SET);
-  request.set_path((*node)->Path());
+  request.set_path(node->Path());
   *request.mutable_acl() = std::move(entries);
   const Mono asked = env_.Now();
-  auto answer = co_await fence_.Change<proto::AclResponse>(caller, *node, proto::ACL, std::move(request));
+  auto answer = co_await fence_.Change<proto::AclResponse>(caller, node, proto::ACL, std::move(request));
   if (!answer) co_return FailOfNode(std::move(answer).error());
-  nodes_.Update(**node, std::move(*answer->mutable_status()), asked);
-  if ((*node)->owned) nodes_.Expire(**node);
-  if ((*node)->is_directory() && !defaults) cache_.RightsChanged((*node)->status.mod_revision());
+  nodes_.Update(*node, std::move(*answer->mutable_status()), asked);
+  if (node->owned) nodes_.Expire(*node);
+  if (node->is_directory() && !defaults) cache_.RightsChanged(node->status.mod_revision());
   co_await revalidation_.Invalidate(id, -1, 0);  // the kernel has the old mode
   co_return Status();
 }

@@ -72,24 +72,23 @@ Task<> Names::AwaitRemovals(NodeRef node) {
 }
 
 Task<Result<Entry>> Names::Lookup(Caller caller, NodeId parent_id, std::string name) {
-  const auto parent = nodes_.Get(parent_id);
-  if (!parent) co_return Fail(parent.error());
+  PICKET_CO_ASSIGN(parent, nodes_.Get(parent_id));
   if (!IsUtf8(name)) co_return Fail(Code::kNotFound, "no name is invalid UTF-8");
   PICKET_CO_TRY(CheckEntryName(name));
-  if (const auto known = nodes_.OwnChild(**parent, name)) {
+  if (const auto known = nodes_.OwnChild(*parent, name)) {
     if (*known) co_return nodes_.Revisit(**known);
     co_return Fail(Code::kNotFound, "the name does not exist");
   }
-  const NodeRef before = nodes_.Child(**parent, name);
-  const uint64_t changes = (*parent)->entry_changes;
-  auto answer = co_await cache_.Name(caller, *parent, name);
+  const NodeRef before = nodes_.Child(*parent, name);
+  const uint64_t changes = parent->entry_changes;
+  auto answer = co_await cache_.Name(caller, parent, name);
   if (!answer.value && answer.value.error().detail == ErrorDetail::kNameMoved) co_return Fail(answer.value.error());
   // The kernel does not lock the directory to revalidate a name, so this mount may have changed the name meanwhile. The
   // older response must not undo that.
-  if ((*parent)->entry_changes != changes && nodes_.Child(**parent, name) != before) {
+  if (parent->entry_changes != changes && nodes_.Child(*parent, name) != before) {
     co_return co_await Lookup(std::move(caller), parent_id, std::move(name));
   }
-  co_return co_await Found(std::move(caller), *parent, std::move(name), std::move(answer));
+  co_return co_await Found(std::move(caller), parent, std::move(name), std::move(answer));
 }
 
 std::optional<Entry> Names::LookupAtOnce(NodeId parent_id, const std::string& name) {
@@ -171,21 +170,18 @@ NodeRef Names::Enter(const Caller& caller, const Question& question, const std::
 
 template <class Response, class Request>
 Task<Result<Entry>> Names::Add(Caller caller, NodeRef parent, std::string name, proto::Method method, Request request) {
-  const auto question = co_await BeginAddition(caller, parent);
-  if (!question) co_return Fail(question.error());
-  question->Stamp(request.mutable_caller());
-  const auto node =
-      Added(caller, *question, name, co_await fence_.Change<Response>(caller, nullptr, method, std::move(request)));
-  if (!node) co_return Fail(node.error());
-  (*node)->complete = (*node)->owned && (*node)->is_directory();
-  co_return EntryOf(caller, *parent, name, **node);
+  PICKET_CO_ASSIGN(question, co_await BeginAddition(caller, parent));
+  question.Stamp(request.mutable_caller());
+  PICKET_CO_ASSIGN(node, Added(caller, question, name,
+                               co_await fence_.Change<Response>(caller, nullptr, method, std::move(request))));
+  node->complete = node->owned && node->is_directory();
+  co_return EntryOf(caller, *parent, name, *node);
 }
 
 Task<Result<Entry>> Names::Mknod(Caller caller, NodeId parent_id, std::string name, NewNode made, std::string target) {
-  const auto parent = ParentToChange(caller, parent_id, name);
-  if (!parent) co_return Fail(parent.error());
+  PICKET_CO_ASSIGN(parent, ParentToChange(caller, parent_id, name));
   if (made.kind == Kind::kDirectory) co_return Refuse(std::errc::invalid_argument, "mknod cannot make a directory");
-  auto request = NewRequest<proto::MakeNodeRequest>(caller, **parent, name, made);
+  auto request = NewRequest<proto::MakeNodeRequest>(caller, *parent, name, made);
   if (made.kind != Kind::kFile) {
     proto::SpecialFile& special = *request.mutable_special();
     special.set_kind(SpecialKindOf(made.kind));
@@ -195,67 +191,61 @@ Task<Result<Entry>> Names::Mknod(Caller caller, NodeId parent_id, std::string na
       special.set_device_minor(made.device_minor);
     }
   }
-  co_return co_await Add<proto::NewNameResponse>(std::move(caller), *parent, std::move(name), proto::MAKE_NODE,
+  co_return co_await Add<proto::NewNameResponse>(std::move(caller), parent, std::move(name), proto::MAKE_NODE,
                                                  std::move(request));
 }
 
 Task<Result<Entry>> Names::Mkdir(Caller caller, NodeId parent_id, std::string name, NewNode made) {
-  const auto parent = ParentToChange(caller, parent_id, name);
-  if (!parent) co_return Fail(parent.error());
-  auto request = NewRequest<proto::MkdirRequest>(caller, **parent, name, made);
-  co_return co_await Add<proto::MkdirResponse>(std::move(caller), *parent, std::move(name), proto::MKDIR,
+  PICKET_CO_ASSIGN(parent, ParentToChange(caller, parent_id, name));
+  auto request = NewRequest<proto::MkdirRequest>(caller, *parent, name, made);
+  co_return co_await Add<proto::MkdirResponse>(std::move(caller), parent, std::move(name), proto::MKDIR,
                                                std::move(request));
 }
 
 Task<Result<Entry>> Names::Link(Caller caller, NodeId node_id, NodeId parent_id, std::string name) {
-  const auto parent = ParentToChange(caller, parent_id, name);
-  if (!parent) co_return Fail(parent.error());
-  const auto node = nodes_.Get(node_id);
-  if (!node) co_return Fail(node.error());
-  if ((*node)->in_snapshot()) co_return Refuse(std::errc::cross_device_link, "a file in a snapshot cannot be linked");
+  PICKET_CO_ASSIGN(parent, ParentToChange(caller, parent_id, name));
+  PICKET_CO_ASSIGN(node, nodes_.Get(node_id));
+  if (node->in_snapshot()) co_return Refuse(std::errc::cross_device_link, "a file in a snapshot cannot be linked");
   NameCountTurn counting;
-  co_await HoldNameCount(&nodes_, *node, /*from_names=*/1, &counting);
+  co_await HoldNameCount(&nodes_, node, /*from_names=*/1, &counting);
   proto::LinkRequest request;
-  request.set_existing((*node)->Path());
-  request.set_path((*parent)->PathOf(name));
-  const auto question = co_await BeginAddition(caller, *parent);
-  if (!question) co_return Fail(question.error());
-  question->Stamp(request.mutable_caller());
-  const auto answer = co_await fence_.Change<proto::NewNameResponse>(caller, *node, proto::LINK, std::move(request));
-  if (answer && (*node)->owned) {
-    (*node)->status.set_link_count((*node)->name_count() + 1);
-    nodes_.Expire(**node);
+  request.set_existing(node->Path());
+  request.set_path(parent->PathOf(name));
+  PICKET_CO_ASSIGN(question, co_await BeginAddition(caller, parent));
+  question.Stamp(request.mutable_caller());
+  const auto answer = co_await fence_.Change<proto::NewNameResponse>(caller, node, proto::LINK, std::move(request));
+  if (answer && node->owned) {
+    node->status.set_link_count(node->name_count() + 1);
+    nodes_.Expire(*node);
   }
-  const auto linked = Added(caller, *question, name, answer);
-  if (!linked) co_return Fail(linked.error());
-  co_return EntryOf(caller, **parent, name, **linked);
+  PICKET_CO_ASSIGN(linked, Added(caller, question, name, answer));
+  co_return EntryOf(caller, *parent, name, *linked);
 }
 
 Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, proto::FileType type) {
-  const auto parent = ParentToChange(caller, parent_id, name);
-  if (!parent) co_return Fail(parent.error());
+  PICKET_CO_ASSIGN(parent, ParentToChange(caller, parent_id, name));
   NameCountTurn counting;
-  co_await HoldNameCount(&nodes_, nodes_.Child(**parent, name), /*from_names=*/2, &counting);
-  const Removal removal(*this, nodes_.Child(**parent, name));
+  co_await HoldNameCount(&nodes_, nodes_.Child(*parent, name), /*from_names=*/2, &counting);
+  const Removal removal(*this, nodes_.Child(*parent, name));
   proto::DeleteRequest request;
-  request.set_path((*parent)->PathOf(name));
+  request.set_path(parent->PathOf(name));
   request.set_only_type(type);
   request.set_ignore_upload_prefixes(type == proto::DIRECTORY);
   request.set_skip_trash(!options_.trash || type == proto::DIRECTORY);
   request.set_user(attachment_.NameOf(caller.user));
   request.set_keep(removal.keeps());
-  const Question question = cache_.Begin(*parent);
+  const Question question = cache_.Begin(parent);
   question.Stamp(request.mutable_caller());
   Client client;
   const auto answer = co_await fence_.Change<proto::DeleteResponse>(caller, nullptr, proto::DELETE, request, &client);
   if (!answer) {
-    if (answer.error().code != Code::kNotEmpty) cache_.Forget(**parent, name);
+    if (answer.error().code != Code::kNotEmpty) cache_.Forget(*parent, name);
     co_return Fail(answer.error());
   }
   cache_.NoteChange(caller.user, question, name, nullptr, answer->revision(), answer->promises());
-  nodes_.EntriesChanged(**parent, answer->revision(), type == proto::DIRECTORY ? -1 : 0, answer->promises(),
+  nodes_.EntriesChanged(*parent, answer->revision(), type == proto::DIRECTORY ? -1 : 0, answer->promises(),
                         question.asked);
-  nodes_.NoteRemoved(**parent, name);
+  nodes_.NoteRemoved(*parent, name);
   counting.turn.Release();
   co_await Removed(removal.node(), removal.keeps(), answer->kept_inode(), client);
   co_return Status();
@@ -263,37 +253,34 @@ Task<Status> Names::Remove(Caller caller, NodeId parent_id, std::string name, pr
 
 Task<Status> Names::Rename(Caller caller, NodeId parent_id, std::string name, NodeId new_parent_id,
                            std::string new_name, bool no_replace) {
-  const auto from = ParentToChange(caller, parent_id, name);
-  if (!from) co_return Fail(from.error());
-  const auto to = ParentToChange(caller, new_parent_id, new_name);
-  if (!to) co_return Fail(to.error());
-  const auto target = co_await BeginAddition(caller, *to);
-  if (!target) co_return Fail(target.error());
+  PICKET_CO_ASSIGN(from, ParentToChange(caller, parent_id, name));
+  PICKET_CO_ASSIGN(to, ParentToChange(caller, new_parent_id, new_name));
+  PICKET_CO_ASSIGN(target, co_await BeginAddition(caller, to));
   NameCountTurn counting;
-  if (!no_replace) co_await HoldNameCount(&nodes_, nodes_.Child(**to, new_name), /*from_names=*/2, &counting);
-  const NodeRef moved = nodes_.Child(**from, name);
-  const Removal removal(*this, no_replace ? nullptr : nodes_.Child(**to, new_name));
+  if (!no_replace) co_await HoldNameCount(&nodes_, nodes_.Child(*to, new_name), /*from_names=*/2, &counting);
+  const NodeRef moved = nodes_.Child(*from, name);
+  const Removal removal(*this, no_replace ? nullptr : nodes_.Child(*to, new_name));
   proto::RenameRequest request;
-  request.set_from((*from)->PathOf(name));
-  request.set_to((*to)->PathOf(new_name));
+  request.set_from(from->PathOf(name));
+  request.set_to(to->PathOf(new_name));
   request.set_overwrite(!no_replace);
   request.set_replace_empty_directory(!no_replace);
   request.set_keep_replaced(removal.keeps());
-  const Question source = cache_.Begin(*from);
-  if (source.ticket.period != 0) target->Stamp(request.mutable_caller());
+  const Question source = cache_.Begin(from);
+  if (source.ticket.period != 0) target.Stamp(request.mutable_caller());
   Client client;
   const auto answer = co_await fence_.Change<proto::RenameResponse>(caller, nullptr, proto::RENAME, request, &client);
   if (!answer || (moved && moved == removal.node())) {  // or two names of one file
-    cache_.Forget(**from, name);
-    cache_.Forget(**to, new_name);
+    cache_.Forget(*from, name);
+    cache_.Forget(*to, new_name);
     co_return answer ? Status() : Fail(answer.error());
   }
-  NoteRenamed(caller, source, name, *target, new_name, *answer, moved);
+  NoteRenamed(caller, source, name, target, new_name, *answer, moved);
   const int left = moved && moved->is_directory() ? 1 : 0;
   const int entered = removal.node() ? 0 : left;
-  nodes_.EntriesChanged(**from, answer->revision(), *from == *to ? entered - left : -left, answer->promises(),
+  nodes_.EntriesChanged(*from, answer->revision(), from == to ? entered - left : -left, answer->promises(),
                         source.asked);
-  nodes_.EntriesChanged(**to, answer->revision(), entered, answer->promises(), source.asked);
+  nodes_.EntriesChanged(*to, answer->revision(), entered, answer->promises(), source.asked);
   counting.turn.Release();
   co_await Removed(removal.node(), removal.keeps(), answer->kept_inode(), client);
   if (moved) co_await lease_.Carry(moved);

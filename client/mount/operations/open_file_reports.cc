@@ -107,11 +107,10 @@ Task<Status> OpenFileReports::Send(UserRef user, std::span<const NodeRef> files,
     file.set_length(node->status.length());
   }
   const Client client = attachment_.As(user);
-  const auto response = co_await client->Ask<proto::OpenFileReportResponse>(proto::OPEN_FILE_REPORT, report);
-  if (!response) co_return Fail(response.error());
-  files_expire_ = response->report_opens();
+  PICKET_CO_ASSIGN(response, co_await client->Ask<proto::OpenFileReportResponse>(proto::OPEN_FILE_REPORT, report));
+  files_expire_ = response.report_opens();
   if (files_expire_ && !files.empty()) report_until_ = env_.Now() + kForgottenWithin;
-  const std::set<uint64_t> changed(response->changed().begin(), response->changed().end());
+  const std::set<uint64_t> changed(response.changed().begin(), response.changed().end());
   for (const NodeRef& node : files) {
     if (!node->active || node->active->readers == 0 || IsWrittenHere(*node)) continue;
     // The end of a session need not change the generation or the length.
@@ -119,9 +118,9 @@ Task<Status> OpenFileReports::Send(UserRef user, std::span<const NodeRef> files,
     // A lookup may have brought the new status already.
     if ((!written && node->PagesAreCurrent()) || node->failure || PICKET_MUTANT(mount_refreshes_open_files)) continue;
     if (awaited != nullptr) {
-      awaited->push_back(Refresh(user, NodeTable::Use(nodes_, node), written, response->revision()));
+      awaited->push_back(Refresh(user, NodeTable::Use(nodes_, node), written, response.revision()));
     } else if (!std::exchange(node->active->refreshing, true)) {
-      env_.Spawn(RefreshInBackground(user, NodeTable::Use(nodes_, node), written, response->revision()));
+      env_.Spawn(RefreshInBackground(user, NodeTable::Use(nodes_, node), written, response.revision()));
     }
   }
   co_return Status();

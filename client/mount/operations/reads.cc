@@ -139,10 +139,9 @@ Task<Result<std::vector<Buffer>>> Reads::Stored(HandleRef handle, uint64_t begin
       }
     }
     const uint64_t size = PieceStream::PieceEnd(at, end, handle->node->status.chunk_size()) - at;
-    auto bytes = co_await ReadPiece(handle->user, handle->node.ref(), at, size, 0);
-    if (!bytes) co_return Fail(std::move(bytes).error());
-    handle->run.by_descriptor = bytes->by_descriptor;
-    pieces.push_back(PadHole(env_, std::move(bytes->data), size));
+    PICKET_CO_ASSIGN(bytes, co_await ReadPiece(handle->user, handle->node.ref(), at, size, 0));
+    handle->run.by_descriptor = bytes.by_descriptor;
+    pieces.push_back(PadHole(env_, std::move(bytes.data), size));
   }
   co_return pieces;
 }

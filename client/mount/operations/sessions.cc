@@ -91,13 +91,12 @@ Status Sessions::Begin(const NodeRef& node, Client client, OpenedSession opened)
   session->mtime_ns = session->stored_mtime_ns = opened.status.mtime_ns();
   const std::optional<proto::Room> room = opened.room;
   const uint64_t revision = opened.revision;
-  auto writer = client->StartRandomWriter(std::move(opened),
-                                          {.path = node->status.name(), .patience = kForever, .resumable = true},
-                                          /*waits_for_servers=*/true);
-  if (!writer) return Fail(std::move(writer).error());
-  if (room) room_.Begin(*session, (*writer)->status(), *room, revision);
+  PICKET_ASSIGN(writer, client->StartRandomWriter(
+                            std::move(opened), {.path = node->status.name(), .patience = kForever, .resumable = true},
+                            /*waits_for_servers=*/true));
+  if (room) room_.Begin(*session, writer->status(), *room, revision);
   session->client = std::move(client);
-  session->writer = std::move(*writer);
+  session->writer = std::move(writer);
   node->active->session = std::move(session);
   ++counters_.write_sessions;
   return {};

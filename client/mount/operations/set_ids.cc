@@ -59,12 +59,10 @@ Task<Status> SetIds::Run(Caller caller, NodeRef node, WriteFlags flags, bool hol
 // session. This is needed even if the file has none yet, since another client may set them.
 Task<Status> SetIds::LeaveSuperusersSession(UserRef user, NodeRef node) {
   if (!IsOthersSession(user, *node) || PICKET_MUTANT(mount_superusers_session)) co_return Status();
-  const auto keeps = co_await IsSuperuser(node->session()->client);
-  if (!keeps) co_return Fail(keeps.error());
-  if (!*keeps) co_return Status();
-  const auto may_keep = co_await IsSuperuser(attachment_.As(user));
-  if (!may_keep) co_return Fail(may_keep.error());
-  if (*may_keep) co_return Status();
+  PICKET_CO_ASSIGN(keeps, co_await IsSuperuser(node->session()->client));
+  if (!keeps) co_return Status();
+  PICKET_CO_ASSIGN(may_keep, co_await IsSuperuser(attachment_.As(user)));
+  if (may_keep) co_return Status();
   co_return co_await write_back_.End(node);
 }
 
@@ -92,11 +90,10 @@ Task<Result<bool>> SetIds::IsSuperuser(Client client) {
   if (const auto known = known_.find(name); known != known_.end() && env_.Now() < known->second.until) {
     co_return known->second.superuser;
   }
-  const auto identity = co_await client->Gateways(/*defaults_only=*/true);
-  if (!identity) co_return Fail(identity.error());
+  PICKET_CO_ASSIGN(identity, co_await client->Gateways(/*defaults_only=*/true));
   if (known_.size() >= kMaxKnownUsers) known_.clear();
-  known_[name] = {.superuser = identity->superuser(), .until = env_.Now() + kKnownFor};
-  co_return identity->superuser();
+  known_[name] = {.superuser = identity.superuser(), .until = env_.Now() + kKnownFor};
+  co_return identity.superuser();
 }
 
 Task<Status> SetIds::BeforeSetting(Caller caller, NodeRef node, uint32_t mode) {

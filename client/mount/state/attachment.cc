@@ -38,15 +38,14 @@ Task<Status> Attachment::Connect() {
 
 Task<Status> Attachment::CheckHeld(std::string sequencer) {
   PICKET_CO_TRY(co_await fs_.UnderLock(sequencer));
-  const auto state = co_await fs_.CheckSequencer(sequencer);
-  if (!state) co_return Fail(state.error());
-  if (state->verdict() == proto::CheckSequencerResponse::FORGED) {
+  PICKET_CO_ASSIGN(state, co_await fs_.CheckSequencer(sequencer));
+  if (state.verdict() == proto::CheckSequencerResponse::FORGED) {
     co_return Fail(Error(Code::kTokenForged, "this cluster has not issued the sequencer")
                        .WithNextStep("give the value that PICKET_SEQUENCER has inside picket lock"));
   }
-  if (state->verdict() != proto::CheckSequencerResponse::STALE) co_return Status();
+  if (state.verdict() != proto::CheckSequencerResponse::STALE) co_return Status();
   co_return Fail(Error(Code::kStaleLock, fmt::format("the lock of {} is no longer held: {}",
-                                                     Abbreviated(state->sequencer().path()), state->detail()))
+                                                     Abbreviated(state.sequencer().path()), state.detail()))
                      .WithNextStep("take the lock again"));
 }
 
@@ -79,12 +78,11 @@ Task<Status> Attachment::Ensure() {
   }
   if (detached_) co_return Refuse(std::errc::not_connected, "the mount has stopped");
   Mono asked;
-  const auto attached = co_await Ask(&asked);
-  if (!attached) co_return Fail(attached.error());
-  volume_ = attached->volume();
-  sole_writer_ = volume_ != 0 && !attached->shared_volume();
-  const Nanos soft_limit = std::chrono::milliseconds(attached->soft_limit_ms());
-  Set(attached->attachment());
+  PICKET_CO_ASSIGN(attached, co_await Ask(&asked));
+  volume_ = attached.volume();
+  sole_writer_ = volume_ != 0 && !attached.shared_volume();
+  const Nanos soft_limit = std::chrono::milliseconds(attached.soft_limit_ms());
+  Set(attached.attachment());
   Renewed(asked, soft_limit);
   env_.Spawn(Renew(id_, soft_limit));
   co_return Status();

@@ -18,9 +18,8 @@ Task<Status> RecoverIfOpen(Client client, uint64_t inode, uint64_t generation, b
   if (!status->open() || status->generation() != generation) co_return Status();
   const bool kept = status->has_link_count() && status->link_count() == 0;  // an unlinked file is no guard's lock
   if (!known && !kept) {
-    const auto shown = co_await client->ShowLease(PathAt(inode));
-    if (!shown) co_return Fail(shown.error());
-    if (shown->lease().generation() != generation || shown->lease().lock()) co_return Status();
+    PICKET_CO_ASSIGN(shown, co_await client->ShowLease(PathAt(inode)));
+    if (shown.lease().generation() != generation || shown.lease().lock()) co_return Status();
   }
   const auto recovered = co_await client->RecoverLease(PathAt(inode), /*wait=*/false);
   co_return recovered ? Status() : Fail(recovered.error());

@@ -23,27 +23,25 @@ Task<Result<proto::LocateFragmentsResponse>> FragmentLocator::Serve(proto::Locat
 }
 
 Result<proto::LocateFragmentsResponse> FragmentLocator::LocateCopies(ChunkId chunk, Version version) const {
-  const auto record = chunks_.Get(chunk);
-  if (!record) return Fail(record.error());
+  PICKET_ASSIGN(record, chunks_.Get(chunk));
   // A client may read a fragment only as a part of its chunk (I374).
-  const bool sealed = *record && (*record)->sealed() && (*record)->inode() != 0 && !IsFragment(**record);
-  if (!sealed || ((*record)->current() != version.value && !PICKET_MUTANT(salvage_reader_version))) {
+  const bool sealed = record && record->sealed() && record->inode() != 0 && !IsFragment(*record);
+  if (!sealed || (record->current() != version.value && !PICKET_MUTANT(salvage_reader_version))) {
     return Fail(Code::kNotFound,
                 fmt::format("chunk {} is not sealed at version {}", ToString(chunk), version.ToString()));
   }
   proto::LocateFragmentsResponse response;
-  *response.mutable_copies() = view_.CopiesOf(chunk, **record);
+  *response.mutable_copies() = view_.CopiesOf(chunk, *record);
   return response;
 }
 
 Result<proto::LocateFragmentsResponse> FragmentLocator::Locate(ChunkId chunk, Version version) const {
-  auto record = chunks_.Get(chunk);
-  if (!record) return Fail(record.error());
-  if (!*record || !(*record)->has_coding() || (*record)->current() != version.value) {
+  PICKET_ASSIGN(record, chunks_.Get(chunk));
+  if (!record || !record->has_coding() || record->current() != version.value) {
     return Fail(Code::kNotFound,
                 fmt::format("chunk {} is not erasure coded at version {}", ToString(chunk), version.ToString()));
   }
-  const ChunkRow row{chunk, std::move(**record)};
+  const ChunkRow row{chunk, std::move(*record)};
   proto::ChunkLocation location = view_.Describe(row, /*all_replicas=*/true);
   if (location_hook_) PICKET_TRY(location_hook_(row, &location));
 

@@ -15,11 +15,10 @@ Task<Status> VerifyReplica(Orders* orders, const ServerTable* servers, SealedRep
   range.set_fragment(replica.chunk.value);
   range.set_version(replica.version.value);
   range.set_length(static_cast<uint32_t>(replica.length));
-  const auto answer = co_await orders->Send<proto::ScrubReplicasResponse>(
-      proto::SCRUB_REPLICAS, replica.server, server->incarnation, orders->NewAttempt(), std::move(order),
-      Orders::TimeFor(replica.length, 0));
-  if (!answer) co_return Fail(answer.error());
-  if (!answer->corrupt()) co_return Status();
+  PICKET_CO_ASSIGN(answer, co_await orders->Send<proto::ScrubReplicasResponse>(
+                               proto::SCRUB_REPLICAS, replica.server, server->incarnation, orders->NewAttempt(),
+                               std::move(order), Orders::TimeFor(replica.length, 0)));
+  if (!answer.corrupt()) co_return Status();
   co_return Fail(Code::kCorrupt, "the replica on chunkserver " + ToString(replica.server) + " is corrupt");
 }
 

@@ -36,24 +36,20 @@ Task<size_t> ChunkReading::Prepare(StepPacer* pacer, InodeId file, size_t limit)
 Status ChunkReading::ReadMore(InodeId id, size_t count, File* file) {
   const uint64_t next = file->chunks.empty() ? 0 : file->chunks.back().row.record.index() + 1;
   if (count <= kPlacesLookedUp) {
-    auto place = chunks_.At(id, next);
-    if (!place) return Fail(place.error());
-    if (std::optional<ChunkRow>& row = *place) return Add(std::move(*row), file);
+    PICKET_ASSIGN(place, chunks_.At(id, next));
+    if (std::optional<ChunkRow>& row = place) return Add(std::move(*row), file);
   }
-  auto page = chunks_.OfFile(id, next, count);
-  if (!page) return Fail(page.error());
-  for (ChunkRow& row : *page) PICKET_TRY(Add(std::move(row), file));
-  file->complete = page->size() < count;
+  PICKET_ASSIGN(page, chunks_.OfFile(id, next, count));
+  for (ChunkRow& row : page) PICKET_TRY(Add(std::move(row), file));
+  file->complete = page.size() < count;
   return {};
 }
 
 Status ChunkReading::Add(ChunkRow row, File* file) {
-  const auto references = chunks_.References(row.id);
-  if (!references) return Fail(references.error());
-  const auto passed = check_(row);
-  if (!passed) return Fail(passed.error());
+  PICKET_ASSIGN(references, chunks_.References(row.id));
+  PICKET_ASSIGN(passed, check_(row));
   ids_.insert(row.id);
-  file->chunks.push_back({.row = std::move(row), .references = *references, .passed = *passed});
+  file->chunks.push_back({.row = std::move(row), .references = references, .passed = passed});
   return {};
 }
 

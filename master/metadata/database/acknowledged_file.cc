@@ -23,13 +23,12 @@ std::string AcknowledgedRecord(uint64_t revision) {
 }  // namespace
 
 Result<uint64_t> AcknowledgedFile::Read() const {
-  const auto content = ReadWholeFile(env_, path_);
-  if (!content) return Fail(content.error());
+  PICKET_ASSIGN(content, ReadWholeFile(env_, path_));
   std::optional<uint64_t> highest;
-  for (size_t at = kAcknowledgedMagic.size(); at + kAcknowledgedRecordBytes <= content->size();
+  for (size_t at = kAcknowledgedMagic.size(); at + kAcknowledgedRecordBytes <= content.size();
        at += kAcknowledgedRecordBytes) {
-    const auto revision = LoadFixed<uint64_t>(content->data() + at);
-    if (content->compare(at, kAcknowledgedRecordBytes, AcknowledgedRecord(revision)) != 0) continue;
+    const auto revision = LoadFixed<uint64_t>(content.data() + at);
+    if (content.compare(at, kAcknowledgedRecordBytes, AcknowledgedRecord(revision)) != 0) continue;
     highest = std::max(highest.value_or(0), revision);
   }
   if (highest) return *highest;

@@ -135,11 +135,10 @@ Status CheckHasNoData(leveldb::Env* env, const std::string& dir, const std::vect
 Result<uint64_t> ReadManifest(leveldb::Env* env, const std::string& dir, const std::vector<std::string>& names,
                               RecoveryFiles* files) {
   const std::string current_path = dir + "/CURRENT";
-  auto current = ReadWholeFile(env, current_path);
-  if (!current) return Fail(current.error());
-  const std::string name = current->substr(0, current->find('\n'));
+  PICKET_ASSIGN(current, ReadWholeFile(env, current_path));
+  const std::string name = current.substr(0, current.find('\n'));
   constexpr std::string_view kPrefix = "MANIFEST-";
-  if (*current != name + "\n" || !name.starts_with(kPrefix) ||
+  if (current != name + "\n" || !name.starts_with(kPrefix) ||
       name.find_first_not_of("0123456789", kPrefix.size()) != std::string::npos) {
     return Fail(CorruptMetadata(current_path + " does not hold the name of a MANIFEST"));
   }
@@ -147,10 +146,9 @@ Result<uint64_t> ReadManifest(leveldb::Env* env, const std::string& dir, const s
   if (std::ranges::find(names, name) == names.end()) {
     return Fail(CorruptMetadata(fmt::format("{} is missing, or {}, which names it, is damaged", path, current_path)));
   }
-  auto manifest = ReadWholeFile(env, path);
-  if (!manifest) return Fail(manifest.error());
+  PICKET_ASSIGN(manifest, ReadWholeFile(env, path));
 
-  LogRecords records(*manifest);
+  LogRecords records(manifest);
   uint64_t oldest_log = 0;
   while (const auto record = records.Next()) {
     if (!record->starts_with(kLogNumberTag)) continue;
@@ -165,9 +163,9 @@ Result<uint64_t> ReadManifest(leveldb::Env* env, const std::string& dir, const s
     if (has_logs) message += ", or " + files->manifest_end;
     return Fail(CorruptMetadata(std::move(message)));
   }
-  manifest->resize(records.end());
-  files->valid[current_path] = std::move(*current);
-  files->valid[path] = std::move(*manifest);
+  manifest.resize(records.end());
+  files->valid[current_path] = std::move(current);
+  files->valid[path] = std::move(manifest);
   return oldest_log;
 }
 
@@ -205,22 +203,20 @@ Result<RecoveryFiles> ReadRecoveryFiles(leveldb::Env* env, const std::string& di
     PICKET_TRY(CheckHasNoData(env, dir, names));
     return files;
   }
-  const auto oldest_log = ReadManifest(env, dir, names, &files);
-  if (!oldest_log) return Fail(oldest_log.error());
+  PICKET_ASSIGN(oldest_log, ReadManifest(env, dir, names, &files));
 
   std::map<uint64_t, std::string> logs;
   for (const std::string& name : names) {
     const auto number = LogNumber(name);
-    if (number && *number >= *oldest_log) logs[*number] = fmt::format("{}/{}", dir, name);
+    if (number && *number >= oldest_log) logs[*number] = fmt::format("{}/{}", dir, name);
   }
   uint64_t next_sequence = 0;
   for (const auto& [number, path] : logs) {
     std::string& valid = files.valid[path];
     if (!files.damage.empty()) continue;
-    auto log = ReadWholeFile(env, path);
-    if (!log) return Fail(log.error());
-    valid = std::move(*log);
-    files.damage = CheckLog(path, number == *oldest_log, judge_last_record, &valid, &next_sequence);
+    PICKET_ASSIGN(log, ReadWholeFile(env, path));
+    valid = std::move(log);
+    files.damage = CheckLog(path, number == oldest_log, judge_last_record, &valid, &next_sequence);
     files.end = fmt::format("the valid records of {} end at byte {}", path, valid.size());
   }
   return files;

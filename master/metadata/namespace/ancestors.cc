@@ -25,9 +25,8 @@ Result<bool> Subtree::Contains(InodeId id) {
   std::vector<InodeId> passed;
   while (!known_.contains(id)) {
     passed.push_back(id);
-    const auto up = up_(id);
-    if (!up) return Fail(up.error());
-    id = *up;
+    PICKET_ASSIGN(up, up_(id));
+    id = up;
   }
   const bool within = known_.at(id);
   for (const InodeId below : passed) known_.emplace(below, within);

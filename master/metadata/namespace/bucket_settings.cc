@@ -26,9 +26,8 @@ bool CanBePublic(std::string_view key) {
 
 Result<proto::BucketSettings> SettingsOfBucket(MetaStore& store, const Entry& directory) {
   if (!directory.inode.has_bucket_settings() || directory.as_of != kNow) return proto::BucketSettings();
-  auto row = store.GetAs<proto::BucketSettings>(keys::Bucket(directory.id));
-  if (!row) return Fail(row.error());
-  return std::move(*row).value_or(proto::BucketSettings());
+  PICKET_ASSIGN(row, store.GetAs<proto::BucketSettings>(keys::Bucket(directory.id)));
+  return std::move(row).value_or(proto::BucketSettings());
 }
 
 Status PutBucketSettings(Batch* batch, const proto::BucketSettings& settings, Entry* directory) {

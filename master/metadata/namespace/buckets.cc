@@ -78,9 +78,8 @@ Status NoteBucketOwner(const Namespace& names, size_t bucket_depth, const Resolv
     as->bucket_owner = at.directory->inode.owner();
     return {};
   }
-  const auto bucket = BucketOf(names, bucket_depth, at);
-  if (!bucket) return Fail(bucket.error());
-  as->bucket_owner = bucket->inode.owner();
+  PICKET_ASSIGN(bucket, BucketOf(names, bucket_depth, at));
+  as->bucket_owner = bucket.inode.owner();
   return {};
 }
 

@@ -22,9 +22,8 @@ Status DirectoryCount::Add(std::string_view path) {
   auto given = ParseInodePath(path, kAtPathPrefix);
   if (!given) given = ParseInodePath(path);
   if (given) {
-    const auto above = names_.PathOf(InodeId(given->inode));
-    if (!above) return Fail(above.error());
-    count_ += (*above ? (*above)->names().size() : 0) + CountEndedNames(given->below, 0);
+    PICKET_ASSIGN(above, names_.PathOf(InodeId(given->inode)));
+    count_ += (above ? above->names().size() : 0) + CountEndedNames(given->below, 0);
     return {};
   }
   const std::string_view parent = path.substr(0, path.rfind('/', path.find_last_not_of('/')) + 1);

@@ -24,10 +24,9 @@ bool HasPermissionsOfNewPrefix(const Namespace& names, const record::Inode& dire
 
 Result<bool> HasOtherXattrs(MetaStore& store, const Entry& directory) {
   if (!directory.inode.has_xattrs()) return false;
-  const auto row = store.GetAs<record::Xattrs>(keys::Xattrs(directory.id));
-  if (!row) return Fail(row.error());
+  PICKET_ASSIGN(row, store.GetAs<record::Xattrs>(keys::Xattrs(directory.id)));
   const auto is_other = [](const auto& xattr) { return !xattr.name().starts_with(kObjectAttributePrefix); };
-  return *row && std::ranges::any_of((*row)->xattrs(), is_other);
+  return row && std::ranges::any_of(row->xattrs(), is_other);
 }
 
 }  // namespace

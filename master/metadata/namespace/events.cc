@@ -16,9 +16,9 @@ Status NoteEventForNames(const Namespace& names, Batch* batch, NamespaceEvent ev
       if (!prepared->deleted()) batch->events().Add(event, std::array{prepared->path.substr(1)}, name);
       return {};
     }
-    const auto directory = Namespace::HasOtherNames(inode) ? directories.Of(event.parent) : names.PathOf(event.parent);
-    if (!directory) return Fail(directory.error());
-    if (const std::optional<Path>& path = *directory) batch->events().Add(event, path->names(), name);
+    PICKET_ASSIGN(directory,
+                  Namespace::HasOtherNames(inode) ? directories.Of(event.parent) : names.PathOf(event.parent));
+    if (const std::optional<Path>& path = directory) batch->events().Add(event, path->names(), name);
     return {};
   };
   if (!Namespace::IsLinked(inode)) return {};

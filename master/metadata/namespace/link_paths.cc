@@ -59,10 +59,9 @@ Result<std::set<InodeId>> LinkPaths::Missing(const record::Inode& file) {
 }
 
 Status LinkPaths::Prepare(const record::Inode& file) {
-  auto missing = Missing(file);
-  if (!missing) return Fail(missing.error());
-  if (missing->empty()) return {};
-  if (!std::exchange(reading_, true)) env_.Spawn(ReadInSteps(std::move(*missing)));
+  PICKET_ASSIGN(missing, Missing(file));
+  if (missing.empty()) return {};
+  if (!std::exchange(reading_, true)) env_.Spawn(ReadInSteps(std::move(missing)));
   Error waiting(Code::kWaitingFor, "the master is reading the paths of a file's hard links");
   waiting.retry_after_ms = 100;
   waiting.subdetail = ErrorDetail::kExaminingLinks;

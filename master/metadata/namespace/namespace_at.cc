@@ -17,12 +17,11 @@ Result<Resolved> ResolveKeptFile(const Namespace& names, const proto::Caller* ca
   auto file = names.Get(id);
   if (!file && file.error().code != Code::kNotFound) return Fail(file.error());
   if (!file || caller == nullptr || !IsKeptFor(*caller, file->inode)) return Fail(NoSuchInode(id));
-  auto root = names.Get(kRootInode);
-  if (!root) return Fail(root.error());
+  PICKET_ASSIGN(root, names.Get(kRootInode));
   Path path = Path().Child(PathAt(id.value));
   path.set_anchor({.inode = id.value, .depth = 1, .nameless = true});
   return Resolved{
-      .path = std::move(path), .depth = 1, .id = id, .directory = std::move(*root), .target = std::move(*file)};
+      .path = std::move(path), .depth = 1, .id = id, .directory = std::move(root), .target = std::move(*file)};
 }
 
 // `below` appended to the path of the inode `start`, which is not told if the result is too long.
@@ -44,14 +43,12 @@ Result<Path> Anchored(InodeId start, const Path& above, const Path& below) {
 
 Result<Resolved> Namespace::ResolveAt(const proto::Caller* caller, InodeId start, std::string_view below,
                                       Purpose purpose, Reveals reveals) const {
-  const auto relative = Path::Parse(below.empty() ? "/" : below);
-  if (!relative) return Fail(relative.error());
-  const bool alone = relative->is_root();
+  PICKET_ASSIGN(relative, Path::Parse(below.empty() ? "/" : below));
+  const bool alone = relative.is_root();
   const bool conceals = reveals == Reveals::kNothing || (reveals == Reveals::kLastName && !alone);
   const auto follow = [&](const Path& above) -> Result<Resolved> {
-    auto path = Anchored(start, above, *relative);
-    if (!path) return Fail(path.error());
-    auto tried = Resolve(PICKET_MUTANT(at_enters) ? nullptr : caller, kRootInode, std::move(*path), purpose);
+    PICKET_ASSIGN(path, Anchored(start, above, relative));
+    auto tried = Resolve(PICKET_MUTANT(at_enters) ? nullptr : caller, kRootInode, std::move(path), purpose);
     if (!tried) return tried;
     if (conceals) {
       if (alone && purpose == Purpose::kId) tried = Resolve(caller, kRootInode, tried->path, Purpose::kRead);

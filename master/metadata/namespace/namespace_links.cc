@@ -72,10 +72,9 @@ Status Namespace::VisitPathsOf(InodeId id, const std::function<bool(const Path&,
     SelectName(&*entry, turn % count);
     const LinkPaths::Chain* const prepared = link_paths_.Find(ParentId(entry->inode));
     if (prepared != nullptr && (prepared->deleted() || prepared->in_trash() != in_trash)) return false;
-    const auto above = directories.Of(ParentId(entry->inode));
-    if (!above) return Fail(above.error());
-    if (!*above) return false;
-    const Path path = (*above)->Child(entry->inode.name());
+    PICKET_ASSIGN(above, directories.Of(ParentId(entry->inode)));
+    if (!above) return false;
+    const Path path = above->Child(entry->inode.name());
     return (path.names().front() == kTrashName) == in_trash && visit(path, in_trash);
   };
   Result<bool> found = false;
@@ -109,9 +108,8 @@ Status Namespace::DropPurgedNames(Batch* batch, Entry* file) const {
   DirectoryPaths directories(*this);
   for (int purged = 0; const record::Inode::Name& other : file->inode.other_names()) {
     if (purged++ == LinkPaths::kFewNames) PICKET_TRY(link_paths_.Prepare(file->inode));
-    const auto directory = directories.Of(InodeId(other.parent()));
-    if (!directory) return Fail(directory.error());
-    if (*directory) return {};
+    PICKET_ASSIGN(directory, directories.Of(InodeId(other.parent())));
+    if (directory) return {};
   }
   for (const record::Inode::Name& other : file->inode.other_names()) {
     batch->Remove(keys::Dentry(InodeId(other.parent()), other.name()));

@@ -27,9 +27,8 @@ Error Unreachable(const Path& path, bool blocked) {
 Status LoadEntry(MetaStore& store, InodeId id, std::optional<Entry>* entry) {
   if (!*entry) entry->emplace();
   if (std::exchange((*entry)->id, id) == id) return {};
-  const auto found = ParseAt(store, keys::Inode(id), kNow, &(*entry)->inode);
-  if (!found) return Fail(found.error());
-  if (!*found) return Fail(Code::kCorrupt, fmt::format("a name refers to the missing inode {}", ToString(id)));
+  PICKET_ASSIGN(found, ParseAt(store, keys::Inode(id), kNow, &(*entry)->inode));
+  if (!found) return Fail(Code::kCorrupt, fmt::format("a name refers to the missing inode {}", ToString(id)));
   return {};
 }
 
@@ -45,9 +44,8 @@ Status CheckEnteringOnWay(const Namespace& names, const proto::Caller& caller, c
 
 // IDs are easy to guess, and answers contain names. So the caller must be able to find the path by listing (I268).
 Result<Path> PresentPath(const Namespace& names, const proto::Caller* caller, const InodePath& given) {
-  const auto found = names.PathOf(InodeId(given.inode));
-  if (!found) return Fail(found.error());
-  const std::optional<Path>& path = *found;
+  PICKET_ASSIGN(found, names.PathOf(InodeId(given.inode)));
+  const std::optional<Path>& path = found;
   if (!path || path->IsWithin(Path().Child(kTrashName))) {
     return Fail(Code::kNotFound, fmt::format("no file or directory has the ID {}", given.inode));
   }
@@ -125,9 +123,8 @@ Result<Resolved> Namespace::Resolve(const proto::Caller* caller, std::string_vie
     return ResolveAt(caller, InodeId(at->inode), at->below, purpose, reveals);
   }
   const auto by_inode = ParseInodePath(path);
-  auto parsed = by_inode ? PresentPath(*this, caller, *by_inode) : Path::Parse(path);
-  if (!parsed) return Fail(parsed.error());
-  return Resolve(caller, kRootInode, std::move(*parsed), purpose);
+  PICKET_ASSIGN(parsed, by_inode ? PresentPath(*this, caller, *by_inode) : Path::Parse(path));
+  return Resolve(caller, kRootInode, std::move(parsed), purpose);
 }
 
 Result<Resolved> Namespace::Resolve(const proto::Caller* caller, InodeId start, Path path, Purpose purpose) const {
@@ -150,9 +147,8 @@ Result<Resolved> Namespace::ResolveAfter(const Resolved& known, std::string_view
   std::optional<Resolved> at = BranchOff(*this, known, known_path, path);
   if (!at) {
     if (known.trail.empty() || !path.starts_with('/')) return Resolve(caller, path, purpose, reveals);
-    auto parsed = Path::Parse(path);
-    if (!parsed) return Fail(parsed.error());
-    at = Resolved{.path = std::move(*parsed), .id = kRootInode, .trail = {kRootInode}};
+    PICKET_ASSIGN(parsed, Path::Parse(path));
+    at = Resolved{.path = std::move(parsed), .id = kRootInode, .trail = {kRootInode}};
   }
   PICKET_TRY(Walk(caller, purpose, &*at));
   return std::move(*at);
@@ -172,10 +168,9 @@ Result<std::vector<Resolved>> Namespace::ResolveAll(const proto::Caller* caller,
     if (after != earlier.end() && CommonPrefix(path, after->first).size() > CommonPrefix(path, nearest->first).size()) {
       nearest = after;
     }
-    auto at = ResolveAfter(*nearest->second, nearest->first, caller, path, Purpose::kLive, reveals);
-    if (!at) return Fail(at.error());
-    PICKET_TRY(check(*at));
-    all.push_back(std::move(*at));
+    PICKET_ASSIGN(at, ResolveAfter(*nearest->second, nearest->first, caller, path, Purpose::kLive, reveals));
+    PICKET_TRY(check(at));
+    all.push_back(std::move(at));
     if (path.starts_with('/')) earlier.emplace_hint(after, path, &all.back());
   }
   return all;
@@ -186,9 +181,8 @@ Result<Path> Namespace::SurvivingPart(std::string_view path) const {
     for (; names < limit && end != std::string_view::npos; ++names) end = path.find('/', end + 1);
     auto prefix = Path::ParseUnlimited(path.substr(0, end));
     if (!prefix) return prefix;
-    const auto at = Resolve(nullptr, kRootInode, std::move(*prefix), Purpose::kId);
-    if (!at) return Fail(at.error());
-    if (at->depth < limit) return at->path.Prefix(at->blocked ? at->depth : at->depth + 1);
+    PICKET_ASSIGN(at, Resolve(nullptr, kRootInode, std::move(*prefix), Purpose::kId));
+    if (at.depth < limit) return at.path.Prefix(at.blocked ? at.depth : at.depth + 1);
   }
 }
 
@@ -196,9 +190,8 @@ Status Namespace::Walk(const proto::Caller* caller, Purpose purpose, Resolved* a
   const bool confined = caller != nullptr && caller->volume() != 0;
   if (!confined && (guards_.empty() || !IsLive(purpose))) return FollowNames(caller, purpose, at);
   if (IsLive(purpose) && at->id != kRootInode && at->depth == 0) {
-    const auto above = GuardOfDirectory(*this, at->id);
-    if (!above) return Fail(above.error());
-    at->guard = *above;
+    PICKET_ASSIGN(above, GuardOfDirectory(*this, at->id));
+    at->guard = above;
   }
   PICKET_TRY(FollowNames(caller, purpose, at));
   if (confined) PICKET_TRY(CheckInsideVolume(*this, *caller, purpose, *at));
@@ -210,10 +203,9 @@ Status Namespace::Walk(const proto::Caller* caller, Purpose purpose, Resolved* a
 Status Namespace::FollowNames(const proto::Caller* caller, Purpose purpose, Resolved* at) const {
   InodeId directory = at->id;
   if (directory != kRootInode && at->depth == 0) {
-    const auto above = PathOf(directory);
-    if (!above) return Fail(above.error());
-    if (!*above) return Fail(Code::kNotFound, fmt::format("directory {} has been deleted", ToString(directory)));
-    std::vector<std::string> names = (*above)->names();
+    PICKET_ASSIGN(above, PathOf(directory));
+    if (!above) return Fail(Code::kNotFound, fmt::format("directory {} has been deleted", ToString(directory)));
+    std::vector<std::string> names = above->names();
     at->depth = names.size();
     names.insert(names.end(), at->path.names().begin(), at->path.names().end());
     at->path = Path::Join(std::move(names));
@@ -232,14 +224,12 @@ Status Namespace::FollowNames(const proto::Caller* caller, Purpose purpose, Reso
       PICKET_TRY(CheckEnteringOnWay(*this, *caller, *at));
     }
     if (in_snapshot) {
-      auto next = Lookup(*at->directory, names[at->depth]);
-      if (!next) return Fail(next.error());
-      if (!*next) break;
-      at->target = std::move(*next);
+      PICKET_ASSIGN(next, Lookup(*at->directory, names[at->depth]));
+      if (!next) break;
+      at->target = std::move(next);
     } else {
-      const auto found = ParseAt(store_, keys::Dentry(directory, names[at->depth]), kNow, &dentry);
-      if (!found) return Fail(found.error());
-      if (!*found) break;
+      PICKET_ASSIGN(found, ParseAt(store_, keys::Dentry(directory, names[at->depth]), kNow, &dentry));
+      if (!found) break;
     }
     const uint32_t type = in_snapshot ? at->target->inode.type() : dentry.type();
     at->blocked = ++at->depth < names.size() && type != kDirectoryInode;

@@ -22,9 +22,8 @@ std::string PublicReasons::Text() const {
 
 Result<const proto::BucketSettings*> PublicLookup::SettingsOf(const Entry& bucket) {
   if (const auto known = settings_.find(bucket.id); known != settings_.end()) return &known->second;
-  auto settings = SettingsOfBucket(names_.store(), bucket);
-  if (!settings) return Fail(settings.error());
-  return &settings_.emplace(bucket.id, std::move(*settings)).first->second;
+  PICKET_ASSIGN(settings, SettingsOfBucket(names_.store(), bucket));
+  return &settings_.emplace(bucket.id, std::move(settings)).first->second;
 }
 
 Result<const PublicLookup::Place*> PublicLookup::PlaceOf(InodeId directory) {
@@ -43,9 +42,8 @@ Result<const PublicLookup::Place*> PublicLookup::PlaceOf(InodeId directory) {
     }
     Place place{.name = above->inode.name()};
     if (above->inode.has_bucket_settings()) {
-      const auto settings = SettingsOf(*above);
-      if (!settings) return Fail(settings.error());
-      if (!(*settings)->policy().keys().empty()) place.settings = *settings;
+      PICKET_ASSIGN(settings, SettingsOf(*above));
+      if (!settings->policy().keys().empty()) place.settings = settings;
     }
     unknown.emplace_back(id, std::move(place));
     id = Namespace::ParentId(above->inode);
@@ -61,18 +59,16 @@ Result<const PublicLookup::Place*> PublicLookup::PlaceOf(InodeId directory) {
 
 Result<bool> PublicLookup::IsUnderPolicy(InodeId directory) {
   if (!names_.may_have_bucket_settings()) return false;
-  const auto place = PlaceOf(directory);
-  if (!place) return Fail(place.error());
-  return (*place)->is_under_policy;
+  PICKET_ASSIGN(place, PlaceOf(directory));
+  return place->is_under_policy;
 }
 
 Result<bool> PublicLookup::IsNamedByPolicy(const Entry& entry) {
   if (entry.inode.closed_to_others()) return false;
   const auto is_named = [&](InodeId directory, const std::string& name) -> Result<bool> {
-    const auto first = PlaceOf(directory);
-    if (!first) return Fail(first.error());
+    PICKET_ASSIGN(first, PlaceOf(directory));
     std::string key = name + (entry.is_directory() ? "/" : "");
-    for (const Place* at = *first; at->is_under_policy && key.size() <= kMaxObjectKeyBytes; at = at->parent) {
+    for (const Place* at = first; at->is_under_policy && key.size() <= kMaxObjectKeyBytes; at = at->parent) {
       if (at->settings != nullptr && IsPublicByPolicy(*at->settings, key, &entry)) return true;
       key.insert(0, at->name + "/");
     }
@@ -94,26 +90,23 @@ Result<PublicReasons> PublicLookup::Of(const Entry& entry) {
   PublicReasons reasons{.by_acl = inode.public_read()};
   if (!names_.may_have_bucket_settings() || !Namespace::IsLinked(inode) || inode.has_special()) return reasons;
   if (inode.has_bucket_settings()) {
-    const auto settings = SettingsOf(entry);
-    if (!settings) return Fail(settings.error());
-    const proto::PublicPolicy& policy = (*settings)->policy();
-    reasons.by_acl = reasons.by_acl || (*settings)->public_listing();
+    PICKET_ASSIGN(settings, SettingsOf(entry));
+    const proto::PublicPolicy& policy = settings->policy();
+    reasons.by_acl = reasons.by_acl || settings->public_listing();
     reasons.by_policy = !policy.keys().empty() || !policy.prefixes().empty();
   }
   if (reasons.by_policy) return reasons;
-  const auto named = IsNamedByPolicy(entry);
-  if (!named) return Fail(named.error());
-  reasons.by_policy = *named && !PICKET_MUTANT(public_policy_shown);
+  PICKET_ASSIGN(named, IsNamedByPolicy(entry));
+  reasons.by_policy = named && !PICKET_MUTANT(public_policy_shown);
   return reasons;
 }
 
 Status EndPublicAcl(const Namespace& names, Batch* batch, Entry* entry) {
   entry->inode.clear_public_read();
-  auto settings = SettingsOfBucket(names.store(), *entry);
-  if (!settings) return Fail(settings.error());
-  if (!settings->public_listing()) return {};
-  settings->clear_public_listing();
-  return PutBucketSettings(batch, *settings, entry);
+  PICKET_ASSIGN(settings, SettingsOfBucket(names.store(), *entry));
+  if (!settings.public_listing()) return {};
+  settings.clear_public_listing();
+  return PutBucketSettings(batch, settings, entry);
 }
 
 Result<PublicReasons> FollowRightsOfOthers(const Namespace& names, Batch* batch, bool sets_others, Entry* entry) {

@@ -37,12 +37,11 @@ Result<MetaStore::Candidacy> MetaStore::Stand() {
   Impl& m = *impl_;
   PICKET_TRY(CheckReadable());
   Batch batch;
-  const auto activation = m.NextActivation(&batch);
-  if (!activation) return Fail(activation.error());
+  PICKET_ASSIGN(activation, m.NextActivation(&batch));
   CommitGroup group{.first_revision = next_revision(), .last_revision = next_revision()};
   for (auto& [key, value] : std::move(batch).TakeRows()) group.rows.emplace(std::move(key), std::move(value));
-  return Candidacy{Epoch{activation->epoch(), activation->nonce()},
-                   MetaLog::Encode(group, activation->epoch(), m.applied)};
+  return Candidacy{Epoch{activation.epoch(), activation.nonce()},
+                   MetaLog::Encode(group, activation.epoch(), m.applied)};
 }
 
 Status MetaStore::BeginTerm(Journal* journal) {

@@ -15,9 +15,8 @@ uint64_t TimelineAbove(uint64_t timeline, int64_t wall_ns) {
 Result<uint64_t> ReadTimeline(const MetaDatabase& database) {
   uint64_t timeline = 0;
   for (const std::string_view name : {keys::kRestoredTimeline, keys::kAdoptedTimeline}) {
-    const auto row = database.Get(keys::Counter(name));
-    if (!row) return Fail(row.error());
-    if (*row) timeline = std::max(timeline, keys::DecodeU64(**row));
+    PICKET_ASSIGN(row, database.Get(keys::Counter(name)));
+    if (row) timeline = std::max(timeline, keys::DecodeU64(*row));
   }
   return timeline;
 }

@@ -24,9 +24,8 @@ AgeClockKeeper::AgeClockKeeper(Env& env, MetaStore& store, AgeClock::Options opt
 }
 
 Status AgeClockKeeper::Load() {
-  const auto saved = store_.GetAs<record::AgeClock>(keys::Counter(kAgeClockCounter));
-  if (!saved) return Fail(saved.error());
-  record::AgeClock row = saved->value_or(FirstRow());
+  PICKET_ASSIGN(saved, store_.GetAs<record::AgeClock>(keys::Counter(kAgeClockCounter)));
+  record::AgeClock row = saved.value_or(FirstRow());
   if (PICKET_MUTANT(age_clock_continues)) row.set_running_ns(store_.age_clock().wall_ns());
   if (const uint64_t timeline = store_.activations().back().timeline(); timeline != row.timeline()) {
     row.set_timeline(timeline);

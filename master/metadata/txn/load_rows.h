@@ -19,16 +19,15 @@ inline constexpr size_t kRowsLoadedAtOnce = 256;
 template <class Row, class Take>
 Result<bool> LoadRows(MetaStore& store, std::string_view table, std::string_view what, std::string* after,
                       const Take& take) {
-  const auto rows = store.Scan(table, *after, kRowsLoadedAtOnce);
-  if (!rows) return Fail(rows.error());
-  for (const MetaRow& row : *rows) {
+  PICKET_ASSIGN(rows, store.Scan(table, *after, kRowsLoadedAtOnce));
+  for (const MetaRow& row : rows) {
     Row parsed;
     if (!parsed.ParseFromString(row.value))
       return Fail(Code::kCorrupt, "a row of " + std::string(what) + " does not parse");
     take(row.key, std::move(parsed));
   }
-  if (!rows->empty()) *after = rows->back().key;
-  return rows->size() == kRowsLoadedAtOnce;
+  if (!rows.empty()) *after = rows.back().key;
+  return rows.size() == kRowsLoadedAtOnce;
 }
 
 // Yields between pages, so that a new master keeps renewing its lease. REQUIRES: nothing uses the table yet.

@@ -147,9 +147,8 @@ class Mutation {
     batch->author_ = {.method = method_, .caller = caller_, .request = request_, .work = work_.lock().get()};
   }
   Status Stage(Batch&& batch) {
-    const auto revision = store_->Stage(std::move(batch));
-    if (!revision) return Fail(revision.error());
-    staged_ = *revision;
+    PICKET_ASSIGN(revision, store_->Stage(std::move(batch)));
+    staged_ = revision;
     return {};
   }
   Status StageRefusal(const Error& error, Batch batch);

@@ -28,9 +28,8 @@ bool IsBackupTime(std::string_view text) {
 std::string ManifestIn(const std::string& backup) { return backup + "/" + std::string(kBackupManifest); }
 
 Task<Result<BackupManifest>> ReadManifestIn(Fs* fs, std::string backup, const ClusterSecret* secret) {
-  const auto text = co_await ReadFile(fs, ManifestIn(backup));
-  if (!text) co_return Fail(text.error());
-  co_return ParseManifest(*text, *secret, backup);
+  PICKET_CO_ASSIGN(text, co_await ReadFile(fs, ManifestIn(backup)));
+  co_return ParseManifest(text, *secret, backup);
 }
 
 // Exact names only: an operator may keep a compressed or encrypted copy beside each file.
@@ -42,10 +41,9 @@ bool IsWrittenByBackup(std::string_view name) {
 
 // The manifest goes first, so that what is left after a crash is no backup. Other people's files stay.
 Task<Status> DeleteBackup(Fs* fs, std::string backup) {
-  const auto names = co_await fs->List(backup);
-  if (!names) co_return Fail(names.error());
+  PICKET_CO_ASSIGN(names, co_await fs->List(backup));
   bool emptied = true;
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     if (!IsWrittenByBackup(name)) {
       emptied = false;
       continue;
@@ -110,8 +108,7 @@ Nanos BackupSchedule::TimeUntilDue() const {
 Task<Status> BackupSchedule::TakeIfDue() {
   Fs& fs = env_.fs();
   if (!co_await fs.Exists(status_.options.dir)) PICKET_CO_TRY(co_await MakeDirDurably(&fs, status_.options.dir));
-  auto complete = co_await Scan();
-  if (!complete) co_return Fail(complete.error());
+  PICKET_CO_ASSIGN(complete, co_await Scan());
   if (TimeUntilDue() > 0ns) co_return Status();
   // Backups of outdated metadata must not replace better ones.
   PICKET_CO_TRY(serving_.Check());
@@ -131,13 +128,12 @@ Task<Status> BackupSchedule::TakeIfDue() {
   status_.last_success_ns = now_ns;
   newest_ns_ = running_ns;
   PICKET_LOG(env_, kInfo, "the metadata are backed up in {}", backup);
-  for (size_t i = 0; i + static_cast<size_t>(status_.options.keep) <= complete->size(); ++i) {
-    if (co_await HasLaterRevision(&fs, (*complete)[i], backup, &secret_)) {
-      PICKET_LOG(env_, kWarning, "{} is kept because it has a later revision than this master's metadata",
-                 (*complete)[i]);
+  for (size_t i = 0; i + static_cast<size_t>(status_.options.keep) <= complete.size(); ++i) {
+    if (co_await HasLaterRevision(&fs, complete[i], backup, &secret_)) {
+      PICKET_LOG(env_, kWarning, "{} is kept because it has a later revision than this master's metadata", complete[i]);
       continue;
     }
-    const Status deleted = co_await DeleteBackup(&fs, (*complete)[i]);
+    const Status deleted = co_await DeleteBackup(&fs, complete[i]);
     if (deleted) continue;
     PICKET_LOG(env_, kWarning, "an old backup cannot be deleted: {}; delete it by hand", deleted.error().message);
   }
@@ -145,11 +141,10 @@ Task<Status> BackupSchedule::TakeIfDue() {
 }
 
 Task<Result<std::vector<std::string>>> BackupSchedule::Scan() {
-  const auto names = co_await env_.fs().List(status_.options.dir);
-  if (!names) co_return Fail(names.error());
+  PICKET_CO_ASSIGN(names, co_await env_.fs().List(status_.options.dir));
   const std::string prefix = secret_.cluster + "-";
   std::vector<std::tuple<int64_t, uint64_t, int64_t, std::string>> found;  // running time, revision, wall clock, path
-  for (const std::string& name : *names) {
+  for (const std::string& name : names) {
     if (!name.starts_with(prefix) || !IsBackupTime(name.substr(prefix.size()))) continue;
     const std::string backup = status_.options.dir + "/" + name;
     const auto manifest = co_await ReadManifestIn(&env_.fs(), backup, &secret_);
@@ -175,9 +170,8 @@ Task<Result<std::vector<std::string>>> BackupSchedule::Scan() {
 }
 
 Task<Status> BackupSchedule::CheckRoom() {
-  const auto space = co_await env_.fs().Space(status_.options.dir);
-  if (!space) co_return Fail(space.error());
-  if (space->free_bytes >= leave_free_bytes_) co_return Status();
+  PICKET_CO_ASSIGN(space, co_await env_.fs().Space(status_.options.dir));
+  if (space.free_bytes >= leave_free_bytes_) co_return Status();
   co_return Fail(Error(Code::kNoSpace, fmt::format("the backup would leave less than {} free in {}",
                                                    FormatSize(leave_free_bytes_), status_.options.dir))
                      .WithNextStep("free some space there, or choose another backup_dir"));
@@ -186,8 +180,7 @@ Task<Status> BackupSchedule::CheckRoom() {
 Task<Status> BackupSchedule::Write(std::string backup, uint64_t id) {
   Fs& fs = env_.fs();
   PICKET_CO_TRY(co_await MakeDirDurably(&fs, backup));
-  const auto file = co_await fs.Open(backup + "/" + BackupRowsFile(id), OpenMode::kCreateNew);
-  if (!file) co_return Fail(file.error());
+  PICKET_CO_ASSIGN(file, co_await fs.Open(backup + "/" + BackupRowsFile(id), OpenMode::kCreateNew));
   proto::MetadataBackupRequest request;
   request.set_backup(id);
   std::string manifest;
@@ -198,11 +191,11 @@ Task<Status> BackupSchedule::Write(std::string backup, uint64_t id) {
       co_return Fail(Error(next.error()).WithNextStep("check the disk that holds the master's metadata"));
     }
     if (!next) co_return Fail(next.error());
-    PICKET_CO_TRY(co_await (*file)->WriteAt(request.offset(), Buffer::Copy(next->piece())));
+    PICKET_CO_TRY(co_await file->WriteAt(request.offset(), Buffer::Copy(next->piece())));
     request.set_offset(request.offset() + next->piece().size());
     manifest = next->manifest();
     if (manifest.empty() && request.offset() - synced < kBackupSyncBytes) continue;
-    PICKET_CO_TRY(co_await (*file)->Sync());
+    PICKET_CO_TRY(co_await file->Sync());
     synced = request.offset();
   }
   PICKET_CO_TRY(co_await fs.SyncDir(backup));

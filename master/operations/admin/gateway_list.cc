@@ -47,9 +47,8 @@ GatewayList::GatewayList(Env& env, MetaStore& store, DutyHandle duty, Changes ch
 }
 
 Status GatewayList::Load() {
-  const auto rows = store_.Scan(keys::kGateways, "", kMaxGateways);
-  if (!rows) return Fail(rows.error());
-  for (const MetaRow& stored : *rows) {
+  PICKET_ASSIGN(rows, store_.Scan(keys::kGateways, "", kMaxGateways));
+  for (const MetaRow& stored : rows) {
     proto::KnownGateway row;
     if (!row.ParseFromString(stored.value)) return Fail(Code::kCorrupt, "the row of a known gateway does not parse");
     gateways_.try_emplace(GatewayAddress(row.info()), Known{.row = row, .heard = env_.Now()});
@@ -215,17 +214,16 @@ Result<proto::ForgetGatewayResponse> GatewayList::Forget(const proto::ForgetGate
         Error(Code::kPermissionDenied, fmt::format("user {} may not forget a gateway", Quoted(request.caller().user())))
             .WithNextStep("ask a superuser"));
   }
-  const auto address = FindNamed(request.address());
-  if (!address) return Fail(address.error());
-  if (gateways_.at(*address).listed) {
-    return Fail(Error(Code::kConflict, fmt::format("gateway {} is running", address->ToString()))
+  PICKET_ASSIGN(address, FindNamed(request.address()));
+  if (gateways_.at(address).listed) {
+    return Fail(Error(Code::kConflict, fmt::format("gateway {} is running", address.ToString()))
                     .WithNextStep(fmt::format("stop it first; after a crash, wait {} s", kDeadAfter / 1s)));
   }
   PICKET_TRY(store_.CheckWritable());
-  gateways_.erase(*address);
-  batch->Remove(GatewayKey(*address));
+  gateways_.erase(address);
+  batch->Remove(GatewayKey(address));
   proto::ForgetGatewayResponse response;
-  response.set_address(address->ToString());
+  response.set_address(address.ToString());
   return response;
 }
 

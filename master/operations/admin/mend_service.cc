@@ -29,25 +29,23 @@ void MendService::Register(RpcServer* server) {
 }
 
 Result<ChunkRow> MendService::SealedChunk(ChunkId id) const {
-  auto record = chunks_.Get(id);
-  if (!record) return Fail(record.error());
-  if (!*record || (*record)->inode() == 0 || IsFragment(**record)) {
+  PICKET_ASSIGN(record, chunks_.Get(id));
+  if (!record || record->inode() == 0 || IsFragment(*record)) {
     return Fail(Code::kNotFound, "no file has chunk " + ToString(id));
   }
-  if (!(*record)->sealed()) {
+  if (!record->sealed()) {
     return Fail(Error(Code::kConflict, "chunk " + ToString(id) + " is open, so its content is not recorded")
                     .WithNextStep("see 'picket explain " + ToString(id) + "'"));
   }
-  return ChunkRow{id, std::move(**record)};
+  return ChunkRow{id, std::move(*record)};
 }
 
 Result<proto::MendChunkResponse> MendService::BeginRecovery(ChunkId id) {
-  const auto record = chunks_.Get(id);
-  if (!record) return Fail(record.error());
-  if (!*record || (*record)->inode() == 0) return Fail(Code::kNotFound, "no file has chunk " + ToString(id));
+  PICKET_ASSIGN(record, chunks_.Get(id));
+  if (!record || record->inode() == 0) return Fail(Code::kNotFound, "no file has chunk " + ToString(id));
   proto::MendChunkResponse response;
-  const InodeId file((*record)->inode());
-  response.set_needed(view_.HasOnlyDamagedMembers({id, **record}) || recoverer_.LacksReplicas(file, id));
+  const InodeId file(record->inode());
+  response.set_needed(view_.HasOnlyDamagedMembers({id, *record}) || recoverer_.LacksReplicas(file, id));
   if (!response.needed()) return response;
   PICKET_LOG(env_, kWarning, "chunk {} is recovered from what is left of it, by an operator's decision", ToString(id));
   recoverer_.AcceptLoss(file, id, /*take_damaged=*/true);
@@ -58,30 +56,27 @@ Task<Result<proto::MendChunkResponse>> MendService::Serve(proto::MendChunkReques
   PICKET_CO_TRY(CheckAccess(names_, request));
   if (request.recover() || request.source() != 0) {
     // Either begins in this turn. Copies may finish later, like a repair: they have the recorded content.
-    auto mutation = changes_.AdmitRepeatable(request, proto::MEND_CHUNK);
-    if (!mutation) co_return Fail(mutation.error());
-    if (request.recover()) co_return mutation->Apply([&](Batch*) { return BeginRecovery(ChunkId(request.chunk())); });
+    PICKET_CO_ASSIGN(mutation, changes_.AdmitRepeatable(request, proto::MEND_CHUNK));
+    if (request.recover()) co_return mutation.Apply([&](Batch*) { return BeginRecovery(ChunkId(request.chunk())); });
   }
-  const auto lost = SealedChunk(ChunkId(request.chunk()));
-  if (!lost) co_return Fail(lost.error());
+  PICKET_CO_ASSIGN(lost, SealedChunk(ChunkId(request.chunk())));
   proto::MendChunkResponse response;
-  response.set_needed(view_.RedundancyOf(lost->id, lost->record).missing());
+  response.set_needed(view_.RedundancyOf(lost.id, lost.record).missing());
   if (!response.needed() || request.source() == 0) co_return response;
-  const auto source = SealedChunk(ChunkId(request.source()));
-  if (!source) co_return Fail(source.error());
-  PICKET_CO_TRY(CheckSameContent(*lost, source->record));
-  if (!under_way_.insert(lost->id).second) {
-    Error busy(Code::kWaitingFor, "chunk " + ToString(lost->id) + " is being mended");
+  PICKET_CO_ASSIGN(source, SealedChunk(ChunkId(request.source())));
+  PICKET_CO_TRY(CheckSameContent(lost, source.record));
+  if (!under_way_.insert(lost.id).second) {
+    Error busy(Code::kWaitingFor, "chunk " + ToString(lost.id) + " is being mended");
     busy.retry_after_ms = 500;
     co_return Fail(std::move(busy).WithDetail(ErrorDetail::kInProgress));
   }
-  Status mended = co_await copier_.Recreate(*lost, *source);
-  under_way_.erase(lost->id);
+  Status mended = co_await copier_.Recreate(lost, source);
+  under_way_.erase(lost.id);
   if (!mended) {
-    mended.error().message = fmt::format("chunk {} is not mended: {}", ToString(lost->id), mended.error().message);
+    mended.error().message = fmt::format("chunk {} is not mended: {}", ToString(lost.id), mended.error().message);
     co_return Fail(std::move(mended).error());
   }
-  PICKET_LOG(env_, kInfo, "chunk {} is mended from chunk {}", ToString(lost->id), ToString(source->id));
+  PICKET_LOG(env_, kInfo, "chunk {} is mended from chunk {}", ToString(lost.id), ToString(source.id));
   co_return response;
 }
 

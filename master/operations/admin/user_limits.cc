@@ -38,9 +38,8 @@ UserLimitService::UserLimitService(MetaStore& store, Changes changes, Serving& s
 }
 
 Status UserLimitService::Load() {
-  const auto row = store_.Get(keys::Counter(keys::kUserLimits));
-  if (!row) return Fail(row.error());
-  const std::string limits = row->value_or("");
+  PICKET_ASSIGN(row, store_.Get(keys::Counter(keys::kUserLimits)));
+  const std::string limits = row.value_or("");
   scheduler_.SetLimits(DecodeLimits(limits, FairResource::kMaster));
   serving_.SetUserLimits(DigestOfLimits(limits), limits);
   return {};
@@ -64,10 +63,9 @@ Result<proto::UserLimitResponse> UserLimitService::Change(const proto::UserLimit
             .WithNextStep("ask a superuser"));
   }
   PICKET_TRY(CheckUserLimit(request.limit()));
-  const auto row = store_.Get(keys::Counter(keys::kUserLimits));
-  if (!row) return Fail(row.error());
+  PICKET_ASSIGN(row, store_.Get(keys::Counter(keys::kUserLimits)));
   proto::UserLimits stored;
-  if (!stored.ParseFromString(row->value_or(""))) return Fail(Code::kCorrupt, "the users' limits do not parse");
+  if (!stored.ParseFromString(row.value_or(""))) return Fail(Code::kCorrupt, "the users' limits do not parse");
   std::map<std::string, proto::UserLimit> by_user;
   for (const proto::UserLimit& limit : stored.limits()) by_user[limit.user()] = limit;
   proto::UserLimit& changed = by_user[request.limit().user()];

@@ -52,10 +52,9 @@ Task<Result<std::string_view>> FrameReader::Fetch(uint64_t offset, size_t size) 
     request.set_name(name_.ToString());
     request.set_offset(offset + buffer_.size());
     request.set_size(static_cast<uint32_t>(std::min<uint64_t>(kMaxArchiveRead, size_ - request.offset())));
-    const auto response = co_await ReadArchive(&server_, &secret_, request);
-    if (!response) co_return Fail(response.error());
-    if (response->data().empty()) co_return Fail(Code::kCorrupt, fmt::format("it ends at byte {}", request.offset()));
-    buffer_ += response->data();
+    PICKET_CO_ASSIGN(response, co_await ReadArchive(&server_, &secret_, request));
+    if (response.data().empty()) co_return Fail(Code::kCorrupt, fmt::format("it ends at byte {}", request.offset()));
+    buffer_ += response.data();
   }
   co_return std::string_view(buffer_).substr(offset - buffer_offset_, size);
 }
@@ -64,33 +63,29 @@ Task<Result<proto::ArchiveFrame>> FrameReader::OpenAt(uint64_t offset, size_t se
   if (sealed_bytes > FrameCipher::kMaxSealedBytes) {
     co_return Fail(Code::kCorrupt, fmt::format("it is damaged at byte {}", offset));
   }
-  const auto sealed = co_await Fetch(offset + FrameCipher::kSizeBytes, sealed_bytes);
-  if (!sealed) co_return Fail(sealed.error());
-  co_return cipher_.Open(offset, *sealed);
+  PICKET_CO_ASSIGN(sealed, co_await Fetch(offset + FrameCipher::kSizeBytes, sealed_bytes));
+  co_return cipher_.Open(offset, sealed);
 }
 
 Task<Result<std::optional<proto::ArchiveFrame>>> FrameReader::Next() {
   if (size_ - next_ < 2 * FrameCipher::kSizeBytes) co_return std::nullopt;
-  const auto head = co_await Fetch(next_, FrameCipher::kSizeBytes);
-  if (!head) co_return Fail(head.error());
-  const size_t sealed_bytes = LoadFixed<uint32_t>(head->data());
+  PICKET_CO_ASSIGN(head, co_await Fetch(next_, FrameCipher::kSizeBytes));
+  const size_t sealed_bytes = LoadFixed<uint32_t>(head.data());
   const uint64_t end = next_ + sealed_bytes + (2 * FrameCipher::kSizeBytes);
   if (end > size_) {
     if (!co_await Last()) co_return std::nullopt;
     co_return Fail(Code::kCorrupt, fmt::format("it is damaged at byte {}", next_));
   }
-  auto frame = co_await OpenAt(next_, sealed_bytes);
-  if (!frame) co_return Fail(frame.error());
+  PICKET_CO_ASSIGN(frame, co_await OpenAt(next_, sealed_bytes));
   next_ = end;
-  co_return std::optional(std::move(*frame));
+  co_return std::optional(std::move(frame));
 }
 
 Task<Result<proto::ArchiveFrame>> FrameReader::Last() {
   const Error torn(Code::kCorrupt, "it does not end with a whole frame");
   if (size_ < 2 * FrameCipher::kSizeBytes) co_return Fail(torn);
-  const auto tail = co_await Fetch(size_ - FrameCipher::kSizeBytes, FrameCipher::kSizeBytes);
-  if (!tail) co_return Fail(tail.error());
-  const size_t sealed_bytes = LoadFixed<uint32_t>(tail->data());
+  PICKET_CO_ASSIGN(tail, co_await Fetch(size_ - FrameCipher::kSizeBytes, FrameCipher::kSizeBytes));
+  const size_t sealed_bytes = LoadFixed<uint32_t>(tail.data());
   if (sealed_bytes > size_ - (2 * FrameCipher::kSizeBytes)) co_return Fail(torn);
   co_return co_await OpenAt(size_ - sealed_bytes - (2 * FrameCipher::kSizeBytes), sealed_bytes);
 }

@@ -99,9 +99,8 @@ Task<> ArchiveStream::PauseAfter(Error error) {
 
 // Succeeds when it should begin again.
 Task<Status> ArchiveStream::Stream() {
-  const auto key = in_.key();
-  if (!key) co_return Fail(key.error());
-  key_ = *key;
+  PICKET_CO_ASSIGN(key, in_.key());
+  key_ = key;
   PICKET_CO_TRY(co_await Resume());
   std::optional<OpenFile> segment;
   while (!stopped_) {
@@ -123,18 +122,16 @@ Task<Status> ArchiveStream::Stream() {
       (void)co_await recent_.added().WaitFor(1s);
       continue;
     }
-    const auto more = co_await SendEntries(&*segment);
-    if (!more) co_return Fail(more.error());
+    PICKET_CO_ASSIGN(more, co_await SendEntries(&*segment));
     const bool base_is_done = new_base_ && new_base_->complete;
-    if (!*more && !base_is_done) (void)co_await hurry_.WaitFor(kBatchTime);
+    if (!more && !base_is_done) (void)co_await hurry_.WaitFor(kBatchTime);
   }
   co_return Status();
 }
 
 Task<Status> ArchiveStream::Resume() {
-  const auto listed = co_await in_.Write(server_, {});
-  if (!listed) co_return Fail(listed.error());
-  const ArchiveListing files = ListingOf(listed->files());
+  PICKET_CO_ASSIGN(listed, co_await in_.Write(server_, {}));
+  const ArchiveListing files = ListingOf(listed.files());
   const auto base = NewestFile(files, in_.timeline(), ArchiveName::Kind::kBase);
   const auto log = NewestFile(files, in_.timeline(), ArchiveName::Kind::kLog);
   std::optional<proto::ArchiveFrame> last;
@@ -211,18 +208,17 @@ ArchiveStream::OpenFile ArchiveStream::NewFile(ArchiveName::Kind kind) {
 
 Task<Result<bool>> ArchiveStream::SendEntries(OpenFile* segment) {
   proto::ArchiveFrame frame;
-  const auto end = recent_.Fill(position_, kFrameBytes, &frame);
-  if (!end) co_return Fail(end.error());
-  const bool more = *end != recent_.end();
-  frame.set_revision(end->revision);
-  frame.set_crc(end->crc);
+  PICKET_CO_ASSIGN(end, recent_.Fill(position_, kFrameBytes, &frame));
+  const bool more = end != recent_.end();
+  frame.set_revision(end.revision);
+  frame.set_crc(end.crc);
   frame.mutable_epoch()->set_number(in_.store.epoch().number);
   frame.mutable_epoch()->set_nonce(in_.store.epoch().nonce);
   frame.set_wall_ns(in_.env.WallNanos());
   frame.set_base(base_ ? base_->number : new_base_->file.name.number);
   const uint64_t before = segment->size;
   PICKET_CO_TRY(co_await Append(segment, std::move(frame), /*completes=*/false));
-  position_ = *end;
+  position_ = end;
   log_bytes_ += segment->size - before;
   interrupted_ = false;
   // While a base is being written, the attempt may still fail as the last one did.
@@ -268,13 +264,12 @@ Task<Status> ArchiveStream::CopyRows(NewBase* base, uint64_t backup) {
   proto::MetadataBackupRequest request;
   request.set_backup(backup);
   while (!base->cancelled && !stopped_) {
-    auto piece = co_await in_.backups.NextPiece(request, BackupService::Reader::kArchive);
-    if (!piece) co_return Fail(piece.error());
-    request.set_offset(request.offset() + piece->piece().size());
-    const bool last = !piece->manifest().empty();
+    PICKET_CO_ASSIGN(piece, co_await in_.backups.NextPiece(request, BackupService::Reader::kArchive));
+    request.set_offset(request.offset() + piece.piece().size());
+    const bool last = !piece.manifest().empty();
     proto::ArchiveFrame frame;
-    frame.set_rows(std::move(*piece->mutable_piece()));
-    frame.set_manifest(piece->manifest());
+    frame.set_rows(std::move(*piece.mutable_piece()));
+    frame.set_manifest(piece.manifest());
     PICKET_CO_TRY(co_await Append(&base->file, std::move(frame), last));
     if (last) co_return Status();
   }

@@ -73,10 +73,9 @@ Result<LogPosition> RecentEntries::FillFromDatabase(LogPosition from, size_t max
                                                     proto::ArchiveFrame* frame) const {
   constexpr size_t kRowsAtOnce = 16;
   for (size_t bytes = 0; bytes < max_bytes && from.revision < begin_.revision;) {
-    auto rows = store_.Scan(keys::kLog, keys::Log(from.revision), kRowsAtOnce);
-    if (!rows) return Fail(rows.error());
-    if (rows->empty()) return LogIsGoneAfter(from);
-    for (MetaRow& row : *rows) {
+    PICKET_ASSIGN(rows, store_.Scan(keys::kLog, keys::Log(from.revision), kRowsAtOnce));
+    if (rows.empty()) return LogIsGoneAfter(from);
+    for (MetaRow& row : rows) {
       if (bytes >= max_bytes || from.revision >= begin_.revision) break;
       record::LogEntry entry;
       if (!entry.ParseFromString(row.value) || !MetaLog::Follows(entry, from)) return LogIsGoneAfter(from);

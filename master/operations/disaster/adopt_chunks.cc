@@ -34,9 +34,8 @@ Result<std::vector<proto::AdoptResponse::Item>> ChunkAdopter::Describe(ChunkId c
                                                                        const std::vector<Replica>& replicas) const {
   std::string path;
   if (record != nullptr && record->inode() != 0) {
-    const auto found = t_.names.PathOf(InodeId(record->inode()));
-    if (!found) return Fail(found.error());
-    if (const std::optional<Path>& named = *found) path = named->ToString();
+    PICKET_ASSIGN(found, t_.names.PathOf(InodeId(record->inode())));
+    if (const std::optional<Path>& named = found) path = named->ToString();
   }
   std::vector<proto::AdoptResponse::Item> items;
   for (const Replica& replica : replicas) {
@@ -63,11 +62,10 @@ std::optional<record::Chunk> ChunkAdopter::IfShorter(ChunkId chunk, record::Chun
 Task<Status> ChunkAdopter::ShortenTail(const Actor* actor, std::function<std::optional<record::Chunk>()> last) {
   while (const std::optional<record::Chunk> end = last()) {
     PICKET_CO_TRY(t_.store.CheckWritable());
-    auto file = t_.names.Get(InodeId(end->inode()));
-    if (!file) co_return Fail(file.error());
+    PICKET_CO_ASSIGN(file, t_.names.Get(InodeId(end->inode())));
     const auto cut = actor->Apply([&](Batch* batch) {
-      auto any = t_.chunks.CutLastChunks(batch, file->id, &file->inode, end->index() + 1);
-      if (any && *any) t_.names.PutInode(batch, &*file);
+      auto any = t_.chunks.CutLastChunks(batch, file.id, &file.inode, end->index() + 1);
+      if (any && *any) t_.names.PutInode(batch, &file);
       return any;
     });
     if (!cut) co_return Fail(cut.error());
@@ -91,14 +89,12 @@ Task<Result<bool>> ChunkAdopter::Adopt(ChunkId chunk, const Actor* actor, proto:
 }
 
 Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, const Actor* actor, proto::AdoptResponse* response) {
-  const auto found = t_.chunks.Get(chunk);
-  if (!found) return Fail(found.error());
-  const std::optional<record::Chunk>& stored = *found;
+  PICKET_ASSIGN(found, t_.chunks.Get(chunk));
+  const std::optional<record::Chunk>& stored = found;
   const record::Chunk* record = stored ? &*stored : nullptr;
   const std::vector<Replica> ahead = AheadOf(chunk, record);
   if (ahead.empty()) return false;
-  auto items = Describe(chunk, record, ahead);
-  if (!items) return Fail(items.error());
+  PICKET_ASSIGN(items, Describe(chunk, record, ahead));
   const Adoption plan = PlanAdoption(record, ahead, t_.store.epoch().number);
   for (size_t i = 0; i < ahead.size(); ++i) {
     std::string action = plan.why;
@@ -108,8 +104,8 @@ Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, const Actor* actor, proto::Ad
     } else if (plan.possible) {
       action = "not adopted: older than the newest; it can be discarded";
     }
-    (*items)[i].set_action(std::move(action));
-    *response->add_replicas() = std::move((*items)[i]);
+    items[i].set_action(std::move(action));
+    *response->add_replicas() = std::move(items[i]);
   }
   if (!plan.possible || actor == nullptr) return plan.possible;
   TraceChunk(env_, ProtocolEvent::Kind::kVersionCommitted, chunk, plan.record);
@@ -123,13 +119,12 @@ Result<bool> ChunkAdopter::AdoptNow(ChunkId chunk, const Actor* actor, proto::Ad
 }
 
 Result<bool> ChunkAdopter::EndBefore(const ChunkRow& deleted, const ChunkRow& previous, const Actor* actor) {
-  const auto references = t_.chunks.References(deleted.id);
-  if (!references) return Fail(references.error());
+  PICKET_ASSIGN(references, t_.chunks.References(deleted.id));
   auto file = t_.names.Get(InodeId(deleted.record.inode()));
   if (!file) return Fail(file.error());
   const auto is_newer = [&file](const Replica& replica) { return replica.generation.value > file->inode.generation(); };
   // A shared or coded chunk is also deleted when it is written to.
-  if (*references != 0 || !previous.record.sealed() || t_.sessions.Find(file->id) ||
+  if (references != 0 || !previous.record.sealed() || t_.sessions.Find(file->id) ||
       std::ranges::none_of(t_.locations.Of(previous.id), is_newer) || PICKET_MUTANT(adopt_ends_cut_file)) {
     return false;
   }
@@ -151,24 +146,22 @@ Status ChunkAdopter::Place(const Actor* actor, ChunkId chunk, const record::Chun
 
 Status ChunkAdopter::PlaceIn(Batch* batch, ChunkId chunk, const record::Chunk& record) {
   if (record.inode() != kKeptInode.value) {
-    auto file = t_.names.Get(InodeId(record.inode()));
-    if (!file) return Fail(file.error());
-    const auto place = t_.chunks.At(file->id, record.index());
-    if (!place) return Fail(place.error());
-    ChunkRow before = place->value_or(ChunkRow());
+    PICKET_ASSIGN(file, t_.names.Get(InodeId(record.inode())));
+    PICKET_ASSIGN(place, t_.chunks.At(file.id, record.index()));
+    ChunkRow before = place.value_or(ChunkRow());
     before.record.set_index(record.index());
     const bool same_content =
         record.sealed() && record.length() == before.record.length() && record.digest() == before.record.digest();
     if (before.id == chunk && before.record.sealed() && !same_content) {
       PICKET_TRY(KeepForSnapshots(batch, before.record));
     }
-    if (before.id && !same_content) PICKET_TRY(NoteNewerContent(batch, &*file));
+    if (before.id && !same_content) PICKET_TRY(NoteNewerContent(batch, &file));
     if (before.id && before.id != chunk) t_.chunks.TurnToGarbage(batch, before.id, before.record);
-    NoteSealedLength(&file->inode, before.record, record.length());
-    file->inode.set_chunk_count(std::max(file->inode.chunk_count(), record.index() + 1));
-    if (record.length() < before.record.length()) PICKET_TRY(CutAfter(batch, record, &*file));
-    if (!record.sealed()) Reopen(batch, chunk, &*file);
-    t_.names.PutInode(batch, &*file);
+    NoteSealedLength(&file.inode, before.record, record.length());
+    file.inode.set_chunk_count(std::max(file.inode.chunk_count(), record.index() + 1));
+    if (record.length() < before.record.length()) PICKET_TRY(CutAfter(batch, record, &file));
+    if (!record.sealed()) Reopen(batch, chunk, &file);
+    t_.names.PutInode(batch, &file);
   }
   t_.chunks.Put(batch, chunk, record);
   t_.leases.Void(chunk);
@@ -178,9 +171,8 @@ Status ChunkAdopter::PlaceIn(Batch* batch, ChunkId chunk, const record::Chunk& r
 }
 
 Result<bool> ChunkAdopter::HasAllMetadata() const {
-  const auto row = t_.store.GetAs<proto::RestoreReport>(keys::Counter(keys::kRestore));
-  if (!row) return Fail(row.error());
-  const proto::RestoreReport restore = row->value_or(proto::RestoreReport());
+  PICKET_ASSIGN(row, t_.store.GetAs<proto::RestoreReport>(keys::Counter(keys::kRestore)));
+  const proto::RestoreReport restore = row.value_or(proto::RestoreReport());
   return restore.phase() == proto::RestoreReport::FENCED && restore.seen_revision() <= restore.revision();
 }
 
@@ -190,12 +182,10 @@ Status ChunkAdopter::NoteNewerContent(Batch* batch, Entry* file) {
     DropContentTag(&file->inode);
     SetMtime(env_.WallNanos(), &file->inode);
   }
-  const auto complete = HasAllMetadata();
-  if (!complete) return Fail(complete.error());
-  if (*complete) return {};
-  const auto path = t_.names.PathOf(file->id);
-  if (!path) return Fail(path.error());
-  const std::string name = *path ? (*path)->Quoted() : "File " + ToString(file->id);
+  PICKET_ASSIGN(complete, HasAllMetadata());
+  if (complete) return {};
+  PICKET_ASSIGN(path, t_.names.PathOf(file->id));
+  const std::string name = path ? path->Quoted() : "File " + ToString(file->id);
   const uint32_t mode = file->inode.mode();
   if (!PICKET_MUTANT(adopt_makes_private)) file->inode.set_mode(mode & 0700);
   PICKET_TRY(FollowRightsOfOthers(t_.names, batch, /*sets_others=*/true, file));
@@ -210,9 +200,8 @@ Status ChunkAdopter::NoteNewerContent(Batch* batch, Entry* file) {
 }
 
 Status ChunkAdopter::KeepForSnapshots(Batch* batch, const record::Chunk& before) {
-  const auto shown = t_.names.snapshots().ShowsNow(keys::FileChunk(InodeId(before.inode()), before.index()));
-  if (!shown) return Fail(shown.error());
-  if (!*shown || PICKET_MUTANT(adopt_spares_snapshots)) return {};
+  PICKET_ASSIGN(shown, t_.names.snapshots().ShowsNow(keys::FileChunk(InodeId(before.inode()), before.index())));
+  if (!shown || PICKET_MUTANT(adopt_spares_snapshots)) return {};
   const ChunkId id = t_.chunks.NewId();
   record::Chunk kept = before;
   kept.set_inode(kKeptInode.value);
@@ -226,9 +215,8 @@ Status ChunkAdopter::KeepForSnapshots(Batch* batch, const record::Chunk& before)
 }
 
 Status ChunkAdopter::CutAfter(Batch* batch, const record::Chunk& last, Entry* file) {
-  const auto later = t_.chunks.OfFile(file->id, last.index() + 1, SIZE_MAX);
-  if (!later) return Fail(later.error());
-  for (const ChunkRow& chunk : *later) {
+  PICKET_ASSIGN(later, t_.chunks.OfFile(file->id, last.index() + 1, SIZE_MAX));
+  for (const ChunkRow& chunk : later) {
     file->inode.set_stored_bytes(file->inode.stored_bytes() - chunk.record.length());
     t_.chunks.TurnToGarbage(batch, chunk.id, chunk.record);
   }
@@ -258,9 +246,8 @@ Status ChunkAdopter::Release(const Actor* actor, ChunkId chunk, record::Chunk re
     t_.chunks.ReleaseFragments(batch, chunk, record);
     record.clear_coding();
     record.set_inode(0);
-    const auto known = t_.chunks.Get(chunk);
-    if (!known) return Fail(known.error());
-    if (!*known) t_.chunks.TurnToGarbage(batch, chunk, std::move(record));
+    PICKET_ASSIGN(known, t_.chunks.Get(chunk));
+    if (!known) t_.chunks.TurnToGarbage(batch, chunk, std::move(record));
     return {};
   });
 }

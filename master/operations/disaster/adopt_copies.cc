@@ -23,13 +23,12 @@ Task<Status> CopyAdopter::Prepare(std::vector<ChunkId> ids, bool first_page) {
   if (scanned_ || ids.empty()) co_return Status();
   std::multimap<ChunkContent, ChunkId> missing;
   for (ChunkId after;;) {
-    const auto rows = chunks_.Scan(after, kStep);
-    if (!rows) co_return Fail(rows.error());
-    for (const ChunkRow& row : *rows) {
+    PICKET_CO_ASSIGN(rows, chunks_.Scan(after, kStep));
+    for (const ChunkRow& row : rows) {
       if (IsMissing(row)) missing.emplace(ContentOf(row.record), row.id);
     }
-    if (rows->size() < kStep) break;
-    after = rows->back().id;
+    if (rows.size() < kStep) break;
+    after = rows.back().id;
     co_await env_.Sleep(Nanos(0));
   }
   missing_ = std::move(missing);
@@ -78,9 +77,8 @@ std::optional<ChunkRow> CopyAdopter::CopyIn(ChunkId id, const Result<proto::Code
 Result<std::optional<CopyAdopter::Match>> CopyAdopter::Find(ChunkId id, const Result<proto::CodedChunk>* header) const {
   std::optional<ChunkRow> copy = CopyIn(id, header);
   if (!copy || PICKET_MUTANT(adopt_decoded)) return std::nullopt;
-  const auto known = chunks_.Get(copy->id);
-  if (!known) return Fail(known.error());
-  if (*known) return std::nullopt;
+  PICKET_ASSIGN(known, chunks_.Get(copy->id));
+  if (known) return std::nullopt;
   Match match{.copy = std::move(*copy), .missing = {}};
   for (auto [it, end] = missing_.equal_range(ContentOf(match.copy.record)); it != end; ++it) {
     const auto record = chunks_.Get(it->second);

@@ -47,9 +47,8 @@ Task<Result<FragmentAdopter::Headers>> FragmentAdopter::ReadHeaders(std::vector<
   StepPacer pacer(env_);
   for (const ChunkId id : candidates) {
     co_await pacer.Pace();
-    const auto record = t_.chunks.Get(id);
-    if (!record) co_return Fail(record.error());
-    if (*record) continue;
+    PICKET_CO_ASSIGN(record, t_.chunks.Get(id));
+    if (record) continue;
     for (const Replica& replica : t_.locations.Of(id)) {
       if (!IsFragmentVersion(replica.version)) continue;
       headers.try_emplace(id, Fail(Code::kUnavailable, "its server is down"));
@@ -97,17 +96,15 @@ Result<ChunkRow> FragmentAdopter::Plan(const proto::CodedChunk& of) const {
   PICKET_TRY(t_.serving.Check());
   PICKET_TRY(t_.store.CheckWritable());
   const ChunkId id(of.chunk());
-  const auto found = t_.chunks.Get(id);
-  if (!found) return Fail(found.error());
-  const std::optional<record::Chunk>& record = *found;
-  auto planned = PlanCodingAdoption(record ? &*record : nullptr, of, t_.locations.Of(id), t_.store.epoch().number);
-  if (!planned) return Fail(planned.error());
+  PICKET_ASSIGN(found, t_.chunks.Get(id));
+  const std::optional<record::Chunk>& record = found;
+  PICKET_ASSIGN(planned,
+                PlanCodingAdoption(record ? &*record : nullptr, of, t_.locations.Of(id), t_.store.epoch().number));
   for (const proto::Coding::Fragment& fragment : of.coding().fragments()) {
-    const auto known = t_.chunks.Get(ChunkId(fragment.id()));
-    if (!known) return Fail(known.error());
-    if (*known) return Fail(Code::kConflict, "its conversion was abandoned; it can be discarded");
+    PICKET_ASSIGN(known, t_.chunks.Get(ChunkId(fragment.id())));
+    if (known) return Fail(Code::kConflict, "its conversion was abandoned; it can be discarded");
   }
-  return ChunkRow{.id = id, .record = std::move(*planned)};
+  return ChunkRow{.id = id, .record = std::move(planned)};
 }
 
 Result<std::map<uint32_t, ServerId>> FragmentAdopter::FindFragments(ChunkRow* chunk) const {
@@ -149,29 +146,27 @@ Result<std::map<uint32_t, ServerId>> FragmentAdopter::FindFragments(ChunkRow* ch
 }
 
 Task<Result<std::string>> FragmentAdopter::Adopt(proto::CodedChunk of, const Actor* actor) {
-  auto chunk = Plan(of);
-  if (!chunk) co_return Fail(chunk.error());
-  const auto missing = FindFragments(&*chunk);
-  if (!missing) co_return Fail(missing.error());
+  PICKET_CO_ASSIGN(chunk, Plan(of));
+  PICKET_CO_ASSIGN(missing, FindFragments(&chunk));
   std::string action =
-      fmt::format("adopt as a fragment of chunk {} ({})", ToString(chunk->id), CodeOf(chunk->record).Name());
-  if (!missing->empty()) action += fmt::format(", and rebuild {} more", missing->size());
-  bool has_room = std::ranges::none_of(*missing, [](const auto& target) { return !target.second; });
+      fmt::format("adopt as a fragment of chunk {} ({})", ToString(chunk.id), CodeOf(chunk.record).Name());
+  if (!missing.empty()) action += fmt::format(", and rebuild {} more", missing.size());
+  bool has_room = std::ranges::none_of(missing, [](const auto& target) { return !target.second; });
   const auto describe = [&] { return has_room ? action : action + " when there is room"; };
   if (actor == nullptr) co_return describe();
   PICKET_CO_TRY(actor->Check());
-  if (!adopting_.insert(chunk->id).second) co_return Fail(Code::kWaitingFor, "it is being adopted already");
+  if (!adopting_.insert(chunk.id).second) co_return Fail(Code::kWaitingFor, "it is being adopted already");
   const FragmentBuilder::StillWanted wanted = [this] { return t_.serving.Check(); };
   Status status;
-  if (has_room) status = co_await builder_.Build(&*chunk, *missing, wanted);
+  if (has_room) status = co_await builder_.Build(&chunk, missing, wanted);
   if (!status && status.error().code == Code::kNoSpace) has_room = false;
   if (!has_room) {
-    status = co_await builder_.ComputeDigests(&*chunk, wanted);
+    status = co_await builder_.ComputeDigests(&chunk, wanted);
   } else if (status && !PICKET_MUTANT(adopt_verified)) {
-    status = co_await builder_.Verify(*chunk, wanted);
+    status = co_await builder_.Verify(chunk, wanted);
   }
-  if (status) status = co_await Commit(actor, std::move(of), chunk->record);
-  adopting_.erase(chunk->id);
+  if (status) status = co_await Commit(actor, std::move(of), chunk.record);
+  adopting_.erase(chunk.id);
   PICKET_CO_TRY(status);
   co_return describe();
 }
@@ -183,39 +178,36 @@ Task<Status> FragmentAdopter::Commit(const Actor* actor, proto::CodedChunk of, r
   };
   PICKET_CO_TRY(co_await t_.adopter.ShortenTail(actor, last));
   // From here to Stage without a wait.
-  auto chunk = Plan(of);
-  if (!chunk) co_return Fail(chunk.error());
-  *chunk->record.mutable_coding() = verified.coding();
-  chunk->record.set_generation(verified.generation());
-  const Redundancy redundancy = t_.view.RedundancyOf(chunk->id, chunk->record);
+  PICKET_CO_ASSIGN(chunk, Plan(of));
+  *chunk.record.mutable_coding() = verified.coding();
+  chunk.record.set_generation(verified.generation());
+  const Redundancy redundancy = t_.view.RedundancyOf(chunk.id, chunk.record);
   if (redundancy.Indexes(&Redundancy::confirmed) < redundancy.code.data) {
     co_return Fail(Code::kUnavailable, "too few fragments are still available; start the chunkservers that are down");
   }
-  const auto stored = t_.chunks.Get(chunk->id);
-  if (!stored) co_return Fail(stored.error());
-  const record::Chunk before = stored->value_or(record::Chunk());
-  const auto references = t_.chunks.References(chunk->id);
-  if (!references) co_return Fail(references.error());
+  PICKET_CO_ASSIGN(stored, t_.chunks.Get(chunk.id));
+  const record::Chunk before = stored.value_or(record::Chunk());
+  PICKET_CO_ASSIGN(references, t_.chunks.References(chunk.id));
   const InodeId inode(before.inode());
-  if (!before.sealed() || before.current() != chunk->record.current()) {
-    record::Chunk whole = chunk->record;
+  if (!before.sealed() || before.current() != chunk.record.current()) {
+    record::Chunk whole = chunk.record;
     whole.clear_coding();
-    PICKET_CO_TRY(t_.adopter.Place(actor, chunk->id, whole));
+    PICKET_CO_TRY(t_.adopter.Place(actor, chunk.id, whole));
   }
   const auto commit = [&](Batch* batch) {
-    if (const auto session = t_.sessions.Find(inode); session && session->HasOpen(chunk->id)) {
-      t_.sessions.RemoveOpenChunk(batch, inode, chunk->id);
+    if (const auto session = t_.sessions.Find(inode); session && session->HasOpen(chunk.id)) {
+      t_.sessions.RemoveOpenChunk(batch, inode, chunk.id);
     }
-    t_.chunks.PutCoded(batch, chunk->id, chunk->record, *references);
-    t_.leases.Void(chunk->id);
+    t_.chunks.PutCoded(batch, chunk.id, chunk.record, references);
+    t_.leases.Void(chunk.id);
     return Status();
   };
   PICKET_CO_TRY(actor->Apply(commit));
   PICKET_CO_TRY(co_await t_.store.ReadBarrier());
-  builder_.TraceCommitted(*chunk);
-  t_.locations.attention().Add(chunk->id);
+  builder_.TraceCommitted(chunk);
+  t_.locations.attention().Add(chunk.id);
   env_.Reached("coding_adopted");
-  PICKET_LOG(env_, kInfo, "chunk {}: an operator restored its coding from the fragments", ToString(chunk->id));
+  PICKET_LOG(env_, kInfo, "chunk {}: an operator restored its coding from the fragments", ToString(chunk.id));
   co_return Status();
 }
 
@@ -223,9 +215,8 @@ Status FragmentAdopter::CheckMayDiscard(const Result<proto::CodedChunk>& header)
   if (PICKET_MUTANT(discard_last_fragments)) return {};
   if (!header) return header.error().code == Code::kCorrupt ? Status() : Fail(header.error());
   const ChunkId id(header->chunk());
-  const auto found = t_.chunks.Get(id);
-  if (!found) return Fail(found.error());
-  const std::optional<record::Chunk>& record = *found;
+  PICKET_ASSIGN(found, t_.chunks.Get(id));
+  const std::optional<record::Chunk>& record = found;
   if (!record || record->inode() == 0) return {};
   if (t_.view.RedundancyOf(id, *record).CanBeRead(&Redundancy::confirmed)) return {};
   const std::string_view remedy = Plan(*header) ? "run 'picket admin adopt', or" : "it cannot be adopted either, so";

@@ -37,9 +37,8 @@ bool LeftoverAdopter::IsMissing(const ChunkRow& chunk) const {
 
 Task<Status> LeftoverAdopter::Run(const Actor* actor, proto::AdoptResponse* response, proto::RestoreReport* report) {
   const FifoLock::Ticket turn = co_await turn_.Lock();
-  auto recordless = co_await in_.survey.Find();
-  if (!recordless) co_return Fail(recordless.error());
-  Work work{actor, response, report, std::move(*recordless)};
+  PICKET_CO_ASSIGN(recordless, co_await in_.survey.Find());
+  Work work{actor, response, report, std::move(recordless)};
   PICKET_CO_TRY(co_await ReleaseNeedless(&work));
   PICKET_CO_TRY(co_await RestoreFromCopies(&work));
   // Before such a copy is taken for the successor of its chunk, which may have more redundancy.
@@ -63,9 +62,8 @@ record::Chunk LeftoverAdopter::GarbageFor(ChunkId chunk) const {
 Task<Status> LeftoverAdopter::ReleaseNeedless(Work* work) {
   for (auto next = work->recordless.begin(); next != work->recordless.end(); co_await env_.Sleep(0ns)) {
     const auto& [id, chunk] = *next;
-    const auto found = in_.chunks.Get(id);
-    if (!found) co_return Fail(found.error());
-    const std::optional<record::Chunk>& stored = *found;
+    PICKET_CO_ASSIGN(found, in_.chunks.Get(id));
+    const std::optional<record::Chunk>& stored = found;
     record::Chunk needless;
     if (stored && chunk.coded &&
         (stored->inode() == 0 || (stored->current() >= chunk.coded->version() &&
@@ -77,9 +75,8 @@ Task<Status> LeftoverAdopter::ReleaseNeedless(Work* work) {
     }
     const bool release = needless.has_coding() || needless.minted() != 0;
     // The chunk may have got these very fragments since the survey.
-    const auto recorded = in_.chunks.Get(chunk.fragments.empty() ? id : chunk.fragments.front());
-    if (!recorded) co_return Fail(recorded.error());
-    if (release && !*recorded && work->actor != nullptr)
+    PICKET_CO_ASSIGN(recorded, in_.chunks.Get(chunk.fragments.empty() ? id : chunk.fragments.front()));
+    if (release && !recorded && work->actor != nullptr)
       PICKET_CO_TRY(in_.adopter.Release(work->actor, id, std::move(needless)));
     next = stored || release || chunk.chunk_size == 0 ? work->recordless.erase(next) : std::next(next);
   }
@@ -98,9 +95,9 @@ Task<Status> LeftoverAdopter::RestoreFromCopies(Work* work) {
     co_await env_.Sleep(0ns);
     const RecordlessChunk& chunk = work->recordless.at(id);
     const Result<proto::CodedChunk> header = chunk.coded.value_or(proto::CodedChunk());
-    auto found = chunk.coded ? in_.copies.Find(chunk.fragments.front(), &header) : in_.copies.Find(id, nullptr);
-    if (!found) co_return Fail(found.error());
-    std::optional<CopyAdopter::Match>& match = *found;
+    PICKET_CO_ASSIGN(found,
+                     chunk.coded ? in_.copies.Find(chunk.fragments.front(), &header) : in_.copies.Find(id, nullptr));
+    std::optional<CopyAdopter::Match>& match = found;
     if (!match) continue;
     const ChunkRow missing = match->missing.front();
     const auto action = co_await in_.copies.Restore(std::move(*match), {}, work->actor);
@@ -126,9 +123,8 @@ Task<Status> LeftoverAdopter::RestoreMissing(Work* work) {
     PICKET_CO_TRY(in_.serving.Check());
     const auto inode = in_.names.Get(file);
     if (!inode || inode->inode.chunk_count() == 0) continue;
-    const auto place = in_.chunks.At(file, inode->inode.chunk_count() - 1);
-    if (!place) co_return Fail(place.error());
-    ChunkRow last = place->value_or(ChunkRow());
+    PICKET_CO_ASSIGN(place, in_.chunks.At(file, inode->inode.chunk_count() - 1));
+    ChunkRow last = place.value_or(ChunkRow());
     if (!last.id || IsMissing(last) || last.record.length() == inode->inode.chunk_size()) continue;
     last.record.set_inode(file.value);
     last.record.set_index(inode->inode.chunk_count() - 1);
@@ -137,9 +133,8 @@ Task<Status> LeftoverAdopter::RestoreMissing(Work* work) {
   std::vector<ChunkRow> missing;
   for (ChunkId after;; co_await env_.Sleep(0ns)) {
     PICKET_CO_TRY(in_.serving.Check());
-    const auto rows = in_.chunks.Scan(after, kSearchedAtOnce);
-    if (!rows) co_return Fail(rows.error());
-    for (const ChunkRow& row : *rows) {
+    PICKET_CO_ASSIGN(rows, in_.chunks.Scan(after, kSearchedAtOnce));
+    for (const ChunkRow& row : rows) {
       if (!IsMissing(row) || work->found.contains(row.id)) continue;
       const auto candidates = by_file.find(InodeId(row.record.inode()));
       Result<bool> replaced = false;
@@ -147,27 +142,25 @@ Task<Status> LeftoverAdopter::RestoreMissing(Work* work) {
       if (!replaced) co_return Fail(replaced.error());
       if (!*replaced) missing.push_back(row);
     }
-    const bool last = rows->size() < kSearchedAtOnce;
+    const bool last = rows.size() < kSearchedAtOnce;
     if (last || missing.size() >= kSearchedAtOnce)
       PICKET_CO_TRY(co_await Unquarantine(work, std::exchange(missing, {})));
     if (last) co_return Status();
-    after = rows->back().id;
+    after = rows.back().id;
   }
 }
 
 Task<Result<bool>> LeftoverAdopter::ReplaceBySuccessor(Work* work, ChunkRow missing, std::vector<ChunkId> candidates) {
   const InodeId file(missing.record.inode());
   // Only a coded or shared chunk gets another ID when it is written to.
-  const auto references = in_.chunks.References(missing.id);
-  if (!references) co_return Fail(references.error());
-  if (*references == 0 || file == kKeptInode) co_return false;
+  PICKET_CO_ASSIGN(references, in_.chunks.References(missing.id));
+  if (references == 0 || file == kKeptInode) co_return false;
   for (const ChunkId id : candidates) {
     if (!work->recordless.contains(id)) continue;
     const bool same_prefix = co_await in_.survey.BeginsWith(id, missing.record);
     if (!same_prefix && !PICKET_MUTANT(adopt_same_prefix)) continue;
-    const auto place = in_.chunks.At(file, missing.record.index());
-    if (!place) co_return Fail(place.error());
-    if (place->value_or(ChunkRow()).id != missing.id) break;
+    PICKET_CO_ASSIGN(place, in_.chunks.At(file, missing.record.index()));
+    if (place.value_or(ChunkRow()).id != missing.id) break;
     Adoption plan = in_.lost_and_found.Plan(id, work->recordless.at(id), file, missing.record.index());
     if (!plan.possible) continue;
     plan.record.set_replication(missing.record.replication());
@@ -240,10 +233,9 @@ void LeftoverAdopter::NameReverted(InodeId file, proto::RestoreReport* report) c
 Result<bool> LeftoverAdopter::EndBefore(const Work& work, const ChunkRow& deleted, const Actor* actor) {
   const InodeId file(deleted.record.inode());
   if (deleted.record.index() == 0 || file == kKeptInode) return false;
-  const auto rows = in_.chunks.OfFile(file, deleted.record.index() - 1, 2);
-  if (!rows) return Fail(rows.error());
-  if (rows->size() < 2 || rows->back().id != deleted.id || work.found.contains(rows->front().id)) return false;
-  return in_.adopter.EndBefore(deleted, rows->front(), actor);
+  PICKET_ASSIGN(rows, in_.chunks.OfFile(file, deleted.record.index() - 1, 2));
+  if (rows.size() < 2 || rows.back().id != deleted.id || work.found.contains(rows.front().id)) return false;
+  return in_.adopter.EndBefore(deleted, rows.front(), actor);
 }
 
 Task<Status> LeftoverAdopter::EndIfTruncated(Work* work, ChunkRow deleted) {
@@ -252,9 +244,8 @@ Task<Status> LeftoverAdopter::EndIfTruncated(Work* work, ChunkRow deleted) {
     return EndBefore(*work, deleted, /*actor=*/nullptr).value_or(false) ? std::optional(deleted.record) : std::nullopt;
   };
   if (work->actor != nullptr) PICKET_CO_TRY(co_await in_.adopter.ShortenTail(work->actor, last));
-  const auto ended = EndBefore(*work, deleted, work->actor);
-  if (!ended) co_return Fail(ended.error());
-  if (*ended) AddLine(work, deleted.id, deleted.record, "end the file before this chunk, where it was truncated");
+  PICKET_CO_ASSIGN(ended, EndBefore(*work, deleted, work->actor));
+  if (ended) AddLine(work, deleted.id, deleted.record, "end the file before this chunk, where it was truncated");
   co_return Status();
 }
 
@@ -282,9 +273,8 @@ Task<Status> LeftoverAdopter::ReleaseDecodedCopies(Work* work) {
     for (uint64_t index = 0; !copies.empty();) {
       co_await env_.Sleep(0ns);
       PICKET_CO_TRY(in_.serving.Check());
-      const auto rows = in_.chunks.OfFile(file, index, kSearchedAtOnce);
-      if (!rows) co_return Fail(rows.error());
-      for (const ChunkRow& row : *rows) {
+      PICKET_CO_ASSIGN(rows, in_.chunks.OfFile(file, index, kSearchedAtOnce));
+      for (const ChunkRow& row : rows) {
         // A decoded copy was made before later chunks of the same content, so the lowest IDs are the candidates.
         for (auto [copy, end] = copies.equal_range(ContentOf(row.record)); copy != end; copy = copies.erase(copy)) {
           PICKET_CO_TRY(ReleaseCopyOf(work, row, copy->second));
@@ -293,8 +283,8 @@ Task<Status> LeftoverAdopter::ReleaseDecodedCopies(Work* work) {
           PICKET_CO_TRY(in_.serving.Check());
         }
       }
-      if (rows->size() < kSearchedAtOnce) break;
-      index = rows->back().record.index() + 1;
+      if (rows.size() < kSearchedAtOnce) break;
+      index = rows.back().record.index() + 1;
     }
   }
   co_return Status();

@@ -56,10 +56,9 @@ class BackupFile final : public BackupSource {
 // Reads until `buffer` has that many bytes. False at the end of the source.
 Task<Result<bool>> ReadAtLeast(BackupSource* source, size_t size, std::string* buffer) {
   while (buffer->size() < size) {
-    const auto next = co_await source->Next();
-    if (!next) co_return Fail(next.error());
-    if (next->empty()) co_return false;
-    *buffer += *next;
+    PICKET_CO_ASSIGN(next, co_await source->Next());
+    if (next.empty()) co_return false;
+    *buffer += next;
   }
   co_return true;
 }

@@ -26,25 +26,23 @@ Task<Result<proto::HelloResponse>> SurveyHello(Channel* channel) {
 }  // namespace
 
 Task<Status> ChunkserverSurvey::Describe(Endpoint at, SurveyedServer* server) {
-  auto hello = co_await SurveyHello(server->channel.get());
-  if (!hello) co_return Fail(hello.error());
-  if (hello->cluster() != secret_.cluster) {
+  PICKET_CO_ASSIGN(hello, co_await SurveyHello(server->channel.get()));
+  if (hello.cluster() != secret_.cluster) {
     co_return Fail(Error(Code::kWrongCluster, fmt::format("it belongs to cluster {}, and the secret to cluster {}",
-                                                          Printable(hello->cluster()), secret_.cluster))
+                                                          Printable(hello.cluster()), secret_.cluster))
                        .WithNextStep("give a chunkserver and the secret of the same cluster"));
   }
-  if (hello->role() != "chunkserver") {
+  if (hello.role() != "chunkserver") {
     co_return Fail(Error(Code::kConflict, "it is a running master, not a chunkserver")
                        .WithNextStep("use that master, or stop it and give a chunkserver's address"));
   }
-  PICKET_CO_TRY(CheckChunkserverIsUpgraded(at, *hello));
-  server->hello = std::move(*hello);
-  auto listed = co_await ReadArchive(server->channel.get(), &secret_, {});
-  if (!listed) co_return Fail(listed.error());
-  server->files = ListingOf(listed->files());
-  server->directory = listed->directory();
-  server->seen_revision = listed->seen_revision();
-  server->settled_revision = listed->settled_revision();
+  PICKET_CO_TRY(CheckChunkserverIsUpgraded(at, hello));
+  server->hello = std::move(hello);
+  PICKET_CO_ASSIGN(listed, co_await ReadArchive(server->channel.get(), &secret_, {}));
+  server->files = ListingOf(listed.files());
+  server->directory = listed.directory();
+  server->seen_revision = listed.seen_revision();
+  server->settled_revision = listed.settled_revision();
   co_return Status();
 }
 

@@ -15,9 +15,8 @@ struct DatabaseFiller::State {
   Status Open() {
     constexpr size_t kCacheBytes = size_t{8} << 20;
     database.reset();
-    auto opened = MetaDatabase::Open(env, {dir, kCacheBytes});
-    if (!opened) return Fail(opened.error());
-    database = std::move(*opened);
+    PICKET_ASSIGN(opened, MetaDatabase::Open(env, {dir, kCacheBytes}));
+    database = std::move(opened);
     return {};
   }
 
@@ -54,13 +53,12 @@ Task<Status> DatabaseFiller::AddRows(std::string rows) {
 Task<Status> DatabaseFiller::Checkpoint(uint64_t revision) {
   return Run([revision](State& state) -> Status {
     PICKET_TRY(state.Open());  // LevelDB then moves its logs into tables
-    auto log = MetaLog::Verify(*state.database);
-    if (!log) return Fail(log.error());
-    if (log->revision() != revision) {
+    PICKET_ASSIGN(log, MetaLog::Verify(*state.database));
+    if (log.revision() != revision) {
       return Fail(Code::kCorrupt,
-                  fmt::format("the backup ends at revision {}, its manifest says {}", log->revision(), revision));
+                  fmt::format("the backup ends at revision {}, its manifest says {}", log.revision(), revision));
     }
-    state.log = std::move(*log);
+    state.log = std::move(log);
     return state.database->RecordAcknowledged(revision, /*sync=*/true);
   });
 }

@@ -68,16 +68,15 @@ Result<Entry> LostAndFound::Directory(const Actor* actor) {
   const Namespace::Superusers& superusers = t_.names.superusers();
   for (int attempt = 0;; ++attempt) {
     const std::string name = attempt == 0 ? "lost+found" : fmt::format("lost+found.{}", attempt);
-    auto at = t_.names.Resolve(nullptr, kRootInode, Path::Join({name}), Purpose::kLive);
-    if (!at) return Fail(at.error());
-    if (const Entry* found = at->target_or_null()) {
+    PICKET_ASSIGN(at, t_.names.Resolve(nullptr, kRootInode, Path::Join({name}), Purpose::kLive));
+    if (const Entry* found = at.target_or_null()) {
       const record::Inode& inode = found->inode;
       if (found->is_directory() && inode.owner() == superusers.user && inode.mode() == kPrivateMode) return *found;
       continue;
     }
     const Namespace::Ownership as{
         .owner = superusers.user, .group = superusers.group, .mode = kPrivateMode, .kept_acl = proto::Acl()};
-    return actor->Apply([&](Batch* batch) { return t_.names.MakeDirectory(batch, &*at, /*parents=*/false, as); });
+    return actor->Apply([&](Batch* batch) { return t_.names.MakeDirectory(batch, &at, /*parents=*/false, as); });
   }
 }
 
@@ -86,9 +85,8 @@ Result<Entry> LostAndFound::NewFile(const Actor* actor, std::string name, uint64
   auto directory = Directory(actor);
   if (!directory) return directory;
   for (;; name += "+") {
-    const auto taken = t_.names.Lookup(directory->id, name);
-    if (!taken) return Fail(taken.error());
-    if (!*taken) break;
+    PICKET_ASSIGN(taken, t_.names.Lookup(directory->id, name));
+    if (!taken) break;
   }
   return actor->Apply([&](Batch* batch) -> Result<Entry> {
     const Namespace::Ownership as{.owner = directory->inode.owner(), .group = directory->inode.group(), .mode = 0600};
@@ -104,9 +102,8 @@ Result<Entry> LostAndFound::NewFile(const Actor* actor, std::string name, uint64
 }
 
 Status LostAndFound::CheckNotDeleted(InodeId file) const {
-  const auto entry = t_.names.Get(file);
-  if (!entry) return Fail(entry.error());
-  if (Namespace::IsLinked(entry->inode)) return {};
+  PICKET_ASSIGN(entry, t_.names.Get(file));
+  if (Namespace::IsLinked(entry.inode)) return {};
   return Fail(Code::kConflict, "the file was deleted while it was being made");
 }
 
@@ -115,14 +112,13 @@ Task<Result<Path>> LostAndFound::MakeFile(const Actor* actor, std::vector<ChunkI
   const RecordlessChunk& first = chunks->at(ids.front());
   // The rest of a file that the metadata know begins with that file's inode number.
   const std::string name = (first.inode ? ToString(first.inode) + "-" : "") + ToString(ids.front());
-  const auto file = NewFile(actor, name, first.chunk_size);
-  if (!file) co_return Fail(file.error());
+  PICKET_CO_ASSIGN(file, NewFile(actor, name, first.chunk_size));
   bool sealed = true;  // an open chunk begins a lease recovery, which must find the file complete
   for (uint64_t index = 0; index < ids.size(); ++index) {
     if (sealed) co_await pacer->Pace(ChunkAdopter::kItemsPerChunk);
-    PICKET_CO_TRY(CheckNotDeleted(file->id));
+    PICKET_CO_TRY(CheckNotDeleted(file.id));
     const RecordlessChunk& chunk = chunks->at(ids[index]);
-    const Adoption plan = Plan(ids[index], chunk, file->id, index);
+    const Adoption plan = Plan(ids[index], chunk, file.id, index);
     if (!plan.possible)
       co_return Fail(Code::kUnavailable, "the replicas of chunk " + ToString(ids[index]) + " have changed");
     PICKET_CO_TRY(t_.adopter.Place(actor, ids[index], plan.record));
@@ -131,9 +127,8 @@ Task<Result<Path>> LostAndFound::MakeFile(const Actor* actor, std::vector<ChunkI
     if (chunk.coded) (void)co_await t_.fragments.Adopt(*chunk.coded, actor);
   }
   PICKET_CO_TRY(co_await t_.store.ReadBarrier());
-  const auto directory = t_.names.ParentOf(*file);
-  if (!directory) co_return Fail(directory.error());
-  co_return Path::Join({directory->inode.name(), file->inode.name()});
+  PICKET_CO_ASSIGN(directory, t_.names.ParentOf(file));
+  co_return Path::Join({directory.inode.name(), file.inode.name()});
 }
 
 }  // namespace picket

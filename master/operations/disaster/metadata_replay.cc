@@ -70,32 +70,28 @@ Result<ArchiveKey> MetadataReplay::KeyOf(const ArchiveName& file) const {
 
 Task<Result<std::unique_ptr<BackupSource>>> MetadataReplay::Open(RestoreBase base) {
   if (!base.backup.empty()) {
-    const auto manifest = co_await LoadBackupManifest(&env_, base.backup, secret_);
-    if (!manifest) co_return Fail(manifest.error());
-    co_return co_await OpenBackupFile(&env_, base.backup + "/" + BackupRowsFile(manifest->backup), *manifest);
+    PICKET_CO_ASSIGN(manifest, co_await LoadBackupManifest(&env_, base.backup, secret_));
+    co_return co_await OpenBackupFile(&env_, base.backup + "/" + BackupRowsFile(manifest.backup), manifest);
   }
-  const auto key = KeyOf(base.file);
-  if (!key) co_return Fail(key.error());
+  PICKET_CO_ASSIGN(key, KeyOf(base.file));
   const auto server = survey_.answered().find(base.server);
   if (server == survey_.answered().end() || !server->second.files.contains(base.file)) {
     co_return Fail(
         Error(Code::kUnavailable, NameInArchive(base.server, base.file) + " is gone").WithNextStep("try again"));
   }
   co_return std::make_unique<ArchivedBase>(
-      FrameReader(*server->second.channel, secret_, *key, base.file, server->second.files.at(base.file)), secret_,
+      FrameReader(*server->second.channel, secret_, key, base.file, server->second.files.at(base.file)), secret_,
       NameInArchive(base.server, base.file));
 }
 
 Task<Result<ReplayedMetadata>> MetadataReplay::Run(RestoreBase base, DatabaseFiller* filler) {
-  const auto source = co_await Open(base);
-  if (!source) co_return Fail(source.error());
+  PICKET_CO_ASSIGN(source, co_await Open(base));
   ReplayedMetadata replayed{std::move(base)};
-  const auto manifest = co_await ReadBackup(
-      source->get(), std::bind_front(&MetadataReplay::TakeBaseRows, this, &replayed.outline, filler));
-  if (!manifest) co_return Fail(manifest.error());
-  replayed.base_revision = manifest->revision;
-  replayed.revision_ns = manifest->made_ns;
-  if (filler != nullptr) PICKET_CO_TRY(co_await filler->Checkpoint(manifest->revision));
+  PICKET_CO_ASSIGN(manifest, co_await ReadBackup(source.get(), std::bind_front(&MetadataReplay::TakeBaseRows, this,
+                                                                               &replayed.outline, filler)));
+  replayed.base_revision = manifest.revision;
+  replayed.revision_ns = manifest.made_ns;
+  if (filler != nullptr) PICKET_CO_TRY(co_await filler->Checkpoint(manifest.revision));
   if (with_log_) PICKET_CO_TRY(co_await FollowLog(&replayed, filler));
   co_return replayed;
 }

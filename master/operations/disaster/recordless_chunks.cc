@@ -36,14 +36,13 @@ Task<bool> RecordlessSurvey::BeginsWith(ChunkId chunk, record::Chunk prefix) {
 }
 
 Task<Status> RecordlessSurvey::AddPage(std::vector<ChunkId> ids, RecordlessChunks* found) {
-  const auto headers = co_await t_.fragments.ReadHeaders(ids);
-  if (!headers) co_return Fail(headers.error());
+  PICKET_CO_ASSIGN(headers, co_await t_.fragments.ReadHeaders(ids));
   std::map<ServerId, std::vector<ChunkId>> whole;
   for (const ChunkId id : ids) {
     const std::optional<Replica> replica = Newest(id);
-    const auto header = headers->find(id);
-    if (!replica || (header != headers->end() && !header->second)) continue;
-    if (header == headers->end()) {
+    const auto header = headers.find(id);
+    if (!replica || (header != headers.end() && !header->second)) continue;
+    if (header == headers.end()) {
       (*found)[id].generation = replica->generation;
       (*found)[id].length = replica->length;
       if (replica->state == proto::SEALED) (*found)[id].digest = replica->digest;
@@ -81,9 +80,8 @@ Task<Result<RecordlessChunks>> RecordlessSurvey::Find() {
     std::vector<ChunkId> recordless;
     for (const ChunkId id : step) {
       if (t_.adopter.AheadOf(id, nullptr).empty()) continue;
-      const auto record = t_.chunks.Get(id);
-      if (!record) co_return Fail(record.error());
-      if (!*record) recordless.push_back(id);
+      PICKET_CO_ASSIGN(record, t_.chunks.Get(id));
+      if (!record) recordless.push_back(id);
     }
     if (!recordless.empty()) PICKET_CO_TRY(co_await AddPage(std::move(recordless), &found));
     if (step.size() < FragmentAdopter::kMaxPerRequest) co_return found;

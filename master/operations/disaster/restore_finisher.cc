@@ -33,9 +33,8 @@ size_t CountRestoredSessions(const SessionTable& sessions) {
 }  // namespace
 
 Task<Status> RestoreFinisher::Load() {
-  const auto row = in_.store.GetAs<proto::RestoreReport>(keys::Counter(keys::kRestore));
-  if (!row) co_return Fail(row.error());
-  report_ = row->value_or(proto::RestoreReport());
+  PICKET_CO_ASSIGN(row, in_.store.GetAs<proto::RestoreReport>(keys::Counter(keys::kRestore)));
+  report_ = row.value_or(proto::RestoreReport());
   // A copy of these metadata that was restored in turn has the row too.
   if (report_.timeline() != in_.store.activations().back().timeline()) report_.Clear();
   if (report_.phase() == proto::RestoreReport::WRITTEN) PICKET_CO_TRY(co_await FenceThePast());
@@ -53,11 +52,10 @@ Task<Status> RestoreFinisher::FenceThePast() {
        !page.empty() && !PICKET_MUTANT(restore_ends_sessions);
        page = in_.sessions.List(page.back().inode, kRestoreSessionPage)) {
     for (const SessionTable::Session& session : page) {
-      auto file = in_.names.Get(session.inode);
-      if (!file) co_return Fail(file.error());
+      PICKET_CO_ASSIGN(file, in_.names.Get(session.inode));
       in_.sessions.DropSuccessor(&batch, session.inode, kRestoredReason);
-      file->inode.set_generation(in_.sessions.BeginRecovery(&batch, session.inode, kRestoredReason).generation.value);
-      in_.names.PutUnchanged(&batch, *file);
+      file.inode.set_generation(in_.sessions.BeginRecovery(&batch, session.inode, kRestoredReason).generation.value);
+      in_.names.PutUnchanged(&batch, file);
       report_.set_ended_sessions(report_.ended_sessions() + 1);
     }
     // After a crash, the next master ends these sessions again.
@@ -160,9 +158,8 @@ Task<Status> RestoreFinisher::Finish() {
   PICKET_CO_TRY(co_await Save(Batch()));
   co_await AwaitRecoveries();
   waiting_for_ = "a count of the chunks";
-  const auto counted = co_await in_.census.CountNow(Mono::max());
-  if (!counted) co_return Fail(counted.error());
-  const ChunkCensus::Counts counts = counted->value_or(ChunkCensus::Counts());
+  PICKET_CO_ASSIGN(counted, co_await in_.census.CountNow(Mono::max()));
+  const ChunkCensus::Counts counts = counted.value_or(ChunkCensus::Counts());
   report_.set_missing_chunks(counts.unreadable);
   report_.set_unadopted_replicas(counts.ahead);
   for (const ChunkCensus::Endangered& file : counts.endangered) {

@@ -35,9 +35,8 @@ bool NeedsPresentRevocations(const RpcRequest& request, uint64_t timeline) {
 }  // namespace
 
 Task<Status> SecurityRecovery::Begin() {
-  const auto row = in_.store.Get(keys::Counter(keys::kSecurityTimeline));
-  if (!row) co_return Fail(row.error());
-  const uint64_t recovered = *row ? keys::DecodeU64(**row) : 0;
+  PICKET_CO_ASSIGN(row, in_.store.Get(keys::Counter(keys::kSecurityTimeline)));
+  const uint64_t recovered = row ? keys::DecodeU64(*row) : 0;
   if (!IsSecure() || recovered == Timeline()) co_return Status();
   phase_ = Phase::kAsking;
   std::ignore = co_await AskKnownServers();  // the task repeats it, and reports a failure

@@ -42,9 +42,8 @@ Result<Endpoint> ParseEtcdAddress(std::string_view text, bool tls) {
 Result<std::vector<Endpoint>> ParseEtcdAddresses(std::string_view text, bool tls) {
   std::vector<Endpoint> addresses;
   for (const std::string_view item : SplitAddressList(text)) {
-    auto address = ParseEtcdAddress(item, tls);
-    if (!address) return Fail(std::move(address).error());
-    if (std::ranges::find(addresses, *address) == addresses.end()) addresses.push_back(std::move(*address));
+    PICKET_ASSIGN(address, ParseEtcdAddress(item, tls));
+    if (std::ranges::find(addresses, address) == addresses.end()) addresses.push_back(std::move(address));
     if (addresses.size() > kMaxEtcdAddresses) {
       return Fail(Code::kInvalidArgument,
                   fmt::format("`etcd` has more than the limit of {} addresses", kMaxEtcdAddresses));

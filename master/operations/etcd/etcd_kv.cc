@@ -106,36 +106,32 @@ Error EtcdError(const GrpcResponse& response) {
 }
 
 Task<Result<KvTxnResult>> AwaitTxn(Task<Result<GrpcResponse>> call, ReadCounts reads) {
-  const auto response = co_await std::move(call);
-  if (!response) co_return Fail(response.error());
-  if (response->status != GrpcStatus::kOk) co_return Fail(EtcdError(*response));
-  co_return DecodeTxn(response->body, reads);
+  PICKET_CO_ASSIGN(response, co_await std::move(call));
+  if (response.status != GrpcStatus::kOk) co_return Fail(EtcdError(response));
+  co_return DecodeTxn(response.body, reads);
 }
 
 Task<Status> AwaitCompaction(Task<Result<GrpcResponse>> call) {
-  const auto response = co_await std::move(call);
-  if (!response) co_return Fail(response.error());
-  if (response->status == GrpcStatus::kOk || response->message.contains("has been compacted")) co_return Status();
-  co_return Fail(EtcdError(*response));
+  PICKET_CO_ASSIGN(response, co_await std::move(call));
+  if (response.status == GrpcStatus::kOk || response.message.contains("has been compacted")) co_return Status();
+  co_return Fail(EtcdError(response));
 }
 
 Task<Result<uint64_t>> AwaitUsedBytes(Task<Result<GrpcResponse>> call) {
-  const auto response = co_await std::move(call);
-  if (!response) co_return Fail(response.error());
-  if (response->status != GrpcStatus::kOk) co_return Fail(EtcdError(*response));
+  PICKET_CO_ASSIGN(response, co_await std::move(call));
+  if (response.status != GrpcStatus::kOk) co_return Fail(EtcdError(response));
   etcd::StatusResponse status;
-  if (!status.ParseFromString(response->body) || status.db_size_in_use() < 0) co_return MalformedResponse();
+  if (!status.ParseFromString(response.body) || status.db_size_in_use() < 0) co_return MalformedResponse();
   co_return static_cast<uint64_t>(status.db_size_in_use());
 }
 
 Task<Result<uint64_t>> AwaitMemberCount(Task<Result<GrpcResponse>> call) {
-  const auto response = co_await std::move(call);
-  if (!response) co_return Fail(response.error());
+  PICKET_CO_ASSIGN(response, co_await std::move(call));
   // A proxy, or etcd's access control, may allow only the KV service.
-  if (response->status == GrpcStatus::kUnimplemented || response->status == GrpcStatus::kPermissionDenied) co_return 0;
-  if (response->status != GrpcStatus::kOk) co_return Fail(EtcdError(*response));
+  if (response.status == GrpcStatus::kUnimplemented || response.status == GrpcStatus::kPermissionDenied) co_return 0;
+  if (response.status != GrpcStatus::kOk) co_return Fail(EtcdError(response));
   etcd::MemberListResponse list;
-  if (!list.ParseFromString(response->body)) co_return MalformedResponse();
+  if (!list.ParseFromString(response.body)) co_return MalformedResponse();
   co_return static_cast<uint64_t>(list.members_size());
 }
 

@@ -100,39 +100,37 @@ Status CallerGate::Admit(RpcRequest& request) {
     return AdmitUnverified(request);
   }
   if (MethodRule::Of(request.method).Has(MethodRule::kNoCertificate)) return {};
-  const auto row = RowOf(*request.identity);
-  if (!row) return Fail(row.error());
+  PICKET_ASSIGN(row, RowOf(*request.identity));
   const Claims claims = ClaimsOf(request);
   if (claims.caller == nullptr) return CheckReporter(request);
   const Role role = request.identity->role;
   if (role != Role::kUser && role != Role::kHost) return RefuseCaller("only users can make this request", "");
   if (IsAnonymous(*claims.caller)) {
-    if (role != Role::kHost || (*row)->mount_only()) return RefuseCaller("only gateways make anonymous requests", "");
-    return AdmitAnonymous(*row, *claims.caller, request);
+    if (role != Role::kHost || row->mount_only()) return RefuseCaller("only gateways make anonymous requests", "");
+    return AdmitAnonymous(row, *claims.caller, request);
   }
-  auto caller = role == Role::kHost ? ActFor(**row, *claims.caller, request) : VerifiedCaller(**row);
-  if (!caller) return Fail(caller.error());
+  PICKET_ASSIGN(caller, role == Role::kHost ? ActFor(*row, *claims.caller, request) : VerifiedCaller(*row));
   if (request.method == proto::VOLUME && request.As<proto::VolumeRequest>().action() == proto::VolumeRequest::GRANT) {
     PICKET_TRY(CheckGranteeHasNoReusableKeys(store_, request.As<proto::VolumeRequest>().host()));
   }
   if (PICKET_MUTANT(caller_replaced)) return {};
-  caller->set_attachment(claims.caller->attachment());
-  if (claims.caller->has_name_holder()) *caller->mutable_name_holder() = claims.caller->name_holder();
+  caller.set_attachment(claims.caller->attachment());
+  if (claims.caller->has_name_holder()) *caller.mutable_name_holder() = claims.caller->name_holder();
   // AttachmentService::Admit checks this claim, and keeps the request in that volume.
-  caller->set_volume(claims.caller->volume());
-  if (caller->volume() != 0) caller->set_superuser(true);
+  caller.set_volume(claims.caller->volume());
+  if (caller.volume() != 0) caller.set_superuser(true);
   // A user's own process would get the content, which a host's kernel keeps from the user.
-  caller->set_executes(claims.caller->executes() && (role == Role::kHost || PICKET_MUTANT(executes_needs_host)));
-  *caller->mutable_sequencers() = claims.caller->sequencers();
-  if (role == Role::kHost) PICKET_TRY(AddLocksOfCredential(request.method, &*caller));
-  if (HasScopedKey(*caller)) PICKET_TRY(ApplyScopeOfKey(request, &*caller));
-  SetCaller(request, *caller);
+  caller.set_executes(claims.caller->executes() && (role == Role::kHost || PICKET_MUTANT(executes_needs_host)));
+  *caller.mutable_sequencers() = claims.caller->sequencers();
+  if (role == Role::kHost) PICKET_TRY(AddLocksOfCredential(request.method, &caller));
+  if (HasScopedKey(caller)) PICKET_TRY(ApplyScopeOfKey(request, &caller));
+  SetCaller(request, caller);
   if (claims.mutation == nullptr || claims.mutation->client() == 0) return {};
   if (role == Role::kUser && !PICKET_MUTANT(mutation_id_of_user)) {
-    claims.mutation->set_client(ClientIdOf(caller->user(), claims.mutation->client()));
-  } else if ((*row)->mount_only() && !PICKET_MUTANT(mount_only_mutation_ids)) {
+    claims.mutation->set_client(ClientIdOf(caller.user(), claims.mutation->client()));
+  } else if (row->mount_only() && !PICKET_MUTANT(mount_only_mutation_ids)) {
     // No user's name has a slash.
-    claims.mutation->set_client(ClientIdOf("host/" + (*row)->name(), claims.mutation->client()));
+    claims.mutation->set_client(ClientIdOf("host/" + row->name(), claims.mutation->client()));
   }
   return {};
 }
@@ -182,9 +180,8 @@ Result<proto::Caller> CallerGate::ActFor(const proto::Principal& host, const pro
     itself.set_superuser(false);
     return itself;
   }
-  const auto user = EffectiveUser(principals_, host, client);
-  if (!user) return Fail(user.error());
-  proto::Caller caller = VerifiedCaller(**user);
+  PICKET_ASSIGN(user, EffectiveUser(principals_, host, client));
+  proto::Caller caller = VerifiedCaller(*user);
   if (client.real_user() != client.user()) caller.set_real_user(client.real_user());
   caller.set_client_address(client.client_address());
   caller.set_authentication(client.authentication());
@@ -202,10 +199,9 @@ Status CallerGate::AddLocksOfCredential(proto::Method method, proto::Caller* cal
   if (method == proto::RENEW && !PICKET_MUTANT(credential_spares_renewal)) return {};
   using Kind = DelegationTable::Kind;
   const bool is_key = caller->authentication() == proto::Caller::ACCESS_KEY;
-  const auto row = DelegationTable::ReadLocks(store_, is_key ? Kind::kAccessKeys : Kind::kTokens, number);
-  if (!row) return Fail(row.error());
-  if (*row && (*row)->owner() == caller->user()) {
-    for (const std::string& text : (*row)->sequencers()) {
+  PICKET_ASSIGN(row, DelegationTable::ReadLocks(store_, is_key ? Kind::kAccessKeys : Kind::kTokens, number));
+  if (row && row->owner() == caller->user()) {
+    for (const std::string& text : row->sequencers()) {
       if (std::ranges::count(caller->sequencers(), text) == 0) caller->add_sequencers(text);
     }
     return {};
@@ -218,10 +214,9 @@ Status CallerGate::AddLocksOfCredential(proto::Method method, proto::Caller* cal
 }
 
 Status CallerGate::ApplyScopeOfKey(const RpcRequest& request, proto::Caller* caller) const {
-  auto key = DelegationTable::ReadAccessKey(store_, caller->user(), caller->token_number());
-  if (!key) return Fail(key.error());
-  if (*key) {
-    caller->mutable_scope()->Swap((*key)->mutable_scope());
+  PICKET_ASSIGN(key, DelegationTable::ReadAccessKey(store_, caller->user(), caller->token_number()));
+  if (key) {
+    caller->mutable_scope()->Swap(key->mutable_scope());
     return CheckScopedRequest(CallerScope(names_, *caller), request);
   }
   // The gateway must still be able to give up the key's uploads, and to keep the user's other transfers alive.
@@ -239,9 +234,8 @@ Status CallerGate::AdmitAnonymous(const proto::Principal* host, const proto::Cal
       request.method == proto::BUCKET && request.As<proto::BucketRequest>().action() == proto::BucketRequest::GET_RULES;
   proto::Caller caller;
   if (!wants_rules) {
-    const auto bucket = FindBucketForAnybody(names_, claimed.scope().bucket());
-    if (!bucket) return Fail(bucket.error());
-    caller.set_user(bucket->inode.owner());
+    PICKET_ASSIGN(bucket, FindBucketForAnybody(names_, claimed.scope().bucket()));
+    caller.set_user(bucket.inode.owner());
     if (host != nullptr) {
       const proto::Principal* const owner = principals_.Find(Role::kUser, caller.user());
       if (owner == nullptr || owner->revoked() || !HostLists(*host, caller.user())) return Fail(NotPublic());

@@ -23,9 +23,8 @@ Status RequireOnObject(const CallerScope& scope, bool has_right, std::string_vie
 Status CheckBucketLookup(const CallerScope& scope, std::string_view path) {
   PICKET_TRY(scope.Require(scope.IsBucket(path), "use", path));
   if (!scope.anonymous()) return {};
-  const auto settings = scope.Settings();
-  if (!settings) return Fail(settings.error());
-  return scope.Require(HasPublicListing(*settings) || settings->policy().location(), "use", path);
+  PICKET_ASSIGN(settings, scope.Settings());
+  return scope.Require(HasPublicListing(settings) || settings.policy().location(), "use", path);
 }
 
 // Replacing tags loses the old ones, and can make an expiry rule delete the object.

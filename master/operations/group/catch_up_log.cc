@@ -52,9 +52,8 @@ Task<Status> CatchUpLog::WriteBlocks(Spool* spool) {
   PICKET_CO_TRY(store_.CheckWritable());
   for (; spool->blocks_written + 1 < spool->blocks.size(); ++spool->blocks_written) {
     if (!spool->file) {
-      auto file = co_await env_.fs().Open(path_, OpenMode::kCreate);
-      if (!file) co_return Fail(file.error());
-      spool->file = std::move(*file);
+      PICKET_CO_ASSIGN(file, co_await env_.fs().Open(path_, OpenMode::kCreate));
+      spool->file = std::move(file);
       PICKET_CO_TRY(co_await env_.fs().Unlink(path_));  // so that no crash leaves it behind
     }
     Block& block = spool->blocks[spool->blocks_written];

@@ -81,9 +81,8 @@ const proto::CurrentGroup* ClusterGroups::current() const {
 Task<Result<bool>> ClusterGroups::Write(JournalClient* journal, KvTxn txn) {
   const KvTxn::Put put = txn.puts.front();
   txn.reads_otherwise = {{put.key}};
-  const auto result = co_await journal->Txn(std::move(txn), kSurveyTimeout);
-  if (!result) co_return Fail(result.error());
-  co_return result->succeeded || (!result->rows[0].empty() && result->rows[0].front().value == put.value);
+  PICKET_CO_ASSIGN(result, co_await journal->Txn(std::move(txn), kSurveyTimeout));
+  co_return result.succeeded || (!result.rows[0].empty() && result.rows[0].front().value == put.value);
 }
 
 Task<Result<std::string>> ClusterGroups::Close(std::string own, std::string closer) {
@@ -99,9 +98,8 @@ Task<Result<std::string>> ClusterGroups::Close(std::string own, std::string clos
     KvTxn txn;
     txn.compares = {{row.key, row.mod_revision}, {row.key, 0, row.value}};
     txn.puts = {journal.Signed(row.key, closed.SerializeAsString())};
-    const auto landed = co_await Write(&journal, std::move(txn));
-    if (!landed) co_return Fail(landed.error());
-    if (!*landed) co_return Fail(GroupIsActive(id, "a master or another command"));
+    PICKET_CO_ASSIGN(landed, co_await Write(&journal, std::move(txn)));
+    if (!landed) co_return Fail(GroupIsActive(id, "a master or another command"));
     if (id == own) continue;
     report += fmt::format("\nThe earlier group {} is closed at revision {}: its members can no longer start", id,
                           closed.revision());
@@ -123,9 +121,8 @@ Task<Status> ClusterGroups::Create(std::string id, LogPosition position, uint64_
   if (!PICKET_MUTANT(create_compare)) txn.compares.push_back({prefix_ + kCurrentGroupKey, current_revision_});
   txn.puts = {journal.Signed(journal.HeadKey(), head.SerializeAsString()),
               journal.Signed(prefix_ + kCurrentGroupKey, current.SerializeAsString())};
-  const auto landed = co_await Write(&journal, std::move(txn));
-  if (!landed) co_return Fail(landed.error());
-  if (*landed) co_return Status();
+  PICKET_CO_ASSIGN(landed, co_await Write(&journal, std::move(txn)));
+  if (landed) co_return Status();
   co_return Fail(Error(Code::kConflict, "another group of this cluster has just been created in " + journal.name())
                      .WithNextStep("join that group with a new directory, or run this command again to replace it"));
 }

@@ -25,11 +25,10 @@ bool Election::ShouldAskPeers(const JournalView& view) const {
 }
 
 Task<Result<proto::GroupStatusResponse>> Election::Ask(std::string address, bool look_now) {
-  const auto at = ParseEndpoint(address);
-  if (!at) co_return Fail(at.error());
+  PICKET_CO_ASSIGN(at, ParseEndpoint(address));
   proto::GroupStatusRequest request;
   request.set_look_now(look_now);
-  const auto channel = channels_.Get(*at);
+  const auto channel = channels_.Get(at);
   co_return co_await channel->Call<proto::GroupStatusResponse>(proto::GROUP_STATUS, request, kPeerPatience);
 }
 

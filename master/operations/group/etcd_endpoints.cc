@@ -63,28 +63,26 @@ Task<Result<EtcdEndpoints::Response>> EtcdEndpoints::Call(size_t index, KvTxn tx
   if (!writes_head) txn.reads.push_back({head_key_});
   txn.reads_otherwise.push_back({head_key_});
   const Mono sent = env_.Now();
-  auto result = co_await link.kv->Txn(txn, timeout);
-  if (!result) co_return Fail(std::move(result).error());
+  PICKET_CO_ASSIGN(result, co_await link.kv->Txn(txn, timeout));
   if (!link.kv) co_return closed();
   const Nanos latency = env_.Now() - sent;
 
-  EtcdCluster cluster{.id = result->cluster_id, .has_journal = true};
-  if (!result->succeeded || !writes_head) {
-    cluster.has_journal = !result->rows.back().empty();
-    result->rows.pop_back();
+  EtcdCluster cluster{.id = result.cluster_id, .has_journal = true};
+  if (!result.succeeded || !writes_head) {
+    cluster.has_journal = !result.rows.back().empty();
+    result.rows.pop_back();
   }
   // A member that leaves its cluster elects itself, so the count holds as long as the Raft term does.
   const std::optional<EtcdCluster>& known = states_[index].cluster;
   cluster.too_small = known && known->too_small;
-  if (links_.size() > 1 && (count_members || known != cluster || link.raft_term != result->raft_term)) {
-    const auto members = co_await link.kv->MemberCount(call_timeout_);
-    if (!members) co_return Fail(members.error());
-    cluster.too_small = *members != 0 && 2 * *members <= links_.size();
-    link.raft_term = result->raft_term;
+  if (links_.size() > 1 && (count_members || known != cluster || link.raft_term != result.raft_term)) {
+    PICKET_CO_ASSIGN(members, co_await link.kv->MemberCount(call_timeout_));
+    cluster.too_small = members != 0 && 2 * members <= links_.size();
+    link.raft_term = result.raft_term;
   }
   if (known && *known != cluster) ++changes_;
   states_[index] = {.cluster = cluster};
-  co_return Response{std::move(*result), index, cluster, latency};
+  co_return Response{std::move(result), index, cluster, latency};
 }
 
 Task<> EtcdEndpoints::Probe(std::shared_ptr<EtcdEndpoints> self, size_t index) {

@@ -90,44 +90,41 @@ Task<Status> SaveEtcdSettings(Env* env, EtcdFiles files, EtcdMemberSettings sett
 }
 
 Task<Result<EtcdMemberSettings>> ReadEtcdSettings(Env* env, EtcdFiles files) {
-  const auto text = co_await ReadFile(&env->fs(), files.environment);
-  if (!text) co_return Fail(text.error());
+  PICKET_CO_ASSIGN(text, co_await ReadFile(&env->fs(), files.environment));
   std::vector<Endpoint> found;
   for (const char* name : {"ADVERTISE_CLIENT_URLS", "INITIAL_ADVERTISE_PEER_URLS", "LISTEN_CLIENT_URLS"}) {
-    const auto urls = ParseEtcdAddresses(VariableIn(*text, name), /*tls=*/true);
+    const auto urls = ParseEtcdAddresses(VariableIn(text, name), /*tls=*/true);
     if (!urls || urls->empty()) {
       co_return Fail(Code::kInvalidArgument, fmt::format("{} needs an https URL in ETCD_{}", files.environment, name));
     }
     found.push_back(urls->front());
   }
   EtcdMemberSettings settings;
-  settings.name = VariableIn(*text, "NAME");
-  settings.data_dir = VariableIn(*text, "DATA_DIR");
+  settings.name = VariableIn(text, "NAME");
+  settings.data_dir = VariableIn(text, "DATA_DIR");
   settings.client = found[0];
   settings.peer = found[1];
   settings.listen_host = found[2].host;
-  settings.initial_cluster = VariableIn(*text, "INITIAL_CLUSTER");
+  settings.initial_cluster = VariableIn(text, "INITIAL_CLUSTER");
   co_return settings;
 }
 
 Task<Result<std::string>> RenewEtcdIdentity(Env* env, EtcdFiles files, std::string host, Nanos lifetime) {
-  const auto authorities = co_await LoadAuthorities(env, files.authority);
-  if (!authorities) co_return Fail(authorities.error());
+  PICKET_CO_ASSIGN(authorities, co_await LoadAuthorities(env, files.authority));
   const std::string present = (co_await ReadPemFile(&env->fs(), files.identity)).value_or("");
   const int64_t now = env->WallNanos();
-  if (pki::Names(present, host) && IsCurrentIdentity(present, authorities->back(), now, lifetime)) co_return present;
+  if (pki::Names(present, host) && IsCurrentIdentity(present, authorities.back(), now, lifetime)) co_return present;
   // etcd reads the file twice, for the certificate and for the key, so the key must not change in between.
   std::string key = present.substr(0, present.find("-----BEGIN CERTIFICATE"));
-  if (!pki::PublicKeyOf(key) || !pki::IsIssuedBy(present, authorities->back().certificate)) key = pki::NewKey();
-  const auto certificate = pki::Issue(authorities->back(), {.public_key = pki::PublicKeyOf(key).value(),
-                                                            .common_name = host,
-                                                            .addresses = {host},
-                                                            .serial = static_cast<uint64_t>(now),
-                                                            .now_ns = now,
-                                                            .lifetime = lifetime});
-  if (!certificate) co_return Fail(certificate.error());
-  PICKET_CO_TRY(co_await WriteFileAtomic(&env->fs(), files.identity, key + *certificate));
-  co_return key + *certificate;
+  if (!pki::PublicKeyOf(key) || !pki::IsIssuedBy(present, authorities.back().certificate)) key = pki::NewKey();
+  PICKET_CO_ASSIGN(certificate, pki::Issue(authorities.back(), {.public_key = pki::PublicKeyOf(key).value(),
+                                                                .common_name = host,
+                                                                .addresses = {host},
+                                                                .serial = static_cast<uint64_t>(now),
+                                                                .now_ns = now,
+                                                                .lifetime = lifetime}));
+  PICKET_CO_TRY(co_await WriteFileAtomic(&env->fs(), files.identity, key + certificate));
+  co_return key + certificate;
 }
 
 Task<> KeepEtcdIdentity(Env* env, EtcdFiles files, std::string host, Nanos lifetime,

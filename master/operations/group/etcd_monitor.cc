@@ -33,10 +33,9 @@ Task<Result<std::vector<EtcdMember>>> EtcdMonitor::ListAndFollow() {
   // The read chooses a member of the group's etcd cluster, and waits until that member is up to date.
   KvTxn read;
   read.reads = {{journal_.HeadKey()}};
-  const auto head = co_await journal_.Txn(std::move(read), kPeriod);
-  if (!head) co_return Fail(head.error());
+  PICKET_CO_ASSIGN(head, co_await journal_.Txn(std::move(read), kPeriod));
   PICKET_CO_TRY(journal_.endpoints().CheckConfirmed());
-  if (head->rows[0].empty()) co_return Fail(Code::kUnavailable, journal_.name() + " lacks the group's journal");
+  if (head.rows[0].empty()) co_return Fail(Code::kUnavailable, journal_.name() + " lacks the group's journal");
   auto members = co_await admin_->List(journal_.endpoints().current_address(), journal_.endpoints().call_timeout());
   if (!members) co_return members;
   std::ranges::sort(*members, {}, &EtcdMember::peer_url);

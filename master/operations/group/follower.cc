@@ -86,9 +86,8 @@ Task<Status> Follower::CatchUp() {
   for (;;) {
     const LogPosition start = store_.applied();
     if (from.empty()) from = journal_.LogKey(start.revision + 1);
-    const auto rows =
-        co_await Read(KvRange{from, journal_.LogKey(start.revision + 1 + kRevisionsPerRead), kPiecesPerRead});
-    if (!rows) co_return Fail(rows.error());
+    PICKET_CO_ASSIGN(
+        rows, co_await Read(KvRange{from, journal_.LogKey(start.revision + 1 + kRevisionsPerRead), kPiecesPerRead}));
     const JournalView view = view_.value_or(JournalView());
     if (const Status reached = CheckJournalReaches(view, start, "this master"); !reached) {
       PICKET_CO_TRY(journal_.endpoints().CheckConfirmed());
@@ -97,25 +96,24 @@ Task<Status> Follower::CatchUp() {
     if (start.revision >= view.head.revision()) co_return Status();
 
     std::vector<std::string> entries;
-    bool gap = rows->empty();
+    bool gap = rows.empty();
     size_t verified = 0;
-    for (const KvRow& row : *rows) {
+    for (const KvRow& row : rows) {
       if (verified >= kVerifiedPerStep) {
         verified = 0;
         co_await env_.Sleep(0ns);
       }
       verified += row.value.size();
-      const auto piece = journal_.ParsePiece(row);
-      if (!piece) co_return Fail(piece.error());
-      if (piece->index == 0) {  // a later term voids an entry that its predecessor did not finish
+      PICKET_CO_ASSIGN(piece, journal_.ParsePiece(row));
+      if (piece.index == 0) {  // a later term voids an entry that its predecessor did not finish
         partial.clear();
-        partial_entry = piece->entry;
+        partial_entry = piece.entry;
       }
-      gap = (entries.empty() && piece->first_revision != start.revision + 1) || piece->entry != partial_entry ||
-            partial.size() != piece->index * JournalClient::kPieceBytes;
+      gap = (entries.empty() && piece.first_revision != start.revision + 1) || piece.entry != partial_entry ||
+            partial.size() != piece.index * JournalClient::kPieceBytes;
       if (gap) break;
-      partial += piece->bytes;
-      if (piece->last) entries.push_back(std::exchange(partial, {}));
+      partial += piece.bytes;
+      if (piece.last) entries.push_back(std::exchange(partial, {}));
       from = row.key + '\0';
     }
     if (gap) {

@@ -19,14 +19,13 @@ Task<Result<std::optional<GroupFile>>> ReadGroupFile(Fs* fs, std::string master_
   if (!file && file.error().code == Code::kNotFound) co_return std::nullopt;
   if (!file) co_return Fail(file.error());
   const Buffer buffer = Buffer::Allocate(kMaxBytes + 1);
-  const auto size = co_await (*file)->ReadAt(0, buffer);
-  if (!size) co_return Fail(size.error());
+  PICKET_CO_ASSIGN(size, co_await (*file)->ReadAt(0, buffer));
   // An operator may have copied it through an editor or a terminal.
-  std::string_view text = buffer.view().substr(0, *size);
+  std::string_view text = buffer.view().substr(0, size);
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   std::string id, state, rest;
   std::istringstream(std::string(text)) >> id >> state >> rest;
-  if (*size <= kMaxBytes && IsClusterId(id) && (state == "pending" || state == "member") && rest.empty()) {
+  if (size <= kMaxBytes && IsClusterId(id) && (state == "pending" || state == "member") && rest.empty()) {
     co_return GroupFile{id, state == "pending"};
   }
   co_return Fail(Error(Code::kCorrupt, path + " does not name a group of masters")

@@ -58,9 +58,8 @@ Result<std::string_view> JournalClient::Verified(const KvRow& row) const {
 }
 
 Status JournalClient::Parse(const KvRow& row, google::protobuf::MessageLite* message) const {
-  const auto content = Verified(row);
-  if (!content) return Fail(content.error());
-  if (message->ParseFromArray(content->data(), static_cast<int>(content->size()))) return {};
+  PICKET_ASSIGN(content, Verified(row));
+  if (message->ParseFromArray(content.data(), static_cast<int>(content.size()))) return {};
   return Fail(Code::kIntegrity, fmt::format("the key {} in {} does not parse", Printable(row.key), name()));
 }
 
@@ -72,19 +71,18 @@ KvTxn::Put JournalClient::Piece(const JournalEntry& entry, uint64_t first_revisi
 }
 
 Result<JournalClient::PieceView> JournalClient::ParsePiece(const KvRow& row) const {
-  const auto content = Verified(row);
-  if (!content) return Fail(content.error());
+  PICKET_ASSIGN(content, Verified(row));
   PieceView piece;
   const std::string_view key = row.key;
   const size_t revision_at = LogKey(0).size() - kHexDigits - 1;
-  if (content->empty() || key.size() < revision_at + kHexDigits ||
+  if (content.empty() || key.size() < revision_at + kHexDigits ||
       !FromHex(key.substr(revision_at, kHexDigits), &piece.first_revision) ||
       !FromHex(key.substr(key.size() - kHexDigits), &piece.index)) {
     return Fail(Code::kIntegrity, fmt::format("the key {} in {} is not part of a journal", Printable(row.key), name()));
   }
   piece.entry = key.substr(0, key.size() - kHexDigits);
-  piece.last = content->back() == '.';
-  piece.bytes = content->substr(0, content->size() - 1);
+  piece.last = content.back() == '.';
+  piece.bytes = content.substr(0, content.size() - 1);
   return piece;
 }
 

@@ -375,10 +375,9 @@ std::string Member::MembershipKey() { return std::string(keys::kSecurity) + 'm';
 Result<proto::GroupMembership> Member::ReadMembership() const {
   const auto database = store_.database();
   if (!database) return Fail(Code::kUnavailable, "the metadata are not open");
-  const auto row = active_ ? store_.Get(MembershipKey()) : database->Get(MembershipKey());
-  if (!row) return Fail(row.error());
+  PICKET_ASSIGN(row, active_ ? store_.Get(MembershipKey()) : database->Get(MembershipKey()));
   proto::GroupMembership membership;
-  if (*row && !membership.ParseFromString(**row)) {
+  if (row && !membership.ParseFromString(*row)) {
     return Fail(Code::kCorrupt, "the list of masters in the metadata does not parse");
   }
   if (membership.group() != options_.id) membership.Clear();
@@ -387,10 +386,9 @@ Result<proto::GroupMembership> Member::ReadMembership() const {
 }
 
 Status Member::ApplyRemovals() {
-  const auto membership = ReadMembership();
-  if (!membership) return Fail(membership.error());
+  PICKET_ASSIGN(membership, ReadMembership());
   std::set<std::string> removed;
-  for (const auto& master : membership->masters()) {
+  for (const auto& master : membership.masters()) {
     if (master.removed()) removed.insert(master.address());
   }
   roster_.SetRemoved(std::move(removed));

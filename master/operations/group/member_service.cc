@@ -184,10 +184,9 @@ Task<Result<proto::MetadataBackupResponse>> Member::Copy(BackupService* backups,
   }
   const proto::EpochMark& at = request.position();
   if (request.log()) {  // the member applies only what continues its own log
-    const auto entries = co_await catch_up_.After(at.revision());
-    if (!entries) co_return Fail(entries.error());
+    PICKET_CO_ASSIGN(entries, co_await catch_up_.After(at.revision()));
     proto::MetadataBackupResponse page;
-    page.set_piece(entries->SerializeAsString());
+    page.set_piece(entries.SerializeAsString());
     page.set_log_mac(LogEntriesMac(secret_, options_.id, page.piece()));
     co_return page;
   }

@@ -45,10 +45,9 @@ Task<Status> MemberRoster::DeleteMove(std::string from) {
 Task<Result<std::vector<std::string>>> MemberRoster::ReadOtherAddresses() const {
   KvTxn read;
   read.reads = {journal_.Members()};
-  const auto result = co_await journal_.Txn(std::move(read), kPeriod);
-  if (!result) co_return Fail(result.error());
+  PICKET_CO_ASSIGN(result, co_await journal_.Txn(std::move(read), kPeriod));
   std::vector<std::string> addresses;
-  for (const auto& [address, entry] : ParseOthers(result->rows[0])) addresses.push_back(address);
+  for (const auto& [address, entry] : ParseOthers(result.rows[0])) addresses.push_back(address);
   co_return addresses;
 }
 
@@ -62,15 +61,14 @@ Task<Status> MemberRoster::Exchange(proto::GroupMember own, bool active) {
   const Mono begun = env_.Now();
   KvTxn read;
   read.reads = {journal_.Members(), {journal_.HeadKey()}};
-  const auto result = co_await journal_.Txn(std::move(read), kPeriod);
-  if (!result) co_return Fail(result.error());
-  if (result->rows[1].empty()) co_return Status();
+  PICKET_CO_ASSIGN(result, co_await journal_.Txn(std::move(read), kPeriod));
+  if (result.rows[1].empty()) co_return Status();
 
-  NoteMovesAndTwin(result->rows[0]);
+  NoteMovesAndTwin(result.rows[0]);
   own.set_process(process_);
   KvTxn write;
   write.puts = {journal_.Signed(journal_.MemberKey(self_), own.SerializeAsString())};
-  std::map<std::string, Entry> found = ParseOthers(result->rows[0]);
+  std::map<std::string, Entry> found = ParseOthers(result.rows[0]);
   for (auto& [address, entry] : found) {
     if (const auto known = others_.find(address); known != others_.end()) {
       entry.changed = true;
@@ -80,7 +78,7 @@ Task<Status> MemberRoster::Exchange(proto::GroupMember own, bool active) {
     }
     if (forgets_ && env_.Now() - entry.heard >= kForgetAfter) write.removes.push_back({journal_.MemberKey(address)});
   }
-  for (const KvRow& row : result->rows[0]) {
+  for (const KvRow& row : result.rows[0]) {
     if (active && IsRemoved(row.key.substr(journal_.MemberKey("").size()))) write.removes.push_back({row.key});
   }
   others_ = std::move(found);

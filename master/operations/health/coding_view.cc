@@ -9,19 +9,17 @@ namespace picket {
 
 Status CodingView::LookUp(InodeId file) {
   if (!any_policy_) {
-    const auto first = in_.store.Scan(keys::kCodingPolicies, "", 1);
-    if (!first) return Fail(first.error());
-    any_policy_ = !first->empty();
+    PICKET_ASSIGN(first, in_.store.Scan(keys::kCodingPolicies, "", 1));
+    any_policy_ = !first.empty();
   }
   if (!*any_policy_ || file_.id == file) return {};
   policy_ = {};
   file_.id = file;
   auto entry = in_.names.Get(file);
   if (!entry) return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
-  auto policy = CodingPolicyOf(in_.names, *entry);
-  if (!policy) return Fail(policy.error());
+  PICKET_ASSIGN(policy, CodingPolicyOf(in_.names, *entry));
   file_ = std::move(*entry);
-  policy_ = std::move(*policy);
+  policy_ = std::move(policy);
   return {};
 }
 
@@ -30,11 +28,10 @@ Result<CodingPlan> CodingView::PlanFor(const ChunkRow& chunk) {
   if (file == kKeptInode) return CodingPlan();
   PICKET_TRY(LookUp(file));
   if (!policy_.exists()) return CodingPlan();
-  const auto references = in_.chunks.References(chunk.id);
-  if (!references) return Fail(references.error());
+  PICKET_ASSIGN(references, in_.chunks.References(chunk.id));
   CodingPlan plan = PlanCoding(policy_, {.file = file_.inode,
                                          .chunk = chunk.record,
-                                         .references = *references,
+                                         .references = references,
                                          .has_session = in_.sessions.IsOpen(file),
                                          .now_ns = in_.env.WallNanos()});
   if (plan.step == CodingPlan::Step::kKeep) return plan;
@@ -55,9 +52,8 @@ Status CodingView::Count(const ChunkRow& chunk, const Redundancy& redundancy, bo
     }
   }
   if (in_snapshot) return {};
-  auto plan = PlanFor(chunk);
-  if (!plan) return Fail(plan.error());
-  if (plan->step == CodingPlan::Step::kKeep) return {};
+  PICKET_ASSIGN(plan, PlanFor(chunk));
+  if (plan.step == CodingPlan::Step::kKeep) return {};
   if (policy_.replicates()) {
     progress->set_chunks_to_decode(progress->chunks_to_decode() + 1);
     progress->set_bytes_to_decode(progress->bytes_to_decode() + length);
@@ -70,7 +66,7 @@ Status CodingView::Count(const ChunkRow& chunk, const Redundancy& redundancy, bo
     last_lack_ = lack;
   }
   if (progress->waiting_for().empty()) {
-    progress->set_waiting_for(plan->why.empty() ? in_.why_delayed(chunk.id) : std::move(plan->why));
+    progress->set_waiting_for(plan.why.empty() ? in_.why_delayed(chunk.id) : std::move(plan.why));
   }
   return {};
 }

@@ -60,8 +60,7 @@ void FencingEventService::Describe(const FencingEvent& event, proto::FencingEven
 }
 
 Task<Result<proto::EventsResponse>> FencingEventService::Serve(proto::EventsRequest request) {
-  const auto under = Path::Parse(request.under().empty() ? "/" : request.under());
-  if (!under) co_return Fail(under.error());
+  PICKET_CO_ASSIGN(under, Path::Parse(request.under().empty() ? "/" : request.under()));
   const proto::Caller& caller = request.caller();
   const bool superuser = IsSuperuser(names_.superusers(), caller);
   const bool continues = request.epoch() == store_.epoch().number && request.after() <= log_.last_sequence();
@@ -82,10 +81,10 @@ Task<Result<proto::EventsResponse>> FencingEventService::Serve(proto::EventsRequ
       break;
     }
     const std::optional<Path> path = event->inode ? NameOf(event->inode) : std::nullopt;
-    const bool visible = superuser || (path ? IsVisible(names_, caller, *path, *under) : !event->inode);
+    const bool visible = superuser || (path ? IsVisible(names_, caller, *path, under) : !event->inode);
     const bool own = !event->user.empty() && event->user == caller.user();
     // A match of `under` would give away where a hidden file is.
-    if (under->is_root() ? !visible && !own : !visible || !path || !path->IsWithin(*under)) continue;
+    if (under.is_root() ? !visible && !own : !visible || !path || !path->IsWithin(under)) continue;
     proto::FencingEvent& out = *response.add_events();
     Describe(*event, &out);
     if (path) out.set_path(visible ? path->ToString() : std::string(kHiddenPath));

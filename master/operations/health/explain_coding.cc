@@ -13,10 +13,9 @@
 namespace picket {
 
 Status ExplainService::AddPolicy(const Entry& entry, const proto::Caller& caller, Page* page) const {
-  const auto applied = CodingPolicyOf(names_, entry);
-  if (!applied) return Fail(applied.error());
-  if (!applied->exists()) return {};
-  const AppliedPolicy& policy = *applied;
+  PICKET_ASSIGN(applied, CodingPolicyOf(names_, entry));
+  if (!applied.exists()) return {};
+  const AppliedPolicy& policy = applied;
   std::string text = "none";
   if (!policy.replicates()) {
     text = fmt::format("{} after {}", policy.code().Name(), FormatDuration(policy.after()));
@@ -53,10 +52,9 @@ std::string ExplainService::DescribePlan(const CodingPlan& plan, bool coded) {
 Status ExplainService::FileCoding::Add(CodingView& view, const ChunkRow& chunk) {
   AddCodedChunk(chunk.record, chunk.record.replication(), &totals);
   if (chunk.record.has_coding()) codes.insert(CodeOf(chunk.record).Name());
-  const auto plan = view.PlanFor(chunk);
-  if (!plan) return Fail(plan.error());
-  pending = pending || plan->step != CodingPlan::Step::kKeep;
-  std::string text = DescribePlan(*plan, chunk.record.has_coding());
+  PICKET_ASSIGN(plan, view.PlanFor(chunk));
+  pending = pending || plan.step != CodingPlan::Step::kKeep;
+  std::string text = DescribePlan(plan, chunk.record.has_coding());
   if (!text.empty()) ++plans.try_emplace(std::move(text), chunk.record.index(), 0).first->second.second;
   return {};
 }
@@ -83,9 +81,8 @@ Status ExplainService::AddChunkCoding(const ChunkRow& chunk, const ChunkFinding&
             fmt::format("{} of {} valid; {} needs any {}", finding.Count(&Redundancy::readable), finding.goal(),
                         finding.code.Name(), finding.code.data));
   }
-  const auto plan = health_.Coding().PlanFor(chunk);
-  if (!plan) return Fail(plan.error());
-  if (const std::string text = DescribePlan(*plan, finding.coded()); !text.empty()) page->add_reasons("it " + text);
+  PICKET_ASSIGN(plan, health_.Coding().PlanFor(chunk));
+  if (const std::string text = DescribePlan(plan, finding.coded()); !text.empty()) page->add_reasons("it " + text);
   if (finding.coded() && finding.readable > 0) {
     page->add_reasons("its whole replicas are removed once all its fragments are available");
   }

@@ -26,9 +26,8 @@ Status UnadoptedReplicas::Add(ChunkId chunk, Survey* survey) const {
   std::erase_if(
       ahead, [this](const Replica& replica) { return !IsAheadWithoutRecord(store_.activations(), replica.version); });
   if (ahead.empty()) return {};
-  const auto record = chunks_.Get(chunk);
-  if (!record) return Fail(record.error());
-  if (*record) return {};
+  PICKET_ASSIGN(record, chunks_.Get(chunk));
+  if (record) return {};
   for (const Replica& replica : ahead) {
     if (view_.Judge(chunk, nullptr, replica) != Worth::kAhead) continue;
     if (servers_.LivenessOf(replica.server) != Liveness::kDead) ++survey->count;
@@ -65,9 +64,8 @@ Result<bool> UnadoptedReplicas::Advance() {
 
 Task<Status> UnadoptedReplicas::Refresh() {
   for (const Mono until = env_.Now() + kPatience;;) {
-    const auto done = Advance();
-    if (!done) co_return Fail(done.error());
-    if (*done || env_.Now() >= until) co_return Status();
+    PICKET_CO_ASSIGN(done, Advance());
+    if (done || env_.Now() >= until) co_return Status();
     co_await env_.Sleep(Nanos(0));
   }
 }

@@ -123,11 +123,10 @@ Task<Status> GroupChanges::Apply(std::string what, Task<Status> change) {
 }
 
 Status GroupChanges::CheckJoin(const std::string& address, const std::string& token_hash) {
-  auto membership = member_.ReadMembership();
-  if (!membership) return Fail(membership.error());
-  const std::set<std::string> masters = Masters(*membership);
+  PICKET_ASSIGN(membership, member_.ReadMembership());
+  const std::set<std::string> masters = Masters(membership);
   if (masters.contains(address)) {
-    if (EntryOf(*membership, address).token_hash() == token_hash) return {};
+    if (EntryOf(membership, address).token_hash() == token_hash) return {};
     return Fail(AddressInUse("the group already has a master at " + address, address));
   }
   if (masters.size() >= MasterList::kMax) {
@@ -144,9 +143,8 @@ Status GroupChanges::CheckJoin(const std::string& address, const std::string& to
 }
 
 Task<Status> GroupChanges::Admit(std::string address, std::string token_hash, Batch batch) {
-  auto membership = member_.ReadMembership();
-  if (!membership) co_return Fail(membership.error());
-  RecordedMaster& entry = EntryOf(*membership, address);
+  PICKET_CO_ASSIGN(membership, member_.ReadMembership());
+  RecordedMaster& entry = EntryOf(membership, address);
   std::optional<proto::SecurityState> state;
   if (entry.removed()) {
     // A serial is the time of issue, so the revocation would also cover a new master whose clock is behind.
@@ -157,7 +155,7 @@ Task<Status> GroupChanges::Admit(std::string address, std::string token_hash, Ba
   }
   entry.set_removed(false);
   entry.set_token_hash(std::move(token_hash));
-  co_return co_await Commit(std::move(*membership), std::move(batch), std::move(state));
+  co_return co_await Commit(std::move(membership), std::move(batch), std::move(state));
 }
 
 Task<Status> GroupChanges::PromoteLearner() {
@@ -167,9 +165,8 @@ Task<Status> GroupChanges::PromoteLearner() {
     co_return Fail(Error(Code::kWaitingFor, "another master has not finished joining: " + problem)
                        .WithNextStep("finish that join, or undo it with 'picket cluster remove'"));
   }
-  const auto at = Voter();
-  if (!at) co_return Fail(at.error());
-  co_return co_await Apply("promote the learner at " + learner->Location(), etcd_.admin().Promote(*at, learner->id));
+  PICKET_CO_ASSIGN(at, Voter());
+  co_return co_await Apply("promote the learner at " + learner->Location(), etcd_.admin().Promote(at, learner->id));
 }
 
 Task<Status> GroupChanges::MakeRoomForLearner() {
@@ -178,21 +175,19 @@ Task<Status> GroupChanges::MakeRoomForLearner() {
   if (learner == nullptr || learner->started() || env_.Now() - learner_requested_ < kAbandonedAfter) {
     co_return co_await PromoteLearner();
   }
-  const auto at = Voter();
-  if (!at) co_return Fail(at.error());
+  PICKET_CO_ASSIGN(at, Voter());
   co_return co_await Apply("remove the abandoned learner at " + learner->Location(),
-                           etcd_.admin().Remove(*at, learner->id));
+                           etcd_.admin().Remove(at, learner->id));
 }
 
 Task<Status> GroupChanges::RecordPeerUrl(std::string address, std::string peer_url) {
   const FifoLock::Ticket turn = co_await security_.turn().Lock();
-  auto membership = member_.ReadMembership();
-  if (!membership) co_return Fail(membership.error());
-  for (RecordedMaster& entry : *membership->mutable_masters()) {
+  PICKET_CO_ASSIGN(membership, member_.ReadMembership());
+  for (RecordedMaster& entry : *membership.mutable_masters()) {
     if (entry.etcd_peer_url() == peer_url) entry.clear_etcd_peer_url();
   }
-  EntryOf(*membership, address).set_etcd_peer_url(std::move(peer_url));
-  co_return co_await Commit(std::move(*membership), Batch(), std::nullopt);
+  EntryOf(membership, address).set_etcd_peer_url(std::move(peer_url));
+  co_return co_await Commit(std::move(membership), Batch(), std::nullopt);
 }
 
 Task<Status> GroupChanges::AddEtcdMember(std::string address, std::string peer_url,
@@ -208,10 +203,9 @@ Task<Status> GroupChanges::AddEtcdMember(std::string address, std::string peer_u
     }
     PICKET_CO_TRY(co_await MakeRoomForLearner());
     PICKET_CO_TRY(co_await RecordPeerUrl(address, peer_url));
-    const auto at = Voter();
-    if (!at) co_return Fail(at.error());
+    PICKET_CO_ASSIGN(at, Voter());
     learner_requested_ = env_.Now();
-    PICKET_CO_TRY(co_await Apply("add a learner at " + peer_url, etcd_.admin().AddLearner(*at, peer_url)));
+    PICKET_CO_TRY(co_await Apply("add a learner at " + peer_url, etcd_.admin().AddLearner(at, peer_url)));
   }
   const auto own = EtcdMemberOf(address);
   if (!own) co_return Fail(Code::kWaitingFor, "etcd does not list the learner at " + peer_url + " yet");
@@ -232,13 +226,12 @@ Task<Status> GroupChanges::AddEtcdMember(std::string address, std::string peer_u
 
 Task<Status> GroupChanges::RecordRemoval(std::string address) {
   const FifoLock::Ticket turn = co_await security_.turn().Lock();
-  auto membership = member_.ReadMembership();
-  if (!membership) co_return Fail(membership.error());
-  auto& masters = *membership->mutable_masters();
+  PICKET_CO_ASSIGN(membership, member_.ReadMembership());
+  auto& masters = *membership.mutable_masters();
   if (std::cmp_greater_equal(std::ranges::count_if(masters, &RecordedMaster::removed), kMaxRemoved)) {
     masters.erase(std::ranges::find_if(masters, &RecordedMaster::removed));
   }
-  RecordedMaster& entry = EntryOf(*membership, address);
+  RecordedMaster& entry = EntryOf(membership, address);
   entry.set_removed(true);
   if (const auto member = EtcdMemberOf(address)) entry.set_etcd_peer_url(member->peer_url);
 
@@ -251,7 +244,7 @@ Task<Status> GroupChanges::RecordRemoval(std::string address) {
   revocation->set_forget_ns(principals_.ReadAges().stamp_ns() + (authority_.lifetime() + 24h).count());
   Batch batch;
   PICKET_CO_TRY(invitations_.ClosePlacesOf(address, &batch));
-  co_return co_await Commit(std::move(*membership), std::move(batch), std::move(state));
+  co_return co_await Commit(std::move(membership), std::move(batch), std::move(state));
 }
 
 Task<Status> GroupChanges::RemoveEtcdMember(std::string address) {
@@ -259,23 +252,21 @@ Task<Status> GroupChanges::RemoveEtcdMember(std::string address) {
   const auto leaving = EtcdMemberOf(address);
   if (!leaving || !roster_.IsRemoved(address)) co_return Status();
   PICKET_CO_TRY(CheckQuorumWithout(etcd_.members(), *leaving));
-  const auto at = Voter(leaving->id);
-  if (!at) co_return Fail(at.error());
+  PICKET_CO_ASSIGN(at, Voter(leaving->id));
   if (leaving->leader) {  // an election could take longer than the masters' lease
     const uint64_t successor = FindHealthyVoter(etcd_.members(), leaving->id)->id;
     PICKET_CO_TRY(
-        co_await Apply("move its leader to " + at->ToString(), etcd_.admin().MoveLeader(leaving->address, successor)));
+        co_await Apply("move its leader to " + at.ToString(), etcd_.admin().MoveLeader(leaving->address, successor)));
   }
-  co_return co_await Apply("remove the member at " + leaving->Location(), etcd_.admin().Remove(*at, leaving->id));
+  co_return co_await Apply("remove the member at " + leaving->Location(), etcd_.admin().Remove(at, leaving->id));
 }
 
 Task<Status> GroupChanges::Remove(std::string address, bool dry_run, proto::MachineAdminResponse* response) {
   const FifoLock::Ticket turn = co_await changing_.Lock();
   const bool managed = etcd_.options().etcd_managed;
   if (managed) PICKET_CO_TRY(co_await etcd_.Refresh());
-  auto membership = member_.ReadMembership();
-  if (!membership) co_return Fail(membership.error());
-  std::set<std::string> masters = Masters(*membership);
+  PICKET_CO_ASSIGN(membership, member_.ReadMembership());
+  std::set<std::string> masters = Masters(membership);
   const bool known_to_ca = std::ranges::count(principals_.state().masters(), address) > 0;
   if (masters.erase(address) == 0 && !known_to_ca && !roster_.IsRemoved(address)) {
     co_return Fail(Error(Code::kNotFound, "the group has no master at " + Printable(Abbreviated(address)))
@@ -292,7 +283,7 @@ Task<Status> GroupChanges::Remove(std::string address, bool dry_run, proto::Mach
     PICKET_CO_TRY(CheckQuorumWithout(etcd_.members(), *leaving));
     response->set_etcd_member(leaving->peer_url);
   } else if (roster_.IsRemoved(address)) {  // a retry gets the same answer
-    response->set_etcd_member(EntryOf(*membership, address).etcd_peer_url());
+    response->set_etcd_member(EntryOf(membership, address).etcd_peer_url());
   }
   size_t working = 0;
   for (const std::string& master : masters) {
@@ -331,19 +322,18 @@ Task<Status> GroupChanges::RecordMove(std::string from) {
   std::string to = from;
   for (size_t i = 0; i < MasterList::kMax && roster_.moves().contains(to); ++i) to = roster_.moves().at(to).to;
   if (to == from) co_return Status();
-  auto membership = member_.ReadMembership();
-  if (!membership) co_return Fail(membership.error());
-  auto& masters = *membership->mutable_masters();
+  PICKET_CO_ASSIGN(membership, member_.ReadMembership());
+  auto& masters = *membership.mutable_masters();
   const auto is_moved = [&from](const RecordedMaster& entry) { return entry.address() == from && !entry.removed(); };
   if (std::ranges::any_of(masters, is_moved) || std::ranges::count(principals_.state().masters(), from) > 0) {
     if (const auto old = std::ranges::find_if(masters, is_moved); old != masters.end()) {
       const std::string token_hash = old->token_hash();
       masters.erase(old);
-      EntryOf(*membership, to).set_token_hash(token_hash);
+      EntryOf(membership, to).set_token_hash(token_hash);
     }
     proto::SecurityState state = principals_.state();
     EraseFromField(state.mutable_masters(), [&from](const std::string& master) { return master == from; });
-    PICKET_CO_TRY(co_await Commit(std::move(*membership), Batch(), std::move(state)));
+    PICKET_CO_TRY(co_await Commit(std::move(membership), Batch(), std::move(state)));
     PICKET_LOG(env_, kInfo, "the master at {} has moved to {}", from, to);
   }
   co_return co_await member_.DeleteMove(std::move(from));
@@ -353,9 +343,8 @@ Task<Status> GroupChanges::Reconcile() {
   const FifoLock::Ticket turn = co_await changing_.Lock();
   if (!roster_.moves().empty()) PICKET_CO_TRY(co_await RecordMove(roster_.moves().begin()->first));
   if (!etcd_.options().etcd_managed) co_return Status();
-  const auto membership = member_.ReadMembership();
-  if (!membership) co_return Fail(membership.error());
-  for (const RecordedMaster& entry : membership->masters()) {
+  PICKET_CO_ASSIGN(membership, member_.ReadMembership());
+  for (const RecordedMaster& entry : membership.masters()) {
     if (entry.removed() && EtcdMemberOf(entry.address())) PICKET_CO_TRY(co_await RemoveEtcdMember(entry.address()));
   }
   const EtcdMember* const learner = FindLearner(etcd_.members());

@@ -59,10 +59,9 @@ Status CheckInviteRequest(const proto::MachineAdminRequest& request) {
 void MachineInvitations::Put(const Row& row, Batch* batch) { batch->Put(MachineInvitationKey(row.id()), row); }
 
 Result<std::vector<MachineInvitations::Row>> MachineInvitations::ReadAll() {
-  const auto stored = store_.Scan(MachineInvitationKey(""), "", kMax);
-  if (!stored) return Fail(stored.error());
+  PICKET_ASSIGN(stored, store_.Scan(MachineInvitationKey(""), "", kMax));
   std::vector<Row> rows;
-  for (const MetaRow& row : *stored) {
+  for (const MetaRow& row : stored) {
     if (!rows.emplace_back().ParseFromString(row.value)) {
       return Fail(Code::kCorrupt, "an invitation's row in the metadata does not parse");
     }
@@ -72,9 +71,8 @@ Result<std::vector<MachineInvitations::Row>> MachineInvitations::ReadAll() {
 
 // A stored hash begins with this, because restored rows cannot tell what has been used or withdrawn since.
 Result<std::string> MachineInvitations::Timeline() {
-  const auto timeline = store_.Get(keys::Counter(keys::kRestoredTimeline));
-  if (!timeline) return Fail(timeline.error());
-  return timeline->value_or("");
+  PICKET_ASSIGN(timeline, store_.Get(keys::Counter(keys::kRestoredTimeline)));
+  return timeline.value_or("");
 }
 
 Status MachineInvitations::CheckOpen(const Row& row, const std::string& timeline) const {
@@ -94,21 +92,19 @@ Status MachineInvitations::CheckOpen(const Row& row, const std::string& timeline
 Status MachineInvitations::Create(const proto::MachineAdminRequest& request, const std::string& user, Batch* batch,
                                   proto::MachineAdminResponse* response) {
   PICKET_TRY(CheckInviteRequest(request));
-  const auto rows = ReadAll();
-  if (!rows) return Fail(rows.error());
-  const auto timeline = Timeline();
-  if (!timeline) return Fail(timeline.error());
+  PICKET_ASSIGN(rows, ReadAll());
+  PICKET_ASSIGN(timeline, Timeline());
   Row row;
   row.set_id(InvitationIdOf(request.secret()));
-  if (const auto repeated = std::ranges::find(*rows, row.id(), &Row::id); repeated != rows->end()) {
+  if (const auto repeated = std::ranges::find(rows, row.id(), &Row::id); repeated != rows.end()) {
     ShowInvitation(*repeated, response);
     return {};
   }
   size_t open = 0;
-  for (const Row& old : *rows) {
-    if (CheckOpen(old, *timeline)) {
+  for (const Row& old : rows) {
+    if (CheckOpen(old, timeline)) {
       ++open;
-    } else if (rows->size() == kMax || principals_.ReadAges().HasPassed(old.expires_ns())) {
+    } else if (rows.size() == kMax || principals_.ReadAges().HasPassed(old.expires_ns())) {
       batch->Remove(MachineInvitationKey(old.id()));
     }
   }
@@ -121,20 +117,18 @@ Status MachineInvitations::Create(const proto::MachineAdminRequest& request, con
   row.set_count(request.count());
   row.set_expires_ns(env_.WallNanos() + Nanos(std::chrono::milliseconds(request.lifetime_ms())).count());
   row.set_created_by(user);
-  row.set_secret_hash(*timeline + pki::Sha256(request.secret()));
+  row.set_secret_hash(timeline + pki::Sha256(request.secret()));
   Put(row, batch);
   ShowInvitation(std::move(row), response);
   return {};
 }
 
 Status MachineInvitations::List(const std::string& after, proto::MachineAdminResponse* response) {
-  const auto rows = ReadAll();
-  if (!rows) return Fail(rows.error());
-  const auto timeline = Timeline();
-  if (!timeline) return Fail(timeline.error());
+  PICKET_ASSIGN(rows, ReadAll());
+  PICKET_ASSIGN(timeline, Timeline());
   size_t bytes = 0;
-  for (const Row& row : *rows) {
-    if (row.id() <= after || !CheckOpen(row, *timeline)) continue;
+  for (const Row& row : rows) {
+    if (row.id() <= after || !CheckOpen(row, timeline)) continue;
     response->set_more(bytes >= kInvitationPageBytes);
     if (response->more()) break;
     bytes += row.ByteSizeLong();
@@ -144,13 +138,12 @@ Status MachineInvitations::List(const std::string& after, proto::MachineAdminRes
 }
 
 Status MachineInvitations::Withdraw(const std::string& id, Batch* batch) {
-  auto found = store_.GetAs<Row>(MachineInvitationKey(id));
-  if (!found) return Fail(found.error());
-  if (!*found) {
+  PICKET_ASSIGN(found, store_.GetAs<Row>(MachineInvitationKey(id)));
+  if (!found) {
     return Fail(
         Error(Code::kNotFound, "there is no invitation with that ID").WithNextStep("see 'picket cluster invitations'"));
   }
-  Row& row = **found;
+  Row& row = *found;
   row.clear_secret_hash();
   Put(row, batch);
   // The ordinary invitations that it was redeemed for go with it.
@@ -159,18 +152,16 @@ Status MachineInvitations::Withdraw(const std::string& id, Batch* batch) {
     if (!place.chunkserver().empty()) invited.emplace(proto::Principal::CHUNKSERVER, place.chunkserver());
     if (place.gateway()) invited.emplace(proto::Principal::HOST, GatewayPrincipalName(place.host()));
   }
-  const auto ordinary = ReadInvitations(store_);
-  if (!ordinary) return Fail(ordinary.error());
-  for (const auto& [key, one] : *ordinary) {
+  PICKET_ASSIGN(ordinary, ReadInvitations(store_));
+  for (const auto& [key, one] : ordinary) {
     if (invited.contains({one.role(), one.name()})) batch->Remove(key);
   }
   return {};
 }
 
 Status MachineInvitations::ClosePlacesOf(const std::string& master, Batch* batch) {
-  auto rows = ReadAll();
-  if (!rows) return Fail(rows.error());
-  for (Row& row : *rows) {
+  PICKET_ASSIGN(rows, ReadAll());
+  for (Row& row : rows) {
     if (std::ranges::count(row.places(), master, &Row::Place::master) == 0) continue;
     for (Row::Place& place : *row.mutable_places()) {
       if (place.master() == master) place.set_removed(true);
@@ -181,12 +172,10 @@ Status MachineInvitations::ClosePlacesOf(const std::string& master, Batch* batch
 }
 
 Result<MachineInvitations::Row> MachineInvitations::Find(const std::string& secret) {
-  auto found = store_.GetAs<Row>(MachineInvitationKey(InvitationIdOf(secret)));
-  if (!found) return Fail(found.error());
-  const auto timeline = Timeline();
-  if (!timeline) return Fail(timeline.error());
-  if (*found) PICKET_TRY(CheckOpen(**found, *timeline));
-  if (*found && (*found)->secret_hash().ends_with(pki::Sha256(secret))) return std::move(**found);
+  PICKET_ASSIGN(found, store_.GetAs<Row>(MachineInvitationKey(InvitationIdOf(secret))));
+  PICKET_ASSIGN(timeline, Timeline());
+  if (found) PICKET_TRY(CheckOpen(*found, timeline));
+  if (found && found->secret_hash().ends_with(pki::Sha256(secret))) return std::move(*found);
   return InvitationClosed("has expired or has been withdrawn");
 }
 

@@ -142,13 +142,12 @@ Task<Status> MachineService::Invite(AdminRequest request, std::string user, prot
   if (std::ranges::count(request.roles(), proto::Principal::MASTER) > 0) PICKET_CO_TRY(CheckGroup());
   if (member_ != nullptr) co_await member_->RefreshStandbys();
   const FifoLock::Ticket turn = co_await security_.turn().Lock();
-  auto invitation = certificates_.BlankInvitation();
-  if (!invitation) co_return Fail(invitation.error());
+  PICKET_CO_ASSIGN(invitation, certificates_.BlankInvitation());
   Batch batch;
   PICKET_CO_TRY(invitations_.Create(request, user, &batch, response));
-  invitation->set_secret(request.secret());
-  *invitation->mutable_machine_roles() = response->invitations(0).roles();
-  response->set_text(FormatInvitation(*invitation));
+  invitation.set_secret(request.secret());
+  *invitation.mutable_machine_roles() = response->invitations(0).roles();
+  response->set_text(FormatInvitation(invitation));
   if (batch.rows().empty()) co_return Status();
   co_return co_await security_.Commit(std::move(batch), {}, std::nullopt);
 }
@@ -160,30 +159,28 @@ Task<Result<RpcReply>> MachineService::Join(RpcRequest raw) {
   PICKET_CO_TRY(invitations_.Find(request.secret()));  // so that strangers do not queue for the turn
   PICKET_CO_TRY(CheckJoinRequest(request));
   FifoLock::Ticket turn = co_await security_.turn().Lock();
-  auto row = invitations_.Find(request.secret());
-  if (!row) co_return Fail(row.error());
+  PICKET_CO_ASSIGN(row, invitations_.Find(request.secret()));
   const bool master = request.role() == proto::Principal::MASTER;
-  if (master || request.action() != JoinRequest::CHECK) PICKET_CO_TRY(CheckInvitedRole(*row, request.role()));
-  const auto place = MachineInvitations::TakePlace(&*row, request.token(), request.host());
-  if (!place) co_return Fail(place.error());
-  if (master) PICKET_CO_TRY(CheckMaster(request, **place));
+  if (master || request.action() != JoinRequest::CHECK) PICKET_CO_TRY(CheckInvitedRole(row, request.role()));
+  PICKET_CO_ASSIGN(place, MachineInvitations::TakePlace(&row, request.token(), request.host()));
+  if (master) PICKET_CO_TRY(CheckMaster(request, *place));
 
   JoinResponse response;
   if (request.action() == JoinRequest::REDEEM) {
     const auto redeem = master ? &MachineService::RedeemForMaster : &MachineService::RedeemForServer;
-    PICKET_CO_TRY(co_await (this->*redeem)(request, &*row, *place, &response));
-    PICKET_LOG(env_, kInfo, "machines: {} has redeemed invitation {} for a {}, from {}", request.host(), row->id(),
+    PICKET_CO_TRY(co_await (this->*redeem)(request, &row, place, &response));
+    PICKET_LOG(env_, kInfo, "machines: {} has redeemed invitation {} for a {}, from {}", request.host(), row.id(),
                MachineRoleName(request.role()), raw.peer);
   }
   turn.Release();
   if (request.action() == JoinRequest::ADD_ETCD_MEMBER) {
-    if ((*place)->master().empty()) co_return Fail(Code::kConflict, "this machine has not redeemed the invitation");
+    if (place->master().empty()) co_return Fail(Code::kConflict, "this machine has not redeemed the invitation");
     PICKET_CO_TRY(co_await group_->AddEtcdMember(request.master(), request.etcd_peer_url(), &response));
   }
   PICKET_CO_TRY(co_await store_.ReadBarrier());
-  *response.mutable_roles() = row->roles();
+  *response.mutable_roles() = row.roles();
   response.set_now_ns(env_.WallNanos());
-  response.set_expires_ns(row->expires_ns());
+  response.set_expires_ns(row.expires_ns());
   response.set_masters(certificates_.masters());
   response.set_software(PICKET_VERSION);
   if (master) response.set_waiting_for(WithValidUtf8(group_->WaitingFor(request.master())));
@@ -213,14 +210,12 @@ Status MachineService::CheckMaster(const JoinRequest& request, const Invitation:
 Task<Status> MachineService::RedeemForMaster(JoinRequest request, Invitation* row, Invitation::Place* place,
                                              JoinResponse* response) {
   for (const auto& entry : principals_.state().authorities()) {
-    const auto authority = authority_.WithKey(entry);
-    if (!authority) co_return Fail(authority.error());
-    *response->mutable_authorities() += FormatAuthorities({*authority});
+    PICKET_CO_ASSIGN(authority, authority_.WithKey(entry));
+    *response->mutable_authorities() += FormatAuthorities({authority});
   }
   if (member_->etcd().options().etcd_managed) {
-    const auto authorities = co_await LoadAuthorities(&env_, member_->etcd().files().authority);
-    if (!authorities) co_return Fail(authorities.error());
-    response->set_etcd_authority(FormatAuthorities(*authorities));
+    PICKET_CO_ASSIGN(authorities, co_await LoadAuthorities(&env_, member_->etcd().files().authority));
+    response->set_etcd_authority(FormatAuthorities(authorities));
   }
   response->set_cluster_key(secret_.key);
   place->set_master(request.master());
@@ -272,29 +267,27 @@ Result<proto::Principal> MachineService::GatewayOf(const JoinRequest& request, c
 
 Task<Status> MachineService::RedeemForServer(JoinRequest request, Invitation* row, Invitation::Place* place,
                                              JoinResponse* response) {
-  auto invitation = certificates_.BlankInvitation();
-  if (!invitation) co_return Fail(invitation.error());
-  invitation->set_role(request.role());
+  PICKET_CO_ASSIGN(invitation, certificates_.BlankInvitation());
+  invitation.set_role(request.role());
   // A repeated request replaces the earlier invitation.
-  invitation->set_secret(HmacSha256(request.secret(), std::string(MachineRoleName(request.role())) + request.token()));
+  invitation.set_secret(HmacSha256(request.secret(), std::string(MachineRoleName(request.role())) + request.token()));
   std::vector<proto::Principal> changed;
   if (request.role() == proto::Principal::CHUNKSERVER) {
     PICKET_CO_TRY(NameChunkserver(place));
-    invitation->set_name(place->chunkserver());
-    invitation->set_new_server(true);
+    invitation.set_name(place->chunkserver());
+    invitation.set_new_server(true);
   } else {
-    auto gateway = GatewayOf(request, *place);
-    if (!gateway) co_return Fail(gateway.error());
+    PICKET_CO_ASSIGN(gateway, GatewayOf(request, *place));
     place->set_gateway(true);
-    invitation->set_name(gateway->name());
-    changed.push_back(std::move(*gateway));
+    invitation.set_name(gateway.name());
+    changed.push_back(std::move(gateway));
   }
   Batch batch;
   proto::InvitationRow terms;
   terms.set_expires_ns(std::min(row->expires_ns(), env_.WallNanos() + kRedeemedInvitationLifetime.count()));
-  PICKET_CO_TRY(certificates_.RecordInvitation(*invitation, std::move(terms), &batch));
+  PICKET_CO_TRY(certificates_.RecordInvitation(invitation, std::move(terms), &batch));
   MachineInvitations::Put(*row, &batch);
-  response->set_invitation(FormatInvitation(*invitation));
+  response->set_invitation(FormatInvitation(invitation));
   co_return co_await security_.Commit(std::move(batch), std::move(changed), std::nullopt);
 }
 

@@ -56,14 +56,13 @@ Result<proto::DelegationToken> AccessKeys::Issue(const std::string& owner, const
   }
   key.set_imported(!request.access_key_id().empty() || !request.secret().empty());
   if (key.imported()) PICKET_TRY(CheckImport(request));
-  const auto user_key = UserKeyOf(owner);
-  if (!user_key) return Fail(user_key.error());
+  PICKET_ASSIGN(user_key, UserKeyOf(owner));
   PICKET_TRY(table_.Allocate(batch, &key, max_per_user_, sequencers));
   key.set_access_key_id(key.imported() ? request.access_key_id() : EncodeAccessKeyId(key.number(), env_.Random()));
   if (key.imported()) {
     proto::ImportedKey imported;
     imported.set_number(key.number());
-    imported.set_sealed_secret(AeadSeal(env_, SealingKeyOf(*user_key), key.access_key_id(), request.secret()));
+    imported.set_sealed_secret(AeadSeal(env_, SealingKeyOf(user_key), key.access_key_id(), request.secret()));
     DelegationTable::PutImported(batch, key.access_key_id(), imported);
   }
   table_.Put(batch, key);
@@ -94,11 +93,10 @@ Result<proto::DelegationToken> AccessKeys::FindByNumber(uint32_t number, std::st
 
 Result<proto::DelegationToken> AccessKeys::Find(std::string_view id) {
   PICKET_TRY(CheckAccessKeyId(id));
-  const auto imported = table_.ReadImported(id);
-  if (!imported) return Fail(imported.error());
+  PICKET_ASSIGN(imported, table_.ReadImported(id));
   const auto number = ParseAccessKeyId(id);
-  if (*imported || number) {
-    auto key = FindByNumber(*imported ? (*imported)->number() : *number, id);
+  if (imported || number) {
+    auto key = FindByNumber(imported ? imported->number() : *number, id);
     if (key || key.error().detail != ErrorDetail::kInvalidToken) return key;
   }
   // Not quoted, because it may be a secret in the wrong place.
@@ -113,14 +111,11 @@ Result<proto::DelegationToken> AccessKeys::Find(std::string_view id) {
 }
 
 Result<std::string> AccessKeys::SecretOf(std::string_view id) {
-  const auto key = Find(id);
-  if (!key) return Fail(key.error());
-  const auto user_key = UserKeyOf(key->owner());
-  if (!user_key) return Fail(user_key.error());
-  if (!key->imported()) return SecretAccessKey(*user_key, id);
-  const auto imported = table_.ReadImported(id);
-  if (!imported) return Fail(imported.error());
-  auto secret = AeadOpen(SealingKeyOf(*user_key), id, imported->value_or(proto::ImportedKey()).sealed_secret());
+  PICKET_ASSIGN(key, Find(id));
+  PICKET_ASSIGN(user_key, UserKeyOf(key.owner()));
+  if (!key.imported()) return SecretAccessKey(user_key, id);
+  PICKET_ASSIGN(imported, table_.ReadImported(id));
+  auto secret = AeadOpen(SealingKeyOf(user_key), id, imported.value_or(proto::ImportedKey()).sealed_secret());
   if (secret) return std::move(*secret);
   return Fail(
       InvalidAccessKey(fmt::format("the secret of access key {} cannot be decrypted with this cluster's secret", id))
@@ -128,9 +123,8 @@ Result<std::string> AccessKeys::SecretOf(std::string_view id) {
 }
 
 Result<std::string> AccessKeys::UserKeyOf(const std::string& user) {
-  const auto salt = table_.EnsureSalt(user);
-  if (!salt) return Fail(salt.error());
-  return DeriveUserKey(secret_, *salt);
+  PICKET_ASSIGN(salt, table_.EnsureSalt(user));
+  return DeriveUserKey(secret_, salt);
 }
 
 }  // namespace picket

@@ -36,10 +36,9 @@ bool HasBegun(const std::string& certificate, int64_t now_ns) {
 }  // namespace
 
 Task<Result<std::vector<pki::Authority>>> LoadAuthorities(Env* env, std::string path) {
-  const auto text = co_await ReadPemFile(&env->fs(), path);
-  if (!text) co_return Fail(text.error());
+  PICKET_CO_ASSIGN(text, co_await ReadPemFile(&env->fs(), path));
   PICKET_CO_TRY(CheckPrivate(&env->fs(), path));
-  auto authorities = pki::ParseAuthorities(*text);
+  auto authorities = pki::ParseAuthorities(text);
   if (!authorities) {
     co_return Fail(Error(Code::kInvalidArgument, path + ": " + authorities.error().message)
                        .WithNextStep("put the CA's certificate and key, both as PEM, into that one file"));
@@ -75,23 +74,22 @@ Status ActAsMaster(Env* env, const std::string& cluster, const std::vector<pki::
   const std::string key = pki::NewKey();
   const int64_t now = env->WallNanos();
   // A copy that was made during a rotation also holds the old CA, which may have been retired since.
-  const auto certificate = pki::Issue(authorities.back(), {.public_key = pki::PublicKeyOf(key).value(),
-                                                           .common_name = "master",
-                                                           .uri = PeerIdentity{Role::kMaster, cluster, "joining"}.Uri(),
-                                                           .serial = static_cast<uint64_t>(now),
-                                                           .now_ns = now,
-                                                           .lifetime = 24h});
-  if (!certificate) return Fail(certificate.error());
-  return env->net().SetCredentials({key + *certificate, Concatenated(authorities, /*with_keys=*/false), cluster,
+  PICKET_ASSIGN(certificate,
+                pki::Issue(authorities.back(), {.public_key = pki::PublicKeyOf(key).value(),
+                                                .common_name = "master",
+                                                .uri = PeerIdentity{Role::kMaster, cluster, "joining"}.Uri(),
+                                                .serial = static_cast<uint64_t>(now),
+                                                .now_ns = now,
+                                                .lifetime = 24h}));
+  return env->net().SetCredentials({key + certificate, Concatenated(authorities, /*with_keys=*/false), cluster,
                                     /*accepts_expired_chunkservers=*/true},
                                    {});
 }
 
 Task<Status> CertificateAuthority::Open() {
   if (!co_await env_.fs().Exists(options_.dir)) co_return Status();
-  auto state = co_await LoadSecurityState(&env_.fs(), options_.dir);
-  if (!state) co_return Fail(state.error());
-  saved_ = std::move(*state);
+  PICKET_CO_ASSIGN(state, co_await LoadSecurityState(&env_.fs(), options_.dir));
+  saved_ = std::move(state);
   auto keys = co_await LoadAuthorities(&env_, Path(kAuthorityPem));
   if (!keys && keys.error().code != Code::kNotFound) co_return Fail(keys.error());
   if (keys) keys_ = std::move(*keys);
@@ -152,8 +150,7 @@ Result<CertificateAuthority::Issued> CertificateAuthority::IssueBy(const proto::
                                                                    const proto::Principal& principal,
                                                                    std::string public_key, Nanos lifetime,
                                                                    std::string fingerprint) {
-  const auto authority = WithKey(issuer);
-  if (!authority) return Fail(authority.error());
+  PICKET_ASSIGN(authority, WithKey(issuer));
   last_serial_ = std::max(last_serial_, issuer.renewed_serial());  // which another master's clock may have set
   pki::Subject subject = SubjectFor(cluster(), principal);
   subject.public_key = std::move(public_key);
@@ -164,16 +161,15 @@ Result<CertificateAuthority::Issued> CertificateAuthority::IssueBy(const proto::
   subject.serial = NextSerial();
   subject.now_ns = env_.WallNanos();
   subject.lifetime = lifetime;
-  const auto certificate = pki::Issue(*authority, subject);
-  if (!certificate) return Fail(certificate.error());
-  if (const Status verified = pki::Verify(*certificate, issuer.certificate(), subject.now_ns);
+  PICKET_ASSIGN(certificate, pki::Issue(authority, subject));
+  if (const Status verified = pki::Verify(certificate, issuer.certificate(), subject.now_ns);
       !verified && !PICKET_MUTANT(issued_verifies)) {
     return Fail(
         Error(Code::kInvalidArgument, "the cluster's CA cannot issue a valid certificate: " + verified.error().message)
             .WithNextStep("check the master's clock and the advertised address, or replace the CA with 'picket admin "
                           "security rotate-ca' or 'picket-master new-ca'"));
   }
-  Issued issued{*certificate + issuer.cross_certificate() + pki::Intermediates(issuer.certificate() + issuer.parents()),
+  Issued issued{certificate + issuer.cross_certificate() + pki::Intermediates(issuer.certificate() + issuer.parents()),
                 {}};
   issued.record.set_serial(subject.serial);
   issued.record.set_expires_ns(subject.now_ns + subject.lifetime.count());
@@ -214,13 +210,11 @@ Status CertificateAuthority::RenewOwnCertificate(const proto::SecurityState::Aut
   const std::string key = pki::NewKey();
   // It ends no earlier than the last one, so that it serves whichever of the clock's two times was right.
   const Nanos left(own_ ? own_->facts.identity.expires_ns - now_ns : 0);
-  const auto issued = IssueBy(issuer, Self(), pki::PublicKeyOf(key).value(), std::max(options_.lifetime, left));
-  if (!issued) return Fail(issued.error());
+  PICKET_ASSIGN(issued, IssueBy(issuer, Self(), pki::PublicKeyOf(key).value(), std::max(options_.lifetime, left)));
   proto::CertificateResponse response;
-  response.set_chain(issued->chain);
-  auto credentials = MakeCredentials(key, response);
-  if (!credentials) return Fail(credentials.error());
-  own_ = std::move(*credentials);
+  response.set_chain(issued.chain);
+  PICKET_ASSIGN(credentials, MakeCredentials(key, response));
+  own_ = std::move(credentials);
   own_issuer_ = issuer.id();
   return {};
 }

@@ -117,18 +117,17 @@ Task<Status> CaRotation::Rotate(uint64_t request_id, bool leaked) {
     PICKET_CO_TRY(co_await CheckStandbysHaveNoNextAuthority());
     if (under_way) co_return Status();
   }
-  const auto next = co_await NextAuthority();
-  if (!next) co_return Fail(next.error());
+  PICKET_CO_ASSIGN(next, co_await NextAuthority());
   if (state.authorities().empty()) co_return Fail(Code::kUnsupported, "this cluster has no CA");
   const std::string path = authority_.Path(kNextAuthorityPem);
   if (const int64_t now = env_.WallNanos();
-      IsAboutToExpire(next->certificate, now) && !IsAboutToExpire(state.authorities(0).certificate(), now)) {
+      IsAboutToExpire(next.certificate, now) && !IsAboutToExpire(state.authorities(0).certificate(), now)) {
     co_return Fail(UnusableAuthority(path, "it expires within an hour"));
   }
   for (int i = 0; i < state.authorities_size(); ++i) {
-    if (state.authorities(i).id() != next->id) continue;
+    if (state.authorities(i).id() != next.id) continue;
     if (leaked) co_return Fail(UnusableAuthority(path, "it has the key that has leaked"));
-    if (!HasSameCertificates(state.authorities(i), *next)) co_return co_await RenewAuthority(state, i, *next);
+    if (!HasSameCertificates(state.authorities(i), next)) co_return co_await RenewAuthority(state, i, next);
     if (i > 0) co_return Status();
     co_return Fail(Error(Code::kConflict, path + " holds the CA that is already in use")
                        .WithNextStep("put another CA or a renewed certificate there, or remove the file"));
@@ -137,18 +136,17 @@ Task<Status> CaRotation::Rotate(uint64_t request_id, bool leaked) {
     co_return Fail(Error(Code::kConflict, "the CA in " + path + " cannot be added before the last rotation has ended")
                        .WithNextStep("run 'picket admin security retire-ca' first"));
   }
-  const auto old = authority_.WithKey(state.authorities(0));
-  if (!old) co_return Fail(old.error());
+  PICKET_CO_ASSIGN(old, authority_.WithKey(state.authorities(0)));
   proto::SecurityState::Authority* const added = state.add_authorities();
-  SetCertificates(*next, added);
-  added->set_cross_certificate(CrossCertificate(authority_, *old, *next, env_.WallNanos()));
+  SetCertificates(next, added);
+  added->set_cross_certificate(CrossCertificate(authority_, old, next, env_.WallNanos()));
   if ((leaked && !PICKET_MUTANT(leaked_key_opens_nothing)) || state.sealed_keys_size() >= kMaxSealedKeys) {
     state.clear_sealed_keys();
-    state.set_unsaved_authority(next->id);
+    state.set_unsaved_authority(next.id);
   } else {
-    *state.add_sealed_keys() = SealNextKey(env_, *options_.secret, *old, *next);
+    *state.add_sealed_keys() = SealNextKey(env_, *options_.secret, old, next);
   }
-  PICKET_CO_TRY(co_await authority_.SaveKey(*next));
+  PICKET_CO_TRY(co_await authority_.SaveKey(next));
   co_return co_await options_.commit(std::move(state));
 }
 

@@ -95,9 +95,8 @@ Status CheckMayShareInvitation(const proto::Principal& principal) {
 }
 
 Result<std::string> InvitationKeyFor(MetaStore& store, const std::string& secret) {
-  const auto timeline = store.Get(keys::Counter(keys::kRestoredTimeline));
-  if (!timeline) return Fail(timeline.error());
-  return Principals::InvitationKey(timeline->value_or("") + pki::Sha256(secret));
+  PICKET_ASSIGN(timeline, store.Get(keys::Counter(keys::kRestoredTimeline)));
+  return Principals::InvitationKey(timeline.value_or("") + pki::Sha256(secret));
 }
 
 Result<std::vector<std::pair<std::string, proto::InvitationRow>>> ReadInvitations(MetaStore& store) {
@@ -130,15 +129,13 @@ Result<proto::Invitation> CertificateService::BlankInvitation() const {
 
 Status CertificateService::RecordInvitation(const proto::Invitation& invitation, proto::InvitationRow terms,
                                             Batch* batch) const {
-  const auto own_key = InvitationKeyFor(store_, invitation.secret());
-  if (!own_key) return Fail(own_key.error());
-  const auto rows = ReadInvitations(store_);
-  if (!rows) return Fail(rows.error());
+  PICKET_ASSIGN(own_key, InvitationKeyFor(store_, invitation.secret()));
+  PICKET_ASSIGN(rows, ReadInvitations(store_));
   constexpr size_t kRemovedAtOnce = 256;  // later invitations remove the rest
   size_t open = 0;
   size_t expired = 0;
-  for (const auto& [key, row] : *rows) {
-    if (key == *own_key) continue;
+  for (const auto& [key, row] : rows) {
+    if (key == own_key) continue;
     const bool replaced = terms.reusable() && row.reusable() && row.name() == invitation.name();
     if (!replaced && (row.reusable() || row.expires_ns() > env_.WallNanos())) {
       ++open;
@@ -153,7 +150,7 @@ Status CertificateService::RecordInvitation(const proto::Invitation& invitation,
   }
   terms.set_role(invitation.role());
   terms.set_name(invitation.name());
-  batch->Put(*own_key, terms);
+  batch->Put(own_key, terms);
   return {};
 }
 
@@ -196,11 +193,9 @@ Result<proto::Principal> CertificateService::Chunkserver(const proto::Certificat
 }
 
 Result<proto::Principal> CertificateService::Invited(const proto::CertificateRequest& request, Batch* batch) {
-  const auto key = InvitationKeyFor(store_, request.secret());
-  if (!key) return Fail(key.error());
-  auto found = store_.GetAs<proto::InvitationRow>(*key);
-  if (!found) return Fail(found.error());
-  proto::InvitationRow row = found->value_or(proto::InvitationRow());
+  PICKET_ASSIGN(key, InvitationKeyFor(store_, request.secret()));
+  PICKET_ASSIGN(found, store_.GetAs<proto::InvitationRow>(key));
+  proto::InvitationRow row = found.value_or(proto::InvitationRow());
   if (row.expires_ns() == 0 || (row.expires_ns() <= env_.WallNanos() && !PICKET_MUTANT(invitation_expires))) {
     return Fail(Uninvited("this invitation has expired or has been withdrawn"));
   }
@@ -218,7 +213,7 @@ Result<proto::Principal> CertificateService::Invited(const proto::CertificateReq
     row.set_name(request.name());
   }
   row.set_used_by(request.public_key());
-  batch->Put(*key, row);
+  batch->Put(key, row);
   if (row.role() == proto::Principal::CHUNKSERVER) return Chunkserver(request);
   const proto::Principal* const principal = principals_.Find(RoleOf(row.role()), row.name());
   if (principal == nullptr || principal->revoked())
@@ -260,8 +255,7 @@ Task<Result<RpcReply>> CertificateService::Certify(Batch batch, proto::Principal
     co_return Fail(Code::kQuotaExceeded,
                    fmt::format("this cluster has {} users and servers, which is its limit", Principals::kMax));
   }
-  const auto issued = authority_.Issue(view_.state(), principal, public_key, std::move(fingerprint));
-  if (!issued) co_return Fail(issued.error());
+  PICKET_CO_ASSIGN(issued, authority_.Issue(view_.state(), principal, public_key, std::move(fingerprint)));
   auto& certificates = *principal.mutable_certificates();
   const AgeReading now = store_.age_clock().Read();
   certificates.erase(std::remove_if(certificates.begin(), certificates.end(),
@@ -275,10 +269,10 @@ Task<Result<RpcReply>> CertificateService::Certify(Batch batch, proto::Principal
       UnlistOldest(&certificates);
     }
   }
-  *certificates.Add() = issued->record;
+  *certificates.Add() = issued.record;
 
   proto::CertificateResponse response;
-  response.set_chain(issued->chain);
+  response.set_chain(issued.chain);
   response.set_trusted(view_.Trusted());
   response.set_masters(masters_());
   if (role == Role::kChunkserver || role == Role::kHost) *response.mutable_state() = view_.state();
@@ -286,10 +280,9 @@ Task<Result<RpcReply>> CertificateService::Certify(Batch batch, proto::Principal
   if (method == proto::ENROL_BY_SECRET || method == proto::ENABLE_SECURITY) {
     response.set_proof(EnrolmentProof(secret_, public_key, response));
   }
-  const auto revision = principals_.Stage(std::move(batch), {principal}, std::nullopt);
-  if (!revision) co_return Fail(revision.error());
-  PICKET_CO_TRY(co_await store_.Durable(*revision));
-  PICKET_LOG(env_, kInfo, "certificate {} is issued to {} '{}' ({})", issued->record.serial(), RoleName(role),
+  PICKET_CO_ASSIGN(revision, principals_.Stage(std::move(batch), {principal}, std::nullopt));
+  PICKET_CO_TRY(co_await store_.Durable(revision));
+  PICKET_LOG(env_, kInfo, "certificate {} is issued to {} '{}' ({})", issued.record.serial(), RoleName(role),
              principal.name(), proto::Method_Name(method));
   co_return RpcReply(response.SerializeAsString(), Payload());
 }

@@ -100,20 +100,17 @@ Status DelegationService::AddPassword(const proto::Caller& caller, Response* res
   }
   const std::string identifier = EncodeTokenIdentifier(token);
   PICKET_TRY(table_.FindByIdentifier(identifier));
-  const auto salt = table_.EnsureSalt(token.owner());
-  if (!salt) return Fail(salt.error());
-  response->set_password(TokenPassword(DeriveUserKey(secret_, *salt), TokenPurpose::kDelegation, identifier));
+  PICKET_ASSIGN(salt, table_.EnsureSalt(token.owner()));
+  response->set_password(TokenPassword(DeriveUserKey(secret_, salt), TokenPurpose::kDelegation, identifier));
   return {};
 }
 
 // The response may be a remembered one, for which the caller no longer has the right.
 Status DelegationService::AddSecretAccessKey(const Request& request, Response* response) {
-  const auto user = NamedUser(request);
-  if (!user) return Fail(user.error());
-  if (response->token().owner() != *user) return Fail(Code::kConflict, "this mutation ID was used for another request");
-  const auto secret = access_keys_.SecretOf(response->token().access_key_id());
-  if (!secret) return Fail(secret.error());
-  response->set_password(*secret);
+  PICKET_ASSIGN(user, NamedUser(request));
+  if (response->token().owner() != user) return Fail(Code::kConflict, "this mutation ID was used for another request");
+  PICKET_ASSIGN(secret, access_keys_.SecretOf(response->token().access_key_id()));
+  response->set_password(secret);
   return {};
 }
 
@@ -158,14 +155,12 @@ Result<proto::DelegationToken> DelegationService::NamedToken(const Request& requ
 }
 
 Result<proto::DelegationResponse> DelegationService::List(const Request& request, DelegationTable* table) {
-  const auto user = NamedUser(request);
-  if (!user) return Fail(user.error());
-  const auto page = table->ReadPage(request.all_users() ? "" : *user, request.cursor());
-  if (!page) return Fail(page.error());
+  PICKET_ASSIGN(user, NamedUser(request));
+  PICKET_ASSIGN(page, table->ReadPage(request.all_users() ? "" : user, request.cursor()));
   Response response;
   response.set_revision(store_.revision());
-  response.mutable_tokens()->Assign(page->in_force.begin(), page->in_force.end());
-  response.set_cursor(page->cursor);
+  response.mutable_tokens()->Assign(page.in_force.begin(), page.in_force.end());
+  response.set_cursor(page.cursor);
   return response;
 }
 
@@ -183,19 +178,16 @@ Result<proto::DelegationResponse> DelegationService::Change(const Request& reque
       token = Cancel(request, batch);
       break;
     case Request::CANCEL_ALL: {
-      const auto user = NamedUser(request);
-      if (!user) return Fail(user.error());
-      DelegationTable::RemoveSalt(batch, DelegationTable::Kind::kTokens, *user);
+      PICKET_ASSIGN(user, NamedUser(request));
+      DelegationTable::RemoveSalt(batch, DelegationTable::Kind::kTokens, user);
       return Response();
     }
     case Request::ISSUE_ACCESS_KEY:
     case Request::ISSUE_CUSTOM_ACCESS_KEY:
     case Request::ISSUE_FENCED_ACCESS_KEY: {
-      const auto user = NamedUser(request);
-      if (!user) return Fail(user.error());
-      const auto fence = FenceOf(request);
-      if (!fence) return Fail(fence.error());
-      token = access_keys_.Issue(*user, request, *fence, batch);
+      PICKET_ASSIGN(user, NamedUser(request));
+      PICKET_ASSIGN(fence, FenceOf(request));
+      token = access_keys_.Issue(user, request, fence, batch);
       break;
     }
     case Request::CANCEL_ACCESS_KEY:
@@ -229,10 +221,9 @@ Result<proto::DelegationToken> DelegationService::Issue(const Request& request, 
   token.set_issued_ms(table_.NowMs());
   token.set_max_expires_ms(token.issued_ms() + lifetime / 1ms);
   token.set_expires_ms(token.issued_ms() + valid / 1ms);
-  const auto fence = FenceOf(request);
-  if (!fence) return Fail(fence.error());
-  PICKET_TRY(table_.Allocate(batch, &token, options_.max_per_user, *fence));
-  if (!fence->empty()) token.set_real_user(FencedTokenMark(token.number()));
+  PICKET_ASSIGN(fence, FenceOf(request));
+  PICKET_TRY(table_.Allocate(batch, &token, options_.max_per_user, fence));
+  if (!fence.empty()) token.set_real_user(FencedTokenMark(token.number()));
   table_.Put(batch, token);
   return token;
 }
@@ -284,11 +275,10 @@ Result<proto::CheckCredentialResponse> DelegationService::Check(const PeerIdenti
   proto::CheckCredentialResponse response;
   proto::Caller client;
   if (request.has_identifier()) {
-    const auto token = table_.FindByIdentifier(request.identifier());
-    if (!token) return Fail(token.error());
-    *response.mutable_token() = *token;
-    client.set_user(token->owner());
-    client.set_real_user(token->real_user());
+    PICKET_ASSIGN(token, table_.FindByIdentifier(request.identifier()));
+    *response.mutable_token() = token;
+    client.set_user(token.owner());
+    client.set_real_user(token.real_user());
     client.set_authentication(proto::Caller::TOKEN);
   } else {
     client.set_user(request.user());
@@ -298,29 +288,26 @@ Result<proto::CheckCredentialResponse> DelegationService::Check(const PeerIdenti
     if (const uint32_t fenced = FencedNumberOf(client); fenced != 0) PICKET_TRY(table_.FindByNumber(fenced));
   }
   if (!PICKET_MUTANT(delegation_key_of_host)) PICKET_TRY(EffectiveUser(principals_, *host, client));
-  const auto salt = table_.EnsureSalt(client.user());
-  if (!salt) return Fail(salt.error());
-  response.set_user_key(DeriveUserKey(secret_, *salt));
-  response.set_key_id(salt->key_id());
+  PICKET_ASSIGN(salt, table_.EnsureSalt(client.user()));
+  response.set_user_key(DeriveUserKey(secret_, salt));
+  response.set_key_id(salt.key_id());
   response.set_now_ms(table_.NowMs());
   return response;
 }
 
 Result<proto::CheckCredentialResponse> DelegationService::CheckAccessKey(const proto::Principal& host,
                                                                          std::string_view id, bool knows_scopes) {
-  const auto key = access_keys_.Find(id);
-  if (!key) return Fail(key.error());
+  PICKET_ASSIGN(key, access_keys_.Find(id));
   proto::Caller client;
-  client.set_user(key->owner());
+  client.set_user(key.owner());
   if (!PICKET_MUTANT(access_key_of_host)) PICKET_TRY(EffectiveUser(principals_, host, client));
-  if (key->has_scope() && !knows_scopes && !PICKET_MUTANT(scope_old_gateway)) {
+  if (key.has_scope() && !knows_scopes && !PICKET_MUTANT(scope_old_gateway)) {
     return Fail(OutdatedRequest("would ignore the scope of an access key"));
   }
-  const auto secret = access_keys_.SecretOf(id);
-  if (!secret) return Fail(secret.error());
+  PICKET_ASSIGN(secret, access_keys_.SecretOf(id));
   proto::CheckCredentialResponse response;
-  *response.mutable_token() = *key;
-  response.set_secret_access_key(*secret);
+  *response.mutable_token() = key;
+  response.set_secret_access_key(secret);
   response.set_now_ms(table_.NowMs());
   return response;
 }
@@ -344,12 +331,11 @@ Task<Status> DelegationService::Purge(const TaskContext& task, DelegationTable* 
   for (std::string cursor;; co_await env_.Sleep(kTokenPurgePause)) {
     PICKET_CO_TRY(task.MayGoOn());
     task.NoteProgress();
-    const auto page = table->ReadPage("", cursor);
-    if (!page) co_return Fail(page.error());
+    PICKET_CO_ASSIGN(page, table->ReadPage("", cursor));
     Batch batch;
-    PICKET_CO_TRY(table->Remove(&batch, page->ended));
+    PICKET_CO_TRY(table->Remove(&batch, page.ended));
     if (!batch.empty()) PICKET_CO_TRY(co_await task.duty().Commit(std::move(batch)));
-    cursor = page->cursor;
+    cursor = page.cursor;
     if (cursor.empty()) co_return Status();
   }
 }

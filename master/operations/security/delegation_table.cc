@@ -81,15 +81,13 @@ std::string DeriveUserKey(const ClusterSecret& secret, const proto::UserSalt& sa
 }
 
 Result<proto::UserSalt> DelegationTable::CurrentSalt(const std::string& user) {
-  const auto row = store_.GetAs<proto::UserSalt>(SaltRowKey(kind_, user));
-  if (!row) return Fail(row.error());
-  if (kind_ == Kind::kAccessKeys) return row->value_or(proto::UserSalt());  // like certificates, they survive a restore
-  const auto timeline = store_.Get(keys::Counter(keys::kRestoredTimeline));
-  if (!timeline) return Fail(timeline.error());
+  PICKET_ASSIGN(row, store_.GetAs<proto::UserSalt>(SaltRowKey(kind_, user)));
+  if (kind_ == Kind::kAccessKeys) return row.value_or(proto::UserSalt());  // like certificates, they survive a restore
+  PICKET_ASSIGN(timeline, store_.Get(keys::Counter(keys::kRestoredTimeline)));
   // Restored metadata cannot tell which tokens were cancelled after the backup.
-  if (*row && ((*row)->timeline() == timeline->value_or("") || PICKET_MUTANT(delegation_restore))) return **row;
+  if (row && (row->timeline() == timeline.value_or("") || PICKET_MUTANT(delegation_restore))) return *row;
   proto::UserSalt none;
-  none.set_timeline(timeline->value_or(""));
+  none.set_timeline(timeline.value_or(""));
   return none;
 }
 
@@ -113,15 +111,14 @@ Task<Status> DelegationTable::RemoveSalts(std::function<bool(const std::string& 
   for (const Kind kind : kAllKinds) {
     const std::string prefix = SaltRowKey(kind, "");
     for (std::string after;;) {
-      const auto rows = store_.Scan(prefix, after, kPageRows);
-      if (!rows) co_return Fail(rows.error());
+      PICKET_CO_ASSIGN(rows, store_.Scan(prefix, after, kPageRows));
       Batch batch;
-      for (const MetaRow& row : *rows) {
+      for (const MetaRow& row : rows) {
         if (selected(row.key.substr(prefix.size()))) batch.Remove(row.key);
       }
       if (!batch.empty()) PICKET_CO_TRY(duty_.Stage(std::move(batch)));
-      if (rows->size() < kPageRows) break;
-      after = rows->back().key;
+      if (rows.size() < kPageRows) break;
+      after = rows.back().key;
       PICKET_CO_TRY(co_await store_.ReadBarrier());  // a failed commit would bring the salts back
       co_await env_.Sleep(0ns);
     }
@@ -130,9 +127,8 @@ Task<Status> DelegationTable::RemoveSalts(std::function<bool(const std::string& 
 }
 
 Status DelegationTable::CheckInForce(const proto::DelegationToken& token, int64_t now_ms) {
-  const auto salt = CurrentSalt(token.owner());
-  if (!salt) return Fail(salt.error());
-  if (salt->key_id() != token.key_id() && !PICKET_MUTANT(delegation_salt)) {
+  PICKET_ASSIGN(salt, CurrentSalt(token.owner()));
+  if (salt.key_id() != token.key_id() && !PICKET_MUTANT(delegation_salt)) {
     return Fail(InvalidToken(fmt::format("delegation token {} was cancelled with all of its owner's", token.number())));
   }
   // Its row is back after a restore (I1461).
@@ -165,10 +161,9 @@ void DelegationTable::PutImported(Batch* batch, std::string_view id, const proto
 }
 
 Status DelegationTable::CheckLocksHeld(const proto::DelegationToken& token) {
-  const auto row = ReadLocks(store_, kind_, token.number());
-  if (!row) return Fail(row.error());
-  if (!*row) return Fail(UnknownToken(token.number()));
-  for (const std::string& text : (*row)->sequencers()) {
+  PICKET_ASSIGN(row, ReadLocks(store_, kind_, token.number()));
+  if (!row) return Fail(UnknownToken(token.number()));
+  for (const std::string& text : row->sequencers()) {
     const auto lock = ParseSequencer(text);
     if (!lock) return Fail(Code::kCorrupt, "the locks of a token in the metadata do not parse");
     const Status held = locks_->CheckHeld(*lock);
@@ -178,39 +173,35 @@ Status DelegationTable::CheckLocksHeld(const proto::DelegationToken& token) {
 }
 
 Result<proto::DelegationToken> DelegationTable::Find(const std::string& owner, uint32_t number) {
-  auto row = store_.GetAs<proto::DelegationToken>(TokenRowKey(kind_, owner, number));
-  if (!row) return Fail(row.error());
-  if (!*row) return Fail(UnknownToken(number));
-  PICKET_TRY(CheckInForce(**row, NowMs()));
-  return std::move(**row);
+  PICKET_ASSIGN(row, store_.GetAs<proto::DelegationToken>(TokenRowKey(kind_, owner, number)));
+  if (!row) return Fail(UnknownToken(number));
+  PICKET_TRY(CheckInForce(*row, NowMs()));
+  return std::move(*row);
 }
 
 Result<proto::DelegationToken> DelegationTable::FindByIdentifier(std::string_view identifier) {
-  const auto named = ParseTokenIdentifier(identifier);
-  if (!named) return Fail(named.error());
-  auto token = Find(named->owner(), named->number());
+  PICKET_ASSIGN(named, ParseTokenIdentifier(identifier));
+  auto token = Find(named.owner(), named.number());
   if (token && EncodeTokenIdentifier(*token) != identifier && !PICKET_MUTANT(delegation_identifier)) {
-    return Fail(UnknownToken(named->number()));
+    return Fail(UnknownToken(named.number()));
   }
   return token;
 }
 
 Result<proto::DelegationToken> DelegationTable::FindByNumber(uint32_t number) {
-  const auto owner = store_.Get(TokenOwnerKey(kind_, number));
-  if (!owner) return Fail(owner.error());
-  if (!*owner) return Fail(UnknownToken(number));
-  return Find(**owner, number);
+  PICKET_ASSIGN(owner, store_.Get(TokenOwnerKey(kind_, number)));
+  if (!owner) return Fail(UnknownToken(number));
+  return Find(*owner, number);
 }
 
 Status DelegationTable::MakeRoom(Batch* batch, const std::string& owner, int64_t limit, proto::UserSalt* salt) {
   if (salt->tokens() < limit) return {};
   std::string before_fenced;
   PutBigEndian64(&before_fenced, kFirstFencedNumber - 1);
-  const auto page = ReadPage(owner, before_fenced);
-  if (!page) return Fail(page.error());
-  const auto ended = std::ranges::count(page->ended, salt->key_id(), &proto::DelegationToken::key_id);
+  PICKET_ASSIGN(page, ReadPage(owner, before_fenced));
+  const auto ended = std::ranges::count(page.ended, salt->key_id(), &proto::DelegationToken::key_id);
   if (!PICKET_MUTANT(credential_makes_room)) salt->set_tokens(salt->tokens() - static_cast<uint32_t>(ended));
-  if (salt->tokens() < limit) return Remove(batch, page->ended);
+  if (salt->tokens() < limit) return Remove(batch, page.ended);
   return Fail(
       Error(Code::kQuotaExceeded, fmt::format("user '{}' has {} {}, and the master's max_tokens_per_user is {}",
                                               Printable(owner), salt->tokens(), TraitsOfKind(kind_).plural, limit))
@@ -219,39 +210,35 @@ Status DelegationTable::MakeRoom(Batch* batch, const std::string& owner, int64_t
 }
 
 Result<uint32_t> DelegationTable::UnusedNumber(bool fenced, bool scoped) {
-  const auto last = store_.Get(keys::Counter(TraitsOfKind(kind_).counter));
-  if (!last) return Fail(last.error());
-  for (auto number = static_cast<uint32_t>(keys::DecodeU64(last->value_or("")));;) {
+  PICKET_ASSIGN(last, store_.Get(keys::Counter(TraitsOfKind(kind_).counter)));
+  for (auto number = static_cast<uint32_t>(keys::DecodeU64(last.value_or("")));;) {
     // A restore sets the counter back, which would give a stale job's number to its successor.
     const uint32_t kind = (fenced ? kFirstFencedNumber : 0) | (scoped ? kScopedKeyBit : 0);
     number = kind != 0 ? kind + static_cast<uint32_t>(env_.Random() % kScopedKeyBit) : number % (kScopedKeyBit - 1) + 1;
-    const auto owner = store_.Get(TokenOwnerKey(kind_, number));
-    if (!owner) return Fail(owner.error());
-    if (!*owner) return number;
+    PICKET_ASSIGN(owner, store_.Get(TokenOwnerKey(kind_, number)));
+    if (!owner) return number;
   }
 }
 
 Status DelegationTable::Allocate(Batch* batch, proto::DelegationToken* token, int64_t limit,
                                  std::span<const std::string> sequencers) {
-  auto salt = EnsureSalt(token->owner());
-  if (!salt) return Fail(salt.error());
-  PICKET_TRY(MakeRoom(batch, token->owner(), limit, &*salt));
-  const auto number = UnusedNumber(!sequencers.empty(), token->has_scope());
-  if (!number) return Fail(number.error());
-  token->set_number(*number);
-  token->set_key_id(salt->key_id());
-  salt->set_tokens(salt->tokens() + 1);
+  PICKET_ASSIGN(salt, EnsureSalt(token->owner()));
+  PICKET_TRY(MakeRoom(batch, token->owner(), limit, &salt));
+  PICKET_ASSIGN(number, UnusedNumber(!sequencers.empty(), token->has_scope()));
+  token->set_number(number);
+  token->set_key_id(salt.key_id());
+  salt.set_tokens(salt.tokens() + 1);
   if (sequencers.empty()) {
-    if (!token->has_scope()) batch->Put(keys::Counter(TraitsOfKind(kind_).counter), keys::EncodeU64(*number));
+    if (!token->has_scope()) batch->Put(keys::Counter(TraitsOfKind(kind_).counter), keys::EncodeU64(number));
   } else {
     proto::CredentialLocks locks;
     locks.set_owner(token->owner());
     locks.mutable_sequencers()->Assign(sequencers.begin(), sequencers.end());
-    batch->Put(TokenLocksKey(kind_, *number), locks);
+    batch->Put(TokenLocksKey(kind_, number), locks);
     for (const std::string& text : sequencers) token->add_lock_paths(ParseSequencer(text).value().path());
   }
-  batch->Put(SaltRowKey(kind_, token->owner()), *salt);
-  batch->Put(TokenOwnerKey(kind_, *number), token->owner());
+  batch->Put(SaltRowKey(kind_, token->owner()), salt);
+  batch->Put(TokenOwnerKey(kind_, number), token->owner());
   return {};
 }
 
@@ -266,15 +253,13 @@ Status DelegationTable::Remove(Batch* batch, std::span<const proto::DelegationTo
     batch->Remove(TokenOwnerKey(kind_, token.number()));
     if (!token.lock_paths().empty()) batch->Remove(TokenLocksKey(kind_, token.number()));
     if (token.imported()) {
-      const auto imported = ReadImported(token.access_key_id());
-      if (!imported) return Fail(imported.error());
+      PICKET_ASSIGN(imported, ReadImported(token.access_key_id()));
       // The ID may have been imported again since this key ended.
-      if (*imported && (*imported)->number() == token.number()) batch->Remove(ImportedRowKey(token.access_key_id()));
+      if (imported && imported->number() == token.number()) batch->Remove(ImportedRowKey(token.access_key_id()));
     }
-    const auto salt = CurrentSalt(token.owner());
-    if (!salt) return Fail(salt.error());
-    if (salt->key_id() != token.key_id()) continue;
-    proto::UserSalt& counted = changed.try_emplace(token.owner(), *salt).first->second;
+    PICKET_ASSIGN(salt, CurrentSalt(token.owner()));
+    if (salt.key_id() != token.key_id()) continue;
+    proto::UserSalt& counted = changed.try_emplace(token.owner(), salt).first->second;
     counted.set_tokens(counted.tokens() - 1);
   }
   for (const auto& [user, salt] : changed) batch->Put(SaltRowKey(kind_, user), salt);
@@ -283,13 +268,12 @@ Status DelegationTable::Remove(Batch* batch, std::span<const proto::DelegationTo
 
 Result<DelegationTable::Page> DelegationTable::ReadPage(const std::string& owner, const std::string& cursor) {
   const std::string prefix = TokenRowPrefix(kind_, owner);
-  const auto rows = store_.Scan(prefix, prefix + cursor, kPageRows);
-  if (!rows) return Fail(rows.error());
+  PICKET_ASSIGN(rows, store_.Scan(prefix, prefix + cursor, kPageRows));
   constexpr size_t kMaxPageBytes = 512 << 10;  // the paths of locks can be long
   size_t bytes = 0;
   const int64_t passed_ms = store_.age_clock().Read().passed_ns() / 1'000'000;
   Page page;
-  for (const MetaRow& row : *rows) {
+  for (const MetaRow& row : rows) {
     proto::DelegationToken token;
     if (!token.ParseFromString(row.value)) return Fail(Code::kCorrupt, "a token's row in the metadata does not parse");
     const Status in_force = CheckInForce(token, NowMs());
@@ -304,7 +288,7 @@ Result<DelegationTable::Page> DelegationTable::ReadPage(const std::string& owner
     page.cursor = row.key.substr(prefix.size());
     return page;
   }
-  if (rows->size() == kPageRows) page.cursor = rows->back().key.substr(prefix.size());
+  if (rows.size() == kPageRows) page.cursor = rows.back().key.substr(prefix.size());
   return page;
 }
 

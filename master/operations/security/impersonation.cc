@@ -89,9 +89,8 @@ Result<const proto::Principal*> EffectiveUser(const Principals& principals, cons
   auto user = UserOfHost(principals, host, client.user());
   if (!user || client.real_user().empty() || client.real_user() == client.user()) return user;
   if (client.authentication() != proto::Caller::ACCESS_KEY && FencedNumberOf(client) != 0) return user;  // no proxy
-  const auto proxy = UserOfHost(principals, host, client.real_user());
-  if (!proxy) return Fail(proxy.error());
-  PICKET_TRY(CheckProxyGrant(**proxy, **user, client));
+  PICKET_ASSIGN(proxy, UserOfHost(principals, host, client.real_user()));
+  PICKET_TRY(CheckProxyGrant(*proxy, **user, client));
   return user;
 }
 

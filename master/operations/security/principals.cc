@@ -29,17 +29,15 @@ void Principals::RereadAfterFailures() {
 
 Status Principals::Reread(std::string_view key) {
   if (key == StateKey()) {
-    const auto state = store_.GetAs<proto::SecurityState>(key);
-    if (!state) return Fail(state.error());
-    state_ = state->value_or(proto::SecurityState());
+    PICKET_ASSIGN(state, store_.GetAs<proto::SecurityState>(key));
+    state_ = state.value_or(proto::SecurityState());
     return {};
   }
-  auto stored = store_.GetAs<proto::Principal>(key);
-  if (!stored) return Fail(stored.error());
+  PICKET_ASSIGN(stored, store_.GetAs<proto::Principal>(key));
   key.remove_prefix(PrincipalRows().size());
   const Key name(RoleOf(static_cast<proto::Principal::Role>(key.front())), key.substr(1));
   all_.erase(name);
-  if (std::optional<proto::Principal>& principal = *stored) all_.emplace(name, std::move(*principal));
+  if (std::optional<proto::Principal>& principal = stored) all_.emplace(name, std::move(*principal));
   return {};
 }
 

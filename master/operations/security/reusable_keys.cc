@@ -20,10 +20,9 @@ bool GainsRights(const proto::Principal& before, const proto::Principal& after) 
 }
 
 Status CheckNoReusableKeys(MetaStore& store, const std::string& host, std::string next_step) {
-  const auto rows = ReadInvitations(store);
-  if (!rows) return Fail(rows.error());
+  PICKET_ASSIGN(rows, ReadInvitations(store));
   const auto is_reusable = [&host](const auto& row) { return row.second.reusable() && row.second.name() == host; };
-  if (std::ranges::none_of(*rows, is_reusable) || PICKET_MUTANT(reusable_keys_gain_nothing)) return {};
+  if (std::ranges::none_of(rows, is_reusable) || PICKET_MUTANT(reusable_keys_gain_nothing)) return {};
   return Fail(Error(Code::kConflict, fmt::format("host '{}' was given a reusable invitation, and every machine that "
                                                  "has used it would get this right too",
                                                  Printable(host)))

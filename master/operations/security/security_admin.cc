@@ -72,10 +72,9 @@ Task<Status> SecurityAdmin::Load() {
     state.clear_signing_for_clients();
     state.set_mode(bootstrap.state().mode());
     for (proto::Principal& user : *bootstrap.mutable_principals()) KeepKnownFacts(state, &user);
-    const auto revision =
-        principals_.Stage(Batch(), {bootstrap.principals().begin(), bootstrap.principals().end()}, state);
-    if (!revision) co_return Fail(revision.error());
-    PICKET_CO_TRY(co_await store_.Durable(*revision));
+    PICKET_CO_ASSIGN(revision,
+                     principals_.Stage(Batch(), {bootstrap.principals().begin(), bootstrap.principals().end()}, state));
+    PICKET_CO_TRY(co_await store_.Durable(revision));
     imported_ = true;
   }
   if (principals_.state().mode() == SecurityMode::OFF && authority_.saved_state().mode() != SecurityMode::OFF) {
@@ -116,9 +115,8 @@ Status SecurityAdmin::Publish() {
 Task<Status> SecurityAdmin::Commit(Batch batch, std::vector<proto::Principal> principals,
                                    std::optional<proto::SecurityState> state) {
   const bool changes_state = state.has_value();
-  const auto revision = principals_.Stage(std::move(batch), principals, std::move(state));
-  if (!revision) co_return Fail(revision.error());
-  PICKET_CO_TRY(co_await store_.Durable(*revision));
+  PICKET_CO_ASSIGN(revision, principals_.Stage(std::move(batch), principals, std::move(state)));
+  PICKET_CO_TRY(co_await store_.Durable(revision));
   co_return changes_state ? Publish() : Status();
 }
 
@@ -168,12 +166,11 @@ Task<Result<RpcReply>> SecurityAdmin::Enable(RpcRequest raw) {
       chunkserver.set_name(ToString(id));
       if (pki::IsAddress(server.endpoint.host)) chunkserver.add_addresses(server.endpoint.host);
     }
-    const auto authority = co_await rotation_.NextAuthority(std::move(enrolling));
-    if (!authority) co_return Fail(authority.error());
-    PICKET_CO_TRY(co_await authority_.SaveKey(*authority));
+    PICKET_CO_ASSIGN(authority, co_await rotation_.NextAuthority(std::move(enrolling)));
+    PICKET_CO_TRY(co_await authority_.SaveKey(authority));
     proto::SecurityState state;
     state.set_mode(SecurityMode::ENROLLING);
-    SetOnlyAuthority(*authority, &state);
+    SetOnlyAuthority(authority, &state);
     PICKET_CO_TRY(co_await Commit(Batch(), std::vector{user}, std::move(state)));
     env_.Log(LogLevel::kInfo, "security is being enabled: the chunkservers enrol");
   }

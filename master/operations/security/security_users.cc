@@ -152,22 +152,20 @@ Task<Status> SecurityAdmin::Modify(Request request, Response* response) {
   }
   const proto::Principal* const known = principals_.Find(RoleOf(named.role()), named.name());
   PICKET_CO_TRY(CheckActive(known, named));
-  const auto wanted = ModifiedPrincipal(*known, request.change());
-  if (!wanted) co_return Fail(wanted.error());
-  PICKET_CO_TRY(CheckPrincipal(*wanted));
-  PICKET_CO_TRY(co_await PrepareAttributes(*wanted, request.keep_tokens()));
-  *response->add_principals() = *wanted;
-  co_return co_await Commit(Batch(), std::vector{*wanted}, std::nullopt);
+  PICKET_CO_ASSIGN(wanted, ModifiedPrincipal(*known, request.change()));
+  PICKET_CO_TRY(CheckPrincipal(wanted));
+  PICKET_CO_TRY(co_await PrepareAttributes(wanted, request.keep_tokens()));
+  *response->add_principals() = wanted;
+  co_return co_await Commit(Batch(), std::vector{wanted}, std::nullopt);
 }
 
 Task<Status> SecurityAdmin::Import(Request request, Response* response) {
   if (request.imports_size() > kMaxImportsPerRequest) {
     co_return Fail(Code::kInvalidArgument, fmt::format("a request can import at most {} users", kMaxImportsPerRequest));
   }
-  const auto invitations = ReadInvitations(store_);
-  if (!invitations) co_return Fail(invitations.error());
+  PICKET_CO_ASSIGN(invitations, ReadInvitations(store_));
   std::set<std::string> invited;
-  for (const auto& [key, row] : *invitations) invited.insert(row.name());
+  for (const auto& [key, row] : invitations) invited.insert(row.name());
 
   std::vector<proto::Principal> changed;
   std::vector<Request> revocations;
@@ -224,16 +222,14 @@ Task<Status> SecurityAdmin::Invite(Request request, bool self_made, Response* re
   const bool reusable = request.action() == Request::INVITE_MANY;
   if (reusable) PICKET_CO_TRY(CheckMayShareInvitation(known != nullptr ? *known : wanted));
 
-  auto invitation = certificates_.BlankInvitation();
-  if (!invitation) co_return Fail(invitation.error());
-  invitation->set_secret(env_.RandomBytes(kInvitationSecretBytes));
-  invitation->set_role(wanted.role());
-  invitation->set_name(wanted.name());
+  PICKET_CO_ASSIGN(invitation, certificates_.BlankInvitation());
+  invitation.set_secret(env_.RandomBytes(kInvitationSecretBytes));
+  invitation.set_role(wanted.role());
+  invitation.set_name(wanted.name());
 
   if (self_made && known != nullptr && !known->superuser()) {
-    const auto rows = ReadInvitations(store_);
-    if (!rows) co_return Fail(rows.error());
-    const auto own_invitations = std::ranges::count_if(*rows, [&](const auto& entry) {
+    PICKET_CO_ASSIGN(rows, ReadInvitations(store_));
+    const auto own_invitations = std::ranges::count_if(rows, [&](const auto& entry) {
       const proto::InvitationRow& row = entry.second;
       return row.expires_ns() > env_.WallNanos() && row.self_made() && row.name() == wanted.name();
     });
@@ -249,11 +245,11 @@ Task<Status> SecurityAdmin::Invite(Request request, bool self_made, Response* re
   row.set_expires_ns(reusable ? INT64_MAX : env_.WallNanos() + kInvitationLifetime.count());
   row.set_self_made(self_made);
   row.set_reusable(reusable);
-  PICKET_CO_TRY(certificates_.RecordInvitation(*invitation, std::move(row), &batch));
+  PICKET_CO_TRY(certificates_.RecordInvitation(invitation, std::move(row), &batch));
   if (!chunkserver && request.action() == Request::ADD)
     PICKET_CO_TRY(co_await PrepareAttributes(wanted, request.keep_tokens()));
   PICKET_CO_TRY(co_await Commit(std::move(batch), changed, std::nullopt));
-  response->set_invitation(FormatInvitation(*invitation));
+  response->set_invitation(FormatInvitation(invitation));
   if (const auto* const now = principals_.Find(RoleOf(wanted.role()), wanted.name()))
     *response->add_principals() = *now;
   co_return Status();
@@ -283,10 +279,9 @@ Task<Status> SecurityAdmin::Revoke(Request request) {
   // Expired certificates of these two roles can still be renewed.
   if (role != Role::kChunkserver && role != Role::kHost) revocation.set_forget_ns(last_expiry + Nanos(24h).count());
 
-  const auto rows = ReadInvitations(store_);
-  if (!rows) co_return Fail(rows.error());
+  PICKET_CO_ASSIGN(rows, ReadInvitations(store_));
   Batch batch;
-  for (const auto& [key, row] : *rows) {
+  for (const auto& [key, row] : rows) {
     // A used one would give the revoked key another certificate, and so would one that its holder has made.
     const bool withdrawn = whole || !row.used_by().empty() || row.reusable() ||
                            (row.self_made() && !PICKET_MUTANT(self_invitation_withdrawn));

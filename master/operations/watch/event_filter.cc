@@ -60,19 +60,16 @@ Result<bool> EventFilter::MaySee(InodeId parent, std::string_view path) {
 
 // `directory` is the path that `parent` had at the event.
 Result<bool> EventFilter::MayUse(InodeId parent, std::string_view directory, uint32_t rights) {
-  const auto found = names_.PathOf(parent);
-  if (!found) return Fail(found.error());
-  const std::optional<Path>& now = *found;
+  PICKET_ASSIGN(found, names_.PathOf(parent));
+  const std::optional<Path>& now = found;
   if (!now) return false;
-  const auto entry = names_.Get(parent);
-  if (!entry) return Fail(entry.error());
+  PICKET_ASSIGN(entry, names_.Get(parent));
   const proto::Caller& caller = request_.caller();
-  if (!Allows(entry->inode, caller, rights) || !IsVisible(names_, caller, *now, watched_)) return false;
+  if (!Allows(entry.inode, caller, rights) || !IsVisible(names_, caller, *now, watched_)) return false;
   if (now->ToString() == directory || PICKET_MUTANT(watch_former_path)) return true;
   // It has moved, perhaps out of a private directory, whose names the event would give away.
-  const auto former = names_.SurvivingPart(directory);
-  if (!former) return Fail(former.error());
-  return IsVisible(names_, caller, *former, watched_);
+  PICKET_ASSIGN(former, names_.SurvivingPart(directory));
+  return IsVisible(names_, caller, former, watched_);
 }
 
 Result<proto::WatchEvent*> EventFilter::Deliver(const NamespaceEvent& event, std::string_view path,

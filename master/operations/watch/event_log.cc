@@ -37,13 +37,11 @@ Error EventLog::DamagedRow(std::string_view key) {
 }
 
 Status EventLog::ReadCounters(bool* found) {
-  const auto compacted = store_.Get(keys::Counter(kCompactedCounter));
-  if (!compacted) return Fail(compacted.error());
-  const auto bytes = store_.Get(keys::Counter(kEventBytesCounter));
-  if (!bytes) return Fail(bytes.error());
-  *found = compacted->has_value();
-  compacted_ = keys::DecodeU64(compacted->value_or(""));
-  bytes_ = keys::DecodeU64(bytes->value_or(""));
+  PICKET_ASSIGN(compacted, store_.Get(keys::Counter(kCompactedCounter)));
+  PICKET_ASSIGN(bytes, store_.Get(keys::Counter(kEventBytesCounter)));
+  *found = compacted.has_value();
+  compacted_ = keys::DecodeU64(compacted.value_or(""));
+  bytes_ = keys::DecodeU64(bytes.value_or(""));
   return {};
 }
 
@@ -104,9 +102,8 @@ void EventLog::AddTasks(TaskRunner* tasks) {
 }
 
 StepResult EventLog::Step(const TaskContext& task) {
-  const auto more = TrimSome(task.duty());
-  if (!more) co_return Fail(more.error());
-  if (!*more) co_return NextStep::Idle();
+  PICKET_CO_ASSIGN(more, TrimSome(task.duty()));
+  if (!more) co_return NextStep::Idle();
   PICKET_CO_TRY(co_await store_.ReadBarrier());
   co_return NextStep::More();
 }

@@ -49,9 +49,8 @@ NameLeaseService::NameLeaseService(Env& env, Metadata& metadata, NameLeases& lea
 }
 
 Status NameLeaseService::Begin() {
-  const auto row = store_.Get(keys::Counter(kNameLeasesCounter));
-  if (!row) return Fail(row.error());
-  if (!*row) return {};
+  PICKET_ASSIGN(row, store_.Get(keys::Counter(kNameLeasesCounter)));
+  if (!row) return {};
   row_revision_ = 0;
   row_needed_ = env_.Now();
   if (!PICKET_MUTANT(name_restart_waits)) earlier_leases_end_ = env_.Now() + NameLeases::kLease;
@@ -160,13 +159,11 @@ Result<std::shared_ptr<NameLeases::Holder>> NameLeaseService::HolderOf(const Rpc
 Task<Result<RpcReply>> NameLeaseService::Poll(RpcRequest raw) {
   const Mono arrived = env_.Now();
   const auto& request = raw.As<proto::NameLeaseRequest>();
-  const auto found = HolderOf(raw);
-  if (!found) co_return Fail(found.error());
-  const std::shared_ptr<Holder>& holder = *found;
+  PICKET_CO_ASSIGN(found, HolderOf(raw));
+  const std::shared_ptr<Holder>& holder = found;
   if (request.wish() == proto::NameLeaseRequest::LOCATE) {
-    const auto place = LocateDirectory(names_, request, &leases_, holder.get());
-    if (!place) co_return Fail(place.error());
-    co_return RpcReply(place->SerializeAsString(), Payload());
+    PICKET_CO_ASSIGN(place, LocateDirectory(names_, request, &leases_, holder.get()));
+    co_return RpcReply(place.SerializeAsString(), Payload());
   }
   proto::NameLeaseResponse response;
   response.set_holder(holder->id);

@@ -31,20 +31,19 @@ Result<std::vector<Entry>> DirectoryAndAbove(const Namespace& names, const proto
 Result<proto::NameLeaseResponse> LocateDirectory(const Namespace& names, const proto::NameLeaseRequest& request,
                                                  NameLeases* leases, NameLeases::Holder* holder) {
   const proto::Caller& caller = request.caller();
-  const auto chain = DirectoryAndAbove(names, caller, InodeId(request.directory()));
-  if (!chain) return Fail(chain.error());
+  PICKET_ASSIGN(chain, DirectoryAndAbove(names, caller, InodeId(request.directory())));
   proto::NameLeaseResponse response;
-  response.set_gone(chain->empty());
+  response.set_gone(chain.empty());
   const auto may = [&](const Entry& directory, Right right) {
     return IsSuperuser(names.superusers(), caller) || Allows(directory.inode, caller, right) ||
            PICKET_MUTANT(name_place_needs_rights);
   };
-  const auto root = std::ranges::find(*chain, InodeId(request.root()), &Entry::id);
+  const auto root = std::ranges::find(chain, InodeId(request.root()), &Entry::id);
   const auto may_enter = [&](const Entry& directory) { return may(directory, kMayEnter); };
-  if (root == chain->end() || !std::ranges::all_of(*chain | std::views::drop(1), may_enter)) return response;
-  auto above = chain->begin();
+  if (root == chain.end() || !std::ranges::all_of(chain | std::views::drop(1), may_enter)) return response;
+  auto above = chain.begin();
   while (above != root && may(*std::next(above), kMayRead)) ++above;
-  for (; above != chain->begin(); --above) {
+  for (; above != chain.begin(); --above) {
     const Entry& entry = *std::prev(above);
     if (!PICKET_MUTANT(name_place_promised)) {
       leases->PromiseName(*holder, above->id, entry.inode.name(), /*is_directory=*/true, /*period=*/0);

@@ -53,9 +53,8 @@ class EventScan {
       if (count <= delivered) continue;
       ++read_;
       position_ = record.events.empty() ? WatchPosition{record.revision, 0} : WatchPosition{record.revision - 1, count};
-      const auto added = filter_.Deliver(event, path, response_);
-      if (!added) return Fail(added.error());
-      if (proto::WatchEvent* const out = *added) {
+      PICKET_ASSIGN(added, filter_.Deliver(event, path, response_));
+      if (proto::WatchEvent* const out = added) {
         out->set_revision(record.revision);
         out->set_time_ns(record.time_ns);
         out->set_cursor(FormatCursor(store_.activations(), position_));
@@ -86,8 +85,7 @@ Status WatchService::Step(const proto::WatchRequest& request, std::optional<Watc
   proto::ListRequest listing;
   listing.set_path(request.path());
   *listing.mutable_caller() = request.caller();
-  const auto watched = CheckAccess(names_, listing);
-  if (!watched) return Fail(watched.error());
+  PICKET_ASSIGN(watched, CheckAccess(names_, listing));
   Result<WatchPosition> at = position->value_or(WatchPosition{.revision = store_.revision()});
   if (!*position && !request.cursor().empty()) {
     at = ResolveCursor(store_.activations(), store_.revision(), request.cursor());
@@ -97,12 +95,12 @@ Status WatchService::Step(const proto::WatchRequest& request, std::optional<Watc
       at->revision < compacted && !PICKET_MUTANT(watch_compacted)) {
     return Fail(Error(Code::kCompacted, fmt::format("the watch of {} is at revision {}, but only the events after "
                                                     "revision {} are kept (watch_retention, watch_retention_size)",
-                                                    watched->path.Quoted(), at->revision, compacted))
+                                                    watched.path.Quoted(), at->revision, compacted))
                     .WithTokens(at->revision, compacted)
                     .WithNextStep(std::string(kStartWatchAgain)));
   }
 
-  EventFilter filter(names_, request, watched->path);
+  EventFilter filter(names_, request, watched.path);
   EventScan scan(store_, filter, *at, response);
   while (at->revision < store_.revision() && !scan.full()) {
     Status read;
@@ -124,7 +122,7 @@ Status WatchService::Step(const proto::WatchRequest& request, std::optional<Watc
   response->set_partial(at->events > 0);
   response->set_newest_revision(store_.revision());
   if (response->events().empty() && at->revision == store_.revision()) {
-    parked->emplace(parked_, watched->path, request.recursive());
+    parked->emplace(parked_, watched.path, request.recursive());
   }
   return {};
 }

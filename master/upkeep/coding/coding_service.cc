@@ -52,16 +52,14 @@ Status CheckMaySetPolicy(const Namespace& names, const proto::Caller& caller, co
 
 // Empty if it is not above `path`: the first name of a hard link may be in a directory that the caller cannot see.
 Result<std::string> PathIfAbove(const Namespace& names, InodeId directory, const Path& path) {
-  const auto found = names.PathOf(directory);
-  if (!found) return Fail(found.error());
-  const std::optional<Path>& above = *found;
+  PICKET_ASSIGN(found, names.PathOf(directory));
+  const std::optional<Path>& above = found;
   return above && path.IsWithin(*above) ? above->Absolute() : "";
 }
 
 Status ListDefaults(const Namespace& names, const Path& path, const Entry& entry, proto::CodingResponse* response) {
-  const auto policy = PolicyAt(names, entry);
-  if (!policy) return Fail(policy.error());
-  for (const AppliedDefault& applied : policy->defaults()) {
+  PICKET_ASSIGN(policy, PolicyAt(names, entry));
+  for (const AppliedDefault& applied : policy.defaults()) {
     if (!applied.source) continue;
     const Path source = path.Prefix(path.names().size() - std::min(applied.distance, path.names().size()));
     // Above the top of a snapshot, the names of the path no longer match the levels of the tree.
@@ -101,29 +99,25 @@ std::string CodingService::WarningFor(const proto::CodingPolicy& policy) const {
 }
 
 Result<proto::CodingResponse> CodingService::Describe(const Path& path, const Entry& entry) const {
-  const auto applied = CodingPolicyOf(names_, entry);
-  if (!applied) return Fail(applied.error());
+  PICKET_ASSIGN(applied, CodingPolicyOf(names_, entry));
   proto::CodingResponse response;
-  if (!applied->exists()) return response;
-  *response.mutable_policy() = applied->policy;
-  response.set_inherited(applied->directory != entry.id);
-  response.set_warning(WarningFor(applied->policy));
-  const auto directory = PathIfAbove(names_, applied->directory, path);
-  if (!directory) return Fail(directory.error());
-  response.set_directory(*directory);
+  if (!applied.exists()) return response;
+  *response.mutable_policy() = applied.policy;
+  response.set_inherited(applied.directory != entry.id);
+  response.set_warning(WarningFor(applied.policy));
+  PICKET_ASSIGN(directory, PathIfAbove(names_, applied.directory, path));
+  response.set_directory(directory);
   return response;
 }
 
 Result<proto::CodingResponse> CodingService::Get(const proto::CodingRequest& request) const {
   const auto at = CheckAccess(names_, request);
-  const auto entry = TargetOf(at);
-  if (!entry) return Fail(entry.error());
-  auto response = Describe(at->path, *entry);
-  if (response) PICKET_TRY(ListDefaults(names_, at->path, *entry, &*response));
+  PICKET_ASSIGN(entry, TargetOf(at));
+  auto response = Describe(at->path, entry);
+  if (response) PICKET_TRY(ListDefaults(names_, at->path, entry, &*response));
   if (!response || !request.has_policy()) return response;
-  const auto policy = ValidPolicy(request.policy());
-  if (!policy) return Fail(policy.error());
-  response->set_warning(WarningFor(*policy));
+  PICKET_ASSIGN(policy, ValidPolicy(request.policy()));
+  response->set_warning(WarningFor(policy));
   return response;
 }
 
@@ -137,36 +131,34 @@ Result<proto::CodingResponse> CodingService::Change(const proto::CodingRequest& 
   if (!at) return Fail(at.error());
   PICKET_TRY(CheckOutsideTrash(at->path));
   PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
-  auto directory = TargetOf(at);
-  if (!directory) return Fail(directory.error());
-  if (both) PICKET_TRY(ChangeDefaults(request.defaults(), at->path, &*directory));
-  if (!directory->is_directory()) {
+  PICKET_ASSIGN(directory, TargetOf(at));
+  if (both) PICKET_TRY(ChangeDefaults(request.defaults(), at->path, &directory));
+  if (!directory.is_directory()) {
     return Fail(Error(Code::kNotDirectory, fmt::format("{} is not a directory", at->path.Quoted()))
                     .WithNextStep("set the coding policy of its directory"));
   }
-  if (!sets && request.must_exist() && !directory->inode.has_coding()) {
+  if (!sets && request.must_exist() && !directory.inode.has_coding()) {
     return Fail(Code::kConflict, fmt::format("{} has no coding policy of its own", at->path.Quoted()));
   }
-  directory->inode.clear_coding();
+  directory.inode.clear_coding();
   if (sets) {
-    auto policy = ValidPolicy(request.policy());
-    if (!policy) return Fail(policy.error());
-    PICKET_TRY(CheckMaySetPolicy(names_, request.caller(), at->path, *policy));
-    *directory->inode.mutable_coding() = std::move(*policy);
+    PICKET_ASSIGN(policy, ValidPolicy(request.policy()));
+    PICKET_TRY(CheckMaySetPolicy(names_, request.caller(), at->path, policy));
+    *directory.inode.mutable_coding() = std::move(policy);
   }
-  auto response = Describe(at->path, *directory);
+  auto response = Describe(at->path, directory);
   if (!response) return response;
 
   // Nothing can fail from here on.
   if (sets) {
-    batch->Put(CodingPolicyKey(directory->id), std::string());
+    batch->Put(CodingPolicyKey(directory.id), std::string());
   } else {
-    batch->Remove(CodingPolicyKey(directory->id));
+    batch->Remove(CodingPolicyKey(directory.id));
   }
-  names_.PutInode(batch, &*directory);
+  names_.PutInode(batch, &directory);
   const uint32_t flags = both && request.defaults().has_replication() ? kEventReplication : 0;
-  NoteEvent(batch, EventOf(EventKind::kAttributes, *directory, flags), at->path);
-  walker_.OnPolicyChanged(directory->id);
+  NoteEvent(batch, EventOf(EventKind::kAttributes, directory, flags), at->path);
+  walker_.OnPolicyChanged(directory.id);
   return response;
 }
 

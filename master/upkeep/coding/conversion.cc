@@ -39,21 +39,18 @@ Result<std::vector<Conversion::Subject>> Conversion::SubjectsOf(InodeId file, ui
   const auto entry = names_.Get(file);
   if (!entry && entry.error().code == Code::kNotFound) return subjects;
   if (!entry) return Fail(entry.error());
-  const auto applied = CodingPolicyOf(names_, *entry);
-  if (!applied) return Fail(applied.error());
-  if (!applied->exists()) return subjects;
-  auto chunks = chunks_.OfFile(file, first_index, limit);
-  if (!chunks) return Fail(chunks.error());
+  PICKET_ASSIGN(applied, CodingPolicyOf(names_, *entry));
+  if (!applied.exists()) return subjects;
+  PICKET_ASSIGN(chunks, chunks_.OfFile(file, first_index, limit));
   const bool has_writer = sessions_.IsOpen(file) || copier_.IsAwaited(*entry);
-  for (ChunkRow& chunk : *chunks) {
-    const auto references = chunks_.References(chunk.id);
-    if (!references) return Fail(references.error());
-    CodingPlan plan = PlanCoding(*applied, {.file = entry->inode,
-                                            .chunk = chunk.record,
-                                            .references = *references,
-                                            .has_session = has_writer,
-                                            .now_ns = env_.WallNanos()});
-    subjects.push_back({.chunk = std::move(chunk), .applied = *applied, .plan = std::move(plan)});
+  for (ChunkRow& chunk : chunks) {
+    PICKET_ASSIGN(references, chunks_.References(chunk.id));
+    CodingPlan plan = PlanCoding(applied, {.file = entry->inode,
+                                           .chunk = chunk.record,
+                                           .references = references,
+                                           .has_session = has_writer,
+                                           .now_ns = env_.WallNanos()});
+    subjects.push_back({.chunk = std::move(chunk), .applied = applied, .plan = std::move(plan)});
   }
   return subjects;
 }
@@ -65,25 +62,21 @@ Result<record::Chunk> Conversion::CheckCurrent(const ChunkRow& planned) const {
   const TaskVerdict verdict = JudgeTask(store_, serving_, TaskEffect::kConvertsChunks);
   if (!verdict.runs()) return outdated(verdict.reason);
   const InodeId inode(planned.record.inode());
-  auto place = chunks_.At(inode, planned.record.index());
-  if (!place) return Fail(place.error());
-  std::optional<ChunkRow>& now = *place;
+  PICKET_ASSIGN(place, chunks_.At(inode, planned.record.index()));
+  std::optional<ChunkRow>& now = place;
   if (!now || now->id != planned.id) return outdated("it has left its file");
   if (now->record.has_coding()) return outdated("it is coded already");
   if (!HasCodedContent(now->record, planned.record) && !PICKET_MUTANT(coding_same_content)) {
     return outdated("it was changed");
   }
-  const auto file = names_.Get(inode);
-  if (!file) return Fail(file.error());
-  if ((sessions_.IsOpen(inode) && !PICKET_MUTANT(coding_no_session)) || copier_.IsAwaited(*file)) {
+  PICKET_ASSIGN(file, names_.Get(inode));
+  if ((sessions_.IsOpen(inode) && !PICKET_MUTANT(coding_no_session)) || copier_.IsAwaited(file)) {
     return outdated("its file was opened");
   }
-  const auto references = chunks_.References(planned.id);
-  if (!references) return Fail(references.error());
-  if (*references > 1 && !PICKET_MUTANT(coding_one_file)) return outdated("its file was copied");
-  const auto applied = CodingPolicyOf(names_, *file);
-  if (!applied) return Fail(applied.error());
-  if (!AsksFor(*applied, planned.record.coding())) return outdated("the policy no longer applies");
+  PICKET_ASSIGN(references, chunks_.References(planned.id));
+  if (references > 1 && !PICKET_MUTANT(coding_one_file)) return outdated("its file was copied");
+  PICKET_ASSIGN(applied, CodingPolicyOf(names_, file));
+  if (!AsksFor(applied, planned.record.coding())) return outdated("the policy no longer applies");
   return std::move(now->record);
 }
 
@@ -130,15 +123,13 @@ Task<Status> Conversion::Prepare(ChunkRow* planned, std::vector<ServerId> target
 
 Result<Batch> Conversion::CommitBatch(ChunkRow* planned) const {
   // The replication factor may have changed, so the present record gets the coding.
-  auto record = CheckCurrent(*planned);
-  if (!record) return Fail(record.error());
+  PICKET_ASSIGN(record, CheckCurrent(*planned));
   PICKET_TRY(builder_.CheckAvailable(*planned));
-  const auto references = chunks_.References(planned->id);
-  if (!references) return Fail(references.error());
-  *record->mutable_coding() = planned->record.coding();
-  planned->record = std::move(*record);
+  PICKET_ASSIGN(references, chunks_.References(planned->id));
+  *record.mutable_coding() = planned->record.coding();
+  planned->record = std::move(record);
   Batch batch;
-  chunks_.PutCoded(&batch, planned->id, planned->record, *references);
+  chunks_.PutCoded(&batch, planned->id, planned->record, references);
   return batch;
 }
 

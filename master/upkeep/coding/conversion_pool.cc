@@ -61,27 +61,25 @@ Task<> ConversionPool::Work(Place place) {
 }
 
 Task<Result<bool>> ConversionPool::Step(Place place) {
-  const auto subjects = conversion_.SubjectsOf(place.first, place.second, 1);
-  if (!subjects) co_return Fail(subjects.error());
-  if (subjects->empty() || subjects->front().chunk.record.index() != place.second) co_return false;
-  const Conversion::Subject& subject = subjects->front();
+  PICKET_CO_ASSIGN(subjects, conversion_.SubjectsOf(place.first, place.second, 1));
+  if (subjects.empty() || subjects.front().chunk.record.index() != place.second) co_return false;
+  const Conversion::Subject& subject = subjects.front();
   const CodingPlan::Step step = subject.plan.step;
   if (step == CodingPlan::Step::kWait) left_undone_ = true;
   if (step == CodingPlan::Step::kKeep || step == CodingPlan::Step::kWait) co_return false;
-  const auto servers = ChooseServers(subject);
-  if (!servers) co_return Fail(servers.error());
-  if (servers->empty()) {
+  PICKET_CO_ASSIGN(servers, ChooseServers(subject));
+  if (servers.empty()) {
     co_await freed_.WaitFor(kRecheckInterval);
     co_return true;
   }
-  for (const ServerId server : *servers) ++load_[server];
+  for (const ServerId server : servers) ++load_[server];
   Status outcome;
   if (step == CodingPlan::Step::kConvert) {
-    outcome = co_await conversion_.Convert(subject, *servers);
+    outcome = co_await conversion_.Convert(subject, servers);
   } else {
     outcome = co_await copier_.Decode(place.first, subject.chunk);
   }
-  for (const ServerId server : *servers) {
+  for (const ServerId server : servers) {
     if (--load_[server] == 0) load_.erase(server);
   }
   freed_.NotifyAll();

@@ -48,11 +48,10 @@ Status FragmentBuilder::Accept(const Command& command, ChunkRow* chunk) {
   if (report.chunk() != command.request.chunk()) {
     return Fail(BuilderFailed(command.server, Code::kInternal, "built another fragment than it was asked for"));
   }
-  const auto server =
-      orders_.CheckCopy(command.server, response, {Version(expected.current()), expected.length(), std::nullopt});
-  if (!server) return Fail(server.error());
+  PICKET_ASSIGN(server, orders_.CheckCopy(command.server, response,
+                                          {Version(expected.current()), expected.length(), std::nullopt}));
   const ChunkId id(command.request.chunk());
-  const Replica built = FromReport(command.server, (*server)->session, report);
+  const Replica built = FromReport(command.server, server->session, report);
   // A heartbeat may have said more of this replica since, for example that it is corrupt. What is known of another
   // instance is about the replica that it has replaced.
   if (const auto known = locations_.Find(id, command.server); !known || known->instance != built.instance) {
@@ -72,9 +71,8 @@ Result<Redundancy> FragmentBuilder::CheckAvailable(const ChunkRow& chunk) const 
 }
 
 Task<Status> FragmentBuilder::Verify(ChunkRow chunk, StillWanted wanted) {
-  const auto available = CheckAvailable(chunk);
-  if (!available) co_return Fail(available.error());
-  const Redundancy& redundancy = *available;
+  PICKET_CO_ASSIGN(available, CheckAvailable(chunk));
+  const Redundancy& redundancy = available;
   // A server with parity reads one of the inputs from its own disk.
   const size_t index = redundancy.code.data + (env_.Random() % redundancy.code.parity);
   const ServerId verifier = redundancy.fragments[index].confirmed.front();

@@ -99,9 +99,8 @@ Task<Status> PolicyWalker::WalkClosed() {
   Tally tally(env_);
   while (const std::optional<InodeId> file = closed_.TakeDue(env_.WallNanos())) {
     co_await Pace(&tally, 1);
-    const auto due = IsDue(*file, &tally);
-    if (!due) co_return Fail(due.error());
-    if (*due) PICKET_CO_TRY(co_await WalkFile(*file, &tally));
+    PICKET_CO_ASSIGN(due, IsDue(*file, &tally));
+    if (due) PICKET_CO_TRY(co_await WalkFile(*file, &tally));
   }
   co_return Status();
 }
@@ -110,13 +109,11 @@ Result<bool> PolicyWalker::IsDue(InodeId file, Tally* tally) {
   const auto entry = names_.Get(file);
   if (!entry && entry.error().code == Code::kNotFound) return false;
   if (!entry) return Fail(entry.error());
-  const auto applied = CodingPolicyOf(names_, *entry);
-  if (!applied) return Fail(applied.error());
-  if (!applied->in_force() || !entry->is_file()) return false;
-  const int64_t wait_ns = applied->replicates() ? 0 : applied->after().count();
+  PICKET_ASSIGN(applied, CodingPolicyOf(names_, *entry));
+  if (!applied.in_force() || !entry->is_file()) return false;
+  const int64_t wait_ns = applied.replicates() ? 0 : applied.after().count();
   const int64_t mtime_ns = entry->inode.mtime_ns();
-  if (wait_ns == 0 || mtime_ns <= env_.WallNanos() - wait_ns)
-    return tally->lacks.For(applied->policy, servers_).empty();
+  if (wait_ns == 0 || mtime_ns <= env_.WallNanos() - wait_ns) return tally->lacks.For(applied.policy, servers_).empty();
   // A user may have set any time.
   closed_.Add(file, std::min(mtime_ns, INT64_MAX - wait_ns) + wait_ns);
   return false;
@@ -124,10 +121,9 @@ Result<bool> PolicyWalker::IsDue(InodeId file, Tally* tally) {
 
 Task<Status> PolicyWalker::Pass(const TaskContext& task, Tally* tally) {
   for (std::string after;;) {
-    const auto rows = store_.Scan(keys::kCodingPolicies, after, 1);
-    if (!rows) co_return Fail(rows.error());
-    if (rows->empty()) co_return Status();
-    after = rows->front().key;
+    PICKET_CO_ASSIGN(rows, store_.Scan(keys::kCodingPolicies, after, 1));
+    if (rows.empty()) co_return Status();
+    after = rows.front().key;
     co_await Pace(tally, 1);
     co_await pool_.WaitWhilePaused();
     const InodeId id(keys::LastNumber(after));
@@ -144,37 +140,31 @@ Task<Status> PolicyWalker::Pass(const TaskContext& task, Tally* tally) {
 }
 
 Result<std::optional<Resolved>> PolicyWalker::TopOf(InodeId directory, Tally* tally) const {
-  const auto found_path = names_.PathOf(directory);
-  if (!found_path) return Fail(found_path.error());
-  const std::optional<Path>& path = *found_path;
+  PICKET_ASSIGN(found_path, names_.PathOf(directory));
+  const std::optional<Path>& path = found_path;
   if (!path) return std::nullopt;
-  auto entry = names_.Get(directory);
-  if (!entry) return Fail(entry.error());
-  const auto applied = CodingPolicyOf(names_, *entry);
-  if (!applied) return Fail(applied.error());
-  if (!applied->in_force()) return std::nullopt;
-  if (const std::string& lack = tally->lacks.For(applied->policy, servers_); !lack.empty()) {
+  PICKET_ASSIGN(entry, names_.Get(directory));
+  PICKET_ASSIGN(applied, CodingPolicyOf(names_, entry));
+  if (!applied.in_force()) return std::nullopt;
+  if (const std::string& lack = tally->lacks.For(applied.policy, servers_); !lack.empty()) {
     tally->lack = lack;
     return std::nullopt;
   }
-  auto top = names_.Resolve(nullptr, kRootInode, *path, Purpose::kLive);
-  if (!top) return Fail(top.error());
-  return std::move(*top);
+  PICKET_ASSIGN(top, names_.Resolve(nullptr, kRootInode, *path, Purpose::kLive));
+  return std::move(top);
 }
 
 Task<Status> PolicyWalker::WalkTree(InodeId directory, Tally* tally) {
-  const auto found = TopOf(directory, tally);
-  if (!found) co_return Fail(found.error());
-  const std::optional<Resolved>& top = *found;
+  PICKET_CO_ASSIGN(found, TopOf(directory, tally));
+  const std::optional<Resolved>& top = found;
   if (!top) co_return Status();
   TreeWalk walk(names_);
   PICKET_CO_TRY(walk.Begin(*top));
   for (;;) {
     co_await walk.Preload({});
     co_await Pace(tally, 1);
-    const auto next = walk.Next();
-    if (!next) co_return Fail(next.error());
-    const std::optional<TreeWalk::Item>& item = *next;
+    PICKET_CO_ASSIGN(next, walk.Next());
+    const std::optional<TreeWalk::Item>& item = next;
     if (!item) co_return Status();
     const Entry& entry = item->entry;
     if (entry.is_directory() && entry.id != directory && IsWalkedSeparately(entry)) walk.Skip();
@@ -184,9 +174,8 @@ Task<Status> PolicyWalker::WalkTree(InodeId directory, Tally* tally) {
 
 Task<Status> PolicyWalker::WalkFile(InodeId file, Tally* tally) {
   for (uint64_t next = 0;;) {
-    const auto subjects = conversion_.SubjectsOf(file, next, kStep);
-    if (!subjects) co_return Fail(subjects.error());
-    for (const Conversion::Subject& subject : *subjects) {
+    PICKET_CO_ASSIGN(subjects, conversion_.SubjectsOf(file, next, kStep));
+    for (const Conversion::Subject& subject : subjects) {
       next = subject.chunk.record.index() + 1;
       if (subject.plan.step == CodingPlan::Step::kKeep) continue;
       bool started = false;
@@ -194,8 +183,8 @@ Task<Status> PolicyWalker::WalkFile(InodeId file, Tally* tally) {
         started = co_await pool_.Start(file, next - 1, subject.chunk.id);
       if (!started) ++tally->waiting;
     }
-    co_await Pace(tally, subjects->size());
-    if (subjects->size() < kStep) co_return Status();
+    co_await Pace(tally, subjects.size());
+    if (subjects.size() < kStep) co_return Status();
   }
 }
 

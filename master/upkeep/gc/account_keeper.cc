@@ -59,10 +59,9 @@ Task<Status> AccountKeeper::AdvanceCounts(const TaskContext& task) {
   }
   for (auto count = counts_.begin(); count != counts_.end();) {
     co_await count->second.Preload();
-    const auto ended = Advance(task, count->first);
-    if (!ended) co_return Fail(ended.error());
-    if (*ended) quotas_.wanted_accounts().erase(count->first);
-    count = *ended ? counts_.erase(count) : std::next(count);
+    PICKET_CO_ASSIGN(ended, Advance(task, count->first));
+    if (ended) quotas_.wanted_accounts().erase(count->first);
+    count = ended ? counts_.erase(count) : std::next(count);
     co_await env_.Sleep(0ns);
   }
   co_return Status();
@@ -74,11 +73,10 @@ Result<bool> AccountKeeper::Advance(const TaskContext& task, InodeId directory) 
   if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
   if (!entry || quotas_.all().contains(directory)) return true;
   if (directory != kRootInode && Namespace::IsDetached(entry->inode)) return true;
-  const auto below = counts_.at(directory).Step();
-  if (!below) return Fail(below.error());
-  if (!*below) return false;
+  PICKET_ASSIGN(below, counts_.at(directory).Step());
+  if (!below) return false;
   Batch batch;
-  quotas_.Set(&batch, directory, entry->inode, **below, std::nullopt, std::nullopt);
+  quotas_.Set(&batch, directory, entry->inode, *below, std::nullopt, std::nullopt);
   PICKET_TRY(task.duty().Stage(std::move(batch)));
   return true;
 }
@@ -87,9 +85,8 @@ Result<bool> AccountKeeper::MayBeIdle(InodeId directory) const {
   const auto quota = quotas_.all().find(directory);
   if (quota == quotas_.all().end() || !Quotas::IsAccount(quota->second) || quota->second.trash_names() > 0)
     return false;
-  const auto path = names_.PathOf(directory);
-  if (!path) return Fail(path.error());
-  return *path && !Trash::Contains(**path);
+  PICKET_ASSIGN(path, names_.PathOf(directory));
+  return path && !Trash::Contains(*path);
 }
 
 Task<Status> AccountKeeper::RemoveIfIdle(const TaskContext& task, InodeId directory) {
@@ -99,9 +96,8 @@ Task<Status> AccountKeeper::RemoveIfIdle(const TaskContext& task, InodeId direct
     co_await env_.Sleep(kRecountPause);
     co_await count.Preload();
     PICKET_CO_TRY(task.MayGoOn());
-    const auto idle = MayBeIdle(directory);
-    if (!idle) co_return Fail(idle.error());
-    if (!*idle) co_return Status();
+    PICKET_CO_ASSIGN(idle, MayBeIdle(directory));
+    if (!idle) co_return Status();
     below = count.Step();
     if (!below) co_return Fail(below.error());
   }

@@ -51,9 +51,8 @@ Result<FreedSpace::State> FreedSpace::Poll(Mono resumed) {
 }
 
 Status FreedSpace::CheckPurge() {
-  const auto rows = store_.Scan(keys::kPurge, keys::Purge(InodeId(first_file_.value - 1)), 1);
-  if (!rows) return Fail(rows.error());
-  const InodeId queued(rows->empty() ? UINT64_MAX : keys::LastNumber(rows->front().key));
+  PICKET_ASSIGN(rows, store_.Scan(keys::kPurge, keys::Purge(InodeId(first_file_.value - 1)), 1));
+  const InodeId queued(rows.empty() ? UINT64_MAX : keys::LastNumber(rows.front().key));
   if (queued > last_file_) {
     Enter(Stage::kFindGarbage);
   } else if (queued > first_file_) {
@@ -64,20 +63,19 @@ Status FreedSpace::CheckPurge() {
 }
 
 Status FreedSpace::FindGarbage() {
-  const auto rows = chunks_.Garbage(examined_, kGarbageRowsPerPoll);
-  if (!rows) return Fail(rows.error());
+  PICKET_ASSIGN(rows, chunks_.Garbage(examined_, kGarbageRowsPerPoll));
   const auto follow = [this](ChunkId chunk) {
     if (!HasReplicaToDelete(chunk)) return;
     if (followed_.size() == kMaxChunksFollowed) followed_.pop_front();
     followed_.push_back(chunk);
   };
-  for (const ChunkRow& row : *rows) {
+  for (const ChunkRow& row : rows) {
     examined_ = row.id;
     follow(row.id);
     // They become garbage only when this record goes.
     for (const auto& fragment : row.record.coding().fragments()) follow(ChunkId(fragment.id()));
   }
-  Enter(rows->size() < kGarbageRowsPerPoll ? Stage::kDeletion : Stage::kFindGarbage);
+  Enter(rows.size() < kGarbageRowsPerPoll ? Stage::kDeletion : Stage::kFindGarbage);
   return {};
 }
 

@@ -49,9 +49,8 @@ Task<Status> TrashTrimmer::Pass(const TaskContext& task) {
   std::multimap<size_t, InodeId, std::greater<>> by_depth;
   for (const auto& [quota, since] : grown_) {
     co_await pacer_.Pace();
-    const auto covering = quotas_.Covering(quota);
-    if (!covering) co_return Fail(covering.error());
-    by_depth.emplace(covering->size(), quota);
+    PICKET_CO_ASSIGN(covering, quotas_.Covering(quota));
+    by_depth.emplace(covering.size(), quota);
   }
   for (const auto& [depth, quota] : by_depth) {
     co_await pacer_.Pace();
@@ -62,11 +61,10 @@ Task<Status> TrashTrimmer::Pass(const TaskContext& task) {
 
 Task<Status> TrashTrimmer::ReleaseAll(const TaskContext& task, std::string_view index) {
   for (std::string after;;) {
-    const auto rows = store_.Scan(index, after, kTreesPerSync);
-    if (!rows) co_return Fail(rows.error());
-    if (rows->empty()) co_return Status();
-    for (const MetaRow& row : *rows) PICKET_CO_TRY(co_await Release(task, InodeId(keys::LastNumber(row.key))));
-    after = rows->back().key;
+    PICKET_CO_ASSIGN(rows, store_.Scan(index, after, kTreesPerSync));
+    if (rows.empty()) co_return Status();
+    for (const MetaRow& row : rows) PICKET_CO_TRY(co_await Release(task, InodeId(keys::LastNumber(row.key))));
+    after = rows.back().key;
     PICKET_CO_TRY(co_await store_.ReadBarrier());
   }
 }
@@ -85,9 +83,8 @@ Task<Status> TrashTrimmer::Release(const TaskContext& task, InodeId tree) {
   PICKET_CO_TRY(task.MayGoOn());
   const bool counts = entry->inode.charged() != 0 || quotas_.all().contains(kRootInode);
   if (counts && entry->is_directory() && !quotas_.all().contains(tree)) {
-    const auto content = quotas_.BelowOrAsk(tree);
-    if (!content) co_return Fail(content.error());
-    if (!*content) {
+    PICKET_CO_ASSIGN(content, quotas_.BelowOrAsk(tree));
+    if (!content) {
       quotas_.NoteUnreleased(tree);  // for a later pass
       co_return Status();
     }
@@ -101,20 +98,17 @@ Task<Status> TrashTrimmer::Release(const TaskContext& task, InodeId tree) {
 
 Result<bool> TrashTrimmer::IsOverfull(InodeId quota) const {
   const record::Quota& stored = quotas_.all().at(quota);
-  const auto usage = quotas_.UsageOf(quota);
-  if (!usage) return Fail(usage.error());
+  PICKET_ASSIGN(usage, quotas_.UsageOf(quota));
   // A usage that is too high must not cost any trash.
   if (quotas_.restored().IsIncomplete()) return Fail(Code::kWaitingFor, "restored files are being counted");
-  auto displaced = quotas_.displaced().Of(quota);
-  if (!displaced) return Fail(displaced.error());
-  const auto restored = quotas_.restored().TrashOf(quota);
-  if (!restored) return Fail(restored.error());
-  if (!PICKET_MUTANT(trash_restored_spared)) *displaced += *restored;
-  QuotaUse total = usage->use;
-  if (!PICKET_MUTANT(trash_spared)) total -= usage->adjustments.unfinished;
+  PICKET_ASSIGN(displaced, quotas_.displaced().Of(quota));
+  PICKET_ASSIGN(restored, quotas_.restored().TrashOf(quota));
+  if (!PICKET_MUTANT(trash_restored_spared)) displaced += restored;
+  QuotaUse total = usage.use;
+  if (!PICKET_MUTANT(trash_spared)) total -= usage.adjustments.unfinished;
   // Trash that a snapshot shows is in the usage already.
-  total += {stored.trash_names() - std::min(stored.trash_names(), displaced->names),
-            stored.trash_bytes() - std::min(stored.trash_bytes(), displaced->bytes)};
+  total += {stored.trash_names() - std::min(stored.trash_names(), displaced.names),
+            stored.trash_bytes() - std::min(stored.trash_bytes(), displaced.bytes)};
   return (stored.has_max_names() && total.names > stored.max_names() && stored.trash_names() > 0) ||
          (stored.has_max_bytes() && total.bytes > stored.max_bytes() && stored.trash_bytes() > 0);
 }
@@ -126,10 +120,9 @@ Task<Status> TrashTrimmer::FindQuotasWithTrash() {
     if (next == quotas_.all().end()) co_return Status();
     after = next->first;
     if (next->second.trash_names() == 0) continue;
-    const auto chain = quotas_.ChainOf(after);
-    if (!chain) co_return Fail(chain.error());
-    for (const InodeId above : chain->use) with_trash_[above].push_back(after);
-    for (const InodeId above : chain->trash) with_trash_[above].push_back(after);
+    PICKET_CO_ASSIGN(chain, quotas_.ChainOf(after));
+    for (const InodeId above : chain.use) with_trash_[above].push_back(after);
+    for (const InodeId above : chain.trash) with_trash_[above].push_back(after);
   }
 }
 
@@ -151,23 +144,20 @@ Status TrashTrimmer::AddOldest(InodeId charged, std::set<Oldest>* oldest) const 
 Status TrashTrimmer::DeleteFirst(const TaskContext& task, InodeId quota, std::set<Oldest>* oldest) {
   const Oldest first = oldest->extract(oldest->begin()).value();
   const auto [trashed_at, tree, charged] = first;
-  const auto chain = quotas_.ChainOf(charged);
-  if (!chain) return Fail(chain.error());
-  if (std::ranges::count(chain->use, quota) + std::ranges::count(chain->trash, quota) == 0) return {};
+  PICKET_ASSIGN(chain, quotas_.ChainOf(charged));
+  if (std::ranges::count(chain.use, quota) + std::ranges::count(chain.trash, quota) == 0) return {};
   PICKET_TRY(AddOldest(charged, oldest));
   if (oldest->erase(first) == 0) return {};  // it was restored, or has expired
-  auto entry = names_.Get(tree);
-  if (!entry) return Fail(entry.error());
+  PICKET_ASSIGN(entry, names_.Get(tree));
   PICKET_TRY(task.MayGoOn());
-  const auto ready = quotas_.CanLeaveTrash(*entry);
-  if (!ready) return Fail(ready.error());
-  if (!*ready) {
+  PICKET_ASSIGN(ready, quotas_.CanLeaveTrash(entry));
+  if (!ready) {
     oldest->clear();  // the next pass goes on
     return {};
   }
   Batch batch;
-  PICKET_TRY(NoteEventOf(names_, &batch, EventKind::kDelete, *entry));
-  purge_.Add(&batch, std::move(*entry), "it was deleted, and left the trash because its quota needed the room");
+  PICKET_TRY(NoteEventOf(names_, &batch, EventKind::kDelete, entry));
+  purge_.Add(&batch, std::move(entry), "it was deleted, and left the trash because its quota needed the room");
   PICKET_TRY(task.duty().Stage(std::move(batch)));
   return AddOldest(charged, oldest);
 }
@@ -178,9 +168,8 @@ Task<Status> TrashTrimmer::Trim(const TaskContext& task, InodeId quota) {
     const auto overfull = IsOverfull(quota);
     if (!overfull) co_return overfull.error().code == Code::kWaitingFor ? Status() : Fail(overfull.error());
     if (!*overfull) break;
-    const auto usage = quotas_.UsageOf(quota);
-    if (!usage) co_return Fail(usage.error());
-    const bool room_may_come = usage->shrinking && env_.Now() < grown_.at(quota) + kLongestTrimDelay;
+    PICKET_CO_ASSIGN(usage, quotas_.UsageOf(quota));
+    const bool room_may_come = usage.shrinking && env_.Now() < grown_.at(quota) + kLongestTrimDelay;
     const bool used_up = round > kTreesPerSync || (round > 0 && oldest.empty());
     if (room_may_come || used_up) co_return Status();  // the next pass goes on
     if (round == 0) {

@@ -95,12 +95,11 @@ uint64_t TrashYield::SizeOfRound(const std::vector<RoomNeed>& needs) {
 
 Result<TrashYield::Page> TrashYield::ReadPage(const Shortage& shortage) const {
   const Namespace& names = metadata_.names;
-  const auto rows =
-      metadata_.store.Scan(keys::kYieldingTrash, shortage.after, names.snapshots().StepSize(kYieldRowsPerPage));
-  if (!rows) return Fail(rows.error());
+  PICKET_ASSIGN(
+      rows, metadata_.store.Scan(keys::kYieldingTrash, shortage.after, names.snapshots().StepSize(kYieldRowsPerPage)));
   const uint64_t servers = servers_.live_count();
   Page page;
-  for (const MetaRow& row : *rows) {
+  for (const MetaRow& row : rows) {
     if (page.bytes >= shortage.bytes_left) break;
     page.last = row.key;
     auto file = names.Get(InodeId(keys::LastNumber(row.key)));
@@ -149,9 +148,8 @@ Task<Status> TrashYield::DeletePage(const TaskContext& task, Shortage* shortage)
 StepResult TrashYield::Step(const TaskContext& task) {
   // The wait for a round outlasts its shortage, which also ends when the writers stop asking for a while.
   const bool in_round = shortage_ && shortage_->bytes_left > 0;
-  const auto freed = in_round ? FreedSpace::State::kAwaited : freed_.Poll(task.resumed());
-  if (!freed) co_return Fail(freed.error());
-  if (*freed == FreedSpace::State::kExamining) co_return NextStep::Pause(1ms);
+  PICKET_CO_ASSIGN(freed, in_round ? FreedSpace::State::kAwaited : freed_.Poll(task.resumed()));
+  if (freed == FreedSpace::State::kExamining) co_return NextStep::Pause(1ms);
   const std::vector<RoomNeed> needs = UnmetNeeds();
   if (needs.empty() || PICKET_MUTANT(trash_yields)) {
     shortage_.reset();
@@ -163,7 +161,7 @@ StepResult TrashYield::Step(const TaskContext& task) {
     shortage_ = Shortage{env_.Now(), env_.Now() + kLongestWaitForOtherDeletions};
   }
   if (shortage_->bytes_left == 0) {
-    const bool reported = *freed == FreedSpace::State::kReported && OtherSpaceIsReported(&*shortage_);
+    const bool reported = freed == FreedSpace::State::kReported && OtherSpaceIsReported(&*shortage_);
     if (!reported && !PICKET_MUTANT(yield_awaits_space)) co_return NextStep::Pause(kYieldPollInterval);
     shortage_ = Shortage{.settled_at = env_.Now(), .wait_until = env_.Now(), .bytes_left = SizeOfRound(needs)};
   }

@@ -81,11 +81,10 @@ Task<Result<RpcReply>> AttachmentService::Serve(RpcRequest request) {
     auto& attach = request.As<proto::AttachRequest>();
     attach.mutable_caller()->clear_attachment();
     if (attach.has_volume()) {
-      auto row = RowFor(attach, peer);
-      if (!row) co_return Fail(row.error());
-      if (peer) row->set_fingerprint(peer->fingerprint);
+      PICKET_CO_ASSIGN(row, RowFor(attach, peer));
+      if (peer) row.set_fingerprint(peer->fingerprint);
       co_return AttachmentReply(
-          co_await attach_to_volume_(std::move(attach), std::move(*row), request.deadline.answer_by()));
+          co_await attach_to_volume_(std::move(attach), std::move(row), request.deadline.answer_by()));
     }
     co_return AttachmentReply(co_await changes_.Run<proto::AttachRequest, proto::AttachResponse>(
         std::move(attach), proto::ATTACH,
@@ -128,18 +127,16 @@ Result<record::Attachment> AttachmentService::RowFor(const proto::AttachRequest&
 
 Result<proto::AttachResponse> AttachmentService::Attach(const proto::AttachRequest& request, const Peer& peer,
                                                         Batch* batch) {
-  auto row = RowFor(request, peer);
-  if (!row) return Fail(row.error());
+  PICKET_ASSIGN(row, RowFor(request, peer));
   proto::Caller holder;
   *holder.mutable_sequencers() = request.sequencers();
   PICKET_TRY(held_.Check(holder));
-  for (proto::Sequencer& lock : held_.LocksOf(holder)) *row->add_locks() = std::move(lock);
-  const auto id = attachments_.Add(batch, *row);
-  if (!id) return Fail(id.error());
+  for (proto::Sequencer& lock : held_.LocksOf(holder)) *row.add_locks() = std::move(lock);
+  PICKET_ASSIGN(id, attachments_.Add(batch, row));
   proto::AttachResponse response;
-  response.set_attachment(*id);
-  response.set_soft_limit_ms(row->soft_limit_ms());
-  response.set_hard_limit_ms(row->hard_limit_ms());
+  response.set_attachment(id);
+  response.set_soft_limit_ms(row.soft_limit_ms());
+  response.set_hard_limit_ms(row.hard_limit_ms());
   return response;
 }
 
@@ -203,15 +200,14 @@ Task<Result<proto::ListAttachmentsResponse>> AttachmentService::CountKeptFiles(
   uint64_t since_yield = 0;
   for (proto::AttachmentInfo& info : *response.mutable_attachments()) {
     for (InodeId after;;) {
-      const auto kept = kept_.Count(info.attachment(), &after);
-      if (!kept) co_return Fail(kept.error());
-      info.set_kept_files(info.kept_files() + *kept);
-      since_yield += *kept;
+      PICKET_CO_ASSIGN(kept, kept_.Count(info.attachment(), &after));
+      info.set_kept_files(info.kept_files() + kept);
+      since_yield += kept;
       if (since_yield >= KeptFiles::kMaxCounted) {
         since_yield = 0;
         co_await env_.Sleep(0ns);
       }
-      if (*kept < KeptFiles::kMaxCounted) break;
+      if (kept < KeptFiles::kMaxCounted) break;
     }
   }
   co_return response;

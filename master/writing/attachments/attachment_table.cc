@@ -59,9 +59,8 @@ AttachmentTable::AttachmentTable(Env& env, MetaStore& store, AnswerTable& answer
   sessions.SetAttachments(this);
   store_.OnUndone(std::string(keys::kAttachments), "attachments", [this](std::string_view key) -> Status {
     Erase(keys::LastNumber(key));
-    auto stored = store_.GetAs<record::Attachment>(key);
-    if (!stored) return Fail(stored.error());
-    if (std::optional<record::Attachment>& row = *stored) Keep(keys::LastNumber(key), std::move(*row), env_.Now());
+    PICKET_ASSIGN(stored, store_.GetAs<record::Attachment>(key));
+    if (std::optional<record::Attachment>& row = stored) Keep(keys::LastNumber(key), std::move(*row), env_.Now());
     return {};
   });
 }

@@ -71,9 +71,8 @@ Result<Entry> RangeLockService::LockableFile(const Request& request) const {
 Result<GuardGrant> RangeLockService::GrantOf(const Request& request) const {
   if (request.sequencers().empty() || request.lock().type() == proto::RangeLock::UNLOCK) return GuardGrant();
   auto file = names_.Get(InodeId(request.inode()));
-  const auto guard = file ? GuardOfFile(names_, std::move(*file)) : Fail(file.error());
-  if (!guard) return Fail(guard.error());
-  if (!*guard) return GuardGrant();
+  PICKET_ASSIGN(guard, file ? GuardOfFile(names_, std::move(*file)) : Fail(file.error()));
+  if (!guard) return GuardGrant();
   if (request.sequencers_size() > kMaxSequencers) {
     return Fail(Code::kInvalidArgument, fmt::format("a request may name at most {} locks", kMaxSequencers));
   }
@@ -81,7 +80,7 @@ Result<GuardGrant> RangeLockService::GrantOf(const Request& request) const {
     proto::Caller one;
     one.add_sequencers(text);
     for (const proto::Sequencer& lock : held_.LocksOf(one)) {
-      if (lock.inode() != names_.guards().all().at(*guard).lock.value || lock.mode() != proto::EXCLUSIVE) continue;
+      if (lock.inode() != names_.guards().all().at(guard).lock.value || lock.mode() != proto::EXCLUSIVE) continue;
       if (!PICKET_MUTANT(range_lock_checks_sequencer)) PICKET_TRY(held_.Check(one));
       return GuardGrant{lock.inode(), lock.generation()};
     }
@@ -95,19 +94,17 @@ Result<proto::LockRangeResponse> RangeLockService::Look(const Request& request) 
   response.set_revision(store_.revision());
   const LockedRange wanted = FromProto(request.lock(), request.caller().attachment());
   if (wanted.type == proto::RangeLock::UNLOCK) return response;  // whatever has become of the file
-  const auto file = LockableFile(request);
-  if (!file) return Fail(file.error());
-  const auto guard_lock = flocks_.GuardLockFor(request);
-  if (!guard_lock) return Fail(guard_lock.error());
-  response.set_guard_lock(*guard_lock);
-  const auto held = locks_.Conflicting(file->id, wanted);
-  const auto conflict = held.empty() ? flocks_.SessionAgainst(file->id, wanted) : ToProto(held.front());
-  if (conflict && guard_lock->empty()) {
+  PICKET_ASSIGN(file, LockableFile(request));
+  PICKET_ASSIGN(guard_lock, flocks_.GuardLockFor(request));
+  response.set_guard_lock(guard_lock);
+  const auto held = locks_.Conflicting(file.id, wanted);
+  const auto conflict = held.empty() ? flocks_.SessionAgainst(file.id, wanted) : ToProto(held.front());
+  if (conflict && guard_lock.empty()) {
     *response.mutable_conflict() = *conflict;
   } else {
-    *response.mutable_status() = files_.StatusOf(*file);
-    HideUnlistedName(names_, request.caller(), *file, response.mutable_status());
-    if (const auto since = locks_.released().SinceOthers(file->id, wanted.owner.attachment)) {
+    *response.mutable_status() = files_.StatusOf(file);
+    HideUnlistedName(names_, request.caller(), file, response.mutable_status());
+    if (const auto since = locks_.released().SinceOthers(file.id, wanted.owner.attachment)) {
       response.set_released_elsewhere_ms(static_cast<uint32_t>(*since / 1ms));
     }
   }
@@ -132,19 +129,17 @@ Task<Result<proto::LockRangeResponse>> RangeLockService::Lock(Request request, M
   const InodeId file(request.inode());
   LockedRange wanted = FromProto(request.lock(), request.caller().attachment());
   for (;;) {
-    auto admitted = co_await changes_.Admit<Response>(request, proto::LOCK_RANGE);
-    if (!admitted) co_return Fail(admitted.error());
-    if (admitted->answer) co_return std::move(*admitted->answer);
-    Mutation& mutation = admitted->mutation;
+    PICKET_CO_ASSIGN(admitted, co_await changes_.Admit<Response>(request, proto::LOCK_RANGE));
+    if (admitted.answer) co_return std::move(*admitted.answer);
+    Mutation& mutation = admitted.mutation;
     bool waits = false;
     bool changed = false;
     auto answer = mutation.Apply([&](Batch* batch) -> Result<Response> {
       Result<Response> response = Look(request);
       if (!response || !response->guard_lock().empty()) return response;
-      const auto grant = GrantOf(request);
-      if (!grant) return Fail(grant.error());
-      wanted.under = *grant;
-      response->set_under_lock(grant->lock);
+      PICKET_ASSIGN(grant, GrantOf(request));
+      wanted.under = grant;
+      response->set_under_lock(grant.lock);
       if (response->has_conflict()) {
         const bool freed_soon = EndSilentHolders(batch, file, wanted);
         waits = !batch->empty() || (freed_soon && env_.Now() < until);

@@ -13,9 +13,8 @@ namespace picket {
 RangeLockTable::RangeLockTable(Env& env, MetaStore& store) : store_(store), released_(env) {
   store_.OnUndone(std::string(keys::kRangeLocks), "range locks", [this](std::string_view key) -> Status {
     released_.NoteUnknown();
-    const auto row = store_.GetAs<record::RangeLocks>(key);
-    if (!row) return Fail(row.error());
-    KeepRow(key, row->value_or(record::RangeLocks()));
+    PICKET_ASSIGN(row, store_.GetAs<record::RangeLocks>(key));
+    KeepRow(key, row.value_or(record::RangeLocks()));
     return {};
   });
 }

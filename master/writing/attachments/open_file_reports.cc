@@ -68,9 +68,8 @@ Task<Result<proto::OpenFileReportResponse>> OpenFileReports::Take(proto::OpenFil
     if (!file && file.error().code != Code::kNotFound) co_return Fail(file.error());
     if (file && !CheckVolumeReader(names_, report.caller(), *file)) continue;
     if (file && known.mount_root() && !report.from_reader()) {
-      const auto kept = KeepRoot(report.caller(), *file);
-      if (!kept) co_return Fail(kept.error());
-      response.set_repeat_root(!*kept);
+      PICKET_CO_ASSIGN(kept, KeepRoot(report.caller(), *file));
+      response.set_repeat_root(!kept);
     }
     if (!file || !file->is_file()) continue;
     if (!report.from_reader() || known.held()) NoteInUse(report.caller(), *file);

@@ -18,14 +18,13 @@ void AddCodedChunk(const record::Chunk& chunk, uint32_t replication, proto::Codi
 Task<Status> AddCodedChunks(Env* env, const ChunkTable* chunks, Entry file, proto::CodingTotals* totals) {
   constexpr size_t kChunksPerStep = 256;
   for (uint64_t next = 0;;) {
-    const auto page = chunks->OfFile(file.id, next, kChunksPerStep, file.as_of);
-    if (!page) co_return Fail(page.error());
-    for (const ChunkRow& chunk : *page) {
+    PICKET_CO_ASSIGN(page, chunks->OfFile(file.id, next, kChunksPerStep, file.as_of));
+    for (const ChunkRow& chunk : page) {
       next = chunk.record.index() + 1;
       AddCodedChunk(chunk.record, file.inode.replication(), totals);
     }
     co_await env->Sleep(Nanos(0));
-    if (page->size() < kChunksPerStep) co_return Status();
+    if (page.size() < kChunksPerStep) co_return Status();
   }
 }
 

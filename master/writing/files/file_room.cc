@@ -37,10 +37,9 @@ Result<proto::Room> RoomFor(const Namespace& names, const ChunkTable& chunks, co
   if (room.quotas().empty()) return room;
   for (const uint64_t index : question.indexes()) {
     proto::Room::Chunk& chunk = *room.add_chunks();
-    const auto row = chunks.At(file.id, index);
-    if (!row) return Fail(row.error());
-    if (!*row) continue;
-    chunk.set_length((*row)->record.length());
+    PICKET_ASSIGN(row, chunks.At(file.id, index));
+    if (!row) continue;
+    chunk.set_length(row->record.length());
     QuotaLimits::Retained retained;
     if (room.snapshots()) PICKET_TRY(limits.AddCopyOnWrite(file, index, &retained));
     for (const auto& [quota, bytes] : retained) chunk.set_copy_bytes(std::max(chunk.copy_bytes(), bytes));

@@ -32,10 +32,9 @@ Result<std::string> WhyLockHasEnded(const Namespace& names, const SessionTable& 
     return "a newer generation fenced it";
   }
   // Whoever is shown a sequencer goes by its path, which another client may have locked by now.
-  const auto path = names.PathOf(inode);
-  if (!path) return Fail(path.error());
+  PICKET_ASSIGN(path, names.PathOf(inode));
   const auto locked = names.Resolve(nullptr, lock.path(), Purpose::kId);
-  if (!*path || Trash::Contains(**path) || !locked || locked->id != inode) return "its file was moved or deleted";
+  if (!path || Trash::Contains(*path) || !locked || locked->id != inode) return "its file was moved or deleted";
   const auto session = sessions.Find(inode);
   if (!session) return "it was released, and nobody has taken the file since";
   const bool holds = !session->recovering && session->mode == lock.mode() && session->Holds(ClientId(lock.holder()));
@@ -61,12 +60,11 @@ Status HeldLocks::CheckIssued(const proto::Sequencer& lock) const {
 }
 
 Status HeldLocks::CheckHeld(const proto::Sequencer& lock) const {
-  const auto reason = WhyLockHasEnded(names_, sessions_, lock);
-  if (!reason) return Fail(reason.error());
-  if (reason->empty()) return {};
+  PICKET_ASSIGN(reason, WhyLockHasEnded(names_, sessions_, lock));
+  if (reason.empty()) return {};
   const auto file = names_.Get(InodeId(lock.inode()));
   const bool newer = file && file->inode.generation() > lock.generation();
-  return StaleLock(lock, *reason, newer ? file->inode.generation() : 0);
+  return StaleLock(lock, reason, newer ? file->inode.generation() : 0);
 }
 
 Status HeldLocks::Check(const proto::Caller& caller) const {
@@ -76,17 +74,16 @@ Status HeldLocks::Check(const proto::Caller& caller) const {
                     .WithNextStep("nest fewer locks"));
   }
   for (const std::string& text : caller.sequencers()) {
-    const auto lock = ParseSequencer(text);
-    if (!lock) return Fail(lock.error());
-    if (lock->cluster() != cluster_) continue;
-    PICKET_TRY(CheckIssued(*lock));
-    Status held = PICKET_MUTANT(lock_checked) ? Status() : CheckHeld(*lock);
+    PICKET_ASSIGN(lock, ParseSequencer(text));
+    if (lock.cluster() != cluster_) continue;
+    PICKET_TRY(CheckIssued(lock));
+    Status held = PICKET_MUTANT(lock_checked) ? Status() : CheckHeld(lock);
     if (held) continue;
     sessions_.Record({.kind = FencingEvent::Kind::kRefusal,
-                      .token = lock->generation(),
+                      .token = lock.generation(),
                       .mark = held.error().mark,
-                      .holder = ClientId(lock->holder()),
-                      .inode = InodeId(lock->inode()),
+                      .holder = ClientId(lock.holder()),
+                      .inode = InodeId(lock.inode()),
                       .detail = std::string(CodeName(held.error().code))});
     return held;
   }

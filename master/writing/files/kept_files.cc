@@ -31,15 +31,13 @@ Result<std::vector<uint64_t>> KeptFiles::NextPage(uint64_t attachment, size_t li
 }
 
 Result<size_t> KeptFiles::ReleaseSome(Batch* batch, uint64_t attachment, InodeId* after) const {
-  const auto files = NextPage(attachment, kMaxPerBatch, after);
-  if (!files) return Fail(files.error());
-  return Release(batch, attachment, *files);
+  PICKET_ASSIGN(files, NextPage(attachment, kMaxPerBatch, after));
+  return Release(batch, attachment, files);
 }
 
 Result<uint64_t> KeptFiles::Count(uint64_t attachment, InodeId* after) const {
-  const auto files = NextPage(attachment, kMaxCounted, after);
-  if (!files) return Fail(files.error());
-  return files->size();
+  PICKET_ASSIGN(files, NextPage(attachment, kMaxCounted, after));
+  return files.size();
 }
 
 }  // namespace picket

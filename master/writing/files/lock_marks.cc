@@ -95,35 +95,30 @@ bool LockMarks::IsSuspended(const record::LockMark& mark) const {
 }
 
 Result<uint64_t> LockMarks::ReadCounter(const std::string& key) const {
-  const auto row = store_.Get(key);
-  if (!row) return Fail(row.error());
-  return keys::DecodeU64(row->value_or(""));
+  PICKET_ASSIGN(row, store_.Get(key));
+  return keys::DecodeU64(row.value_or(""));
 }
 
 Result<bool> LockMarks::MayHaveLostMarks() const {
   if (timeline() == 0) return false;
   if (!std::ranges::find(store_.activations(), timeline(), &record::Activation::timeline)->has_lock_marks())
     return false;
-  const auto resumed = ReadCounter(keys::Counter(keys::kLocksResumed));
-  if (!resumed) return Fail(resumed.error());
-  return *resumed != timeline();
+  PICKET_ASSIGN(resumed, ReadCounter(keys::Counter(keys::kLocksResumed)));
+  return resumed != timeline();
 }
 
 // The lock may have got its file and its first token in the part of the history that was lost.
 Status LockMarks::CheckNoMarkWasLost(const Path& path, InodeId file) const {
-  const auto doubtful = MayHaveLostMarks();
-  if (!doubtful) return Fail(doubtful.error());
-  if (!*doubtful) return {};
-  const auto row = store_.GetAs<record::LockMark>(UnmarkedKey(file));
-  if (!row) return Fail(row.error());
-  const Row& reset = *row;
+  PICKET_ASSIGN(doubtful, MayHaveLostMarks());
+  if (!doubtful) return {};
+  PICKET_ASSIGN(row, store_.GetAs<record::LockMark>(UnmarkedKey(file)));
+  const Row& reset = row;
   return reset && !IsSuspended(*reset) ? Status() : Fail(MarkSuspended(path));
 }
 
 Status LockMarks::CheckNoTokenIsNeeded(const Path& path, InodeId file) const {
-  const auto row = Read(path);
-  if (!row) return Fail(row.error());
-  if (row->has_value()) return PICKET_MUTANT(mark_required) ? Status() : Fail(TokenRequired(path));
+  PICKET_ASSIGN(row, Read(path));
+  if (row.has_value()) return PICKET_MUTANT(mark_required) ? Status() : Fail(TokenRequired(path));
   // Other locks must go on working for the programs of earlier releases.
   return names_.guards().IsLock(file) && !PICKET_MUTANT(mark_lost_of_guard) ? CheckNoMarkWasLost(path, file) : Status();
 }
@@ -156,9 +151,8 @@ std::string LockMarks::DescribeSuspension(bool refused) const {
 
 Status LockMarks::CountCurrent(Batch* batch, int change) const {
   if (timeline() == 0) return {};
-  const auto before = ReadCounter(CurrentMarksKey(timeline()));
-  if (!before) return Fail(before.error());
-  batch->Put(CurrentMarksKey(timeline()), keys::EncodeU64(*before + static_cast<uint64_t>(change)));
+  PICKET_ASSIGN(before, ReadCounter(CurrentMarksKey(timeline())));
+  batch->Put(CurrentMarksKey(timeline()), keys::EncodeU64(before + static_cast<uint64_t>(change)));
   return {};
 }
 
@@ -166,12 +160,10 @@ Status LockMarks::CountCurrent(Batch* batch, int change) const {
 Status LockMarks::CheckOtherNames(const Path& path, const Entry& file) const {
   if (!Namespace::HasOtherNames(file.inode) || PICKET_MUTANT(mark_other_names)) return {};
   PICKET_TRY(names_.link_paths().Prepare(file.inode));
-  const auto paths = names_.PathsOf(file.id);
-  if (!paths) return Fail(paths.error());
-  for (const Path& other : *paths) {
-    const auto mark = Read(other);
-    if (!mark) return Fail(mark.error());
-    if (other == path || !mark->has_value()) continue;
+  PICKET_ASSIGN(paths, names_.PathsOf(file.id));
+  for (const Path& other : paths) {
+    PICKET_ASSIGN(mark, Read(other));
+    if (other == path || !mark.has_value()) continue;
     return Fail(
         Error(Code::kPermissionDenied, path.Quoted() + " is a hard link to a lock that follows an outside leader")
             .WithDetail(ErrorDetail::kTokenRequired)
@@ -188,9 +180,8 @@ Result<bool> LockMarks::Judge(Batch* batch, const proto::OpenRequest& request, c
     PICKET_TRY(CheckNoTokenIsNeeded(path, id));
     return false;
   }
-  const auto row = Read(path);
-  if (!row) return Fail(row.error());
-  const Row& mark = *row;
+  PICKET_ASSIGN(row, Read(path));
+  const Row& mark = row;
   if (!mark && !PICKET_MUTANT(mark_maybe_lost)) PICKET_TRY(CheckNoMarkWasLost(path, id));
   record::LockMark claim;
   claim.set_token(request.outside_token());
@@ -223,9 +214,8 @@ Status LockMarks::Put(Batch* batch, const proto::Caller& caller, const Path& pat
 
 Status LockMarks::Count(Batch* batch, const std::string& creator, bool added, uint64_t limit_of_user) const {
   const auto count = [&](const std::string& key, uint64_t limit, const std::string& whose) -> Status {
-    const auto counter = ReadCounter(key);
-    if (!counter) return Fail(counter.error());
-    const uint64_t before = *counter;
+    PICKET_ASSIGN(counter, ReadCounter(key));
+    const uint64_t before = counter;
     if (added && before >= limit) {
       return Fail(
           Error(Code::kNoSpace, fmt::format("{} has reached the limit of {} locks with outside tokens", whose, limit))
@@ -244,44 +234,40 @@ Status LockMarks::Count(Batch* batch, const std::string& creator, bool added, ui
 }
 
 Result<std::optional<LockMarks::Info>> LockMarks::Find(const Path& path) const {
-  const auto row = Read(path);
-  if (!row) return Fail(row.error());
-  if (const Row& mark = *row) return Info{path.Absolute(), mark->token(), IsSuspended(*mark)};
+  PICKET_ASSIGN(row, Read(path));
+  if (const Row& mark = row) return Info{path.Absolute(), mark->token(), IsSuspended(*mark)};
   return std::nullopt;
 }
 
 Result<std::optional<LockMarks::Info>> LockMarks::Reset(Batch* batch, const proto::Caller& caller,
                                                         std::string_view path, std::optional<uint64_t> token) const {
-  const auto at = names_.Resolve(&caller, path, Purpose::kExempt);
-  if (!at) return Fail(at.error());
-  const auto row = Read(at->path);
-  if (!row) return Fail(row.error());
-  const Row& old = *row;
-  if (!old && !token) PICKET_TRY(at->CheckExists());
-  if (!old && at->target && at->target->is_directory()) {
-    return Fail(Error(Code::kIsDirectory, at->path.Quoted() + " is a directory").WithNextStep("name the lock's file"));
+  PICKET_ASSIGN(at, names_.Resolve(&caller, path, Purpose::kExempt));
+  PICKET_ASSIGN(row, Read(at.path));
+  const Row& old = row;
+  if (!old && !token) PICKET_TRY(at.CheckExists());
+  if (!old && at.target && at.target->is_directory()) {
+    return Fail(Error(Code::kIsDirectory, at.path.Quoted() + " is a directory").WithNextStep("name the lock's file"));
   }
-  if (!IsSuperuser(names_.superusers(), caller) && !OwnsLock(caller, *at, old) && !PICKET_MUTANT(mark_reset_owner)) {
+  if (!IsSuperuser(names_.superusers(), caller) && !OwnsLock(caller, at, old) && !PICKET_MUTANT(mark_reset_owner)) {
     return Fail(Error(Code::kPermissionDenied, fmt::format("user {} does not own the lock {}, and so may not reset it",
-                                                           Quoted(caller.user()), at->path.Quoted()))
+                                                           Quoted(caller.user()), at.path.Quoted()))
                     .WithDetail(ErrorDetail::kNotOwner)
                     .WithNextStep("ask its owner or a superuser"));
   }
   if (token) {
     record::LockMark mark;
     mark.set_token(*token);
-    PICKET_TRY(Put(batch, caller, at->path, old, std::move(mark)));
+    PICKET_TRY(Put(batch, caller, at.path, old, std::move(mark)));
   } else {
-    PICKET_TRY(Remove(batch, at->path));
-    if (at->target) NoteNewLock(batch, at->id);
+    PICKET_TRY(Remove(batch, at.path));
+    if (at.target) NoteNewLock(batch, at.id);
   }
-  return Find(at->path);  // the batch is not staged yet
+  return Find(at.path);  // the batch is not staged yet
 }
 
 Status LockMarks::Remove(Batch* batch, const Path& path) const {
-  const auto row = Read(path);
-  if (!row) return Fail(row.error());
-  const Row& mark = *row;
+  PICKET_ASSIGN(row, Read(path));
+  const Row& mark = row;
   if (!mark) return {};
   PICKET_TRY(Count(batch, mark->creator(), /*added=*/false, kMaxMarks));
   if (mark->timeline() == timeline()) PICKET_TRY(CountCurrent(batch, -1));
@@ -299,23 +285,19 @@ void LockMarks::NoteNewLock(Batch* batch, InodeId file) const {
 
 Result<LockMarks::Page> LockMarks::List(const proto::Caller& caller, std::string_view under,
                                         std::string_view start_after) const {
-  const auto at = names_.Resolve(&caller, under, Purpose::kId);
-  if (!at) return Fail(at.error());
+  PICKET_ASSIGN(at, names_.Resolve(&caller, under, Purpose::kId));
   // A scan of all marks would put paths that the caller may not see into `next`.
   const bool all = IsSuperuser(names_.superusers(), caller);
   const std::string prefix = all ? MarkKey("") : CreatorKey(caller.user(), "");
   const std::string after = start_after.empty() ? "" : prefix + std::string(start_after);
-  const auto rows = store_.Scan(prefix + at->path.Absolute(), after, kMarksPerPage);
-  if (!rows) return Fail(rows.error());
+  PICKET_ASSIGN(rows, store_.Scan(prefix + at.path.Absolute(), after, kMarksPerPage));
   Page page;
-  for (const MetaRow& row : *rows) {
-    const auto path = Path::ParseUnlimited(std::string_view(row.key).substr(prefix.size()));
-    if (!path) return Fail(path.error());
-    const auto found = Find(*path);
-    if (!found) return Fail(found.error());
-    if (const std::optional<Info>& mark = *found; mark && path->IsWithin(at->path)) page.marks.push_back(*mark);
+  for (const MetaRow& row : rows) {
+    PICKET_ASSIGN(path, Path::ParseUnlimited(std::string_view(row.key).substr(prefix.size())));
+    PICKET_ASSIGN(found, Find(path));
+    if (const std::optional<Info>& mark = found; mark && path.IsWithin(at.path)) page.marks.push_back(*mark);
   }
-  if (rows->size() == kMarksPerPage) page.next = rows->back().key.substr(prefix.size());
+  if (rows.size() == kMarksPerPage) page.next = rows.back().key.substr(prefix.size());
   return page;
 }
 

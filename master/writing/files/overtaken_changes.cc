@@ -64,10 +64,9 @@ uint64_t OvertakenChanges::StartRevision() {
 Status OvertakenChanges::LoadStoredEvents() {
   constexpr size_t kRowsAtOnce = 16;
   const uint64_t end = StartRevision();
-  const auto compacted = store_.Get(keys::Counter(kCompactedCounter));
-  if (!compacted) return Fail(compacted.error());
+  PICKET_ASSIGN(compacted, store_.Get(keys::Counter(kCompactedCounter)));
   const uint64_t begin =
-      std::clamp(keys::DecodeU64(compacted->value_or("")), end - std::min(end, kLoadedRevisions), end);
+      std::clamp(keys::DecodeU64(compacted.value_or("")), end - std::min(end, kLoadedRevisions), end);
   uint64_t last = begin;
   size_t bytes = 0;
   const MetaStore::Visitor visit = [&](std::string_view key, std::string_view row) {
@@ -166,14 +165,12 @@ Status OvertakenChanges::Judge(proto::Method method, const Request& request, con
   }
   const NamesOfRequest changed = NamesChangedBy(method, request);
   for (const ChangedName& name : changed.names) {
-    const auto found = PathOf(name);
-    if (!found) return Fail(found.error());
-    const std::optional<Path>& path = *found;
+    PICKET_ASSIGN(found, PathOf(name));
+    const std::optional<Path>& path = found;
     if (!path) continue;
     if (abandoned) return Fail(Refusal(name, "its client has stopped waiting"));
-    const auto overtaken = IsOvertaken(name, *path, *changed.caller, {{revision, tick}, mutation.own_revision()});
-    if (!overtaken) return Fail(overtaken.error());
-    if (!*overtaken) continue;
+    PICKET_ASSIGN(overtaken, IsOvertaken(name, *path, *changed.caller, {{revision, tick}, mutation.own_revision()}));
+    if (!overtaken) continue;
     env_.Reached("change_overtaken");
     return Fail(Refusal(name, "it was delayed, and may be older than another change there"));
   }

@@ -24,32 +24,27 @@ Result<bool> Pruning::MustStay(const Entry& directory, const Entry* leaving) con
   if (directory.inode.relied_on()) return true;
   auto used = IsInUse(directory.id, leaving);
   if (!used || *used || PICKET_MUTANT(s3_prune_settings)) return used;
-  const auto parent = names_.ParentOf(directory);
-  if (!parent) return Fail(parent.error());
-  return HasOwnSettings(names_, directory, *parent);
+  PICKET_ASSIGN(parent, names_.ParentOf(directory));
+  return HasOwnSettings(names_, directory, parent);
 }
 
 Status Pruning::Plan(Entry directory, Path path, const Entry& leaving, size_t bucket_depth) {
   path_ = std::move(path);
   remaining_ = std::move(directory);
   while (remaining_.inode.implicit() && path_.names().size() - unused_.size() > bucket_depth) {
-    const auto stays = MustStay(remaining_, unused_.empty() ? &leaving : &unused_.back());
-    if (!stays) return Fail(stays.error());
-    if (*stays) break;
-    auto parent = names_.ParentOf(remaining_);
-    if (!parent) return Fail(parent.error());
-    unused_.push_back(std::exchange(remaining_, std::move(*parent)));
+    PICKET_ASSIGN(stays, MustStay(remaining_, unused_.empty() ? &leaving : &unused_.back()));
+    if (stays) break;
+    PICKET_ASSIGN(parent, names_.ParentOf(remaining_));
+    unused_.push_back(std::exchange(remaining_, std::move(parent)));
   }
   return {};
 }
 
 Status Pruning::PlanForPending(const Entry& file) {
-  auto path = names_.PathOf(InodeId(file.inode.replaces()));
-  if (!path) return Fail(path.error());
-  if (!*path) return {};
-  auto directory = names_.Get(InodeId(file.inode.replaces()));
-  if (!directory) return Fail(directory.error());
-  return Plan(std::move(*directory), std::move(**path), file, file.inode.bucket_depth());
+  PICKET_ASSIGN(path, names_.PathOf(InodeId(file.inode.replaces())));
+  if (!path) return {};
+  PICKET_ASSIGN(directory, names_.Get(InodeId(file.inode.replaces())));
+  return Plan(std::move(directory), std::move(*path), file, file.inode.bucket_depth());
 }
 
 void Pruning::Apply(Batch* batch) {

@@ -37,11 +37,10 @@ proto::NameState NameStateOf(const Resolved& at, uint64_t revision) {
 Status ReplaceGuard::CheckStayedFree(uint64_t since, const Resolved& at, proto::ReplaceOutcome* outcome) const {
   const bool has_same_entries = at.directory && at.directory->inode.mod_revision() <= since;
   if (has_same_entries || PICKET_MUTANT(replace_history)) return {};
-  const auto removal = history_.FindRemoval(at.path, since);
-  if (!removal) return Fail(removal.error());
-  if (*removal == RecentChanges::Removal::kFound) return NameChanged(at, "has been removed or renamed");
+  PICKET_ASSIGN(removal, history_.FindRemoval(at.path, since));
+  if (removal == RecentChanges::Removal::kFound) return NameChanged(at, "has been removed or renamed");
   // A refusal would lose every file that stays open for long on a busy cluster, and this one replaces nothing.
-  outcome->set_history_forgotten(*removal == RecentChanges::Removal::kForgotten);
+  outcome->set_history_forgotten(removal == RecentChanges::Removal::kForgotten);
   return {};
 }
 
@@ -78,15 +77,13 @@ Status ReplaceGuard::Check(const proto::Caller& writer, const Resolved& at, Repl
 Status ReplaceGuard::Apply(Batch* batch, const proto::Caller& writer, Resolved* at, Replacing* replacing) const {
   replacing->outcome.set_replaced(at->target.has_value());
   if (!at->target || !TrashesReplaced(writer, *replacing->rules) || PICKET_MUTANT(replace_trash)) return {};
-  const auto policy = PolicyAt(names_, *at->directory);
-  if (!policy) return Fail(policy.error());
+  PICKET_ASSIGN(policy, PolicyAt(names_, *at->directory));
   PICKET_TRY(names_.DropPurgedNames(batch, &*at->target));
-  const auto trashed = trash_.Move(batch, *at, Trash::UserFor(writer.user()));
-  if (!trashed) return Fail(trashed.error());
+  PICKET_ASSIGN(trashed, trash_.Move(batch, *at, Trash::UserFor(writer.user())));
   at->target.reset();
-  if (trashed->is_root()) return {};
-  replacing->outcome.set_trash_path(trashed->ToString());
-  replacing->outcome.set_trash_retention_ms(policy->trash_retention_ms.value_or(default_retention_ms_));
+  if (trashed.is_root()) return {};
+  replacing->outcome.set_trash_path(trashed.ToString());
+  replacing->outcome.set_trash_retention_ms(policy.trash_retention_ms.value_or(default_retention_ms_));
   return {};
 }
 

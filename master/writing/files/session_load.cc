@@ -36,12 +36,10 @@ Status SessionTable::Reread(InodeId inode) {
   // Erased first, so that a read that fails leaves no session that is not durable.
   Erase(inode);
   delays_.erase(inode);
-  const auto session = store_.GetAs<record::Session>(keys::Session(inode));
-  if (!session) return Fail(session.error());
-  if (const std::optional<record::Session>& row = *session) KeepRow(inode, *row);
-  const auto delay = store_.GetAs<record::LockDelay>(keys::LockDelay(inode));
-  if (!delay) return Fail(delay.error());
-  if (const std::optional<record::LockDelay>& row = *delay) {
+  PICKET_ASSIGN(session, store_.GetAs<record::Session>(keys::Session(inode)));
+  if (const std::optional<record::Session>& row = session) KeepRow(inode, *row);
+  PICKET_ASSIGN(delay, store_.GetAs<record::LockDelay>(keys::LockDelay(inode)));
+  if (const std::optional<record::LockDelay>& row = delay) {
     delays_[inode] = Delayed{std::chrono::milliseconds(row->delay_ms()), env_.Now()};
   }
   return {};

@@ -69,18 +69,15 @@ void SharingFiles::DropAll() {
 
 Status SharingFiles::Reread(const ChunkRow& chunk, uint64_t references, Sharers* sharers) const {
   for (InodeId file = sharers->After({}); file && sharers->size() >= references; file = sharers->After(file)) {
-    const auto place = chunks_.At(file, chunk.record.index());
-    if (!place) return Fail(place.error());
-    const ChunkRow there = place->value_or(ChunkRow());
+    PICKET_ASSIGN(place, chunks_.At(file, chunk.record.index()));
+    const ChunkRow there = place.value_or(ChunkRow());
     if (there.id != chunk.id) {
       sharers->Erase(file);
       continue;
     }
-    const auto entry = names_.Get(file);
-    if (!entry) return Fail(entry.error());
-    const auto wanted = chunks_.WantedReplication(there, entry->inode.replication());
-    if (!wanted) return Fail(wanted.error());
-    sharers->Set(file, *wanted);
+    PICKET_ASSIGN(entry, names_.Get(file));
+    PICKET_ASSIGN(wanted, chunks_.WantedReplication(there, entry.inode.replication()));
+    sharers->Set(file, wanted);
   }
   return {};
 }
@@ -150,9 +147,8 @@ size_t SharingFiles::Forget(InodeId file) {
 Task<Result<std::vector<ChunkRow>>> SharingFiles::SharedWithCopies(InodeId file) const {
   std::vector<ChunkRow> shared;
   for (uint64_t from = 0;; co_await env_.Sleep(0ns)) {
-    auto page = chunks_.SharedOf(file, from, &from);
-    if (!page) co_return Fail(page.error());
-    for (ChunkRow& chunk : *page) {
+    PICKET_CO_ASSIGN(page, chunks_.SharedOf(file, from, &from));
+    for (ChunkRow& chunk : page) {
       if (!chunk.record.has_coding()) shared.push_back(std::move(chunk));
     }
     if (from == 0 || shared.size() >= ChunkTable::kMaxSharedChunks) co_return shared;  // a later round gets the rest

@@ -168,9 +168,8 @@ Result<std::vector<record::Inode>> ParentsToRestore(const Namespace& names, cons
   }
   parents->erase(parents->begin(), parents->begin() + static_cast<ptrdiff_t>(existing));
   for (record::Inode& parent : *parents) {
-    const auto known = NarrowToLastMode(names, &parent);
-    if (!known) return Fail(known.error());
-    if (!*known) {
+    PICKET_ASSIGN(known, NarrowToLastMode(names, &parent));
+    if (!known) {
       parent.clear_acl();
       parent.set_mode(parent.mode() & 07700);
     }

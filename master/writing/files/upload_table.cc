@@ -30,39 +30,33 @@ bool UploadTable::HasMoved(const StoredUpload& upload) {
 }
 
 Result<uint64_t> UploadTable::CountOf(std::string_view user) const {
-  const auto row = store_.View(UploadCountKey(user));
-  if (!row) return Fail(row.error());
-  return *row ? keys::DecodeU64(**row) : 0;
+  PICKET_ASSIGN(row, store_.View(UploadCountKey(user)));
+  return row ? keys::DecodeU64(*row) : 0;
 }
 
 Result<std::optional<StoredUpload>> UploadTable::Read(std::string key) const {
-  auto row = store_.GetAs<record::Upload>(key);
-  if (!row) return Fail(row.error());
-  if (!*row) return std::nullopt;
-  const auto count = CountOf((*row)->owner());
-  if (!count) return Fail(count.error());
-  StoredUpload upload{.key = std::move(key), .row = std::move(**row), .of_owner = *count};
-  auto path = names_.PathOf(InodeId(upload.row.directory()));
-  if (!path) return Fail(path.error());
-  if (!*path || (*path)->name() != UploadDirectoryName(IdIn(upload.key))) return upload;
-  auto directory = names_.Get(InodeId(upload.row.directory()));
-  if (!directory) return Fail(directory.error());
-  upload.directory = std::move(*directory);
-  upload.path = std::move(**path);
+  PICKET_ASSIGN(row, store_.GetAs<record::Upload>(key));
+  if (!row) return std::nullopt;
+  PICKET_ASSIGN(count, CountOf(row->owner()));
+  StoredUpload upload{.key = std::move(key), .row = std::move(*row), .of_owner = count};
+  PICKET_ASSIGN(path, names_.PathOf(InodeId(upload.row.directory())));
+  if (!path || path->name() != UploadDirectoryName(IdIn(upload.key))) return upload;
+  PICKET_ASSIGN(directory, names_.Get(InodeId(upload.row.directory())));
+  upload.directory = std::move(directory);
+  upload.path = std::move(*path);
   return upload;
 }
 
 Result<StoredUpload> UploadTable::Find(const Path& target, std::string_view id,
                                        const std::optional<record::SessionUser>& user) const {
-  auto upload = Read(KeyOf(target, id));
-  if (!upload) return Fail(upload.error());
-  if (!*upload || (*upload)->path.Parent() != target.Parent()) return Fail(NoSuchUpload(target));
-  if (user && !user->superuser() && user->name() != (*upload)->row.owner() && !PICKET_MUTANT(s3_upload_owner)) {
+  PICKET_ASSIGN(upload, Read(KeyOf(target, id)));
+  if (!upload || upload->path.Parent() != target.Parent()) return Fail(NoSuchUpload(target));
+  if (user && !user->superuser() && user->name() != upload->row.owner() && !PICKET_MUTANT(s3_upload_owner)) {
     return Fail(Error(Code::kPermissionDenied,
                       fmt::format("{}: user {} may not use another's upload", target.Quoted(), Quoted(user->name())))
                     .WithNextStep("ask its owner or a superuser"));
   }
-  return std::move(**upload);
+  return std::move(*upload);
 }
 
 Result<StoredUpload> UploadTable::FindToManage(const Path& target, std::string_view id,
@@ -72,9 +66,8 @@ Result<StoredUpload> UploadTable::FindToManage(const Path& target, std::string_v
   auto upload = Find(target, id, std::nullopt);
   if (!upload) return upload;
   const Path path = target.Prefix(upload->row.bucket_depth());
-  const auto bucket = names_.Resolve(path);
-  if (!bucket) return Fail(bucket.error());
-  if (bucket->inode.owner() != caller.user() || !IsVisible(names_, caller, upload->path, path)) return own;
+  PICKET_ASSIGN(bucket, names_.Resolve(path));
+  if (bucket.inode.owner() != caller.user() || !IsVisible(names_, caller, upload->path, path)) return own;
   return upload;
 }
 
@@ -116,11 +109,10 @@ void UploadTable::Remove(Batch* batch, const StoredUpload& upload, Entry* parent
 
 Status UploadTable::Abort(Batch* batch, const StoredUpload& upload, const SessionTable& sessions) const {
   PICKET_TRY(CheckRemovable(upload));
-  auto parent = names_.ParentOf(upload.directory);
-  if (!parent) return Fail(parent.error());
+  PICKET_ASSIGN(parent, names_.ParentOf(upload.directory));
   Pruning pruning(names_, sessions, purge_);
-  PICKET_TRY(pruning.Plan(*parent, upload.path.Parent(), upload.directory, upload.row.bucket_depth()));
-  Remove(batch, upload, &*parent);
+  PICKET_TRY(pruning.Plan(parent, upload.path.Parent(), upload.directory, upload.row.bucket_depth()));
+  Remove(batch, upload, &parent);
   pruning.Apply(batch);
   return {};
 }

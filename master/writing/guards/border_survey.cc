@@ -138,23 +138,20 @@ Result<std::optional<BorderFindings>> BorderSurvey::Advance() {
     }
     const Pending page = std::move(pending_.back());
     pending_.pop_back();
-    const auto entries = ExaminePage(page);
-    if (!entries) return Fail(entries.error());
-    work += *entries;
+    PICKET_ASSIGN(entries, ExaminePage(page));
+    work += entries;
   }
   if (crossing_) return BorderFindings{.crossing = crossing_};
-  auto findings = ConfirmWriters(&tree);
-  if (!findings) return Fail(findings.error());
-  return std::move(*findings);
+  PICKET_ASSIGN(findings, ConfirmWriters(&tree));
+  return std::move(findings);
 }
 
 Status BorderSurvey::FollowMoves() {
   std::map<InodeId, Side> before;
   for (const InodeId id : std::exchange(moved_, {})) before.insert(sides_.extract(id));
   for (const auto& [id, former] : before) {
-    const auto side = SideOf(id);
-    if (!side) return Fail(side.error());
-    if (*side == former) continue;
+    PICKET_ASSIGN(side, SideOf(id));
+    if (side == former) continue;
     Restart();
     break;
   }
@@ -162,46 +159,41 @@ Status BorderSurvey::FollowMoves() {
 }
 
 Status BorderSurvey::ExamineChanged(InodeId id, Subtree* tree) {
-  auto found = FindInTree(id, tree);
-  if (!found) return Fail(found.error());
-  std::optional<Entry>& entry = *found;
+  PICKET_ASSIGN(found, FindInTree(id, tree));
+  std::optional<Entry>& entry = found;
   if (!entry) return {};
   if (entry->is_directory()) pending_.push_back({id, ""});
   if (HasUnboundSession(id)) writers_.insert(id);
-  const auto crosses = HasNameBeyond(std::move(*entry));
-  if (!crosses) return Fail(crosses.error());
-  if (*crosses) crossing_ = id;
+  PICKET_ASSIGN(crosses, HasNameBeyond(std::move(*entry)));
+  if (crosses) crossing_ = id;
   return {};
 }
 
 Result<size_t> BorderSurvey::ExaminePage(const Pending& page) {
   if (page.after.empty() && !PICKET_MUTANT(guard_survey_pending))
     due_.merge(watch_.sessions_.PendingIn(page.directory));
-  const auto entries = names_.List(page.directory, page.after, kPage);
-  if (!entries) return Fail(entries.error());
-  if (entries->size() == kPage) pending_.push_back({page.directory, entries->back().inode.name()});
-  for (const Entry& entry : *entries) {
+  PICKET_ASSIGN(entries, names_.List(page.directory, page.after, kPage));
+  if (entries.size() == kPage) pending_.push_back({page.directory, entries.back().inode.name()});
+  for (const Entry& entry : entries) {
     if (entry.is_directory()) pending_.push_back({entry.id, ""});
     if (Namespace::HasOtherNames(entry.inode) || HasUnboundSession(entry.id)) due_.insert(entry.id);
   }
-  return entries->size();
+  return entries.size();
 }
 
 Result<BorderFindings> BorderSurvey::ConfirmWriters(Subtree* tree) {
   BorderFindings findings;
   for (auto it = writers_.begin(); it != writers_.end() && findings.writers.size() < kMaxWriters;) {
-    const auto file = HasUnboundSession(*it) ? FindInTree(*it, tree) : std::optional<Entry>();
-    if (!file) return Fail(file.error());
-    if (*file) findings.writers.push_back(*it);
-    it = *file ? std::next(it) : writers_.erase(it);
+    PICKET_ASSIGN(file, HasUnboundSession(*it) ? FindInTree(*it, tree) : std::optional<Entry>());
+    if (file) findings.writers.push_back(*it);
+    it = file ? std::next(it) : writers_.erase(it);
   }
   return findings;
 }
 
 Result<BorderFindings> BorderSurvey::OfFile(Entry file) {
-  const auto crosses = HasNameBeyond(std::move(file));
-  if (!crosses) return Fail(crosses.error());
-  if (*crosses) return BorderFindings{.crossing = goal_.top};
+  PICKET_ASSIGN(crosses, HasNameBeyond(std::move(file)));
+  if (crosses) return BorderFindings{.crossing = goal_.top};
   return HasUnboundSession(goal_.top) ? BorderFindings{.writers = {goal_.top}} : BorderFindings();
 }
 
@@ -211,9 +203,8 @@ Result<std::optional<Entry>> BorderSurvey::FindInTree(InodeId id, Subtree* tree)
   for (int index = 0; entry && index <= entry->inode.other_names_size(); ++index) {
     Namespace::SelectName(&*entry, index);
     const InodeId future(entry->inode.replaces());
-    const auto inside = tree->Contains(future ? future : Namespace::ParentId(entry->inode));
-    if (!inside) return Fail(inside.error());
-    if (*inside) return std::move(*entry);
+    PICKET_ASSIGN(inside, tree->Contains(future ? future : Namespace::ParentId(entry->inode)));
+    if (inside) return std::move(*entry);
   }
   return std::nullopt;
 }
@@ -235,9 +226,8 @@ Result<bool> BorderSurvey::HasNameBeyond(Entry file) {
   for (int index = 0; index <= file.inode.other_names_size(); ++index) {
     if (index == moving) continue;
     Namespace::SelectName(&file, index);
-    const auto side = SideOf(Namespace::ParentId(file.inode));
-    if (!side) return Fail(side.error());
-    if (*side == Side::kOther) return true;
+    PICKET_ASSIGN(side, SideOf(Namespace::ParentId(file.inode)));
+    if (side == Side::kOther) return true;
   }
   return false;
 }

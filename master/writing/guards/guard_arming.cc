@@ -40,9 +40,8 @@ Error GuardArming::Refusal(const proto::GuardRequest& request, const BorderFindi
 
 Status GuardArming::Begin(Batch* batch, const proto::GuardRequest& request, const BorderSurvey::Goal& goal,
                           record::Guard row) {
-  const auto step = BorderSurvey(watch_, goal).Step();
-  if (!step) return Fail(step.error());
-  const std::optional<BorderFindings>& findings = *step;
+  PICKET_ASSIGN(step, BorderSurvey(watch_, goal).Step());
+  const std::optional<BorderFindings>& findings = step;
   if (findings && PreventsGuard(*findings, row)) return Fail(Refusal(request, *findings));
   row.set_arming(!findings || !findings->empty());
   if (row.arming() && names_.guards().arming().size() >= kMaxArming) {
@@ -104,29 +103,27 @@ StepResult GuardArming::Step(const TaskContext& task) {
 
 Task<Result<bool>> GuardArming::Advance(DutyHandle duty, InodeId directory) {
   GuardTable& guards = names_.guards();
-  auto row = guards.RowOf(directory);
-  if (!row) co_return Fail(row.error());
+  PICKET_CO_ASSIGN(row, guards.RowOf(directory));
   const BorderSurvey::Goal goal{directory, directory, guards.all().at(directory).lock};
   Progress& progress = progress_.try_emplace(goal, watch_, goal).first->second;
-  const auto step = progress.survey.Step();
-  if (!step) co_return Fail(step.error());
-  const std::optional<BorderFindings>& findings = *step;
+  PICKET_CO_ASSIGN(step, progress.survey.Step());
+  const std::optional<BorderFindings>& findings = step;
   if (!findings) {
     co_await progress.survey.Preload();
     co_return true;
   }
   Batch batch;
   if (findings->empty()) {
-    row->clear_arming();
-    guards.Put(&batch, *row);
-  } else if (PreventsGuard(*findings, *row)) {
+    row.clear_arming();
+    guards.Put(&batch, row);
+  } else if (PreventsGuard(*findings, row)) {
     guards.Remove(&batch, directory);
     if (failures_.size() == kMaxFailures) failures_.pop_front();
     failures_.emplace_back(directory, *findings);
   } else {
     const InodeId first = findings->writers.front();
     if (std::exchange(progress.awaited, first) != first) progress.awaited_since = env_.Now();
-    co_await BeginRecoveries(findings->writers, row->set_by());
+    co_await BeginRecoveries(findings->writers, row.set_by());
     co_return false;
   }
   PICKET_CO_TRY(duty.Stage(std::move(batch)));

@@ -54,33 +54,30 @@ Status GuardBorder::Check(proto::Method method, const google::protobuf::MessageL
   if (names_.guards().empty() || FenceRule::Of(method).guard != FenceRule::kGuarded) return {};
   auto entry = names_.Get(file);
   if (!entry) return entry.error().code == Code::kNotFound ? Status() : Fail(entry.error());
-  const auto guard = GuardOfFile(names_, std::move(*entry));
-  if (!guard) return Fail(guard.error());
-  if (!*guard || PICKET_MUTANT(guard_rechecked)) return {};
-  PICKET_TRY(CheckNamesLock(names_, caller, *guard));
+  PICKET_ASSIGN(guard, GuardOfFile(names_, std::move(*entry)));
+  if (!guard || PICKET_MUTANT(guard_rechecked)) return {};
+  PICKET_TRY(CheckNamesLock(names_, caller, guard));
   if (method != proto::OPEN_FILE) return {};
-  return CheckNoInnerLock(names_, static_cast<const proto::OpenRequest&>(request), *guard);
+  return CheckNoInnerLock(names_, static_cast<const proto::OpenRequest&>(request), guard);
 }
 
 Status GuardBorder::CheckMove(const proto::Caller& caller, const Resolved& from, const Resolved& to) {
   const BorderSurvey::Goal goal{from.id, to.guard, to.guard ? names_.guards().all().at(to.guard).lock : InodeId()};
   const Entry& source = *from.target_or_null();
-  const auto findings = source.is_file() ? BorderSurvey(watch_, goal).OfFile(source) : SurveyTree(goal, from.path);
-  if (!findings) return Fail(findings.error());
-  if (findings->empty()) return {};
+  PICKET_ASSIGN(findings, source.is_file() ? BorderSurvey(watch_, goal).OfFile(source) : SurveyTree(goal, from.path));
+  if (findings.empty()) return {};
   std::string what = fmt::format("{} cannot be moved to {}", from.path.Quoted(), to.path.Quoted());
   if (const Resolved& inside = to.guard ? to : from; inside.guard) {
     what += " while " + PathsOfGuard(names_, caller, inside.guard, inside.path).Describe();
   }
-  return Fail(findings->ToError(names_, caller, what, "'picket lease recover'"));
+  return Fail(findings.ToError(names_, caller, what, "'picket lease recover'"));
 }
 
 Result<BorderFindings> GuardBorder::SurveyTree(const BorderSurvey::Goal& goal, const Path& path) {
   auto earlier = moves_.extract(goal);
   auto survey = earlier.empty() ? std::make_unique<BorderSurvey>(watch_, goal) : std::move(earlier.mapped().survey);
-  auto step = survey->Step();
-  if (!step) return Fail(step.error());
-  if (auto& findings = *step) return std::move(*findings);
+  PICKET_ASSIGN(step, survey->Step());
+  if (auto& findings = step) return std::move(*findings);
   Error error(Code::kWaitingFor,
               fmt::format("{} is being searched for hard links and open files that a guard forbids", path.Quoted()));
   error.retry_after_ms = 100;
@@ -98,10 +95,9 @@ StepResult GuardBorder::Step(const TaskContext& task) {
   bool walking = false;
   for (auto it = moves_.begin(); it != moves_.end();) {
     const BorderSurvey::Goal goal = it->first;
-    const auto findings = it->second.survey->Step();
-    if (!findings) co_return Fail(findings.error());
-    walking = walking || !*findings;
-    if (!*findings) co_await it->second.survey->Preload();
+    PICKET_CO_ASSIGN(findings, it->second.survey->Step());
+    walking = walking || !findings;
+    if (!findings) co_await it->second.survey->Preload();
     co_await env_.Sleep(0ns);
     PICKET_CO_TRY(task.MayGoOn());
     it = moves_.upper_bound(goal);

@@ -13,8 +13,7 @@
 namespace picket {
 
 Result<proto::GuardInfo> GuardListing::Describe(InodeId directory, const Path& given) const {
-  const auto row = names_.guards().RowOf(directory);
-  if (!row) return Fail(row.error());
+  PICKET_ASSIGN(row, names_.guards().RowOf(directory));
   const GuardPaths paths = PathsOfGuard(names_, caller_, directory, given);
   const InodeId lock = names_.guards().all().at(directory).lock;
   proto::GuardInfo info;
@@ -22,25 +21,23 @@ Result<proto::GuardInfo> GuardListing::Describe(InodeId directory, const Path& g
   info.set_inode(directory.value);
   info.set_lock(paths.lock);
   info.set_lock_inode(lock.value);
-  info.set_arming(row->arming());
-  info.set_set_by(row->set_by());
-  info.set_set_at_ns(row->set_at_ns());
+  info.set_arming(row.arming());
+  info.set_set_by(row.set_by());
+  info.set_set_at_ns(row.set_at_ns());
   const auto session = sessions_.Find(lock);
   info.set_held(session && session->lock && !session->shared() && !session->recovering);
 
   const GuardedWriters* const writers = names_.guards().writers();
-  const std::string mount = row->has_volume() && writers != nullptr ? writers->HolderOfVolume(directory) : "";
-  if (row->has_volume()) info.set_held(!mount.empty());
+  const std::string mount = row.has_volume() && writers != nullptr ? writers->HolderOfVolume(directory) : "";
+  if (row.has_volume()) info.set_held(!mount.empty());
   // The rest is for those who could look at the lock file.
   const auto reached = names_.Resolve(&caller_, paths.lock, Purpose::kId);
   if (!reached) return info;
-  const auto lock_file = names_.Get(lock);
-  if (!lock_file) return Fail(lock_file.error());
-  info.set_times_locked(lock_file->inode.times_locked());
+  PICKET_ASSIGN(lock_file, names_.Get(lock));
+  info.set_times_locked(lock_file.inode.times_locked());
   if (info.held()) info.set_holder(session ? DescribeHolder(*session) : mount);
-  const auto found = LockMarks(names_).Find(reached->path);
-  if (!found) return Fail(found.error());
-  if (const auto& mark = *found) {
+  PICKET_ASSIGN(found, LockMarks(names_).Find(reached->path));
+  if (const auto& mark = found) {
     info.set_mark(mark->token);
     info.set_mark_suspended(mark->suspended);
   } else if (const Status usable = LockMarks(names_).CheckNoTokenIsNeeded(reached->path, lock); !usable) {
@@ -50,10 +47,9 @@ Result<proto::GuardInfo> GuardListing::Describe(InodeId directory, const Path& g
 }
 
 Result<proto::GuardResponse> GuardListing::ResponseWith(InodeId directory, const Path& given) const {
-  auto info = Describe(directory, given);
-  if (!info) return Fail(info.error());
+  PICKET_ASSIGN(info, Describe(directory, given));
   proto::GuardResponse response;
-  *response.add_guards() = std::move(*info);
+  *response.add_guards() = std::move(info);
   return response;
 }
 
@@ -86,10 +82,9 @@ Result<proto::GuardResponse> GuardListing::ListBelow(const proto::GuardRequest& 
     if (!top.path.is_root() && !guards.IsAtOrBelow(directory, top.id) && !guards.IsAtOrBelow(guard.lock, top.id)) {
       continue;
     }
-    auto info = Describe(directory, top.path);
-    if (!info) return Fail(info.error());
-    bytes += info->path().size() + info->lock().size();
-    if (info->path() != kHiddenPath) *response.add_guards() = std::move(*info);
+    PICKET_ASSIGN(info, Describe(directory, top.path));
+    bytes += info.path().size() + info.lock().size();
+    if (info.path() != kHiddenPath) *response.add_guards() = std::move(info);
   }
   response.clear_next();
   return response;
@@ -100,9 +95,8 @@ Status ReportGuards(const Namespace& names, proto::RestoreReport* report) {
   report->set_guards(names.guards().all().size());
   report->clear_guarded_directories();
   for (const auto& [directory, guard] : names.guards().all() | std::views::take(kMaxReported)) {
-    const auto found = names.PathOf(directory);
-    if (!found) return Fail(found.error());
-    if (const auto& path = *found) report->add_guarded_directories(path->Absolute());
+    PICKET_ASSIGN(found, names.PathOf(directory));
+    if (const auto& path = found) report->add_guarded_directories(path->Absolute());
   }
   return {};
 }

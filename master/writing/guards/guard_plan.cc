@@ -79,15 +79,14 @@ Status CheckCoveredGuards(const Namespace& names, const proto::Caller& caller, c
   for (const auto& [directory, guard] : guards.all()) {
     const bool inside = guards.IsAtOrBelow(directory, at.id);
     if (!inside && !guards.IsAtOrBelow(guard.lock, at.id)) continue;
-    const auto entry = names.Get(directory);
-    if (!entry) return Fail(entry.error());
+    PICKET_ASSIGN(entry, names.Get(directory));
     const auto refuse = [&](std::string_view why, std::string next_step) {
       return CannotGuard(Code::kInvalidArgument, at,
                          fmt::format("{} ({})", why, PathsOfGuard(names, caller, directory, at.path).Describe()),
                          std::move(next_step));
     };
     if (!inside) return refuse("it contains the lock file of a guard outside it", "clear that guard first");
-    if (HasMirrorGuard(names, *entry))
+    if (HasMirrorGuard(names, entry))
       return refuse("it contains the copy of another mirror", "forget that mirror first");
     if (guard.volume && (guard.volume->removed() || guard.volume->clone_of() != 0)) {
       return refuse("it has a removed volume or an incomplete clone", "see 'picket volume ls --all', and delete it");
@@ -106,9 +105,8 @@ Result<Resolved> WithoutMirrorGuard(const Namespace& names, InodeId copy, Resolv
   const Entry* const last = at.target ? at.target_or_null() : at.directory ? &*at.directory : nullptr;
   for (InodeId id = last != nullptr ? last->id : copy; id != copy;) {
     if (names.guards().HasGuard(id)) at.guard = id;
-    const auto entry = names.Get(id);
-    if (!entry) return Fail(entry.error());
-    id = Namespace::ParentId(entry->inode);
+    PICKET_ASSIGN(entry, names.Get(id));
+    id = Namespace::ParentId(entry.inode);
   }
   return at;
 }
@@ -125,17 +123,16 @@ Status CheckReplacement(const Namespace& names, const SessionTable& sessions, co
 Status CheckPlacesInCopy(const Namespace& names, const SessionTable& sessions, const proto::GuardRequest& request,
                          const Resolved& at, const Resolved& lock) {
   const proto::Caller& caller = request.caller();
-  const auto copy = ChangingCopyOf(names, caller, at);
-  if (!copy) return Fail(copy.error());
-  if (copy->id == at.id) {
-    if (lock.id.value != copy->inode.dormancy().lock()) return Fail(NotDormant(at.path, " with that lock"));
+  PICKET_ASSIGN(copy, ChangingCopyOf(names, caller, at));
+  if (copy.id == at.id) {
+    if (lock.id.value != copy.inode.dormancy().lock()) return Fail(NotDormant(at.path, " with that lock"));
     PICKET_TRY(CheckGuardPlaces(names, caller, at, lock, /*covers=*/true));
     PICKET_TRY(CheckCoveredGuards(names, caller, at));
     return at.guard == at.id ? CheckReplacement(names, sessions, request, at) : Status();
   }
-  if (!HasMirrorGuard(names, *copy)) return Fail(NotDormant(at.path, " that has its mirror's guard"));
-  const auto directory = WithoutMirrorGuard(names, copy->id, at);
-  const auto file = WithoutMirrorGuard(names, copy->id, lock);
+  if (!HasMirrorGuard(names, copy)) return Fail(NotDormant(at.path, " that has its mirror's guard"));
+  const auto directory = WithoutMirrorGuard(names, copy.id, at);
+  const auto file = WithoutMirrorGuard(names, copy.id, lock);
   if (!directory || !file) return Fail(directory ? file.error() : directory.error());
   return CheckGuardPlaces(names, caller, *directory, *file);
 }
@@ -181,9 +178,8 @@ Status CheckGuardLock(const Namespace& names, const SessionTable& sessions, cons
 Status NoteGuardChain(const Namespace& names, InodeId id, google::protobuf::RepeatedField<uint64_t>* chain) {
   while (id != kRootInode) {
     chain->Add(id.value);
-    const auto entry = names.Get(id);
-    if (!entry) return Fail(entry.error());
-    id = Namespace::ParentId(entry->inode);
+    PICKET_ASSIGN(entry, names.Get(id));
+    id = Namespace::ParentId(entry.inode);
   }
   std::reverse(chain->mutable_data(), chain->mutable_data() + chain->size());
   return {};
@@ -202,32 +198,28 @@ Result<record::Guard> NewGuardRow(const Namespace& names, const proto::Caller& c
 
 Result<record::Guard> PlanSuccessor(const Namespace& names, const SessionTable& sessions, const proto::Caller& caller,
                                     const Resolved& at, const std::string& lock_path) {
-  const auto lock = names.Resolve(&caller, lock_path, Purpose::kExempt);
-  if (!lock) return Fail(lock.error());
-  PICKET_TRY(CheckGuardPlaces(names, caller, at, *lock, /*covers=*/true));
-  PICKET_TRY(CheckGuardLock(names, sessions, caller, at, *lock));
-  return NewGuardRow(names, caller, at.id, lock->id);
+  PICKET_ASSIGN(lock, names.Resolve(&caller, lock_path, Purpose::kExempt));
+  PICKET_TRY(CheckGuardPlaces(names, caller, at, lock, /*covers=*/true));
+  PICKET_TRY(CheckGuardLock(names, sessions, caller, at, lock));
+  return NewGuardRow(names, caller, at.id, lock.id);
 }
 
 Result<GuardPlan> PlanGuard(const Namespace& names, const SessionTable& sessions, const proto::GuardRequest& request) {
   const proto::Caller& caller = request.caller();
-  const auto at = names.Resolve(&caller, request.path(), Purpose::kExempt);
-  if (!at) return Fail(at.error());
-  PICKET_TRY(CheckGuardOwner(names, caller, *at));
-  const auto lock = names.Resolve(&caller, request.lock(), Purpose::kExempt);
-  if (!lock) return Fail(lock.error());
-  GuardPlan plan{*at->target_or_null(), lock->id, {}};
-  plan.is_new = !names.guards().HasGuard(at->id) || names.guards().all().at(at->id).lock != lock->id;
+  PICKET_ASSIGN(at, names.Resolve(&caller, request.path(), Purpose::kExempt));
+  PICKET_TRY(CheckGuardOwner(names, caller, at));
+  PICKET_ASSIGN(lock, names.Resolve(&caller, request.lock(), Purpose::kExempt));
+  GuardPlan plan{*at.target_or_null(), lock.id, {}};
+  plan.is_new = !names.guards().HasGuard(at.id) || names.guards().all().at(at.id).lock != lock.id;
   if (plan.is_new) {
-    PICKET_TRY(request.changes_role() ? CheckPlacesInCopy(names, sessions, request, *at, *lock)
-                                      : CheckGuardPlaces(names, caller, *at, *lock));
-    PICKET_TRY(CheckGuardLimits(names, caller, *at));
-    PICKET_TRY(CheckGuardLock(names, sessions, caller, *at, *lock));
+    PICKET_TRY(request.changes_role() ? CheckPlacesInCopy(names, sessions, request, at, lock)
+                                      : CheckGuardPlaces(names, caller, at, lock));
+    PICKET_TRY(CheckGuardLimits(names, caller, at));
+    PICKET_TRY(CheckGuardLock(names, sessions, caller, at, lock));
   }
-  auto row = plan.is_new ? NewGuardRow(names, caller, at->id, lock->id) : names.guards().RowOf(at->id);
-  if (!row) return Fail(row.error());
-  plan.row = std::move(*row);
-  if (plan.is_new && names.guards().HasGuard(at->id)) plan.row.set_force(true);  // see CheckReplacement
+  PICKET_ASSIGN(row, plan.is_new ? NewGuardRow(names, caller, at.id, lock.id) : names.guards().RowOf(at.id));
+  plan.row = std::move(row);
+  if (plan.is_new && names.guards().HasGuard(at.id)) plan.row.set_force(true);  // see CheckReplacement
   return plan;
 }
 

@@ -86,11 +86,10 @@ Result<proto::GuardResponse> GuardService::Read(const proto::GuardRequest& reque
   if (request.action() != proto::GuardRequest::LIST_MARKS) {
     return GuardListing(names_, sessions_, request.caller()).Read(request);
   }
-  const auto page = LockMarks(names_).List(request.caller(), request.path(), request.after_path());
-  if (!page) return Fail(page.error());
+  PICKET_ASSIGN(page, LockMarks(names_).List(request.caller(), request.path(), request.after_path()));
   proto::GuardResponse response;
-  for (const LockMarks::Info& mark : page->marks) AddLockMark(mark, &response);
-  response.set_next_path(page->next);
+  for (const LockMarks::Info& mark : page.marks) AddLockMark(mark, &response);
+  response.set_next_path(page.next);
   return response;
 }
 
@@ -112,22 +111,21 @@ Result<proto::GuardResponse> GuardService::Change(const proto::GuardRequest& req
 }
 
 Result<proto::GuardResponse> GuardService::Set(const proto::GuardRequest& request, Batch* batch) {
-  auto plan = PlanGuard(names_, sessions_, request);
-  if (!plan) return Fail(plan.error());
-  const InodeId directory = plan->directory.id;
-  if (request.force()) plan->row.set_force(true);
-  if (plan->is_new) {
-    plan->row.set_set_at_ns(env_.WallNanos());
-    PICKET_TRY(arming_.Begin(batch, request, {directory, directory, plan->lock}, plan->row));
+  PICKET_ASSIGN(plan, PlanGuard(names_, sessions_, request));
+  const InodeId directory = plan.directory.id;
+  if (request.force()) plan.row.set_force(true);
+  if (plan.is_new) {
+    plan.row.set_set_at_ns(env_.WallNanos());
+    PICKET_TRY(arming_.Begin(batch, request, {directory, directory, plan.lock}, plan.row));
     // S3 must not remove it with its last object.
-    if (plan->directory.inode.implicit()) names_.PutInode(batch, &plan->directory);
-  } else if (plan->row.arming()) {
-    names_.guards().Put(batch, plan->row);
+    if (plan.directory.inode.implicit()) names_.PutInode(batch, &plan.directory);
+  } else if (plan.row.arming()) {
+    names_.guards().Put(batch, plan.row);
   }
   proto::GuardResponse response;
   proto::GuardInfo& begun = *response.add_guards();
   begun.set_inode(directory.value);
-  begun.set_lock_inode(plan->lock.value);
+  begun.set_lock_inode(plan.lock.value);
   return response;
 }
 

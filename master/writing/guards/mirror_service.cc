@@ -55,11 +55,10 @@ void MirrorService::Register(RpcServer* server) {
 
 Result<std::vector<MirrorService::Row>> MirrorService::Load(std::string_view prefix, std::string_view after,
                                                             size_t limit) const {
-  const auto stored = names_.store().Scan(prefix, after, limit);
-  if (!stored) return Fail(stored.error());
+  PICKET_ASSIGN(stored, names_.store().Scan(prefix, after, limit));
   const size_t directory_end = keys::Mirror(kRootInode).size();
   std::vector<Row> rows;
-  for (const MetaRow& one : *stored) {
+  for (const MetaRow& one : stored) {
     Row& row =
         rows.emplace_back(one.key, InodeId(keys::LastNumber(one.key.substr(0, directory_end))), proto::MirrorEnd());
     if (!row.end.ParseFromString(one.value)) return Fail(Code::kCorrupt, "the record of a mirror does not parse");
@@ -130,10 +129,9 @@ Task<Result<proto::MirrorResponse>> MirrorService::Serve(MirrorRequest request) 
   }
   if (request.action() >= MirrorRequest::LIST_SETTINGS) co_return co_await settings_(std::move(request));
   if (request.action() != MirrorRequest::LIST) {
-    auto obsolete = co_await FindObsolete(request);
-    if (!obsolete) co_return Fail(obsolete.error());
+    PICKET_CO_ASSIGN(obsolete, co_await FindObsolete(request));
     co_return co_await changes_.Run<MirrorRequest, proto::MirrorResponse>(
-        std::move(request), proto::MIRROR, std::bind_front(&MirrorService::Change, this, std::move(*obsolete)));
+        std::move(request), proto::MIRROR, std::bind_front(&MirrorService::Change, this, std::move(obsolete)));
   }
   auto response = co_await List(std::move(request));
   if (response) response->set_revision(names_.store().revision());
@@ -142,14 +140,13 @@ Task<Result<proto::MirrorResponse>> MirrorService::Serve(MirrorRequest request) 
 }
 
 Task<Result<proto::MirrorResponse>> MirrorService::List(MirrorRequest request) const {
-  const auto at = names_.Resolve(&request.caller(), request.path(), Purpose::kRead);
-  if (!at) co_return Fail(at.error());
-  PICKET_CO_TRY(at->CheckExists());
+  PICKET_CO_ASSIGN(at, names_.Resolve(&request.caller(), request.path(), Purpose::kRead));
+  PICKET_CO_TRY(at.CheckExists());
   const bool superuser = IsSuperuser(names_.superusers(), request.caller());
   proto::MirrorResponse response;
   size_t bytes = 0;
   const auto add = [&](Row& row, const std::optional<Path>& path) {
-    if (!path || !path->IsWithin(at->path) || !IsVisible(names_, request.caller(), *path, at->path)) return true;
+    if (!path || !path->IsWithin(at.path) || !IsVisible(names_, request.caller(), *path, at.path)) return true;
     row.end.set_path(path->Absolute());
     row.end.set_late(IsLate(row.end));
     // A failure can name any file of the tree.
@@ -168,24 +165,22 @@ Task<Result<proto::MirrorResponse>> MirrorService::List(MirrorRequest request) c
 
 Result<proto::MirrorResponse> MirrorService::Change(const Keys& obsolete, const MirrorRequest& request, Batch* batch) {
   const proto::Caller& caller = request.caller();
-  const auto at = names_.Resolve(&caller, request.path(), Purpose::kExempt);
-  if (!at) return Fail(at.error());
-  PICKET_TRY(at->CheckExists());
-  const Entry& directory = *at->target_or_null();
-  if (!directory.is_directory()) return Fail(Code::kNotDirectory, at->path.Quoted() + " is not a directory");
+  PICKET_ASSIGN(at, names_.Resolve(&caller, request.path(), Purpose::kExempt));
+  PICKET_TRY(at.CheckExists());
+  const Entry& directory = *at.target_or_null();
+  if (!directory.is_directory()) return Fail(Code::kNotDirectory, at.path.Quoted() + " is not a directory");
   if (!IsSuperuser(names_.superusers(), caller) && directory.inode.owner() != caller.user()) {
     return Fail(Error(Code::kPermissionDenied, fmt::format("user {} does not own {}, and may not manage its mirrors",
-                                                           Quoted(caller.user()), at->path.Quoted()))
+                                                           Quoted(caller.user()), at.path.Quoted()))
                     .WithDetail(ErrorDetail::kNotOwner)
                     .WithNextStep("ask its owner or a superuser"));
   }
-  const auto rows = Load(keys::Mirror(directory.id));
-  if (!rows) return Fail(rows.error());
-  PICKET_TRY(FollowRole(request, *at, batch));
+  PICKET_ASSIGN(rows, Load(keys::Mirror(directory.id)));
+  PICKET_TRY(FollowRole(request, at, batch));
   if (request.action() == MirrorRequest::FORGET) {
-    for (const Row& row : *rows) batch->Remove(row.key);
+    for (const Row& row : rows) batch->Remove(row.key);
   } else {
-    PICKET_TRY(Record(request, directory.id, *rows, obsolete, batch));
+    PICKET_TRY(Record(request, directory.id, rows, obsolete, batch));
   }
   return proto::MirrorResponse();
 }
@@ -244,18 +239,17 @@ Status MirrorService::Record(const MirrorRequest& request, InodeId directory, co
 }
 
 Status MirrorService::MakeRoom(const proto::Caller& caller, const Keys& obsolete, Batch* batch) const {
-  const auto rows = Load(keys::kMirrors);
-  if (!rows) return Fail(rows.error());
+  PICKET_ASSIGN(rows, Load(keys::kMirrors));
   std::vector<std::string> gone;
   size_t own = 0;
-  for (const Row& row : *rows) {
+  for (const Row& row : rows) {
     if (obsolete.contains(row.key)) {
       gone.push_back(row.key);
     } else if (row.end.user() == caller.user()) {
       ++own;
     }
   }
-  const size_t all = rows->size() - gone.size();
+  const size_t all = rows.size() - gone.size();
   if (IsSuperuser(names_.superusers(), caller) ? all >= kMaxEnds : all >= kMaxEndsOfAllUsers || own >= kMaxEndsOfUser) {
     return Fail(Error(Code::kQuotaExceeded,
                       fmt::format("the cluster watches {} mirrors, {} of them for user {}, which is the limit", all,

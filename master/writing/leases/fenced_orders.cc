@@ -36,9 +36,8 @@ Status FencedOrders::Load() {
     if (!PICKET_MUTANT(sent_orders_durable)) unanswered_[AttemptId(keys::LastNumber(key))] = std::move(order);
   };
   for (std::string after;;) {
-    const auto more = LoadRows<record::SentOrder>(store_, keys::kSentOrders, "sent orders", &after, take);
-    if (!more) return Fail(more.error());
-    if (!*more) return {};
+    PICKET_ASSIGN(more, LoadRows<record::SentOrder>(store_, keys::kSentOrders, "sent orders", &after, take));
+    if (!more) return {};
   }
 }
 

@@ -35,11 +35,10 @@ class FencedOrders final : public SentOrders {
   template <class Response, DestructiveOrder Request>
   Task<Result<Response>> Send(Actor actor, proto::Method method, ServerId server, Incarnation incarnation,
                               Request order, Nanos timeout) {
-    const auto attempt = co_await Prepare(actor, server);
-    if (!attempt) co_return Fail(attempt.error());
+    PICKET_CO_ASSIGN(attempt, co_await Prepare(actor, server));
     auto response =
-        co_await orders_.Transmit<Response>(method, server, incarnation, *attempt, std::move(order), timeout);
-    if (response || IsRefusal(response.error().code)) Forget(*attempt);
+        co_await orders_.Transmit<Response>(method, server, incarnation, attempt, std::move(order), timeout);
+    if (response || IsRefusal(response.error().code)) Forget(attempt);
     co_return response;
   }
 

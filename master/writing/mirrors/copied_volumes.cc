@@ -48,9 +48,8 @@ Status CopiedVolumes::CheckCaller(const proto::Caller& caller) const {
 
 Status CopiedVolumes::CheckOtherNames(const Entry& file, const Path& volume) const {
   if (!Namespace::HasOtherNames(file.inode)) return {};
-  const auto paths = names_.PathsOf(file.id);
-  if (!paths) return Fail(paths.error());
-  for (const Path& path : *paths) {
+  PICKET_ASSIGN(paths, names_.PathsOf(file.id));
+  for (const Path& path : paths) {
     if (path.IsWithin(volume) || Trash::Contains(path)) continue;
     return Fail(
         Error(Code::kPermissionDenied, fmt::format("{} cannot become a volume, because {} is a hard link into it",
@@ -75,16 +74,15 @@ Result<proto::MirrorResponse> CopiedVolumes::MoveEntries(const proto::MirrorRequ
   } else if (names_.guards().VolumeOf(InodeId(directory.inode.volume())) != nullptr) {
     return Fail(Code::kConflict, at.path.Quoted() + " is in a volume that still exists");
   }
-  auto entries = names_.List(directory.id, request.cursor(), kEntriesPerPage);
-  if (!entries) return Fail(entries.error());
+  PICKET_ASSIGN(entries, names_.List(directory.id, request.cursor(), kEntriesPerPage));
   proto::MirrorResponse response;
-  if (entries->size() == kEntriesPerPage) response.set_cursor(entries->back().inode.name());
-  for (const Entry& entry : *entries) {
+  if (entries.size() == kEntriesPerPage) response.set_cursor(entries.back().inode.name());
+  for (const Entry& entry : entries) {
     if (entry.is_directory()) response.add_directories(entry.inode.name());
   }
-  std::erase_if(*entries, [](const Entry& entry) { return entry.is_directory(); });
-  entries->push_back(directory);
-  for (Entry& entry : *entries) {
+  std::erase_if(entries, [](const Entry& entry) { return entry.is_directory(); });
+  entries.push_back(directory);
+  for (Entry& entry : entries) {
     if (entry.inode.volume() == volume->id.value) continue;
     if (Namespace::HasOtherNames(entry.inode)) PICKET_TRY(names_.link_paths().Prepare(entry.inode));
     if (volume->id) PICKET_TRY(CheckOtherNames(entry, volume->path));
@@ -101,51 +99,45 @@ Status CopiedVolumes::Add(const proto::MirrorRequest& request, const Resolved& a
   if (names_.guards().VolumeOf(at.id) != nullptr) return {};
   const proto::TreeSetting::Volume& wanted = request.setting().volume();
   const Entry& data = *at.target_or_null();
-  const auto lock = names_.Resolve(at.path.Parent().Child(kVolumeLockName));
-  if (!lock) return Fail(lock.error());
+  PICKET_ASSIGN(lock, names_.Resolve(at.path.Parent().Child(kVolumeLockName)));
   const GuardTable& guards = names_.guards();
   const bool other_guards =
-      guards.IsLock(lock->id) || (guards.IsPinned(at.id) && guards.PinsOf(at.id) > (at.guard == at.id ? 1U : 0U));
-  if (data.inode.volume() != at.id.value || other_guards || !lock->is_file() || lock->inode.has_special() ||
-      Namespace::HasOtherNames(lock->inode) || wanted.size() < VolumeService::kMinSize ||
+      guards.IsLock(lock.id) || (guards.IsPinned(at.id) && guards.PinsOf(at.id) > (at.guard == at.id ? 1U : 0U));
+  if (data.inode.volume() != at.id.value || other_guards || !lock.is_file() || lock.inode.has_special() ||
+      Namespace::HasOtherNames(lock.inode) || wanted.size() < VolumeService::kMinSize ||
       wanted.size() > VolumeService::kMaxSize) {
     return Fail(Error(Code::kConflict, at.path.Quoted() + " cannot become a volume with that size and lock file")
                     .WithNextStep("clear other guards in it or on its lock, and repeat the command"));
   }
-  auto row = NewGuardRow(names_, request.caller(), at.id, lock->id);
-  if (!row) return Fail(row.error());
+  PICKET_ASSIGN(row, NewGuardRow(names_, request.caller(), at.id, lock.id));
   Quotas& quotas = names_.quotas();
   if (!quotas.all().contains(at.id)) {
-    const auto counted = quotas.BelowOrAsk(at.id);
-    if (!counted) return Fail(counted.error());
-    const std::optional<Quotas::Tally>& below = *counted;
+    PICKET_ASSIGN(counted, quotas.BelowOrAsk(at.id));
+    const std::optional<Quotas::Tally>& below = counted;
     if (!below) return Fail(Quotas::BeingCounted(data.inode));
     quotas.Set(batch, at.id, data.inode, *below, std::nullopt, std::nullopt);
     names_.retained().RequestRecount();
   }
   quotas.SetSize(batch, data, wanted.size());
-  row->set_set_at_ns(env_.WallNanos());
-  row->mutable_volume()->set_shared(wanted.shared());
-  names_.guards().Put(batch, *row);
-  LockMarks(names_).NoteNewLock(batch, lock->id);
+  row.set_set_at_ns(env_.WallNanos());
+  row.mutable_volume()->set_shared(wanted.shared());
+  names_.guards().Put(batch, row);
+  LockMarks(names_).NoteNewLock(batch, lock.id);
   return {};
 }
 
 Status CopiedVolumes::Remove(const proto::Caller& caller, const Entry& copy, const Resolved& at, Batch* batch) const {
   PICKET_TRY(CheckCaller(caller));
-  const auto name = VolumeNameAt(at);
-  if (!name) return Fail(name.error());
+  PICKET_ASSIGN(name, VolumeNameAt(at));
   if (names_.guards().VolumeOf(at.id) == nullptr) return {};
-  const auto volume = FindVolume(names_, &caller, *name);
-  if (!volume) return Fail(volume.error());
-  PICKET_TRY(holders_.CheckFree(*volume));
+  PICKET_ASSIGN(volume, FindVolume(names_, &caller, name));
+  PICKET_TRY(holders_.CheckFree(volume));
   if (at.id == copy.id) {
     // A free volume has neither a writer nor a link to the outside, so this guard needs no survey.
     const InodeId lock(copy.inode.dormancy().lock());
-    auto row = NewGuardRow(names_, caller, at.id, lock);
-    if (!row) return Fail(row.error());
-    row->set_set_at_ns(env_.WallNanos());
-    names_.guards().Put(batch, *row);
+    PICKET_ASSIGN(row, NewGuardRow(names_, caller, at.id, lock));
+    row.set_set_at_ns(env_.WallNanos());
+    names_.guards().Put(batch, row);
   } else {
     names_.guards().Remove(batch, at.id);
   }

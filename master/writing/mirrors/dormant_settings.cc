@@ -87,21 +87,20 @@ Task<Result<proto::MirrorResponse>> DormantSettings::List(Request request) const
 }
 
 Result<proto::MirrorResponse> DormantSettings::Get(const Request& request) const {
-  const auto copy = TargetOf(names_.Resolve(&request.caller(), request.path(), Purpose::kExempt));
-  if (!copy) return Fail(copy.error());
-  PICKET_TRY(CheckSnapshotOwner(names_, request.caller(), *copy));
+  PICKET_ASSIGN(copy, TargetOf(names_.Resolve(&request.caller(), request.path(), Purpose::kExempt)));
+  PICKET_TRY(CheckSnapshotOwner(names_, request.caller(), copy));
   Response response;
   response.set_superuser(IsSuperuser(names_.superusers(), request.caller()));
   response.set_max_replication(MaxReplicationOf(servers_));
-  if (!copy->inode.has_dormancy()) return response;
-  const proto::DormantVersion& version = *response.mutable_version() = DormantVersionOf(names_, *copy);
-  response.set_changing(copy->inode.dormancy().changing());
-  response.set_has_public_objects(copy->inode.dormancy().has_public_objects());
-  response.set_guarded(HasArmedMirrorGuard(names_, *copy));
+  if (!copy.inode.has_dormancy()) return response;
+  const proto::DormantVersion& version = *response.mutable_version() = DormantVersionOf(names_, copy);
+  response.set_changing(copy.inode.dormancy().changing());
+  response.set_has_public_objects(copy.inode.dormancy().has_public_objects());
+  response.set_guarded(HasArmedMirrorGuard(names_, copy));
   if (request.page() >= version.pages()) return response;
-  auto row = names_.store().GetAs<proto::DormantPage>(keys::DormantPage(copy->id, version.slot(), request.page()));
-  if (!row) return Fail(row.error());
-  std::optional<proto::DormantPage>& page = *row;
+  PICKET_ASSIGN(row,
+                names_.store().GetAs<proto::DormantPage>(keys::DormantPage(copy.id, version.slot(), request.page())));
+  std::optional<proto::DormantPage>& page = row;
   if (!page) return Fail(Code::kCorrupt, "a page of dormant settings is missing");
   *response.mutable_settings() = std::move(*page);
   return response;
@@ -109,51 +108,48 @@ Result<proto::MirrorResponse> DormantSettings::Get(const Request& request) const
 
 Result<proto::MirrorResponse> DormantSettings::Change(const Request& request, Batch* batch) {
   const proto::Caller& caller = request.caller();
-  const auto at = names_.Resolve(&caller, request.path(), Purpose::kExempt);
-  if (!at) return Fail(at.error());
-  PICKET_TRY(CheckOwnsCopied(names_, caller, *at));
-  Entry entry = *at->target_or_null();
+  PICKET_ASSIGN(at, names_.Resolve(&caller, request.path(), Purpose::kExempt));
+  PICKET_TRY(CheckOwnsCopied(names_, caller, at));
+  Entry entry = *at.target_or_null();
   const Request::Action action = request.action();
   if (action <= Request::ACTIVATE) {
-    PICKET_TRY(Claim(request, *at, &entry));
+    PICKET_TRY(Claim(request, at, &entry));
     if (action == Request::PUT_DORMANT) PICKET_TRY(Put(request, &entry, batch));
     if (action == Request::SET_CHANGING || request.changing())
       entry.inode.mutable_dormancy()->set_changing(request.changing());
-    if (action == Request::ACTIVATE) PICKET_TRY(Activate(request, *at, &entry, batch));
+    if (action == Request::ACTIVATE) PICKET_TRY(Activate(request, at, &entry, batch));
     names_.PutUnchanged(batch, entry);
     return Response();
   }
-  const auto copy = ChangingCopyOf(names_, caller, *at);
-  if (!copy) return Fail(copy.error());
-  const bool gives_guard = action == Request::REMOVE_VOLUME && copy->id == at->id;
-  const bool replaces_guard = action == Request::ADD_VOLUME && copy->id == at->id;  // only ACTIVATE may
-  if (replaces_guard || !(gives_guard || HasArmedMirrorGuard(names_, *copy))) {
-    return Fail(NotDormant(at->path, ", below its mirror's guard"));
+  PICKET_ASSIGN(copy, ChangingCopyOf(names_, caller, at));
+  const bool gives_guard = action == Request::REMOVE_VOLUME && copy.id == at.id;
+  const bool replaces_guard = action == Request::ADD_VOLUME && copy.id == at.id;  // only ACTIVATE may
+  if (replaces_guard || !(gives_guard || HasArmedMirrorGuard(names_, copy))) {
+    return Fail(NotDormant(at.path, ", below its mirror's guard"));
   }
-  if (action == Request::MOVE_ENTRIES) return volumes_.MoveEntries(request, *at, batch);
+  if (action == Request::MOVE_ENTRIES) return volumes_.MoveEntries(request, at, batch);
   if (action == Request::SET_SETTING && request.setting().has_schedule()) {
     // Unlike its end by SNAPSHOT, this leaves its snapshots to it, for the time when it is set again.
-    names_.snapshots().schedules().Remove(batch, {at->id, request.setting().schedule().name()});
+    names_.snapshots().schedules().Remove(batch, {at.id, request.setting().schedule().name()});
   } else if (action == Request::SET_SETTING) {
     PICKET_TRY(SetBucket(request, std::move(entry), batch));
   }
-  if (action == Request::ADD_VOLUME) PICKET_TRY(volumes_.Add(request, *at, batch));
-  if (action == Request::REMOVE_VOLUME) PICKET_TRY(volumes_.Remove(caller, *copy, *at, batch));
+  if (action == Request::ADD_VOLUME) PICKET_TRY(volumes_.Add(request, at, batch));
+  if (action == Request::REMOVE_VOLUME) PICKET_TRY(volumes_.Remove(caller, copy, at, batch));
   return Response();
 }
 
 Status DormantSettings::Claim(const Request& request, const Resolved& at, Entry* copy) const {
   PICKET_TRY(CheckOutsideTrash(at.path));
-  const auto lock = names_.Resolve(&request.caller(), request.end().lock(), Purpose::kExempt);
-  if (!lock) return Fail(lock.error());
+  PICKET_ASSIGN(lock, names_.Resolve(&request.caller(), request.end().lock(), Purpose::kExempt));
   const GuardedWriters* const writers = names_.guards().writers();
-  const bool other_lock = HasMirrorGuard(names_, *copy) && copy->inode.dormancy().lock() != lock->id.value;
-  if (writers == nullptr || !lock->id || !writers->NamesLock(request.caller(), lock->id) || other_lock || lock->guard ||
-      lock->path.IsWithin(at.path) || names_.guards().VolumeOfLock(lock->id)) {
+  const bool other_lock = HasMirrorGuard(names_, *copy) && copy->inode.dormancy().lock() != lock.id.value;
+  if (writers == nullptr || !lock.id || !writers->NamesLock(request.caller(), lock.id) || other_lock || lock.guard ||
+      lock.path.IsWithin(at.path) || names_.guards().VolumeOfLock(lock.id)) {
     return Fail(NotDormant(at.path, " whose lock this request holds"));
   }
   record::Dormancy& state = *copy->inode.mutable_dormancy();
-  state.set_lock(lock->id.value);
+  state.set_lock(lock.id.value);
   state.mutable_stored_pages()->Resize(2, 0);
   return {};
 }
@@ -218,10 +214,9 @@ Status DormantSettings::Activate(const Request& request, const Resolved& at, Ent
   }
   // The mirror's guard has kept out writers and crossing links, so its successor needs no survey.
   if (successor.has_guard()) {
-    auto row = PlanSuccessor(names_, sessions_, request.caller(), at, successor.guard().path());
-    if (!row) return Fail(row.error());
-    row->set_set_at_ns(env_.WallNanos());
-    names_.guards().Put(batch, *row);
+    PICKET_ASSIGN(row, PlanSuccessor(names_, sessions_, request.caller(), at, successor.guard().path()));
+    row.set_set_at_ns(env_.WallNanos());
+    names_.guards().Put(batch, row);
   } else if (successor.has_volume()) {
     PICKET_TRY(volumes_.Add(request, at, batch));
   } else if (HasMirrorGuard(names_, *copy)) {

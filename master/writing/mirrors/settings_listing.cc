@@ -44,9 +44,8 @@ auto NextWanted(const auto& table, const std::string& after, const auto& wanted)
 
 Result<SettingsListing> SettingsListing::Of(const Namespace& names, const proto::MirrorRequest& request) {
   auto top = names.Resolve(&request.caller(), request.path(), Purpose::kExempt);
-  const auto directory = TargetOf(top);
-  if (!directory) return Fail(directory.error());
-  PICKET_TRY(CheckSnapshotOwner(names, request.caller(), *directory));
+  PICKET_ASSIGN(directory, TargetOf(top));
+  PICKET_TRY(CheckSnapshotOwner(names, request.caller(), directory));
   Path shown = top->path;
   uint64_t as_of = kNow;
   if (!request.snapshot().empty() && !PICKET_MUTANT(settings_by_snapshot)) {
@@ -136,11 +135,10 @@ Result<proto::CarriedLock> SettingsListing::DescribeLock(InodeId file) const {
   proto::CarriedLock lock;
   std::vector<std::string> names;
   for (InodeId id = file; id != kRootInode;) {
-    const auto entry = names_.Get(id);
-    if (!entry) return Fail(entry.error());
-    *(id == file ? lock.mutable_file() : lock.add_parents()) = PermissionsOf(entry->inode);
-    names.push_back(entry->inode.name());
-    id = Namespace::ParentId(entry->inode);
+    PICKET_ASSIGN(entry, names_.Get(id));
+    *(id == file ? lock.mutable_file() : lock.add_parents()) = PermissionsOf(entry.inode);
+    names.push_back(entry.inode.name());
+    id = Namespace::ParentId(entry.inode);
   }
   std::ranges::reverse(names);
   std::reverse(lock.mutable_parents()->pointer_begin(), lock.mutable_parents()->pointer_end());
@@ -154,9 +152,8 @@ Result<proto::CarriedLock> SettingsListing::DescribeLock(InodeId file) const {
     lock.clear_file();
     return lock;
   }
-  const auto found = LockMarks(names_).Find(path);
-  if (!found) return Fail(found.error());
-  if (const auto& mark = *found) {
+  PICKET_ASSIGN(found, LockMarks(names_).Find(path));
+  if (const auto& mark = found) {
     lock.set_mark(mark->token);
     lock.set_suspended(mark->suspended);
   }
@@ -165,27 +162,23 @@ Result<proto::CarriedLock> SettingsListing::DescribeLock(InodeId file) const {
 
 Status SettingsListing::DescribeGuard(InodeId directory, proto::TreeSetting* setting) {
   const GuardTable::Guard& guard = names_.guards().all().at(directory);
-  auto lock = DescribeLock(guard.lock);
-  if (!lock) return Fail(lock.error());
-  const auto entry = names_.Get(directory);
-  if (!entry) return Fail(entry.error());
-  const auto record = names_.store().GetAs<proto::MirrorEnd>(keys::Mirror(directory));
-  if (!record) return Fail(record.error());
-  const auto lock_path = names_.PathOf(guard.lock);
-  if (!lock_path) return Fail(lock_path.error());
-  if (HasMirrorGuard(names_, *entry) ||
-      record->value_or(proto::MirrorEnd()).lock() == lock_path->value_or(Path()).Absolute()) {
+  PICKET_ASSIGN(lock, DescribeLock(guard.lock));
+  PICKET_ASSIGN(entry, names_.Get(directory));
+  PICKET_ASSIGN(record, names_.store().GetAs<proto::MirrorEnd>(keys::Mirror(directory)));
+  PICKET_ASSIGN(lock_path, names_.PathOf(guard.lock));
+  if (HasMirrorGuard(names_, entry) ||
+      record.value_or(proto::MirrorEnd()).lock() == lock_path.value_or(Path()).Absolute()) {
     setting->set_omitted("the guard and the dormant settings of another mirror");
     if (directory == top_.id) found_.mutable_settings()->RemoveLast();  // the client reads those
   } else if (!guard.volume) {
-    *setting->mutable_guard() = std::move(*lock);
+    *setting->mutable_guard() = std::move(lock);
   } else if (guard.volume->removed() || guard.volume->clone_of() != 0) {
     setting->set_omitted("its being a volume, since that is removed or is an incomplete clone");
   } else {
     proto::TreeSetting::Volume& volume = *setting->mutable_volume();
     volume.set_size(names_.quotas().all().at(directory).max_size());
     volume.set_shared(guard.volume->shared());
-    *volume.mutable_lock() = std::move(*lock);
+    *volume.mutable_lock() = std::move(lock);
     if (guard.volume->grants().empty()) return {};
     Omit("the volume's grants, which name hosts of the source's cluster");
     found_.mutable_settings()->rbegin()->set_path(setting->path());
@@ -201,55 +194,49 @@ SettingsListing::Position SettingsListing::AddGuard(const std::string& after) {
   };
   const auto guard = NextWanted(guards.all(), after, inside);
   if (guard == guards.all().end()) return std::nullopt;
-  const auto setting = Add(guard->first);
-  if (!setting) return Fail(setting.error());
-  if (*setting != nullptr) PICKET_TRY(DescribeGuard(guard->first, *setting));
+  PICKET_ASSIGN(setting, Add(guard->first));
+  if (setting != nullptr) PICKET_TRY(DescribeGuard(guard->first, setting));
   return PositionOf(guard->first);
 }
 
 SettingsListing::Position SettingsListing::AddMarks(const std::string& after) {
-  const auto page = LockMarks(names_).List(caller_, top_.path.Absolute(), after);
-  if (!page) return Fail(page.error());
-  for (const LockMarks::Info& mark : page->marks) {
-    const auto path = Path::ParseUnlimited(mark.path);
-    if (!path) return Fail(path.error());
-    if (Trash::Contains(*path)) continue;
+  PICKET_ASSIGN(page, LockMarks(names_).List(caller_, top_.path.Absolute(), after));
+  for (const LockMarks::Info& mark : page.marks) {
+    PICKET_ASSIGN(path, Path::ParseUnlimited(mark.path));
+    if (Trash::Contains(path)) continue;
     proto::TreeSetting& setting = *found_.add_settings();
-    setting.set_path(Relative(*path));
+    setting.set_path(Relative(path));
     setting.mutable_mark()->set_path(setting.path());
     setting.mutable_mark()->set_mark(mark.token);
     setting.mutable_mark()->set_suspended(mark.suspended);
   }
-  return page->next.empty() ? std::nullopt : std::optional(page->next);
+  return page.next.empty() ? std::nullopt : std::optional(page.next);
 }
 
 SettingsListing::Position SettingsListing::AddBucket(const std::string& after) {
-  const auto rows = names_.store().Scan(keys::kBuckets, keys::Bucket(InodeAt(after)), 1);
-  if (!rows) return Fail(rows.error());
-  if (rows->empty()) return std::nullopt;
-  const InodeId id(keys::LastNumber(rows->front().key));
-  const auto setting = Add(id);
-  if (!setting) return Fail(setting.error());
-  if (*setting == nullptr) return PositionOf(id);
-  const auto bucket = names_.Get(id);
-  if (!bucket) return Fail(bucket.error());
-  if (bucket->inode.owner() != caller_.user() && !IsSuperuser(names_.superusers(), caller_)) {
-    (*setting)->set_omitted("the bucket's settings, which only its owner and superusers may read");
+  PICKET_ASSIGN(rows, names_.store().Scan(keys::kBuckets, keys::Bucket(InodeAt(after)), 1));
+  if (rows.empty()) return std::nullopt;
+  const InodeId id(keys::LastNumber(rows.front().key));
+  PICKET_ASSIGN(setting, Add(id));
+  if (setting == nullptr) return PositionOf(id);
+  PICKET_ASSIGN(bucket, names_.Get(id));
+  if (bucket.inode.owner() != caller_.user() && !IsSuperuser(names_.superusers(), caller_)) {
+    setting->set_omitted("the bucket's settings, which only its owner and superusers may read");
     return PositionOf(id);
   }
-  proto::BucketSettings& settings = *(*setting)->mutable_bucket();
-  if (!settings.ParseFromString(rows->front().value))
+  proto::BucketSettings& settings = *setting->mutable_bucket();
+  if (!settings.ParseFromString(rows.front().value))
     return Fail(Code::kCorrupt, "the settings of a bucket do not parse");
   if (!settings.has_lifecycle()) return PositionOf(id);
   proto::Lifecycle& rules = *settings.mutable_lifecycle();
-  const bool suspended = rules.parent() != Namespace::ParentId(bucket->inode).value;
+  const bool suspended = rules.parent() != Namespace::ParentId(bucket.inode).value;
   rules.clear_revision();
   rules.clear_set_ns();
   rules.clear_parent();
   if (suspended) {
     settings.clear_lifecycle();
     Omit("the expiry rules, which have not applied since the directory was moved");
-    found_.mutable_settings()->rbegin()->set_path((*setting)->path());
+    found_.mutable_settings()->rbegin()->set_path(setting->path());
   }
   return PositionOf(id);
 }
@@ -258,10 +245,9 @@ SettingsListing::Position SettingsListing::AddQuota(const std::string& after) {
   const auto limits = [](const auto& quota) { return Quotas::HasLimits(quota.second) && !quota.second.gone(); };
   const auto next = NextWanted(names_.quotas().all(), after, limits);
   if (next == names_.quotas().all().end()) return std::nullopt;
-  const auto setting = limits(*next) ? Add(next->first) : nullptr;
-  if (!setting) return Fail(setting.error());
-  if (*setting != nullptr) {
-    proto::TreeSetting::Quota& quota = *(*setting)->mutable_quota();
+  PICKET_ASSIGN(setting, limits(*next) ? Add(next->first) : nullptr);
+  if (setting != nullptr) {
+    proto::TreeSetting::Quota& quota = *setting->mutable_quota();
     if (next->second.has_max_names()) quota.set_max_names(next->second.max_names());
     if (next->second.has_max_bytes()) quota.set_max_bytes(next->second.max_bytes());
   }
@@ -273,10 +259,9 @@ SettingsListing::Position SettingsListing::AddSchedule(const std::string& after)
   const auto next = all.upper_bound(ScheduleTable::KeyOfRow(after));
   if (next == all.end()) return std::nullopt;
   const auto& [directory, name] = next->first;
-  const auto setting = Add(directory);
-  if (!setting) return Fail(setting.error());
-  if (*setting != nullptr) {
-    proto::TreeSetting::Schedule& schedule = *(*setting)->mutable_schedule();
+  PICKET_ASSIGN(setting, Add(directory));
+  if (setting != nullptr) {
+    proto::TreeSetting::Schedule& schedule = *setting->mutable_schedule();
     schedule.set_name(name);
     schedule.set_every_ms(next->second.every_ms());
     schedule.set_keep(next->second.keep());
@@ -287,9 +272,8 @@ SettingsListing::Position SettingsListing::AddSchedule(const std::string& after)
 SettingsListing::Position SettingsListing::AddSnapshottable(const std::string& after) {
   const auto next = names_.snapshots().marked().upper_bound(InodeAt(after));
   if (next == names_.snapshots().marked().end()) return std::nullopt;
-  const auto setting = Add(*next);
-  if (!setting) return Fail(setting.error());
-  if (*setting != nullptr) (*setting)->set_snapshottable(true);
+  PICKET_ASSIGN(setting, Add(*next));
+  if (setting != nullptr) setting->set_snapshottable(true);
   return PositionOf(*next);
 }
 
@@ -298,9 +282,8 @@ SettingsListing::Position SettingsListing::AddSnapshots(const std::string& after
   const auto next = all.upper_bound(InodeAt(after));
   if (next == all.end()) return std::nullopt;
   const auto of_mirror = [](const auto& snapshot) { return snapshot.first.starts_with("mirror-"); };
-  const auto setting = std::ranges::all_of(next->second.by_name, of_mirror) ? nullptr : Add(next->first);
-  if (!setting) return Fail(setting.error());
-  if (*setting != nullptr) (*setting)->set_omitted("its snapshots");
+  PICKET_ASSIGN(setting, std::ranges::all_of(next->second.by_name, of_mirror) ? nullptr : Add(next->first));
+  if (setting != nullptr) setting->set_omitted("its snapshots");
   return PositionOf(next->first);
 }
 

@@ -72,27 +72,25 @@ Result<proto::BucketResponse> BucketService::Read(const Request& request) const 
   }
   const auto bucket = only_rules ? FindBucketForAnybody(names_, request.path()) : TargetOf(Find(request));
   if (!bucket) return bucket.error().detail == ErrorDetail::kNotPublic ? Result<Response>() : Fail(bucket.error());
-  const auto stored = SettingsOfBucket(names_.store(), *bucket);
-  if (!stored) return Fail(stored.error());
+  PICKET_ASSIGN(stored, SettingsOfBucket(names_.store(), *bucket));
   Response response;
   proto::BucketSettings& shown = *response.mutable_settings();
-  if (stored->has_cors()) *shown.mutable_cors() = stored->cors();
-  if (stored->has_lifecycle()) {
-    *shown.mutable_lifecycle()->mutable_rules() = stored->lifecycle().rules();
-    shown.mutable_lifecycle()->set_minimum_size_varies(stored->lifecycle().minimum_size_varies());
+  if (stored.has_cors()) *shown.mutable_cors() = stored.cors();
+  if (stored.has_lifecycle()) {
+    *shown.mutable_lifecycle()->mutable_rules() = stored.lifecycle().rules();
+    shown.mutable_lifecycle()->set_minimum_size_varies(stored.lifecycle().minimum_size_varies());
   }
   if (only_rules) return response;
-  if (stored->has_policy()) *shown.mutable_policy() = stored->policy();
-  shown.set_public_listing(stored->public_listing());
+  if (stored.has_policy()) *shown.mutable_policy() = stored.policy();
+  shown.set_public_listing(stored.public_listing());
   return response;
 }
 
 Result<proto::BucketResponse> BucketService::List(const Request& request) const {
   const proto::Caller& caller = request.caller();
   const auto at = names_.Resolve(&caller, request.path(), Purpose::kExempt);
-  const auto root = TargetOf(at);
-  if (!root) return Fail(root.error());
-  if (!root->is_directory()) return Fail(Code::kNotDirectory, at->path.Quoted() + " is a file");
+  PICKET_ASSIGN(root, TargetOf(at));
+  if (!root.is_directory()) return Fail(Code::kNotDirectory, at->path.Quoted() + " is a file");
   Result<std::vector<Entry>> entries;
   if (caller.has_scope()) {  // which must not learn another name, not even as `next`
     auto own = ResolveBucket(names_, caller, caller.scope().bucket());
@@ -101,8 +99,8 @@ Result<proto::BucketResponse> BucketService::List(const Request& request) const 
       entries->push_back(std::move(*own->target));
     }
   } else {
-    PICKET_TRY(CheckListing(names_, caller, *root));
-    entries = names_.List(root->id, request.start_after(), kNamesPerPage);
+    PICKET_TRY(CheckListing(names_, caller, root));
+    entries = names_.List(root.id, request.start_after(), kNamesPerPage);
   }
   if (!entries) return Fail(entries.error());
   Response response;
@@ -113,22 +111,20 @@ Result<proto::BucketResponse> BucketService::List(const Request& request) const 
       response.set_hidden(response.hidden() + 1);
       continue;
     }
-    const auto settings = SettingsOfBucket(names_.store(), entry);
-    if (!settings) return Fail(settings.error());
+    PICKET_ASSIGN(settings, SettingsOfBucket(names_.store(), entry));
     proto::BucketSummary& summary = *response.add_buckets();
     *summary.mutable_status() = ToFileStatus(entry, false);
-    summary.set_public_reading(!settings->policy().keys().empty());
-    summary.set_public_listing(HasPublicListing(*settings));
-    summary.set_cors_rules(static_cast<uint32_t>(settings->cors().rules_size()));
-    summary.set_expiry_rules(static_cast<uint32_t>(settings->lifecycle().rules_size()));
+    summary.set_public_reading(!settings.policy().keys().empty());
+    summary.set_public_listing(HasPublicListing(settings));
+    summary.set_cors_rules(static_cast<uint32_t>(settings.cors().rules_size()));
+    summary.set_expiry_rules(static_cast<uint32_t>(settings.lifecycle().rules_size()));
   }
   return response;
 }
 
 Result<proto::BucketResponse> BucketService::IsPublic(const Request& request) const {
-  const auto at = Find(request);
-  if (!at) return Fail(at.error());
-  const Entry& entry = *at->target;
+  PICKET_ASSIGN(at, Find(request));
+  const Entry& entry = *at.target;
   Response response;
   if (NamesObject(request)) {
     // Never by a policy: gateways show this as the ACL, which tools copy to other keys (I865).
@@ -136,31 +132,28 @@ Result<proto::BucketResponse> BucketService::IsPublic(const Request& request) co
     response.set_is_public(response.public_by_acl());
     return response;
   }
-  const auto settings = SettingsOfBucket(names_.store(), entry);
-  if (!settings) return Fail(settings.error());
-  response.set_public_by_acl(settings->public_listing());
-  response.set_is_public(HasPublicListing(*settings) || !settings->policy().keys().empty());
+  PICKET_ASSIGN(settings, SettingsOfBucket(names_.store(), entry));
+  response.set_public_by_acl(settings.public_listing());
+  response.set_is_public(HasPublicListing(settings) || !settings.policy().keys().empty());
   return response;
 }
 
 Result<proto::BucketResponse> BucketService::Change(const Request& request, Batch* batch) {
-  auto at = Find(request);
-  if (!at) return Fail(at.error());
-  Entry& entry = *at->target;
+  PICKET_ASSIGN(at, Find(request));
+  Entry& entry = *at.target;
   const record::Inode before = entry.inode;
-  PICKET_TRY(NamesObject(request) ? ChangeObjectAcl(request, &*at) : ChangeSettings(request, batch, &entry));
+  PICKET_TRY(NamesObject(request) ? ChangeObjectAcl(request, &at) : ChangeSettings(request, batch, &entry));
   names_.PutInode(batch, &entry);
   const bool same_acl = HasSameAcl(before, entry.inode);
   const std::string acl = same_acl ? "" : FullAcl::Of(entry.inode).ToProto().SerializeAsString();
   NamespaceEvent event = EventOf(EventKind::kAttributes, entry, same_acl ? kEventMode : kEventAcl);
   event.detail = acl;
-  NoteEventAtEachName(names_, batch, event, entry, at->path);
+  NoteEventAtEachName(names_, batch, event, entry, at.path);
   return Response();
 }
 
 Status BucketService::ChangeSettings(const Request& request, Batch* batch, Entry* bucket) {
-  auto settings = SettingsOfBucket(names_.store(), *bucket);
-  if (!settings) return Fail(settings.error());
+  PICKET_ASSIGN(settings, SettingsOfBucket(names_.store(), *bucket));
   const proto::BucketSettings& given = request.settings();
   proto::BucketSettings known = given;
   known.DiscardUnknownFields();
@@ -169,34 +162,33 @@ Status BucketService::ChangeSettings(const Request& request, Batch* batch, Entry
         Error(Code::kUnsupported, "this master cannot enforce all of these settings").WithNextStep("upgrade it"));
   }
   if (request.action() == Request::SET_CORS) {
-    settings->clear_cors();
-    if (given.has_cors()) *settings->mutable_cors() = given.cors();
+    settings.clear_cors();
+    if (given.has_cors()) *settings.mutable_cors() = given.cors();
   } else if (request.action() == Request::SET_POLICY) {
-    settings->clear_policy();
-    if (given.has_policy()) *settings->mutable_policy() = given.policy();
+    settings.clear_policy();
+    if (given.has_policy()) *settings.mutable_policy() = given.policy();
   } else if (request.action() == Request::SET_LIFECYCLE) {
-    settings->clear_lifecycle();
+    settings.clear_lifecycle();
     if (given.has_lifecycle()) {
-      *settings->mutable_lifecycle() = given.lifecycle();
-      PICKET_TRY(AdmitLifecycle(env_, names_.store(), request.caller(), *bucket, settings->mutable_lifecycle()));
+      *settings.mutable_lifecycle() = given.lifecycle();
+      PICKET_TRY(AdmitLifecycle(env_, names_.store(), request.caller(), *bucket, settings.mutable_lifecycle()));
     }
   } else {
-    settings->set_public_listing(request.canned_acl() == proto::CANNED_PUBLIC_READ);
+    settings.set_public_listing(request.canned_acl() == proto::CANNED_PUBLIC_READ);
     if (request.canned_acl() == proto::CANNED_PRIVATE) LeaveToOwner(&bucket->inode);
   }
   names_.NoteBucketSettings();
-  return PutBucketSettings(batch, *settings, bucket);
+  return PutBucketSettings(batch, settings, bucket);
 }
 
 Status BucketService::ChangeObjectAcl(const Request& request, Resolved* at) const {
-  const auto bucket = BucketOf(names_, RulesOfRequest(request).bucket_depth, *at);
-  if (!bucket) return Fail(bucket.error());
+  PICKET_ASSIGN(bucket, BucketOf(names_, RulesOfRequest(request).bucket_depth, *at));
   Entry& object = *at->target;
   object.inode.set_public_read(request.canned_acl() == proto::CANNED_PUBLIC_READ);
   const bool is_private = request.canned_acl() == proto::CANNED_PRIVATE;
   if (is_private) LeaveToOwner(&object.inode);
   // Anonymous requests read as the bucket's owner, who must also stay able to list and empty each directory.
-  if (!is_private || object.is_directory()) ShareWithBucketOwner(bucket->inode.owner(), &object.inode);
+  if (!is_private || object.is_directory()) ShareWithBucketOwner(bucket.inode.owner(), &object.inode);
   return {};
 }
 

@@ -17,18 +17,15 @@
 namespace picket {
 
 Result<ExpiryJudge> ExpiryJudge::Of(const Sources& sources, InodeId bucket) {
-  auto row = sources.names.store().GetAs<proto::BucketSettings>(keys::Bucket(bucket));
-  if (!row) return Fail(row.error());
-  if (!*row || (*row)->lifecycle().rules().empty()) return Fail(Code::kNotFound, "the bucket has no expiry rules");
-  auto path = sources.names.PathOf(bucket);
-  if (!path) return Fail(path.error());
-  if (!*path || (*path)->is_root() || Trash::Contains(**path)) return Fail(Code::kNotFound, "the bucket is deleted");
-  const auto entry = sources.names.Get(bucket);
-  if (!entry) return Fail(entry.error());
+  PICKET_ASSIGN(row, sources.names.store().GetAs<proto::BucketSettings>(keys::Bucket(bucket)));
+  if (!row || row->lifecycle().rules().empty()) return Fail(Code::kNotFound, "the bucket has no expiry rules");
+  PICKET_ASSIGN(path, sources.names.PathOf(bucket));
+  if (!path || path->is_root() || Trash::Contains(*path)) return Fail(Code::kNotFound, "the bucket is deleted");
+  PICKET_ASSIGN(entry, sources.names.Get(bucket));
   // S3 clients could neither see nor remove its rules.
-  if (Namespace::ParentId(entry->inode).value != (*row)->lifecycle().parent())
-    return Fail(Code::kConflict, (*path)->Quoted() + " was moved to another directory after its rules were set");
-  return ExpiryJudge(sources, std::move(*(*row)->mutable_lifecycle()), *entry, std::move(**path));
+  if (Namespace::ParentId(entry.inode).value != row->lifecycle().parent())
+    return Fail(Code::kConflict, path->Quoted() + " was moved to another directory after its rules were set");
+  return ExpiryJudge(sources, std::move(*row->mutable_lifecycle()), entry, std::move(*path));
 }
 
 ExpiryJudge::ExpiryJudge(const Sources& sources, proto::Lifecycle rules, const Entry& bucket, Path path)
@@ -61,13 +58,11 @@ Result<std::optional<std::string_view>> ExpiryJudge::DueBy(const std::string& ke
 Result<ExpiryJudge::Page> ExpiryJudge::ListObjects(const std::string& directory, const std::string& after) const {
   Page page;
   if (!MayExpireBelow(rules_, directory)) return page;
-  const auto parent = TargetOf(in_.names.Resolve(&owner_, PathOfKey(directory), Purpose::kInPlace));
-  if (!parent) return Fail(parent.error());
-  if (!parent->is_directory()) return page;
-  PICKET_TRY(CheckListing(in_.names, owner_, *parent));
-  auto listed = in_.names.ListPage(*parent, after, kPageEntries);
-  if (!listed) return Fail(listed.error());
-  for (const Entry& entry : listed->entries) {
+  PICKET_ASSIGN(parent, TargetOf(in_.names.Resolve(&owner_, PathOfKey(directory), Purpose::kInPlace)));
+  if (!parent.is_directory()) return page;
+  PICKET_TRY(CheckListing(in_.names, owner_, parent));
+  PICKET_ASSIGN(listed, in_.names.ListPage(parent, after, kPageEntries));
+  for (const Entry& entry : listed.entries) {
     std::string key = directory + entry.inode.name() + (entry.is_directory() ? "/" : "");
     if (key.size() > kMaxObjectKeyBytes || IsUploadDirectory(entry) || !MayExpireBelow(rules_, key)) continue;
     if (entry.is_directory()) page.directories.push_back(entry.inode.name());
@@ -75,8 +70,8 @@ Result<ExpiryJudge::Page> ExpiryJudge::ListObjects(const std::string& directory,
     if (!due && !in_.names.store().has_missed()) return Fail(due.error());
     if (due && *due) page.candidates.push_back(std::move(key));
   }
-  page.last = std::move(listed->last);
-  page.entries = listed->looked;
+  page.last = std::move(listed.last);
+  page.entries = listed.looked;
   return page;
 }
 
@@ -99,47 +94,40 @@ bool ExpiryJudge::IsInUse(InodeId file) const {
 }
 
 Status ExpiryJudge::ReadRowsOfRemoval(const Entry& entry, const Path& path) const {
-  auto parent = in_.names.ParentOf(entry);
-  if (!parent) return Fail(parent.error());
+  PICKET_ASSIGN(parent, in_.names.ParentOf(entry));
   PICKET_TRY(in_.names.Get(kRootInode));
   Batch unused;
   Entry file = entry;
   PICKET_TRY(in_.names.DropPurgedNames(&unused, &file));
-  const auto trash = in_.names.Lookup(kRootInode, kTrashName);
-  if (!trash) return Fail(trash.error());
-  if (*trash) PICKET_TRY(in_.names.Lookup((*trash)->id, owner_.user()));
+  PICKET_ASSIGN(trash, in_.names.Lookup(kRootInode, kTrashName));
+  if (trash) PICKET_TRY(in_.names.Lookup(trash->id, owner_.user()));
   return Pruning(in_.names, in_.sessions, in_.purge)
-      .Plan(std::move(*parent), path.Parent(), entry, path_.names().size());
+      .Plan(std::move(parent), path.Parent(), entry, path_.names().size());
 }
 
 Result<std::optional<ExpiryJudge::Deletion>> ExpiryJudge::PlanDeletion(const std::string& key) const {
-  const auto at = in_.names.Resolve(nullptr, PathOfKey(key), Purpose::kExempt);
-  if (!at) return Fail(at.error());
-  if (!at->target || at->target->is_directory() != key.ends_with('/')) return std::nullopt;
-  const Entry& entry = *at->target;
+  PICKET_ASSIGN(at, in_.names.Resolve(nullptr, PathOfKey(key), Purpose::kExempt));
+  if (!at.target || at.target->is_directory() != key.ends_with('/')) return std::nullopt;
+  const Entry& entry = *at.target;
   if (IsInUse(entry.id) && !PICKET_MUTANT(expiry_skips_open)) return std::nullopt;
   // The writer of a replacement may be editing a copy of the present file.
-  const auto replacements = PendingFilesAt(in_.names, in_.sessions, at->directory->id, at->path.name());
-  if (!replacements) return Fail(replacements.error());
-  if (!replacements->empty() && !PICKET_MUTANT(expiry_skips_replaced)) return std::nullopt;
-  const auto moved_ns = LastMove(*at);
-  if (!moved_ns) return Fail(moved_ns.error());
-  const auto due = DueBy(key, entry, *moved_ns);
-  if (!due) return Fail(due.error());
-  if (!*due && !PICKET_MUTANT(expiry_judged_again)) return std::nullopt;
+  PICKET_ASSIGN(replacements, PendingFilesAt(in_.names, in_.sessions, at.directory->id, at.path.name()));
+  if (!replacements.empty() && !PICKET_MUTANT(expiry_skips_replaced)) return std::nullopt;
+  PICKET_ASSIGN(moved_ns, LastMove(at));
+  PICKET_ASSIGN(due, DueBy(key, entry, moved_ns));
+  if (!due && !PICKET_MUTANT(expiry_judged_again)) return std::nullopt;
   if (entry.is_directory()) {
-    const auto stays = Pruning(in_.names, in_.sessions, in_.purge).MustStay(entry);
-    if (!stays) return Fail(stays.error());
-    if (*stays) return std::nullopt;
+    PICKET_ASSIGN(stays, Pruning(in_.names, in_.sessions, in_.purge).MustStay(entry));
+    if (stays) return std::nullopt;
   }
   proto::DeleteRequest request;
-  request.set_path(at->path.Absolute());
+  request.set_path(at.path.Absolute());
   request.mutable_from_s3()->set_bucket_depth(static_cast<uint32_t>(path_.names().size()));
   request.set_trash_yields(true);
   *request.mutable_caller() = owner_;
   PICKET_TRY(CheckAccess(in_.names, request));
-  PICKET_TRY(ReadRowsOfRemoval(entry, at->path));
-  return Deletion{std::move(request), std::string(due->value_or(""))};
+  PICKET_TRY(ReadRowsOfRemoval(entry, at.path));
+  return Deletion{std::move(request), std::string(due.value_or(""))};
 }
 
 std::string ExpiryJudge::UploadRows() const { return std::string(keys::kUploads) + PathOfKey(""); }
@@ -148,10 +136,9 @@ Result<ExpiryJudge::Page> ExpiryJudge::ListUploads(const std::string& after) con
   Page page;
   if (std::ranges::none_of(rules_.rules(), &proto::LifecycleRule::has_upload_days)) return page;
   const std::string prefix = UploadRows();
-  auto rows = in_.names.store().Scan(prefix, after.starts_with(prefix) ? after : "", kPageEntries);
-  if (!rows) return Fail(rows.error());
-  for (MetaRow& row : *rows) page.candidates.push_back(std::move(row.key));
-  page.entries = rows->size();
+  PICKET_ASSIGN(rows, in_.names.store().Scan(prefix, after.starts_with(prefix) ? after : "", kPageEntries));
+  for (MetaRow& row : rows) page.candidates.push_back(std::move(row.key));
+  page.entries = rows.size();
   if (page.entries == kPageEntries) page.last = page.candidates.back();
   return page;
 }
@@ -160,17 +147,15 @@ Result<std::optional<ExpiryJudge::Abort>> ExpiryJudge::PlanAbort(const std::stri
   const std::string prefix = UploadRows();
   if (!row_key.starts_with(prefix)) return std::nullopt;  // the bucket was renamed
   const std::string key = row_key.substr(prefix.size(), row_key.rfind('\0') - prefix.size());
-  const auto target = Path::Parse(PathOfKey(key));
-  if (!target) return Fail(target.error());
-  auto upload = in_.uploads().FindToManage(*target, UploadTable::IdIn(row_key), owner_);
-  if (!upload) return Fail(upload.error());
-  const auto date = ExpiryOfUpload(rules_, key, upload->row.started_ns(), in_.clock.day_seconds());
-  if (!date || date->seconds > in_.clock.seconds() || in_.sessions.HasPendingIn(upload->directory.id, InodeId()))
+  PICKET_ASSIGN(target, Path::Parse(PathOfKey(key)));
+  PICKET_ASSIGN(upload, in_.uploads().FindToManage(target, UploadTable::IdIn(row_key), owner_));
+  const auto date = ExpiryOfUpload(rules_, key, upload.row.started_ns(), in_.clock.day_seconds());
+  if (!date || date->seconds > in_.clock.seconds() || in_.sessions.HasPendingIn(upload.directory.id, InodeId()))
     return std::nullopt;
   const Purpose purpose = PICKET_MUTANT(expiry_upload_guarded) ? Purpose::kExempt : Purpose::kLive;
-  PICKET_TRY(in_.names.Resolve(&owner_, kRootInode, upload->path, purpose));
-  PICKET_TRY(ReadRowsOfRemoval(upload->directory, upload->path));
-  return Abort{std::move(*upload), owner_.user(), std::string(date->rule_id)};
+  PICKET_TRY(in_.names.Resolve(&owner_, kRootInode, upload.path, purpose));
+  PICKET_TRY(ReadRowsOfRemoval(upload.directory, upload.path));
+  return Abort{std::move(upload), owner_.user(), std::string(date->rule_id)};
 }
 
 }  // namespace picket

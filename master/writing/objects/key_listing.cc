@@ -64,10 +64,9 @@ Result<bool> KeyListing::VisitEntries(const Entry& directory, const std::string&
     if (cursor_.room() == 0 || cost_ >= cost_limit_) return false;
     // On the way back to a position further down, most of a page would be read for nothing.
     const bool few = folded || (!advanced && cost_ >= step_size_) || position().contains('/');
-    const auto next = order.Next(position(), std::min(page_size, taken + (few ? 1 : cursor_.room())));
-    if (!next) return Fail(next.error());
-    if (!*next) break;
-    const Entry& entry = **next;
+    PICKET_ASSIGN(next, order.Next(position(), std::min(page_size, taken + (few ? 1 : cursor_.room()))));
+    if (!next) break;
+    const Entry& entry = *next;
     const std::string child = key + entry.inode.name() + (entry.is_directory() ? "/" : "");
     const bool wanted = child.starts_with(cursor_.prefix());
     if (!wanted && child > cursor_.prefix()) break;

@@ -47,10 +47,9 @@ StepResult ObjectExpiry::Step(const TaskContext& task) {
   if (!in_use_.IsComplete()) co_return NextStep::Pause(kAwaitReportsPause);
   const auto next = unfinished_.upper_bound(last_turn_);
   last_turn_ = next != unfinished_.end() ? *next : *unfinished_.begin();
-  const auto entries = co_await Advance(task, last_turn_);
-  if (!entries) co_return Fail(entries.error());
+  PICKET_CO_ASSIGN(entries, co_await Advance(task, last_turn_));
   ++pages_;
-  co_return NextStep::Pause(kExpiryPausePerPage + kExpiryPausePerEntry * static_cast<int64_t>(*entries));
+  co_return NextStep::Pause(kExpiryPausePerPage + kExpiryPausePerEntry * static_cast<int64_t>(entries));
 }
 
 Task<Status> ObjectExpiry::FindBuckets() {
@@ -148,14 +147,13 @@ Task<Status> ObjectExpiry::DeleteIfDue(const TaskContext& task, InodeId bucket, 
   PICKET_CO_TRY(task.MayGoOn());
   Batch batch;
   const proto::DeleteRequest& request = (*planned)->request;
-  const auto deleted = files_.Delete(request, &batch);
-  if (!deleted) co_return Fail(deleted.error());
+  PICKET_CO_ASSIGN(deleted, files_.Delete(request, &batch));
   PICKET_CO_TRY(task.duty().Stage(std::move(batch)));
   audit_.Record({.task = "expiry",
                  .path = request.path(),
                  .user = request.caller().user(),
                  .rule = (*planned)->rule_id,
-                 .to = deleted->trash_path()});
+                 .to = deleted.trash_path()});
   env_.Reached("object_expired");
   ++removed_;
   co_return Status();

@@ -92,21 +92,19 @@ Task<Result<proto::UploadResponse>> ObjectService::ServeUpload(proto::UploadRequ
 }
 
 Result<StoredUpload> ObjectService::Find(const proto::UploadRequest& request) const {
-  const auto at = CheckAccess(names_, request);
-  if (!at) return Fail(at.error());
+  PICKET_ASSIGN(at, CheckAccess(names_, request));
   if (request.action() == proto::UploadRequest::ABORT) {
-    return files_.uploads().FindToManage(at->path, request.id(), request.caller());
+    return files_.uploads().FindToManage(at.path, request.id(), request.caller());
   }
-  return files_.uploads().Find(at->path, request.id(), SessionUserOf(names_, request.caller()));
+  return files_.uploads().Find(at.path, request.id(), SessionUserOf(names_, request.caller()));
 }
 
 Result<proto::UploadResponse> ObjectService::Get(const proto::UploadRequest& request) const {
   const auto upload = Find(request);
   if (!upload && upload.error().detail == ErrorDetail::kNoUpload && !request.completed_etag().empty()) {
     // The caller may lack the right to read, but shows that it knows the upload's ID and its content.
-    const auto at = CheckAccess(names_, request);
-    if (!at) return Fail(at.error());
-    const proto::ContentTag tag = at->target ? at->target->inode.content_tag() : proto::ContentTag();
+    PICKET_ASSIGN(at, CheckAccess(names_, request));
+    const proto::ContentTag tag = at.target ? at.target->inode.content_tag() : proto::ContentTag();
     if (!request.id().empty() && tag.upload_id() == request.id() && tag.etag() == request.completed_etag()) {
       proto::UploadResponse completed;
       completed.set_revision(store_.revision());
@@ -122,41 +120,38 @@ Result<proto::UploadResponse> ObjectService::Get(const proto::UploadRequest& req
 }
 
 Result<proto::UploadResponse> ObjectService::Begin(const proto::UploadRequest& request, Batch* batch) {
-  auto at = CheckAccess(names_, request);
-  if (!at) return Fail(at.error());
-  if (at->target && at->target->is_directory()) {
-    return Fail(Code::kIsDirectory, fmt::format("{} is a directory", at->path.Quoted()));
+  PICKET_ASSIGN(at, CheckAccess(names_, request));
+  if (at.target && at.target->is_directory()) {
+    return Fail(Code::kIsDirectory, fmt::format("{} is a directory", at.path.Quoted()));
   }
   OpenFiles::CreateSpec spec;
   spec.parents = true;
   spec.as = {request.owner(), request.group(), 0700};
   PICKET_TRY(CheckOwnership(spec.as));
   const uint32_t bucket_depth = RulesOfRequest(request).bucket_depth;
-  PICKET_TRY(NoteBucketOwner(names_, bucket_depth, *at, &spec.as));
+  PICKET_TRY(NoteBucketOwner(names_, bucket_depth, at, &spec.as));
   spec.as.shares_file = false;  // the parts are their writer's alone
-  const auto xattrs = WithObjectAttributes({}, request.attributes(), at->path);
-  if (!xattrs) return Fail(xattrs.error());
-  const auto count = files_.uploads().CountOf(request.owner());
-  if (!count) return Fail(count.error());
-  if (*count >= max_uploads_per_user_ && !PICKET_MUTANT(s3_upload_limit)) {
+  PICKET_ASSIGN(xattrs, WithObjectAttributes({}, request.attributes(), at.path));
+  PICKET_ASSIGN(count, files_.uploads().CountOf(request.owner()));
+  if (count >= max_uploads_per_user_ && !PICKET_MUTANT(s3_upload_limit)) {
     return Fail(Error(Code::kNoSpace, fmt::format("user {} has {} unfinished multipart uploads, which is the limit",
-                                                  Quoted(request.owner()), *count))
+                                                  Quoted(request.owner()), count))
                     .WithDetail(ErrorDetail::kTooManyUploads)
                     .WithNextStep("complete or abort some"));
   }
-  PICKET_TRY(QuotaLimits(names_).CheckRoom(at->directory->id, {.names = 1}));
-  PICKET_TRY(files_.MakeParents(batch, spec, &*at));
+  PICKET_TRY(QuotaLimits(names_).CheckRoom(at.directory->id, {.names = 1}));
+  PICKET_TRY(files_.MakeParents(batch, spec, &at));
 
   // Nothing can fail from here on.
-  Entry directory = names_.NewInodeIn(batch, *at->directory, kDirectoryInode, spec.as);
+  Entry directory = names_.NewInodeIn(batch, *at.directory, kDirectoryInode, spec.as);
   const std::string id = fmt::format("{:016x}{:016x}", directory.id.value, env_.Random());
   directory.inode.set_mode(directory.inode.mode() | 0700);  // whatever a default ACL says
   directory.inode.set_subdirectories(0);
-  PutXattrs(batch, *xattrs, &directory);
-  names_.Touch(batch, &*at->directory, 1);
-  names_.Link(batch, at->directory->id, UploadDirectoryName(id), &directory);
-  NoteEventIn(batch, EventKind::kCreate, directory, at->path.Parent().names());
-  StoredUpload upload{.key = UploadTable::KeyOf(at->path, id), .of_owner = *count};
+  PutXattrs(batch, xattrs, &directory);
+  names_.Touch(batch, &*at.directory, 1);
+  names_.Link(batch, at.directory->id, UploadDirectoryName(id), &directory);
+  NoteEventIn(batch, EventKind::kCreate, directory, at.path.Parent().names());
+  StoredUpload upload{.key = UploadTable::KeyOf(at.path, id), .of_owner = count};
   upload.row.set_directory(directory.id.value);
   upload.row.set_owner(request.owner());
   upload.row.set_started_ns(store_.age_clock().Read().stamp_ns());
@@ -166,9 +161,8 @@ Result<proto::UploadResponse> ObjectService::Begin(const proto::UploadRequest& r
 }
 
 Result<proto::UploadResponse> ObjectService::Abort(const proto::UploadRequest& request, Batch* batch) {
-  const auto upload = Find(request);
-  if (!upload) return Fail(upload.error());
-  PICKET_TRY(files_.uploads().Abort(batch, *upload, sessions_));
+  PICKET_ASSIGN(upload, Find(request));
+  PICKET_TRY(files_.uploads().Abort(batch, upload, sessions_));
   return proto::UploadResponse();
 }
 

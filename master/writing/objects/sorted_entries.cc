@@ -15,23 +15,21 @@ Status SortedEntries::Resume(std::string_view position) {
     const std::string_view name = first.substr(0, size);
     if (name == kSnapshotsName || name.contains('\0')) continue;
     ++*cost_;
-    auto entry = names_.Lookup(directory_, name);
-    if (!entry) return Fail(entry.error());
-    if (*entry && (*entry)->is_directory()) held_.push_back(std::move(**entry));
+    PICKET_ASSIGN(entry, names_.Lookup(directory_, name));
+    if (entry && entry->is_directory()) held_.push_back(std::move(*entry));
   }
   return {};
 }
 
 Status SortedEntries::ReadPage(std::string_view position, size_t size) {
   constexpr size_t kOtherNamesPerRow = 8;  // so many take as long to parse as a row
-  auto page = names_.ListPage(directory_, std::max<std::string_view>(scanned_, position), size);
-  if (!page) return Fail(page.error());
-  *cost_ += 1 + page->looked;
-  for (Entry& entry : page->entries) {
+  PICKET_ASSIGN(page, names_.ListPage(directory_, std::max<std::string_view>(scanned_, position), size));
+  *cost_ += 1 + page.looked;
+  for (Entry& entry : page.entries) {
     *cost_ += static_cast<size_t>(entry.inode.other_names_size()) / kOtherNamesPerRow;
     page_.push_back(std::move(entry));
   }
-  scanned_ = std::move(page->last);
+  scanned_ = std::move(page.last);
   complete_ = scanned_.empty();
   if (page_.empty() && !complete_) page_.emplace_back().inode.set_name(scanned_);
   return {};

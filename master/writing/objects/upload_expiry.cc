@@ -21,16 +21,15 @@ Task<Status> UploadExpiry::Pass(const TaskContext& task) {
   constexpr size_t kRowsPerCommit = 64;
   Status outcome;
   for (std::string after;;) {
-    const auto rows = store_.Scan(keys::kUploads, after, kRowsPerCommit);
-    if (!rows) co_return Fail(rows.error());
-    if (rows->empty()) break;
-    for (const MetaRow& row : *rows) {
+    PICKET_CO_ASSIGN(rows, store_.Scan(keys::kUploads, after, kRowsPerCommit));
+    if (rows.empty()) break;
+    for (const MetaRow& row : rows) {
       co_await store_.Preload([&] { std::ignore = uploads_.Read(row.key); });
       PICKET_CO_TRY(task.MayGoOn());
       if (Status examined = Examine(task.duty(), row.key); !examined) outcome = std::move(examined);
       co_await env_.Sleep(0ns);
     }
-    after = rows->back().key;
+    after = rows.back().key;
     PICKET_CO_TRY(co_await store_.ReadBarrier());
     task.NoteProgress();
   }
@@ -38,10 +37,9 @@ Task<Status> UploadExpiry::Pass(const TaskContext& task) {
 }
 
 Status UploadExpiry::Examine(DutyHandle duty, std::string key) {
-  const auto found = uploads_.Read(std::move(key));
-  if (!found) return Fail(found.error());
-  if (!*found) return {};
-  const StoredUpload& upload = **found;
+  PICKET_ASSIGN(found, uploads_.Read(std::move(key)));
+  if (!found) return {};
+  const StoredUpload& upload = *found;
   const bool exists = !upload.path.is_root();
   const record::Inode& inode = upload.directory.inode;  // in format 8, only its ctime shows the last change
   const int64_t changed_ns = std::max(inode.ctime_ns(), Namespace::ArrivalOf(inode));

@@ -27,15 +27,13 @@ UploadListing::UploadListing(MetaStore& store, const Namespace& names, UploadTab
 Result<bool> UploadListing::Step() {
   constexpr size_t kRowsPerStep = 128;
   constexpr size_t kDirectoriesPerStep = 2048;
-  const auto bucket = ResolveBucket(names_, request_.caller(), request_.path());
-  if (!bucket) return Fail(bucket.error());
-  PICKET_TRY(CheckListing(names_, request_.caller(), *bucket->target));
-  const std::string directory = bucket->path.Absolute() + "/";
+  PICKET_ASSIGN(bucket, ResolveBucket(names_, request_.caller(), request_.path()));
+  PICKET_TRY(CheckListing(names_, request_.caller(), *bucket.target));
+  const std::string directory = bucket.path.Absolute() + "/";
   const std::string base = std::string(keys::kUploads) + directory;
-  const auto rows = store_.Scan(base + request_.prefix(), base + cursor_.position(), kRowsPerStep);
-  if (!rows) return Fail(rows.error());
+  PICKET_ASSIGN(rows, store_.Scan(base + request_.prefix(), base + cursor_.position(), kRowsPerStep));
   size_t directories = 0;
-  for (const MetaRow& row : *rows) {
+  for (const MetaRow& row : rows) {
     response_.set_more(cursor_.room() == 0);
     if (response_.more() || directories >= kDirectoriesPerStep) return response_.more();
     const std::string_view position = std::string_view(row.key).substr(base.size());
@@ -47,7 +45,7 @@ Result<bool> UploadListing::Step() {
     directories += target->names().size();
     PICKET_TRY(Add(*target, key, UploadTable::IdIn(position)));
   }
-  return rows->size() < kRowsPerStep;
+  return rows.size() < kRowsPerStep;
 }
 
 Status UploadListing::Add(const Path& target, std::string_view key, std::string_view id) {

@@ -63,25 +63,22 @@ Task<Result<proto::AclResponse>> AclService::Get(proto::AclRequest request) {
 }
 
 Result<proto::AclResponse> AclService::Change(const proto::AclRequest& request, Batch* batch) {
-  auto at = CheckAccess(names_, request);
-  if (!at) return Fail(at.error());
-  PICKET_TRY(files_.CheckTarget(request.conditions(), *at));
-  Entry& entry = *at->target;
-  const auto acl = ChangedAcl(entry.inode, request);
-  if (!acl) return Fail(acl.error());
+  PICKET_ASSIGN(at, CheckAccess(names_, request));
+  PICKET_TRY(files_.CheckTarget(request.conditions(), at));
+  Entry& entry = *at.target;
+  PICKET_ASSIGN(acl, ChangedAcl(entry.inode, request));
   const bool sets_others = OthersMayRead(entry.inode) || SetsRightsOfOthers(request);
-  acl->StoreIn(&entry.inode);
-  const auto still_public = FollowRightsOfOthers(names_, batch, sets_others, &entry);
-  if (!still_public) return Fail(still_public.error());
+  acl.StoreIn(&entry.inode);
+  PICKET_ASSIGN(still_public, FollowRightsOfOthers(names_, batch, sets_others, &entry));
   if (SetsAccessEntries(request)) ClearSetGroupIdOfOutsider(names_, request.caller(), &entry.inode);
   names_.PutInode(batch, &entry);
-  const std::string entries = acl->ToProto().SerializeAsString();
+  const std::string entries = acl.ToProto().SerializeAsString();
   NamespaceEvent event = EventOf(EventKind::kAttributes, entry, kEventAcl);
   event.detail = entries;
-  NoteEventAtEachName(names_, batch, event, entry, at->path);
+  NoteEventAtEachName(names_, batch, event, entry, at.path);
   proto::AclResponse response;
   *response.mutable_status() = files_.StatusOf(entry);
-  still_public->ShowIn(response.mutable_status());
+  still_public.ShowIn(response.mutable_status());
   return response;
 }
 

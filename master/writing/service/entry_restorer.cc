@@ -140,16 +140,14 @@ Result<Entry> EntryRestorer::SourceOf(const Request& request, const std::string&
 
 Result<EntryRestorer::Response> EntryRestorer::Restore(const Request& request, Batch* batch, Portion* portion) {
   *portion = {};
-  const auto at = names_.Resolve(&request.caller(), request.path(), Purpose::kInPlace);
-  if (!at) return Fail(at.error());
-  PICKET_TRY(CheckOutsideTrash(at->path));
-  const auto source = SourceOf(request, request.source());
-  if (!source) return Fail(source.error());
-  if (request.version() != 0) return Extend(request, *source, *at, batch, portion);
-  const Entry* const present = at->target_or_null();
-  if (present == nullptr) return Create(request, *source, *at, batch, portion);
-  if (present->is_directory() && source->is_directory()) return ResetDirectory(request, *source, *at, batch);
-  return Fail(Code::kAlreadyExists, at->path.Quoted() + " exists");
+  PICKET_ASSIGN(at, names_.Resolve(&request.caller(), request.path(), Purpose::kInPlace));
+  PICKET_TRY(CheckOutsideTrash(at.path));
+  PICKET_ASSIGN(source, SourceOf(request, request.source()));
+  if (request.version() != 0) return Extend(request, source, at, batch, portion);
+  const Entry* const present = at.target_or_null();
+  if (present == nullptr) return Create(request, source, at, batch, portion);
+  if (present->is_directory() && source.is_directory()) return ResetDirectory(request, source, at, batch);
+  return Fail(Code::kAlreadyExists, at.path.Quoted() + " exists");
 }
 
 Result<Entry> EntryRestorer::CheckCreation(const Request& request, const Entry& source) const {
@@ -158,12 +156,11 @@ Result<Entry> EntryRestorer::CheckCreation(const Request& request, const Entry& 
   creation.set_owner(request.caller().user());
   *creation.mutable_special() = source.inode.special();
   *creation.mutable_caller() = request.caller();
-  auto at = CheckAccess(names_, creation);
-  if (!at) return Fail(at.error());
-  if (Status parent = at->CheckParent(); !parent) {
+  PICKET_ASSIGN(at, CheckAccess(names_, creation));
+  if (Status parent = at.CheckParent(); !parent) {
     return Fail(std::move(parent.error()).WithNextStep("restore or create that directory, or choose another target"));
   }
-  return std::move(at->directory).value_or(Entry());
+  return std::move(at.directory).value_or(Entry());
 }
 
 Result<RestoredCopies::Family> EntryRestorer::FamilyToJoin(const RestoredCopies::Family& family) const {
@@ -183,19 +180,16 @@ QuotaLimits::Restoration EntryRestorer::RestorationOf(const Entry& source, const
 
 Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, const Entry& source, const Resolved& at,
                                                       Batch* batch, Portion* portion) {
-  auto parent = CheckCreation(request, source);
-  if (!parent) return Fail(parent.error());
-  Entry& directory = *parent;
-  const auto xattrs = XattrsToRestore(names_, request.caller(), source, Entry());
-  if (!xattrs) return Fail(xattrs.error());
+  PICKET_ASSIGN(parent, CheckCreation(request, source));
+  Entry& directory = parent;
+  PICKET_ASSIGN(xattrs, XattrsToRestore(names_, request.caller(), source, Entry()));
   if (source.is_file()) PICKET_TRY(ReadPortion(source, 0, portion));
   PICKET_TRY(QuotaLimits(names_).CheckSize(directory));
   RestoredCopies& copies = names_.quotas().restored().copies();
   const auto family = copies.FamilyOf(source.id);
-  auto joined = family ? FamilyToJoin(*family) : family;
-  if (!joined) return Fail(joined.error());
+  PICKET_ASSIGN(joined, family ? FamilyToJoin(*family) : family);
   QuotaLimits::Restoration restoration = RestorationOf(source, *portion);
-  restoration.joins = joined->members.size() < RestoredCopies::kMaxMembers;
+  restoration.joins = joined.members.size() < RestoredCopies::kMaxMembers;
   PICKET_TRY(QuotaLimits(names_).CheckRestoration(directory.id, restoration));
 
   // Nothing can fail from here on.
@@ -203,12 +197,12 @@ Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, co
   Entry entry = names_.NewInode(batch, source.inode.type(), {});
   entry.inode.set_volume(directory.inode.volume());
   if (restoration.joins) {
-    joined->members.push_back(entry.id);
-    copies.Store(batch, *family, std::move(*joined));
+    joined.members.push_back(entry.id);
+    copies.Store(batch, *family, std::move(joined));
   }
   response.set_reassigned(CopyShownAttributes(names_, request, source, directory.inode.group(), &entry.inode));
   CopyShownSettings(source.inode, IsSuperuser(names_.superusers(), request.caller()), &entry.inode);
-  PutXattrs(batch, *xattrs, &entry);
+  PutXattrs(batch, xattrs, &entry);
   if (entry.is_directory()) {
     entry.inode.set_subdirectories(0);
   } else if (!entry.inode.has_special()) {
@@ -229,11 +223,10 @@ Result<EntryRestorer::Response> EntryRestorer::Create(const Request& request, co
 
 Result<EntryRestorer::Response> EntryRestorer::Extend(const Request& request, const Entry& source, const Resolved& at,
                                                       Batch* batch, Portion* portion) {
-  auto file = TargetOf(at);
-  if (!file) return Fail(file.error());
-  const record::Inode& inode = file->inode;
-  const bool incomplete = inode.mod_revision() == request.version() && !sessions_.IsOpen(file->id) &&
-                          OwnsOrIsSuperuser(names_, request.caller(), *file) && inode.chunk_count() > 0 &&
+  PICKET_ASSIGN(file, TargetOf(at));
+  const record::Inode& inode = file.inode;
+  const bool incomplete = inode.mod_revision() == request.version() && !sessions_.IsOpen(file.id) &&
+                          OwnsOrIsSuperuser(names_, request.caller(), file) && inode.chunk_count() > 0 &&
                           !Namespace::HasOtherNames(inode) && inode.chunk_size() == source.inode.chunk_size() &&
                           inode.length() == inode.chunk_count() * inode.chunk_size();
   if (incomplete) PICKET_TRY(ReadPortion(source, inode.chunk_count(), portion));
@@ -241,48 +234,45 @@ Result<EntryRestorer::Response> EntryRestorer::Extend(const Request& request, co
     return Fail(Error(Code::kConflict, at.path.Quoted() + " was changed while it was being restored")
                     .WithNextStep("begin the restore again"));
   }
-  PICKET_TRY(QuotaLimits(names_).CheckSize(*file));
-  const auto family = names_.quotas().restored().copies().FamilyOf(source.id);
-  if (!family) return Fail(family.error());
+  PICKET_TRY(QuotaLimits(names_).CheckSize(file));
+  PICKET_ASSIGN(family, names_.quotas().restored().copies().FamilyOf(source.id));
   QuotaLimits::Restoration restoration = RestorationOf(source, *portion);
   restoration.names = restoration.later_bytes = 0;
   restoration.replication = inode.replication();
   restoration.joins =
-      std::ranges::count(family->members, file->id) != 0 && inode.replication() <= source.inode.replication();
-  PICKET_TRY(QuotaLimits(names_).CheckRestoration(file->id, restoration));
+      std::ranges::count(family.members, file.id) != 0 && inode.replication() <= source.inode.replication();
+  PICKET_TRY(QuotaLimits(names_).CheckRestoration(file.id, restoration));
 
-  AddPortion(source, *portion, batch, &*file);
-  names_.PutInode(batch, &*file);
-  if (portion->last) NoteEvent(batch, EventOf(EventKind::kClose, *file), at.path);
+  AddPortion(source, *portion, batch, &file);
+  names_.PutInode(batch, &file);
+  if (portion->last) NoteEvent(batch, EventOf(EventKind::kClose, file), at.path);
   Response response;
   response.set_incomplete(!portion->last);
-  *response.mutable_status() = ToFileStatus(*file, false);
+  *response.mutable_status() = ToFileStatus(file, false);
   return response;
 }
 
 Result<EntryRestorer::Response> EntryRestorer::ResetDirectory(const Request& request, const Entry& source,
                                                               const Resolved& at, Batch* batch) {
-  auto directory = TargetOf(at);
-  if (!directory) return Fail(directory.error());
-  record::Inode& inode = directory->inode;
+  PICKET_ASSIGN(directory, TargetOf(at));
+  record::Inode& inode = directory.inode;
   const record::Inode& shown = source.inode;
   Response response;
-  if (OwnsOrIsSuperuser(names_, request.caller(), *directory)) {
-    const auto xattrs = XattrsToRestore(names_, request.caller(), source, *directory);
-    if (!xattrs) return Fail(xattrs.error());
+  if (OwnsOrIsSuperuser(names_, request.caller(), directory)) {
+    PICKET_ASSIGN(xattrs, XattrsToRestore(names_, request.caller(), source, directory));
     const record::Inode present = inode;
     response.set_reassigned(CopyShownAttributes(names_, request, source, present.group(), &inode));
     if (request.filling()) NarrowWhileFilling(present, &inode);
-    PutXattrs(batch, *xattrs, &*directory);
-    directory->stays_implicit = true;
+    PutXattrs(batch, xattrs, &directory);
+    directory.stays_implicit = true;
     inode.set_implicit(shown.implicit() && !request.filling() && !at.path.is_root() &&
                        !names_.guards().HasGuard(at.id));
     inode.set_ownership_changed(shown.ownership_changed());
     inode.set_relied_on(inode.relied_on() || shown.relied_on());
-    names_.PutInode(batch, &*directory);
-    NoteEvent(batch, EventOf(EventKind::kAttributes, *directory, kEventMode | kEventOwner | kEventMtime), at.path);
+    names_.PutInode(batch, &directory);
+    NoteEvent(batch, EventOf(EventKind::kAttributes, directory, kEventMode | kEventOwner | kEventMtime), at.path);
     const std::string acl = FullAcl::Of(inode).ToProto().SerializeAsString();
-    NamespaceEvent event = EventOf(EventKind::kAttributes, *directory, kEventAcl);
+    NamespaceEvent event = EventOf(EventKind::kAttributes, directory, kEventAcl);
     event.detail = acl;
     if (!HasSameAcl(present, inode)) NoteEvent(batch, event, at.path);
   } else if (inode.owner() != shown.owner() || inode.group() != shown.group() || inode.mode() != shown.mode() ||
@@ -293,30 +283,27 @@ Result<EntryRestorer::Response> EntryRestorer::ResetDirectory(const Request& req
                     .WithDetail(ErrorDetail::kNotOwner)
                     .WithNextStep("ask its owner or a superuser, or choose another target"));
   }
-  for (std::string& setting : OmittedSettings(names_, source, *directory)) response.add_omitted(std::move(setting));
-  *response.mutable_status() = ToFileStatus(*directory, false);
+  for (std::string& setting : OmittedSettings(names_, source, directory)) response.add_omitted(std::move(setting));
+  *response.mutable_status() = ToFileStatus(directory, false);
   return response;
 }
 
 Status EntryRestorer::ReadPortion(const Entry& source, uint64_t first_index, Portion* portion) const {
-  auto rows = chunks_.OfFile(source.id, first_index, Response::CHUNKS_PER_REQUEST + 1, source.as_of);
-  if (!rows) return Fail(rows.error());
-  portion->last = rows->size() <= Response::CHUNKS_PER_REQUEST;
-  if (!portion->last) rows->pop_back();
+  PICKET_ASSIGN(rows, chunks_.OfFile(source.id, first_index, Response::CHUNKS_PER_REQUEST + 1, source.as_of));
+  portion->last = rows.size() <= Response::CHUNKS_PER_REQUEST;
+  if (!portion->last) rows.pop_back();
   const bool open = sessions_.IsOpen(source.id) && !PICKET_MUTANT(restored_chunk_unused);
-  for (ChunkRow& row : *rows) {
+  for (ChunkRow& row : rows) {
     if (!row.record.sealed()) {
       return Fail(Code::kCorrupt, "chunk " + ToString(row.id) + " is in a snapshot and not sealed");
     }
-    const auto references = chunks_.References(row.id);
-    if (!references) return Fail(references.error());
-    if (open && *references == 0) {
-      const auto place = chunks_.At(source.id, row.record.index());
-      if (!place) return Fail(place.error());
-      if (const std::optional<ChunkRow>& live = *place; live && live->id == row.id) portion->in_use.push_back(row);
+    PICKET_ASSIGN(references, chunks_.References(row.id));
+    if (open && references == 0) {
+      PICKET_ASSIGN(place, chunks_.At(source.id, row.record.index()));
+      if (const std::optional<ChunkRow>& live = place; live && live->id == row.id) portion->in_use.push_back(row);
     }
     portion->bytes += row.record.length();
-    portion->chunks.push_back({std::move(row), *references});
+    portion->chunks.push_back({std::move(row), references});
   }
   if (portion->in_use.empty()) return {};
   Error error(Code::kWaitingFor, "the file is open for writing, so its chunks are being copied");

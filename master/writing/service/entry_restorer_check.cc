@@ -18,15 +18,13 @@ Status EntryRestorer::CheckRemoval(const Request& request) const {
   removal.set_recursive(true);
   *removal.mutable_caller() = request.caller();
   const auto at = CheckAccess(names_, removal);
-  const auto entry = TargetOf(at);
-  if (!entry) return Fail(entry.error());
-  return names_.CheckNoSnapshots(at->path, *entry);
+  PICKET_ASSIGN(entry, TargetOf(at));
+  return names_.CheckNoSnapshots(at->path, entry);
 }
 
 Result<bool> EntryRestorer::IsReplaced(InodeId member, Subtree* replaced) const {
-  const auto found = names_.PathOf(member);
-  if (!found) return Fail(found.error());
-  const std::optional<Path>& path = *found;
+  PICKET_ASSIGN(found, names_.PathOf(member));
+  const std::optional<Path>& path = found;
   if (!path || Trash::Contains(*path)) return true;
   return replaced->Contains(member);
 }
@@ -34,8 +32,7 @@ Result<bool> EntryRestorer::IsReplaced(InodeId member, Subtree* replaced) const 
 // Each change of the content removes the content tag, and a restored file has one.
 Result<bool> EntryRestorer::IsUnchangedCopy(const Entry& present, const Entry& source) const {
   if (!present.is_file() || !source.is_file() || sessions_.IsOpen(present.id)) return false;
-  const auto family = names_.quotas().restored().copies().FamilyOf(present.id);
-  if (!family) return Fail(family.error());
+  PICKET_ASSIGN(family, names_.quotas().restored().copies().FamilyOf(present.id));
   const record::Inode& now = present.inode;
   const record::Inode& shown = source.inode;
   std::string etag = shown.content_tag().etag();
@@ -44,7 +41,7 @@ Result<bool> EntryRestorer::IsUnchangedCopy(const Entry& present, const Entry& s
                                               : now.content_tag().etag() == etag && now.length() == shown.length();
   const bool same_rights = now.mode() == shown.mode() && now.owner() == shown.owner() && now.group() == shown.group() &&
                            HasSameAcl(now, shown) && !now.public_read();
-  if (present.id == source.id || std::ranges::count(family->members, source.id) == 0 || !same_content || !same_rights ||
+  if (present.id == source.id || std::ranges::count(family.members, source.id) == 0 || !same_content || !same_rights ||
       now.mtime_ns() != shown.mtime_ns() || now.replication() != shown.replication() ||
       now.other_names_size() != shown.other_names_size()) {
     return false;
@@ -63,42 +60,36 @@ Result<EntryRestorer::Response> EntryRestorer::Check(const Request& request) con
     PICKET_TRY(CheckRemoval(request));
     return response;
   }
-  const auto source = SourceOf(request, request.check().source());
-  if (!source) return Fail(source.error());
+  PICKET_ASSIGN(source, SourceOf(request, request.check().source()));
   if (const auto present = TargetOf(names_.Resolve(&request.caller(), request.path(), Purpose::kRead))) {
-    const auto unchanged = IsUnchangedCopy(*present, *source);
-    if (!unchanged) return Fail(unchanged.error());
-    response.set_unchanged(*unchanged);
-    if (*unchanged) return response;
+    PICKET_ASSIGN(unchanged, IsUnchangedCopy(*present, source));
+    response.set_unchanged(unchanged);
+    if (unchanged) return response;
   }
-  const auto at = names_.Resolve(&request.caller(), request.path(), Purpose::kInPlace);
-  if (!at) return Fail(at.error());
-  PICKET_TRY(CheckOutsideTrash(at->path));
-  const Entry* const present = at->target_or_null();
-  const bool stays = present != nullptr && present->is_directory() && source->is_directory();
+  PICKET_ASSIGN(at, names_.Resolve(&request.caller(), request.path(), Purpose::kInPlace));
+  PICKET_TRY(CheckOutsideTrash(at.path));
+  const Entry* const present = at.target_or_null();
+  const bool stays = present != nullptr && present->is_directory() && source.is_directory();
   if (present != nullptr && !stays) PICKET_TRY(CheckRemoval(request));
-  const auto directory = stays ? Result<Entry>(*present) : CheckCreation(request, *source);
-  if (!directory) return Fail(directory.error());
-  const auto limited = QuotaLimits(names_).IsLimited(directory->id);
-  if (!limited) return Fail(limited.error());
-  response.set_limited(*limited);
-  if (stays || !*limited) return response;
+  PICKET_ASSIGN(directory, stays ? Result<Entry>(*present) : CheckCreation(request, source));
+  PICKET_ASSIGN(limited, QuotaLimits(names_).IsLimited(directory.id));
+  response.set_limited(limited);
+  if (stays || !limited) return response;
 
   Portion portion;
-  const Status read = source->is_file() ? ReadPortion(*source, 0, &portion) : Status();
+  const Status read = source.is_file() ? ReadPortion(source, 0, &portion) : Status();
   if (!read && portion.in_use.empty()) return Fail(read.error());
-  const auto top = request.check().replaced().empty()
-                       ? Result<Entry>(Entry())
-                       : TargetOf(names_.Resolve(&request.caller(), request.check().replaced(), Purpose::kRead));
-  if (!top) return Fail(top.error());
-  Subtree replaced(names_, top->id ? top->id : kKeptInode);
-  QuotaLimits::Restoration restoration = RestorationOf(*source, portion);
+  PICKET_ASSIGN(top, request.check().replaced().empty()
+                         ? Result<Entry>(Entry())
+                         : TargetOf(names_.Resolve(&request.caller(), request.check().replaced(), Purpose::kRead)));
+  Subtree replaced(names_, top.id ? top.id : kKeptInode);
+  QuotaLimits::Restoration restoration = RestorationOf(source, portion);
   restoration.is_left_out = [&](InodeId member) { return IsReplaced(member, &replaced); };
   for (const ChunkRow& chunk : portion.in_use) {
     std::erase_if(restoration.chunks, [&chunk](const auto& one) { return one.id == chunk.id; });
     restoration.copied_bytes += chunk.record.length();
   }
-  PICKET_TRY(QuotaLimits(names_).AddNeeds(directory->id, restoration, &response));
+  PICKET_TRY(QuotaLimits(names_).AddNeeds(directory.id, restoration, &response));
   return response;
 }
 

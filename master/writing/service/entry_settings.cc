@@ -47,9 +47,8 @@ Status SetEntrySettings(const Namespace& names, const proto::EntrySettings& sett
                         Entry* entry) {
   PICKET_TRY(CheckWishes(settings.replication(), 0));
   if (settings.bucket_owner().size() > kMaxNameBytes) return Fail(Code::kInvalidArgument, "a user's name is too long");
-  auto found = DormantCopyOf(names, *entry);
-  if (!found) return Fail(found.error());
-  std::optional<Entry>& copy = *found;
+  PICKET_ASSIGN(found, DormantCopyOf(names, *entry));
+  std::optional<Entry>& copy = found;
   if (!copy && !PICKET_MUTANT(settings_only_dormant)) return Fail(NotDormant(path, ""));
   record::Inode& inode = entry->inode;
   const bool local = entry->is_directory() && (settings.local_replication() || HasLocalReplication(inode));

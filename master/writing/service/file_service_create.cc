@@ -74,24 +74,21 @@ Result<OpenFiles::CreateSpec> FileService::SpecOf(const proto::CreateRequest& re
 }
 
 Result<proto::CreateResponse> FileService::Create(const proto::CreateRequest& request, Batch* batch) {
-  auto at = CheckAccess(names_, request);
-  if (!at) return Fail(at.error());
-  auto spec = SpecOf(request, *at);
-  if (!spec) return Fail(spec.error());
-  auto created = files_.Create(batch, std::move(*spec), &*at, &request);
-  if (!created) return Fail(created.error());
+  PICKET_ASSIGN(at, CheckAccess(names_, request));
+  PICKET_ASSIGN(spec, SpecOf(request, at));
+  PICKET_ASSIGN(created, files_.Create(batch, std::move(spec), &at, &request));
   proto::CreateResponse response;
-  *response.mutable_status() = files_.StatusOf(created->entry);
-  const record::Inode& made = created->entry.inode;
+  *response.mutable_status() = files_.StatusOf(created.entry);
+  const record::Inode& made = created.entry.inode;
   PromiseAfterChange(grantor_, request.caller(), *batch, Namespace::ParentId(made), made.name(), &response);
-  response.set_generation(created->session.generation.value);
-  if (request.publish_at_close()) *response.mutable_name_state() = NameStateOf(*at, store_.next_revision());
-  response.set_mode(created->session.mode);
-  response.set_soft_limit_ms(static_cast<uint32_t>(created->session.soft_limit / 1ms));
-  response.set_hard_limit_ms(static_cast<uint32_t>(created->session.hard_limit / 1ms));
+  response.set_generation(created.session.generation.value);
+  if (request.publish_at_close()) *response.mutable_name_state() = NameStateOf(at, store_.next_revision());
+  response.set_mode(created.session.mode);
+  response.set_soft_limit_ms(static_cast<uint32_t>(created.session.soft_limit / 1ms));
+  response.set_hard_limit_ms(static_cast<uint32_t>(created.session.hard_limit / 1ms));
   response.set_live_servers(options_.live_servers ? options_.live_servers() : 0);
-  response.set_min_write_replicas(std::min(created->entry.inode.replication(), options_.min_write_replicas));
-  if (const record::Inode& file = created->entry.inode; request.checks_room()) {
+  response.set_min_write_replicas(std::min(created.entry.inode.replication(), options_.min_write_replicas));
+  if (const record::Inode& file = created.entry.inode; request.checks_room()) {
     *response.mutable_room() = RoomAtOpen(names_, InodeId(Quotas::NextOf(file)), file.replication());
   }
   return response;
@@ -116,24 +113,21 @@ Result<proto::CloseResponse> FileService::Close(const proto::CloseRequest& reque
   PICKET_TRY(CheckSessionUser(names_, sessions_, request));
   const InodeId id(request.inode());
   PICKET_TRY(sessions_.CheckWriter(id, Generation(request.generation()), ClientId(request.holder())));
-  auto entry = names_.Get(id);
-  if (!entry) return Fail(entry.error());
+  PICKET_ASSIGN(entry, names_.Get(id));
   PICKET_TRY(files_.CheckAlone(id));
-  PICKET_TRY(files_.CheckAllSealed(*entry));
-  PICKET_TRY(files_.CheckQuotaAtClose(*entry, request.checks_room()));
-  PICKET_TRY(names_.link_paths().Prepare(entry->inode));
-  PICKET_TRY(ApplyClosingAttributes(names_, request.caller(), request.closing(), batch, &*entry));
-  const auto tagged = OpenFiles::TakeContentTag(request.content_tag(), &*entry);
-  if (!tagged) return Fail(tagged.error());
+  PICKET_TRY(files_.CheckAllSealed(entry));
+  PICKET_TRY(files_.CheckQuotaAtClose(entry, request.checks_room()));
+  PICKET_TRY(names_.link_paths().Prepare(entry.inode));
+  PICKET_TRY(ApplyClosingAttributes(names_, request.caller(), request.closing(), batch, &entry));
+  PICKET_ASSIGN(tagged, OpenFiles::TakeContentTag(request.content_tag(), &entry));
   Replacing replacing{&request.replace()};
-  auto closed = files_.Close(batch, std::move(*entry), request.mtime_ns(), EventKind::kClose, &request.caller(),
-                             request.has_replace() ? &replacing : nullptr);
-  if (!closed) return Fail(closed.error());
+  PICKET_ASSIGN(closed, files_.Close(batch, std::move(entry), request.mtime_ns(), EventKind::kClose, &request.caller(),
+                                     request.has_replace() ? &replacing : nullptr));
   proto::CloseResponse response;
   if (request.has_replace()) *response.mutable_outcome() = std::move(replacing.outcome);
-  *response.mutable_status() = files_.StatusOf(*closed);
-  if (*tagged) *response.mutable_status()->mutable_content_tag() = request.content_tag();
-  HideUnlistedName(names_, request.caller(), *closed, response.mutable_status());
+  *response.mutable_status() = files_.StatusOf(closed);
+  if (tagged) *response.mutable_status()->mutable_content_tag() = request.content_tag();
+  HideUnlistedName(names_, request.caller(), closed, response.mutable_status());
   return response;
 }
 

@@ -26,15 +26,14 @@ Result<Entry> FileService::PutDirectoryObject(const proto::MkdirRequest& request
     PICKET_TRY(RewriteDirectoryObject(at, /*implicit=*/false, request.object_attributes(), batch));
     return std::move(*at->target);
   }
-  const auto xattrs = WithObjectAttributes({}, request.object_attributes(), at->path);
-  if (!xattrs) return Fail(xattrs.error());
+  PICKET_ASSIGN(xattrs, WithObjectAttributes({}, request.object_attributes(), at->path));
   auto as = Namespace::Ownership::Of(request, request.mode());
   PICKET_TRY(NoteBucketOwner(names_, rules.bucket_depth, *at, &as));
   auto made = names_.MakeDirectory(batch, at, request.parents(), as);
   if (!made) return made;
   made->inode.clear_implicit();
   made->inode.set_public_read(public_read);
-  PutXattrs(batch, *xattrs, &*made);
+  PutXattrs(batch, xattrs, &*made);
   names_.PutInode(batch, &*made);
   return made;
 }
@@ -62,9 +61,8 @@ Result<proto::DeleteResponse> FileService::DeleteObject(const proto::DeleteReque
   const Entry& entry = *at->target;
   if (entry.inode.has_special()) return Fail(Code::kNotFound, fmt::format("{} is not an object", at->path.Quoted()));
   Pruning pruning(names_, sessions_, purge_);
-  const auto stays = entry.is_directory() ? pruning.MustStay(entry) : Result<bool>(false);
-  if (!stays) return Fail(stays.error());
-  if (*stays) {
+  PICKET_ASSIGN(stays, entry.is_directory() ? pruning.MustStay(entry) : Result<bool>(false));
+  if (stays) {
     if (!entry.inode.implicit()) PICKET_TRY(RewriteDirectoryObject(at, /*implicit=*/true, {}, batch));
     return proto::DeleteResponse();
   }

@@ -48,9 +48,8 @@ Task<Result<proto::SummaryResponse>> FileService::Summary(proto::SummaryRequest 
   proto::SummaryResponse sum;
   const bool with_coding = request.with_coding() && options_.chunks != nullptr;
   if (with_coding) {
-    const auto applied = CodingPolicyOf(names_, *top);
-    if (!applied) co_return Fail(applied.error());
-    if (applied->exists()) *sum.mutable_code() = applied->policy.code();
+    PICKET_CO_ASSIGN(applied, CodingPolicyOf(names_, *top));
+    if (applied.exists()) *sum.mutable_code() = applied.policy.code();
   }
   const Result<bool> any_coded = with_coding ? options_.chunks->HasEverCoded() : false;
   if (!any_coded) co_return Fail(any_coded.error());

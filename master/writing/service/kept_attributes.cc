@@ -110,9 +110,8 @@ Status KeptAttributeRules::Defer(const proto::CreateRequest& request, const Reso
     }
   }
   if (PICKET_MUTANT(publish_attributes)) return {};
-  auto own = WithObjectAttributes({}, request.object_attributes(), at.path);
-  if (!own) return Fail(own.error());
-  spec->xattrs = std::move(*own);
+  PICKET_ASSIGN(own, WithObjectAttributes({}, request.object_attributes(), at.path));
+  spec->xattrs = std::move(own);
   spec->as = {.owner = request.owner(),
               .group = request.group(),
               .mode = 0600,
@@ -132,9 +131,8 @@ Status KeptAttributeRules::Apply(Batch* batch, proto::CreateRequest request, con
   spec.replication = request.replication();
   PICKET_TRY(Plan(request, at, &spec));
   if (spec.replication == 0) {
-    const auto policy = PolicyAt(names_, *at.directory);
-    if (!policy) return Fail(policy.error());
-    spec.replication = policy->replication.value_or(inode.publication().default_replication());
+    PICKET_ASSIGN(policy, PolicyAt(names_, *at.directory));
+    spec.replication = policy.replication.value_or(inode.publication().default_replication());
   }
   const uint32_t written_with = inode.replication();
   inode.set_replication(spec.replication);

@@ -73,8 +73,7 @@ void LinkService::Register(RpcServer* server) {
 }
 
 Result<proto::NewNameResponse> LinkService::MakeNode(const proto::MakeNodeRequest& request, Batch* batch) {
-  auto at = CheckAccess(names_, request);
-  if (!at) return Fail(at.error());
+  PICKET_ASSIGN(at, CheckAccess(names_, request));
   if (request.has_special()) PICKET_TRY(CheckSpecialFile(request.special()));
   OpenFiles::CreateSpec spec;
   spec.overwrite = request.overwrite();
@@ -82,20 +81,18 @@ Result<proto::NewNameResponse> LinkService::MakeNode(const proto::MakeNodeReques
   spec.default_replication = defaults_.replication;
   spec.default_chunk_size = defaults_.chunk_size;
   PICKET_TRY(CheckOwnership(spec.as));
-  PICKET_TRY(CheckNewName(*at, request.overwrite()));
-  if (at->blocked || !request.parents()) PICKET_TRY(at->CheckParent());
-  const auto site = files_.Survey(spec, &*at);
-  if (!site) return Fail(site.error());
-  if (!at->has_parent()) {
-    const auto parents_as = names_.OwnershipOfParents(spec.as, spec.parents_mode, *at->directory);
-    auto made = names_.MakeDirectory(batch, &*at, true, parents_as, 1);
-    if (!made) return Fail(made.error());
-    at->directory = std::move(*made);
+  PICKET_TRY(CheckNewName(at, request.overwrite()));
+  if (at.blocked || !request.parents()) PICKET_TRY(at.CheckParent());
+  PICKET_ASSIGN(site, files_.Survey(spec, &at));
+  if (!at.has_parent()) {
+    const auto parents_as = names_.OwnershipOfParents(spec.as, spec.parents_mode, *at.directory);
+    PICKET_ASSIGN(made, names_.MakeDirectory(batch, &at, true, parents_as, 1));
+    at.directory = std::move(made);
   }
 
-  Entry file = files_.NewFile(batch, *at->directory, spec);
-  file.inode.set_replication(site->layout.replication);
-  file.inode.set_chunk_size(site->layout.chunk_size);
+  Entry file = files_.NewFile(batch, *at.directory, spec);
+  file.inode.set_replication(site.layout.replication);
+  file.inode.set_chunk_size(site.layout.chunk_size);
   if (request.mtime_ns() != 0) file.inode.set_mtime_ns(request.mtime_ns());
   if (request.has_special()) {
     *file.inode.mutable_special() = request.special();
@@ -105,20 +102,19 @@ Result<proto::NewNameResponse> LinkService::MakeNode(const proto::MakeNodeReques
     file.inode.set_mode(0777);
     file.inode.clear_acl();
   }
-  const uint32_t flags = at->target ? kEventOverwrite : 0;
-  files_.SwapIn(batch, &*at->directory, at->path.name(), std::move(at->target), &file);
-  NoteEvent(batch, EventOf(EventKind::kCreate, file, flags), at->path);
-  NoteEvent(batch, EventOf(EventKind::kClose, file), at->path);
+  const uint32_t flags = at.target ? kEventOverwrite : 0;
+  files_.SwapIn(batch, &*at.directory, at.path.name(), std::move(at.target), &file);
+  NoteEvent(batch, EventOf(EventKind::kCreate, file, flags), at.path);
+  NoteEvent(batch, EventOf(EventKind::kClose, file), at.path);
   proto::NewNameResponse response;
   *response.mutable_status() = files_.StatusOf(file);
-  PromiseAfterChange(grantor_, request.caller(), *batch, at->directory->id, at->path.name(), &response);
+  PromiseAfterChange(grantor_, request.caller(), *batch, at.directory->id, at.path.name(), &response);
   return response;
 }
 
 Result<proto::NewNameResponse> LinkService::Link(const proto::LinkRequest& request, Batch* batch) {
-  auto places = CheckAccess(names_, request);
-  if (!places) return Fail(places.error());
-  auto& [existing, to] = *places;
+  PICKET_ASSIGN(places, CheckAccess(names_, request));
+  auto& [existing, to] = places;
   PICKET_TRY(CheckLinkable(existing));
   PICKET_TRY(CheckNewName(to, request.overwrite()));
   PICKET_TRY(to.CheckParent());
@@ -166,8 +162,7 @@ Task<Result<proto::StatFileSystemResponse>> LinkService::StatFileSystem(proto::S
 }
 
 Result<proto::StatFileSystemResponse> LinkService::SpaceAt(const proto::StatFileSystemRequest& request) const {
-  const auto entry = TargetOf(CheckAccess(names_, request));
-  if (!entry) return Fail(entry.error());
+  PICKET_ASSIGN(entry, TargetOf(CheckAccess(names_, request)));
   proto::StatFileSystemResponse space;
   space.set_used_names(names_.inode_count());
   if (servers_ != nullptr) {
@@ -176,25 +171,21 @@ Result<proto::StatFileSystemResponse> LinkService::SpaceAt(const proto::StatFile
     space.set_free_bytes(cluster.free_bytes());
   }
   const Quotas& quotas = names_.quotas();
-  const auto covering = quotas.Covering(entry->id);
-  if (!covering) return Fail(covering.error());
-  for (const InodeId quota : *covering) {
-    const auto usage = quotas.UsageOf(quota);
-    if (!usage) return Fail(usage.error());
-    ApplyQuota(quotas.all().at(quota), usage->use, &space);
+  PICKET_ASSIGN(covering, quotas.Covering(entry.id));
+  for (const InodeId quota : covering) {
+    PICKET_ASSIGN(usage, quotas.UsageOf(quota));
+    ApplyQuota(quotas.all().at(quota), usage.use, &space);
   }
   // The directories above a snapshot cannot be read as they were.
-  const auto defaults = entry->as_of == kNow ? PolicyAt(names_, *entry) : DirectoryPolicy();
-  if (!defaults) return Fail(defaults.error());
-  const uint32_t replication = defaults->replication.value_or(defaults_.replication);
+  PICKET_ASSIGN(defaults, entry.as_of == kNow ? PolicyAt(names_, entry) : DirectoryPolicy());
+  const uint32_t replication = defaults.replication.value_or(defaults_.replication);
   space.set_total_bytes(space.total_bytes() / replication);
   space.set_free_bytes(space.free_bytes() / replication);
-  if (const auto volume = quotas.all().find(InodeId(entry->inode.volume())); volume != quotas.all().end()) {
+  if (const auto volume = quotas.all().find(InodeId(entry.inode.volume())); volume != quotas.all().end()) {
     const uint64_t size = volume->second.max_size();
     space.set_total_bytes(size);
-    const auto above = QuotaLimits(names_).FreeBytes(*entry);
-    if (!above) return Fail(above.error());
-    space.set_free_bytes(std::min(size - std::min(size, volume->second.size()), *above / replication));
+    PICKET_ASSIGN(above, QuotaLimits(names_).FreeBytes(entry));
+    space.set_free_bytes(std::min(size - std::min(size, volume->second.size()), above / replication));
     if (!space.has_max_names()) space.set_used_names(volume->second.names());
   }
   return space;

@@ -49,9 +49,8 @@ record::Xattrs WithoutOutdated(record::Xattrs stored, const Entry& entry) {
 
 Result<record::Xattrs> XattrsOf(MetaStore& store, const Entry& entry) {
   if (!entry.inode.has_xattrs()) return record::Xattrs();
-  auto row = GetAs<record::Xattrs>(store, keys::Xattrs(entry.id), entry.as_of);
-  if (!row) return Fail(row.error());
-  return *row ? WithoutOutdated(std::move(**row), entry) : record::Xattrs();
+  PICKET_ASSIGN(row, GetAs<record::Xattrs>(store, keys::Xattrs(entry.id), entry.as_of));
+  return row ? WithoutOutdated(std::move(*row), entry) : record::Xattrs();
 }
 
 void PutXattrs(Batch* batch, const record::Xattrs& xattrs, Entry* entry) {
@@ -91,9 +90,8 @@ Result<record::Xattrs> WithObjectAttributes(record::Xattrs xattrs, const ObjectA
 }
 
 Status ReadObjectAttributes(MetaStore& store, const Entry& entry, ObjectAttributeList* out) {
-  auto xattrs = XattrsOf(store, entry);
-  if (!xattrs) return Fail(xattrs.error());
-  for (record::Xattrs::Xattr& xattr : *xattrs->mutable_xattrs()) {
+  PICKET_ASSIGN(xattrs, XattrsOf(store, entry));
+  for (record::Xattrs::Xattr& xattr : *xattrs.mutable_xattrs()) {
     if (!xattr.name().starts_with(kObjectAttributePrefix)) continue;
     proto::ObjectAttribute* const attribute = out->Add();
     attribute->set_name(xattr.name().substr(kObjectAttributePrefix.size()));

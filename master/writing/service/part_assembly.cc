@@ -15,9 +15,8 @@ namespace picket {
 
 Task<Status> PartAssembly::Read(Env* env, const proto::CopyFileRequest* request, StoredUpload upload) {
   upload_ = std::move(upload);
-  const auto policy = PolicyAt(names_, upload_.directory);
-  if (!policy) co_return Fail(policy.error());
-  coding_ = policy->coding;
+  PICKET_CO_ASSIGN(policy, PolicyAt(names_, upload_.directory));
+  coding_ = policy.coding;
   StepPacer pacer(*env);
   uint32_t previous = 0;
   for (const proto::PinnedPart& pinned : request->parts()) {
@@ -25,30 +24,27 @@ Task<Status> PartAssembly::Read(Env* env, const proto::CopyFileRequest* request,
       co_return Fail(Code::kInvalidArgument, fmt::format("part numbers must ascend, from 1 to {}", kMaxUploadParts));
     }
     if (pacer.Spend()) co_await pacer.Yield();
-    auto part = FindPart(request->caller(), pinned);
-    if (!part) co_return Fail(part.error());
+    PICKET_CO_ASSIGN(part, FindPart(request->caller(), pinned));
     if (!shareable_) continue;
-    const auto added = AddPart(*part, &pacer);
-    if (!added) co_return Fail(added.error());
-    shareable_ = *added;
+    PICKET_CO_ASSIGN(added, AddPart(part, &pacer));
+    shareable_ = added;
   }
   co_return Status();
 }
 
 Result<Entry> PartAssembly::FindPart(const proto::Caller& caller, const proto::PinnedPart& pinned) const {
-  auto part = names_.Lookup(upload_.directory.id, UploadPartName(pinned.number()));
-  if (!part) return Fail(part.error());
+  PICKET_ASSIGN(part, names_.Lookup(upload_.directory.id, UploadPartName(pinned.number())));
   const auto name = [&] { return fmt::format("part {} of {}", pinned.number(), upload_.path.Quoted()); };
-  if (!*part || ((*part)->inode.mod_revision() != pinned.version() && !PICKET_MUTANT(s3_part_pinned))) {
+  if (!part || (part->inode.mod_revision() != pinned.version() && !PICKET_MUTANT(s3_part_pinned))) {
     return Fail(Error(Code::kConflict, name() + " is missing or has been replaced")
                     .WithDetail(ErrorDetail::kSourceChanged)
                     .WithNextStep("list the parts again"));
   }
   // Any file can be renamed into the directory.
-  if (!MayReadObject(names_, caller, **part)) {
+  if (!MayReadObject(names_, caller, *part)) {
     return Fail(Code::kPermissionDenied, fmt::format("user {} may not read {}", Quoted(caller.user()), name()));
   }
-  return std::move(**part);
+  return std::move(*part);
 }
 
 Result<bool> PartAssembly::AddPart(const Entry& part, StepPacer* pacer) {
@@ -62,10 +58,9 @@ Result<bool> PartAssembly::AddPart(const Entry& part, StepPacer* pacer) {
   if (parts_.empty()) content_.set_replication(inode.replication());
   parts_.push_back(part.id);
   pacer->Count(count);
-  const auto chunks = reading_->Of(part.id, count);
-  if (!chunks) return Fail(chunks.error());
-  return inode.replication() == content_.replication() && chunks->size() == count &&
-         std::ranges::all_of(*chunks, [this](const CheckedChunk& chunk) { return AppendChunk(chunk); });
+  PICKET_ASSIGN(chunks, reading_->Of(part.id, count));
+  return inode.replication() == content_.replication() && chunks.size() == count &&
+         std::ranges::all_of(chunks, [this](const CheckedChunk& chunk) { return AppendChunk(chunk); });
 }
 
 bool PartAssembly::AppendChunk(const CheckedChunk& chunk) {

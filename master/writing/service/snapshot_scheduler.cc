@@ -112,23 +112,22 @@ Status SnapshotScheduler::CheckRoom(const Key& key, const record::SnapshotSchedu
 
 Result<proto::SnapshotResponse> SnapshotScheduler::Set(const proto::SnapshotRequest& request, Batch* batch) {
   const auto at = CheckAccess(names_, request);
-  const auto directory = TargetOf(at);
-  if (!directory) return Fail(directory.error());
-  if (!directory->is_directory()) {
+  PICKET_ASSIGN(directory, TargetOf(at));
+  if (!directory.is_directory()) {
     return Fail(Code::kNotDirectory, at->path.Quoted() + " is not a directory, and only those can have a schedule");
   }
-  const Key key(directory->id, request.action() == proto::SnapshotRequest::NAMED_SCHEDULE ? request.name() : "");
+  const Key key(directory.id, request.action() == proto::SnapshotRequest::NAMED_SCHEDULE ? request.name() : "");
   const record::SnapshotSchedule* const former = table().Find(key);
   const size_t released = CountReleased(request, former, SnapshotsOf(key).size());
   record::SnapshotSchedule wanted;
   wanted.set_every_ms(request.schedule().every_ms());
   wanted.set_keep(request.schedule().keep());
-  if (directory->inode.owner() != names_.superusers().user) wanted.set_user(directory->inode.owner());
+  if (directory.inode.owner() != names_.superusers().user) wanted.set_user(directory.inode.owner());
   if (request.has_schedule()) {
     PICKET_TRY(CheckOutsideTrash(at->path));
     PICKET_TRY(CheckScheduleRule(key.second, request.schedule()));
     PICKET_TRY(CheckRoom(key, wanted, released, request.caller()));
-  } else if (former == nullptr && table().HasAny(directory->id)) {
+  } else if (former == nullptr && table().HasAny(directory.id)) {
     return Fail(Error(Code::kNotFound, at->path.Quoted() + " has only schedules with other names")
                     .WithNextStep("list them with 'picket snapshot schedule', and choose one with --name"));
   }
@@ -148,9 +147,8 @@ Result<proto::SnapshotResponse> SnapshotScheduler::Set(const proto::SnapshotRequ
 }
 
 Task<Result<proto::SnapshotResponse>> SnapshotScheduler::List(proto::SnapshotRequest request) const {
-  const auto at = CheckAccess(names_, request);
-  if (!at) co_return Fail(at.error());
-  PICKET_CO_TRY(at->CheckExists());
+  PICKET_CO_ASSIGN(at, CheckAccess(names_, request));
+  PICKET_CO_TRY(at.CheckExists());
   proto::SnapshotResponse response;
   std::multimap<std::string, proto::SnapshotSchedule> by_path;
   size_t bytes = 0;
@@ -161,7 +159,7 @@ Task<Result<proto::SnapshotResponse>> SnapshotScheduler::List(proto::SnapshotReq
     if (next == table().all().end()) break;
     key = next->first;
     const std::optional<Path> path = names_.PathOf(key.first).value_or(std::nullopt);
-    if (!path || !path->IsWithin(at->path) || !IsVisible(names_, request.caller(), *path, at->path)) continue;
+    if (!path || !path->IsWithin(at.path) || !IsVisible(names_, request.caller(), *path, at.path)) continue;
     const auto directory = names_.Get(key.first);
     if (!directory || !CheckListing(names_, request.caller(), *directory)) continue;
     bytes += by_path.emplace(path->ToString(), Describe(key, next->second, *path))->second.ByteSizeLong();

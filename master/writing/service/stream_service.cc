@@ -75,43 +75,40 @@ Result<InodeId> StreamService::InodeOf(const proto::StreamName& name, const prot
   const Generation first(name.first_generation());
   if (const InodeId inode = sessions_.OfFirstGeneration(first)) return inode;
   // The session has ended, or the client knows no generation. The path says which file to explain.
-  const auto file = TargetOf(names_.Resolve(&caller, name.path(), Purpose::kExempt));
-  if (!file) return Fail(file.error());
-  return file->id;
+  PICKET_ASSIGN(file, TargetOf(names_.Resolve(&caller, name.path(), Purpose::kExempt)));
+  return file.id;
 }
 
 Result<StreamService::Stream> StreamService::Resolve(const proto::StreamName& name, const proto::Caller& caller) const {
-  const auto inode = InodeOf(name, caller);
-  if (!inode) return Fail(inode.error());
+  PICKET_ASSIGN(inode, InodeOf(name, caller));
   const ClientId holder(name.holder());
-  PICKET_TRY(CheckSessionUser(names_, sessions_, *inode, holder, &caller));
-  auto session = sessions_.Find(*inode);
+  PICKET_TRY(CheckSessionUser(names_, sessions_, inode, holder, &caller));
+  auto session = sessions_.Find(inode);
   Generation named(name.inode() != 0 ? name.generation() : name.first_generation());
   if (!named && name.inode() == 0 && session) named = session->generation;
   const bool of_session = session && named <= session->generation &&
                           (named >= session->first_generation || PICKET_MUTANT(stream_first_generation));
   const bool held = of_session && (session->successor ? session->successor->client == holder : session->Holds(holder));
-  const auto refuse = [&](Error error) { return Fail(WithPath(names_, *inode, name, caller, std::move(error))); };
+  const auto refuse = [&](Error error) { return Fail(WithPath(names_, inode, name, caller, std::move(error))); };
   if (!held) {
-    const Status writer = named ? sessions_.CheckWriter(*inode, named, holder) : Status();
+    const Status writer = named ? sessions_.CheckWriter(inode, named, holder) : Status();
     if (!writer) return refuse(writer.error());
     return refuse(
-        Error(Code::kNotLeaseHolder, fmt::format("this client has no write session on file {}", ToString(*inode)))
+        Error(Code::kNotLeaseHolder, fmt::format("this client has no write session on file {}", ToString(inode)))
             .WithNextStep("open the file again to write"));
   }
-  auto file = names_.Get(*inode);
-  if (!file) return Fail(file.error());
-  if (IsInTrash(names_, *inode)) {
-    return refuse(Error(Code::kNotFound, fmt::format("file {} was deleted while it was written", ToString(*inode)))
+  PICKET_ASSIGN(file, names_.Get(inode));
+  if (IsInTrash(names_, inode)) {
+    return refuse(Error(Code::kNotFound, fmt::format("file {} was deleted while it was written", ToString(inode)))
                       .WithNextStep("stop writing; what was written is in the trash"));
   }
-  if (session->shared() || session->lock || file->inode.replaces() != 0) {
+  if (session->shared() || session->lock || file.inode.replaces() != 0) {
     return Fail(Code::kInvalidArgument,
                 fmt::format("session {} of file {} is a lock, a record append or a pending overwrite, and no stream",
-                            session->generation.ToString(), ToString(*inode)));
+                            session->generation.ToString(), ToString(inode)));
   }
   PICKET_TRY(sessions_.CheckLocks(*session));
-  return Stream{std::move(*file), std::move(*session)};
+  return Stream{std::move(file), std::move(*session)};
 }
 
 Result<StreamService::Stream> StreamService::ResolveSettled(const proto::StreamName& name,
@@ -154,21 +151,18 @@ Result<proto::StreamState> StreamService::LookAtRoom(const proto::FindStreamRequ
   if (!session || !session->Holds(holder) || session->generation.value != request.name().generation()) {
     return Fail(Code::kNotLeaseHolder, fmt::format("this client has no write session on file {}", ToString(inode)));
   }
-  const auto file = names_.Get(inode);
-  if (!file) return Fail(file.error());
-  auto room = RoomFor(names_, chunks_, *file, request.room());
-  if (!room) return Fail(room.error());
+  PICKET_ASSIGN(file, names_.Get(inode));
+  PICKET_ASSIGN(room, RoomFor(names_, chunks_, file, request.room()));
   proto::StreamState state;
   state.set_revision(store_.revision());
-  *state.mutable_room() = std::move(*room);
+  *state.mutable_room() = std::move(room);
   return state;
 }
 
 Result<proto::StreamState> StreamService::Look(const proto::FindStreamRequest& request) {
-  const auto stream = ResolveSettled(request.name(), request.caller());
-  if (!stream) return Fail(stream.error());
+  PICKET_ASSIGN(stream, ResolveSettled(request.name(), request.caller()));
   PICKET_TRY(changes_.AdmitRepeatable(request, proto::FIND_STREAM));
-  const Entry& file = stream->file;
+  const Entry& file = stream.file;
   const ClientId holder(request.name().holder());
   if (request.exact() && !PICKET_MUTANT(stream_own_generation)) {
     const Status writer = sessions_.CheckWriter(file.id, Generation(request.name().generation()), holder);
@@ -178,19 +172,17 @@ Result<proto::StreamState> StreamService::Look(const proto::FindStreamRequest& r
     const Status grows = CheckMayGrow(file);
     if (!grows && grows.error().code == Code::kQuotaExceeded) names_.quotas().NoteRefused(file.id);
     if (!grows) return Fail(WithPath(names_, file.id, request.name(), request.caller(), grows.error()));
-    const auto free_bytes = QuotaLimits(names_).FreeBytes(file);
-    if (!free_bytes) return Fail(free_bytes.error());
+    PICKET_ASSIGN(free_bytes, QuotaLimits(names_).FreeBytes(file));
     // An HDFS client learns the cause of a refusal only when it asks for a block, so none may come within the block.
-    if (!PICKET_MUTANT(quota_admitted)) names_.quotas().Admit(file.id, file.inode, *free_bytes);
+    if (!PICKET_MUTANT(quota_admitted)) names_.quotas().Admit(file.id, file.inode, free_bytes);
   }
-  proto::StreamState state = StateOf(*stream);
+  proto::StreamState state = StateOf(stream);
   if (request.exact() && file.inode.chunk_count() > 0) {
-    const auto last = chunks_.At(file.id, file.inode.chunk_count() - 1);
-    if (!last) return Fail(last.error());
-    if (*last) *state.mutable_last_chunk() = view_.Describe(**last, false);
+    PICKET_ASSIGN(last, chunks_.At(file.id, file.inode.chunk_count() - 1));
+    if (last) *state.mutable_last_chunk() = view_.Describe(*last, false);
   }
   if (request.reserve() && file.inode.chunk_count() == 0 && file.inode.length() == 0 && sessions_.MayReserve(file.id)) {
-    auto grant = reserved_.Reserve(state.status(), stream->session.generation, holder, request.preferred_host(),
+    auto grant = reserved_.Reserve(state.status(), stream.session.generation, holder, request.preferred_host(),
                                    VerifiedUser(request.caller()));
     if (grant) *state.mutable_reserved() = std::move(*grant);
   }
@@ -220,10 +212,9 @@ std::optional<proto::StreamState> StreamService::BeginTakeOver(Stream stream, co
 }
 
 Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest request, Mono deadline) {
-  auto admitted = co_await changes_.Admit<proto::StreamState>(request, proto::TAKE_OVER);
-  if (!admitted) co_return Fail(admitted.error());
-  if (admitted->answer) co_return std::move(*admitted->answer);
-  Mutation& mutation = admitted->mutation;
+  PICKET_CO_ASSIGN(admitted, co_await changes_.Admit<proto::StreamState>(request, proto::TAKE_OVER));
+  if (admitted.answer) co_return std::move(*admitted.answer);
+  Mutation& mutation = admitted.mutation;
   for (;;) {
     PICKET_CO_TRY(store_.CheckWritable());
     Recoverer::Ask ask;
@@ -231,11 +222,10 @@ Task<Result<proto::StreamState>> StreamService::TakeOver(proto::TakeOverRequest 
     ask.deadline = deadline;
     std::optional<proto::StreamState> state;
     const Status begun = mutation.Apply([&](Batch* batch) -> Status {
-      auto stream = Resolve(request.name(), request.caller());
-      if (!stream) return Fail(stream.error());
-      ask.inode = stream->file.id;
-      if (stream->session.recovering || recoverer_.Runs(ask.inode)) return {};
-      state = BeginTakeOver(std::move(*stream), ask.reason, batch);
+      PICKET_ASSIGN(stream, Resolve(request.name(), request.caller()));
+      ask.inode = stream.file.id;
+      if (stream.session.recovering || recoverer_.Runs(ask.inode)) return {};
+      state = BeginTakeOver(std::move(stream), ask.reason, batch);
       if (state) mutation.Remember(batch, &*state);
       return {};
     });
@@ -260,45 +250,42 @@ Status StreamService::Extend(uint64_t length, Entry* file, Batch* batch) {
 
 Result<proto::StreamState> StreamService::PublishLength(const proto::PublishLengthRequest& request, Batch* batch) {
   const proto::StreamName& name = request.name();
-  auto stream = Resolve(name, request.caller());
-  if (!stream) return Fail(stream.error());
-  const Entry& file = stream->file;
+  PICKET_ASSIGN(stream, Resolve(name, request.caller()));
+  const Entry& file = stream.file;
   if (!PICKET_MUTANT(publish_generation)) {
     PICKET_TRY(sessions_.CheckWriter(file.id, Generation(name.generation()), ClientId(name.holder())));
   }
   if (request.extends()) {
-    PICKET_TRY(Extend(request.length(), &stream->file, batch));
-    return StateOf(*stream);
+    PICKET_TRY(Extend(request.length(), &stream.file, batch));
+    return StateOf(stream);
   }
   const uint64_t most =
-      stream->session.open_chunks.empty() ? file.inode.length() : file.inode.chunk_count() * file.inode.chunk_size();
+      stream.session.open_chunks.empty() ? file.inode.length() : file.inode.chunk_count() * file.inode.chunk_size();
   if (request.length() > most && !PICKET_MUTANT(publish_within_chunks)) {
     return Fail(WithPath(names_, file.id, name, request.caller(),
                          Error(Code::kConflict, fmt::format("the length cannot be {} bytes: at most {} are stored",
                                                             request.length(), most))
                              .WithNextStep("flush the bytes first")));
   }
-  stream->session = sessions_.PublishLength(batch, file.id, request.length());
-  return StateOf(*stream);
+  stream.session = sessions_.PublishLength(batch, file.id, request.length());
+  return StateOf(stream);
 }
 
 Result<proto::CloseResponse> StreamService::Close(const proto::CloseStreamRequest& request, Batch* batch) {
-  auto stream = ResolveSettled(request.name(), request.caller());
-  if (!stream) return Fail(stream.error());
-  PICKET_TRY(files_.CheckAllSealed(stream->file));
-  const uint64_t length = stream->file.inode.length();
+  PICKET_ASSIGN(stream, ResolveSettled(request.name(), request.caller()));
+  PICKET_TRY(files_.CheckAllSealed(stream.file));
+  const uint64_t length = stream.file.inode.length();
   if (request.has_length() && request.length() != length && !PICKET_MUTANT(stream_close_length)) {
     return Fail(Error(Code::kConflict, fmt::format("file {} cannot be closed at {} bytes: {} are stored",
-                                                   ToString(stream->file.id), request.length(), length))
+                                                   ToString(stream.file.id), request.length(), length))
                     .WithNextStep("write the file again"));
   }
-  const Status fits = QuotaLimits(names_).CheckLastBlock(stream->file);
+  const Status fits = QuotaLimits(names_).CheckLastBlock(stream.file);
   if (!fits && fits.error().code != Code::kQuotaExceeded) return Fail(fits.error());
-  const auto closed = files_.Close(batch, std::move(stream->file), 0);
-  if (!closed) return Fail(closed.error());
+  PICKET_ASSIGN(closed, files_.Close(batch, std::move(stream.file), 0));
   proto::CloseResponse response;
-  *response.mutable_status() = files_.StatusOf(*closed);
-  HideUnlistedName(names_, request.caller(), *closed, response.mutable_status());
+  *response.mutable_status() = files_.StatusOf(closed);
+  HideUnlistedName(names_, request.caller(), closed, response.mutable_status());
   if (!fits) ToProto(fits.error(), response.mutable_over_quota());
   return response;
 }

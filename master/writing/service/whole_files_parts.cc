@@ -14,9 +14,8 @@ Result<StoredUpload> WholeFiles::UploadOf(const proto::CreateRequest& create) co
   if (!RulesOfRequest(create).completes_uploads) {
     return Fail(Code::kInvalidArgument, "only the S3 interface completes uploads");
   }
-  const auto at = CheckAccess(names_, create);
-  if (!at) return Fail(at.error());
-  return files_.uploads().Find(at->path, create.content_tag().upload_id(), SessionUserOf(names_, create.caller()));
+  PICKET_ASSIGN(at, CheckAccess(names_, create));
+  return files_.uploads().Find(at.path, create.content_tag().upload_id(), SessionUserOf(names_, create.caller()));
 }
 
 Task<Result<proto::CommitFileResponse>> WholeFiles::CompleteUpload(proto::CopyFileRequest request) {
@@ -29,26 +28,22 @@ Task<Result<proto::CommitFileResponse>> WholeFiles::CompleteUpload(proto::CopyFi
   // A failure is reported from within the change, because a retry must get its remembered response instead.
   const std::function<Result<proto::CommitFileResponse>(const proto::CopyFileRequest&, Batch*)> publish =
       [this, &parts, &read](const proto::CopyFileRequest& r, Batch* batch) -> Result<proto::CommitFileResponse> {
-    const auto current = UploadOf(r.create());
-    if (!current) return Fail(current.error());
+    PICKET_ASSIGN(current, UploadOf(r.create()));
     PICKET_TRY(read);
-    PICKET_TRY(parts.CheckCurrent(*current));
-    return PublishParts(r.create(), *current, &parts, batch);
+    PICKET_TRY(parts.CheckCurrent(current));
+    return PublishParts(r.create(), current, &parts, batch);
   };
   co_return co_await changes_.Run(std::move(request), proto::COPY_FILE, publish);
 }
 
 Result<proto::CommitFileResponse> WholeFiles::PublishParts(proto::CreateRequest create, const StoredUpload& upload,
                                                            PartAssembly* parts, Batch* batch) {
-  auto at = CheckAccess(names_, create);
-  if (!at) return Fail(at.error());
+  PICKET_ASSIGN(at, CheckAccess(names_, create));
   // The parts make room for the file, unless a snapshot may keep them.
-  const auto retained = names_.snapshots().Shows(keys::Inode(upload.directory.id), 0, kNoEnd);
-  if (!retained) return Fail(retained.error());
+  PICKET_ASSIGN(retained, names_.snapshots().Shows(keys::Inode(upload.directory.id), 0, kNoEnd));
   create.set_expected_bytes(parts->content().length());
-  const auto plan = Judge(create, &*at, /*charged_already=*/!*retained);
-  if (!plan) return Fail(plan.error());
-  if (!parts->IsShareable(sessions_) || plan->layout.replication != parts->content().replication()) {
+  PICKET_ASSIGN(plan, Judge(create, &at, /*charged_already=*/!retained));
+  if (!parts->IsShareable(sessions_) || plan.layout.replication != parts->content().replication()) {
     return proto::CommitFileResponse();
   }
 
@@ -61,7 +56,7 @@ Result<proto::CommitFileResponse> WholeFiles::PublishParts(proto::CreateRequest 
       batch->Remove(std::move(key));
     }
   }
-  return LinkShared(batch, *plan, &*at, parts->file(), parts->content());
+  return LinkShared(batch, plan, &at, parts->file(), parts->content());
 }
 
 }  // namespace picket

@@ -35,12 +35,10 @@ Status WriterSearch::NoteInode(InodeId id, const std::string& row, Subtree* tree
   if (parent == Namespace::ParentId(before->inode)) return {};
   // A parent that this batch creates cannot be read yet. That is an error, and so a new start.
   if (parent) PICKET_TRY(names_.Get(parent));
-  const auto was_within = tree->Contains(id);
-  if (!was_within) return Fail(was_within.error());
-  const auto is_within = tree->Contains(parent);
-  if (!is_within) return Fail(is_within.error());
-  if (*is_within && !*was_within) Restart();
-  if (*was_within && !*is_within) due_.merge(std::exchange(found_, {}));
+  PICKET_ASSIGN(was_within, tree->Contains(id));
+  PICKET_ASSIGN(is_within, tree->Contains(parent));
+  if (is_within && !was_within) Restart();
+  if (was_within && !is_within) due_.merge(std::exchange(found_, {}));
   return {};
 }
 
@@ -80,9 +78,8 @@ Status WriterSearch::Examine(const SessionTable::Session& session, Subtree* tree
   if (!file) return file.error().code == Code::kNotFound ? Status() : Fail(file.error());
   for (int index = 0; index <= file->inode.other_names_size(); ++index) {
     Namespace::SelectName(&*file, index);
-    const auto within = tree->Contains(Namespace::ParentId(file->inode));
-    if (!within) return Fail(within.error());
-    if (*within) found_.insert(session.inode);
+    PICKET_ASSIGN(within, tree->Contains(Namespace::ParentId(file->inode)));
+    if (within) found_.insert(session.inode);
   }
   return {};
 }

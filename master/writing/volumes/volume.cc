@@ -67,15 +67,12 @@ Status CheckGrantText(std::string_view what, std::string_view text) {
 
 Result<FoundVolume> FindVolume(const Namespace& names, const proto::Caller* caller, std::string_view name) {
   PICKET_TRY(CheckVolumeName(name));
-  auto at = names.Resolve(caller, VolumeDataPath(name), Purpose::kExempt);
-  if (!at) return Fail(at.error());
-  if (names.guards().VolumeOf(at->id) == nullptr) return NoSuchVolume(names, name, at->target_or_null());
-  auto row = names.guards().RowOf(at->id);
-  if (!row) return Fail(row.error());
-  auto lock = names.Get(names.guards().all().at(at->id).lock);
-  if (!lock) return Fail(lock.error());
-  return FoundVolume{std::string(name), at->id, std::move(at->directory).value_or(Entry()), std::move(*lock),
-                     std::move(*row)};
+  PICKET_ASSIGN(at, names.Resolve(caller, VolumeDataPath(name), Purpose::kExempt));
+  if (names.guards().VolumeOf(at.id) == nullptr) return NoSuchVolume(names, name, at.target_or_null());
+  PICKET_ASSIGN(row, names.guards().RowOf(at.id));
+  PICKET_ASSIGN(lock, names.Get(names.guards().all().at(at.id).lock));
+  return FoundVolume{std::string(name), at.id, std::move(at.directory).value_or(Entry()), std::move(lock),
+                     std::move(row)};
 }
 
 Status CheckOwnsVolume(const Namespace& names, const proto::Caller& caller, const FoundVolume& volume,

@@ -91,10 +91,9 @@ template <class Response, class Request>
 Task<Result<Response>> VolumeHolders::Await(const Request& request, proto::Method method, Mono deadline, bool will_wait,
                                             std::function<Result<Obstacle>(Batch*, Response*)> step) {
   for (const Mono until = EndOfWait(deadline);;) {
-    auto admitted = co_await changes_.Admit<Response>(request, method);
-    if (!admitted) co_return Fail(admitted.error());
-    if (auto& answer = admitted->answer) co_return std::move(*answer);
-    Mutation& mutation = admitted->mutation;
+    PICKET_CO_ASSIGN(admitted, co_await changes_.Admit<Response>(request, method));
+    if (auto& answer = admitted.answer) co_return std::move(*answer);
+    Mutation& mutation = admitted.mutation;
     Response response;
     const Result<Obstacle> stepped = mutation.Apply([&](Batch* batch) {
       Result<Obstacle> obstacle = step(batch, &response);
@@ -196,12 +195,11 @@ Result<VolumeHolders::Obstacle> VolumeHolders::TryAttach(const proto::AttachRequ
   // Under a grant to its name, a host may log in anew while it has the mount.
   const auto* const own_grant = claim.granted() ? volume->FindGrant(claim.id()) : nullptr;
   if (own_grant == nullptr || !IsFingerprint(own_grant->host())) row.clear_fingerprint();
-  const auto outranks = JudgeClaim(request, row, *volume, batch);
-  if (!outranks) return Fail(outranks.error());
+  PICKET_ASSIGN(outranks, JudgeClaim(request, row, *volume, batch));
   if (const auto* const grant = GrantAgainst(*volume, claim)) return GrantedElsewhere(*volume, *grant);
 
   const auto replaces = [&](const record::Attachment& other) -> std::string {
-    if (*outranks) return "its volume was taken with a newer outside token";
+    if (outranks) return "its volume was taken with a newer outside token";
     const bool own = HaveSameOwner(other, row);
     const bool same_place = !row.mount_id().empty() && other.mount_id() == row.mount_id();
     const bool same_id = other.volume_id() == claim.id() && !PICKET_MUTANT(attach_ends_earlier);
@@ -209,12 +207,11 @@ Result<VolumeHolders::Obstacle> VolumeHolders::TryAttach(const proto::AttachRequ
   };
   if (Obstacle obstacle = Vacate(*volume, replaces, batch)) return obstacle;
   // Vacate has changed nothing, so this may still fail.
-  const auto id = attachments_.Add(batch, row);
-  if (!id) return Fail(id.error());
+  PICKET_ASSIGN(id, attachments_.Add(batch, row));
   Entry lock = volume->lock;
   lock.inode.set_times_locked(lock.inode.times_locked() + 1);
   names_.PutUnchanged(batch, lock);
-  response->set_attachment(*id);
+  response->set_attachment(id);
   response->set_soft_limit_ms(row.soft_limit_ms());
   response->set_hard_limit_ms(row.hard_limit_ms());
   response->set_volume(volume->id.value);
@@ -231,53 +228,51 @@ Task<Result<proto::VolumeResponse>> VolumeHolders::Grant(proto::VolumeRequest re
 Result<VolumeHolders::Obstacle> VolumeHolders::TryGrant(const proto::VolumeRequest& request, Batch* batch) {
   PICKET_TRY(CheckGrantText("the ID of a grant", request.id()));
   PICKET_TRY(CheckGrantee(request));
-  auto volume = FindVolume(names_, &request.caller(), request.name());
-  if (!volume) return Fail(volume.error());
-  PICKET_TRY(CheckMayHoldVolume(names_, request.caller(), *volume));
-  PICKET_TRY(volume->CheckReady());
-  if (const auto* const present = volume->FindGrant(request.id())) {
+  PICKET_ASSIGN(volume, FindVolume(names_, &request.caller(), request.name()));
+  PICKET_TRY(CheckMayHoldVolume(names_, request.caller(), volume));
+  PICKET_TRY(volume.CheckReady());
+  if (const auto* const present = volume.FindGrant(request.id())) {
     if (present->host() == request.host()) return std::nullopt;
     return Fail(Error(Code::kAlreadyExists, fmt::format("the volume {} is granted to the host {} with that ID",
-                                                        Quoted(volume->name), Quoted(present->host())))
-                    .WithNextStep("choose another ID, or run: " + HowToRevoke(*volume, request.id())));
+                                                        Quoted(volume.name), Quoted(present->host())))
+                    .WithNextStep("choose another ID, or run: " + HowToRevoke(volume, request.id())));
   }
-  PICKET_TRY(LockMarks(names_).CheckNoTokenIsNeeded(PathOfLock(*volume), volume->lock.id));
-  const int grants = volume->state().grants_size();
-  if (!volume->state().shared() && grants > 0 && !PICKET_MUTANT(grant_exclusive)) {
-    return GrantedElsewhere(*volume, volume->state().grants(0));
+  PICKET_TRY(LockMarks(names_).CheckNoTokenIsNeeded(PathOfLock(volume), volume.lock.id));
+  const int grants = volume.state().grants_size();
+  if (!volume.state().shared() && grants > 0 && !PICKET_MUTANT(grant_exclusive)) {
+    return GrantedElsewhere(volume, volume.state().grants(0));
   }
   if (grants >= kMaxGrants) {
     return Fail(Error(Code::kNoSpace,
-                      fmt::format("the volume {} has {} grants, which is the limit", Quoted(volume->name), grants))
+                      fmt::format("the volume {} has {} grants, which is the limit", Quoted(volume.name), grants))
                     .WithNextStep("revoke some"));
   }
   const auto replaces_none = [](const record::Attachment&) { return std::string(); };
-  if (Obstacle obstacle = Vacate(*volume, replaces_none, batch)) return obstacle;
-  record::Guard::Volume::Grant& grant = *volume->row.mutable_volume()->add_grants();
+  if (Obstacle obstacle = Vacate(volume, replaces_none, batch)) return obstacle;
+  record::Guard::Volume::Grant& grant = *volume.row.mutable_volume()->add_grants();
   grant.set_id(request.id());
   grant.set_host(request.host());
-  names_.guards().Put(batch, volume->row);
+  names_.guards().Put(batch, volume.row);
   return std::nullopt;
 }
 
 Result<proto::VolumeResponse> VolumeHolders::EndGrant(const proto::VolumeRequest& request, Batch* batch) {
   PICKET_TRY(CheckGrantText("the ID of a grant", request.id()));
-  auto volume = FindVolume(names_, &request.caller(), request.name());
-  if (!volume) return Fail(volume.error());
-  PICKET_TRY(CheckMayHoldVolume(names_, request.caller(), *volume));
+  PICKET_ASSIGN(volume, FindVolume(names_, &request.caller(), request.name()));
+  PICKET_TRY(CheckMayHoldVolume(names_, request.caller(), volume));
   const auto is_named = [&](const std::string& id) { return id == request.id() || PICKET_MUTANT(revoke_names_grant); };
-  auto& grants = *volume->row.mutable_volume()->mutable_grants();
+  auto& grants = *volume.row.mutable_volume()->mutable_grants();
   if (const auto grant = std::ranges::find_if(grants, is_named, &record::Guard::Volume::Grant::id);
       grant != grants.end()) {
     grants.erase(grant);
-    names_.guards().Put(batch, volume->row);
+    names_.guards().Put(batch, volume.row);
   }
-  for (const uint64_t id : attachments_.OfVolume(volume->id)) {
+  for (const uint64_t id : attachments_.OfVolume(volume.id)) {
     if (!is_named(attachments_.Find(id)->row.volume_id())) continue;
     attachments_.End(batch, id, "its volume was revoked by user " + Quoted(request.caller().user()));
   }
   proto::VolumeResponse response;
-  response.add_volumes()->set_inode(volume->id.value);
+  response.add_volumes()->set_inode(volume.id.value);
   return response;
 }
 

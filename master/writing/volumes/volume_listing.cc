@@ -15,8 +15,7 @@
 namespace picket {
 
 Result<proto::VolumeInfo> VolumeListing::Describe(const FoundVolume& volume) const {
-  const auto data = names_.Get(volume.id);
-  if (!data) return Fail(data.error());
+  PICKET_ASSIGN(data, names_.Get(volume.id));
   proto::VolumeInfo info;
   info.set_name(volume.name);
   info.set_inode(volume.id.value);
@@ -28,7 +27,7 @@ Result<proto::VolumeInfo> VolumeListing::Describe(const FoundVolume& volume) con
     info.set_size(quota->second.max_size());
     info.set_used(quota->second.size() + attachments_.UnsealedOf(volume.id, quota->second));
   }
-  info.set_replication(data->inode.replication());
+  info.set_replication(data.inode.replication());
   const auto source = names_.snapshots().all().find(volume.state().clone_of());
   if (source != names_.snapshots().all().end()) {
     info.set_source_volume(NameOfVolume(names_, InodeId(source->second.directory())));
@@ -61,10 +60,9 @@ Result<proto::VolumeInfo> VolumeListing::Describe(const FoundVolume& volume) con
 
 Result<proto::VolumeResponse> VolumeListing::Get(const proto::VolumeRequest& request) const {
   const auto volume = FindVolume(names_, &request.caller(), request.name());
-  auto info = volume ? Describe(*volume) : Fail(volume.error());
-  if (!info) return Fail(info.error());
+  PICKET_ASSIGN(info, volume ? Describe(*volume) : Fail(volume.error()));
   proto::VolumeResponse response;
-  *response.add_volumes() = std::move(*info);
+  *response.add_volumes() = std::move(info);
   return response;
 }
 
@@ -73,13 +71,11 @@ Result<proto::VolumeResponse> VolumeListing::List(const proto::VolumeRequest& re
   proto::ListRequest listing;
   listing.set_path(std::string(kVolumesPath));
   *listing.mutable_caller() = request.caller();
-  const auto at = CheckAccess(names_, listing);
-  if (!at) return Fail(at.error());
-  if (!at->id) return response;
-  const auto entries = names_.List(at->id, request.name(), kNamesPerPage);
-  if (!entries) return Fail(entries.error());
+  PICKET_ASSIGN(at, CheckAccess(names_, listing));
+  if (!at.id) return response;
+  PICKET_ASSIGN(entries, names_.List(at.id, request.name(), kNamesPerPage));
   size_t bytes = 0;
-  for (const Entry& entry : *entries) {
+  for (const Entry& entry : entries) {
     if (bytes >= kBytesPerPage) return response;
     response.set_next(entry.inode.name());
     const auto volume = FindVolume(names_, &request.caller(), entry.inode.name());
@@ -88,12 +84,11 @@ Result<proto::VolumeResponse> VolumeListing::List(const proto::VolumeRequest& re
       if (code == Code::kNotFound || code == Code::kPermissionDenied || code == Code::kInvalidArgument) continue;
       return Fail(volume.error());
     }
-    auto info = Describe(*volume);
-    if (!info) return Fail(info.error());
-    bytes += info->ByteSizeLong();
-    *response.add_volumes() = std::move(*info);
+    PICKET_ASSIGN(info, Describe(*volume));
+    bytes += info.ByteSizeLong();
+    *response.add_volumes() = std::move(info);
   }
-  if (entries->size() < kNamesPerPage) response.clear_next();
+  if (entries.size() < kNamesPerPage) response.clear_next();
   return response;
 }
 

@@ -84,35 +84,32 @@ Result<proto::VolumeResponse> VolumeService::Change(const Request& request, Batc
     PICKET_TRY(Create(request, batch));
     return Response();
   }
-  auto volume = FindVolume(names_, &request.caller(), request.name());
-  if (!volume) return Fail(volume.error());
+  PICKET_ASSIGN(volume, FindVolume(names_, &request.caller(), request.name()));
   if (request.action() == Request::RESIZE) {
-    PICKET_TRY(Resize(request, *volume, batch));
+    PICKET_TRY(Resize(request, volume, batch));
   } else if (request.action() == Request::REMOVE) {
-    PICKET_TRY(Remove(request, std::move(*volume), batch));
+    PICKET_TRY(Remove(request, std::move(volume), batch));
   } else {
-    PICKET_TRY(FinishClone(request, std::move(*volume), batch));
+    PICKET_TRY(FinishClone(request, std::move(volume), batch));
   }
   return Response();
 }
 
 Result<uint64_t> VolumeService::SourceOf(const Request& request) const {
   if (request.source_volume().empty() && request.source_snapshot().empty()) return 0;
-  const auto source = FindVolume(names_, &request.caller(), request.source_volume());
-  if (!source) return Fail(source.error());
-  const uint64_t as_of = names_.snapshots().Find(source->id, request.source_snapshot());
+  PICKET_ASSIGN(source, FindVolume(names_, &request.caller(), request.source_volume()));
+  const uint64_t as_of = names_.snapshots().Find(source.id, request.source_snapshot());
   if (as_of != kNow && names_.snapshots().all().at(as_of).only().empty()) return as_of;
-  return Fail(Error(Code::kNotFound, fmt::format("the volume {} has no snapshot {}", Quoted(source->name),
+  return Fail(Error(Code::kNotFound, fmt::format("the volume {} has no snapshot {}", Quoted(source.name),
                                                  Quoted(request.source_snapshot())))
-                  .WithNextStep("list them: picket volume snapshot --ls " + ShellWord(source->name)));
+                  .WithNextStep("list them: picket volume snapshot --ls " + ShellWord(source.name)));
 }
 
 Status VolumeService::Create(const Request& request, Batch* batch) {
   const proto::Caller& caller = request.caller();
   PICKET_TRY(CheckVolumeSize(request.size()));
   PICKET_TRY(CheckWishes(request.replication(), 0));
-  const auto clone_of = SourceOf(request);
-  if (!clone_of) return Fail(clone_of.error());
+  PICKET_ASSIGN(clone_of, SourceOf(request));
   proto::MkdirRequest creation;
   creation.set_path(VolumePath(request.name()));
   creation.set_owner(caller.user());
@@ -128,7 +125,7 @@ Status VolumeService::Create(const Request& request, Batch* batch) {
   if (!at) return Fail(at.error());
   if (at->id) {
     const auto present = FindVolume(names_, &caller, request.name());
-    if (present && *clone_of != 0 && present->state().clone_of() == *clone_of && !present->state().removed()) {
+    if (present && clone_of != 0 && present->state().clone_of() == clone_of && !present->state().removed()) {
       return CheckOwnsVolume(names_, caller, *present, "complete");
     }
     const bool removed = present && present->state().removed();
@@ -174,7 +171,7 @@ Status VolumeService::Create(const Request& request, Batch* batch) {
   row.set_set_by(caller.user());
   row.set_set_at_ns(env_.WallNanos());
   row.mutable_volume()->set_shared(request.shared());
-  row.mutable_volume()->set_clone_of(*clone_of);
+  row.mutable_volume()->set_clone_of(clone_of);
   names_.guards().Put(batch, row);
   LockMarks(names_).NoteNewLock(batch, lock.id);
   return {};
@@ -184,8 +181,7 @@ Status VolumeService::Resize(const Request& request, const FoundVolume& volume, 
   PICKET_TRY(CheckOwnsVolume(names_, request.caller(), volume, "resize"));
   PICKET_TRY(volume.CheckReady());
   PICKET_TRY(CheckVolumeSize(request.size()));
-  const auto data = names_.Get(volume.id);
-  if (!data) return Fail(data.error());
+  PICKET_ASSIGN(data, names_.Get(volume.id));
   const record::Quota& quota = names_.quotas().all().at(volume.id);
   const uint64_t used = quota.size() + attachments_.UnsealedOf(volume.id, quota);
   if (request.size() < used && request.size() < quota.max_size()) {
@@ -194,7 +190,7 @@ Status VolumeService::Resize(const Request& request, const FoundVolume& volume, 
                                   FormatSizeRounded(used), FormatSizeRounded(request.size())))
                     .WithNextStep("delete files there first"));
   }
-  names_.quotas().SetSize(batch, *data, request.size());
+  names_.quotas().SetSize(batch, data, request.size());
   return {};
 }
 
@@ -225,33 +221,30 @@ Status VolumeService::Remove(const Request& request, FoundVolume volume, Batch* 
     return Fail(Code::kConflict, fmt::format("the volume {} is no incomplete clone", Quoted(volume.name)));
   }
   PICKET_TRY(holders_.CheckFree(volume));
-  const auto deleted = Delete(volume, batch);
-  if (!deleted) return Fail(deleted.error());
-  if (*deleted) return {};
+  PICKET_ASSIGN(deleted, Delete(volume, batch));
+  if (deleted) return {};
   volume.row.mutable_volume()->set_removed(true);
   names_.guards().Put(batch, volume.row);
   return {};
 }
 
 Result<bool> VolumeService::Delete(FoundVolume volume, Batch* batch) {
-  const auto path = Path::Parse(VolumePath(volume.name));
-  if (!path) return Fail(path.error());
-  if (const Status free = names_.CheckNoSnapshots(*path, volume.top); !free) {
+  PICKET_ASSIGN(path, Path::Parse(VolumePath(volume.name)));
+  if (const Status free = names_.CheckNoSnapshots(path, volume.top); !free) {
     return free.error().code == Code::kConflict ? Result<bool>(false) : Fail(free.error());
   }
   // Somebody may have put the lock file of another guard beside it.
   if (names_.guards().PinsOf(volume.top.id) > 2) {
-    return Fail(Error(Code::kPermissionDenied, path->Quoted() + " also holds another guard, or its lock file")
+    return Fail(Error(Code::kPermissionDenied, path.Quoted() + " also holds another guard, or its lock file")
                     .WithDetail(ErrorDetail::kPinnedByGuard)
                     .WithNextStep("see 'picket guard ls', and clear that guard first"));
   }
-  auto all = names_.ParentOf(volume.top);
-  if (!all) return Fail(all.error());
-  const Path lock = path->Child(std::string(kVolumeLockName));
+  PICKET_ASSIGN(all, names_.ParentOf(volume.top));
+  const Path lock = path.Child(std::string(kVolumeLockName));
   PICKET_TRY(LockMarks(names_).Remove(batch, lock));  // a new volume of that name is another lock
   names_.guards().Remove(batch, volume.id);
-  names_.Touch(batch, &*all, -1);
-  NoteEvent(batch, EventOf(EventKind::kDelete, volume.top), *path);
+  names_.Touch(batch, &all, -1);
+  NoteEvent(batch, EventOf(EventKind::kDelete, volume.top), path);
   purge_.AddUnreadable(batch, std::move(volume.top), "its volume was removed");
   return true;
 }
@@ -263,11 +256,9 @@ StepResult VolumeService::DeleteRemoved(const TaskContext& task) {
     examined_ = next == volumes.end() ? InodeId() : *next;
     if (!examined_) co_return NextStep::Idle();
     if (!names_.guards().VolumeOf(examined_)->removed() || names_.snapshots().HasAny(examined_)) continue;
-    auto volume = FindVolume(names_, nullptr, NameOfVolume(names_, examined_));
-    if (!volume) co_return Fail(volume.error());
+    PICKET_CO_ASSIGN(volume, FindVolume(names_, nullptr, NameOfVolume(names_, examined_)));
     Batch batch;
-    if (Delete(std::move(*volume), &batch).value_or(false))
-      PICKET_CO_TRY(co_await task.duty().Commit(std::move(batch)));
+    if (Delete(std::move(volume), &batch).value_or(false)) PICKET_CO_TRY(co_await task.duty().Commit(std::move(batch)));
     break;
   }
   co_return NextStep::More();

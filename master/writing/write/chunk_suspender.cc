@@ -83,34 +83,32 @@ Task<Status> ChunkSuspender::SuspendChunk(std::shared_ptr<Job> job, ChunkId chun
 
 Task<Status> ChunkSuspender::GrantAndSeal(Granter::Ask ask) {
   const ChunkWriter writer = ask.writer;
-  const auto grant = co_await granter_.Grant(std::move(ask));
-  if (!grant) co_return Fail(grant.error());
+  PICKET_CO_ASSIGN(grant, co_await granter_.Grant(std::move(ask)));
   // StandingGrants hands out only a grant that has a lease.
   if (!PICKET_MUTANT(suspend_private)) leases_.Void(writer.chunk);
-  if (grant->length() == 0) {
-    empty_[writer.chunk] = Version(grant->token().version());
+  if (grant.length() == 0) {
+    empty_[writer.chunk] = Version(grant.token().version());
     co_return Status();
   }
 
-  const proto::Hop& primary = grant->chain(0);
+  const proto::Hop& primary = grant.chain(0);
   proto::SealRequest seal;
-  *seal.mutable_token() = grant->token();
-  seal.set_length(grant->length());
+  *seal.mutable_token() = grant.token();
+  seal.set_length(grant.length());
   seal.set_sync(true);
   seal.set_target_incarnation(primary.incarnation());
   const auto channel = channels_.Get(Endpoint(primary.host(), static_cast<uint16_t>(primary.port())));
-  const auto sealed = co_await channel->Call<proto::SealResponse>(proto::SEAL, seal, kSuspendSealTimeout);
-  if (!sealed) co_return Fail(sealed.error());
+  PICKET_CO_ASSIGN(sealed, co_await channel->Call<proto::SealResponse>(proto::SEAL, seal, kSuspendSealTimeout));
 
   proto::CommitSealRequest commit;
   commit.set_inode(writer.inode.value);
   commit.set_chunk(writer.chunk.value);
-  commit.set_version(grant->token().version());
+  commit.set_version(grant.token().version());
   commit.set_generation(writer.generation.value);
   commit.set_holder(writer.holder.value);
-  commit.set_length(grant->length());
-  commit.set_digest(sealed->digest());
-  *commit.mutable_sealed_servers() = sealed->sealed_servers();
+  commit.set_length(grant.length());
+  commit.set_digest(sealed.digest());
+  *commit.mutable_sealed_servers() = sealed.sealed_servers();
   commit.set_durable(true);
   co_return co_await seals_.Suspend(duty_, std::move(commit));
 }

@@ -88,18 +88,16 @@ void SharedChunks::Settle(Batch* batch) const {
 
 Status SharedChunks::SettleChunk(Batch* batch, ChunkId chunk, int64_t lost,
                                  const std::set<std::string>& removed) const {
-  const auto references = chunks_.References(chunk);
-  if (!references) return Fail(references.error());
-  if (*references == 0) return {};
-  const int64_t left = static_cast<int64_t>(*references) - lost;
+  PICKET_ASSIGN(references, chunks_.References(chunk));
+  if (references == 0) return {};
+  const int64_t left = static_cast<int64_t>(references) - lost;
   if (left <= 0) {
     batch->Remove(keys::Shares(chunk));
     batch->Remove(keys::FileChunk(kKeptInode, chunk.value));
     return {};
   }
-  const auto stored = chunks_.Get(chunk);
-  if (!stored) return Fail(stored.error());
-  const std::optional<record::Chunk>& record = *stored;
+  PICKET_ASSIGN(stored, chunks_.Get(chunk));
+  const std::optional<record::Chunk>& record = stored;
   if (!record) return Fail(Code::kCorrupt, "it has no record");
   env_.Reached("shared_chunk_kept");
   batch->Put(keys::Shares(chunk), keys::EncodeU64(static_cast<uint64_t>(left)));

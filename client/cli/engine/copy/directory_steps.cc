@@ -70,13 +70,12 @@ class TargetDirectories {
   client::Result<> Finish(const PlannedItem& item) {
     const auto path = FinalPath(item.target);
     if (!path) return {};
-    const auto target = access_.open(*path);
-    if (!target) return std::unexpected(target.error());
+    PICKET_ASSIGN(target, access_.open(*path));
     if (rules_.preserved.mode) {
       const std::lock_guard lock(finishing_);
       added_rights_.erase(item.target);
     }
-    return preserver_->Apply(**target, *path, item.attributes());
+    return preserver_->Apply(*target, *path, item.attributes());
   }
 
   void RemoveAddedRights() {

@@ -11,9 +11,8 @@
 namespace picket::cli {
 
 client::Result<LocalSource> LocalSource::Open(const std::string& path, bool follow_symlink) {
-  auto file = OpenForReading(path, follow_symlink);
-  if (!file) return std::unexpected(file.error());
-  return Inspect(LocalSource(path, std::move(*file)));
+  PICKET_ASSIGN(file, OpenForReading(path, follow_symlink));
+  return Inspect(LocalSource(path, std::move(file)));
 }
 
 client::Result<LocalSource> LocalSource::StandardInput() { return Inspect(LocalSource("standard input", LocalFd())); }

@@ -137,7 +137,7 @@ client::Result<> CheckNotSpecial(const std::string& path) {
 client::Result<PendingFile> BeginLocalCopy(const std::string& path, uint32_t new_mode, bool replace_special) {
   const auto old = StatLocal(path, /*follow_symlink=*/false);
   if (old && old->type == LocalStatus::Type::kSpecial && !replace_special) {
-    if (auto plain = CheckNotSpecial(path); !plain) return std::unexpected(plain.error());
+    PICKET_TRY(CheckNotSpecial(path));
   }
   return PendingFile::Create(path, old && old->type == LocalStatus::Type::kFile ? 0600 : new_mode);
 }

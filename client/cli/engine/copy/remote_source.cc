@@ -50,12 +50,10 @@ client::Error CauseOfFailedRead(client::Client& client, const client::FileStatus
 }
 
 client::Result<std::vector<ByteRange>> StoredRanges(client::Client& client, const client::FileStatus& opened) {
-  const auto chunks = client.Chunks(opened.path);
-  if (!chunks) return std::unexpected(chunks.error());
+  PICKET_ASSIGN(chunks, client.Chunks(opened.path));
   // The chunks were found by path, and the holes of another file would become zeros in the copy.
-  const auto now = client.Stat(opened.path);
-  if (!now) return std::unexpected(now.error());
-  if (now->inode != opened.inode || now->mod_revision != opened.mod_revision) {
+  PICKET_ASSIGN(now, client.Stat(opened.path));
+  if (now.inode != opened.inode || now.mod_revision != opened.mod_revision) {
     return std::unexpected(
         client::Error{.kind = client::ErrorKind::kConflict,
                       .code = "SOURCE_CHANGED",
@@ -63,7 +61,7 @@ client::Result<std::vector<ByteRange>> StoredRanges(client::Client& client, cons
                       .next_step = "try again, or read it from a snapshot (picket snapshot create)"});
   }
   std::vector<ByteRange> ranges;
-  for (const client::ChunkInfo& chunk : *chunks) {
+  for (const client::ChunkInfo& chunk : chunks) {
     const uint64_t begin = chunk.index * opened.chunk_size;
     const uint64_t end = std::min(begin + (chunk.sealed ? chunk.length : opened.chunk_size), opened.length);
     if (begin < end) ranges.push_back({begin, end});

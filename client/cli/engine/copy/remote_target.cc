@@ -23,9 +23,8 @@ class RemoteTarget final : public AttributeTarget {
   }
 
   static client::Result<std::unique_ptr<AttributeTarget>> Open(client::Client& client, const std::string& path) {
-    const auto status = client.Stat(path);
-    if (!status) return std::unexpected(status.error());
-    return std::make_unique<RemoteTarget>(client, *status);
+    PICKET_ASSIGN(status, client.Stat(path));
+    return std::make_unique<RemoteTarget>(client, status);
   }
 
   client::Result<> SetMode(uint32_t mode) override {
@@ -99,17 +98,15 @@ client::Result<> MakeRemoteLink(client::Client& client, const client::CreateOpti
 client::Result<> CopyRemoteXattrs(client::Client& client, const CopyRules& rules, const PlannedItem& item,
                                   const std::string& target) {
   if (rules.mirror && IsSpecial(item.special)) return {};
-  const auto xattrs = (rules.source != nullptr ? *rules.source : client).Xattrs(item.source);
-  if (!xattrs) return std::unexpected(xattrs.error());
+  PICKET_ASSIGN(xattrs, (rules.source != nullptr ? *rules.source : client).Xattrs(item.source));
   if (rules.mirror && item.existing) {
-    const auto present = client.Xattrs(target);
-    if (!present) return std::unexpected(present.error());
-    for (const client::Xattr& xattr : *present) {
-      if (std::ranges::count(*xattrs, xattr.name, &client::Xattr::name) > 0) continue;
+    PICKET_ASSIGN(present, client.Xattrs(target));
+    for (const client::Xattr& xattr : present) {
+      if (std::ranges::count(xattrs, xattr.name, &client::Xattr::name) > 0) continue;
       if (auto removed = client.RemoveXattr(target, xattr.name); !removed) return removed;
     }
   }
-  for (const client::Xattr& xattr : *xattrs) {
+  for (const client::Xattr& xattr : xattrs) {
     if (xattr.name == kPublicAttribute) continue;  // setting it has no effect
     if (auto set = client.SetXattr(target, xattr); !set) return set;
   }
@@ -133,9 +130,8 @@ PlanSteps RemoteTargetSteps(Context& context, client::Client& client, const Copy
     steps.finish_file = [&client, preserver, all_files](const PlannedItem& file) -> client::Result<> {
       // A file is created with its time, but there 0 means "now".
       if (!all_files && file.mtime_ns != 0) return {};
-      const auto target = RemoteTarget::Open(client, file.target);
-      if (!target) return std::unexpected(target.error());
-      return preserver->Apply(**target, file.target, file.attributes());
+      PICKET_ASSIGN(target, RemoteTarget::Open(client, file.target));
+      return preserver->Apply(*target, file.target, file.attributes());
     };
   }
   if (!rules.preserved.xattrs) return steps;

@@ -26,7 +26,7 @@ client::Result<uint64_t> SalvageReport::Copy(client::Client& client, const clien
     return write(std::exchange(length, length + bytes.size()), bytes);
   });
   if (!lost) return std::unexpected(lost.error());
-  if (auto same = CheckUnchanged(client, file, length); !same) return std::unexpected(same.error());
+  PICKET_TRY(CheckUnchanged(client, file, length));
   const std::lock_guard lock(mutex_);
   for (const client::LostRange& range : *lost) {
     context_.Warn(file.path, DescribeLoss(range));
@@ -40,7 +40,7 @@ client::Result<uint64_t> SalvageReport::Copy(client::Client& client, const clien
 }
 
 client::Result<uint64_t> SalvageReport::CopyTo(int fd, client::Client& client, const client::FileStatus& file) {
-  if (auto emptied = SetLocalLength(fd, 0); !emptied) return std::unexpected(emptied.error());
+  PICKET_TRY(SetLocalLength(fd, 0));
   auto length = Copy(client, file, [fd](uint64_t offset, std::string_view bytes) -> client::Result<> {
     if (!Interrupted()) return WriteLocalSparseAt(fd, offset, bytes);
     return std::unexpected(client::Error{.kind = client::ErrorKind::kInternal,
@@ -49,7 +49,7 @@ client::Result<uint64_t> SalvageReport::CopyTo(int fd, client::Client& client, c
                                          .next_step = "nothing was left behind"});
   });
   if (!length) return length;
-  if (auto set = SetLocalLength(fd, *length); !set) return std::unexpected(set.error());
+  PICKET_TRY(SetLocalLength(fd, *length));
   return length;
 }
 

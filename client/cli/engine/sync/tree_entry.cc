@@ -32,11 +32,10 @@ TreeEntry LocalEntry(const std::string& path, bool follow_symlink, bool owners, 
 }
 
 client::Result<std::vector<TreeEntry>> ListLocalEntries(const std::string& directory, bool owners, bool is_source) {
-  const auto names = ListLocal(directory);
-  if (!names) return std::unexpected(names.error());
+  PICKET_ASSIGN(names, ListLocal(directory));
   std::vector<TreeEntry> entries;
-  entries.reserve(names->size());
-  for (const std::string& name : *names) {
+  entries.reserve(names.size());
+  for (const std::string& name : names) {
     entries.push_back(LocalEntry(JoinPath(directory, name), /*follow_symlink=*/false, owners, is_source));
   }
   return entries;
@@ -55,11 +54,10 @@ TreeEntry RemoteEntry(client::Client& client, const client::FileStatus& status, 
 
 client::Result<std::vector<TreeEntry>> ListRemoteEntries(client::Client& client, const std::string& directory,
                                                          bool is_source) {
-  const auto statuses = ListRemote(client, directory);
-  if (!statuses) return std::unexpected(statuses.error());
+  PICKET_ASSIGN(statuses, ListRemote(client, directory));
   std::vector<TreeEntry> entries;
-  entries.reserve(statuses->size());
-  for (const client::FileStatus& status : *statuses) {
+  entries.reserve(statuses.size());
+  for (const client::FileStatus& status : statuses) {
     if (status.path != "/.Trash") entries.push_back(RemoteEntry(client, status, is_source));
   }
   return entries;

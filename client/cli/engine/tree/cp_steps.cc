@@ -45,10 +45,9 @@ Result<std::vector<client::CreateOptions>> OptionsOfCopies(const Context& contex
     if (!create) return std::unexpected(create.error());
     // An exact mirror reads the attributes of its copies, and gives them the whole state of their sources.
     if (options.rules.preserved.mode && !(options.rules.mirror && options.rules.preserved.xattrs)) {
-      const auto closed = IsClosedToOthers(SourceClient(options, client), *files[all.size()]);
-      if (!closed) return std::unexpected(closed.error());
+      PICKET_ASSIGN(closed, IsClosedToOthers(SourceClient(options, client), *files[all.size()]));
       // Setting the source's mode afterwards closes the copy. Until then it cannot be read, so it is never public.
-      if (*closed) create->mode = 0200;
+      if (closed) create->mode = 0200;
     }
     // A replaced file's factor stays if it is higher than the source's.
     const bool keeps_more = create->replication > files[all.size()]->replication;
@@ -120,10 +119,9 @@ BatchResults CopyBatch(Context& context, Client& client, const StoreCopyOptions&
 Result<FileStatus> CopySparse(Context& context, Client& from, Client& client, Progress& progress,
                               client::Reader& reader, const std::string& path, const client::CreateOptions& create) {
   const FileStatus& status = reader.status();
-  auto ranges = StoredRanges(from, status);
-  if (!ranges) return std::unexpected(ranges.error());
+  PICKET_ASSIGN(ranges, StoredRanges(from, status));
   const SparseSource source{.length = status.length,
-                            .data = std::move(*ranges),
+                            .data = std::move(ranges),
                             .read =
                                 [&reader](uint64_t offset, void* into, size_t size) {
                                   auto n = reader.ReadAt(offset, into, size);
@@ -138,10 +136,9 @@ Result<FileStatus> CopyFile(Context& context, Client& client, const StoreCopyOpt
                             const PlannedItem& file, const std::string& path, const client::CreateOptions& wanted) {
   if (options.reflink) {
     const Deferral deferral;
-    const auto made = client.ReflinkFiles({{file.source, path, wanted}}).front();
-    if (!made) return std::unexpected(made.error());
-    if (*made) progress.AddDone((*made)->length);
-    if (*made) return **made;
+    PICKET_ASSIGN(made, client.ReflinkFiles({{file.source, path, wanted}}).front());
+    if (made) progress.AddDone(made->length);
+    if (made) return *made;
   }
   Client& from = SourceClient(options, client);
   auto reader = from.Open(file.source);
@@ -156,7 +153,7 @@ Result<FileStatus> CopyFile(Context& context, Client& client, const StoreCopyOpt
     copied += n.value_or(0);
     if (!n) return std::unexpected(OfSource(file.source, CauseOfFailedRead(from, status, n.error())));
     if (*n > 0) return n;
-    if (auto same = CheckUnchanged(from, status, copied); !same) return std::unexpected(same.error());
+    PICKET_TRY(CheckUnchanged(from, status, copied));
     return 0;
   };
   const ByteSource source{.read = read};
@@ -168,10 +165,9 @@ Result<FileStatus> CopyFile(Context& context, Client& client, const StoreCopyOpt
 PlanSteps CpSteps(Context& context, Client& client, const StoreCopyOptions& options) {
   PlanSteps steps = RemoteTargetSteps(context, client, options.rules, options.create);
   steps.copy_file = [&context, &client, options](Progress& progress, const PlannedItem& file) -> Result<uint64_t> {
-    const auto creates = OptionsOfCopies(context, client, options, {&file});
-    if (!creates) return std::unexpected(creates.error());
+    PICKET_ASSIGN(creates, OptionsOfCopies(context, client, options, {&file}));
     return WriteStored(context, client, options.rules, file, [&](const std::string& path) {
-      return CopyFile(context, client, options, progress, file, path, creates->front());
+      return CopyFile(context, client, options, progress, file, path, creates.front());
     });
   };
   steps.small_file_bytes = kWholeFileBytes;

@@ -90,11 +90,10 @@ client::Result<uint32_t> ChecksumOfChunks(client::Client& client, const client::
     stored += chunk.length;
   }
   if (stored == file.length) return sum;
-  const auto reader = client.Open(file.path);
-  if (!reader) return std::unexpected(reader.error());
-  const client::FileStatus& now = (*reader)->status();
+  PICKET_ASSIGN(reader, client.Open(file.path));
+  const client::FileStatus& now = reader->status();
   if (now.inode == file.inode && now.generation == file.generation && now.length == file.length) {
-    return ChecksumWithHoles(**reader, chunks);
+    return ChecksumWithHoles(*reader, chunks);
   }
   return std::unexpected(client::Error{.kind = client::ErrorKind::kConflict,
                                        .code = "CONFLICT",

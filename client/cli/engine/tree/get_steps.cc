@@ -45,20 +45,17 @@ class Getter {
 
   client::Result<uint64_t> GetFile(Progress& progress, const PlannedItem& item) {
     const Deferral deferral;
-    auto reader = client_.Open(item.source);
-    if (!reader) return std::unexpected(reader.error());
-    WarnIfOpen(context_, (*reader)->status());
+    PICKET_ASSIGN(reader, client_.Open(item.source));
+    WarnIfOpen(context_, reader->status());
     client::Result<uint64_t> copied;
-    auto file = Write(item, (*reader)->status(), [&](int fd) {
-      copied = Download(client_, **reader, fd, progress, options_.streams, options_.rules.sparse);
-      if (!copied && Salvages(copied.error())) copied = options_.salvage->CopyTo(fd, client_, (*reader)->status());
+    auto file = Write(item, reader->status(), [&](int fd) {
+      copied = Download(client_, *reader, fd, progress, options_.streams, options_.rules.sparse);
+      if (!copied && Salvages(copied.error())) copied = options_.salvage->CopyTo(fd, client_, reader->status());
       return copied ? client::Result<>() : std::unexpected(copied.error());
     });
     if (!file) return std::unexpected(file.error());
     const WaitNotice notice(context_, "the local file system to sync " + item.target);
-    if (auto committed = Committed(item, file->Commit(options_.replace)); !committed) {
-      return std::unexpected(committed.error());
-    }
+    PICKET_TRY(Committed(item, file->Commit(options_.replace)));
     return copied;
   }
 
@@ -110,10 +107,9 @@ class Getter {
       const std::lock_guard lock(mutex_);
       if (const auto written = preserved_.extract(&item)) return written.mapped();
     }
-    const auto target =
-        IsSpecial(item.special) ? LocalSpecialTarget(item.target) : OpenLocalTarget(item.target, /*directory=*/false);
-    if (!target) return std::unexpected(target.error());
-    return preserver_->Apply(**target, item.target, item.attributes());
+    PICKET_ASSIGN(target, IsSpecial(item.special) ? LocalSpecialTarget(item.target)
+                                                  : OpenLocalTarget(item.target, /*directory=*/false));
+    return preserver_->Apply(*target, item.target, item.attributes());
   }
 
   // These two run on the thread of the walk.
@@ -141,18 +137,16 @@ class Getter {
                                     const std::function<client::Result<>(int fd)>& fill) {
     Tidy(item);
     const Preserved& preserved = options_.rules.preserved;
-    const auto opened = SourceItemOf(client_, status, "");
-    if (!opened) return std::unexpected(opened.error());
-    const Attributes source = opened->attributes();
+    PICKET_ASSIGN(opened, SourceItemOf(client_, status, ""));
+    const Attributes source = opened.attributes();
     auto file = BeginLocalCopy(item.target, preserved.mode ? 0600 : preserver_->NewMode(source), options_.rules.mirror);
     if (!file) return file;
     auto written = fill(file->fd());
     if (written && options_.replace) written = InheritLocalAttributes(file->fd(), item.target, !preserved.mode);
     if (!written) return std::unexpected(written.error());
     if (!preserved.time) return file;
-    const auto target = LocalTargetOf(file->fd());
-    if (!target) return std::unexpected(target.error());
-    auto applied = preserver_->Apply(**target, item.target, source);
+    PICKET_ASSIGN(target, LocalTargetOf(file->fd()));
+    auto applied = preserver_->Apply(*target, item.target, source);
     if (preserved.mode) {
       const std::lock_guard lock(mutex_);
       preserved_[&item] = std::move(applied);

@@ -14,15 +14,13 @@ constexpr std::chrono::milliseconds kAskNextReplicaAfter{250};
 }  // namespace
 
 client::Result<> LiveServers::Connect() {
-  const auto cluster = client_.ReportServers();
-  if (!cluster) return std::unexpected(cluster.error());
-  for (const client::ServerInfo& server : cluster->servers) {
+  PICKET_ASSIGN(cluster, client_.ReportServers());
+  for (const client::ServerInfo& server : cluster.servers) {
     states_[server.id] = server.state == "live" ? State::kNotAsked : State::kDown;
   }
   options_.operation_timeout_ms = kServerAnswerTimeoutMs;
-  auto probe = client::Client::Connect(options_);
-  if (!probe) return std::unexpected(probe.error());
-  probe_ = std::move(*probe);
+  PICKET_ASSIGN(probe, client::Client::Connect(options_));
+  probe_ = std::move(probe);
   return {};
 }
 
@@ -39,7 +37,7 @@ void LiveServers::Ask(const std::string& server) {
 client::Result<bool> LiveServers::HaveReplica(const client::ChunkInfo& chunk) {
   std::unique_lock lock(mutex_);
   if (!probe_) {
-    if (const auto connected = Connect(); !connected) return std::unexpected(connected.error());
+    PICKET_TRY(Connect());
   }
   const auto is_in = [&](State state, const client::ReplicaInfo& replica) {
     const bool good = chunk.coding ? replica.readable : replica.counted;

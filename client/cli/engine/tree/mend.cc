@@ -21,11 +21,10 @@ client::Result<> WriteRange(LocalSource& source, uint64_t offset, uint64_t lengt
   if (auto moved = source.Seek(offset); !moved) return moved;
   while (length > 0) {
     const std::span<char> space = writer.Space();
-    const auto read = source.Read(space.data(), std::min<uint64_t>(space.size(), length));
-    if (!read) return std::unexpected(read.error());
-    if (*read == 0) break;
-    if (auto taken = writer.Advance(*read); !taken) return taken;
-    length -= *read;
+    PICKET_ASSIGN(read, source.Read(space.data(), std::min<uint64_t>(space.size(), length)));
+    if (read == 0) break;
+    if (auto taken = writer.Advance(read); !taken) return taken;
+    length -= read;
   }
   return {};
 }
@@ -41,22 +40,20 @@ client::Result<uint64_t> UploadChunk(client::Client& client, LocalSource& source
                                 .next_step = "use a copy of exactly this version of the file"};
   if (source.known_bytes() < offset + chunk.length) return std::unexpected(too_short);
   // The writer ID lets this take over from a run that was killed.
-  auto writer = client.Create(path, {.overwrite = true,
-                                     .replication = file.replication,
-                                     .chunk_size = file.chunk_size,
-                                     .mode = 0600,
-                                     .writer_id = "picket chunk mend",
-                                     .keep_attributes = false});
-  if (!writer) return std::unexpected(writer.error());
-  if (auto written = WriteRange(source, offset, chunk.length, **writer); !written) {
-    std::ignore = (*writer)->Abandon();
+  PICKET_ASSIGN(writer, client.Create(path, {.overwrite = true,
+                                             .replication = file.replication,
+                                             .chunk_size = file.chunk_size,
+                                             .mode = 0600,
+                                             .writer_id = "picket chunk mend",
+                                             .keep_attributes = false}));
+  if (auto written = WriteRange(source, offset, chunk.length, *writer); !written) {
+    std::ignore = writer->Abandon();
     return std::unexpected(written.error());
   }
-  if (auto closed = (*writer)->Close(); !closed) return std::unexpected(closed.error());
-  const auto chunks = client.Chunks(path);
-  if (!chunks) return std::unexpected(chunks.error());
-  if (chunks->empty()) return std::unexpected(too_short);
-  return chunks->front().id;
+  PICKET_TRY(writer->Close());
+  PICKET_ASSIGN(chunks, client.Chunks(path));
+  if (chunks.empty()) return std::unexpected(too_short);
+  return chunks.front().id;
 }
 
 client::Result<> MendOneChunk(Context& context, client::Client& client, LocalSource& source,
@@ -79,13 +76,12 @@ client::Result<client::FileStatus> AwaitClosed(client::Client& client, const std
   constexpr int kMaxPolls = 900;
   const Deferral deferral;
   for (int poll = 1;; ++poll) {
-    auto state = client.ShowLease(path);
-    if (!state) return std::unexpected(state.error());
-    if (!state->open || (!state->lease.recovering && state->lease.generation != generation)) return state->status;
+    PICKET_ASSIGN(state, client.ShowLease(path));
+    if (!state.open || (!state.lease.recovering && state.lease.generation != generation)) return state.status;
     if (poll < kMaxPolls && WaitFor(kPoll)) continue;
     return std::unexpected(client::Error{.kind = client::ErrorKind::kUnavailable,
                                          .code = "WAITING_FOR",
-                                         .message = "its recovery has not ended yet: " + state->lease.waiting_for,
+                                         .message = "its recovery has not ended yet: " + state.lease.waiting_for,
                                          .next_step = "see its progress with 'picket lease show'"});
   }
 }
@@ -104,37 +100,31 @@ bool LooksReadable(const client::ChunkInfo& chunk) {
 client::Result<std::optional<client::FileStatus>> CloseIfDamaged(Context& context, client::Client& client,
                                                                  const client::FileStatus& file) {
   if (!file.open) return std::nullopt;
-  const auto chunks = client.Chunks(file.path);
-  if (!chunks) return std::unexpected(chunks.error());
-  const auto before = client.ShowLease(file.path);
-  if (!before) return std::unexpected(before.error());
+  PICKET_ASSIGN(chunks, client.Chunks(file.path));
+  PICKET_ASSIGN(before, client.ShowLease(file.path));
   bool recovering = false;
-  for (const client::ChunkInfo& chunk : *chunks) {
+  for (const client::ChunkInfo& chunk : chunks) {
     // Only a recovery finds out that a member has lost its replica.
-    const client::LeaseInfo& lease = before->lease;
+    const client::LeaseInfo& lease = before.lease;
     const bool awaited = lease.recovering && (!chunk.sealed || chunk.id == lease.open_chunk);
     if (!awaited && (chunk.sealed || LooksReadable(chunk))) continue;
-    const auto begun = client::RecoverDamagedChunk(context.ClientOptions(), chunk.id);
-    if (!begun) return std::unexpected(begun.error());
-    recovering = recovering || *begun;
+    PICKET_ASSIGN(begun, client::RecoverDamagedChunk(context.ClientOptions(), chunk.id));
+    recovering = recovering || begun;
   }
   if (!recovering) return std::nullopt;
-  return AwaitClosed(client, file.path, before->lease.generation);
+  return AwaitClosed(client, file.path, before.lease.generation);
 }
 
 client::Result<std::vector<MendOutcome>> MendFile(Context& context, client::Client& client,
                                                   const client::FileStatus& file, const std::string& local) {
-  auto source = LocalSource::Open(local);
-  if (!source) return std::unexpected(source.error());
-  auto chunks = client.Chunks(file.path);
-  if (!chunks) return std::unexpected(chunks.error());
+  PICKET_ASSIGN(source, LocalSource::Open(local));
+  PICKET_ASSIGN(chunks, client.Chunks(file.path));
   std::vector<MendOutcome> outcomes;
-  for (client::ChunkInfo& chunk : *chunks) {
+  for (client::ChunkInfo& chunk : chunks) {
     if (!chunk.sealed || LooksReadable(chunk) || Interrupted()) continue;
-    const auto needed = client::ChunkNeedsMending(context.ClientOptions(), chunk.id);
-    if (!needed) return std::unexpected(needed.error());
-    if (!*needed) continue;
-    auto result = MendOneChunk(context, client, *source, file, chunk);
+    PICKET_ASSIGN(needed, client::ChunkNeedsMending(context.ClientOptions(), chunk.id));
+    if (!needed) continue;
+    auto result = MendOneChunk(context, client, source, file, chunk);
     outcomes.push_back({.chunk = std::move(chunk), .result = std::move(result)});
   }
   return outcomes;

@@ -39,32 +39,28 @@ SparseSource SparseSourceOf(LocalSource* input) {
 
 client::Result<uint64_t> PutFile(Context& context, client::Client& client, const UploadOptions& options,
                                  Progress& progress, const PlannedItem& file) {
-  auto input = LocalSource::Open(file.source, !file.no_follow);
-  if (!input) return std::unexpected(input.error());
-  const auto create = OptionsForCopies(context, client, options.rules, options.create, {&file}).front();
-  if (!create) return std::unexpected(create.error());
+  PICKET_ASSIGN(input, LocalSource::Open(file.source, !file.no_follow));
+  PICKET_ASSIGN(create, OptionsForCopies(context, client, options.rules, options.create, {&file}).front());
   return WriteStored(context, client, options.rules, file, [&](const std::string& path) {
     if (!file.sparse) {
-      return Upload(context, client, progress, ByteSourceOf(&*input), path,
-                    WithWriterId(*create, options.rules, progress));
+      return Upload(context, client, progress, ByteSourceOf(&input), path,
+                    WithWriterId(create, options.rules, progress));
     }
-    SparseSource source = SparseSourceOf(&*input);
+    SparseSource source = SparseSourceOf(&input);
     source.may_shrink_chunks = options.create.chunk_size == 0;
-    return WriteSparse(context, client, progress, source, path, *create);
+    return WriteSparse(context, client, progress, source, path, create);
   });
 }
 
 // Stops after one byte more than the walk has seen.
 client::Result<std::string> ReadSmallFile(const PlannedItem& file) {
-  auto input = LocalSource::Open(file.source, !file.no_follow);
-  if (!input) return std::unexpected(input.error());
+  PICKET_ASSIGN(input, LocalSource::Open(file.source, !file.no_follow));
   std::string bytes(file.length + 1, '\0');
   size_t size = 0;
   while (size < bytes.size()) {
-    const auto n = input->Read(bytes.data() + size, bytes.size() - size);
-    if (!n) return std::unexpected(n.error());
-    if (*n == 0) break;
-    size += *n;
+    PICKET_ASSIGN(n, input.Read(bytes.data() + size, bytes.size() - size));
+    if (n == 0) break;
+    size += n;
   }
   bytes.resize(size);
   return bytes;

@@ -40,9 +40,8 @@ class Comparison {
   client::Result<bool> ExpectEnd() {
     if (!same()) return result_;
     char more = 0;
-    const auto n = source_.Read(&more, 1);
-    if (!n) return std::unexpected(n.error());
-    return *n == 0;
+    PICKET_ASSIGN(n, source_.Read(&more, 1));
+    return n == 0;
   }
 
  private:

@@ -41,17 +41,16 @@ client::Result<> WriteRanges(Progress& progress, const SparseSource& source, cli
     progress.AddDone(range.begin - done);
     for (done = range.begin; done < range.end;) {
       if (Interrupted()) return std::unexpected(client::Error{.code = "INTERRUPTED", .message = "stopped by a signal"});
-      const auto n = source.read(done, block.data(), std::min<uint64_t>(block.size(), range.end - done));
-      if (!n) return std::unexpected(n.error());
-      if (*n == 0) {
+      PICKET_ASSIGN(n, source.read(done, block.data(), std::min<uint64_t>(block.size(), range.end - done)));
+      if (n == 0) {
         return std::unexpected(client::Error{.kind = client::ErrorKind::kConflict,
                                              .code = "SOURCE_CHANGED",
                                              .message = "the source ended before its length",
                                              .next_step = "copy it when nothing writes to it"});
       }
-      if (auto written = writer.WriteAt(done, block.data(), *n); !written) return written;
-      done += *n;
-      progress.AddTransferred(*n);
+      if (auto written = writer.WriteAt(done, block.data(), n); !written) return written;
+      done += n;
+      progress.AddTransferred(n);
     }
   }
   progress.AddDone(source.length - done);
@@ -131,11 +130,10 @@ client::Result<client::FileStatus> WriteSparse(Context& context, client::Client&
 client::Result<client::FileStatus> WriteInto(Context& context, client::Client& client, Progress& progress,
                                              const SparseSource& source, const std::string& path,
                                              const client::Conditions& same) {
-  const auto writer = client.OpenForWrite(path, {.conditions = same});
-  if (!writer) return std::unexpected(writer.error());
-  if (auto written = WriteRanges(progress, source, **writer); !written) return std::unexpected(written.error());
-  auto file = (*writer)->Close();
-  for (const std::string& warning : (*writer)->warnings()) context.WarnOnce(path, warning);
+  PICKET_ASSIGN(writer, client.OpenForWrite(path, {.conditions = same}));
+  PICKET_TRY(WriteRanges(progress, source, *writer));
+  auto file = writer->Close();
+  for (const std::string& warning : writer->warnings()) context.WarnOnce(path, warning);
   if (!file || file->length == source.length) return file;
   return client.Truncate(path, source.length, {.conditions = same, .may_grow = true});
 }

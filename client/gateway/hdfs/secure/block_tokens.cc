@@ -7,10 +7,9 @@ namespace picket::gateway {
 namespace {
 
 Task<Result<BlockAccess>> AccessAsNamed(Context& context, Pool pool, std::string address, uint64_t revision) {
-  auto caller = co_await HadoopUser(context, pool.user);
-  if (!caller) co_return Fail(std::move(caller).error());
-  caller->client_address = std::move(address);
-  co_return BlockAccess{std::move(pool), std::move(*caller), revision};
+  PICKET_CO_ASSIGN(caller, co_await HadoopUser(context, pool.user));
+  caller.client_address = std::move(address);
+  co_return BlockAccess{std::move(pool), std::move(caller), revision};
 }
 
 }  // namespace
@@ -36,32 +35,30 @@ hadoop::Token IssueBlockToken(const GatewayActor& actor, const std::string& pool
 
 Task<Result<BlockAccess>> AuthorizeBlock(Context& context, const ByteStream& stream, const hadoop::BaseHeader& header,
                                          AccessMode mode) {
-  auto pool = Pool::Of(header.block());
-  if (!pool) co_return Fail(std::move(pool).error());
+  PICKET_CO_ASSIGN(pool, Pool::Of(header.block()));
   const std::string& identifier = header.token().identifier();
   if (!stream.encrypted()) {
     const uint64_t revision =
         identifier.size() == sizeof(uint64_t) ? LoadFixed<uint64_t>(identifier.data()) : UINT64_MAX;
-    co_return co_await AccessAsNamed(context, std::move(*pool), stream.peer_host(), revision);
+    co_return co_await AccessAsNamed(context, std::move(pool), stream.peer_host(), revision);
   }
   Authenticator& authenticator = *context.authenticator;
   auto client =
       co_await authenticator.Verify({TokenPurpose::kBlock, identifier, header.token().password()}, stream.peer_host());
   const Status opens = client ? client->CheckOpens(header.block().pool(), mode) : Fail(client.error());
-  if (opens) co_return BlockAccess{std::move(*pool), std::move(client->caller), client->claims.revision()};
-  authenticator.ReportFailure("data", stream.peer_host(), client ? client->caller.user : pool->user, opens.error(),
+  if (opens) co_return BlockAccess{std::move(pool), std::move(client->caller), client->claims.revision()};
+  authenticator.ReportFailure("data", stream.peer_host(), client ? client->caller.user : pool.user, opens.error(),
                               "block_token");
   co_return Fail(opens.error());
 }
 
 Task<Result<BlockAccess>> AuthorizeBlock(const GatewayActor& actor, const hadoop::Block& block) {
-  auto pool = Pool::Of(block);
-  if (!pool) co_return Fail(std::move(pool).error());
-  if (!actor.verified) co_return co_await AccessAsNamed(actor.context, *pool, actor.client_address(), UINT64_MAX);
+  PICKET_CO_ASSIGN(pool, Pool::Of(block));
+  if (!actor.verified) co_return co_await AccessAsNamed(actor.context, pool, actor.client_address(), UINT64_MAX);
   const CallContext& caller = actor.verified->caller;
   const bool limited = caller.authentication == proto::Caller::BLOCK_TOKEN;
   const Status opens = limited ? actor.verified->CheckOpens(block.pool(), AccessMode::kRead) : Status();
-  if (opens) co_return BlockAccess{std::move(*pool), caller};
+  if (opens) co_return BlockAccess{std::move(pool), caller};
   actor.context.authenticator->ReportFailure("rpc", caller.client_address, caller.user, opens.error(), "block_token");
   co_return Fail(opens.error());
 }

@@ -20,11 +20,10 @@ Task<Status> GetTokenCall(GatewayActor& actor, const hadoop::Text& request, hado
   Result<std::string> renewer;
   if (!request.value().empty()) renewer = actor.context.authenticator->UserOf(request.value());
   if (!renewer) co_return Fail(std::move(renewer).error());
-  const auto issued = co_await IssueDelegationToken(&actor.fs, std::move(*renewer));
-  if (!issued) co_return Fail(issued.error());
+  PICKET_CO_ASSIGN(issued, co_await IssueDelegationToken(&actor.fs, std::move(*renewer)));
   hadoop::Token* token = response->mutable_token();
-  token->set_identifier(issued->identifier);
-  token->set_password(issued->password);
+  token->set_identifier(issued.identifier);
+  token->set_password(issued.password);
   token->set_kind(std::string(kHdfsTokenKind));
   token->mutable_service();  // the client fills it in
   co_return Status();
@@ -32,9 +31,8 @@ Task<Status> GetTokenCall(GatewayActor& actor, const hadoop::Text& request, hado
 
 Task<Status> RenewTokenCall(GatewayActor& actor, const hadoop::TokenMessage& request, hadoop::Number* response) {
   PICKET_CO_TRY(CheckAuthenticated(actor));
-  const auto expiry_ms = co_await RenewDelegationToken(&actor.fs, request.token().identifier());
-  if (!expiry_ms) co_return Fail(expiry_ms.error());
-  response->set_value(static_cast<uint64_t>(*expiry_ms));
+  PICKET_CO_ASSIGN(expiry_ms, co_await RenewDelegationToken(&actor.fs, request.token().identifier()));
+  response->set_value(static_cast<uint64_t>(expiry_ms));
   co_return Status();
 }
 

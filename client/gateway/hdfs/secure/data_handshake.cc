@@ -21,10 +21,9 @@ hadoop::DataSasl DataSaslOf(std::string payload) {
 }
 
 Task<Status> ReadDataSasl(ByteStream& stream, hadoop::DataSasl* message, PendingPeer* peer = nullptr) {
-  const auto bytes = co_await stream.ReadDelimited(kMaxDataSaslBytes);
-  if (!bytes) co_return Fail(bytes.error());
-  if (peer != nullptr) peer->Spend(bytes->size());
-  PICKET_CO_TRY(ParseMessage("the SASL message", bytes->view(), message));
+  PICKET_CO_ASSIGN(bytes, co_await stream.ReadDelimited(kMaxDataSaslBytes));
+  if (peer != nullptr) peer->Spend(bytes.size());
+  PICKET_CO_TRY(ParseMessage("the SASL message", bytes.view(), message));
   if (message->status() == kDataSaslSuccess) co_return Status();
   co_return Fail(Code::kPermissionDenied,
                  "the peer ended the handshake: " + Printable(Abbreviated(message->message())));
@@ -32,21 +31,19 @@ Task<Status> ReadDataSasl(ByteStream& stream, hadoop::DataSasl* message, Pending
 
 // The cipher is chosen even if the client has asked for none.
 Task<Status> AgreeOnCipher(Env& env, ByteStream& stream, PendingPeer& peer, TokenMechanism& mechanism) {
-  const auto magic = co_await stream.Read(kDataSaslMagic.size());
-  if (!magic) co_return Fail(magic.error());
-  if (magic->view() != kDataSaslMagic) {
+  PICKET_CO_ASSIGN(magic, co_await stream.Read(kDataSaslMagic.size()));
+  if (magic.view() != kDataSaslMagic) {
     co_return Fail(Code::kInvalidArgument, "this port speaks HDFS's data transfer protocol");
   }
   hadoop::DataSasl message;
   PICKET_CO_TRY(co_await ReadDataSasl(stream, &message, &peer));
   stream.Send(Delimited(DataSaslOf(mechanism.Challenge())));
   PICKET_CO_TRY(co_await ReadDataSasl(stream, &message, &peer));
-  const auto step = co_await peer.Step(mechanism, message.payload());
-  if (!step) co_return Fail(step.error());
+  PICKET_CO_ASSIGN(step, co_await peer.Step(mechanism, message.payload()));
 
   const std::string in_key = env.RandomBytes(kCipherKeyBytes);
   const std::string out_key = env.RandomBytes(kCipherKeyBytes);
-  message = DataSaslOf(step->token);
+  message = DataSaslOf(step.token);
   hadoop::DataSasl::Cipher* cipher = message.mutable_cipher();
   cipher->set_suite(kAesCtrSuite);
   cipher->set_in_key((co_await mechanism.Wrap(in_key)).value());
@@ -84,9 +81,8 @@ Task<Status> StartDataHandshake(Env& env, ByteStream& stream, const hadoop::Toke
   hadoop::DataSasl message;
   stream.Send(std::string(kDataSaslMagic) + Delimited(DataSaslOf("")));
   PICKET_CO_TRY(co_await ReadDataSasl(stream, &message));
-  const auto response = exchange.Respond(message.payload());
-  if (!response) co_return Fail(response.error());
-  stream.Send(Delimited(DataSaslOf(*response)));
+  PICKET_CO_ASSIGN(response, exchange.Respond(message.payload()));
+  stream.Send(Delimited(DataSaslOf(response)));
   PICKET_CO_TRY(co_await ReadDataSasl(stream, &message));
 
   const hadoop::DataSasl::Cipher& cipher = message.cipher();

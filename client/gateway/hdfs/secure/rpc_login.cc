@@ -106,11 +106,10 @@ Task<Status> RpcLogin::Negotiate(PendingPeer& peer) {
   if (chosen == "KERBEROS" && options.kerberos != nullptr) {
     method_ = "kerberos";
     auto gssapi = NewGssapiMechanism(*options.kerberos, address_, options.hadoop_protection);
-    auto last = co_await Exchange(peer, *gssapi, message.token());
-    if (!last) co_return Fail(std::move(last).error());
+    PICKET_CO_ASSIGN(last, co_await Exchange(peer, *gssapi, message.token()));
     // Check maps the name. Java would repeat a refused handshake for many seconds, and Go would not show the reason.
-    claimed_user_ = last->outcome->name;
-    co_return co_await Succeed(std::move(gssapi), std::move(*last));
+    claimed_user_ = last.outcome->name;
+    co_return co_await Succeed(std::move(gssapi), std::move(last));
   }
   if (chosen == "SIMPLE") {
     method_ = "simple";
@@ -134,9 +133,8 @@ Task<Result<VerifiedClient>> RpcLogin::VerifyPrincipal(std::string named_user) {
   if (!user) co_return Fail(user.error());
   // Go names its own principal without the realm.
   const bool itself = named_user.empty() || (outcome_->clear_requests && outcome_->name.starts_with(named_user + "@"));
-  const auto do_as = itself ? user : authenticator.UserOf(named_user);
-  if (!do_as) co_return Fail(do_as.error());
-  co_return co_await authenticator.Admit(*user, *do_as, proto::Caller::KERBEROS, address_);
+  PICKET_CO_ASSIGN(do_as, itself ? user : authenticator.UserOf(named_user));
+  co_return co_await authenticator.Admit(*user, do_as, proto::Caller::KERBEROS, address_);
 }
 
 bool RpcLogin::NeedsCheck() const {
@@ -146,10 +144,9 @@ bool RpcLogin::NeedsCheck() const {
 
 Task<Status> RpcLogin::Check(std::string named_user) {
   auto verify = token_ ? VerifyToken(std::move(named_user)) : VerifyPrincipal(std::move(named_user));
-  auto client = co_await std::move(verify);
-  if (!client) co_return Fail(std::move(client).error());
-  client->clear_requests = outcome_->clear_requests;
-  client_ = std::make_shared<const VerifiedClient>(std::move(*client));
+  PICKET_CO_ASSIGN(client, co_await std::move(verify));
+  client.clear_requests = outcome_->clear_requests;
+  client_ = std::make_shared<const VerifiedClient>(std::move(client));
   co_return Status();
 }
 

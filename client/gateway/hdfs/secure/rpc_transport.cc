@@ -29,13 +29,10 @@ void RpcTransport::Protect(std::unique_ptr<SaslMechanism> layer, bool clear_requ
 }
 
 Task<Result<Buffer>> RpcTransport::ReadPlain(size_t max_size) {
-  const auto prefix = co_await stream_.Read(kFrameLengthBytes);
-  if (!prefix) co_return Fail(prefix.error());
-  const auto size = RpcFrameSize(prefix->data(), max_size);
-  if (!size) co_return Fail(size.error());
-  const auto bytes = co_await stream_.Read(*size);
-  if (!bytes) co_return Fail(bytes.error());
-  co_return Buffer::Copy(bytes->view());  // so that a waiting call does not hold a whole receive buffer
+  PICKET_CO_ASSIGN(prefix, co_await stream_.Read(kFrameLengthBytes));
+  PICKET_CO_ASSIGN(size, RpcFrameSize(prefix.data(), max_size));
+  PICKET_CO_ASSIGN(bytes, co_await stream_.Read(size));
+  co_return Buffer::Copy(bytes.view());  // so that a waiting call does not hold a whole receive buffer
 }
 
 Task<Status> RpcTransport::Unwrap(std::string_view sasl_message) {
@@ -43,12 +40,11 @@ Task<Status> RpcTransport::Unwrap(std::string_view sasl_message) {
   PICKET_CO_TRY(ParseMessage("the SASL message", sasl_message, &message));
   if (message.state() != kSaslWrap) co_return Fail(NotWrapped());
   const auto turn = co_await layer_lock_.Lock();
-  auto bytes = co_await layer_->Unwrap(std::move(*message.mutable_token()));
-  if (!bytes) co_return Fail(std::move(bytes).error());
+  PICKET_CO_ASSIGN(bytes, co_await layer_->Unwrap(std::move(*message.mutable_token())));
   if (has_input()) {
-    unwrapped_.erase(0, taken_).append(*bytes);
+    unwrapped_.erase(0, taken_).append(bytes);
   } else {
-    unwrapped_.swap(*bytes);
+    unwrapped_.swap(bytes);
   }
   taken_ = 0;
   co_return Status();
@@ -57,11 +53,10 @@ Task<Status> RpcTransport::Unwrap(std::string_view sasl_message) {
 Task<Result<Buffer>> RpcTransport::ReadProtected(size_t max_size) {
   for (;;) {
     if (const auto rest = std::string_view(unwrapped_).substr(taken_); rest.size() >= kFrameLengthBytes) {
-      const auto size = RpcFrameSize(rest.data(), max_size);
-      if (!size) co_return Fail(size.error());
-      if (rest.size() >= kFrameLengthBytes + *size) {
-        taken_ += kFrameLengthBytes + *size;
-        co_return Buffer::Copy(rest.substr(kFrameLengthBytes, *size));
+      PICKET_CO_ASSIGN(size, RpcFrameSize(rest.data(), max_size));
+      if (rest.size() >= kFrameLengthBytes + size) {
+        taken_ += kFrameLengthBytes + size;
+        co_return Buffer::Copy(rest.substr(kFrameLengthBytes, size));
       }
     }
     auto bytes = co_await ReadPlain(max_size + kMaxWrappingBytes);

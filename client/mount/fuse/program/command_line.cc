@@ -137,9 +137,8 @@ std::map<std::string, OptionParser> OptionsWithValues(Settings* s) {
        }},
       {"metrics",
        [s](std::string_view value) -> Status {
-         const auto at = ParseEndpoint(value);
-         if (!at) return Fail(at.error());
-         s->metrics = *at;
+         PICKET_ASSIGN(at, ParseEndpoint(value));
+         s->metrics = at;
          return {};
        }},
   };

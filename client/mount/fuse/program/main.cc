@@ -187,14 +187,12 @@ Status MountAndServe(Settings settings) {
         "mount(8) does not pass on dev and suid, which are off by default; "
         "write with_dev or nodev, and with_suid or nosuid");
   }
-  auto bare = AwaitMountPoint(&settings);
-  if (!bare) return Fail(bare.error());
-  if (settings.job && !*bare) return Fail(Code::kPermissionDenied, "cannot open the directory through /proc");
+  PICKET_ASSIGN(bare, AwaitMountPoint(&settings));
+  if (settings.job && !bare) return Fail(Code::kPermissionDenied, "cannot open the directory through /proc");
   std::optional<Background> background;
   if (!settings.foreground) {
-    auto entered = Background::Enter();
-    if (!entered) return Fail(entered.error());
-    background = std::move(*entered);
+    PICKET_ASSIGN(entered, Background::Enter());
+    background = std::move(entered);
   }
   posix::UniqueFd log_file;
   if (!settings.log_file.empty()) {
@@ -202,13 +200,11 @@ Status MountAndServe(Settings settings) {
     if (!log_file) return Fail(posix::ErrnoError(errno, "open the log", settings.log_file));
   }
   LeaveWorkingDirectory(&settings);
-  const auto client = AwaitMaster(&settings, background);
-  if (!client) return Fail(client.error());
+  PICKET_ASSIGN(client, AwaitMaster(&settings, background));
   if (settings.mount.volume) settings.mount.volume->wait = settings.wait;
-  if (settings.masters.empty()) settings.source = (*client)->options().master.ToString() + settings.source;
-  const auto identity = IdentityFor(settings, (*client)->keeper());
-  if (!identity) return Fail(identity.error());
-  ServeUntilExit(client->get(), *identity, settings, log_file, std::move(*bare), background ? &*background : nullptr);
+  if (settings.masters.empty()) settings.source = client->options().master.ToString() + settings.source;
+  PICKET_ASSIGN(identity, IdentityFor(settings, client->keeper()));
+  ServeUntilExit(client.get(), identity, settings, log_file, std::move(bare), background ? &*background : nullptr);
 }
 
 Status AdoptLocks(Settings* settings) {

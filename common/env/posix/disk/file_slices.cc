@@ -31,9 +31,8 @@ Task<Result<Payload>> LoadSlice(Env* env, FileSlice slice) {
     if (cached && !IsRecalled(slice)) co_return Payload(std::move(slice));
   }
   Buffer bytes = env->Allocate(slice.size);
-  const auto read = co_await slice.file->ReadAt(slice.offset, bytes);
-  if (!read) co_return Fail(read.error());
-  if (*read < slice.size) co_return Fail(Code::kIoError, "a file to send is shorter than its slice");
+  PICKET_CO_ASSIGN(read, co_await slice.file->ReadAt(slice.offset, bytes));
+  if (read < slice.size) co_return Fail(Code::kIoError, "a file to send is shorter than its slice");
   co_return Payload(std::move(bytes));
 }
 

@@ -76,9 +76,8 @@ Status EncryptQueued(SendQueue& queue, TlsStream& stream) {
     if (!batch.lent.empty()) pieces[batch.pieces++] = {const_cast<std::byte*>(batch.lent.data()), batch.lent.size()};
     size_t taken = 0;
     if (batch.file != nullptr) {
-      const auto read = packer.AddFrom(*batch.file, batch.file_sent, left);
-      if (!read) return Fail(read.error());
-      taken = *read;
+      PICKET_ASSIGN(read, packer.AddFrom(*batch.file, batch.file_sent, left));
+      taken = read;
     }
     for (const iovec& piece : std::span(pieces).first(batch.pieces)) {
       const size_t size = std::min(piece.iov_len, left - taken);
@@ -125,10 +124,9 @@ Result<std::optional<Frame>> NextTlsFrame(TlsStream& stream, FrameDecoder& decod
 }
 
 Result<std::optional<Frame>> NextTlsBytes(TlsStream& stream) {
-  auto bytes = stream.ReadAll();
-  if (!bytes) return Fail(std::move(bytes).error());
-  if (bytes->empty()) return std::nullopt;
-  return Frame("", std::move(*bytes));
+  PICKET_ASSIGN(bytes, stream.ReadAll());
+  if (bytes.empty()) return std::nullopt;
+  return Frame("", std::move(bytes));
 }
 
 }  // namespace picket::posix

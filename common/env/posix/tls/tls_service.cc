@@ -6,9 +6,8 @@ namespace picket::posix {
 
 Status TlsService::SetCredentials(const TlsCredentials& credentials, TlsPolicy policy) {
   if (context_ == nullptr || !context_->IsOf(credentials)) {
-    auto context = TlsContext::Make(credentials);
-    if (!context) return Fail(std::move(context).error());
-    context_ = std::move(*context);
+    PICKET_ASSIGN(context, TlsContext::Make(credentials));
+    context_ = std::move(context);
   } else if (policy == policy_) {
     return {};
   }
@@ -53,9 +52,8 @@ Result<std::shared_ptr<TlsStream>> TlsService::NewForeignClient(const std::strin
                                                                 const TlsCredentials& credentials,
                                                                 const std::string& protocol) {
   if (foreign_ == nullptr || !foreign_->IsOf(credentials)) {
-    auto context = TlsContext::Make(credentials);
-    if (!context) return Fail(std::move(context).error());
-    foreign_ = std::move(*context);
+    PICKET_ASSIGN(context, TlsContext::Make(credentials));
+    foreign_ = std::move(context);
   }
   TlsStream::Options options{.foreign = true, .host = host};
   if (!protocol.empty()) options.protocols = {protocol};

@@ -94,10 +94,9 @@ Result<FullAcl> ChangedAcl(const record::Inode& inode, const proto::AclRequest& 
     acl.defaults.clear();
     return acl;
   }
-  const auto given = RequestedEntries(request);
-  if (!given) return Fail(given.error());
-  PICKET_TRY(ChangeAclScope(request, given->access, nullptr, &acl.access));
-  PICKET_TRY(ChangeAclScope(request, given->defaults, &acl.access, &acl.defaults));
+  PICKET_ASSIGN(given, RequestedEntries(request));
+  PICKET_TRY(ChangeAclScope(request, given.access, nullptr, &acl.access));
+  PICKET_TRY(ChangeAclScope(request, given.defaults, &acl.access, &acl.defaults));
   if (!acl.defaults.empty() && inode.type() != kDirectoryInode) {
     return InvalidAcl(request, "only directories may have a default ACL");
   }

@@ -111,9 +111,8 @@ Status RemovalCheck::CheckEntry(const Entry& directory, const Entry& entry) cons
   if (allowed || IsUploadDirectory(entry)) return {};
   if (!entry.inode.implicit() || !CheckListing(names_, caller_, directory)) return allowed;
   if (only_uploads && entry.inode.relied_on()) return allowed;
-  const auto has_settings = HasOwnSettings(names_, entry, directory);
-  if (!has_settings) return Fail(has_settings.error());
-  return *has_settings ? allowed : Status();
+  PICKET_ASSIGN(has_settings, HasOwnSettings(names_, entry, directory));
+  return has_settings ? allowed : Status();
 }
 
 Status RemovalCheck::CheckChanged(InodeId id, Subtree* tree) {
@@ -126,14 +125,12 @@ Status RemovalCheck::CheckChanged(InodeId id, Subtree* tree) {
   PICKET_TRY(names_.link_paths().Prepare(entry->inode));
   for (int index = 0; index <= entry->inode.other_names_size(); ++index) {
     Namespace::SelectName(&*entry, index);
-    const auto inside = tree->Contains(Namespace::ParentId(entry->inode));
-    if (!inside) return Fail(inside.error());
-    if (!*inside) continue;
+    PICKET_ASSIGN(inside, tree->Contains(Namespace::ParentId(entry->inode)));
+    if (!inside) continue;
     if (entry->is_directory()) pending_.push_back(Pending{id, ""});
-    const auto directory = names_.ParentOf(*entry);
-    if (!directory) return Fail(directory.error());
-    if (directory->id != top_ && IsUploadDirectory(*directory)) continue;
-    PICKET_TRY(CheckEntry(*directory, *entry));
+    PICKET_ASSIGN(directory, names_.ParentOf(*entry));
+    if (directory.id != top_ && IsUploadDirectory(directory)) continue;
+    PICKET_TRY(CheckEntry(directory, *entry));
   }
   return {};
 }
@@ -160,11 +157,10 @@ Status RemovalCheck::CheckPage(const Pending& page, size_t* work) {
   if (children.empty()) return {};
   *work += children.size();
 
-  const auto directory = names_.Get(page.directory);
-  if (!directory) return Fail(directory.error());
-  if (directory->id != top_ && IsUploadDirectory(*directory)) return {};
-  const bool may_remove_all = contents_ == Contents::kAny && !IsStickyFor(directory->inode, caller_.user()) &&
-                              CheckEmptying(names_, caller_, *directory);
+  PICKET_ASSIGN(directory, names_.Get(page.directory));
+  if (directory.id != top_ && IsUploadDirectory(directory)) return {};
+  const bool may_remove_all = contents_ == Contents::kAny && !IsStickyFor(directory.inode, caller_.user()) &&
+                              CheckEmptying(names_, caller_, directory);
   if (!last.empty()) pending_.push_back(Pending{page.directory, std::move(last)});
   std::vector<InodeId> directories;
   for (const Child& child : children) {
@@ -174,7 +170,7 @@ Status RemovalCheck::CheckPage(const Pending& page, size_t* work) {
     const auto entry = names_.Get(child.id);
     if (watch_.store_.has_missed()) continue;
     if (!entry) return Fail(entry.error());
-    PICKET_TRY(CheckEntry(*directory, *entry));
+    PICKET_TRY(CheckEntry(directory, *entry));
   }
   return AddNonEmpty(std::move(directories), work);
 }

@@ -34,10 +34,9 @@ bool IsInTrashTree(const Path& path) { return !path.is_root() && path.names().fr
 
 Status CheckNewScope(const proto::AccessScope& scope) {
   const std::string top = TopOfScope(scope);
-  const auto path = Path::Parse(top);
-  if (!path) return Fail(path.error());
-  if (scope.bucket().size() < 2 || path->Absolute() != top || top.size() > kMaxObjectKeyBytes || path->IsInSnapshot() ||
-      IsInTrashTree(*path) || IsInUpload(top)) {
+  PICKET_ASSIGN(path, Path::Parse(top));
+  if (scope.bucket().size() < 2 || path.Absolute() != top || top.size() > kMaxObjectKeyBytes || path.IsInSnapshot() ||
+      IsInTrashTree(path) || IsInUpload(top)) {
     return Fail(
         Error(Code::kInvalidArgument, Quoted(top) + " cannot be the scope of an access key")
             .WithNextStep(fmt::format("name a bucket or a directory in it, in at most {} bytes", kMaxObjectKeyBytes)));
@@ -82,18 +81,16 @@ bool CallerScope::Contains(std::string_view path, bool is_directory) const {
 }
 
 Result<proto::BucketSettings> CallerScope::Settings() const {
-  const auto bucket = FindBucketForAnybody(names_, rights().bucket());
-  if (!bucket) return Fail(bucket.error());
-  return SettingsOfBucket(names_.store(), *bucket);
+  PICKET_ASSIGN(bucket, FindBucketForAnybody(names_, rights().bucket()));
+  return SettingsOfBucket(names_.store(), bucket);
 }
 
 Status CallerScope::CheckListing(std::string_view path, std::string_view prefix) const {
   const std::string listed = fmt::format("{}/{}", path, prefix);
   if (!IsBucket(path)) return Require(rights().may_write() && Contains(path) && IsInUpload(path), "list", listed);
   if (!anonymous()) return Require(rights().may_list() && Covers(prefix), "list", listed);
-  const auto settings = Settings();
-  if (!settings) return Fail(settings.error());
-  return Require(IsPublicListing(*settings, prefix), "list");
+  PICKET_ASSIGN(settings, Settings());
+  return Require(IsPublicListing(settings, prefix), "list");
 }
 
 Status CallerScope::CheckRead(std::string_view path, const Entry* target) const {
@@ -105,14 +102,12 @@ Status CallerScope::CheckRead(std::string_view path, const Entry* target) const 
   PICKET_TRY(Require(Contains(path, is_directory), "read", path));
   // A gateway reads the parts of an upload in order to join them.
   if (!anonymous()) return Require(IsInUpload(path) ? rights().may_write() : rights().may_read(), "read", path);
-  const auto settings = Settings();
-  if (!settings) return Fail(settings.error());
+  PICKET_ASSIGN(settings, Settings());
   const std::string key = KeyOf(path, is_directory).value_or("");
   // As in S3, those who may list a key learn that it is missing.
   const bool missing = target == nullptr || target->is_directory() != is_directory || target->inode.implicit();
-  const auto object = target != nullptr ? WithoutDormantAcl(names_, *target) : Entry();
-  if (!object) return Fail(object.error());
-  return Require(IsPublicObject(*settings, key, &*object) || (missing && IsPublicListing(*settings, key)), "read");
+  PICKET_ASSIGN(object, target != nullptr ? WithoutDormantAcl(names_, *target) : Entry());
+  return Require(IsPublicObject(settings, key, &object) || (missing && IsPublicListing(settings, key)), "read");
 }
 
 Status CallerScope::CheckWrite(std::string_view path, bool is_directory, bool replaces) const {
@@ -127,40 +122,35 @@ Status CallerScope::CheckInode(InodeId id, uint64_t as_of, bool writes) const {
   PICKET_TRY(Require(!writes || rights().may_write(), what));
   if (const auto snapshot = names_.snapshots().all().find(as_of); snapshot != names_.snapshots().all().end()) {
     const InodeId top(snapshot->second.directory());
-    const auto path = names_.PathOf(top);
-    if (!path) return Fail(path.error());
+    PICKET_ASSIGN(path, names_.PathOf(top));
     auto above = names_.Get(id, as_of);
     while (above && above->id != top) above = names_.ParentOf(*above);
     if (!above && above.error().code != Code::kNotFound) return Fail(above.error());
-    return Require(rights().may_read() && above && *path && Contains((*path)->Child(kSnapshotsName).Absolute()), what);
+    return Require(rights().may_read() && above && path && Contains(path->Child(kSnapshotsName).Absolute()), what);
   }
   const auto file = names_.Get(id, as_of);
   if (!file) return writes && file.error().code == Code::kNotFound ? Status() : Fail(file.error());
   if (file->inode.replaces() != 0) {
     return Require(rights().may_write() && Contains(file->inode.publication().path()), what);
   }
-  const auto paths = names_.PathsOf(id);
-  if (!paths) return Fail(paths.error());
+  PICKET_ASSIGN(paths, names_.PathsOf(id));
   // A step of a session that has ended must get its remembered response, or the true cause.
-  if (std::ranges::all_of(*paths, IsInTrashTree)) return writes ? Status() : CheckRemovedFile(*file);
+  if (std::ranges::all_of(paths, IsInTrashTree)) return writes ? Status() : CheckRemovedFile(*file);
   const auto allows = [&](const Path& path) {
     return writes ? Contains(path.Absolute()) : CheckRead(path.Absolute(), &*file).has_value();
   };
-  return Require(std::ranges::any_of(*paths, allows), what);
+  return Require(std::ranges::any_of(paths, allows), what);
 }
 
 // A download goes on after its object was replaced or deleted. The key is no longer known then, but the bucket is.
 Status CallerScope::CheckRemovedFile(const Entry& file) const {
-  const auto bucket = FindBucketForAnybody(names_, rights().bucket());
-  if (!bucket) return Fail(bucket.error());
-  const auto settings = SettingsOfBucket(names_.store(), *bucket);
-  if (!settings) return Fail(settings.error());
-  const bool by_policy = !settings->policy().keys().empty() && !file.inode.closed_to_others();
-  const auto object = WithoutDormantAcl(names_, file);
-  if (!object) return Fail(object.error());
-  const bool reads = anonymous() ? object->inode.public_read() || by_policy : rights().may_read();
+  PICKET_ASSIGN(bucket, FindBucketForAnybody(names_, rights().bucket()));
+  PICKET_ASSIGN(settings, SettingsOfBucket(names_.store(), bucket));
+  const bool by_policy = !settings.policy().keys().empty() && !file.inode.closed_to_others();
+  PICKET_ASSIGN(object, WithoutDormantAcl(names_, file));
+  const bool reads = anonymous() ? object.inode.public_read() || by_policy : rights().may_read();
   for (Result<Entry> above = file; reads && above; above = names_.ParentOf(*above)) {
-    if (std::ranges::count(above->inode.trashed_parents(), bucket->id, Namespace::ParentId) > 0) return {};
+    if (std::ranges::count(above->inode.trashed_parents(), bucket.id, Namespace::ParentId) > 0) return {};
   }
   return Fail(Code::kNotFound, fmt::format("file {} does not exist any more: it was deleted", ToString(file.id)));
 }

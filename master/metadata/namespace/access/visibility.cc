@@ -135,10 +135,9 @@ Status CheckReachable(const Namespace& names, const proto::Caller& caller, const
     Namespace::SelectName(&named, index);
     return CheckNameReachable(names, caller, named).has_value();
   };
-  const auto any =
-      names.name_searches().Find(file.id, file.as_of, caller.user(), 1 + file.inode.other_names_size(), is_reachable);
-  if (!any) return Fail(any.error());
-  return *any ? Status() : reachable;
+  PICKET_ASSIGN(any, names.name_searches().Find(file.id, file.as_of, caller.user(), 1 + file.inode.other_names_size(),
+                                                is_reachable));
+  return any ? Status() : reachable;
 }
 
 Status CheckReadable(const Namespace& names, const proto::Caller& caller, const Entry& file) {

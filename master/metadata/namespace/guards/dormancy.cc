@@ -44,9 +44,8 @@ Error NotDormant(const Path& path, std::string_view state) {
 
 Result<Entry> ChangingCopyOf(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
   PICKET_TRY(at.CheckExists());
-  auto found = DormantCopyOf(names, *at.target_or_null());
-  if (!found) return Fail(found.error());
-  std::optional<Entry>& copy = *found;
+  PICKET_ASSIGN(found, DormantCopyOf(names, *at.target_or_null()));
+  std::optional<Entry>& copy = found;
   const GuardedWriters* const writers = names.guards().writers();
   if (copy && writers != nullptr) {
     const record::Dormancy& state = copy->inode.dormancy();
@@ -81,9 +80,8 @@ Error WouldDropSettings(const Path& copy, std::string_view what) {
 
 Result<Entry> WithoutDormantAcl(const Namespace& names, Entry object) {
   if (!object.inode.public_read() || PICKET_MUTANT(dormant_not_public)) return object;
-  const auto found = DormantCopyOf(names, object);
-  if (!found) return Fail(found.error());
-  if (const std::optional<Entry>& copy = *found) {
+  PICKET_ASSIGN(found, DormantCopyOf(names, object));
+  if (const std::optional<Entry>& copy = found) {
     // A demotion can still be refused, so a live site goes on serving until it has ended.
     if (!copy->inode.dormancy().changing() || !DormantVersionOf(names, *copy).own()) object.inode.clear_public_read();
   }

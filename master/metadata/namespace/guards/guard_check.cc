@@ -113,9 +113,8 @@ Status CheckNamesLock(const Namespace& names, const proto::Caller& caller, Inode
 Status CheckGuard(const Namespace& names, const proto::Caller& caller, const Resolved& at) {
   if (at.guard) return CheckNamesLock(names, caller, at.guard, at.path);
   if (!at.target || !Namespace::HasOtherNames(at.target->inode) || !IsTrashPath(at.path)) return {};
-  const auto guard = GuardOfFile(names, *at.target);
-  if (!guard) return Fail(guard.error());
-  return *guard && !PICKET_MUTANT(guard_trashed_name) ? CheckNamesLock(names, caller, *guard) : Status();
+  PICKET_ASSIGN(guard, GuardOfFile(names, *at.target));
+  return guard && !PICKET_MUTANT(guard_trashed_name) ? CheckNamesLock(names, caller, guard) : Status();
 }
 
 Status CheckNotPinned(const Namespace& names, const proto::Caller& caller, const Resolved& at) {

@@ -48,9 +48,8 @@ size_t GuardTable::CountOf(const std::string& user) const {
 }
 
 Result<record::Guard> GuardTable::RowOf(InodeId directory) const {
-  auto row = store_.GetAs<record::Guard>(keys::Guard(directory));
-  if (!row) return Fail(row.error());
-  if (auto& guard = *row) return std::move(*guard);
+  PICKET_ASSIGN(row, store_.GetAs<record::Guard>(keys::Guard(directory)));
+  if (auto& guard = row) return std::move(*guard);
   return Fail(Code::kCorrupt, "the guard of directory " + ToString(directory) + " has no row");
 }
 

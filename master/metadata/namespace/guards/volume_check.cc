@@ -50,9 +50,8 @@ Result<Entry> TopOfVolume(const Namespace& names, const Entry& entry) {
 Status CheckVolumeReader(const Namespace& names, const proto::Caller& caller, const Entry& file) {
   if (caller.volume() != 0) return CheckOwnVolume(names, caller, file, /*reads=*/true);
   if (file.inode.volume() == 0 || IsSuperuser(names.superusers(), caller) || PICKET_MUTANT(volume_readers)) return {};
-  const auto top = TopOfVolume(names, file);
-  if (!top) return Fail(top.error());
-  if (Allows(top->inode, caller, kMayEnter)) return {};
+  PICKET_ASSIGN(top, TopOfVolume(names, file));
+  if (Allows(top.inode, caller, kMayEnter)) return {};
   return Fail(Error(Code::kPermissionDenied, fmt::format("user {} may not enter the volume that file {} is in",
                                                          Quoted(caller.user()), ToString(file.id)))
                   .WithSubdetail(ErrorDetail::kDeniedByMode)
@@ -68,12 +67,10 @@ Status CheckVolumeWriter(const Namespace& names, const proto::Caller& caller, co
 
 Result<InodeId> VolumeAt(const Namespace& names, InodeId directory) {
   if (names.guards().volumes().empty()) return InodeId();
-  const auto entry = names.Get(directory);
-  if (!entry) return Fail(entry.error());
-  if (entry->inode.volume() != 0) return InodeId(entry->inode.volume());
-  const auto data = names.Lookup(directory, std::string(kVolumeDataName));
-  if (!data) return Fail(data.error());
-  return *data && names.guards().VolumeOf((*data)->id) != nullptr ? (*data)->id : InodeId();
+  PICKET_ASSIGN(entry, names.Get(directory));
+  if (entry.inode.volume() != 0) return InodeId(entry.inode.volume());
+  PICKET_ASSIGN(data, names.Lookup(directory, std::string(kVolumeDataName)));
+  return data && names.guards().VolumeOf(data->id) != nullptr ? data->id : InodeId();
 }
 
 std::string NameOfVolume(const Namespace& names, InodeId volume) {

@@ -53,9 +53,8 @@ Status ChargeTable::Step() const {
   auto row = rows_.lower_bound(*unsummed_);
   const RowBudget budget;
   for (size_t done = 0; row != rows_.end() && done < kRowsPerStep && !budget.spent(); ++row, ++done) {
-    const auto charged = QuotasOf(row->first);
-    if (!charged) return Fail(charged.error());
-    for (const InodeId id : *charged) sums_[id] += row->second;
+    PICKET_ASSIGN(charged, QuotasOf(row->first));
+    for (const InodeId id : charged) sums_[id] += row->second;
   }
   unsummed_ = row == rows_.end() ? std::nullopt : std::optional(row->first);
   summed_at_ = quotas_.layout_version();
@@ -71,13 +70,11 @@ Result<QuotaUse> ChargeTable::Of(InodeId quota) const {
 Result<std::set<InodeId>> ChargeTable::QuotasOf(const Charge& charge) const {
   std::set<InodeId> charged;
   for (const InodeId place : charge.places) {
-    const auto covering = quotas_.Covering(place);
-    if (!covering) return Fail(covering.error());
-    charged.insert(covering->begin(), covering->end());
+    PICKET_ASSIGN(covering, quotas_.Covering(place));
+    charged.insert(covering.begin(), covering.end());
   }
-  const auto counted = quotas_.Covering(charge.present);
-  if (!counted) return Fail(counted.error());
-  for (const InodeId quota : *counted) charged.erase(quota);
+  PICKET_ASSIGN(counted, quotas_.Covering(charge.present));
+  for (const InodeId quota : counted) charged.erase(quota);
   return charged;
 }
 

@@ -14,17 +14,15 @@ namespace picket {
 
 Status ErasePlacesOfOtherNames(const Namespace& names, InodeId id, std::set<InodeId>* places) {
   if (places->empty()) return {};
-  const auto entry = names.Get(id);
-  if (!entry) return Fail(entry.error());
-  if (!Namespace::HasOtherNames(entry->inode)) return {};
+  PICKET_ASSIGN(entry, names.Get(id));
+  if (!Namespace::HasOtherNames(entry.inode)) return {};
   for (const InodeId place : std::vector(places->begin(), places->end())) {
-    for (Subtree below = names.quotas().SubtreeOf(place); const auto& other : entry->inode.other_names()) {
+    for (Subtree below = names.quotas().SubtreeOf(place); const auto& other : entry.inode.other_names()) {
       const LinkPaths::Chain* const chain = names.link_paths().Find(InodeId(other.parent()));
       const bool live = chain != nullptr && !chain->deleted() && !chain->in_trash();
-      const auto stays =
-          live ? Result<bool>(std::ranges::count(chain->ids, place) > 0) : below.Contains(InodeId(other.parent()));
-      if (!stays) return Fail(stays.error());
-      if (*stays) places->erase(place);
+      PICKET_ASSIGN(stays, live ? Result<bool>(std::ranges::count(chain->ids, place) > 0)
+                                : below.Contains(InodeId(other.parent())));
+      if (stays) places->erase(place);
     }
   }
   return {};
@@ -52,32 +50,27 @@ Result<uint64_t> DisplacedUsage::ExtraReplicaBytes(InodeId file, uint32_t from, 
   }
   uint64_t bytes = 0;
   for (const auto& [charge, use] : rows) {
-    const auto quotas = table_.QuotasOf(charge);
-    if (!quotas) return Fail(quotas.error());
-    if (quotas->contains(quota)) bytes += use.bytes;
+    PICKET_ASSIGN(quotas, table_.QuotasOf(charge));
+    if (quotas.contains(quota)) bytes += use.bytes;
   }
   return bytes;
 }
 
 Result<bool> DisplacedUsage::MayCount(InodeId id) const {
   if (const auto part = parts_.lower_bound({id, kName}); part != parts_.end() && part->first.first == id) return true;
-  const auto original = names_.quotas().restored().copies().OriginalOf(id);
-  if (!original) return Fail(original.error());
-  if (*original) return true;
-  const auto inode = store_.GetAs<record::Inode>(keys::Inode(id));
-  if (!inode) return Fail(inode.error());
-  if (!*inode || (*inode)->type() != kFileInode) return false;
-  const auto higher =
-      SnapshotReplication(store_, names_.snapshots()).Above((*inode)->replication(), keys::Inode(id), 0, kNoEnd);
-  if (!higher) return Fail(higher.error());
-  return !higher->empty();
+  PICKET_ASSIGN(original, names_.quotas().restored().copies().OriginalOf(id));
+  if (original) return true;
+  PICKET_ASSIGN(inode, store_.GetAs<record::Inode>(keys::Inode(id)));
+  if (!inode || inode->type() != kFileInode) return false;
+  PICKET_ASSIGN(
+      higher, SnapshotReplication(store_, names_.snapshots()).Above(inode->replication(), keys::Inode(id), 0, kNoEnd));
+  return !higher.empty();
 }
 
 Result<bool> DisplacedUsage::IsIncomplete(InodeId top) const {
   if (backlog_.trees.empty()) return false;
-  const auto with_snapshots = names_.snapshots().FindWithin(top);
-  if (!with_snapshots) return Fail(with_snapshots.error());
-  if (*with_snapshots) return true;
+  PICKET_ASSIGN(with_snapshots, names_.snapshots().FindWithin(top));
+  if (with_snapshots) return true;
   Subtree tree = names_.quotas().SubtreeOf(top);
   for (const auto& [place, use] : backlog_.held) {
     if (auto within = tree.Contains(place); !within || *within) return within;
@@ -100,9 +93,8 @@ void DisplacedUsage::HoldForFile(InodeId id, QuotaUse use) {
 
 Status DisplacedUsage::NoteFound(InodeId id) {
   PICKET_TRY(Examine({id, kName}));
-  const auto counts = MayCount(id);
-  if (!counts) return Fail(counts.error());
-  if (*counts) backlog_.trees[id].clear();
+  PICKET_ASSIGN(counts, MayCount(id));
+  if (counts) backlog_.trees[id].clear();
   return {};
 }
 
@@ -181,20 +173,17 @@ Status DisplacedUsage::ExaminePage(InodeId id, Work* work, size_t* done) {
   const std::string after = work->trees.at(id);
   PICKET_TRY(Examine({id, kName}));
   ++*done;
-  const auto inode = store_.GetAs<record::Inode>(keys::Inode(id));
-  if (!inode) return Fail(inode.error());
-  const bool file = *inode && (*inode)->type() == kFileInode;
-  const auto counts = MayCount(id);
-  if (!counts) return Fail(counts.error());
+  PICKET_ASSIGN(inode, store_.GetAs<record::Inode>(keys::Inode(id)));
+  const bool file = inode && inode->type() == kFileInode;
+  PICKET_ASSIGN(counts, MayCount(id));
   // A snapshot shows a chunk only where it shows its file.
-  if (!*inode || (file && after.empty() && !*counts)) {
+  if (!inode || (file && after.empty() && !counts)) {
     work->trees.erase(id);
     return {};
   }
   const size_t page = std::min(kPage, Budget());
-  const auto rows = store_.Scan(file ? keys::FileChunks(id) : keys::Dentry(id, ""), after, page);
-  if (!rows) return Fail(rows.error());
-  for (const MetaRow& row : *rows) {
+  PICKET_ASSIGN(rows, store_.Scan(file ? keys::FileChunks(id) : keys::Dentry(id, ""), after, page));
+  for (const MetaRow& row : rows) {
     if (file) {
       PICKET_TRY(Examine({id, keys::LastNumber(row.key) + 1}));
       ++*done;
@@ -204,8 +193,8 @@ Status DisplacedUsage::ExaminePage(InodeId id, Work* work, size_t* done) {
     if (!dentry.ParseFromString(row.value)) return Fail(Code::kCorrupt, "a directory entry does not parse");
     work->trees[InodeId(dentry.inode())].clear();
   }
-  if (rows->size() == page) {
-    work->trees[id] = rows->back().key;
+  if (rows.size() == page) {
+    work->trees[id] = rows.back().key;
   } else {
     work->trees.erase(id);
   }
@@ -216,16 +205,13 @@ Status DisplacedUsage::Examine(Item item) {
   const auto [id, position] = item;
   PICKET_TRY(names_.quotas().restored().Examine(id, position));
   const std::string key = position == kName ? keys::Inode(id) : keys::FileChunk(id, position - 1);
-  const auto row = store_.Get(key);
-  if (!row) return Fail(row.error());
-  auto places = *row ? names_.retained().PlacesOf(key) : std::set<InodeId>();
-  if (!places) return Fail(places.error());
-  Charge charge{std::move(*places)};
+  PICKET_ASSIGN(row, store_.Get(key));
+  PICKET_ASSIGN(places, row ? names_.retained().PlacesOf(key) : std::set<InodeId>());
+  Charge charge{std::move(places)};
   const bool shown = !charge.places.empty();
   if (shown) {
-    const auto above = names_.quotas().PlacesAbove(id);
-    if (!above) return Fail(above.error());
-    for (const InodeId place : *above) {
+    PICKET_ASSIGN(above, names_.quotas().PlacesAbove(id));
+    for (const InodeId place : above) {
       charge.places.erase(place);
       if (!charge.present && names_.quotas().all().contains(place)) charge.present = place;
     }
@@ -236,30 +222,25 @@ Status DisplacedUsage::Examine(Item item) {
     Add(item, charge, {.names = 1}, 0);
     return {};
   }
-  const auto file = names_.Get(id);
-  if (!file) return Fail(file.error());
-  const auto chunk = store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(**row))));
-  if (!chunk) return Fail(chunk.error());
-  const uint64_t length = *chunk ? (*chunk)->length() : 0;
+  PICKET_ASSIGN(file, names_.Get(id));
+  PICKET_ASSIGN(chunk, store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(*row)))));
+  const uint64_t length = chunk ? chunk->length() : 0;
   Forget(item);
-  Add(item, charge, {.bytes = length * file->inode.replication()}, 0);
-  return ExamineExtraReplicas(item, file->inode.replication(), length);
+  Add(item, charge, {.bytes = length * file.inode.replication()}, 0);
+  return ExamineExtraReplicas(item, file.inode.replication(), length);
 }
 
 Status DisplacedUsage::ExamineExtraReplicas(Item item, uint32_t file_factor, uint64_t length) {
   if (PICKET_MUTANT(quota_extra_replicas)) return {};
   const std::string key = keys::FileChunk(item.first, item.second - 1);
-  const auto since = names_.snapshots().NewestImage(key);
-  if (!since) return Fail(since.error());
-  const auto periods = SnapshotReplication(store_, names_.snapshots()).Above(file_factor, key, *since, kNoEnd);
-  if (!periods) return Fail(periods.error());
+  PICKET_ASSIGN(since, names_.snapshots().NewestImage(key));
+  PICKET_ASSIGN(periods, SnapshotReplication(store_, names_.snapshots()).Above(file_factor, key, since, kNoEnd));
   // A replica counts only where a snapshot needs it, so lowering a factor raises no usage.
   std::map<uint32_t, Charge> charges;
-  for (const SnapshotReplication::Period& period : *periods) {
-    const auto places = names_.retained().PlacesOf(key, period.from, period.until);
-    if (!places) return Fail(places.error());
+  for (const SnapshotReplication::Period& period : periods) {
+    PICKET_ASSIGN(places, names_.retained().PlacesOf(key, period.from, period.until));
     for (uint32_t replica = file_factor + 1; replica <= period.factor; ++replica) {
-      charges[replica].places.insert(places->begin(), places->end());
+      charges[replica].places.insert(places.begin(), places.end());
     }
   }
   for (const auto& [replica, charge] : charges) Add(item, charge, {.bytes = length}, replica);

@@ -32,17 +32,15 @@ Result<QuotaAdjustments::Sum> QuotaAdjustments::Of(InodeId quota) {
 }
 
 Result<uint64_t> QuotaAdjustments::OpenBytesOfFile(InodeId id, const record::Inode& inode) const {
-  const auto session = store_.GetAs<record::Session>(keys::Session(id));
-  if (!session) return Fail(session.error());
-  if (!*session) return 0;
+  PICKET_ASSIGN(session, store_.GetAs<record::Session>(keys::Session(id)));
+  if (!session) return 0;
   const Quotas::Admitted admitted = names_.quotas().AdmittedOf(id, inode);
-  auto chunks = static_cast<uint64_t>((*session)->open_chunks_size());
+  auto chunks = static_cast<uint64_t>(session->open_chunks_size());
   if (admitted.begin != admitted.end) {
     chunks += admitted.end - admitted.begin;
-    for (const uint64_t open : (*session)->open_chunks()) {
-      const auto chunk = store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(open)));
-      if (!chunk) return Fail(chunk.error());
-      if (*chunk && admitted.Contains((*chunk)->index())) --chunks;
+    for (const uint64_t open : session->open_chunks()) {
+      PICKET_ASSIGN(chunk, store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(open))));
+      if (chunk && admitted.Contains(chunk->index())) --chunks;
     }
   }
   // A truncation may have to copy a chunk for snapshots.
@@ -118,17 +116,15 @@ Status QuotaAdjustments::Refresh() {
     const auto entry = names_.Get(id);
     if (!entry && entry.error().code != Code::kNotFound) return Fail(entry.error());
     if (!entry || id == kRootInode) continue;
-    const auto sum = Read(id, entry->inode);
-    if (!sum) return Fail(sum.error());
-    if (*sum == Sum()) continue;
+    PICKET_ASSIGN(sum, Read(id, entry->inode));
+    if (sum == Sum()) continue;
     const InodeId from = entry->is_file() && !entry->inode.released() ? InodeId(Quotas::NextOf(entry->inode)) : id;
     if (!chains.contains(from)) {
-      auto chain = names_.quotas().ChainOf(from);
-      if (!chain) return Fail(chain.error());
-      chains[from] = std::move(*chain);
+      PICKET_ASSIGN(chain, names_.quotas().ChainOf(from));
+      chains[from] = std::move(chain);
     }
     const Quotas::Chain& chain = chains.at(from);
-    AddToSums(parts_[id] = {chain.use, chain.trash, *sum}, *sum);
+    AddToSums(parts_[id] = {chain.use, chain.trash, sum}, sum);
   }
   return {};
 }
@@ -139,16 +135,14 @@ Result<QuotaAdjustments::Sum> QuotaAdjustments::Read(InodeId id, const record::I
     if (inode.charged() != 0 && total_.purging < kMaxDeleted) sum.purging = 1;
     return sum;
   }
-  const auto session = store_.GetAs<record::Session>(keys::Session(id));
-  if (!session) return Fail(session.error());
+  PICKET_ASSIGN(session, store_.GetAs<record::Session>(keys::Session(id)));
   if (inode.replaces() != 0) {
     sum.overwrites = Quotas::ChargeOf(inode);
-  } else if (*session && (*session)->created()) {
+  } else if (session && session->created()) {
     sum.unfinished = Quotas::ChargeOf(inode);
   }
-  const auto open_bytes = OpenBytesOfFile(id, inode);
-  if (!open_bytes) return Fail(open_bytes.error());
-  sum.open_bytes = *open_bytes;
+  PICKET_ASSIGN(open_bytes, OpenBytesOfFile(id, inode));
+  sum.open_bytes = open_bytes;
   return sum;
 }
 

@@ -30,11 +30,10 @@ bool CopiesFreely(const Entry& file) { return file.inode.volume() != 0 && !PICKE
 
 Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(InodeId id) const {
   if (quotas_.all().empty()) return std::vector<Limit>();
-  auto chain = quotas_.ChainOf(id);
-  if (!chain) return Fail(chain.error());
+  PICKET_ASSIGN(chain, quotas_.ChainOf(id));
   // A file does not escape its limits by growing in the trash.
-  chain->use.insert(chain->use.end(), chain->trash.begin(), chain->trash.end());
-  return LimitsOf(chain->use);
+  chain.use.insert(chain.use.end(), chain.trash.begin(), chain.trash.end());
+  return LimitsOf(chain.use);
 }
 
 Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(const std::vector<InodeId>& quotas) const {
@@ -42,11 +41,10 @@ Result<std::vector<QuotaLimits::Limit>> QuotaLimits::LimitsOf(const std::vector<
   for (const InodeId directory : quotas) {
     const record::Quota& quota = quotas_.all().at(directory);
     if (!Quotas::HasLimits(quota)) continue;
-    const auto usage = quotas_.UsageOf(directory);
-    if (!usage) return Fail(usage.error());
+    PICKET_ASSIGN(usage, quotas_.UsageOf(directory));
     const QuotaUse max{quota.has_max_names() ? quota.max_names() : UINT64_MAX,
                        quota.has_max_bytes() ? quota.max_bytes() : UINT64_MAX};
-    limits.push_back({directory, max, *usage});
+    limits.push_back({directory, max, usage});
   }
   return limits;
 }
@@ -59,9 +57,8 @@ Result<QuotaUse> QuotaLimits::FreedBy(const Limit& limit, const Entry* replaced)
 
 Result<QuotaUse> QuotaLimits::FreedByClose(const Limit& limit, const Entry& file) const {
   if (file.inode.replaces() == 0) return QuotaUse();
-  const auto present = names_.Lookup(InodeId(file.inode.replaces()), file.inode.replaces_name());
-  if (!present) return Fail(present.error());
-  return FreedBy(limit, *present ? &**present : nullptr);
+  PICKET_ASSIGN(present, names_.Lookup(InodeId(file.inode.replaces()), file.inode.replaces_name()));
+  return FreedBy(limit, present ? &*present : nullptr);
 }
 
 Error QuotaLimits::Refusal(const Limit& limit, std::string_view cause, std::string_view remedy) const {
@@ -145,56 +142,45 @@ Status QuotaLimits::CheckAccepted(const Limit& limit, uint64_t more_bytes, uint6
 }
 
 Status QuotaLimits::CheckRoom(InodeId at, QuotaUse more, const Entry* replaced) const {
-  const auto limits = LimitsOf(at);
-  if (!limits) return Fail(limits.error());
-  for (const Limit& limit : *limits) {
-    const auto freed = FreedBy(limit, replaced);
-    if (!freed) return Fail(freed.error());
-    PICKET_TRY(CheckWithOpen(limit, more, *freed));
+  PICKET_ASSIGN(limits, LimitsOf(at));
+  for (const Limit& limit : limits) {
+    PICKET_ASSIGN(freed, FreedBy(limit, replaced));
+    PICKET_TRY(CheckWithOpen(limit, more, freed));
   }
   return {};
 }
 
 Status QuotaLimits::CheckGoal(const Entry& file, uint32_t goal) const {
   if (quotas_.all().empty()) return {};
-  const auto limits = LimitsOf(file.id);
-  if (!limits) return Fail(limits.error());
+  PICKET_ASSIGN(limits, LimitsOf(file.id));
   record::Inode added = file.inode;
   added.set_replication(goal - file.inode.replication());
-  const auto open = quotas_.OpenBytesOf(file.id, added);
-  if (!open) return Fail(open.error());
+  PICKET_ASSIGN(open, quotas_.OpenBytesOf(file.id, added));
   const auto check = [&](const Limit& limit, uint64_t bytes, uint64_t open_bytes) -> Status {
-    const auto counted =
-        quotas_.displaced().ExtraReplicaBytes(file.id, file.inode.replication(), goal, limit.directory);
-    if (!counted) return Fail(counted.error());
-    return CheckWithOpen(limit, {.bytes = bytes}, {.bytes = *counted}, open_bytes);
+    PICKET_ASSIGN(counted,
+                  quotas_.displaced().ExtraReplicaBytes(file.id, file.inode.replication(), goal, limit.directory));
+    return CheckWithOpen(limit, {.bytes = bytes}, {.bytes = counted}, open_bytes);
   };
-  for (const Limit& limit : *limits) PICKET_TRY(check(limit, Quotas::ChargeOf(added).bytes, *open));
+  for (const Limit& limit : limits) PICKET_TRY(check(limit, Quotas::ChargeOf(added).bytes, open));
   if (PICKET_MUTANT(quota_goal_displaced)) return {};
   // Snapshots share the chunks, and get the further replicas too.
-  auto places = names_.retained().PlacesOf(keys::Inode(file.id));
-  if (!places) return Fail(places.error());
-  const auto charged = names_.retained().table().QuotasOf({std::move(*places), file.id});
-  if (!charged) return Fail(charged.error());
-  const auto elsewhere = LimitsOf(std::vector(charged->begin(), charged->end()));
-  if (!elsewhere) return Fail(elsewhere.error());
-  for (const Limit& limit : *elsewhere) {
-    const auto shown = names_.retained().ShownBytes(file.id, file.inode.stored_bytes(), limit.directory);
-    if (!shown) return Fail(shown.error());
-    PICKET_TRY(check(limit, *shown * added.replication(), 0));
+  PICKET_ASSIGN(places, names_.retained().PlacesOf(keys::Inode(file.id)));
+  PICKET_ASSIGN(charged, names_.retained().table().QuotasOf({std::move(places), file.id}));
+  PICKET_ASSIGN(elsewhere, LimitsOf(std::vector(charged.begin(), charged.end())));
+  for (const Limit& limit : elsewhere) {
+    PICKET_ASSIGN(shown, names_.retained().ShownBytes(file.id, file.inode.stored_bytes(), limit.directory));
+    PICKET_TRY(check(limit, shown * added.replication(), 0));
   }
   return {};
 }
 
 Status QuotaLimits::CheckRoomForAll(InodeId directory, const std::map<InodeId, uint64_t>& bytes_from) const {
-  const auto limits = LimitsOf(directory);
-  if (!limits) return Fail(limits.error());
-  for (const Limit& limit : *limits) {
+  PICKET_ASSIGN(limits, LimitsOf(directory));
+  for (const Limit& limit : limits) {
     QuotaUse more;
     for (Subtree limited = quotas_.SubtreeOf(limit.directory); const auto& [from, bytes] : bytes_from) {
-      const auto counted = limited.Contains(from);
-      if (!counted) return Fail(counted.error());
-      if (!*counted) more.bytes += bytes;
+      PICKET_ASSIGN(counted, limited.Contains(from));
+      if (!counted) more.bytes += bytes;
     }
     PICKET_TRY(CheckWithOpen(limit, more, {}));
   }
@@ -231,9 +217,8 @@ Status QuotaLimits::AddSnapshots(const Entry& top, const Quotas::Tree& tree, Ino
     return {};
   };
   if (top.is_file()) return add(tree.displaced);
-  const auto incomplete = quotas_.displaced().IsIncomplete(top.id);
-  if (!incomplete) return Fail(incomplete.error());
-  if (*incomplete) {
+  PICKET_ASSIGN(incomplete, quotas_.displaced().IsIncomplete(top.id));
+  if (incomplete) {
     Error error(Code::kWaitingFor,
                 fmt::format("what the snapshots of {} show is being counted", Quoted(top.inode.name())));
     error.retry_after_ms = kReclaimRetryMs;
@@ -246,40 +231,33 @@ Status QuotaLimits::AddSnapshots(const Entry& top, const Quotas::Tree& tree, Ino
 
 Status QuotaLimits::CheckMove(const Entry& moved, InodeId to, const Entry* replaced, uint64_t new_directories) const {
   if (quotas_.all().empty()) return {};
-  const auto left = quotas_.Covering(InodeId(Quotas::UpOf(moved.inode)));
-  if (!left) return Fail(left.error());
-  const auto entered = quotas_.Covering(to);
-  if (!entered) return Fail(entered.error());
-  if (*left == *entered) return CheckRoom(to, {.names = new_directories});
+  PICKET_ASSIGN(left, quotas_.Covering(InodeId(Quotas::UpOf(moved.inode))));
+  PICKET_ASSIGN(entered, quotas_.Covering(to));
+  if (left == entered) return CheckRoom(to, {.names = new_directories});
   // A file with hard links is charged only at its first name. It must fit here too, because the moved name becomes the
   // first if the others are deleted.
-  const auto charged = moved.name_index != 0 ? quotas_.Covering(moved.id) : std::vector<InodeId>();
-  if (!charged) return Fail(charged.error());
-  const auto tree = quotas_.TreeOf(moved);
-  if (!tree) return Fail(tree.error());
-  const auto limits = LimitsOf(to);
-  if (!limits) return Fail(limits.error());
-  for (const Limit& limit : *limits) {
-    const auto freed = FreedBy(limit, replaced);
-    if (!freed) return Fail(freed.error());
+  PICKET_ASSIGN(charged, moved.name_index != 0 ? quotas_.Covering(moved.id) : std::vector<InodeId>());
+  PICKET_ASSIGN(tree, quotas_.TreeOf(moved));
+  PICKET_ASSIGN(limits, LimitsOf(to));
+  for (const Limit& limit : limits) {
+    PICKET_ASSIGN(freed, FreedBy(limit, replaced));
     QuotaUse more{.names = new_directories};
-    if (std::ranges::count(*left, limit.directory) + std::ranges::count(*charged, limit.directory) != 0) {
-      PICKET_TRY(Check(limit, more, *freed));
+    if (std::ranges::count(left, limit.directory) + std::ranges::count(charged, limit.directory) != 0) {
+      PICKET_TRY(Check(limit, more, freed));
       continue;
     }
-    more += tree->use;
-    QuotaUse counted = *freed;
-    PICKET_TRY(AddSnapshots(moved, *tree, limit.directory, &more, &counted));
-    PICKET_TRY(AddRestored(moved, *tree, limit.directory, &more, &counted));
-    PICKET_TRY(CheckWithOpen(limit, more, counted, tree->open_bytes));
+    more += tree.use;
+    QuotaUse counted = freed;
+    PICKET_TRY(AddSnapshots(moved, tree, limit.directory, &more, &counted));
+    PICKET_TRY(AddRestored(moved, tree, limit.directory, &more, &counted));
+    PICKET_TRY(CheckWithOpen(limit, more, counted, tree.open_bytes));
   }
   return {};
 }
 
 Status QuotaLimits::CheckOverwrite(InodeId directory) const {
-  const auto limits = LimitsOf(directory);
-  if (!limits) return Fail(limits.error());
-  for (const Limit& limit : *limits) {
+  PICKET_ASSIGN(limits, LimitsOf(directory));
+  for (const Limit& limit : limits) {
     const uint64_t pending = limit.usage.adjustments.overwrites.names;
     if (pending < std::max(limit.max.names, limit.usage.use.names)) continue;
     return Fail(HeldByWriters(limit, fmt::format("{} names are in use by unfinished overwrites", pending))
@@ -307,19 +285,17 @@ Status QuotaLimits::CheckSize(const Entry& file) const {
 Status QuotaLimits::CheckWrite(const Entry& file, uint64_t min_bytes) const {
   if (PICKET_MUTANT(quota_growth)) return {};
   if (min_bytes > 0) PICKET_TRY(CheckSize(file));
-  const auto limits = LimitsOf(file.id);
-  if (!limits) return Fail(limits.error());
-  if (limits->empty()) return {};
+  PICKET_ASSIGN(limits, LimitsOf(file.id));
+  if (limits.empty()) return {};
   const bool pending = file.inode.replaces() != 0;
   const uint64_t written = pending ? Quotas::ChargeOf(file.inode).bytes : 0;
-  for (const Limit& limit : *limits) {
+  for (const Limit& limit : limits) {
     if (HasAccepted(file)) {
       PICKET_TRY(CheckAccepted(limit, 0, limit.usage.adjustments.open_bytes));
       continue;
     }
-    const auto freed = FreedByClose(limit, file);
-    if (!freed) return Fail(freed.error());
-    const uint64_t more = Excess(written + min_bytes, freed->bytes);
+    PICKET_ASSIGN(freed, FreedByClose(limit, file));
+    const uint64_t more = Excess(written + min_bytes, freed.bytes);
     const uint64_t used = limit.usage.use.bytes;
     if ((!pending || more > 0) && used + more > limit.max.bytes) {
       return Fail(Exceeded(limit, false, Excess(more, min_bytes)));
@@ -339,9 +315,8 @@ Status QuotaLimits::CheckWrite(const Entry& file, uint64_t min_bytes) const {
 Status QuotaLimits::CheckReopen(const Entry& file, uint64_t index) const {
   if (IsAdmitted(file, index)) return {};
   if (!HasAccepted(file)) return CheckRewrite(file);
-  auto limits = LimitsOf(file.id);
-  if (!limits) return Fail(limits.error());
-  for (Limit& limit : *limits) {
+  PICKET_ASSIGN(limits, LimitsOf(file.id));
+  for (Limit& limit : limits) {
     if (CopiesFreely(file)) limit.usage.use.bytes = Excess(limit.usage.use.bytes, limit.usage.snapshots.bytes);
     const uint64_t used = limit.usage.use.bytes;
     const uint64_t open = limit.usage.adjustments.open_bytes;
@@ -362,22 +337,19 @@ Status QuotaLimits::CheckCopyOnWrite(const Entry& file, uint64_t index) const {
 
 Status QuotaLimits::AddCopyOnWrite(const Entry& file, uint64_t index, Retained* retained) const {
   if (quotas_.all().empty() || CopiesFreely(file)) return {};
-  auto chain = quotas_.ChainOf(file.id);
-  if (!chain) return Fail(chain.error());
-  chain->use.insert(chain->use.end(), chain->trash.begin(), chain->trash.end());
-  for (const InodeId quota : chain->use) {
+  PICKET_ASSIGN(chain, quotas_.ChainOf(file.id));
+  chain.use.insert(chain.use.end(), chain.trash.begin(), chain.trash.end());
+  for (const InodeId quota : chain.use) {
     if (!Quotas::HasLimits(quotas_.all().at(quota))) continue;
-    const auto copied = names_.retained().RetainedByChange(file.id, index, quota);
-    if (!copied) return Fail(copied.error());
-    (*retained)[quota] += *copied;
+    PICKET_ASSIGN(copied, names_.retained().RetainedByChange(file.id, index, quota));
+    (*retained)[quota] += copied;
   }
   return {};
 }
 
 Status QuotaLimits::CheckRetained(const Entry& file, const Retained& retained) const {
-  const auto limits = LimitsOf(file.id);
-  if (!limits) return Fail(limits.error());
-  for (const Limit& limit : *limits) {
+  PICKET_ASSIGN(limits, LimitsOf(file.id));
+  for (const Limit& limit : limits) {
     const auto more = retained.find(limit.directory);
     if (more == retained.end() || more->second == 0) continue;
     PICKET_TRY(HasAccepted(file) ? CheckAccepted(limit, more->second, limit.usage.adjustments.open_bytes)
@@ -387,9 +359,8 @@ Status QuotaLimits::CheckRetained(const Entry& file, const Retained& retained) c
 }
 
 Status QuotaLimits::CheckSnapshotOfVolume(InodeId volume) const {
-  const auto limits = LimitsOf(volume);
-  if (!limits) return Fail(limits.error());
-  for (const Limit& limit : *limits) {
+  PICKET_ASSIGN(limits, LimitsOf(volume));
+  for (const Limit& limit : limits) {
     const bool exceeded = limit.usage.use.bytes > limit.max.bytes;
     if (exceeded && !PICKET_MUTANT(volume_snapshot_needs_room)) return Fail(Exceeded(limit, false, 0));
   }
@@ -398,33 +369,28 @@ Status QuotaLimits::CheckSnapshotOfVolume(InodeId volume) const {
 
 Status QuotaLimits::CheckTruncation(const Entry& file, uint64_t length) const {
   if (CopiesFreely(file)) return {};
-  const auto limits = LimitsOf(file.id);
-  if (!limits) return Fail(limits.error());
+  PICKET_ASSIGN(limits, LimitsOf(file.id));
   const uint64_t index = length / file.inode.chunk_size();
   const uint64_t kept = length % file.inode.chunk_size() * file.inode.replication();
-  for (const Limit& limit : *limits) {
-    const auto copied = names_.retained().RetainedByChange(file.id, index, limit.directory);
-    if (!copied) return Fail(copied.error());
-    if (*copied <= kept) continue;  // no snapshot shows the chunk, or it is not cut
-    const auto freed = names_.retained().UnretainedBytes(file.id, index, limit.directory);
-    if (!freed) return Fail(freed.error());
-    PICKET_TRY(CheckWithOpen(limit, {.bytes = Excess(kept, *freed)}, {}));
+  for (const Limit& limit : limits) {
+    PICKET_ASSIGN(copied, names_.retained().RetainedByChange(file.id, index, limit.directory));
+    if (copied <= kept) continue;  // no snapshot shows the chunk, or it is not cut
+    PICKET_ASSIGN(freed, names_.retained().UnretainedBytes(file.id, index, limit.directory));
+    PICKET_TRY(CheckWithOpen(limit, {.bytes = Excess(kept, freed)}, {}));
   }
   return {};
 }
 
 Result<uint64_t> QuotaLimits::FreeBytes(const Entry& file) const {
-  const auto limits = LimitsOf(file.id);
-  if (!limits) return Fail(limits.error());
+  PICKET_ASSIGN(limits, LimitsOf(file.id));
   uint64_t free = UINT64_MAX;
-  for (const Limit& limit : *limits) free = std::min(free, Excess(limit.max.bytes, limit.usage.use.bytes));
+  for (const Limit& limit : limits) free = std::min(free, Excess(limit.max.bytes, limit.usage.use.bytes));
   return free;
 }
 
 Status QuotaLimits::AddQuotas(InodeId at, bool with_refusals, proto::Room* room) const {
-  const auto limits = LimitsOf(at);
-  if (!limits) return Fail(limits.error());
-  for (const Limit& limit : *limits) {
+  PICKET_ASSIGN(limits, LimitsOf(at));
+  for (const Limit& limit : limits) {
     if (limit.max.bytes == UINT64_MAX) continue;
     proto::Room::Quota& quota = *room->add_quotas();
     quota.set_directory(limit.directory.value);
@@ -432,9 +398,8 @@ Status QuotaLimits::AddQuotas(InodeId at, bool with_refusals, proto::Room* room)
     if (with_refusals) ToProto(Exceeded(limit, false, 0), quota.mutable_refusal());
   }
   if (names_.guards().volumes().empty()) return {};
-  const auto entry = names_.Get(at);
-  if (!entry) return Fail(entry.error());
-  const auto volume = quotas_.all().find(InodeId(entry->inode.volume()));
+  PICKET_ASSIGN(entry, names_.Get(at));
+  const auto volume = quotas_.all().find(InodeId(entry.inode.volume()));
   if (volume == quotas_.all().end()) return {};
   proto::Room::Quota& size = *room->add_quotas();
   size.set_directory(volume->first.value);
@@ -446,9 +411,8 @@ Status QuotaLimits::AddQuotas(InodeId at, bool with_refusals, proto::Room* room)
 
 Status QuotaLimits::CheckLastBlock(const Entry& file) const {
   if (!quotas_.Outgrew(file.id, file.inode)) return {};
-  const auto limits = LimitsOf(file.id);
-  if (!limits) return Fail(limits.error());
-  for (const Limit& limit : *limits) {
+  PICKET_ASSIGN(limits, LimitsOf(file.id));
+  for (const Limit& limit : limits) {
     if (limit.usage.use.bytes > limit.max.bytes && !limit.usage.shrinking) return Fail(Exceeded(limit, false, 0));
   }
   return {};
@@ -457,17 +421,14 @@ Status QuotaLimits::CheckLastBlock(const Entry& file) const {
 Status QuotaLimits::CheckNewFile(const Entry& file) const {
   if (PICKET_MUTANT(quota_close) || HasAccepted(file)) return {};
   const bool pending = file.inode.replaces() != 0;
-  auto limits = LimitsOf(pending ? InodeId(file.inode.replaces()) : file.id);
-  if (!limits) return Fail(limits.error());
-  if (limits->empty()) return {};
-  const auto counted = names_.Get(file.id);
-  if (!counted) return Fail(counted.error());
+  PICKET_ASSIGN(limits, LimitsOf(pending ? InodeId(file.inode.replaces()) : file.id));
+  if (limits.empty()) return {};
+  PICKET_ASSIGN(counted, names_.Get(file.id));
   const QuotaUse more{pending ? 1U : 0U, Quotas::ChargeOf(file.inode).bytes};
-  for (Limit& limit : *limits) {
-    const auto freed = FreedByClose(limit, file);
-    if (!freed) return Fail(freed.error());
-    if (!pending) limit.usage.use.bytes = Excess(limit.usage.use.bytes, Quotas::ChargeOf(counted->inode).bytes);
-    PICKET_TRY(Check(limit, more, *freed));
+  for (Limit& limit : limits) {
+    PICKET_ASSIGN(freed, FreedByClose(limit, file));
+    if (!pending) limit.usage.use.bytes = Excess(limit.usage.use.bytes, Quotas::ChargeOf(counted.inode).bytes);
+    PICKET_TRY(Check(limit, more, freed));
   }
   return {};
 }

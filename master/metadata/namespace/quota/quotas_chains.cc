@@ -23,15 +23,13 @@ uint64_t Quotas::AboveGone(InodeId id) const {
 }
 
 Result<std::pair<uint64_t, bool>> Quotas::Next(InodeId id, const Changed* changed) const {
-  const auto inode = RowOf(id, changed);
-  if (!inode) return Fail(inode.error());
-  return *inode ? std::pair(NextOf(**inode), (*inode)->released()) : std::pair(AboveGone(id), false);
+  PICKET_ASSIGN(inode, RowOf(id, changed));
+  return inode ? std::pair(NextOf(*inode), inode->released()) : std::pair(AboveGone(id), false);
 }
 
 Result<uint64_t> Quotas::Up(InodeId id, const Changed* changed) const {
-  const auto next = Next(id, changed);
-  if (!next) return Fail(next.error());
-  return next->second ? 0 : next->first;
+  PICKET_ASSIGN(next, Next(id, changed));
+  return next.second ? 0 : next.first;
 }
 
 bool Quotas::Change::ChangesNext() const {
@@ -46,10 +44,9 @@ Status Quotas::SkipOrdinary(uint64_t* id, const Changed* changed) const {
     const InodeId at(*id);
     if (quotas_.contains(at) || names_.snapshots().HasAny(at)) break;
     if (changed != nullptr && changed->contains(at) && changed->at(at).ChangesNext()) break;
-    const auto next = Next(at, changed);
-    if (!next) return Fail(next.error());
-    if (next->second) break;
-    passed.push_back(std::exchange(*id, next->first));
+    PICKET_ASSIGN(next, Next(at, changed));
+    if (next.second) break;
+    passed.push_back(std::exchange(*id, next.first));
   }
   if (const auto found = known.find(*id); found != known.end()) *id = found->second;
   for (const uint64_t below : passed) known.emplace(below, *id);
@@ -60,10 +57,9 @@ Result<Quotas::Chain> Quotas::ChainFrom(uint64_t id, bool released, const Change
   Chain chain;
   while (id != 0) {
     if (quotas_.contains(InodeId(id))) (released ? chain.trash : chain.use).emplace_back(id);
-    const auto next = Next(InodeId(id), changed);
-    if (!next) return Fail(next.error());
-    id = next->first;
-    released = released || next->second;
+    PICKET_ASSIGN(next, Next(InodeId(id), changed));
+    id = next.first;
+    released = released || next.second;
     PICKET_TRY(SkipOrdinary(&id, changed));
   }
   return chain;
@@ -85,9 +81,8 @@ Result<std::vector<InodeId>> Quotas::Above(uint64_t id, const Changed* changed, 
     if (quotas_.contains(InodeId(id)) || (snapshots && names_.snapshots().HasAny(InodeId(id)))) {
       chain.push_back(InodeId(id));
     }
-    auto up = Up(InodeId(id), changed);
-    if (!up) return Fail(up.error());
-    id = *up;
+    PICKET_ASSIGN(up, Up(InodeId(id), changed));
+    id = up;
     PICKET_TRY(SkipOrdinary(&id, changed));
   }
   return chain;
@@ -95,9 +90,8 @@ Result<std::vector<InodeId>> Quotas::Above(uint64_t id, const Changed* changed, 
 
 Subtree Quotas::SubtreeOf(InodeId top) const {
   return Subtree(top, [this](InodeId id) -> Result<InodeId> {
-    const auto up = Up(id, nullptr);
-    if (!up) return Fail(up.error());
-    return InodeId(*up);
+    PICKET_ASSIGN(up, Up(id, nullptr));
+    return InodeId(up);
   });
 }
 

@@ -14,39 +14,33 @@ bool RestoredCopies::any() const {
 }
 
 Result<InodeId> RestoredCopies::Next(InodeId after) const {
-  const auto rows = store_.Scan(keys::kRestoredCopies, keys::RestoredCopies(after), 1);
-  if (!rows) return Fail(rows.error());
-  return rows->empty() ? InodeId() : InodeId(keys::LastNumber(rows->front().key));
+  PICKET_ASSIGN(rows, store_.Scan(keys::kRestoredCopies, keys::RestoredCopies(after), 1));
+  return rows.empty() ? InodeId() : InodeId(keys::LastNumber(rows.front().key));
 }
 
 Result<InodeId> RestoredCopies::OriginalOf(InodeId id) const {
   if (!any()) return InodeId();
-  const auto stored = store_.GetAs<record::RestoredCopies>(keys::RestoredCopies(id));
-  if (!stored) return Fail(stored.error());
-  const std::optional<record::RestoredCopies>& row = *stored;
+  PICKET_ASSIGN(stored, store_.GetAs<record::RestoredCopies>(keys::RestoredCopies(id)));
+  const std::optional<record::RestoredCopies>& row = stored;
   if (!row) return InodeId();
   return row->original() != 0 ? InodeId(row->original()) : id;
 }
 
 Result<RestoredCopies::Family> RestoredCopies::FamilyOf(InodeId id) const {
-  const auto original = OriginalOf(id);
-  if (!original) return Fail(original.error());
-  if (!*original) return Family{id, {id}};
-  const auto stored = store_.GetAs<record::RestoredCopies>(keys::RestoredCopies(*original));
-  if (!stored) return Fail(stored.error());
-  const record::RestoredCopies row = stored->value_or(record::RestoredCopies());
-  Family family{*original, {}};
+  PICKET_ASSIGN(original, OriginalOf(id));
+  if (!original) return Family{id, {id}};
+  PICKET_ASSIGN(stored, store_.GetAs<record::RestoredCopies>(keys::RestoredCopies(original)));
+  const record::RestoredCopies row = stored.value_or(record::RestoredCopies());
+  Family family{original, {}};
   for (const uint64_t member : row.members()) family.members.emplace_back(member);
   return family;
 }
 
 Result<RestoredCopies::Family> RestoredCopies::Pruned(Family family) const {
   for (const InodeId member : std::exchange(family.members, {})) {
-    const auto shown = names_.snapshots().Shows(keys::Inode(member), 0, kNoEnd);
-    if (!shown) return Fail(shown.error());
-    const auto row = store_.View(keys::Inode(member));
-    if (!row) return Fail(row.error());
-    if (*shown || row->has_value()) family.members.push_back(member);
+    PICKET_ASSIGN(shown, names_.snapshots().Shows(keys::Inode(member), 0, kNoEnd));
+    PICKET_ASSIGN(row, store_.View(keys::Inode(member)));
+    if (shown || row.has_value()) family.members.push_back(member);
   }
   return family;
 }

@@ -42,13 +42,11 @@ void AddRows(const ChargeTable::Rows& rows, bool negated, ChargeTable* table) {
 // The least position above `after` at which the file has a row or an image.
 Result<uint64_t> NextPositionOf(MetaStore& store, InodeId file, uint64_t after) {
   const std::string last = after == 0 ? "" : keys::FileChunk(file, after - 1);
-  const auto row = store.Scan(keys::FileChunks(file), last, 1);
-  if (!row) return Fail(row.error());
-  const auto image =
-      store.Scan(std::string(keys::kImages) + keys::FileChunks(file), after == 0 ? "" : keys::Image(last, kNoEnd), 1);
-  if (!image) return Fail(image.error());
-  return std::min(row->empty() ? kNoPosition : keys::LastNumber(row->front().key) + 1,
-                  image->empty() ? kNoPosition : keys::LastNumber(keys::ImageOf(image->front().key)) + 1);
+  PICKET_ASSIGN(row, store.Scan(keys::FileChunks(file), last, 1));
+  PICKET_ASSIGN(image, store.Scan(std::string(keys::kImages) + keys::FileChunks(file),
+                                  after == 0 ? "" : keys::Image(last, kNoEnd), 1));
+  return std::min(row.empty() ? kNoPosition : keys::LastNumber(row.front().key) + 1,
+                  image.empty() ? kNoPosition : keys::LastNumber(keys::ImageOf(image.front().key)) + 1);
 }
 
 }  // namespace
@@ -86,9 +84,8 @@ Result<QuotaUse> RestoredUsage::CreditOf(InodeId quota) {
   PICKET_TRY(Step());
   auto credit = credit_.Of(quota);
   if (!credit) return credit;
-  const auto lapsed = lapsed_.Of(quota);
-  if (!lapsed) return Fail(lapsed.error());
-  return NotNegative(*credit += *lapsed);
+  PICKET_ASSIGN(lapsed, lapsed_.Of(quota));
+  return NotNegative(*credit += lapsed);
 }
 
 Result<QuotaUse> RestoredUsage::CreditAfterMove(InodeId top, std::span<const InodeId> inodes, bool has_places,
@@ -96,9 +93,8 @@ Result<QuotaUse> RestoredUsage::CreditAfterMove(InodeId top, std::span<const Ino
   const std::set<InodeId> moving(inodes.begin(), inodes.end());
   std::set<InodeId> originals;
   for (const InodeId id : inodes) {
-    const auto original = copies_.OriginalOf(id);
-    if (!original) return Fail(original.error());
-    originals.insert(*original);
+    PICKET_ASSIGN(original, copies_.OriginalOf(id));
+    originals.insert(original);
   }
   std::map<std::pair<Shape, Shape>, QuotaUse> changes;
   for (const InodeId original : originals) {
@@ -154,9 +150,8 @@ Status RestoredUsage::StepSums() const {
 Result<RestoredUsage::Reference> RestoredUsage::LiveReference(InodeId member, Result<std::set<InodeId>> shown) const {
   if (!shown) return Fail(shown.error());
   PICKET_TRY(ErasePlacesOfOtherNames(names_, member, &*shown));
-  const auto chain = names_.quotas().ChainOf(member);
-  if (!chain) return Fail(chain.error());
-  return Reference{std::move(*shown), chain->use.empty() ? InodeId() : chain->use.front(), !chain->trash.empty()};
+  PICKET_ASSIGN(chain, names_.quotas().ChainOf(member));
+  return Reference{std::move(*shown), chain.use.empty() ? InodeId() : chain.use.front(), !chain.trash.empty()};
 }
 
 Result<RestoredUsage::Shared> RestoredUsage::ReadName(std::span<const InodeId> members) const {
@@ -164,12 +159,10 @@ Result<RestoredUsage::Shared> RestoredUsage::ReadName(std::span<const InodeId> m
   for (const InodeId member : members) {
     auto shown = names_.retained().PlacesOf(keys::Inode(member));
     if (!shown) return Fail(shown.error());
-    const auto row = store_.View(keys::Inode(member));
-    if (!row) return Fail(row.error());
-    const bool exists = row->has_value();
-    auto reference = exists ? LiveReference(member, std::move(shown)) : Reference{std::move(*shown)};
-    if (!reference) return Fail(reference.error());
-    name.shape.push_back(std::move(*reference));
+    PICKET_ASSIGN(row, store_.View(keys::Inode(member)));
+    const bool exists = row.has_value();
+    PICKET_ASSIGN(reference, exists ? LiveReference(member, std::move(shown)) : Reference{std::move(*shown)});
+    name.shape.push_back(std::move(reference));
     name.live.push_back(exists ? member : InodeId());
   }
   return name;
@@ -177,47 +170,40 @@ Result<RestoredUsage::Shared> RestoredUsage::ReadName(std::span<const InodeId> m
 
 Status RestoredUsage::AddPlaces(InodeId member, uint64_t index, std::map<ChunkId, std::vector<Place>>* places) const {
   const std::string key = keys::FileChunk(member, index);
-  const auto images = store_.Scan(keys::Images(key), "", kMaxImagesOfPlace);
-  if (!images) return Fail(images.error());
+  PICKET_ASSIGN(images, store_.Scan(keys::Images(key), "", kMaxImagesOfPlace));
   uint64_t from = 0;
-  for (record::Row image; const MetaRow& row : *images) {
+  for (record::Row image; const MetaRow& row : images) {
     if (!image.ParseFromString(row.value)) return Fail(Code::kCorrupt, "the image of a metadata row does not parse");
     const uint64_t until = keys::LastNumber(row.key);
     if (!image.remove()) (*places)[ChunkId(keys::DecodeU64(image.value()))].push_back({member, from, until});
     from = until;
   }
-  const auto present = store_.Get(key);
-  if (!present) return Fail(present.error());
-  if (const std::optional<std::string>& row = *present) (*places)[ChunkId(keys::DecodeU64(*row))].push_back({member});
+  PICKET_ASSIGN(present, store_.Get(key));
+  if (const std::optional<std::string>& row = present) (*places)[ChunkId(keys::DecodeU64(*row))].push_back({member});
   return {};
 }
 
 // The credit is for as many replicas as each reference counts.
 Result<RestoredUsage::Shared> RestoredUsage::ReadChunk(ChunkId id, uint64_t index,
                                                        std::span<const Place> places) const {
-  const auto stored = store_.GetAs<record::Chunk>(keys::Chunk(id));
-  if (!stored) return Fail(stored.error());
-  const record::Chunk chunk = stored->value_or(record::Chunk());
+  PICKET_ASSIGN(stored, store_.GetAs<record::Chunk>(keys::Chunk(id)));
+  const record::Chunk chunk = stored.value_or(record::Chunk());
   uint32_t factor = chunk.replication();
   Shared shared;
   for (const Place& place : places) {
     const std::string key = keys::FileChunk(place.member, index);
     if (place.until != 0) {
-      auto shown = names_.retained().PlacesOf(key, place.from, place.until);
-      if (!shown) return Fail(shown.error());
-      shared.shape.push_back({std::move(*shown)});
+      PICKET_ASSIGN(shown, names_.retained().PlacesOf(key, place.from, place.until));
+      shared.shape.push_back({std::move(shown)});
       shared.live.emplace_back();
       continue;
     }
-    const auto file = names_.Get(place.member);
-    if (!file) return Fail(file.error());
-    const auto kept =
-        SnapshotReplication(store_, names_.snapshots()).OfChunk(place.member, index, file->inode.replication());
-    if (!kept) return Fail(kept.error());
-    auto reference = LiveReference(place.member, names_.retained().PlacesOf(key));
-    if (!reference) return Fail(reference.error());
-    if (reference->quota || !reference->shown.empty()) factor = std::min(factor, *kept);
-    shared.shape.push_back(std::move(*reference));
+    PICKET_ASSIGN(file, names_.Get(place.member));
+    PICKET_ASSIGN(
+        kept, SnapshotReplication(store_, names_.snapshots()).OfChunk(place.member, index, file.inode.replication()));
+    PICKET_ASSIGN(reference, LiveReference(place.member, names_.retained().PlacesOf(key)));
+    if (reference.quota || !reference.shown.empty()) factor = std::min(factor, kept);
+    shared.shape.push_back(std::move(reference));
     shared.live.push_back(place.member);
   }
   shared.use.bytes = chunk.length() * factor;
@@ -228,22 +214,19 @@ Result<std::vector<RestoredUsage::Shared>> RestoredUsage::Read(Item item) const 
   const auto [original, position] = item;
   std::vector<Shared> found;
   if (names_.quotas().all().empty() || PICKET_MUTANT(quota_restored_once)) return found;
-  const auto family = copies_.FamilyOf(original);
-  if (!family) return Fail(family.error());
-  if (family->original != original || family->members.size() < 2) return found;
+  PICKET_ASSIGN(family, copies_.FamilyOf(original));
+  if (family.original != original || family.members.size() < 2) return found;
   if (position == 0) {
-    auto name = ReadName(family->members);
-    if (!name) return Fail(name.error());
-    found.push_back(std::move(*name));
+    PICKET_ASSIGN(name, ReadName(family.members));
+    found.push_back(std::move(name));
     return found;
   }
   std::map<ChunkId, std::vector<Place>> places;
-  for (const InodeId member : family->members) PICKET_TRY(AddPlaces(member, position - 1, &places));
+  for (const InodeId member : family.members) PICKET_TRY(AddPlaces(member, position - 1, &places));
   for (const auto& [chunk, of_chunk] : places) {
     if (of_chunk.size() < 2) continue;
-    auto shared = ReadChunk(chunk, position - 1, of_chunk);
-    if (!shared) return Fail(shared.error());
-    found.push_back(std::move(*shared));
+    PICKET_ASSIGN(shared, ReadChunk(chunk, position - 1, of_chunk));
+    found.push_back(std::move(shared));
   }
   return found;
 }
@@ -273,12 +256,10 @@ void RestoredUsage::Replace(Item item, std::vector<Shared> found, bool later) {
 }
 
 Status RestoredUsage::Examine(InodeId id, uint64_t position) {
-  const auto original = copies_.OriginalOf(id);
-  if (!original) return Fail(original.error());
-  const Item item(*original ? *original : id, position);
-  auto found = *original ? Read(item) : std::vector<Shared>();
-  if (!found) return Fail(found.error());
-  Replace(item, std::move(*found), /*later=*/false);
+  PICKET_ASSIGN(original, copies_.OriginalOf(id));
+  const Item item(original ? original : id, position);
+  PICKET_ASSIGN(found, original ? Read(item) : std::vector<Shared>());
+  Replace(item, std::move(found), /*later=*/false);
   changed_.erase(item);
   return {};
 }
@@ -314,9 +295,8 @@ Status RestoredUsage::NoteBatch(const Batch& batch) {
     const InodeId id(place ? keys::NumberBeforeLast(row.key) : keys::LastNumber(row.key));
     const auto [known, added] = originals.try_emplace(id);
     if (added) {
-      const auto original = copies_.OriginalOf(id);
-      if (!original) return Fail(original.error());
-      known->second = *original;
+      PICKET_ASSIGN(original, copies_.OriginalOf(id));
+      known->second = original;
     }
     if (known->second) NoteChanged({known->second, place ? keys::LastNumber(row.key) + 1 : 0});
   }
@@ -341,20 +321,17 @@ Result<RestoredUsage::Item> RestoredUsage::After(Item item) const {
   if (const auto part = parts_.upper_bound(item); part != parts_.end() && part->first.first == original) {
     next = part->first.second;
   }
-  const auto family = copies_.FamilyOf(original);
-  if (!family) return Fail(family.error());
+  PICKET_ASSIGN(family, copies_.FamilyOf(original));
   // A snapshot shows a chunk only where it shows its file.
-  if (family->original == original && parts_.contains({original, 0})) {
-    for (const InodeId member : family->members) {
-      const auto own = NextPositionOf(store_, member, position);
-      if (!own) return Fail(own.error());
-      next = std::min(next, *own);
+  if (family.original == original && parts_.contains({original, 0})) {
+    for (const InodeId member : family.members) {
+      PICKET_ASSIGN(own, NextPositionOf(store_, member, position));
+      next = std::min(next, own);
     }
   }
   if (next != kNoPosition) return Item(original, next);
-  const auto following = copies_.Next(original);
-  if (!following) return Fail(following.error());
-  return Item(*following, 0);
+  PICKET_ASSIGN(following, copies_.Next(original));
+  return Item(following, 0);
 }
 
 void RestoredUsage::BeginRecount() { recounted_ = Item(); }
@@ -363,35 +340,31 @@ Result<bool> RestoredUsage::Recount(Batch* batch) {
   const RowBudget rows;
   for (size_t left = names_.snapshots().StepSize(kItemsPerStep); recounted_ && left > 0 && !rows.spent(); --left) {
     const InodeId original = recounted_->first;
-    const auto next = After(*recounted_);
-    if (!next) return Fail(next.error());
-    if (original && next->first != original) PICKET_TRY(Prune(original, batch));
-    if (!next->first) {
+    PICKET_ASSIGN(next, After(*recounted_));
+    if (original && next.first != original) PICKET_TRY(Prune(original, batch));
+    if (!next.first) {
       recounted_.reset();
       break;
     }
-    auto found = Read(*next);
-    if (!found) return Fail(found.error());
-    Replace(*next, std::move(*found), /*later=*/changed_.erase(*next) == 0);
-    recounted_ = *next;
+    PICKET_ASSIGN(found, Read(next));
+    Replace(next, std::move(found), /*later=*/changed_.erase(next) == 0);
+    recounted_ = next;
   }
   return recounted_.has_value();
 }
 
 Status RestoredUsage::Prune(InodeId original, Batch* batch) {
-  const auto family = copies_.FamilyOf(original);
-  if (!family) return Fail(family.error());
-  if (family->original != original) return {};
-  auto pruned = copies_.Pruned(*family);
-  if (!pruned) return Fail(pruned.error());
-  if (*pruned == *family) return {};
+  PICKET_ASSIGN(family, copies_.FamilyOf(original));
+  if (family.original != original) return {};
+  PICKET_ASSIGN(pruned, copies_.Pruned(family));
+  if (pruned == family) return {};
   // A snapshot may have been removed since the family's first parts were examined.
-  while (pruned->members.size() < 2) {
+  while (pruned.members.size() < 2) {
     const auto part = parts_.lower_bound({original, 0});
     if (part == parts_.end() || part->first.first != original) break;
     Replace(part->first, {}, /*later=*/true);
   }
-  copies_.Store(batch, *family, std::move(*pruned));
+  copies_.Store(batch, family, std::move(pruned));
   return {};
 }
 

@@ -22,9 +22,8 @@ RetainedUsage::RetainedUsage(Env& env, MetaStore& store, const Namespace& names,
     : env_(env), store_(store), names_(names), quotas_(quotas), snapshots_(snapshots), table_(quotas) {
   store_.AddHook(BatchHook::kRetainedUsage, [this](Batch* batch) { Account(batch); });
   store_.OnUndone(keys::Counter(keys::kRetained), "usage of snapshots", [this](std::string_view key) -> Status {
-    const auto row = store_.Get(key);
-    if (!row) return Fail(row.error());
-    return KeepRow(key, row->value_or(""));
+    PICKET_ASSIGN(row, store_.Get(key));
+    return KeepRow(key, row.value_or(""));
   });
   store_.OnFailure([this] {
     recount_.reset();
@@ -36,11 +35,10 @@ Task<Status> RetainedUsage::Load() {
   recount_.reset();
   table_.Clear();
   for (std::string after;; co_await env_.Sleep(Nanos(0))) {
-    const auto rows = store_.Scan(keys::Counter(keys::kRetained), after, Quotas::kLoadedAtOnce);
-    if (!rows) co_return Fail(rows.error());
-    for (const MetaRow& row : *rows) PICKET_CO_TRY(KeepRow(row.key, row.value));
-    if (rows->size() < Quotas::kLoadedAtOnce) break;
-    after = rows->back().key;
+    PICKET_CO_ASSIGN(rows, store_.Scan(keys::Counter(keys::kRetained), after, Quotas::kLoadedAtOnce));
+    for (const MetaRow& row : rows) PICKET_CO_TRY(KeepRow(row.key, row.value));
+    if (rows.size() < Quotas::kLoadedAtOnce) break;
+    after = rows.back().key;
   }
   RequestRecount();
   co_return Status();
@@ -85,18 +83,15 @@ Result<std::set<InodeId>> RetainedUsage::PlacesOf(std::string_view key, uint64_t
 
 Result<std::set<InodeId>> RetainedUsage::PlacesOf(std::string_view key) const {
   // An inode is the same whatever has changed in its row, but a chunk is not.
-  const auto from = key.starts_with(keys::kInodes) ? Result<uint64_t>(0) : snapshots_.NewestImage(key);
-  if (!from) return Fail(from.error());
-  return PlacesOf(key, *from, kNoEnd);
+  PICKET_ASSIGN(from, key.starts_with(keys::kInodes) ? Result<uint64_t>(0) : snapshots_.NewestImage(key));
+  return PlacesOf(key, from, kNoEnd);
 }
 
 Result<uint64_t> RetainedUsage::ShownBytes(InodeId file, uint64_t stored_bytes, InodeId quota) const {
-  const auto rows = UnshownPlaces(file, "", quota);
-  if (!rows) return Fail(rows.error());
-  for (const MetaRow& row : *rows) {
-    const auto chunk = store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(row.value))));
-    if (!chunk) return Fail(chunk.error());
-    if (*chunk) stored_bytes -= std::min(stored_bytes, (*chunk)->length());
+  PICKET_ASSIGN(rows, UnshownPlaces(file, "", quota));
+  for (const MetaRow& row : rows) {
+    PICKET_ASSIGN(chunk, store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(row.value)))));
+    if (chunk) stored_bytes -= std::min(stored_bytes, chunk->length());
   }
   return stored_bytes;
 }
@@ -108,9 +103,8 @@ Result<bool> RetainedUsage::IsShownIn(std::string_view key, InodeId quota) const
 
 Result<bool> RetainedUsage::Covers(InodeId quota, Result<std::set<InodeId>> places) const {
   if (!places) return Fail(places.error());
-  const auto charged = table_.QuotasOf({std::move(*places)});
-  if (!charged) return Fail(charged.error());
-  return charged->contains(quota);
+  PICKET_ASSIGN(charged, table_.QuotasOf({std::move(*places)}));
+  return charged.contains(quota);
 }
 
 Result<uint64_t> RetainedUsage::NewestShowing(InodeId file, InodeId quota) const {
@@ -119,76 +113,62 @@ Result<uint64_t> RetainedUsage::NewestShowing(InodeId file, InodeId quota) const
 }
 
 Result<std::vector<MetaRow>> RetainedUsage::UnshownPlaces(InodeId file, std::string_view after, InodeId quota) const {
-  const auto newest = NewestShowing(file, quota);
-  if (!newest) return Fail(newest.error());
+  PICKET_ASSIGN(newest, NewestShowing(file, quota));
   auto places = store_.Scan(keys::FileChunks(file), after, kMaxChunksExamined);
-  if (!places || *newest == 0) return places;
+  if (!places || newest == 0) return places;
   std::vector<MetaRow> changed;
   for (MetaRow& place : *places) {
-    const auto since = store_.Scan(keys::Images(place.key), keys::Image(place.key, *newest), 1);
-    if (!since) return Fail(since.error());
-    if (!since->empty()) changed.push_back(std::move(place));
+    PICKET_ASSIGN(since, store_.Scan(keys::Images(place.key), keys::Image(place.key, newest), 1));
+    if (!since.empty()) changed.push_back(std::move(place));
   }
   return changed;
 }
 
 Result<uint64_t> RetainedUsage::BytesOf(std::string_view place) const {
-  const auto chunk = store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(place))));
-  if (!chunk) return Fail(chunk.error());
-  return *chunk ? (*chunk)->length() * (*chunk)->replication() : 0;
+  PICKET_ASSIGN(chunk, store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(place)))));
+  return chunk ? chunk->length() * chunk->replication() : 0;
 }
 
 Result<QuotaUse> RetainedUsage::FreedBy(InodeId id, const record::Inode& inode, InodeId quota) const {
   // A directory is replaced by another, which may bring along the snapshot that shows it.
-  const auto shown =
-      inode.type() == kFileInode ? IsShownIn(keys::Inode(id), quota) : snapshots_.Shows(keys::Inode(id), 0, kNoEnd);
-  if (!shown) return Fail(shown.error());
-  const auto others = FamilyInQuota::Beside(names_, id, quota);
-  if (!others) return Fail(others.error());
-  if (!*shown && !others->any_shown()) return Quotas::ChargeOf(inode);
-  const auto bytes = UnretainedBytes(id, std::nullopt, quota);
-  if (!bytes) return Fail(bytes.error());
-  return QuotaUse{others->has_live_member() ? 1U : 0U, std::min(*bytes, Quotas::ChargeOf(inode).bytes)};
+  PICKET_ASSIGN(shown, inode.type() == kFileInode ? IsShownIn(keys::Inode(id), quota)
+                                                  : snapshots_.Shows(keys::Inode(id), 0, kNoEnd));
+  PICKET_ASSIGN(others, FamilyInQuota::Beside(names_, id, quota));
+  if (!shown && !others.any_shown()) return Quotas::ChargeOf(inode);
+  PICKET_ASSIGN(bytes, UnretainedBytes(id, std::nullopt, quota));
+  return QuotaUse{others.has_live_member() ? 1U : 0U, std::min(bytes, Quotas::ChargeOf(inode).bytes)};
 }
 
 Result<uint64_t> RetainedUsage::UnretainedBytes(InodeId file, std::optional<uint64_t> index, InodeId quota) const {
-  const auto places = UnshownPlaces(file, index ? keys::FileChunk(file, *index) : "", quota);
-  if (!places) return Fail(places.error());
-  const auto others = FamilyInQuota::Beside(names_, file, quota);
-  if (!others) return Fail(others.error());
+  PICKET_ASSIGN(places, UnshownPlaces(file, index ? keys::FileChunk(file, *index) : "", quota));
+  PICKET_ASSIGN(others, FamilyInQuota::Beside(names_, file, quota));
   uint64_t sum = 0;
-  for (const MetaRow& place : *places) {
-    const auto kept = others->MayKeepChunk(keys::LastNumber(place.key), ChunkId(keys::DecodeU64(place.value)));
-    if (!kept) return Fail(kept.error());
-    if (*kept) continue;
-    const auto bytes = BytesOf(place.value);
-    if (!bytes) return Fail(bytes.error());
-    sum += *bytes;
+  for (const MetaRow& place : places) {
+    PICKET_ASSIGN(kept, others.MayKeepChunk(keys::LastNumber(place.key), ChunkId(keys::DecodeU64(place.value))));
+    if (kept) continue;
+    PICKET_ASSIGN(bytes, BytesOf(place.value));
+    sum += bytes;
   }
   return sum;
 }
 
 Result<uint64_t> RetainedUsage::RetainedByChange(InodeId file, uint64_t index, InodeId quota) const {
   const std::string key = keys::FileChunk(file, index);
-  const auto place = store_.Get(key);
-  if (!place) return Fail(place.error());
-  if (!*place) return 0;
+  PICKET_ASSIGN(place, store_.Get(key));
+  if (!place) return 0;
   auto shown = IsShownIn(key, quota);
   if (shown && !*shown) {
     const auto others = FamilyInQuota::Beside(names_, file, quota);
-    shown = others ? others->MayKeepChunk(index, ChunkId(keys::DecodeU64(**place))) : Fail(others.error());
+    shown = others ? others->MayKeepChunk(index, ChunkId(keys::DecodeU64(*place))) : Fail(others.error());
   }
   if (!shown) return Fail(shown.error());
   if (!*shown) return 0;
-  const auto chunk = store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(**place))));
-  if (!chunk) return Fail(chunk.error());
-  const auto inode = store_.GetAs<record::Inode>(keys::Inode(file));
-  if (!inode) return Fail(inode.error());
-  if (!*chunk || !*inode) return 0;
-  const auto kept = SnapshotReplication(store_, snapshots_).OfChunk(file, index, (*inode)->replication());
-  if (!kept) return Fail(kept.error());
-  const uint32_t counted_already = std::min(*kept - (*inode)->replication(), (*chunk)->replication());
-  return (*chunk)->length() * ((*chunk)->replication() - counted_already);
+  PICKET_ASSIGN(chunk, store_.GetAs<record::Chunk>(keys::Chunk(ChunkId(keys::DecodeU64(*place)))));
+  PICKET_ASSIGN(inode, store_.GetAs<record::Inode>(keys::Inode(file)));
+  if (!chunk || !inode) return 0;
+  PICKET_ASSIGN(kept, SnapshotReplication(store_, snapshots_).OfChunk(file, index, inode->replication()));
+  const uint32_t counted_already = std::min(kept - inode->replication(), chunk->replication());
+  return chunk->length() * (chunk->replication() - counted_already);
 }
 
 void RetainedUsage::Account(Batch* batch) {
@@ -232,17 +212,14 @@ Status RetainedUsage::AccountRow(const std::string& key, Table* added) {
   QuotaUse use{.names = 1};
   quotas_.displaced().Drop(key);
   if (key.starts_with(keys::kFileChunks)) {
-    const auto place = store_.Get(key);
-    if (!place) return Fail(place.error());
-    if (!*place) return {};
-    const auto bytes = BytesOf(**place);
-    if (!bytes) return Fail(bytes.error());
-    use = {.bytes = *bytes};
+    PICKET_ASSIGN(place, store_.Get(key));
+    if (!place) return {};
+    PICKET_ASSIGN(bytes, BytesOf(*place));
+    use = {.bytes = bytes};
   }
-  auto places = PlacesOf(key);
-  if (!places) return Fail(places.error());
-  if (places->empty()) return {};
-  const Charge charge{std::move(*places)};
+  PICKET_ASSIGN(places, PlacesOf(key));
+  if (places.empty()) return {};
+  const Charge charge{std::move(places)};
   (*added)[charge] += use;
   if (recount_ && (key < recount_->through || key == recount_->last_inode)) recount_->table[charge] += use;
   return {};
@@ -273,26 +250,23 @@ Status RetainedUsage::Recount(std::string_view key, const record::Row& image, ui
   if (!recount_ || image.remove() || quotas_.all().empty()) return {};
   QuotaUse use{.names = 1};
   if (key.starts_with(keys::kFileChunks)) {
-    const auto bytes = BytesOf(image.value());
-    if (!bytes) return Fail(bytes.error());
-    use = {.bytes = *bytes};
+    PICKET_ASSIGN(bytes, BytesOf(image.value()));
+    use = {.bytes = bytes};
   } else if (key.starts_with(keys::kInodes)) {
     const bool first = std::exchange(recount_->last_inode, key) != key;
-    const auto present = store_.GetAs<record::Inode>(key);
-    if (!present) return Fail(present.error());
-    if (record::Inode then; *present && then.ParseFromString(image.value()) &&
-                            (then.parent() != (*present)->parent() || then.replication() > (*present)->replication() ||
-                             !Namespace::HasSameOtherNames(then, **present))) {
+    PICKET_ASSIGN(present, store_.GetAs<record::Inode>(key));
+    if (record::Inode then; present && then.ParseFromString(image.value()) &&
+                            (then.parent() != present->parent() || then.replication() > present->replication() ||
+                             !Namespace::HasSameOtherNames(then, *present))) {
       return quotas_.displaced().NoteFound(InodeId(keys::LastNumber(key)));
     }
-    if (*present || !first) return {};
+    if (present || !first) return {};
     until = kNoEnd;
   } else {
     return {};
   }
-  auto places = PlacesOf(key, from, until);
-  if (!places) return Fail(places.error());
-  recount_->table[{std::move(*places)}] += use;
+  PICKET_ASSIGN(places, PlacesOf(key, from, until));
+  recount_->table[{std::move(places)}] += use;
   return {};
 }
 

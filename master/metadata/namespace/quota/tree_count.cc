@@ -40,9 +40,8 @@ Result<std::optional<Quotas::Tally>> TreeCount::Step() {
   // Preload does not look beyond the present directory.
   const size_t least_depth = names_.store().ReadsAreSlow() ? levels_.size() : 0;
   for (size_t rows = 0; rows < kRowsPerStep && levels_.size() >= least_depth && cache_misses.parked == parked;) {
-    const auto ended = CountPage(&rows);
-    if (!ended) return Fail(ended.error());
-    if (*ended) return levels_.front().sum;
+    PICKET_ASSIGN(ended, CountPage(&rows));
+    if (ended) return levels_.front().sum;
   }
   return std::nullopt;
 }
@@ -55,10 +54,9 @@ Task<> TreeCount::Preload() const {
 
 Result<bool> TreeCount::CountPage(size_t* rows) {
   Level& level = levels_.back();
-  const auto page = names_.List(level.directory, level.after, kPage);
-  if (!page) return Fail(page.error());
-  *rows += kRowsPerListing + page->size();
-  for (const Entry& entry : *page) {
+  PICKET_ASSIGN(page, names_.List(level.directory, level.after, kPage));
+  *rows += kRowsPerListing + page.size();
+  for (const Entry& entry : page) {
     if (*rows >= 2 * kRowsPerStep) return false;
     const bool counts = CountsInItsDirectory(entry.inode) && entry.name_index == 0;
     Result<std::optional<Quotas::Tally>> content = Quotas::Tally();
@@ -72,7 +70,7 @@ Result<bool> TreeCount::CountPage(size_t* rows) {
     }
     level.sum += **content;
   }
-  if (page->size() == kPage) return false;
+  if (page.size() == kPage) return false;
   if (levels_.size() == 1) return true;
   const Level finished = std::move(level);
   levels_.pop_back();
@@ -110,9 +108,8 @@ Result<std::vector<TreeCount::Place>> TreeCount::PlacesOf(const Row& inode, cons
     }
     // A directory that has left the tree may now be above it.
     if (totals_.contains(above)) places.push_back({above, trash});
-    auto row = read(above);
-    if (!row) return Fail(row.error());
-    below = std::move(*row);
+    PICKET_ASSIGN(row, read(above));
+    below = std::move(row);
     above = InodeId(below ? Quotas::NextOf(*below) : quotas_.AboveGone(above));
   }
   return places;
@@ -155,34 +152,32 @@ void TreeCount::NoteAccount(InodeId directory) {
 
 Status TreeCount::NoteChange(InodeId id, const Row& before, const Row& after, const ReadRow& read) {
   if (PICKET_MUTANT(count_follows_changes)) return {};
-  auto left = PlacesOf(before, read);
-  if (!left) return Fail(left.error());
+  PICKET_ASSIGN(left, PlacesOf(before, read));
   const auto level = LevelOf(id);
   if (level != levels_.end() && before && after && HasSameLink(*before, *after)) return {};
   if (level != levels_.end() && level != levels_.begin()) {
     // Only its own name has been added to its parent's sum.
     levels_.erase(level, levels_.end());
     levels_.back().sum.use -= {.names = 1};
-    left->erase(left->begin());
+    left.erase(left.begin());
   }
-  const auto entered = PlacesOf(after, read);
-  if (!entered) return Fail(entered.error());
+  PICKET_ASSIGN(entered, PlacesOf(after, read));
 
   Result<std::optional<Quotas::Tally>> content = Quotas::Tally();
-  if (before && after && before->type() == kDirectoryInode && *left != *entered) {
+  if (before && after && before->type() == kDirectoryInode && left != entered) {
     size_t rows = 0;
     content = ContentOf(id, Quotas::kCountedAtOnce, &rows);
   }
   if (!content) return Fail(content.error());
   if (!after) totals_.erase(id);
   if (!*content) {
-    CountAgainIfOnlyIn(*left, *entered);
-    CountAgainIfOnlyIn(*entered, *left);
+    CountAgainIfOnlyIn(left, entered);
+    CountAgainIfOnlyIn(entered, left);
     return {};
   }
   const auto [use, trash] = **content;
-  if (before) Add(*left, QuotaUse() -= (Quotas::ChargeOf(*before) += use), QuotaUse() -= trash);
-  if (after) Add(*entered, Quotas::ChargeOf(*after) += use, trash);
+  if (before) Add(left, QuotaUse() -= (Quotas::ChargeOf(*before) += use), QuotaUse() -= trash);
+  if (after) Add(entered, Quotas::ChargeOf(*after) += use, trash);
   return {};
 }
 

@@ -16,22 +16,20 @@ Result<bool> DepartedEntries::Claim(const Entry& entry) {
 
 Result<Namespace::Page> DepartedEntries::Page(InodeId directory, std::string_view cursor, size_t limit) const {
   limit = names_.snapshots().StepSize(limit);
-  const auto images = store_.Scan(std::string(keys::kImages) + keys::Dentry(directory, ""), cursor, limit);
-  if (!images) return Fail(images.error());
+  PICKET_ASSIGN(images, store_.Scan(std::string(keys::kImages) + keys::Dentry(directory, ""), cursor, limit));
   Namespace::Page page;
-  page.looked = images->size();
-  if (page.looked == limit) page.last = images->back().key;
+  page.looked = images.size();
+  if (page.looked == limit) page.last = images.back().key;
   const Snapshots& snapshots = names_.snapshots();
-  for (const MetaRow& image : *images) {
+  for (const MetaRow& image : images) {
     const std::string_view key = keys::ImageOf(image.key);
     // The newest snapshot before the change that shows the entry.
     const auto as_of = snapshots.Newest(
         keys::LastNumber(image.key), [&](uint64_t from, uint64_t until) { return snapshots.Shows(key, from, until); });
     if (!as_of) return Fail(as_of.error());
     if (*as_of == 0) continue;
-    auto entry = names_.Lookup(Entry{directory, {}, *as_of}, keys::DentryName(key));
-    if (!entry) return Fail(entry.error());
-    if (*entry) page.entries.push_back(std::move(**entry));
+    PICKET_ASSIGN(entry, names_.Lookup(Entry{directory, {}, *as_of}, keys::DentryName(key)));
+    if (entry) page.entries.push_back(std::move(*entry));
   }
   return page;
 }

@@ -16,10 +16,9 @@ class ScheduleTable {
   using Key = std::pair<InodeId, std::string>;  // the directory, and the schedule's name
 
   Status Load(MetaStore& store) {
-    const auto rows = store.Scan(keys::kSchedules, "", kMaxSchedules);
-    if (!rows) return Fail(rows.error());
+    PICKET_ASSIGN(rows, store.Scan(keys::kSchedules, "", kMaxSchedules));
     schedules_.clear();
-    for (const MetaRow& row : *rows) {
+    for (const MetaRow& row : rows) {
       if (!schedules_[KeyOfRow(row.key)].ParseFromString(row.value)) {
         return Fail(Code::kCorrupt, "a snapshot schedule does not parse");
       }

@@ -54,9 +54,8 @@ Result<Entry> StateIn(const Namespace& names, const proto::Caller& caller, const
       if (only.empty() || only == next) nearest = Path::Join(std::move(shown));
     }
     if (next.empty()) break;
-    const auto child = names.Lookup(directory, next);
-    if (!child) return Fail(child.error());
-    directory = *child ? (*child)->id : InodeId();
+    PICKET_ASSIGN(child, names.Lookup(directory, next));
+    directory = child ? child->id : InodeId();
   }
   if (!nearest) return Fail(NoSuchSnapshot(path, name));
   return TargetOf(names.Resolve(&caller, kRootInode, *nearest, Purpose::kRead));
@@ -174,16 +173,15 @@ Status DiffWalk::Resume(std::string_view cursor) {
       PICKET_TRY(Enter(earlier_, later_, "", text[0] == '+'));
     } else {
       const Level& above = levels_.back();
-      const auto earlier = names_.Lookup(above.earlier.directory, above.after);
-      if (!earlier) return Fail(earlier.error());
-      if (!*earlier || !(*earlier)->is_directory()) return Fail(ForeignCursor());
-      auto later = Locate((*earlier)->id, above.later.directory);
-      if (later && later->empty()) later = Locate((*earlier)->id, later_);
+      PICKET_ASSIGN(earlier, names_.Lookup(above.earlier.directory, above.after));
+      if (!earlier || !earlier->is_directory()) return Fail(ForeignCursor());
+      auto later = Locate(earlier->id, above.later.directory);
+      if (later && later->empty()) later = Locate(earlier->id, later_);
       if (!later) return Fail(later.error());
       if (later->empty()) return {};  // deleted from the present state since the last page
       // From the top, because a refusal names the directory.
       for (const Entry& directory : std::views::reverse(*later)) PICKET_TRY(MayList(directory));
-      PICKET_TRY(Enter(**earlier, later->front(), Below(above.path, above.after), text[0] == '+'));
+      PICKET_TRY(Enter(*earlier, later->front(), Below(above.path, above.after), text[0] == '+'));
     }
     levels_.back().after = text.substr(1);
   }
@@ -192,12 +190,11 @@ Status DiffWalk::Resume(std::string_view cursor) {
 
 Status DiffWalk::ReadAhead(Side* side, const std::string& after) {
   if (!side->ahead.empty() || side->exhausted || after < side->read_to) return {};
-  auto page = names_.ListPage(side->directory, after, kDiffReadAhead);
-  if (!page) return Fail(page.error());
-  reads_ += 1 + page->looked;
-  side->exhausted = page->last.empty();
-  side->read_to = std::move(page->last);
-  for (Entry& entry : page->entries) {
+  PICKET_ASSIGN(page, names_.ListPage(side->directory, after, kDiffReadAhead));
+  reads_ += 1 + page.looked;
+  side->exhausted = page.last.empty();
+  side->read_to = std::move(page.last);
+  for (Entry& entry : page.entries) {
     if (!IsLeftOut(entry)) side->ahead.push_back(std::move(entry));
   }
   return {};
@@ -237,15 +234,13 @@ Status DiffWalk::StepToChange(const ChangedNames& changed) {
     levels_.pop_back();
     return {};
   }
-  auto earlier = names_.Lookup(level.earlier.directory, *name);
-  if (!earlier) return Fail(earlier.error());
-  auto later = names_.Lookup(level.later.directory, *name);
-  if (!later) return Fail(later.error());
+  PICKET_ASSIGN(earlier, names_.Lookup(level.earlier.directory, *name));
+  PICKET_ASSIGN(later, names_.Lookup(level.later.directory, *name));
   reads_ += 2;
-  for (std::optional<Entry>* entry : {&*earlier, &*later}) {
+  for (std::optional<Entry>* entry : {&earlier, &later}) {
     if (*entry && IsLeftOut(**entry)) entry->reset();
   }
-  return CompareName(*name, *earlier, *later);
+  return CompareName(*name, earlier, later);
 }
 
 Status DiffWalk::CompareName(const std::string& name, const std::optional<Entry>& earlier,
@@ -261,10 +256,9 @@ Status DiffWalk::CompareName(const std::string& name, const std::optional<Entry>
 }
 
 Status DiffWalk::Compare(const Entry& earlier, const Entry& later, const std::string& path) {
-  const auto modified = IsModified(earlier, later);
-  if (!modified) return Fail(modified.error());
-  if (*modified) Report(SnapshotChange::MODIFIED, earlier, path);
-  return earlier.is_directory() && later.is_directory() ? Enter(earlier, later, path, *modified) : Status();
+  PICKET_ASSIGN(modified, IsModified(earlier, later));
+  if (modified) Report(SnapshotChange::MODIFIED, earlier, path);
+  return earlier.is_directory() && later.is_directory() ? Enter(earlier, later, path, modified) : Status();
 }
 
 Status DiffWalk::MayList(const Entry& directory) const {
@@ -280,32 +274,29 @@ Status DiffWalk::Enter(const Entry& earlier, const Entry& later, const std::stri
 
 // A rename is reported at its source, if the walk gets there.
 Status DiffWalk::Arrived(const Entry& later, const std::string& path) {
-  const auto source = Locate(later.id, earlier_);
-  if (!source) return Fail(source.error());
-  bool renamed = !source->empty() && !Namespace::HasOtherNames(later.inode);
-  for (size_t i = 1; renamed && i < source->size(); ++i) {
-    const auto directory = Locate((*source)[i].id, later_);
-    if (!directory) return Fail(directory.error());
-    renamed = !directory->empty();
+  PICKET_ASSIGN(source, Locate(later.id, earlier_));
+  bool renamed = !source.empty() && !Namespace::HasOtherNames(later.inode);
+  for (size_t i = 1; renamed && i < source.size(); ++i) {
+    PICKET_ASSIGN(directory, Locate(source[i].id, later_));
+    renamed = !directory.empty();
   }
   if (!renamed) Report(reversed_ ? SnapshotChange::DELETED : SnapshotChange::CREATED, later, path);
   return {};
 }
 
 Status DiffWalk::Left(const Entry& earlier, const std::string& path) {
-  const auto found = Locate(earlier.id, later_);
-  if (!found) return Fail(found.error());
-  if (found->empty() || Namespace::HasOtherNames(earlier.inode)) {
+  PICKET_ASSIGN(found, Locate(earlier.id, later_));
+  if (found.empty() || Namespace::HasOtherNames(earlier.inode)) {
     Report(reversed_ ? SnapshotChange::CREATED : SnapshotChange::DELETED, earlier, path);
     return {};
   }
   std::string target;
-  for (size_t i = found->size(); i-- > 0;) {
-    if (i > 0) PICKET_TRY(MayList((*found)[i]));
-    target = Below(target, (*found)[i].inode.name());
+  for (size_t i = found.size(); i-- > 0;) {
+    if (i > 0) PICKET_TRY(MayList(found[i]));
+    target = Below(target, found[i].inode.name());
   }
   Report(SnapshotChange::RENAMED, earlier, reversed_ ? target : path, reversed_ ? path : target);
-  return Compare(earlier, found->front(), path);
+  return Compare(earlier, found.front(), path);
 }
 
 // An inode that a snapshot does not show reads as it became later, so each directory has to confirm its entry.
@@ -318,9 +309,8 @@ Result<std::vector<Entry>> DiffWalk::Locate(InodeId id, const Entry& top) {
     // The names of a file that has several are created and deleted, never renamed.
     if (!entry || IsLeftOut(*entry) || Namespace::HasOtherNames(entry->inode)) break;
     const InodeId parent = Namespace::ParentId(entry->inode);
-    const auto named = GetAs<record::Dentry>(store_, keys::Dentry(parent, entry->inode.name()), top.as_of);
-    if (!named) return Fail(named.error());
-    if (!*named || (*named)->inode() != id.value) break;
+    PICKET_ASSIGN(named, GetAs<record::Dentry>(store_, keys::Dentry(parent, entry->inode.name()), top.as_of));
+    if (!named || named->inode() != id.value) break;
     way.push_back(std::move(*entry));
     id = parent;
   }
@@ -354,15 +344,13 @@ Result<bool> DiffWalk::IsModified(const Entry& earlier, const Entry& later) {
 Result<bool> DiffWalk::WasWritten(const Entry& earlier, const Entry& later, bool touched) {
   // Only a writer that is still at work changes bytes and leaves the inode alone.
   if (!touched) {
-    const auto session = store_.Get(keys::Session(later.id));
-    if (!session) return Fail(session.error());
-    if (!session->has_value()) return false;
+    PICKET_ASSIGN(session, store_.Get(keys::Session(later.id)));
+    if (!session.has_value()) return false;
   }
   WriteSearch search(earlier.id, RevisionShown(earlier), later.as_of);
-  const auto found = search.Step(store_, &reads_);
-  if (!found) return Fail(found.error());
-  if (*found == WriteSearch::Finding::kUndecided) undecided_.push_back({page_.changes_size(), std::move(search)});
-  return *found != WriteSearch::Finding::kNotWritten;
+  PICKET_ASSIGN(found, search.Step(store_, &reads_));
+  if (found == WriteSearch::Finding::kUndecided) undecided_.push_back({page_.changes_size(), std::move(search)});
+  return found != WriteSearch::Finding::kNotWritten;
 }
 
 void DiffWalk::Report(SnapshotChange::Kind kind, const Entry& entry, std::string path, std::string target) {
@@ -386,13 +374,10 @@ Error NoSuchSnapshot(const Path& path, std::string_view name) {
 namespace {
 
 Result<DiffWalk> BeginDiff(MetaStore& store, const Namespace& names, const proto::SnapshotRequest& request) {
-  const auto at = names.Resolve(&request.caller(), request.path(), Purpose::kExempt);
-  if (!at) return Fail(at.error());
-  const auto from = StateIn(names, request.caller(), at->path, request.name());
-  if (!from) return Fail(from.error());
-  const auto to = StateIn(names, request.caller(), at->path, request.to());
-  if (!to) return Fail(to.error());
-  return DiffWalk(store, names, request, *from, *to);
+  PICKET_ASSIGN(at, names.Resolve(&request.caller(), request.path(), Purpose::kExempt));
+  PICKET_ASSIGN(from, StateIn(names, request.caller(), at.path, request.name()));
+  PICKET_ASSIGN(to, StateIn(names, request.caller(), at.path, request.to()));
+  return DiffWalk(store, names, request, from, to);
 }
 
 // Ends the searches, and takes the files that were not written off the page.
@@ -400,10 +385,9 @@ Task<Status> DropUnwritten(Env* env, MetaStore* store, std::vector<UndecidedChan
                            proto::SnapshotResponse* page) {
   for (; !undecided.empty(); co_await env->Sleep(Nanos(0))) {
     size_t reads = 0;
-    const auto found = undecided.back().search.Step(*store, &reads);
-    if (!found) co_return Fail(found.error());
-    if (*found == WriteSearch::Finding::kUndecided) continue;
-    if (*found == WriteSearch::Finding::kNotWritten) page->mutable_changes()->DeleteSubrange(undecided.back().index, 1);
+    PICKET_CO_ASSIGN(found, undecided.back().search.Step(*store, &reads));
+    if (found == WriteSearch::Finding::kUndecided) continue;
+    if (found == WriteSearch::Finding::kNotWritten) page->mutable_changes()->DeleteSubrange(undecided.back().index, 1);
     undecided.pop_back();
   }
   co_return Status();
@@ -414,9 +398,8 @@ Task<Status> DropUnwritten(Env* env, MetaStore* store, std::vector<UndecidedChan
 Task<Result<proto::SnapshotResponse>> DiffSnapshots(Env* env, MetaStore* store, const Namespace* names,
                                                     ChangeFinder* finder, proto::SnapshotRequest request) {
   co_await store->Preload([&] { std::ignore = BeginDiff(*store, *names, request); });
-  const auto before = BeginDiff(*store, *names, request);
-  if (!before) co_return Fail(before.error());
-  const auto states = before->GuidedStates();
+  PICKET_CO_ASSIGN(before, BeginDiff(*store, *names, request));
+  const auto states = before.GuidedStates();
   Result<std::shared_ptr<const ChangedNames>> changed;
   if (states) changed = co_await finder->Find(states->first, states->second, request.cursor().empty());
   if (!changed) co_return Fail(changed.error());
@@ -429,19 +412,17 @@ Task<Result<proto::SnapshotResponse>> DiffSnapshots(Env* env, MetaStore* store, 
     });
     const size_t max_reads = store->disk_loads() == loads ? kDiffReadsPerPage : kDiffReadsPerColdPage;
     // Snapshots may have been removed or renamed meanwhile.
-    auto walk = BeginDiff(*store, *names, request);
-    if (!walk) co_return Fail(walk.error());
+    PICKET_CO_ASSIGN(walk, BeginDiff(*store, *names, request));
     auto page =
-        walk->Page(walk->GuidedStates() == states ? changed->get() : nullptr, std::exchange(begun, {}), max_reads);
+        walk.Page(walk.GuidedStates() == states ? changed->get() : nullptr, std::exchange(begun, {}), max_reads);
     if (!page) co_return page;
-    if (auto undecided = walk->TakeUndecided(); !undecided.empty()) {
+    if (auto undecided = walk.TakeUndecided(); !undecided.empty()) {
       PICKET_CO_TRY(co_await DropUnwritten(env, store, std::move(undecided), &*page));
       // The images of a snapshot that was removed meanwhile may have been swept.
-      const auto after = BeginDiff(*store, *names, request);
-      if (!after) co_return Fail(after.error());
-      if (after->states() != walk->states()) co_return Fail(ForeignCursor());
+      PICKET_CO_ASSIGN(after, BeginDiff(*store, *names, request));
+      if (after.states() != walk.states()) co_return Fail(ForeignCursor());
     }
-    if (!walk->passing()) co_return page;
+    if (!walk.passing()) co_return page;
     request.set_cursor(page->cursor());
     begun = std::move(*page);
   }

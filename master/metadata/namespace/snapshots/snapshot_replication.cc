@@ -13,33 +13,29 @@ Result<std::vector<SnapshotReplication::Period>> SnapshotReplication::Above(uint
   const auto& all = snapshots_.all();
   std::vector<Period> periods;
   for (auto it = all.lower_bound(from); it != all.end() && it->first < until;) {
-    const auto row = GetAt(store_, keys::Inode(file), it->first);
-    if (!row) return Fail(row.error());
+    PICKET_ASSIGN(row, GetAt(store_, keys::Inode(file), it->first));
     record::Inode inode;
-    if (row->value && !inode.ParseFromString(*row->value)) return Fail(Code::kCorrupt, "an inode does not parse");
-    const Period period{it->first, std::min(until, row->until), inode.replication()};
+    if (row.value && !inode.ParseFromString(*row.value)) return Fail(Code::kCorrupt, "an inode does not parse");
+    const Period period{it->first, std::min(until, row.until), inode.replication()};
     it = all.lower_bound(period.until);
     if (period.factor <= floor) continue;
-    const auto shown = snapshots_.Shows(key, period.from, period.until);
-    if (!shown) return Fail(shown.error());
-    if (*shown) periods.push_back(period);
+    PICKET_ASSIGN(shown, snapshots_.Shows(key, period.from, period.until));
+    if (shown) periods.push_back(period);
   }
   return periods;
 }
 
 Result<uint32_t> SnapshotReplication::Highest(uint32_t floor, std::string_view key, uint64_t from,
                                               uint64_t until) const {
-  const auto periods = Above(floor, key, from, until);
-  if (!periods) return Fail(periods.error());
-  return periods->empty() ? floor : std::ranges::max(*periods, {}, &Period::factor).factor;
+  PICKET_ASSIGN(periods, Above(floor, key, from, until));
+  return periods.empty() ? floor : std::ranges::max(periods, {}, &Period::factor).factor;
 }
 
 Result<uint32_t> SnapshotReplication::OfChunk(InodeId file, uint64_t index, uint32_t file_factor) const {
   if (snapshots_.all().empty() || PICKET_MUTANT(snapshot_replication)) return file_factor;
   const std::string key = keys::FileChunk(file, index);
-  const auto since = snapshots_.NewestImage(key);
-  if (!since) return Fail(since.error());
-  return Highest(file_factor, key, *since, kNoEnd);
+  PICKET_ASSIGN(since, snapshots_.NewestImage(key));
+  return Highest(file_factor, key, since, kNoEnd);
 }
 
 }  // namespace picket

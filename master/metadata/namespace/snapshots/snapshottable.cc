@@ -89,11 +89,10 @@ Result<proto::SnapshotResponse> ListSnapshottable(const Namespace& names, const 
     const auto directory = names.Get(*it);
     if (!directory && directory.error().code != Code::kNotFound) return Fail(directory.error());
     if (!directory || (directory->inode.owner() != caller.user() && !IsSuperuser(names.superusers(), caller))) continue;
-    const auto path = names.PathOf(*it);
-    if (!path) return Fail(path.error());
-    if (!*path || (*path)->IsWithin(Path().Child(kTrashName)) || !IsVisible(names, caller, **path)) continue;
+    PICKET_ASSIGN(path, names.PathOf(*it));
+    if (!path || path->IsWithin(Path().Child(kTrashName)) || !IsVisible(names, caller, *path)) continue;
     proto::SnapshottableDirectory* entry = page.add_directories();
-    entry->set_path((*path)->ToString());
+    entry->set_path(path->ToString());
     *entry->mutable_status() = ToFileStatus(*directory, false);
     entry->mutable_status()->set_snapshottable(true);
     entry->set_snapshots(CountSnapshots(names, *it));
@@ -113,11 +112,10 @@ Result<proto::SnapshotResponse> ListOwnSnapshots(const Namespace& names, const p
   proto::SnapshotResponse page;
   size_t bytes = 0;
   for (auto it = all.upper_bound(keys::DecodeU64(request.cursor())); it != all.end(); ++it) {
-    const auto shown = names.Get(at->id, *it);
-    if (!shown) return Fail(shown.error());
+    PICKET_ASSIGN(shown, names.Get(at->id, *it));
     proto::SnapshotInfo* entry = page.add_snapshots();
     *entry = DescribeSnapshot(at->path, names.snapshots().all().at(*it));
-    *entry->mutable_status() = ToFileStatus(*shown, false);
+    *entry->mutable_status() = ToFileStatus(shown, false);
     entry->mutable_status()->set_name(entry->name());
     entry->mutable_status()->set_mtime_ns(entry->made_at_ns());
     bytes += entry->ByteSizeLong();
