@@ -57,8 +57,9 @@ Call CallOf(Task<Status> (*function)(Who&, const Request&, Response*), bool muta
 
 template <class T, class Response>
 Task<Status> StoreResult(Task<Result<T>> operation, [[maybe_unused]] Response* response) {
-  PICKET_CO_ASSIGN(result, co_await std::move(operation));
-  if constexpr (!std::is_void_v<T>) response->set_value(result);
+  const auto result = co_await std::move(operation);
+  if (!result) co_return Fail(result.error());
+  if constexpr (!std::is_void_v<T>) response->set_value(*result);
   co_return Status();
 }
 

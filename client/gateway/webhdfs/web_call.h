@@ -29,8 +29,9 @@ struct WebCall {
   template <class T>
   Task<Status> Run(Task<Result<T>> operation) const {
     PICKET_CO_TRY(url.problem());
-    PICKET_CO_ASSIGN(result, co_await std::move(operation));
-    if constexpr (!std::is_void_v<T>) co_return Answer({{std::is_same_v<T, bool> ? "boolean" : "Path", result}});
+    const auto result = co_await std::move(operation);
+    if (!result) co_return Fail(result.error());
+    if constexpr (!std::is_void_v<T>) co_return Answer({{std::is_same_v<T, bool> ? "boolean" : "Path", *result}});
     co_return Done();
   }
   // `lines`, from JsonLines, go into the first array of `body`, which is empty.
