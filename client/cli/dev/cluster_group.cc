@@ -8,6 +8,7 @@
 #include "client/cli/launch/etcd_program.h"
 #include "client/cli/launch/ports.h"
 #include "client/cli/shell/interrupt.h"
+#include "common/base/error.h"
 #include "picket/cancellation.h"
 #include "picket/masters.h"
 

@@ -6,6 +6,7 @@
 
 #include "client/cli/dev/cluster.h"
 #include "client/cli/launch/ports.h"
+#include "common/base/error.h"
 
 namespace picket::cli::dev {
 namespace {

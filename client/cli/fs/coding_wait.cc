@@ -9,6 +9,7 @@
 #include "client/cli/output/coding_text.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/wait_notice.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

@@ -5,6 +5,7 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_walk.h"
 #include "client/cli/shell/write_options.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 

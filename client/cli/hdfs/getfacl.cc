@@ -5,6 +5,7 @@
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_walk.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 

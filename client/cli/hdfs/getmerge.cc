@@ -12,6 +12,7 @@
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/transfer/cat_file.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

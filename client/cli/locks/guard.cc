@@ -10,6 +10,7 @@
 #include "client/cli/shell/commands.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/remote_walk.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

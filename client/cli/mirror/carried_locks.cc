@@ -8,6 +8,7 @@
 #include "client/cli/output/file_kind.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/remote_path.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

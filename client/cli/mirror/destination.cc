@@ -6,6 +6,7 @@
 #include <chrono>
 
 #include "client/cli/output/text.h"
+#include "common/base/error.h"
 #include "common/base/mutation.h"
 
 namespace picket::cli {

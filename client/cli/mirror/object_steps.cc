@@ -6,6 +6,7 @@
 
 #include "client/blocking/mirror_calls.h"
 #include "client/cli/shell/remote_path.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

@@ -6,6 +6,7 @@
 #include "client/cli/engine/tree/stored_writes.h"
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

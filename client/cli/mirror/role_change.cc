@@ -10,6 +10,7 @@
 
 #include "client/cli/output/text.h"
 #include "client/cli/shell/remote_path.h"
+#include "common/base/error.h"
 #include "common/base/volume_paths.h"
 #include "picket/protection.h"
 

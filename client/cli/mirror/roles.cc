@@ -16,6 +16,7 @@
 #include "client/cli/output/table.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/remote_path.h"
+#include "common/base/error.h"
 #include "picket/protection.h"
 
 namespace picket::cli {

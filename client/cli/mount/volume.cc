@@ -13,6 +13,7 @@
 #include "client/cli/output/text.h"
 #include "client/cli/shell/arguments.h"
 #include "client/cli/shell/commands.h"
+#include "common/base/error.h"
 #include "common/base/volume_paths.h"
 
 namespace picket::cli {

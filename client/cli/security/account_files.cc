@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "common/base/error.h"
 #include "common/base/number.h"
 #include "common/base/text_input.h"
 

@@ -9,6 +9,7 @@
 
 #include "client/cli/engine/copy/local_file.h"
 #include "client/cli/security/account_files.h"
+#include "common/base/error.h"
 #include "common/base/printable.h"
 #include "common/base/text_input.h"
 

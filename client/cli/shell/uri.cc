@@ -11,6 +11,7 @@
 #include "client/cli/output/text.h"
 #include "client/cli/shell/hadoop_site.h"
 #include "common/base/ascii.h"
+#include "common/base/error.h"
 #include "common/base/number.h"
 
 namespace picket::cli {

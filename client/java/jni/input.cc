@@ -14,9 +14,10 @@ std::atomic<int> streams_reading_ahead = 0;
 }  // namespace
 
 hadoop::Outcome<std::string> Input::Open(const Request& request) {
-  PICKET_ASSIGN(file, session_.Open(request.path));
-  reader_ = std::move(file.reader);
-  return Encoder::Encode(file.info, file.readable_bytes, reader_->status().open);
+  auto file = session_.Open(request.path);
+  if (!file) return std::unexpected(file.error());
+  reader_ = std::move(file->reader);
+  return Encoder::Encode(file->info, file->readable_bytes, reader_->status().open);
 }
 
 bool Input::StartReadingAhead() {
@@ -43,8 +44,9 @@ client::Result<> Input::FetchPiece(uint64_t position) {
     if (auto moved = reader_->Seek(position); !moved) return moved;
     reader_at_ = position;
   }
-  PICKET_ASSIGN(next, reader_->Next());
-  piece_ = next;
+  const auto next = reader_->Next();
+  if (!next) return std::unexpected(next.error());
+  piece_ = *next;
   piece_end_ = reader_at_ = position + piece_.size();
   if (piece_.empty()) StopReadingAhead();
   return {};
@@ -53,9 +55,10 @@ client::Result<> Input::FetchPiece(uint64_t position) {
 client::Result<> Input::FetchBlock(uint64_t position) {
   piece_ = {};
   block_.resize(kBlockBytes - (position % kBlockBytes));
-  PICKET_ASSIGN(count, reader_->ReadAt(position, block_.data(), block_.size()));
-  piece_ = std::string_view(block_).substr(0, count);
-  piece_end_ = position + count;
+  const auto count = reader_->ReadAt(position, block_.data(), block_.size());
+  if (!count) return std::unexpected(count.error());
+  piece_ = std::string_view(block_).substr(0, *count);
+  piece_end_ = position + *count;
   return {};
 }
 

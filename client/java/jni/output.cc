@@ -16,10 +16,11 @@ hadoop::Outcome<std::string> Output::Open(Request request) {
                                         .unmasked = arguments.Take<uint32_t>(),
                                         .replication = arguments.Take<uint32_t>(),
                                         .block_size = arguments.Take<uint64_t>()};
-  PICKET_ASSIGN(file, request.operation == "append" ? session_.Append(path_, settings.sync_on_close)
-                                                    : session_.Create(path_, settings));
-  writer_ = std::move(file.writer);
-  return Encoder::Encode(file.position);
+  auto file =
+      request.operation == "append" ? session_.Append(path_, settings.sync_on_close) : session_.Create(path_, settings);
+  if (!file) return std::unexpected(file.error());
+  writer_ = std::move(file->writer);
+  return Encoder::Encode(file->position);
 }
 
 client::Result<> Output::Take(size_t size, const Source& source) {

@@ -49,8 +49,9 @@ py::object WithoutGil(Function function) {
 // The latest time that has certainly come.
 py::object SafeTime(client::Client& self) {
   return WithoutGil([&self]() -> client::Result<int64_t> {
-    PICKET_ASSIGN(clock, self.SafeClock());
-    return std::min(clock.master_ns, clock.safe_ns);
+    const auto clock = self.SafeClock();
+    if (!clock) return std::unexpected(clock.error());
+    return std::min(clock->master_ns, clock->safe_ns);
   });
 }
 

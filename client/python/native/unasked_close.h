@@ -27,8 +27,9 @@ inline std::string NoticeOf(const client::Replacement& done) {
 // A state without a directory is not the master's, and picket/_name_state.py has checked it.
 inline client::Result<UnaskedClose> CloseUnasked(client::Writer& writer, std::optional<client::NameState> opened) {
   if (opened && opened->directory == 0) opened.reset();
-  PICKET_ASSIGN(done, writer.CloseReplacing({.if_unchanged = opened, .trash_replaced = true}));
-  return UnaskedClose{done.name_state, NoticeOf(done)};
+  const auto done = writer.CloseReplacing({.if_unchanged = opened, .trash_replaced = true});
+  if (!done) return std::unexpected(done.error());
+  return UnaskedClose{done->name_state, NoticeOf(*done)};
 }
 
 }  // namespace picket::python

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "client/cli/shell/interrupt.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

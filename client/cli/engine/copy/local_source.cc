@@ -7,6 +7,7 @@
 #include <cerrno>
 
 #include "client/cli/engine/copy/local_acl.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 

@@ -15,6 +15,7 @@
 #include "client/cli/engine/copy/accounts.h"
 #include "client/cli/engine/copy/file_time.h"
 #include "client/cli/engine/copy/local_acl.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

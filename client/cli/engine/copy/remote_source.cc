@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "client/cli/output/text.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 

@@ -6,6 +6,7 @@
 
 #include "client/cli/engine/copy/directory_steps.h"
 #include "client/cli/shell/remote_path.h"
+#include "common/base/error.h"
 #include "common/base/object_names.h"
 
 namespace picket::cli {

@@ -7,6 +7,7 @@
 #include "client/cli/engine/copy/local_file.h"
 #include "client/cli/engine/copy/remote_source.h"
 #include "client/cli/shell/interrupt.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

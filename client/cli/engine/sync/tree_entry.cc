@@ -5,6 +5,7 @@
 #include "client/cli/engine/copy/remote_tree.h"
 #include "client/cli/engine/tree/local_tree.h"
 #include "client/cli/shell/remote_path.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

@@ -9,6 +9,7 @@
 #include "client/cli/engine/copy/upload.h"
 #include "client/cli/engine/tree/stored_writes.h"
 #include "client/cli/shell/interrupt.h"
+#include "common/base/error.h"
 #include "proto/xattr.pb.h"
 
 namespace picket::cli {

@@ -20,6 +20,7 @@
 #include "client/cli/shell/interrupt.h"
 #include "client/cli/shell/remote_path.h"
 #include "client/cli/shell/wait_notice.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

@@ -4,6 +4,8 @@
 #include <chrono>
 #include <set>
 
+#include "common/base/error.h"
+
 namespace picket::cli {
 namespace {
 

@@ -12,6 +12,7 @@
 #include "client/cli/engine/copy/local_source.h"
 #include "client/cli/output/text.h"
 #include "client/cli/shell/interrupt.h"
+#include "common/base/error.h"
 #include "picket/salvage.h"
 
 namespace picket::cli {

@@ -10,6 +10,7 @@
 #include "client/cli/engine/copy/upload.h"
 #include "client/cli/engine/tree/stored_writes.h"
 #include "client/cli/output/text.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {

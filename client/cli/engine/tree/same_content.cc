@@ -8,6 +8,7 @@
 #include "common/base/block.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
+#include "common/base/error.h"
 #include "common/env/zeros.h"
 
 namespace picket::cli {

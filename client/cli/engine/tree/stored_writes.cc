@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "client/cli/shell/interrupt.h"
+#include "common/base/error.h"
 
 namespace picket::cli {
 namespace {
