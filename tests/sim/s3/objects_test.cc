@@ -133,7 +133,9 @@ TEST_F(Objects, NothingChangesUnderALostLock) {
 
   EXPECT_FALSE(Do(writer->Close()));
   Capture(proto::FILE_BATCH);
-  const auto puts = {Spawn(job.Put({"f"}, x, {})), Spawn(job.Put({"g"}, x, {})), Spawn(job.Put({"h"}, {}, {}))};
+  std::vector puts = {Spawn(job.Put({"h"}, {}, {}))};
+  for (const char* key : {"f", "g", "i", "j", "k", "l"})
+    puts.push_back(Spawn(job.Put({key}, x, {})));  // enough for a batch
   for (const auto& put : puts) EXPECT_EQ(CodeOf(Await(put)), Code::kStaleLock);
   const auto parts = PartsOf("big", id);
   const auto copies = {Spawn(job.Copy({"c"}, kFile, {})), Spawn(job.CompleteUpload({"big"}, parts, Tag("", id)))};

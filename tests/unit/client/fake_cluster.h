@@ -57,6 +57,7 @@ class FakeCluster : public testing::Test {
     master_node.Start([this](Env& env) {
       std::vector<proto::Method> methods{proto::HELLO,  proto::CREATE,      proto::STAT,  proto::GET_FILE,
                                          proto::MKDIR,  proto::ADD_CHUNK,   proto::GRANT, proto::COMMIT_SEAL,
+                                         proto::AWAIT_ACTIVE, proto::RESERVE_FILE,
                                          proto::REFRESH_TOKEN, proto::RELEASE, proto::CLOSE,  proto::ABANDON,     proto::RENEW, proto::OPEN_FILE,
                                          proto::DELETE, proto::RENAME,      proto::SET_ATTRIBUTES,
                                          proto::CONCAT, proto::TRUNCATE};
@@ -249,6 +250,7 @@ class FakeCluster : public testing::Test {
   Result<RpcReply> Master(const RpcRequest& r, const std::optional<Twist>& twist) {
     if (twist && twist->kind != Twist::Kind::kLoseAnswer && twist->kind != Twist::Kind::kDelay) return RpcReply();
     switch (r.method) {
+      case proto::AWAIT_ACTIVE:
       case proto::HELLO: {
         proto::HelloResponse hello;
         hello.set_role("master");
