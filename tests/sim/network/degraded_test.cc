@@ -92,8 +92,7 @@ TEST(Degraded, RepairLeavesClientsHalfOfTheLinks) {
   bed.Store({"/f", 400 * kMiB, 2 * kMiB});
   bed.SetServerLinks(kLink / 4);
   const LostServer repair(&bed);
-  // Several chunks, because the share of a single one depends on which pipeline it happens to get.
-  bed.ExpectShare(0.5, kLink / 4, [](TestClient& c) { return c.Write({"/new", 48 * kMiB, 8 * kMiB}); });
+  bed.ExpectShare(0.5, kLink / 4, [](TestClient& c) { return c.Write({"/new", 48 * kMiB}); });
   EXPECT_GT(repair.copied(), 3U) << "re-replication must not stop";
   EXPECT_LT(repair.copied(), *lost) << "the writer had the links to itself for a while";
 }
