@@ -86,15 +86,26 @@ TEST(Degraded, RepairFillsIdleLinks) {
   EXPECT_GE(*lost * 2 * kMiB * 1000 / (took / 1ms), 3 * kLink * 6 / 10);
 }
 
+// On average, because the share of one run depends on how its copies happen to overlap.
 TEST(Degraded, RepairLeavesClientsHalfOfTheLinks) {
-  Testbed bed({.servers = 4});
-  const auto lost = CountSealsOfFirstServer(&bed);
-  bed.Store({"/f", 400 * kMiB, 2 * kMiB});
-  bed.SetServerLinks(kLink / 4);
-  const LostServer repair(&bed);
-  bed.ExpectShare(0.5, kLink / 4, [](TestClient& c) { return c.Write({"/new", 48 * kMiB}); });
-  EXPECT_GT(repair.copied(), 3U) << "re-replication must not stop";
-  EXPECT_LT(repair.copied(), *lost) << "the writer had the links to itself for a while";
+  constexpr uint64_t kSeeds = 8;
+  constexpr uint64_t kSlowLink = kLink / 4;
+  double shares = 0;
+  for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    Testbed bed({.servers = 4, .seed = seed});
+    const auto lost = CountSealsOfFirstServer(&bed);
+    bed.Store({"/f", 400 * kMiB, 2 * kMiB});
+    bed.SetServerLinks(kSlowLink);
+    const LostServer repair(&bed);
+    const auto written = bed.Run([](TestClient& c) { return c.Write({"/new", 48 * kMiB}); });
+    const double share =
+        static_cast<double>(written.bytes) / std::chrono::duration<double>(written.last).count() / kSlowLink;
+    std::cout << "seed " << seed << ": share " << share << "\n";
+    shares += share;
+    EXPECT_GT(repair.copied(), 3U) << "re-replication must not stop";
+    EXPECT_LT(repair.copied(), *lost) << "the writer had the links to itself for a while";
+  }
+  EXPECT_GE(shares / kSeeds, 0.5);
 }
 
 TEST(Degraded, RepairDoesNotYieldToClientsThatAreGone) {

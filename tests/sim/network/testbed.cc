@@ -48,7 +48,8 @@ Task<> RunJob(World* world, Task<Result<uint64_t>> job, std::shared_ptr<Tally> t
 uint64_t Scaled(uint64_t amount) { return amount * FromEnvironment("PICKET_SIM_SCALE", 1); }
 
 Testbed::Testbed(const Topology& topology)
-    : world_(ConfigOf(topology)), cluster_(world_, {.chunkservers = topology.servers, .clients = 0, .racks = 1}) {
+    : world_(ConfigOf(topology), topology.seed),
+      cluster_(world_, {.chunkservers = topology.servers, .clients = 0, .racks = 1}) {
   cluster_.Start();
   for (size_t i = 0; i < topology.clients; ++i) client_nodes_.push_back(&AddClient(i));
   extra_client_ = &AddClient(topology.clients);

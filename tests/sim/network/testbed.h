@@ -24,6 +24,7 @@ struct Topology {
   uint64_t link = kLink;  // of every machine, in bytes per second
   uint64_t trunk = 0;     // between the clients and the servers; 0: unlimited
   Nanos round_trip = 200us;
+  uint64_t seed = 1;
 };
 
 class Testbed {
