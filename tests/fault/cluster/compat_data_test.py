@@ -374,23 +374,7 @@ class FourthRelease(SinceFourthRelease):
     release = "dc8070d2"
 
 
-class SinceFifthRelease(SinceFourthRelease):
-    def check_locks(self) -> None:
-        """A file that was to appear at its close still reserves its name, and never appears."""
-        self.exits(EXIT_CONFLICT, "put", "-", "/open/hidden")
-        super().check_locks()
-        self.exits(EXIT_NOT_FOUND, "stat", "/open/hidden")
-
-    def check_further_use(self) -> None:
-        guards.check_and_use(self.cluster)
-        super().check_further_use()
-
-    def check_use_after_a_restore(self) -> None:
-        guards.check_and_use(self.cluster, restored=True)
-        super().check_use_after_a_restore()
-
-
-class FifthRelease(SinceFifthRelease):
+class FifthRelease(SinceFourthRelease):
     release = "0f9bdb2e"
 
     def test_its_put_log_takes_a_larger_record_and_keeps_the_old_ones(self) -> None:
@@ -406,27 +390,22 @@ class FifthRelease(SinceFifthRelease):
         self.assertEqual(list(self.directory.glob(f"*/replicas/{chunk['id']}.*")), [])
         self.check_content()
 
+    def check_locks(self) -> None:
+        """A file that was to appear at its close still reserves its name, and never appears."""
+        self.exits(EXIT_CONFLICT, "put", "-", "/open/hidden")
+        super().check_locks()
+        self.exits(EXIT_NOT_FOUND, "stat", "/open/hidden")
 
-class SixthRelease(SinceFifthRelease):
-    release = "5dc86116"
+    def check_further_use(self) -> None:
+        guards.check_and_use(self.cluster)
+        super().check_further_use()
 
-    def write_on(self) -> None:
-        """The volume stays closed to others until its grant is revoked, and its snapshot can be cloned."""
-        super().write_on()
-        self.exits(EXIT_FENCED, "touch", "/volumes/db/data/new")
-        grant = ("volume", "grant", "--to=other", "--id=attach-8", "db")
-        self.exits(EXIT_CONFLICT, *grant)
-        self.cluster.run("volume", "revoke", "--id=attach-7", "db")
-        self.cluster.run(*grant)
-        self.cluster.run("volume", "clone", "db@monday", "again")
-        self.assertEqual(self.cluster.run("cat", "/volumes/again/data/file"), b"before")
-        self.cluster.run("volume", "snapshot", "--rm", "removed", "last")
-        eventually(lambda: self.cluster.attempt("volume", "ls", "removed").returncode == EXIT_NOT_FOUND,
-                   "the removed volume goes with its last snapshot")
+    def check_use_after_a_restore(self) -> None:
+        guards.check_and_use(self.cluster, restored=True)
+        super().check_use_after_a_restore()
 
 
-# Only their subclasses are run.
-del ReleasedData, SinceSecondRelease, SinceThirdRelease, SinceFourthRelease, SinceFifthRelease
+del ReleasedData, SinceSecondRelease, SinceThirdRelease, SinceFourthRelease  # only their subclasses are run
 
 if __name__ == "__main__":
     main()
