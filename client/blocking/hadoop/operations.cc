@@ -75,6 +75,7 @@ Task<picket::Result<std::vector<Xattr>>> XattrsOf(Actor& actor, std::vector<std:
 Task<picket::Result<std::vector<DiffEntry>>> DiffOf(Actor& actor, std::string from, std::string to) {
   PICKET_CO_ASSIGN(changes, co_await rules::WholeSnapshotDiff(actor, std::move(from), std::move(to)));
   std::vector<DiffEntry> entries;
+  entries.reserve(changes.size());
   for (const proto::SnapshotChange& change : changes) {
     entries.push_back({std::string(rules::LabelOf(change)), change.path(), change.target()});
   }

@@ -142,6 +142,7 @@ client::Result<> RoleChange::FreeVolume(const std::string& directory, bool force
   if (!dormant_.superuser) return NeedsSuperuser(fmt::format("only a superuser can demote the volume {}", directory));
   PICKET_ASSIGN(volume, cluster().GetVolume(VolumeNameOf(directory)));
   std::vector<std::string> ids;
+  ids.reserve(volume.grants.size() + volume.mounts.size());
   for (const client::VolumeGrant& grant : volume.grants) ids.push_back(grant.id);
   for (const client::VolumeMount& mount : volume.mounts) {
     if (force || !mount.ending) ids.push_back(mount.id);

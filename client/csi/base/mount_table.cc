@@ -38,6 +38,7 @@ MountInfo InfoOf(const posix::MountLine& line) {
 Result<std::vector<MountInfo>> ReadMountTable() {
   PICKET_ASSIGN(lines, posix::ReadMountInfo());
   std::vector<MountInfo> mounts;
+  mounts.reserve(lines.size());
   for (const posix::MountLine& line : lines) mounts.push_back(InfoOf(line));
   return mounts;
 }
