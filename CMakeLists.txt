@@ -69,7 +69,7 @@ find_library(ABSEIL_STRINGS_LIBRARY absl_strings REQUIRED)
 
 # Other versions have warnings of their own, which must not keep a user from building.
 set(tested_tools OFF)
-if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 19)[.]"
+if("${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 16|Clang 22)[.]"
    AND NOT PICKET_PROTOBUF_HAS_ABSEIL)
   set(tested_tools ON)
 endif()
@@ -92,28 +92,38 @@ target_compile_options(picket_options INTERFACE
 # Below -O2, g++ makes them so only with this option. It would also ignore an attribute of clang with a mere warning.
 target_compile_options(picket_options INTERFACE
   "$<$<COMPILE_LANG_AND_ID:CXX,GNU>:-foptimize-sibling-calls;-Werror=attributes>")
-# False alarms of g++: for the coroutines of a combined unit, GoogleTest's macros, copies of an empty std::optional, and
-# the <ciso646> in Debian's Abseil.
+# False alarms of g++: for the coroutines of a combined unit, GoogleTest's macros, and copies of an empty std::optional.
 target_compile_options(picket_options INTERFACE
-  "$<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-subobject-linkage;-Wno-dangling-else;-Wno-maybe-uninitialized;-Wno-cpp>")
+  "$<$<COMPILE_LANG_AND_ID:CXX,GNU>:-Wno-subobject-linkage;-Wno-dangling-else;-Wno-maybe-uninitialized>")
+target_compile_options(picket_options INTERFACE -Wno-cpp)  # Debian 12's Abseil includes <ciso646>
 # SSE 4.2 and POPCNT, which every x86-64 server since 2009 has. Other architectures use the compiler's default.
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
   target_compile_options(picket_options INTERFACE -march=x86-64-v2)
 endif()
-# Newer versions of clang reject the format strings inside fmt 10, unless their check is left to run time.
-# tests/lint/new-code gives clang-tidy the same options.
-set(PICKET_NEWER_CLANG_OPTIONS "" CACHE INTERNAL "")
+# What clang needs besides. tests/lint/new-code gives clang-tidy the same options.
+execute_process(COMMAND ${PICKET_GXX} -print-libgcc-file-name OUTPUT_VARIABLE gcc_dir OUTPUT_STRIP_TRAILING_WHITESPACE)
+file(REAL_PATH ${gcc_dir} gcc_dir)
+cmake_path(GET gcc_dir PARENT_PATH gcc_dir)
+set(PICKET_CLANG_OPTIONS --gcc-install-dir=${gcc_dir} CACHE INTERNAL "")
 if(fmt_VERSION MATCHES "^10[.]")
-  set(PICKET_NEWER_CLANG_OPTIONS -DFMT_CONSTEVAL= CACHE INTERNAL "")
+  # It rejects the format strings inside fmt 10, unless their check is left to run time.
+  set(PICKET_CLANG_OPTIONS ${PICKET_CLANG_OPTIONS} -DFMT_CONSTEVAL= CACHE INTERNAL "")
 endif()
-if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 20)
-  target_compile_options(picket_options INTERFACE ${PICKET_NEWER_CLANG_OPTIONS})
+if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+  add_compile_options(${PICKET_CLANG_OPTIONS})
+  add_link_options(--gcc-install-dir=${gcc_dir})
 endif()
 if(PICKET_SANITIZE)
   target_compile_options(picket_options INTERFACE -fsanitize=${PICKET_SANITIZE} -fno-sanitize-recover=all)
   target_link_options(picket_options INTERFACE -fsanitize=${PICKET_SANITIZE})
   # Asio's recycled blocks would hide a use after free.
   target_compile_definitions(picket_options INTERFACE BOOST_ASIO_DISABLE_SMALL_BLOCK_RECYCLING)
+  add_link_options(LINKER:-rpath,${gcc_dir})
+else()
+  # Debian's libstdc++ is too old, so each program has its own. That is hidden from Debian's libraries, which go on using
+  # theirs. Both share the unwinder in libgcc_s, and the newer arithmetic that Debian's lacks comes from libgcc.a.
+  add_link_options(-static-libstdc++ LINKER:--exclude-libs,libstdc++.a)
+  target_link_libraries(picket_options INTERFACE gcc)
 endif()
 target_link_libraries(picket_options INTERFACE Threads::Threads)
 

@@ -18,43 +18,31 @@ picket_library(picket_client
 target_include_directories(picket_client PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/include)
 target_include_directories(picket_client_cold PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/include)
 
-# What is installed: the public headers, one archive of everything of ours behind them, and the package
-# files of find_package(picket), which add the system's libraries. The example of client/example uses it.
-add_library(picket_client_archive STATIC)
-foreach(part picket_base picket_env picket_env_posix picket_proto picket_proto_cold picket_rpc picket_obs
-    picket_sequencer picket_identity picket_security picket_client_core picket_client_core_cold picket_client
-    picket_client_cold picket_hadoop_rules)
-  target_sources(picket_client_archive PRIVATE $<TARGET_OBJECTS:${part}>)
-endforeach()
-set_target_properties(picket_client_archive PROPERTIES OUTPUT_NAME picket LINKER_LANGUAGE CXX)
-# Without the bitcode of deploy/optimize.cmake: its users have other linkers.
-add_custom_command(TARGET picket_client_archive POST_BUILD
-  COMMAND ${CMAKE_OBJCOPY} --remove-section=.llvm.lto $<TARGET_FILE:picket_client_archive>)
-
-# The system libraries behind the archive. deploy/debian/control names their packages.
-set(PICKET_SYSTEM_LIBRARIES protobuf absl_strings leveldb isal boost_filesystem spdlog fmt tomlplusplus ssl crypto)
-if(PICKET_PROTOBUF_HAS_ABSEIL)
-  # Protobuf's own package files name the libraries of Abseil.
-  list(REMOVE_ITEM PICKET_SYSTEM_LIBRARIES protobuf absl_strings)
-  set(PICKET_PC_REQUIRES protobuf)
-endif()
+# What is installed: the public headers, libpicket.so, and the files for find_package(picket) and pkg-config. The library
+# is shared because it contains its own libstdc++, which may be newer than that of its users' compiler.
+add_library(picket_client_archive SHARED $<TARGET_OBJECTS:picket_client_cold>)  # picket_link_first adds the others
+target_link_libraries(picket_client_archive PRIVATE picket_client)
+target_link_options(picket_client_archive PRIVATE LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/cmake/exports.map
+  LINKER:--as-needed LINKER:--gc-sections LINKER:-z,nodelete)
+target_compile_features(picket_client_archive INTERFACE cxx_std_23)
+target_include_directories(picket_client_archive INTERFACE $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
+set_target_properties(picket_client_archive PROPERTIES OUTPUT_NAME picket EXPORT_NAME client LINKER_LANGUAGE CXX
+  VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 
 # Relative to the file itself, so that it holds for every prefix.
 file(RELATIVE_PATH PICKET_PC_INCLUDEDIR ${CMAKE_INSTALL_FULL_LIBDIR} ${CMAKE_INSTALL_FULL_INCLUDEDIR})
-list(JOIN PICKET_SYSTEM_LIBRARIES " -l" PICKET_PC_LIBRARIES)
 configure_file(cmake/picket.pc.in picket.pc @ONLY)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/picket.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT client)
 
 include(CMakePackageConfigHelpers)
 set(PICKET_PACKAGE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/picket)
-configure_package_config_file(cmake/picketConfig.cmake.in ${CMAKE_CURRENT_BINARY_DIR}/picketConfig.cmake
-  INSTALL_DESTINATION ${PICKET_PACKAGE_DIR}
-  PATH_VARS CMAKE_INSTALL_LIBDIR CMAKE_INSTALL_INCLUDEDIR)
-write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/picketConfigVersion.cmake COMPATIBILITY SameMinorVersion)
-install(TARGETS picket_client_archive ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT client)
+# A program for the previous release still compiles.
+write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/picketConfigVersion.cmake COMPATIBILITY AnyNewerVersion)
+install(TARGETS picket_client_archive EXPORT picket LIBRARY COMPONENT client
+  INCLUDES DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+install(EXPORT picket NAMESPACE picket:: FILE picketConfig.cmake DESTINATION ${PICKET_PACKAGE_DIR} COMPONENT client)
 install(DIRECTORY include/picket DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/picketConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/picketConfigVersion.cmake
-  DESTINATION ${PICKET_PACKAGE_DIR} COMPONENT client)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/picketConfigVersion.cmake DESTINATION ${PICKET_PACKAGE_DIR} COMPONENT client)
 install(FILES example/hello.cc example/CMakeLists.txt
   DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/picket/example COMPONENT client)
 

@@ -1,7 +1,8 @@
-# Chooses the compiler, unless -DCMAKE_CXX_COMPILER or CXX names one. That is g++ if it is new enough, and otherwise the
-# clang that deploy/install-deps prefers. The C compiler is the one of the same version.
+# Chooses the compiler, unless -DCMAKE_CXX_COMPILER or CXX names one. That is g++, or clang for a build with a sanitizer
+# or a profile. The C compiler is the one of the same version. Both use the C++ library of that g++.
 option(PICKET_CLANG "choose clang, as a build with a sanitizer or a profile does" OFF)
 set(PICKET_OLDEST_GCC 16)
+set(PICKET_OLDEST_CLANG 22)
 
 # The names of a compiler's command, best first. KEY is that of deploy/install-deps --versions.
 function(picket_command_names command key out)
@@ -31,11 +32,11 @@ block()
         "To change the compiler of a build directory, configure it with --fresh.")
     endif()
   elseif(NOT named AND NOT CMAKE_CXX_COMPILER AND NOT CMAKE_TOOLCHAIN_FILE)
-    if(NOT PICKET_CLANG AND NOT PICKET_SANITIZE AND NOT PICKET_PROFILE)
+    if(PICKET_CLANG OR PICKET_SANITIZE OR PICKET_PROFILE)
+      picket_command_names(clang++ clang names)
+    else()
       picket_command_names(g++ gcc names)
-      find_program(CMAKE_CXX_COMPILER NAMES ${names} VALIDATOR picket_is_new_gcc)
     endif()
-    picket_command_names(clang++ clang names)
     # The last one lets picket_check_compiler say which compiler is needed.
     find_program(CMAKE_CXX_COMPILER NAMES ${names} c++)
   endif()
@@ -49,22 +50,30 @@ block()
   endif()
 endblock()
 
+# Also sets PICKET_GXX to the g++ whose library is used.
 function(picket_check_compiler)
   string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 19)
-    return()
+  set(found "${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}")
+  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL PICKET_OLDEST_CLANG)
+    picket_command_names(g++ gcc names)
+    find_program(PICKET_GXX NAMES ${names} VALIDATOR picket_is_new_gcc DOC "the g++ whose library clang uses")
+    if(PICKET_GXX)
+      return()
+    endif()
+    set(needs "Clang needs the library of g++ ${PICKET_OLDEST_GCC} or newer")
+    set(found "there is no such g++ on the PATH")
   elseif(PICKET_SANITIZE OR "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" MATCHES "-fsanitize=")
     # Under g++'s ASan, a long loop of co_await overflows the stack.
-    set(needs "Sanitizers need clang 19 or newer")
+    set(needs "Sanitizers need clang ${PICKET_OLDEST_CLANG} or newer")
   elseif(PICKET_PROFILE)
-    set(needs "The profile of the presets dist and train needs clang 19 or newer")
+    set(needs "The profile of the presets dist and train needs clang ${PICKET_OLDEST_CLANG} or newer")
   elseif(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL PICKET_OLDEST_GCC)
+    set(PICKET_GXX ${CMAKE_CXX_COMPILER} PARENT_SCOPE)
     return()
   else()
     # An older g++ may compile it without a warning, into a store that corrupts memory.
-    set(needs "Picket needs at least g++ ${PICKET_OLDEST_GCC} or clang 19")
+    set(needs "Picket needs at least g++ ${PICKET_OLDEST_GCC} or clang ${PICKET_OLDEST_CLANG}")
   endif()
-  set(found "${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}")
   # Otherwise this build directory would keep the refused compiler.
   unset(CMAKE_CXX_COMPILER CACHE)
   unset(CMAKE_C_COMPILER CACHE)

@@ -1,7 +1,7 @@
 # A program written against the library of the last release.
 add_executable(released_program released_program.cc released_administration.cc released_files.cc released_hadoop.cc
   released_locks.cc released_types.cc)
-target_link_libraries(released_program PRIVATE picket_client)
+target_link_libraries(released_program PRIVATE picket_client_archive)
 target_compile_options(released_program PRIVATE -O0)
 
 add_library(picket-clock-shim SHARED clock_shim.cc)

@@ -137,7 +137,7 @@ Status RecordParents(const Namespace& names, const Entry& parent, record::Inode*
   if (!at) return Fail(at.error());
   std::reverse(parents->pointer_begin(), parents->pointer_end());
   while (parents->size() > kMaxRecordedParents) parents->RemoveLast();
-  for (size_t acl_bytes = 0; record::Inode & recorded : *parents) {
+  for (size_t acl_bytes = 0; record::Inode& recorded : *parents) {
     if (recorded.has_acl()) acl_bytes += recorded.acl().ByteSizeLong();
     if (acl_bytes > kMaxRecordedAclBytes) FlattenAcl(&recorded);
   }

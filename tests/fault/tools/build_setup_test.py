@@ -44,7 +44,7 @@ class BuildSetup(unittest.TestCase):
 
     def test_an_old_gcc_is_refused_and_the_next_attempt_is_optimised(self) -> None:
         old = str(self.gcc(15))
-        self.assertRegex(self.configure(CXX=old, code=1), r"at least g\+\+ 16 or clang 19, but \S+ is GNU.* unset CXX")
+        self.assertRegex(self.configure(CXX=old, code=1), r"at least g\+\+ 16 or clang 22, but \S+ is GNU.* unset CXX")
         self.configure()
         self.assert_optimised()
         self.assertIn(f"CXX={old} is not used", self.configure(CXX=old))
@@ -60,14 +60,20 @@ class BuildSetup(unittest.TestCase):
         output = subprocess.check_output(["cmake", *definitions, "-P", script], env={"PATH": os.environ["PATH"]})
         return pathlib.Path(output.decode().split()[-1]).name
 
-    def test_gcc_is_chosen_if_it_is_new_enough_and_the_build_does_not_need_clang(self) -> None:
+    def test_gcc_is_chosen_unless_the_build_needs_clang(self) -> None:
         new = self.gcc(16)
         self.assertEqual(self.chosen(new), "g++")
-        self.assertEqual(self.chosen(self.gcc(15)), "clang++")
         for definition in ("-DPICKET_CLANG=ON", "-DPICKET_SANITIZE=address", "-DPICKET_PROFILE=use"):
             self.assertEqual(self.chosen(new, definition), "clang++")
         self.configure(CXX=str(new))
         self.assertIn(" -foptimize-sibling-calls ", self.commands()[f"{SOURCE}/common/base/mutation.cc"])
+
+    def test_clang_uses_the_library_of_gcc_and_programs_contain_it(self) -> None:
+        self.configure("-DPICKET_CLANG=ON")
+        command = self.commands()[f"{SOURCE}/common/base/mutation.cc"]
+        (directory,) = re.findall(r" --gcc-install-dir=(\S+)", command)
+        self.assertGreaterEqual(int(pathlib.Path(directory).name.split(".")[0]), 16)
+        self.assertIn(" -static-libstdc++ ", (self.build / "build.ninja").read_text())
 
     def test_gcc_is_refused_with_a_sanitizer_or_a_profile(self) -> None:
         gcc = ("--fresh", f"-DCMAKE_CXX_COMPILER={self.gcc(16)}")

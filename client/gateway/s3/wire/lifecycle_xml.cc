@@ -131,7 +131,7 @@ S3Status ReadLifecycleRule(const XmlElement& element, LifecycleRule* rule) {
 void NameRules(proto::Lifecycle* lifecycle) {
   std::set<std::string> taken{""};
   for (const LifecycleRule& rule : lifecycle->rules()) taken.insert(rule.id());
-  for (int number = 0; LifecycleRule & rule : *lifecycle->mutable_rules()) {
+  for (int number = 0; LifecycleRule& rule : *lifecycle->mutable_rules()) {
     if (!rule.id().empty()) continue;
     while (taken.contains(rule.id())) rule.set_id(fmt::format("rule-{}", ++number));
   }

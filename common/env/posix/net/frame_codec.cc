@@ -16,8 +16,7 @@ constexpr uint32_t kWithFile = 1U << 31;
 
 std::string AllocateString(size_t size) {
   std::string s;
-  // Not what the function is given: libstdc++ 12 hands it the capacity.
-  s.resize_and_overwrite(size, [size](char*, size_t) { return size; });
+  s.resize_and_overwrite(size, [](char*, size_t wanted) { return wanted; });
   return s;
 }
 
