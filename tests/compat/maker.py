@@ -103,7 +103,7 @@ class Maker:
         self.put("/trashed/file", 2000)
         self.do("rm /trashed/file")
         self.trashed["/trashed/file"] = self.files.pop("/trashed/file")
-        self.put("/deleted", MIB + KIB, "--chunk-size 2M")
+        self.put("/deleted", 4 * MIB + KIB, "--chunk-size 8M")  # too large for the put log
         self.remove("/deleted")
         eventually(lambda: stored("*/quarantine/*.data", b"/deleted") == 3, "the deleted replicas are quarantined")
 
@@ -207,6 +207,22 @@ class Maker:
         self.files[path] = pattern(path, 70_000) + bytes(3 * MIB) + pattern(path, 1000)
         self.do(f"put --chunk-size 3M - {path}", self.files[path])
 
+    def volumes(self) -> None:
+        """One is granted, one is a clone of its snapshot, and one stays only for a snapshot."""
+        def store(text: str) -> None:
+            self.cluster.run("volume", "run", "db", "--", "sh", "-c", f'printf {text} >"$PICKET_VOLUME/file"')
+        self.do("volume create --size 16MiB db")
+        store("before")
+        self.do("volume snapshot db monday")
+        self.do("volume clone --shared db@monday past")
+        store("after")
+        self.do("volume grant --to node --id attach-7 db")
+        self.files |= {"/volumes/db/data/file": b"after", "/volumes/db/data/.snapshot/monday/file": b"before",
+                       "/volumes/past/data/file": b"before"}
+        self.do("volume create --size 1MiB removed")
+        self.do("volume snapshot removed last")
+        self.do("volume rm removed")
+
     def mounted_files(self, mount: Mount) -> None:
         self.do("mkdir /mounted")
         self.do("attr set --chunk-size 1M /mounted")
@@ -263,14 +279,14 @@ class Maker:
         self.put("/open/replaced", 1000)
         writer = self.cluster.spawn("put", "-f", "-", "/open/replaced")
         assert writer.stdin
-        writer.stdin.write(pattern("unfinished", 3 * MIB))
+        writer.stdin.write(pattern("unfinished", 5 * MIB))
         eventually(lambda: stored("*/replicas/*.data", b"unfinished") == 3, "the overwrite has stored data")
 
     def hidden_file(self) -> None:
         """A new file that would get its name at its close, which never comes."""
         writer = self.cluster.spawn("put", "--publish-at-close", "--writer-id=holder", "-", "/open/hidden")
         assert writer.stdin
-        writer.stdin.write(pattern("unpublished", 3 * MIB))
+        writer.stdin.write(pattern("unpublished", 5 * MIB))
         eventually(lambda: stored("*/replicas/*.data", b"unpublished") == 3, "the hidden file has stored data")
 
     def hold_lock(self, path: str, *options: str) -> str:

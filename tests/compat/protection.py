@@ -8,6 +8,7 @@ from secure_group import SUPERUSER
 from sites import Sites
 
 SCHEDULE_SECONDS = 3600
+DORMANT = "/dormant"
 FILES = ("changed", "kept", "removed", "renamed")
 
 
@@ -82,6 +83,33 @@ def check_named_schedules(sites: Sites, first: list[str]) -> None:
     expect((kept, new.startswith("auto-hourly-")), (daily, True), f"the snapshots {kept} and {new}")
 
 
+def hasten_schedules(sites: Sites, scheduled: str, hourly: str) -> None:
+    """For snapshots that the safe clock has stamped. The outage does not count for them, so no schedule is due."""
+    for directory, old, name in (("/scheduled", scheduled, ()), ("/named", hourly, ("--name=hourly",))):
+        expect(old in _snapshots(sites, directory), True, f"whether {directory} still has the snapshot {old}")
+        command = ("snapshot", "schedule", *name, "--keep=1", "--prune")
+        sites.run(*command, "--every=5s", directory)
+        eventually(lambda: old not in _snapshots(sites, directory), f"the schedule has replaced {old}")
+        sites.run(*command, f"--every={SCHEDULE_SECONDS}s", directory)
+
+
+def mirror_settings(sites: Sites) -> None:
+    sites.run("mkdir", "-p", f"{DORMANT}/out")
+    sites.run("guard", "set", f"--lock={DORMANT}.lock", f"{DORMANT}/out")
+    sites.run("quota", "set", "--names=9", DORMANT)
+    sites.offsite.run(*_mirror_command(sites, DORMANT, DORMANT))
+
+
+def check_dormant_settings(sites: Sites) -> None:
+    """The copy has only the mirror's guard, until a promotion puts the source's guard and quota in force."""
+    def in_force() -> tuple[list[str], list[int]]:
+        return ([guard["path"] for guard in sites.offsite.json("guard", "ls", DORMANT)["guards"]],
+                [quota["max_names"] for quota in sites.offsite.json("quota", "ls", DORMANT)["quotas"]])
+    expect(in_force(), ([DORMANT], []), "the settings of the copy")
+    sites.offsite.run("mirror", "promote", DORMANT)
+    expect(in_force(), ([f"{DORMANT}/out"], [9]), "the settings of the promoted copy")
+
+
 def promote_mirror(sites: Sites) -> None:
     sites.run("mkdir", "/lost")
     sites.run("put", "--replication=1", "-", "/lost/file", stdin=b"mirrored")
@@ -93,7 +121,8 @@ def promote_mirror(sites: Sites) -> None:
 def check_mirror_roles(sites: Sites) -> None:
     """The ordinary destination stays read-only. The promoted one keeps its mirror out until it is demoted."""
     offsite, mirror = sites.offsite, (*_mirror_command(sites, "/lost", "/promoted"), "--overwrite")
-    expect({end["path"]: end["state"] for end in offsite.json("mirror", "status")["mirrors"]},
+    ends = offsite.json("mirror", "status")["mirrors"]
+    expect({end["path"]: end["state"] for end in ends if end["path"] != DORMANT},
            {"/copy": "ok", "/promoted": "promoted"}, "the states of the mirrors")
     expect_fenced(offsite, "touch", "/copy/foreign")
     expect_fenced(offsite, *mirror)

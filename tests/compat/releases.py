@@ -34,6 +34,7 @@ RELEASES = (
     Release("0.3.0", "2b339c78", 6, ("acls", "links", "coding", "mounts", "machines")),
     Release("0.4.0", "dc8070d2", 7, ("fenced changes", "holes", "sites")),
     Release("0.5.0", "0f9bdb2e", 8, ("guards", "bucket settings", "named schedules", "mirror roles", "hidden files")),
+    Release("0.6.0", "5dc86116", 9, ("volumes", "safe clock", "dormant settings")),
 )
 BY_VERSION = {release.version: release for release in RELEASES}
 

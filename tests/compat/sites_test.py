@@ -1,6 +1,6 @@
 """Today's programs continue a release's buckets, access keys, uploads, metadata archive, guards, schedules and mirrors.
 
-They run two hours after the fixture was made, so its schedule is due, and its certificates and uploads never age.
+They run two hours after the fixture was made, so its certificates and uploads never age.
 """
 
 import json
@@ -50,10 +50,17 @@ class ReleasedSites(ReleasedFixture):
                 buckets.check_expiry(self.sites, self.manifest["buckets"])
         if self.release.has("guards"):
             guards.check_and_use(self.sites, restored)
+        if self.release.has("safe clock"):
+            behind_seconds = self.sites.json("admin", "clock")["difference_ms"] / 1000
+            self.assertAlmostEqual(behind_seconds, 2 * protection.SCHEDULE_SECONDS, delta=600)
+            protection.hasten_schedules(self.sites, self.manifest["protection"]["scheduled"],
+                                        self.manifest["named schedules"][1])
         if self.release.has("named schedules"):
             protection.check_named_schedules(self.sites, self.manifest["named schedules"])
         if self.release.has("mirror roles"):
             protection.check_mirror_roles(self.sites)
+        if self.release.has("dormant settings"):
+            protection.check_dormant_settings(self.sites)
         protection.check_schedule(self.sites, self.manifest["protection"])
         protection.continue_mirror(self.sites, self.manifest["protection"])
 

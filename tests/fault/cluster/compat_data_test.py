@@ -374,22 +374,7 @@ class FourthRelease(SinceFourthRelease):
     release = "dc8070d2"
 
 
-class FifthRelease(SinceFourthRelease):
-    release = "0f9bdb2e"
-
-    def test_its_put_log_takes_a_larger_record_and_keeps_the_old_ones(self) -> None:
-        self.check_cluster()
-        content = bytes(range(1, 256)) * 16_000
-        (self.directory / "large").write_bytes(content)
-        self.cluster.run("put", "--chunk-size=4M", str(self.directory / "large"), "/large")
-        self.files["/large"] = digest(content)
-        for name in self.manifest["chunkservers"]:
-            self.cluster.stop(name)
-        self.start_chunkservers()
-        chunk, = self.cluster.json("chunk", "show", "/large")["chunks"]
-        self.assertEqual(list(self.directory.glob(f"*/replicas/{chunk['id']}.*")), [])
-        self.check_content()
-
+class SinceFifthRelease(SinceFourthRelease):
     def check_locks(self) -> None:
         """A file that was to appear at its close still reserves its name, and never appears."""
         self.exits(EXIT_CONFLICT, "put", "-", "/open/hidden")
@@ -405,7 +390,43 @@ class FifthRelease(SinceFourthRelease):
         super().check_use_after_a_restore()
 
 
-del ReleasedData, SinceSecondRelease, SinceThirdRelease, SinceFourthRelease  # only their subclasses are run
+class FifthRelease(SinceFifthRelease):
+    release = "0f9bdb2e"
+
+    def test_its_put_log_takes_a_larger_record_and_keeps_the_old_ones(self) -> None:
+        self.check_cluster()
+        content = bytes(range(1, 256)) * 16_000
+        (self.directory / "large").write_bytes(content)
+        self.cluster.run("put", "--chunk-size=4M", str(self.directory / "large"), "/large")
+        self.files["/large"] = digest(content)
+        for name in self.manifest["chunkservers"]:
+            self.cluster.stop(name)
+        self.start_chunkservers()
+        chunk, = self.cluster.json("chunk", "show", "/large")["chunks"]
+        self.assertEqual(list(self.directory.glob(f"*/replicas/{chunk['id']}.*")), [])
+        self.check_content()
+
+
+class SixthRelease(SinceFifthRelease):
+    release = "5dc86116"
+
+    def write_on(self) -> None:
+        """The volume stays closed to others until its grant is revoked, and its snapshot can be cloned."""
+        super().write_on()
+        self.exits(EXIT_FENCED, "touch", "/volumes/db/data/new")
+        grant = ("volume", "grant", "--to=other", "--id=attach-8", "db")
+        self.exits(EXIT_CONFLICT, *grant)
+        self.cluster.run("volume", "revoke", "--id=attach-7", "db")
+        self.cluster.run(*grant)
+        self.cluster.run("volume", "clone", "db@monday", "again")
+        self.assertEqual(self.cluster.run("cat", "/volumes/again/data/file"), b"before")
+        self.cluster.run("volume", "snapshot", "--rm", "removed", "last")
+        eventually(lambda: self.cluster.attempt("volume", "ls", "removed").returncode == EXIT_NOT_FOUND,
+                   "the removed volume goes with its last snapshot")
+
+
+# Only their subclasses are run.
+del ReleasedData, SinceSecondRelease, SinceThirdRelease, SinceFourthRelease, SinceFifthRelease
 
 if __name__ == "__main__":
     main()
