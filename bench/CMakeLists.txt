@@ -24,7 +24,7 @@ if(benchmark_FOUND)
   # Debian 12's valgrind does not read clang's debug information.
   target_link_options(picket-micro PRIVATE -s)
   # The stored counts are of the preset "dist" on x86-64.
-  if(PICKET_PROFILE STREQUAL use AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND CMAKE_CXX_COMPILER_VERSION MATCHES "^19")
+  if(PICKET_PROFILE STREQUAL use AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND CMAKE_CXX_COMPILER_VERSION MATCHES "^22")
     add_test(NAME instructions COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions)
     set_tests_properties(instructions PROPERTIES LABELS tools TIMEOUT 600 COST 60 ENVIRONMENT PICKET_BUILD_DIR=${PROJECT_BINARY_DIR})
   else()
