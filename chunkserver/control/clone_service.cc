@@ -2,7 +2,6 @@
 
 #include "chunkserver/control/clone_service_copy.h"
 #include "chunkserver/data/mutation.h"
-#include "chunkserver/fence/blame.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 
@@ -51,20 +50,18 @@ Status CheckOrder(const proto::CloneReplicaRequest& r, ServerId self) {
 
 }  // namespace
 
-std::unexpected<Error> CloneService::Refusal(Error e) const { return Fail(BlameSelf(std::move(e), gate_.self().server)); }
-
 // ---- orders ----------------------------------------------------------------------------------------
 
 Task<Result<proto::CloneReplicaResponse>> CloneService::Clone(proto::CloneReplicaRequest request, Deadline deadline) {
-  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
-  if (Status sane = CheckOrder(request, gate_.self().server); !sane) co_return Refusal(sane.error());
+  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return gate_.Refusal(admitted.error());
+  if (Status sane = CheckOrder(request, gate_.self().server); !sane) co_return gate_.Refusal(sane.error());
   co_return co_await Execute(std::move(request), nullptr, std::move(deadline));
 }
 
 Task<Result<proto::CloneReplicaResponse>> CloneService::Build(proto::BuildFragmentRequest request, Deadline deadline) {
-  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
+  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return gate_.Refusal(admitted.error());
   const auto build = FragmentBuild::For(reader_, request);
-  if (!build) co_return Refusal(build.error());
+  if (!build) co_return gate_.Refusal(build.error());
   co_return co_await Execute(OrderOfBuild(request, **build), *build, std::move(deadline));
 }
 
@@ -79,13 +76,13 @@ Task<CloneService::Answer> CloneService::Execute(proto::CloneReplicaRequest requ
     } else if (request.header().attempt() <= other->order.header().attempt() && !PICKET_MUTANT(clone_newer_attempt)) {
       Error e(Code::kSuperseded, "chunk " + ToString(chunk) + ": attempt " + std::to_string(other->attempt().value) +
                                      " copies it already");
-      co_return Refusal(std::move(e).WithTokens(request.header().attempt(), other->attempt().value));
+      co_return gate_.Refusal(std::move(e).WithTokens(request.header().attempt(), other->attempt().value));
     } else {
       env_.Reached("clone_superseded");
       Stop(other, Error(Code::kSuperseded, "chunk " + ToString(chunk) + ": a newer attempt copies it"));
     }
     if (!co_await Ended(other, deadline.at)) {
-      co_return Refusal(Error(Code::kDeadlineExceeded, "chunk " + ToString(chunk) + ": its copy has not ended"));
+      co_return gate_.Refusal(Error(Code::kDeadlineExceeded, "chunk " + ToString(chunk) + ": its copy has not ended"));
     }
     if (same) co_return *other->answer;
   }
@@ -97,7 +94,7 @@ Task<CloneService::Answer> CloneService::Execute(proto::CloneReplicaRequest requ
   if (alike >= (small ? kMaxSmallCopies : kMaxCopies)) {
     Error e(Code::kUnavailable, "this server makes " + std::to_string(copies_.size()) + " copies already");
     e.retry_after_ms = static_cast<uint32_t>(kRetryAfter / 1ms);
-    co_return Refusal(std::move(e).WithNextStep("order it later, or at another server"));
+    co_return gate_.Refusal(std::move(e).WithNextStep("order it later, or at another server"));
   }
   auto copy = std::make_shared<Copy>(env_, std::move(request), std::move(build), std::move(deadline));
   copies_[chunk] = copy;
@@ -109,8 +106,8 @@ Task<CloneService::Answer> CloneService::Execute(proto::CloneReplicaRequest requ
 }
 
 Task<Result<proto::CancelCloneResponse>> CloneService::Cancel(proto::CancelCloneRequest request, Deadline deadline) {
-  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
-  if (Status judged = gate_.Judge(request.header()); !judged) co_return Refusal(judged.error());
+  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return gate_.Refusal(admitted.error());
+  if (Status judged = gate_.Judge(request.header()); !judged) co_return gate_.Refusal(judged.error());
   proto::CancelCloneResponse response;
   const ChunkId chunk(request.chunk());
   CopyPtr copy = UnderWay(chunk);
@@ -119,7 +116,7 @@ Task<Result<proto::CancelCloneResponse>> CloneService::Cancel(proto::CancelClone
   env_.Reached("clone_cancelled");
   Stop(copy, Error(Code::kSuperseded, "chunk " + ToString(chunk) + ": its copy was cancelled by the master"));
   if (!co_await Ended(copy, deadline.at)) {
-    co_return Refusal(Error(Code::kDeadlineExceeded, "chunk " + ToString(chunk) + ": its copy has not ended"));
+    co_return gate_.Refusal(Error(Code::kDeadlineExceeded, "chunk " + ToString(chunk) + ": its copy has not ended"));
   }
   response.set_cancelled(!copy->answer->has_value());
   co_return response;
@@ -149,18 +146,18 @@ Task<bool> CloneService::Ended(CopyPtr copy, Mono deadline) {
 // ---- a copy ----------------------------------------------------------------------------------------
 
 Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
-  if (Status prepared = PrepareSalvage(copy.get()); !prepared) co_return Refusal(std::move(prepared).error());
+  if (Status prepared = PrepareSalvage(copy.get()); !prepared) co_return gate_.Refusal(std::move(prepared).error());
   const bool may_have_losses = copy->steps_over_losses();  // which a record cannot hold
   const bool is_small = IsOneBlock(copy->order) || copy->FitsRecord();
   if (copy->stores() && is_small && !may_have_losses && !store_.Find(copy->chunk())) {
     const auto stored = co_await CopyWhole(copy);
-    if (!stored) co_return Refusal(stored.error());
+    if (!stored) co_return gate_.Refusal(stored.error());
     if (*stored) co_return copy->response;
   }
   Status status;
   if (copy->stores()) {
     const auto saved = co_await SaveDamaged(copy);
-    if (!saved) co_return Refusal(saved.error());
+    if (!saved) co_return gate_.Refusal(saved.error());
     if (*saved) co_return copy->response;
     status = co_await Begin(copy);
     if (status && !copy->instance) co_return copy->response;
@@ -194,7 +191,7 @@ Task<CloneService::Answer> CloneService::Run(CopyPtr copy) {
                status.error().ToString());
     co_await Discard(copy);
   }
-  co_return Refusal(std::move(status).error());
+  co_return gate_.Refusal(std::move(status).error());
 }
 
 Status CloneService::Wanted(const Copy& copy) const {

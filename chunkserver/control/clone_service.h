@@ -121,7 +121,6 @@ class CloneService {
   Status Wanted(const Copy& copy) const;
   // The same inside the chunk's critical section, with everything else that may have changed.
   Status Judge(const Copy& copy, const Marks& marks);
-  std::unexpected<Error> Refusal(Error e) const;
 
   Env& env_;
   OrderGate& gate_;

@@ -2,21 +2,13 @@
 
 #include <fmt/format.h>
 
-#include <utility>
-
-#include "chunkserver/fence/blame.h"
-
 namespace picket::cs {
-
-std::unexpected<Error> FragmentDescriber::Refusal(Error error) const {
-  return Fail(BlameSelf(std::move(error), gate_.self().server));
-}
 
 Task<Result<proto::DescribeFragmentsResponse>> FragmentDescriber::Describe(proto::DescribeFragmentsRequest request,
                                                                            Deadline deadline) {
-  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
+  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return gate_.Refusal(admitted.error());
   if (request.chunks_size() > kMaxChunks) {
-    co_return Refusal(Error(
+    co_return gate_.Refusal(Error(
         Code::kInvalidArgument,
         fmt::format("{} replicas cannot be described at once; the limit is {}", request.chunks_size(), kMaxChunks)));
   }
@@ -39,7 +31,7 @@ Task<Result<proto::DescribeFragmentsResponse>> FragmentDescriber::Describe(proto
     if (marks.state != ReplicaState::kSealed && marks.state != ReplicaState::kCorrupt) continue;
     const auto header = co_await ReadHeader(marks.chunk, marks.version);
     // The master may discard a damaged fragment, so a failure that can pass must not look like damage.
-    if (!header && header.error().code != Code::kCorrupt) co_return Refusal(header.error());
+    if (!header && header.error().code != Code::kCorrupt) co_return gate_.Refusal(header.error());
     proto::DescribeFragmentsResponse::Fragment* described = response.add_fragments();
     described->set_id(id);
     if (header) {

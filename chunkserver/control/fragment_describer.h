@@ -23,7 +23,6 @@ class FragmentDescriber {
  private:
   Task<Result<FragmentHeader>> ReadHeader(ChunkId id, Version version);
   Task<Result<uint32_t>> PrefixDigest(ChunkId id, Version version, uint64_t length);
-  std::unexpected<Error> Refusal(Error error) const;
 
   OrderGate& gate_;
   ReplicaStore& store_;

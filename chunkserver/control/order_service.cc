@@ -2,33 +2,31 @@
 
 #include "chunkserver/control/promise.h"
 #include "chunkserver/control/replica_copy.h"
-#include "chunkserver/fence/blame.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 
 namespace picket::cs {
-std::unexpected<Error> OrderService::Refusal(Error e) const { return Fail(BlameSelf(std::move(e), gate_.self().server)); }
 
 // ---- create ----------------------------------------------------------------------------------------
 
 Task<Result<proto::CreateReplicaResponse>> OrderService::Create(proto::CreateReplicaRequest request, Deadline deadline) {
-  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
+  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return gate_.Refusal(admitted.error());
   if (request.chunk() == 0 || request.version() == 0 || !ValidChunkSize(request.chunk_size())) {
-    co_return Refusal(Error(Code::kInvalidArgument, "a replica of " + std::to_string(request.chunk_size()) +
-                                                        " bytes at version 0 or without a chunk id cannot be created"));
+    co_return gate_.Refusal(Error(Code::kInvalidArgument, "a replica of " + std::to_string(request.chunk_size()) +
+                                                              " bytes at version 0 or without a chunk id cannot be created"));
   }
   DiskQueue::Turn turn;
   Result<DiskPtr> disk = nullptr;
   if (!request.account().empty()) {
     disk = co_await store_.RoomInTurn(request.chunk_size(), {request.account(), deadline.progress}, DiskQueue::kPlace, &turn);
-    if (turn.waited() && deadline.Abandoned(env_.Now())) co_return Refusal(CallerLeftQueue());
+    if (turn.waited() && deadline.Abandoned(env_.Now())) co_return gate_.Refusal(CallerLeftQueue());
   }
   ReplicaPtr replica = store_.FindOrAdd(ChunkId(request.chunk()));
   FifoLock::Ticket ticket = replica->lock().Enqueue();
   co_await ticket.Wait();
   auto created = co_await CreateLocked(replica, std::move(request), std::move(disk));
   store_.ForgetEmpty(replica);
-  if (!created) co_return Refusal(std::move(created).error());
+  if (!created) co_return gate_.Refusal(std::move(created).error());
   if (!replica->answered_at) replica->answered_at = env_.Now();
   co_return created;
 }
@@ -81,12 +79,12 @@ Task<Result<proto::CreateReplicaResponse>> OrderService::CreateLocked(ReplicaPtr
 
 Task<Result<proto::AdvanceVersionResponse>> OrderService::Advance(proto::AdvanceVersionRequest request,
                                                                   Deadline deadline) {
-  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return Refusal(admitted.error());
+  if (Status admitted = co_await gate_.Admit(request.header()); !admitted) co_return gate_.Refusal(admitted.error());
   const ChunkId chunk(request.chunk());
   LockedReplica locked = co_await store_.Locked(chunk);
   const ReplicaPtr replica = locked.replica;
   const Marks before = locked.marks;
-  if (Status judged = gate_.Judge(request.header()); !judged) co_return Refusal(judged.error());
+  if (Status judged = gate_.Judge(request.header()); !judged) co_return gate_.Refusal(judged.error());
   AdvanceTokens tokens;
   tokens.from = Version(request.from());
   tokens.to = Version(request.to());
@@ -94,22 +92,22 @@ Task<Result<proto::AdvanceVersionResponse>> OrderService::Advance(proto::Advance
   tokens.reopen = request.reopen();
   tokens.set = request.has_set();
   auto step = FenceAdvance(before, tokens);
-  if (!step) co_return Refusal(step.error());
+  if (!step) co_return gate_.Refusal(step.error());
   if (Status ready = co_await store_.Use(replica); !ready) {
     changes_.Changed(chunk);
-    co_return Refusal(ready.error());
+    co_return gate_.Refusal(ready.error());
   }
   if (*step == AdvanceStep::kRaise) {
     Status raised = co_await Raise(replica, std::move(request), std::move(deadline));
     changes_.Changed(chunk);
-    if (!raised) co_return Refusal(raised.error());
+    if (!raised) co_return gate_.Refusal(raised.error());
   } else {
     env_.Reached("advance_answered_again");
   }
   auto promise = co_await Promise(replica, gate_.self(), before.version, std::nullopt);
   if (!promise) {
     changes_.Changed(chunk);
-    co_return Refusal(promise.error());
+    co_return gate_.Refusal(promise.error());
   }
   if (!replica->answered_at) replica->answered_at = env_.Now();
   co_return promise;
@@ -161,23 +159,23 @@ Task<Status> OrderService::Raise(ReplicaPtr replica, proto::AdvanceVersionReques
 // ---- leases ----------------------------------------------------------------------------------------
 
 Task<Result<proto::GrantLeaseResponse>> OrderService::Grant(proto::GrantLeaseRequest r, Mono) {
-  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
+  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return gate_.Refusal(admitted.error());
   const ChunkId chunk(r.chunk());
   LockedReplica locked = co_await store_.Locked(chunk);
   const ReplicaPtr replica = locked.replica;
   const Marks marks = locked.marks;
-  if (Status judged = gate_.Judge(r.header()); !judged) co_return Refusal(judged.error());
+  if (Status judged = gate_.Judge(r.header()); !judged) co_return gate_.Refusal(judged.error());
   const Version version(r.version());
   const Generation generation(r.generation());
-  if (Status judged = FenceGrant(marks, gate_.self(), version, generation); !judged) co_return Refusal(judged.error());
+  if (Status judged = FenceGrant(marks, gate_.self(), version, generation); !judged) co_return gate_.Refusal(judged.error());
   if (r.members_size() == 0 || r.members(0).server() != gate_.self().server.value) {
-    co_return Refusal(
+    co_return gate_.Refusal(
         Error(Code::kInvalidArgument, "chunk " + ToString(chunk) + ": a lease names its primary as the first member"));
   }
   if (!replica->answered_at) {
-    co_return Refusal(Error(Code::kNotPrimary, "chunk " + ToString(chunk) + ": version " + version.ToString() +
-                                                   " was not answered in this boot")
-                          .WithNextStep("mint a new version"));
+    co_return gate_.Refusal(Error(Code::kNotPrimary, "chunk " + ToString(chunk) + ": version " + version.ToString() +
+                                                         " was not answered in this boot")
+                                .WithNextStep("mint a new version"));
   }
   PrimaryLease lease;
   lease.version = version;
@@ -185,7 +183,7 @@ Task<Result<proto::GrantLeaseResponse>> OrderService::Grant(proto::GrantLeaseReq
   lease.others.assign(r.members().begin() + 1, r.members().end());
   Status granted =
       leases_.Grant(chunk, std::move(lease), *replica->answered_at, std::chrono::milliseconds(r.lease_ms()));
-  if (!granted) co_return Refusal(granted.error());
+  if (!granted) co_return gate_.Refusal(granted.error());
   replica->Committed();
   if (replica->last_serial == 0) {
     // The master has committed this version: what its members hold is L, and counts as acknowledged (D6).
@@ -200,8 +198,8 @@ Task<Result<proto::GrantLeaseResponse>> OrderService::Grant(proto::GrantLeaseReq
 }
 
 Task<Result<proto::RevokeLeaseResponse>> OrderService::Revoke(proto::RevokeLeaseRequest r, Mono) {
-  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
-  if (Status judged = gate_.Judge(r.header()); !judged) co_return Refusal(judged.error());
+  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return gate_.Refusal(admitted.error());
+  if (Status judged = gate_.Judge(r.header()); !judged) co_return gate_.Refusal(judged.error());
   leases_.Revoke(ChunkId(r.chunk()), Version(r.version()));
   co_return proto::RevokeLeaseResponse();
 }
@@ -209,20 +207,20 @@ Task<Result<proto::RevokeLeaseResponse>> OrderService::Revoke(proto::RevokeLease
 // ---- delete ----------------------------------------------------------------------------------------
 
 Task<Result<proto::DeleteReplicaResponse>> OrderService::Delete(proto::DeleteReplicaRequest r, Mono) {
-  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
+  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return gate_.Refusal(admitted.error());
   const ChunkId chunk(r.chunk());
   LockedReplica locked = co_await store_.Locked(chunk);
   const ReplicaPtr replica = locked.replica;
   const Marks marks = locked.marks;
-  if (Status judged = gate_.Judge(r.header()); !judged) co_return Refusal(judged.error());
+  if (Status judged = gate_.Judge(r.header()); !judged) co_return gate_.Refusal(judged.error());
   auto step = FenceDelete(marks, Version(r.version()), InstanceId(r.instance()));
-  if (!step) co_return Refusal(step.error());
+  if (!step) co_return gate_.Refusal(step.error());
   if (*step == DeleteStep::kDelete) {
-    if (Status gone = co_await retirer_.Retire(replica, Retired::kDeleted); !gone) co_return Refusal(gone.error());
+    if (Status gone = co_await retirer_.Retire(replica, Retired::kDeleted); !gone) co_return gate_.Refusal(gone.error());
     PICKET_LOG(env_, kInfo, "chunk {}: replica deleted by order (version {}, instance {}); its bytes are in quarantine",
                ToString(chunk), Version(r.version()).ToString(), r.instance());
   } else if (replica && replica->file) {
-    if (Status settled = co_await replica->file->Settle(); !settled) co_return Refusal(settled.error());
+    if (Status settled = co_await replica->file->Settle(); !settled) co_return gate_.Refusal(settled.error());
   }
   co_return proto::DeleteReplicaResponse();
 }
@@ -232,7 +230,7 @@ Task<Result<proto::DeleteReplicaResponse>> OrderService::Delete(proto::DeleteRep
 Task<Result<proto::DescribeReplicaResponse>> OrderService::Describe(proto::DescribeReplicaRequest r, Mono) {
   ReplicaPtr replica = store_.Find(ChunkId(r.chunk()));
   if (!replica || !replica->file) {
-    co_return Refusal(Error(Code::kNotFound, "chunk " + ToHex(r.chunk()) + ": no replica here"));
+    co_return gate_.Refusal(Error(Code::kNotFound, "chunk " + ToHex(r.chunk()) + ": no replica here"));
   }
   proto::DescribeReplicaResponse response;
   *response.mutable_replica() = ReplicaStore::Report(*replica, gate_.self().incarnation);

@@ -49,7 +49,6 @@ class OrderService {
                                                           Result<DiskPtr> disk);
   Task<Status> Raise(ReplicaPtr replica, proto::AdvanceVersionRequest request, Deadline deadline);
   void Trace(ProtocolEvent::Kind kind, const Replica& replica, uint64_t length, uint64_t value = 0);
-  std::unexpected<Error> Refusal(Error e) const;
 
   Env& env_;
   OrderGate& gate_;

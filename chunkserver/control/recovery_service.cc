@@ -2,16 +2,11 @@
 
 #include "chunkserver/control/promise.h"
 #include "chunkserver/control/replica_copy.h"
-#include "chunkserver/fence/blame.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
 #include "common/obs/log.h"
 
 namespace picket::cs {
-
-std::unexpected<Error> RecoveryService::Refusal(Error e) const {
-  return Fail(BlameSelf(std::move(e), gate_.self().server));
-}
 
 Marking RecoveryService::MarkingOf(Version version, Generation generation, const proto::OrderHeader& header) const {
   Marking m;
@@ -27,38 +22,38 @@ Marking RecoveryService::MarkingOf(Version version, Generation generation, const
 // ---- begin -----------------------------------------------------------------------------------------
 
 Task<Result<proto::BeginRecoveryResponse>> RecoveryService::Begin(proto::BeginRecoveryRequest r, Mono) {
-  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
+  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return gate_.Refusal(admitted.error());
   const ChunkId chunk(r.chunk());
   LockedReplica locked = co_await store_.Locked(chunk);
   const ReplicaPtr replica = locked.replica;
   const Version mark_before = locked.marks.version;
-  if (Status judged = gate_.Judge(r.header()); !judged) co_return Refusal(judged.error());
+  if (Status judged = gate_.Judge(r.header()); !judged) co_return gate_.Refusal(judged.error());
   BeginTokens tokens;
   tokens.from = Version(r.from());
   tokens.to = Version(r.to());
   tokens.generation = Generation(r.generation());
   if (r.take_damaged() && replica && replica->file && replica->file->MayBeRevived()) {
-    if (Status revived = co_await Revive(replica, &r); !revived) co_return Refusal(revived.error());
+    if (Status revived = co_await Revive(replica, &r); !revived) co_return gate_.Refusal(revived.error());
     locked.marks = replica->marks();
   }
   auto step = FenceBeginRecovery(locked.marks, tokens);
-  if (!step) co_return Refusal(step.error());
+  if (!step) co_return gate_.Refusal(step.error());
   if (Status ready = co_await store_.Use(replica); !ready) {
     changes_.Changed(chunk);
-    co_return Refusal(ready.error());
+    co_return gate_.Refusal(ready.error());
   }
   std::optional<uint64_t> limit;
   if (r.has_limit()) limit = r.limit();
   if (*step == BeginStep::kBegin) {
     Status raised = co_await Raise(replica, std::move(r));
     changes_.Changed(chunk);
-    if (!raised) co_return Refusal(raised.error());
+    if (!raised) co_return gate_.Refusal(raised.error());
   }
   auto promise = co_await Promise(replica, gate_.self(), mark_before, limit);
   if (!promise) {
     if (promise.error().code == Code::kCorrupt) co_await replica->file->NoteBadBlock(promise.error().message);
     changes_.Changed(chunk);
-    co_return Refusal(promise.error());
+    co_return gate_.Refusal(promise.error());
   }
   proto::BeginRecoveryResponse response;
   *response.mutable_promise() = std::move(*promise);
@@ -128,11 +123,11 @@ Task<Status> RecoveryService::Revive(ReplicaPtr replica, const proto::BeginRecov
 // ---- finish ----------------------------------------------------------------------------------------
 
 Task<Result<proto::FinishRecoveryResponse>> RecoveryService::Finish(proto::FinishRecoveryRequest r, Deadline deadline) {
-  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
+  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return gate_.Refusal(admitted.error());
   const ChunkId chunk(r.chunk());
   LockedReplica locked = co_await store_.Locked(chunk);
   const ReplicaPtr replica = locked.replica;
-  if (Status judged = gate_.Judge(r.header()); !judged) co_return Refusal(judged.error());
+  if (Status judged = gate_.Judge(r.header()); !judged) co_return gate_.Refusal(judged.error());
   FinishTokens tokens;
   tokens.version = Version(r.version());
   tokens.generation = Generation(r.generation());
@@ -140,21 +135,21 @@ Task<Result<proto::FinishRecoveryResponse>> RecoveryService::Finish(proto::Finis
   tokens.digest = r.digest();
   tokens.truncation = r.truncation();
   auto step = FenceFinishRecovery(locked.marks, replica ? replica->known_acked : 0, tokens);
-  if (!step) co_return Refusal(step.error());
+  if (!step) co_return gate_.Refusal(step.error());
   if (Status ready = co_await store_.Use(replica); !ready) {
     changes_.Changed(chunk);
-    co_return Refusal(ready.error());
+    co_return gate_.Refusal(ready.error());
   }
   if (*step == FinishStep::kFinish) {
     Status completed = co_await Complete(replica, std::move(r), std::move(deadline));
     changes_.Changed(chunk);
-    if (!completed) co_return Refusal(completed.error());
+    if (!completed) co_return gate_.Refusal(completed.error());
   } else {
     env_.Reached("finish_answered_again");
     Status settled = co_await replica->file->Settle();
     if (!settled) {
       changes_.Changed(chunk);
-      co_return Refusal(settled.error());
+      co_return gate_.Refusal(settled.error());
     }
   }
   proto::FinishRecoveryResponse response;

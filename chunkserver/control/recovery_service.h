@@ -36,7 +36,6 @@ class RecoveryService {
   Task<Status> Revive(ReplicaPtr replica, const proto::BeginRecoveryRequest* request);
   Task<Status> Complete(ReplicaPtr replica, proto::FinishRecoveryRequest request, Deadline deadline);
   Marking MarkingOf(Version version, Generation generation, const proto::OrderHeader& header) const;
-  std::unexpected<Error> Refusal(Error e) const;
 
   Env& env_;
   OrderGate& gate_;

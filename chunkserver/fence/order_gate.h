@@ -6,6 +6,7 @@
 #include <string>
 
 #include "chunkserver/disk/server_state.h"
+#include "chunkserver/fence/blame.h"
 #include "chunkserver/fence/fence.h"
 #include "chunkserver/fence/refusal_log.h"
 #include "common/env/env.h"
@@ -22,6 +23,8 @@ class OrderGate {
   Task<Status> Admit(proto::OrderHeader header);
   // The same judgement inside the chunk's critical section: a newer master may have come meanwhile.
   Status Judge(const proto::OrderHeader& header);
+  // The failure of an order. It names this server, unless it already names another.
+  std::unexpected<Error> Refusal(Error error) const { return Fail(BlameSelf(std::move(error), self_.server)); }
   const Self& self() const { return self_; }
   const Epoch& epoch() const { return state_.mark().epoch; }
 

@@ -1,7 +1,6 @@
 #include "chunkserver/maintenance/quarantine_service.h"
 
 #include "chunkserver/disk/step_budget.h"
-#include "chunkserver/fence/blame.h"
 #include "chunkserver/store/removal_batches.h"
 #include "common/env/step_pacer.h"
 #include "common/obs/log.h"
@@ -40,12 +39,8 @@ std::string Reason(const Quarantined& entry) {
 
 }  // namespace
 
-std::unexpected<Error> QuarantineService::Refusal(Error e) const {
-  return Fail(BlameSelf(std::move(e), gate_.self().server));
-}
-
 Task<Result<proto::ListQuarantineResponse>> QuarantineService::List(proto::ListQuarantineRequest r, Deadline deadline) {
-  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
+  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return gate_.Refusal(admitted.error());
   QuarantineQuery query{.after = r.after()};
   for (const uint64_t chunk : r.chunks()) query.chunks.emplace(chunk);
   Mono until = Mono::max();
@@ -54,7 +49,7 @@ Task<Result<proto::ListQuarantineResponse>> QuarantineService::List(proto::ListQ
     until = env_.Now() + std::min<Nanos>(deadline.Left(env_.Now()) / 2, kListPageTime);
   }
   auto page = co_await store_.quarantine().List(std::move(query), until);
-  if (!page) co_return Refusal(page.error());
+  if (!page) co_return gate_.Refusal(page.error());
   proto::ListQuarantineResponse response;
   response.set_next(page->next);
   StepPacer pacer(env_, kItemsPerStep);
@@ -74,11 +69,11 @@ Task<Result<proto::ListQuarantineResponse>> QuarantineService::List(proto::ListQ
 }
 
 Task<Result<proto::RestoreReplicaResponse>> QuarantineService::Restore(proto::RestoreReplicaRequest r, Mono) {
-  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
+  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return gate_.Refusal(admitted.error());
   ChunkId chunk;
   if (!Quarantine::ParseName(r.name(), &chunk)) {
-    co_return Refusal(Error(Code::kNotFound, "'" + r.name() + "' is not in quarantine")
-                          .WithNextStep("'picket quarantine ls' shows the names"));
+    co_return gate_.Refusal(Error(Code::kNotFound, "'" + r.name() + "' is not in quarantine")
+                                .WithNextStep("'picket quarantine ls' shows the names"));
   }
   ReplicaPtr replica = store_.FindOrAdd(chunk);
   FifoLock::Ticket ticket = replica->lock().Enqueue();
@@ -86,7 +81,7 @@ Task<Result<proto::RestoreReplicaResponse>> QuarantineService::Restore(proto::Re
   const std::string name = r.name();
   Status restored = co_await RestoreLocked(replica, std::move(r));
   store_.ForgetEmpty(replica);
-  if (!restored) co_return Refusal(std::move(restored).error());
+  if (!restored) co_return gate_.Refusal(std::move(restored).error());
   changes_.Changed(chunk);
   proto::RestoreReplicaResponse response;
   *response.mutable_replica() = ReplicaStore::Report(*replica, gate_.self().incarnation);
@@ -122,7 +117,7 @@ Task<Status> QuarantineService::RestoreLocked(ReplicaPtr replica, proto::Restore
 }
 
 Task<Result<proto::PurgeQuarantineResponse>> QuarantineService::Purge(proto::PurgeQuarantineRequest r, Mono) {
-  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return Refusal(admitted.error());
+  if (Status admitted = co_await gate_.Admit(r.header()); !admitted) co_return gate_.Refusal(admitted.error());
   proto::PurgeQuarantineResponse response;
   const auto purge = [&](size_t i) { return PurgeInto(&store_, r.names(static_cast<int>(i)), &response); };
   const auto in_force = [&] { return gate_.Judge(r.header()).has_value(); };
@@ -130,8 +125,8 @@ Task<Result<proto::PurgeQuarantineResponse>> QuarantineService::Purge(proto::Pur
   for (const std::string& name : response.purged()) {
     PICKET_LOG(env_, kInfo, "{} left the quarantine for good, by order", name);
   }
-  if (Status judged = gate_.Judge(r.header()); !judged) co_return Refusal(judged.error());
-  if (!purged.status) co_return Refusal(purged.status.error());
+  if (Status judged = gate_.Judge(r.header()); !judged) co_return gate_.Refusal(judged.error());
+  if (!purged.status) co_return gate_.Refusal(purged.status.error());
   co_return response;
 }
 

@@ -20,7 +20,6 @@ class QuarantineService {
 
  private:
   Task<Status> RestoreLocked(ReplicaPtr replica, proto::RestoreReplicaRequest request);
-  std::unexpected<Error> Refusal(Error e) const;
 
   Env& env_;
   OrderGate& gate_;
