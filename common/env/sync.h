@@ -67,32 +67,6 @@ class Signal {
 // when all are done. `step` must not be a capturing lambda that is itself a coroutine.
 Task<> InLanes(Env* env, size_t lanes, size_t count, std::function<Task<>(size_t)> step);
 
-// Counts work in flight; Close refuses new work and waits for the old.
-class Gate {
- public:
-  explicit Gate(Env& env) : idle_(env) {}
-  // False once closing.
-  bool TryEnter() {
-    if (closed_) return false;
-    ++inside_;
-    return true;
-  }
-  void Leave() {
-    PICKET_CHECK(inside_ > 0);
-    if (--inside_ == 0) idle_.NotifyAll();
-  }
-  Task<> Close() {
-    closed_ = true;
-    while (inside_ > 0) co_await idle_.Wait();
-  }
-  bool closed() const { return closed_; }
-
- private:
-  Signal idle_;
-  size_t inside_ = 0;
-  bool closed_ = false;
-};
-
 // Runs every task at once and returns when all are done, results in the order of the tasks.
 template <class T>
 Task<std::vector<T>> WhenAll(Env* env, std::vector<Task<T>> tasks) {

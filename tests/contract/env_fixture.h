@@ -65,7 +65,7 @@ class Contract : public testing::TestWithParam<Implementation> {
 };
 
 class EnvContract : public Contract {};   // timers, tasks, offload, randomness, teardown
-class SyncContract : public Contract {};  // OneShot, FifoLock, Signal, Gate, WhenAll
+class SyncContract : public Contract {};  // OneShot, FifoLock, Signal, WhenAll
 class FsContract : public Contract {};
 class NetContract : public Contract {};
 

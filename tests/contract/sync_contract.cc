@@ -1,4 +1,4 @@
-// OneShot, FifoLock, Signal, Gate and WhenAll on a real executor.
+// OneShot, FifoLock, Signal and WhenAll on a real executor.
 #include "tests/contract/env_fixture.h"
 
 #include <vector>
@@ -110,25 +110,6 @@ Task<> SignalTimesOut(Env* env) {
   signal.NotifyAll();
 }
 TEST_P(SyncContract, SignalWaitForTellsTimeOutFromNotice) { RunTask(SignalTimesOut(&env())); }
-
-Task<> WorkInside(Env* env, Gate* gate, bool* ended) {
-  co_await env->Sleep(3ms);
-  *ended = true;
-  gate->Leave();
-}
-Task<> GateWaits(Env* env) {
-  Gate gate(*env);
-  bool ended = false;
-  EXPECT_TRUE(gate.TryEnter());
-  env->Spawn(WorkInside(env, &gate, &ended));
-  EXPECT_FALSE(gate.closed());
-  co_await gate.Close();
-  EXPECT_TRUE(ended);
-  EXPECT_TRUE(gate.closed());
-  EXPECT_FALSE(gate.TryEnter());
-  co_await gate.Close();
-}
-TEST_P(SyncContract, GateRefusesNewWorkAndWaitsForTheOld) { RunTask(GateWaits(&env())); }
 
 Task<int> AfterMs(Env* env, int ms) {
   co_await env->Sleep(Nanos(1ms) * ms);
