@@ -85,8 +85,10 @@ std::string Config::Key::flag() const {
   return out;
 }
 
-void Config::Add(Key key) {
-  PICKET_CHECK(Find(key.name) == nullptr);
+void Config::Add(std::string name, std::string doc, Key key) {
+  PICKET_CHECK(Find(name) == nullptr);
+  key.name = std::move(name);
+  key.doc = std::move(doc);
   keys_.push_back(std::move(key));
 }
 
@@ -98,9 +100,7 @@ void Config::Text(std::string name, std::string* field, std::string doc) {
     *field = text;
     return true;
   };
-  key.name = std::move(name);
-  key.doc = std::move(doc);
-  Add(std::move(key));
+  Add(std::move(name), std::move(doc), std::move(key));
 }
 
 void Config::Name(std::string name, std::string* field, std::string doc) {
@@ -119,9 +119,7 @@ void Config::List(std::string name, std::vector<std::string>* field, std::string
   key.accepts = "an array of strings, or one comma-separated string";
   key.initial = "[" + Joined(*field) + "]";
   key.list = field;
-  key.name = std::move(name);
-  key.doc = std::move(doc);
-  Add(std::move(key));
+  Add(std::move(name), std::move(doc), std::move(key));
 }
 
 void Config::Word(std::string name, std::string* field, std::vector<std::string> words, std::string doc) {
@@ -133,9 +131,7 @@ void Config::Word(std::string name, std::string* field, std::vector<std::string>
     *field = text;
     return true;
   };
-  key.name = std::move(name);
-  key.doc = std::move(doc);
-  Add(std::move(key));
+  Add(std::move(name), std::move(doc), std::move(key));
 }
 
 void Config::Integer(std::string name, int64_t* field, int64_t low, int64_t high, std::string doc) {
@@ -149,9 +145,7 @@ void Config::Integer(std::string name, int64_t* field, int64_t low, int64_t high
     *field = *value;
     return true;
   };
-  key.name = std::move(name);
-  key.doc = std::move(doc);
-  Add(std::move(key));
+  Add(std::move(name), std::move(doc), std::move(key));
 }
 
 void Config::Fraction(std::string name, double* field, std::string doc) {
@@ -165,9 +159,7 @@ void Config::Fraction(std::string name, double* field, std::string doc) {
     *field = *value;
     return true;
   };
-  key.name = std::move(name);
-  key.doc = std::move(doc);
-  Add(std::move(key));
+  Add(std::move(name), std::move(doc), std::move(key));
 }
 
 void Config::Size(std::string name, uint64_t* field, uint64_t low, uint64_t high, std::string doc) {
@@ -181,9 +173,7 @@ void Config::Size(std::string name, uint64_t* field, uint64_t low, uint64_t high
     *field = *value;
     return true;
   };
-  key.name = std::move(name);
-  key.doc = std::move(doc);
-  Add(std::move(key));
+  Add(std::move(name), std::move(doc), std::move(key));
 }
 
 void Config::Duration(std::string name, Nanos* field, Nanos low, Nanos high, std::string doc) {
@@ -198,9 +188,7 @@ void Config::Duration(std::string name, Nanos* field, Nanos low, Nanos high, std
     *field = *value;
     return true;
   };
-  key.name = std::move(name);
-  key.doc = std::move(doc);
-  Add(std::move(key));
+  Add(std::move(name), std::move(doc), std::move(key));
 }
 
 void Config::Bool(std::string name, bool* field, std::string doc) {
@@ -213,9 +201,7 @@ void Config::Bool(std::string name, bool* field, std::string doc) {
     *field = text == "true";
     return true;
   };
-  key.name = std::move(name);
-  key.doc = std::move(doc);
-  Add(std::move(key));
+  Add(std::move(name), std::move(doc), std::move(key));
 }
 
 void Config::Address(std::string name, Endpoint* field, std::string doc, uint16_t default_port) {
@@ -228,9 +214,7 @@ void Config::Address(std::string name, Endpoint* field, std::string doc, uint16_
     *field = std::move(*value);
     return true;
   };
-  key.name = std::move(name);
-  key.doc = std::move(doc);
-  Add(std::move(key));
+  Add(std::move(name), std::move(doc), std::move(key));
 }
 
 void Config::Addresses(std::string name, MasterList* field, std::string doc, uint16_t default_port) {
@@ -244,9 +228,7 @@ void Config::Addresses(std::string name, MasterList* field, std::string doc, uin
     *field = std::move(*value);
     return true;
   };
-  key.name = std::move(name);
-  key.doc = std::move(doc);
-  Add(std::move(key));
+  Add(std::move(name), std::move(doc), std::move(key));
 }
 
 void Config::AddressText(std::string name, std::string* field, std::string doc) {

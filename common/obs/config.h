@@ -91,7 +91,7 @@ class Config {
   const std::vector<Key>& keys() const { return keys_; }
 
  private:
-  void Add(Key key);
+  void Add(std::string name, std::string doc, Key key);
   static bool Fits(const Key& key, const TomlValue& value);
   static Status Assign(Key* key, const TomlValue& value, bool fits, std::string_view origin);
   Key* Find(std::string_view name);

@@ -8,6 +8,8 @@
 #include <cstring>
 #include <map>
 
+#include "common/base/coding.h"
+
 namespace picket::fuse {
 namespace {
 
@@ -24,11 +26,6 @@ uint16_t TagOf(const proto::AclEntry& entry) {
     default:
       return ACL_OTHER;
   }
-}
-
-template <class Record>
-void AppendRecord(std::string* to, const Record& record) {
-  to->append(reinterpret_cast<const char*>(&record), sizeof record);
 }
 
 }  // namespace
@@ -51,9 +48,9 @@ Task<Result<std::string>> EncodeAcl(proto::Acl acl, bool defaults, AccountMap* u
     rights.try_emplace({TagOf(entry), *id}, bits).first->second &= bits;
   }
   std::string value;
-  AppendRecord(&value, posix_acl_xattr_header{htole32(POSIX_ACL_XATTR_VERSION)});
+  PutFixed(&value, posix_acl_xattr_header{htole32(POSIX_ACL_XATTR_VERSION)});
   for (const auto& [key, bits] : rights) {
-    AppendRecord(&value, posix_acl_xattr_entry{htole16(key.first), htole16(bits), htole32(key.second)});
+    PutFixed(&value, posix_acl_xattr_entry{htole16(key.first), htole16(bits), htole32(key.second)});
   }
   co_return value;
 }

@@ -1,7 +1,6 @@
 #include "client/gateway/s3/wire/signature.h"
 
 #include <fmt/format.h>
-#include <openssl/crypto.h>
 
 #include <algorithm>
 #include <set>
@@ -13,6 +12,7 @@
 #include "common/base/hex.h"
 #include "common/base/mutation.h"
 #include "common/base/utc_time.h"
+#include "common/identity/cluster_secret.h"
 
 namespace picket::gateway::s3 {
 namespace {
@@ -20,10 +20,6 @@ namespace {
 constexpr std::string_view kVersion4 = "AWS4-HMAC-SHA256";
 
 std::string Sha256Hex(std::string_view bytes) { return BytesToHex(DigestOf(Algorithm::kSha256, bytes)); }
-
-bool SameSignature(std::string_view a, std::string_view b) {
-  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
-}
 
 S3Status CheckNotExpired(int64_t expiry, int64_t now) {
   if (now <= expiry) return {};
@@ -232,7 +228,7 @@ S3Result<SignatureChain> Signature::Verify(const Request& request, std::string_v
   SignatureChain chain{"AWS4" + std::string(secret), timestamp + "\n" + scope, value};
   if (version2) {
     for (const std::string& text : Version2Texts(request, *this)) {
-      if (SameSignature(value, ToBase64(Hmac(Algorithm::kSha1).Of(secret, text)))) return chain;
+      if (ConstantTimeEqual(value, ToBase64(Hmac(Algorithm::kSha1).Of(secret, text)))) return chain;
     }
   } else {
     Hmac hmac(Algorithm::kSha256);
@@ -243,7 +239,7 @@ S3Result<SignatureChain> Signature::Verify(const Request& request, std::string_v
                                    ? policy
                                    : fmt::format("{}\n{}\n{}", kVersion4, chain.time_and_scope,
                                                  Sha256Hex(CanonicalRequest(request, path, signed_headers)));
-      if (SameSignature(value, BytesToHex(hmac.Of(chain.key, text)))) return chain;
+      if (ConstantTimeEqual(value, BytesToHex(hmac.Of(chain.key, text)))) return chain;
     }
   }
   std::string message =
@@ -256,7 +252,7 @@ S3Result<SignatureChain> Signature::Verify(const Request& request, std::string_v
 S3Status SignatureChain::Advance(std::string_view kind, std::string_view hashes, std::string_view signature) {
   const std::string text = fmt::format("{}-{}\n{}\n{}\n{}", kVersion4, kind, time_and_scope, previous, hashes);
   previous = BytesToHex(Hmac(Algorithm::kSha256).Of(key, text));
-  if (SameSignature(previous, signature) || PICKET_MUTANT(s3_chunk_signature)) return {};
+  if (ConstantTimeEqual(previous, signature) || PICKET_MUTANT(s3_chunk_signature)) return {};
   return Refuse(kSignatureDoesNotMatch, "a signature in the body does not match its chunk or trailer");
 }
 
