@@ -136,10 +136,9 @@ Task<Status> PutLog::CompactStep(SegmentPtr segment) {
   for (bool readable = true; left > 0 && (bytes < step || !readable);) {
     const PackedPtr packed = segment->records[--left];
     if (!packed->record().needed()) continue;
-    auto copy = co_await CopyOf(packed, file->get(), &readable);
-    if (!copy) co_return Fail(copy.error());
-    bytes += PutExtent(kPutHeadSize, (*copy)->data.size());
-    copies.push_back(*std::move(copy));
+    PICKET_CO_ASSIGN(copy, co_await CopyOf(packed, file->get(), &readable));
+    bytes += PutExtent(kPutHeadSize, copy->data.size());
+    copies.push_back(std::move(copy));
   }
   std::ranges::reverse(copies);
   const uint64_t end = left == 0 ? 0 : segment->records[left]->at;

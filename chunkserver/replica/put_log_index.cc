@@ -61,9 +61,8 @@ Task<Status> PutLog::LoadIndex(SegmentPtr segment, File* file, uint64_t size) {
     packed->confirmed = entry->outdated;
     PutRecord record{.slot = std::move(entry->slot), .size = entry->size, .crc = entry->crc, .flags = entry->flags};
     if (entry->outdated) {
-      auto own = co_await SettleHead(file, segment->number, packed->at);
-      if (!own) co_return Fail(own.error());
-      record = *std::move(own);
+      PICKET_CO_ASSIGN(own, co_await SettleHead(file, segment->number, packed->at));
+      record = std::move(own);
     }
     if (!record.valid()) co_return Fail(Code::kCorrupt, "it is damaged");
     record.SetDurable();

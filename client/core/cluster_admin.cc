@@ -16,10 +16,9 @@ Task<Result<proto::QuarantineResponse>> AllPages(FileSystem* fs, proto::Quaranti
   proto::QuarantineResponse all;
   do {
     request.set_after(all.next());
-    auto page = co_await fs->Change<proto::QuarantineResponse>(proto::QUARANTINE, request);
-    if (!page) co_return page;
+    PICKET_CO_ASSIGN(page, co_await fs->Change<proto::QuarantineResponse>(proto::QUARANTINE, request));
     all.clear_next();
-    all.MergeFrom(*page);
+    all.MergeFrom(page);
   } while (!all.next().empty());
   co_return all;
 }
@@ -28,10 +27,9 @@ Task<Result<proto::AdoptResponse>> AllPages(FileSystem* fs, proto::AdoptRequest 
   proto::AdoptResponse all;
   do {
     request.set_after(all.next());
-    auto page = co_await fs->Change<proto::AdoptResponse>(proto::ADOPT, request);
-    if (!page) co_return page;
+    PICKET_CO_ASSIGN(page, co_await fs->Change<proto::AdoptResponse>(proto::ADOPT, request));
     all.clear_next();
-    all.MergeFrom(*page);
+    all.MergeFrom(page);
   } while (all.next() != 0);
   co_return all;
 }

@@ -41,8 +41,7 @@ Task<Status> CancelDelegationToken(FileSystem* fs, std::string identifier) {
   proto::DelegationRequest request;
   request.set_action(proto::DelegationRequest::CANCEL);
   request.set_identifier(std::move(identifier));
-  const auto response = co_await CallDelegation(fs, std::move(request));
-  if (!response) co_return Fail(response.error());
+  PICKET_CO_TRY(co_await CallDelegation(fs, std::move(request)));
   co_return Status();
 }
 

@@ -23,10 +23,9 @@ SnapshotRequest RequestOf(SnapshotRequest::Action action, std::string path, std:
 Answer AllPages(FileSystem& files, SnapshotRequest request) {
   proto::SnapshotResponse all;
   do {
-    auto page = co_await files.Snapshot(request);
-    if (!page) co_return page;
-    request.set_cursor(std::exchange(*page->mutable_cursor(), ""));
-    all.MergeFrom(*page);
+    PICKET_CO_ASSIGN(page, co_await files.Snapshot(request));
+    request.set_cursor(std::exchange(*page.mutable_cursor(), ""));
+    all.MergeFrom(page);
   } while (!request.cursor().empty());
   co_return all;
 }

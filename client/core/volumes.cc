@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 
 #include "client/core/snapshot_restore.h"
@@ -142,11 +141,10 @@ Task<Result<proto::VolumeResponse>> Remove(FileSystem* files, std::string name) 
 }
 
 Task<Result<proto::VolumeResponse>> Clone(FileSystem* files, CloneSpec spec) {
-  const auto source = co_await Call(files, RequestOn(proto::VolumeRequest::GET, spec.source));
-  if (!source) co_return source;
-  if (source->volumes().empty()) co_return Fail(Code::kCorrupt, "the master has described no volume");
-  if (!spec.snapshot.empty()) co_return co_await CloneSnapshot(files, std::move(spec), source->volumes(0));
-  if (source->volumes(0).state() != proto::VolumeInfo::READY) {
+  PICKET_CO_ASSIGN(source, co_await Call(files, RequestOn(proto::VolumeRequest::GET, spec.source)));
+  if (source.volumes().empty()) co_return Fail(Code::kCorrupt, "the master has described no volume");
+  if (!spec.snapshot.empty()) co_return co_await CloneSnapshot(files, std::move(spec), source.volumes(0));
+  if (source.volumes(0).state() != proto::VolumeInfo::READY) {
     co_return Fail(
         Error(Code::kConflict, fmt::format("the volume {} was removed, or is not complete", ShellWord(spec.source)))
             .WithNextStep("name one of its snapshots"));
@@ -157,7 +155,7 @@ Task<Result<proto::VolumeResponse>> Clone(FileSystem* files, CloneSpec spec) {
   if (!target) std::ignore = co_await ChangeSnapshot(files, proto::SnapshotRequest::REMOVE, spec);
   const Status taken = co_await ChangeSnapshot(files, proto::SnapshotRequest::CREATE, spec);
   if (!taken && (!target || taken.error().code != Code::kAlreadyExists)) co_return Fail(taken.error());
-  auto cloned = co_await CloneSnapshot(files, spec, source->volumes(0));
+  auto cloned = co_await CloneSnapshot(files, spec, source.volumes(0));
   if (!cloned && cloned.error().detail == ErrorDetail::kVolumeHeld) co_return cloned;
   co_await RemoveSnapshotOfClone(files, std::move(spec));
   co_return cloned;

@@ -80,9 +80,8 @@ Task<Result<ExaminedDirectory>> ExamineDirectory(Fs* fs, WrittenDirectory direct
   if (!whole) co_return whole;
   for (const std::string& name : directory.parts) {
     if (!IsEncrypted(whole->encryption) || whole->encryption.locked()) break;
-    const auto part = co_await ExaminePath(fs, directory.path + "/" + name, &self_encrypting);
-    if (!part) co_return part;
-    if (!IsEncrypted(part->encryption) || part->encryption.locked()) whole->encryption = part->encryption;
+    PICKET_CO_ASSIGN(part, co_await ExaminePath(fs, directory.path + "/" + name, &self_encrypting));
+    if (!IsEncrypted(part.encryption) || part.encryption.locked()) whole->encryption = part.encryption;
   }
   whole->encryption.set_purpose(directory.purpose);
   co_return whole;

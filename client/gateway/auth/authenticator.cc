@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "client/core/delegation.h"
 #include "client/gateway/auth/kerberos/name_rules.h"
 #include "common/base/mutation.h"
@@ -145,13 +143,12 @@ Task<Result<VerifiedClient>> Authenticator::AskMaster(VerifiedClient client, std
 }
 
 Task<Result<VerifiedClient>> Authenticator::Resolve(Credential credential, std::string address) {
-  auto claimed = ParseCredential(credential);
-  if (!claimed) co_return claimed;
-  claimed->caller.client_address = std::move(address);
+  PICKET_CO_ASSIGN(claimed, ParseCredential(credential));
+  claimed.caller.client_address = std::move(address);
   if (credential.purpose == TokenPurpose::kDelegation) {
-    co_return co_await AskMaster(std::move(*claimed), std::move(credential.identifier));
+    co_return co_await AskMaster(std::move(claimed), std::move(credential.identifier));
   }
-  auto client = co_await AskMaster(std::move(*claimed));
+  auto client = co_await AskMaster(std::move(claimed));
   if (!client) co_return client;
   if (client->claims.key_id() != client->key_id) {
     co_return Fail(

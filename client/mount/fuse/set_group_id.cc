@@ -41,8 +41,7 @@ Task<Status> ClearSetGroupIdOfOutsider(Request* r, fuse_ino_t node) {
   PICKET_CO_ASSIGN(file, co_await r->mount().GetAttributes(r->caller(), node));
   if (!LosesSetGroupId(*r, file)) co_return Status();
   const mount::AttributeChange change{.mode = file.mode & ~kSetGroupIdBit};
-  const auto changed = co_await r->mount().SetAttributes(r->caller(), node, change);
-  if (!changed) co_return Fail(changed.error());
+  PICKET_CO_TRY(co_await r->mount().SetAttributes(r->caller(), node, change));
   co_return Status();
 }
 

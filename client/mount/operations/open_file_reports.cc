@@ -66,8 +66,7 @@ Task<Status> OpenFileReports::CatchUp(Mono changed) {
   if (changed <= caught_up_to_) co_return Status();
   const Mono begun = env_.Now();
   Refreshes refreshes;
-  const Result<size_t> sent = co_await SendAll(&refreshes);
-  if (!sent) co_return Fail(sent.error());
+  PICKET_CO_TRY(co_await SendAll(&refreshes));
   for (Task<Status>& refresh : refreshes) PICKET_CO_TRY(co_await std::move(refresh));
   caught_up_to_ = std::max(caught_up_to_, begun);
   co_return Status();

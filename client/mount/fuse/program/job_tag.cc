@@ -14,13 +14,12 @@ Status TagJob(Settings* settings) {
     return {};
   }
   std::vector<std::string>& sequencers = settings->mount.sequencers;
-  const auto own = ParseSequencer(sequencers.empty() ? "" : sequencers.back());
-  if (!own) return Fail(own.error());
+  PICKET_ASSIGN(own, ParseSequencer(sequencers.empty() ? "" : sequencers.back()));
   std::erase_if(sequencers, [&own](const std::string& text) {
     const auto outer = ParseSequencer(text);
-    return outer && outer->cluster() != own->cluster();
+    return outer && outer->cluster() != own.cluster();
   });
-  settings->job_tag = fmt::format("@job-{:08x}-{:x}-{:016x}", Crc32c(own->cluster()), own->inode(), own->generation());
+  settings->job_tag = fmt::format("@job-{:08x}-{:x}-{:016x}", Crc32c(own.cluster()), own.inode(), own.generation());
   settings->source += settings->job_tag;
   return {};
 }

@@ -117,9 +117,8 @@ Result<std::optional<Frame>> NextTlsFrame(TlsStream& stream, FrameDecoder& decod
     if (clear && stream.InRecord()) return Fail(Code::kCorrupt, kClearPayloadInRecord);
     if (!stream.has_input() && !stream.InRecord()) return std::nullopt;
     const FrameDecoder::Space space = decoder.Spaces()[0];
-    const Result<size_t> size = clear ? stream.TakeInput(space) : stream.Read(space);
-    if (!size) return Fail(size.error());
-    decoder.Filled(*size);
+    PICKET_ASSIGN(size, clear ? stream.TakeInput(space) : stream.Read(space));
+    decoder.Filled(size);
   }
 }
 
