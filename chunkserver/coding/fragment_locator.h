@@ -10,7 +10,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "chunkserver/coding/range_decoder.h"
 #include "chunkserver/fence/recent_cache.h"

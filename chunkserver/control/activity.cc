@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "common/base/printable.h"
-#include "common/identity/server_proof.h"
 #include "common/rpc/methods.h"
 #include "common/rpc/user_load.h"
 #include "proto/events.pb.h"

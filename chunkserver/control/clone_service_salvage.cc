@@ -1,5 +1,4 @@
 // CloneService: orders that salvage a chunk, and orders that meet a damaged replica of it here.
-#include <algorithm>
 #include <utility>
 #include <vector>
 

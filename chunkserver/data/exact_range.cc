@@ -1,6 +1,5 @@
 #include "chunkserver/data/exact_range.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "common/base/crc32c.h"

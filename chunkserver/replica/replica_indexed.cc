@@ -1,5 +1,4 @@
 // ReplicaFile: its entry in the directory's index (replica_index.h).
-#include <utility>
 
 #include "chunkserver/replica/replica_file.h"
 

@@ -3,7 +3,6 @@
 #include <ranges>
 #include <utility>
 
-#include "client/core/read/chunk_reader.h"
 #include "common/base/object_names.h"
 
 namespace picket {

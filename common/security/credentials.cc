@@ -1,7 +1,5 @@
 #include "common/security/credentials.h"
 
-#include <fmt/format.h>
-
 #include <deque>
 
 #include "common/base/coding.h"

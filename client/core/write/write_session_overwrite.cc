@@ -1,6 +1,5 @@
 // A WriteSession that goes back to bytes that it has written, as for a header that is known only at the end. The open
 // chunk is sealed first. Each affected chunk is then opened, changed and sealed as by a RandomWriter.
-#include <utility>
 
 #include "client/core/write/random_write_chunk.h"
 #include "client/core/write/write_session.h"

@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "common/base/number.h"

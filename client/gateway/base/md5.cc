@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <boost/endian/conversion.hpp>
-#include <cstring>
 #include <type_traits>
 #include <utility>
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "client/core/read/chunk_reader.h"
 #include "client/gateway/hdfs/wire.h"
 #include "common/base/block.h"
 #include "common/env/payload_relay.h"

@@ -1,7 +1,5 @@
 #include "client/gateway/s3/object.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "client/gateway/http/url.h"

@@ -1,5 +1,4 @@
 // The operations on buckets, which are the directories in s3_root.
-#include <algorithm>
 #include <ranges>
 
 #include "client/gateway/http/url.h"

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "client/gateway/http/url.h"
 #include "client/gateway/s3/wire/text.h"
 #include "client/gateway/s3/wire/xml.h"
 

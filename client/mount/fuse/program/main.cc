@@ -14,7 +14,6 @@
 #include "client/blocking/settings.h"
 #include "client/core/credentials/credential_keeper.h"
 #include "client/mount/fuse/program/background.h"
-#include "client/mount/fuse/program/bare_directory.h"
 #include "client/mount/fuse/program/fstab.h"
 #include "client/mount/fuse/program/job_tag.h"
 #include "client/mount/fuse/program/mount_point.h"

@@ -1,7 +1,6 @@
 // The life of a mount's process: attach to the cluster, mount, serve, and commit what is left.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <string>
 

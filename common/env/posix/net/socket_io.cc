@@ -3,7 +3,6 @@
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 
-#include <algorithm>
 #include <system_error>
 
 #include "common/env/posix/disk/posix_file.h"

@@ -4,8 +4,6 @@
 #include <linux/sockios.h>
 #include <sys/ioctl.h>
 
-#include <algorithm>
-
 #include "common/base/mutation.h"
 #include "common/env/posix/net/tcp_conn_state.h"
 

@@ -3,7 +3,6 @@
 #include <sys/socket.h>
 
 #include "common/env/posix/net/tcp_conn_state.h"
-#include "common/env/posix/tls/tls_frames.h"
 
 namespace picket::posix {
 
