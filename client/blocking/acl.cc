@@ -31,37 +31,31 @@ std::vector<AclEntry> PublicAcl(const proto::Acl& acl) {
 std::string AclEntry::ToString() const { return AclEntryText(WireAclEntry(*this)); }
 
 Result<std::vector<AclEntry>> ParseAcl(std::string_view text, bool with_rights) {
-  const auto acl = ParseAclText(text, with_rights);
-  if (!acl) return PublicFailure(acl.error());
-  return PublicAcl(*acl);
+  PICKET_ASSIGN(acl, Published(ParseAclText(text, with_rights)));
+  return PublicAcl(acl);
 }
 
 Result<std::vector<AclEntry>> NameCalls::GetAcl(std::string_view path) {
-  if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
-  const auto response = loop_->Run<picket::Result<proto::AclResponse>>(
-      [&](FileSystem& files) { return CallAcl(&files, std::string(path), proto::AclRequest::GET); });
-  if (!response) return PublicFailure(response.error());
-  return PublicAcl(response->acl());
+  const auto call = [&](FileSystem& files) { return CallAcl(&files, std::string(path), proto::AclRequest::GET); };
+  PICKET_ASSIGN(response, Call<proto::AclResponse>(path, call));
+  return PublicAcl(response.acl());
 }
 
 Result<FileStatus> NameCalls::ChangeAcl(std::string_view path, AclChange change, const std::vector<AclEntry>& entries,
                                         const Conditions& conditions) {
-  if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
   proto::Acl acl;
   for (const AclEntry& entry : entries) *acl.add_entries() = WireAclEntry(entry);
-  const auto response = loop_->Run<picket::Result<proto::AclResponse>>([&](FileSystem& files) {
-    return CallAcl(&files, std::string(path), static_cast<proto::AclRequest::Action>(change), acl, ToProto(conditions));
-  });
-  if (!response) return PublicFailure(response.error());
-  return Public(response->status(), std::string(path));
+  PICKET_ASSIGN(response, Call<proto::AclResponse>(path, [&](FileSystem& files) {
+                  return CallAcl(&files, std::string(path), static_cast<proto::AclRequest::Action>(change), acl,
+                                 ToProto(conditions));
+                }));
+  return Public(response.status(), std::string(path));
 }
 
 Result<NewFileGroup> NameCalls::NewFileGroupRule(std::optional<NewFileGroup> rule) {
   const auto wanted = rule ? std::optional(*rule == NewFileGroup::kDirectory) : std::nullopt;
-  const auto from_directory =
-      loop_->Run<picket::Result<bool>>([wanted](FileSystem& files) { return CallNewFileGroup(&files, wanted); });
-  if (!from_directory) return PublicFailure(from_directory.error());
-  return *from_directory ? NewFileGroup::kDirectory : NewFileGroup::kCreator;
+  PICKET_ASSIGN(from_directory, Call<bool>([wanted](FileSystem& files) { return CallNewFileGroup(&files, wanted); }));
+  return from_directory ? NewFileGroup::kDirectory : NewFileGroup::kCreator;
 }
 
 }  // namespace picket::client

@@ -24,9 +24,9 @@ picket::Result<uint64_t> ParseServer(std::string_view server) {
 }  // namespace
 
 Result<ChunkInfo> AdminCalls::DescribeChunk(uint64_t id) {
-  auto answer = Run<proto::DescribeChunkResponse>([id](FileSystem& files) { return files.DescribeChunk(ChunkId(id)); });
-  if (!answer) return PublicFailure(answer.error());
-  return Public(answer->chunk(), answer->path());
+  const auto call = [id](FileSystem& files) { return files.DescribeChunk(ChunkId(id)); };
+  PICKET_ASSIGN(answer, Call<proto::DescribeChunkResponse>(call));
+  return Public(answer.chunk(), answer.path());
 }
 
 Result<ClusterInfo> AdminCalls::Report() { return ReportBy(&FileSystem::Report); }
@@ -34,37 +34,34 @@ Result<ClusterInfo> AdminCalls::Report() { return ReportBy(&FileSystem::Report);
 Result<ClusterInfo> AdminCalls::ReportServers() { return ReportBy(&FileSystem::ReportServers); }
 
 Result<ClusterInfo> AdminCalls::ReportBy(decltype(&FileSystem::Report) ask) {
-  auto answer = Run<proto::ClusterReportResponse>([ask](FileSystem& files) { return (files.*ask)(); });
-  if (!answer) return PublicFailure(answer.error());
-  return Public(*answer, master_);
+  PICKET_ASSIGN(answer, Call<proto::ClusterReportResponse>([ask](FileSystem& files) { return (files.*ask)(); }));
+  return Public(answer, master_);
 }
 
 Result<std::vector<client::LeaseInfo>> AdminCalls::Leases(std::string_view under) {
-  auto answer = Run<std::vector<proto::LeaseInfo>>(
-      under, [under = std::string(under)](FileSystem& files) { return files.ListLeases(under); });
-  if (!answer) return PublicFailure(answer.error());
+  const auto call = [under = std::string(under)](FileSystem& files) { return files.ListLeases(under); };
+  PICKET_ASSIGN(answer, Call<std::vector<proto::LeaseInfo>>(under, call));
   std::vector<client::LeaseInfo> leases;
-  for (const auto& lease : *answer) leases.push_back(Public(lease));
+  leases.reserve(answer.size());
+  for (const auto& lease : answer) leases.push_back(Public(lease));
   return leases;
 }
 
 Result<LeaseState> AdminCalls::ShowLease(std::string_view path) {
-  auto answer = Run<proto::ShowLeaseResponse>(
-      path, [path = std::string(path)](FileSystem& files) { return files.ShowLease(path); });
-  if (!answer) return PublicFailure(answer.error());
-  return LeaseState{.open = answer->open(),
-                    .lease = Public(answer->lease()),
-                    .status = Public(answer->status(), std::string(path)),
-                    .lock_delay_left_ms = answer->lock_delay_left_ms()};
+  const auto call = [path = std::string(path)](FileSystem& files) { return files.ShowLease(path); };
+  PICKET_ASSIGN(answer, Call<proto::ShowLeaseResponse>(path, call));
+  return LeaseState{.open = answer.open(),
+                    .lease = Public(answer.lease()),
+                    .status = Public(answer.status(), std::string(path)),
+                    .lock_delay_left_ms = answer.lock_delay_left_ms()};
 }
 
 Result<Recovered> AdminCalls::RecoverLease(std::string_view path, bool wait) {
-  auto answer = Run<proto::RecoverLeaseResponse>(
-      path, [path = std::string(path), wait](FileSystem& files) { return files.RecoverLease(path, wait); });
-  if (!answer) return PublicFailure(answer.error());
-  return Recovered{.closed = answer->closed(),
-                   .generation = answer->generation(),
-                   .status = Public(answer->status(), std::string(path))};
+  const auto call = [path = std::string(path), wait](FileSystem& files) { return files.RecoverLease(path, wait); };
+  PICKET_ASSIGN(answer, Call<proto::RecoverLeaseResponse>(path, call));
+  return Recovered{.closed = answer.closed(),
+                   .generation = answer.generation(),
+                   .status = Public(answer.status(), std::string(path))};
 }
 
 Result<SafeModeInfo> AdminCalls::SafeMode(SafeModeAction action) {
@@ -82,19 +79,18 @@ Result<RepairInfo> AdminCalls::Repair() {
 }
 
 Result<std::vector<ServerDutyInfo>> AdminCalls::Duties(std::string_view server) {
-  if (auto good = CheckText("server", server); !good) return PublicFailure(good.error());
+  PICKET_TRY(Published(CheckText("server", server)));
   proto::ServerAdminRequest request;
   request.set_server(std::string(server));
-  auto answer =
-      Run<proto::ServerAdminResponse>([request](FileSystem& files) { return files.admin().ServerAdmin(request); });
-  if (!answer) return PublicFailure(answer.error());
+  const auto call = [request](FileSystem& files) { return files.admin().ServerAdmin(request); };
+  PICKET_ASSIGN(answer, Call<proto::ServerAdminResponse>(call));
   std::vector<ServerDutyInfo> servers;
-  for (const auto& state : answer->servers()) servers.push_back(Public(state));
+  for (const auto& state : answer.servers()) servers.push_back(Public(state));
   return servers;
 }
 
 Result<ServerDutyInfo> AdminCalls::SetDuty(std::string_view server, ServerAction action, uint64_t maintenance_ms) {
-  if (auto good = CheckText("server", server); !good) return PublicFailure(good.error());
+  PICKET_TRY(Published(CheckText("server", server)));
   static constexpr proto::ServerAdminRequest::Action kActions[] = {
       proto::ServerAdminRequest::DECOMMISSION, proto::ServerAdminRequest::MAINTAIN,
       proto::ServerAdminRequest::RECOMMISSION, proto::ServerAdminRequest::FORGET};
@@ -102,10 +98,9 @@ Result<ServerDutyInfo> AdminCalls::SetDuty(std::string_view server, ServerAction
   request.set_action(kActions[static_cast<size_t>(action)]);
   request.set_server(std::string(server));
   request.set_maintenance_ms(maintenance_ms);
-  auto answer =
-      Run<proto::ServerAdminResponse>([request](FileSystem& files) { return files.admin().ServerAdmin(request); });
-  if (!answer) return PublicFailure(answer.error());
-  return answer->servers().empty() ? ServerDutyInfo() : Public(answer->servers(0));
+  const auto call = [request](FileSystem& files) { return files.admin().ServerAdmin(request); };
+  PICKET_ASSIGN(answer, Call<proto::ServerAdminResponse>(call));
+  return answer.servers().empty() ? ServerDutyInfo() : Public(answer.servers(0));
 }
 
 Result<BalanceInfo> AdminCalls::Balance(BalanceAction action, double threshold, uint64_t bytes_per_second) {
@@ -137,9 +132,8 @@ Result<std::vector<ScrubInfo>> AdminCalls::Scrub(std::string_view server, bool n
   proto::ScrubRequest request;
   request.set_now(now);
   if (!server.empty()) {
-    auto id = ParseServer(server);
-    if (!id) return PublicFailure(id.error());
-    request.set_server(*id);
+    PICKET_ASSIGN(id, Published(ParseServer(server)));
+    request.set_server(id);
   }
   return Translated(Run<proto::ScrubResponse>([request](FileSystem& files) { return files.admin().Scrub(request); }));
 }
@@ -148,18 +142,16 @@ Result<std::vector<DiskInfo>> AdminCalls::Disks(std::string_view server, DiskAct
                                                 bool force) {
   using Action = DiskCommand::Action;
   static constexpr Action kActions[] = {Action::kList, Action::kAdd, Action::kRemove};
-  auto id = ParseServer(server);
-  if (!id) return PublicFailure(id.error());
-  const DiskCommand request{*id, kActions[static_cast<size_t>(action)], std::string(path), force};
+  PICKET_ASSIGN(id, Published(ParseServer(server)));
+  const DiskCommand request{id, kActions[static_cast<size_t>(action)], std::string(path), force};
   return Translated(
       Run<proto::DisksResponse>(path, [request](FileSystem& files) { return files.admin().Disks(request); }));
 }
 
 Result<std::vector<GatewayInfo>> AdminCalls::Gateways() {
-  auto answer = Run<proto::GatewaysResponse>([](FileSystem& files) { return files.Gateways(); });
-  if (!answer) return PublicFailure(answer.error());
+  PICKET_ASSIGN(answer, Call<proto::GatewaysResponse>([](FileSystem& files) { return files.Gateways(); }));
   std::vector<GatewayInfo> gateways;
-  for (const proto::GatewayInfo& from : answer->gateways()) {
+  for (const proto::GatewayInfo& from : answer.gateways()) {
     const auto address = [&from](uint32_t port) {
       return Endpoint(from.host(), static_cast<uint16_t>(port)).ToString();
     };
@@ -192,32 +184,29 @@ Result<AdoptReport> AdminCalls::Adopt(bool discard, bool dry_run, const std::vec
 }
 
 Result<FsckPage> AdminCalls::Fsck(std::string_view path, const FsckOptions& options, std::string_view cursor) {
-  auto request = client::ToProto(path, options);
-  if (!request) return PublicFailure(request.error());
-  request->set_cursor(std::string(cursor));
+  PICKET_ASSIGN(request, Published(client::ToProto(path, options)));
+  request.set_cursor(std::string(cursor));
   return Translated(
-      Run<proto::FsckResponse>(path, [request = *request](FileSystem& files) { return files.admin().Fsck(request); }));
+      Run<proto::FsckResponse>(path, [request](FileSystem& files) { return files.admin().Fsck(request); }));
 }
 
 Result<SetAsideReplicas> AdminCalls::FindSetAside(const std::vector<uint64_t>& chunks) {
   proto::FsckRequest request;
   for (const uint64_t chunk : chunks) request.add_find(chunk);
   if (chunks.empty()) return SetAsideReplicas();
-  auto answer = Run<proto::FsckResponse>([request](FileSystem& files) { return files.admin().Fsck(request); });
-  if (!answer) return PublicFailure(answer.error());
-  return SetAsideOf(*answer);
+  const auto call = [request](FileSystem& files) { return files.admin().Fsck(request); };
+  PICKET_ASSIGN(answer, Call<proto::FsckResponse>(call));
+  return SetAsideOf(answer);
 }
 
 Result<std::string> AdminCalls::GiveUp(std::string_view path, uint64_t inode, uint64_t chunk,
                                        const std::vector<std::string>& gone) {
-  auto request = client::ToProto(path, FsckOptions{.gone = gone});
-  if (!request) return PublicFailure(request.error());
-  request->mutable_give_up()->set_inode(inode);
-  request->mutable_give_up()->set_chunk(chunk);
-  auto answer =
-      Run<proto::FsckResponse>(path, [request = *request](FileSystem& files) { return files.admin().Fsck(request); });
-  if (!answer) return PublicFailure(answer.error());
-  return answer->trash_path();
+  PICKET_ASSIGN(request, Published(client::ToProto(path, FsckOptions{.gone = gone})));
+  request.mutable_give_up()->set_inode(inode);
+  request.mutable_give_up()->set_chunk(chunk);
+  const auto call = [request](FileSystem& files) { return files.admin().Fsck(request); };
+  PICKET_ASSIGN(answer, Call<proto::FsckResponse>(path, call));
+  return answer.trash_path();
 }
 
 Result<Explanation> AdminCalls::Explain(std::string_view subject) {
@@ -228,13 +217,12 @@ Result<Explanation> AdminCalls::Explain(std::string_view subject) {
 Result<std::vector<QuarantineEntry>> AdminCalls::Quarantine(proto::QuarantineRequest::Action action,
                                                             std::string_view server,
                                                             const std::vector<std::string>& names, bool force) {
-  auto id = ParseServer(server);
-  if (!id) return PublicFailure(id.error());
+  PICKET_ASSIGN(id, Published(ParseServer(server)));
   proto::QuarantineRequest request;
-  request.set_server(*id);
+  request.set_server(id);
   request.set_action(action);
   for (const std::string& name : names) {
-    if (auto good = CheckText("replica name", name); !good) return PublicFailure(good.error());
+    PICKET_TRY(Published(CheckText("replica name", name)));
     request.add_entries(name);
   }
   request.set_force(force);

@@ -19,8 +19,6 @@
 namespace picket::client {
 namespace {
 
-Result<> WithoutValue(const Status& done) { return done ? Result<>() : PublicFailure(done.error()); }
-
 Task<> AbandonAgain(picket::Result<std::unique_ptr<FileWriter>> created) {
   if (created) (void)co_await (*created)->Abandon();
 }
@@ -72,17 +70,13 @@ class BlockingClient final : public AdminCalls {
 
   Result<bool> CanWriteFile(std::string_view path, const CreateOptions& options) override {
     if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
-    const auto can = Run<bool>(path, [&](FileSystem& files) { return files.CanWriteFile(std::string(path), ToCore(options)); });
-    if (!can) return PublicFailure(can.error());
-    return *can;
+    return Call<bool>(path, [&](FileSystem& files) { return files.CanWriteFile(std::string(path), ToCore(options)); });
   }
 
   Result<WriteCheck> CheckWriteFile(std::string_view path, const CreateOptions& options) override {
     if (auto good = CheckWriterId(options.writer_id); !good) return PublicFailure(good.error());
-    auto check =
-        Run<WriteCheck>(path, [&](FileSystem& files) { return CheckWrite(&files, std::string(path), ToCore(options)); });
-    if (!check) return PublicFailure(check.error());
-    return *check;
+    return Call<WriteCheck>(path,
+                            [&](FileSystem& files) { return CheckWrite(&files, std::string(path), ToCore(options)); });
   }
 
   Result<std::unique_ptr<Reader>> Open(std::string_view path) override {
@@ -235,7 +229,7 @@ class BlockingClient final : public AdminCalls {
   }
 
   Result<> Access(std::string_view path, uint32_t rights) override {
-    return WithoutValue(Run<void>(path, [&](FileSystem& files) { return files.Access(std::string(path), rights); }));
+    return Call<void>(path, [&](FileSystem& files) { return files.Access(std::string(path), rights); });
   }
 
   Result<FileStatus> Mkdir(std::string_view path, bool parents, std::optional<uint32_t> mode,
@@ -248,17 +242,17 @@ class BlockingClient final : public AdminCalls {
 
   Result<> Rename(std::string_view from, std::string_view to, bool overwrite, const Conditions& conditions) override {
     if (auto good = CheckText("new path", to); !good) return PublicFailure(good.error());
-    return WithoutValue(Run<void>(from, [from = std::string(from), to = std::string(to), overwrite,
+    return Call<void>(from, [from = std::string(from), to = std::string(to), overwrite,
                                  c = ToProto(conditions)](FileSystem& files) {
       return files.Rename(from, to, overwrite, c);
-    }));
+    });
   }
 
   Result<> RestoreFromTrash(std::string_view trash_path, std::string_view path) override {
     if (auto good = CheckText("new path", path); !good) return PublicFailure(good.error());
-    return WithoutValue(Run<void>(trash_path, [from = std::string(trash_path), to = std::string(path)](FileSystem& files) {
+    return Call<void>(trash_path, [from = std::string(trash_path), to = std::string(path)](FileSystem& files) {
       return files.Rename(from, to, /*overwrite=*/false, {}, /*restore_parents=*/true);
-    }));
+    });
   }
 
   Result<std::string> Remove(std::string_view path, const client::RemoveOptions& options) override {
@@ -266,10 +260,8 @@ class BlockingClient final : public AdminCalls {
                                  .skip_trash = options.skip_trash,
                                  .only_inode = {},
                                  .conditions = ToProto(options.conditions)};
-    auto where = Run<std::string>(
+    return Call<std::string>(
         path, [path = std::string(path), remove](FileSystem& files) { return files.Remove(path, remove); });
-    if (!where) return PublicFailure(where.error());
-    return std::move(*where);
   }
 
   Result<FileStatus> SetTimes(std::string_view path, int64_t mtime_ns, const Conditions& conditions) override {

@@ -54,12 +54,9 @@ ClusterMargin PublicMargin(const proto::ClusterMargin& margin) {
 Result<proto::ClusterStatusResponse> AskActiveMaster(Options options) {
   options.operation_timeout_ms =
       std::min(options.operation_timeout_ms, std::max(options.connect_timeout_ms, kStatusTimeoutMs));
-  const auto loop = StartClient(options, Contact::kIfNeeded);
-  if (!loop) return PublicFailure(loop.error());
-  auto response = RunOrStop<picket::Result<proto::ClusterStatusResponse>>(
-      **loop, [](FileSystem& files) { return files.admin().ClusterStatus(/*with_gateways=*/false); });
-  if (!response) return PublicFailure(response.error());
-  return std::move(*response);
+  return ConnectAndCall<proto::ClusterStatusResponse>(
+      options, [](FileSystem& files) { return files.admin().ClusterStatus(/*with_gateways=*/false); },
+      Contact::kIfNeeded);
 }
 
 }  // namespace
@@ -94,13 +91,10 @@ Result<ClusterStatus> GetClusterStatus(const Options& options) {
 }
 
 Result<std::string> ForgetGateway(const Options& options, std::string_view address) {
-  if (const auto valid = CheckText("address", address); !valid) return PublicFailure(valid.error());
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  const auto response = RunOrStop<picket::Result<proto::ForgetGatewayResponse>>(
-      **loop, [address](FileSystem& files) { return files.admin().ForgetGateway(std::string(address)); });
-  if (!response) return PublicFailure(response.error());
-  return response->address();
+  PICKET_TRY(Published(CheckText("address", address)));
+  const auto call = [address](FileSystem& files) { return files.admin().ForgetGateway(std::string(address)); };
+  PICKET_ASSIGN(response, ConnectAndCall<proto::ForgetGatewayResponse>(options, call));
+  return response.address();
 }
 
 }  // namespace picket::client

@@ -136,10 +136,9 @@ Result<DirectoryPolicy> NameCalls::GetPolicy(std::string_view path) {
 
 Result<CodingInfo> NameCalls::SetPolicy(std::string_view path, const DirectoryDefaults& defaults,
                                         const std::optional<CodingPolicy>& coding) {
-  const auto wire = WirePolicy(coding);
-  if (!wire) return PublicFailure(wire.error());
+  PICKET_ASSIGN(wire, Published(WirePolicy(coding)));
   return PublicCodingInfo(Run<proto::CodingResponse>(path, [&](FileSystem& files) {
-    return SetCodingPolicy(&files, std::string(path), *wire, WireDefaults(defaults));
+    return SetCodingPolicy(&files, std::string(path), wire, WireDefaults(defaults));
   }));
 }
 

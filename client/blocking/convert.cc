@@ -1,7 +1,5 @@
 #include "client/blocking/convert.h"
 
-#include <algorithm>
-
 #include "client/blocking/settings.h"
 #include "common/base/ascii.h"
 #include "common/base/ids.h"

@@ -1,7 +1,6 @@
 // The master's answers as the public library's structures, and its options as the core's. Pure, but for the umask.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>

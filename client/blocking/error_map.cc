@@ -90,6 +90,10 @@ Error Public(const picket::Error& error) {
   return out;
 }
 
+std::unexpected<Error> PublicFailure(Code code, std::string message, std::string next_step) {
+  return PublicFailure(picket::Error(code, std::move(message)).WithNextStep(std::move(next_step)));
+}
+
 Error WithGuardAdvice(Error error, std::string_view advice) {
   const size_t at = error.guarded ? error.next_step.rfind(kLibraryAdvice) : std::string::npos;
   if (at != std::string::npos) error.next_step.replace(at, kLibraryAdvice.size(), "; " + std::string(advice));

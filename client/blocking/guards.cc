@@ -23,7 +23,7 @@ LockMark PublicMark(const proto::LockMarkInfo& mark) { return {mark.path(), mark
 
 Result<Guard> OnlyGuard(const Result<proto::GuardResponse>& response) {
   if (!response) return std::unexpected(response.error());
-  if (response->guards().empty()) return PublicFailure(picket::Error(Code::kInternal, "the master returned no guard"));
+  if (response->guards().empty()) return PublicFailure(Code::kInternal, "the master returned no guard");
   return PublicGuard(response->guards(0));
 }
 
@@ -33,13 +33,11 @@ Result<proto::GuardResponse> NameCalls::CallGuard(proto::GuardRequest::Action ac
                                                   proto::GuardRequest request) {
   request.set_action(action);
   request.set_path(std::string(path));
-  auto response = Run<proto::GuardResponse>(path, [&](FileSystem& files) { return files.Guard(request); });
-  if (!response) return PublicFailure(response.error());
-  return std::move(*response);
+  return Call<proto::GuardResponse>(path, [&](FileSystem& files) { return files.Guard(request); });
 }
 
 Result<Guard> NameCalls::SetGuard(std::string_view directory, std::string_view lock, bool force) {
-  if (const auto valid = CheckText("lock", lock); !valid) return PublicFailure(valid.error());
+  PICKET_TRY(Published(CheckText("lock", lock)));
   proto::GuardRequest request;
   request.set_lock(std::string(lock));
   request.set_force(force);
@@ -66,7 +64,7 @@ Result<GuardPage> NameCalls::ListGuards(std::string_view path, uint64_t cursor) 
 }
 
 Result<LockMarkPage> NameCalls::ListLockMarks(std::string_view path, std::string_view cursor) {
-  if (const auto valid = CheckText("cursor", cursor); !valid) return PublicFailure(valid.error());
+  PICKET_TRY(Published(CheckText("cursor", cursor)));
   proto::GuardRequest request;
   request.set_after_path(std::string(cursor));
   PICKET_ASSIGN(response, CallGuard(proto::GuardRequest::LIST_MARKS, path, std::move(request)));
@@ -78,10 +76,7 @@ Result<LockMarkPage> NameCalls::ListLockMarks(std::string_view path, std::string
 Result<> NameCalls::ResumeLocks() {
   proto::GuardRequest request;
   request.set_action(proto::GuardRequest::RESUME);
-  const auto response =
-      loop_->Run<picket::Result<proto::GuardResponse>>([request](FileSystem& files) { return files.Guard(request); });
-  if (!response) return PublicFailure(response.error());
-  return {};
+  return OutcomeOf(Call<proto::GuardResponse>([request](FileSystem& files) { return files.Guard(request); }));
 }
 
 Result<std::optional<LockMark>> NameCalls::ResetLockMark(std::string_view lock, std::optional<uint64_t> token) {

@@ -20,10 +20,10 @@ SpecialFile Public(const proto::SpecialFile& from) {
 
 Result<FileStatus> NameCalls::MakeNode(std::string_view path, const SpecialFile& special, const NodeOptions& options) {
   if (special.kind == SpecialKind::kNone || special.kind >= SpecialKind::kUnknown) {
-    return PublicFailure(picket::Error(Code::kInvalidArgument, "the kind of the special file is not given"));
+    return PublicFailure(Code::kInvalidArgument, "the kind of the special file is not given");
   }
   if (special.target.size() > kMaxTextBytes) {
-    return PublicFailure(picket::Error(Code::kInvalidArgument, "the target of the link is longer than 4095 bytes"));
+    return PublicFailure(Code::kInvalidArgument, "the target of the link is longer than 4095 bytes");
   }
   proto::SpecialFile wire;
   wire.set_kind(static_cast<proto::SpecialFile::Kind>(special.kind));
@@ -36,8 +36,8 @@ Result<FileStatus> NameCalls::MakeNode(std::string_view path, const SpecialFile&
 }
 
 Result<FileStatus> NameCalls::Link(std::string_view existing, std::string_view path, bool overwrite) {
-  if (auto good = CheckText("path", existing); !good) return PublicFailure(good.error());
-  if (auto good = CheckText("new path", path); !good) return PublicFailure(good.error());
+  PICKET_TRY(Published(CheckText("path", existing)));
+  PICKET_TRY(Published(CheckText("new path", path)));
   return StatusFrom(path, [&](FileSystem& files) {
     return links::Link(&files, std::string(existing), std::string(path), overwrite);
   });

@@ -137,9 +137,9 @@ std::unexpected<client::Error> NoMasterAnswers(const GroupAnswers& answers) {
     if (!cause.contains(address)) causes.append(address).append(": ");
     causes += cause;
   }
-  return PublicFailure(picket::Error(Code::kUnavailable, "no master answers: " + causes)
-                           .WithNextStep("check that picket-master runs there and that --master, PICKET_MASTER or the "
-                                         "configuration file has its address"));
+  return PublicFailure(Code::kUnavailable, "no master answers: " + causes,
+                       "check that picket-master runs there and that --master, PICKET_MASTER or the "
+                       "configuration file has its address");
 }
 
 MastersInfo MergeAnswers(const GroupAnswers& answers, const GroupStatus& best) {
@@ -234,59 +234,52 @@ picket::Result<GroupStatus> EndTerm(LoopThread* loop, const Endpoint& active, co
 }  // namespace
 
 Result<MastersInfo> ListMasters(const Options& options) {
-  const auto loop = StartGroupLoop(options);
-  if (!loop) return PublicFailure(loop.error());
-  const auto answers = RunSurvey(loop->get(), std::nullopt);
-  if (!answers) return PublicFailure(answers.error());
-  const auto* best = BestAnswer(*answers);
-  if (best == nullptr) return NoMasterAnswers(*answers);
+  PICKET_ASSIGN(loop, Published(StartGroupLoop(options)));
+  PICKET_ASSIGN(answers, Published(RunSurvey(loop.get(), std::nullopt)));
+  const auto* best = BestAnswer(answers);
+  if (best == nullptr) return NoMasterAnswers(answers);
   if (const auto at = ParseEndpoint(best->first);
       at && IsActiveMaster(*best->second) && !best->second->group().empty()) {
     [[maybe_unused]] const auto stored =
-        RunOrStop<Status>(**loop, [&](FileSystem& files) { return StoreMastersFrom(&files, *at); });
+        RunOrStop<Status>(*loop, [&](FileSystem& files) { return StoreMastersFrom(&files, *at); });
   }
-  return MergeAnswers(*answers, *best->second);
+  return MergeAnswers(answers, *best->second);
 }
 
 Result<FailoverResult> Failover(const Options& options, std::string_view to) {
   proto::FailoverRequest request;
   if (!to.empty()) {
-    if (auto good = CheckText("address", to); !good) return PublicFailure(good.error());
-    const auto successor = ParseMasterList(to, kDefaultMasterPort);
-    if (!successor) return PublicFailure(successor.error());
-    if (!successor->others.empty()) {
-      return PublicFailure(picket::Error(Code::kInvalidArgument, "only one master can take over; give one address"));
+    PICKET_TRY(Published(CheckText("address", to)));
+    PICKET_ASSIGN(successor, Published(ParseMasterList(to, kDefaultMasterPort)));
+    if (!successor.others.empty()) {
+      return PublicFailure(Code::kInvalidArgument, "only one master can take over; give one address");
     }
-    request.set_to(successor->ToString());
+    request.set_to(successor.ToString());
   }
-  const auto loop = StartGroupLoop(options);
-  if (!loop) return PublicFailure(loop.error());
-  const auto answers = RunSurvey(loop->get(), 0);
-  if (!answers) return PublicFailure(answers.error());
-  const auto* best = BestAnswer(*answers);
-  if (best == nullptr) return NoMasterAnswers(*answers);
+  PICKET_ASSIGN(loop, Published(StartGroupLoop(options)));
+  PICKET_ASSIGN(answers, Published(RunSurvey(loop.get(), 0)));
+  const auto* best = BestAnswer(answers);
+  if (best == nullptr) return NoMasterAnswers(answers);
   const GroupStatus& before = *best->second;
   const std::string& previous = before.self().address();
   if (before.group().empty()) {
-    return PublicFailure(picket::Error(Code::kUnsupported, previous + " is a single master, so it has no standby")
-                             .WithNextStep("picket-master group create makes it the first member of a group"));
+    return PublicFailure(Code::kUnsupported, previous + " is a single master, so it has no standby",
+                         "picket-master group create makes it the first member of a group");
   }
   if (!IsActiveMaster(before)) {
-    return PublicFailure(picket::Error(Code::kUnavailable, "no master is active, so none can resign")
-                             .WithNextStep("see: picket admin masters"));
+    return PublicFailure(Code::kUnavailable, "no master is active, so none can resign", "see: picket admin masters");
   }
   if (request.to() == previous) return FailoverResult{previous, previous, before.self().epoch()};
-  *request.mutable_caller() = CallerOf((*loop)->options().call());
+  *request.mutable_caller() = CallerOf(loop->options().call());
   request.set_epoch(before.self().epoch());
-  const auto after = EndTerm(loop->get(), *ParseEndpoint(best->first), request);
-  if (!after) return PublicFailure(after.error());
-  const std::string& active = after->self().address();
+  PICKET_ASSIGN(after, Published(EndTerm(loop.get(), *ParseEndpoint(best->first), request)));
+  const std::string& active = after.self().address();
   if (active == previous || (!request.to().empty() && active != request.to())) {
     const std::string instead = request.to().empty() ? "again" : "instead of " + request.to();
-    return PublicFailure(picket::Error(Code::kConflict, active + " became active " + instead)
-                             .WithNextStep("check the standbys with picket admin masters, and try again"));
+    return PublicFailure(Code::kConflict, active + " became active " + instead,
+                         "check the standbys with picket admin masters, and try again");
   }
-  return FailoverResult{previous, active, after->self().epoch()};
+  return FailoverResult{previous, active, after.self().epoch()};
 }
 
 }  // namespace picket::client

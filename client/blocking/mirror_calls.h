@@ -5,17 +5,13 @@
 #include <optional>
 #include <string>
 
+#include "client/blocking/error_map.h"
 #include "picket/client.h"
 #include "proto/guards.pb.h"
 #include "proto/mirrors.pb.h"
 #include "proto/xattr.pb.h"
 
 namespace picket::client {
-
-template <class T>
-Result<> OutcomeOf(const Result<T>& result) {
-  return result ? Result<>() : std::unexpected(result.error());
-}
 
 Result<proto::MirrorResponse> CallMaster(Client& client, const proto::MirrorRequest& request);
 Result<proto::XattrResponse> CallMaster(Client& client, const proto::XattrRequest& request);

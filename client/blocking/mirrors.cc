@@ -22,10 +22,8 @@ Task<picket::Result<proto::MirrorResponse>> CallMirror(FileSystem* files, proto:
 
 template <class Response, class Make>
 Result<Response> RunOnLoopOf(Client& client, const std::string& path, Make make) {
-  if (const auto valid = CheckText("path", path); !valid) return PublicFailure(valid.error());
-  auto response = dynamic_cast<NameCalls&>(client).client_loop().Run<picket::Result<Response>>(std::move(make));
-  if (!response) return PublicFailure(response.error());
-  return std::move(*response);
+  PICKET_TRY(Published(CheckText("path", path)));
+  return Published(dynamic_cast<NameCalls&>(client).client_loop().Run<picket::Result<Response>>(std::move(make)));
 }
 
 }  // namespace
@@ -74,9 +72,9 @@ Result<std::vector<MirrorEnd>> NameCalls::ListMirrors(std::string_view path) {
   request.set_path(std::string(path));
   std::vector<MirrorEnd> ends;
   do {
-    const auto page = Run<proto::MirrorResponse>(path, [&](FileSystem& files) { return CallMirror(&files, request); });
-    if (!page) return PublicFailure(page.error());
-    for (const proto::MirrorEnd& end : page->ends()) {
+    const auto call = [&](FileSystem& files) { return CallMirror(&files, request); };
+    PICKET_ASSIGN(page, Call<proto::MirrorResponse>(path, call));
+    for (const proto::MirrorEnd& end : page.ends()) {
       ends.push_back({.path = end.path(),
                       .is_source = end.is_source(),
                       .peer = end.peer(),
@@ -88,7 +86,7 @@ Result<std::vector<MirrorEnd>> NameCalls::ListMirrors(std::string_view path) {
                       .promoted = end.promoted(),
                       .late = end.late()});
     }
-    request.set_cursor(page->cursor());
+    request.set_cursor(page.cursor());
   } while (!request.cursor().empty());
   return ends;
 }
@@ -109,26 +107,23 @@ Result<> NameCalls::ReportMirror(MirrorEvent event, const MirrorEnd& end, uint32
   given.set_lock(end.lock);
   given.set_max_lag_ms(end.max_lag_ms);
   given.set_failure(end.failure);
-  const auto response =
-      Run<proto::MirrorResponse>(end.path, [&](FileSystem& files) { return CallMirror(&files, request); });
-  if (!response) return PublicFailure(response.error());
-  return {};
+  return OutcomeOf(
+      Call<proto::MirrorResponse>(end.path, [&](FileSystem& files) { return CallMirror(&files, request); }));
 }
 
 Result<std::string> NameCalls::GetObjectState(std::string_view path) {
   proto::XattrRequest request;
   request.set_path(std::string(path));
   request.mutable_object();
-  const auto response = Run<proto::XattrResponse>(path, [&](FileSystem& files) { return files.Xattr(request); });
-  if (!response) return PublicFailure(response.error());
-  return response->object().SerializeAsString();
+  PICKET_ASSIGN(response, Call<proto::XattrResponse>(path, [&](FileSystem& files) { return files.Xattr(request); }));
+  return response.object().SerializeAsString();
 }
 
 Result<> NameCalls::SetObjectState(std::string_view path, const std::string& state) {
   proto::XattrRequest request;
   request.set_action(proto::XattrRequest::SET_OBJECT);
   if (!request.mutable_object()->ParseFromString(state)) {
-    return PublicFailure(picket::Error(Code::kInvalidArgument, "this is not a result of GetObjectState"));
+    return PublicFailure(Code::kInvalidArgument, "this is not a result of GetObjectState");
   }
   PICKET_TRY(CallXattr(path, std::move(request)));
   return {};

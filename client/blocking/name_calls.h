@@ -89,6 +89,11 @@ class NameCalls : public Client {
     PICKET_TRY(CheckText("path", path));
     return Run<T>(std::move(make));
   }
+  // Either Run, with the library's errors.
+  template <class T, class... Arguments>
+  Result<T> Call(Arguments&&... arguments) {
+    return Published(Run<T>(std::forward<Arguments>(arguments)...));
+  }
   template <class Make>
   Result<FileStatus> StatusFrom(std::string_view path, Make make) {
     auto status = Run<proto::FileStatus>(path, std::move(make));

@@ -17,17 +17,10 @@ Result<proto::SnapshotResponse> RunSnapshotCall(ClientLoop& loop, Call call, std
   for (const picket::Status& good : {CheckText("path", path), CheckText("snapshot name", names)...}) {
     if (!good) return PublicFailure(good.error());
   }
-  auto answer = loop.Run<picket::Result<proto::SnapshotResponse>>(
+  return Published(loop.Run<picket::Result<proto::SnapshotResponse>>(
       [call = std::move(call), path = std::string(path), ... names = std::string(names)](FileSystem& files) {
         return call(files, path, names...);
-      });
-  if (!answer) return PublicFailure(answer.error());
-  return std::move(*answer);
-}
-
-Result<> WithoutResponse(const Result<proto::SnapshotResponse>& answer) {
-  if (!answer) return std::unexpected(answer.error());
-  return {};
+      }));
 }
 
 Snapshot PublicSnapshot(const proto::SnapshotInfo& info) {
@@ -49,32 +42,30 @@ Result<Snapshot> NameCalls::TakeSnapshot(std::string_view path, std::string_view
 }
 
 Result<> NameCalls::RemoveSnapshot(std::string_view path, std::string_view name) {
-  return WithoutResponse(RunSnapshotCall(*loop_, snapshots::Remove, path, name));
+  return OutcomeOf(RunSnapshotCall(*loop_, snapshots::Remove, path, name));
 }
 
 Result<> NameCalls::RenameSnapshot(std::string_view path, std::string_view name, std::string_view new_name) {
-  return WithoutResponse(RunSnapshotCall(*loop_, snapshots::Rename, path, name, new_name));
+  return OutcomeOf(RunSnapshotCall(*loop_, snapshots::Rename, path, name, new_name));
 }
 
 Result<SnapshotRestore> NameCalls::RestoreSnapshot(std::string_view source, std::string_view target, bool overwrite) {
-  for (const picket::Status& good : {CheckText("path", source), CheckText("path", target)}) {
-    if (!good) return PublicFailure(good.error());
-  }
-  const auto done = loop_->Run<picket::Result<snapshots::RestoreSummary>>(
-      [from = std::string(source), to = std::string(target), overwrite](FileSystem& files) {
-        return snapshots::Restore(&files, from, to, overwrite);
-      });
-  if (!done) return PublicFailure(done.error());
-  SnapshotRestore summary{done->restored, done->trashed, done->reassigned, done->failed, {}};
-  for (const auto& [path, error] : done->failures) summary.failures.push_back({path, Public(error)});
-  summary.omitted = done->omitted;
-  for (const auto& [path, setting] : done->omissions) summary.omissions.push_back({path, setting});
+  PICKET_TRY(Published(CheckText("path", source)));
+  PICKET_TRY(Published(CheckText("path", target)));
+  const auto call = [from = std::string(source), to = std::string(target), overwrite](FileSystem& files) {
+    return snapshots::Restore(&files, from, to, overwrite);
+  };
+  PICKET_ASSIGN(done, Call<snapshots::RestoreSummary>(call));
+  SnapshotRestore summary{done.restored, done.trashed, done.reassigned, done.failed, {}};
+  for (const auto& [path, error] : done.failures) summary.failures.push_back({path, Public(error)});
+  summary.omitted = done.omitted;
+  for (const auto& [path, setting] : done.omissions) summary.omissions.push_back({path, setting});
   return summary;
 }
 
 Result<> NameCalls::MarkSnapshottable(std::string_view path, bool marked) {
   const auto mark = [marked](FileSystem& files, const std::string& at) { return snapshots::Mark(files, at, marked); };
-  return WithoutResponse(RunSnapshotCall(*loop_, mark, path));
+  return OutcomeOf(RunSnapshotCall(*loop_, mark, path));
 }
 
 Result<SnapshotDiffPage> NameCalls::SnapshotDiff(std::string_view path, std::string_view from, std::string_view to,

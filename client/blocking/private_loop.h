@@ -6,7 +6,9 @@
 #include <optional>
 #include <utility>
 
+#include "client/blocking/error_map.h"
 #include "client/blocking/interruptible.h"
+#include "client/blocking/security/connect.h"
 
 namespace picket::client {
 
@@ -25,6 +27,19 @@ T RunOrStop(LoopThread& loop, Make make) {
   if (!ended) loop.Stop();
   if (!result) return Fail(ended.error());
   return std::move(*result);
+}
+
+// RunOrStop with the library's errors.
+template <class T, class Make>
+Result<T> CallOrStop(LoopThread& loop, Make make) {
+  return Published(RunOrStop<picket::Result<T>>(loop, std::move(make)));
+}
+
+// The same on a client that is connected for this one call.
+template <class T, class Make>
+Result<T> ConnectAndCall(const Options& options, Make make, Contact contact = Contact::kMaster) {
+  PICKET_ASSIGN(loop, Published(StartClient(options, contact)));
+  return CallOrStop<T>(*loop, std::move(make));
 }
 
 }  // namespace picket::client

@@ -16,17 +16,11 @@
 namespace picket::client {
 namespace {
 
-using SnapshotAnswer = picket::Result<proto::SnapshotResponse>;
-
 Result<proto::SnapshotResponse> CallScheduler(const Options& options, proto::SnapshotRequest request) {
-  if (const auto valid = CheckText("path", request.path()); !valid) return PublicFailure(valid.error());
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  auto response = RunOrStop<SnapshotAnswer>(**loop, [&request](FileSystem& files) {
+  PICKET_TRY(Published(CheckText("path", request.path())));
+  return ConnectAndCall<proto::SnapshotResponse>(options, [&request](FileSystem& files) {
     return request.limit() != 0 ? snapshots::AllPages(files, request) : files.Snapshot(request);
   });
-  if (!response) return PublicFailure(response.error());
-  return std::move(*response);
 }
 
 SnapshotSchedule PublicSchedule(const proto::SnapshotSchedule& one) {
@@ -37,14 +31,12 @@ SnapshotSchedule PublicSchedule(const proto::SnapshotSchedule& one) {
 
 Result<> SetSnapshotSchedule(const Options& options, std::string_view directory,
                              const std::optional<SnapshotSchedule>& schedule) {
-  const auto changed = ChangeSnapshotSchedule(options, directory, "", schedule);
-  if (!changed) return std::unexpected(changed.error());
-  return {};
+  return OutcomeOf(ChangeSnapshotSchedule(options, directory, "", schedule));
 }
 
 Result<ScheduleChange> ChangeSnapshotSchedule(const Options& options, std::string_view directory, std::string_view name,
                                               const std::optional<SnapshotSchedule>& schedule, bool prune) {
-  if (const auto valid = CheckText("schedule name", name); !valid) return PublicFailure(valid.error());
+  PICKET_TRY(Published(CheckText("schedule name", name)));
   proto::SnapshotRequest request;
   request.set_action(name.empty() ? proto::SnapshotRequest::SCHEDULE : proto::SnapshotRequest::NAMED_SCHEDULE);
   request.set_name(std::string(name));
@@ -78,51 +70,46 @@ Result<std::vector<SnapshotChange>> ExactSnapshotDiff(const Options& options, st
        {CheckText("path", path), CheckText("snapshot name", from), CheckText("snapshot name", to)}) {
     if (!valid) return PublicFailure(valid.error());
   }
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
+  PICKET_ASSIGN(loop, Published(StartClient(options, Contact::kMaster)));
   std::vector<SnapshotChange> changes;
   std::string cursor;
   do {
-    const auto page = RunOrStop<SnapshotAnswer>(**loop, [&](FileSystem& files) {
+    const auto call = [&](FileSystem& files) {
       return snapshots::ExactDiff(files, std::string(path), std::string(from), std::string(to), cursor);
-    });
-    if (!page) return PublicFailure(page.error());
-    for (const proto::SnapshotChange& change : page->changes()) changes.push_back(PublicChange(change));
-    cursor = page->cursor();
+    };
+    PICKET_ASSIGN(page, CallOrStop<proto::SnapshotResponse>(*loop, call));
+    for (const proto::SnapshotChange& change : page.changes()) changes.push_back(PublicChange(change));
+    cursor = page.cursor();
   } while (!cursor.empty() && (!only_first || changes.empty()));
   return changes;
 }
 
 Result<RestoreReport> GetRestoreReport(const Options& options) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  const auto report = RunOrStop<picket::Result<proto::RestoreReport>>(
-      **loop, [](FileSystem& files) { return files.admin().RestoreStatus(); });
-  if (!report) return PublicFailure(report.error());
-  if (report->phase() == proto::RestoreReport::NONE) {
-    return PublicFailure(
-        picket::Error(Code::kNotFound, "this cluster has not been restored with 'picket cluster restore'"));
+  const auto call = [](FileSystem& files) { return files.admin().RestoreStatus(); };
+  PICKET_ASSIGN(report, ConnectAndCall<proto::RestoreReport>(options, call));
+  if (report.phase() == proto::RestoreReport::NONE) {
+    return PublicFailure(Code::kNotFound, "this cluster has not been restored with 'picket cluster restore'");
   }
   return RestoreReport{
-      .finished = report->phase() == proto::RestoreReport::FINISHED,
-      .waiting_for = report->waiting_for(),
-      .source = report->source(),
-      .revision = report->revision(),
-      .revision_ns = report->revision_ns(),
-      .lost_changes = report->seen_revision() - std::min(report->seen_revision(), report->revision()),
-      .ended_sessions = report->ended_sessions(),
-      .adopted_chunks = report->adopted_chunks(),
-      .unquarantined_chunks = report->unquarantined_chunks(),
-      .found_files = report->found_files(),
-      .missing_chunks = report->missing_chunks(),
-      .unadopted_replicas = report->unadopted_replicas(),
-      .damaged_files = {report->damaged_files().begin(), report->damaged_files().end()},
-      .reverted_files = {report->reverted_files().begin(), report->reverted_files().end()},
-      .absent_servers = {report->absent_servers().begin(), report->absent_servers().end()},
-      .warnings = {report->warnings().begin(), report->warnings().end()},
-      .text = DescribeRestore(*report),
-      .guards = report->guards(),
-      .guarded_directories = {report->guarded_directories().begin(), report->guarded_directories().end()}};
+      .finished = report.phase() == proto::RestoreReport::FINISHED,
+      .waiting_for = report.waiting_for(),
+      .source = report.source(),
+      .revision = report.revision(),
+      .revision_ns = report.revision_ns(),
+      .lost_changes = report.seen_revision() - std::min(report.seen_revision(), report.revision()),
+      .ended_sessions = report.ended_sessions(),
+      .adopted_chunks = report.adopted_chunks(),
+      .unquarantined_chunks = report.unquarantined_chunks(),
+      .found_files = report.found_files(),
+      .missing_chunks = report.missing_chunks(),
+      .unadopted_replicas = report.unadopted_replicas(),
+      .damaged_files = {report.damaged_files().begin(), report.damaged_files().end()},
+      .reverted_files = {report.reverted_files().begin(), report.reverted_files().end()},
+      .absent_servers = {report.absent_servers().begin(), report.absent_servers().end()},
+      .warnings = {report.warnings().begin(), report.warnings().end()},
+      .text = DescribeRestore(report),
+      .guards = report.guards(),
+      .guarded_directories = {report.guarded_directories().begin(), report.guarded_directories().end()}};
 }
 
 }  // namespace picket::client

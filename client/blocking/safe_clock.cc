@@ -1,5 +1,4 @@
 // The library's call for AGE_CLOCK.
-#include "client/blocking/error_map.h"
 #include "client/blocking/name_calls.h"
 #include "proto/operations.pb.h"
 
@@ -17,15 +16,14 @@ Task<picket::Result<proto::AgeClockResponse>> CallAgeClock(FileSystem* files, Cl
 }  // namespace
 
 Result<ClockStatus> NameCalls::SafeClock(ClockAction action) {
-  const auto response = loop_->Run<picket::Result<proto::AgeClockResponse>>(
-      [action](FileSystem& files) { return CallAgeClock(&files, action); });
-  if (!response) return PublicFailure(response.error());
-  ClockStatus status{.master_ns = response->wall_ns(),
-                     .safe_ns = response->safe_ns(),
-                     .hosts = response->hosts(),
-                     .agreeing_hosts = response->agreeing_hosts(),
-                     .moved_ns = response->moved_ns()};
-  if (response->has_accepted_in_ms()) status.accepted_in_ms = response->accepted_in_ms();
+  const auto call = [action](FileSystem& files) { return CallAgeClock(&files, action); };
+  PICKET_ASSIGN(response, Call<proto::AgeClockResponse>(call));
+  ClockStatus status{.master_ns = response.wall_ns(),
+                     .safe_ns = response.safe_ns(),
+                     .hosts = response.hosts(),
+                     .agreeing_hosts = response.agreeing_hosts(),
+                     .moved_ns = response.moved_ns()};
+  if (response.has_accepted_in_ms()) status.accepted_in_ms = response.accepted_in_ms();
   return status;
 }
 

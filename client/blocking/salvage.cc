@@ -40,41 +40,35 @@ Result<std::vector<LostRange>> SalvageAll(LoopThread& loop, SalvagingReader* rea
                                           const std::function<Result<>(std::string_view)>& take) {
   std::vector<LostRange> lost;
   for (uint64_t end = 0;;) {
-    const auto piece = RunOrStop<picket::Result<SalvagedPiece>>(loop, [reader](FileSystem&) { return reader->Next(); });
-    if (!piece) return PublicFailure(piece.error());
-    if (piece->data.empty()) {
+    PICKET_ASSIGN(piece, CallOrStop<SalvagedPiece>(loop, [reader](FileSystem&) { return reader->Next(); }));
+    if (piece.data.empty()) {
       if (reader->end_is_unknown()) lost.push_back({.offset = end, .length = 0, .may_return = true});
       return lost;
     }
-    end += piece->data.size();
-    for (const uint64_t at : piece->lost) {
-      AddLostRange({.offset = at, .length = std::min(kBlockSize, end - at), .may_return = !piece->final}, &lost);
+    end += piece.data.size();
+    for (const uint64_t at : piece.lost) {
+      AddLostRange({.offset = at, .length = std::min(kBlockSize, end - at), .may_return = !piece.final}, &lost);
     }
-    PICKET_TRY(take(piece->data.view()));
+    PICKET_TRY(take(piece.data.view()));
   }
 }
 
 Result<bool> CallMendChunk(const Options& options, uint64_t chunk, uint64_t source, bool recover = false) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  const auto response = RunOrStop<picket::Result<proto::MendChunkResponse>>(
-      **loop, [=](FileSystem& files) { return files.admin().MendChunk(chunk, source, recover); });
-  if (!response) return PublicFailure(response.error());
-  return response->needed();
+  const auto call = [=](FileSystem& files) { return files.admin().MendChunk(chunk, source, recover); };
+  PICKET_ASSIGN(response, ConnectAndCall<proto::MendChunkResponse>(options, call));
+  return response.needed();
 }
 
 }  // namespace
 
 Result<std::vector<LostRange>> SalvageFile(const Options& options, const FileStatus& file,
                                            const std::function<Result<>(std::string_view)>& take) {
-  if (const auto valid = CheckText("path", file.path); !valid) return PublicFailure(valid.error());
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  auto reader = RunOrStop<picket::Result<std::unique_ptr<SalvagingReader>>>(
-      **loop, [&file](FileSystem& files) { return OpenForSalvage(&files, file.path, file.inode); });
-  if (!reader) return PublicFailure(reader.error());
-  auto lost = SalvageAll(**loop, reader->get(), take);
-  (*loop)->Dispose(std::move(*reader));
+  PICKET_TRY(Published(CheckText("path", file.path)));
+  PICKET_ASSIGN(loop, Published(StartClient(options, Contact::kMaster)));
+  const auto call = [&file](FileSystem& files) { return OpenForSalvage(&files, file.path, file.inode); };
+  PICKET_ASSIGN(reader, CallOrStop<std::unique_ptr<SalvagingReader>>(*loop, call));
+  auto lost = SalvageAll(*loop, reader.get(), take);
+  loop->Dispose(std::move(reader));
   return lost;
 }
 
@@ -85,10 +79,8 @@ Result<bool> RecoverDamagedChunk(const Options& options, uint64_t chunk) {
 }
 
 Result<> MendChunk(const Options& options, uint64_t chunk, uint64_t source) {
-  if (source == 0) return PublicFailure(picket::Error(Code::kInvalidArgument, "0 is not the ID of a chunk"));
-  const auto mended = CallMendChunk(options, chunk, source);
-  if (!mended) return std::unexpected(mended.error());
-  return {};
+  if (source == 0) return PublicFailure(Code::kInvalidArgument, "0 is not the ID of a chunk");
+  return OutcomeOf(CallMendChunk(options, chunk, source));
 }
 
 }  // namespace picket::client

@@ -3,7 +3,6 @@
 
 #include "client/blocking/error_map.h"
 #include "client/blocking/private_loop.h"
-#include "client/blocking/security/connect.h"
 #include "client/blocking/text_checks.h"
 #include "client/core/user_load_calls.h"
 
@@ -28,34 +27,28 @@ std::vector<UserLoad> PublicUserLoads(const google::protobuf::RepeatedPtrField<p
 }  // namespace
 
 Result<TopUsers> GetTopUsers(const Options& options) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  const auto response = RunOrStop<picket::Result<proto::TopUsersResponse>>(
-      **loop, [](FileSystem& files) { return CallTopUsers(&files); });
-  if (!response) return PublicFailure(response.error());
+  const auto call = [](FileSystem& files) { return CallTopUsers(&files); };
+  PICKET_ASSIGN(response, ConnectAndCall<proto::TopUsersResponse>(options, call));
   TopUsers top;
-  top.master = PublicUserLoads(response->master());
-  top.disks = PublicUserLoads(response->disks());
-  top.gateways = PublicUserLoads(response->gateways());
-  for (const proto::UserLimit& limit : response->limits()) top.limits.push_back(PublicUserLimit(limit));
-  top.all_users = response->all_users();
+  top.master = PublicUserLoads(response.master());
+  top.disks = PublicUserLoads(response.disks());
+  top.gateways = PublicUserLoads(response.gateways());
+  for (const proto::UserLimit& limit : response.limits()) top.limits.push_back(PublicUserLimit(limit));
+  top.all_users = response.all_users();
   return top;
 }
 
 Result<UserLimit> SetUserLimit(const Options& options, const UserLimit& change) {
-  if (const auto valid = CheckText("user", change.user); !valid) return PublicFailure(valid.error());
+  PICKET_TRY(Published(CheckText("user", change.user)));
   proto::UserLimit limit;
   limit.set_user(change.user);
   if (change.weight) limit.set_weight(*change.weight);
   if (change.requests) limit.set_requests(*change.requests);
   if (change.disk_percent) limit.set_disk_percent(*change.disk_percent);
   if (change.streams) limit.set_streams(*change.streams);
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  const auto response = RunOrStop<picket::Result<proto::UserLimitResponse>>(
-      **loop, [limit](FileSystem& files) { return CallUserLimit(&files, limit); });
-  if (!response) return PublicFailure(response.error());
-  return PublicUserLimit(response->limit());
+  const auto call = [limit](FileSystem& files) { return CallUserLimit(&files, limit); };
+  PICKET_ASSIGN(response, ConnectAndCall<proto::UserLimitResponse>(options, call));
+  return PublicUserLimit(response.limit());
 }
 
 }  // namespace picket::client

@@ -31,7 +31,7 @@ Volume PublicVolume(const proto::VolumeInfo& info) {
 Result<Volume> OnlyVolume(const Result<proto::VolumeResponse>& response) {
   if (!response) return std::unexpected(response.error());
   if (!response->volumes().empty()) return PublicVolume(response->volumes(0));
-  return PublicFailure(picket::Error(Code::kNotFound, "the volume has been removed since"));
+  return PublicFailure(Code::kNotFound, "the volume has been removed since");
 }
 
 }  // namespace
@@ -39,14 +39,11 @@ Result<Volume> OnlyVolume(const Result<proto::VolumeResponse>& response) {
 Result<proto::VolumeResponse> NameCalls::CallVolume(proto::VolumeRequest::Action action, std::string_view name,
                                                     proto::VolumeRequest request) {
   for (const std::string_view text : {name, std::string_view(request.id()), std::string_view(request.host())}) {
-    if (const auto valid = CheckText("name or ID", text); !valid) return PublicFailure(valid.error());
+    PICKET_TRY(Published(CheckText("name or ID", text)));
   }
   request.set_action(action);
   request.set_name(std::string(name));
-  auto response =
-      Run<proto::VolumeResponse>(kVolumesPath, [&](FileSystem& files) { return volumes::Call(&files, request); });
-  if (!response) return PublicFailure(response.error());
-  return std::move(*response);
+  return Call<proto::VolumeResponse>(kVolumesPath, [&](FileSystem& files) { return volumes::Call(&files, request); });
 }
 
 Result<Volume> NameCalls::CreateVolume(std::string_view name, const VolumeOptions& options) {
@@ -75,24 +72,22 @@ Result<Volume> NameCalls::ResizeVolume(std::string_view name, uint64_t size) {
 }
 
 Result<std::optional<Volume>> NameCalls::RemoveVolume(std::string_view name) {
-  if (const auto valid = CheckText("name", name); !valid) return PublicFailure(valid.error());
-  const auto response = Run<proto::VolumeResponse>(
-      kVolumesPath, [&](FileSystem& files) { return volumes::Remove(&files, std::string(name)); });
-  if (!response) return PublicFailure(response.error());
-  if (response->volumes().empty() || response->volumes(0).state() != proto::VolumeInfo::REMOVED) return std::nullopt;
-  return PublicVolume(response->volumes(0));
+  PICKET_TRY(Published(CheckText("name", name)));
+  const auto call = [&](FileSystem& files) { return volumes::Remove(&files, std::string(name)); };
+  PICKET_ASSIGN(response, Call<proto::VolumeResponse>(kVolumesPath, call));
+  if (response.volumes().empty() || response.volumes(0).state() != proto::VolumeInfo::REMOVED) return std::nullopt;
+  return PublicVolume(response.volumes(0));
 }
 
 Result<Volume> NameCalls::CloneVolume(std::string_view source, std::string_view name,
                                       const VolumeCloneOptions& options) {
   for (const std::string_view text : {source, name, std::string_view(options.snapshot)}) {
-    if (const auto valid = CheckText("name", text); !valid) return PublicFailure(valid.error());
+    PICKET_TRY(Published(CheckText("name", text)));
   }
   const volumes::CloneSpec spec{std::string(source), options.snapshot, std::string(name), options.size, options.shared};
-  auto response =
-      Run<proto::VolumeResponse>(kVolumesPath, [&](FileSystem& files) { return volumes::Clone(&files, spec); });
-  if (!response) return PublicFailure(response.error());
-  return OnlyVolume(std::move(*response));
+  const auto call = [&](FileSystem& files) { return volumes::Clone(&files, spec); };
+  PICKET_ASSIGN(response, Call<proto::VolumeResponse>(kVolumesPath, call));
+  return OnlyVolume(std::move(response));
 }
 
 Result<Volume> NameCalls::GrantVolume(std::string_view name, std::string_view host, std::string_view id) {
@@ -105,9 +100,7 @@ Result<Volume> NameCalls::GrantVolume(std::string_view name, std::string_view ho
 Result<> NameCalls::RevokeVolume(std::string_view name, std::string_view id) {
   proto::VolumeRequest request;
   request.set_id(std::string(id));
-  const auto response = CallVolume(proto::VolumeRequest::REVOKE, name, std::move(request));
-  if (!response) return std::unexpected(response.error());
-  return {};
+  return OutcomeOf(CallVolume(proto::VolumeRequest::REVOKE, name, std::move(request)));
 }
 
 }  // namespace picket::client

@@ -52,8 +52,8 @@ std::string_view WatchKindName(WatchKind kind) {
 }
 
 Result<WatchPage> WatchPath(LoopThread& loop, std::string_view path, const WatchOptions& options) {
-  if (auto good = CheckText("path", path); !good) return PublicFailure(good.error());
-  if (auto good = CheckText("cursor", options.cursor); !good) return PublicFailure(good.error());
+  PICKET_TRY(Published(CheckText("path", path)));
+  PICKET_TRY(Published(CheckText("cursor", options.cursor)));
   WatchQuery request{std::string(path), options.recursive, options.cursor};
   const Mono until = posix::Loop::Now() + std::chrono::milliseconds(options.wait_ms);
   for (;;) {

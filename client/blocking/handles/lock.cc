@@ -91,10 +91,8 @@ std::optional<Error> BlockingLock::lost() {
 }
 
 Result<> BlockingLock::Release() {
-  auto released = RunInterruptibly<Status>(
-      *loop_, [this](FileSystem&) { return LockSession::Release(session_, loop_->options().operation_timeout); });
-  if (!released) return PublicFailure(released.error());
-  return {};
+  return Published(RunInterruptibly<Status>(
+      *loop_, [this](FileSystem&) { return LockSession::Release(session_, loop_->options().operation_timeout); }));
 }
 
 }  // namespace picket::client

@@ -48,18 +48,14 @@ Result<> BlockingRandomWriter::WriteAt(uint64_t offset, const void* data, size_t
 }
 
 Result<> BlockingRandomWriter::Flush() {
-  auto done = Run<void>([file = file_.get()](FileSystem&) { return file->Flush(); });
-  if (!done) return PublicFailure(done.error());
-  return {};
+  return Published(Run<void>([file = file_.get()](FileSystem&) { return file->Flush(); }));
 }
 
 Result<> BlockingRandomWriter::Sync() {
-  auto done = Run<void>([this](FileSystem& files) {
+  return Published(Run<void>([this](FileSystem& files) {
     if (!publisher_) publisher_ = std::make_shared<LengthPublisher>(files, file_->status());
     return SyncAndPublish(file_.get(), publisher_, end_);
-  });
-  if (!done) return PublicFailure(done.error());
-  return {};
+  }));
 }
 
 Result<FileStatus> BlockingRandomWriter::Close() {

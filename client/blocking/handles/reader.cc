@@ -140,16 +140,12 @@ Result<> BlockingReader::Seek(uint64_t offset) {
       co_return Status();
     }
   };
-  auto status =
-      loop_->thread()->Run<Status>([file = file_.get(), offset](FileSystem&) { return SeekTask::Run(file, offset); });
-  if (!status) return PublicFailure(status.error());
-  return {};
+  return Published(
+      loop_->thread()->Run<Status>([file = file_.get(), offset](FileSystem&) { return SeekTask::Run(file, offset); }));
 }
 
 Result<uint64_t> BlockingReader::Length() {
-  auto length = Run<uint64_t>([this] { return file_->Length(); });
-  if (!length) return PublicFailure(length.error());
-  return *length;
+  return Published(Run<uint64_t>([this] { return file_->Length(); }));
 }
 
 }  // namespace picket::client

@@ -9,9 +9,7 @@ namespace picket::client {
 Result<uint64_t> BlockingRecordAppender::Append(std::string_view record, bool sync) {
   const Buffer bytes = loop_->Copy(record);
   const auto append = [&](FileSystem&) { return appender_->Append(bytes, sync); };
-  auto offset = RunInterruptibly<picket::Result<uint64_t>>(*loop_, std::cref(append));
-  if (!offset) return PublicFailure(offset.error());
-  return *offset;
+  return Published(RunInterruptibly<picket::Result<uint64_t>>(*loop_, std::cref(append)));
 }
 
 std::vector<Result<uint64_t>> BlockingRecordAppender::AppendAll(const std::vector<std::string>& records, bool sync) {
@@ -33,17 +31,13 @@ std::vector<Result<uint64_t>> BlockingRecordAppender::AppendAll(const std::vecto
 }
 
 Result<> BlockingRecordAppender::Flush() {
-  auto flushed =
-      RunInterruptibly<Status>(*loop_, [this](FileSystem&) { return KeepingAlive(appender_, appender_->Flush()); });
-  if (!flushed) return PublicFailure(flushed.error());
-  return {};
+  return Published(
+      RunInterruptibly<Status>(*loop_, [this](FileSystem&) { return KeepingAlive(appender_, appender_->Flush()); }));
 }
 
 Result<> BlockingRecordAppender::Close() {
-  auto closed =
-      RunInterruptibly<Status>(*loop_, [this](FileSystem&) { return KeepingAlive(appender_, appender_->Close()); });
-  if (!closed) return PublicFailure(closed.error());
-  return {};
+  return Published(
+      RunInterruptibly<Status>(*loop_, [this](FileSystem&) { return KeepingAlive(appender_, appender_->Close()); }));
 }
 
 // ---- reading ---------------------------------------------------------------------------------------
@@ -96,9 +90,8 @@ Result<> BlockingRecordReader::Seek(uint64_t offset) {
       co_return Status();
     }
   };
-  auto done = loop_->Run<Status>([reader = reader_.get(), offset](FileSystem&) { return There::Go(reader, offset); });
-  if (!done) return PublicFailure(done.error());
-  return {};
+  return Published(
+      loop_->Run<Status>([reader = reader_.get(), offset](FileSystem&) { return There::Go(reader, offset); }));
 }
 
 }  // namespace picket::client

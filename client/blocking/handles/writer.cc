@@ -207,9 +207,7 @@ Result<> BlockingWriter::Sync() {
 
 Result<> BlockingWriter::SyncAndPublishLength() {
   if (auto synced = Pass(&FileWriter::Sync); !synced) return synced;
-  auto status = Run<void>([&](FileSystem& files) { return file_->PublishLength(files); });
-  if (!status) return PublicFailure(status.error());
-  return {};
+  return Published(Run<void>([&](FileSystem& files) { return file_->PublishLength(files); }));
 }
 
 Result<FileStatus> BlockingWriter::Close() {
@@ -250,8 +248,7 @@ Result<> BlockingWriter::Abandon() {
   if (!status && status.error().code == Code::kInvalidArgument) return PublicFailure(status.error());
   TakeGathered();
   Ends(picket::Error(Code::kInvalidArgument, path_ + ": the writer was abandoned"));
-  if (!status) return PublicFailure(status.error());
-  return {};
+  return Published(std::move(status));
 }
 
 }  // namespace picket::client

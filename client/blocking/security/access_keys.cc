@@ -68,40 +68,37 @@ picket::Status CheckIsKeyId(const Options& options, std::string_view id) {
 }  // namespace
 
 Result<IssuedAccessKey> CreateAccessKey(const Options& options, const AccessKeyOptions& key) {
-  const auto response = IssueKey(options, key, {});
-  if (!response) return PublicFailure(response.error());
-  return IssuedAccessKey{PublicAccessKey(response->token()), response->password()};
+  PICKET_ASSIGN(response, Published(IssueKey(options, key, {})));
+  return IssuedAccessKey{PublicAccessKey(response.token()), response.password()};
 }
 
 Result<AccessKeyInfo> ImportAccessKey(const Options& options, std::string_view id, std::string_view secret,
                                       const AccessKeyOptions& key) {
   if (const auto valid = CheckAccessKeyId(id); !valid) {
-    return PublicFailure(picket::Error(Code::kInvalidArgument, valid.error().message));
+    return PublicFailure(Code::kInvalidArgument, valid.error().message);
   }
   proto::DelegationRequest request;
   request.set_access_key_id(std::string(id));
   request.set_secret(std::string(secret));
-  const auto response = IssueKey(options, key, std::move(request));
-  if (!response) return PublicFailure(response.error());
-  return PublicAccessKey(response->token());
+  PICKET_ASSIGN(response, Published(IssueKey(options, key, std::move(request))));
+  return PublicAccessKey(response.token());
 }
 
 Result<std::vector<AccessKeyInfo>> ListAccessKeys(const Options& options, std::string_view user) {
-  const auto rows = ListDelegations(options, proto::DelegationRequest::LIST_ACCESS_KEYS, user);
-  if (!rows) return PublicFailure(rows.error());
+  PICKET_ASSIGN(rows, Published(ListDelegations(options, proto::DelegationRequest::LIST_ACCESS_KEYS, user)));
   std::vector<AccessKeyInfo> keys;
-  for (const proto::DelegationToken& row : *rows) keys.push_back(PublicAccessKey(row));
+  keys.reserve(rows.size());
+  for (const proto::DelegationToken& row : rows) keys.push_back(PublicAccessKey(row));
   return keys;
 }
 
 Result<AccessKeyInfo> RemoveAccessKey(const Options& options, std::string_view id) {
-  if (const auto valid = CheckIsKeyId(options, id); !valid) return PublicFailure(valid.error());
+  PICKET_TRY(Published(CheckIsKeyId(options, id)));
   proto::DelegationRequest request;
   request.set_action(proto::DelegationRequest::CANCEL_ACCESS_KEY);
   request.set_access_key_id(std::string(id));
-  const auto response = SendDelegation(options, request);
-  if (!response) return PublicFailure(response.error());
-  return PublicAccessKey(response->token());
+  PICKET_ASSIGN(response, Published(SendDelegation(options, request)));
+  return PublicAccessKey(response.token());
 }
 
 }  // namespace picket::client

@@ -53,9 +53,9 @@ Result<std::vector<proto::ImportedUser>> UsersToPrune(const Options& options, co
   }
   // getent succeeds with only the local accounts while a directory service is down.
   if (how.force || how.dry_run || gone.size() <= std::max(kPrunedWithoutForce, imported / 2)) return gone;
-  return PublicFailure(
-      picket::Error(Code::kConflict, fmt::format("{} of the {} imported users would be revoked", gone.size(), imported))
-          .WithNextStep("check that the list is complete; --dry-run shows them, and --force revokes them"));
+  return PublicFailure(Code::kConflict,
+                       fmt::format("{} of the {} imported users would be revoked", gone.size(), imported),
+                       "check that the list is complete; --dry-run shows them, and --force revokes them");
 }
 
 picket::Status SendImports(LoopThread* loop, std::span<const proto::ImportedUser> users, int page_users, bool dry_run,
@@ -94,10 +94,9 @@ Result<std::vector<ImportResult>> ImportUsers(const Options& options, const std:
     users.back().mutable_groups()->Assign(account.groups.begin(), account.groups.end());
   }
   PICKET_ASSIGN(gone, UsersToPrune(options, present, how));
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  auto sent = SendImports(loop->get(), users, kImportPageUsers, how.dry_run, &results);
-  if (sent) sent = SendImports(loop->get(), gone, kPrunePageUsers, how.dry_run, &results);
+  PICKET_ASSIGN(loop, Published(StartClient(options, Contact::kMaster)));
+  auto sent = SendImports(loop.get(), users, kImportPageUsers, how.dry_run, &results);
+  if (sent) sent = SendImports(loop.get(), gone, kPrunePageUsers, how.dry_run, &results);
   if (!sent) return PublicFailure(sent.error());
   return results;
 }

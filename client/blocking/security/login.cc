@@ -288,19 +288,11 @@ picket::Result<std::string> ChooseForLogout(const Options& options, std::string_
                   .WithNextStep("give the ID of one; they are the names in " + CredentialStore()));
 }
 
-template <class T>
-Result<T> Published(picket::Result<T> result) {
-  if (!result) return PublicFailure(result.error());
-  return std::move(*result);
-}
-
 }  // namespace
 
 Result<Identity> WhoAmI(const Options& options) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  return Published(RunOrStop<picket::Result<Identity>>(
-      **loop, [&](FileSystem& files) { return AskWhoAmI(&files, (*loop)->keeper()); }));
+  PICKET_ASSIGN(loop, Published(StartClient(options, Contact::kMaster)));
+  return CallOrStop<Identity>(*loop, [&](FileSystem& files) { return AskWhoAmI(&files, loop->keeper(); }));
 }
 
 Result<Identity> Login(const LoginOptions& options) { return Published(ObtainCredentials(options)); }
@@ -313,7 +305,7 @@ Result<std::string> Logout(const Options& options, std::string_view cluster_id) 
   const auto directory = ChooseForLogout(options, cluster_id);
   std::error_code error;
   if (directory) std::filesystem::remove_all(*directory, error);  // of a link, only the link
-  if (error) return PublicFailure(picket::Error(Code::kPermissionDenied, *directory + ": " + error.message()));
+  if (error) return PublicFailure(Code::kPermissionDenied, *directory + ": " + error.message());
   return Published(directory);
 }
 

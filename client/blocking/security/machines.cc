@@ -77,92 +77,79 @@ Result<MachineInvitation> InviteMachines(const Options& options, const std::vect
   MachineRequest request;
   request.set_action(MachineRequest::INVITE);
   for (const std::string& name : roles) {
-    const auto role = ParseMachineRole(name);
-    if (!role) return PublicFailure(role.error());
-    request.add_roles(*role);
+    PICKET_ASSIGN(role, Published(ParseMachineRole(name)));
+    request.add_roles(role);
   }
   request.set_count(count);
   request.set_lifetime_ms(lifetime_ms);
-  const MachineAnswer answer = AdministerMachines(options, std::move(request));
-  if (!answer) return PublicFailure(answer.error());
-  if (answer->invitations().empty())
-    return PublicFailure(picket::Error(Code::kCorrupt, "the master sent no invitation"));
-  MachineInvitation invitation = PublicInvitation(answer->invitations(0));
-  invitation.text = answer->text();
+  PICKET_ASSIGN(answer, Published(AdministerMachines(options, std::move(request))));
+  if (answer.invitations().empty()) return PublicFailure(Code::kCorrupt, "the master sent no invitation");
+  MachineInvitation invitation = PublicInvitation(answer.invitations(0));
+  invitation.text = answer.text();
   return invitation;
 }
 
 Result<std::vector<MachineInvitation>> ListMachineInvitations(const Options& options) {
   std::vector<MachineInvitation> all;
   for (MachineRequest request;; request.set_id(all.back().id)) {
-    const MachineAnswer page = AdministerMachines(options, request);
-    if (!page) return PublicFailure(page.error());
-    for (const auto& row : page->invitations()) all.push_back(PublicInvitation(row));
-    if (!page->more() || page->invitations().empty()) return all;
+    PICKET_ASSIGN(page, Published(AdministerMachines(options, request)));
+    for (const auto& row : page.invitations()) all.push_back(PublicInvitation(row));
+    if (!page.more() || page.invitations().empty()) return all;
   }
 }
 
 Result<> WithdrawMachineInvitation(const Options& options, std::string_view id) {
-  if (const auto good = CheckText("ID", id); !good) return PublicFailure(good.error());
+  PICKET_TRY(Published(CheckText("ID", id)));
   MachineRequest request;
   request.set_action(MachineRequest::WITHDRAW);
   request.set_id(std::string(id));
-  const MachineAnswer answer = AdministerMachines(options, std::move(request));
-  if (!answer) return PublicFailure(answer.error());
-  return {};
+  return OutcomeOf(Published(AdministerMachines(options, std::move(request))));
 }
 
 Result<MasterRemoval> RemoveMaster(const Options& options, std::string_view address, bool dry_run) {
-  const auto master = OneMasterAddress(address);
-  if (!master) return PublicFailure(master.error());
+  PICKET_ASSIGN(master, Published(OneMasterAddress(address)));
   MachineRequest request;
   request.set_action(MachineRequest::REMOVE_MASTER);
-  request.set_master(*master);
+  request.set_master(master);
   request.set_dry_run(dry_run);
-  const MachineAnswer answer = AdministerMachines(options, std::move(request));
-  if (!answer) return PublicFailure(answer.error());
-  return MasterRemoval{.masters = {answer->masters().begin(), answer->masters().end()},
-                       .etcd_member = answer->etcd_member(),
-                       .warnings = {answer->warnings().begin(), answer->warnings().end()}};
+  PICKET_ASSIGN(answer, Published(AdministerMachines(options, std::move(request))));
+  return MasterRemoval{.masters = {answer.masters().begin(), answer.masters().end()},
+                       .etcd_member = answer.etcd_member(),
+                       .warnings = {answer.warnings().begin(), answer.warnings().end()}};
 }
 
 Result<JoinOffer> CheckMachineInvitation(const JoiningMachine& machine) {
   proto::JoinClusterRequest request;
   if (!machine.master_address.empty()) {
-    const auto master = OneMasterAddress(machine.master_address);
-    if (!master) return PublicFailure(master.error());
+    PICKET_ASSIGN(master, Published(OneMasterAddress(machine.master_address)));
     request.set_role(proto::Principal::MASTER);
-    request.set_master(*master);
+    request.set_master(master);
   }
-  const JoinAnswer answer = AskToJoin(machine, std::move(request));
-  if (!answer) return PublicFailure(answer.error());
+  PICKET_ASSIGN(answer, Published(AskToJoin(machine, std::move(request))));
   JoinOffer offer{.cluster_id = ParseMachineInvitation(machine.invitation, "")->cluster(),
-                  .master_time_ns = answer->now_ns(),
-                  .expires_ns = answer->expires_ns(),
-                  .masters = answer->masters(),
-                  .software = answer->software(),
-                  .etcd = {answer->etcd().begin(), answer->etcd().end()},
-                  .etcd_managed = answer->etcd_managed(),
-                  .waiting_for = answer->waiting_for(),
-                  .etcd_version = answer->etcd_version(),
-                  .group_id = answer->group()};
-  for (const int role : answer->roles()) offer.roles.emplace_back(MachineRoleName(role));
+                  .master_time_ns = answer.now_ns(),
+                  .expires_ns = answer.expires_ns(),
+                  .masters = answer.masters(),
+                  .software = answer.software(),
+                  .etcd = {answer.etcd().begin(), answer.etcd().end()},
+                  .etcd_managed = answer.etcd_managed(),
+                  .waiting_for = answer.waiting_for(),
+                  .etcd_version = answer.etcd_version(),
+                  .group_id = answer.group()};
+  for (const int role : answer.roles()) offer.roles.emplace_back(MachineRoleName(role));
   return offer;
 }
 
 Result<std::string> RedeemMachineInvitation(const JoiningMachine& machine, std::string_view role) {
-  const auto parsed = ParseMachineRole(role);
-  if (!parsed) return PublicFailure(parsed.error());
-  if (*parsed == proto::Principal::MASTER) {
-    return PublicFailure(
-        picket::Error(Code::kInvalidArgument, "a master joins with 'picket-master group join --join'"));
+  PICKET_ASSIGN(parsed, Published(ParseMachineRole(role)));
+  if (parsed == proto::Principal::MASTER) {
+    return PublicFailure(Code::kInvalidArgument, "a master joins with 'picket-master group join --join'");
   }
   proto::JoinClusterRequest request;
   request.set_action(proto::JoinClusterRequest::REDEEM);
-  request.set_role(*parsed);
-  const JoinAnswer answer = AskToJoin(machine, std::move(request));
-  if (!answer) return PublicFailure(answer.error());
-  return answer->invitation();
+  request.set_role(parsed);
+  PICKET_ASSIGN(answer, Published(AskToJoin(machine, std::move(request))));
+  return answer.invitation();
 }
 
 }  // namespace picket::client

@@ -95,10 +95,9 @@ Result<SecurityStatus> StatusOf(const AdminAnswer& answer) {
 }
 
 Result<SecurityStatus> ChangeAndAwait(const Options& options, const AdminRequest& request) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
-  if (const AdminAnswer changed = SendAdmin(loop->get(), request); !changed) return PublicFailure(changed.error());
-  return StatusOf(AwaitSecurityState(loop->get(), proto::SecurityState::OFFERED));
+  PICKET_ASSIGN(loop, Published(StartClient(options, Contact::kMaster)));
+  PICKET_TRY(Published(SendAdmin(loop.get(), request)));
+  return StatusOf(AwaitSecurityState(loop.get(), proto::SecurityState::OFFERED));
 }
 
 Result<SecurityStatus> AddAuthority(const Options& options, AdminRequest::Action action) {
@@ -168,16 +167,14 @@ Result<std::string> InviteMany(const Options& options, std::string_view host) {
 }
 
 Result<std::vector<Principal>> ListPrincipals(const Options& options) {
-  const auto loop = StartClient(options, Contact::kMaster);
-  if (!loop) return PublicFailure(loop.error());
+  PICKET_ASSIGN(loop, Published(StartClient(options, Contact::kMaster)));
   std::vector<Principal> all;
   for (AdminRequest request = RequestTo(AdminRequest::LIST);;) {
-    const AdminAnswer page = SendAdmin(loop->get(), request);
-    if (!page) return PublicFailure(page.error());
-    for (const proto::Principal& principal : page->principals()) all.push_back(PublicPrincipal(principal));
-    if (!page->more() || page->principals().empty()) return all;
-    request.mutable_principal()->set_role(page->principals().rbegin()->role());
-    request.mutable_principal()->set_name(page->principals().rbegin()->name());
+    PICKET_ASSIGN(page, Published(SendAdmin(loop.get(), request)));
+    for (const proto::Principal& principal : page.principals()) all.push_back(PublicPrincipal(principal));
+    if (!page.more() || page.principals().empty()) return all;
+    request.mutable_principal()->set_role(page.principals().rbegin()->role());
+    request.mutable_principal()->set_name(page.principals().rbegin()->name());
   }
 }
 
@@ -187,24 +184,20 @@ Result<> Revoke(const Options& options, std::string_view role, std::string_view 
 
 Result<> Revoke(const Options& options, std::string_view role, std::string_view name, uint64_t serial, bool force,
                 bool keep_tokens) {
-  auto request = RequestAbout(AdminRequest::REVOKE, {std::string(role), std::string(name)}, force);
-  if (!request) return PublicFailure(request.error());
-  request->set_serial(serial);
-  request->set_keep_tokens(keep_tokens);
-  const AdminAnswer answer = Administer(options, request);
-  if (!answer) return PublicFailure(answer.error());
-  return {};
+  PICKET_ASSIGN(request, Published(RequestAbout(AdminRequest::REVOKE, {std::string(role), std::string(name)}, force)));
+  request.set_serial(serial);
+  request.set_keep_tokens(keep_tokens);
+  return OutcomeOf(Published(Administer(options, request)));
 }
 
 Result<Principal> ModifyPrincipal(const Options& options, std::string_view role, std::string_view name,
                                   const PrincipalChange& change) {
-  auto request = RequestAbout(AdminRequest::MODIFY, {std::string(role), std::string(name)}, change.force);
-  if (!request) return PublicFailure(request.error());
-  request->set_keep_tokens(change.keep_tokens);
-  if (const auto valid = AssignChange(change, request->mutable_change()); !valid) return PublicFailure(valid.error());
-  const AdminAnswer answer = Administer(options, request);
-  if (!answer) return PublicFailure(answer.error());
-  return PublicPrincipal(answer->principals().empty() ? request->principal() : answer->principals(0));
+  PICKET_ASSIGN(request,
+                Published(RequestAbout(AdminRequest::MODIFY, {std::string(role), std::string(name)}, change.force)));
+  request.set_keep_tokens(change.keep_tokens);
+  PICKET_TRY(Published(AssignChange(change, request.mutable_change())));
+  PICKET_ASSIGN(answer, Published(Administer(options, request)));
+  return PublicPrincipal(answer.principals().empty() ? request.principal() : answer.principals(0));
 }
 
 Result<SecurityStatus> GetSecurityStatus(const Options& options) {
@@ -217,7 +210,7 @@ Result<SecurityStatus> RequireSecurity(const Options& options, bool force) {
 
 Result<SecurityStatus> SetProtection(const Options& options, std::string_view protection) {
   if (protection != "encrypt" && protection != "authenticate") {
-    return PublicFailure(picket::Error(Code::kInvalidArgument, "the protection must be encrypt or authenticate"));
+    return PublicFailure(Code::kInvalidArgument, "the protection must be encrypt or authenticate");
   }
   AdminRequest request = RequestTo(AdminRequest::SET_PROTECTION);
   request.set_clear_payloads(protection == "authenticate");
@@ -231,15 +224,14 @@ Result<SecurityStatus> ReplaceLeakedCa(const Options& options) {
 }
 
 Result<SecurityStatus> ConfirmSavedKey(const Options& options, const std::string& file) {
-  const auto text = ReadConfigFile(file);
-  if (!text) return PublicFailure(text.error());
+  PICKET_ASSIGN(text, Published(ReadConfigFile(file)));
   const auto saved = [&] {
     const posix::ForkGate::Pass pass;
-    return pki::ParseAuthorities(*text);
+    return pki::ParseAuthorities(text);
   }();
   if (!saved) {
-    return PublicFailure(picket::Error(Code::kInvalidArgument, Printable(file) + ": " + saved.error().message)
-                             .WithNextStep("give a copy of a master's security/authority.pem"));
+    return PublicFailure(Code::kInvalidArgument, Printable(file) + ": " + saved.error().message,
+                         "give a copy of a master's security/authority.pem");
   }
   AdminRequest request = RequestTo(AdminRequest::CONFIRM_KEY);
   for (const pki::Authority& authority : *saved) request.add_saved_authorities(authority.id);

@@ -27,11 +27,9 @@ Result<IssuedToken> RequestToken(const Options& options, proto::DelegationReques
   request.set_action(action);
   request.set_no_renewal(true);
   request.set_lifetime_ms(lifetime_ms);
-  const auto response = SendDelegation(options, request, sequencers);
-  if (!response) return PublicFailure(response.error());
-  const HadoopToken token{EncodeTokenIdentifier(response->token()), response->password(),
-                          std::string(kWebHdfsTokenKind)};
-  return IssuedToken{PublicTokenInfo(response->token()), EncodeTokenUrl(token)};
+  PICKET_ASSIGN(response, Published(SendDelegation(options, request, sequencers)));
+  const HadoopToken token{EncodeTokenIdentifier(response.token()), response.password(), std::string(kWebHdfsTokenKind)};
+  return IssuedToken{PublicTokenInfo(response.token()), EncodeTokenUrl(token)};
 }
 
 }  // namespace
@@ -47,7 +45,7 @@ Result<IssuedToken> CreateFencedToken(const Options& options, const std::vector<
 
 Result<std::string> TokenFile(std::string_view url_string, const TokenFileOptions& options) {
   const auto token = ParseTokenUrl(url_string);
-  if (!token) return PublicFailure(picket::Error(Code::kInvalidArgument, token.error().message));
+  if (!token) return PublicFailure(Code::kInvalidArgument, token.error().message);
   std::vector<HadoopToken> entries;
   std::set<std::string> services;
   const auto add = [&](std::string_view kind, const std::string& service) {
@@ -71,30 +69,27 @@ Result<std::string> TokenFile(std::string_view url_string, const TokenFileOption
 }
 
 Result<std::vector<TokenInfo>> ListTokens(const Options& options, std::string_view user) {
-  const auto rows = ListDelegations(options, proto::DelegationRequest::LIST, user);
-  if (!rows) return PublicFailure(rows.error());
+  PICKET_ASSIGN(rows, Published(ListDelegations(options, proto::DelegationRequest::LIST, user)));
   std::vector<TokenInfo> tokens;
-  for (const proto::DelegationToken& row : *rows) tokens.push_back(PublicTokenInfo(row));
+  tokens.reserve(rows.size());
+  for (const proto::DelegationToken& row : rows) tokens.push_back(PublicTokenInfo(row));
   return tokens;
 }
 
 Result<TokenInfo> CancelToken(const Options& options, uint32_t number) {
-  if (number == 0) return PublicFailure(picket::Error(Code::kNotFound, "no token has the number 0"));
+  if (number == 0) return PublicFailure(Code::kNotFound, "no token has the number 0");
   proto::DelegationRequest request;
   request.set_action(proto::DelegationRequest::CANCEL);
   request.set_number(number);
-  const auto response = SendDelegation(options, request);
-  if (!response) return PublicFailure(response.error());
-  return PublicTokenInfo(response->token());
+  PICKET_ASSIGN(response, Published(SendDelegation(options, request)));
+  return PublicTokenInfo(response.token());
 }
 
 Result<> CancelAllTokens(const Options& options, std::string_view user) {
   proto::DelegationRequest request;
   request.set_action(proto::DelegationRequest::CANCEL_ALL);
   request.set_user(std::string(user));
-  const auto response = SendDelegation(options, request);
-  if (!response) return PublicFailure(response.error());
-  return {};
+  return OutcomeOf(Published(SendDelegation(options, request)));
 }
 
 }  // namespace picket::client
